@@ -19,6 +19,9 @@ import (
 
 // Create opens the table in a store, and creates it before if there is none. If several programs create it at the same time, one
 // definition counts, and all of them get the same table.
+//
+// Create never changes an existing table. If that table contradicts the definition, for example in the type of a column or in its
+// partition columns, the error matches [definition.ErrMismatch]. Either side may have more columns. [definition.Check] has the rules.
 func Create(ctx context.Context, store logstore.Store, s *arrow.Schema, d definition.Options, o Options) (*Table, error) {
 	if store == nil {
 		return Open(ctx, store, o)
@@ -26,7 +29,15 @@ func Create(ctx context.Context, store logstore.Store, s *arrow.Schema, d defini
 	if _, err := definition.Create(ctx, deltalog.Open(store, o.Log), s, d); err != nil {
 		return nil, fmt.Errorf("deltaskip: creating the table: %w", err)
 	}
-	return Open(ctx, store, o)
+	t, err := Open(ctx, store, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := definition.Check(t.Head().Metadata, s, d); err != nil {
+		t.Close()
+		return nil, fmt.Errorf("deltaskip: %w", err)
+	}
+	return t, nil
 }
 
 // AppendOptions control how rows are appended. The zero value works.

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 func rowsOf(t testing.TB, text string, fields ...arrow.Field) arrow.RecordBatch {
@@ -114,5 +115,58 @@ func TestAppendRefusesRowsAndBatchesThatWereThere(t *testing.T) {
 	}
 	if committed, err := table.AppendWith(t.Context(), once, batch); err == nil {
 		t.Errorf("the same batch was committed again as version %d", committed.Version)
+	}
+}
+
+func TestCreateComparesTheDefinitionWithAnExistingTable(t *testing.T) {
+	store := &storetest.Mem{}
+	create := func(columns string, d definition.Options) error {
+		typ, err := schema.ParseType("struct<" + columns + ">")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := schema.ToArrow(typ.Nested.Fields)
+		if err != nil {
+			t.Fatal(err)
+		}
+		table, err := deltaskip.Create(t.Context(), store, s, d, deltaskip.Options{})
+		if err != nil {
+			return err
+		}
+		defer table.Close()
+		if v := table.Head().Version; v != 0 {
+			t.Errorf("%s: the table is at version %d", columns, v)
+		}
+		return nil
+	}
+	const all = "id:bigint not null,day:date,d:decimal(5,2),s:struct<a:int not null,b:int>,m:map<string,array<int>>"
+	byDay, none := definition.Options{PartitionBy: []string{"day"}}, definition.Options{}
+	for _, tt := range []struct {
+		name, columns string
+		d             definition.Options
+		refusal       string
+	}{
+		{"new table", all, byDay, ""},
+		{"restart", all, byDay, ""},
+		{"the table has more columns", "id:bigint,day:date,s:struct<a:int>", byDay, ""},
+		{"the program has more columns", all + ",new:string", byDay, ""},
+		{"order and letter case", "DAY:date,ID:bigint", definition.Options{PartitionBy: []string{"Day"}}, ""},
+		{"properties, and partitions left out", all, definition.Options{Properties: map[string]string{"delta.appendOnly": "true"}}, ""},
+		{"type", "id:string", none, "column id: the table has bigint, and the schema has string"},
+		{"scale", "id:bigint,d:decimal(5,1)", none, "column d: the table has decimal(5,2)"},
+		{"key", "id:bigint,m:map<int,array<int>>", none, "column m.key: the table has string"},
+		{"element", "id:bigint,m:map<string,array<date>>", none, "column m.value.element: the table has int"},
+		{"required column", "day:date", none, "column id: the schema lacks"},
+		{"required field", "id:bigint,s:struct<b:int>", none, "column s.a: the schema lacks"},
+		{"unrelated table", "customer:string", none, "none of the schema's columns"},
+		{"partitions", all, definition.Options{PartitionBy: []string{"id"}}, "partitioned by (day), and the definition is partitioned by (id)"},
+		{"clustering", all, definition.Options{ClusterBy: []string{"id"}}, "the definition is not partitioned"},
+	} {
+		switch err := create(tt.columns, tt.d); {
+		case tt.refusal == "" && err != nil:
+			t.Errorf("%s: %v", tt.name, err)
+		case tt.refusal != "" && (!errors.Is(err, definition.ErrMismatch) || !strings.Contains(err.Error(), tt.refusal)):
+			t.Errorf("%s: got %v, want %s", tt.name, err, tt.refusal)
+		}
 	}
 }

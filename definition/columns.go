@@ -68,7 +68,7 @@ const spelledType = "__CHAR_VARCHAR_TYPE_STRING"
 func merge(fields, incoming []*schema.Field, path []string) (merged, added []*schema.Field, err error) {
 	merged = slices.Clone(fields)
 	for _, f := range incoming {
-		i := slices.IndexFunc(fields, func(g *schema.Field) bool { return strings.EqualFold(g.Name, f.Name) })
+		i := indexOf(fields, f.Name)
 		if i < 0 {
 			f.Nullable = true
 			merged, added = append(merged, f), append(added, f)
@@ -91,7 +91,7 @@ func merge(fields, incoming []*schema.Field, path []string) (merged, added []*sc
 
 // mergeType returns type t with the fields of u that its structs lack, and these fields alone.
 func mergeType(t, u schema.Type, path []string) (merged schema.Type, added []*schema.Field, err error) {
-	if t.Kind != u.Kind || t.Precision != u.Precision || t.Scale != u.Scale {
+	if !sameKind(t, u) {
 		return t, nil, invalid("column %s: the table has %s, and the rows have %s", strings.Join(path, "."), t, u)
 	}
 	if t.Nested == nil {
@@ -112,4 +112,14 @@ func mergeType(t, u schema.Type, path []string) (merged schema.Type, added []*sc
 	}
 	t.Nested = &nested
 	return t, append(keys, added...), err
+}
+
+// sameKind reports whether two types are equal, apart from the types nested in them.
+func sameKind(t, u schema.Type) bool {
+	return t.Kind == u.Kind && t.Precision == u.Precision && t.Scale == u.Scale
+}
+
+// indexOf returns the position of the field with the given name, in any letter case, or -1.
+func indexOf(fields []*schema.Field, name string) int {
+	return slices.IndexFunc(fields, func(f *schema.Field) bool { return strings.EqualFold(f.Name, name) })
 }

@@ -16,8 +16,7 @@ import (
 )
 
 // Create creates a table, unless there is one. It returns false if the table existed before, or if another writer created it at
-// the same time. Then nothing is written, and the definition of the existing table counts: AddColumns shows whether it has
-// the columns, and datafile.Table whether rows fit.
+// the same time. Then nothing is written, and the definition of the existing table counts: [Check] compares the two.
 func Create(ctx context.Context, log *deltalog.Log, s *arrow.Schema, o Options) (created bool, err error) {
 	txn, err := Transaction(s, o)
 	if err != nil {

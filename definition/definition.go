@@ -163,7 +163,7 @@ func fieldsWithin(t schema.Type) []*schema.Field {
 func partitionColumns(fields []*schema.Field, names []string) ([]string, error) {
 	spelled := []string{}
 	for _, name := range names {
-		i := slices.IndexFunc(fields, func(f *schema.Field) bool { return strings.EqualFold(f.Name, name) })
+		i := indexOf(fields, name)
 		if i < 0 {
 			return nil, invalid("partition column %s: the schema has no such column", schema.QuoteName(name))
 		}
