@@ -178,8 +178,14 @@ func (m *Mem) Delete(ctx context.Context, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	dir := path.Dir(name)
-	if at, found := slices.BinarySearch(m.names[dir], name); found {
-		m.names[dir] = slices.Delete(m.names[dir], at, at+1)
+	names := m.names[dir]
+	// Move the shorter side. A clean-up deletes the first names of a long log, and would otherwise take quadratic time.
+	if at, found := slices.BinarySearch(names, name); found && at < len(names)/2 {
+		copy(names[1:], names[:at])
+		names[0] = ""
+		m.names[dir] = names[1:]
+	} else if found {
+		m.names[dir] = slices.Delete(names, at, at+1)
 	}
 	delete(m.files, name)
 	return nil
