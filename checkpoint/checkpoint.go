@@ -54,7 +54,7 @@ type part struct {
 	r    logstore.File
 	far  *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
 
-	// If streams is set, column chunks are read as streams. Their blocks are as large as the chunks' shares of chunkBytes.
+	// If streams is set, column chunks are read as streams. Their leads are as large as the chunks' shares of chunkBytes.
 	streams    *ahead.Window
 	chunkBytes int64
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/ordered"
 )
 
-// streamBytes is the size of the blocks of all streams over one row group.
+// streamBytes is the total lead of all streams over one row group.
 const streamBytes = 8 << 20
 
 // These are variables only for tests of small files.
@@ -35,10 +35,7 @@ func (p *part) fetch(w *ahead.Window, ranges []ahead.Range) (got planned, err er
 	if p.far == nil {
 		return got, nil
 	}
-	for _, r := range ranges {
-		got.bytes += r.Bytes
-	}
-	if got.bytes > heldBytes {
+	if got.bytes = ahead.Total(ranges); got.bytes > heldBytes {
 		got.streams = w
 		return got, nil
 	}
@@ -65,8 +62,8 @@ func (p *part) Column(c leaf.Chunk, mem memory.Allocator) *leaf.Column {
 		return p.File.Column(c, mem)
 	}
 	r := ahead.Range{Offset: c.Offset, Bytes: c.Bytes}
-	block := int64(float64(streamBytes) * float64(c.Bytes) / float64(p.chunkBytes))
-	return p.File.Through(p.streams.Stream(p.far, r, block)).Column(c, mem)
+	lead := int64(float64(streamBytes) * float64(c.Bytes) / float64(p.chunkBytes))
+	return p.File.Through(p.streams.Stream(p.far, r, lead)).Column(c, mem)
 }
 
 // inAdvance runs source up to [ahead.Requests] items ahead of its consumer.

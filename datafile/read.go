@@ -16,7 +16,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/ahead"
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -136,8 +135,7 @@ type fileReader struct {
 	// The rest belongs to the current row group.
 	readers []*leafReader // parallel to leaves
 	at      int64         // the next row that they read, counted in the file
-	window  *ahead.Window // nil if nothing is read ahead
-	buffer  *ahead.Buffer // has all chunks; nil if they are too large for that
+	stop    func()        // stops reading ahead; may be nil
 }
 
 // A readColumn is a column of the result.
@@ -354,8 +352,8 @@ func (r *fileReader) openGroup(g int) error {
 	if err != nil {
 		return err
 	}
-	files, err := r.readAhead(chunks)
-	if err != nil {
+	var files []*leaf.File
+	if files, r.stop, err = r.parquet.ReadAhead(r.ctx, chunks, r.aheadBytes()); err != nil {
 		return err
 	}
 	r.readers = make([]*leafReader, 0, len(chunks))
@@ -370,38 +368,13 @@ func (r *fileReader) openGroup(g int) error {
 	return nil
 }
 
-const (
-	maxBufferBytes = 64 << 20 // of column chunks that are read ahead as a whole
-	blockBytes     = 1 << 20  // of larger ones
-)
-
-// readAhead returns, for each chunk, the file through which it is read. Chunks of distant files are requested at once. If only some
-// rows are wanted, each page is requested when it is needed.
-func (r *fileReader) readAhead(chunks []leaf.Chunk) ([]*leaf.File, error) {
-	through := slices.Repeat([]*leaf.File{r.parquet}, len(chunks))
-	file, ok := r.file.Data.(logstore.File)
-	if !ok || logstore.Near(file) || r.o.Among != nil {
-		return through, nil
+// aheadBytes returns how much of a row group is read ahead. If only some rows are wanted, each page is requested when it is
+// needed.
+func (r *fileReader) aheadBytes() int64 {
+	if file, ok := r.file.Data.(logstore.File); !ok || logstore.Near(file) || r.o.Among != nil {
+		return 0
 	}
-	var ranges []ahead.Range
-	total := int64(0)
-	for i := range chunks {
-		ranges = chunks[i].Ranges(ranges, 0, 1)
-		total += chunks[i].Bytes
-	}
-	r.window = ahead.NewWindow(r.ctx, maxBufferBytes)
-	if total > maxBufferBytes {
-		for i := range chunks {
-			through[i] = r.parquet.Through(r.window.Stream(file, ranges[i], blockBytes))
-		}
-		return through, nil
-	}
-	var err error
-	r.buffer, err = r.window.Fetch(file, ranges)
-	if err != nil {
-		return nil, err
-	}
-	return slices.Repeat([]*leaf.File{r.parquet.Through(r.buffer)}, len(chunks)), nil
+	return 64 << 20
 }
 
 func (r *fileReader) closeGroup() {
@@ -409,10 +382,9 @@ func (r *fileReader) closeGroup() {
 		l.close()
 	}
 	r.readers = nil
-	if r.window != nil {
-		r.buffer.Release()
-		r.window.Close()
-		r.buffer, r.window = nil, nil
+	if r.stop != nil {
+		r.stop()
+		r.stop = nil
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/ahead"
 	"github.com/deltaskip/deltaskip/internal/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -27,7 +28,9 @@ const (
 	// checkpoints may have thousands.
 	openFar = 256
 	// aheadBytes bounds the commits that are held in memory ahead of their turn.
-	aheadBytes = openAhead * smallCommit
+	aheadBytes = 24 << 20
+	// leadBytes is how far a large commit in a distant store is read ahead.
+	leadBytes = 16 << 20
 	// chunkBytes is the size of text at which a chunk is passed on.
 	chunkBytes = 2 << 20
 )
@@ -138,17 +141,32 @@ type openCommit struct {
 	index  int
 	name   string
 	reader io.Reader
-	file   io.Closer // nil for a commit in memory
+	file   logstore.File // nil for a commit in memory
+	window *ahead.Window // nil unless the file is read ahead
+}
+
+// readAhead starts reading the commit if it is large and distant.
+func (o *openCommit) readAhead(ctx context.Context) {
+	if o.file == nil || logstore.Near(o.file) {
+		return
+	}
+	o.window = ahead.NewWindow(ctx, 0)
+	stream := o.window.Stream(o.file, ahead.Range{Bytes: o.file.Size()}, leadBytes)
+	stream.Start(0)
+	o.reader = io.NewSectionReader(stream, 0, o.file.Size())
 }
 
 func (o openCommit) close() {
+	if o.window != nil {
+		o.window.Close()
+	}
 	if o.file != nil {
 		o.file.Close()
 	}
 }
 
 // heldBytes returns how much memory a commit takes ahead of its turn.
-func (c CommitFile) heldBytes() int64 { return min(max(c.Entry.Size, 1), smallCommit) }
+func (c CommitFile) heldBytes() int64 { return min(max(c.Entry.Size, 1), leadBytes) }
 
 // opened opens commits in order, and some of them ahead of their turn. It closes each when the consumer asks for the next.
 func (l *Log) opened(ctx context.Context, commits []CommitFile, wanted func(commit int) bool) iter.Seq2[openCommit, error] {
@@ -166,6 +184,7 @@ func (l *Log) opened(ctx context.Context, commits []CommitFile, wanted func(comm
 	open := func(ctx context.Context, i int) (openCommit, error) {
 		o, err := l.openCommit(ctx, commits[i])
 		o.index = i
+		o.readAhead(ctx)
 		return o, err
 	}
 	workers := max(l.o.Workers, openAhead)

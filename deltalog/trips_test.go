@@ -51,6 +51,16 @@ func largeTable(t *testing.T, _ ...int64) *storetest.Mem {
 	return mem
 }
 
+// largeCommitTable has a commit of 20 MB and no checkpoint.
+func largeCommitTable(t *testing.T, _ ...int64) *storetest.Mem {
+	t.Helper()
+	lines := make([]string, 5000)
+	for i := range lines {
+		lines[i] = addLine(fmt.Sprintf("%04000d", i))
+	}
+	return newTable(t, lines)
+}
+
 // longTable has many commits and no checkpoint.
 func longTable(t *testing.T, _ ...int64) *storetest.Mem {
 	t.Helper()
@@ -82,6 +92,7 @@ func TestRoundTrips(t *testing.T) {
 		{"head, no checksum file", tripsTable, head, nil, 3},
 		{"snapshot", tripsTable, snapshot, nil, 3},
 		{"snapshot, 500 commits without a checkpoint", longTable, snapshot, nil, 4},
+		{"snapshot, large commit", largeCommitTable, snapshot, nil, 5},
 		{"head, large checkpoint", largeTable, head, nil, 4},
 		{"snapshot, large checkpoint", largeTable, snapshot, nil, 3}, // the checkpoint is opened during the listing
 	} {

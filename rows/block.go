@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/cell"
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/leaf"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -24,25 +26,44 @@ type block struct {
 	values  []arrow.Array // parallel to scan.columns
 	n       int           // number of rows
 	row     int           // current row, as an index into the block
+	stop    func()        // stops reading ahead
 }
 
 // newBlock prepares to read row group g, whose first row in the file is start.
-func (s *scan) newBlock(g int, start int64) (b *block, err error) {
-	b = &block{scan: s, start: start, readers: make([]*reader, len(s.columns)), values: make([]arrow.Array, len(s.columns))}
+func (s *scan) newBlock(ctx context.Context, g int, start int64) (*block, error) {
+	var chunks []leaf.Chunk
+	var columns []int // of the chunks
 	for i := range s.columns {
 		if c := &s.columns[i]; c.leaf != nil {
-			chunks, err := s.parquet.Chunks(g, c.leaf)
+			chunk, err := s.parquet.Chunks(g, c.leaf)
 			if err != nil {
-				b.close()
 				return nil, fmt.Errorf("column %s: %w", c, err)
 			}
-			b.readers[i] = &reader{column: c, chunk: s.parquet.Column(chunks[0], s.o.Allocator), mem: s.o.Allocator}
+			chunks, columns = append(chunks, chunk...), append(columns, i)
 		}
+	}
+	files, stop, err := s.parquet.ReadAhead(ctx, chunks, s.aheadBytes())
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	b := &block{scan: s, start: start, stop: stop, readers: make([]*reader, len(s.columns)), values: make([]arrow.Array, len(s.columns))}
+	for k, i := range columns {
+		b.readers[i] = &reader{column: &s.columns[i], chunk: files[k].Column(chunks[k], s.o.Allocator), mem: s.o.Allocator}
 	}
 	return b, nil
 }
 
+// aheadBytes returns how much of a row group is read ahead.
+func (s *scan) aheadBytes() int64 {
+	if file, ok := s.file.Data.(logstore.File); !ok || logstore.Near(file) {
+		return 0
+	}
+	return 16 << 20
+}
+
 func (b *block) close() {
+	defer b.stop()
 	b.clear()
 	for _, r := range b.readers {
 		if r != nil {

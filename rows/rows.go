@@ -233,7 +233,7 @@ func (s *scan) group(ctx context.Context, g int, rows rowRange, visit visitor) e
 	}
 	var block *block
 	err = leaf.Guard(func() (err error) {
-		block, err = s.newBlock(g, rows.first)
+		block, err = s.newBlock(ctx, g, rows.first)
 		return err
 	})
 	if err != nil {

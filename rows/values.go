@@ -50,7 +50,7 @@ func values(ctx context.Context, f *File, table *schema.Table, columns []*schema
 		end := first + s.parquet.GroupRows(g)
 		var b *block
 		err := leaf.Guard(func() (err error) {
-			b, err = s.newBlock(g, first)
+			b, err = s.newBlock(ctx, g, first)
 			return err
 		})
 		if err != nil {

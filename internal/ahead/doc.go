@@ -12,7 +12,8 @@
 // Invariants:
 //
 //  1. A Buffer returns the same bytes as the file. Ranges that weren't planned are read from the file.
-//  2. The buffers of a Window never exceed its size, except for one that is larger. A [Stream] has up to three blocks besides.
+//  2. The buffers of a Window never exceed its size, except for one that is larger. A [Stream] has its lead and two
+//     requests besides.
 //  3. Buffers get memory in the order in which they are fetched. So the oldest one never waits for a later one.
 //  4. After Window.Close, no request is under way.
 package ahead

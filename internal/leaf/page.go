@@ -178,20 +178,30 @@ func (p *pages) bytes(at int64, n, ahead int) ([]byte, error) {
 			return b, err
 		}
 	}
-	if skip := at - p.windowAt; len(p.window) > 0 && skip >= 0 && skip+int64(n) <= int64(len(p.window)) {
-		return p.window[skip : skip+int64(n)], nil
+	var have []byte // isn't read again: a stream may have dropped it
+	if skip := at - p.windowAt; skip >= 0 && skip <= int64(len(p.window)) {
+		if have = p.window[skip:]; n <= len(have) {
+			return have[:n], nil
+		}
 	}
 	size := int(min(int64(max(n, ahead)), p.end-at))
-	if cap(p.window) < size {
-		p.window = make([]byte, size)
-	}
-	p.window = p.window[:size]
-	if err := readAt(p.r, p.window, at); err != nil {
+	p.window = resized(p.window, size)
+	kept := copy(p.window, have)
+	if err := readAt(p.r, p.window[kept:], at+int64(kept)); err != nil {
 		p.window = p.window[:0]
 		return nil, err
 	}
 	p.windowAt = at
 	return p.window[:n], nil
+}
+
+// resized returns n bytes with arbitrary contents, in the memory of b if it is large enough. New memory has some room to
+// spare, because the pages of a chunk differ slightly in size.
+func resized(b []byte, n int) []byte {
+	if cap(b) < n {
+		return make([]byte, n, max(n, n+n/8))
+	}
+	return b[:n]
 }
 
 // header reads the next page header and moves to the page's body. It returns io.EOF at the end of the chunk.
@@ -240,10 +250,8 @@ func (p *pages) readLevels(h *pageHeader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if int64(cap(p.body)) < size {
-		p.body = make([]byte, size)
-	}
-	start := p.body[:size]
+	p.body = resized(p.body, int(size))
+	start := p.body
 	if !snappy.DecodeStart(start, raw) || size < 4 || int64(binary.LittleEndian.Uint32(start)) > size-4 {
 		return p.readBody(h)
 	}
@@ -275,10 +283,8 @@ func (p *pages) readBody(h *pageHeader) ([]byte, error) {
 	if c == uncompressed && h.compressed == h.uncompressed {
 		return raw, nil
 	}
-	if cap(p.body) < int(h.uncompressed) {
-		p.body = make([]byte, h.uncompressed)
-	}
-	body := p.body[:h.uncompressed]
+	p.body = resized(p.body, int(h.uncompressed))
+	body := p.body
 	copy(body, raw[:levels])
 	if len(body) == levels {
 		return body, nil // all entries are null; writers compress zero bytes differently
