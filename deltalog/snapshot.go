@@ -22,6 +22,10 @@ import (
 type SnapshotOptions struct {
 	Version *int64
 	Time    time.Time // selects the newest version at this time, which must not be in the future; can't be combined with Version
+
+	// LowMemory is for callers that read all files once. Adds and Removes parse fewer lines ahead. A snapshot without a checkpoint
+	// also drops its index of files, about 50 bytes for each. Next then has to read the log from the start.
+	LowMemory bool
 }
 
 // A Snapshot is the state of a table at one version. It is immutable and safe for concurrent use. Call Close when done.
@@ -39,6 +43,8 @@ type Snapshot struct {
 	state   *openCheckpoint // nil if there is no checkpoint
 	table   func() (*schema.Table, error)
 	close   func() error
+
+	lowMemory bool // see SnapshotOptions
 }
 
 // Snapshot reads the table's state at a version. If a checkpoint is damaged or incomplete, Snapshot tries older checkpoints
@@ -61,7 +67,14 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	}
 	early := l.openEarly(ctx, h)
 	defer early.discard()
-	return nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) { return l.build(ctx, way, early) })
+	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) { return l.build(ctx, way, early) })
+	if err == nil && o.LowMemory {
+		s.lowMemory = true
+		if s.state == nil { // no file of a checkpoint has to be looked up
+			s.replay.last.recent = nil
+		}
+	}
+	return s, err
 }
 
 // nearest builds the state of a version, or of the newest version if it is nil. It tries the ways to it until one works. The
@@ -387,7 +400,11 @@ func actions[A action.Action](
 			}
 			return list, nil
 		}
-		for list, err := range ordered.Map(ctx, s.log.o.Workers, s.live(lines), read, nil) {
+		workers := s.log.o.Workers
+		if s.lowMemory {
+			workers = min(workers, 2)
+		}
+		for list, err := range ordered.Map(ctx, workers, s.live(lines), read, nil) {
 			if err != nil {
 				yield(none, err)
 				return

@@ -21,13 +21,16 @@ const (
 // replaced, or if a newer checkpoint makes it faster, Next opens the log from the start. Both snapshots are independent, and the
 // caller closes both. But canceling the context with which the checkpoint was opened stops the reads of both.
 func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
+	if s.lowMemory && s.state == nil { // without its index, the replay can't continue
+		return s.log.Snapshot(ctx, SnapshotOptions{LowMemory: true})
+	}
 	// Errors are ignored: a new snapshot gives a better error, or succeeds.
 	if way := s.log.continued(ctx, s.segment); way != nil {
 		if next := s.next(ctx, way); next != nil {
 			return next, nil
 		}
 	}
-	return s.log.Snapshot(ctx, SnapshotOptions{})
+	return s.log.Snapshot(ctx, SnapshotOptions{LowMemory: s.lowMemory})
 }
 
 // next returns the snapshot of a segment that continues that of s, or nil if that fails.

@@ -206,3 +206,25 @@ func followTable(t *testing.T, mem *storetest.Mem, aged bool) {
 	}
 	s.Close()
 }
+
+func TestLowMemoryChangesNoSnapshot(t *testing.T) {
+	r, mem := newRandomLog(1), &storetest.Mem{}
+	log := deltalog.Open(mem, deltalog.Options{})
+	must := func(s *deltalog.Snapshot, err error) *deltalog.Snapshot {
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { s.Close() })
+		return s
+	}
+	put(t, mem, deltalog.CommitName(0), r.next()...)
+	s := must(log.Snapshot(t.Context(), deltalog.SnapshotOptions{LowMemory: true}))
+	for version := int64(1); version < 30; version++ {
+		put(t, mem, deltalog.CommitName(version), r.next()...)
+		s = must(s.Next(t.Context()))
+		want := must(log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+		if diff := cmp.Diff(describeSnapshot(t, want), describeSnapshot(t, s)); diff != "" {
+			t.Fatalf("version %d: %s", version, diff)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package jsonscan
 
 import (
 	"bytes"
+	"slices"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -10,7 +11,7 @@ import (
 // [Value] must have checked it. Unquote fails only if the literal contains half a surrogate pair, which Go strings
 // can't represent.
 func Unquote(dst, data []byte, start, end int) ([]byte, error) {
-	dst, broken := Unescape(dst, data[start+1:end-1])
+	dst, broken := Unescape(slices.Grow(dst, end-start-2), data[start+1:end-1]) // escapes only get shorter
 	if broken {
 		return dst, &Error{Offset: start, Reason: "half a surrogate pair"}
 	}
