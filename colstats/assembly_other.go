@@ -10,11 +10,7 @@ func passMembers(s []byte, i int, quote byte, first *guess, n int) (passed, end 
 	panic("colstats: no assembly")
 }
 
-func findCommas(dst *int32, s *byte, n int) (commas, quotes int, high uint64) {
-	panic("colstats: no assembly")
-}
-
-func passParts(s *byte, commas *int32, first *part, n int) (passed, strings int) {
+func matchShape(s []byte, root *part, marks *int32) (shape, end int, ascii bool) {
 	panic("colstats: no assembly")
 }
 

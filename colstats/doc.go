@@ -9,8 +9,8 @@
 // There are several ways to the same facts because the sources differ in form, and each form has a fast way:
 //
 //   - Commits have statistics as JSON inside JSON. AppendLine parses the action and its statistics in a single pass. Append
-//     takes the text alone, from callers that have decoded the action. Texts in the pages of a checkpoint are compared with
-//     earlier ones before they are parsed (shape.go).
+//     takes the text alone, from callers that have decoded the action. Most texts need no parser, because they have the shape
+//     of an earlier one (shape.go).
 //   - Checkpoints may have statistics as columns (stats_parsed). Then columnar.go compares 64 files at a time, which is
 //     several times faster than file by file. Odd values and types need the closer look of leaves.go. So do row groups, whose
 //     footers stand for many files ([Raw].Hull).

@@ -1,245 +1,97 @@
 package colstats
 
-import (
-	"bytes"
-	"errors"
-	"slices"
+import "github.com/deltaskip/deltaskip/internal/jsonscan"
 
-	"github.com/deltaskip/deltaskip/internal/jsonscan"
-)
-
-// A shape is a text of statistics without its scalars: braces, keys, and whatever else is between the values. Most texts of a
-// checkpoint have the shape of an earlier one, because a writer puts the same keys in the same order into all of them. Such
-// a text is compared with the shape instead of being parsed. It is valid if all of its scalars are. It has no needed key
-// twice, because the earlier text had none.
+// The shape of a text of statistics is the text without its numbers and the characters of its string values. Most texts have
+// the shape of an earlier one, because a writer puts the same keys in the same order into all of them. Such a text is compared
+// with the shape instead of being parsed. It is valid if all of its scalars are. It has no needed key twice, because the
+// earlier text had none.
 //
-// This takes two thirds of the time of parsing, or half if the keys are as long as with column mapping.
-type shape struct {
-	parts  []part // before each scalar, and after the last one
-	values []shapedValue
-	commas int // outside strings
-	quotes int
+// Shapes that begin alike share their first parts, so a text is read once, however many shapes there are:
+//
+//	{"numRecords":# ─ ,"minValues":{"x":# ─┬─ ,"s":"… ─ "},"maxValues":{"x":# ─ …
+//	                                       └─ },"maxValues":{"x":# ─ …
+//
+// Each path from the root to a leaf of this tree is the shape of a text that the parser has accepted.
+type shapes struct {
+	parts  []part          // a part's successor follows it
+	values [][]shapedValue // of each shape
+	marks  []int32         // where the marked parts of the current text end
+	texts  int             // how many texts were read since the last attempt to learn one
+	tries  int             // how many attempts there were
 }
 
-// A part is the text between two scalars.
+// A part is some text between two scalars.
 type part struct {
-	start  [64]byte // of the text
-	mask   uint64   // a bit for each byte of start that belongs to the text
-	size   int32    // bytes of text
-	comma  int32    // 1 + the number of commas before the one that locates the part; 0 for the first part
-	before int32    // bytes of text before that comma
-	text   string
+	pattern
+	other int64 // how many parts further the alternative to this one is; 0 if there is none
+	shape int32 // of a leaf: index into shapes.values
+
+	characters int32 // length of the string after this part in the previous text, modulo 32
 }
+
+// A pattern is what a text must contain to match a part.
+type pattern struct {
+	text   [32]byte
+	size   int64  // bytes of text
+	mask   uint32 // a bit for each byte of text
+	before uint8  // what follows the text; may include marked
+}
+
+// These say what follows a part.
+const (
+	beforeNumber     = iota
+	beforeCharacters // of a string; its quotes belong to the parts
+	beforePart
+	beforeEnd
+
+	marked = 4 // the reader needs the scalar at the end of the part
+)
 
 // A shapedValue is a scalar that the reader needs.
 type shapedValue struct {
-	part  int    // the part before the value
+	lead  int    // how many of its bytes belong to the marked part: an opening quote, or a whole literal
 	field *field // nil for numRecords
 	side  side
 }
 
 const (
-	maxShapes      = 16
 	maxShapedBytes = 64 << 10 // of a text
-	maxShapedDepth = 16
-	// textsPerShape is the minimum number of texts for each shape that is learned. Learning one takes as long as parsing a
-	// few texts.
-	textsPerShape = 32
 	// overread is how many bytes after a text must be readable.
-	overread = 64
+	overread = 96
 )
 
-// shapes are the shapes that a reader has learned.
-type shapes struct {
-	known   []shape
-	learned int     // how many shapes were learned, including those that were replaced
-	texts   int     // how many texts were read
-	commas  []int32 // 0, the positions of a text's commas, and the position after its last scalar
-}
-
-// familiar reads a text of statistics into the current row, if the text has a known shape. Otherwise it returns false, and
-// the row is unchanged.
-func (r *reader) familiar(text []byte) bool {
-	if !shaped || cap(text)-len(text) < overread || len(text) == 0 || len(text) > maxShapedBytes {
-		return false
-	}
-	k := &r.shapes
-	if k.texts++; len(k.known) == 0 {
-		return false
-	}
-	k.commas = grown(k.commas, len(text)+17) // findCommas writes up to sixteen more
-	commas, quotes, high := findCommas(&k.commas[1], &text[0], len(text))
-	if commas < 0 || high != 0 && jsonscan.InvalidUTF8(text) >= 0 {
-		return false
-	}
-	for i := range k.known {
-		if s := &k.known[i]; s.commas == commas && s.fits(text, k.commas, quotes) {
-			for _, v := range s.values {
-				r.shapedValue(&v, text, s.start(v.part, k.commas)+int(s.parts[v.part].size), s.start(v.part+1, k.commas))
-			}
-			return true
-		}
-	}
-	return false
-}
-
-// start returns where a part begins, if the text has the shape.
-func (s *shape) start(i int, commas []int32) int {
-	p := &s.parts[i]
-	return int(commas[p.comma] - p.before)
-}
-
-// fits reports whether a text has the shape, and valid scalars. The text has no escapes, and as many commas as the shape.
-func (s *shape) fits(text []byte, commas []int32, quotes int) bool {
-	last := len(s.parts) - 1
-	tail := s.parts[last].text
-	end := len(text) - len(tail)
-	if end < 0 || string(text[end:]) != tail {
-		return false
-	}
-	commas[s.parts[last].comma] = int32(end)
-	strings := 0
-	for i := 0; i < last; i++ {
-		passed, found := passParts(&text[0], &commas[0], &s.parts[i], last-i)
-		strings += found
-		if i += passed; i == last {
-			break
-		}
-		// The part is long, or the value is a literal or an unusual number.
-		p := &s.parts[i]
-		from, to := s.start(i, commas), s.start(i+1, commas)
-		value := from + len(p.text)
-		if value >= to || string(text[from:value]) != p.text {
-			return false
-		}
-		if text[value] != '"' {
-			if jsonscan.SkipValue(text, value, jsonscan.Plain, 0) != to {
-				return false
-			}
-			continue
-		}
-		if to-value < 2 || text[to-1] != '"' {
-			return false
-		}
-		strings++
-	}
-	return quotes == s.quotes+2*strings // so no string has a quote inside
-}
-
-// shapedValue stores the scalar text[from:to] in the current row.
-func (r *reader) shapedValue(v *shapedValue, text []byte, from, to int) {
-	if v.field != nil {
-		r.valueAt(v.field, v.side, text, from, jsonscan.Plain, jsonscan.MaxDepth)
-		return
-	}
-	if n, ok := parseInt(text[from:to]); ok && n >= 0 {
-		r.records[r.row] = n
-	}
-}
-
-// learn remembers the shape of a valid text of statistics.
-func (r *reader) learn(text []byte) {
-	k := &r.shapes
-	if !shaped || cap(text)-len(text) < overread || len(text) > maxShapedBytes || k.learned >= maxShapes && k.texts < k.learned*textsPerShape {
-		return
-	}
-	start := jsonscan.Space(text, 0)
-	if len(r.dotted) > 0 || fromFooter(text, start, jsonscan.Plain) || bytes.IndexByte(text, '\\') >= 0 {
-		return
-	}
-	l := learner{reader: r, text: text}
-	if !l.object(start, r.statistics.wanted, nil, 0, maxShapedDepth) || len(l.shape.parts) == 0 {
-		return
-	}
-	l.part(len(text))
-	last := &l.shape.parts[len(l.shape.parts)-1]
-	last.before = 0 // its position is known without a comma
-	if k.learned++; len(k.known) < maxShapes {
-		k.known = append(k.known, l.shape)
-		return
-	}
-	k.known[k.learned%maxShapes] = l.shape
-}
-
-// A learner finds the shape of a valid text.
-type learner struct {
-	*reader
-	text  []byte
-	at    int // where the next part begins
-	shape shape
-}
-
-// errShapeless stops a learner.
-var errShapeless = errors.New("an array, or a key that occurs twice")
-
-// object adds an object that starts at i. keys are those that the reader needs: of n, or of the whole statistics if n is nil.
-func (l *learner) object(i int, keys map[string]int, n *node, sd side, depth int) bool {
-	if depth == 0 {
-		return false
-	}
-	var seen []int
-	_, err := jsonscan.Object(l.text, i, func(key []byte, from, to int) error {
-		id, needed := keys[string(key)]
-		if needed && slices.Contains(seen, id) || l.text[from] == '[' {
-			return errShapeless
-		}
-		if needed {
-			seen = append(seen, id)
-		}
-		value := shapedValue{side: sd}
-		var child *node
-		switch {
-		case needed && n != nil:
-			value.field = &n.fields[id]
-			child = value.field.child
-		case needed && id != numRecordsKey:
-			needed, child, value.side = false, &l.root, side(id)
-		}
-		if l.text[from] == '{' {
-			var inner map[string]int
-			if child != nil {
-				inner = child.objects[0].wanted
-			}
-			if !l.object(from, inner, child, value.side, depth-1) {
-				return errShapeless
-			}
-			return nil
-		}
-		if needed {
-			value.part = len(l.shape.parts)
-			l.shape.values = append(l.shape.values, value)
-		}
-		l.part(from)
-		l.at = to
+// shapesFor returns the shapes for a text with the given kind of quotes, or nil if the text can't be compared with shapes.
+func (r *reader) shapesFor(s []byte, quote byte) *shapes {
+	switch {
+	case !shaped || cap(s)-len(s) < overread || len(s) > maxShapedBytes:
 		return nil
-	})
-	return err == nil
+	case quote == jsonscan.Plain:
+		return &r.plainShapes
+	}
+	return &r.escapedShapes
 }
 
-// part adds the part that ends before l.text[end].
-func (l *learner) part(end int) {
-	text := l.text[l.at:end]
-	p := part{text: string(text), size: int32(len(text)), mask: ^uint64(0)}
-	if len(text) < len(p.start) {
-		p.mask = 1<<len(text) - 1
+// familiar reads the statistics at the start of s into the current row, if they have a known shape, and returns their length.
+// Otherwise it returns 0, and the row is unchanged.
+func (r *reader) familiar(s []byte, quote byte) int {
+	k := r.shapesFor(s, quote)
+	if k == nil {
+		return 0
 	}
-	copy(p.start[:], text)
-	isFirst, inString := len(l.shape.parts) == 0, false
-	if !isFirst {
-		p.comma = int32(l.shape.commas) + 1
+	if k.texts++; len(k.parts) == 0 {
+		return 0
 	}
-	located := isFirst
-	for i, c := range text {
-		switch {
-		case c == '"':
-			inString = !inString
-			l.shape.quotes++
-		case c == ',' && !inString:
-			l.shape.commas++
-			if !located {
-				p.before, located = int32(i), true
-			}
+	shape, end, ascii := matchShape(s, &k.parts[0], &k.marks[0])
+	if shape < 0 || end > len(s) || !ascii && jsonscan.InvalidUTF8(s[:end]) >= 0 {
+		return 0
+	}
+	for i, v := range k.values[shape] {
+		if at := int(k.marks[i]) - v.lead; v.field != nil {
+			r.valueAt(v.field, v.side, s, at, quote, jsonscan.MaxDepth)
+		} else {
+			r.recordsAt(s, at, quote)
 		}
 	}
-	l.shape.parts = append(l.shape.parts, p)
+	return end
 }

@@ -2,11 +2,13 @@ package colstats
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/deltaskip/deltaskip/internal/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -66,21 +68,47 @@ func TestFamiliarTexts(t *testing.T) {
 	})
 }
 
-// factsOfTexts reads statistics one after another. behind follows each of them in memory.
+// TestEveryChangedByteIsNoticed replaces, inserts and deletes each byte of a familiar text. Invariant 5.
+func TestEveryChangedByteIsNoticed(t *testing.T) {
+	const text = `{"numRecords":10,"minValues":{"x":-1,"u":-0.5,"v":1.5E-3,"s":"é","b":false,"a key of more than thirty-two bytes":10},` +
+		`"maxValues":{"x":20,"u":123456789012345678901234567890,"v":1e5,"s":"ü and more than thirty-two bytes","b":true},"nullCount":{"x":0,"s":0}}`
+	layout := newLayout(t, "x long, s string, b boolean")
+	for at := range len(text) {
+		texts := []string{text, text[:at], text[:at] + text[at+1:]}
+		for _, c := range strings.Split("0 1 - + . e E , : / } { \" \\ \x1f \x00 \xff !", " ") {
+			texts = append(texts, text[:at]+c+text[at+1:], text[:at]+c+text[at:])
+		}
+		behind := text[at:] + text
+		got, want := factsOfTexts(t, layout, texts, behind, true), factsOfTexts(t, layout, texts, behind, false)
+		for i := range texts {
+			if !slices.Equal(got[i], want[i]) {
+				t.Fatalf("%q: got %q, want %q", texts[i], got[i], want[i])
+			}
+		}
+	}
+}
+
+// factsOfTexts reads statistics one after another, by themselves and as strings of an action. behind follows each of them
+// in memory.
 func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, compare bool) (all [][]string) {
 	defer func(was bool) { shaped = was }(shaped)
 	shaped = shaped && compare
 	r := newReader(layout, Options{})
-	r.grow(len(texts))
+	r.grow(2 * len(texts))
+	var ends []int
 	for i, text := range texts {
-		r.begin(i)
+		r.plainShapes.tries, r.escapedShapes.tries = 0, 0 // every text may be learned
+		r.begin(2 * i)
 		r.statisticsText([]byte(text + behind)[:len(text)])
+		quoted := `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(text) + `"`
+		r.begin(2*i + 1)
+		ends = append(ends, r.statisticsString([]byte(quoted + behind)[:len(quoted)], 0))
 	}
-	b := &Batch{layout: layout, n: len(texts), facts: r.facts(arrowtest.Allocator(t), len(texts), nil)}
+	b := &Batch{layout: layout, n: 2 * len(texts), facts: r.facts(arrowtest.Allocator(t), 2*len(texts), nil)}
 	for i := range texts {
-		facts := make([]string, len(b.facts))
-		for d := range facts {
-			facts[d] = describe(b.Facts(d), i)
+		facts := []string{strconv.Itoa(ends[i])}
+		for d := range b.facts {
+			facts = append(facts, describe(b.Facts(d), 2*i), describe(b.Facts(d), 2*i+1))
 		}
 		all = append(all, facts)
 	}
@@ -126,7 +154,7 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 		text := append([]byte(strings.ReplaceAll(texts[i%2], "0", strings.Repeat("7", i+1))), make([]byte, overread)...)
 		text = text[:len(text)-overread]
 		r.begin(i)
-		if got, want := r.familiar(text), i >= len(texts); got != want {
+		if got, want := r.familiar(text, jsonscan.Plain) > 0, i >= len(texts); got != want {
 			t.Errorf("text %d is familiar: %v", i, got)
 		}
 		r.begin(i)
@@ -134,8 +162,8 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 		r.begin(i)
 		r.statisticsText(text)
 	}
-	if len(r.shapes.known) != len(texts) {
-		t.Errorf("%d shapes of %d kinds of texts", len(r.shapes.known), len(texts))
+	if len(r.plainShapes.values) != len(texts) {
+		t.Errorf("%d shapes of %d kinds of texts", len(r.plainShapes.values), len(texts))
 	}
 	for _, f := range r.facts(arrowtest.Allocator(t), 6, nil) {
 		f.release()
@@ -157,7 +185,8 @@ func BenchmarkFamiliarText(b *testing.B) {
 				r := newReader(newLayout(b, "id long"), Options{})
 				r.grow(64)
 				if how == "parsed" {
-					r.shapes.learned = 1 << 30 // enough
+					defer func(was bool) { shaped = was }(shaped)
+					shaped = false
 				}
 				padded := append([]byte(keys.text), make([]byte, 2*overread)...)
 				b.SetBytes(int64(len(keys.text)))

@@ -65,7 +65,8 @@ type reader struct {
 	statistics object
 	partitions []partition
 	values     object // partitionValues; its keys are physical names
-	shapes     shapes
+
+	plainShapes, escapedShapes shapes // of statistics by themselves, and inside an action
 
 	row     int
 	visit   uint64  // number of the current object, to notice keys that occur twice
@@ -159,14 +160,12 @@ func (r *reader) forget(partition bool) {
 // statisticsText parses the text of an add's statistics into the current row. A text that isn't a single JSON object, or is
 // longer than the limit, counts as missing.
 func (r *reader) statisticsText(text []byte) {
-	if len(text) > r.limit || r.familiar(text) {
+	if len(text) > r.limit {
 		return
 	}
 	if end := r.statisticsAt(text, jsonscan.Space(text, 0), jsonscan.Plain); end < 0 || jsonscan.Space(text, end) != len(text) {
 		r.forget(false)
-		return
 	}
-	r.learn(text)
 }
 
 // statisticsString parses statistics inside an action, as a string whose opening quote is at i.
@@ -197,19 +196,16 @@ func (r *reader) statisticsString(s []byte, i int) int {
 
 // statisticsAt parses statistics that start at i.
 func (r *reader) statisticsAt(s []byte, i int, quote byte) int {
+	if n := r.familiar(s[i:], quote); n > 0 {
+		return i + n
+	}
 	r.visit++
 	r.broken = [3]bool{}
 	var times [4]int // how often each key occurred
 	end := r.statistics.read(s, i, quote, jsonscan.MaxDepth, func(id, i int) int {
 		times[id]++
 		if id == numRecordsKey {
-			end := jsonscan.SkipValue(s, i, quote, jsonscan.MaxDepth-1)
-			if end >= 0 {
-				if n, ok := parseInt(s[i:end]); ok && n >= 0 {
-					r.records[r.row] = n
-				}
-			}
-			return end
+			return r.recordsAt(s, i, quote)
 		}
 		if jsonscan.At(s, i) == '{' {
 			return r.fieldsAt(&r.root, side(id), s, i, quote, jsonscan.MaxDepth-1)
@@ -227,6 +223,23 @@ func (r *reader) statisticsAt(s []byte, i int, quote byte) int {
 	r.dropDotted()
 	if end >= 0 && fromFooter(s, i, quote) {
 		r.dropFooter()
+	}
+	if end >= 0 {
+		r.learn(s[i:end], quote)
+	}
+	return end
+}
+
+// recordsAt parses the value of numRecords, which starts at i.
+func (r *reader) recordsAt(s []byte, i int, quote byte) int {
+	end := fewDigits(s, i)
+	if end == 0 {
+		end = jsonscan.SkipValue(s, i, quote, jsonscan.MaxDepth-1)
+	}
+	if end >= 0 {
+		if n, ok := parseInt(s[i:end]); ok && n >= 0 {
+			r.records[r.row] = n
+		}
 	}
 	return end
 }
