@@ -30,11 +30,12 @@ const (
 )
 
 // A tagTable describes each tag: the length of the element, the part of the copy offset that the tag contains, and a mask for
-// the part in the four bytes after the tag. For a literal, the offset is its length. Long literals have the length 0xff, which no
-// copy has.
+// the part in the four bytes after the tag. For a literal, the offset is its length. Long literals and copies with
+// an offset of four bytes have the length 0xff, which leaves them to next.
 type tagTable struct {
 	mask   [256]uint32
 	offset [256]uint32
+	usual  [256]uint32 // the length if it is at most 32, or else a number above all offsets
 	length [256]uint8
 }
 
@@ -52,9 +53,12 @@ var tags = func() (t tagTable) {
 		case copy2:
 			t.mask[tag] = 0xffff
 		case copy4:
-			t.mask[tag] = 0xffffffff
+			length = 0xff
 		}
-		t.length[tag] = uint8(length)
+		t.length[tag], t.usual[tag] = uint8(length), uint32(length)
+		if length > 32 {
+			t.usual[tag] = math.MaxUint32
+		}
 	}
 	return t
 }()
