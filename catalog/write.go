@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/sink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -32,6 +33,16 @@ func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 		return err
 	}
 	return s.storage.Put(ctx, name, data)
+}
+
+// Create implements [logstore.Creator]. The file is streamed if the table's folder can stream. Commits are kept in memory, because
+// only PutIfAbsent may write them.
+func (s *Store) Create(ctx context.Context, name string) (logstore.Upload, error) {
+	c, streams := s.storage.(logstore.Creator)
+	if _, isCommit := versionOf(name); isCommit || !streams {
+		return sink.InMemory(ctx, s, name)
+	}
+	return c.Create(ctx, name)
 }
 
 // Delete implements [logstore.Store]. It never deletes a commit: cleaning the log is up to the catalog.
