@@ -25,8 +25,9 @@ type CommitOptions struct {
 	Options // of the checks
 
 	// Budget is how long a transaction keeps trying while it loses races to transactions that don't conflict with it,
-	// because it is then only queueing. For a blind append, Budget also covers failures of the store. 0 means one
-	// minute. If Budget is negative, Retries limits the attempts, whatever they fail by.
+	// or while the store is too busy to write ([logstore.ErrNotWritten]), because it is then only queueing. For a blind
+	// append, Budget also covers other failures of the store. 0 means one minute.
+	// If Budget is negative, Retries limits the attempts, whatever they fail by.
 	Budget time.Duration
 	// Retries is how many times in a row a transaction that reads is retried after the store failed; 0 means 3,
 	// negative means never.
@@ -629,12 +630,16 @@ func passing(err error) bool {
 func (u *unit) pause(ctx context.Context, cause error) error {
 	elapsed, budget := u.c.o.Clock.Now().Sub(u.begun), u.c.o.Budget
 	ceiling, lost := u.ceilingAfter(cause)
+	queueing := lost || errors.Is(cause, logstore.ErrNotWritten)
 	u.failures++
-	if lost && budget > 0 {
+	if queueing && budget > 0 {
 		u.failures = 0
 	}
-	patient := budget > 0 && (lost || u.blind())
+	patient := budget > 0 && (queueing || u.blind())
 	if patient && elapsed >= budget || !patient && u.failures > u.c.o.Retries {
+		if u.open && errors.Is(cause, logstore.ErrNotWritten) { // true of the last attempt, but not of an earlier one
+			cause = fmt.Errorf("the last attempt: %v", cause)
+		}
 		return &RetriesExhaustedError{Attempts: u.attempts, Elapsed: elapsed, Version: nextOf(u.members), Err: cause}
 	}
 	d := time.Duration(u.c.o.Random() * float64(ceiling))

@@ -116,3 +116,18 @@ func TestAnOverloadedCatalogWritesNothing(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// If an answer was lost before the catalog became overloaded, the commit may still be accepted. Callers that repeat a transaction after
+// ErrNotWritten would write it twice.
+func TestUnknownOutcomeNeverMatchesNotWritten(t *testing.T) {
+	store := newManaged(t, &storetest.Mem{})
+	next := logstore.ErrOutcomeUnknown
+	store.Propose = func(int64) (arrives bool, answer error) {
+		answer, next = next, logstore.ErrNotWritten
+		return false, answer
+	}
+	_, err := newCommitter(t, store, CommitOptions{Budget: -1, Clock: fixedClock{time.UnixMilli(1)}}).Commit(t.Context(), readTxn(t, store, add("a")))
+	if !errors.Is(err, ErrOutcomeUnknown) || errors.Is(err, logstore.ErrNotWritten) {
+		t.Errorf("%v", err)
+	}
+}
