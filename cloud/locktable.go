@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
@@ -57,6 +60,12 @@ func WithLockTable(ctx context.Context, store *Store, lock LockTable) (*Store, e
 		c.Credentials = lock.Credentials
 	}
 	client := dynamodb.NewFromConfig(c, func(o *dynamodb.Options) {
+		// By default, the library waits for seconds while other writers wait for an unfinished commit. It also stops repeating
+		// requests after many failures, and then hides their cause.
+		o.Retryer = retry.NewStandard(func(o *retry.StandardOptions) {
+			o.RateLimiter = ratelimit.None
+			o.Backoff = retry.BackoffDelayerFunc(func(int, error) (time.Duration, error) { return rand.N(100 * time.Millisecond), nil })
+		})
 		if lock.Endpoint != "" {
 			o.BaseEndpoint = &lock.Endpoint
 		}

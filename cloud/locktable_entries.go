@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -79,11 +81,28 @@ func (t *locks) parse(item map[string]types.AttributeValue) (*lock, error) {
 	return l, nil
 }
 
+// errThrottled reports that DynamoDB has refused a request for lack of capacity.
+var errThrottled = errors.New("requests are throttled: switch the table to on-demand capacity")
+
+// failed converts the error of a request. The result matches errLater if the request may succeed later.
+func (t *locks) failed(err error) error {
+	code := s3Code(err)
+	switch _, throttled := retry.DefaultThrottleErrorCodes[code]; {
+	case throttled, s3Status(err) == http.StatusTooManyRequests:
+		err = fmt.Errorf("%w: %w: %w", errLater, errThrottled, err)
+	case code == "AccessDeniedException", code == "ExpiredTokenException", code == "UnrecognizedClientException":
+		err = fmt.Errorf("%w: %w", logstore.ErrDenied, err)
+	case retry.IsErrorRetryables(retry.DefaultRetryables).IsErrorRetryable(err).Bool(), errors.Is(err, io.ErrUnexpectedEOF):
+		err = fmt.Errorf("%w: %w", errLater, err)
+	}
+	return fmt.Errorf("cloud: lock table %s: %w", t.table, err)
+}
+
 // get returns the entry of a version, or nil.
 func (t *locks) get(ctx context.Context, version int64) (*lock, error) {
 	got, err := t.client.GetItem(ctx, &dynamodb.GetItemInput{TableName: &t.table, Key: t.key(version), ConsistentRead: aws.Bool(true)})
 	if err != nil {
-		return nil, fmt.Errorf("cloud: lock table %s: %w", t.table, err)
+		return nil, t.failed(err)
 	}
 	return t.parse(got.Item)
 }
@@ -97,7 +116,7 @@ func (t *locks) newest(ctx context.Context) (*lock, error) {
 		ExpressionAttributeValues: map[string]types.AttributeValue{":path": text(t.path)},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cloud: lock table %s: %w", t.table, err)
+		return nil, t.failed(err)
 	}
 	if len(got.Items) == 0 {
 		return nil, nil
@@ -150,7 +169,7 @@ func (t *locks) create(ctx context.Context, l lock) (*lock, error) {
 	case open:
 		return nil, fmt.Errorf("cloud: lock table %s: %w: %w", t.table, logstore.ErrOutcomeUnknown, err)
 	}
-	return nil, fmt.Errorf("cloud: lock table %s: %w", t.table, err)
+	return nil, t.failed(err)
 }
 
 // finish marks an entry as complete. It does nothing if the entry is gone, or belongs to another commit.
@@ -167,7 +186,7 @@ func (t *locks) finish(ctx context.Context, l lock) error {
 	})
 	var other *types.ConditionalCheckFailedException
 	if err != nil && !errors.As(err, &other) {
-		return fmt.Errorf("cloud: lock table %s: %w", t.table, err)
+		return t.failed(err)
 	}
 	return nil
 }

@@ -74,11 +74,14 @@ func (s *lockedStore) commit(ctx context.Context, version int64, data []byte) er
 	})
 	steps.Go(func() error { return s.free(stepsCtx, version) })
 	if err := steps.Wait(); err != nil {
-		return err
+		return notWritten(err)
 	}
 	holder, err := s.locks.create(ctx, own)
-	if err != nil {
+	if errors.Is(err, logstore.ErrOutcomeUnknown) {
 		return err
+	}
+	if err != nil {
+		return notWritten(err)
 	}
 	if holder.temp != own.temp {
 		return s.lost(ctx, *holder)
@@ -94,7 +97,7 @@ func (s *lockedStore) commit(ctx context.Context, version int64, data []byte) er
 func settle(ctx context.Context, put func() error) error {
 	_, err := while(ctx, logstore.ErrOutcomeUnknown, 50*time.Millisecond, 5, func() (struct{}, error) { return struct{}{}, put() })
 	if errors.Is(err, logstore.ErrOutcomeUnknown) {
-		return errors.New(err.Error())
+		return fmt.Errorf("%w: %v", errLater, err)
 	}
 	return err
 }
@@ -233,7 +236,8 @@ const grace = 100 * time.Millisecond
 
 // newest returns the newest version that has an entry, or -1. It recovers the commit of that version if necessary.
 func (s *lockedStore) newest(ctx context.Context) (int64, error) {
-	l, err := s.locks.newest(ctx)
+	// Readers have no budget as commits do, so they wait here for about half a minute.
+	l, err := while(ctx, errThrottled, 50*time.Millisecond, 32, func() (*lock, error) { return s.locks.newest(ctx) })
 	if err != nil || l == nil {
 		return -1, err
 	}

@@ -43,11 +43,15 @@ func lockedTables(t *testing.T) func(t *testing.T) *lockedTable {
 	s3 := servers[0].start(t)
 	var create sync.Once
 	return func(t *testing.T) *lockedTable {
-		l := &lockedTable{t: t, folder: fmt.Sprintf("tables/%d/t", folders.Add(1)), s3: s3, locks: locks}
-		l.plain = servers[0].at(t, s3, l.folder)
+		l := newLockedTable(t, s3, locks)
 		create.Do(func() { createLocks(t, l.open().locks.client) })
 		return l
 	}
+}
+
+func newLockedTable(t *testing.T, s3, locks *url.URL) *lockedTable {
+	folder := fmt.Sprintf("tables/%d/t", folders.Add(1))
+	return &lockedTable{t: t, folder: folder, s3: s3, locks: locks, plain: servers[0].at(t, s3, folder)}
 }
 
 // createLocks creates the table in DynamoDB as Spark would.
@@ -374,14 +378,24 @@ func TestLockedHistoriesAreLinearizable(t *testing.T) {
 	table := lockedTables(t)
 	for round := range uint64(2) {
 		l := table(t)
-		_, open := lockFaults(t, l, *seed+round, 0.1, late, lostBefore, lostAfter, unavailable, throttled, failedAfter, truncated, duplicated)
+		_, open := lockFaults(t, l, *seed+round, 0.1, allFaults...)
 		checkLinearizable(t, open(), *seed+round, func(i int) string { return deltalog.CommitName(int64(i)) })
 	}
 }
 
 func TestLockedCommittersBehindFaults(t *testing.T) {
-	l := lockedTables(t)(t)
-	ps, open := lockFaults(t, l, *seed, *share, late, lostBefore, lostAfter, unavailable, throttled, failedAfter, truncated, duplicated)
+	t.Run("moto", func(t *testing.T) { lockedTables(t)(t).race() })
+	t.Run("fake", func(t *testing.T) { // moto is too slow for many committers
+		credentials(t)
+		locks := httptest.NewServer(&fakeLocks{items: map[string]fakeItem{}})
+		t.Cleanup(locks.Close)
+		newLockedTable(t, servers[0].start(t), &url.URL{Scheme: "http", Host: locks.Listener.Addr().String()}).race()
+	})
+}
+
+func (l *lockedTable) race() {
+	t := l.t
+	ps, open := lockFaults(t, l, *seed, *share, allFaults...)
 	race(t, l.plain, open, func() (faults, requests int64) {
 		for _, p := range ps {
 			met, of := p.count()

@@ -31,6 +31,8 @@ const (
 	numberOfFaults = int(duplicated) + 1
 )
 
+var allFaults = []fault{late, lostBefore, lostAfter, unavailable, throttled, failedAfter, truncated, duplicated}
+
 // A proxy applies faults to a share of the requests to a server. A seed determines which.
 type proxy struct {
 	server *url.URL
