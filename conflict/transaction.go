@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -178,6 +179,9 @@ func (t *Transaction) validate() error {
 		case *action.Metadata:
 			metadata++
 		case *action.Txn:
+			if !utf8.ValidString(a.AppID) { // the log would hold another id, so a repeated batch would be committed again
+				return invalid("application id %q isn't UTF-8", a.AppID)
+			}
 			if apps[a.AppID] {
 				return invalid("application id %q is updated twice", a.AppID)
 			}
