@@ -127,6 +127,13 @@ func holds(t *testing.T, s logstore.Store, version int64, id string) bool {
 	return strings.Contains(string(data), `"txnId":"`+id+`"`)
 }
 
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func wantError(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {

@@ -167,3 +167,43 @@ func TestCommitTakesTwoRequests(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 }
+
+// Each mode gives the answer that it gives on a plain store. Only the rows show that the ids 1 and 9 don't include 5.
+func TestModesWithUnpublishedWinners(t *testing.T) {
+	for _, tt := range []struct {
+		mode   conflict.Mode
+		theirs []int64
+		want   error
+	}{
+		{conflict.Off, []int64{100}, conflict.ErrConflict},
+		{conflict.Stats, []int64{100}, nil},
+		{conflict.Stats, []int64{1, 9}, conflict.ErrConflict},
+		{conflict.Exact, []int64{1, 9}, nil},
+		{conflict.Exact, []int64{1, 5, 9}, conflict.ErrConflict},
+	} {
+		t.Run(fmt.Sprint(tt.mode, tt.theirs), func(t *testing.T) {
+			server := ucserver.New(t)
+			registered, folder := newTable(t, server)
+			registered.Commit(strings.Replace(metadata0, `"configuration":{`, `"configuration":{"delta.isolationLevel":"Serializable",`, 1))
+			log := deltalog.Open(open(t, client(t, server, ClientOptions{}), folder), deltalog.Options{})
+			c, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{Options: conflict.Options{Mode: tt.mode}})
+			check(t, err)
+			txn, err := c.Begin(ctx)
+			check(t, err)
+			txn.Reads = []conflict.Read{{SQL: "id = 5"}}
+			txn.Actions = []action.Action{&action.Add{Path: "ours", PartitionValues: map[string]*string{}, Size: 1, DataChange: true, Stats: `{"numRecords":1}`}}
+
+			stalled := open(t, client(t, server, ClientOptions{}), folder)
+			winner := liveTable(t, stalled)
+			defer winner.Close()
+			stalled.publisher.turn <- struct{}{}
+			defer func() { <-stalled.publisher.turn }()
+			_, err = winner.Append(ctx, batchOf(t, tt.theirs...))
+			check(t, err)
+			wantVersions(t, folder, 0)
+
+			_, err = c.Commit(ctx, txn)
+			wantError(t, err, tt.want)
+		})
+	}
+}
