@@ -216,7 +216,7 @@ func (b *hdfsBackend) publish(ctx context.Context, temp, key string, size int64,
 	switch {
 	case dropErr != nil || !existed:
 		return fmt.Errorf("%w: %w", logstore.ErrOutcomeUnknown, err)
-	case ifAbsent && statErr == nil:
+	case ifAbsent && (statErr == nil || errors.Is(statErr, errLater) && exception(err) == "FileAlreadyExistsException"):
 		return fmt.Errorf("%w: %w", logstore.ErrExists, err)
 	}
 	return notWritten(err)

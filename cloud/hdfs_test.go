@@ -17,19 +17,25 @@ func TestLostRenames(t *testing.T) {
 		exists  bool
 		arrives bool // the rename takes effect before its response is lost
 		lost    int  // how many responses are lost
+		blind   bool // the request for the status of the file fails
 		want    error
 	}{
-		"of the file that now exists":        {arrives: true, lost: 1},
-		"all responses":                      {arrives: true, lost: 100},
-		"requests":                           {lost: 2},
-		"all requests":                       {lost: 100, want: logstore.ErrNotWritten},
-		"another writer was first":           {exists: true, arrives: true, lost: 1, want: logstore.ErrExists},
-		"another writer was first, for good": {exists: true, lost: 100, want: logstore.ErrExists},
+		"of the file that now exists":         {arrives: true, lost: 1},
+		"all responses":                       {arrives: true, lost: 100},
+		"requests":                            {lost: 2},
+		"all requests":                        {lost: 100, want: logstore.ErrNotWritten},
+		"another writer was first":            {exists: true, arrives: true, lost: 1, want: logstore.ErrExists},
+		"another writer was first, for good":  {exists: true, lost: 100, want: logstore.ErrExists},
+		"another writer was first, no status": {exists: true, blind: true, want: logstore.ErrExists},
 	} {
 		t.Run(name, func(t *testing.T) {
 			hdfs := &fakeHDFS{files: map[string]*fakeFile{}}
 			lost := 0
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if tt.blind && strings.HasSuffix(r.URL.Path, "/1.json") {
+					w.WriteHeader(http.StatusServiceUnavailable)
+					return
+				}
 				if r.URL.Query().Get("op") != "RENAME" || lost == tt.lost {
 					hdfs.ServeHTTP(w, r)
 					return
