@@ -220,7 +220,7 @@ func (w *writer) writeClassic(ctx context.Context) error {
 		if err := f.append(a); err != nil {
 			return err
 		}
-		if len(f.pending) == w.o.RowGroupRows {
+		if f.rows == w.o.RowGroupRows {
 			at = (at + 1) % len(w.files)
 		}
 	}
@@ -519,9 +519,16 @@ type fileWriter struct {
 	parquet *pqarrow.FileWriter
 	builder *array.RecordBuilder // nil when released
 	column  map[string]*array.StructBuilder
-	pending []action.Action // of the next row group
-	total   int64           // rows
+	total   int64 // rows of the file
+
+	// The next row group:
+	rows    int
+	adds    bool            // its rows are adds
+	pending []action.Action // its last rows; the builder has the others
 }
+
+// batchRows is how many actions wait for the builder. If a whole row group waited, it would be in memory twice.
+const batchRows = 1 << 10
 
 // discard releases what the writer holds, and drops an incomplete file.
 func (f *fileWriter) discard() {
@@ -537,13 +544,17 @@ func (f *fileWriter) append(a action.Action) error {
 	if f.column[a.Name()] == nil {
 		return fmt.Errorf("a checkpoint holds no action %s", a.Name())
 	}
-	if n := len(f.pending); n > 0 && (n == f.w.o.RowGroupRows || isAdd(a) != isAdd(f.pending[0])) {
+	if f.rows == f.w.o.RowGroupRows || isAdd(a) != f.adds {
 		if err := f.endRowGroup(); err != nil {
 			return err
 		}
 	}
-	f.pending = append(f.pending, a)
+	f.pending, f.adds = append(f.pending, a), isAdd(a)
+	f.rows++
 	f.total++
+	if len(f.pending) == batchRows {
+		return f.endBatch()
+	}
 	return nil
 }
 
@@ -553,11 +564,31 @@ func isAdd(a action.Action) bool {
 }
 
 func (f *fileWriter) endRowGroup() error {
+	if err := f.endBatch(); err != nil || f.rows == 0 {
+		return err
+	}
+	for _, b := range f.column {
+		if b.Len() == 0 {
+			b.Resize(f.rows) // AppendNulls would reserve up to twice as much
+		}
+		b.AppendNulls(f.rows - b.Len())
+	}
+	f.rows = 0
+	group := f.builder.NewRecordBatch()
+	defer group.Release()
+	if err := f.parquet.Write(group); err != nil {
+		return err
+	}
+	return f.sink.Err
+}
+
+// endBatch moves the pending actions to the builder.
+func (f *fileWriter) endBatch() error {
 	if len(f.pending) == 0 {
 		return nil
 	}
 	var facts *colstats.Batch // facts from the partition values of adds
-	if tree := f.w.tree; tree != nil && isAdd(f.pending[0]) {
+	if tree := f.w.tree; tree != nil && f.adds {
 		var err error
 		facts, err = tree.facts(f.pending, colstats.Options{Allocator: f.w.o.Allocator, Zone: f.w.o.Zone})
 		if err != nil {
@@ -565,13 +596,13 @@ func (f *fileWriter) endRowGroup() error {
 		}
 		defer facts.Release()
 	}
+	if f.adds {
+		f.reserve()
+	}
+	first := f.rows - len(f.pending)
 	for i, a := range f.pending {
-		for name, b := range f.column {
-			if name != a.Name() {
-				b.AppendNull()
-			}
-		}
 		b := f.column[a.Name()]
+		b.AppendNulls(first + i - b.Len()) // rows of other kinds of actions
 		b.Append(true)
 		r := row{b: b}
 		switch a := a.(type) {
@@ -593,10 +624,32 @@ func (f *fileWriter) endRowGroup() error {
 	}
 	clear(f.pending)
 	f.pending = f.pending[:0]
-	rec := f.builder.NewRecordBatch()
-	defer rec.Release()
-	if err := f.parquet.Write(rec); err != nil {
-		return err
-	}
-	return f.sink.Err
+	return nil
 }
+
+// reserve makes room for the pending adds, and for the rest of the row group if more adds may follow. Buffers that grow by
+// themselves leave as much garbage as they hold.
+func (f *fileWriter) reserve() {
+	b, rows := f.column["add"], len(f.pending)
+	if rows == batchRows {
+		rows = f.w.o.RowGroupRows - b.Len()
+	}
+	if b.Len() == 0 {
+		b.Resize(rows)
+	}
+	i, ok := b.Type().(*arrow.StructType).FieldIdx("stats")
+	if !ok {
+		return
+	}
+	size := 0
+	for _, a := range f.pending {
+		size += len(a.(*action.Add).Stats)
+	}
+	if texts := b.FieldBuilder(i).(*array.StringBuilder); texts.DataCap()-texts.DataLen() < size {
+		estimate := int64(size) * int64(rows) / int64(len(f.pending)) * 17 / 16
+		texts.ReserveData(max(size, int(min(estimate, maxReserved))))
+	}
+}
+
+// maxReserved limits the bytes that are reserved for statistics that may never come.
+const maxReserved = 64 << 20

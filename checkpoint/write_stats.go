@@ -25,7 +25,8 @@ import (
 // typed leaf can't hold a value exactly, it is null: missing, not wrong.
 type statsTree struct {
 	root       *statsNode
-	rows       int // rows appended so far
+	rows       int    // rows appended so far
+	text       []byte // of the current row
 	partitions []*schema.Column
 
 	layout *colstats.Layout // of partitions
@@ -130,7 +131,8 @@ func (n *statsNode) arrowType() arrow.DataType {
 
 // append adds a row for the text of statistics. The row is null if the text is empty or isn't a JSON object.
 func (t *statsTree) append(b *array.StructBuilder, text string) {
-	data, err := jsonscan.Text([]byte(text))
+	t.text = append(t.text[:0], text...)
+	data, err := jsonscan.Text(t.text)
 	if err != nil || data[0] != '{' {
 		b.AppendNull()
 		return

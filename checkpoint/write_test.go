@@ -17,6 +17,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/compress"
 	"github.com/apache/arrow-go/v18/parquet/file"
@@ -617,5 +618,59 @@ func TestIfAbsentLeavesCheckpointsAlone(t *testing.T) {
 		if err != nil || !strings.HasPrefix(string(hint), `{"version":20,`) {
 			t.Errorf("_last_checkpoint is %s, %v", hint, err)
 		}
+	}
+}
+
+// peakAllocator records how many bytes were in use at most.
+type peakAllocator struct {
+	*memory.CheckedAllocator
+	peak int
+}
+
+func (a *peakAllocator) Allocate(size int) []byte {
+	a.peak = max(a.peak, a.CurrentAlloc()+size)
+	return a.CheckedAllocator.Allocate(size)
+}
+
+// A row group of several batches is held once, and is read back as it was written.
+func TestWriterHoldsARowGroupOnce(t *testing.T) {
+	const files, statsBytes = 2100, 2100
+	want := &content{
+		Protocol: &action.Protocol{MinReaderVersion: 1, MinWriterVersion: 2},
+		Metadata: &action.Metadata{ID: "x", SchemaString: `{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,"metadata":{}}]}`},
+		Txns:     map[string]*action.Txn{},
+	}
+	table, err := schema.Parse(want.Metadata.SchemaString, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := &checkpoint.State{Protocol: want.Protocol, Metadata: want.Metadata, Table: table}
+	for i := range files {
+		name := fmt.Sprint(i)
+		want.Txns[name] = &action.Txn{AppID: name, Version: int64(i)}
+		state.Others = append(state.Others, want.Txns[name])
+		want.Adds = append(want.Adds, &action.Add{
+			Path: name, PartitionValues: map[string]*string{}, Stats: fmt.Sprintf(`{"numRecords":%*d}`, statsBytes, i),
+		})
+	}
+	state.Adds = each(want.Adds)
+	store, mem := &storetest.Mem{}, &peakAllocator{CheckedAllocator: arrowtest.Allocator(t)}
+	if _, err := checkpoint.Write(t.Context(), store, state, checkpoint.WriteOptions{Allocator: mem, RowGroupRows: files}); err != nil {
+		t.Fatal(err)
+	}
+	if mem.peak > files*statsBytes*3/2 {
+		t.Errorf("%d bytes of Arrow buffers for %d bytes of statistics", mem.peak, files*statsBytes)
+	}
+	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	got := contentOf(t, s)
+	if !slices.EqualFunc(got.Adds, want.Adds, func(a, b *action.Add) bool { return a.Path == b.Path && a.Stats == b.Stats }) {
+		t.Error("the adds differ")
+	}
+	if !maps.EqualFunc(got.Txns, want.Txns, func(a, b *action.Txn) bool { return a.Version == b.Version }) {
+		t.Error("the txn actions differ")
 	}
 }

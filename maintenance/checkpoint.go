@@ -52,7 +52,7 @@ type Written struct {
 // without [logstore.Creator] needs memory for a whole file: for all of a classic checkpoint, or for 131,072 files of one by the
 // policy v2.
 func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*Written, error) {
-	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version})
+	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, LowMemory: true})
 	if err != nil {
 		return nil, fmt.Errorf("maintenance: %w", err)
 	}
