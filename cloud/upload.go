@@ -9,8 +9,8 @@ import (
 )
 
 // partSize is the size of the parts in which large files are written, except for the last one. S3 accepts 10,000 parts of at
-// least 5 MiB.
-const partSize = 8 << 20
+// least 5 MiB. An upload holds two parts.
+const partSize = 5 << 20
 
 // parts is an object that is being written in parts, one after the other. It appears in the bucket as a whole.
 type parts interface {
@@ -71,6 +71,9 @@ func (u *upload) Write(p []byte) (int, error) {
 				continue
 			}
 			n = min(n, partSize-len(u.buffer))
+		}
+		if size := len(u.buffer) + n; u.begin != nil && size > cap(u.buffer) { // append would grow beyond a part
+			u.buffer = append(make([]byte, 0, min(2*size, partSize)), u.buffer...)
 		}
 		u.buffer = append(u.buffer, p[written:written+n]...)
 		written += n

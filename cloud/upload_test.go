@@ -25,6 +25,9 @@ func TestFilesInParts(t *testing.T) {
 				}
 				data = data[n:]
 			}
+			if p, ok := u.(*upload); ok && p.begin != nil && p.Held() > partSize+1<<10 {
+				t.Errorf("%d bytes are held for a part and a few bytes", p.Held())
+			}
 			return u.(logstore.AbsentUpload)
 		}
 		first, second := random(partSize+1), random(partSize+2)
