@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -25,4 +26,14 @@ func TestPathsLeadToTheirFiles(t *testing.T) {
 			check(t, name)
 		}
 	})
+}
+
+func TestLongColumnNameWithAShortValueIsRefused(t *testing.T) {
+	column := strings.Repeat("p", 250)
+	table := tableOf(t, "id:int,"+column+":string", []string{column}, nil)
+	store, _ := newStore(t)
+	_, err := table.Write(t.Context(), store, Options{}, seq(batchOf(t, table.ArrowSchema(), `[{"`+column+`": "short"}]`)))
+	if e, ok := errors.AsType[*RowError](err); !ok || e.Row != 0 || e.Column != column {
+		t.Errorf("got %v", err)
+	}
 }
