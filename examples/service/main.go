@@ -6,6 +6,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -111,7 +113,7 @@ func (s *service) put(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, "committed")
 	case errors.Is(err, conflict.ErrAlreadyCommitted):
 		fmt.Fprintln(w, "already committed")
-	case errors.As(err, &bad):
+	case errors.As(err, &bad), errors.Is(err, conflict.ErrTransaction):
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	default:
 		log.Printf("%s: %v", r.URL.Path, err)
@@ -138,11 +140,20 @@ func parse(body io.Reader) (arrow.RecordBatch, error) {
 	lines := bufio.NewScanner(body)
 	lines.Buffer(nil, maxBody)
 	for n := 1; lines.Scan(); n++ {
-		if !json.Valid(lines.Bytes()) {
-			return nil, fmt.Errorf("line %d is not a JSON object", n)
+		var event map[string]json.RawMessage
+		if !utf8.Valid(lines.Bytes()) || json.Unmarshal(lines.Bytes(), &event) != nil {
+			return nil, cmp.Or(lines.Err(), fmt.Errorf("line %d is not a JSON object in UTF-8", n))
 		}
-		if err := rows.UnmarshalJSON(lines.Bytes()); err != nil {
-			return nil, fmt.Errorf("line %d: %w", n, err)
+		for name := range event {
+			if !events.HasField(name) { // its value would be lost
+				return nil, fmt.Errorf("line %d, column %s: the table has no such column", n, name)
+			}
+		}
+		for i, column := range rows.Fields() {
+			name := events.Field(i).Name
+			if err := column.UnmarshalJSON([]byte("[" + cmp.Or(string(event[name]), "null") + "]")); err != nil {
+				return nil, fmt.Errorf("line %d, column %s: %w", n, name, err)
+			}
 		}
 	}
 	return rows.NewRecordBatch(), lines.Err()

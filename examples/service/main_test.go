@@ -3,14 +3,20 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/testing/crash"
 	"github.com/deltaskip/deltaskip/internal/testing/servicetest"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // asProgram makes the test binary run the service.
@@ -52,4 +58,34 @@ func runAndKill(program *exec.Cmd, dir string, n int) error {
 		err = fmt.Errorf("the service ended with status %d: %s", r.Status, r.Stderr)
 	}
 	return err
+}
+
+func TestBadEventsAreRefusedByRowAndColumn(t *testing.T) {
+	table, err := deltaskip.Create(t.Context(), &storetest.Mem{}, events, definition.Options{}, deltaskip.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	s := &service{table: table, rows: &deltaskip.Collector{Table: table, MaxRows: 1}}
+	for _, tt := range []struct{ source, batch, line, want string }{
+		{"s", "1", `{"value": 1}`, "row 1, column id: the value is NULL"},
+		{"s", "1", `{"id": "b", "value": true}`, "line 2, column value: "},
+		{"s", "1", `{"id": "b", "time": "noon"}`, "line 2, column time: "},
+		{"s", "1", `{"id": "b", "valeu": 1}`, "line 2, column valeu: the table has no such column"},
+		{"s", "1", `{"id": "b"`, "line 2 is not a JSON object"},
+		{"s", "1", "{\"id\": \"\xff\"}", "line 2 is not a JSON object in UTF-8"},
+		{"s", "1", `{"id": "` + strings.Repeat("b", maxBody), "too large"},
+		{"s", "first", "", "the number of the batch"},
+		{"\xff", "1", "", "UTF-8"},
+	} {
+		r, w := httptest.NewRequest("PUT", "/", strings.NewReader(`{"id": "a"}`+"\n"+tt.line)), httptest.NewRecorder()
+		r.SetPathValue("source", tt.source)
+		r.SetPathValue("batch", tt.batch)
+		if s.put(w, r); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), tt.want) {
+			t.Errorf("got %d %s, want %s", w.Code, w.Body, tt.want)
+		}
+	}
+	if v := table.Head().Version; v != 0 {
+		t.Errorf("the table is at version %d", v)
+	}
 }
