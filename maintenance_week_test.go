@@ -2,8 +2,13 @@ package deltaskip
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +16,9 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/servicetest"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -33,107 +41,213 @@ func (s *timedStore) Put(ctx context.Context, name string, data []byte) error {
 	return err
 }
 
-// A table that nothing but this package looks after is as good after a week of commits as on its third day, when the
-// first versions have expired. There is a commit every ten minutes, or every minute if all cases run. DELTASKIP_WEEK=1s asks for one
-// a second.
+const (
+	oneDay    = 24 * time.Hour
+	weekFiles = 50 // in the table at any time
+)
+
+// A table that nothing but this package looks after is as good after a week of commits as on its first day. Its log stops growing
+// on the third day, when the first versions have expired. There is a commit every ten minutes, or every two if all cases run.
+//
+// DELTASKIP_WEEK sets another pause, such as 1s, and lets Spark read the table if spark/setup.sh has installed it.
 func TestWeekOfCommits(t *testing.T) {
-	pause := 10 * time.Minute
+	pause, interval := 10*time.Minute, 10
 	if allcases.Wanted() {
-		pause = time.Minute
+		pause = 2 * time.Minute
 	}
-	if text := os.Getenv("DELTASKIP_WEEK"); text != "" {
+	asked := os.Getenv("DELTASKIP_WEEK")
+	if asked != "" {
 		var err error
-		if pause, err = time.ParseDuration(text); err != nil {
+		if pause, err = time.ParseDuration(asked); err != nil {
 			t.Fatal(err)
 		}
 	}
-	const day = 24 * time.Hour
-	synctest.Test(t, func(t *testing.T) {
-		store := &timedStore{}
-		create(t, store, "x")
-		table := open(t, store, Options{OnError: func(err error) { t.Error(err) }})
-		txn, err := table.Begin(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := *table.Head().Metadata
-		m.Configuration = map[string]string{"delta.logRetentionDuration": "interval 1 day", "delta.deletedFileRetentionDuration": "interval 1 hour"}
-		txn.Actions = append(txn.Actions, &m)
-		if _, err := table.Commit(t.Context(), txn); err != nil {
-			t.Fatal(err)
-		}
-		var live []*action.Add
-		var third, last health
-		for today := 1; today <= 7; today++ {
-			for range day / pause {
-				time.Sleep(pause)
-				txn, err := table.Begin(t.Context())
-				if err != nil {
-					t.Fatal(err)
-				}
-				live = append(live, file(len(live)))
-				txn.Actions = append(txn.Actions, live[len(live)-1])
-				if len(live) > 50 {
-					txn.Actions = append(txn.Actions, File{Add: live[0]}.Remove())
-					live = live[1:]
-				}
-				if _, err := table.Commit(t.Context(), txn); err != nil {
-					t.Fatal(err)
-				}
-			}
-			synctest.Wait()
-			last = examine(t, store)
-			if t.Logf("day %d: %+v", today, last); today == 3 {
-				third = last
-			}
-		}
-		perDay := int(day / pause)
-		if last.files > perDay*2*23/10+100 {
-			t.Errorf("%d files in the log, with %d commits a day", last.files, perDay)
-		}
-		if last.requests > 30 { // ten commits after the checkpoint, at most
-			t.Errorf("opening the table takes %d requests", last.requests)
-		}
-		if last.heap > third.heap+64<<20 { // committers remember that much
-			t.Errorf("%d bytes are in use, %d on the third day", last.heap, third.heap)
-		}
-	})
+	if pause < 10*time.Second {
+		interval = 100 // as docs/operating.md recommends: each checkpoint repeats the tombstones of an hour
+	}
+	w := &week{store: &timedStore{}, pause: pause, perDay: int(oneDay / pause), interval: interval, size: len(arrowtest.ParquetOf(t, 0))}
+	synctest.Test(t, w.play)
+
+	// The last day is retained. Its oldest version is the one that was the newest at midnight.
+	oldest := int64(1 + 6*w.perDay)
+	versions := []int64{oldest, oldest + int64(w.perDay/3+7), oldest + int64(w.perDay*2/3+18), w.newest}
+	for _, version := range versions {
+		checkWeekVersion(t, w.store, &version)
+	}
+	if _, _, err := w.store.Get(t.Context(), deltalog.CommitName(oldest-int64(interval)), 1<<20); !errors.Is(err, logstore.ErrNotFound) {
+		t.Errorf("an expired commit: %v", err)
+	}
+	if asked != "" {
+		w.readWithSpark(t, versions)
+	}
 }
 
-// health says what a table costs.
-type health struct {
-	files    int    // in the log
-	requests int64  // to open the table and read all of its files' actions
-	heap     uint64 // bytes, including the store
+// A week is a history in which each version adds a file and removes the oldest one. A file has one row, whose id is the version.
+type week struct {
+	store            *timedStore
+	pause            time.Duration
+	perDay, interval int // commits
+	size             int // bytes of each data file
+	newest           int64
 }
 
-func examine(t *testing.T, store *timedStore) (h health) {
+func (w *week) play(t *testing.T) {
+	create(t, w.store, "x")
+	table := open(t, w.store, Options{OnError: func(err error) { t.Error(err) }})
+	m := *table.Head().Metadata
+	m.Configuration = map[string]string{
+		"delta.logRetentionDuration": "interval 1 day", "delta.deletedFileRetentionDuration": "interval 1 hour",
+		"delta.checkpointInterval": fmt.Sprint(w.interval),
+	}
+	w.commit(t, table, &m, w.file(1))
+	var days []health
+	for range 7 {
+		w.advance(t, table, w.perDay)
+		days = append(days, examine(t, w.store))
+		t.Logf("day %d: %+v", len(days), days[len(days)-1])
+	}
+	first, third, last := days[0], days[2], days[6]
+	if last.files > w.perDay*2*23/10+100 || last.bytes > third.bytes*11/10 {
+		t.Errorf("the log has grown from %+v on the third day to %+v", third, last)
+	}
+	if last.checkpointBytes > first.checkpointBytes*11/10 {
+		t.Errorf("a checkpoint has %d bytes, and had %d on the first day", last.checkpointBytes, first.checkpointBytes)
+	}
+	allowed := first.requests
+	if w.perDay%w.interval != 0 { // days end at different distances from a checkpoint, and each commit since is read twice
+		allowed += int64(2 * w.interval)
+	}
+	if last.requests > allowed {
+		t.Errorf("opening the table takes %d requests, and took %d on the first day", last.requests, first.requests)
+	}
+	if last.heap > third.heap+64<<20 { // committers remember that much
+		t.Errorf("%d bytes are in use, %d on the third day", last.heap, third.heap)
+	}
+	w.advance(t, table, w.interval) // past the next clean-up, when the log has the least to spare
+}
+
+// advance makes n commits, and waits for the work in the background.
+func (w *week) advance(t *testing.T, table *Table, n int) {
+	for range n {
+		time.Sleep(w.pause)
+		actions := []action.Action{w.file(w.newest + 1)}
+		if old := w.newest + 1 - weekFiles; old > 0 {
+			actions = append(actions, File{Add: w.file(old)}.Remove())
+		}
+		w.commit(t, table, actions...)
+	}
+	synctest.Wait()
+}
+
+func (w *week) commit(t *testing.T, table *Table, actions ...action.Action) {
+	txn, err := table.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	txn.Actions = actions
+	committed, err := table.Commit(t.Context(), txn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.newest = committed.Version
+}
+
+func (w *week) file(id int64) *action.Add {
+	return &action.Add{
+		Path: weekPath(id), PartitionValues: map[string]*string{}, Size: int64(w.size), DataChange: true,
+		Stats: fmt.Sprintf(`{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`, id),
+	}
+}
+
+func weekPath(id int64) string { return fmt.Sprintf("part-%07d.parquet", id) }
+
+// weekIDs returns the rows of a version.
+func weekIDs(version int64) (ids []int64) {
+	for id := version - weekFiles + 1; id <= version; id++ {
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// checkWeekVersion opens a version, or the newest one, and checks its files.
+func checkWeekVersion(t *testing.T, store logstore.Store, version *int64) {
 	t.Helper()
-	for _, err := range store.List(t.Context(), deltalog.Dir, "") {
-		if err != nil {
-			t.Fatal(err)
-		}
-		h.files++
-	}
-	counted := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
-	s, err := deltalog.Open(counted, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{Version: version})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	n := 0
-	for _, err := range s.Adds(t.Context()) {
-		if n++; err != nil {
+	var paths []string
+	for add, err := range s.Adds(t.Context()) {
+		if err != nil {
 			t.Fatal(err)
 		}
+		paths = append(paths, add.Path)
 	}
-	if n != 50 {
-		t.Errorf("%d files in the table", n)
+	slices.Sort(paths)
+	if !slices.EqualFunc(paths, weekIDs(s.Version), func(path string, id int64) bool { return path == weekPath(id) }) {
+		t.Errorf("version %d has the files %v", s.Version, paths)
 	}
+}
+
+// health is what a table costs.
+type health struct {
+	files           int   // in the log
+	bytes           int64 // of the log
+	checkpointBytes int64 // of the newest checkpoint
+	requests        int64 // to open the table and read all of its files' actions
+	heap            int64 // bytes, including the store's index, but not the content of its files
+}
+
+func examine(t *testing.T, store *timedStore) (h health) {
+	t.Helper()
+	for e, err := range store.List(t.Context(), deltalog.Dir, "") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.files++
+		h.bytes += e.Size
+		if strings.HasSuffix(e.Name, ".checkpoint.parquet") {
+			h.checkpointBytes = e.Size
+		}
+	}
+	counted := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
+	checkWeekVersion(t, counted, nil)
 	h.requests = counted.Calls()
 	runtime.GC()
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
-	h.heap = stats.HeapAlloc
+	h.heap = int64(stats.HeapAlloc) - h.bytes
 	return h
+}
+
+// readWithSpark copies the log to a folder, adds the data files of some versions, and compares the rows that Spark finds.
+func (w *week) readWithSpark(t *testing.T, versions []int64) {
+	dir := t.ArtifactDir()
+	if err := os.Mkdir(filepath.Join(dir, deltalog.Dir), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	write := func(name string, data []byte) {
+		if err := os.WriteFile(filepath.Join(dir, name), data, 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for e, err := range w.store.List(t.Context(), deltalog.Dir, "") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		data, _, err := w.store.Get(t.Context(), e.Name, e.Size)
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(e.Name, data)
+	}
+	want := map[int64][]int64{}
+	for _, version := range versions {
+		want[version] = weekIDs(version)
+		for _, id := range want[version] {
+			write(weekPath(id), arrowtest.ParquetOf(t, id))
+		}
+	}
+	servicetest.SparkVersions(t, "spark", dir, want)
 }

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	_ "embed" // for count.py
 	"encoding/json"
+	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -67,25 +70,60 @@ func readByOthers(t *testing.T, dir string, events int) {
 		t.Log("NOT TESTED: whether delta-rs and DuckDB read the table. Set DELTASKIP_PYTHON to a Python with checkpoint/testdata/requirements.txt.")
 		return
 	}
-	compare(t, events, exec.Command(python, "-c", countPy, dir))
+	compare(t, events, exec.Command(python, "-c", countPy, dir), "delta-rs", "DuckDB")
 }
 
 // Spark counts the events in a table with Spark, if spark/setup.sh has installed it. sparkDir is that folder, and settings are
 // Spark's: NAME=VALUE.
 func Spark(t *testing.T, sparkDir, table string, events int, settings ...string) {
 	t.Helper()
-	jars := filepath.Join(sparkDir, ".jars")
-	if _, err := os.Stat(jars); err != nil {
-		t.Log("NOT TESTED: whether Spark reads the table. Run spark/setup.sh.")
-		return
+	if cmd := sparkCommand(t, sparkDir, append([]string{table}, settings...)); cmd != nil {
+		compare(t, events, cmd, "Spark")
 	}
-	cmd := exec.Command(filepath.Join(sparkDir, ".venv", "bin", "python"), append([]string{filepath.Join(sparkDir, "count.py"), jars, table}, settings...)...)
+}
+
+// SparkVersions reads versions of a table with [Spark]. want has the sorted values of the column id for each version.
+func SparkVersions(t *testing.T, sparkDir, table string, want map[int64][]int64) {
+	t.Helper()
+	args, versions := []string{table}, slices.Sorted(maps.Keys(want))
+	for _, version := range versions {
+		args = append(args, fmt.Sprintf("--version=%d", version))
+	}
+	if cmd := sparkCommand(t, sparkDir, args); cmd != nil {
+		if got := answer[map[int64][]int64](t, cmd); !maps.EqualFunc(got, want, slices.Equal) {
+			t.Errorf("Spark finds %v, want %v", got, want)
+		}
+		t.Logf("Spark has read the versions %v", versions)
+	}
+}
+
+// sparkCommand returns the command that runs spark/count.py. It returns nil in short tests, and if Spark is not installed.
+func sparkCommand(t *testing.T, sparkDir string, args []string) *exec.Cmd {
+	t.Helper()
+	jars := filepath.Join(sparkDir, ".jars")
+	if _, err := os.Stat(jars); err != nil || testing.Short() {
+		t.Log("NOT TESTED: whether Spark reads the table. Run spark/setup.sh, and the test without -short.")
+		return nil
+	}
+	cmd := exec.Command(filepath.Join(sparkDir, ".venv", "bin", "python"), append([]string{"-B", filepath.Join(sparkDir, "count.py"), jars}, args...)...)
 	cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1")
-	compare(t, events, cmd)
+	return cmd
 }
 
 // compare runs a program that prints, for each reader, how many events it found, and how many different ones.
-func compare(t *testing.T, events int, program *exec.Cmd) {
+func compare(t *testing.T, events int, program *exec.Cmd, readers ...string) {
+	t.Helper()
+	counts := answer[map[string][2]int](t, program)
+	for _, reader := range readers {
+		if found := counts[reader]; found != [2]int{events, events} {
+			t.Errorf("%s finds %d events, %d of them different; want %d", reader, found[0], found[1], events)
+		}
+	}
+	t.Logf("%v", counts)
+}
+
+// answer runs a program and parses the JSON that it prints.
+func answer[T any](t *testing.T, program *exec.Cmd) (parsed T) {
 	t.Helper()
 	var stderr bytes.Buffer
 	program.Stderr = &stderr
@@ -93,14 +131,8 @@ func compare(t *testing.T, events int, program *exec.Cmd) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, &stderr)
 	}
-	var counts map[string][2]int
-	if err := json.Unmarshal(out, &counts); err != nil {
+	if err := json.Unmarshal(out, &parsed); err != nil {
 		t.Fatalf("%v in %q", err, out)
 	}
-	for reader, found := range counts {
-		if found != [2]int{events, events} {
-			t.Errorf("%s finds %d events, %d of them different; want %d", reader, found[0], found[1], events)
-		}
-	}
-	t.Logf("%v", counts)
+	return parsed
 }

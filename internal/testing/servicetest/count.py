@@ -8,5 +8,6 @@ from deltalake import DeltaTable
 table = DeltaTable(sys.argv[1])
 ids = table.to_pyarrow_table(columns=["id"]).column("id")
 # DuckDB's own reader of Delta tables has to be downloaded, so it gets the list of files.
-found = duckdb.execute("SELECT count(*), count(DISTINCT id) FROM read_parquet(?)", [table.file_uris()]).fetchone()
+db = duckdb.connect(config={"autoinstall_known_extensions": False, "autoload_known_extensions": False})
+found = db.execute("SELECT count(*), count(DISTINCT id) FROM read_parquet(?)", [table.file_uris()]).fetchone()
 print(json.dumps({"delta-rs": [len(ids), len(ids.unique())], "DuckDB": found}))

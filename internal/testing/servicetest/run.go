@@ -2,6 +2,7 @@
 package servicetest
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,9 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -30,18 +31,20 @@ type Setup struct {
 }
 
 // Run kills processes again and again, while sources send every batch until it is acknowledged, to any of the processes. Then it
-// counts the events in the table, and returns how many there are. The environment variable DELTASKIP_KILLS sets how many
-// times each process is killed.
+// counts the events in the table, and returns how many there are. The environment variable DELTASKIP_SERVICE asks for three
+// processes that are killed for at least that long, such as 30s.
 func Run(t *testing.T, s Setup) int {
 	processes, kills, seed := 2, 3, uint64(1)
 	if allcases.Wanted() {
 		processes, kills, seed = 3, 20, rand.Uint64()
 	}
-	if text := os.Getenv("DELTASKIP_KILLS"); text != "" {
+	var lasting time.Duration
+	if text := os.Getenv("DELTASKIP_SERVICE"); text != "" {
 		var err error
-		if kills, err = strconv.Atoi(text); err != nil {
+		if lasting, err = time.ParseDuration(text); err != nil {
 			t.Fatal(err)
 		}
+		processes = 3
 	}
 	t.Logf("seed %d", seed)
 	c := &client{t: t, addresses: freeAddresses(t, processes)}
@@ -55,11 +58,13 @@ func Run(t *testing.T, s Setup) int {
 		sending.Go(func() { sent[i] = c.send(killed, fmt.Sprintf("source-%d", i), rand.New(rand.NewPCG(seed, uint64(i)))) })
 	}
 	last := make([]*exec.Cmd, processes)
+	var deaths atomic.Int64
 	var killing sync.WaitGroup
 	for i, address := range c.addresses {
 		killing.Go(func() {
 			dice := rand.New(rand.NewPCG(seed, uint64(100+i)))
-			for range kills {
+			for n := 0; n < kills || time.Since(started) < lasting; n++ {
+				deaths.Add(1)
 				if err := s.RunAndKill(s.Program(address), 1+dice.IntN(80)); err != nil {
 					t.Error(err)
 					break
@@ -82,7 +87,7 @@ func Run(t *testing.T, s Setup) int {
 			t.Errorf("the service did not end by itself: %v", err)
 		}
 	}
-	t.Logf("%d processes were killed %d times each, in %v", processes, kills, time.Since(started).Round(time.Second))
+	t.Logf("%d processes were killed %d times, in %v", processes, deaths.Load(), time.Since(started).Round(time.Second))
 
 	folder := s.Folder()
 	times, events := idsIn(t, folder), 0
@@ -104,13 +109,23 @@ func Run(t *testing.T, s Setup) int {
 	return events
 }
 
-// KillLater runs a program for n times 10 ms, and kills it.
+// KillLater runs the service for n times 10 ms, and kills it. Unless n is small, the time counts from the service's first message.
+// On a busy machine, all processes would otherwise die before their first commit.
 func KillLater(program *exec.Cmd, n int) error {
+	messages, err := program.StderrPipe()
+	if err != nil {
+		return err
+	}
 	if err := program.Start(); err != nil {
 		return err
 	}
+	if n > 10 {
+		if line, _ := bufio.NewReader(messages).ReadString('\n'); !strings.Contains(line, "takes events") {
+			err = fmt.Errorf("the service did not start: %q", line)
+		}
+	}
 	time.Sleep(time.Duration(n) * 10 * time.Millisecond)
-	err := program.Process.Kill()
+	err = errors.Join(err, program.Process.Kill())
 	_ = program.Wait() // reports that it was killed
 	return err
 }
