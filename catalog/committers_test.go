@@ -115,20 +115,7 @@ func race(t *testing.T, strict bool) {
 	network.rest(false)
 	begin := time.Now()
 	for i, store := range stores {
-		group.Go(func() {
-			c, err := conflict.NewCommitter(ctx, deltalog.Open(store, deltalog.Options{}), conflict.CommitOptions{})
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			for n := 0; time.Since(begin) < *lasting; n++ {
-				txn, err := c.Begin(ctx)
-				if err != nil {
-					continue
-				}
-				_, _ = told.Commit(ctx, c, txn, fmt.Sprintf("%d-%d.parquet", i, n)) // the ledger has the error
-			}
-		})
+		group.Go(func() { keepCommitting(t, store, &told, i, begin) })
 	}
 	theirs := 0
 	for ; time.Since(begin) < *lasting; theirs++ {
@@ -150,6 +137,22 @@ func race(t *testing.T, strict bool) {
 	told.Check(t, filesOf(t, folder, table.Latest()))
 	t.Logf("%d committers, seed %d: %s, %d of another writer; %d faults in %d requests to the catalog, %d in %d to the folder; %v",
 		*committers, *seed, told.Summary(elapsed), theirs, network.met.Load(), network.of.Load(), disk.met.Load(), disk.of.Load(), server.Requests())
+}
+
+// keepCommitting appends as committer number i until the race is over.
+func keepCommitting(t *testing.T, store *Store, told *ledger.Ledger, i int, begin time.Time) {
+	c, err := conflict.NewCommitter(ctx, deltalog.Open(store, deltalog.Options{}), conflict.CommitOptions{})
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	for n := 0; time.Since(begin) < *lasting; n++ {
+		txn, err := c.Begin(ctx)
+		if err != nil {
+			continue
+		}
+		_, _ = told.Commit(ctx, c, txn, fmt.Sprintf("%d-%d.parquet", i, n)) // the ledger has the error
+	}
 }
 
 // filesOf reads the published log without the code under test. It maps each added file to the versions that add it.

@@ -148,7 +148,7 @@ func (p *stagingTable) request(name Name, actions []action.Action, stamp int64) 
 // writeFirst writes version 0. The folder belongs to this call alone, so the version needs no proposal.
 func (c *Client) writeFirst(ctx context.Context, place *stagingTable, actions []action.Action, stamp int64, o Options) error {
 	if o.Storage == nil {
-		o.Storage = openLocal
+		o.Storage = createLocal
 	}
 	storage, err := o.Storage(ctx, place.Location, newCredentials(c, "/staging-tables/"+url.PathEscape(place.ID), place.Location, false))
 	if err != nil {

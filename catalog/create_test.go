@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -63,6 +65,15 @@ func TestCreate(t *testing.T) {
 			wantError(t, err, ErrTaken)
 		})
 	}
+}
+
+// A server may name a local folder that doesn't exist yet.
+func TestCreateMakesTheLocalFolder(t *testing.T) {
+	dir := t.TempDir()
+	place := &stagingTable{ID: "id", Location: "file://" + filepath.ToSlash(dir) + "/tables/id"}
+	check(t, (&Client{}).writeFirst(ctx, place, nil, 1, Options{}))
+	_, err := os.Stat(filepath.Join(dir, "tables/id/_delta_log/00000000000000000000.json"))
+	check(t, err)
 }
 
 // What the catalog requires is checked before anything is written.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -53,16 +54,37 @@ func (c *Client) Open(ctx context.Context, name Name, o Options) (Folder, error)
 	return newStore(c, name, storage, t, o), nil
 }
 
-// openLocal opens a local folder.
-func openLocal(_ context.Context, location string, _ *Credentials) (Folder, error) {
+// localPath returns the path of a file:// location.
+func localPath(location string) (string, error) {
 	u, err := url.Parse(location)
+	if err != nil {
+		return "", err
+	}
+	if u.Scheme != "file" || u.Host != "" && u.Host != "localhost" || !strings.HasPrefix(u.Path, "/") {
+		return "", fmt.Errorf("%s: %w", location, ErrNoStorage)
+	}
+	return filepath.FromSlash(u.Path), nil
+}
+
+// createLocal creates a local folder and opens it. Some servers only name the folder of a new table.
+func createLocal(ctx context.Context, location string, c *Credentials) (Folder, error) {
+	dir, err := localPath(location)
+	if err == nil {
+		err = os.MkdirAll(dir, 0o777)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if u.Scheme != "file" || u.Host != "" && u.Host != "localhost" || !strings.HasPrefix(u.Path, "/") {
-		return nil, fmt.Errorf("%s: %w", location, ErrNoStorage)
+	return openLocal(ctx, location, c)
+}
+
+// openLocal opens a local folder.
+func openLocal(_ context.Context, location string, _ *Credentials) (Folder, error) {
+	dir, err := localPath(location)
+	if err != nil {
+		return nil, err
 	}
-	local, err := logstore.OpenLocal(filepath.FromSlash(u.Path))
+	local, err := logstore.OpenLocal(dir)
 	if err != nil {
 		return nil, err
 	}
