@@ -35,7 +35,7 @@ func TestCommittersBehindFaults(t *testing.T) {
 	eachServer(t, func(t *testing.T, s *server) {
 		direct := s.start(t)
 		folder := fmt.Sprintf("tables/%d/t", folders.Add(1))
-		p, base := behind(t, direct, *seed, *share, late, lostBefore, lostAfter, unavailable, throttled, failedAfter, truncated, duplicated)
+		p, base := behind(t, direct, *seed, *share, allFaults...)
 		open := func() logstore.Store { return s.at(t, base, folder) }
 		race(t, s.at(t, direct, folder), open, p.count)
 	})
@@ -68,8 +68,8 @@ func TestCommittersBehindFaults(t *testing.T) {
 }
 
 // race creates a table in plain and lets committers race for it, each with a store from open. Then it checks the log.
-// faults returns how many requests met a fault, and the total number of requests. Other writers run beside the committers.
-func race(t *testing.T, plain logstore.Store, open func() logstore.Store, faults func() (met, of int64), others ...func()) {
+// faults returns how many requests met a fault, and the total number of requests.
+func race(t *testing.T, plain logstore.Store, open func() logstore.Store, faults func() (met, of int64)) {
 	ctx := context.Background()
 	if err := plain.PutIfAbsent(ctx, deltalog.CommitName(0), createTable()); err != nil {
 		t.Fatal(err)
@@ -87,9 +87,6 @@ func race(t *testing.T, plain logstore.Store, open func() logstore.Store, faults
 		group sync.WaitGroup
 		begin = time.Now()
 	)
-	for _, other := range others {
-		group.Go(other)
-	}
 	for i := range *committers {
 		store := open()
 		group.Go(func() {

@@ -3,80 +3,75 @@ package cloud
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"flag"
 	"fmt"
-	"io"
-	"net/http"
+	"math/rand/v2"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var sparkFor = flag.Duration("spark", 0, "how long Spark and the committers write to one table in TestBesideSpark")
+var sparkCommits = flag.Int("spark", 0, "how many times Spark commits in each part of TestBesideSpark")
 
-// Spark with the log store in ../spark/logstore, and committers that know nothing of it, write to one table. Each commit that
-// either was acknowledged must be in the log exactly once.
+// Spark and committers behind faults race for the same versions. Each commit that either side was acknowledged must be in the log
+// exactly once. Only Spark's default log store for S3 overwrites commits, and the committers must report exactly those.
 func TestBesideSpark(t *testing.T) {
-	base := sparkServer(t)
-	folder := fmt.Sprintf("tables/%d/t", folders.Add(1))
-	s := &server{table: s3Table}
-	open := func() logstore.Store { return s.at(t, base, folder) }
-	spark := startSpark(t, "s3a://"+bucketName+"/"+folder, append(s3aSettings(base),
-		"spark.delta.logStore.s3a.impl=com.github.deltaskip.spark.S3ConditionalLogStore",
-		"spark.databricks.delta.commit.idempotencyCheck.enabled=true",
-	)...)
-	race(t, open(), open, func() (int64, int64) { return 0, 0 }, spark.write)
-	spark.check(open())
-}
-
-// sparkServer starts MinIO for a test with Spark, and sets how long its committers race. It skips the test unless somebody
-// asks for it: Spark takes a gigabyte to install and ten seconds to start.
-func sparkServer(t *testing.T) *url.URL {
-	if *sparkFor == 0 {
-		t.Skip("SKIPPED, not checked beside Spark: run ../spark/setup.sh, and this test with -spark 1m")
+	if *sparkCommits == 0 { // Spark takes a gigabyte to install
+		t.Skip("SKIPPED, not checked beside Spark: run ../spark/setup.sh, and this test with -spark 30")
 	}
 	credentials(t)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "test-secret") // MinIO wants at least eight characters
-	before := *lasting
-	*lasting = *sparkFor
-	t.Cleanup(func() { *lasting = before })
-	host, err := freeHost()
-	if err != nil {
-		t.Fatal(err)
+	minio := serverNamed(t, "MinIO")
+	onS3 := func(t *testing.T, overwrites bool, settings ...string) {
+		direct, folder := minio.start(t), fmt.Sprintf("tables/%d/t", folders.Add(1))
+		_, faulty := behind(t, direct, *seed, *share, allFaults...)
+		r := newSparkRace(t, minio.at(t, direct, folder), func() logstore.Store { return minio.at(t, faulty, folder) })
+		held := &url.URL{Scheme: "http", Host: relay(t, direct.Host, claimOnS3, r.contest)}
+		r.run("s3a://"+bucketName+"/"+folder, append(s3aSettings(held), settings...))
+		r.check(overwrites)
 	}
-	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, bucketName), 0o777); err != nil { // a folder is a bucket
-		t.Fatal(err)
-	}
-	minio := exec.Command(sparkPath("minio", "bin", "minio"), "server", "--quiet", "--address", host.String(), "--console-address", "127.0.0.1:0", dir)
-	minio.Env = append(os.Environ(), "MINIO_ROOT_USER="+os.Getenv("AWS_ACCESS_KEY_ID"), "MINIO_ROOT_PASSWORD="+os.Getenv("AWS_SECRET_ACCESS_KEY"),
-		"MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off")
-	if err := minio.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = minio.Process.Kill()
-		_ = minio.Wait()
+	t.Run("conditional", func(t *testing.T) {
+		onS3(t, false, "spark.delta.logStore.s3a.impl=com.github.deltaskip.spark.S3ConditionalLogStore", idempotent)
 	})
-	base := &url.URL{Scheme: "http", Host: host.String()}
-	for range 300 {
-		if r, err := http.Get(base.JoinPath("minio/health/ready").String()); err == nil {
-			r.Body.Close()
-			if r.StatusCode == http.StatusOK {
-				return base
-			}
+	t.Run("default", func(t *testing.T) { onS3(t, true) })
+	t.Run("locktable", func(t *testing.T) {
+		if _, err := os.Stat(sparkPath("jars", "lock-table-with-endpoint.jar")); err != nil {
+			t.Skipf("SKIPPED, not checked with Spark's lock table: %v; give ../spark/setup.sh the source of Delta Lake", err)
 		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Fatal("MinIO does not answer")
-	return nil
+		l := newLockedTable(t, minio.start(t), lockServer(t))
+		createLocks(t, l.open().locks.client)
+		_, open := lockFaults(t, l, *seed, *share, allFaults...)
+		r := newSparkRace(t, l.open(), open)
+		_, locks := behind(t, l.locks, *seed, 0) // moto has one thread, which a connection that is held would block
+		const class = "io.delta.storage.S3DynamoDBLogStore"
+		r.run("s3a://"+bucketName+"/"+l.folder, append(s3aSettings(l.s3), "spark.delta.logStore.s3a.impl="+class, idempotent,
+			"spark."+class+".ddb.endpoint=http://"+relay(t, locks.Host, claimInLocks, r.contest),
+			"spark."+class+".ddb.region=us-east-1",
+			"spark."+class+".credentials.provider=com.amazonaws.auth.EnvironmentVariableCredentialsProvider",
+		))
+		r.check(false)
+	})
+	t.Run("hdfs", func(t *testing.T) {
+		h := startHadoop(t, 1000)
+		t.Setenv("HADOOP_USER_NAME", "root")
+		_, faulty := behind(t, h.first, *seed, *share, allFaults...)
+		r := newSparkRace(t, h.open(t, h.first.Host), func() logstore.Store { return h.open(t, faulty.Host) })
+		r.run("hdfs://"+relay(t, h.rpc, claimOnHDFS, r.contest)+"/"+t.Name(), nil)
+		r.check(false)
+	})
 }
+
+const idempotent = "spark.databricks.delta.commit.idempotencyCheck.enabled=true"
 
 // sparkPath returns the path of a file that ../spark/setup.sh has installed.
 func sparkPath(folder string, names ...string) string {
@@ -96,89 +91,179 @@ func s3aSettings(base *url.URL) []string {
 	return settings
 }
 
-// A sparkWriter appends to a table with Spark.
-type sparkWriter struct {
-	t            *testing.T
-	cmd          *exec.Cmd
-	stdin        io.WriteCloser
-	lines        *bufio.Scanner
-	stderr       bytes.Buffer
-	acknowledged []string // tags of commits
-	failed       []string // tag and error
+// A sparkRace lets Spark and two committers append to one table. Spark sets the pace, because a committer that never pauses starves it,
+// and one that pauses hardly ever meets it. The rival writes each version at the moment when Spark does. The bystander commits at a
+// random time after each commit of Spark.
+type sparkRace struct {
+	t                *testing.T
+	plain            logstore.Store
+	rival, bystander *conflict.Committer
+	told             ledger.Ledger
+	committing       sync.WaitGroup
+	tags             []string // of the commits that Spark was acknowledged
+	files            int      // in the table, as Spark counts them in the end
+	elapsed          time.Duration
+
+	contesting sync.Mutex    // held from a claim of Spark until the rival has committed
+	lead       time.Duration // of the rival over Spark; may be negative
+	step       time.Duration // the last change of lead
+	claims     int
+	won, lost  int // by the rival, of the versions that both wrote
+
+	mu          sync.Mutex
+	attempted   map[int64]bool // versions that a committer tried to write
+	warnings    int
+	overwritten []*conflict.OverwrittenError
 }
 
-// startSpark starts Spark, and waits until it can write to a table.
-func startSpark(t *testing.T, table string, settings ...string) *sparkWriter {
-	w := &sparkWriter{t: t}
-	w.cmd = exec.Command(sparkPath("venv", "bin", "python"), append([]string{filepath.Join("..", "spark", "writer.py"), sparkPath("jars"), table}, settings...)...)
-	w.cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1")
-	w.cmd.Stderr = &w.stderr
-	stdin, err := w.cmd.StdinPipe()
+// newSparkRace creates a table in plain. Each committer gets a store from open.
+func newSparkRace(t *testing.T, plain logstore.Store, open func() logstore.Store) *sparkRace {
+	if err := plain.PutIfAbsent(t.Context(), deltalog.CommitName(0), createTable()); err != nil {
+		t.Fatal(err)
+	}
+	r := &sparkRace{t: t, plain: plain, attempted: map[int64]bool{}}
+	committer := func() *conflict.Committer {
+		o := conflict.CommitOptions{SkipProbe: true, Options: conflict.Options{Observer: r}}
+		c, err := conflict.NewCommitter(t.Context(), deltalog.Open(open(), deltalog.Options{}), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	r.rival, r.bystander = committer(), committer()
+	return r
+}
+
+// Observe implements [conflict.Observer].
+func (r *sparkRace) Observe(_ context.Context, e conflict.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch e := e.(type) {
+	case conflict.Attempted:
+		r.attempted[e.Version] = true
+	case conflict.SparkSeen:
+		r.warnings++
+	case conflict.NotCompared:
+		r.t.Logf("not compared: %+v", e)
+	case *conflict.OverwrittenError:
+		r.overwritten = append(r.overwritten, e)
+	}
+}
+
+// contest lets the rival write the version that Spark is claiming. It returns when Spark's request is to go on.
+func (r *sparkRace) contest(version int64) {
+	r.contesting.Lock()
+	_ = r.rival.Refresh(r.t.Context()) // after an error, the version below is too old
+	txn, err := r.rival.Begin(r.t.Context())
+	if err != nil || txn.ReadVersion != version-1 { // a fault, or the bystander was faster
+		r.contesting.Unlock()
+		return
+	}
+	r.claims++
+	lead := r.lead
+	r.committing.Go(func() {
+		defer r.contesting.Unlock()
+		time.Sleep(-lead)
+		got, err := r.told.Commit(r.t.Context(), r.rival, txn, fmt.Sprintf("rival-%d.parquet", r.claims))
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if err != nil || !r.attempted[version] {
+			return
+		}
+		r.note(got.Version == version)
+	})
+	time.Sleep(lead)
+}
+
+// note counts a race, and moves the lead in favor of its loser, so that races are close on any machine. The step doubles while one side
+// keeps winning.
+func (r *sparkRace) note(won bool) {
+	const least, most = 4 * time.Millisecond, 200 * time.Millisecond
+	if won {
+		r.won++
+		r.step = max(min(2*r.step, -least), -most)
+	} else {
+		r.lost++
+		r.step = min(max(2*r.step, least), most)
+	}
+	r.lead += r.step
+}
+
+// run starts Spark, and waits until all writers have ended.
+func (r *sparkRace) run(table string, settings []string) {
+	t, begin := r.t, time.Now()
+	args := []string{filepath.Join("..", "spark", "writer.py"), sparkPath("jars"), table, fmt.Sprint(*sparkCommits)}
+	spark := exec.CommandContext(t.Context(), sparkPath("venv", "bin", "python"), append(args, settings...)...)
+	spark.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1")
+	var stderr bytes.Buffer
+	spark.Stderr = &stderr
+	in, err := spark.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.stdin = stdin
-	stdout, err := w.cmd.StdoutPipe()
+	out, err := spark.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.lines = bufio.NewScanner(stdout)
-	if err := w.cmd.Start(); err != nil {
+	if err := spark.Start(); err != nil {
 		t.Fatal(err)
 	}
-	for w.lines.Scan() {
-		if w.lines.Text() == "ready" {
-			return w
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		switch word, rest, _ := strings.Cut(lines.Text(), " "); word {
+		case "committed":
+			t.Log(lines.Text())
+			r.tags = append(r.tags, rest)
+			r.committing.Go(func() {
+				time.Sleep(rand.N(time.Second))
+				if txn, err := r.bystander.Begin(t.Context()); err == nil {
+					_, _ = r.told.Commit(t.Context(), r.bystander, txn, "after-"+rest+".parquet") // the ledger has the error
+				}
+			})
+		case "done":
+			r.committing.Wait()
+			in.Close()
+		case "files":
+			fmt.Sscan(rest, &r.files)
 		}
 	}
-	t.Fatalf("Spark: %v\n%s", w.cmd.Wait(), &w.stderr)
-	return nil
+	if err := spark.Wait(); err != nil || len(r.tags) != *sparkCommits {
+		t.Errorf("Spark has committed %d times: %v\n%s", len(r.tags), err, &stderr)
+	}
+	r.committing.Wait()
+	r.rival.Close()
+	r.bystander.Close()
+	r.elapsed = time.Since(begin)
 }
 
-// write commits as long as the committers of the test.
-func (w *sparkWriter) write() {
-	fmt.Fprintln(w.stdin)
-	time.AfterFunc(*lasting, func() { w.stdin.Close() })
-	for w.lines.Scan() {
-		if tag, ok := strings.CutPrefix(w.lines.Text(), "committed "); ok {
-			w.acknowledged = append(w.acknowledged, tag)
-		} else if failed, ok := strings.CutPrefix(w.lines.Text(), "failed "); ok {
-			w.failed = append(w.failed, failed)
+// check compares the log with what the writers were told.
+func (r *sparkRace) check(overwrites bool) {
+	t := r.t
+	log := contents(t, r.plain)
+	for _, tag := range r.tags {
+		times := 0
+		for _, commit := range log {
+			times += strings.Count(commit, `"userMetadata":"`+tag+`"`)
+		}
+		if times != 1 {
+			t.Errorf("Spark's commit %s is in the log %d times", tag, times)
 		}
 	}
-	if err := w.cmd.Wait(); err != nil || len(w.acknowledged) == 0 {
-		w.t.Errorf("Spark has committed %d times: %v\n%s", len(w.acknowledged), err, &w.stderr)
-	}
-}
-
-// check compares the log with what Spark was told.
-func (w *sparkWriter) check(store logstore.Store) {
-	times := map[string]int{}
-	for e, err := range store.List(w.t.Context(), "_delta_log", "") {
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		if _, ok := commitVersion(e.Name); !ok {
-			continue
-		}
-		data, _, err := store.Get(w.t.Context(), e.Name, 1<<20)
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		if _, rest, ok := strings.Cut(string(data), `"userMetadata":"`); ok {
-			tag, _, _ := strings.Cut(rest, `"`)
-			times[tag]++
+	for _, e := range r.overwritten {
+		if !r.told.Overwritten(e) || e.TxnID == "" || !strings.HasPrefix(e.Winner.Engine, "Apache-Spark/") {
+			t.Errorf("wrong report: %v", e)
 		}
 	}
-	for _, tag := range w.acknowledged {
-		if times[tag] != 1 {
-			w.t.Errorf("Spark's commit %s is in the log %d times", tag, times[tag])
-		}
+	inLog := commitsOf(t, r.plain)
+	r.told.Check(t, inLog)
+	if r.files != len(inLog) {
+		t.Errorf("Spark counts %d files, and the log has %d", r.files, len(inLog))
 	}
-	for tag, n := range times {
-		if n != 1 {
-			w.t.Errorf("%s is in the log %d times", tag, n)
-		}
+	if overwrites != (len(r.overwritten) > 0) || overwrites && r.warnings != 2 {
+		t.Errorf("%d commits were overwritten, and %d committers warned of Spark", len(r.overwritten), r.warnings)
 	}
-	w.t.Logf("Spark: %d commits acknowledged, %d failed: %q", len(w.acknowledged), len(w.failed), w.failed)
+	if min(r.won, r.lost) <= *sparkCommits/10 {
+		t.Error("the writers have hardly raced, or one side has won nearly all races")
+	}
+	t.Logf("Spark: %d commits. Go: %s. Races for one version: Go won %d and lost %d. Overwritten and reported: %d",
+		len(r.tags), r.told.Summary(r.elapsed), r.won, r.lost, len(r.overwritten))
 }

@@ -51,5 +51,10 @@
       <artifactId>apache-client</artifactId>
       <version>${aws.version}</version>
     </dependency>
+    <dependency>
+      <groupId>com.amazonaws</groupId>
+      <artifactId>aws-java-sdk-dynamodb</artifactId>
+      <version>1.12.797</version>
+    </dependency>
   </dependencies>
 </project>

@@ -1,18 +1,25 @@
-"""Appends rows to a Delta table on S3 with Spark until its standard input ends, and prints each acknowledged commit.
+"""Appends rows to a Delta table with Spark, and prints each acknowledged commit.
 
-It prints "ready" when Spark has started, and begins when it reads a line.
+Then it prints "done", waits for the end of its standard input, and prints how many files the table has.
 
-The first argument is a folder of jars, the second the table's URL. The others are settings of Spark: NAME=VALUE.
+The arguments are a folder of jars, the table's URL, the number of commits, and settings of Spark: NAME=VALUE.
 """
 
 import os
 import re
 import sys
-import threading
-import uuid
 
 import pyspark
 from pyspark.sql import SparkSession
+
+# With one row in a commit, compiling code and counting files for checksums take most of the time.
+QUICK = [
+    "spark.driver.extraJavaOptions=-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC -Xms1g",
+    "spark.sql.codegen.wholeStage=false",
+    "spark.sql.codegen.cache.maxEntries=1000",
+    "spark.sql.adaptive.enabled=false",
+    "spark.databricks.delta.writeChecksumFile.enabled=false",
+]
 
 
 def missing(folder):
@@ -43,22 +50,16 @@ def session(jars, settings):
 
 
 def main():
-    jars, table, *settings = sys.argv[1:]
-    spark = session(jars, settings)
+    jars, table, commits, *settings = sys.argv[1:]
+    spark = session(jars, QUICK + settings)
     spark.sparkContext.setLogLevel("OFF")
-    rows = spark.range(1)
-    rows.write.format("delta").save(table + "-first")  # the first write takes several seconds
-    print("ready", flush=True)
-    sys.stdin.readline()
-    ended = threading.Event()
-    threading.Thread(target=lambda: (sys.stdin.read(), ended.set()), daemon=True).start()
-    while not ended.is_set():
-        tag = "spark-" + uuid.uuid4().hex
-        try:
-            rows.write.format("delta").mode("append").option("userMetadata", tag).save(table)
-            print("committed", tag, flush=True)
-        except Exception as e:
-            print("failed", tag, str(e).splitlines()[0], flush=True)
+    for n in range(int(commits)):
+        tag = f"spark-{n}"
+        spark.range(1).write.format("delta").mode("append").option("userMetadata", tag).save(table)
+        print("committed", tag, flush=True)
+    print("done", flush=True)
+    sys.stdin.read()
+    print("files", spark.sql(f"DESCRIBE DETAIL delta.`{table}`").first().numFiles, flush=True)
 
 
 if __name__ == "__main__":

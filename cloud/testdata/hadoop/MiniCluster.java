@@ -8,14 +8,15 @@ import org.apache.hadoop.hdfs.MiniDFSCluster;
 import org.apache.hadoop.hdfs.MiniDFSNNTopology;
 
 /**
- * Runs Hadoop's HDFS on the loopback interface, with two name nodes and their data in the given folder. It prints the
- * name nodes' HTTP ports, and the port of the first one for other clients. Each line of input makes the other name node active; the end of the input ends the cluster.
+ * Runs Hadoop's HDFS on the loopback interface, with two name nodes. The arguments are a folder for the data, and the
+ * number of files in a page of a listing. It prints the name nodes' HTTP ports, and the port of the first one for other
+ * clients. Each line of input makes the other name node active; the end of the input ends the cluster.
  */
 public class MiniCluster {
     public static void main(String[] args) throws Exception {
         Configuration conf = new Configuration();
         conf.setBoolean("dfs.permissions.enabled", true);
-        conf.setInt("dfs.ls.limit", 5); // listings take several requests
+        conf.setInt("dfs.ls.limit", Integer.parseInt(args[1]));
         MiniDFSCluster cluster = new MiniDFSCluster.Builder(conf, new File(args[0]))
                 .nnTopology(MiniDFSNNTopology.simpleHATopology()).numDataNodes(1).build();
         cluster.waitActive();

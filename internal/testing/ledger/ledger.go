@@ -50,6 +50,21 @@ func (l *Ledger) Commit(ctx context.Context, c *conflict.Committer, txn *conflic
 	return got, err
 }
 
+// Overwritten notes that a committer has reported the loss of its commit, so that Check treats the transaction as refused. It returns
+// false if no transaction was acknowledged as that version.
+func (l *Ledger) Overwritten(e *conflict.OverwrittenError) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for path, version := range l.acknowledged {
+		if version == e.Version {
+			delete(l.acknowledged, path)
+			l.refused[path] = e
+			return true
+		}
+	}
+	return false
+}
+
 // Check fails the test unless each acknowledged transaction is in the log exactly once, at the version that was reported, and no
 // refused one is. inLog maps each path to the versions that add it.
 func (l *Ledger) Check(t testing.TB, inLog map[string][]int64) {
