@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -60,11 +61,16 @@ func TestS3StaysBusy(t *testing.T) {
 type throttlingS3 struct {
 	objects  []string
 	requests int
+	breaks   bool // the first response breaks off
 }
 
 func (s *throttlingS3) Do(r *http.Request) (*http.Response, error) {
 	if s.requests++; s.requests%2 == 0 {
 		return &http.Response{StatusCode: http.StatusTooManyRequests, Header: http.Header{}, Body: http.NoBody, Request: r}, nil
+	}
+	if s.breaks && s.requests == 1 {
+		body := io.MultiReader(strings.NewReader("<ListBucketResult>"), iotest.ErrReader(io.ErrUnexpectedEOF))
+		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(body), Request: r}, nil
 	}
 	after := max(r.URL.Query().Get("start-after"), r.URL.Query().Get("continuation-token"))
 	var page strings.Builder
@@ -83,7 +89,7 @@ func (s *throttlingS3) Do(r *http.Request) (*http.Response, error) {
 // If the server rejects a request for the next page, the listing resumes where it stopped. Invariant 3.
 func TestListingsGoOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := &throttlingS3{objects: []string{"t/d/a", "t/d/b", "t/d/c", "t/d/d", "t/d/e"}}
+		server := &throttlingS3{breaks: true, objects: []string{"t/d/a", "t/d/b", "t/d/c", "t/d/d", "t/d/e"}}
 		client := s3.New(s3.Options{HTTPClient: server, Region: "r", Credentials: aws.AnonymousCredentials{}})
 		store := &objects{backend: &s3Backend{client: client, bucket: aws.String("b")}, prefix: "t/"}
 		var names []string

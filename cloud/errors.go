@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 
@@ -22,7 +23,7 @@ func readError(status int, err error) error {
 // listError is like readError for listings. A listing only fails with 404 if the bucket is missing, so it never returns
 // [logstore.ErrNotFound].
 func listError(status int, err error) error {
-	if err != nil && (status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500) {
+	if err != nil && (status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 || errors.Is(err, io.ErrUnexpectedEOF)) {
 		return fmt.Errorf("%w: %w", errLater, err)
 	}
 	return err

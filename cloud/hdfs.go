@@ -151,6 +151,9 @@ func (b *hdfsBackend) put(ctx context.Context, key string, data []byte, ifAbsent
 	temp, err := again(ctx, func() (string, error) {
 		temp := temporaryName(key) // another one for each try, because an earlier one may still be written to
 		err := b.create(ctx, temp, bytes.NewReader(data))
+		if e := exception(err); e == "FileAlreadyExistsException" || e == "AlreadyBeingCreatedException" {
+			err = fmt.Errorf("%w: %w", errLater, err) // a proxy has sent the request twice
+		}
 		return temp, err
 	})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -61,6 +62,27 @@ func TestLostRenames(t *testing.T) {
 				t.Errorf("files: %v", hdfs.files)
 			}
 		})
+	}
+}
+
+// If a proxy repeats the request that creates the temporary file, the store uses another name.
+func TestRepeatedCreation(t *testing.T) {
+	hdfs := &fakeHDFS{files: map[string]*fakeFile{}}
+	var repeat sync.Once
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("datanode") {
+			repeat.Do(func() { hdfs.ServeHTTP(httptest.NewRecorder(), r) })
+		}
+		hdfs.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	s, err := Open(t.Context(), "hdfs://nn/t?namenodes="+strings.TrimPrefix(server.URL, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.PutIfAbsent(t.Context(), "1.json", []byte("own")); err != nil || hdfs.files["/t/1.json"] == nil || len(hdfs.files) != 1 {
+		t.Errorf("%v, files: %v", err, hdfs.files)
 	}
 }
 
