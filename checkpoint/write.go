@@ -132,7 +132,8 @@ type writer struct {
 	json  bool       // write statistics as text
 	tree  *statsTree // writes statistics as a struct; nil if that isn't wanted
 	last  LastCheckpoint
-	files []*fileWriter // files being written
+	files []*fileWriter    // files being written
+	mem   reusingAllocator // for their builders
 }
 
 func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) {
@@ -171,7 +172,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	if state.Removes == nil {
 		state.Removes = func(func(*action.Remove, error) bool) {}
 	}
-	w := &writer{store: store, s: &state, o: o, last: LastCheckpoint{Version: s.Version}}
+	w := &writer{store: store, s: &state, o: o, mem: reusingAllocator{mem: o.Allocator}, last: LastCheckpoint{Version: s.Version}}
 	asStruct := o.Stats == StatsAsStruct || o.Stats == StatsAsBoth
 	w.json = o.Stats == StatsAsJSON || o.Stats == StatsAsBoth
 	if o.Stats == StatsAsAsked {
@@ -190,6 +191,7 @@ func (w *writer) discard() {
 		f.discard()
 	}
 	w.files = nil
+	w.mem.release()
 }
 
 func (w *writer) writeClassic(ctx context.Context) error {
@@ -435,7 +437,7 @@ func (w *writer) begin(ctx context.Context, name string, all bool) error {
 		return err
 	}
 	s := arrow.NewSchema(fields, nil)
-	f := &fileWriter{w: w, name: name, sink: file, builder: array.NewRecordBuilder(w.o.Allocator, s), column: map[string]*array.StructBuilder{}}
+	f := &fileWriter{w: w, name: name, sink: file, builder: array.NewRecordBuilder(&w.mem, s), column: map[string]*array.StructBuilder{}}
 	props := parquet.NewWriterProperties(append([]parquet.WriterProperty{
 		parquet.WithAllocator(w.o.Allocator), parquet.WithCreatedBy(createdBy), parquet.WithCompression(compress.Codecs.Snappy),
 		parquet.WithMaxRowGroupLength(int64(w.o.RowGroupRows)), parquet.WithPageIndexEnabled(true), parquet.WithDataPageSize(dataPageBytes),

@@ -645,12 +645,12 @@ func TestWriterHoldsARowGroupOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := &checkpoint.State{Protocol: want.Protocol, Metadata: want.Metadata, Table: table}
-	for i := range files {
+	for i := range 3 * files { // statistics get longer, so buffers have to grow
 		name := fmt.Sprint(i)
 		want.Txns[name] = &action.Txn{AppID: name, Version: int64(i)}
 		state.Others = append(state.Others, want.Txns[name])
 		want.Adds = append(want.Adds, &action.Add{
-			Path: name, PartitionValues: map[string]*string{}, Stats: fmt.Sprintf(`{"numRecords":%*d}`, statsBytes, i),
+			Path: name, PartitionValues: map[string]*string{}, Stats: fmt.Sprintf(`{"numRecords":%*d}`, statsBytes+i%files/1024*300, i),
 		})
 	}
 	state.Adds = each(want.Adds)
@@ -658,7 +658,7 @@ func TestWriterHoldsARowGroupOnce(t *testing.T) {
 	if _, err := checkpoint.Write(t.Context(), store, state, checkpoint.WriteOptions{Allocator: mem, RowGroupRows: files}); err != nil {
 		t.Fatal(err)
 	}
-	if mem.peak > files*statsBytes*3/2 {
+	if mem.peak > files*statsBytes*7/4 {
 		t.Errorf("%d bytes of Arrow buffers for %d bytes of statistics", mem.peak, files*statsBytes)
 	}
 	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})

@@ -402,7 +402,7 @@ func actions[A action.Action](
 		}
 		workers := s.log.o.Workers
 		if s.lowMemory {
-			workers = min(workers, 2)
+			workers = 1
 		}
 		for list, err := range ordered.Map(ctx, workers, s.live(lines), read, nil) {
 			if err != nil {
