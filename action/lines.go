@@ -45,7 +45,7 @@ func Texts(r io.Reader, maxBytes int) iter.Seq2[Text, error] {
 				yield(Text{Line: n}, err) // the Text carries the line number of the error
 				return
 			}
-			if err != nil && !errors.Is(err, io.EOF) {
+			if err != nil && err != io.EOF { // the error of a closed connection may wrap io.EOF
 				yield(Text{Line: n}, err)
 				return
 			}
