@@ -147,13 +147,13 @@ func (c *cleanJSON) print(w *bufio.Writer, files bool) {
 	case c.Log.Files == 0:
 		fmt.Fprintln(w, "log: nothing has expired that a checkpoint replaces")
 	default:
-		fmt.Fprintf(w, "log: %s %d files, %s\n", deleted, c.Log.Files, megabytes(c.Log.Bytes))
+		fmt.Fprintf(w, "log: %s %s, %s\n", deleted, count(c.Log.Files, "file"), megabytes(c.Log.Bytes))
 	}
 	if files {
 		for _, name := range c.Data.Names {
 			fmt.Fprintln(w, name)
 		}
-		fmt.Fprintf(w, "data: %s %d files, %s\n", deleted, c.Data.Files, megabytes(c.Data.Bytes))
+		fmt.Fprintf(w, "data: %s %s, %s\n", deleted, count(c.Data.Files, "file"), megabytes(c.Data.Bytes))
 		if n := int64(c.Data.Waiting); n > 0 {
 			fmt.Fprintf(w, "%s no longer in the table, and can be deleted from %s on (delta.deletedFileRetentionDuration)\n",
 				count(n, "file is", "files are"), c.Data.WaitUntil.Add(time.Second).Format("2006-01-02 15:04:05 UTC"))

@@ -30,6 +30,10 @@ func TestCheckpointAndClean(t *testing.T) {
 	run("log: nothing has expired", "clean", dir)
 
 	old := time.Now().Add(-100 * 24 * time.Hour)
+	if err := os.Chtimes(orphan, old, old); err != nil {
+		t.Fatal(err)
+	}
+	run("data: would delete 1 file,", "clean", dir, "--files", "--dry-run")
 	err := filepath.WalkDir(dir, func(name string, _ os.DirEntry, err error) error {
 		if err == nil {
 			err = os.Chtimes(name, old, old)
