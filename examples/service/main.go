@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"os/signal"
 	"strconv"
@@ -60,6 +61,11 @@ func main() {
 
 // run serves until ctx ends.
 func run(ctx context.Context, dir string) error {
+	listener, err := net.Listen("tcp", *listen)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
 	store, err := logstore.CreateLocal(dir)
 	if err != nil {
 		return err
@@ -78,10 +84,10 @@ func run(ctx context.Context, dir string) error {
 	s := &service{table: table, rows: &deltaskip.Collector{Table: table, MaxDelay: *maxDelay}}
 	http.HandleFunc("PUT /events/{source}/{batch}", s.put)
 	http.HandleFunc("GET /events/{source}", s.last)
-	server := &http.Server{Addr: *listen, ReadTimeout: time.Minute}
+	server := &http.Server{ReadTimeout: time.Minute}
 	failed := make(chan error, 1)
-	go func() { failed <- server.ListenAndServe() }()
-	log.Printf("takes events on http://%s/events", *listen)
+	go func() { failed <- server.Serve(listener) }()
+	log.Printf("takes events on http://%s/events", listener.Addr())
 	select {
 	case err := <-failed:
 		return err
@@ -103,6 +109,9 @@ func (s *service) put(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	rows, err := parse(http.MaxBytesReader(w, r.Body, maxBody))
+	if errors.As(err, new(*http.MaxBytesError)) {
+		err = fmt.Errorf("the batch is too large: the limit is %d MiB", maxBody>>20)
+	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -138,7 +147,7 @@ func (s *service) last(w http.ResponseWriter, r *http.Request) {
 func parse(body io.Reader) (arrow.RecordBatch, error) {
 	rows := array.NewRecordBuilder(memory.DefaultAllocator, events) // Go's garbage collector frees its memory
 	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, maxBody)
+	lines.Buffer(nil, maxBody+1) // a long line reaches the limit of the body first
 	for n := 1; lines.Scan(); n++ {
 		var event map[string]json.RawMessage
 		if !utf8.Valid(lines.Bytes()) || json.Unmarshal(lines.Bytes(), &event) != nil {
@@ -150,11 +159,28 @@ func parse(body io.Reader) (arrow.RecordBatch, error) {
 			}
 		}
 		for i, column := range rows.Fields() {
-			name := events.Field(i).Name
-			if err := column.UnmarshalJSON([]byte("[" + cmp.Or(string(event[name]), "null") + "]")); err != nil {
-				return nil, fmt.Errorf("line %d, column %s: %w", n, name, err)
+			field := events.Field(i)
+			if err := appendValue(column, field, cmp.Or(string(event[field.Name]), "null")); err != nil {
+				return nil, fmt.Errorf("line %d, column %s: %w", n, field.Name, err)
 			}
 		}
 	}
 	return rows.NewRecordBatch(), lines.Err()
+}
+
+// appendValue appends a JSON value to a column. A time must be text, because a number has no unit.
+func appendValue(column array.Builder, field arrow.Field, value string) error {
+	if value == "null" && !field.Nullable {
+		return errors.New("a value is required")
+	}
+	if times, ok := column.(*array.TimestampBuilder); ok && value != "null" {
+		var text string // Time.UnmarshalJSON doesn't decode escapes
+		var t time.Time
+		if json.Unmarshal([]byte(value), &text) != nil || t.UnmarshalText([]byte(text)) != nil {
+			return errors.New(`expected RFC 3339 text, such as "2026-01-31T12:00:00Z"`)
+		}
+		times.Append(arrow.Timestamp(t.UnixMicro()))
+		return nil
+	}
+	return column.UnmarshalJSON([]byte("[" + value + "]"))
 }

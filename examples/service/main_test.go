@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"go.uber.org/goleak"
 
 	"github.com/deltaskip/deltaskip"
@@ -60,7 +61,38 @@ func runAndKill(program *exec.Cmd, dir string, n int) error {
 	return err
 }
 
-func TestBadEventsAreRefusedByRowAndColumn(t *testing.T) {
+func TestTimesAreCutToMicroseconds(t *testing.T) {
+	for _, text := range []string{"2026-01-31T12:00:00.123456789Z", `2026-01-31T13:00:00.123456\u002B01:00`} {
+		rows, err := parse(strings.NewReader(`{"id": "a", "time": "` + text + `"}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := rows.Column(1).(*array.Timestamp).Value(0); got != 1769860800_123456 {
+			t.Errorf("%s is stored as %d", text, got)
+		}
+	}
+}
+
+func TestLongFirstLineNamesTheLimit(t *testing.T) {
+	r, w := httptest.NewRequest("PUT", "/", strings.NewReader(strings.Repeat("b", maxBody+1))), httptest.NewRecorder()
+	r.SetPathValue("batch", "1")
+	if new(service).put(w, r); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "the limit is 16 MiB") {
+		t.Errorf("got %d %s", w.Code, w.Body)
+	}
+}
+
+func TestPortInUseIsNotAnnounced(t *testing.T) {
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	cmd := exec.Command(os.Args[0], "-listen", other.Listener.Addr().String(), t.TempDir())
+	cmd.Env = append(os.Environ(), asProgram+"=1")
+	out, err := cmd.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "listen tcp") || strings.Contains(string(out), "takes events") {
+		t.Errorf("got %v: %s", err, out)
+	}
+}
+
+func TestBadEventsAreRefusedByLineAndColumn(t *testing.T) {
 	table, err := deltaskip.Create(t.Context(), &storetest.Mem{}, events, definition.Options{}, deltaskip.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -68,13 +100,15 @@ func TestBadEventsAreRefusedByRowAndColumn(t *testing.T) {
 	defer table.Close()
 	s := &service{table: table, rows: &deltaskip.Collector{Table: table, MaxRows: 1}}
 	for _, tt := range []struct{ source, batch, line, want string }{
-		{"s", "1", `{"value": 1}`, "row 1, column id: the value is NULL"},
+		{"s", "1", `{"value": 1}`, "line 2, column id: a value is required"},
 		{"s", "1", `{"id": "b", "value": true}`, "line 2, column value: "},
-		{"s", "1", `{"id": "b", "time": "noon"}`, "line 2, column time: "},
+		{"s", "1", `{"id": "b", "time": "noon"}`, "line 2, column time: expected RFC 3339"},
+		{"s", "1", `{"id": "b", "time": 1769860800}`, "line 2, column time: expected RFC 3339"},
+		{"s", "1", `{"id": "b", "time": "2026-01-31T12:00:00"}`, "line 2, column time: expected RFC 3339"},
 		{"s", "1", `{"id": "b", "valeu": 1}`, "line 2, column valeu: the table has no such column"},
 		{"s", "1", `{"id": "b"`, "line 2 is not a JSON object"},
 		{"s", "1", "{\"id\": \"\xff\"}", "line 2 is not a JSON object in UTF-8"},
-		{"s", "1", `{"id": "` + strings.Repeat("b", maxBody), "too large"},
+		{"s", "1", `{"id": "` + strings.Repeat("b", maxBody), "the limit is 16 MiB"},
 		{"s", "first", "", "the number of the batch"},
 		{"\xff", "1", "", "UTF-8"},
 	} {
