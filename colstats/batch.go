@@ -165,7 +165,7 @@ func (b *Batch) Bytes() (n int64) {
 		}
 		n += 8 * int64(len(f.LowerHeads)+len(f.UpperHeads)+len(f.Bounded)+len(f.NoNull)+len(f.AllNull)+len(f.MayNaN))
 		if s := f.Sketch; s != nil {
-			n += int64(8*len(s.Codes) + 2*len(s.Lower) + 2*len(s.Upper) + len(s.LowerFences) + len(s.UpperFences))
+			n += int64(8*len(s.Codes) + 2*(len(s.Lower)+len(s.Upper)+len(s.Ranks)+len(s.Reach)) + len(s.LowerFences) + len(s.UpperFences))
 		}
 	}
 	return n

@@ -32,6 +32,9 @@ type Sketch struct {
 	// LowerFences and UpperFences are the bounds of every [FenceFiles]th file in that order, in Arrow's layout. A search
 	// starts with them, because the bounds of single files are scattered in memory. They are nil for text.
 	LowerFences, UpperFences []byte
+	// Ranks has the index in Upper of each file of Lower. Reach has the greatest rank so far after every [FenceFiles] of them.
+	// So the files that meet a narrow range are found without the codes, unless their own ranges are wide.
+	Ranks, Reach []uint16
 }
 
 // These constants define the layout of sketches.
@@ -70,7 +73,24 @@ func NewSketch(f *Facts, n int) *Sketch {
 		s.set(int(s.Lower[i]), 1+i/SketchGroup, 0)
 		s.set(int(s.Upper[i]), 0, 1+i/SketchGroup)
 	}
+	s.rank(n)
 	return s
+}
+
+// rank computes Ranks and Reach for a batch of n files.
+func (s *Sketch) rank(n int) {
+	ofFile := make([]uint16, n)
+	for i, file := range s.Upper {
+		ofFile[file] = uint16(i)
+	}
+	s.Ranks = make([]uint16, len(s.Lower))
+	reach := uint16(0)
+	for i, file := range s.Lower {
+		s.Ranks[i], reach = ofFile[file], max(reach, ofFile[file])
+		if (i+1)%FenceFiles == 0 {
+			s.Reach = append(s.Reach, reach)
+		}
+	}
 }
 
 // fences copies the value of every FenceFiles-th file.

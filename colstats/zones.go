@@ -29,7 +29,7 @@ type Zones struct {
 }
 
 // NewZones makes a zone map and sketches for batches of one layout, which it retains. That takes as long as some hundred
-// queries without them, and eight bytes per file and column.
+// queries without them, and ten bytes per file and column.
 func NewZones(batches []*Batch, mem memory.Allocator) (*Zones, error) {
 	z, err := NewZoneMap(batches, mem)
 	if err != nil {

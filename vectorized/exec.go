@@ -51,6 +51,7 @@ type register struct {
 	todo  [chunkWords]uint64 // files to evaluate now
 	left  [chunkWords]uint64 // of an AND: files that no argument has excluded yet; of an OR: files that no argument has accepted yet
 	cuts  []int32            // of a test: where its edges cut the batch's sketch; empty without a sketch, and until first needed
+	batch []uint64           // of a test: its results for the whole batch, if the sketch lists them; otherwise empty
 }
 
 // start prepares a run for a batch.
@@ -82,7 +83,8 @@ func (r *run) begin(p *Program, n int) error {
 		r.registers = make([]register, len(p.nodes))
 	}
 	for i := range p.nodes {
-		r.registers[i].cuts = r.registers[i].cuts[:0]
+		g := &r.registers[i]
+		g.cuts, g.batch = g.cuts[:0], g.batch[:0]
 	}
 	return nil
 }
@@ -151,6 +153,13 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 		fill(bits, n.kind == planAlways)
 		return bits
 	}
+	if n.kind == planStep && len(g.cuts) == 0 && n.test.sketchable() && r.columns[n.column].Sketch != nil {
+		g.cuts = n.test.cut(g.cuts, r.columns[n.column])
+		g.batch = n.test.listed(g.batch, r.columns[n.column], g.cuts, r.n)
+	}
+	if len(g.batch) > 0 {
+		return g.batch[r.lo/64:][:len(need)]
+	}
 	copy(todo, need)
 	if n.shared {
 		var missing uint64
@@ -214,9 +223,6 @@ const gapWords = 3
 // leaf evaluates a leaf for the files in todo. It processes whole words. In these words, the bits in keep stay valid, too.
 func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
 	bits := g.bits[:len(todo)]
-	if n.kind == planStep && len(g.cuts) == 0 && n.test.sketchable() && r.columns[n.column].Sketch != nil {
-		g.cuts = n.test.cut(g.cuts, r.columns[n.column])
-	}
 	for from := 0; from < len(todo); {
 		if todo[from] == 0 {
 			from++

@@ -48,6 +48,43 @@ func place[T arrow.FixedWidthType](files []uint16, fences []byte, values []T, le
 	return passed + sort.Search(len(rest), func(i int) bool { return !less(values[rest[i]]) })
 }
 
+// listShare is the share of a batch's files, as a divisor, up to which going through a list is faster than reading all codes.
+const listShare = 8
+
+// listed evaluates a test on a whole batch of n files, if the sketch lists few files that may give the answer. It appends a bit
+// for each file to dst, which must be empty, or it appends nothing. cuts must be the result of cut.
+func (q *test) listed(dst []uint64, f *colstats.Facts, cuts []int32, n int) []uint64 {
+	s := f.Sketch
+	var files, ranks []uint16
+	switch {
+	case len(cuts) == 1 && q.start:
+		files = s.Lower[:cuts[0]]
+	case len(cuts) == 1:
+		files = s.Upper[cuts[0]:]
+	case len(cuts) == 2 && !q.start && len(s.Ranks) == len(s.Lower):
+		below := sort.Search(len(s.Reach), func(i int) bool { return int32(s.Reach[i]) >= cuts[0] })
+		first := min(below*colstats.FenceFiles, int(cuts[1]))
+		files, ranks = s.Lower[first:cuts[1]], s.Ranks[first:cuts[1]]
+	default:
+		return dst
+	}
+	if len(files) > n/listShare || q.nan || q.null {
+		return dst
+	}
+	dst = grow(dst, (n+63)/64)
+	if clear(dst); len(s.Lower) < n { // files with unknown bounds may match
+		for w := range dst {
+			if dst[w] = ^f.Bounded[w]; f.AllNull != nil {
+				dst[w] &^= f.AllNull[w]
+			}
+		}
+	}
+	for i, file := range files {
+		dst[file/64] |= b2u(ranks == nil || int32(ranks[i]) >= cuts[0]) << (file % 64)
+	}
+	return dst
+}
+
 // sketched is like within, but uses sketches. cuts must be the result of cut. It also sets the bits of files whose bounds are
 // unknown, and clears the bits of files that have only NULLs.
 func (q *test) sketched(dst, spare []uint64, s *colstats.Sketch, cuts []int32, lo, hi int) {

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math/bits"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 
@@ -260,10 +261,12 @@ func each[T any](
 // [checkpoint.Scan]: https://pkg.go.dev/github.com/deltaskip/deltaskip/checkpoint#Scan
 func (p *Program) Prune() func(rowGroups *colstats.Batch) []uint64 {
 	return func(rowGroups *colstats.Batch) []uint64 {
-		r, err := p.Eval(rowGroups, new(Scratch))
+		s := scratches.Get().(*Scratch)
+		defer s.put()
+		r, err := p.Eval(rowGroups, s)
 		if err != nil {
 			return nil
 		}
-		return r.May
+		return slices.Clone(r.May)
 	}
 }
