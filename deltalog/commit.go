@@ -164,7 +164,9 @@ func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Ac
 		scanners.Put(scanned)
 	}()
 	scan := scanned.Scan
+	rest := data
 	for text := range bytes.Lines(data) {
+		text, rest = rest[:len(text)], rest[len(text):] // with spare capacity, which the fast paths of colstats need
 		p.lines++
 		if p.err = action.CheckLength(text, maxActionBytes); p.err != nil {
 			return p
