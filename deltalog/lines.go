@@ -112,8 +112,11 @@ func (l *Log) chunks(ctx context.Context, commits []CommitFile, wanted func(comm
 // bytes. It returns false if the consumer stopped.
 func (l *Log) split(o openCommit, size int64, keep func(place) bool, c **chunk, yield func(*chunk, error) bool) (bool, error) {
 	for text, err := range action.Texts(o.reader, l.o.MaxActionBytes) {
-		if err != nil {
+		if errors.Is(err, action.ErrLimit) {
 			return true, corrupt(o.name, text.Line, err)
+		}
+		if err != nil { // the store failed, and the commit may be fine
+			return true, fmt.Errorf("deltalog: %s: %w", o.name, err)
 		}
 		if text.Line > math.MaxInt32 {
 			return true, corrupt(o.name, text.Line, errors.New("too many lines"))

@@ -2,7 +2,6 @@ package leaf
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -568,7 +567,7 @@ func (c *Column) header(ahead int) (pageHeader, error) {
 	at := c.pages.at
 	h, err := c.pages.header(ahead)
 	switch {
-	case errors.Is(err, io.EOF):
+	case err == io.EOF:
 		return h, corrupt("the pages end after %d entries of %d", c.done, c.chunk.Entries)
 	case err != nil:
 		return h, err
