@@ -22,7 +22,7 @@ import (
 // actions that aren't about files.
 const (
 	tailsBytes   = 4 << 20 // for all files of a checkpoint
-	leastTail    = 64 << 10
+	leastTail    = 32 << 10
 	greatestTail = 1 << 20
 )
 
@@ -158,6 +158,7 @@ func (c *Checkpoint) openParts(ctx context.Context, store logstore.Store, names 
 			if err != nil {
 				return &Error{File: name, RowGroup: -1, Err: err}
 			}
+			end = withFooter(ctx, r, end)
 			parsing <- struct{}{}
 			defer func() { <-parsing }()
 			parts[i], err = newPart(name, r, end, c.o.limits())

@@ -54,6 +54,9 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 							if got := survivors(t, c, p, checkpoint.Scan{Prune: prune}); !slices.Equal(got, want[sql]) {
 								t.Errorf("%s: %d files, %d when read whole", sql, len(got), len(want[sql]))
 							}
+							if got := survivors(t, c, p, checkpoint.Scan{Prune: prune, Paths: true}); !slices.Equal(got, want[sql]) {
+								t.Errorf("%s: %d files with their paths read ahead, %d when read whole", sql, len(got), len(want[sql]))
+							}
 							rest := slices.DeleteFunc(slices.Clone(want[sql]), func(path string) bool { return seen([]byte(path), nil) })
 							if got := survivors(t, c, p, checkpoint.Scan{Prune: prune, Seen: seen}); !slices.Equal(got, rest) {
 								t.Errorf("%s: %d files that weren't seen, %d when read whole", sql, len(got), len(rest))
@@ -62,6 +65,10 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 					}
 					for range c.Batches(t.Context(), checkpoint.Scan{}) {
 						break // while the rest is being read ahead
+					}
+					p := compile(t, table, "id > 0")
+					for range c.Batches(t.Context(), checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Paths: true}) {
+						break
 					}
 					if got := actionLines(t, c); !slices.Equal(got, lines) {
 						t.Errorf("%d actions, %d when read whole", len(got), len(lines))

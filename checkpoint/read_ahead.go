@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/ahead"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/internal/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // streamBytes is the total lead of all streams over one row group.
@@ -18,8 +19,9 @@ const streamBytes = 8 << 20
 // These are variables only for tests of small files.
 var (
 	wholeChunk int64 = 256 << 10 // column chunks of up to this size are read whole
-	pieceBytes int64 = 4 << 20   // of the leaves that every batch reads, compressed; a piece has more if its first rows have
-	aheadBytes int64 = 18 << 20  // of distant files, read ahead of the workers
+	pieceBytes int64 = 7 << 19   // of the leaves that every batch reads, compressed; a piece has more if its first rows have
+	scanBytes  int64 = 32 << 20  // of distant files, read ahead of the workers of a scan
+	aheadBytes int64 = 18 << 20  // the same for a reader of whole actions, which is slower
 	heldBytes  int64 = 9 << 20   // ranges of a larger total size are read as streams
 )
 
@@ -71,6 +73,20 @@ func inAdvance[T any](source func(context.Context) iter.Seq2[T, error]) func(con
 	return func(ctx context.Context) iter.Seq2[T, error] {
 		return ordered.Map(ctx, ahead.Requests, source, func(_ context.Context, item T) (T, error) { return item, nil }, nil)
 	}
+}
+
+// withFooter returns the end of a distant file, extended to the whole footer. So the footers of many files arrive together,
+// although few are parsed at once. Failures don't matter here: whatever is missing is read when it is needed.
+func withFooter(ctx context.Context, f logstore.File, end []byte) []byte {
+	n := leaf.FooterBytes(end)
+	if n <= int64(len(end)) || n > min(f.Size(), greatestTail) {
+		return end
+	}
+	whole := make([]byte, n)
+	if got, _ := ahead.NewPartial(f).ReadAtContext(ctx, whole, f.Size()-n); got < len(whole) {
+		return end
+	}
+	return whole
 }
 
 // maxIndexBytes limits the page indexes that are read at once and kept. Those of a larger file are read one by one.

@@ -22,11 +22,12 @@ type latePaths struct {
 	at lateRows
 	n  int64 // rows of the batch
 
-	mu    sync.Mutex
-	col   *leaf.Column
-	chunk leaf.Chunk     // of col
-	pages *ahead.Partial // what col reads from a distant file; nil for a near one
-	runs  []pathRun      // read so far
+	mu     sync.Mutex
+	col    *leaf.Column
+	chunk  leaf.Chunk     // of col
+	pages  *ahead.Partial // what col reads from a distant file; nil for a near one
+	wanted []ahead.Range  // pages that are read before the caller gets the batch
+	runs   []pathRun      // read so far
 }
 
 type pathRun struct {
@@ -36,7 +37,11 @@ type pathRun struct {
 
 // latePaths returns the reader of the kept rows' paths.
 func (b *batchReader) latePaths() *latePaths {
-	return &latePaths{g: b.g, o: &b.c.o, at: b.lateRows(), n: int64(b.rows)}
+	l := &latePaths{g: b.g, o: &b.c.o, at: b.lateRows(), n: int64(b.rows)}
+	if far := b.g.part.far; far != nil {
+		l.pages = ahead.NewPartial(far)
+	}
+	return l
 }
 
 func (l *latePaths) Path(i int) (string, error) {
@@ -92,22 +97,24 @@ func (l *latePaths) run(row int64) (pathRun, error) {
 func (l *latePaths) read(row, n int64, locate bool) (arrow.Array, error) {
 	if l.col == nil {
 		p := l.g.part
-		l.chunk, l.pages = l.g.chunk(l.g.path), nil
+		l.chunk = l.g.chunk(l.g.path)
 		if locate {
 			if err := p.Locate(&l.chunk); err != nil {
 				return nil, err
 			}
 		}
 		if p.far != nil && l.chunk.Located() {
-			l.pages = ahead.NewPartial(p.far)
 			l.col = p.File.Through(l.pages).Column(l.chunk, l.o.Allocator)
 		} else {
 			l.col = p.Column(l.chunk, l.o.Allocator)
 		}
 	}
-	if l.pages != nil {
+	if l.chunk.Located() {
+		n = min(n, l.chunk.PageEnd(row+1)-row) // the next page may never be needed
+	}
+	if l.pages != nil && l.chunk.Located() {
 		to := row + n
-		if len(l.runs) > 0 { // more paths are likely to follow
+		if len(l.runs) > 0 && l.wanted == nil { // more paths are likely to follow
 			to = l.at.from + l.n
 		}
 		for _, r := range l.chunk.Ranges(nil, row, to) {

@@ -16,39 +16,40 @@ import (
 )
 
 // readPiece reads the adds in a piece's rows into batches.
-func (c *Checkpoint) readPiece(ctx context.Context, p piece) (batches []*colstats.Batch, err error) {
+func (c *Checkpoint) readPiece(ctx context.Context, p piece) (chunk, error) {
 	defer p.held.Release()
-	batches, err = c.readRows(ctx, p)
+	got, err := c.readRows(ctx, p)
 	if errors.Is(err, leaf.ErrIndex) { // the page index is only an optimization
 		p.group = p.group.withoutIndex()
 		return c.readRows(ctx, p)
 	}
-	return batches, err
+	return got, err
 }
 
-func (c *Checkpoint) readRows(ctx context.Context, p piece) (batches []*colstats.Batch, err error) {
+func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err error) {
 	r := &pieceReader{c: c, scan: p.scan, g: p.group, part: p.group.part.with(p.planned), row: p.from, strips: map[*leaf.Node]*strip{}}
 	defer func() {
 		r.close()
 		if err != nil {
-			releaseAll(batches)
-			batches = nil
+			got.release()
+			got = chunk{}
 		}
 	}()
 	defer recovered(p.group.part.name, &err)
 	for r.row < p.to {
 		if ctx.Err() != nil {
-			return batches, ctx.Err()
+			return got, ctx.Err()
 		}
 		b, err := r.next(int(min(p.to-r.row, colstats.MaxBatchLen)))
 		if err != nil {
-			return batches, err
+			return got, err
 		}
 		if b != nil {
-			batches = append(batches, b)
+			got.batches = append(got.batches, b)
 		}
 	}
-	return batches, nil
+	got.paths = r.paths
+	return got, nil
 }
 
 // A pieceReader reads one batch after another from a row group.
@@ -63,6 +64,7 @@ type pieceReader struct {
 	levels *leaf.Column    // of add.stats; nil until needed
 	texts  *partitionTexts // nil until needed
 	vector []byte          // scratch: id of a deletion vector
+	paths  []*latePaths    // of the batches so far, if they are to be read ahead
 }
 
 func (r *pieceReader) close() {
@@ -325,5 +327,9 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		raw.LateLines = &lateLines{c: b.c, g: b.g, at: b.lateRows()}
 	}
 	batch, err := colstats.NewBatch(b.scan.Layout, raw, b.scan.Stats)
+	if l, late := raw.LatePaths.(*latePaths); late && err == nil && b.scan.Paths && l.pages != nil {
+		l.want(b.scan.Prune(batch), batch.Len())
+		b.paths = append(b.paths, l)
+	}
 	return batch, b.g.part.fail(b.g.group, nil, err)
 }

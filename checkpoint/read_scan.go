@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -28,6 +29,10 @@ type Scan struct {
 	// text, it also receives adds of which only the partition values are known. Calls never overlap, but come from other
 	// goroutines than the caller's.
 	Prune func(rowGroups *colstats.Batch) []uint64
+
+	// Paths announces that the caller asks for the path of every add that Prune keeps. Prune then also receives the batches of
+	// distant files, and these paths are read ahead. It only affects speed.
+	Paths bool
 
 	Left *Left // optional: receives the adds that Prune excluded
 
@@ -85,6 +90,7 @@ type piece struct {
 // A chunk is the result of reading a piece.
 type chunk struct {
 	batches []*colstats.Batch
+	paths   []*latePaths // of the batches, if they are to be read ahead
 	left    bool
 }
 
@@ -103,25 +109,26 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	if s.Layout == nil {
 		s.Layout = &colstats.Layout{}
 	}
+	s.Paths = s.Paths && s.Prune != nil && s.Seen == nil
 	if prune := s.Prune; prune != nil {
 		var one sync.Mutex
 		s.Prune = func(b *colstats.Batch) []uint64 {
 			one.Lock()
 			defer one.Unlock()
-			return prune(b)
+			return slices.Clone(prune(b)) // the next call may reuse the bitmap
 		}
 	}
 	source := func(ctx context.Context) iter.Seq2[piece, error] { return c.pieces(ctx, &s) }
 	read := func(ctx context.Context, p piece) (chunk chunk, err error) {
-		chunk.left = p.left
 		switch {
 		case p.group == nil:
 			chunk.batches, err = c.text.batches(&s, p.lines)
 		case p.adds > 0:
 			chunk.batches, err = countedOnly(p.scan, p.adds)
 		default:
-			chunk.batches, err = c.readPiece(ctx, p)
+			chunk, err = c.readPiece(ctx, p)
 		}
+		chunk.left = p.left
 		return chunk, err
 	}
 	return func(yield func(*colstats.Batch, error) bool) {
@@ -134,9 +141,12 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		chunks := firstAlone(ctx, c.o.Workers, source, read)
 		if isFar(c.files) {
 			loadIndexes(ctx, c.files)
-			w := ahead.NewWindow(ctx, aheadBytes)
+			w := ahead.NewWindow(ctx, scanBytes)
 			defer w.Close()
 			chunks = ordered.Map(ctx, c.o.Workers, fetched(w, source), read, chunk.release)
+			if s.Paths {
+				chunks = withPaths(ctx, chunks)
+			}
 		}
 		for chunk, err := range chunks {
 			if err != nil {

@@ -57,7 +57,6 @@ func (b *batchReader) omitTexts(raw *colstats.Raw) error {
 	if keep == nil {
 		return nil
 	}
-	keep = slices.Clone(keep)
 	texts := raw.StatsText
 	raw.StatsText = func(row int) ([]byte, error) {
 		if !colstats.IsSet(keep, row) {

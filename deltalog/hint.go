@@ -1,10 +1,11 @@
 package deltalog
 
 import (
-	"bytes"
 	"context"
 	"path"
 	"slices"
+
+	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 )
@@ -25,11 +26,31 @@ func (l *Log) hint(ctx context.Context) hint {
 	if err != nil {
 		return hint{}
 	}
-	h := hint{version: last.Version}
-	if last.Parts == 0 && !bytes.Contains(data, []byte(`"v2Checkpoint"`)) { // others have names with a UUID, or many files
-		h.names = []string{path.Join(Dir, checkpoint.Name{Version: last.Version}.String())}
+	return hint{version: last.Version, names: hintedNames(last, data)}
+}
+
+// maxEarlyParts limits the requests that a wrong hint can cause.
+const maxEarlyParts = 1024
+
+// hintedNames returns the top-level files of a hint's checkpoint, or nil. text is the whole hint.
+func hintedNames(last *checkpoint.LastCheckpoint, text []byte) (names []string) {
+	var rest struct{ V2Checkpoint *struct{ Path string } }
+	switch err := json.Unmarshal(text, &rest); {
+	case err != nil || last.Parts > maxEarlyParts:
+		return nil
+	case rest.V2Checkpoint != nil:
+		base := path.Base(rest.V2Checkpoint.Path)
+		if n, ok := checkpoint.ParseName(base); !ok || n.Version != last.Version {
+			return nil
+		}
+		return []string{path.Join(Dir, base)}
+	case last.Parts == 0:
+		return []string{path.Join(Dir, checkpoint.Name{Version: last.Version}.String())}
 	}
-	return h
+	for i := range last.Parts {
+		names = append(names, path.Join(Dir, checkpoint.Name{Version: last.Version, Part: i + 1, Parts: last.Parts}.String()))
+	}
+	return names
 }
 
 // An earlyCheckpoint is opened while the log is being listed, because a hint names it.

@@ -267,6 +267,7 @@ type BatchOptions struct {
 	Prune  func(rowGroups *colstats.Batch) []uint64 // as in [checkpoint.Scan]
 	Left   *checkpoint.Left                         // as in [checkpoint.Scan]
 	Report *checkpoint.Report                       // as in [checkpoint.Scan]
+	Paths  bool                                     // as in [checkpoint.Scan]
 }
 
 // Batches yields the adds of the snapshot in log order, with the statistics that the layout demands. A batch is valid only
@@ -274,7 +275,7 @@ type BatchOptions struct {
 func (s *Snapshot) Batches(ctx context.Context, layout *colstats.Layout, o BatchOptions) iter.Seq2[*colstats.Batch, error] {
 	return func(yield func(*colstats.Batch, error) bool) {
 		if s.state != nil {
-			scan := checkpoint.Scan{Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Left: o.Left, Report: o.Report}
+			scan := checkpoint.Scan{Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left, Report: o.Report}
 			for b, err := range s.state.Batches(ctx, scan) {
 				if err != nil {
 					yield(nil, fmt.Errorf("deltalog: %w", err))

@@ -66,7 +66,7 @@ func (w *Window) Close() {
 func (w *Window) Fetch(file io.ReaderAt, ranges []Range) (*Buffer, error) {
 	b := &Buffer{window: w, file: file}
 	total := int64(0)
-	for _, r := range merge(ranges) {
+	for _, r := range Merge(ranges) {
 		if h, ok := file.(holder); ok {
 			if v, _ := h.View(r.Offset, int(r.Bytes)); v != nil {
 				continue
@@ -100,8 +100,8 @@ func (w *Window) Fetch(file io.ReaderAt, ranges []Range) (*Buffer, error) {
 	return b, nil
 }
 
-// merge returns the ranges in order, with those that lie close joined.
-func merge(ranges []Range) []Range {
+// Merge returns the ranges in order, with those that lie close joined.
+func Merge(ranges []Range) []Range {
 	ranges = slices.Clone(ranges)
 	slices.SortFunc(ranges, func(a, b Range) int { return int(min(1, max(-1, a.Offset-b.Offset))) })
 	merged := ranges[:0]
@@ -125,13 +125,14 @@ func (w *Window) allocate(n int64) []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, b := range slices.Backward(w.free) {
-		if int64(cap(b)) == size {
+		if int64(cap(b)) >= n && int64(cap(b)) <= size+size/4 {
 			w.free = slices.Delete(w.free, i, i+1)
 			return b[:n]
 		}
 	}
 	for drop := size; drop > 0 && len(w.free) > 0; w.free = w.free[1:] { // so that the total doesn't grow
 		drop -= int64(cap(w.free[0]))
+		w.free[0] = nil
 	}
 	return make([]byte, n, size)
 }

@@ -43,7 +43,12 @@ func (s *Stream) Start(offset int64) {
 		}
 		e.data, s.free = s.free[:e.Bytes], nil
 		s.blocks = append(s.blocks, e)
-		s.window.running.Go(func() { e.read(s.window.ctx, s.file, 0) })
+		s.window.running.Go(func() {
+			if s.window.requests.Acquire(s.window.ctx, 1) == nil { // otherwise the window is closed, which read reports
+				defer s.window.requests.Release(1)
+			}
+			e.read(s.window.ctx, s.file, 0)
+		})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/ahead"
 )
 
 // Limits bound the cost of reading a file. The zero Limits accept every file of a well-meaning writer.
@@ -90,12 +91,24 @@ func (f *File) Through(r io.ReaderAt) *File {
 	return &through
 }
 
+// FooterBytes returns how many bytes at the end of a file [Open] needs, given some of them. It returns 0 if these are too few.
+func FooterBytes(end []byte) int64 {
+	if len(end) < trailerBytes {
+		return 0
+	}
+	return int64(binary.LittleEndian.Uint32(end[len(end)-trailerBytes:])) + trailerBytes
+}
+
 func (f *File) readFooter(size int64) error {
 	if size < trailerBytes+4 {
 		return corrupt("a file of %d bytes is too small", size)
 	}
-	tail := make([]byte, min(size, tailBytes))
-	if err := readAt(f.r, tail, size-int64(len(tail))); err != nil {
+	n := min(size, tailBytes)
+	if _, distant := f.r.(*ahead.Partial); distant { // its creator has read the end of the file
+		n = trailerBytes
+	}
+	tail, err := f.read(size-n, n)
+	if err != nil {
 		return err
 	}
 	trailer := tail[len(tail)-trailerBytes:]
@@ -117,8 +130,19 @@ func (f *File) readFooter(size int64) error {
 		f.footer = bytes.Clone(tail[have-length : have])
 		return nil
 	}
-	f.footer = make([]byte, length)
-	return readAt(f.r, f.footer, f.dataEnd)
+	f.footer, err = f.read(f.dataEnd, length)
+	return err
+}
+
+// read returns n bytes of the file. If the reader holds them for good, they aren't copied.
+func (f *File) read(at, n int64) ([]byte, error) {
+	if p, ok := f.r.(*ahead.Partial); ok {
+		if b, _ := p.View(at, int(n)); b != nil {
+			return b, nil
+		}
+	}
+	b := make([]byte, n)
+	return b, readAt(f.r, b, at)
 }
 
 // readAt fills b. If the file has become shorter since it was opened, it returns an error that says so.
@@ -127,7 +151,7 @@ func readAt(r io.ReaderAt, b []byte, at int64) error {
 	switch {
 	case n == len(b):
 		return nil
-	case errors.Is(err, io.EOF):
+	case err == io.EOF: // an error that wraps it is about a connection
 		return corrupt("the file ends at byte %d", at+int64(n))
 	case err == nil:
 		return fmt.Errorf("read %d bytes of %d at byte %d without an error", n, len(b), at)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"iter"
 	"math/bits"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -80,6 +82,10 @@ size, numRecords, partition values, verdict, and the bounds that the predicates 
 }
 
 func (a *app) files(ctx context.Context, table string, f filesFlags) error {
+	if strings.Contains(table, "://") && os.Getenv("GOGC") == "" {
+		// Most of the heap is what was read ahead. It has no pointers, so collecting often is cheap, and keeps it from doubling.
+		defer debug.SetGCPercent(debug.SetGCPercent(25))
+	}
 	t, err := a.openTable(ctx, table, f.at)
 	if err != nil {
 		return err
@@ -122,6 +128,7 @@ type search struct {
 	program *vectorized.Program
 	stats   colstats.Options
 	verdict bool
+	paths   bool  // the path of every file that may match is needed
 	steps   steps // counts the files that are evaluated; the zero value shows nothing
 }
 
@@ -134,12 +141,12 @@ func newSearch(t *table, reads []*predicate.Predicate, f filesFlags) (*search, e
 	if f.nanOrdered {
 		stats.NaN = colstats.NaNOrdered
 	}
-	return &search{table: t, program: program, stats: stats, verdict: f.verdict}, nil
+	return &search{table: t, program: program, stats: stats, verdict: f.verdict, paths: !f.count && !f.first}, nil
 }
 
 // batches yields the files, except those that the footers of a checkpoint exclude. The census counts the excluded files; it may be nil.
 func (s *search) batches(ctx context.Context, census *vectorized.Census) iter.Seq2[*colstats.Batch, error] {
-	o := deltalog.BatchOptions{Stats: s.stats, Prune: s.program.Prune()}
+	o := deltalog.BatchOptions{Stats: s.stats, Prune: s.program.Prune(), Paths: s.paths}
 	if census != nil {
 		o.Left = &checkpoint.Left{Layout: census.Layout(), Take: census.Count}
 	}

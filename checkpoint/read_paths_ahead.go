@@ -1,0 +1,84 @@
+package checkpoint
+
+import (
+	"context"
+	"iter"
+	"math/bits"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/deltaskip/deltaskip/internal/ahead"
+	"github.com/deltaskip/deltaskip/internal/ordered"
+)
+
+// pathsBytes limits the batches that wait for their paths, together with the pages of these paths.
+const pathsBytes = 12 << 20
+
+// withPaths yields the same chunks, after it has read the pages that [latePaths.want] has chosen. It reads those of many chunks
+// at once. Otherwise a caller that lists files would wait a round trip or two for each batch.
+func withPaths(ctx context.Context, chunks iter.Seq2[chunk, error]) iter.Seq2[chunk, error] {
+	memory := semaphore.NewWeighted(pathsBytes)
+	type weighed struct {
+		chunk
+		bytes int64
+	}
+	source := func(ctx context.Context) iter.Seq2[weighed, error] {
+		return func(yield func(weighed, error) bool) {
+			for c, err := range chunks {
+				w := weighed{c, min(c.bytes(), pathsBytes)}
+				if memory.Acquire(ctx, w.bytes) != nil || !yield(w, err) {
+					c.release()
+					return
+				}
+			}
+		}
+	}
+	load := func(ctx context.Context, w weighed) (weighed, error) {
+		var requests sync.WaitGroup
+		for _, l := range w.paths {
+			for _, r := range l.wanted {
+				requests.Go(func() { _ = l.pages.Load(ctx, r) }) // a missing page is read when it is needed
+			}
+		}
+		requests.Wait()
+		return w, nil
+	}
+	return func(yield func(chunk, error) bool) {
+		for w, err := range ordered.Map(ctx, ahead.Requests, source, load, weighed.release) {
+			if !yield(w.chunk, err) {
+				return
+			}
+			memory.Release(w.bytes)
+		}
+	}
+}
+
+// bytes returns how much memory the chunk takes once its paths are read.
+func (c chunk) bytes() (n int64) {
+	for _, b := range c.batches {
+		n += b.Bytes()
+	}
+	for _, l := range c.paths {
+		n += ahead.Total(l.wanted)
+	}
+	return n
+}
+
+// want chooses the pages with the paths of the marked adds of a distant file.
+func (l *latePaths) want(adds []uint64, n int) {
+	chunk, end := l.g.chunk(l.g.path), int64(0)
+	for w, word := range adds {
+		for ; word != 0 && w*64+bits.TrailingZeros64(word) < n; word &= word - 1 {
+			row := l.at.row(w*64 + bits.TrailingZeros64(word))
+			if row < end {
+				continue
+			}
+			if l.g.part.Locate(&chunk) != nil || !chunk.Located() {
+				return
+			}
+			l.wanted, end = chunk.Ranges(l.wanted, row, row+1), chunk.PageEnd(row+1)
+		}
+	}
+	l.wanted = ahead.Merge(l.wanted)
+}
