@@ -56,7 +56,7 @@ class DuckDB:
     def connect(self):
         import duckdb
 
-        c = duckdb.connect()
+        c = duckdb.connect(config={"autoinstall_known_extensions": False})
         c.execute(f"PRAGMA threads={THREADS}")
         c.execute("SET TimeZone='UTC'")
         return c
@@ -365,6 +365,8 @@ class Spark(LogReader):
             .config("spark.sql.catalog.spark_catalog", "org.apache.spark.sql.delta.catalog.DeltaCatalog")
             .config("spark.sql.shuffle.partitions", THREADS)
             .config("spark.databricks.delta.snapshotPartitions", THREADS)
+            .config("spark.driver.host", "127.0.0.1")
+            .config("spark.driver.bindAddress", "127.0.0.1")
             .config("spark.driver.memory", "4g")
             .config("spark.ui.enabled", "false")
             .getOrCreate()

@@ -18,3 +18,4 @@ else
 	echo "no micromamba: without MinIO, which ./far needs"
 fi
 go build -C ../../cloud -o ../bench/peers/far/deltaskip ./cmd/deltaskip
+go build -C ../.. -o bench/peers/far/deltaskip-local ./cmd/deltaskip

@@ -1,57 +1,144 @@
 package main
 
 import (
-	"bytes"
+	"context"
 	"fmt"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// The bounds of id in one file in the middle of the generated tables of 1,000,000 files.
-const lower, upper = 500_000_000, 500_000_999
-
-// programs returns the command lines of the programs that look for files in a table. Each run is a new process.
-func programs(address, table string) [][]string {
-	bounds := []string{strconv.Itoa(lower), strconv.Itoa(upper)}
-	other := func(name string) []string {
-		return append([]string{".venv/bin/python", "far/readers.py", name, "http://" + address, table}, bounds...)
-	}
-	return [][]string{
-		{"far/deltaskip", "files", tableURL(address, table), "--where", "id BETWEEN " + strings.Join(bounds, " AND ")},
-		other("delta-rs"), other("pyarrow"),
-	}
+// A comparison lets programs look for the files that may contain a range of ids.
+type comparison struct {
+	dir      string // has the tables
+	lower    int64
+	upper    int64
+	rounds   int
+	programs *regexp.Regexp
 }
 
-// compare runs the programs in turn, and prints the median time of each.
-func compare(address, table string, roundTrip time.Duration, rounds int) {
-	list := programs(address, table)
-	times, answers := make([][]time.Duration, len(list)), make([]string, len(list))
-	for range rounds {
-		for i, argv := range list {
-			cmd := exec.Command(argv[0], argv[1:]...)
-			began := time.Now()
-			out, err := cmd.CombinedOutput()
-			if answers[i] = lastLine(out); err != nil {
-				answers[i] = fmt.Sprintf("%v: %s", err, answers[i])
+// A program is one line of the result.
+type program struct {
+	name string
+	run  func() (measurement, error)
+}
+
+// A measurement is the result of one run.
+type measurement struct {
+	whole   time.Duration // of the process
+	work    time.Duration // without starting Python and importing its libraries
+	peakKiB int
+	files   string // how many may match; empty if the program doesn't count them
+}
+
+// patience is the total time after which a program skips the remaining rounds.
+const patience = 10 * time.Second
+
+// contestants returns the programs that read a table from the store at an address, or from the disk if the address is empty.
+func (c *comparison) contestants(ctx context.Context, address, table string) []program {
+	folder := filepath.Join(c.dir, table)
+	command, location, endpoint, path := "far/deltaskip-local", folder, "", folder
+	if address != "" {
+		command, location, endpoint, path = "far/deltaskip", tableURL(address, table), "http://"+address, bucket+"/"+table
+	}
+	where := fmt.Sprintf("id BETWEEN %d AND %d", c.lower, c.upper)
+	python := func(name string) program {
+		return process(name, ".venv/bin/python", "far/readers.py", name, endpoint, path, fmt.Sprint(c.lower), fmt.Sprint(c.upper))
+	}
+	list := []program{
+		process("deltaskip", command, "files", location, "--where", where),
+		process("deltaskip --first", command, "files", location, "--where", "id >= 0", "--first"),
+		python("delta-rs"), python("PyArrow"),
+	}
+	if address == "" {
+		list = append(list, python("DuckDB"))
+	} else {
+		list = append(list, program{"download", func() (measurement, error) { return download(ctx, folder, location) }})
+	}
+	return slices.DeleteFunc(list, func(p program) bool { return p.name != "deltaskip" && !c.programs.MatchString(p.name) })
+}
+
+// These find figures in the output of a process.
+var (
+	keptFiles = regexp.MustCompile(`(?m)^kept (\d+)`)
+	workTime  = regexp.MustCompile(`(?m)^worked (\S+)`)
+	peakSize  = regexp.MustCompile(`(?m)^peak (\d+)`)
+)
+
+// process returns a program that is a new process each time. GNU time starts it, because the peak memory that Linux reports
+// for a child is at least that of its parent.
+func process(name string, argv ...string) program {
+	return program{name, func() (m measurement, err error) {
+		began := time.Now()
+		out, err := exec.Command("time", append([]string{"-f", "peak %M"}, argv...)...).CombinedOutput()
+		if err != nil {
+			return m, fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
+		}
+		m.whole = time.Since(began)
+		figure := func(pattern *regexp.Regexp) string {
+			if found := pattern.FindSubmatch(out); found != nil {
+				return string(found[1])
+			}
+			return ""
+		}
+		if m.work, err = time.ParseDuration(figure(workTime)); err != nil {
+			m.work = m.whole
+		}
+		m.files = figure(keptFiles)
+		m.peakKiB, err = strconv.Atoi(figure(peakSize))
+		return m, err
+	}}
+}
+
+const row = "%-9v %-6v %-18v %4v %9v %7v %9v %7v %8v\n"
+
+func printHeader() {
+	fmt.Printf(row, "table", "away", "program", "runs", "process", "× ours", "work", "× ours", "peak MiB")
+}
+
+// run runs the programs in turn, and prints the medians of each. It fails if their answers differ.
+func (c *comparison) run(ctx context.Context, address, table, away string) error {
+	list := c.contestants(ctx, address, table)
+	if _, err := list[0].run(); err != nil { // brings the table into the system's cache
+		return fmt.Errorf("%s on %s: %w", list[0].name, table, err)
+	}
+	runs, spent := make([][]measurement, len(list)), make([]time.Duration, len(list))
+	for range c.rounds {
+		for i, p := range list {
+			if spent[i] > patience {
 				continue
 			}
-			times[i] = append(times[i], time.Since(began))
+			m, err := p.run()
+			if err != nil {
+				return fmt.Errorf("%s on %s: %w", p.name, table, err)
+			}
+			runs[i], spent[i] = append(runs[i], m), spent[i]+m.whole
+			if ours := runs[0][0].files; m.files != "" && m.files != ours {
+				return fmt.Errorf("%s keeps %s files of %s, deltaskip keeps %s", p.name, m.files, table, ours)
+			}
 		}
 	}
-	for i, name := range []string{"deltaskip", "delta-rs", "PyArrow"} {
-		slices.Sort(times[i])
-		median := time.Duration(0)
-		if n := len(times[i]); n > 0 {
-			median = times[i][n/2].Round(10 * time.Millisecond)
-		}
-		fmt.Printf("%-6s %-6v %-10s %8v  %s\n", table, roundTrip, name, median, answers[i])
+	ratio := func(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/float64(summary(runs[0]).whole)) }
+	for i, p := range list {
+		m := summary(runs[i])
+		fmt.Printf(row, table, away, p.name, len(runs[i]),
+			m.whole.Round(time.Millisecond), ratio(m.whole), m.work.Round(time.Millisecond), ratio(m.work), m.peakKiB>>10)
 	}
+	return nil
 }
 
-func lastLine(out []byte) string {
-	lines := bytes.Split(bytes.TrimSpace(out), []byte("\n"))
-	return string(lines[len(lines)-1])
+// summary returns the median times and the greatest peak.
+func summary(runs []measurement) (m measurement) {
+	var whole, work []time.Duration
+	for _, r := range runs {
+		whole, work, m.peakKiB = append(whole, r.whole), append(work, r.work), max(m.peakKiB, r.peakKiB)
+	}
+	slices.Sort(whole)
+	slices.Sort(work)
+	m.whole, m.work = whole[len(runs)/2], work[len(runs)/2]
+	return m
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
 	"time"
 )
 
@@ -21,6 +22,9 @@ const (
 	underWay   = 64
 	chunkBytes = 64 << 10
 )
+
+// buffers keeps the proxy from taking the processors away from the programs that are measured.
+var buffers = sync.Pool{New: func() any { return new([chunkBytes]byte) }}
 
 // farAway starts forwarding connections from a free address of the loopback interface to a server. The caller closes the
 // listener.
@@ -65,7 +69,7 @@ func (d *distance) forward(to, from *net.TCPConn) {
 	go func() {
 		defer close(chunks)
 		for {
-			data := make([]byte, chunkBytes)
+			data := buffers.Get().(*[chunkBytes]byte)[:]
 			n, err := from.Read(data)
 			if n > 0 {
 				chunks <- chunk{data[:n], time.Now().Add(d.roundTrip / 2)}
@@ -81,6 +85,7 @@ func (d *distance) forward(to, from *net.TCPConn) {
 		if failed == nil {
 			_, failed = to.Write(c.data)
 		}
+		buffers.Put((*[chunkBytes]byte)(c.data[:chunkBytes]))
 		if failed != nil {
 			from.CloseRead() // ends the loop above
 		}

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -124,14 +125,23 @@ func (s *objectStore) upload(ctx context.Context, dir, table string) error {
 func main() {
 	rounds := flag.Int("rounds", 0, "number of times to run each program on each table; 0 only prints the tables' URLs, and serves them until the input ends")
 	appends := flag.Int("appends", 0, "number of times to repeat each step of a comparison of appends, of which the fastest counts; needs no TABLE")
-	away := flag.String("away", "0s,20ms,50ms,100ms", "round trips between the store and its clients")
+	away := flag.String("away", "disk,0s,20ms,50ms,100ms", "round trips between the store and its clients; disk reads the tables without the store")
+	id := flag.Int64("id", 50_000_000, "the first of the ids to look for")
+	ids := flag.Int64("ids", 1000, "number of ids to look for; a generated file has 1,000")
+	programs := regexp.MustCompile("")
+	flag.TextVar(programs, "programs", programs, "run only the other programs whose names match this regular expression")
 	flag.Parse()
 	if flag.NArg() < 1 || flag.NArg() < 2 && *appends <= 0 {
 		fmt.Fprintln(os.Stderr, "usage: far [-rounds N] DIR TABLE…\n       far -appends N DIR")
 		os.Exit(2)
 	}
 	var roundTrips []time.Duration
+	onDisk := false
 	for text := range strings.SplitSeq(*away, ",") {
+		if text == "disk" {
+			onDisk = true
+			continue
+		}
 		d, err := time.ParseDuration(text)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "far: -away:", err)
@@ -139,26 +149,45 @@ func main() {
 		}
 		roundTrips = append(roundTrips, d)
 	}
-	if err := serve(context.Background(), flag.Arg(0), flag.Args()[1:], roundTrips, *rounds, *appends); err != nil {
+	c := &comparison{dir: flag.Arg(0), lower: *id, upper: *id + *ids - 1, rounds: *rounds, programs: programs}
+	if err := run(context.Background(), c, flag.Args()[1:], onDisk, roundTrips, *appends); err != nil {
 		fmt.Fprintln(os.Stderr, "far:", err)
 		os.Exit(1)
 	}
 }
 
-// serve uploads tables, which are folders in dir, and serves them at each distance.
-func serve(ctx context.Context, dir string, tables []string, roundTrips []time.Duration, rounds, appends int) error {
+// run compares the programs on the disk, and then at each distance.
+func run(ctx context.Context, c *comparison, tables []string, onDisk bool, roundTrips []time.Duration, appends int) error {
 	for name, value := range environment {
 		if err := os.Setenv(name, value); err != nil {
 			return err
 		}
 	}
-	s, err := startStore(filepath.Join(dir, "store"))
+	if c.rounds > 0 {
+		printHeader()
+	}
+	if c.rounds > 0 && onDisk {
+		for _, table := range tables {
+			if err := c.run(ctx, "", table, "disk"); err != nil {
+				return err
+			}
+		}
+	}
+	if len(roundTrips) == 0 {
+		return nil
+	}
+	return serve(ctx, c, tables, roundTrips, appends)
+}
+
+// serve uploads tables and serves them at each distance.
+func serve(ctx context.Context, c *comparison, tables []string, roundTrips []time.Duration, appends int) error {
+	s, err := startStore(filepath.Join(c.dir, "store"))
 	if err != nil {
 		return err
 	}
 	defer s.close()
 	for _, table := range tables {
-		if err := s.upload(ctx, dir, table); err != nil {
+		if err := s.upload(ctx, c.dir, table); err != nil {
 			return err
 		}
 	}
@@ -175,14 +204,14 @@ func serve(ctx context.Context, dir string, tables []string, roundTrips []time.D
 			}
 		}
 		for _, table := range tables {
-			if rounds > 0 {
-				compare(address, table, roundTrip, rounds)
-			} else {
+			if c.rounds == 0 {
 				fmt.Println(roundTrip, tableURL(address, table))
+			} else if err := c.run(ctx, address, table, roundTrip.String()); err != nil {
+				return err
 			}
 		}
 	}
-	if rounds == 0 && appends <= 0 {
+	if c.rounds == 0 && appends <= 0 {
 		_, err = io.Copy(io.Discard, os.Stdin)
 	}
 	return err

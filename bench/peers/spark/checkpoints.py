@@ -1,23 +1,34 @@
-"""Writes checkpoints with Spark, as most tables have them.
+"""Writes checkpoints with Spark and delta-rs, in the forms that tables have.
 
-checkpoints.py DIR
+checkpoints.py DIR [FORM…]
 
-DIR/log is a log of JSON commits, such as `deltaskip gen DIR/log --adds 1000000 --shuffled --partitions 100 --per-commit 50000`
-writes it. The checkpoints go to DIR/json (statistics as JSON alone), DIR/both (Spark's default) and DIR/v2 (sidecars of 50,000
-files), which share the commits of DIR/log.
+DIR/log is a log of JSON commits, such as `deltaskip gen` writes it. Each form becomes a table DIR/FORM, which shares the commits
+of DIR/log. The default is all forms.
 """
 
+import functools
 import json
 import os
 import pathlib
+import shutil
 import sys
+from typing import NamedTuple
 
-from pyspark.sql import SparkSession
 
+class Form(NamedTuple):
+    properties: dict
+    parts: int = 1  # or sidecars
+    codec: str = "snappy"
+
+
+JSON_ALONE = {"delta.checkpoint.writeStatsAsStruct": "false", "delta.checkpoint.writeStatsAsJson": "true"}
 FORMS = {
-    "json": {"delta.checkpoint.writeStatsAsStruct": "false", "delta.checkpoint.writeStatsAsJson": "true"},
-    "both": {},
-    "v2": {"delta.checkpointPolicy": "v2", "delta.checkpoint.writeStatsAsStruct": "true"},
+    "json": Form(JSON_ALONE),
+    "both": Form({}),  # Spark's default
+    "v2": Form({"delta.checkpointPolicy": "v2", "delta.checkpoint.writeStatsAsStruct": "true"}, parts=20),
+    "parts": Form({}, parts=450),
+    "zstd": Form(JSON_ALONE, codec="zstd"),
+    "delta-rs": Form({}),  # its default: JSON statistics, uncompressed, one row group
 }
 
 
@@ -37,30 +48,53 @@ def link(log, table, configuration):
         os.link(commit, table / commit.name)
 
 
-def main(root):
+@functools.cache
+def session():
+    from pyspark.sql import SparkSession
+
+    os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"
     jars = pathlib.Path(__file__).parent / "jars"
-    spark = (
+    return (
         SparkSession.builder.master("local[2]")
         .config("spark.jars", ",".join(str(j) for p in ("delta-*", "unitycatalog-*", "jts-*") for j in jars.glob(p)))
         .config("spark.sql.extensions", "io.delta.sql.DeltaSparkSessionExtension")
         .config("spark.sql.catalog.spark_catalog", "org.apache.spark.sql.delta.catalog.DeltaCatalog")
         .config("spark.sql.shuffle.partitions", 2)
         .config("spark.databricks.delta.snapshotPartitions", 2)
+        .config("spark.driver.host", "127.0.0.1")
         .config("spark.driver.memory", "6g")
         .config("spark.ui.enabled", "false")
         .getOrCreate()
     )
+
+
+def write_with_spark(table, form):
+    spark = session()
     none = spark._jvm.scala.Option.empty()
-    for name, configuration in FORMS.items():
+    logs = spark._jvm.org.apache.spark.sql.delta.DeltaLog
+    log = logs.forTable(spark._jsparkSession, str(table))
+    snapshot = log.update(False, none, none)
+    spark.conf.set("spark.sql.parquet.compression.codec", form.codec)
+    spark.conf.set("spark.databricks.delta.checkpoint.partSize", -(-snapshot.numOfFiles() // form.parts))
+    log.checkpoint(snapshot, none)
+    logs.clearCache()
+
+
+def main(root, names):
+    for name in names:
         table = root / name
         if (table / "_delta_log" / "_last_checkpoint").exists():
             continue
-        link(root / "log" / "_delta_log", table / "_delta_log", configuration)
-        if name == "v2":
-            spark.conf.set("spark.databricks.delta.checkpoint.partSize", "50000")
-        log = spark._jvm.org.apache.spark.sql.delta.DeltaLog.forTable(spark._jsparkSession, str(table))
-        log.checkpoint(log.update(False, none, none), none)
-        print("wrote", table)
+        form = FORMS[name]
+        shutil.rmtree(table, ignore_errors=True)  # of a run that was interrupted
+        link(root / "log" / "_delta_log", table / "_delta_log", form.properties)
+        if name == "delta-rs":
+            from deltalake import DeltaTable
+
+            DeltaTable(table).create_checkpoint()
+        else:
+            write_with_spark(table, form)
+        print("wrote", table, flush=True)
 
 
-main(pathlib.Path(sys.argv[1]).resolve())
+main(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2:] or FORMS)
