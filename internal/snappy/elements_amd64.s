@@ -3,9 +3,15 @@
 #include "go_asm.h"
 #include "textflag.h"
 
+// OFFSETBYTES sets R8 to the size of a copy's offset, given its tag in AX. It sets the zero flag for a literal.
+#define OFFSETBYTES \
+	ANDNL R13, AX, R8; \
+	SHRXL R8, R14, R8; \
+	TESTL $3, AX
+
 // ELEMENT decodes a usual element. AX holds its tag, and SI points after the tag.
 //
-// R12 becomes the copy offset, DX the source, and BX the number of bytes after the tag: those of a literal, or 1 or 2 of an
+// R12 becomes the copy offset, DX the source, and BX the number of bytes after the tag: those of a literal, or 1, 2 or 4 of an
 // offset. The next tag depends on this number, and everything else on the next tag. So it is computed, which is faster than a
 // table lookup.
 #define ELEMENT \
@@ -21,8 +27,8 @@
 	JHI     unusual; \
 	LEAL    4(AX), BX; \
 	SHRL    $2, BX; \
-	ANDL    $3, AX; \
-	CMOVLNE AX, BX; \
+	OFFSETBYTES; \
+	CMOVLNE R8, BX; \
 	CMOVQEQ SI, DX; \
 	MOVBLZX (SI)(BX*1), AX; \
 	LEAQ    1(SI)(BX*1), SI; \
@@ -45,6 +51,8 @@ TEXT ·elements(SB), NOSPLIT, $0-88
 	ADDQ d+56(FP), DI
 	ADDQ s+64(FP), SI
 	MOVQ tags+48(FP), R11
+	MOVL $3, R13
+	MOVL $4, R14
 
 tag:
 	MOVBLZX (SI), AX
@@ -67,8 +75,8 @@ unusual:
 	MOVBLZX tagTable_length(R11)(AX*1), CX
 	CMPL    CX, $64
 	JGT     done // a rare kind of element
-	ANDL    $3, AX
-	CMOVLEQ CX, AX
+	OFFSETBYTES
+	CMOVLEQ CX, R8
 	CMOVQEQ SI, DX
 	CMPL    CX, R12
 	JHI     repeat
@@ -77,14 +85,14 @@ unusual:
 	VMOVDQU Y0, (DI)
 	VMOVDQU Y1, 32(DI)
 	ADDQ    CX, DI
-	ADDQ    AX, SI
+	ADDQ    R8, SI
 	JMP     tag
 
 repeat:
 	// Source and destination overlap, so the bytes from DX to DI are repeated.
 	TESTL R12, R12
 	JZ    done
-	ADDQ  AX, SI
+	ADDQ  R8, SI
 	ADDQ  DI, CX
 
 double:

@@ -30,8 +30,8 @@ const (
 )
 
 // A tagTable describes each tag: the length of the element, the part of the copy offset that the tag contains, and a mask for
-// the part in the four bytes after the tag. For a literal, the offset is its length. Long literals and copies with
-// an offset of four bytes have the length 0xff, which leaves them to next.
+// the part in the four bytes after the tag. For a literal, the offset is its length. Long literals have the length 0xff, which no
+// copy has.
 type tagTable struct {
 	mask   [256]uint32
 	offset [256]uint32
@@ -53,7 +53,7 @@ var tags = func() (t tagTable) {
 		case copy2:
 			t.mask[tag] = 0xffff
 		case copy4:
-			length = 0xff
+			t.mask[tag] = 0xffffffff
 		}
 		t.length[tag], t.usual[tag] = uint8(length), uint32(length)
 		if length > 32 {
