@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
@@ -42,7 +43,7 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 				defer checkpoint.ReadInSmallPieces(held)()
 				distant := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
 				for _, store := range []logstore.Store{store, distant} {
-					c, err := checkpoint.Open(t.Context(), store, topLevels(t, store), checkpoint.Options{Allocator: arrowtest.Allocator(t), Workers: 3})
+					c, err := checkpoint.Open(t.Context(), store, topLevels(t, store), checkpoint.Options{Allocator: arrowtest.Allocator(t), Workers: 3, AheadBytes: 2 * held})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -161,5 +162,36 @@ func TestRoundTrips(t *testing.T) {
 				})
 			})
 		})
+	}
+}
+
+// TestAScanStaysWithinAheadBytes lets the store be faster than the caller, which stops at the first batch for an hour.
+func TestAScanStaysWithinAheadBytes(t *testing.T) {
+	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 40_000)
+	_, table, near := written(t, memory.DefaultAllocator, adds, checkpoint.WriteOptions{Stats: checkpoint.StatsAsJSON, RowGroupRows: 500})
+	p, names := compile(t, table, "id > 0"), topLevels(t, near)
+	requested := func(aheadBytes int64) (bytes int64) {
+		synctest.Test(t, func(t *testing.T) {
+			store := storetest.Distant(near)
+			c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Workers: 1, AheadBytes: aheadBytes})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			_, sent := store.Trips(func() {
+				for range c.Batches(t.Context(), checkpoint.Scan{Layout: p.Layout()}) {
+					time.Sleep(time.Hour)
+					break
+				}
+			})
+			for _, r := range sent {
+				bytes += r.Bytes
+			}
+		})
+		return bytes
+	}
+	const limit = 128 << 10 // the row groups that the worker has decoded come on top
+	if limited, all := requested(limit), requested(0); limited > 2*limit || all < 4*limit {
+		t.Errorf("%d bytes were requested with a limit of %d, and %d without", limited, limit, all)
 	}
 }

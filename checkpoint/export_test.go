@@ -13,7 +13,7 @@ func SmallPages(small bool) {
 // ReadInSmallPieces makes readers treat small files like large ones until restore is called. Ranges of more than held bytes in
 // total are read as streams.
 func ReadInSmallPieces(held int64) (restore func()) {
-	whole, piece, most, window, scan := wholeChunk, pieceBytes, heldBytes, aheadBytes, scanBytes
-	wholeChunk, pieceBytes, heldBytes, aheadBytes, scanBytes = 0, 1<<10, held, 2*held, 2*held
-	return func() { wholeChunk, pieceBytes, heldBytes, aheadBytes, scanBytes = whole, piece, most, window, scan }
+	whole, piece, most, window := wholeChunk, pieceBytes, heldBytes, aheadBytes
+	wholeChunk, pieceBytes, heldBytes, aheadBytes = 0, 1<<10, held, 2*held
+	return func() { wholeChunk, pieceBytes, heldBytes, aheadBytes = whole, piece, most, window }
 }

@@ -12,6 +12,8 @@ import (
 type Options struct {
 	Allocator memory.Allocator // makes every Arrow buffer; nil means memory.DefaultAllocator
 	Workers   int              // files opened and pieces of row groups decoded at once; 0 means GOMAXPROCS
+	// AheadBytes is how much of distant files a scan reads ahead, and so the most that arrives in one round trip; 0 means 32 MiB.
+	AheadBytes int64
 
 	// The limits below bound what malformed or malicious files can cost. Exceeding a limit is an error that matches
 	// [action.ErrLimit] and names the option.
@@ -29,6 +31,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Workers <= 0 {
 		o.Workers = runtime.GOMAXPROCS(0)
+	}
+	if o.AheadBytes <= 0 {
+		o.AheadBytes = 32 << 20
 	}
 	if o.MaxJSONBytes <= 0 {
 		o.MaxJSONBytes = 1 << 30

@@ -20,8 +20,7 @@ const streamBytes = 8 << 20
 var (
 	wholeChunk int64 = 256 << 10 // column chunks of up to this size are read whole
 	pieceBytes int64 = 7 << 19   // of the leaves that every batch reads, compressed; a piece has more if its first rows have
-	scanBytes  int64 = 32 << 20  // of distant files, read ahead of the workers of a scan
-	aheadBytes int64 = 18 << 20  // the same for a reader of whole actions, which is slower
+	aheadBytes int64 = 18 << 20  // of distant files, read ahead of a reader of whole actions
 	heldBytes  int64 = 9 << 20   // ranges of a larger total size are read as streams
 )
 

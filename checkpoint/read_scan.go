@@ -141,7 +141,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		chunks := firstAlone(ctx, c.o.Workers, source, read)
 		if isFar(c.files) {
 			loadIndexes(ctx, c.files)
-			w := ahead.NewWindow(ctx, scanBytes)
+			w := ahead.NewWindow(ctx, c.o.AheadBytes)
 			defer w.Close()
 			chunks = ordered.Map(ctx, c.o.Workers, fetched(w, source), read, chunk.release)
 			if s.Paths {
