@@ -79,8 +79,9 @@ func (q *test) listed(dst []uint64, f *colstats.Facts, cuts []int32, n int) []ui
 			}
 		}
 	}
+	least := cuts[0]
 	for i, file := range files {
-		dst[file/64] |= b2u(ranks == nil || int32(ranks[i]) >= cuts[0]) << (file % 64)
+		dst[file/64] |= b2u(i >= len(ranks) || int32(ranks[i]) >= least) << (file % 64)
 	}
 	return dst
 }

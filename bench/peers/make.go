@@ -226,6 +226,7 @@ func commitLines(dir string) (lines [][]byte, err error) {
 		return nil, err
 	}
 	for line := range bytes.Lines(text) {
+		line, text = text[:len(line)], text[len(line):] // with spare capacity, as in package deltalog
 		if bytes.HasPrefix(line, []byte(`{"add":`)) {
 			lines = append(lines, bytes.TrimSuffix(line, []byte("\n")))
 		}
