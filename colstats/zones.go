@@ -43,7 +43,7 @@ func NewZones(batches []*Batch, mem memory.Allocator) (*Zones, error) {
 }
 
 // NewZoneMap is like [NewZones], but makes no sketches. It takes about as long as reading the batches, and hardly any memory. If
-// the files aren't sorted, a query takes twice as long.
+// the files aren't sorted, a query takes several times as long.
 func NewZoneMap(batches []*Batch, mem memory.Allocator) (*Zones, error) {
 	if mem == nil {
 		mem = memory.DefaultAllocator
