@@ -27,6 +27,7 @@ type part struct {
 	other int64 // how many parts further the alternative to this one is; 0 if there is none
 	shape int32 // of a leaf: index into shapes.values
 
+	//lint:ignore U1000 only the assembly uses it
 	characters int32 // length of the string after this part in the previous text, modulo 32
 }
 
