@@ -257,11 +257,11 @@ func (c *Checkpoint) lines(ctx context.Context, files []*part, kinds []string, s
 		if isFar(files) {
 			w := ahead.NewWindow(ctx, aheadBytes)
 			defer w.Close()
-			groups = inAdvance(func(context.Context) iter.Seq2[*actionGroup, error] {
+			groups = inAdvance(func(ctx context.Context) iter.Seq2[*actionGroup, error] {
 				return func(yield func(*actionGroup, error) bool) {
 					for g, err := range c.actionGroups(files, kinds) {
 						if err == nil {
-							g.planned, err = g.part.fetch(w, g.ranges)
+							g.planned, err = g.part.fetch(ctx, w, g.ranges)
 						}
 						if !yield(g, err) || err != nil {
 							return

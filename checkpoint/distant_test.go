@@ -166,6 +166,7 @@ func TestRoundTrips(t *testing.T) {
 }
 
 // TestAScanStaysWithinAheadBytes lets the store be faster than the caller, which stops at the first batch for an hour.
+// Then it panics, which must end a scan that waits for memory.
 func TestAScanStaysWithinAheadBytes(t *testing.T) {
 	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 40_000)
 	_, table, near := written(t, memory.DefaultAllocator, adds, checkpoint.WriteOptions{Stats: checkpoint.StatsAsJSON, RowGroupRows: 500})
@@ -179,9 +180,14 @@ func TestAScanStaysWithinAheadBytes(t *testing.T) {
 			}
 			defer c.Close()
 			_, sent := store.Trips(func() {
+				defer func() {
+					if got := recover(); got != "enough" {
+						t.Errorf("the caller's panic became %v", got)
+					}
+				}()
 				for range c.Batches(t.Context(), checkpoint.Scan{Layout: p.Layout()}) {
 					time.Sleep(time.Hour)
-					break
+					panic("enough")
 				}
 			})
 			for _, r := range sent {

@@ -32,7 +32,7 @@ type planned struct {
 }
 
 // fetch starts reading ranges of a distant file. It does nothing for near files.
-func (p *part) fetch(w *ahead.Window, ranges []ahead.Range) (got planned, err error) {
+func (p *part) fetch(ctx context.Context, w *ahead.Window, ranges []ahead.Range) (got planned, err error) {
 	if p.far == nil {
 		return got, nil
 	}
@@ -40,7 +40,7 @@ func (p *part) fetch(w *ahead.Window, ranges []ahead.Range) (got planned, err er
 		got.streams = w
 		return got, nil
 	}
-	got.held, err = w.Fetch(p.far, ranges)
+	got.held, err = w.Fetch(ctx, p.far, ranges)
 	return got, err
 }
 

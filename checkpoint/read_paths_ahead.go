@@ -65,8 +65,11 @@ func (c chunk) bytes() (n int64) {
 	return n
 }
 
-// want chooses the pages with the paths of the marked adds of a distant file.
+// want chooses the pages with the paths of the marked adds among n; nil marks all.
 func (l *latePaths) want(adds []uint64, n int) {
+	if adds == nil {
+		adds = valid(nil, n)
+	}
 	chunk, end := l.g.chunk(l.g.path), int64(0)
 	for w, word := range adds {
 		for ; word != 0 && w*64+bits.TrailingZeros64(word) < n; word &= word - 1 {

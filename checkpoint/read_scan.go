@@ -218,7 +218,7 @@ func fetched(w *ahead.Window, source func(context.Context) iter.Seq2[piece, erro
 		return func(yield func(piece, error) bool) {
 			for p, err := range source(ctx) {
 				if err == nil && p.group != nil && p.adds <= 0 {
-					p.planned, err = p.group.part.fetch(w, p.group.ranges(p.from, p.to))
+					p.planned, err = p.group.part.fetch(ctx, w, p.group.ranges(p.from, p.to))
 				}
 				if !yield(p, err) || err != nil {
 					return

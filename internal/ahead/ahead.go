@@ -61,9 +61,9 @@ func (w *Window) Close() {
 	w.running.Wait()
 }
 
-// Fetch starts reading ranges of a file. If the window is full, it waits until earlier buffers are released. The caller
-// releases the result.
-func (w *Window) Fetch(file io.ReaderAt, ranges []Range) (*Buffer, error) {
+// Fetch starts reading ranges of a file. If the window is full, it waits until earlier buffers are released, or ctx is
+// done. The requests outlast ctx. The caller releases the result.
+func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range) (*Buffer, error) {
 	b := &Buffer{window: w, file: file}
 	total := int64(0)
 	for _, r := range Merge(ranges) {
@@ -76,7 +76,7 @@ func (w *Window) Fetch(file io.ReaderAt, ranges []Range) (*Buffer, error) {
 		total += r.Bytes
 	}
 	b.weight = min(total, w.size)
-	if err := w.memory.Acquire(w.ctx, b.weight); err != nil {
+	if err := w.memory.Acquire(ctx, b.weight); err != nil {
 		return nil, err
 	}
 	for _, e := range b.extents {

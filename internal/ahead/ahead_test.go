@@ -48,7 +48,7 @@ func TestRangesArriveInOneRoundTrip(t *testing.T) {
 		w := NewWindow(t.Context(), 8<<20)
 		defer w.Close()
 		began := time.Now()
-		b, err := w.Fetch(f, []Range{{9 << 20, 100}, {0, 10}, {gap, 1}, {3 << 20, 3 << 20}})
+		b, err := w.Fetch(t.Context(), f, []Range{{9 << 20, 100}, {0, 10}, {gap, 1}, {3 << 20, 3 << 20}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,13 +70,13 @@ func TestWindowBoundsMemory(t *testing.T) {
 		f, _ := slowFile(10 << 20)
 		w := NewWindow(t.Context(), 2<<20)
 		defer w.Close()
-		first, err := w.Fetch(f, []Range{{0, 1 << 20}, {5 << 20, 1 << 20}})
+		first, err := w.Fetch(t.Context(), f, []Range{{0, 1 << 20}, {5 << 20, 1 << 20}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var second atomic.Pointer[Buffer]
 		go func() {
-			b, _ := w.Fetch(f, []Range{{1 << 20, 1 << 20}})
+			b, _ := w.Fetch(t.Context(), f, []Range{{1 << 20, 1 << 20}})
 			second.Store(b)
 		}()
 		time.Sleep(time.Minute)
@@ -96,7 +96,7 @@ func TestCloseEndsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := slowFile(10 << 20)
 		w := NewWindow(t.Context(), 8<<20)
-		b, err := w.Fetch(f, []Range{{0, 5 << 20}})
+		b, err := w.Fetch(t.Context(), f, []Range{{0, 5 << 20}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,7 +114,7 @@ func TestABrokenRangeFailsAlone(t *testing.T) {
 		f.broken = 5 << 20
 		w := NewWindow(t.Context(), 8<<20)
 		defer w.Close()
-		b, err := w.Fetch(f, []Range{{0, 100}, {5 << 20, 100}})
+		b, err := w.Fetch(t.Context(), f, []Range{{0, 100}, {5 << 20, 100}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -141,7 +141,7 @@ func TestReadersReturnTheFile(t *testing.T) {
 				from := r.Int64N(size)
 				file.Keep(from, data[from:from+r.Int64N(size-from)])
 			}
-			buffer, err := w.Fetch(file, []Range{{r.Int64N(size / 2), r.Int64N(size / 2)}, {r.Int64N(size / 2), r.Int64N(size / 2)}})
+			buffer, err := w.Fetch(t.Context(), file, []Range{{r.Int64N(size / 2), r.Int64N(size / 2)}, {r.Int64N(size / 2), r.Int64N(size / 2)}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -10,7 +10,7 @@ import (
 func (w *Window) Columns(file io.ReaderAt, ranges []Range) ([]io.ReaderAt, error) {
 	total := Total(ranges)
 	if total <= w.size {
-		b, err := w.Fetch(file, ranges)
+		b, err := w.Fetch(w.ctx, file, ranges)
 		return slices.Repeat([]io.ReaderAt{b}, len(ranges)), err
 	}
 	readers := make([]io.ReaderAt, len(ranges))
