@@ -57,6 +57,7 @@ func hintedNames(last *checkpoint.LastCheckpoint, text []byte) (names []string) 
 type earlyCheckpoint struct {
 	names  []string
 	opened chan openedCheckpoint // gets one value, and is closed
+	cancel context.CancelFunc    // stops all reads of the checkpoint; nil if there is none, or after openCheckpoint has taken it
 }
 
 type openedCheckpoint struct {
@@ -66,11 +67,12 @@ type openedCheckpoint struct {
 
 // openEarly starts to open a hint's checkpoint. The caller must call discard in the end.
 func (l *Log) openEarly(ctx context.Context, h hint) *earlyCheckpoint {
-	e := &earlyCheckpoint{h.names, make(chan openedCheckpoint, 1)}
+	e := &earlyCheckpoint{names: h.names, opened: make(chan openedCheckpoint, 1)}
 	if h.names == nil {
 		close(e.opened)
 		return e
 	}
+	ctx, e.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(e.opened)
 		c, err := checkpoint.Open(ctx, l.store, h.names, l.o.Checkpoint)
@@ -79,19 +81,29 @@ func (l *Log) openEarly(ctx context.Context, h hint) *earlyCheckpoint {
 	return e
 }
 
-// discard closes the checkpoint unless somebody uses it.
+// discard cancels and closes the checkpoint, unless openCheckpoint has taken it.
 func (e *earlyCheckpoint) discard() {
-	if c, ok := <-e.opened; ok && c.err == nil {
+	if e.cancel == nil {
+		return
+	}
+	e.cancel()
+	if c := <-e.opened; c.err == nil {
 		c.Close()
 	}
 }
 
-// openCheckpoint opens a checkpoint, or takes over the one that has been opened early.
-func (l *Log) openCheckpoint(ctx context.Context, names []string, early *earlyCheckpoint) (*checkpoint.Checkpoint, error) {
+// openCheckpoint opens a checkpoint, or takes over the one that has been opened early. On success, the caller must call
+// release after closing the checkpoint.
+func (l *Log) openCheckpoint(ctx context.Context, names []string, early *earlyCheckpoint) (_ *checkpoint.Checkpoint, release context.CancelFunc, _ error) {
 	if slices.Equal(names, early.names) {
 		if c, ok := <-early.opened; ok {
-			return c.Checkpoint, c.err
+			release, early.cancel = early.cancel, nil
+			if c.err != nil {
+				release()
+			}
+			return c.Checkpoint, release, c.err
 		}
 	}
-	return checkpoint.Open(ctx, l.store, names, l.o.Checkpoint)
+	c, err := checkpoint.Open(ctx, l.store, names, l.o.Checkpoint)
+	return c, func() {}, err
 }

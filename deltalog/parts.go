@@ -12,13 +12,26 @@ import (
 // Parts are what the newest version of a table consists of, for callers that replay the log themselves.
 type Parts struct {
 	Version    int64
-	Checkpoint *checkpoint.Checkpoint // nil if there is none; the caller closes it
+	Checkpoint *checkpoint.Checkpoint // nil if there is none
 	Metadata   *action.Metadata       // in the checkpoint; nil if there is none
 	Commits    []CommitFile           // after the checkpoint, in order; none of them was read
+
+	release context.CancelFunc // frees the checkpoint's context
+}
+
+// Close closes the checkpoint, if there is one, and frees its context.
+func (p *Parts) Close() error {
+	if p.release != nil {
+		defer p.release()
+	}
+	if p.Checkpoint == nil {
+		return nil
+	}
+	return p.Checkpoint.Close()
 }
 
 // Parts opens the newest checkpoint, and lists the commits after it. Canceling ctx also stops all later reads of the
-// checkpoint.
+// checkpoint. The caller closes the result, or closes its checkpoint and cancels ctx.
 func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 	h := l.hint(ctx)
 	early := l.openEarly(ctx, h)
@@ -32,7 +45,7 @@ func (l *Log) parts(ctx context.Context, way *segment, early *earlyCheckpoint) (
 		return p, nil
 	}
 	var err error
-	if p.Checkpoint, err = l.openCheckpoint(ctx, way.checkpoint.names, early); err != nil {
+	if p.Checkpoint, p.release, err = l.openCheckpoint(ctx, way.checkpoint.names, early); err != nil {
 		return nil, fmt.Errorf("deltalog: %w", err)
 	}
 	for text, err := range p.Checkpoint.Actions(ctx) {
@@ -43,14 +56,14 @@ func (l *Log) parts(ctx context.Context, way *segment, early *earlyCheckpoint) (
 			}
 		}
 		if err != nil {
-			return nil, errors.Join(err, p.Checkpoint.Close())
+			return nil, errors.Join(err, p.Close())
 		}
 		if m, ok := a.(*action.Metadata); ok {
 			p.Metadata = m
 		}
 	}
 	if p.Metadata == nil {
-		return nil, errors.Join(fmt.Errorf("deltalog: %s: %w", way.checkpoint.names[0], ErrNoMetadata), p.Checkpoint.Close())
+		return nil, errors.Join(fmt.Errorf("deltalog: %s: %w", way.checkpoint.names[0], ErrNoMetadata), p.Close())
 	}
 	return p, nil
 }

@@ -30,7 +30,7 @@ func TestParts(t *testing.T) {
 			t.Fatal(err)
 		}
 		if p.Checkpoint != nil {
-			defer p.Checkpoint.Close()
+			defer p.Close()
 		}
 		if p.Version != version || len(p.Commits) != commits || (p.Checkpoint != nil) != metadata || (p.Metadata != nil) != metadata {
 			t.Errorf("%+v", p)

@@ -145,11 +145,11 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, early *earlyChec
 	if len(set.names) == 0 {
 		return nil
 	}
-	opened, err := s.log.openCheckpoint(ctx, set.names, early)
+	opened, release, err := s.log.openCheckpoint(ctx, set.names, early)
 	if err != nil {
 		return fmt.Errorf("deltalog: %w", err)
 	}
-	s.state = &openCheckpoint{Checkpoint: opened, opened: ctx, users: 1}
+	s.state = &openCheckpoint{Checkpoint: opened, opened: ctx, release: release, users: 1}
 	s.close = sync.OnceValue(s.state.end)
 	for text, err := range s.state.Actions(ctx) {
 		if err != nil {

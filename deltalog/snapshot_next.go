@@ -102,9 +102,10 @@ func (s *segment) oldest() time.Time {
 // An openCheckpoint is a checkpoint that several snapshots use. The last one closes it.
 type openCheckpoint struct {
 	*checkpoint.Checkpoint
-	opened context.Context // bounds all reads
-	mu     sync.Mutex
-	users  int
+	opened  context.Context    // bounds all reads
+	release context.CancelFunc // frees the checkpoint's own context
+	mu      sync.Mutex
+	users   int
 }
 
 // use returns a function that ends the use, or false if the checkpoint can't be read any more.
@@ -127,5 +128,6 @@ func (c *openCheckpoint) end() error {
 	if c.users--; c.users > 0 {
 		return nil
 	}
+	defer c.release()
 	return c.Close()
 }
