@@ -19,6 +19,10 @@ type LastCheckpoint struct {
 	Parts       int   // 0 unless multi-part
 	SizeInBytes int64 // 0 when unknown
 	NumAdds     int64 // 0 when unknown
+
+	// V2Path is the path of a V2 checkpoint's top-level file, or empty when unknown. Only [ParseLastCheckpoint] sets it.
+	// Append omits it, because other readers also expect the file's size and time.
+	V2Path string `json:"-"`
 }
 
 // maxChecked is the largest text, in bytes, whose checksum is verified. Deeply nested JSON is slow to walk, and no real hint
@@ -52,6 +56,9 @@ func ParseLastCheckpoint(data []byte) (*LastCheckpoint, error) {
 			*into = v
 			hasVersion = hasVersion || string(key) == "version"
 		}
+		if string(key) == "v2Checkpoint" {
+			l.V2Path = v2Path(value)
+		}
 		if string(key) == "checksum" && value[0] == '"' {
 			checksum = value[1 : len(value)-1]
 		}
@@ -76,6 +83,21 @@ func ParseLastCheckpoint(data []byte) (*LastCheckpoint, error) {
 		}
 	}
 	return &l, nil
+}
+
+// v2Path returns the path in the value of v2Checkpoint. A malformed value has no path; the rest of the hint is still useful.
+func v2Path(value []byte) string {
+	var path []byte
+	_, err := jsonscan.Object(value, 0, func(key []byte, start, end int) (err error) {
+		if string(key) == "path" && value[start] == '"' {
+			path, err = jsonscan.Unquote(nil, value, start, end)
+		}
+		return err
+	})
+	if err != nil {
+		return ""
+	}
+	return string(path)
 }
 
 // Append appends the file's text, including its checksum.

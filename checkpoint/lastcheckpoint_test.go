@@ -46,6 +46,22 @@ func TestLastCheckpoint(t *testing.T) {
 	}
 }
 
+func TestLastCheckpointV2Path(t *testing.T) {
+	for value, want := range map[string]string{
+		`{"path":"a\/b.json","sidecarFiles":[{"path":"c"}]}`: "a/b.json",
+		`{"path":"a\ud800"}`: "",
+		`{"path":1}`:         "",
+		`{}`:                 "",
+		`null`:               "",
+		`"a"`:                "",
+	} {
+		got, err := ParseLastCheckpoint([]byte(`{"version":3,"v2Checkpoint":` + value + `}`))
+		if err != nil || *got != (LastCheckpoint{Version: 3, V2Path: want}) {
+			t.Errorf("%s: got %+v, %v", value, got, err)
+		}
+	}
+}
+
 func FuzzLastCheckpoint(f *testing.F) {
 	f.Add([]byte(`{"version":3,"size":1,"checkpointSchema":{"type":"struct","fields":[]},"checksum":"x"}`))
 	f.Add((&LastCheckpoint{Version: 1, Size: 2, Parts: 3}).Append(nil))
@@ -54,6 +70,7 @@ func FuzzLastCheckpoint(f *testing.F) {
 		if err != nil {
 			return
 		}
+		l.V2Path = "" // Append omits it
 		again, err := ParseLastCheckpoint(l.Append(nil))
 		if err != nil || *again != *l {
 			t.Errorf("%q: %+v, then %+v, %v", data, l, again, err)

@@ -5,8 +5,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/goccy/go-json"
-
 	"github.com/deltaskip/deltaskip/checkpoint"
 )
 
@@ -26,20 +24,19 @@ func (l *Log) hint(ctx context.Context) hint {
 	if err != nil {
 		return hint{}
 	}
-	return hint{version: last.Version, names: hintedNames(last, data)}
+	return hint{version: last.Version, names: hintedNames(last)}
 }
 
 // maxEarlyParts limits the requests that a wrong hint can cause.
 const maxEarlyParts = 1024
 
-// hintedNames returns the top-level files of a hint's checkpoint, or nil. text is the whole hint.
-func hintedNames(last *checkpoint.LastCheckpoint, text []byte) (names []string) {
-	var rest struct{ V2Checkpoint *struct{ Path string } }
-	switch err := json.Unmarshal(text, &rest); {
-	case err != nil || last.Parts > maxEarlyParts:
+// hintedNames returns the top-level files of a hint's checkpoint, or nil.
+func hintedNames(last *checkpoint.LastCheckpoint) (names []string) {
+	switch {
+	case last.Parts > maxEarlyParts:
 		return nil
-	case rest.V2Checkpoint != nil:
-		base := path.Base(rest.V2Checkpoint.Path)
+	case last.V2Path != "":
+		base := path.Base(last.V2Path)
 		if n, ok := checkpoint.ParseName(base); !ok || n.Version != last.Version {
 			return nil
 		}
