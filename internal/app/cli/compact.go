@@ -118,7 +118,7 @@ func (a *app) compact(cmd *cobra.Command, name string, w writing, o live.Compact
 	out.Version, out.Commits, out.FilesRemoved, out.BytesRemoved = done.Version, done.Commits, done.FilesRemoved, done.BytesRemoved
 	out.FilesAdded, out.BytesAdded, out.Rows, out.FilesLeft = done.FilesAdded, done.BytesAdded, done.Rows, done.FilesLeft
 	if err != nil && done.Commits > 0 {
-		err = fmt.Errorf("%d files were merged before this error: %w", done.FilesRemoved, err)
+		err = fmt.Errorf("%s merged before this error: %w", count(done.FilesRemoved, "file was", "files were"), err)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)

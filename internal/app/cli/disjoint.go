@@ -259,7 +259,8 @@ func (d *disjointJSON) print(w *bufio.Writer) {
 		wrap(w, 0, 0, fmt.Sprintf("These %d predicates are pairwise disjoint by statistics: no file of version %d can contain rows of two of them. "+
 			"deltaskip and delta-rs let their jobs commit. Delta on Spark does not: it only compares partitions, so jobs that add files conflict.", n, d.Version))
 	default:
-		wrap(w, 0, 0, fmt.Sprintf("%d of %d pairs of predicates overlap in version %d: their jobs may rewrite the same file.", len(d.Meetings), n*(n-1)/2, d.Version))
+		wrap(w, 0, 0, fmt.Sprintf("%d of %s in version %d: their jobs may rewrite the same file.",
+			len(d.Meetings), count(n*(n-1)/2, "pair of predicates overlaps", "pairs of predicates overlap"), d.Version))
 	}
 	for i, m := range d.Meetings {
 		if i == maxListed {

@@ -23,7 +23,7 @@ func TestDisjoint(t *testing.T) {
 		{"ranges of different files", []string{"id < 500", "id BETWEEN 1000 AND 1100", "id = 2500"}, []string{
 			"These 3 predicates are pairwise disjoint by statistics", "Of 3 files", "0 keeps 1: id < 500"}},
 		{"different rows of one file", []string{"id < 500", "id BETWEEN 600 AND 700"}, []string{
-			"1 of 1 pairs of predicates overlap in version 4", "0 and 1 in 1 file; the first is part-00000-9581"}},
+			"1 of 1 pair of predicates overlaps in version 4", "0 and 1 in 1 file; the first is part-00000-9581"}},
 		{"one that meets two", []string{"id < 500", "id >= 0", "id = 2500"}, []string{
 			"2 of 3 pairs", "0 and 1 in 1 file", "1 and 2 in 1 file", "1 keeps 3"}},
 		{"nothing can match", []string{"false", "id = id"}, []string{"pairwise disjoint", "0 keeps 0"}},
@@ -50,7 +50,7 @@ func TestDisjointSaysByWhat(t *testing.T) {
 		{parted, "site = 'a' AND id < 5", "site = 'b'", "partitions", "don't conflict on any engine"},
 		{parted, "id < 5", "id > 15", "statistics", "Delta on Spark does not"},
 		{parted, "site = 'a'", "id > 15", "statistics", "Delta on Spark does not"},
-		{parted, "id < 5", "id < 6", "", "1 of 1 pairs"},
+		{parted, "id < 5", "id < 6", "", "1 of 1 pair of"},
 		{eventsTable, "id < 500", "id = 2500", "statistics", "Delta on Spark does not"},
 	} {
 		out, _, _ := deltaskip(t, "disjoint", tt.table, "--where", tt.a, "--where", tt.b)

@@ -28,7 +28,7 @@ file as written in the log; deltaskip files and deltaskip snapshot list the path
   deltaskip dv ./events day=2026-01-01/part-00000-5f1c.c000.snappy.parquet --all --format json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return usagef("give TABLE and the PATH of a file in it, not %d arguments", len(args))
+				return usagef("give TABLE and the PATH of a file in it, not %s", count(len(args), "argument"))
 			}
 			args[0] = tableFolder(args[0])
 			return nil

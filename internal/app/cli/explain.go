@@ -289,8 +289,8 @@ func (c *checking) printAdded(w *bufio.Writer, r conflict.Reach) {
 		wrap(w, 2, 2, fmt.Sprintf("added %s, which can't conflict: %s", count(r.Adds, "file"), r.Exempt))
 		return
 	}
-	wrap(w, 2, 2, fmt.Sprintf("added %s: skipped %d by partition, %d by statistics; %d of %d files of version %d may contain rows that you read (%d of %d going by partition alone)",
-		count(r.Adds, "file"), r.SkippedByPartition, r.SkippedByStats, r.Reached(), r.Adds, r.Winner.Version, int64(r.Adds)-r.SkippedByPartition, r.Adds))
+	wrap(w, 2, 2, fmt.Sprintf("added %s: skipped %d by partition, %d by statistics; %d of %s of version %d may contain rows that you read (%d of %d going by partition alone)",
+		count(r.Adds, "file"), r.SkippedByPartition, r.SkippedByStats, r.Reached(), count(r.Adds, "file"), r.Winner.Version, int64(r.Adds)-r.SkippedByPartition, r.Adds))
 	if r.Failure != nil {
 		wrap(w, 2, 2, fmt.Sprintf("data skipping failed, so only partition values are compared: %v", r.Failure))
 	}
@@ -431,10 +431,12 @@ func judgement(e conflict.Judged) string {
 		return e.Err.Error()
 	}
 	if e.Settled > 0 {
-		return fmt.Sprintf("no conflict: %d of its file actions are compatible with yours, going by the rows in the files", e.Settled)
+		return fmt.Sprintf("no conflict: %s compatible with yours, going by the rows in the files",
+			count(e.Settled, "of its file actions is", "of its file actions are"))
 	}
 	if n := e.Counts.FilesRead; n > 0 {
-		return fmt.Sprintf("no conflict: read %s of %s; %d of these files contain no row that you read", count(e.Counts.RowsRead, "row"), count(n, "file"), e.Counts.SkippedByRows)
+		return fmt.Sprintf("no conflict: read %s of %s; %s no row that you read", count(e.Counts.RowsRead, "row"), count(n, "file"),
+			count(e.Counts.SkippedByRows, "file contains", "files contain"))
 	}
 	return "no conflict"
 }

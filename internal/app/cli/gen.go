@@ -74,7 +74,7 @@ checkpoint. The same flags always give the same bytes.`,
 			if a.json() {
 				return printJSON(a.stdout, map[string]any{"version": version, "adds": w.Adds})
 			}
-			_, err = fmt.Fprintf(a.stdout, "wrote %d adds up to version %d of %s\n", w.Adds, version, args[0])
+			_, err = fmt.Fprintf(a.stdout, "wrote %s up to version %d of %s\n", count(w.Adds, "add"), version, args[0])
 			return err
 		},
 	}

@@ -48,7 +48,7 @@ Spark. Use this command for tables to which only other programs commit.`,
 				_, err = fmt.Fprintf(a.stdout, "version %d already has a checkpoint\n", done.Version)
 				return err
 			}
-			_, err = fmt.Fprintf(a.stdout, "wrote a checkpoint of version %d: %d files, %s\n", done.Version, done.Files, megabytes(done.Bytes))
+			_, err = fmt.Fprintf(a.stdout, "wrote a checkpoint of version %d: %s, %s\n", done.Version, count(done.Files, "file"), megabytes(done.Bytes))
 			return err
 		},
 	}

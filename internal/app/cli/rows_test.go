@@ -85,7 +85,7 @@ func TestSituationsOfRows(t *testing.T) {
 			"All winners: of 3 added files that can conflict, 2 may contain rows that you read (3 going by partition alone)",
 			"mode exact: not tried; it would read the rows of 2 files. That helps where ranges don't, as with UUIDs or e-mail addresses")
 		says(t, exitDone, []string{"check", table, "--read-version", "1", "--where", "id = 7", "--mode", "exact"},
-			"no conflict: read 4 rows of 2 files; 2 of these files contain no row that you read", "can commit as version 4")
+			"no conflict: read 4 rows of 2 files; 2 files contain no row that you read", "can commit as version 4")
 		says(t, exitConflict, []string{"check", table, "--read-version", "1", "--where", "id = 96", "--mode", "exact"}, "ROWS_MATCH", "row 1 matches read 0 (id = 96)")
 	})
 	t.Run("18 a branch that went its own way", func(t *testing.T) {

@@ -67,7 +67,7 @@ func TestSituations(t *testing.T) {
 			[]call{
 				{[]string{"check", "TABLE", "--read-version", "1", "--where", "t.site = s.site AND t.id = s.id", "--alias", "t", "--mode", "stats"}, exitConflict,
 					[]string{"not usable: t.site = s.site: s.site is a column of another table, which bounds nothing in this one",
-						"1 of 1 files of version 2 may contain rows that you read", "PREDICATE_NOT_USABLE", "Compare t.site with the values that the job changes"}},
+						"1 of 1 file of version 2 may contain rows that you read", "PREDICATE_NOT_USABLE", "Compare t.site with the values that the job changes"}},
 				{[]string{"check", "TABLE", "--read-version", "1", "--where", "t.site = s.site AND t.id = s.id AND t.site IN ('a')", "--alias", "t"}, exitDone,
 					[]string{"skipped 1 by partition", "can commit as version 3"}},
 				{[]string{"check", "TABLE", "--read-version", "1", "--whole-table"}, exitConflict, []string{"WHOLE_TABLE_READ", "NOT MATCHED BY SOURCE"}},
@@ -158,7 +158,7 @@ func TestSituations(t *testing.T) {
 			[]string{sites(``, ``), lines(testAdd("a", 0, 9), testAdd("b", 100, 109))},
 			[]call{
 				{[]string{"disjoint", "TABLE", "--where", "id < 50", "--where", "id BETWEEN 50 AND 150"}, exitDone, []string{"pairwise disjoint by statistics"}},
-				{[]string{"disjoint", "TABLE", "--where", "id < 105", "--where", "id BETWEEN 105 AND 150"}, exitDone, []string{"1 of 1 pairs of predicates overlap", "0 and 1 in 1 file; the first is b"}},
+				{[]string{"disjoint", "TABLE", "--where", "id < 105", "--where", "id BETWEEN 105 AND 150"}, exitDone, []string{"1 of 1 pair of predicates overlaps", "0 and 1 in 1 file; the first is b"}},
 			}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
