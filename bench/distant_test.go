@@ -2,6 +2,7 @@ package bench_test
 
 import (
 	"math/bits"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -25,6 +26,11 @@ func TestRoundTripsFromNothingToPaths(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			near := &storetest.Mem{}
 			if err := (bench.Workload{Adds: 80_000, Columns: 1, Seed: 1, Shuffled: true}).WriteCheckpoint(t.Context(), near, o, nil); err != nil {
+				t.Fatal(err)
+			}
+			// The checkpoint's own commit is too large for a single request. Only its first line is needed.
+			commit := `{"commitInfo":{"operation":"WRITE"}}` + strings.Repeat("\n", 2<<20)
+			if err := near.Put(t.Context(), deltalog.CommitName(1), []byte(commit)); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Test(t, func(t *testing.T) {

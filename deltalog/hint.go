@@ -12,6 +12,7 @@ import (
 type hint struct {
 	version int64    // a place to start listing; 0 if there is no hint
 	names   []string // the checkpoint's files, relative to the table's root; nil if unknown
+	actions int64    // in the checkpoint; 0 if unknown
 }
 
 // hint reads _last_checkpoint. It ignores all errors.
@@ -24,7 +25,7 @@ func (l *Log) hint(ctx context.Context) hint {
 	if err != nil {
 		return hint{}
 	}
-	return hint{version: last.Version, names: hintedNames(last)}
+	return hint{version: last.Version, names: hintedNames(last), actions: last.Size}
 }
 
 // maxEarlyParts limits the requests that a wrong hint can cause.

@@ -2,6 +2,8 @@ package deltalog_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -70,4 +72,57 @@ func TestContextEndsWithTheCheckpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(parts)
+}
+
+// TestCommitOfTheHintIsOpenedEarly counts the round trips of a snapshot, and the requests for the checkpoint's own commit.
+func TestCommitOfTheHintIsOpenedEarly(t *testing.T) {
+	for _, tt := range []struct {
+		name            string
+		adds            int
+		later, fail     bool // a later commit exists; the first attempt to open the commit fails
+		trips, requests int
+	}{
+		{name: "large commit", adds: 8000, trips: 3, requests: 2},
+		{name: "large commit, early open fails", adds: 8000, fail: true, trips: 4, requests: 3},
+		{name: "small commit", adds: 2000, trips: 3, requests: 2},
+		{name: "later commit", adds: 2000, later: true, trips: 3, requests: 1},
+		{name: "small table", adds: 100, trips: 3, requests: 1},
+		{name: "small table, later commit", adds: 100, later: true, trips: 3},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			const info = `{"commitInfo":{"operation":"WRITE"}}`
+			lines := []string{info}
+			for i := range tt.adds {
+				lines = append(lines, addLine(fmt.Sprint(i)))
+			}
+			mem := newTable(t, nil, lines)
+			checkpointOf(t, mem, snapshot(t, mem, deltalog.SnapshotOptions{}))
+			if tt.later {
+				put(t, mem, deltalog.CommitName(2), info)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				failOnce := storetest.OnCall(storetest.Open, 1, storetest.Fail(errors.New("down")))
+				store := storetest.Distant(storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
+					if tt.fail && c.Name == deltalog.CommitName(1) {
+						return failOnce(c)
+					}
+					return nil
+				}))
+				trips, sent := store.Trips(func() {
+					if snapshot(t, store, deltalog.SnapshotOptions{}).Info == nil {
+						t.Error("no commitInfo")
+					}
+				})
+				requests := 0
+				for _, r := range sent {
+					if r.Name == deltalog.CommitName(1) {
+						requests++
+					}
+				}
+				if trips != tt.trips || requests != tt.requests {
+					t.Errorf("%d round trips and %d requests, want %d and %d", trips, requests, tt.trips, tt.requests)
+				}
+			})
+		})
+	}
 }

@@ -67,7 +67,9 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	}
 	early := l.openEarly(ctx, h)
 	defer early.discard()
-	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) { return l.build(ctx, way, early) })
+	head := l.openCommitEarly(ctx, h, version)
+	defer head.discard()
+	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) { return l.build(ctx, way, early, head) })
 	if err == nil && o.LowMemory {
 		s.lowMemory = true
 		if s.state == nil { // no file of a checkpoint has to be looked up
@@ -120,12 +122,12 @@ func avoidable(err error) bool {
 }
 
 // build reads the part of a snapshot that is kept in memory. It reads the checkpoint and the commits at the same time.
-func (l *Log) build(ctx context.Context, way *segment, early *earlyCheckpoint) (*Snapshot, error) {
+func (l *Log) build(ctx context.Context, way *segment, early *earlyCheckpoint, head *earlyCommit) (*Snapshot, error) {
 	s := &Snapshot{Txns: map[string]*action.Txn{}, Domains: map[string]*action.DomainMetadata{}, log: l}
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	commits := make(chan tail, 1)
-	go func() { commits <- l.tail(reading, way, nil) }()
+	go func() { commits <- l.tail(reading, way, nil, head) }()
 	err := s.open(ctx, way.checkpoint, early)
 	if err != nil {
 		cancel()
@@ -171,14 +173,14 @@ type tail struct {
 	err     error
 }
 
-// tail reads the commits of a segment. before is the earlier replay, or nil.
-func (l *Log) tail(ctx context.Context, way *segment, before *replay) (t tail) {
+// tail reads the commits of a segment. before is the earlier replay, or nil. head may be nil.
+func (l *Log) tail(ctx context.Context, way *segment, before *replay, head *earlyCommit) (t tail) {
 	t.replay, t.err = l.replay(ctx, way.commits, before, func(a action.Action) { t.actions = append(t.actions, a) })
 	if t.err != nil || way.head == nil || len(way.commits) > 0 {
 		return t
 	}
 	// The checkpoint includes everything in the commit except its commitInfo.
-	info, err := l.info(ctx, *way.head)
+	info, err := l.headInfo(ctx, *way.head, head)
 	if err != nil && !errors.Is(err, ErrCorrupt) {
 		t.err = err
 	}

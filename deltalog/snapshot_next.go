@@ -46,7 +46,7 @@ func (s *Snapshot) next(ctx context.Context, way *segment) *Snapshot {
 		return &next
 	}
 	next.Txns, next.Domains = maps.Clone(s.Txns), maps.Clone(s.Domains)
-	if err := next.advance(way, s.log.tail(ctx, way, s.replay)); err != nil {
+	if err := next.advance(way, s.log.tail(ctx, way, s.replay, nil)); err != nil {
 		next.Close()
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sort"
 	"strconv"
 	"time"
@@ -23,7 +24,12 @@ func (l *Log) info(ctx context.Context, c CommitFile) (*action.CommitInfo, error
 		return nil, err
 	}
 	defer opened.close()
-	for a, err := range action.All(opened.reader, l.o.MaxActionBytes) {
+	return l.readInfo(c, opened.reader)
+}
+
+// readInfo is like info, for a commit that is already open.
+func (l *Log) readInfo(c CommitFile, r io.Reader) (*action.CommitInfo, error) {
+	for a, err := range action.All(r, l.o.MaxActionBytes) {
 		var at *action.CorruptError
 		switch {
 		case errors.As(err, &at):

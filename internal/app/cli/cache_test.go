@@ -15,7 +15,7 @@ type distantTable struct{ *storetest.DistantStore }
 
 func (distantTable) Close() error { return nil }
 
-// The second command with --cache asks for the last checkpoint, a checksum file, and a listing.
+// The second command with --cache reads _last_checkpoint and lists the log. During the listing, it opens the checkpoint and its commit.
 func TestCache(t *testing.T) {
 	near := &storetest.Mem{}
 	if err := (bench.Workload{Adds: 2000}).WriteCheckpoint(t.Context(), near, checkpoint.WriteOptions{}, nil); err != nil {
@@ -38,7 +38,7 @@ func askTwice(t *testing.T, distant *storetest.DistantStore, open OpenStore, dir
 			}
 			answers = append(answers, stdout.String())
 		})
-		if i > 0 && len(sent) > 3 {
+		if i > 0 && len(sent) > 4 {
 			t.Errorf("%d requests: %v", len(sent), sent)
 		}
 	}
