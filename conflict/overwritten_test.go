@@ -277,3 +277,31 @@ func TestUnreadCommitDoesNotHideSpark(t *testing.T) {
 		t.Errorf("afterwards: %v", err)
 	}
 }
+
+// An unreadable store fails every read of the first commit.
+type unreadable struct {
+	shared
+	err error
+}
+
+func (s unreadable) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
+	if name == deltalog.CommitName(0) {
+		return nil, logstore.Entry{}, s.err
+	}
+	return s.shared.Get(ctx, name, limit)
+}
+
+func TestDeniedLookForSparkIsNotRetried(t *testing.T) {
+	for _, lasting := range []error{logstore.ErrDenied, logstore.ErrGone} {
+		synctest.Test(t, func(t *testing.T) {
+			mem := newTable(t)
+			c := newGroup(t, unreadable{shared{mem}, lasting}, GroupOptions{CommitOptions: CommitOptions{Spark: RefuseSpark}})
+			defer c.Close()
+			began := time.Now()
+			_, err := c.Commit(t.Context(), readTxn(t, mem, add("a")))
+			if waited := time.Since(began); !errors.Is(err, lasting) || errors.Is(err, logstore.ErrNotWritten) || waited > 0 {
+				t.Errorf("after %v: %v", waited, err)
+			}
+		})
+	}
+}

@@ -120,6 +120,9 @@ func (s *sparkSeer) refuse(ctx context.Context, version int64) error {
 		return nil
 	}
 	if err := s.look(ctx, version, lookBackToRefuse); err != nil {
+		if !passing(err) { // ErrNotWritten would cause a retry
+			return fmt.Errorf("conflict: looking for commits by Spark: %w", err)
+		}
 		return fmt.Errorf("conflict: looking for commits by Spark: %w: %w", logstore.ErrNotWritten, err)
 	}
 	s.mu.Lock()
