@@ -24,6 +24,9 @@ type Collector struct {
 	MaxDelay time.Duration // how long rows wait for those of other callers; 0 means one second
 	MaxRows  int64         // with this many rows, a commit begins earlier; 0 means a million
 
+	// Once Drain is closed, rows no longer wait for MaxDelay. Close it when the program starts to shut down. Append still works.
+	Drain <-chan struct{} `json:"-"`
+
 	committing sync.Mutex // one commit at a time: under load, commits become larger instead of more
 
 	mu      sync.Mutex
@@ -72,6 +75,7 @@ func (c *Collector) Append(ctx context.Context, source string, batch int64, rows
 	if enough, first := c.join(own); first {
 		select {
 		case <-enough:
+		case <-c.Drain:
 		case <-time.After(cmp.Or(c.MaxDelay, time.Second)):
 		}
 		c.commitWaiting(context.WithoutCancel(ctx))

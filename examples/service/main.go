@@ -81,7 +81,7 @@ func run(ctx context.Context, dir string) error {
 	}
 	defer table.Close()
 
-	s := &service{table: table, rows: &deltaskip.Collector{Table: table, MaxDelay: *maxDelay}}
+	s := &service{table: table, rows: &deltaskip.Collector{Table: table, MaxDelay: *maxDelay, Drain: ctx.Done()}}
 	http.HandleFunc("PUT /events/{source}/{batch}", s.put)
 	http.HandleFunc("GET /events/{source}", s.last)
 	server := &http.Server{ReadTimeout: time.Minute}

@@ -1,14 +1,19 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"go.uber.org/goleak"
@@ -121,5 +126,38 @@ func TestBadEventsAreRefusedByLineAndColumn(t *testing.T) {
 	}
 	if v := table.Head().Version; v != 0 {
 		t.Errorf("the table is at version %d", v)
+	}
+}
+
+func TestStopDoesNotWaitForTheDelay(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs signals")
+	}
+	must := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // kills a service that hangs
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Args[0], "-listen", "127.0.0.1:0", "-delay", "24h", t.TempDir())
+	cmd.Env = append(os.Environ(), asProgram+"=1")
+	stderr, err := cmd.StderrPipe()
+	must(err)
+	must(cmd.Start())
+	line, err := bufio.NewReader(stderr).ReadString('\n')
+	must(err)
+	_, url, _ := strings.Cut(strings.TrimSpace(line), "takes events on ")
+
+	// The server sends "100 Continue" when the handler starts to read the body.
+	trace := &httptrace.ClientTrace{Got100Continue: func() { _ = cmd.Process.Signal(os.Interrupt) }}
+	r, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), "PUT", url+"/s/1", strings.NewReader(`{"id": "a"}`))
+	must(err)
+	r.Header.Set("Expect", "100-continue")
+	answer, err := http.DefaultClient.Do(r)
+	must(err)
+	answer.Body.Close()
+	if err := cmd.Wait(); err != nil || answer.StatusCode != http.StatusOK {
+		t.Errorf("the service answered %s, and ended with %v", answer.Status, err)
 	}
 }
