@@ -12,3 +12,9 @@ var assembly = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasBMI2
 //
 //go:noescape
 func elements(dst, src []byte, tags *tagTable, d, s int) (dNext, sNext int)
+
+// inTurns is like elements, for all lanes. It returns the lane whose next element is of a rare kind, or -1 if one is close to
+// its end.
+//
+//go:noescape
+func inTurns(all *lanes, tags *tagTable) (stopped int)

@@ -37,6 +37,7 @@ type tagTable struct {
 	offset [256]uint32
 	usual  [256]uint32 // the length if it is at most 32, or else a number above all offsets
 	length [256]uint8
+	size   [256]uint64 // of the encoded element
 }
 
 var tags = func() (t tagTable) {
@@ -56,6 +57,7 @@ var tags = func() (t tagTable) {
 			t.mask[tag] = 0xffffffff
 		}
 		t.length[tag], t.usual[tag] = uint8(length), uint32(length)
+		t.size[tag] = [...]uint64{1 + uint64(length), 2, 3, 5}[tag&3]
 		if length > 32 {
 			t.usual[tag] = math.MaxUint32
 		}
@@ -74,19 +76,36 @@ func Decode(dst, src []byte, text bool) error {
 		_, err := snappy.Decode(dst, src)
 		return err
 	}
-	d := 0
-	for s < len(src) {
-		if d >= 64 {
-			d, s = elements(dst, src, &tags, d, s) // never reads up to the end of src
+	var parts lanes
+	if block := (lane{dst: dst, src: src[s:]}); parts.split(block) && parts.decode() || block.finish() {
+		return nil
+	}
+	return ErrCorrupt
+}
+
+// A lane is a sequence of elements that refers to nothing outside itself.
+type lane struct {
+	dst, src []byte
+	d, s     int // where the next element begins
+}
+
+// finish decodes the remaining elements, and reports whether they are valid and fill dst.
+func (l *lane) finish() bool {
+	for l.s < len(l.src) {
+		if l.d >= 64 {
+			l.d, l.s = elements(l.dst, l.src, &tags, l.d, l.s) // never reads up to the end of src
 		}
-		if d, s = next(dst, src, d, s); s == 0 || d > len(dst) {
-			return ErrCorrupt
+		if !l.step() {
+			return false
 		}
 	}
-	if d != len(dst) {
-		return ErrCorrupt
-	}
-	return nil
+	return l.d == len(l.dst)
+}
+
+// step decodes one element of any kind, and reports whether it is valid.
+func (l *lane) step() bool {
+	l.d, l.s = next(l.dst, l.src, l.d, l.s)
+	return l.s > 0 && l.d <= len(l.dst)
 }
 
 // DecodeStart fills dst with the first decompressed bytes of the block src, which may be truncated. It returns false if
