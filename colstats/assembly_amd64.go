@@ -36,3 +36,9 @@ func compare64(a, b *int64) (less, greater uint64)
 //
 //go:noescape
 func matchShape(s []byte, root *part, marks *int32) (shape, end int, ascii bool)
+
+// passPart does one step of [matchShape] for a set of texts of a group: it moves each past a part and its scalar. It returns
+// the texts that don't match, which stay where they are.
+//
+//go:noescape
+func passPart(all *group, p *part, texts uint64) (others uint64, ascii bool)

@@ -15,3 +15,7 @@ func matchShape(s []byte, root *part, marks *int32) (shape, end int, ascii bool)
 }
 
 func compare64(a, b *int64) (less, greater uint64) { panic("colstats: no assembly") }
+
+func passPart(all *group, p *part, texts uint64) (others uint64, ascii bool) {
+	panic("colstats: no assembly")
+}

@@ -39,6 +39,9 @@ type Raw struct {
 	// text is valid until the next call, so that the reader need not keep all texts, which make up most of such a log. If
 	// StatsText fails, NewBatch returns the error.
 	StatsText func(row int) ([]byte, error)
+	// StatsBuffered reports whether earlier texts stay valid if StatsText is called next for a row; nil means never. Several
+	// texts are parsed faster than one at a time.
+	StatsBuffered func(row int) bool
 
 	// WroteItself marks the rows to which Options.OwnTrust applies; nil means none.
 	WroteItself []uint64
@@ -200,6 +203,7 @@ func (r *reader) readRaw(raw *Raw, demands []RawDemand, wanted []bool) error {
 		}
 	}
 	records := counts(raw.NumRecords)
+	var texts group
 	for row := range raw.Len {
 		r.begin(row)
 		switch {
@@ -209,11 +213,9 @@ func (r *reader) readRaw(raw *Raw, demands []RawDemand, wanted []bool) error {
 				all[i].statistics(row)
 			}
 		case raw.StatsText != nil && statistics:
-			text, err := raw.StatsText(row)
-			if err != nil {
+			if err := r.statisticsOf(raw, &texts); err != nil {
 				return err
 			}
-			r.statisticsText(text)
 		}
 		for i := range all {
 			all[i].partition(row, r.zone)

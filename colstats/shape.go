@@ -88,11 +88,16 @@ func (r *reader) familiar(s []byte, quote byte) int {
 		return 0
 	}
 	for i, v := range k.values[shape] {
-		if at := int(k.marks[i]) - v.lead; v.field != nil {
-			r.valueAt(v.field, v.side, s, at, quote, jsonscan.MaxDepth)
-		} else {
-			r.recordsAt(s, at, quote)
-		}
+		r.shapedAt(v, s, int(k.marks[i]), quote)
 	}
 	return end
+}
+
+// shapedAt reads a scalar into the current row, given the end of its marked part.
+func (r *reader) shapedAt(v shapedValue, s []byte, mark int, quote byte) {
+	if at := mark - v.lead; v.field != nil {
+		r.valueAt(v.field, v.side, s, at, quote, jsonscan.MaxDepth)
+	} else {
+		r.recordsAt(s, at, quote)
+	}
 }

@@ -4,6 +4,77 @@
 #include "textflag.h"
 #include "vectors_amd64.h"
 
+// CONSTANTS prepares the vectors of the other macros.
+#define CONSTANTS \
+	BROADCAST(0x50, X8, Y8); \ // makes the digits the least signed bytes,
+	BROADCAST(0x89, X9, Y9); \ // up to this one
+	BROADCAST(0x02, X10, Y10); \ // makes the quote the successor of the control characters,
+	BROADCAST(0x20, X11, Y11); \ // which is this one
+	BROADCAST(0x5c, X12, Y12); \
+	VPXOR Y13, Y13, Y13 // all bits of all characters
+
+// COMPARE sets AX to 0, and the zero flag, if the text of the part R8 is at SI.
+#define COMPARE \
+	VMOVDQU   (SI), Y0; \
+	VPCMPEQB  pattern_text(R8), Y0, Y0; \
+	VPMOVMSKB Y0, AX; \
+	ANDNL     pattern_mask(R8), AX, AX
+
+// NUMBER checks the number at DI, which equals SI+BX, and sets CX to its length. AX must be 0.
+#define NUMBER(PASSED, NONE, INVALID) \
+	VPADDB    (SI)(BX*1), Y8, Y0; \
+	VPCMPGTB  Y9, Y0, Y0; \
+	VPMOVMSKB Y0, DX; \ // bytes that aren't digits
+	CMPB      (DI), $'-'; \
+	SETEQ     AX; \ // its other bits are 0
+	XORL      AX, DX; \
+	TZCNTL    DX, CX; \
+	CMPL      CX, AX; \
+	JEQ       NONE; \
+	MOVWLZX   (DI)(AX*1), AX; \
+	ANDL      $0xf0ff, AX; \
+	CMPL      AX, $0x3030; \
+	JEQ       INVALID; \ // a leading zero
+	CMPB      (DI)(CX*1), $','; \
+	JEQ       PASSED; \
+	CMPB      (DI)(CX*1), $'.'; \
+	JNE       exponent; \
+	LEAL      1(CX), AX; \
+	BLSRL     DX, DX; \
+	TZCNTL    DX, CX; \
+	CMPL      CX, AX; \
+	JLE       INVALID; \ // no digit after the point
+exponent: \
+	MOVBLZX (DI)(CX*1), AX; \
+	ORL     $0x20, AX; \
+	CMPL    AX, $'e'; \
+	JNE     PASSED; \ // the next part decides whether the number ends here
+	BLSRL   DX, DX; \
+	LEAL    1(CX), AX; \
+	MOVBLZX (DI)(AX*1), CX; \
+	SUBL    $'+', CX; \
+	TESTL   $~2, CX; \ // + or -
+	JNZ     power; \
+	BLSRL   DX, DX; \
+	INCL    AX; \
+power: \
+	TZCNTL DX, CX; \
+	CMPL   CX, AX; \
+	JGT    PASSED; \
+	JMP    INVALID
+
+// CHARACTERS sets CX to the number of plain characters at DI, and the carry flag if there are 32 or more.
+#define CHARACTERS \
+	VMOVDQU   (DI), Y0; \
+	VPOR      Y0, Y13, Y13; \
+	VPXOR     Y0, Y10, Y1; \
+	VPCMPEQB  Y0, Y12, Y0; \
+	VPMAXUB   Y1, Y11, Y1; \
+	VPCMPEQB  Y1, Y11, Y1; \
+	VPOR      Y0, Y1, Y0; \
+	VPMOVMSKB Y0, DX; \ // quotes, backslashes and control characters
+	TZCNTL    DX, CX
+
 // func matchShape(s []byte, root *part, marks *int32) (shape, end int, ascii bool)
 //
 // R8 is the current part, and SI is where its text should be. The scalar after it begins at DI.
@@ -16,12 +87,7 @@ TEXT ·matchShape(SB), NOSPLIT, $0-57
 	ADDQ  SI, R9
 	MOVQ  root+24(FP), R8
 	MOVQ  marks+32(FP), R10
-	BROADCAST(0x50, X8, Y8)   // makes the digits the least signed bytes,
-	BROADCAST(0x89, X9, Y9)   // up to this one
-	BROADCAST(0x02, X10, Y10) // makes the quote the successor of the control characters,
-	BROADCAST(0x20, X11, Y11) // which is this one
-	BROADCAST(0x5c, X12, Y12)
-	VPXOR Y13, Y13, Y13       // all bits of all characters
+	CONSTANTS
 	JMP   compare
 
 	PCALIGN $64
@@ -35,10 +101,7 @@ next:
 	JHI  unknown
 
 compare:
-	VMOVDQU   (SI), Y0
-	VPCMPEQB  pattern_text(R8), Y0, Y0
-	VPMOVMSKB Y0, AX
-	ANDNL     pattern_mask(R8), AX, AX
+	COMPARE
 	JNZ       other
 	MOVQ      pattern_size(R8), BX
 	LEAQ      (SI)(BX*1), DI
@@ -52,62 +115,13 @@ number:
 	JMP  next
 
 digits:
-	VPADDB    (SI)(BX*1), Y8, Y0
-	VPCMPGTB  Y9, Y0, Y0
-	VPMOVMSKB Y0, DX         // bytes that aren't digits
-	CMPB      (DI), $'-'
-	SETEQ     AX             // its other bits are 0
-	XORL      AX, DX
-	TZCNTL    DX, CX
-	CMPL      CX, AX
-	JEQ       noDigit
-	MOVWLZX   (DI)(AX*1), AX
-	ANDL      $0xf0ff, AX
-	CMPL      AX, $0x3030
-	JEQ       unknown        // a leading zero
-	CMPB      (DI)(CX*1), $','
-	JEQ       passed
-	CMPB      (DI)(CX*1), $'.'
-	JNE       exponent
-	LEAL      1(CX), AX
-	BLSRL     DX, DX
-	TZCNTL    DX, CX
-	CMPL      CX, AX
-	JLE       unknown        // no digit after the point
-
-exponent:
-	MOVBLZX (DI)(CX*1), AX
-	ORL     $0x20, AX
-	CMPL    AX, $'e'
-	JNE     passed          // the next part decides whether the number ends here
-	BLSRL   DX, DX
-	LEAL    1(CX), AX
-	MOVBLZX (DI)(AX*1), CX
-	SUBL    $'+', CX
-	TESTL   $~2, CX         // + or -
-	JNZ     power
-	BLSRL   DX, DX
-	INCL    AX
-
-power:
-	TZCNTL DX, CX
-	CMPL   CX, AX
-	JGT    passed
-	JMP    unknown
+	NUMBER(passed, noDigit, unknown)
 
 noNumber:
 	JNE rare
 
 characters:
-	VMOVDQU   (DI), Y0
-	VPOR      Y0, Y13, Y13
-	VPXOR     Y0, Y10, Y1
-	VPCMPEQB  Y0, Y12, Y0
-	VPMAXUB   Y1, Y11, Y1
-	VPCMPEQB  Y1, Y11, Y1
-	VPOR      Y0, Y1, Y0
-	VPMOVMSKB Y0, DX // quotes, backslashes and control characters
-	TZCNTL    DX, CX
+	CHARACTERS
 	JCS       long
 	MOVL      part_characters(R8), AX
 	LEAQ      (DI)(AX*1), SI
@@ -163,5 +177,85 @@ unknown:
 	MOVQ $-1, shape+40(FP)
 	MOVQ $0, end+48(FP)
 	MOVB $0, ascii+56(FP)
+	VZEROUPPER
+	RET
+
+// NEXT takes the text R11 out of the set R10, and compares it with the part. DI becomes the position after the part.
+#define NEXT(OTHER) \
+	TZCNTQ     R10, R11; \
+	JCS        done; \
+	BLSRQ      R10, R10; \
+	MOVQ       group_at(R9)(R11*8), SI; \
+	CMPQ       SI, group_end(R9)(R11*8); \
+	JHI        OTHER; \
+	PREFETCHT0 128(SI); \
+	COMPARE; \
+	JNZ        OTHER; \
+	LEAQ       (SI)(BX*1), DI
+
+// func passPart(all *group, p *part, texts uint64) (others uint64, ascii bool)
+//
+// There is a loop for each kind of scalar. R12 collects the texts that don't match.
+TEXT ·passPart(SB), NOSPLIT, $0-33
+	MOVQ    all+0(FP), R9
+	MOVQ    p+8(FP), R8
+	MOVQ    texts+16(FP), R10
+	XORL    R12, R12
+	CONSTANTS
+	MOVQ    pattern_size(R8), BX
+	MOVBLZX pattern_before(R8), DX
+	ANDL    $~const_marked, DX
+	JZ      numbers
+	CMPL    DX, $const_beforeCharacters
+	JEQ     strings
+
+parts:
+	NEXT(otherPart)
+	MOVQ DI, group_at(R9)(R11*8)
+	JMP  parts
+
+otherPart:
+	BTSQ R11, R12
+	JMP  parts
+
+	PCALIGN $64
+
+passedNumber:
+	ADDQ CX, DI
+	MOVQ DI, group_at(R9)(R11*8)
+
+numbers:
+	NEXT(otherNumber)
+	NUMBER(passedNumber, otherNumber, otherNumber)
+
+otherNumber:
+	BTSQ R11, R12
+	JMP  numbers
+
+	PCALIGN $64
+
+passedString:
+	ADDQ CX, DI
+	MOVQ DI, group_at(R9)(R11*8)
+
+strings:
+	NEXT(otherString)
+
+characters:
+	CHARACTERS
+	JCC  passedString
+	ADDQ $32, DI
+	CMPQ DI, group_end(R9)(R11*8)
+	JLS  characters
+
+otherString:
+	BTSQ R11, R12
+	JMP  strings
+
+done:
+	MOVQ      R12, others+24(FP)
+	VPMOVMSKB Y13, AX
+	TESTL     AX, AX
+	SETEQ     ascii+32(FP)
 	VZEROUPPER
 	RET

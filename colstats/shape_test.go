@@ -88,13 +88,13 @@ func TestEveryChangedByteIsNoticed(t *testing.T) {
 	}
 }
 
-// factsOfTexts reads statistics one after another, by themselves and as strings of an action. behind follows each of them
-// in memory.
+// factsOfTexts reads statistics one after another, by themselves and as strings of an action, and then in groups. behind
+// follows each of them in memory.
 func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, compare bool) (all [][]string) {
 	defer func(was bool) { shaped = was }(shaped)
 	shaped = shaped && compare
 	r := newReader(layout, Options{})
-	r.grow(2 * len(texts))
+	r.grow((2 + fewTexts) * len(texts))
 	var ends []int
 	for i, text := range texts {
 		r.plainShapes.tries, r.escapedShapes.tries = 0, 0 // every text may be learned
@@ -104,11 +104,23 @@ func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, c
 		r.begin(2*i + 1)
 		ends = append(ends, r.statisticsString([]byte(quoted + behind)[:len(quoted)], 0))
 	}
-	b := &Batch{layout: layout, n: 2 * len(texts), facts: r.facts(arrowtest.Allocator(t), 2*len(texts), nil)}
+	raw := &Raw{Len: (2 + fewTexts) * len(texts), StatsBuffered: func(int) bool { return true }}
+	raw.StatsText = func(row int) ([]byte, error) {
+		text := texts[(row-2*len(texts))/fewTexts]
+		return []byte(text + behind)[:len(text)], nil
+	}
+	var g group
+	for row := 2 * len(texts); row < raw.Len; row++ {
+		r.begin(row)
+		if err := r.statisticsOf(raw, &g); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b := &Batch{layout: layout, n: raw.Len, facts: r.facts(arrowtest.Allocator(t), raw.Len, nil)}
 	for i := range texts {
 		facts := []string{strconv.Itoa(ends[i])}
 		for d := range b.facts {
-			facts = append(facts, describe(b.Facts(d), 2*i), describe(b.Facts(d), 2*i+1))
+			facts = append(facts, describe(b.Facts(d), 2*i), describe(b.Facts(d), 2*i+1), describe(b.Facts(d), 2*len(texts)+i*fewTexts+i%fewTexts))
 		}
 		all = append(all, facts)
 	}
@@ -161,6 +173,13 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 		r.statisticsText(text[: len(text) : len(text)+overread-i%2]) // some are at the end of a page
 		r.begin(i)
 		r.statisticsText(text)
+	}
+	var g group
+	for i := range groupTexts {
+		g.texts = append(g.texts, slices.Grow([]byte(texts[i%2]), overread))
+	}
+	if r.compare(&g); ^g.familiar != 0 {
+		t.Errorf("familiar in a group: %064b", g.familiar)
 	}
 	if len(r.plainShapes.values) != len(texts) {
 		t.Errorf("%d shapes of %d kinds of texts", len(r.plainShapes.values), len(texts))
