@@ -16,18 +16,25 @@ const (
 	commonMicros = -2_208_902_400_000_000 // 1900-01-02; the old offsets end one day earlier, but can shift a time by some minutes past that
 )
 
-// markOldCalendar marks the leaves that may hold such dates or timestamps. Files of writers other than Spark have no
-// mark, and use today's calendar.
-func (f *File) markOldCalendar() {
+// A calendar says which types of a file may hold such dates or timestamps.
+type calendar struct{ old, oldInt96 bool }
+
+// readCalendar reads Spark's marks. Files of other writers have none, and use today's calendar.
+func (f *File) readCalendar() calendar {
 	version, bySpark := f.Metadata("org.apache.spark.version")
 	_, old := f.Metadata("org.apache.spark.legacyDateTime")
 	_, oldInt96 := f.Metadata("org.apache.spark.legacyINT96")
-	for _, n := range f.Leaves {
+	return calendar{old || bySpark && version < "3.0.0", oldInt96 || bySpark && version < "3.1.0"}
+}
+
+// mark sets OldCalendar of the leaves.
+func (c calendar) mark(leaves []*Node) {
+	for _, n := range leaves {
 		switch {
 		case n.Physical == Int96:
-			n.OldCalendar = oldInt96 || bySpark && version < "3.1.0"
+			n.OldCalendar = c.oldInt96
 		case n.Logical == Date, n.Logical == TimestampMicros, n.Logical == TimestampMillis:
-			n.OldCalendar = old || bySpark && version < "3.0.0"
+			n.OldCalendar = c.old
 		}
 	}
 }

@@ -402,6 +402,11 @@ func (c *Column) readByteArrays(e *Entries, n int) error {
 			offsets[i] = int32(e.size)
 		}
 	} else {
+		if e.size == 0 { // the other values are likely to be as long as those of this page
+			wanted := int64(e.offsets.Len()/arrow.Int32SizeBytes - e.Len)
+			expected := min(int64(len(c.values))*wanted/int64(c.left), int64(c.lim.RunBytes))
+			e.buf.ResizeNoShrink(max(int(expected), e.buf.Len()))
+		}
 		for i := range offsets {
 			v, rest, err := byteArray(c.values)
 			if err != nil {

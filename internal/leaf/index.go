@@ -100,7 +100,8 @@ func (c *Chunk) Ranges(dst []ahead.Range, from, to int64) []ahead.Range {
 	begin, end := c.pages[first].at.Offset, c.pages[last].at
 	size := min(end.Offset+end.Bytes+headerBytes, c.Offset+c.Bytes) - begin // the last page may be smaller than a read of its header
 	dst = append(dst, ahead.Range{Offset: begin, Bytes: size})
-	if dictionary := c.pages[0].at.Offset - c.Offset; dictionary > 0 {
+	indexed := c.indexed <= 0 || int64(first) < c.indexed // once the dictionary is full, writers go on without it
+	if dictionary := c.pages[0].at.Offset - c.Offset; dictionary > 0 && indexed {
 		dst = append(dst, ahead.Range{Offset: c.Offset, Bytes: dictionary})
 	}
 	return dst

@@ -1,0 +1,265 @@
+package leaf
+
+import (
+	"errors"
+
+	"github.com/deltaskip/deltaskip/action"
+)
+
+// A Chunk locates the entries of one leaf in one row group, with the footer's statistics.
+type Chunk struct {
+	Node    *Node
+	Group   int
+	Entries int64 // equals the rows of the group for a flat leaf
+
+	Offset, Bytes int64 // position in the file
+	codec         codec
+	indexed       int64 // number of data pages that use the dictionary; -1 if unknown
+
+	Nulls int64 // entries without a value; -1 if unknown
+	// Min and Max bound the values. They are in PLAIN encoding, but without the length of a ByteArray. They are nil if
+	// unknown or unreliable.
+	Min, Max []byte
+
+	offsetIndex, columnIndex section
+	pages                    []Page // without statistics; nil unless the chunk is located
+}
+
+// A section is a range of the file. It is absent if it has no bytes.
+type section struct{ offset, bytes int64 }
+
+// Chunks returns the chunks of the given leaves in a row group, in the order of leaves. It fails if one of them
+// violates the format or lies outside the file. If a single leaf is the cause, the error is a *ChunkError. Chunks
+// doesn't check the footer's data about other leaves.
+func (f *File) Chunks(group int, leaves ...*Node) ([]Chunk, error) {
+	g := f.groups[group]
+	if g.n != len(f.Leaves) {
+		return nil, corrupt("row group %d has %d columns, the schema %d", group, g.n, len(f.Leaves))
+	}
+	chunks := make([]Chunk, len(leaves))
+	w := &wire{buf: f.footer}
+	for i, n := range leaves {
+		w.pos = int(f.columns[g.first+n.Leaf])
+		if err := f.chunk(w, &chunks[i], group, n); err != nil {
+			return nil, &ChunkError{n, err}
+		}
+	}
+	return chunks, nil
+}
+
+// chunk parses parquet.thrift's ColumnChunk.
+func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
+	c.Node, c.Group, c.Nulls, c.indexed = n, group, -1, -1
+	physical, codecID, dataOffset, dictOffset := int64(-1), int64(-1), int64(-1), int64(-1)
+	var path []byte
+	elsewhere, encrypted, named := false, false, true
+	var s statistics
+	w.structField(wireStruct, func(id int16, t wireType) {
+		switch id {
+		case 1:
+			w.bytesField(t, &path)
+			elsewhere = len(path) > 0
+		case 3:
+			w.structField(t, func(id int16, t wireType) {
+				switch id {
+				case 1:
+					w.intField(t, &physical)
+				case 3:
+					named = w.pathIs(t, n)
+				case 4:
+					w.intField(t, &codecID)
+				case 5:
+					w.intField(t, &c.Entries)
+				case 7:
+					w.intField(t, &c.Bytes)
+				case 9:
+					w.intField(t, &dataOffset)
+				case 11:
+					w.intField(t, &dictOffset)
+				case 12:
+					w.statistics(t, &s)
+				case 13:
+					c.indexed = w.indexedPages(t)
+				default:
+					w.skip(t, 0)
+				}
+			})
+		case 4:
+			w.intField(t, &c.offsetIndex.offset)
+		case 5:
+			w.intField(t, &c.offsetIndex.bytes)
+		case 6:
+			w.intField(t, &c.columnIndex.offset)
+		case 7:
+			w.intField(t, &c.columnIndex.bytes)
+		case 8, 9:
+			encrypted = true
+			w.skip(t, 0)
+		default:
+			w.skip(t, 0)
+		}
+	})
+	c.Offset = dataOffset
+	if dictOffset > 0 && dictOffset < dataOffset { // without a dictionary, some writers repeat the data's offset or write 0
+		c.Offset = dictOffset
+	}
+	rows := f.groups[group].rows
+	switch {
+	case errors.Is(w.err, errShort):
+		return corrupt("footer: %v", w.err)
+	case w.err != nil:
+		return w.err
+	case encrypted:
+		return unsupported("encrypted column")
+	case elsewhere:
+		return unsupported("column in another file")
+	case physical != int64(n.Physical):
+		return corrupt("physical type %d, but %d in the schema", physical, n.Physical)
+	case !named:
+		return corrupt("its chunk belongs to another column")
+	case c.Entries < 0 || n.Rep == 0 && c.Entries != rows || n.Rep > 0 && c.Entries < rows:
+		return corrupt("%d entries for %d rows", c.Entries, rows)
+	case c.Entries > f.lim.MaxRows*16: // maps and lists have a few entries per row
+		return &action.LimitError{What: "a column", Size: c.Entries, Unit: "entries", Max: f.lim.MaxRows * 16, Option: "MaxRows"}
+	case c.Bytes < 0 || c.Offset < 4 || c.Bytes > f.dataEnd-c.Offset:
+		return corrupt("bytes %d to %d, but data ends at %d", c.Offset, c.Offset+c.Bytes, f.dataEnd)
+	}
+	var err error
+	if c.codec, err = codecOf(codecID); err != nil {
+		return err
+	}
+	f.bounds(c, &s)
+	return nil
+}
+
+// indexedPages parses a list of PageEncodingStats, and returns the number of data pages that use the dictionary.
+func (w *wire) indexedPages(t wireType) (pages int64) {
+	w.structList(t, func() {
+		var kind, enc, count int64
+		w.structField(wireStruct, func(id int16, t wireType) {
+			switch id {
+			case 1:
+				w.intField(t, &kind)
+			case 2:
+				w.intField(t, &enc)
+			case 3:
+				w.intField(t, &count)
+			default:
+				w.skip(t, 0)
+			}
+		})
+		if kind != int64(dictionaryPage) && (enc == int64(plainDictionary) || enc == int64(rleDictionary)) {
+			pages += count
+		}
+	})
+	return pages
+}
+
+// pathIs parses path_in_schema and reports whether it is the path of n.
+func (w *wire) pathIs(t wireType, n *Node) bool {
+	if t != wireList {
+		w.skip(t, 0)
+		return false
+	}
+	count, elem := w.list()
+	same := true
+	var stack [maxDepth + 1]*Node
+	names := stack[:0]
+	for ; n.Parent != nil; n = n.Parent {
+		names = append(names, n)
+	}
+	for i := range count {
+		if elem != wireBinary {
+			w.skipElement(elem, 0)
+			same = false
+			continue
+		}
+		name := w.bytes()
+		same = same && i < len(names) && string(name) == names[len(names)-1-i].Name
+	}
+	return same && count == len(names)
+}
+
+// statistics holds parquet.thrift's Statistics. Missing fields are nil; nulls is -1 if missing.
+type statistics struct {
+	oldMax, oldMin, max, min []byte
+	nulls                    int64
+	set                      bool
+}
+
+func (w *wire) statistics(t wireType, s *statistics) {
+	*s = statistics{nulls: -1, set: true}
+	w.structField(t, func(id int16, t wireType) {
+		switch id {
+		case 1:
+			w.bytesField(t, &s.oldMax)
+		case 2:
+			w.bytesField(t, &s.oldMin)
+		case 3:
+			w.intField(t, &s.nulls)
+		case 5:
+			w.bytesField(t, &s.max)
+		case 6:
+			w.bytesField(t, &s.min)
+		default:
+			w.skip(t, 0)
+		}
+	})
+}
+
+// bounds copies the reliable statistics to c.
+func (f *File) bounds(c *Chunk, s *statistics) {
+	if !s.set {
+		return
+	}
+	if s.nulls >= 0 && s.nulls <= c.Entries {
+		c.Nulls = s.nulls
+	}
+	n := c.Node
+	switch {
+	case !n.hasOrder():
+		return
+	case f.ordered[n.Leaf]:
+		c.Min, c.Max = s.min, s.max
+	}
+	// The deprecated fields use signed order for all types, which is correct only for signed integers. The writers that
+	// used these fields got signed integers right.
+	if signed := (n.Physical == Int32 || n.Physical == Int64) && n.Logical != Unsigned; signed && c.Min == nil && c.Max == nil {
+		c.Min, c.Max = s.oldMin, s.oldMax
+	}
+	c.Min, c.Max = n.bounds(c.Min, c.Max)
+}
+
+// hasOrder reports whether the leaf's values have an order that a caller needs.
+func (n *Node) hasOrder() bool {
+	return n.Physical != Int96 && n.Logical != UnknownLogical && n.Logical != TimeOfDay
+}
+
+// bounds returns both bounds. It returns none if one is missing, ambiguous or of the wrong width.
+func (n *Node) bounds(min, max []byte) ([]byte, []byte) {
+	width := n.fixedWidth()
+	if min == nil || max == nil || width > 0 && (len(min) != width || len(max) != width) {
+		return nil, nil
+	}
+	if n.ambiguousBound(min) { // max may be unambiguous, but bounds are only used in pairs
+		return nil, nil
+	}
+	return min, max
+}
+
+// fixedWidth returns the size of a value in bytes, or 0 for byte arrays.
+func (n *Node) fixedWidth() int {
+	switch n.Physical {
+	case Boolean:
+		return 1
+	case Int32, Float:
+		return 4
+	case Int64, Double:
+		return 8
+	case Int96:
+		return 12
+	case FixedLenByteArray:
+		return n.Width
+	}
+	return 0
+}
