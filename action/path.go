@@ -2,6 +2,7 @@ package action
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -58,7 +59,26 @@ func unescape(dst, path []byte) []byte {
 
 // unclean reports whether path.Clean may change a path. It is false for nearly all paths.
 func unclean(path []byte) bool {
-	return bytes.HasPrefix(path, []byte("./")) || bytes.Contains(path, []byte("//")) || bytes.Contains(path, []byte("/."))
+	return mayHavePair(path) &&
+		(bytes.HasPrefix(path, []byte("./")) || bytes.Contains(path, []byte("//")) || bytes.Contains(path, []byte("/.")))
+}
+
+// mayHavePair is false only if no dot or slash of a path follows another. It is called for every file of a table, so it tests
+// eight pairs at once. The two characters differ only in their lowest bit.
+func mayHavePair(path []byte) bool {
+	if len(path) < 9 {
+		return true
+	}
+	const ones = 0x0101010101010101
+	pairs := func(b []byte) uint64 {
+		other := (binary.LittleEndian.Uint64(b) ^ '.'*ones | (binary.LittleEndian.Uint64(b[1:]) ^ '.'*ones)) &^ ones
+		return (other - ones) &^ other // a highest bit is set if a byte is 0
+	}
+	found := pairs(path[len(path)-9:])
+	for ; len(path) > 9; path = path[8:] {
+		found |= pairs(path)
+	}
+	return found&(0x80*ones) != 0
 }
 
 // appendClean appends a URI after cleaning its path. The scheme and the authority are not changed.
@@ -97,7 +117,8 @@ var ErrOutside = errors.New("not a file inside the table")
 // writer creates such paths. Absolute paths are accepted, because the log of a clone is full of them. [FileName] checks
 // absolute paths when a file is opened.
 func CheckInside(uri []byte) error {
-	if !bytes.Contains(uri, []byte("..")) && (bytes.IndexByte(uri, '%') < 0 || !bytes.Contains(uri, []byte("%2e")) && !bytes.Contains(uri, []byte("%2E"))) {
+	dots := mayHavePair(uri) && bytes.Contains(uri, []byte(".."))
+	if !dots && (bytes.IndexByte(uri, '%') < 0 || !bytes.Contains(uri, []byte("%2e")) && !bytes.Contains(uri, []byte("%2E"))) {
 		return nil // nearly all paths
 	}
 	if name := path.Clean(CanonicalPath(string(uri))); name == ".." || strings.HasPrefix(name, "../") {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"path"
 	"strings"
+	"unsafe"
 	"unicode"
 	"unicode/utf8"
 )
@@ -22,7 +23,7 @@ import (
 //
 // Use [CanonicalPath] to find out whether two paths may name the same data file.
 func ReplayPath(path string) string {
-	if isReplayPath([]byte(path)) {
+	if isReplayPath(unsafe.Slice(unsafe.StringData(path), len(path))) { // a conversion would allocate
 		return path
 	}
 	return replayPath(path)

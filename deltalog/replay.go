@@ -6,6 +6,8 @@ import (
 	"iter"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"unsafe"
 
 	"github.com/zeebo/xxh3"
 
@@ -23,6 +25,9 @@ type replay struct {
 	numAdds       int64
 	trust         []colstats.Trust // for each commit: trust in the statistics that it computed itself
 	shared        []bool           // for each commit: its lines belong to an earlier replay, and must be copied before a change
+
+	filtering sync.Once
+	filter    []uint64 // see makeFilter
 }
 
 // next returns a replay of n commits, which continues r with the commits that r lacks. It doesn't change r.
@@ -147,14 +152,11 @@ func (r *replay) own(commit int32) {
 	}
 }
 
-// seen reports whether a commit has an action for a file of the checkpoint. It is safe for concurrent use.
-func (r *replay) seen(path, deletionVector []byte) bool {
-	_, ok := r.find(r.key(path, deletionVector))
-	return ok
-}
-
 // key returns the identity of a file as a 128-bit hash. Two keys of a table practically never have the same hash by chance.
 func (r *replay) key(path, deletionVector []byte) xxh3.Uint128 {
+	if len(deletionVector) == 0 { // most files; their paths aren't copied
+		return xxh3.HashString128Seed(action.ReplayPath(unsafe.String(unsafe.SliceData(path), len(path))), ^r.seed)
+	}
 	var stack [512]byte
 	text := action.AppendReplayPath(stack[:0], path)
 	text = append(text, 0)

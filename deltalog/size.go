@@ -104,7 +104,7 @@ func (s *Snapshot) Size(ctx context.Context) (Size, error) {
 		size.Bytes += max(sizeIn(line), 0)
 	}
 	if s.state != nil {
-		for line, err := range s.state.BriefAdds(ctx, s.seen()) {
+		for line, err := range s.state.BriefAdds(ctx, s.replay.seen()) {
 			if err != nil {
 				return Size{}, fmt.Errorf("deltalog: %w", err)
 			}

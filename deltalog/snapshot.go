@@ -277,7 +277,7 @@ type BatchOptions struct {
 func (s *Snapshot) Batches(ctx context.Context, layout *colstats.Layout, o BatchOptions) iter.Seq2[*colstats.Batch, error] {
 	return func(yield func(*colstats.Batch, error) bool) {
 		if s.state != nil {
-			scan := checkpoint.Scan{Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left, Report: o.Report}
+			scan := checkpoint.Scan{Layout: layout, Stats: o.Stats, Seen: s.replay.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left, Report: o.Report}
 			for b, err := range s.state.Batches(ctx, scan) {
 				if err != nil {
 					yield(nil, fmt.Errorf("deltalog: %w", err))
@@ -303,14 +303,6 @@ func (s *Snapshot) Batches(ctx context.Context, layout *colstats.Layout, o Batch
 			}
 		}
 	}
-}
-
-// seen returns the callback for reading the checkpoint, or nil if no later commit has a file action.
-func (s *Snapshot) seen() checkpoint.Seen {
-	if s.replay.last.empty() {
-		return nil
-	}
-	return s.replay.seen
 }
 
 // live returns the commits' lines that are in the given sets, as chunks.
@@ -376,7 +368,7 @@ func actions[A action.Action](
 	return func(yield func(A, error) bool) {
 		var none A
 		if s.state != nil {
-			for text, err := range stored(s.state.Checkpoint, ctx, s.seen()) {
+			for text, err := range stored(s.state.Checkpoint, ctx, s.replay.seen()) {
 				if err != nil {
 					yield(none, fmt.Errorf("deltalog: %w", err))
 					return
