@@ -9,6 +9,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -152,6 +153,7 @@ func (c *Checkpoint) openParts(ctx context.Context, store logstore.Store, names 
 	g.SetLimit(ahead.Requests) // opening a file mostly waits for the store
 	parsing := make(chan struct{}, max(4, c.o.Workers))
 	tail := min(max(tailsBytes/int64(max(1, len(names))), leastTail), greatestTail)
+	var like atomic.Pointer[leaf.File] // the files of a checkpoint usually have one schema
 	for i, name := range names {
 		g.Go(func() error {
 			r, end, err := logstore.OpenTail(ctx, store, name, tail)
@@ -161,7 +163,9 @@ func (c *Checkpoint) openParts(ctx context.Context, store logstore.Store, names 
 			end = withFooter(ctx, r, end)
 			parsing <- struct{}{}
 			defer func() { <-parsing }()
-			parts[i], err = newPart(name, r, end, c.o.limits())
+			if parts[i], err = newPart(name, r, end, like.Load(), c.o.limits()); err == nil {
+				like.Store(parts[i].File)
+			}
 			return err
 		})
 	}
@@ -176,7 +180,7 @@ func (c *Checkpoint) openParts(ctx context.Context, store logstore.Store, names 
 }
 
 // newPart reads the footer of an open file, whose last bytes may be in memory. If it fails, it closes the file.
-func newPart(name string, r logstore.File, end []byte, lim leaf.Limits) (_ *part, err error) {
+func newPart(name string, r logstore.File, end []byte, like *leaf.File, lim leaf.Limits) (_ *part, err error) {
 	defer recovered(name, &err)
 	p := &part{name: name, r: r}
 	var reader io.ReaderAt = r
@@ -185,7 +189,7 @@ func newPart(name string, r logstore.File, end []byte, lim leaf.Limits) (_ *part
 		p.far.Keep(r.Size()-int64(len(end)), end)
 		reader = p.far
 	}
-	if p.File, err = leaf.Open(reader, r.Size(), lim); err != nil {
+	if p.File, err = leaf.OpenLike(like, reader, r.Size(), lim); err != nil {
 		r.Close()
 		return nil, &Error{File: name, RowGroup: -1, Err: err}
 	}

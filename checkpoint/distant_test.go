@@ -71,6 +71,9 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 					for range c.Batches(t.Context(), checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Paths: true}) {
 						break
 					}
+					for range c.Batches(t.Context(), checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Seen: func(_, _ []byte) bool { return false }}) {
+						break
+					}
 					if got := actionLines(t, c); !slices.Equal(got, lines) {
 						t.Errorf("%d actions, %d when read whole", len(got), len(lines))
 					}
@@ -196,8 +199,8 @@ func TestAScanStaysWithinAheadBytes(t *testing.T) {
 		})
 		return bytes
 	}
-	const limit = 128 << 10 // the row groups that the worker has decoded come on top
-	if limited, all := requested(limit), requested(0); limited > 2*limit || all < 4*limit {
+	const limit = 32 << 10 // eight times as much is requested, and the row groups that the worker has decoded come on top
+	if limited, all := requested(limit), requested(0); limited > 14*limit || all < 24*limit {
 		t.Errorf("%d bytes were requested with a limit of %d, and %d without", limited, limit, all)
 	}
 }

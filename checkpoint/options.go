@@ -12,7 +12,9 @@ import (
 type Options struct {
 	Allocator memory.Allocator // makes every Arrow buffer; nil means memory.DefaultAllocator
 	Workers   int              // files opened and pieces of row groups decoded at once; 0 means GOMAXPROCS
-	// AheadBytes is how much of distant files a scan reads ahead, and so the most that arrives in one round trip; 0 means 32 MiB.
+	// AheadBytes is how much of distant files a scan holds in memory. That much arrives in one round trip, and 0 means 32 MiB.
+	// If the files implement logstore.EarlyReader, eight times as much arrives, and 0 means 8 MiB for each worker, between 16
+	// and 64 MiB.
 	AheadBytes int64
 
 	// The limits below bound what malformed or malicious files can cost. Exceeding a limit is an error that matches
@@ -31,9 +33,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Workers <= 0 {
 		o.Workers = runtime.GOMAXPROCS(0)
-	}
-	if o.AheadBytes <= 0 {
-		o.AheadBytes = 32 << 20
 	}
 	if o.MaxJSONBytes <= 0 {
 		o.MaxJSONBytes = 1 << 30

@@ -24,6 +24,19 @@ var (
 	heldBytes  int64 = 9 << 20   // ranges of a larger total size are read as streams
 )
 
+// scanBytes returns Options.AheadBytes, or its default.
+func (c *Checkpoint) scanBytes() int64 {
+	if c.o.AheadBytes > 0 {
+		return c.o.AheadBytes
+	}
+	for _, p := range c.files {
+		if _, early := p.r.(logstore.EarlyReader); !early {
+			return 32 << 20
+		}
+	}
+	return int64(min(max(c.o.Workers, 2), 8)) * (8 << 20)
+}
+
 // planned is what was read ahead of a distant file for one task. The zero planned is for near files.
 type planned struct {
 	held    *ahead.Buffer

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -10,7 +11,7 @@ import (
 // maxSpareBytes is how much free memory a spare keeps for reuse, in bytes.
 const maxSpareBytes = 16 << 20
 
-// A spare is a buffer pool for the numbers of batches. The memory of a released batch is reused for the next one. It is
+// A spare is a buffer pool for the arrays of batches. The memory of a released batch is reused for the next one. It is
 // neither cleared nor garbage-collected in between, and is still in the processor's cache. A spare is safe for concurrent
 // use. Its creator closes it. Memory that is still in use then, such as that of retained batches, goes back to the allocator
 // when it is freed.
@@ -22,20 +23,40 @@ type spare struct {
 	closed bool
 }
 
+// rounded returns the size of the memory for n bytes. There are four sizes for each power of two, so that the memory of one
+// array usually suits the next.
+func rounded(n int) int {
+	step := 1 << max(bits.Len(uint(n))-3, 6)
+	return max(n, (n+step-1)&-step) // the sum may overflow 32 bits
+}
+
 func (s *spare) Allocate(size int) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, b := range slices.Backward(s.free) {
-		if len(b) == size { // most row groups have as many rows as the previous one
+		if len(b) == rounded(size) {
 			s.free = slices.Delete(s.free, i, i+1)
-			s.bytes -= size
-			return b
+			s.bytes -= len(b)
+			return b[:size]
 		}
 	}
-	return s.Allocator.Allocate(size)
+	return s.Allocator.Allocate(rounded(size))[:size]
+}
+
+func (s *spare) Reallocate(size int, b []byte) []byte {
+	if rounded(size) == rounded(len(b)) {
+		return b[:size]
+	}
+	other := s.Allocate(size)
+	copy(other, b)
+	s.Free(b)
+	return other
 }
 
 func (s *spare) Free(b []byte) {
+	if b = b[:rounded(len(b))]; len(b) == 0 {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.free = append(s.free, b)

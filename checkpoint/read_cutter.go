@@ -107,7 +107,7 @@ func (k *cutter) pass(g *groupPlan, from, to int64) (more bool, err error) {
 // leftScan returns the scan that reads the leaves for Scan.Left.
 func (k *cutter) leftScan() *Scan {
 	if k.left == nil {
-		k.left = &Scan{Layout: k.s.Left.Layout, Stats: k.s.Stats, Seen: k.s.Seen, Report: k.s.Report, numbers: k.s.numbers}
+		k.left = &Scan{Layout: k.s.Left.Layout, Stats: k.s.Stats, Seen: k.s.Seen, Report: k.s.Report, memory: k.s.memory}
 		if k.left.Layout == nil {
 			k.left.Layout = &colstats.Layout{Table: k.s.Layout.Table}
 		}

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"iter"
-	"math/bits"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -65,23 +64,18 @@ func (c chunk) bytes() (n int64) {
 	return n
 }
 
-// want chooses the pages with the paths of the marked adds among n; nil marks all.
-func (l *latePaths) want(adds []uint64, n int) {
-	if adds == nil {
-		adds = valid(nil, n)
-	}
+// want chooses the pages with the paths of some adds.
+func (l *latePaths) want(adds iter.Seq[int]) {
 	chunk, end := l.g.chunk(l.g.path), int64(0)
-	for w, word := range adds {
-		for ; word != 0 && w*64+bits.TrailingZeros64(word) < n; word &= word - 1 {
-			row := l.at.row(w*64 + bits.TrailingZeros64(word))
-			if row < end {
-				continue
-			}
-			if l.g.part.Locate(&chunk) != nil || !chunk.Located() {
-				return
-			}
-			l.wanted, end = chunk.Ranges(l.wanted, row, row+1), chunk.PageEnd(row+1)
+	for add := range adds {
+		row := l.at.row(add)
+		if row < end {
+			continue
 		}
+		if l.g.part.Locate(&chunk) != nil || !chunk.Located() {
+			return
+		}
+		l.wanted, end = chunk.Ranges(l.wanted, row, row+1), chunk.PageEnd(row+1)
 	}
 	l.wanted = ahead.Merge(l.wanted)
 }

@@ -3,17 +3,15 @@ package checkpoint
 import (
 	"context"
 	"errors"
-	"math/bits"
-	"strconv"
-	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 )
+
+// rowsWithPaths limits a batch that holds its paths, so that they stay in the processor's cache.
+const rowsWithPaths = 4 << 10
 
 // readPiece reads the adds in a piece's rows into batches.
 func (c *Checkpoint) readPiece(ctx context.Context, p piece) (chunk, error) {
@@ -36,11 +34,15 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 		}
 	}()
 	defer recovered(p.group.part.name, &err)
+	most := int64(colstats.MaxBatchLen)
+	if p.scan.Seen != nil {
+		most = rowsWithPaths
+	}
 	for r.row < p.to {
 		if ctx.Err() != nil {
 			return got, ctx.Err()
 		}
-		b, err := r.next(int(min(p.to-r.row, colstats.MaxBatchLen)))
+		b, err := r.next(int(min(p.to-r.row, most)))
 		if err != nil {
 			return got, err
 		}
@@ -64,7 +66,7 @@ type pieceReader struct {
 	levels *leaf.Column    // of add.stats; nil until needed
 	texts  *partitionTexts // nil until needed
 	vector []byte          // scratch: id of a deletion vector
-	paths  []*latePaths    // of the batches so far, if they are to be read ahead
+	paths  []*latePaths    // of the batches so far, unless Scan.Seen is set
 }
 
 func (r *pieceReader) close() {
@@ -86,10 +88,7 @@ func (r *pieceReader) close() {
 func (r *pieceReader) fill(n *leaf.Node, rows int) (int, error) {
 	s := r.strips[n]
 	if s == nil {
-		s = &strip{g: r.g, part: r.part, node: n, mem: r.c.o.Allocator}
-		if n.Physical != leaf.ByteArray {
-			s.mem = r.scan.numbers
-		}
+		s = &strip{g: r.g, part: r.part, node: n, mem: r.scan.memory}
 		r.strips[n] = s
 	}
 	return s.fill(r.row, rows)
@@ -141,132 +140,6 @@ func (b *batchReader) read() (err error) {
 	return nil
 }
 
-// choose finds the rows with adds that Seen doesn't report, and reduces the arrays to them.
-func (b *batchReader) choose() error {
-	b.keep = valid(b.arrays[b.g.witness], b.rows)
-	if b.scan.Seen != nil {
-		if err := b.dropSeen(); err != nil {
-			return err
-		}
-	}
-	for _, w := range b.keep {
-		b.kept += bits.OnesCount64(w)
-	}
-	if b.kept == 0 || b.kept == b.rows {
-		return nil
-	}
-	for n, a := range b.arrays {
-		chosen, err := b.pick(a)
-		if err != nil {
-			return b.g.part.fail(b.g.group, n, err)
-		}
-		a.Release()
-		b.arrays[n] = chosen
-	}
-	return nil
-}
-
-// valid marks the rows in which an array has a value. A nil array counts as having a value in every row.
-func valid(a arrow.Array, n int) []uint64 {
-	words := make([]uint64, (n+63)/64)
-	if a == nil || a.NullN() == 0 {
-		setBits(words, n)
-		return words
-	}
-	for i := range n {
-		if a.IsValid(i) {
-			words[i/64] |= 1 << (i % 64)
-		}
-	}
-	return words
-}
-
-// setBits sets the first n bits.
-func setBits(words []uint64, n int) {
-	for i := range words {
-		words[i] = ^uint64(0) >> (64 - min(64, n-64*i))
-	}
-}
-
-// dropSeen removes the adds that Seen reports from keep.
-func (b *batchReader) dropSeen() error {
-	path := b.arrays[b.g.path]
-	storage, inline, offset := b.arrays[b.g.storageType], b.arrays[b.g.pathOrInlineDV], b.arrays[b.g.offset]
-	for i := range b.rows {
-		if !colstats.IsSet(b.keep, i) {
-			continue
-		}
-		if path.IsNull(i) { // the footer is wrong: it says that all rows hold adds
-			return b.g.part.fail(b.g.group, b.g.path, corrupt("row %d has an add without a path", b.row+int64(i)))
-		}
-		if err := action.CheckInside(text(path, i)); err != nil {
-			return b.g.part.fail(b.g.group, b.g.path, err)
-		}
-		b.vector = append(append(b.vector[:0], text(storage, i)...), text(inline, i)...)
-		if v, ok := integer(offset, i); ok {
-			b.vector = strconv.AppendInt(append(b.vector, '@'), v, 10)
-		}
-		if b.scan.Seen(text(path, i), b.vector) {
-			b.keep[i/64] &^= 1 << (i % 64)
-			b.scan.Report.Dead.Add(1)
-		}
-	}
-	return nil
-}
-
-// text returns a string from an array without copying it. It returns nil for null, and for an array of another type.
-func text(a arrow.Array, i int) []byte {
-	switch a := a.(type) {
-	case *array.String:
-		if a.IsValid(i) {
-			v := a.Value(i)
-			return unsafe.Slice(unsafe.StringData(v), len(v))
-		}
-	case *array.Binary:
-		if a.IsValid(i) {
-			return a.Value(i)
-		}
-	}
-	return nil
-}
-
-// integer returns a number from an array, and false for null or an array of another type.
-func integer(a arrow.Array, i int) (int64, bool) {
-	switch a := a.(type) {
-	case *array.Int32:
-		return int64(a.Value(i)), a.IsValid(i)
-	case *array.Int64:
-		return a.Value(i), a.IsValid(i)
-	}
-	return 0, false
-}
-
-// pick returns the kept rows of an array.
-func (b *batchReader) pick(a arrow.Array) (arrow.Array, error) {
-	var runs []arrow.Array
-	defer func() {
-		for _, r := range runs {
-			r.Release()
-		}
-	}()
-	for i := 0; i < b.rows; {
-		if !colstats.IsSet(b.keep, i) {
-			i++
-			continue
-		}
-		from := i
-		for i < b.rows && colstats.IsSet(b.keep, i) {
-			i++
-		}
-		runs = append(runs, array.NewSlice(a, int64(from), int64(i)))
-	}
-	if len(runs) == 1 {
-		runs[0].Retain()
-		return runs[0], nil
-	}
-	return array.Concatenate(runs, b.c.o.Allocator)
-}
-
 // count returns the kept rows of numRecords or of a null count. If the footer shows one value for all rows, it makes the
 // array from that value.
 func (b *batchReader) count(n *leaf.Node) arrow.Array {
@@ -297,7 +170,7 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 				return nil, err
 			}
 		}
-		raw.StatsText = b.statsTexts()
+		b.offerTexts(raw)
 	}
 	for i := range b.g.demands {
 		d, r := &b.g.demands[i], &raw.Demands[i]
@@ -327,8 +200,10 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		raw.LateLines = &lateLines{c: b.c, g: b.g, at: b.lateRows()}
 	}
 	batch, err := colstats.NewBatch(b.scan.Layout, raw, b.scan.Stats)
-	if l, late := raw.LatePaths.(*latePaths); late && err == nil && b.scan.Paths && l.pages != nil {
-		l.want(b.scan.Prune(batch), batch.Len())
+	if l, late := raw.LatePaths.(*latePaths); late && err == nil {
+		if b.scan.Paths && l.pages != nil {
+			l.want(marked(b.scan.Prune(batch), batch))
+		}
 		b.paths = append(b.paths, l)
 	}
 	return batch, b.g.part.fail(b.g.group, nil, err)

@@ -161,22 +161,23 @@ func (f *filePlan) group(group int) (*groupPlan, error) {
 		return nil, err
 	}
 	g := &groupPlan{filePlan: f, group: group, rows: f.part.GroupRows(group), chunks: chunks, adds: -1}
-	g.witness, g.footerBounds = f.path, g.mayHaveFooterBounds()
-	nulls := g.nulls(f.path)
-	if nulls < 0 {
-		return g, nil
+	g.footerBounds = g.mayHaveFooterBounds()
+	if nulls := g.nulls(f.path); nulls >= 0 {
+		g.adds = g.rows - nulls
 	}
-	if g.adds = g.rows - nulls; g.adds == g.rows {
-		g.witness = nil
-		return g, nil
-	}
-	for _, n := range f.witnesses {
-		if !f.seen && g.complete(n) {
-			g.witness = n
-			break
-		}
-	}
+	g.chooseWitness()
 	return g, nil
+}
+
+func (g *groupPlan) chooseWitness() {
+	switch cheaper := slices.IndexFunc(g.witnesses, g.complete); {
+	case g.adds == g.rows:
+		g.witness = nil
+	case cheaper >= 0 && !g.seen:
+		g.witness = g.witnesses[cheaper]
+	default:
+		g.witness = g.path
+	}
 }
 
 // flatReads lists the leaves that every batch reads as arrays.
@@ -195,7 +196,12 @@ func (g *groupPlan) flatReads() (nodes []*leaf.Node) {
 	}
 	read(g.witness)
 	if g.seen {
-		read(g.path, g.storageType, g.pathOrInlineDV, g.offset)
+		read(g.path)
+		for _, n := range []*leaf.Node{g.storageType, g.pathOrInlineDV, g.offset} {
+			if n != nil && g.nulls(n) != g.rows {
+				read(n)
+			}
+		}
 	}
 	if g.footerBounds {
 		read(g.storageType)

@@ -11,8 +11,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/ahead"
-	"github.com/deltaskip/deltaskip/internal/ordered"
 )
 
 // A Scan defines which adds Batches yields, and how it reads them.
@@ -26,8 +24,9 @@ type Scan struct {
 
 	// Prune receives row groups, and ranges of rows within their pages, as if each were one add (colstats.Raw.Hull). It
 	// returns a bitmap, LSB first, of those that may hold a surviving add; nil keeps all. If statistics have to be parsed from
-	// text, it also receives adds of which only the partition values are known. Calls never overlap, but come from other
-	// goroutines than the caller's.
+	// text, it also receives adds of which only the partition values are known. With Seen and without Left, it also
+	// receives the adds of a large checkpoint before their paths are read, and most adds that it excludes are left out. Calls
+	// never overlap, but come from other goroutines than the caller's.
 	Prune func(rowGroups *colstats.Batch) []uint64
 
 	// Paths announces that the caller asks for the path of every add that Prune keeps. Prune then also receives the batches of
@@ -38,7 +37,7 @@ type Scan struct {
 
 	Report *Report // optional: the costs of reading are added to it
 
-	numbers memory.Allocator // see spare
+	memory memory.Allocator // see spare
 }
 
 // A Left receives the adds that pruning excludes, for callers that count adds. It costs the leaves of its layout. If the
@@ -56,7 +55,7 @@ type Report struct {
 	Files     atomic.Int64 // files examined
 	RowGroups atomic.Int64 // row groups that may hold adds
 	Pruned    atomic.Int64 // those of RowGroups that Prune excluded, so they weren't read
-	// RowsPruned counts rows of other row groups that Prune excluded by the bounds of their pages.
+	// RowsPruned counts rows of other row groups that Prune excluded by the bounds of their pages, or by their own.
 	RowsPruned atomic.Int64
 	// AddsLeft counts the adds in Pruned and RowsPruned, including those that Seen would report. If the footer doesn't show the
 	// number of adds, it counts rows.
@@ -80,9 +79,10 @@ type piece struct {
 	lines    []textAction
 	scan     *Scan
 	group    *groupPlan
-	from, to int64 // rows
-	left     bool  // read for scan.Left
-	adds     int64 // if positive, the piece is this many adds without any facts, and nothing is read
+	from, to int64  // rows
+	left     bool   // read for scan.Left
+	adds     int64  // if positive, the piece is this many adds without any facts, and nothing is read
+	trialOf  *piece // if set, this piece has only the bounds of that one: see Checkpoint.sift
 
 	planned
 }
@@ -90,7 +90,7 @@ type piece struct {
 // A chunk is the result of reading a piece.
 type chunk struct {
 	batches []*colstats.Batch
-	paths   []*latePaths // of the batches, if they are to be read ahead
+	paths   []*latePaths // of the batches, unless Scan.Seen is set
 	left    bool
 }
 
@@ -118,7 +118,6 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 			return slices.Clone(prune(b)) // the next call may reuse the bitmap
 		}
 	}
-	source := func(ctx context.Context) iter.Seq2[piece, error] { return c.pieces(ctx, &s) }
 	read := func(ctx context.Context, p piece) (chunk chunk, err error) {
 		switch {
 		case p.group == nil:
@@ -132,21 +131,22 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		return chunk, err
 	}
 	return func(yield func(*colstats.Batch, error) bool) {
-		numbers := &spare{Allocator: c.o.Allocator}
-		defer numbers.close()
-		s.numbers = numbers
+		pool := &spare{Allocator: c.o.Allocator}
+		defer pool.close()
+		s.memory = pool
 		caller := ctx
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
-		chunks := firstAlone(ctx, c.o.Workers, source, read)
-		if isFar(c.files) {
-			loadIndexes(ctx, c.files)
-			w := ahead.NewWindow(ctx, c.o.AheadBytes)
-			defer w.Close()
-			chunks = ordered.Map(ctx, c.o.Workers, fetched(w, source), read, chunk.release)
-			if s.Paths {
-				chunks = withPaths(ctx, chunks)
-			}
+		loadIndexes(ctx, c.files)
+		pieces := func(ctx context.Context) iter.Seq2[piece, error] { return c.pieces(ctx, &s) }
+		aheadBytes := c.scanBytes()
+		if c.sifts(&s) {
+			pieces = c.sifted(&s, pieces, aheadBytes/4)
+			aheadBytes -= aheadBytes / 4
+		}
+		chunks := process(ctx, c, aheadBytes, pieces, read, chunk.release)
+		if s.Paths && isFar(c.files) {
+			chunks = withPaths(ctx, chunks)
 		}
 		for chunk, err := range chunks {
 			if err != nil {
@@ -177,55 +177,6 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 			}
 		}
 	}
-}
-
-// firstAlone is [ordered.Map] over pieces, but it reads the first piece before it starts any other. Callers that only want
-// the first result need not wait for other reads to be canceled.
-func firstAlone(
-	ctx context.Context, workers int, source func(context.Context) iter.Seq2[piece, error], read func(context.Context, piece) (chunk, error),
-) iter.Seq2[chunk, error] {
-	return func(yield func(chunk, error) bool) {
-		next, stop := iter.Pull2(source(ctx))
-		defer stop()
-		p, err, ok := next()
-		if !ok {
-			return
-		}
-		var first chunk
-		if err == nil {
-			first, err = read(ctx, p)
-		}
-		if !yield(first, err) || err != nil {
-			return
-		}
-		rest := func(context.Context) iter.Seq2[piece, error] {
-			return func(yield func(piece, error) bool) {
-				for p, err, ok := next(); ok && yield(p, err); p, err, ok = next() {
-				}
-			}
-		}
-		for chunk, err := range ordered.Map(ctx, workers, rest, read, chunk.release) {
-			if !yield(chunk, err) {
-				return
-			}
-		}
-	}
-}
-
-// fetched returns a source that reads ahead what the pieces need.
-func fetched(w *ahead.Window, source func(context.Context) iter.Seq2[piece, error]) func(context.Context) iter.Seq2[piece, error] {
-	return inAdvance(func(ctx context.Context) iter.Seq2[piece, error] {
-		return func(yield func(piece, error) bool) {
-			for p, err := range source(ctx) {
-				if err == nil && p.group != nil && p.adds <= 0 {
-					p.planned, err = p.group.part.fetch(ctx, w, p.group.ranges(p.from, p.to))
-				}
-				if !yield(p, err) || err != nil {
-					return
-				}
-			}
-		}
-	})
 }
 
 // countedOnly makes batches of adds without any facts.

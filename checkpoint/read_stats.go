@@ -14,24 +14,20 @@ type statsTexts struct {
 	row int64 // current row
 }
 
-// statsTexts returns a function that reads the text of a kept row's statistics: see [colstats.Raw].
-func (b *batchReader) statsTexts() func(row int) ([]byte, error) {
+// offerTexts lets raw read the texts of the kept rows' statistics.
+func (b *batchReader) offerTexts(raw *colstats.Raw) {
 	if b.stats == nil {
 		b.stats = &statsTexts{cursor: cursor{node: b.g.stats}}
 		b.stats.open(b.part, b.g.chunk(b.g.stats), b.c.o)
 	}
-	s := b.stats
-	kept, at := -1, -1 // the last kept row, and its row in the batch
-	return func(row int) ([]byte, error) {
-		for kept < row {
-			if at++; colstats.IsSet(b.keep, at) {
-				kept++
-			}
-		}
-		if err := s.skip(b.row + int64(at) - s.row); err != nil {
+	s, kept := b.stats, b.lateRows()
+	raw.StatsBuffered = func(i int) bool { return kept.row(i)-s.row < int64(s.e.Len-s.i) }
+	raw.StatsText = func(i int) ([]byte, error) {
+		row := kept.row(i)
+		if err := s.skip(row - s.row); err != nil {
 			return nil, err
 		}
-		s.row = b.row + int64(at)
+		s.row = row
 		if there, err := s.there(); err != nil || !there {
 			return nil, err
 		}

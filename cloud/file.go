@@ -66,7 +66,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	}
 	if !f.copyKept(p[:want], offset) {
 		if err := f.fetch(p[:want], offset); err != nil {
-			return 0, fmt.Errorf("cloud: %s, %d bytes from %d: %w", f.entry.Name, want, offset, err)
+			return 0, err
 		}
 	}
 	if want < int64(len(p)) {
@@ -83,20 +83,49 @@ func (f *file) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, 
 	if offset < 0 || offset+int64(len(p)) > f.entry.Size {
 		return f.ReadAt(p, offset)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(f.ctx, cancel)()
-	if err := f.read(ctx, p, offset); err != nil {
-		return 0, fmt.Errorf("cloud: %s, %d bytes from %d: %w", f.entry.Name, len(p), offset, err)
+	if err := f.readUntil(ctx, offset, int64(len(p)), func() ([]byte, error) { return p, nil }); err != nil {
+		return 0, err
 	}
 	return len(p), nil
 }
 
-// read fills p with a request.
-func (f *file) read(ctx context.Context, p []byte, offset int64) error {
-	return f.objects.readFull(ctx, f.objects.prefix+f.entry.Name, offset, int64(len(p)), f.entry.ETag, func(logstore.Entry) ([]byte, error) {
-		return p, nil
-	})
+// An earlyFile is a file whose responses wait in their connections until they are read.
+type earlyFile struct{ *file }
+
+// public returns the file with the optional methods that suit its store.
+func (f *file) public() logstore.File {
+	if _, ok := f.objects.backend.(*gcsBackend); ok { // its client speaks HTTP/2, which puts unread responses on the heap
+		return f
+	}
+	return earlyFile{f}
+}
+
+// ReadEarly implements [logstore.EarlyReader].
+func (f earlyFile) ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
+	return f.readUntil(ctx, offset, n, memory)
+}
+
+// readUntil is like read, but ends when ctx or the file's context is done.
+func (f *file) readUntil(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
+	if err := f.ctx.Err(); err != nil || n == 0 {
+		return err
+	}
+	if offset < 0 || n < 0 || n > f.entry.Size-offset {
+		return fmt.Errorf("cloud: %s has %d bytes, and lacks %d bytes from %d", f.entry.Name, f.entry.Size, n, offset)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(f.ctx, cancel)()
+	return f.read(ctx, offset, n, memory)
+}
+
+// read reads a range with a request.
+func (f *file) read(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
+	room := func(logstore.Entry) ([]byte, error) { return memory() }
+	if err := f.objects.readFull(ctx, f.objects.prefix+f.entry.Name, offset, n, f.entry.ETag, room); err != nil {
+		return fmt.Errorf("cloud: %s, %d bytes from %d: %w", f.entry.Name, n, offset, err)
+	}
+	return nil
 }
 
 // copyKept fills p from a cached range. It returns false if none contains all of p.
@@ -126,7 +155,7 @@ func (f *file) fetch(p []byte, offset int64) error {
 	if int64(len(p)) <= largest {
 		e.data = make([]byte, n)
 	}
-	err := f.read(f.ctx, e.data, from)
+	err := f.read(f.ctx, from, n, func() ([]byte, error) { return e.data, nil })
 	if err != nil || int64(len(p)) > largest {
 		return err
 	}

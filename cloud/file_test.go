@@ -3,6 +3,7 @@ package cloud
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"sync/atomic"
@@ -172,5 +173,25 @@ func TestRangesContinueWhereTheyBrokeOff(t *testing.T) {
 				t.Errorf("stalls %v: asked for %d bytes", stalls, b.asked)
 			}
 		})
+	}
+}
+
+func TestEarlyReadsAskForMemoryAfterTheRequest(t *testing.T) {
+	o, f := openOne(t, 2000)
+	early, got := f.(logstore.EarlyReader), make([]byte, 1000)
+	memory := func() ([]byte, error) {
+		if o.reads.Load() != 1 {
+			return nil, io.ErrShortBuffer
+		}
+		return got, nil
+	}
+	if err := early.ReadEarly(t.Context(), 500, 1000, memory); err != nil || !bytes.Equal(got, o.data[500:1500]) {
+		t.Errorf("other bytes: %v", err)
+	}
+	if err := early.ReadEarly(t.Context(), 500, 1000, memory); !errors.Is(err, io.ErrShortBuffer) || o.reads.Load() != 2 {
+		t.Errorf("without memory: %v after %d requests", err, o.reads.Load())
+	}
+	if err := early.ReadEarly(t.Context(), 1500, 1000, memory); err == nil {
+		t.Error("it reads past the end")
 	}
 }

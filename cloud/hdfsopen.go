@@ -32,7 +32,7 @@ func openHDFS(_ context.Context, u *url.URL) (backend, func() error, error) {
 		identity.Set("user.name", user)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = idleConnections, idleConnections
+	manyConnections(transport)
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	closeClient := func() error { transport.CloseIdleConnections(); return nil }
 	return &hdfsBackend{&webHDFS{client: client, nameNodes: nodes, identity: identity}}, closeClient, nil

@@ -49,10 +49,6 @@ func final(err error) error {
 	return err
 }
 
-// idleConnections is how many connections to a server stay open between requests. Reading a checkpoint uses many at once, and
-// each new one costs two or three round trips.
-const idleConnections = 256
-
 // objects implements [logstore.Store] for the folder of a table.
 type objects struct {
 	backend
@@ -170,6 +166,7 @@ func (s *objects) readFull(ctx context.Context, key string, offset, n int64, eta
 				return err
 			}
 			defer body.Close()
+			moves()
 			dst, err := room(e)
 			if err != nil {
 				return err
@@ -251,7 +248,8 @@ func (s *objects) Open(ctx context.Context, name string) (logstore.File, error) 
 	if err != nil {
 		return nil, fmt.Errorf("cloud: %s: %w", name, err)
 	}
-	return &file{ctx: ctx, objects: s, entry: s.relative(e)}, nil
+	f := &file{ctx: ctx, objects: s, entry: s.relative(e)}
+	return f.public(), nil
 }
 
 // OpenTail implements [logstore.TailOpener].
@@ -274,7 +272,7 @@ func (s *objects) OpenTail(ctx context.Context, name string, n int64) (logstore.
 			return nil, nil, err
 		}
 	}
-	return f, tail, nil
+	return f.public(), tail, nil
 }
 
 // PutIfAbsent implements [logstore.Store].

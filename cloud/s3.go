@@ -52,9 +52,7 @@ func openS3(ctx context.Context, u *url.URL) (backend, func() error, error) {
 		return nil, nil, errors.Join(errors.New("no region: add ?region=REGION to the URL, or set AWS_REGION"), closeBucket())
 	}
 	if c, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
-		o.HTTPClient = c.WithTransportOptions(func(t *http.Transport) {
-			t.MaxIdleConns, t.MaxIdleConnsPerHost = idleConnections, idleConnections
-		})
+		o.HTTPClient = c.WithTransportOptions(manyConnections)
 	}
 	b := newS3(s3.New(o), u.Host)
 	b.endpoint = q.Get("endpoint")

@@ -20,6 +20,14 @@ type ContextReaderAt interface {
 	ReadAtContext(ctx context.Context, p []byte, offset int64) (int, error)
 }
 
+// An EarlyReader is a [File] that can send a request before there is memory for the response. Readers that read ahead then
+// keep a distant store busy with little memory.
+type EarlyReader interface {
+	// ReadEarly reads n bytes of the file. When they begin to arrive, it calls memory for a slice of that length. Repeated
+	// calls must return the same slice. memory may block for a few seconds. If it fails, the result matches its error.
+	ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error
+}
+
 // Near reports whether reading f costs no round trip, because it is a local file or in memory.
 func Near(f File) bool {
 	switch f.(type) {

@@ -77,6 +77,9 @@ func TestWindowBoundsMemory(t *testing.T) {
 		var second atomic.Pointer[Buffer]
 		go func() {
 			b, _ := w.Fetch(t.Context(), f, []Range{{1 << 20, 1 << 20}})
+			if _, err := b.View(1<<20, 1); err != nil {
+				t.Error(err)
+			}
 			second.Store(b)
 		}()
 		time.Sleep(time.Minute)
@@ -84,6 +87,7 @@ func TestWindowBoundsMemory(t *testing.T) {
 			t.Error("the second buffer didn't wait for memory")
 		}
 		first.Release()
+		time.Sleep(time.Second)
 		synctest.Wait()
 		if second.Load() == nil {
 			t.Error("released memory isn't reused")

@@ -7,13 +7,16 @@
 // An object store answers a request after 20 to 100 ms, and then sends about 100 MB per second and connection. So readers
 // say early what they will need, ranges that lie close share a request, and long ranges are split.
 //
+// A request needs no memory while it waits for the store. So a window requests several times its size, if the file supports
+// that. A response that arrives early stays in its connection until the decoder has released an earlier buffer.
+//
 // Local files need none of this: the system's page cache is faster than any copy of it.
 //
 // Invariants:
 //
 //  1. A Buffer returns the same bytes as the file. Ranges that weren't planned are read from the file.
-//  2. The buffers of a Window never exceed its size, except for one that is larger. A [Stream] has its lead and two
-//     requests besides.
+//  2. The memory of a Window never exceeds its size, except for one buffer that is larger. A [Stream] has its lead and
+//     two requests besides.
 //  3. Buffers get memory in the order in which they are fetched. So the oldest one never waits for a later one.
 //  4. After Window.Close, no request is under way.
 package ahead

@@ -35,7 +35,7 @@ func (p *Partial) Load(ctx context.Context, r Range) error {
 		return nil
 	}
 	data := make([]byte, r.Bytes)
-	if n, err := readAt(ctx, p.file, data, r.Offset); n < len(data) {
+	if err := readFull(ctx, p.file, data, r.Offset); err != nil {
 		return err
 	}
 	p.Keep(r.Offset, data)
@@ -68,12 +68,4 @@ func (p *Partial) ReadAtContext(ctx context.Context, b []byte, offset int64) (in
 		return copy(b, v), nil
 	}
 	return readAt(ctx, p.file, b, offset)
-}
-
-// readAt reads a range of a file, and stops once ctx is done if the file supports that.
-func readAt(ctx context.Context, file io.ReaderAt, p []byte, offset int64) (int, error) {
-	if c, ok := file.(contextReader); ok {
-		return c.ReadAtContext(ctx, p, offset)
-	}
-	return file.ReadAt(p, offset)
 }

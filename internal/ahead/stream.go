@@ -44,10 +44,10 @@ func (s *Stream) Start(offset int64) {
 		e.data, s.free = s.free[:e.Bytes], nil
 		s.blocks = append(s.blocks, e)
 		s.window.running.Go(func() {
-			if s.window.requests.Acquire(s.window.ctx, 1) == nil { // otherwise the window is closed, which read reports
-				defer s.window.requests.Release(1)
+			if s.window.streaming.Acquire(s.window.ctx, 1) == nil { // otherwise the window is closed, which readFull reports
+				defer s.window.streaming.Release(1)
 			}
-			e.read(s.window.ctx, s.file, 0)
+			e.parts[0].finish(readFull(s.window.ctx, s.file, e.data, e.Offset))
 		})
 	}
 }

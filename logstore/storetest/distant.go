@@ -26,7 +26,7 @@ const (
 //
 // Requests are counted as those of module cloud: a listing takes one request for every 1,000 files, opening a file takes
 // one, and reads of an open file share requests of at least 512 KiB. Like that module's stores, it has the optional methods
-// for distant files: see [logstore.TailOpener] and [logstore.ContextReaderAt].
+// for distant files: see [logstore.TailOpener], [logstore.ContextReaderAt] and [logstore.EarlyReader].
 func Distant(s logstore.Store) *DistantStore { return &DistantStore{store: s} }
 
 // A DistantStore counts requests and round trips. [Distant] creates it.
@@ -193,4 +193,16 @@ func (f *distantFile) ReadAtContext(ctx context.Context, p []byte, off int64) (i
 		return 0, err
 	}
 	return f.File.ReadAt(p, off)
+}
+
+// ReadEarly implements [logstore.EarlyReader].
+func (f *distantFile) ReadEarly(ctx context.Context, off, n int64, memory func() ([]byte, error)) error {
+	if err := f.store.send(ctx, ReadAt, f.Entry().Name, int(n)); err != nil {
+		return err
+	}
+	p, err := memory()
+	if err == nil {
+		_, err = io.ReadFull(io.NewSectionReader(f.File, off, n), p)
+	}
+	return err
 }

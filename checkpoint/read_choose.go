@@ -1,0 +1,153 @@
+package checkpoint
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"strconv"
+	"unsafe"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/bitutil"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+)
+
+// choose finds the rows with adds that Seen doesn't report, and reduces the arrays to them.
+func (b *batchReader) choose() error {
+	b.keep = valid(b.arrays[b.g.witness], b.rows)
+	if b.scan.Seen != nil {
+		if err := b.dropSeen(); err != nil {
+			return err
+		}
+	}
+	for _, w := range b.keep {
+		b.kept += bits.OnesCount64(w)
+	}
+	if b.kept == 0 || b.kept == b.rows {
+		return nil
+	}
+	for n, a := range b.arrays {
+		chosen, err := b.pick(a)
+		if err != nil {
+			return b.g.part.fail(b.g.group, n, err)
+		}
+		a.Release()
+		b.arrays[n] = chosen
+	}
+	return nil
+}
+
+// valid marks the rows in which an array has a value. A nil array counts as having a value in every row.
+func valid(a arrow.Array, n int) []uint64 {
+	words := make([]uint64, (n+63)/64)
+	if a == nil || len(a.NullBitmapBytes()) == 0 || a.NullN() == 0 {
+		setBits(words, n)
+		return words
+	}
+	bytes := make([]byte, 8*len(words))
+	bitutil.CopyBitmap(a.NullBitmapBytes(), a.Data().Offset(), n, bytes, 0)
+	for i := range words {
+		words[i] = binary.LittleEndian.Uint64(bytes[8*i:])
+	}
+	return words
+}
+
+// setBits sets the first n bits.
+func setBits(words []uint64, n int) {
+	for i := range words {
+		words[i] = ^uint64(0) >> (64 - min(64, n-64*i))
+	}
+}
+
+// dropSeen removes the adds that Seen reports from keep.
+func (b *batchReader) dropSeen() error {
+	path := b.arrays[b.g.path]
+	storage, inline, offset := b.arrays[b.g.storageType], b.arrays[b.g.pathOrInlineDV], b.arrays[b.g.offset]
+	vectors := storage != nil || inline != nil || offset != nil
+	for i := range b.rows {
+		if !colstats.IsSet(b.keep, i) {
+			continue
+		}
+		if path.IsNull(i) { // the footer is wrong: it says that all rows hold adds
+			return b.g.part.fail(b.g.group, b.g.path, corrupt("row %d has an add without a path", b.row+int64(i)))
+		}
+		name := text(path, i)
+		if err := action.CheckInside(name); err != nil {
+			return b.g.part.fail(b.g.group, b.g.path, err)
+		}
+		if vectors {
+			b.vector = append(append(b.vector[:0], text(storage, i)...), text(inline, i)...)
+			if v, ok := integer(offset, i); ok {
+				b.vector = strconv.AppendInt(append(b.vector, '@'), v, 10)
+			}
+		}
+		if b.scan.Seen(name, b.vector) {
+			b.keep[i/64] &^= 1 << (i % 64)
+			b.scan.Report.Dead.Add(1)
+		}
+	}
+	return nil
+}
+
+// text returns a string from an array without copying it. It returns nil for null, and for an array of another type.
+func text(a arrow.Array, i int) []byte {
+	switch a := a.(type) {
+	case *array.String:
+		if a.IsValid(i) {
+			v := a.Value(i)
+			return unsafe.Slice(unsafe.StringData(v), len(v))
+		}
+	case *array.Binary:
+		if a.IsValid(i) {
+			return a.Value(i)
+		}
+	}
+	return nil
+}
+
+// integer returns a number from an array, and false for null or an array of another type.
+func integer(a arrow.Array, i int) (int64, bool) {
+	switch a := a.(type) {
+	case *array.Int32:
+		return int64(a.Value(i)), a.IsValid(i)
+	case *array.Int64:
+		return a.Value(i), a.IsValid(i)
+	}
+	return 0, false
+}
+
+// pick returns the kept rows of an array.
+func (b *batchReader) pick(a arrow.Array) (arrow.Array, error) {
+	var runs []arrow.Array
+	defer func() {
+		for _, r := range runs {
+			r.Release()
+		}
+	}()
+	for from := b.find(0, true); from < b.rows; {
+		to := b.find(from, false)
+		runs = append(runs, array.NewSlice(a, int64(from), int64(to)))
+		from = b.find(to, true)
+	}
+	if len(runs) == 1 {
+		runs[0].Retain()
+		return runs[0], nil
+	}
+	return array.Concatenate(runs, b.scan.memory)
+}
+
+// find returns the first row from the given one on that is kept, or that isn't. It returns b.rows if there is none.
+func (b *batchReader) find(row int, kept bool) int {
+	for ; row < b.rows; row += 64 - row%64 {
+		word := b.keep[row/64]
+		if !kept {
+			word = ^word
+		}
+		if word >>= row % 64; word != 0 {
+			return min(row+bits.TrailingZeros64(word), b.rows)
+		}
+	}
+	return b.rows
+}

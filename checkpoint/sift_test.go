@@ -1,0 +1,47 @@
+package checkpoint_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// With commits after the checkpoint, a scan reads only the paths near adds that may match.
+func TestFewPathsAreReadForSeen(t *testing.T) {
+	defer checkpoint.ReadInSmallPieces(1 << 30)()
+	r := rand.New(rand.NewPCG(7, 8))
+	adds := testAdds(r, 20_000)
+	for i, a := range adds {
+		a.Stats = fmt.Sprintf(`{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`, i)
+	}
+	r.Shuffle(len(adds), func(i, j int) { adds[i], adds[j] = adds[j], adds[i] }) // so that footers exclude nothing
+	c, table, near := written(t, arrowtest.Allocator(t), adds, checkpoint.WriteOptions{Stats: checkpoint.StatsAsStruct, RowGroupRows: 5000})
+	p, names := compile(t, table, "id BETWEEN 10000 AND 10019"), topLevels(t, near)
+	var asked atomic.Int64
+	seen := func(path, _ []byte) bool {
+		asked.Add(1)
+		return path[len("part-0000")]%2 == 0
+	}
+	want := survivors(t, c, p, checkpoint.Scan{Seen: seen})
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(near)
+		c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Allocator: arrowtest.Allocator(t)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		asked.Store(0)
+		var got []string
+		trips, _ := store.Trips(func() { got = survivors(t, c, p, checkpoint.Scan{Seen: seen, Prune: p.Prune()}) })
+		if len(want) == 0 || !slices.Equal(got, want) || asked.Load() > int64(len(adds)/10) || trips > 2 {
+			t.Errorf("%d files of %d, after %d paths and %d round trips", len(got), len(want), asked.Load(), trips)
+		}
+	})
+}

@@ -1,0 +1,109 @@
+package ahead
+
+import (
+	"context"
+	"math/bits"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// reach is how many times its size a window has requested at most.
+const reach = 8
+
+// A Window limits how much is read ahead. It is safe for concurrent use.
+type Window struct {
+	ctx       context.Context
+	cancel    context.CancelFunc
+	size      int64
+	planned   *semaphore.Weighted // bytes of all buffers, with or without memory
+	requests  *semaphore.Weighted // of buffers
+	streaming *semaphore.Weighted // requests of streams, which must not wait for later buffers
+	running   sync.WaitGroup
+	slow      atomic.Bool // a response has waited for memory in vain
+
+	mu      sync.Mutex
+	used    int64     // weight of the buffers that are admitted
+	waiting []*Buffer // for memory, oldest first
+	free    [][]byte  // memory of released buffers
+}
+
+// NewWindow returns a window of the given size in bytes. The caller closes it.
+func NewWindow(ctx context.Context, size int64) *Window {
+	size = min(size, 1<<50) // so that multiples don't overflow
+	w := &Window{size: size, planned: semaphore.NewWeighted(reach * size)}
+	w.requests, w.streaming = semaphore.NewWeighted(Requests), semaphore.NewWeighted(Requests)
+	w.ctx, w.cancel = context.WithCancel(ctx)
+	return w
+}
+
+// Close cancels all requests and waits for their end.
+func (w *Window) Close() {
+	w.cancel()
+	w.running.Wait()
+}
+
+// enter reserves memory for a buffer, now or after earlier buffers have left.
+func (w *Window) enter(b *Buffer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.waiting = append(w.waiting, b)
+	w.admit()
+}
+
+// leave removes a buffer whose requests have ended, and keeps its memory for later ones.
+func (w *Window) leave(b *Buffer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := slices.Index(w.waiting, b); i >= 0 {
+		w.waiting = slices.Delete(w.waiting, i, i+1)
+	} else {
+		w.used -= b.weight
+		for _, e := range b.extents {
+			if e.data != nil {
+				w.free = append(w.free, e.data)
+			}
+		}
+	}
+	w.planned.Release(b.weight)
+	w.admit()
+}
+
+// admit reserves memory for the oldest waiting buffers. The caller holds w.mu.
+func (w *Window) admit() {
+	for len(w.waiting) > 0 && w.used+w.waiting[0].weight <= w.size {
+		b := w.waiting[0]
+		w.waiting, w.used = w.waiting[1:], w.used+b.weight
+		close(b.admitted)
+	}
+}
+
+// memory returns the memory of an extent of an admitted buffer. It is allocated late, so that a slow store takes little.
+func (w *Window) memory(e *extent) []byte {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if e.data == nil {
+		e.data = w.allocate(e.Bytes)
+	}
+	return e.data
+}
+
+// allocate returns n bytes with arbitrary contents. Sizes are rounded up to an eighth of a power of two, so that the memory of
+// one range usually suits the next. The caller holds w.mu.
+func (w *Window) allocate(n int64) []byte {
+	step := int64(1) << max(bits.Len64(uint64(n))-4, 12)
+	size := (n + step - 1) / step * step
+	for i, b := range slices.Backward(w.free) {
+		if int64(cap(b)) >= n && int64(cap(b)) <= size+size/4 {
+			w.free = slices.Delete(w.free, i, i+1)
+			return b[:n]
+		}
+	}
+	for drop := size; drop > 0 && len(w.free) > 0; w.free = w.free[1:] { // so that the total doesn't grow
+		drop -= int64(cap(w.free[0]))
+		w.free[0] = nil
+	}
+	return make([]byte, n, size)
+}
