@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"iter"
 	"math/bits"
-	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -82,10 +80,7 @@ size, numRecords, partition values, verdict, and the bounds that the predicates 
 }
 
 func (a *app) files(ctx context.Context, table string, f filesFlags) error {
-	if strings.Contains(table, "://") && os.Getenv("GOGC") == "" {
-		// Most of the heap is what was read ahead. It has no pointers, so collecting often is cheap, and keeps it from doubling.
-		defer debug.SetGCPercent(debug.SetGCPercent(25))
-	}
+	defer collectForScan(strings.Contains(table, "://"))()
 	t, err := a.openTable(ctx, table, f.at)
 	if err != nil {
 		return err
