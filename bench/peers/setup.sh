@@ -13,7 +13,7 @@ else
 	echo "no Java or no Maven: without Spark"
 fi
 if command -v micromamba >/dev/null; then
-	micromamba create --yes --quiet --prefix .minio --channel conda-forge minio-server
+	micromamba create --yes --quiet --prefix "$PWD/.minio" --channel conda-forge minio-server
 else
 	echo "no micromamba: without MinIO, which ./far needs"
 fi

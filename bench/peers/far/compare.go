@@ -18,6 +18,7 @@ type comparison struct {
 	lower    int64
 	upper    int64
 	rounds   int
+	gigabits float64 // speed of the line; 0 for no limit
 	programs *regexp.Regexp
 }
 

@@ -15,6 +15,30 @@ type distance struct {
 	listener  net.Listener
 	server    string // address
 	roundTrip time.Duration
+	up, down  line
+}
+
+// A line is one direction of the network, which all connections share.
+type line struct {
+	gigabits float64 // per second; 0 for no limit
+
+	mu   sync.Mutex
+	free time.Time
+}
+
+// pass waits until it is the turn of n bytes.
+func (l *line) pass(n int) {
+	if l.gigabits == 0 {
+		return
+	}
+	l.mu.Lock()
+	if now := time.Now(); l.free.Before(now) {
+		l.free = now
+	}
+	turn := l.free
+	l.free = turn.Add(time.Duration(float64(8*n) / l.gigabits))
+	l.mu.Unlock()
+	time.Sleep(time.Until(turn) - time.Millisecond) // sleeping is too imprecise for less
 }
 
 // underWay is how many reads of chunkBytes may be between a sender and its receiver.
@@ -28,12 +52,12 @@ var buffers = sync.Pool{New: func() any { return new([chunkBytes]byte) }}
 
 // farAway starts forwarding connections from a free address of the loopback interface to a server. The caller closes the
 // listener.
-func farAway(server string, roundTrip time.Duration) (*distance, error) {
+func farAway(server string, roundTrip time.Duration, gigabits float64) (*distance, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	d := &distance{l, server, roundTrip}
+	d := &distance{l, server, roundTrip, line{gigabits: gigabits}, line{gigabits: gigabits}}
 	go d.serve()
 	return d, nil
 }
@@ -55,12 +79,12 @@ func (d *distance) connect(client *net.TCPConn) {
 		client.Close()
 		return
 	}
-	go d.forward(server.(*net.TCPConn), client)
-	d.forward(client, server.(*net.TCPConn))
+	go d.forward(server.(*net.TCPConn), client, &d.up)
+	d.forward(client, server.(*net.TCPConn), &d.down)
 }
 
 // forward copies one direction of a connection with a delay.
-func (d *distance) forward(to, from *net.TCPConn) {
+func (d *distance) forward(to, from *net.TCPConn, over *line) {
 	type chunk struct {
 		data []byte
 		due  time.Time
@@ -83,6 +107,7 @@ func (d *distance) forward(to, from *net.TCPConn) {
 	for c := range chunks {
 		time.Sleep(time.Until(c.due))
 		if failed == nil {
+			over.pass(len(c.data))
 			_, failed = to.Write(c.data)
 		}
 		buffers.Put((*[chunkBytes]byte)(c.data[:chunkBytes]))

@@ -93,13 +93,13 @@ func (s *objectStore) upload(ctx context.Context, dir, table string) error {
 		return nil
 	}
 	root := os.DirFS(filepath.Join(dir, table))
-	newest := ""
+	checkpoint := "" // the start of the newest one's name
 	var names []string
 	err = fs.WalkDir(root, "_delta_log", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && filepath.Base(name)[0] != '.' && name != last {
 			names = append(names, name)
-			if filepath.Ext(name) == ".json" && len(filepath.Base(name)) == 25 {
-				newest = max(newest, name)
+			if version, _, ok := strings.Cut(name, ".checkpoint."); ok && filepath.Dir(name) == "_delta_log" {
+				checkpoint = max(checkpoint, version)
 			}
 		}
 		return err
@@ -108,7 +108,7 @@ func (s *objectStore) upload(ctx context.Context, dir, table string) error {
 		return err
 	}
 	for _, name := range append(names, last) { // it comes last, as a sign that all is there
-		if filepath.Ext(name) == ".json" && len(filepath.Base(name)) == 25 && name != newest {
+		if filepath.Ext(name) == ".json" && len(filepath.Base(name)) == 25 && name < checkpoint {
 			continue
 		}
 		data, err := fs.ReadFile(root, name)
@@ -126,6 +126,7 @@ func main() {
 	rounds := flag.Int("rounds", 0, "number of times to run each program on each table; 0 only prints the tables' URLs, and serves them until the input ends")
 	appends := flag.Int("appends", 0, "number of times to repeat each step of a comparison of appends, of which the fastest counts; needs no TABLE")
 	away := flag.String("away", "disk,0s,20ms,50ms,100ms", "round trips between the store and its clients; disk reads the tables without the store")
+	speed := flag.Float64("line", 0, "speed of the line to the store in Gbit/s; 0 is as fast as the processors can copy")
 	id := flag.Int64("id", 50_000_000, "the first of the ids to look for")
 	ids := flag.Int64("ids", 1000, "number of ids to look for; a generated file has 1,000")
 	programs := regexp.MustCompile("")
@@ -149,7 +150,7 @@ func main() {
 		}
 		roundTrips = append(roundTrips, d)
 	}
-	c := &comparison{dir: flag.Arg(0), lower: *id, upper: *id + *ids - 1, rounds: *rounds, programs: programs}
+	c := &comparison{dir: flag.Arg(0), lower: *id, upper: *id + *ids - 1, rounds: *rounds, programs: programs, gigabits: *speed}
 	if err := run(context.Background(), c, flag.Args()[1:], onDisk, roundTrips, *appends); err != nil {
 		fmt.Fprintln(os.Stderr, "far:", err)
 		os.Exit(1)
@@ -192,7 +193,7 @@ func serve(ctx context.Context, c *comparison, tables []string, roundTrips []tim
 		}
 	}
 	for _, roundTrip := range roundTrips {
-		d, err := farAway(s.address, roundTrip)
+		d, err := farAway(s.address, roundTrip, c.gigabits)
 		if err != nil {
 			return err
 		}

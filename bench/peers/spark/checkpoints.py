@@ -7,6 +7,7 @@ of DIR/log. The default is all forms.
 """
 
 import functools
+import itertools
 import json
 import os
 import pathlib
@@ -19,6 +20,7 @@ class Form(NamedTuple):
     properties: dict
     parts: int = 1  # or sidecars
     codec: str = "snappy"
+    later: int = 0  # commits after the checkpoint
 
 
 JSON_ALONE = {"delta.checkpoint.writeStatsAsStruct": "false", "delta.checkpoint.writeStatsAsJson": "true"}
@@ -29,7 +31,12 @@ FORMS = {
     "parts": Form({}, parts=450),
     "zstd": Form(JSON_ALONE, codec="zstd"),
     "delta-rs": Form({}),  # its default: JSON statistics, uncompressed, one row group
+    "later": Form({}, later=5),  # the usual state of a table
 }
+
+
+def lines(actions):
+    return "".join(json.dumps(a, separators=(",", ":")) + "\n" for a in actions)
 
 
 def link(log, table, configuration):
@@ -43,7 +50,7 @@ def link(log, table, configuration):
         if "protocol" in action and "delta.checkpointPolicy" in configuration:
             action["protocol"]["readerFeatures"].append("v2Checkpoint")
             action["protocol"]["writerFeatures"].append("v2Checkpoint")
-    (table / first.name).write_text("".join(json.dumps(a, separators=(",", ":")) + "\n" for a in actions))
+    (table / first.name).write_text(lines(actions))
     for commit in rest:
         os.link(commit, table / commit.name)
 
@@ -80,6 +87,18 @@ def write_with_spark(table, form):
     logs.clearCache()
 
 
+def commit_later(log, commits):
+    """Adds commits that each replace 100 files with others that have the same statistics."""
+    newest = max(log.glob("?" * 20 + ".json"))
+    adds = (action["add"] for action in map(json.loads, newest.read_text().splitlines()) if "add" in action)
+    for version in range(int(newest.stem) + 1, int(newest.stem) + 1 + commits):
+        actions = [{"commitInfo": {"operation": "UPDATE"}}]
+        for add in itertools.islice(adds, 100):
+            actions.append({"remove": {"path": add["path"], "deletionTimestamp": add["modificationTime"], "dataChange": True}})
+            actions.append({"add": add | {"path": add["path"].replace("part-", "later-")}})
+        (log / f"{version:020}.json").write_text(lines(actions))
+
+
 def main(root, names):
     for name in names:
         table = root / name
@@ -94,6 +113,7 @@ def main(root, names):
             DeltaTable(table).create_checkpoint()
         else:
             write_with_spark(table, form)
+        commit_later(table / "_delta_log", form.later)
         print("wrote", table, flush=True)
 
 
