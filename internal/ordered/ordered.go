@@ -26,7 +26,8 @@ func Map[In, Out any](
 		window := make(chan chan result, workers) // results in order; the capacity limits the items in progress
 		running.Go(func() {
 			defer close(window)
-			slots := make(chan struct{}, workers)
+			crew := crew{running: &running, vacant: workers, tasks: make(chan func())}
+			defer close(crew.tasks)
 			for in, err := range source(ctx) {
 				r := make(chan result, 1)
 				select {
@@ -38,11 +39,9 @@ func Map[In, Out any](
 					r <- result{err: err}
 					return
 				}
-				slots <- struct{}{}
-				running.Go(func() {
+				crew.do(func() {
 					out, err := f(ctx, in)
 					r <- result{out, err}
-					<-slots
 				})
 			}
 		})
@@ -65,6 +64,31 @@ func Map[In, Out any](
 			var none Out
 			yield(none, err)
 		}
+	}
+}
+
+// A crew runs tasks in a limited number of goroutines. It reuses them, because a new one has to grow its stack again.
+type crew struct {
+	running *sync.WaitGroup
+	vacant  int         // goroutines that may still be started
+	tasks   chan func() // closing it ends the goroutines
+}
+
+// do waits until a goroutine has taken the task.
+func (c *crew) do(task func()) {
+	if c.vacant == 0 {
+		c.tasks <- task
+		return
+	}
+	select {
+	case c.tasks <- task:
+	default:
+		c.vacant--
+		c.running.Go(func() {
+			for next := task; next != nil; next = <-c.tasks {
+				next()
+			}
+		})
 	}
 }
 
