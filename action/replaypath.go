@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"path"
 	"strings"
-	"unsafe"
 	"unicode"
 	"unicode/utf8"
+	"unsafe"
 )
 
 // ReplayPath returns the spelling by which log replay distinguishes files, as in Delta on Spark. An add or remove replaces an

@@ -95,9 +95,31 @@ func (r *reader) familiar(s []byte, quote byte) int {
 
 // shapedAt reads a scalar into the current row, given the end of its marked part.
 func (r *reader) shapedAt(v shapedValue, s []byte, mark int, quote byte) {
-	if at := mark - v.lead; v.field != nil {
-		r.valueAt(v.field, v.side, s, at, quote, jsonscan.MaxDepth)
-	} else {
+	at, f := mark-v.lead, v.field
+	switch n, ok := natural(s[at : at+16]); { // within overread
+	case f == nil && ok:
+		r.records[r.row] = int64(n)
+	case f == nil:
 		r.recordsAt(s, at, quote)
+	case !ok || len(f.columns) != 1 || !r.columns[f.columns[0]].setNumber(r.row, v.side, false, n, 0):
+		r.valueAt(f, v.side, s, at, quote, jsonscan.MaxDepth)
 	}
+}
+
+// natural returns the valid scalar at the start of 16 bytes if it has only digits, and a comma follows.
+func natural(s []byte) (v uint64, ok bool) {
+	first, second := jsonscan.Load(s, 0), jsonscan.Load(s, 8)
+	n := leadingDigits(first)
+	if n < 8 {
+		return eightDigits(first << ((64 - 8*n) % 64)), s[n] == ','
+	}
+	m := leadingDigits(second) % 8
+	return eightDigits(first)*powers[m] + eightDigits(second<<8<<((56-8*m)%64)), s[8+m] == ','
+}
+
+// leadingDigits returns how many digits a word begins with. Counting trailing zeros takes longer on processors of AMD.
+func leadingDigits(w uint64) uint64 {
+	const ones = 0x0101010101010101
+	others := jsonscan.NonDigits(w)
+	return (others - 1) &^ others >> 7 & ones * ones >> 56
 }
