@@ -33,17 +33,27 @@ func TestRoundTripsFromNothingToPaths(t *testing.T) {
 			if err := near.Put(t.Context(), deltalog.CommitName(1), []byte(commit)); err != nil {
 				t.Fatal(err)
 			}
-			synctest.Test(t, func(t *testing.T) {
+			most := map[bool]int{true: 5, false: 5} // round trips, for the first file and for all
+			count := func(t *testing.T) {
 				store := storetest.Distant(near)
 				for first, want := range map[bool]int{true: 1, false: 300} {
 					found := 0
 					trips, sent := store.Trips(func() { found = findPaths(t, deltalog.Open(store, deltalog.Options{}), "id < 300000", first) })
 					t.Logf("%d files, %d round trips, %d requests", found, trips, len(sent))
-					if found != want || trips > 5 || len(sent) > 300 {
-						t.Errorf("want %d files after at most 5 round trips and 300 requests", want)
+					if found != want || trips > most[first] || len(sent) > 300 {
+						t.Errorf("want %d files after at most %d round trips and 300 requests", want, most[first])
 					}
 				}
-			})
+			}
+			synctest.Test(t, count)
+			t.Log("with a commit after the checkpoint")
+			most[false] = 6
+			later := `{"add":{"path":"later","size":1,"dataChange":true,"partitionValues":{},"modificationTime":1,` +
+				`"stats":"{\"numRecords\":1,\"nullCount\":{\"id\":1}}"}}`
+			if err := near.Put(t.Context(), deltalog.CommitName(2), []byte(later)); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Test(t, count)
 		})
 	}
 }

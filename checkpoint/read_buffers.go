@@ -11,7 +11,7 @@ import (
 // maxSpareBytes is how much free memory a spare keeps for reuse, in bytes.
 const maxSpareBytes = 16 << 20
 
-// A spare is a buffer pool for the arrays of batches. The memory of a released batch is reused for the next one. It is
+// A spare is a buffer pool for the numbers and paths of batches. The memory of a released batch is reused for the next one. It is
 // neither cleared nor garbage-collected in between, and is still in the processor's cache. A spare is safe for concurrent
 // use. Its creator closes it. Memory that is still in use then, such as that of retained batches, goes back to the allocator
 // when it is freed.

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -29,7 +30,7 @@ func (b *batchReader) choose() error {
 		return nil
 	}
 	for n, a := range b.arrays {
-		chosen, err := b.pick(a)
+		chosen, err := b.pick(a, b.allocator(n))
 		if err != nil {
 			return b.g.part.fail(b.g.group, n, err)
 		}
@@ -119,7 +120,7 @@ func integer(a arrow.Array, i int) (int64, bool) {
 }
 
 // pick returns the kept rows of an array.
-func (b *batchReader) pick(a arrow.Array) (arrow.Array, error) {
+func (b *batchReader) pick(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
 	var runs []arrow.Array
 	defer func() {
 		for _, r := range runs {
@@ -135,7 +136,7 @@ func (b *batchReader) pick(a arrow.Array) (arrow.Array, error) {
 		runs[0].Retain()
 		return runs[0], nil
 	}
-	return array.Concatenate(runs, b.scan.memory)
+	return array.Concatenate(runs, mem)
 }
 
 // find returns the first row from the given one on that is kept, or that isn't. It returns b.rows if there is none.

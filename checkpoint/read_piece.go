@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/leaf"
@@ -84,11 +85,20 @@ func (r *pieceReader) close() {
 	}
 }
 
+// allocator returns the memory for the arrays of a leaf. Strings that callers get without a copy must never change, so their
+// memory isn't reused.
+func (r *pieceReader) allocator(n *leaf.Node) memory.Allocator {
+	if n.Physical == leaf.ByteArray && n != r.g.path {
+		return r.c.o.Allocator
+	}
+	return r.scan.memory
+}
+
 // fill makes up to the given number of rows of a leaf available, and returns how many.
 func (r *pieceReader) fill(n *leaf.Node, rows int) (int, error) {
 	s := r.strips[n]
 	if s == nil {
-		s = &strip{g: r.g, part: r.part, node: n, mem: r.scan.memory}
+		s = &strip{g: r.g, part: r.part, node: n, mem: r.allocator(n)}
 		r.strips[n] = s
 	}
 	return s.fill(r.row, rows)

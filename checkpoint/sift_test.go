@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -44,4 +45,22 @@ func TestFewPathsAreReadForSeen(t *testing.T) {
 			t.Errorf("%d files of %d, after %d paths and %d round trips", len(got), len(want), asked.Load(), trips)
 		}
 	})
+}
+
+// Scans reuse the memory of paths. That must not change the strings that a caller has kept.
+func TestPathsOutliveTheirBatches(t *testing.T) {
+	adds := testAdds(rand.New(rand.NewPCG(7, 8)), 3000)
+	c, _, _ := written(t, arrowtest.Allocator(t), adds, checkpoint.WriteOptions{RowGroupRows: 100})
+	var kept, copies []string
+	for b, err := range c.Batches(t.Context(), checkpoint.Scan{Seen: func(_, _ []byte) bool { return false }}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		path, _ := b.Path(0)
+		kept = append(kept, path, b.Record().Column(0).ValueStr(0))
+		copies = append(copies, strings.Clone(path), strings.Clone(path))
+	}
+	if len(kept) == 0 || !slices.Equal(kept, copies) {
+		t.Errorf("%q became %q", copies, kept)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -48,7 +49,7 @@ func (b *Batch) Path(row int) (string, error) {
 	case b.late != nil:
 		return b.late.Path(row)
 	case b.paths != nil && b.paths.IsValid(row):
-		return textAt(b.paths, row), nil
+		return strings.Clone(textAt(b.paths, row)), nil // readers reuse the memory of paths
 	}
 	return "", nil
 }
@@ -107,8 +108,7 @@ func (b *Batch) Record() arrow.RecordBatch {
 			columns = append(columns, a)
 		}
 		if b.paths != nil {
-			b.paths.Retain()
-			add("path", b.paths)
+			add("path", b.ownPaths())
 		}
 		for i := range b.facts {
 			f, name := &b.facts[i], strconv.Itoa(i)
@@ -125,6 +125,17 @@ func (b *Batch) Record() arrow.RecordBatch {
 		}
 	})
 	return b.record
+}
+
+// ownPaths returns the paths in memory that no reader reuses, because Arrow hands out strings without copying them.
+func (b *Batch) ownPaths() arrow.Array {
+	if arrow.IsBinaryLike(b.paths.DataType().ID()) {
+		if own, err := array.Concatenate([]arrow.Array{b.paths}, b.mem); err == nil {
+			return own
+		}
+	}
+	b.paths.Retain()
+	return b.paths
 }
 
 // bits copies a bitmap into an Arrow buffer, starting at the given bit.
