@@ -183,6 +183,12 @@ func referenceStatistics(r *reader, text string) {
 			}
 			v, _ := find(section, r.columns[i].demand.Column.Physical...)
 			setReference(&r.columns[i], r.row, sideOf(side), v)
+			if outer, _, dotted := strings.Cut(r.columns[i].demand.Column.Physical[0], "."); dotted && len(r.dotted) > 0 {
+				nested, _ := find(section, outer)
+				if _, isObject := nested.([]member); !isObject { // the value may be that of a nested field
+					r.columns[i].drop(r.row, sideOf(side))
+				}
+			}
 		}
 	}
 }

@@ -12,13 +12,24 @@ import (
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
+// shapedLayout is like fuzzLayout, without the dotted column, which keeps a reader from learning shapes.
+func shapedLayout(t testing.TB) *Layout {
+	layout := fuzzLayout(t)
+	layout.Demands = slices.DeleteFunc(layout.Demands, func(d Demand) bool { return d.Column.Path[0] == "z.z" })
+	r := newReader(layout, Options{})
+	if r.learn(slices.Grow([]byte(`{"numRecords":1}`), overread), jsonscan.Plain); shaped && len(r.plainShapes.parts) == 0 {
+		t.Fatal("no shapes are learned with this layout")
+	}
+	return layout
+}
+
 // TestFamiliarTexts reads texts that have the same keys in the same order, and values of every form. A reader that compares
 // them with earlier texts finds the same facts as one that parses each.
 func TestFamiliarTexts(t *testing.T) {
 	if !shaped {
 		t.Skip("no assembly for this here")
 	}
-	layout := fuzzLayout(t)
+	layout := shapedLayout(t)
 	shapes := []string{
 		primer,
 		`{"numRecords":$,"minValues":{"x":$,"i":$,"s":$,"d":$,"w":$,"de":$,"t":$,"n":$,"dt":$,"b":$},"maxValues":{"x":$,"i":$,"s":$,"d":$,"w":$,"de":$,"t":$,"n":$,"dt":$,"b":$},"nullCount":{"x":$,"i":$,"s":$,"d":$,"w":$,"de":$,"t":$,"n":$,"dt":$,"b":$}}`,
@@ -138,7 +149,7 @@ func FuzzFamiliarText(f *testing.F) {
 	}
 	f.Add(primer, strings.Replace(primer, `"a"`, `"a"b"`, 1))
 	f.Add(primer, strings.Replace(primer, `:1,`, `:01,`, 1))
-	layout := fuzzLayout(f)
+	layout := shapedLayout(f)
 	f.Fuzz(func(t *testing.T, before, text string) {
 		texts, behind := []string{before, text, text}, strings.Repeat(`1",`, overread)
 		got, want := factsOfTexts(t, layout, texts, behind, true), factsOfTexts(t, layout, texts, behind, false)
