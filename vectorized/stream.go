@@ -197,62 +197,34 @@ func (p *Program) workers() int {
 func each[T any](
 	ctx context.Context, workers int, src iter.Seq2[*colstats.Batch, error], f func(*colstats.Batch) (T, error), drop func(T),
 ) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		var none T
-		next, stop := iter.Pull2(src)
-		defer stop()
-		pull := func() (b *colstats.Batch, err error, ok bool) {
-			defer func() { ok = ok || err != nil }()
-			defer recoverTo(&err)
-			return next()
-		}
-		// The first batch is evaluated on this goroutine. It is often sufficient, and starting goroutines would be a waste.
-		b, err, ok := pull()
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
-			yield(none, err)
-			return
-		}
-		if !ok {
-			return
-		}
-		out, err := f(b)
-		if !yield(out, err) || err != nil {
-			return
-		}
-		if b, err, ok = pull(); !ok {
-			return
-		}
-		rest := func(context.Context) iter.Seq2[*colstats.Batch, error] {
-			return func(yield func(*colstats.Batch, error) bool) {
-				for ; ok; b, err, ok = pull() {
-					if err != nil {
-						yield(nil, err)
-						return
-					}
-					b.Retain()
-					if !yield(b, nil) {
-						b.Release()
-						return
-					}
-				}
+	retained := func(yield func(*colstats.Batch, error) bool) {
+		var failure error
+		more := true
+		defer func() {
+			if failure != nil && more {
+				yield(nil, failure)
 			}
-		}
-		work := func(ctx context.Context, b *colstats.Batch) (T, error) {
-			defer b.Release()
-			if err := ctx.Err(); err != nil {
-				return none, err
+		}()
+		defer recoverTo(&failure)
+		for b, err := range src {
+			if failure = err; err != nil {
+				return
 			}
-			return f(b)
-		}
-		for out, err := range ordered.Map(ctx, workers, rest, work, drop) {
-			if !yield(out, err) {
+			b.Retain()
+			if more = yield(b, nil); !more {
+				b.Release()
 				return
 			}
 		}
 	}
+	work := func(ctx context.Context, b *colstats.Batch) (none T, _ error) {
+		defer b.Release()
+		if err := ctx.Err(); err != nil {
+			return none, err
+		}
+		return f(b)
+	}
+	return ordered.FirstAlone(ctx, workers, func(context.Context) iter.Seq2[*colstats.Batch, error] { return retained }, work, drop)
 }
 
 // Prune returns the callback for [checkpoint.Scan]. The callback receives row groups, each represented like a single add

@@ -283,3 +283,14 @@ func TestWholeTableReads(t *testing.T) {
 		t.Error("a predicate that is always TRUE does not match all")
 	}
 }
+
+// Callbacks from C and init functions run on locked threads.
+func TestBatchesOnALockedThread(t *testing.T) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	p := mustCompile(t, Options{}, "l < 0")
+	_, stats, err := p.First(t.Context(), source(arrowtest.Allocator(t), p, make([]logFile, 50), 10, nil))
+	if err != nil || stats.Considered != 50 {
+		t.Errorf("%+v, %v", stats, err)
+	}
+}

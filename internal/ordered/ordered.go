@@ -67,6 +67,38 @@ func Map[In, Out any](
 	}
 }
 
+// FirstAlone is like [Map], but takes no second item until the caller asks for the second result. Callers that only want the
+// first result need not wait for other work to be canceled.
+func FirstAlone[In, Out any](
+	ctx context.Context, workers int, source func(context.Context) iter.Seq2[In, error],
+	f func(context.Context, In) (Out, error), drop func(Out),
+) iter.Seq2[Out, error] {
+	return func(yield func(Out, error) bool) {
+		wanted := make(chan struct{}) // closed when the caller asks for the second result
+		want := sync.OnceFunc(func() { close(wanted) })
+		held := func(ctx context.Context) iter.Seq2[In, error] {
+			return func(yield func(In, error) bool) {
+				for in, err := range source(ctx) {
+					if !yield(in, err) {
+						return
+					}
+					select {
+					case <-wanted:
+					case <-ctx.Done():
+						return
+					}
+				}
+			}
+		}
+		for got, err := range Map(ctx, workers, held, f, drop) {
+			if !yield(got, err) {
+				return
+			}
+			want()
+		}
+	}
+}
+
 // A crew runs tasks in a limited number of goroutines. It reuses them, because a new one has to grow its stack again.
 type crew struct {
 	running *sync.WaitGroup
