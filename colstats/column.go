@@ -55,6 +55,7 @@ type columnBuilder struct {
 	demand Demand
 	arrow  arrow.DataType // type of the bounds; nil if there are none
 	class  class
+	idle   bool // its facts come from elsewhere, so it has no rows
 	exact  bool // a partition column, whose bounds are exact values
 	// Integers from 0 up to this one, exclusive, are valid values of the column. It is 0 unless the column's type is
 	// integral.

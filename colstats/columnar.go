@@ -15,9 +15,17 @@ import (
 // two bounds exists, a bound is NaN, or a file claims to have no rows. Reading the leaves row by row gives the same facts,
 // but is slower.
 func (c *columnBuilder) columnar(mem memory.Allocator, r *reader, raw *Raw, d *RawDemand) (f Facts, ok bool) {
+	switch {
+	case raw.Hull:
+		return Facts{}, false
+	case c.exact:
+		return c.typedPartition(raw.Len, d)
+	case d.NullCount == nil:
+		return c.withoutCounts(mem, raw.Len)
+	}
 	nulls, areLong := d.NullCount.(*array.Int64)
 	records, alsoLong := raw.NumRecords.(*array.Int64)
-	if c.exact || raw.Hull || !areLong || !alsoLong || c.class != noBounds && !c.takesAsIs(d.Min, d.Max) {
+	if !areLong || !alsoLong || c.class != noBounds && !c.takesAsIs(d.Min, d.Max) {
 		return Facts{}, false
 	}
 	f = Facts{Column: c.demand.Column, NoNull: bitmap(raw.Len), AllNull: bitmap(raw.Len)}

@@ -37,6 +37,9 @@ func setTo(b []uint64, i int, v bool) {
 func (r *reader) conclude(from, n int) {
 	for i := range r.columns {
 		c := &r.columns[i]
+		if c.idle {
+			continue
+		}
 		var bounded, noNull, allNull, mayNaN, open uint64
 		for row := from; row < from+n; row++ {
 			x := c.cell(row)

@@ -417,8 +417,13 @@ func TestDropLast(t *testing.T) {
 // Struct leaves give the same facts 64 rows at a time and row by row, also between rows of text, and if one count applies to
 // all rows. Invariant 3.
 func TestColumnarAgrees(t *testing.T) {
-	layout := newLayout(t, "x long, i integer, y byte, z short, d double, f float, t timestamp, n timestamp_ntz, dt date, s string, a interval day")
+	layout := newLayout(t, "x long, i integer, y byte, z short, d double, f float, t timestamp, n timestamp_ntz, dt date, s string, a interval day, "+
+		"p integer, q date, r timestamp", "p", "q", "r")
 	rapid.Check(t, func(t *rapid.T) {
+		layout := &Layout{Table: layout.Table, Demands: slices.Clone(layout.Demands)}
+		if rapid.Bool().Draw(t, "no strings") { // they make all columns read the texts
+			layout.Demands = slices.DeleteFunc(layout.Demands, func(d Demand) bool { return d.Column.Path[0] == "s" })
+		}
 		n := rapid.SampledFrom([]int{1, 63, 64, 65, 130}).Draw(t, "rows")
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
 		// oddity is the chance of a null, a NaN, a negative count and the like. These make NewBatch read a column row by
@@ -451,7 +456,7 @@ func TestColumnarAgrees(t *testing.T) {
 		})}
 		for _, d := range layout.Demands {
 			for row := range allNull {
-				allNull[row] = rng.IntN(5) == 0
+				allNull[row] = rng.IntN(5) == 0 && !d.Column.Partition
 			}
 			leaves := RawDemand{NullCount: arrays(arrow.PrimitiveTypes.Int64, func(row int) string {
 				switch {
@@ -489,6 +494,11 @@ func TestColumnarAgrees(t *testing.T) {
 				}
 				leaves.Min, leaves.Max = arrays(dt, bound(0)), arrays(dt, bound(more))
 			}
+			if d.Column.Partition {
+				leaves = RawDemand{Value: leaves.Min}
+			} else if rng.IntN(8) == 0 {
+				leaves.NullCount = nil
+			}
 			raw.Demands = append(raw.Demands, leaves)
 		}
 		if rapid.Bool().Draw(t, "holes") {
@@ -509,7 +519,7 @@ func TestColumnarAgrees(t *testing.T) {
 				raw.NumRecords = same(raw.NumRecords)
 			}
 			for i := range raw.Demands {
-				if one != 2 {
+				if one != 2 && raw.Demands[i].NullCount != nil {
 					raw.Demands[i].NullCount = same(raw.Demands[i].NullCount)
 				}
 			}

@@ -179,7 +179,7 @@ func (b *Batch) addTexts(raw *Raw, rest []bool, n int, o Options) error {
 	}
 	wanted := make([]bool, len(rest))
 	for i := range rest {
-		wanted[i] = !rest[i]
+		wanted[i] = !rest[i] && !r.columns[i].exact
 	}
 	for i, f := range r.facts(b.mem, n, wanted) {
 		if wanted[i] {
@@ -191,17 +191,17 @@ func (b *Batch) addTexts(raw *Raw, rest []bool, n int, o Options) error {
 }
 
 // readRaw reads the leaves of the demands marked in wanted, row by row. It also parses the text of the statistics if one of
-// these demands needs it.
+// these demands needs it; then all must be wanted.
 func (r *reader) readRaw(raw *Raw, demands []RawDemand, wanted []bool) error {
-	r.grow(raw.Len)
 	var all []leaves
 	statistics := false
 	for i := range wanted {
-		if wanted[i] {
+		if r.columns[i].idle = !wanted[i]; wanted[i] {
 			all = append(all, r.columns[i].leaves(&demands[i], raw.Hull))
 			statistics = statistics || !r.columns[i].exact
 		}
 	}
+	r.grow(raw.Len)
 	records := counts(raw.NumRecords)
 	var texts group
 	for row := range raw.Len {

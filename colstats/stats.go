@@ -127,7 +127,9 @@ func newReader(layout *Layout, o Options) *reader {
 func (r *reader) grow(n int) {
 	r.records = grown(r.records, n)
 	for i := range r.columns {
-		r.columns[i].grow(n)
+		if c := &r.columns[i]; !c.idle {
+			c.grow(n)
+		}
 	}
 }
 
@@ -141,7 +143,9 @@ func (r *reader) begin(row int) {
 	r.visit++
 	r.records[row] = -1
 	for i := range r.columns {
-		r.columns[i].reset(row)
+		if c := &r.columns[i]; !c.idle {
+			c.reset(row)
+		}
 	}
 }
 
