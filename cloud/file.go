@@ -94,7 +94,12 @@ type earlyFile struct{ *file }
 
 // public returns the file with the optional methods that suit its store.
 func (f *file) public() logstore.File {
-	if _, ok := f.objects.backend.(*gcsBackend); ok { // its client speaks HTTP/2, which puts unread responses on the heap
+	b := f.objects.backend
+	if r, ok := b.(*renewing); ok {
+		b = r.backend
+	}
+	switch b.(type) {
+	case *gcsBackend, *azureBackend: // their clients may speak HTTP/2, which puts unread responses on the heap
 		return f
 	}
 	return earlyFile{f}

@@ -195,3 +195,11 @@ func TestEarlyReadsAskForMemoryAfterTheRequest(t *testing.T) {
 		t.Error("it reads past the end")
 	}
 }
+
+func TestNoEarlyReadsOverHTTP2(t *testing.T) {
+	for _, b := range []backend{&gcsBackend{}, &azureBackend{}, &renewing{backend: &gcsBackend{}}} {
+		if _, early := (&file{objects: &objects{backend: b}}).public().(logstore.EarlyReader); early {
+			t.Errorf("%T reads early", b)
+		}
+	}
+}
