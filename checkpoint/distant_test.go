@@ -177,7 +177,7 @@ func TestAScanStaysWithinAheadBytes(t *testing.T) {
 	requested := func(aheadBytes int64) (bytes int64) {
 		synctest.Test(t, func(t *testing.T) {
 			store := storetest.Distant(near)
-			c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Workers: 1, AheadBytes: aheadBytes})
+			c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Allocator: arrowtest.Allocator(t), Workers: 1, AheadBytes: aheadBytes})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -24,7 +24,8 @@
 //	colstats.Batch                                 {"add":{"path":…}}
 //
 // Files that are a network away are read ahead (read_ahead.go). The footers and page indexes tell which pages a scan needs, so
-// these are requested before a worker asks for them, many at once and within a fixed amount of memory.
+// these are requested before a worker asks for them, many at once and within a fixed amount of memory. Paths and
+// statistics as text cost the most, so a large scan may try the other leaves first (read_sift.go).
 //
 // The first reader uses cursors as well, for two columns that don't fit an array of one value per row: the text of the
 // statistics (statsTexts) and the map partitionValues (partitionTexts). It reads paths on demand (latePaths), because most
@@ -35,10 +36,11 @@
 //
 //  1. Results come in checkpoint order (part by part, row by row), whatever the number of workers.
 //  2. A row group is left out only if its footer proves that no add in it survives. A leaf counts as proof only if every add
-//     of the group has it. Callers that count adds and don't prune see all of them.
+//     of the group has it. Single adds are left out only if Prune has seen and excluded them.
+//     Callers that count adds and don't prune see all of them.
 //  3. Only demanded columns are read. A batch costs its demanded leaves, and a path is read when a caller asks for it. Only a
-//     replay that has seen files needs the paths of all adds. A count isn't read if the footer shows that it is the same in
-//     all rows.
+//     replay that has seen files needs the paths of all adds that it yields or counts. A count isn't read if the footer
+//     shows that it is the same in all rows.
 //  4. Bytes from a file never cause a panic, and never allocate more than the limits in [Options]. They fail as an [*Error].
 //     A failure is never a shorter result.
 //  5. A statistic of an unexpected type, unit or encoding counts as missing. It is not an error.

@@ -1,12 +1,17 @@
 package checkpoint_test
 
 import (
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // The texts of adds in other partitions aren't parsed. TestDistantFilesGiveTheSameAnswers checks the answers.
@@ -32,4 +37,50 @@ func TestOtherPartitionsNeedNoText(t *testing.T) {
 	if all, some := parsed(nil), parsed(p.Prune()); all < adds*3/4 || some == 0 || some > adds/4 {
 		t.Errorf("%d of %d texts were parsed, and %d without partition values", some, adds, all)
 	}
+}
+
+// A large row group with partition values and statistics as text, as delta-rs writes it, is read in pieces. Each finds its own
+// rows in the map, whose rows have one or two entries. The texts of other partitions aren't downloaded.
+func TestOtherPartitionsNeedNoDownload(t *testing.T) {
+	r := rand.New(rand.NewPCG(5, 6))
+	adds := testAdds(r, 12_000)
+	var want []string
+	for i, a := range adds {
+		p := fmt.Sprint(i / 20)
+		if a.PartitionValues = map[string]*string{"p": &p}; r.IntN(3) == 0 {
+			a.PartitionValues["q"] = nil
+		}
+		noise := make([]byte, 400)
+		for i := range noise {
+			noise[i] = byte('a' + r.IntN(26))
+		}
+		a.Stats = fmt.Sprintf(`{"numRecords":1,"minValues":{"id":%d,"s":"%s"},"nullCount":{"id":0}}`, i%2, noise)
+		if i/20 == 333 && i%2 == 0 {
+			want = append(want, a.Path)
+		}
+	}
+	_, table, near := written(t, arrowtest.Allocator(t), adds, checkpoint.WriteOptions{Stats: checkpoint.StatsAsJSON, RowGroupRows: 1 << 16})
+	p, names := compile(t, table, "p = 333 AND id = 0"), topLevels(t, near)
+	defer checkpoint.ReadInSmallPieces(1 << 30)()
+	synctest.Test(t, func(t *testing.T) {
+		distant := storetest.Distant(near)
+		for _, store := range []logstore.Store{near, distant} {
+			c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Allocator: arrowtest.Allocator(t)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			for _, seen := range []checkpoint.Seen{nil, func(_, _ []byte) bool { return false }} {
+				var got []string
+				trips, sent := distant.Trips(func() { got = survivors(t, c, p, checkpoint.Scan{Prune: p.Prune(), Seen: seen}) })
+				bytes := int64(0)
+				for _, r := range sent {
+					bytes += r.Bytes
+				}
+				if !slices.Equal(got, want) || trips > 4 || bytes > int64(len(adds))*400/3 {
+					t.Errorf("%q after %d round trips and %d bytes, want %q", got, trips, bytes, want)
+				}
+			}
+		}
+	})
 }

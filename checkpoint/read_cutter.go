@@ -1,11 +1,14 @@
 package checkpoint
 
 import (
+	"context"
+
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
 // A cutter divides checkpoint files into pieces, and leaves out what Scan.Prune excludes.
 type cutter struct {
+	ctx   context.Context
 	s     *Scan
 	left  *Scan // reads the excluded adds for s.Left; nil until needed
 	size  int64 // rows of the next piece
@@ -54,6 +57,7 @@ func (k *cutter) cutGroup(g *groupPlan) (more bool, err error) {
 	if err := g.locate(); err != nil {
 		return false, err
 	}
+	g.shareMap(k.ctx)
 	regions, keep, err := g.part.prunePages(k.s, g)
 	if err != nil || regions == nil {
 		return err == nil && k.cut(k.s, g, 0, g.rows), err
@@ -119,7 +123,7 @@ func (k *cutter) leftScan() *Scan {
 func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
 	for from < to {
 		end := min(g.pieceEnd(from, k.size), to)
-		if g.readsMap() {
+		if !g.divisible() {
 			end = to
 		}
 		if !k.yield(piece{scan: s, group: g, from: from, to: end, left: s != k.s}, nil) {

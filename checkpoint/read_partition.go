@@ -102,9 +102,29 @@ func (r *pieceReader) partitionTexts() (*partitionTexts, error) {
 		p := &partitionTexts{key: &cursor{node: r.g.key}, value: &cursor{node: r.g.value}}
 		p.key.open(r.part, r.g.chunk(r.g.key), r.c.o)
 		p.value.open(r.part, r.g.chunk(r.g.value), r.c.o)
-		r.texts = p
+		r.texts, p.row = p, r.row-r.row%mapStep
+		entry, err := r.mapEntry(p.row)
+		if err != nil {
+			return nil, err
+		}
+		return p, p.start(entry)
 	}
 	return r.texts, nil
+}
+
+// start skips to the first entry of a row.
+func (p *partitionTexts) start(entry int64) error {
+	for _, c := range []*cursor{p.key, p.value} {
+		if err := c.skip(entry); err != nil {
+			return err
+		}
+		if again, err := c.repeats(); err != nil {
+			return err
+		} else if again != 0 || c.chunk.Entries != p.key.chunk.Entries {
+			return c.fail(corrupt("not as many values as keys in a map"))
+		}
+	}
+	return nil
 }
 
 // seek skips to a row.

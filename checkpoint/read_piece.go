@@ -196,11 +196,6 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 	if err := b.readPartitionTexts(raw); err != nil {
 		return nil, err
 	}
-	if raw.StatsText != nil && raw.NumRecords == nil {
-		if err := b.omitTexts(raw); err != nil {
-			return nil, b.g.part.fail(b.g.group, nil, err)
-		}
-	}
 	if b.scan.Seen != nil {
 		raw.Path = b.arrays[b.g.path]
 	} else {
@@ -209,7 +204,7 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 	if b.scan.Stats.Lines {
 		raw.LateLines = &lateLines{c: b.c, g: b.g, at: b.lateRows()}
 	}
-	batch, err := colstats.NewBatch(b.scan.Layout, raw, b.scan.Stats)
+	batch, err := b.newBatch(raw)
 	if l, late := raw.LatePaths.(*latePaths); late && err == nil {
 		if b.scan.Paths && l.pages != nil {
 			l.want(marked(b.scan.Prune(batch), batch))

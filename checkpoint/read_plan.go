@@ -52,6 +52,8 @@ type groupPlan struct {
 	// footerBounds means that the text of an add with a deletion vector must be used instead of its struct.
 	footerBounds bool
 
+	mapIndex *mapIndex
+
 	rowBytes int64       // average size of a row's leaves that every batch reads, rounded up; set by locate
 	largest  *leaf.Chunk // of these leaves, the one with the most bytes; nil if nothing is read
 }
@@ -160,7 +162,7 @@ func (f *filePlan) group(group int) (*groupPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &groupPlan{filePlan: f, group: group, rows: f.part.GroupRows(group), chunks: chunks, adds: -1}
+	g := &groupPlan{filePlan: f, group: group, rows: f.part.GroupRows(group), chunks: chunks, adds: -1, mapIndex: new(mapIndex)}
 	g.footerBounds = g.mayHaveFooterBounds()
 	if nulls := g.nulls(f.path); nulls >= 0 {
 		g.adds = g.rows - nulls
@@ -225,7 +227,7 @@ func (g *groupPlan) flatReads() (nodes []*leaf.Node) {
 // reads lists the leaves that every batch reads. Other batches may need more: the texts of adds without a struct.
 func (g *groupPlan) reads() []*leaf.Node {
 	nodes := g.flatReads()
-	if g.stats != nil && g.numRecords == nil {
+	if g.readsTexts() {
 		nodes = append(nodes, g.stats)
 	}
 	if g.readsMap() {
@@ -239,7 +241,7 @@ func (g *groupPlan) locate() error {
 	total := int64(0)
 	for _, n := range g.reads() {
 		c := &g.chunks[g.slots[n]]
-		if c.Bytes > wholeChunk {
+		if c.Bytes > wholeChunk && n.Rep == 0 {
 			if err := g.part.Locate(c); err != nil {
 				return g.part.fail(g.group, n, err)
 			}
@@ -256,13 +258,21 @@ func (g *groupPlan) locate() error {
 // a page, so that no page of the largest leaf is decompressed twice.
 func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 	end := from + min(rows, max(firstPiece, pieceBytes/g.rowBytes))
+	if g.part.far == nil && g.readsMap() { // finding a row takes up to a page of the map
+		end = max(end, from+min(rows, 8*(end-from)))
+	}
 	if g.largest == nil {
 		return end
 	}
-	if g.part.far != nil && g.largest.Bytes > wholeChunk && !g.largest.Located() {
-		return g.rows // a reader that begins later would have to read all earlier pages to find its own
+	if !g.seekable() {
+		return g.rows
 	}
 	return g.largest.PageEnd(end)
+}
+
+// seekable reports whether a reader of later rows can do without downloading all earlier pages to find its own.
+func (g *groupPlan) seekable() bool {
+	return g.part.far == nil || g.largest == nil || g.largest.Bytes <= wholeChunk || g.largest.Located()
 }
 
 // ranges returns the parts of the file that every reader of some rows needs.
@@ -333,8 +343,7 @@ func (g *groupPlan) trustParsed(d *demandPlan) bool {
 	return d.parsed != nil && (d.column.Type.Kind != schema.Timestamp || g.key == nil)
 }
 
-// readsMap reports whether every batch needs the map partitionValues. The map has no fixed number of entries per row, so
-// reading can't start in the middle of it.
+// readsMap reports whether every batch needs the map partitionValues.
 func (g *groupPlan) readsMap() bool {
 	for i := range g.demands {
 		if d := &g.demands[i]; d.column.Partition && g.key != nil && !g.trustParsed(d) {
@@ -343,3 +352,6 @@ func (g *groupPlan) readsMap() bool {
 	}
 	return false
 }
+
+// readsTexts reports whether all statistics have to be parsed from text.
+func (g *groupPlan) readsTexts() bool { return g.stats != nil && g.numRecords == nil }

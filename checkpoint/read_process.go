@@ -16,45 +16,12 @@ func process[T any](
 	ctx context.Context, c *Checkpoint, aheadBytes int64, pieces supply, read func(context.Context, piece) (T, error), drop func(T),
 ) iter.Seq2[T, error] {
 	if !isFar(c.files) {
-		return firstAlone(ctx, c.o.Workers, pieces, read, drop)
+		return ordered.FirstAlone(ctx, c.o.Workers, pieces, read, drop)
 	}
 	return func(yield func(T, error) bool) {
 		w := ahead.NewWindow(ctx, aheadBytes)
 		defer w.Close()
 		ordered.Map(ctx, c.o.Workers, fetched(w, pieces), read, drop)(yield)
-	}
-}
-
-// firstAlone is [ordered.Map] over pieces, but it reads the first piece before it starts any other. Callers that only want
-// the first result need not wait for other reads to be canceled.
-func firstAlone[T any](
-	ctx context.Context, workers int, pieces supply, read func(context.Context, piece) (T, error), drop func(T),
-) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		next, stop := iter.Pull2(pieces(ctx))
-		defer stop()
-		p, err, ok := next()
-		if !ok {
-			return
-		}
-		var first T
-		if err == nil {
-			first, err = read(ctx, p)
-		}
-		if !yield(first, err) || err != nil {
-			return
-		}
-		rest := func(context.Context) iter.Seq2[piece, error] {
-			return func(yield func(piece, error) bool) {
-				for p, err, ok := next(); ok && yield(p, err); p, err, ok = next() {
-				}
-			}
-		}
-		for got, err := range ordered.Map(ctx, workers, rest, read, drop) {
-			if !yield(got, err) {
-				return
-			}
-		}
 	}
 }
 

@@ -40,6 +40,11 @@ type Scan struct {
 	memory memory.Allocator // see spare
 }
 
+// partitioned reports whether the scan demands a partition column.
+func (s *Scan) partitioned() bool {
+	return slices.ContainsFunc(s.Layout.Demands, func(d colstats.Demand) bool { return d.Column.Partition })
+}
+
 // A Left receives the adds that pruning excludes, for callers that count adds. It costs the leaves of its layout. If the
 // layout is empty and there is no Seen, it costs nothing, because the footer has the number of adds.
 type Left struct {
@@ -82,7 +87,7 @@ type piece struct {
 	from, to int64  // rows
 	left     bool   // read for scan.Left
 	adds     int64  // if positive, the piece is this many adds without any facts, and nothing is read
-	trialOf  *piece // if set, this piece has only the bounds of that one: see Checkpoint.sift
+	trialOf  *piece // if set, this piece has only the cheap leaves of that one: see Checkpoint.sift
 
 	planned
 }
@@ -141,7 +146,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		pieces := func(ctx context.Context) iter.Seq2[piece, error] { return c.pieces(ctx, &s) }
 		aheadBytes := c.scanBytes()
 		if c.sifts(&s) {
-			pieces = c.sifted(&s, pieces, aheadBytes/4)
+			pieces = c.sifted(&s, pieces, max(1, aheadBytes/4))
 			aheadBytes -= aheadBytes / 4
 		}
 		chunks := process(ctx, c, aheadBytes, pieces, read, chunk.release)
@@ -157,26 +162,32 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 				yield(nil, err)
 				return
 			}
-			for i, b := range chunk.batches {
-				more := true
-				if chunk.left {
-					err = s.Left.Take(b)
-				} else {
-					s.Report.Adds.Add(int64(b.Len()))
-					more = yield(b, nil)
+			if more, err := s.deliver(chunk, yield); !more {
+				stop() // before the loop ends: it waits for what is being read
+				if err != nil {
+					yield(nil, err)
 				}
-				b.Release()
-				if !more || err != nil {
-					stop() // before the loop ends: it waits for what is being read
-					releaseAll(chunk.batches[i+1:])
-					if err != nil {
-						yield(nil, err)
-					}
-					return
-				}
+				return
 			}
 		}
 	}
+}
+
+// deliver passes the batches of a chunk to the caller, and releases them.
+func (s *Scan) deliver(c chunk, yield func(*colstats.Batch, error) bool) (more bool, err error) {
+	defer func() { c.release() }() // those that are left
+	for more = true; more && len(c.batches) > 0; c.batches = c.batches[1:] {
+		b := c.batches[0]
+		if c.left {
+			err = s.Left.Take(b)
+			more = err == nil
+		} else {
+			s.Report.Adds.Add(int64(b.Len()))
+			more = yield(b, nil)
+		}
+		b.Release()
+	}
+	return more, err
 }
 
 // countedOnly makes batches of adds without any facts.
@@ -210,7 +221,7 @@ func (c *Checkpoint) pieces(ctx context.Context, s *Scan) iter.Seq2[piece, error
 				lines = lines[n:]
 			}
 		}
-		k := &cutter{s: s, size: firstPiece, yield: yield}
+		k := &cutter{ctx: ctx, s: s, size: firstPiece, yield: yield}
 		for _, p := range c.files {
 			s.Report.Files.Add(1)
 			if more, err := k.cutFile(p); err != nil {

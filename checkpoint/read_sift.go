@@ -4,13 +4,14 @@ import (
 	"context"
 	"iter"
 	"math/bits"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
-// Whether a later commit has replaced an add shows only in its path, and paths take several times as long to read as the
-// bounds of a column. So a scan of a large checkpoint reads the bounds alone first. Then it reads only the rows around the adds
-// that Scan.Prune keeps, with their paths.
+// Two leaves cost much more than the others: paths, which show whether a later commit has replaced an add, and statistics as
+// text. So a scan of a large checkpoint first reads a trial of each piece without them. Then it reads them only around the adds
+// that Scan.Prune keeps.
 
 // These are variables only for tests of small files.
 var (
@@ -18,23 +19,23 @@ var (
 	siftGap  int64 = 16 << 10 // adds that lie closer share a piece, because they are likely to share pages
 )
 
-// sifts reports whether a scan should read bounds before paths. A caller that counts adds needs all paths anyway.
+// sifts reports whether a scan should read trials. Near files need none for their texts, which are read on demand.
 func (c *Checkpoint) sifts(s *Scan) bool {
 	rows := int64(0)
 	for _, p := range c.files {
 		rows += p.Rows
 	}
-	return s.Seen != nil && s.Prune != nil && s.Left == nil && rows >= siftRows
+	return s.Prune != nil && len(s.Layout.Demands) > 0 && rows >= siftRows && (s.sparesPaths() || isFar(c.files) && s.partitioned())
 }
 
 // sifted returns a supply of those parts of the pieces in which an add may survive.
 func (c *Checkpoint) sifted(s *Scan, all supply, aheadBytes int64) supply {
 	unseen := *s
-	unseen.Seen = nil
+	unseen.Seen, unseen.Paths = nil, false
 	trials := func(ctx context.Context) iter.Seq2[piece, error] {
 		return func(yield func(piece, error) bool) {
 			for p, err := range all(ctx) {
-				if !yield(piece{scan: &unseen, group: p.group.withoutPaths(), from: p.from, to: p.to, trialOf: &p}, err) {
+				if !yield(piece{scan: &unseen, group: p.trial(), from: p.from, to: p.to, trialOf: &p}, err) {
 					return
 				}
 			}
@@ -57,21 +58,39 @@ func (c *Checkpoint) sifted(s *Scan, all supply, aheadBytes int64) supply {
 	}
 }
 
-// withoutPaths returns the plan for reading the bounds alone. It returns nil if g is nil, or if reading them twice costs too
-// much.
-func (g *groupPlan) withoutPaths() *groupPlan {
-	if g == nil || g.readsMap() || g.footerBounds || g.stats != nil && g.numRecords == nil {
+// sparesPaths reports whether the scan needs the paths of some adds, but not of all. A caller that counts adds needs all.
+func (s *Scan) sparesPaths() bool { return s.Seen != nil && s.Left == nil }
+
+// trial returns the plan for reading a piece without its expensive leaves, or nil if that gains nothing.
+func (p *piece) trial() *groupPlan {
+	g := p.group
+	if g == nil || p.left || !g.divisible() || g.footerBounds {
 		return nil
 	}
-	file, group := *g.filePlan, *g
-	file.seen, group.filePlan = false, &file
-	if group.chooseWitness(); group.witness == g.path {
+	if g.readsTexts() && !p.scan.partitioned() || !g.readsTexts() && !p.scan.sparesPaths() {
 		return nil
+	}
+	g = g.withoutTexts()
+	g.seen = false
+	if g.chooseWitness(); g.witness == g.path {
+		return nil
+	}
+	return g
+}
+
+// withoutTexts returns a copy of the plan. If the statistics are only text, it has none.
+func (g *groupPlan) withoutTexts() *groupPlan {
+	file, group := *g.filePlan, *g
+	if group.filePlan = &file; g.readsTexts() {
+		file.stats, file.demands = nil, slices.Clone(g.demands)
+		for i, d := range file.demands { // a struct without numRecords must not take the text's place
+			file.demands[i] = demandPlan{column: d.column, parsed: d.parsed}
+		}
 	}
 	return &group
 }
 
-// sift reads a trial, and returns the parts of its piece in which an add may survive.
+// sift reads a trial, and returns what has to be read of its piece.
 func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err error) {
 	p := *trial.trialOf
 	if trial.group == nil {
@@ -86,11 +105,17 @@ func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err e
 	for i, b := range got.batches {
 		for add := range marked(p.scan.Prune(b), b) {
 			row := got.paths[i].at.row(add)
-			if len(kept) == 0 || row-kept[len(kept)-1].to >= siftGap {
+			if len(kept) == 0 || row-kept[len(kept)-1].to >= siftGap && p.group.seekable() {
 				kept = append(kept, piece{scan: p.scan, group: p.group, from: row})
 			}
 			kept[len(kept)-1].to = row + 1
 		}
+	}
+	if !p.scan.sparesPaths() { // all adds are yielded, as those of a near file would be
+		if len(kept) == 0 {
+			p.group = p.group.withoutTexts()
+		}
+		return []piece{p}, nil
 	}
 	rows := p.to - p.from
 	for _, k := range kept {

@@ -1,8 +1,6 @@
 package checkpoint
 
 import (
-	"slices"
-
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 )
@@ -35,32 +33,30 @@ func (b *batchReader) offerTexts(raw *colstats.Raw) {
 	}
 }
 
-// omitTexts leaves out the texts of adds that Scan.Prune excludes by their partition values alone. Most of the time goes into
-// these texts, and the adds don't survive with them either.
-func (b *batchReader) omitTexts(raw *colstats.Raw) error {
-	partitioned := slices.ContainsFunc(b.g.demands, func(d demandPlan) bool { return d.column.Partition })
-	if b.scan.Prune == nil || !partitioned {
-		return nil
+// newBatch makes a batch, without the texts of adds that Scan.Prune excludes by their partition values alone. Most of the time
+// goes into these texts, and the adds don't survive with them either.
+func (b *batchReader) newBatch(raw *colstats.Raw) (*colstats.Batch, error) {
+	s := b.scan
+	if raw.StatsText == nil || raw.NumRecords != nil || s.Prune == nil || !s.partitioned() {
+		return colstats.NewBatch(s.Layout, raw, s.Stats)
 	}
 	known := *raw
 	known.StatsText = nil
-	batch, err := colstats.NewBatch(b.scan.Layout, &known, b.scan.Stats)
+	batch, err := colstats.NewBatch(s.Layout, &known, s.Stats)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer batch.Release()
-	keep := b.scan.Prune(batch)
-	if keep == nil {
-		return nil
+	setBits(raw.HasStruct, raw.Len)
+	none := true
+	for add := range marked(s.Prune(batch), batch) {
+		raw.HasStruct[add/64] &^= 1 << (add % 64)
+		none = false
 	}
-	texts := raw.StatsText
-	raw.StatsText = func(row int) ([]byte, error) {
-		if !colstats.IsSet(keep, row) {
-			return nil, nil
-		}
-		return texts(row)
+	if none {
+		return batch, nil
 	}
-	return nil
+	batch.Release() // the readers of paths and lines stay usable
+	return colstats.NewBatch(s.Layout, raw, s.Stats)
 }
 
 // markTextless marks the kept rows without a text of statistics. If such a row has no struct either, it has no statistics at

@@ -624,3 +624,21 @@ func TestRetainedBatchesStay(t *testing.T) {
 		b.Release()
 	}
 }
+
+// Callbacks from C and init functions run on locked threads.
+func TestScanOnALockedThread(t *testing.T) {
+	adds := testAdds(rand.New(rand.NewPCG(1, 2)), 300)
+	c, table, _ := written(t, arrowtest.Allocator(t), adds, checkpoint.WriteOptions{RowGroupRows: 100})
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	n := 0
+	for b, err := range c.Batches(t.Context(), checkpoint.Scan{Layout: layoutOfTable(table)}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		n += b.Len()
+	}
+	if n != len(adds) {
+		t.Errorf("%d of %d adds", n, len(adds))
+	}
+}

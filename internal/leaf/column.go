@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -96,6 +97,7 @@ type Entries struct {
 
 	lends bool // byte arrays are in views instead of buf, see Column.Lend
 	views [][]byte
+	skips bool // with lends: byte arrays are only checked
 }
 
 // Release frees the values.
@@ -424,9 +426,14 @@ func (c *Column) readByteArrays(e *Entries, n int) error {
 }
 
 func (c *Column) lendByteArrays(e *Entries, n int) error {
-	e.n += n
+	if e.n += n; !e.skips {
+		e.views = slices.Grow(e.views, n)
+	}
 	if c.indexed {
 		indexes, err := c.readIndexes(n)
+		if e.skips {
+			return err
+		}
 		for _, x := range indexes {
 			e.views = append(e.views, c.data[c.offsets[x]:c.offsets[x+1]])
 		}
@@ -437,7 +444,9 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 		if err != nil {
 			return err
 		}
-		e.views, c.values = append(e.views, v), rest
+		if c.values = rest; !e.skips {
+			e.views = append(e.views, v)
+		}
 	}
 	return nil
 }
@@ -467,12 +476,12 @@ func byteArray(src []byte) (v, rest []byte, err error) {
 	return src[4 : 4+n], src[4+n:], nil
 }
 
-// Skip skips the next n entries of a flat leaf. It decompresses only the page in which it stops.
+// Skip skips the next n entries. It decompresses only the page in which it stops.
 func (c *Column) Skip(n int64) error {
 	if n > c.chunk.Entries-c.done {
 		return fmt.Errorf("cannot skip %d entries of %d", n, c.chunk.Entries-c.done)
 	}
-	var skipped Entries
+	skipped := Entries{skips: true}
 	defer skipped.Release()
 	for n > 0 {
 		switch {

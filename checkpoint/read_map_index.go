@@ -1,0 +1,91 @@
+package checkpoint
+
+import (
+	"context"
+	"sync"
+
+	"github.com/deltaskip/deltaskip/internal/ahead"
+	"github.com/deltaskip/deltaskip/internal/leaf"
+)
+
+// mapStep is the distance in rows between the marks of a [mapIndex].
+const mapStep = 256
+
+// A mapIndex lets readers start in the middle of the map partitionValues, which has no fixed number of entries per row. The
+// file's page index isn't used for that, because a wrong one would give adds the partitions of others.
+type mapIndex struct {
+	once  sync.Once
+	marks []int64 // the first entry of every mapStep-th row
+	err   error
+}
+
+// mapEntry returns the first entry of a row of the map. The row is a multiple of mapStep.
+func (r *pieceReader) mapEntry(row int64) (int64, error) {
+	keys, x := r.g.chunk(r.g.key), r.g.mapIndex
+	if row == 0 || keys.Entries == r.g.rows {
+		return row, nil
+	}
+	x.once.Do(func() {
+		column := r.part.Column(keys, r.c.o.Allocator)
+		defer column.Close()
+		x.marks, x.err = markRows(column, keys.Entries)
+	})
+	err := x.err
+	if err == nil && row/mapStep >= int64(len(x.marks)) {
+		err = corrupt("it ends before other columns do")
+	}
+	if err != nil {
+		return 0, r.part.fail(r.g.group, r.g.key, err)
+	}
+	return x.marks[row/mapStep], nil
+}
+
+// markRows returns the marks of a [mapIndex].
+func markRows(column *leaf.Column, entries int64) (marks []int64, err error) {
+	var e leaf.Entries
+	defer e.Release()
+	for entry, row := int64(0), 0; entry < entries; entry += int64(e.Len) {
+		if err := column.Lend(&e, cursorRun); err != nil {
+			return nil, err
+		}
+		for i, level := range e.Rep {
+			if level != 0 {
+				continue
+			}
+			if row%mapStep == 0 {
+				marks = append(marks, entry+int64(i))
+			}
+			row++
+		}
+	}
+	return marks, nil
+}
+
+// mapRanges returns where the map is. Even a reader of its last rows needs the headers of all pages.
+func (g *groupPlan) mapRanges() []ahead.Range {
+	k, v := g.chunk(g.key), g.chunk(g.value)
+	return ahead.Merge([]ahead.Range{{Offset: k.Offset, Bytes: k.Bytes}, {Offset: v.Offset, Bytes: v.Bytes}})
+}
+
+// divisible reports whether reading the group in several pieces pays. If all of them need the map, it must be a small part
+// of a large group.
+func (g *groupPlan) divisible() bool {
+	if !g.readsMap() {
+		return true
+	}
+	all := g.rowBytes * g.rows
+	return all > 2*pieceBytes && (g.part.far == nil || ahead.Total(g.mapRanges()) <= all/100)
+}
+
+// shareMap keeps a distant map in memory if it is too large to be requested with every piece. Failures don't matter here:
+// whatever is missing is read when it is needed.
+func (g *groupPlan) shareMap(ctx context.Context) {
+	if g.part.far == nil || !g.readsMap() || !g.divisible() {
+		return
+	}
+	for _, r := range g.mapRanges() {
+		if r.Bytes > wholeChunk {
+			_ = g.part.far.Load(ctx, r)
+		}
+	}
+}
