@@ -8,6 +8,7 @@ const (
 	// fragmentBytes is the decompressed size of a fragment.
 	fragmentBytes = 64 << 10
 	// laneMargin is how many bytes at the end of a lane are left to [lane.finish]: enough for two elements and a tag.
+	//lint:ignore U1000 only the assembly uses it
 	laneMargin = 160
 	// evidence is how many decompressed bytes must not refer to earlier ones to count as the start of a fragment.
 	evidence = 2 << 10
