@@ -164,17 +164,16 @@ func (b *Batch) addTexts(raw *Raw, rest []bool, n int, o Options) error {
 	r.grow(n)
 	r.own = bitmap(n)
 	rows := make([]int, 0, n)
+	var texts group
 	for row := range raw.Len {
 		if IsSet(raw.HasStruct, row) {
 			continue
 		}
-		text, err := raw.StatsText(row)
-		if err != nil {
-			return err
-		}
 		setTo(r.own, len(rows), IsSet(raw.WroteItself, row))
 		r.begin(len(rows))
-		r.statisticsText(text)
+		if err := r.statisticsOf(raw, row, &texts); err != nil {
+			return err
+		}
 		rows = append(rows, row)
 	}
 	wanted := make([]bool, len(rest))
@@ -213,7 +212,7 @@ func (r *reader) readRaw(raw *Raw, demands []RawDemand, wanted []bool) error {
 				all[i].statistics(row)
 			}
 		case raw.StatsText != nil && statistics:
-			if err := r.statisticsOf(raw, &texts); err != nil {
+			if err := r.statisticsOf(raw, row, &texts); err != nil {
 				return err
 			}
 		}

@@ -25,15 +25,15 @@ type group struct {
 	notASCII uint64                    // texts that may have other bytes, which haven't been checked
 }
 
-// statisticsOf parses the text of the current row's statistics. Rows must ascend.
-func (r *reader) statisticsOf(raw *Raw, g *group) error {
-	if r.row >= g.first+len(g.texts) {
-		if err := g.collect(raw, r.row); err != nil {
+// statisticsOf parses the text of a row of raw into the current row. Rows must ascend.
+func (r *reader) statisticsOf(raw *Raw, row int, g *group) error {
+	if row >= g.first+len(g.texts) {
+		if err := g.collect(raw, row); err != nil {
 			return err
 		}
 		r.compare(g)
 	}
-	i := r.row - g.first
+	i := row - g.first
 	text := g.texts[i]
 	if g.familiar>>i&1 == 0 || g.notASCII>>i&1 != 0 && jsonscan.InvalidUTF8(text) >= 0 {
 		r.statisticsText(text)

@@ -123,7 +123,7 @@ func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, c
 	var g group
 	for row := 2 * len(texts); row < raw.Len; row++ {
 		r.begin(row)
-		if err := r.statisticsOf(raw, &g); err != nil {
+		if err := r.statisticsOf(raw, row, &g); err != nil {
 			t.Fatal(err)
 		}
 	}
