@@ -25,7 +25,8 @@
 //
 // Files that are a network away are read ahead (read_ahead.go). The footers and page indexes tell which pages a scan needs, so
 // these are requested before a worker asks for them, many at once and within a fixed amount of memory. Paths and
-// statistics as text cost the most, so a large scan may try the other leaves first (read_sift.go).
+// statistics as text cost the most, so a large scan may try the other leaves first (read_sift.go). Page indexes stay in
+// memory until Close, and so do partition values that many pieces share, up to a hundredth of what a scan reads.
 //
 // The first reader uses cursors as well, for two columns that don't fit an array of one value per row: the text of the
 // statistics (statsTexts) and the map partitionValues (partitionTexts). It reads paths on demand (latePaths), because most

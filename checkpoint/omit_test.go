@@ -82,5 +82,24 @@ func TestOtherPartitionsNeedNoDownload(t *testing.T) {
 				}
 			}
 		}
+		// Pieces that wait for memory must not keep earlier ones from finding their rows.
+		c, err := checkpoint.Open(t.Context(), distant, names, checkpoint.Options{Workers: 8, AheadBytes: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if got := survivors(t, c, p, checkpoint.Scan{}); !slices.Equal(got, want) {
+			t.Errorf("%q with little memory, want %q", got, want)
+		}
 	})
+}
+
+func TestAPanicOfPruneIsAnError(t *testing.T) {
+	c, table, _ := written(t, arrowtest.Allocator(t), testAdds(rand.New(rand.NewPCG(5, 6)), 10), checkpoint.WriteOptions{})
+	var err error
+	for _, err = range c.Batches(t.Context(), checkpoint.Scan{Layout: layoutOfTable(table), Prune: func(*colstats.Batch) []uint64 { panic("no") }}) {
+	}
+	if err == nil {
+		t.Error("no error")
+	}
 }

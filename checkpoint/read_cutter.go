@@ -22,6 +22,7 @@ type cutter struct {
 // column chunks for one row group first, and then for more and more of them at once, so that the first answer need not wait
 // for the last row group.
 func (k *cutter) cutFile(p *part) (more bool, err error) {
+	defer recovered(p.name, &err)
 	f, err := p.plan(k.s)
 	if f == nil || err != nil {
 		return err == nil, err
@@ -100,6 +101,7 @@ func (k *cutter) pass(g *groupPlan, from, to int64) (more bool, err error) {
 		if err = k.leftGroup.locate(); err != nil {
 			return false, err
 		}
+		k.leftGroup.shareMap(k.ctx)
 	}
 	known := g.adds >= 0 && to-from == g.rows || g.adds == g.rows
 	if known && k.s.Seen == nil && len(k.left.Layout.Demands) == 0 {

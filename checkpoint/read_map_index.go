@@ -2,7 +2,7 @@ package checkpoint
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/internal/ahead"
 	"github.com/deltaskip/deltaskip/internal/leaf"
@@ -14,9 +14,7 @@ const mapStep = 256
 // A mapIndex lets readers start in the middle of the map partitionValues, which has no fixed number of entries per row. The
 // file's page index isn't used for that, because a wrong one would give adds the partitions of others.
 type mapIndex struct {
-	once  sync.Once
-	marks []int64 // the first entry of every mapStep-th row
-	err   error
+	marks atomic.Pointer[[]int64] // the first entry of every mapStep-th row; nil until needed
 }
 
 // mapEntry returns the first entry of a row of the map. The row is a multiple of mapStep.
@@ -25,19 +23,20 @@ func (r *pieceReader) mapEntry(row int64) (int64, error) {
 	if row == 0 || keys.Entries == r.g.rows {
 		return row, nil
 	}
-	x.once.Do(func() {
+	if x.marks.Load() == nil { // no lock: its holder could be waiting for the memory of this piece
 		column := r.part.Column(keys, r.c.o.Allocator)
 		defer column.Close()
-		x.marks, x.err = markRows(column, keys.Entries)
-	})
-	err := x.err
-	if err == nil && row/mapStep >= int64(len(x.marks)) {
-		err = corrupt("it ends before other columns do")
+		marks, err := markRows(column, keys.Entries)
+		if err != nil {
+			return 0, r.part.fail(r.g.group, r.g.key, err)
+		}
+		x.marks.Store(&marks)
 	}
-	if err != nil {
-		return 0, r.part.fail(r.g.group, r.g.key, err)
+	marks := *x.marks.Load()
+	if row/mapStep >= int64(len(marks)) {
+		return 0, r.part.fail(r.g.group, r.g.key, corrupt("it ends before other columns do"))
 	}
-	return x.marks[row/mapStep], nil
+	return marks[row/mapStep], nil
 }
 
 // markRows returns the marks of a [mapIndex].

@@ -124,8 +124,10 @@ func (p *part) pruneRegions(s *Scan, regions []region) ([]uint64, error) {
 		if err != nil {
 			return nil, p.fail(-1, nil, err)
 		}
-		words := s.Prune(b)
-		b.Release()
+		words := func() []uint64 {
+			defer b.Release()
+			return s.Prune(b)
+		}()
 		if words == nil {
 			return nil, nil
 		}
