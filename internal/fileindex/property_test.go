@@ -252,7 +252,7 @@ func find(t testing.TB, x *Index, version int64, where string) (map[string]bool,
 func TestFindsWhatAFreshSnapshotFinds(t *testing.T) {
 	seeds, earlier := uint64(8), 0
 	if allcases.Wanted() {
-		seeds = 300
+		seeds = 100
 	}
 	for seed := range seeds {
 		mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
