@@ -31,16 +31,17 @@ func rounded(n int) int {
 }
 
 func (s *spare) Allocate(size int) []byte {
+	whole := rounded(size)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, b := range slices.Backward(s.free) {
-		if len(b) == rounded(size) {
+		if len(b) == whole {
 			s.free = slices.Delete(s.free, i, i+1)
 			s.bytes -= len(b)
 			return b[:size]
 		}
 	}
-	return s.Allocator.Allocate(rounded(size))[:size]
+	return s.Allocator.Allocate(whole)[:size]
 }
 
 func (s *spare) Reallocate(size int, b []byte) []byte {

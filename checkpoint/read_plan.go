@@ -259,7 +259,7 @@ func (g *groupPlan) locate() error {
 func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 	end := from + min(rows, max(firstPiece, pieceBytes/g.rowBytes))
 	if g.part.far == nil && g.readsMap() { // finding a row takes up to a page of the map
-		end = max(end, from+min(rows, 8*(end-from)))
+		end = from + min(rows, 8*(end-from))
 	}
 	if g.largest == nil {
 		return end

@@ -175,7 +175,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 
 // deliver passes the batches of a chunk to the caller, and releases them.
 func (s *Scan) deliver(c chunk, yield func(*colstats.Batch, error) bool) (more bool, err error) {
-	defer func() { c.release() }() // those that are left
+	defer func() { c.release() }() // the remaining batches, after a stop or a panic
 	for more = true; more && len(c.batches) > 0; c.batches = c.batches[1:] {
 		b := c.batches[0]
 		if c.left {
