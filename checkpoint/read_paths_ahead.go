@@ -26,8 +26,11 @@ func withPaths(ctx context.Context, chunks iter.Seq2[chunk, error]) iter.Seq2[ch
 		return func(yield func(weighed, error) bool) {
 			for c, err := range chunks {
 				w := weighed{c, min(c.bytes(), pathsBytes)}
-				if memory.Acquire(ctx, w.bytes) != nil || !yield(w, err) {
+				if memory.Acquire(ctx, w.bytes) != nil {
 					c.release()
+					return
+				}
+				if !yield(w, err) {
 					return
 				}
 			}

@@ -288,7 +288,10 @@ func (s *Snapshot) Batches(ctx context.Context, layout *colstats.Layout, o Batch
 				}
 			}
 		}
-		read := func(_ context.Context, c *chunk) (*colstats.Batch, error) {
+		read := func(ctx context.Context, c *chunk) (*colstats.Batch, error) {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
 			return s.batch(layout, o.Stats, c)
 		}
 		for b, err := range ordered.Map(ctx, s.log.o.Workers, s.live(s.replay.adds), read, (*colstats.Batch).Release) {

@@ -210,9 +210,8 @@ func each[T any](
 			if failure = err; err != nil {
 				return
 			}
-			b.Retain()
+			b.Retain() // until work has run
 			if more = yield(b, nil); !more {
-				b.Release()
 				return
 			}
 		}

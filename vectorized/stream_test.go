@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/ordered"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -292,5 +293,37 @@ func TestBatchesOnALockedThread(t *testing.T) {
 	_, stats, err := p.First(t.Context(), source(arrowtest.Allocator(t), p, make([]logFile, 50), 10, nil))
 	if err != nil || stats.Considered != 50 {
 		t.Errorf("%+v, %v", stats, err)
+	}
+}
+
+// A caller's batches must outlive a search, wherever it stops.
+func TestStoppingLeavesTheBatchesToTheCaller(t *testing.T) {
+	files := []logFile{{1, 0}, {1, 100}, {1, 200}, {1, 300}, {1, 400}, {1, 500}, {1, 600}}
+	for _, workers := range []int{1, 3} {
+		for i, file := range files {
+			mem := arrowtest.Allocator(t)
+			p := mustCompile(t, Options{Workers: workers}, fmt.Sprintf("l = %d", file.lo))
+			var batches []*colstats.Batch
+			for b := range source(mem, p, files, 1, nil) {
+				b.Retain()
+				defer b.Release()
+				batches = append(batches, b)
+			}
+			held := mem.CurrentAlloc()
+			hit, _, err := p.FirstOf(t.Context(), batches)
+			if err != nil || hit == nil || hit.Index != int64(i) || mem.CurrentAlloc() != held {
+				t.Fatalf("first in batch %d: %+v, %v, and %d of %d bytes are left", i, hit, err, mem.CurrentAlloc(), held)
+			}
+			stop := errors.New("stop")
+			_, err = p.Scan(t.Context(), ordered.Items(batches)(t.Context()), func(_ *colstats.Batch, base int64, _ Result) error {
+				if base == int64(i) {
+					return stop
+				}
+				return nil
+			})
+			if err != stop || mem.CurrentAlloc() != held {
+				t.Fatalf("scan up to batch %d: %v, and %d of %d bytes are left", i, err, mem.CurrentAlloc(), held)
+			}
+		}
 	}
 }

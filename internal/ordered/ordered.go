@@ -8,7 +8,7 @@ import (
 
 // Map calls f for every item of source, in up to workers goroutines. source runs in its own goroutine. The context of
 // source and f is canceled when the loop over the results ends. If the loop ends early, Map passes the remaining
-// results to drop, which may be nil.
+// results to drop, which may be nil. f may get a context that is already canceled, and should then return soon.
 //
 // errgroup.Group would not do: it returns the error that occurs first, and this needs the first in the order of source,
 // after all results before it. Which error a caller sees must not depend on scheduling.
@@ -30,11 +30,7 @@ func Map[In, Out any](
 			defer close(crew.tasks)
 			for in, err := range source(ctx) {
 				r := make(chan result, 1)
-				select {
-				case window <- r:
-				case <-ctx.Done():
-					return
-				}
+				window <- r // is emptied even if the loop over the results ends early
 				if err != nil {
 					r <- result{err: err}
 					return
@@ -43,6 +39,9 @@ func Map[In, Out any](
 					out, err := f(ctx, in)
 					r <- result{out, err}
 				})
+				if ctx.Err() != nil {
+					return
+				}
 			}
 		})
 		defer func() {

@@ -114,3 +114,37 @@ func TestACancelledContextIsAnError(t *testing.T) {
 		t.Errorf("%d results, %v", n, last)
 	}
 }
+
+// Invariant 4.
+func TestEveryItemOfTheSourceIsProcessedOnce(t *testing.T) {
+	for _, alone := range []bool{false, true} {
+		process := Map[int, int]
+		if alone {
+			process = FirstAlone[int, int]
+		}
+		for last := range 20 {
+			var given, made, dropped atomic.Int64
+			source := func(context.Context) iter.Seq2[int, error] {
+				return func(yield func(int, error) bool) {
+					for yield(int(given.Add(1)-1), nil) {
+					}
+				}
+			}
+			f := func(_ context.Context, i int) (int, error) {
+				made.Add(1)
+				return i, nil
+			}
+			for i := range process(t.Context(), 1+last%3, source, f, func(int) { dropped.Add(1) }) {
+				if i == last {
+					break
+				}
+			}
+			if given.Load() != made.Load() || made.Load() != dropped.Load()+int64(last+1) {
+				t.Errorf("alone %t, %d used: given %d, made %d, dropped %d", alone, last+1, given.Load(), made.Load(), dropped.Load())
+			}
+			if alone && last == 0 && given.Load() != 1 {
+				t.Errorf("the first result took %d items", given.Load())
+			}
+		}
+	}
+}
