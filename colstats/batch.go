@@ -183,11 +183,19 @@ func (b *Batch) Bytes() (n int64) {
 }
 
 // Retain adds a reference.
-func (b *Batch) Retain() { b.refs.Add(1) }
+func (b *Batch) Retain() {
+	if refs := b.refs.Add(1); asserting && refs <= 1 {
+		panic("colstats: a batch was retained after its last release")
+	}
+}
 
 // Release drops a reference. The last one also releases the reader of paths on demand.
 func (b *Batch) Release() {
-	if b.refs.Add(-1) != 0 {
+	refs := b.refs.Add(-1)
+	if asserting && refs < 0 {
+		panic("colstats: a batch was released too often")
+	}
+	if refs != 0 {
 		return
 	}
 	if b.record != nil {

@@ -164,8 +164,6 @@ func TestCommitWith(t *testing.T) {
 				if !array.RecordEqual(now, then) {
 					t.Errorf("%v, and later %v", now, then)
 				}
-				now.Release()
-				then.Release()
 			}
 		})
 	}

@@ -1,0 +1,5 @@
+//go:build !assert
+
+package colstats
+
+const asserting = false
