@@ -2,9 +2,13 @@ package ordered
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"sync"
 )
+
+// errExited keeps a source that calls runtime.Goexit from looking complete.
+var errExited = errors.New("the source ended its goroutine before its last item")
 
 // Map calls f for every item of source, in up to workers goroutines. source runs in its own goroutine. The context of
 // source and f is canceled when the loop over the results ends. If the loop ends early, Map passes the remaining
@@ -24,25 +28,36 @@ func Map[In, Out any](
 		ctx, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
 		window := make(chan chan result, workers) // results in order; the capacity limits the items in progress
+		next := func() chan<- result {
+			r := make(chan result, 1)
+			window <- r // the window is emptied even if the loop over the results ends early
+			return r
+		}
 		running.Go(func() {
 			defer close(window)
 			crew := crew{running: &running, vacant: workers, tasks: make(chan func())}
 			defer close(crew.tasks)
+			returned := false
+			defer func() {
+				if !returned {
+					next() <- result{err: errExited}
+				}
+			}()
 			for in, err := range source(ctx) {
-				r := make(chan result, 1)
-				window <- r // is emptied even if the loop over the results ends early
+				r := next()
 				if err != nil {
 					r <- result{err: err}
-					return
+					break
 				}
 				crew.do(func() {
 					out, err := f(ctx, in)
 					r <- result{out, err}
 				})
 				if ctx.Err() != nil {
-					return
+					break
 				}
 			}
+			returned = true
 		})
 		defer func() {
 			cancel()

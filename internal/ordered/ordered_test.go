@@ -148,3 +148,15 @@ func TestEveryItemOfTheSourceIsProcessedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestASourceThatExitsIsAnError(t *testing.T) {
+	source := func(context.Context) iter.Seq2[int, error] {
+		return func(func(int, error) bool) { runtime.Goexit() }
+	}
+	var last error
+	for _, last = range Map(t.Context(), 2, source, func(_ context.Context, i int) (int, error) { return i, nil }, nil) {
+	}
+	if last != errExited {
+		t.Errorf("got %v", last)
+	}
+}
