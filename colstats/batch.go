@@ -42,12 +42,13 @@ func (b *Batch) Layout() *Layout { return b.layout }
 func (b *Batch) Facts(i int) *Facts { return &b.facts[i] }
 
 // Path returns the path of the add in the given row as the log spells it, percent-encoded. It returns "" if the reader left
-// paths out. The string is valid until the batch is released. Only a reader that reads paths on demand (Raw.LatePaths) can
+// paths out. The caller may keep the string. Only a reader that reads paths on demand (Raw.LatePaths) can
 // cause an error: the file is in the batch, but its name could not be read.
 func (b *Batch) Path(row int) (string, error) {
 	switch {
 	case b.late != nil:
-		return b.late.Path(row)
+		path, err := b.late.Path(row)
+		return strings.Clone(path), err
 	case b.paths != nil && b.paths.IsValid(row):
 		return strings.Clone(textAt(b.paths, row)), nil // readers reuse the memory of paths
 	}

@@ -2,7 +2,9 @@ package colstats
 
 import (
 	"bytes"
+	"iter"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -17,6 +19,19 @@ func setBit(b []uint64, i int) { b[i/64] |= 1 << (i % 64) }
 
 // IsSet returns bit i of a bitmap such as those of [Facts]. Bits past the end of the bitmap are not set.
 func IsSet(b []uint64, i int) bool { return wordOf(b, i/64)>>(i%64)&1 != 0 }
+
+// EachSet yields the positions of the bits that are set in a bitmap, in ascending order.
+func EachSet(b []uint64) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for w, word := range b {
+			for ; word != 0; word &= word - 1 {
+				if !yield(64*w + bits.TrailingZeros64(word)) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // wordOf returns a word of a bitmap, or zero past its end.
 func wordOf(b []uint64, w int) uint64 {

@@ -120,7 +120,7 @@ func (c *Checker) liveIn(ctx context.Context, s *deltalog.Snapshot, wanted map[d
 				return nil, err
 			}
 			if file := dataFileOf(path); wanted[file] && !found.has(path) { // a file occurs once for each deletion vector
-				found[dataFile(strings.Clone(string(file)))] = append(found[file], strings.Clone(path))
+				found[file] = append(found[file], path)
 			}
 		}
 	}

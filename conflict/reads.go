@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -239,7 +238,7 @@ func (w *winner) survivors(ctx context.Context, q *question, o colstats.Options,
 				if err != nil {
 					return err
 				}
-				kept = append(kept, survivor{base + int64(i), strings.Clone(path), s})
+				kept = append(kept, survivor{base + int64(i), path, s})
 			case colstats.IsSet(r.Partition, i):
 				s.SkippedByStats++
 			default:

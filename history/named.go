@@ -59,7 +59,7 @@ func newNamedReads(ctx context.Context, reads []conflict.Read, read *deltalog.Sn
 			if err != nil {
 				return err
 			}
-			n.files = append(n.files, conflict.ReadFile{Path: strings.Clone(path)})
+			n.files = append(n.files, conflict.ReadFile{Path: path})
 		}
 		return nil
 	})

@@ -7,7 +7,6 @@ import (
 	"math/bits"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -119,7 +118,7 @@ func (p *Program) first(b *colstats.Batch, zones uint64) (f firstOf, err error) 
 			if err != nil {
 				return f, fmt.Errorf("vectorized: the path of file %d of a batch: %w", file, err)
 			}
-			f.hit = &Hit{Index: int64(file), Path: strings.Clone(path), Read: r.firstRead(file)}
+			f.hit = &Hit{Index: int64(file), Path: path, Read: r.firstRead(file)}
 			return f, nil
 		}
 		f.stats.Add(count(r.hi-r.lo, partition[:len(files)], may[:len(files)]))

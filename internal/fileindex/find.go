@@ -3,8 +3,6 @@ package fileindex
 import (
 	"context"
 	"fmt"
-	"iter"
-	"math/bits"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -74,7 +72,7 @@ func Scan(ctx context.Context, s *deltalog.Snapshot, where []predicate.Expr, env
 	stats := colstats.Options{Allocator: o.Allocator, Zone: o.Zone, Lines: true}
 	batches := s.Batches(ctx, program.Layout(), deltalog.BatchOptions{Stats: stats, Prune: program.Prune()})
 	_, err = program.Scan(ctx, batches, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
-		rows := slices.Collect(rowsOf(r.May))
+		rows := slices.Collect(colstats.EachSet(r.May))
 		if len(rows) == 0 {
 			return nil
 		}
@@ -171,7 +169,7 @@ func (x *Index) evaluate(ctx context.Context, version int64, program *vectorized
 // add adds the selected files of a batch of the checkpoint.
 func (f *found) add(b *colstats.Batch, base int64, r vectorized.Result) error {
 	s := &selection{batch: b, base: base}
-	for row := range rowsOf(r.May) {
+	for row := range colstats.EachSet(r.May) {
 		s.rows, s.all = append(s.rows, row), append(s.all, r.Verdict(row) == vectorized.All)
 	}
 	if len(s.rows) > 0 {
@@ -189,25 +187,12 @@ func (f *found) addSegment(program *vectorized.Program, s *segment, scratch *vec
 	if err != nil {
 		return err
 	}
-	for row := range rowsOf(r.May) {
+	for row := range colstats.EachSet(r.May) {
 		if file := s.files[row]; file.at(f.version) {
 			f.recent = append(f.recent, match{file.line, r.Verdict(row) == vectorized.All})
 		}
 	}
 	return nil
-}
-
-// rowsOf yields the bits that are set.
-func rowsOf(bitmap []uint64) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for i, word := range bitmap {
-			for ; word != 0; word &= word - 1 {
-				if !yield(64*i + bits.TrailingZeros64(word)) {
-					return
-				}
-			}
-		}
-	}
 }
 
 func (f *found) release() {

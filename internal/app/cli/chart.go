@@ -210,7 +210,7 @@ func (c *charting) read(ctx context.Context, every int) error {
 			if err != nil {
 				return err
 			}
-			f := chartedFile{path: strings.Clone(path)}
+			f := chartedFile{path: path}
 			for i, column := range c.columns {
 				f.ranges = append(f.ranges, rangeAt(b.Facts(i), column, row))
 			}

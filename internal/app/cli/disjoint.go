@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -238,7 +237,7 @@ func meet(met map[[2]int]*meeting, pair [2]int, a, b []uint64, batch *colstats.B
 			if err != nil {
 				return err
 			}
-			m = &meeting{A: pair[0], B: pair[1], First: strings.Clone(path)}
+			m = &meeting{A: pair[0], B: pair[1], First: path}
 			met[pair] = m
 		}
 		m.Files += int64(bits.OnesCount64(both))

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math/bits"
 	"slices"
 	"strings"
 
@@ -177,11 +176,9 @@ func kept(s vectorized.Stats) int64 { return s.Considered - s.SkippedByPartition
 
 // eachBit calls fn with the position of every set bit, in order, until it fails.
 func eachBit(words []uint64, fn func(i int) error) error {
-	for w, word := range words {
-		for ; word != 0; word &= word - 1 {
-			if err := fn(w*64 + bits.TrailingZeros64(word)); err != nil {
-				return err
-			}
+	for i := range colstats.EachSet(words) {
+		if err := fn(i); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -192,7 +189,7 @@ func (s *search) candidates(ctx context.Context) ([]string, vectorized.Stats, er
 	paths := []string{}
 	stats, err := s.each(ctx, func(b *colstats.Batch, row int, _ vectorized.Verdict) error {
 		path, err := b.Path(row)
-		paths = append(paths, strings.Clone(path))
+		paths = append(paths, path)
 		return err
 	})
 	slices.Sort(paths)
@@ -301,7 +298,6 @@ func (s *search) verdicts(ctx context.Context, out *filesJSON) (vectorized.Stats
 				return err
 			}
 			v := r.Verdict(row)
-			path = strings.Clone(path)
 			out.Verdicts[path] = v.String()
 			if v != vectorized.None {
 				out.Candidates = append(out.Candidates, path)

@@ -64,7 +64,7 @@ func selectAmong(ctx context.Context, removed map[string]bool, read *deltalog.Sn
 		return eachBit(r.May, func(row int) error {
 			file, err := b.Path(row)
 			if err == nil && removed[fileName(file)] {
-				s.files = append(s.files, conflict.ReadFile{Path: strings.Clone(file)})
+				s.files = append(s.files, conflict.ReadFile{Path: file})
 			}
 			return err
 		})
