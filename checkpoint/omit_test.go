@@ -94,12 +94,35 @@ func TestOtherPartitionsNeedNoDownload(t *testing.T) {
 	})
 }
 
+// Prune is asked about row groups, partition values and paths. Wherever it panics, no batch is left behind.
 func TestAPanicOfPruneIsAnError(t *testing.T) {
-	c, table, _ := written(t, arrowtest.Allocator(t), testAdds(rand.New(rand.NewPCG(5, 6)), 10), checkpoint.WriteOptions{})
-	var err error
-	for _, err = range c.Batches(t.Context(), checkpoint.Scan{Layout: layoutOfTable(table), Prune: func(*colstats.Batch) []uint64 { panic("no") }}) {
-	}
-	if err == nil {
-		t.Error("no error")
+	for _, o := range []checkpoint.WriteOptions{{}, {Stats: checkpoint.StatsAsJSON}} {
+		_, table, near := written(t, arrowtest.Allocator(t), testAdds(rand.New(rand.NewPCG(5, 6)), 100), o)
+		distant := storetest.Faulty(near, func(storetest.Call) storetest.Fault { return nil })
+		c, err := checkpoint.Open(t.Context(), distant, topLevels(t, near), checkpoint.Options{Allocator: arrowtest.Allocator(t)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		scan := func(panicAt int) (calls int, err error) {
+			prune := func(*colstats.Batch) []uint64 {
+				if calls++; calls == panicAt {
+					panic("no")
+				}
+				return nil
+			}
+			for _, err = range c.Batches(t.Context(), checkpoint.Scan{Layout: layoutOfTable(table), Prune: prune, Paths: true}) {
+			}
+			return calls, err
+		}
+		calls, err := scan(0)
+		if calls < 2 || err != nil {
+			t.Fatalf("%d calls, %v", calls, err)
+		}
+		for call := range calls {
+			if _, err := scan(call + 1); err == nil {
+				t.Errorf("no error after a panic in call %d", call+1)
+			}
+		}
 	}
 }

@@ -21,10 +21,8 @@ func (b *batchReader) lateRows() lateRows {
 	l := lateRows{from: b.row}
 	if b.kept < b.rows {
 		l.rows = make([]int32, 0, b.kept)
-		for i := range b.rows {
-			if colstats.IsSet(b.keep, i) {
-				l.rows = append(l.rows, int32(i))
-			}
+		for i := range colstats.EachSet(b.keep) {
+			l.rows = append(l.rows, int32(i))
 		}
 	}
 	return l

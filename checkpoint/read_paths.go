@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -37,7 +38,7 @@ type pathRun struct {
 
 // latePaths returns the reader of the kept rows' paths.
 func (b *batchReader) latePaths() *latePaths {
-	l := &latePaths{g: b.g, o: &b.c.o, at: b.lateRows(), n: int64(b.rows)}
+	l := &latePaths{g: b.g, o: &b.c.o, at: b.at, n: int64(b.rows)}
 	if far := b.g.part.far; far != nil {
 		l.pages = ahead.NewPartial(far)
 	}
@@ -60,7 +61,7 @@ func (l *latePaths) Path(i int) (string, error) {
 	if err := action.CheckInside(name); err != nil {
 		return "", l.g.part.fail(l.g.group, l.g.path, err)
 	}
-	return string(name), nil
+	return unsafe.String(unsafe.SliceData(name), len(name)), nil
 }
 
 // run returns the run that contains a row, and reads it if necessary.
@@ -130,6 +131,7 @@ func (l *latePaths) read(row, n int64, locate bool) (arrow.Array, error) {
 	return paths, err
 }
 
+// Release frees what was read. l stays usable, because [batchReader.newBatch] may give it to two batches.
 func (l *latePaths) Release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

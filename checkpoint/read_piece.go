@@ -52,6 +52,11 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 		}
 	}
 	got.paths = r.paths
+	for i, l := range got.paths {
+		if p.scan.Paths && l.pages != nil {
+			l.want(p.scan.survivors(got.batches[i]))
+		}
+	}
 	return got, nil
 }
 
@@ -112,6 +117,7 @@ type batchReader struct {
 	arrays map[*leaf.Node]arrow.Array
 	keep   []uint64 // rows that go into the batch
 	kept   int
+	at     lateRows // of the kept rows
 }
 
 // next builds a batch from the adds in the next n rows, or in fewer. It returns nil if these rows hold none.
@@ -125,6 +131,7 @@ func (r *pieceReader) next(n int) (*colstats.Batch, error) {
 	if err := b.choose(); err != nil || b.kept == 0 {
 		return nil, err
 	}
+	b.at = b.lateRows()
 	return b.batch()
 }
 
@@ -202,13 +209,10 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		raw.LatePaths = b.latePaths()
 	}
 	if b.scan.Stats.Lines {
-		raw.LateLines = &lateLines{c: b.c, g: b.g, at: b.lateRows()}
+		raw.LateLines = &lateLines{c: b.c, g: b.g, at: b.at}
 	}
 	batch, err := b.newBatch(raw)
 	if l, late := raw.LatePaths.(*latePaths); late && err == nil {
-		if b.scan.Paths && l.pages != nil {
-			l.want(marked(b.scan.Prune(batch), batch))
-		}
 		b.paths = append(b.paths, l)
 	}
 	return batch, b.g.part.fail(b.g.group, nil, err)

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"iter"
-	"math/bits"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -103,7 +102,7 @@ func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err e
 	defer got.release()
 	defer recovered(p.group.part.name, &err)
 	for i, b := range got.batches {
-		for add := range marked(p.scan.Prune(b), b) {
+		for add := range p.scan.survivors(b) {
 			row := got.paths[i].at.row(add)
 			if len(kept) == 0 || row-kept[len(kept)-1].to >= siftGap && p.group.seekable() {
 				kept = append(kept, piece{scan: p.scan, group: p.group, from: row})
@@ -126,17 +125,16 @@ func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err e
 	return kept, nil
 }
 
-// marked yields the adds of a batch that a result of Scan.Prune keeps.
-func marked(keep []uint64, b *colstats.Batch) iter.Seq[int] {
+// survivors calls Prune, and yields the adds of a batch that it keeps.
+func (s *Scan) survivors(b *colstats.Batch) iter.Seq[int] {
+	keep := s.Prune(b)
 	if keep == nil {
 		keep = valid(nil, b.Len())
 	}
 	return func(yield func(int) bool) {
-		for w, word := range keep {
-			for ; word != 0; word &= word - 1 {
-				if i := w*64 + bits.TrailingZeros64(word); i >= b.Len() || !yield(i) {
-					return
-				}
+		for add := range colstats.EachSet(keep) {
+			if add >= b.Len() || !yield(add) {
+				return
 			}
 		}
 	}

@@ -18,7 +18,7 @@ func (b *batchReader) offerTexts(raw *colstats.Raw) {
 		b.stats = &statsTexts{cursor: cursor{node: b.g.stats}}
 		b.stats.open(b.part, b.g.chunk(b.g.stats), b.c.o)
 	}
-	s, kept := b.stats, b.lateRows()
+	s, kept := b.stats, b.at
 	raw.StatsBuffered = func(i int) bool { return kept.row(i)-s.row < int64(s.e.Len-s.i) }
 	raw.StatsText = func(i int) ([]byte, error) {
 		row := kept.row(i)
@@ -46,16 +46,17 @@ func (b *batchReader) newBatch(raw *colstats.Raw) (*colstats.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer batch.Release()
 	setBits(raw.HasStruct, raw.Len)
 	none := true
-	for add := range marked(s.Prune(batch), batch) {
+	for add := range s.survivors(batch) {
 		raw.HasStruct[add/64] &^= 1 << (add % 64)
 		none = false
 	}
 	if none {
+		batch.Retain()
 		return batch, nil
 	}
-	batch.Release() // the readers of paths and lines stay usable
 	return colstats.NewBatch(s.Layout, raw, s.Stats)
 }
 
