@@ -185,6 +185,8 @@ func (b *azureBackend) read(ctx context.Context, key string, offset, n int64, et
 	return r.Body, logstore.Entry{Name: key, Size: value(r.ContentLength), ModTime: value(r.LastModified), ETag: string(value(r.ETag))}, nil
 }
 
+func (*azureBackend) readsEarly() bool { return false } // the client may speak HTTP/2
+
 func (b *azureBackend) put(ctx context.Context, key string, data []byte, ifAbsent bool) error {
 	o := &blockblob.UploadOptions{}
 	if ifAbsent {

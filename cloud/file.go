@@ -94,15 +94,10 @@ type earlyFile struct{ *file }
 
 // public returns the file with the optional methods that suit its store.
 func (f *file) public() logstore.File {
-	b := f.objects.backend
-	if r, ok := b.(*renewing); ok {
-		b = r.backend
+	if f.objects.readsEarly() {
+		return earlyFile{f}
 	}
-	switch b.(type) {
-	case *gcsBackend, *azureBackend: // their clients may speak HTTP/2, which puts unread responses on the heap
-		return f
-	}
-	return earlyFile{f}
+	return f
 }
 
 // ReadEarly implements [logstore.EarlyReader].

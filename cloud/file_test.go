@@ -21,6 +21,8 @@ type one struct {
 	reads atomic.Int64
 }
 
+func (*one) readsEarly() bool { return true }
+
 func (o *one) stat(_ context.Context, key string) (logstore.Entry, error) {
 	return logstore.Entry{Name: key, Size: int64(len(o.data)), ETag: "e"}, nil
 }

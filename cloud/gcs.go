@@ -115,6 +115,8 @@ func (b *gcsBackend) read(ctx context.Context, key string, offset, n int64, etag
 	return r, logstore.Entry{Name: key, Size: r.Attrs.Size, ModTime: r.Attrs.LastModified, ETag: etag}, nil
 }
 
+func (*gcsBackend) readsEarly() bool { return false } // the client may speak HTTP/2
+
 func (b *gcsBackend) put(ctx context.Context, key string, data []byte, ifAbsent bool) error {
 	object := b.bucket.Object(key).Retryer(storage.WithPolicy(storage.RetryNever))
 	if ifAbsent {

@@ -147,6 +147,8 @@ func (b *hdfsBackend) read(ctx context.Context, key string, offset, n int64, eta
 	}
 }
 
+func (*hdfsBackend) readsEarly() bool { return true }
+
 func (b *hdfsBackend) put(ctx context.Context, key string, data []byte, ifAbsent bool) error {
 	temp, err := again(ctx, func() (string, error) {
 		temp := temporaryName(key) // another one for each try, because an earlier one may still be written to

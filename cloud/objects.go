@@ -28,6 +28,8 @@ type backend interface {
 	// read returns n bytes starting at offset, or fewer at the object's end. If n is negative, it returns everything
 	// from offset on. It fails if etag is set and differs from the object's ETag.
 	read(ctx context.Context, key string, offset, n int64, etag string) (io.ReadCloser, logstore.Entry, error)
+	// readsEarly reports whether unread responses wait in their connections. With HTTP/2 they are put on the heap instead.
+	readsEarly() bool
 	put(ctx context.Context, key string, data []byte, ifAbsent bool) error
 	// begin starts to write an object in parts.
 	begin(ctx context.Context, key string) (parts, error)

@@ -195,6 +195,8 @@ func (b *s3Backend) read(ctx context.Context, key string, offset, n int64, etag 
 	return o.Body, logstore.Entry{Name: key, Size: aws.ToInt64(o.ContentLength), ModTime: aws.ToTime(o.LastModified), ETag: aws.ToString(o.ETag)}, nil
 }
 
+func (*s3Backend) readsEarly() bool { return true }
+
 // put writes an object in a single request, regardless of its size, because fewer stores check the condition of a
 // multipart upload.
 func (b *s3Backend) put(ctx context.Context, key string, data []byte, ifAbsent bool) error {
