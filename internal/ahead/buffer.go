@@ -37,6 +37,10 @@ func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range) (*
 				continue
 			}
 		}
+		if e := w.share(ctx, file, r); e != nil {
+			b.shared = append(b.shared, e)
+			continue
+		}
 		b.extents = append(b.extents, &extent{Range: r})
 		total += r.Bytes
 	}
@@ -87,6 +91,7 @@ type Buffer struct {
 	window  *Window
 	file    io.ReaderAt
 	extents []*extent // in order, apart from each other
+	shared  []*extent // further ones, which belong to the window
 	weight  int64
 
 	ctx      context.Context // of the requests
@@ -99,6 +104,16 @@ type extent struct {
 	Range
 	data  []byte
 	parts []part
+}
+
+// view waits for n bytes of the extent, and returns them.
+func (e *extent) view(from, n int64) ([]byte, error) {
+	for i := from / RequestBytes; i*RequestBytes < from+n; i++ {
+		if <-e.parts[i].done; e.parts[i].err != nil {
+			return nil, e.parts[i].err
+		}
+	}
+	return e.data[from : from+n : from+n], nil
 }
 
 // A part is the result of one request.
@@ -114,17 +129,12 @@ func (p *part) finish(err error) {
 
 // View returns n bytes of the file, which stay valid until Release. It returns nil if they weren't planned.
 func (b *Buffer) View(offset int64, n int) ([]byte, error) {
-	for _, e := range b.extents {
-		from := offset - e.Offset
-		if n == 0 || from < 0 || from+int64(n) > e.Bytes {
-			continue
-		}
-		for i := from / RequestBytes; i*RequestBytes < from+int64(n); i++ {
-			if <-e.parts[i].done; e.parts[i].err != nil {
-				return nil, e.parts[i].err
+	for _, extents := range [...][]*extent{b.extents, b.shared} {
+		for _, e := range extents {
+			if n > 0 && offset >= e.Offset && offset+int64(n) <= e.end() {
+				return e.view(offset-e.Offset, int64(n))
 			}
 		}
-		return e.data[from : from+int64(n) : from+int64(n)], nil
 	}
 	if h, ok := b.file.(holder); ok {
 		return h.View(offset, n)
@@ -156,5 +166,5 @@ func (b *Buffer) Release() {
 		}
 	}
 	b.window.leave(b)
-	b.extents, b.weight = nil, 0
+	b.extents, b.shared, b.weight = nil, nil, 0
 }

@@ -28,12 +28,15 @@ type Window struct {
 	used    int64     // weight of the buffers that are admitted
 	waiting []*Buffer // for memory, oldest first
 	free    [][]byte  // memory of released buffers
+
+	shared      map[sharedKey]*extent
+	sharedTotal int64 // bytes
 }
 
 // NewWindow returns a window of the given size in bytes. The caller closes it.
 func NewWindow(ctx context.Context, size int64) *Window {
 	size = min(size, 1<<50) // so that multiples don't overflow
-	w := &Window{size: size, planned: semaphore.NewWeighted(reach * size)}
+	w := &Window{size: size, planned: semaphore.NewWeighted(reach * size), shared: map[sharedKey]*extent{}}
 	w.requests, w.streaming = semaphore.NewWeighted(Requests), semaphore.NewWeighted(Requests)
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	return w
