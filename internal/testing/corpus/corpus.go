@@ -4,21 +4,37 @@ package corpus
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 )
+
+// root is found before a test can change the working directory.
+var root, errRoot = findRoot()
+
+// findRoot returns the top of the checkout. It doesn't ask runtime.Caller, which knows no folders in a build with -trimpath.
+func findRoot() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "internal", "testing", "corpus")); err == nil {
+			return dir, nil
+		}
+	}
+	return "", errors.New("corpus: the working directory is outside the checkout")
+}
 
 // Dir returns the folder of the named corpus, ../shared/corpus/name as seen from the module's root, and skips the test
 // with a message when it isn't there.
 func Dir(t testing.TB, name string) string {
 	t.Helper()
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
-		t.Fatal("corpus: no caller information")
+	if errRoot != nil {
+		t.Fatal(errRoot)
 	}
-	dir := filepath.Join(filepath.Dir(file), "..", "..", "..", "..", "shared", "corpus", name)
+	dir := filepath.Join(root, "..", "shared", "corpus", name)
 	if _, err := os.Stat(dir); err != nil {
 		t.Skipf("SKIPPED: the corpus %q is not beside this checkout (%v)", name, err)
 	}
