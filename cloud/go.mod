@@ -13,7 +13,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.111.0
 	github.com/aws/smithy-go v1.28.1
 	github.com/cenkalti/backoff/v5 v5.0.3
-	github.com/deltaskip/deltaskip v0.0.0-20261225090315-6a73c19e8800
+	github.com/deltaskip/deltaskip v0.0.0-20261225120419-b93c3aac8176
 	github.com/fsouza/fake-gcs-server v1.56.1
 	github.com/google/uuid v1.6.0
 	github.com/johannesboyne/gofakes3 v1.2.0
