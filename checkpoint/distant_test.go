@@ -34,6 +34,9 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 			defer checkpoint.SmallPages(false)
 			c, table, store := written(t, arrowtest.Allocator(t), adds, o)
 			questions := []string{"id < 500", "s >= '02500'", "d > 200 AND p < 90", "ts IS NULL", "q < TIMESTAMP'2024-01-05 00:00:00'", "id = 12345"}
+			if testing.Short() {
+				questions = questions[1:3] // one with a partition column, one without
+			}
 			want := map[string][]string{}
 			for _, sql := range questions {
 				want[sql] = survivors(t, c, compile(t, table, sql), checkpoint.Scan{})
