@@ -1,13 +1,16 @@
 package deltaskip_test
 
 import (
+	"errors"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -62,4 +65,50 @@ func TestLastBatchOfAnyWriterIsFound(t *testing.T) {
 		t.Error("the test should begin without the batches")
 	}
 	last(opened, "source", 2)
+}
+
+// Two runs of one source cut a stream differently. A larger number alone would let their batches overlap.
+func TestBatchBeginsWhereTheLastOneEnds(t *testing.T) {
+	for _, name := range []string{"append", "upsert", "append after a refresh", "upsert after a refresh"} {
+		t.Run(name, func(t *testing.T) {
+			store := &storetest.Mem{}
+			var runs [2]*deltaskip.Table
+			for i := range runs {
+				table, err := deltaskip.Create(t.Context(), store, arrow.NewSchema([]arrow.Field{idField}, nil),
+					definition.Options{}, deltaskip.Options{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer table.Close()
+				runs[i] = table
+			}
+			for _, step := range []struct {
+				run         int
+				after, last int64
+				conflicts   bool
+			}{
+				{0, 3, 5, true}, {0, -1, 5, false}, {1, -1, 8, true}, {1, 5, 8, false}, {0, 5, 9, true},
+				{0, 9, 12, true}, {0, 8, 12, false},
+			} {
+				table, rows := runs[step.run], rowsOf(t, `[{"id": 1}]`, idField)
+				actions := []action.Action{&action.Txn{AppID: "source", Version: step.last, After: &step.after}}
+				var err error
+				if strings.HasSuffix(name, "refresh") {
+					if err := table.Refresh(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if strings.HasPrefix(name, "append") {
+					_, err = table.AppendWith(t.Context(), deltaskip.AppendOptions{Actions: actions}, rows)
+				} else {
+					o := deltaskip.UpsertOptions{Keys: []string{"id"}, Actions: actions}
+					_, err = table.UpsertWith(t.Context(), o, rows)
+				}
+				if step.conflicts != errors.Is(err, conflict.ConcurrentTransaction) || !step.conflicts && err != nil ||
+					errors.Is(err, deltaskip.ErrAlreadyCommitted) {
+					t.Fatalf("%+v: %v", step, err)
+				}
+			}
+		})
+	}
 }

@@ -168,6 +168,10 @@ type Txn struct {
 	AppID       string
 	Version     int64
 	LastUpdated *int64 // milliseconds since 1970-01-01T00:00:00Z
+	// After is a condition of the commit, and is not written to the log: the application's last Version in the table
+	// must be this one, or absent if After is negative. Otherwise the commit is a conflict. Set it if Version is a
+	// position in a stream, where two runs may cut their batches differently. nil accepts any smaller Version.
+	After *int64
 	Rest
 }
 

@@ -65,13 +65,36 @@ func (c *Committer) checkBatches(ctx context.Context, t *candidate) error {
 	}
 	batch, all := t.committedBatch(there)
 	if batch == nil {
-		return nil
+		return t.checkPredecessors(there)
 	}
 	f := t.batchCommitted(batch, c.commitOf(ctx, batch, t.txn.ReadVersion))
 	if !all {
 		f.Reason = ApplicationAdvanced
 	}
 	return f
+}
+
+// checkPredecessors looks for a batch that doesn't begin where the table's last one ends: see [action.Txn].After.
+func (t *candidate) checkPredecessors(there map[string]*action.Txn) error {
+	for _, a := range t.actions {
+		own, ok := a.(*action.Txn)
+		if !ok || own.After == nil {
+			continue
+		}
+		last := there[own.AppID]
+		if last == nil && *own.After < 0 || last != nil && last.Version == *own.After {
+			continue
+		}
+		f := &Conflict{
+			Kind: ConcurrentTransaction, Reason: ApplicationAdvanced, Table: t.table, Isolation: t.isolation, Read: -1,
+			Winner: WinnerInfo{Version: t.txn.ReadVersion}, App: own.AppID,
+		}
+		if last != nil {
+			f.AppVersion = &last.Version
+		}
+		return f
+	}
+	return nil
 }
 
 // batchCommitted returns the conflict with a table that has a batch. commit is the one that wrote it, or nil if the log

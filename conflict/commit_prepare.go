@@ -52,12 +52,10 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	}
 	c.describe(t)
 	t.ids = []string{t.info.TxnID()}
-	if !c.o.IgnoreWrittenAppIDs {
-		t.appIDs, t.batches = slices.Clone(t.appIDs), map[string]int64{}
-		for _, a := range t.actions {
-			if a, ok := a.(*action.Txn); ok {
-				t.appIDs, t.batches[a.AppID] = append(t.appIDs, a.AppID), a.Version
-			}
+	t.appIDs, t.batches = slices.Clone(t.appIDs), map[string]int64{}
+	for _, a := range t.actions {
+		if a, ok := a.(*action.Txn); ok && (!c.o.IgnoreWrittenAppIDs || a.After != nil) {
+			t.appIDs, t.batches[a.AppID] = append(t.appIDs, a.AppID), a.Version
 		}
 	}
 	if err := t.number(); err != nil {
