@@ -22,6 +22,7 @@ var mayImport = map[string][]string{
 	"schema":             {},
 	"predicate":          {"schema"},
 	"interop":            {"schema", "predicate"},
+	"records":            {"schema"},
 	"colstats":           {"schema"},
 	"vectorized":         {"schema", "predicate", "colstats"},
 	"deletionvector":     {"action"},

@@ -1,0 +1,291 @@
+package records
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/jsonscan"
+)
+
+// JSONOptions control how JSON lines and texts become rows. The zero value works.
+type JSONOptions struct {
+	// AddColumns makes a nullable column or field of each key that the schema lacks. Its values decide its type. So a
+	// batch may have more columns than the one before it. Without this option or the next, such a key is an error.
+	AddColumns bool
+	// IgnoreUnknown drops the values of keys that the schema lacks.
+	IgnoreUnknown bool
+
+	// Zone is the time zone of times without an offset in timestamp columns. With nil, such a time is an error.
+	Zone *time.Location
+	// EpochUnit is the unit of numbers in timestamp columns, which count from 1970: time.Second, Millisecond,
+	// Microsecond or Nanosecond. With 0, such a number is an error.
+	EpochUnit time.Duration
+	// TruncateTimes drops digits below a microsecond, which Delta doesn't store. Otherwise they are an error.
+	TruncateTimes bool
+
+	MaxLineBytes int // longer lines are errors; 0 means 16 MiB, and the most is 256 MiB
+	MaxColumns   int // how many columns and fields AddColumns may add; 0 means 4,096
+
+	// BatchRows is the most rows in a batch of [ReadJSON]; 0 means 65,536. A batch also ends at about 32 MiB.
+	BatchRows int
+	// OnBadLine gets each line that [ReadJSON] refuses. If it returns nil, the line is skipped. Otherwise its error
+	// ends the stream. With a nil function, the first bad line ends the stream.
+	OnBadLine func(*LineError) error
+
+	Allocator memory.Allocator // makes the buffers of batches; nil means memory.DefaultAllocator
+}
+
+const (
+	batchRows    = 1 << 16
+	batchBytes   = 32 << 20
+	maxLineBytes = 256 << 20
+	// maxInputBytes is the most text in a batch. Arrow's offsets have 32 bits, and a variant can be larger than its
+	// text.
+	maxInputBytes = 384 << 20
+)
+
+// checked returns the options with their defaults.
+func (o JSONOptions) checked() (JSONOptions, error) {
+	_, isUnit := epochScales[o.EpochUnit]
+	switch {
+	case o.AddColumns && o.IgnoreUnknown:
+		return o, errors.New("records: IgnoreUnknown needs a schema, and excludes AddColumns")
+	case o.EpochUnit != 0 && !isUnit:
+		return o, fmt.Errorf("records: EpochUnit is %s: use 1s, 1ms, 1µs or 1ns", o.EpochUnit)
+	case o.MaxLineBytes < 0 || o.MaxColumns < 0 || o.BatchRows < 0:
+		return o, errors.New("records: MaxLineBytes, MaxColumns and BatchRows can't be negative")
+	case o.MaxLineBytes > maxLineBytes:
+		return o, fmt.Errorf("records: MaxLineBytes is %d, and the most is %d", o.MaxLineBytes, maxLineBytes)
+	}
+	o.MaxLineBytes, o.MaxColumns = cmp.Or(o.MaxLineBytes, 16<<20), cmp.Or(o.MaxColumns, 4096)
+	o.BatchRows = cmp.Or(o.BatchRows, batchRows)
+	return o, nil
+}
+
+// A LineError says why a line is refused.
+type LineError struct {
+	Line   int64  // from 1; blank lines count
+	Column string // path with dots; empty if the error is about the whole line
+	Reason string
+	Text   []byte // a copy of the line; only its start if it exceeds MaxLineBytes
+
+	syntax bool
+}
+
+func (e *LineError) Error() string {
+	switch {
+	case e.syntax:
+		return fmt.Sprintf("line %d is %s", e.Line, e.Reason)
+	case e.Column == "":
+		return fmt.Sprintf("line %d: %s", e.Line, e.Reason)
+	}
+	return fmt.Sprintf("line %d, column %s: %s", e.Line, e.Column, e.Reason)
+}
+
+// ErrFull means that a row needs a new batch: call NewBatch, and add the row again. A batch is full after 384 MiB of
+// text. Also, either all or none of its lines have a column that the table can compute: see [JSONBuilder].
+var ErrFull = errors.New("records: the row needs a new batch")
+
+// A JSONBuilder collects JSON objects as rows. It is not safe for concurrent use, and needs no Release.
+//
+// A column that a line lacks is NULL. If the column is generated or has a default, the batch lacks it too, so that the
+// table computes its values.
+type JSONBuilder struct {
+	parser
+	lines int64
+	input int // bytes of text since the last batch
+}
+
+// NewJSONBuilder returns a builder for rows with the columns of s. A nil schema implies AddColumns. Batches have the
+// Arrow types in which a table stores the columns, such as microseconds for all timestamps.
+func NewJSONBuilder(s *arrow.Schema, o JSONOptions) (*JSONBuilder, error) {
+	o.AddColumns = o.AddColumns || s == nil
+	o, err := o.checked()
+	if err != nil {
+		return nil, err
+	}
+	fields, err := fieldsOf(s)
+	if err != nil {
+		return nil, err
+	}
+	b := &JSONBuilder{parser: parser{o: o, root: newRoot(fields)}}
+	for _, c := range b.root.children {
+		if m := c.field.Metadata; m.FindKey("delta.generationExpression") >= 0 || m.FindKey("CURRENT_DEFAULT") >= 0 {
+			b.computed = append(b.computed, computedColumn{column: c})
+		}
+	}
+	return b, nil
+}
+
+var byteOrderMark = []byte("\ufeff")
+
+// Add adds one JSON object as a row. A byte order mark may precede it. A blank line adds no row. The error is
+// [ErrFull], or a [*LineError] whose Line counts the calls of Add. After an error the builder is as it was before.
+func (b *JSONBuilder) Add(line []byte) error {
+	return b.addRow(len(line), line, func() *fault {
+		s := bytes.TrimPrefix(line, byteOrderMark)
+		switch i := jsonscan.Space(s, 0); {
+		case i == len(s):
+			return nil
+		case s[i] == '[':
+			return notJSON("it begins an array; write one object on each line")
+		case s[i] != '{':
+			return syntaxFault(s, i)
+		}
+		return b.document(b.root, s)
+	})
+}
+
+// addRow calls add, and takes back all that add did if it fails.
+func (b *JSONBuilder) addRow(size int, line []byte, add func() *fault) error {
+	var f *fault
+	rows := b.root.n
+	switch b.undo = b.undo[:0]; {
+	case size > b.o.MaxLineBytes:
+		f = faultf("the line is longer than the limit MaxLineBytes of %d bytes", b.o.MaxLineBytes)
+	case b.input+size > maxInputBytes:
+		return ErrFull
+	default:
+		f = add()
+	}
+	if f == nil {
+		if b.lines++; b.root.n > rows {
+			b.input += size
+		}
+		return nil
+	}
+	b.root.truncate(rows)
+	for _, undo := range slices.Backward(b.undo) {
+		undo()
+	}
+	if f == needsNewBatch {
+		return ErrFull
+	}
+	b.lines++
+	e := &LineError{Line: b.lines, Column: f.column, Reason: f.reason, syntax: f.syntax && line != nil}
+	if e.Text = bytes.Clone(line[:min(len(line), b.o.MaxLineBytes)]); e.syntax {
+		e.Column = ""
+	}
+	return e
+}
+
+// Len returns the number of rows since the last batch.
+func (b *JSONBuilder) Len() int { return b.root.n }
+
+// Size returns about how many bytes these rows take. Its time grows with the number of columns.
+func (b *JSONBuilder) Size() int { return b.root.size() }
+
+// Schema returns the columns that the builder has so far. Like NewBatch, it makes the types of new columns final.
+func (b *JSONBuilder) Schema() *arrow.Schema {
+	b.settle()
+	return arrow.NewSchema(arrowFields(b.root.typed()), nil)
+}
+
+// NewBatch returns the rows since the last batch. The caller releases the result.
+func (b *JSONBuilder) NewBatch() arrow.RecordBatch {
+	b.settle()
+	columns := b.root.typed()
+	for _, c := range b.computed {
+		if c.absent && b.root.n > 0 {
+			columns = slices.DeleteFunc(columns, func(other *column) bool { return other == c.column })
+		}
+	}
+	defer b.reset()
+	return newBatch(columns, b.root.n, b.o.Allocator)
+}
+
+func (b *JSONBuilder) reset() {
+	b.root.truncate(0)
+	b.input = 0
+}
+
+// ReadJSON reads JSON lines: one object on each line, in UTF-8. [JSONBuilder] has the rules, and a nil schema is
+// inferred. A batch is valid until the next iteration. Iteration stops at the first error, which is a [*LineError] for
+// a bad line. Input without rows gives no batch.
+func ReadJSON(r io.Reader, s *arrow.Schema, o JSONOptions) iter.Seq2[arrow.RecordBatch, error] {
+	return func(yield func(arrow.RecordBatch, error) bool) {
+		b, err := NewJSONBuilder(s, o)
+		if err == nil {
+			err = b.read(r, func() bool {
+				batch := b.NewBatch()
+				defer batch.Release()
+				return yield(batch, nil)
+			})
+		}
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// InferJSON reads all lines, and returns the columns of known, which may be nil, and those that AddColumns would add.
+// [ReadJSON] decides a type by the first batch that has the column. InferJSON decides it by all lines.
+func InferJSON(r io.Reader, known *arrow.Schema, o JSONOptions) (*arrow.Schema, error) {
+	o.AddColumns = true
+	b, err := NewJSONBuilder(known, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.read(r, func() bool { b.reset(); return true }); err != nil {
+		return nil, err
+	}
+	return b.Schema(), nil
+}
+
+// read adds all lines. It calls flush to empty the builder, and stops if flush returns false.
+func (b *JSONBuilder) read(from io.Reader, flush func() bool) error {
+	r := bufio.NewReaderSize(from, 64<<10)
+	var long []byte // a line that is longer than the buffer
+	for end := false; !end; {
+		line, err := r.ReadSlice('\n')
+		if b.lines == 0 && isUTF16(line) { // no line would be right, so OnBadLine is not asked
+			return &LineError{Line: 1, Reason: "the input is in UTF-16 or UTF-32: convert it to UTF-8"}
+		}
+		if err == bufio.ErrBufferFull {
+			long = append(long[:0], line...)
+			for err == bufio.ErrBufferFull && (len(long) <= b.o.MaxLineBytes+1 || b.o.OnBadLine != nil) {
+				if line, err = r.ReadSlice('\n'); len(long) <= b.o.MaxLineBytes+1 {
+					long = append(long, line...)
+				}
+			}
+			line = long
+		}
+		if end = err == io.EOF; err != nil && !end && err != bufio.ErrBufferFull {
+			return fmt.Errorf("records: reading line %d: %w", b.lines+1, err)
+		}
+		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
+		if err = b.Add(line); err == ErrFull {
+			if !flush() {
+				return nil
+			}
+			err = b.Add(line)
+		}
+		if bad, ok := err.(*LineError); ok && b.o.OnBadLine != nil {
+			err = b.o.OnBadLine(bad)
+		}
+		if err != nil {
+			return err
+		}
+		full := b.Len() >= b.o.BatchRows || b.input >= batchBytes || b.Len()%64 == 0 && b.Size() >= batchBytes
+		if (full || end) && b.Len() > 0 && !flush() {
+			return nil
+		}
+	}
+	return nil
+}
+
+// isUTF16 reports whether a text starts as JSON lines do in UTF-16 or UTF-32.
+func isUTF16(text []byte) bool {
+	start := view(text[:min(2, len(text))])
+	return start == "\xff\xfe" || start == "\xfe\xff" || start == "{\x00" || start == "\x00{"
+}
