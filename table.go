@@ -53,7 +53,8 @@ type Options struct {
 
 	// OnError is called with errors of work in the background, which change no result; nil logs them to
 	// [slog.Default]. An exception is a
-	// [*conflict.OverwrittenError]: another writer has overwritten a commit, and its changes are lost.
+	// [*conflict.OverwrittenError]: another writer has overwritten a commit, and its changes are lost. OnError may call
+	// the table, and calls of it may overlap. The table waits for each call, but at most for a second.
 	OnError func(error)
 }
 
@@ -70,6 +71,7 @@ type Table struct {
 	cache  *conflict.WinnerCache // nil if the caller has one
 	files  files
 
+	reporter   reporter
 	background background
 	jobs       struct{ checksums, publish, maintenance, compaction *job } // nil for those that are off
 	sums       checksums
@@ -85,6 +87,7 @@ func Open(ctx context.Context, store logstore.Store, o Options) (*Table, error) 
 		o.Commit.Mode = conflict.Stats
 	}
 	t := &Table{log: deltalog.Open(store, o.Log), o: o, arbiter: logstore.ArbiterOf(store)}
+	t.reporter.onError = o.OnError
 	t.memory = budget.New(o.MaxCacheBytes, o.MaxFileBytes)
 	t.files.memory, t.files.building = t.memory.Files, semaphore.NewWeighted(1)
 	t.startWriting(store)
@@ -150,6 +153,7 @@ func (t *Table) Close() {
 		t.group.Close()
 	}
 	t.background.close()
+	t.reporter.close()
 	t.files.close()
 	t.writing.cache.Clear()
 	if t.cache != nil {
@@ -236,14 +240,4 @@ func (o tableObserver) Observe(_ context.Context, e conflict.Event) {
 }
 
 // report reports an error that no call returns.
-func (t *Table) report(err error) {
-	switch {
-	case err == nil:
-	case t.o.OnError != nil:
-		t.o.OnError(err)
-	case errors.Is(err, conflict.ErrOverwritten):
-		slog.Error("deltaskip: a commit was lost", "err", err)
-	default:
-		slog.Warn("deltaskip: work in the background failed", "err", err)
-	}
-}
+func (t *Table) report(err error) { t.reporter.report(err) }
