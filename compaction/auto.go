@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -33,9 +34,10 @@ const (
 	errorPause = time.Minute
 
 	// leaseName is a file that exists while a process compacts. It only saves work: of two compactions of one file, the
-	// log lets one commit.
+	// log lets one commit. Its holder writes it again three times in a leaseTime, so an older file is that of a process
+	// that has died.
 	leaseName = "_delta_log/_deltaskip/compacting"
-	leaseTime = 10 * time.Minute
+	leaseTime = 30 * time.Second
 )
 
 // Automatic reports whether a table asks for automatic compaction, by the property delta.autoOptimize.autoCompact.
@@ -82,25 +84,50 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	return err
 }
 
-// compact takes the lease and compacts.
+// compact compacts if it gets the lease.
 func (a *Auto) compact(ctx context.Context) error {
-	store := a.Table.Source().Table
-	err := store.PutIfAbsent(ctx, leaseName, []byte(uuid.NewString())) // by it, the store recognizes its own retry
-	if errors.Is(err, logstore.ErrExists) {
-		if _, lease, err := store.Get(ctx, leaseName, 1<<10); err == nil && time.Since(lease.ModTime) > leaseTime {
-			_ = store.Delete(ctx, leaseName) // its process has died; the next look tries again
-		}
-		return nil
+	release, err := takeLease(ctx, a.Table.Source().Table)
+	if release == nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("compaction: creating %s: %w", leaseName, err)
-	}
-	defer store.Delete(context.WithoutCancel(ctx), leaseName) // if this fails, the lease runs out
-	if err := a.Refresh(ctx); err != nil {                    // the last holder may have merged the same files
+	defer release()
+	if err := a.Refresh(ctx); err != nil { // the last holder may have merged the same files
 		return err
 	}
 	_, err = (&compactor{table: a.Table, automatic: true}).run(ctx, Options{KeepOrder: true})
 	return err
+}
+
+// takeLease takes the lease, and renews it until release is called. release is nil if another process holds the lease.
+func takeLease(ctx context.Context, store logstore.Store) (release func(), err error) {
+	holder := []byte(uuid.NewString()) // by it, the store recognizes its own retry
+	if err = store.PutIfAbsent(ctx, leaseName, holder); errors.Is(err, logstore.ErrExists) {
+		_, lease, unreadable := store.Get(ctx, leaseName, 1<<10)
+		if unreadable != nil || time.Since(lease.ModTime).Abs() < leaseTime { // this machine's clock may be behind
+			return nil, nil
+		}
+		err = store.Put(ctx, leaseName, holder)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("compaction: creating %s: %w", leaseName, err)
+	}
+	done := make(chan struct{})
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(leaseTime / 3):
+				_ = store.Put(ctx, leaseName, holder) // at worst, another process does the same work
+			}
+		}
+	})
+	return func() {
+		close(done)
+		renewing.Wait()
+		_ = store.Delete(context.WithoutCancel(ctx), leaseName) // if this fails, the lease runs out
+	}, nil
 }
 
 // planAutomatic chooses the files to merge, as described at [Auto].
