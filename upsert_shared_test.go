@@ -1,6 +1,7 @@
 package deltaskip_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,8 +50,9 @@ func manyUsers(t *testing.T, properties ...string) logstore.Store {
 	t.Helper()
 	store := &storetest.Mem{}
 	d := definition.Options{Properties: map[string]string{"delta.enableDeletionVectors": "true"}}
-	for _, name := range properties {
-		d.Properties[name] = "true"
+	for _, property := range properties {
+		name, value, _ := strings.Cut(property, "=")
+		d.Properties[name] = cmp.Or(value, "true")
 	}
 	table, err := deltaskip.Create(t.Context(), store, userRows, d, deltaskip.Options{NoMaintenance: true})
 	if err != nil {
@@ -70,9 +72,53 @@ func manyUsers(t *testing.T, properties ...string) logstore.Store {
 	return store
 }
 
+const writeSerializable = "delta.isolationLevel=WriteSerializable"
+
+// Under WriteSerializable, a commit ignores blind appends. An upsert must still replace a row that another process
+// appended before the call.
+func TestUpsertSeesAnEarlierAppendOfAnotherProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := manyUsers(t, writeSerializable)
+		table := openDistant(t, store, deltaskip.Options{})
+		must(table.Upsert(t.Context(), user(t, 1, "first"), "id"))
+		must(openDistant(t, store, deltaskip.Options{}).Append(t.Context(), user(t, 500, "appended")))
+		result := must(table.Upsert(t.Context(), user(t, 500, "new"), "id"))
+		rows := contents(t, store)
+		if result.RowsUpdated != 1 || result.Attempts != 1 || len(rows) != 201 || !slices.Contains(rows, "500 new") {
+			t.Errorf("%+v, and the table has %v", result, rows)
+		}
+	})
+}
+
+// Writing a data file takes a round trip and some processor time, so the callers of one group return one by one.
+func TestAppendersInALoopStayOneGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var files atomic.Int64
+		table := openDistant(t, storetest.Faulty(manyUsers(t), func(c storetest.Call) storetest.Fault {
+			if strings.HasPrefix(c.Name, "part-") {
+				time.Sleep(3*time.Millisecond + time.Duration(files.Add(1)%64)*100*time.Microsecond)
+			}
+			return nil
+		}), deltaskip.Options{NoMaintenance: true})
+		began := time.Now()
+		var callers sync.WaitGroup
+		for c := range 64 {
+			callers.Go(func() {
+				for range 10 {
+					must(table.Append(t.Context(), user(t, c, "new")))
+				}
+			})
+		}
+		callers.Wait()
+		if trips := time.Since(began) / roundTrip; trips > 25 || files.Load() < 640 {
+			t.Errorf("%d files took %d round trips", files.Load(), trips)
+		}
+	})
+}
+
 func TestUpsertTakesTwoRoundTrips(t *testing.T) {
 	for _, property := range []string{
-		"delta.enableDeletionVectors", "delta.enableChangeDataFeed", "delta.enableRowTracking",
+		"delta.enableDeletionVectors", "delta.enableChangeDataFeed", "delta.enableRowTracking", writeSerializable,
 	} {
 		t.Run(property, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -128,6 +128,7 @@ func (q *Queue) submit(ctx context.Context, r *request) answer {
 	if err := guarded(c.measure); err != nil {
 		return answer{err: err}
 	}
+	r.o.small = true
 	if err := q.join(c); err != nil {
 		return answer{err: err}
 	}

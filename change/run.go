@@ -110,12 +110,8 @@ func definitionOf(txn *conflict.Transaction) retry.Definition {
 
 // writeAndCommit takes two round trips if the search needs none: one for all files, and one for the commit.
 func (x *execution) writeAndCommit(ctx context.Context) error {
-	files, err := x.begin(ctx)
+	files, err := x.beginAndWrite(ctx)
 	if err != nil {
-		return err
-	}
-	x.keepEditsOf(files)
-	if err := x.writeFiles(ctx, files); err != nil {
 		return err
 	}
 	txn := x.view.Txn
@@ -132,6 +128,36 @@ func (x *execution) writeAndCommit(ctx context.Context) error {
 		x.result.Version, x.result.Committed = committed.Version, committed
 	}
 	return err
+}
+
+// beginAndWrite begins the transaction of an attempt, and writes its files. If the change has yet to look for new
+// versions, it looks meanwhile. If it finds some, it does the work again for the files that they changed or added.
+func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
+	files, err := x.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	x.keepEditsOf(files)
+	write := func(ctx context.Context) error { return x.writeFiles(ctx, files) }
+	if !x.mustLook(x.view.Txn) {
+		return files, write(ctx)
+	}
+	var newest int64
+	err = together(ctx, write, func(ctx context.Context) (err error) {
+		newest, err = x.table.Newest(ctx)
+		return err
+	})
+	if x.sawNewest = err == nil; err != nil || newest == x.view.Txn.ReadVersion {
+		return files, err
+	}
+	return x.beginAndWrite(ctx)
+}
+
+// mustLook reports whether the change has yet to look for versions that were committed before the call. Under
+// Serializable, the commit finds them. Under other levels, it would ignore their blind appends.
+func (x *execution) mustLook(txn *conflict.Transaction) bool {
+	return !x.sawNewest && len(x.result.Conflicts) == 0 &&
+		conflict.TableIsolation(txn.Metadata).Level != conflict.Serializable
 }
 
 // begin begins the transaction of an attempt, and returns the files in which rows may match. The reads depend on the
@@ -158,8 +184,8 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 // needsNewest reports whether an attempt must look for new commits, instead of beginning as txn does.
 func (x *execution) needsNewest(txn *conflict.Transaction) bool {
 	switch lost := x.result.Conflicts; len(lost) {
-	case 0: // under Serializable, the commit finds out what is missing
-		return !x.sawNewest && conflict.TableIsolation(txn.Metadata).Level != conflict.Serializable
+	case 0:
+		return x.mustLook(txn) && !x.o.small
 	case 1:
 		return txn.ReadVersion < lost[0].Winner.Version
 	}

@@ -124,6 +124,8 @@ type Options struct {
 
 	Clock  conflict.Clock // nil means the machine's clock
 	Random func() float64 // returns at least 0 and less than 1; nil means math/rand/v2
+
+	small bool // set by a [Queue]: doing the work twice costs less than a round trip
 }
 
 // Progress tells how far a change has come.

@@ -48,9 +48,10 @@ type GroupCommitter struct {
 	idle    *sync.Cond
 
 	// Only the goroutine that serves the queue uses these:
-	callers int           // members of the last group, and those that it left in the queue
-	ended   time.Time     // when the last group had its answers
-	linger  time.Duration // how long the next group waits for another one of these callers
+	lastCallers int           // members of the last group, and those that it left in the queue
+	callers     int           // the larger number of the last two groups, because callers may alternate
+	ended       time.Time     // when the last group had its answers
+	linger      time.Duration // how long the next group waits for another one of these callers
 }
 
 // NewGroupCommitter is like [NewCommitter] for a group committer. The caller must close it.
@@ -219,29 +220,32 @@ func (g *GroupCommitter) serve() {
 		u := g.c.unit(id, members...)
 		u.commit(ctx)
 		g.mu.Lock()
-		g.callers = len(members) + len(g.queue)
+		callers := len(members) + len(g.queue)
 		g.mu.Unlock()
+		g.callers, g.lastCallers = max(callers, g.lastCallers), callers
 		g.ended, g.linger = g.c.o.Clock.Now(), u.writeTime/lingerShare
 	}
 }
 
-// Callers that append again as soon as they have their answers would miss the next group by microseconds, and wait for
-// two writes each time. So a group that follows on another one waits for them, until all are back, or until none has
-// come for a small share of the time that a write takes. It waits at most maxLingers such shares.
+// Callers that got their answers together come back together: at once, or after they have written their next data
+// files. If the first one were committed alone, all others would wait for two writes. So a group that begins within
+// returnWrites writes of the last one waits until all callers are back, or until none has come for a small share of the
+// time that a write takes. It waits at most maxLingers such shares.
 // Waits below minLinger are left out: timers are not that exact, and such writes are fast anyway.
 const (
-	lingerShare = 32
-	maxLingers  = 8
-	minLinger   = 100 * time.Microsecond
+	returnWrites = 4
+	lingerShare  = 32
+	maxLingers   = 16
+	minLinger    = 100 * time.Microsecond
 )
 
 // delay returns how long the next group waits for more members.
 func (g *GroupCommitter) delay() time.Duration {
-	left := g.linger - g.c.o.Clock.Now().Sub(g.ended)
-	if g.callers < 2 || g.linger < minLinger || left < 0 || left > g.linger {
-		left = 0
+	since := g.c.o.Clock.Now().Sub(g.ended)
+	if g.callers < 2 || g.linger < minLinger || since < 0 || since > returnWrites*lingerShare*g.linger {
+		return g.o.MaxDelay
 	}
-	return max(left, g.o.MaxDelay)
+	return max(g.linger, g.o.MaxDelay)
 }
 
 // take removes the next unit from the queue: a transaction that must be committed alone, or a run of appends. It
