@@ -16,6 +16,10 @@ import (
 // ones.
 const maxRemembered = 32 << 20
 
+// unusedShare divides the limit for older commits until a transaction has needed them. Most programs never do: they
+// begin each transaction on a recent version.
+const unusedShare = 8
+
 // A tail is what a committer knows about the end of the log: its newest versions, which have consecutive numbers, and
 // when the log was seen to end. It is the only record of where the table is. Every commit that the committer writes or
 // reads moves it on. Transactions begin from it, and are checked against it without a request.
@@ -42,6 +46,7 @@ type tail struct {
 	older         int       // how many of the versions are reduced to what matters to an append
 	wholeBytes    int64     // of the commits that are kept as a whole
 	reducedBytes  int64     // of what is left of older ones
+	olderNeeded   bool      // a transaction has read one of the older versions, or one before them
 	end           logEnd    // the latest observation, by any transaction
 	movedAt       time.Time // when the newest version was in the log, by the machine's clock
 
@@ -268,7 +273,11 @@ func (t *tail) reduce() {
 		}
 		t.reducedBytes += reducedSize(k.commit)
 	}
-	for ; t.reducedBytes > t.maxBytes; t.first, t.older = t.first+1, t.older-1 {
+	limit := t.maxBytes
+	if !t.olderNeeded {
+		limit /= unusedShare
+	}
+	for ; t.reducedBytes > limit; t.first, t.older = t.first+1, t.older-1 {
 		t.reducedBytes -= reducedSize(t.versions[0].commit)
 		t.versions[0] = tailVersion{}
 		t.versions = t.versions[1:]
@@ -327,6 +336,7 @@ func (t *tail) nonAppendsSince(table string, from int64) (commits []*deltalog.Co
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := from - t.first
+	t.olderNeeded = t.olderNeeded || i < int64(t.older)
 	if t.table != table || i < 1 || i > int64(len(t.versions)) {
 		return nil, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -22,6 +23,7 @@ type Bucket struct {
 	names         []string // sorted
 	files         map[string]object
 	writes, reads int64
+	written       int64 // bytes
 	versions      int64 // makes ETags
 }
 
@@ -47,6 +49,24 @@ func (b *Bucket) Requests() (writes, reads int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.writes, b.reads
+}
+
+// Bytes returns how many bytes were written, and about how much memory the files take now.
+func (b *Bucket) Bytes() (written, held int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, o := range b.files {
+		held += int64(cap(o.data))
+	}
+	return b.written, held
+}
+
+// Drop deletes the files for which a function returns true, without a request.
+func (b *Bucket) Drop(unused func(logstore.Entry) bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	maps.DeleteFunc(b.files, func(_ string, o object) bool { return unused(o.entry) })
+	b.names = slices.Sorted(maps.Keys(b.files))
 }
 
 type connection struct {
@@ -125,6 +145,7 @@ func (c *connection) Put(_ context.Context, key string, value []byte, ifAbsent b
 			c.files = map[string]object{}
 		}
 		c.versions++
+		c.written += int64(len(value))
 		entry := logstore.Entry{Name: key, Size: int64(len(value)), ModTime: time.Now(), ETag: fmt.Sprint(c.versions)}
 		c.files[key] = object{slices.Clone(value), entry}
 	})
