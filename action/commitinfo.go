@@ -100,6 +100,9 @@ func (c *CommitInfo) IsBlindAppend() *bool {
 // again. Other values are returned as JSON.
 func (c *CommitInfo) OperationParameters() map[string]string { return c.texts("operationParameters") }
 
+// OperationMetrics are what the operation counted, in the form of [CommitInfo.OperationParameters].
+func (c *CommitInfo) OperationMetrics() map[string]string { return c.texts("operationMetrics") }
+
 // Tags are the tags of the commit, in the form of [CommitInfo.OperationParameters].
 func (c *CommitInfo) Tags() map[string]string { return c.texts("tags") }
 

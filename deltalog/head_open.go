@@ -22,12 +22,21 @@ func (l *Log) Head(ctx context.Context) (*Head, error) {
 	return nearest(ctx, l, nil, l.hint(ctx), l.head)
 }
 
+// HeadAt is like [Log.Head], for any version. The error is a [VersionError] if the log doesn't have the version.
+func (l *Log) HeadAt(ctx context.Context, version int64) (*Head, error) {
+	h := l.hint(ctx)
+	if h.version > version {
+		h = hint{}
+	}
+	return nearest(ctx, l, &version, h, l.head)
+}
+
 func (l *Log) head(ctx context.Context, way *segment) (*Head, error) {
 	// A few commits more take no longer than the checkpoint. Any failure of the shortcut is ignored: the checkpoint
 	// gives a better error, or succeeds.
 	if s := way.shortcut; s != nil && len(s.commits) <= len(way.commits)+openAhead {
 		h, err := l.follow(ctx, way, s.commits, func(ctx context.Context) (*Head, error) {
-			return l.headAt(ctx, s.checksum)
+			return l.headInChecksum(ctx, s.checksum)
 		})
 		if err == nil {
 			return h, nil
@@ -113,9 +122,9 @@ func (l *Log) checkpointed(ctx context.Context, set checkpointSet) (*Head, error
 	return (&Head{}).after(&all), nil
 }
 
-// headAt reads the state in a checksum file. It fails if the file lacks something other than the batches of
+// headInChecksum reads the state in a checksum file. It fails if the file lacks something other than the batches of
 // applications.
-func (l *Log) headAt(ctx context.Context, file CommitFile) (*Head, error) {
+func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error) {
 	sum, err := l.checksum(ctx, file)
 	if err != nil {
 		return nil, err

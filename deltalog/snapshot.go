@@ -56,7 +56,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 		if version != nil {
 			return nil, errors.New("deltalog: a snapshot by version and by time at once")
 		}
-		at, err := l.versionAt(ctx, o.Time)
+		at, err := l.VersionAt(ctx, o.Time)
 		if err != nil {
 			return nil, err
 		}

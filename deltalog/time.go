@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"slices"
 	"sort"
 	"strconv"
 	"time"
@@ -46,19 +48,18 @@ func (l *Log) readInfo(c CommitFile, r io.Reader) (*action.CommitInfo, error) {
 	return nil, nil
 }
 
-// versionAt returns the newest version at time t. If t is in the future, the answer isn't known yet, because more
+// VersionAt returns the newest version at time t. If t is in the future, the answer isn't known yet, because more
 // versions may be added before t. Writers' clocks may be ahead of this machine's. So a time up to that of the newest
 // commit doesn't count as the future.
 //
 // From the version on that enabled in-commit timestamps, the time of a commit is its in-commit timestamp. Before that,
 // it is the time of its file, increased if necessary so that times strictly increase (Delta protocol, "In-Commit
 // Timestamps").
-func (l *Log) versionAt(ctx context.Context, t time.Time) (int64, error) {
-	newest, err := l.Snapshot(ctx, SnapshotOptions{})
+func (l *Log) VersionAt(ctx context.Context, t time.Time) (int64, error) {
+	newest, err := l.Head(ctx)
 	if err != nil {
 		return 0, err
 	}
-	defer newest.Close()
 	if err := inFuture(t, time.Now(), newest.Timestamp()); err != nil {
 		return 0, err
 	}
@@ -83,6 +84,27 @@ func (l *Log) versionAt(ctx context.Context, t time.Time) (int64, error) {
 	return atFileTime(between(commits, 0, since.version-1), t)
 }
 
+// VersionSince returns the first version at time t or later. If there is none yet, it returns the version after the
+// newest. The error is a [TimeError] if t is in the future, or if that version may have been cleaned up.
+func (l *Log) VersionSince(ctx context.Context, t time.Time) (int64, error) {
+	before, err := l.VersionAt(ctx, t.Add(-time.Millisecond))
+	e, ok := errors.AsType[*TimeError](err)
+	if !ok {
+		return before + 1, err
+	}
+	if e.Time = t; !e.Newest.IsZero() {
+		return 0, e
+	}
+	ls, err := l.list(ctx, 0)
+	switch {
+	case err != nil:
+		return 0, err
+	case ls.oldest() == 0:
+		return 0, nil
+	}
+	return l.VersionAt(ctx, t) // succeeds only if t is the time of the oldest version
+}
+
 // inFuture returns a [TimeError] if t is later than both the clock and the newest commit. The time of the newest commit
 // is nil if it is unknown.
 func inFuture(t, now time.Time, newest *int64) error {
@@ -98,24 +120,32 @@ func inFuture(t, now time.Time, newest *int64) error {
 	return &TimeError{Time: t, Newest: time.UnixMilli(*newest)}
 }
 
+// fileTimes returns the times of commits by their files, in milliseconds. Each is later than the one before it, and the
+// first is later than after.
+func fileTimes(commits []CommitFile, after int64) []int64 {
+	times := make([]int64, len(commits))
+	for i, c := range commits {
+		after = max(c.Entry.ModTime.UnixMilli(), after+1)
+		times[i] = after
+	}
+	return times
+}
+
+// commitTime returns the in-commit timestamp of a commit, or else the time of its file. info may be nil.
+func commitTime(info *action.CommitInfo, fileTime int64) time.Time {
+	if info != nil && info.InCommitTimestamp() != nil {
+		return time.UnixMilli(*info.InCommitTimestamp()).UTC()
+	}
+	return time.UnixMilli(fileTime).UTC()
+}
+
 // atFileTime finds the newest commit at time t by the times of the files.
 func atFileTime(commits []CommitFile, t time.Time) (int64, error) {
-	var found *CommitFile
-	var last int64
-	for i, c := range commits {
-		millis := c.Entry.ModTime.UnixMilli()
-		if i > 0 {
-			millis = max(millis, last+1)
-		}
-		if last = millis; millis > t.UnixMilli() {
-			break
-		}
-		found = &commits[i]
-	}
-	if found == nil {
+	after, _ := slices.BinarySearch(fileTimes(commits, math.MinInt64), t.UnixMilli()+1)
+	if after == 0 {
 		return 0, &TimeError{Time: t, Oldest: commits[0].Entry.ModTime}
 	}
-	return found.Version, nil
+	return commits[after-1].Version, nil
 }
 
 // atInCommitTime finds the newest commit at time t by in-commit timestamps, which strictly increase.
