@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,7 +21,7 @@ var basicFeatures = []string{"appendOnly", "invariants"}
 
 // ProtocolFor returns the lowest protocol for a table with the given metadata. It supports what the metadata needs, the
 // features named in more, and those of before, the table's current protocol; before is nil for a new table. If before
-// supports all of them, the result is before.
+// supports all of them, the result is before. Neither of its versions is ever lowered.
 func ProtocolFor(m *action.Metadata, before *action.Protocol, more ...string) (*action.Protocol, error) {
 	c := &Checker{o: Options{Cache: NewWinnerCache(0)}}
 	wanted := slices.Clone(more)
@@ -43,10 +44,16 @@ func ProtocolFor(m *action.Metadata, before *action.Protocol, more ...string) (*
 	wanted = append(wanted, basicFeatures...)
 	slices.Sort(wanted)
 	wanted = slices.Compact(wanted)
-	if p := legacyProtocol(wanted); p != nil {
+	least := cmp.Or(before, &action.Protocol{})
+	if p := legacyProtocol(wanted); p != nil && least.MinWriterVersion < listingWriter {
+		p.MinReaderVersion = max(p.MinReaderVersion, least.MinReaderVersion)
+		p.MinWriterVersion = max(p.MinWriterVersion, least.MinWriterVersion)
 		return p, nil
 	}
 	p := &action.Protocol{MinReaderVersion: 1, MinWriterVersion: listingWriter, WriterFeatures: wanted}
+	if least.MinReaderVersion > 1 {
+		p.MinReaderVersion, p.ReaderFeatures = listingReader, []string{}
+	}
 	for _, name := range wanted {
 		if features[name].readers {
 			// Delta on Spark writes reader version 2 if column mapping is the only one, which some readers reject.
