@@ -56,13 +56,6 @@ func Transaction(s *arrow.Schema, o Options) (*conflict.Transaction, error) {
 // parameters describes the definition for readers of the table's history. Like Spark, it has lists and maps as JSON in
 // text.
 func parameters(actions []action.Action, o Options) []byte {
-	text := func(v any) string {
-		data, err := json.Marshal(v)
-		if err != nil {
-			return ""
-		}
-		return string(data)
-	}
 	clusterBy := []string{}
 	for _, path := range schema.SplitNames(strings.Join(o.ClusterBy, ",")) {
 		clusterBy = append(clusterBy, strings.Join(path, "."))
@@ -81,4 +74,10 @@ func parameters(actions []action.Action, o Options) []byte {
 		}
 	}
 	return []byte(text(p))
+}
+
+// text returns strings, and lists and maps of them, as JSON.
+func text(v any) string {
+	data, _ := json.Marshal(v) // such values always marshal
+	return string(data)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/clusterby"
 	"github.com/deltaskip/deltaskip/internal/property"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -142,14 +143,21 @@ func configure(m *action.Metadata, o Options) (wanted []string, err error) {
 	if m.Enabled(property.SymlinkManifest) {
 		return nil, invalid("property %s: this library doesn't write symlink manifests", property.SymlinkManifest)
 	}
-	if m.Enabled("delta.enableRowTracking") {
-		// Writers that move rows keep the ids in columns of these names. They are chosen once, so that no column has
-		// them.
-		m.Configuration["delta.rowTracking.materializedRowIdColumnName"] = "_row-id-col-" + uuid.NewString()
-		m.Configuration["delta.rowTracking.materializedRowCommitVersionColumnName"] = "_row-commit-version-col-" +
-			uuid.NewString()
-	}
+	nameTrackingColumns(m)
 	return wanted, nil
+}
+
+// nameTrackingColumns chooses the columns in which writers that move rows keep the ids of row tracking. The names are
+// chosen once, so that no other column has them.
+func nameTrackingColumns(m *action.Metadata) {
+	for key, prefix := range map[string]string{
+		"delta.rowTracking.materializedRowIdColumnName":            "_row-id-col-",
+		"delta.rowTracking.materializedRowCommitVersionColumnName": "_row-commit-version-col-",
+	} {
+		if m.Enabled(property.RowTracking) && m.Configuration[key] == "" {
+			m.Configuration[key] = prefix + uuid.NewString()
+		}
+	}
 }
 
 // spelledFeature returns the name of a feature as protocols spell it. Properties may have it in any letter case.
@@ -226,11 +234,12 @@ func clustering(t *schema.Table, names []string) (*action.DomainMetadata, error)
 	if len(t.PartitionColumns) > 0 {
 		return nil, invalid("a table is either partitioned or clustered, not both")
 	}
-	if len(names) > maxClusterColumns {
-		return nil, invalid("a table is clustered by up to %d columns, not by %d", maxClusterColumns, len(names))
+	paths := schema.SplitNames(strings.Join(names, ","))
+	if len(paths) > maxClusterColumns {
+		return nil, invalid("a table is clustered by up to %d columns, not by %d", maxClusterColumns, len(paths))
 	}
 	var columns [][]string
-	for _, path := range schema.SplitNames(strings.Join(names, ",")) {
+	for _, path := range paths {
 		c, err := t.Lookup(path...)
 		if err != nil {
 			return nil, fmt.Errorf("definition: %w: clustering column: %w", ErrInvalid, err)
@@ -243,14 +252,19 @@ func clustering(t *schema.Table, names []string) (*action.DomainMetadata, error)
 				"clustering column %s has no statistics: move it to the front of the schema, or name it in property "+
 					"delta.dataSkippingStatsColumns", c)
 		}
+		if slices.ContainsFunc(columns, func(other []string) bool { return slices.Equal(other, c.Physical) }) {
+			return nil, invalid("clustering column %s is there twice", c)
+		}
 		columns = append(columns, c.Physical)
 	}
-	text, err := json.Marshal(struct {
+	return clusteringDomain(columns), nil
+}
+
+// clusteringDomain returns the domain for clustering columns with the given physical names.
+func clusteringDomain(columns [][]string) *action.DomainMetadata {
+	text, _ := json.Marshal(struct { // strings always marshal
 		Columns [][]string `json:"clusteringColumns"`
 		Domain  string     `json:"domainName"`
-	}{columns, "delta.clustering"})
-	if err != nil {
-		return nil, err
-	}
-	return &action.DomainMetadata{Domain: "delta.clustering", Configuration: string(text)}, nil
+	}{append([][]string{}, columns...), clusterby.Domain})
+	return &action.DomainMetadata{Domain: clusterby.Domain, Configuration: string(text)}
 }

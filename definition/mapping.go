@@ -28,16 +28,21 @@ func mapColumns(fields []*schema.Field, configuration map[string]string, greates
 	default:
 		return false, invalid("property %s is %q, which is none of none, name and id", mappingMode, mode)
 	}
+	number(fields, configuration, greatest, func(*schema.Field) string { return "col-" + uuid.NewString() })
+	return true, nil
+}
+
+// number gives fields the ids after greatest, and physical names.
+func number(fields []*schema.Field, configuration map[string]string, greatest int, name func(*schema.Field) string) {
 	walk(fields, func(f *schema.Field) {
 		greatest++
-		f.ID, f.PhysicalName = greatest, "col-"+uuid.NewString()
+		f.ID, f.PhysicalName = greatest, name(f)
 		if f.Metadata == nil {
 			f.Metadata = map[string]any{}
 		}
 		f.Metadata[fieldID], f.Metadata[physicalName] = f.ID, f.PhysicalName
 	})
 	configuration[maxColumnID] = strconv.Itoa(greatest)
-	return true, nil
 }
 
 // walk calls f for all fields, including those inside other types.

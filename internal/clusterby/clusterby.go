@@ -8,9 +8,12 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 )
 
+// Domain is the metadata domain that has the clustering columns.
+const Domain = "delta.clustering"
+
 // Columns returns the clustering columns of a table, by physical names.
 func Columns(domains map[string]*action.DomainMetadata) ([][]string, error) {
-	d := domains["delta.clustering"]
+	d := domains[Domain]
 	if d == nil || d.Removed {
 		return nil, nil
 	}

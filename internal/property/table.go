@@ -4,6 +4,7 @@ package property
 const (
 	AppendOnly      = "delta.appendOnly"
 	ChangeDataFeed  = "delta.enableChangeDataFeed"
+	RowTracking     = "delta.enableRowTracking"
 	StatsColumns    = "delta.dataSkippingStatsColumns"
 	SymlinkManifest = "delta.compatibility.symlinkFormatManifest.enabled"
 
@@ -48,7 +49,7 @@ var known = []definition{
 	{"delta.enableIcebergCompatV3", boolean, Writing},
 	{"delta.enableInCommitTimestamps", boolean, Writing},
 	{"delta.enableMaterializePartitionColumnsFeature", boolean, Writing},
-	{"delta.enableRowTracking", boolean, Writing},
+	{RowTracking, boolean, Writing},
 	{"delta.enableTypeWidening", boolean, Cleaning},
 	{"delta.enableVariantShredding", boolean, Cleaning},
 	{"delta.ignoreIcebergBucketPartition", boolean, Cleaning},

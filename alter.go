@@ -1,0 +1,134 @@
+package deltaskip
+
+import (
+	"context"
+	"errors"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/retry"
+)
+
+// ErrInvalidDefinition means that a table can't have the schema, property or constraint that was asked for.
+var ErrInvalidDefinition = definition.ErrInvalid
+
+// SetProperties sets table properties, and upgrades the protocol if they need it. Other engines must support the new
+// protocol, which is never lowered again. The key "comment" sets the table's description.
+//
+//	committed, err := table.SetProperties(ctx, map[string]string{"delta.enableDeletionVectors": "true"})
+//
+// Like all calls that alter a table, SetProperties works on the newest version, and starts again after a conflict. If
+// the table is as asked already, nothing is committed, and the result has that version and no TxnID. A refusal matches
+// [ErrInvalidDefinition]. After an error that matches [ErrOutcomeUnknown], call [Table.Resolve].
+//
+// Turning on row tracking takes several commits, because existing files get row ids first.
+func (t *Table) SetProperties(ctx context.Context, properties map[string]string) (Committed, error) {
+	set := func(d *definition.Draft) error { return d.SetProperties(properties) }
+	return t.alterAndCheck(ctx, set, t.prepareRowTracking)
+}
+
+// UnsetProperties removes table properties, so that their defaults apply. The protocol stays as it is.
+func (t *Table) UnsetProperties(ctx context.Context, keys ...string) (Committed, error) {
+	return t.alter(ctx, func(d *definition.Draft) error { return d.UnsetProperties(keys...) })
+}
+
+// AddColumns adds columns at the end of the table. They are nullable, and NULL in existing rows. To add a field to a
+// struct, pass the struct's column with that field alone. A column that exists must have the given type.
+func (t *Table) AddColumns(ctx context.Context, columns ...arrow.Field) (Committed, error) {
+	return t.alter(ctx, func(d *definition.Draft) error { return d.AddColumns(columns...) })
+}
+
+// RenameColumn gives a column another name, without changing any file. The table needs the property
+// delta.columnMapping.mode. column is written as in SQL, such as "address.zip", "items.element.price" or "`a b`". name
+// is the new name of that field alone, without quotes.
+//
+// A column that a constraint or a generated column uses can't be renamed.
+func (t *Table) RenameColumn(ctx context.Context, column, name string) (Committed, error) {
+	return t.alter(ctx, func(d *definition.Draft) error { return d.RenameColumn(column, name) })
+}
+
+// DropColumns removes columns from the schema, under the conditions of [Table.RenameColumn]. Partition and clustering
+// columns can't be dropped. The values stay in the data files until these are rewritten and vacuumed.
+func (t *Table) DropColumns(ctx context.Context, columns ...string) (Committed, error) {
+	return t.alter(ctx, func(d *definition.Draft) error { return d.DropColumns(columns...) })
+}
+
+// AddConstraint adds a CHECK constraint: a predicate that must be TRUE for every row. If it is FALSE or NULL for a row
+// of the table, the error matches [ErrConstraintViolated]. That includes rows which others add during the call.
+func (t *Table) AddConstraint(ctx context.Context, name, sql string) (Committed, error) {
+	add := func(d *definition.Draft) error { return d.AddConstraint(name, sql) }
+	return t.alterAndCheck(ctx, add, func(ctx context.Context, txn *Transaction) error {
+		return t.checkConstraint(ctx, txn, name, sql)
+	})
+}
+
+// DropConstraint removes a CHECK constraint. It is an error if there is none of that name.
+func (t *Table) DropConstraint(ctx context.Context, name string) (Committed, error) {
+	return t.alter(ctx, func(d *definition.Draft) error { return d.DropConstraint(name) })
+}
+
+// ClusterBy sets the columns by which [Table.Compact] sorts rows, up to four. Without any, it turns clustering off. No
+// file changes until the next compaction.
+func (t *Table) ClusterBy(ctx context.Context, columns ...string) (Committed, error) {
+	return t.alter(ctx, func(d *definition.Draft) error { return d.ClusterBy(columns...) })
+}
+
+func (t *Table) alter(ctx context.Context, operation func(*definition.Draft) error) (Committed, error) {
+	return t.alterAndCheck(ctx, operation, func(context.Context, *Transaction) error { return nil })
+}
+
+// errBeginAgain means that an attempt has committed a preparation, and wants a transaction on the version after it.
+var errBeginAgain = errors.New("deltaskip: the table changed")
+
+// alterAndCheck commits an operation on the newest version. check gets the transaction before each commit.
+func (t *Table) alterAndCheck(
+	ctx context.Context, operation func(*definition.Draft) error, check func(context.Context, *Transaction) error,
+) (committed Committed, err error) {
+	err = t.onNewest(ctx, func(txn *Transaction) error {
+		if err := t.draft(txn, operation); err != nil || len(txn.Actions) == 0 {
+			committed = Committed{Version: txn.ReadVersion}
+			return err
+		}
+		if err := check(ctx, txn); err != nil {
+			return err
+		}
+		committed, err = t.Commit(ctx, txn)
+		return err
+	})
+	if err != nil {
+		return Committed{}, err
+	}
+	return committed, nil
+}
+
+// draft puts an operation into a transaction.
+func (t *Table) draft(txn *Transaction, operation func(*definition.Draft) error) error {
+	d, err := definition.Alter(txn, t.Head().Domains)
+	if err != nil {
+		return err
+	}
+	if err := operation(d); err != nil {
+		return err
+	}
+	return d.Fill()
+}
+
+// onNewest calls attempt with a transaction on the newest version, and again after a conflict.
+func (t *Table) onNewest(ctx context.Context, attempt func(*Transaction) error) error {
+	policy := retry.Policy{Clock: t.o.Commit.Clock, Random: t.o.Commit.Random, Turns: t.writing.turns}
+	return policy.Do(ctx, func() error {
+		for {
+			if err := t.Refresh(ctx); err != nil {
+				return err
+			}
+			txn, err := t.Begin(ctx)
+			if err == nil {
+				err = attempt(txn)
+			}
+			if err != errBeginAgain {
+				return err
+			}
+		}
+	}, func(err error) bool { return errors.Is(err, ErrConflict) })
+}

@@ -1,0 +1,172 @@
+package deltaskip
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/operation"
+	"github.com/deltaskip/deltaskip/internal/property"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// This file has the alterations that depend on the rows or the files of a table.
+
+// ErrConstraintViolated means that the table has a row for which a new constraint isn't TRUE.
+var ErrConstraintViolated = errors.New("a row violates the constraint")
+
+// altered returns the metadata that a transaction commits.
+func altered(txn *Transaction) *action.Metadata {
+	for _, a := range txn.Actions {
+		if m, ok := a.(*action.Metadata); ok {
+			return m
+		}
+	}
+	return txn.Metadata
+}
+
+// checkConstraint checks a new constraint against the rows that a transaction sees. The transaction then reads the
+// violations, so it conflicts with exactly the commits that add one.
+func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql string) error {
+	violation, err := t.bindViolation(txn, sql)
+	if err != nil {
+		return fmt.Errorf("deltaskip: %w: constraint %s: %w", ErrInvalidDefinition, name, err)
+	}
+	o := t.o.Commit
+	matcher, err := rows.Compile([]*predicate.Predicate{violation},
+		rows.Options{Allocator: o.Memory, Zone: o.PartitionZone, Limits: o.Limits})
+	if err != nil {
+		return err
+	}
+	files, err := t.scan(ctx, txn, []predicate.Expr{txn.Reads[0].Expr})
+	if err != nil {
+		return fmt.Errorf("deltaskip: checking constraint %s: %w", name, err)
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(4 * runtime.GOMAXPROCS(0))
+	for _, f := range files {
+		g.Go(func() error {
+			if err := t.checkRows(ctx, f.Add, matcher); err != nil {
+				return fmt.Errorf("deltaskip: constraint %s, which is %s: file %s: %w", name, sql, f.Add.Path, err)
+			}
+			return nil
+		})
+	}
+	return g.Wait()
+}
+
+// bindViolation returns the predicate for rows that violate a constraint, and makes it the read of the transaction.
+func (t *Table) bindViolation(txn *Transaction, sql string) (*predicate.Predicate, error) {
+	// A constraint that the writers here can't evaluate would make them refuse all rows.
+	m := altered(txn)
+	o := datafile.TableOptions{Zone: t.o.Zone, KeepIdentity: true}
+	if _, err := datafile.NewTableWith(txn.Protocol, m, o); err != nil {
+		return nil, err
+	}
+	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+	if err != nil {
+		return nil, err
+	}
+	holds, err := predicate.Parse(sql, predicate.ParseOptions{})
+	if err != nil {
+		return nil, err
+	}
+	violation := predicate.AnyOf(predicate.Negate(holds), predicate.Null(holds))
+	txn.Reads, txn.ByRows = []Read{{Expr: violation}}, true
+	txn.Env = predicate.Env{Zone: cmp.Or(t.o.Zone, time.UTC), Now: t.now()} // as for new rows
+	return predicate.Bind(violation, table, txn.Env)
+}
+
+func (t *Table) checkRows(ctx context.Context, add *Add, violations *rows.Matcher) error {
+	file, closeFile, err := t.oldFiles().Open(ctx, add)
+	if err != nil {
+		return err
+	}
+	defer closeFile()
+	switch hit, found, err := violations.First(ctx, file); {
+	case !found:
+		return err
+	case hit.Unsure:
+		return fmt.Errorf("row %d: this engine can't tell whether the row meets the constraint", hit.Row)
+	default:
+		return fmt.Errorf("row %d: %w: change or delete the rows for which it is FALSE or NULL",
+			hit.Row, ErrConstraintViolated)
+	}
+}
+
+// backfillFiles is how many files get their row ids in one commit, as in Spark.
+const backfillFiles = 22_000
+
+// prepareRowTracking returns nil unless a transaction turns on row tracking while files may lack row ids. Then it takes
+// the next step, as Spark does: first the table feature makes all writers number their new files, and then the existing
+// files are added again with ids.
+func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error {
+	if txn.Metadata.Enabled(property.RowTracking) || !altered(txn).Enabled(property.RowTracking) {
+		return nil
+	}
+	unnumbered, err := t.filesWithoutRowIDs(ctx, txn.ReadVersion)
+	if err != nil {
+		return fmt.Errorf("deltaskip: turning on row tracking: %w", err)
+	}
+	supported := slices.Contains(txn.Protocol.WriterFeatures, "rowTracking")
+	if supported && len(unnumbered) == 0 {
+		return nil
+	}
+	step := *txn
+	step.Actions = nil
+	if supported {
+		for _, a := range unnumbered {
+			a.DataChange = false
+			step.Actions = append(step.Actions, a)
+			step.ReadFiles = append(step.ReadFiles, conflict.ReadFile{Path: a.Path, DeletionVector: a.Key().DV})
+		}
+		step.CommitInfo = operation.Info("ROW TRACKING BACKFILL", map[string]string{"batchId": "0"}, nil)
+	} else {
+		err = t.draft(&step, func(d *definition.Draft) error {
+			return d.SetProperties(map[string]string{property.FeaturePrefix + "rowTracking": "supported"})
+		})
+	}
+	if err == nil {
+		_, err = t.Commit(ctx, &step)
+	}
+	return cmp.Or(err, errBeginAgain)
+}
+
+// filesWithoutRowIDs returns up to backfillFiles files of a version. It fails if any such file can't get ids.
+func (t *Table) filesWithoutRowIDs(ctx context.Context, version int64) (adds []*Add, err error) {
+	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	for a, err := range s.Adds(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		if a.BaseRowID != nil {
+			continue
+		}
+		if _, known := colstats.Statistics(a.Stats).NumRecords(); !known {
+			return nil, fmt.Errorf("%w: the statistics of %s lack the number of rows: compact the table first",
+				ErrInvalidDefinition, a.Path)
+		}
+		if len(adds) < backfillFiles {
+			adds = append(adds, a)
+		}
+	}
+	return adds, nil
+}

@@ -1,0 +1,208 @@
+package deltaskip
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/operation"
+	"github.com/deltaskip/deltaskip/internal/property"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// RestoreOptions choose the version to restore. Set either Version or Time.
+type RestoreOptions struct {
+	Version *int64
+	Time    time.Time // the newest version at this time
+
+	// DryRun checks and counts everything, but commits nothing.
+	DryRun bool
+	// IfNewest restores only if this is still the table's newest version, such as Replaced of a dry run. Otherwise the
+	// error matches [ErrConflict]. nil means that commits during the call are undone, too.
+	IfNewest *int64
+}
+
+// A RestoreResult tells what [Table.Restore] did, or would do.
+type RestoreResult struct {
+	Committed       // if nothing was committed, it has only the version Replaced
+	Restored  int64 // the version that the table is like again
+	Replaced  int64 // the version that was the newest
+
+	FilesRestored, FilesRemoved int64 // a file that gets another deletion vector counts as both
+	BytesRestored, BytesRemoved int64
+	RowsBefore, RowsAfter       int64 // of the whole table; -1 if a file has no statistics
+	DefinitionChanged           bool  // the schema, the properties or the clustering columns are different
+}
+
+// ErrFilesGone means that a vacuum has deleted files of the version to restore.
+var ErrFilesGone = errors.New("files of the version no longer exist")
+
+// Restore makes the table what it was at an earlier version, by a new commit: its rows, schema, properties and
+// clustering columns. No data is copied, and the versions in between stay in the log. The protocol isn't lowered, and
+// the batch numbers of sources stay as they are. If a vacuum has deleted a data file or a deletion vector of that
+// version, the error matches [ErrFilesGone]. Don't run a vacuum during the call.
+//
+//	result, err := table.Restore(ctx, deltaskip.RestoreOptions{Time: time.Now().Add(-time.Hour)})
+func (t *Table) Restore(ctx context.Context, o RestoreOptions) (RestoreResult, error) {
+	if (o.Version == nil) == o.Time.IsZero() {
+		return RestoreResult{}, errors.New("deltaskip: Restore needs either a version or a time")
+	}
+	then, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, Time: o.Time, LowMemory: true})
+	if err != nil {
+		return RestoreResult{}, fmt.Errorf("deltaskip: the version to restore: %w", err)
+	}
+	defer then.Close()
+	r := &restoration{t: t, o: o, then: then, found: map[action.Key]bool{}}
+	var outdated error
+	err = t.onNewest(ctx, func(txn *Transaction) error {
+		if o.IfNewest != nil && *o.IfNewest != txn.ReadVersion {
+			outdated = fmt.Errorf("deltaskip: not restored: %w: the newest version is %d, not %d",
+				ErrConflict, txn.ReadVersion, *o.IfNewest)
+			return nil
+		}
+		return r.attempt(ctx, txn)
+	})
+	if err = errors.Join(err, outdated); err != nil {
+		return RestoreResult{}, err
+	}
+	return r.result, nil
+}
+
+// A restoration is one call of Restore.
+type restoration struct {
+	t      *Table
+	o      RestoreOptions
+	then   *deltalog.Snapshot
+	found  map[action.Key]bool // files that earlier attempts have seen in the store
+	result RestoreResult
+	size   deltalog.Size // of the restored version
+}
+
+// attempt commits the difference between two versions. The transaction lists no reads, so that it conflicts with every
+// other commit.
+func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
+	if err := r.t.draft(txn, func(d *definition.Draft) error { return d.Restore(r.then.Head()) }); err != nil {
+		return err
+	}
+	r.size, r.result = deltalog.Size{}, RestoreResult{
+		Committed: Committed{Version: txn.ReadVersion}, Restored: r.then.Version, Replaced: txn.ReadVersion,
+		DefinitionChanged: len(txn.Actions) > 0,
+	}
+	adds, err := r.compare(ctx, txn)
+	if err == nil {
+		err = r.checkFiles(ctx, adds)
+	}
+	if err == nil && r.result.FilesRemoved > 0 && txn.Metadata.Enabled(property.AppendOnly) {
+		err = fmt.Errorf("%w: it would remove rows, and table property %s is true", ErrTransaction, property.AppendOnly)
+	}
+	if err != nil {
+		return fmt.Errorf("deltaskip: restoring version %d: %w", r.then.Version, err)
+	}
+	if r.o.DryRun || len(txn.Actions) == 0 {
+		return nil
+	}
+	txn.CommitInfo = r.describe()
+	r.result.Committed, err = r.t.Commit(ctx, txn)
+	return err
+}
+
+// compare adds the actions for the files that only one of the versions has. It returns those to restore.
+func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Add, err error) {
+	now, err := r.t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion, LowMemory: true})
+	if err != nil {
+		return nil, err
+	}
+	defer now.Close()
+	key := func(a *Add) action.Key { return action.Key{Path: action.ReplayPath(a.Path), DV: a.Key().DV} }
+	onlyThen := map[action.Key]bool{}
+	for a, err := range r.then.Adds(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		onlyThen[key(a)] = true
+		r.size.Files, r.size.Bytes = r.size.Files+1, r.size.Bytes+a.Size
+		countRows(&r.result.RowsAfter, a)
+	}
+	at := r.t.now().UnixMilli()
+	for a, err := range now.Adds(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		if countRows(&r.result.RowsBefore, a); onlyThen[key(a)] {
+			delete(onlyThen, key(a))
+			continue
+		}
+		txn.Actions = append(txn.Actions, a.Removal(&at, true))
+		r.result.FilesRemoved, r.result.BytesRemoved = r.result.FilesRemoved+1, r.result.BytesRemoved+a.Size
+	}
+	for a, err := range r.then.Adds(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		if onlyThen[key(a)] {
+			a.DataChange = true
+			txn.Actions, adds = append(txn.Actions, a), append(adds, a)
+			r.result.FilesRestored, r.result.BytesRestored = r.result.FilesRestored+1, r.result.BytesRestored+a.Size
+		}
+	}
+	return adds, nil
+}
+
+// countRows adds the rows of a file to a sum, which is -1 if it is unknown.
+func countRows(sum *int64, a *Add) {
+	n, known := colstats.Statistics(a.Stats).NumRecords()
+	switch {
+	case !known || *sum < 0:
+		*sum = -1
+	case a.DeletionVector != nil:
+		*sum += n - a.DeletionVector.Cardinality
+	default:
+		*sum += n
+	}
+}
+
+// checkFiles checks that the store has the data files and deletion vectors of some adds.
+func (r *restoration) checkFiles(ctx context.Context, adds []*Add) error {
+	adds = slices.DeleteFunc(adds, func(a *Add) bool { return r.found[a.Key()] })
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(32)
+	for _, a := range adds {
+		g.Go(func() error {
+			_, closeFile, err := r.t.oldFiles().Open(ctx, a)
+			switch {
+			case errors.Is(err, logstore.ErrNotFound):
+				return fmt.Errorf("%w: %w: choose a later version", ErrFilesGone, err)
+			case err != nil:
+				return err
+			}
+			return closeFile()
+		})
+		r.found[a.Key()] = true // after an error there is no other attempt
+	}
+	return g.Wait()
+}
+
+// describe returns the commitInfo that Spark writes.
+func (r *restoration) describe() *action.CommitInfo {
+	info := operation.Info("RESTORE", nil, map[string]int64{
+		"numRestoredFiles": r.result.FilesRestored, "restoredFilesSize": r.result.BytesRestored,
+		"numRemovedFiles": r.result.FilesRemoved, "removedFilesSize": r.result.BytesRemoved,
+		"numOfFilesAfterRestore": r.size.Files, "tableSizeAfterRestore": r.size.Bytes,
+	})
+	parameters := map[string]any{"version": r.o.Version, "timestamp": nil}
+	if r.o.Version == nil {
+		parameters["timestamp"] = r.o.Time.UTC().Format("2006-01-02 15:04:05.000")
+	}
+	text, _ := json.Marshal(parameters) // numbers and strings always marshal
+	info.Set("operationParameters", text)
+	return info
+}
