@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -43,7 +42,7 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 	if !x.needsChangeData() {
 		return nil
 	}
-	table, err := feedTable(x.view.Txn.Protocol, x.view.Txn.Metadata)
+	table, err := datafile.NewChangeData(x.view.Txn.Protocol, x.view.Txn.Metadata)
 	if err != nil {
 		return err
 	}
@@ -153,32 +152,6 @@ func withType(batch arrow.RecordBatch, text string, mem memory.Allocator) arrow.
 		arrow.Field{Name: changeType, Type: arrow.BinaryTypes.String, Nullable: true})
 	return array.NewRecordBatch(arrow.NewSchema(fields, nil), append(slices.Clone(batch.Columns()), types),
 		batch.NumRows())
-}
-
-// feedTable returns what writing change data files needs: the table with one more column.
-func feedTable(p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
-	var s map[string]json.RawMessage
-	var fields []json.RawMessage
-	err := json.Unmarshal([]byte(m.SchemaString), &s)
-	if err == nil {
-		err = json.Unmarshal(s["fields"], &fields)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("change: the table's schema: %w", err)
-	}
-	fields = append(fields,
-		json.RawMessage(
-			`{"name":"_change_type","type":"string","nullable":true,`+
-				`"metadata":{"delta.columnMapping.physicalName":"_change_type"}}`))
-	extended := *m
-	s["fields"], _ = json.Marshal(fields) // valid JSON always marshals
-	text, _ := json.Marshal(s)
-	extended.SchemaString = string(text)
-	table, err := datafile.NewStored(p, &extended)
-	if err != nil {
-		return nil, fmt.Errorf("change: writing change data: %w", err)
-	}
-	return table, nil
 }
 
 // folder returns the store of the change data files.

@@ -55,6 +55,7 @@ var mayImport = map[string][]string{
 		"schema", "predicate", "colstats", "action", "deletionvector", "logstore", "deltalog", "rows",
 		"conflict", "datafile",
 	},
+	"feed": {"schema", "action", "logstore", "deltalog", "rows", "datafile"},
 	"history": {
 		"schema", "predicate", "colstats", "vectorized", "action", "logstore", "deltalog", "conflict",
 	},

@@ -1,0 +1,57 @@
+package deltaskip
+
+import (
+	"context"
+	"iter"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/feed"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// A ChangeQuery chooses the versions for [Table.Changes], and whether to follow the table.
+type ChangeQuery = feed.Query
+
+// A ChangesError names the version whose changes can't be read.
+type ChangesError = feed.Error
+
+// These are the reasons in a [ChangesError] that callers handle, with [errors.Is].
+var (
+	// ErrChangesGone means that a clean-up or a vacuum deleted the changes. Scan the table, and go on from there.
+	ErrChangesGone = feed.ErrGone
+	// ErrChangesNotRecorded means that the version rewrote rows while delta.enableChangeDataFeed was off.
+	ErrChangesNotRecorded = feed.ErrNotRecorded
+	// ErrSchemaChanged means that the version renamed or dropped a column, or the like. Start again from that version.
+	ErrSchemaChanged = feed.ErrSchemaChanged
+)
+
+// Changes yields the rows that a range of versions inserted, deleted and updated, as Spark's table_changes does. A
+// batch has the table's columns, and then _change_type, _commit_version and _commit_timestamp. The type is "insert",
+// "delete", "update_preimage" or "update_postimage". A batch is valid until the next iteration; call Retain to keep it.
+//
+//	for batch, err := range table.Changes(ctx, deltaskip.ChangeQuery{From: 12, Follow: true}) { … }
+//
+// Versions come in order, and no batch has rows of two. Rows within a version have no order: apply its deletes and
+// preimages first. All batches have the same schema, unless columns are added while the table is followed, or the range
+// ends in [ErrSchemaChanged].
+//
+// Updates, upserts and deletes that rewrite files need the table property delta.enableChangeDataFeed. Appends, and
+// deletes by deletion vectors, don't. Iteration stops at the first error.
+func (t *Table) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[arrow.RecordBatch, error] {
+	return t.feed().Read(ctx, q)
+}
+
+// ChangesSchema returns the schema of the batches of [Table.Changes], for callers that need it even if there are none.
+func (t *Table) ChangesSchema(ctx context.Context, q ChangeQuery) (*arrow.Schema, error) {
+	return t.feed().Schema(ctx, q)
+}
+
+func (t *Table) feed() feed.Table {
+	return feed.Table{Log: t.log, Source: t.oldFiles(), Zone: t.o.Commit.PartitionZone, Allocator: t.o.Commit.Memory}
+}
+
+// oldFiles opens files that the table may no longer have. It bypasses the cache, which would hide a vacuum.
+func (t *Table) oldFiles() rows.Source {
+	return rows.Source{Table: t.Store(), Roots: t.o.Commit.Roots, Limits: t.o.Commit.Limits}
+}

@@ -1,0 +1,105 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+// A Query chooses a range of versions, including both ends. The zero value is all versions that the table has now.
+type Query struct {
+	// From is the first version. It may be the one after the newest, which has no changes yet.
+	From int64
+	// FromTime starts with the first version at this time or later; can't be combined with From.
+	FromTime time.Time
+
+	// To is the last version; nil means the newest. Without Follow, so does any later version.
+	To *int64
+	// ToTime ends with the newest version at this time, which must not be in the future; can't be combined with To.
+	ToTime time.Time
+
+	// Follow waits for new versions, until the context ends or To is reached.
+	Follow bool
+	// Poll is the longest time between two looks at the log; 0 means one second. After a commit, it is shorter.
+	Poll time.Duration
+
+	// AfterVersion is called after the last batch of each version, and for versions without changes. It runs in the
+	// goroutine of the loop. Save the version there, and resume with From set to the next one. An error ends the loop.
+	AfterVersion func(version int64) error
+}
+
+func (q Query) check() error {
+	switch {
+	case q.From < 0 || q.To != nil && *q.To < 0:
+		return errors.New("feed: a version is negative")
+	case q.Poll < 0:
+		return errors.New("feed: Poll is negative")
+	case q.From != 0 && !q.FromTime.IsZero(), q.To != nil && !q.ToTime.IsZero():
+		return errors.New("feed: one end of the range has both a version and a time")
+	case q.To != nil && *q.To < q.From, !q.ToTime.IsZero() && q.ToTime.Before(q.FromTime):
+		return errors.New("feed: the range ends before it starts")
+	}
+	return nil
+}
+
+// bounds are the versions of a query.
+type bounds struct {
+	first, last int64
+	start       *deltalog.Head // at first, or at the newest version if first doesn't exist yet
+	end         *deltalog.Head // at last, or at the newest version if last doesn't exist yet
+	newest      *deltalog.Head
+}
+
+// resolve finds the versions of a query. If there are none, first is greater than last.
+func resolve(ctx context.Context, log *deltalog.Log, q Query) (b bounds, err error) {
+	if err := q.check(); err != nil {
+		return b, err
+	}
+	b.first, b.last = q.From, math.MaxInt64-1
+	if q.To != nil {
+		b.last = min(*q.To, b.last)
+	}
+	if !q.FromTime.IsZero() {
+		b.first, err = log.VersionSince(ctx, q.FromTime)
+		if e, ok := errors.AsType[*deltalog.TimeError](err); ok && e.Newest.IsZero() {
+			err = fmt.Errorf("feed: changes since %s: %w", q.FromTime.Format(time.RFC3339Nano), gone(err))
+		}
+	}
+	if err == nil && !q.ToTime.IsZero() {
+		b.last, err = log.VersionAt(ctx, q.ToTime)
+	}
+	if err == nil {
+		b.newest, err = log.Head(ctx)
+	}
+	if err != nil {
+		return b, err
+	}
+	if b.first > b.newest.Version+1 {
+		return b, &Error{b.first, fmt.Errorf("the table's newest version is %d", b.newest.Version)}
+	}
+	if !q.Follow {
+		b.last = min(b.last, b.newest.Version)
+	}
+	if b.first > b.last {
+		return b, nil
+	}
+	if b.start, err = b.headAt(ctx, log, b.first); err == nil {
+		b.end, err = b.headAt(ctx, log, b.last)
+	}
+	return b, err
+}
+
+func (b *bounds) headAt(ctx context.Context, log *deltalog.Log, version int64) (*deltalog.Head, error) {
+	if version >= b.newest.Version {
+		return b.newest, nil
+	}
+	h, err := log.HeadAt(ctx, version)
+	if _, ok := errors.AsType[*deltalog.VersionError](err); ok {
+		return nil, &Error{version, gone(err)}
+	}
+	return h, err
+}

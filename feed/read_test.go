@@ -1,0 +1,83 @@
+package feed
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+func metadata(fields, partitions string) string {
+	return fmt.Sprintf(`{"metaData":{"id":"t","format":{"provider":"parquet"},"schemaString":%q,`+
+		`"partitionColumns":[%s],"configuration":{}}}`, `{"type":"struct","fields":[`+fields+"]}", partitions)
+}
+
+func field(name, typ string, nullable bool, metadata string) string {
+	return fmt.Sprintf(`{"name":%q,"type":%s,"nullable":%t,"metadata":{%s}}`, name, typ, nullable, metadata)
+}
+
+func TestCommitsOfOtherWriters(t *testing.T) {
+	id, p := field("id", `"long"`, true, ""), field("p", `"integer"`, true, "")
+	const (
+		add     = `{"add":{"path":"b","partitionValues":{"p":"1"},"size":1,"modificationTime":1,"dataChange":true}}`
+		remove  = `{"remove":{"path":"a","partitionValues":{"p":"1"},"dataChange":true}}`
+		rewrite = "\n" + add + "\n" + remove
+	)
+	for _, c := range []struct {
+		name, commit string
+		from         int64
+		want         string
+		err          error
+	}{
+		{name: "overwrite", want: "delete 2 insert 3",
+			commit: `{"commitInfo":{"operation":"WRITE","operationParameters":{"mode":"Overwrite"}}}` + rewrite},
+		{name: "replaceWhere may copy rows", err: ErrNotRecorded, commit: `{"commitInfo":{"operation":"WRITE",` +
+			`"operationParameters":{"mode":"Overwrite","predicate":"[\"id > 1\"]"}}}` + rewrite},
+		{name: "unknown operation", commit: rewrite, err: ErrNotRecorded},
+		{name: "merge of no row", commit: `{"commitInfo":{"operation":"MERGE","operationMetrics":{` +
+			`"numTargetRowsInserted":"0","numTargetRowsUpdated":"0","numTargetRowsDeleted":"0"}}}` + rewrite},
+		{name: "compaction", commit: strings.ReplaceAll(rewrite, "true", "false")},
+		{name: "remove without partition", commit: `{"remove":{"path":"a","dataChange":true}}`, err: ErrNotRecorded},
+		{name: "missing file", commit: strings.Replace(add, `"b"`, `"c"`, 1), err: ErrGone},
+		{name: "other partitions", commit: metadata(id+","+p, ""), err: ErrSchemaChanged},
+		{name: "other partitions, from there", from: 1, commit: metadata(id+","+p, "") + "\n" + remove,
+			err: ErrSchemaChanged},
+		{name: "other type", commit: metadata(field("id", `"string"`, true, "")+","+p, `"p"`), err: ErrSchemaChanged},
+		{name: "NOT NULL", commit: metadata(field("id", `"long"`, false, "")+","+p, `"p"`), err: ErrSchemaChanged},
+		{name: "wider type", want: "delete 2", commit: remove + "\n" + metadata(id+","+
+			field("p", `"long"`, true, `"delta.typeChanges":[{"fromType":"integer","toType":"long"}]`), `"p"`)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			ctx, store := t.Context(), memstore.New()
+			first := `{"protocol":{"minReaderVersion":1,"minWriterVersion":2}}` + "\n" + metadata(id+","+p, `"p"`)
+			for name, data := range map[string][]byte{
+				deltalog.CommitName(0): []byte(first), deltalog.CommitName(1): []byte(c.commit),
+				"a": arrowtest.ParquetOf(t, 1, 2), "b": arrowtest.ParquetOf(t, 3, 4, 5),
+			} {
+				if err := store.Put(ctx, name, data); err != nil {
+					t.Fatal(err)
+				}
+			}
+			table := Table{
+				Log: deltalog.Open(store, deltalog.Options{}), Source: rows.Source{Table: store},
+				Allocator: arrowtest.Allocator(t),
+			}
+			var got []string
+			var failed error
+			for batch, err := range table.Read(ctx, Query{From: c.from}) {
+				if failed = err; err == nil {
+					got = append(got, fmt.Sprint(batch.Column(2).ValueStr(0), " ", batch.NumRows()))
+				}
+			}
+			e, _ := errors.AsType[*Error](failed)
+			if strings.Join(got, " ") != c.want || !errors.Is(failed, c.err) || failed != nil && e.Version != 1 {
+				t.Errorf("%q, %v", got, failed)
+			}
+		})
+	}
+}

@@ -1,0 +1,157 @@
+package feed
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// These are the columns that follow those of the table.
+const (
+	TypeColumn      = "_change_type"
+	VersionColumn   = "_commit_version"
+	TimestampColumn = "_commit_timestamp"
+)
+
+// These are the values of [TypeColumn].
+const (
+	Insert    = "insert"
+	Delete    = "delete"
+	Preimage  = "update_preimage"  // a row before an update
+	Postimage = "update_postimage" // a row after an update
+)
+
+var addedFields = []arrow.Field{
+	{Name: TypeColumn, Type: arrow.BinaryTypes.String, Nullable: true},
+	{Name: VersionColumn, Type: arrow.PrimitiveTypes.Int64, Nullable: true},
+	{Name: TimestampColumn, Type: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}, Nullable: true},
+}
+
+// A shape is the schema in which the files of some versions are read.
+type shape struct {
+	data, changeData *datafile.Table
+	result           *arrow.Schema
+}
+
+func newShape(h *deltalog.Head) (_ *shape, err error) {
+	var s shape
+	if s.data, err = datafile.NewStored(h.Protocol, h.Metadata); err != nil {
+		return nil, err
+	}
+	fields := s.data.ArrowSchema().Fields()
+	for _, f := range fields {
+		if slices.ContainsFunc(addedFields, func(a arrow.Field) bool { return strings.EqualFold(a.Name, f.Name) }) {
+			return nil, fmt.Errorf("the table has a column %s, and change data adds one of that name", f.Name)
+		}
+	}
+	s.result = arrow.NewSchema(append(fields, addedFields...), nil)
+	s.changeData, err = datafile.NewChangeData(h.Protocol, h.Metadata)
+	return &s, err
+}
+
+func tableOf(h *deltalog.Head) (*schema.Table, error) {
+	return schema.Parse(h.Metadata.SchemaString, h.Metadata.PartitionColumns, h.Metadata.Configuration)
+}
+
+// target returns the version whose schema the result should have. As in Spark, that is the last one of the range under
+// column mapping, and otherwise the newest.
+func (b *bounds) target() *deltalog.Head {
+	if t, err := tableOf(b.newest); err == nil && t.MappingMode() == "none" && checkCompatible(b.end, b.newest) == nil {
+		return b.newest
+	}
+	return b.end
+}
+
+// checkCompatible returns nil if the rows of one version keep their names and values in the schema of another.
+func checkCompatible(from, to *deltalog.Head) error {
+	if from.Metadata == to.Metadata {
+		return nil
+	}
+	before, err := tableOf(from)
+	if err != nil {
+		return err
+	}
+	after, err := tableOf(to)
+	if err != nil {
+		return err
+	}
+	if (before.MappingMode() == "id") != (after.MappingMode() == "id") {
+		return fmt.Errorf("column mapping went from %s to %s", before.MappingMode(), after.MappingMode())
+	}
+	if err := checkFields(before.Fields, after.Fields, ""); err != nil {
+		return err
+	}
+	return checkPartitions(before, after)
+}
+
+func checkPartitions(before, after *schema.Table) error {
+	physical := func(t *schema.Table) (names []string) {
+		for _, name := range t.PartitionColumns {
+			if c, err := t.Lookup(name); err == nil {
+				names = append(names, c.Physical[0])
+			}
+		}
+		return slices.Sorted(slices.Values(names))
+	}
+	if !slices.Equal(physical(before), physical(after)) {
+		return fmt.Errorf("the partition columns went from %q to %q", before.PartitionColumns, after.PartitionColumns)
+	}
+	return nil
+}
+
+func checkFields(before, after []*schema.Field, prefix string) error {
+	old := make(map[string]*schema.Field, len(before))
+	for _, f := range before {
+		old[f.PhysicalName] = f
+	}
+	for _, f := range after {
+		was, column := old[f.PhysicalName], prefix+schema.QuoteName(f.Name)
+		switch {
+		case !f.Nullable && (was == nil || was.Nullable):
+			return fmt.Errorf("column %s became NOT NULL", column)
+		case was == nil || was.ID != f.ID && was.ID != 0 && f.ID != 0:
+			continue
+		case was.Name != f.Name:
+			return fmt.Errorf("column %s was renamed to %s", prefix+schema.QuoteName(was.Name), column)
+		}
+		if err := checkType(was.Type, f.Type, f.TypeChanges, column); err != nil {
+			return err
+		}
+		delete(old, f.PhysicalName)
+	}
+	for _, f := range before {
+		if old[f.PhysicalName] != nil {
+			return fmt.Errorf("column %s was dropped", prefix+schema.QuoteName(f.Name))
+		}
+	}
+	return nil
+}
+
+func checkType(before, after schema.Type, widened []schema.TypeChange, column string) error {
+	if before.Kind != after.Kind || !before.Kind.Container() {
+		if before.Equal(after) || before.Kind == schema.Void ||
+			slices.ContainsFunc(widened, func(c schema.TypeChange) bool { return c.From.Equal(before) }) {
+			return nil
+		}
+		return fmt.Errorf("column %s went from %s to %s", column, before, after)
+	}
+	b, a := before.Nested, after.Nested
+	switch {
+	case before.Kind == schema.Struct:
+		return checkFields(b.Fields, a.Fields, column+".")
+	case a.ElemNotNull && !b.ElemNotNull:
+		return fmt.Errorf("the values in column %s became NOT NULL", column)
+	case before.Kind == schema.Array:
+		return checkType(b.Elem, a.Elem, widened, column+".element")
+	}
+	if err := checkType(b.Key, a.Key, widened, column+".key"); err != nil {
+		return err
+	}
+	return checkType(b.Elem, a.Elem, widened, column+".value")
+}
