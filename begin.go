@@ -73,7 +73,7 @@ func (t *Table) choose(
 		if txn, err = t.Begin(ctx); err != nil {
 			return nil, nil, err
 		}
-		txn.Env = predicate.Env{Zone: t.o.Zone, Now: t.now()}
+		txn.Env = t.env()
 		matches, err = t.files.find(ctx, t, txn, where)
 		if !errors.Is(err, fileindex.ErrVersion) {
 			return txn, matches, err
@@ -82,6 +82,9 @@ func (t *Table) choose(
 	matches, err = t.scan(ctx, txn, where)
 	return txn, matches, err
 }
+
+// env returns the session of a statement that begins now.
+func (t *Table) env() predicate.Env { return predicate.Env{Zone: t.o.Zone, Now: t.now()} }
 
 func (t *Table) now() time.Time {
 	if c := t.o.Commit.Clock; c != nil {

@@ -137,6 +137,9 @@ type fileReader struct {
 	constants    []arrow.Array
 	ids, commits *tracked // nil unless asked for, or if the file has none
 
+	selected *rows.Selection // the wanted rows; nil means those of o.Among that aren't deleted
+	fetched  bool            // the caller has read ahead
+
 	group   *datacolumn.Group // nil until the current row group has a wanted row
 	noIndex bool              // the file's page index is wrong
 	kept    []int             // buffer: the wanted rows among those that were read
@@ -291,8 +294,9 @@ func (r *fileReader) readSpans(g int, all span, at int64) (spans []span, err err
 			break
 		}
 		if r.group == nil {
-			o := datacolumn.GroupOptions{Allocator: r.o.Allocator, UseIndex: r.o.Among != nil && !r.noIndex}
-			if r.o.Among == nil { // otherwise, each page is requested when it is needed
+			skips := r.o.Among != nil || r.selected != nil && r.selected.Count() < r.selected.Len
+			o := datacolumn.GroupOptions{Allocator: r.o.Allocator, UseIndex: skips && !r.noIndex}
+			if r.o.Among == nil && !r.fetched { // otherwise, each page is requested when it is needed
 				o.AheadBytes = aheadBytes(r.file.Data)
 			}
 			if r.group, err = r.parquet.OpenGroup(r.ctx, g, r.columns, o); err != nil {
@@ -326,17 +330,24 @@ func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
 	if r.o.Positions || r.o.Tracking {
 		positions = make([]int64, 0, spans[0].to-spans[0].from)
 	}
-	kept, read := r.kept[:0], 0
+	read, wanted := 0, 0
 	for _, s := range spans {
+		read, wanted = read+int(s.to-s.from), wanted+int(r.live(s).Count())
+	}
+	kept, before := r.kept[:0], 0
+	for _, s := range spans {
+		if wanted == read && positions == nil {
+			break
+		}
 		for word, bitmap := range r.live(s) {
 			for ; bitmap != 0; bitmap &= bitmap - 1 {
 				i := 64*word + bits.TrailingZeros64(bitmap)
-				if kept = append(kept, read+i); positions != nil {
+				if kept = append(kept, before+i); positions != nil {
 					positions = append(positions, s.from+int64(i))
 				}
 			}
 		}
-		read += int(s.to - s.from)
+		before += int(s.to - s.from)
 	}
 	r.kept = kept
 	arrays, err := r.group.Arrays()
@@ -347,8 +358,8 @@ func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
 	for i, a := range arrays {
 		switch {
 		case a == nil:
-			arrays[i], err = datacolumn.Repeat(r.constants[i], len(kept), r.o.Allocator)
-		case len(kept) < read:
+			arrays[i], err = datacolumn.Repeat(r.constants[i], wanted, r.o.Allocator)
+		case wanted < read:
 			arrays[i], err = datacolumn.Take(a, kept, r.o.Allocator)
 			a.Release()
 		}
@@ -356,7 +367,7 @@ func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
 			return nil, err
 		}
 	}
-	result := &Rows{RecordBatch: array.NewRecordBatch(r.schema, arrays[:len(r.constants)], int64(len(kept)))}
+	result := &Rows{RecordBatch: array.NewRecordBatch(r.schema, arrays[:len(r.constants)], int64(wanted))}
 	if result.IDs, err = r.ids.of(positions, arrays, r.o.Allocator); err == nil {
 		result.CommitVersions, err = r.commits.of(positions, arrays, r.o.Allocator)
 	}

@@ -15,6 +15,21 @@ type TailOpener interface {
 	OpenTail(ctx context.Context, name string, n int64) (File, []byte, error)
 }
 
+// A Reopener is a Store that needs no request to open a file whose entry is known.
+type Reopener interface {
+	// Reopen is like Open for a file that had this entry when it was last opened. If the file is gone or has changed,
+	// reads fail.
+	Reopen(ctx context.Context, e Entry) (File, error)
+}
+
+// Reopen opens a file of any store that never changes, and had this entry when it was last opened.
+func Reopen(ctx context.Context, s Store, e Entry) (File, error) {
+	if s, ok := s.(Reopener); ok {
+		return s.Reopen(ctx, e)
+	}
+	return s.Open(ctx, e.Name)
+}
+
 // A ContextReaderAt is a [File] whose reads can be canceled one by one. Readers that read ahead cancel what they no
 // longer need.
 type ContextReaderAt interface {

@@ -23,14 +23,16 @@ type ParseOptions struct {
 // Parse parses a boolean or scalar Spark SQL expression, as in a WHERE clause (SqlBaseParser.g4, "booleanExpression").
 // Valid SQL that can't be evaluated on a single row, such as a subquery, becomes [Opaque]. An error is a
 // [*SyntaxError].
-func Parse(sql string, o ParseOptions) (Expr, error) {
+func Parse(sql string, o ParseOptions) (Expr, error) { return parse(sql, o, parameters{}) }
+
+func parse(sql string, o ParseOptions, params parameters) (Expr, error) {
 	if o.MaxLength == 0 {
 		o.MaxLength = DefaultMaxLength
 	}
 	if o.MaxDepth == 0 {
 		o.MaxDepth = 500
 	}
-	p := &parser{lexer: lexer{sql: sql}, maxDepth: o.MaxDepth}
+	p := &parser{lexer: lexer{sql: sql}, maxDepth: o.MaxDepth, params: &params}
 	if len(sql) > o.MaxLength {
 		return nil, &SyntaxError{
 			Class:   "PARSE_SYNTAX_ERROR",
@@ -58,6 +60,7 @@ type parser struct {
 	prevEnd  int   // end of the last consumed token
 	depth    int
 	maxDepth int
+	params   *parameters
 	lexical  error // first error of the lexer; no tokens follow it
 }
 
@@ -130,8 +133,8 @@ func (p *parser) deeper() error {
 	return nil
 }
 
-// source returns the text from an offset to the end of the last consumed token.
-func (p *parser) source(start int) string { return p.lexer.sql[start:p.prevEnd] }
+// source returns the text from an offset to the end of the last consumed token, with the values of parameters.
+func (p *parser) source(start int) string { return p.params.filled(p.lexer.sql, start, p.prevEnd) }
 
 func (p *parser) expression() (Expr, error) {
 	first, err := p.negation()
@@ -285,11 +288,12 @@ func (p *parser) in(x Expr, negated bool) (Expr, error) {
 			SQL: sql, Reason: "a subquery is evaluated by the engine that runs it", args: []Expr{x}, Typ: booleanType,
 		}, negated), nil
 	}
+	start := p.tok.start
 	list, err := p.parenthesized()
 	if err != nil {
 		return nil, err
 	}
-	return negate(&In{X: x, List: list}, negated), nil
+	return negate(p.params.listOf(x, list, start), negated), nil
 }
 
 // parenthesized parses "(e1, …, en)" with at least one expression.
@@ -429,7 +433,7 @@ func (p *parser) unary() (Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		if literal, ok := e.(*Literal); ok {
+		if literal, ok := e.(*Literal); ok && !p.params.within(start, p.prevEnd) {
 			literal.text = p.lexer.sql[start:p.prevEnd]
 		}
 		return p.suffixes(e)
@@ -522,6 +526,10 @@ func (p *parser) primary() (Expr, error) {
 			p.advance()
 			return p.number("-")
 		case "?", ":":
+			if value := p.params.at(tok.start); value != nil {
+				p.advance()
+				return value, nil
+			}
 			return nil, p.fail("UNBOUND_SQL_PARAMETER", tok.start, "a parameter has no value here")
 		}
 	case tokenWord:

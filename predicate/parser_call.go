@@ -65,13 +65,14 @@ func (p *parser) dataType() (schema.Type, error) {
 			p.advance()
 		}
 	}
-	t, err := schema.ParseType(p.source(start))
+	text := p.lexer.sql[start:p.prevEnd] // a parameter is no part of a type
+	t, err := schema.ParseType(text)
 	if err != nil {
 		class := "UNSUPPORTED_DATATYPE"
-		if strings.HasPrefix(strings.ToLower(p.source(start)), "dec") {
+		if strings.HasPrefix(strings.ToLower(text), "dec") {
 			class = "DECIMAL_PRECISION_EXCEEDS_MAX_PRECISION"
 		}
-		return schema.Type{}, p.fail(class, start, "%q is not a type", p.source(start))
+		return schema.Type{}, p.fail(class, start, "%q is not a type", text)
 	}
 	return t, nil
 }

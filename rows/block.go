@@ -20,17 +20,26 @@ type block struct {
 	n        int   // number of rows
 }
 
-// newBlock prepares to read row group g, whose first row in the file is start.
-func (s *scan) newBlock(ctx context.Context, g int, start int64) (*block, error) {
+// dataColumns returns the columns as the file has them; nil for partition columns.
+func (s *scan) dataColumns() []*datacolumn.Column {
 	columns := make([]*datacolumn.Column, len(s.columns))
 	for i := range s.columns {
 		columns[i] = s.columns[i].data
 	}
+	return columns
+}
+
+func (s *scan) groupOptions() datacolumn.GroupOptions {
 	o := datacolumn.GroupOptions{Allocator: s.o.Allocator}
 	if file, ok := s.file.Data.(logstore.File); ok && !logstore.Near(file) {
 		o.AheadBytes = 16 << 20
 	}
-	group, err := s.parquet.OpenGroup(ctx, g, columns, o)
+	return o
+}
+
+// newBlock prepares to read row group g, whose first row in the file is start.
+func (s *scan) newBlock(ctx context.Context, g int, start int64, o datacolumn.GroupOptions) (*block, error) {
+	group, err := s.parquet.OpenGroup(ctx, g, s.dataColumns(), o)
 	if err != nil {
 		return nil, err
 	}
@@ -68,6 +77,11 @@ func (b *block) load(rows rowRange) (err error) {
 
 // evaluate sets s.may: for each read, the rows of the block that may match.
 func (s *scan) evaluate(b *block) error {
+	return s.withFacts(b, func(facts *colstats.Batch) error { return s.program.EvalEach(s.may, facts, &s.scratch) })
+}
+
+// withFacts calls f with the rows of a block as files of one row each.
+func (s *scan) withFacts(b *block, f func(*colstats.Batch) error) error {
 	layout := s.program.Layout()
 	values, upper := make([]arrow.Array, len(layout.Demands)), make([]arrow.Array, len(layout.Demands))
 	for i, d := range layout.Demands {
@@ -89,5 +103,5 @@ func (s *scan) evaluate(b *block) error {
 		return err
 	}
 	defer batch.Release()
-	return s.program.EvalEach(s.may, batch, &s.scratch)
+	return f(batch)
 }

@@ -238,7 +238,7 @@ func (s *scan) group(ctx context.Context, g int, rows rowRange, visit visitor) e
 	}
 	var block *block
 	err = leaf.Guard(func() (err error) {
-		block, err = s.newBlock(ctx, g, rows.first)
+		block, err = s.newBlock(ctx, g, rows.first, s.groupOptions())
 		return err
 	})
 	if err != nil {

@@ -56,7 +56,7 @@ func values(
 		end := first + s.parquet.GroupRows(g)
 		var b *block
 		err := leaf.Guard(func() (err error) {
-			b, err = s.newBlock(ctx, g, first)
+			b, err = s.newBlock(ctx, g, first, s.groupOptions())
 			return err
 		})
 		if err != nil {

@@ -35,6 +35,13 @@ func Open(data io.ReaderAt, size int64, limits leaf.Limits, table *schema.Table,
 	return f, nil
 }
 
+// Through returns the same file, but reads it through r, which must return the same bytes.
+func (f *File) Through(r io.ReaderAt) *File {
+	through := *f
+	through.File = f.File.Through(r)
+	return &through
+}
+
 // Locate returns the node of a data column, or nil if the file lacks the column, which is NULL then.
 func (f *File) Locate(c *schema.Column) (*leaf.Node, error) {
 	if f.ByID && !hasIDs(f.Root) {

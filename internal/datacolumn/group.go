@@ -32,12 +32,7 @@ type Group struct {
 
 // OpenGroup prepares reading columns of row group g. Columns may be nil. The caller closes the result.
 func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupOptions) (*Group, error) {
-	var leaves []*leafColumn
-	for _, c := range columns {
-		if c != nil {
-			leaves = c.appendLeaves(leaves)
-		}
-	}
+	leaves := leavesOf(columns)
 	chunks := make([]leaf.Chunk, len(leaves))
 	for i, l := range leaves {
 		found, err := f.Chunks(g, l.node)
@@ -64,6 +59,15 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 		group.readers = append(group.readers, r)
 	}
 	return group, nil
+}
+
+func leavesOf(columns []*Column) (leaves []*leafColumn) {
+	for _, c := range columns {
+		if c != nil {
+			leaves = c.appendLeaves(leaves)
+		}
+	}
+	return leaves
 }
 
 // Close releases everything. It does nothing on a nil Group.

@@ -87,6 +87,9 @@ func (c *Chunk) PageEnd(row int64) int64 {
 // Located reports whether [File.Locate] has found the pages.
 func (c *Chunk) Located() bool { return c.pages != nil }
 
+// Pages returns the number of data pages of a located chunk, and 1 for any other.
+func (c *Chunk) Pages() int { return max(1, len(c.pages)) }
+
 // Forget undoes [File.Locate].
 func (c *Chunk) Forget() { c.pages = nil }
 
@@ -104,7 +107,7 @@ func (c *Chunk) Ranges(dst []ahead.Range, from, to int64) []ahead.Range {
 	dst = append(dst, ahead.Range{Offset: begin, Bytes: size})
 	indexed := c.indexed <= 0 || int64(first) < c.indexed // once the dictionary is full, writers go on without it
 	if dictionary := c.pages[0].at.Offset - c.Offset; dictionary > 0 && indexed {
-		dst = append(dst, ahead.Range{Offset: c.Offset, Bytes: dictionary})
+		dst = append(dst, ahead.Range{Offset: c.Offset, Bytes: min(dictionary+headerBytes, c.Bytes)})
 	}
 	return dst
 }

@@ -127,6 +127,14 @@ func (f *Folder) Open(ctx context.Context, name string) (logstore.File, error) {
 	return opened.public(), nil
 }
 
+// Reopen implements [logstore.Reopener].
+func (f *Folder) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
+	if err := ready(ctx, e.Name); err != nil {
+		return nil, err
+	}
+	return (&file{ctx: ctx, folder: f, entry: e}).public(), nil
+}
+
 // OpenTail implements [logstore.TailOpener].
 func (f *Folder) OpenTail(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
 	if err := ready(ctx, name); err != nil {

@@ -39,6 +39,11 @@ func (s *Store) OpenTail(ctx context.Context, name string, n int64) (logstore.Fi
 	return logstore.OpenTail(ctx, s.Store, name, n)
 }
 
+// Reopen implements [logstore.Reopener].
+func (s *Store) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
+	return logstore.Reopen(ctx, s.Store, e)
+}
+
 // Walk implements [logstore.Walker].
 func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[logstore.Entry, error] {
 	if w, ok := s.Store.(logstore.Walker); ok {

@@ -56,6 +56,9 @@ var mayImport = map[string][]string{
 		"conflict", "datafile",
 	},
 	"feed": {"schema", "action", "logstore", "deltalog", "rows", "datafile"},
+	"scan": {
+		"schema", "predicate", "colstats", "vectorized", "action", "deletionvector", "logstore", "rows", "datafile",
+	},
 	"history": {
 		"schema", "predicate", "colstats", "vectorized", "action", "logstore", "deltalog", "conflict",
 	},

@@ -1,0 +1,62 @@
+package datafile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/leaf"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// A Reader reads selected rows of a data file, for callers that read its row groups in parallel. It is safe for
+// concurrent use.
+type Reader struct{ r fileReader }
+
+// NewReader reads the footer of an open data file. o.Among is ignored. The caller closes the result, and then the file.
+func (t *Table) NewReader(file *rows.File, add *action.Add, l rows.Limits, o ReadOptions) (*Reader, error) {
+	o.Allocator, o.Zone, o.Among = orDefault(o.Allocator), cmp.Or(o.Zone, t.zone), nil
+	r := &Reader{fileReader{t: t, o: o, add: add, file: file}}
+	if err := leaf.Guard(func() error { return r.r.open(l) }); err != nil {
+		r.Close()
+		return nil, fmt.Errorf("datafile: %w", err)
+	}
+	return r, nil
+}
+
+// Close frees the partition values.
+func (r *Reader) Close() { r.r.release() }
+
+// Extents returns the bytes that Read needs for some rows.
+func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err error) {
+	err = leaf.Guard(func() error {
+		pages, err := r.r.parquet.PagesOf(selected.Group, r.r.columns, selected.Rows)
+		extents = pages.Ranges
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("datafile: %w", err)
+	}
+	return extents, nil
+}
+
+// Read is like [Table.Read] for the rows that a [rows.Search] has selected in the same file. If fetched is not nil, Read
+// reads the file through it, and reads nothing ahead.
+func (r *Reader) Read(ctx context.Context, selected *rows.Selection, fetched io.ReaderAt) iter.Seq2[*Rows, error] {
+	return func(yield func(*Rows, error) bool) {
+		own := r.r
+		own.ctx, own.selected = ctx, selected
+		if own.fetched = fetched != nil; own.fetched {
+			own.parquet = own.parquet.Through(fetched)
+		}
+		all := span{selected.First, selected.First + selected.Len}
+		err := own.readGroup(selected.Group, all, func(r *Rows) bool { return yield(r, nil) })
+		if err != nil && !errors.Is(err, errStopped) {
+			yield(nil, fmt.Errorf("datafile: %w", err))
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package rows
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/bits"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/ahead"
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/leaf"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Selection is a set of rows of one row group.
+type Selection struct {
+	Group int
+	First int64    // position of the row group's first row in the file
+	Len   int64    // number of rows in the row group
+	Rows  []uint64 // bitmap of the rows, LSB first
+}
+
+// Count returns the number of selected rows.
+func (s *Selection) Count() int64 { return datacolumn.RowSet(s.Rows).Count() }
+
+// An Extent is a range of bytes of a data file, with the fields Offset and Bytes.
+type Extent = ahead.Range
+
+// A Search finds exactly the rows of a file that match, row group by row group. It is safe for concurrent use.
+//
+//	Matcher.Search ──► Candidates, by statistics ──► Pages: the bytes to read ahead ──► Filter, by values
+type Search struct {
+	// Candidates has the row groups in which live rows may match, each with these rows.
+	Candidates []*Selection
+	Groups     int // number of row groups in the file
+
+	s *scan
+}
+
+// Search reads the footer and the page index of a file. The matcher must have one read. Filter is much faster if its
+// program was compiled with [vectorized.Options].Verdicts. The caller closes the result.
+func (m *Matcher) Search(f *File) (*Search, error) {
+	if len(m.reads) != 1 {
+		return nil, fmt.Errorf("rows: a search takes one read, not %d", len(m.reads))
+	}
+	x := &Search{s: &scan{Matcher: m, file: f, may: make([][]uint64, 1)}}
+	if err := leaf.Guard(x.open); err != nil {
+		x.Close()
+		return nil, fmt.Errorf("rows: %w", err)
+	}
+	return x, nil
+}
+
+// Close frees the partition values.
+func (x *Search) Close() { x.s.release() }
+
+func (x *Search) open() (err error) {
+	s := x.s
+	if err := s.open(); err != nil {
+		return err
+	}
+	x.Groups = s.parquet.RowGroups()
+	var rows rowRange
+	for g := range x.Groups {
+		if rows = (rowRange{rows.end, rows.end + s.parquet.GroupRows(g)}); !s.anyWanted(rows) {
+			continue
+		}
+		ranges := []wantedRange{{rowRange: rows}}
+		if s.reads[0] != nil {
+			if ranges, err = s.prune(g, rows); err != nil {
+				return err
+			}
+		}
+		if len(ranges) == 0 {
+			continue
+		}
+		set := datacolumn.NewRowSet(rows.end - rows.first)
+		for _, r := range ranges {
+			set.Add(r.first-rows.first, r.end-rows.first)
+		}
+		for i, live := range s.wanted(rows) {
+			set[i] &= live
+		}
+		if set.Next(0) >= 0 {
+			x.Candidates = append(x.Candidates, &Selection{g, rows.first, rows.end - rows.first, set})
+		}
+	}
+	return nil
+}
+
+// Pages returns the bytes that Filter reads for some rows, and how many pages it reads and skips.
+func (x *Search) Pages(rows *Selection) (extents []Extent, read, skipped int64, err error) {
+	var p datacolumn.Pages
+	err = leaf.Guard(func() (err error) {
+		p, err = x.s.parquet.PagesOf(rows.Group, x.s.dataColumns(), rows.Rows)
+		return err
+	})
+	if err != nil {
+		return nil, 0, 0, fmt.Errorf("rows: %w", err)
+	}
+	return p.Ranges, p.Needed, p.Skipped, nil
+}
+
+// An UnsureError reports a row for which this engine can't evaluate the predicate.
+type UnsureError struct {
+	Row    int64  // physical position in the file, from 0
+	Reason string // what can't be evaluated
+}
+
+func (e *UnsureError) Error() string {
+	return fmt.Sprintf("it is unknown whether row %d matches: %s", e.Row, e.Reason)
+}
+
+// Filter removes the rows for which the predicate is not TRUE from a selection. A row that can't be decided is an
+// [*UnsureError]. If fetched is not nil, Filter reads the file through it, and reads nothing ahead.
+func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderAt) error {
+	s := &scan{Matcher: x.s.Matcher, file: x.s.file, parquet: x.s.parquet, columns: x.s.columns}
+	if s.reads[0] == nil {
+		return nil
+	}
+	o := s.groupOptions()
+	if fetched != nil {
+		s.parquet, o.AheadBytes = s.parquet.Through(fetched), 0
+	}
+	filter := func() error { return s.filter(ctx, rows, o) }
+	o.UseIndex = rows.Count() < rows.Len
+	err := leaf.Guard(filter)
+	if errors.Is(err, leaf.ErrIndex) { // some writers' page indexes are wrong, and their pages are right
+		o.UseIndex = false
+		err = leaf.Guard(filter)
+	}
+	if err != nil {
+		return fmt.Errorf("rows: %w", err)
+	}
+	return nil
+}
+
+// filterRows is the number of rows that Filter evaluates at once.
+const filterRows = 8192
+
+func (s *scan) filter(ctx context.Context, rows *Selection, o datacolumn.GroupOptions) error {
+	b, err := s.newBlock(ctx, rows.Group, rows.First, o)
+	if err != nil {
+		return err
+	}
+	defer b.close()
+	set, some := datacolumn.RowSet(rows.Rows), datacolumn.NewRowSet(filterRows)
+	for at := set.Next(0); at >= 0; {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		set.Copy(some, at, min(filterRows, rows.Len-at))
+		_, n := some.FirstRun()
+		set.Copy(some, at, n)
+		if err := b.load(rowRange{rows.First + at, rows.First + at + n}); err != nil {
+			return err
+		}
+		if err := s.removeMatches(b, rows.First+at, some[:(n+63)/64]); err != nil {
+			return err
+		}
+		set.Remove(at, some[:(n+63)/64])
+		at = set.Next(at + n)
+	}
+	return nil
+}
+
+// removeMatches removes the rows that match from a set of rows of a block, which begins with row first of the file. The
+// kernels decide most rows, and the slow evaluator the rest.
+func (s *scan) removeMatches(b *block, first int64, set datacolumn.RowSet) error {
+	var verdicts vectorized.Result
+	err := s.withFacts(b, func(facts *colstats.Batch) (err error) {
+		verdicts, err = s.program.Eval(facts, &s.scratch)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for word := range set {
+		if verdicts.All != nil {
+			set[word] &^= verdicts.All[word]
+		}
+		for open := set[word] & verdicts.May[word]; open != 0; open &= open - 1 {
+			b.Index = 64*word + bits.TrailingZeros64(open)
+			switch match, err := s.decide(b); {
+			case err != nil:
+				return fmt.Errorf("row %d: %w", first+int64(b.Index), err)
+			case match == maybe:
+				return &UnsureError{Row: first + int64(b.Index), Reason: s.whyUnsure()}
+			case match == yes:
+				set[word] &^= open & -open
+			}
+		}
+	}
+	return nil
+}
+
+func (s *scan) decide(b *block) (answer, error) {
+	if s.inDoubt(0) {
+		return maybe, nil
+	}
+	return matches(s.reads[0], b)
+}
+
+func (s *scan) whyUnsure() string {
+	if i := slices.IndexFunc(s.columns, func(c columnSource) bool { return c.upper != nil }); i >= 0 {
+		return fmt.Sprintf("the partition value of %s has no time zone. Set Options.Zone of the table", s.columns[i])
+	}
+	return s.reads[0].WhyUnknown()
+}

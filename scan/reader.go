@@ -1,0 +1,186 @@
+package scan
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/colstats"
+)
+
+// A Tally counts what a scan kept and what it skipped at one level.
+type Tally struct{ Kept, Skipped int64 }
+
+// Stats tell what a scan has skipped so far. Each level counts only within what the level above it has kept.
+type Stats struct {
+	// Files are skipped by their statistics in the log, or by the index of keys. The former are missing from
+	// Files.Skipped if the number of the table's files is unknown.
+	Files     Tally
+	RowGroups Tally // skipped by the footer, the page index and deletion vectors
+	Pages     Tally // of the predicate's columns, skipped by the page index
+	Rows      Tally // Kept rows match. The others were deleted, skipped with their pages, or evaluated
+}
+
+func (s Stats) String() string {
+	of := func(t Tally) string { return fmt.Sprintf("%d of %d", t.Kept, t.Kept+t.Skipped) }
+	return fmt.Sprintf("kept %s files, %s row groups, %s pages, %s rows",
+		of(s.Files), of(s.RowGroups), of(s.Pages), of(s.Rows))
+}
+
+// A Reader returns the rows of a query as Arrow's [array.RecordReader] does. It reads ahead until it has reached the
+// end, or is released. One goroutine at a time may call Next.
+type Reader struct {
+	run   *run
+	refs  atomic.Int64
+	batch arrow.RecordBatch
+	rows  int64 // returned so far
+	ended bool
+	err   error
+}
+
+var _ array.RecordReader = (*Reader)(nil)
+
+// Open checks a query, finds its files and starts reading them. ctx covers the whole scan. The caller releases the
+// result.
+func Open(ctx context.Context, v Version, q Query) (*Reader, error) {
+	p, err := newPlan(ctx, v, q)
+	if err != nil {
+		return nil, fmt.Errorf("scan: %w", err)
+	}
+	return newReader(ctx, p), nil
+}
+
+func newReader(ctx context.Context, p *plan) *Reader {
+	r := &Reader{run: start(ctx, p)}
+	r.refs.Store(1)
+	return r
+}
+
+// Schema returns the schema of all batches.
+func (r *Reader) Schema() *arrow.Schema { return r.run.schema }
+
+// Version returns the number of the version that is read.
+func (r *Reader) Version() int64 { return r.run.version.Number }
+
+// Stats returns what has been skipped so far. It is complete when Next has returned false.
+func (r *Reader) Stats() Stats { return r.run.count(func(*Stats) {}) }
+
+// Next moves on to the next batch, which has at least one row. It returns false at the end and after an error: see Err.
+func (r *Reader) Next() bool {
+	if r.drop(); r.ended {
+		return false
+	}
+	if r.batch, r.err = r.run.next(); r.batch == nil {
+		r.end()
+		return false
+	}
+	r.rows += r.batch.NumRows()
+	if limit := r.run.Limit; limit > 0 && r.rows >= limit {
+		whole := r.batch
+		defer whole.Release()
+		r.batch = whole.NewSlice(0, whole.NumRows()-(r.rows-limit))
+		r.end()
+	}
+	return true
+}
+
+// RecordBatch returns the current batch. It is valid until the next call of Next; call its Retain to keep it.
+func (r *Reader) RecordBatch() arrow.RecordBatch { return r.batch }
+
+// Record is the same as RecordBatch.
+//
+// Deprecated: Use RecordBatch. Arrow's interface requires this method.
+func (r *Reader) Record() arrow.RecordBatch { return r.batch }
+
+// Err returns the error that ended the scan, or nil.
+func (r *Reader) Err() error { return r.err }
+
+// Retain adds a reference.
+func (r *Reader) Retain() { r.refs.Add(1) }
+
+// Release removes a reference. Without references, the scan stops and frees its memory.
+func (r *Reader) Release() {
+	if r.refs.Add(-1) == 0 {
+		r.drop()
+		r.end()
+	}
+}
+
+func (r *Reader) drop() {
+	if r.batch != nil {
+		r.batch.Release()
+		r.batch = nil
+	}
+}
+
+func (r *Reader) end() {
+	r.ended = true
+	r.run.stop()
+}
+
+// Batches iterates over the batches of the reader that open returns, and releases it. A batch is valid only until the
+// next iteration; call Retain to keep it. Iteration stops at the first error.
+func Batches(open func() (*Reader, error)) iter.Seq2[arrow.RecordBatch, error] {
+	return func(yield func(arrow.RecordBatch, error) bool) {
+		r, err := open()
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		defer r.Release()
+		for r.Next() {
+			if !yield(r.batch, nil) {
+				return
+			}
+		}
+		if r.err != nil {
+			yield(nil, r.err)
+		}
+	}
+}
+
+// Count returns the number of rows that [Open] would return. It doesn't open files whose statistics decide.
+func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
+	p, err := newPlan(ctx, v, q)
+	if err != nil {
+		return 0, fmt.Errorf("scan: %w", err)
+	}
+	p.Columns, p.schema, p.Ordered = []string{}, arrow.NewSchema(nil, nil), false
+	p.files = slices.DeleteFunc(slices.Clone(p.files), func(f File) bool {
+		matches, known := p.matchesIn(f)
+		n += matches
+		return known
+	})
+	if q.Limit > 0 {
+		if p.Limit -= n; p.Limit <= 0 {
+			return q.Limit, nil
+		}
+	}
+	for batch, err := range Batches(func() (*Reader, error) { return newReader(ctx, p), nil }) {
+		if err != nil {
+			return 0, err
+		}
+		n += batch.NumRows()
+	}
+	return n, nil
+}
+
+// matchesIn returns the number of rows of a file that match, if the log tells it. Otherwise it returns 0.
+func (p *plan) matchesIn(f File) (n int64, known bool) {
+	if !f.AllMatch || f.Among != nil || p.keys != nil {
+		return 0, false
+	}
+	n, known = colstats.Statistics(f.Stats).NumRecords()
+	if f.DeletionVector != nil {
+		n -= f.DeletionVector.Cardinality
+	}
+	if !known || n < 0 {
+		return 0, false
+	}
+	return n, true
+}
