@@ -39,7 +39,11 @@ func Create(
 	if err != nil {
 		return nil, err
 	}
-	if err := definition.Check(t.Head().Metadata, s, d); err != nil {
+	err = definition.Check(t.Head().Metadata, s, d)
+	if unwritable := t.untested.Load(); unwritable != nil { // callers of Create want to write
+		err = *unwritable
+	}
+	if err != nil {
 		t.Close()
 		return nil, fmt.Errorf("deltaskip: %w", err)
 	}

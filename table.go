@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -67,6 +68,8 @@ type Table struct {
 	writing writing
 	pending pendingCommits
 
+	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
+
 	memory *budget.Table
 	cache  *conflict.WinnerCache // nil if the caller has one
 	files  files
@@ -78,7 +81,8 @@ type Table struct {
 	upkeep     upkeep
 }
 
-// Open opens the table in a store. The error matches [deltalog.ErrNoTable] if there is none.
+// Open opens the table in a store. The error matches [deltalog.ErrNoTable] if there is none. A store that takes
+// no writes opens for reading, and commits fail.
 func Open(ctx context.Context, store logstore.Store, o Options) (*Table, error) {
 	if store == nil {
 		return nil, errors.New("deltaskip: no store: open one with logstore.OpenLocal or cloud.Open")
@@ -101,7 +105,7 @@ func Open(ctx context.Context, store logstore.Store, o Options) (*Table, error) 
 	t.startJobs(ctx)
 	var g errgroup.Group
 	g.Go(func() (err error) {
-		t.group, err = conflict.NewGroupCommitter(ctx, t.log, o.Commit)
+		t.group, err = t.newCommitter(ctx, o.Commit)
 		return err
 	})
 	head, err := t.log.Head(ctx)
@@ -183,6 +187,9 @@ func (t *Table) Snapshot(ctx context.Context) (*deltalog.Snapshot, error) {
 // [conflict.ErrAlreadyCommitted]. If it matches [conflict.ErrOutcomeUnknown], call Resolve. After any other error
 // nothing was written. [conflict.Committer.Commit] has the details.
 func (t *Table) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
+	if err := t.testStore(ctx); err != nil {
+		return conflict.Committed{}, err
+	}
 	t.pending.begin(txn)
 	committed, err := t.group.Commit(ctx, txn)
 	t.pending.end(txn, err)

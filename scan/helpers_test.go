@@ -90,7 +90,7 @@ func makeTable(t testing.TB, rows arrow.RecordBatch) logstore.Store {
 	defer table.Close()
 	var o deltaskip.AppendOptions
 	o.Files.Parquet = []parquet.WriterProperty{
-		parquet.WithMaxRowGroupLength(5000), parquet.WithDataPageSize(1), parquet.WithBatchSize(100),
+		parquet.WithMaxRowGroupLength(5000), parquet.WithDataPageSize(800), parquet.WithBatchSize(100),
 	}
 	_, err = table.AppendWith(t.Context(), o, rows)
 	must(t, err)

@@ -102,7 +102,7 @@ func TestRoundTripsToADistantStore(t *testing.T) {
 		"a limit":                   {deltaskip.Query{Limit: 5}, 2, 1},
 		"a range":                   {deltaskip.Where("id BETWEEN 100 AND 13000"), 2, 1},
 		"a filter without a bound":  {deltaskip.Where("id % 9000 = 1"), 2, 1},
-		"keys":                      {deltaskip.Query{Keys: keys}, 3, 1},
+		"keys":                      {deltaskip.Query{Keys: keys}, 4, 1}, // the index reads row group after row group
 		"a predicate without files": {deltaskip.Where("id < 0"), 0, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -167,5 +167,12 @@ func TestScanStopsWithItsCaller(t *testing.T) {
 	}
 	if len(errs) != 2 || !errors.Is(errs[1], context.Canceled) || far.open.Load() != 0 {
 		t.Errorf("got %v, and %d open files", errs, far.open.Load())
+	}
+}
+
+func TestAStoreThatTakesNoWritesRefusesCommits(t *testing.T) {
+	table := open(t, &farStore{Store: makeTable(t, makeRows(10))})
+	if _, err := table.Delete(t.Context(), "true"); !errors.Is(err, errStore) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -1,0 +1,35 @@
+package deltaskip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// newCommitter tests the store, and makes the table's committer. A store that takes no writes can still be read, so the
+// test is then left to the first commit.
+func (t *Table) newCommitter(ctx context.Context, o conflict.GroupOptions) (*conflict.GroupCommitter, error) {
+	group, err := conflict.NewGroupCommitter(ctx, t.log, o)
+	if err == nil || ctx.Err() != nil || errors.Is(err, logstore.ErrNotExclusive) {
+		return group, err
+	}
+	t.untested.Store(&err)
+	o.SkipProbe = true
+	return conflict.NewGroupCommitter(ctx, t.log, o)
+}
+
+// testStore repeats the test of the store if it has not passed yet.
+func (t *Table) testStore(ctx context.Context) error {
+	if t.untested.Load() == nil {
+		return nil
+	}
+	if err := logstore.Probe(ctx, t.Store(), deltalog.Dir); err != nil {
+		return fmt.Errorf("deltaskip: this store cannot be committed to: %w", err)
+	}
+	t.untested.Store(nil)
+	return nil
+}
