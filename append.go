@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"reflect"
 	"slices"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/load"
 	"github.com/deltaskip/deltaskip/internal/operation"
 	"github.com/deltaskip/deltaskip/internal/retry"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -67,9 +69,10 @@ func (t *Table) Append(ctx context.Context, batches ...arrow.RecordBatch) (confl
 	return t.AppendWith(ctx, AppendOptions{}, batches...)
 }
 
-// AppendWith writes rows to new data files, one for each partition, and commits them. All batches have the same schema.
-// If rows don't fit the table, the error is a [*datafile.RowError], and nothing is written. After an error that matches
-// [conflict.ErrOutcomeUnknown], the rows may be in the table: call [Table.Resolve]. After any other error they are not.
+// AppendWith writes rows to new data files, one for each partition, and commits them. Batches may have other columns
+// than those before them. If rows don't fit the table, the error is a [*datafile.RowError], and nothing is written.
+// After an error that matches [conflict.ErrOutcomeUnknown], the rows may be in the table: call [Table.Resolve]. After
+// any other error they are not.
 //
 // Each call makes a file, and small files make a table slow to read. So collect rows for some seconds before you append
 // them. A [Collector] does this for many callers.
@@ -85,13 +88,30 @@ func (t *Table) AppendWith(
 			return result.Committed, err
 		}
 	}
-	a := &blindAppend{t: t, o: o, batches: batches}
-	policy := retry.Policy{Clock: t.o.Commit.Clock, Random: t.o.Commit.Random}
-	err := policy.Do(ctx, func() error { return a.attempt(ctx) }, func(err error) bool {
-		// The rows were checked against the old definition, and their files have its columns, so write them again.
-		return errors.Is(err, conflict.MetadataChanged) || errors.Is(err, conflict.ProtocolChanged)
-	})
-	return a.committed, err
+	return t.newAppend(o, func(yield func(arrow.RecordBatch, error) bool) {
+		for i := 0; i < len(batches) && yield(batches[i], nil); i++ {
+		}
+	}).commit(ctx)
+}
+
+// AppendStream is like [Table.AppendWith] for any number of rows. It reads the stream once, writes data files as it
+// goes, within [FileOptions].MemoryBytes, and commits all rows as one version. With AddColumns, any batch may bring new
+// columns. If the stream yields an error, AppendStream returns it, and nothing is written.
+//
+// If another writer changes the table's definition meanwhile, the rows are read back from their files, checked against
+// the new definition, and written again.
+func (t *Table) AppendStream(
+	ctx context.Context, o AppendOptions, batches iter.Seq2[arrow.RecordBatch, error],
+) (conflict.Committed, error) {
+	if err := t.Refresh(ctx); err != nil { // rows that an old definition refuses can't be read again
+		return conflict.Committed{}, err
+	}
+	a := t.newAppend(o, batches)
+	a.rows.Once = true
+	if err := a.rows.WriteFor(ctx, t.definition()); err != nil { // it may take hours, so the transaction begins later
+		return conflict.Committed{}, fmt.Errorf("deltaskip: %w", err)
+	}
+	return a.commit(ctx)
 }
 
 // checkBatches refuses record batches that are nil or released.
@@ -108,9 +128,28 @@ func checkBatches(batches []arrow.RecordBatch) error {
 type blindAppend struct {
 	t         *Table
 	o         AppendOptions
-	batches   []arrow.RecordBatch
+	rows      load.Load
 	attempts  int
 	committed conflict.Committed
+}
+
+func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, error]) *blindAppend {
+	source := changeTable{t}.Source()
+	source.Table = t.writing.storeForAppends()
+	return &blindAppend{t: t, o: o, rows: load.Load{
+		Batches: batches, AddColumns: o.AddColumns, Options: o.Files, Source: source,
+		Table: changeTable{t}.Definition, Report: t.report,
+	}}
+}
+
+func (a *blindAppend) commit(ctx context.Context) (conflict.Committed, error) {
+	policy := retry.Policy{Clock: a.t.o.Commit.Clock, Random: a.t.o.Commit.Random}
+	err := policy.Do(ctx, func() error { return a.attempt(ctx) }, func(err error) bool {
+		// The rows were checked against the old definition, and their files have its columns, so write them again.
+		return errors.Is(err, conflict.MetadataChanged) || errors.Is(err, conflict.ProtocolChanged)
+	})
+	a.rows.Finish(ctx, err)
+	return a.committed, err
 }
 
 // attempt writes and commits the rows. The definition that the table knows may be a minute old, so it looks at the log
@@ -136,69 +175,21 @@ func (a *blindAppend) writeAndCommit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	adds, err := a.write(ctx, txn)
-	if err != nil {
+	if err := a.rows.WriteFor(ctx, retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}); err != nil {
 		return fmt.Errorf("deltaskip: %w", err)
+	}
+	txn.Actions = slices.Concat(a.o.Actions, a.rows.Actions())
+	metrics := map[string]int64{"numFiles": int64(len(a.rows.Adds)), "numOutputRows": a.rows.Rows, "numOutputBytes": 0}
+	for _, add := range a.rows.Adds {
+		txn.Actions = append(txn.Actions, add)
+		metrics["numOutputBytes"] += add.Size
 	}
 	if len(txn.Actions) == 0 { // there are no rows
 		a.committed = conflict.Committed{Version: txn.ReadVersion}
 		return nil
 	}
-	a.committed, err = a.t.Commit(ctx, txn)
-	if err != nil && !errors.Is(err, conflict.ErrOutcomeUnknown) {
-		if failed := datafile.Delete(context.WithoutCancel(ctx), a.t.writing.store, adds...); failed != nil {
-			a.t.report(fmt.Errorf("deleting data files that were not committed: %w", failed))
-		}
-	}
-	return err
-}
-
-// write writes the data files, and fills in the transaction.
-func (a *blindAppend) write(ctx context.Context, txn *conflict.Transaction) (adds []*action.Add, err error) {
-	defer func() {
-		if v := recover(); v != nil { // arrays can be made whose buffers are too short
-			err = &conflict.PanicError{Value: v}
-		}
-	}()
-	d := retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}
-	txn.Actions = slices.Clone(a.o.Actions)
-	if a.o.AddColumns && len(a.batches) > 0 {
-		added, err := definition.AddColumns(d.Protocol, d.Metadata, a.batches[0].Schema())
-		if err != nil {
-			return nil, err
-		}
-		for _, changed := range added {
-			switch changed := changed.(type) {
-			case *action.Protocol:
-				d.Protocol = changed
-			case *action.Metadata:
-				d.Metadata = changed
-			}
-		}
-		txn.Actions = append(txn.Actions, added...)
-	}
-	table, err := changeTable{a.t}.Definition(d.Protocol, d.Metadata)
-	if err != nil {
-		return nil, err
-	}
-	w := table.NewWriter(ctx, a.t.writing.storeForAppends(), a.o.Files)
-	defer w.Abort()
-	metrics := map[string]int64{"numFiles": 0, "numOutputRows": 0, "numOutputBytes": 0}
-	for _, batch := range a.batches {
-		if err := w.Write(batch); err != nil {
-			return nil, err
-		}
-		metrics["numOutputRows"] += batch.NumRows()
-	}
-	if adds, err = w.Close(); err != nil {
-		return nil, err
-	}
-	for _, add := range adds {
-		txn.Actions = append(txn.Actions, add)
-		metrics["numFiles"]++
-		metrics["numOutputBytes"] += add.Size
-	}
-	parameters := map[string]string{"mode": "Append", "partitionBy": operation.List(d.Metadata.PartitionColumns...)}
+	parameters := map[string]string{"mode": "Append", "partitionBy": operation.List(txn.Metadata.PartitionColumns...)}
 	txn.CommitInfo = operation.Info("WRITE", parameters, metrics)
-	return adds, nil
+	a.committed, err = a.t.Commit(ctx, txn)
+	return err
 }

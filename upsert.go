@@ -17,9 +17,9 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 }
 
 // UpsertWith replaces the rows of the table that have the same keys as rows of the batch, and inserts the others, in
-// one commit. It also deletes rows, if the batch says which: see [change.UpsertOptions]. A replaced row counts as
-// updated: it keeps its row id, and change data has it before and after. Files with these keys are found by statistics.
-// Their keys are read once, and stay in memory within [Options].MaxCacheBytes.
+// one commit. With [UpsertOptions], it also deletes rows, adds columns, changes only some columns, or only inserts. A
+// replaced row counts as updated: it keeps its row id, and change data has it before and after. Files with these keys
+// are found by statistics. Their keys are read once, and stay in memory within [Options].MaxCacheBytes.
 //
 // Small upserts, deletes by keys and appends that wait at the same time become one version, with the result of running
 // them in order of arrival. So many goroutines may each upsert one row. [change.Queue] has the rules.
@@ -37,5 +37,10 @@ func (t *Table) UpsertWith(
 // DeleteKeys deletes the rows that have one of the keys, in one commit. The columns of the batch are the key columns,
 // by their names in the table. For thousands of keys this is faster than [Table.Delete] with a predicate.
 func (t *Table) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (change.Result, error) {
-	return t.writing.queue.DeleteKeys(ctx, keys, ChangeOptions{})
+	return t.DeleteKeysWith(ctx, keys, ChangeOptions{})
+}
+
+// DeleteKeysWith is [Table.DeleteKeys] with options, such as the number of a batch.
+func (t *Table) DeleteKeysWith(ctx context.Context, keys arrow.RecordBatch, o ChangeOptions) (change.Result, error) {
+	return t.writing.queue.DeleteKeys(ctx, keys, o)
 }

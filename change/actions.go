@@ -24,14 +24,14 @@ func (x *execution) actions(files []File) (actions []action.Action) {
 		}
 		added = append(added, e.copies...)
 	}
-	added = slices.Concat(added, x.replacementFiles(files), x.inserted.files, x.rest.files)
+	added = slices.Concat(added, x.replacementFiles(files), x.insertedFiles())
 	for _, a := range added {
 		actions = append(actions, a)
 	}
 	for _, a := range x.changeData {
 		actions = append(actions, &action.CDC{Path: a.Path, PartitionValues: a.PartitionValues, Size: a.Size})
 	}
-	x.result.FilesAdded, x.result.RowsInserted = len(added), x.inserted.rows+x.rest.rows
+	x.result.FilesAdded, x.result.RowsInserted = len(added), x.work.loaded.rows+x.inserted.rows+x.rest.rows
 	return actions
 }
 
@@ -71,6 +71,9 @@ func (x *execution) describe(txn *conflict.Transaction) *action.CommitInfo {
 	}
 	if x.work.Metrics != nil {
 		maps.Copy(metrics, x.work.Metrics(&x.result))
+	}
+	if x.work.allMetrics != nil {
+		metrics = x.work.allMetrics(metrics, &x.result)
 	}
 	info := operation.Info(x.work.Operation, x.work.Parameters, metrics)
 	if x.work.keepsRowIDs {

@@ -105,7 +105,12 @@ func contents(t testing.TB, store logstore.Store, table *deltaskip.Table) map[in
 
 func rowsOf(batch arrow.RecordBatch) []row {
 	list := make([]row, batch.NumRows())
-	value := func(c, i int) int64 { return batch.Column(c).(*array.Int64).Value(i) }
+	value := func(c, i int) int64 {
+		if batch.Column(c).IsNull(i) {
+			return 0
+		}
+		return batch.Column(c).(*array.Int64).Value(i)
+	}
 	for i := range list {
 		list[i] = row{value(0, i), value(1, i), value(2, i)}
 	}

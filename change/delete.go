@@ -2,18 +2,37 @@ package change
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/operation"
-	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // Delete deletes the rows for which a predicate is TRUE.
 func Delete(ctx context.Context, t Table, where conflict.Read, o Options) (Result, error) {
-	return Run(ctx, t, Deletion(where), o)
+	return runWhere(ctx, t, where, o, Deletion)
+}
+
+// runWhere is like [Run] for work that has a predicate, whose parameters are in o.
+func runWhere(
+	ctx context.Context, t Table, where conflict.Read, o Options, work func(conflict.Read) Work,
+) (Result, error) {
+	return execute(ctx, t, o, func(v *View) (_ Work, err error) {
+		read := where
+		switch {
+		case v.appendOnly():
+			return Work{}, errAppendOnly
+		case len(o.Args) == 0:
+		case where.Expr != nil:
+			return Work{}, errors.New("change: Args need a predicate in SQL, not an expression")
+		default:
+			read, err = v.parse(where.SQL, o.Args)
+		}
+		return work(read), err
+	})
 }
 
 // Deletion returns the work of [Delete], for callers that watch or adjust it before they [Run] it.
@@ -57,7 +76,9 @@ func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks
 			return Marks{}, fmt.Errorf("change: searching %s: %w", f.Path, err)
 		}
 		if hit.Unsure {
-			return Marks{}, &UnsureError{Path: f.Path, Row: hit.Row, Predicate: where.String(), Reason: reason(c.bound)}
+			return Marks{}, &UnsureError{
+				Path: f.Path, Row: hit.Row, Predicate: where.String(), Reason: c.bound.WhyUnknown(),
+			}
 		}
 		if found = append(found, hit.Row); len(found) == maxFound {
 			marks.Rows, found = marks.Rows.Union(deletionvector.Of(found...)), found[:0]
@@ -78,27 +99,4 @@ type UnsureError struct {
 func (e *UnsureError) Error() string {
 	return fmt.Sprintf("change: nothing was changed, because it is unknown whether row %d of %s matches %s: %s",
 		e.Row, e.Path, shortened(e.Predicate), e.Reason)
-}
-
-// reason says what this engine can't evaluate in a predicate.
-func reason(p *predicate.Predicate) string {
-	if p.Env.Zone == nil && p.NeedsZone() {
-		return "it depends on the time zone of the session. Set Options.Zone of the table"
-	}
-	var find func(e predicate.Expr) string
-	find = func(e predicate.Expr) string {
-		if o, ok := e.(*predicate.Opaque); ok {
-			return fmt.Sprintf("this engine can't evaluate %s (%s). Write the predicate without it", o.SQL, o.Reason)
-		}
-		for _, child := range e.Children() {
-			if text := find(child); text != "" {
-				return text
-			}
-		}
-		return ""
-	}
-	if text := find(p.Root); text != "" {
-		return text
-	}
-	return "this engine can't evaluate the predicate for the row's values"
 }

@@ -42,7 +42,7 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 	if !x.needsChangeData() {
 		return nil
 	}
-	table, err := datafile.NewChangeData(x.view.Txn.Protocol, x.view.Txn.Metadata)
+	table, err := datafile.NewChangeData(x.view.definition.Protocol, x.view.definition.Metadata)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (x *execution) changeDataOfFiles(ctx context.Context, files []File, feed *f
 	for _, a := range x.replacementFiles(files) {
 		sources = append(sources, feedSource{a, nil, after})
 	}
-	for _, a := range slices.Concat(x.inserted.files, x.rest.files) {
+	for _, a := range x.insertedFiles() {
 		sources = append(sources, feedSource{a, nil, typeInsert})
 	}
 	return feed.copy(ctx, sources)

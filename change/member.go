@@ -29,8 +29,13 @@ type member struct {
 	orderField string // the table's name for it, if KeepNewer is set
 
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
-	counting []int             // the rows that no other row of the batch supersedes, in ascending order
+	counting []int             // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
+
+	// inherited has the columns in which rows keep the value of the row that they replace, by their position in the
+	// stored form. It has a flag for each row of the batch, or nil for all rows. Unless it is empty, stored has drafts.
+	inherited map[int][]bool
+	computed  []int // the generated columns that the drafts lack
 }
 
 // admit checks the request, adds its keys to those of the merge, and converts its rows.
@@ -48,10 +53,15 @@ func (m *member) admit() error {
 		}
 		m.keyOf = m.merge.keys.Add(values)
 	}
+	given := m.withoutInstructions(m.merge.view.Schema)
+	defer given.Release()
+	if err := m.findInherited(given); err != nil {
+		return err
+	}
 	if err := m.chooseRows(); err != nil {
 		return err
 	}
-	return m.conform()
+	return m.conform(given)
 }
 
 // columnOf returns a column of a batch, by its name in any letter case.
@@ -198,10 +208,22 @@ func (m *member) chooseRows() error {
 			latest[key] = row
 		}
 	}
+	all := len(latest) == len(m.keyOf) || m.hasDrafts() // a draft may inherit from the row that it supersedes
 	for row, key := range m.keyOf {
-		if key == keys.None || len(latest) == len(m.keyOf) || latest[key] == row {
+		if all || key == keys.None || latest[key] == row {
 			m.counting = append(m.counting, row)
 		}
+	}
+	if m.hasDrafts() && m.order != nil && len(latest) < len(m.keyOf) {
+		slices.SortStableFunc(m.counting, func(a, b int) int {
+			switch {
+			case m.isNewer(m.order, a, b):
+				return 1
+			case m.isNewer(m.order, b, a):
+				return -1
+			}
+			return 0
+		})
 	}
 	return nil
 }
@@ -236,7 +258,7 @@ func (m *member) keyError(row int, reason string) error {
 }
 
 // conform checks the rows that may be written against the table's rules. Other rows need no more than their keys.
-func (m *member) conform() error {
+func (m *member) conform(given arrow.RecordBatch) error {
 	written := slices.DeleteFunc(slices.Clone(m.counting), m.deletes)
 	if len(written) == 0 {
 		return nil
@@ -245,14 +267,16 @@ func (m *member) conform() error {
 	if err != nil {
 		return fmt.Errorf("change: %w", err)
 	}
-	values := m.withoutInstructions()
-	defer values.Release()
-	chosen, err := takeRows(values, written, m.merge.mem)
+	chosen, err := takeRows(given, written, m.merge.mem)
 	if err != nil {
 		return err
 	}
 	defer chosen.Release()
-	if m.stored, err = table.Conform(chosen, m.merge.mem); err != nil {
+	gate := table.Conform
+	if m.hasDrafts() {
+		gate = table.Draft
+	}
+	if m.stored, err = gate(chosen, m.merge.mem); err != nil {
 		if bad, ok := errors.AsType[*datafile.RowError](err); ok && bad.Row >= 0 {
 			bad.Row = int64(written[bad.Row])
 		}
@@ -263,25 +287,33 @@ func (m *member) conform() error {
 }
 
 // withoutInstructions returns the batch without the columns that only say what to do with its rows.
-func (m *member) withoutInstructions() arrow.RecordBatch {
-	if m.o.Deleted == "" && m.o.OrderBy == "" {
-		m.batch.Retain()
-		return m.batch
+func (r *request) withoutInstructions(table *schema.Table) arrow.RecordBatch {
+	if r.o.Deleted == "" && r.o.OrderBy == "" && r.o.Unchanged == "" {
+		r.batch.Retain()
+		return r.batch
 	}
-	var fields []arrow.Field
-	var columns []arrow.Array
-	for i, f := range m.batch.Schema().Fields() {
-		_, unknown := m.merge.view.Schema.Lookup(f.Name)
-		if !strings.EqualFold(f.Name, m.o.Deleted) && !(strings.EqualFold(f.Name, m.o.OrderBy) && unknown != nil) {
-			fields, columns = append(fields, f), append(columns, m.batch.Column(i))
-		}
-	}
-	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, m.batch.NumRows())
+	return withoutColumns(r.batch, func(_ int, name string) bool {
+		is := func(option string) bool { return option != "" && strings.EqualFold(name, option) }
+		_, unknown := table.Lookup(name)
+		return is(r.o.Deleted) || is(r.o.Unchanged) || is(r.o.OrderBy) && unknown != nil
+	})
 }
 
-// takeRows returns some distinct rows of a batch, which are in ascending order. The caller releases the result.
+// withoutColumns returns a batch without some of its columns. The caller releases the result.
+func withoutColumns(batch arrow.RecordBatch, leftOut func(c int, name string) bool) arrow.RecordBatch {
+	var fields []arrow.Field
+	var columns []arrow.Array
+	for c, f := range batch.Schema().Fields() {
+		if !leftOut(c, f.Name) {
+			fields, columns = append(fields, f), append(columns, batch.Column(c))
+		}
+	}
+	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, batch.NumRows())
+}
+
+// takeRows returns some distinct rows of a batch. The caller releases the result.
 func takeRows(batch arrow.RecordBatch, rows []int, mem memory.Allocator) (arrow.RecordBatch, error) {
-	if int64(len(rows)) == batch.NumRows() {
+	if int64(len(rows)) == batch.NumRows() && slices.IsSorted(rows) {
 		batch.Retain()
 		return batch, nil
 	}

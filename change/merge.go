@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/keys"
+	"github.com/deltaskip/deltaskip/internal/load"
 	"github.com/deltaskip/deltaskip/internal/operation"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -43,8 +45,10 @@ type merge struct {
 	firstStep []int32           // by key; noStep if only refused members have the key
 	rows      arrow.RecordBatch // the stored rows of all members, in order; nil if there are none
 	compared  []string          // columns by which steps decide whether a row stays
+	inherited []string          // columns whose values new rows take from the rows that they replace
+	growth    []action.Action   // that add columns to the table
 
-	mu      sync.Mutex
+	mu      sync.Mutex              // guards found, and owned during the search
 	found   map[action.Key][]oldRow // by file, over all attempts
 	outcome *outcome                // of the current attempt
 }
@@ -91,6 +95,9 @@ func (m *merge) prepare(t Table, requests []*request) error {
 		}
 		m.keyColumns = append(m.keyColumns, c)
 	}
+	if err := m.addColumns(requests); err != nil {
+		return err
+	}
 	var total int64
 	for _, r := range requests {
 		total += r.batch.NumRows()
@@ -107,6 +114,10 @@ func (m *merge) prepare(t Table, requests []*request) error {
 	if err := m.chainSteps(); err != nil {
 		return err
 	}
+	if len(m.members) > 1 && len(m.compared) > 0 &&
+		slices.ContainsFunc(m.members, func(one *member) bool { return len(one.computed) > 0 }) {
+		return errAlone // drafts lack their generated values, so others can't be compared with them
+	}
 	o := keys.SearchOptions{
 		TableID: m.view.Txn.Metadata.ID, Schema: m.view.Schema, Source: m.view.Source,
 		Rows: rows.Options{Allocator: m.mem, Zone: m.view.Zone, Limits: m.view.Source.Limits},
@@ -116,6 +127,32 @@ func (m *merge) prepare(t Table, requests []*request) error {
 	}
 	m.search = keys.NewSearch(m.keys, o)
 	return m.joinRows()
+}
+
+// errAlone splits a group. It never reaches a caller.
+var errAlone = errors.New("change: a call needs a version of its own")
+
+// addColumns adds the columns that a request brings.
+func (m *merge) addColumns(requests []*request) error {
+	for _, r := range requests {
+		if !r.o.AddColumns {
+			continue
+		}
+		given := r.withoutInstructions(m.view.Schema)
+		defer given.Release()
+		grown, err := load.Grow(m.view.definition, given.Schema())
+		switch {
+		case err == nil && grown == m.view.definition:
+		case len(requests) > 1: // the calls before it must not see the columns
+			return errAlone
+		case err != nil:
+			return fmt.Errorf("change: %w", err)
+		default:
+			m.growth = load.Changes(m.view.definition, grown)
+			return m.view.define(grown)
+		}
+	}
+	return nil
 }
 
 // chainSteps makes a step of each row that counts, and links the steps of each key.
@@ -141,6 +178,7 @@ func (m *merge) chainSteps() error {
 			m.steps = append(m.steps, s)
 		}
 		m.noteCompared(one)
+		m.noteInherited(one)
 	}
 	m.firstStep = slices.Repeat([]int32{noStep}, m.keys.Len())
 	for i := len(m.steps) - 1; i >= 0; i-- {
@@ -165,7 +203,7 @@ func (m *merge) noteCompared(one *member) {
 }
 
 // joinRows puts the stored rows of all members in one batch.
-func (m *merge) joinRows() error {
+func (m *merge) joinRows() (err error) {
 	var batches []arrow.RecordBatch
 	for _, one := range m.members {
 		if one.refused == nil && one.stored != nil {
@@ -173,28 +211,38 @@ func (m *merge) joinRows() error {
 			m.rows = one.stored
 		}
 	}
-	if len(batches) < 2 {
-		return nil
+	if len(batches) > 1 {
+		m.rows, err = m.concatenate(batches)
 	}
-	columns, pieces := make([]arrow.Array, m.rows.NumCols()), make([]arrow.Array, len(batches))
+	return err
+}
+
+// concatenate returns the rows of batches in the stored form as one batch, which the merge owns.
+func (m *merge) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, error) {
+	columns, pieces := make([]arrow.Array, batches[0].NumCols()), make([]arrow.Array, len(batches))
 	for c := range columns {
 		for i, b := range batches {
 			pieces[i] = b.Column(c)
 		}
 		var err error
 		if columns[c], err = array.Concatenate(pieces, m.mem); err != nil {
-			return fmt.Errorf("change: %w", err)
+			return nil, fmt.Errorf("change: %w", err)
 		}
 		m.own(columns[c])
 	}
-	m.rows = array.NewRecordBatch(m.rows.Schema(), columns, int64(columns[0].Len()))
-	m.own(m.rows)
-	return nil
+	all := array.NewRecordBatch(batches[0].Schema(), columns, int64(columns[0].Len()))
+	m.own(all)
+	return all, nil
 }
 
-// needsOldRows reports whether the rows to write depend on the rows of the table.
-func (m *merge) needsOldRows() bool {
-	return len(m.compared) > 0 || m.view.tracksRows() && m.rows != nil
+// readsOldRows reports whether the rows to write depend on the values or the ids of rows of the table.
+func (m *merge) readsOldRows() bool {
+	return len(m.compared)+len(m.inherited) > 0 || m.view.tracksRows() && m.rows != nil
+}
+
+// mayKeepRows reports whether a row of the table may stay although a step that isn't an append has its key.
+func (m *merge) mayKeepRows() bool {
+	return len(m.compared) > 0 || slices.ContainsFunc(m.members, func(one *member) bool { return one.o.InsertOnly })
 }
 
 // work returns the work that carries out the merge.
@@ -212,7 +260,7 @@ func (m *merge) work() Work {
 		Find:       m.find,
 
 		keepsRowIDs: true, settle: m.settle, changeData: m.changeData, findRow: m.findRow,
-		marksRowsRead: len(m.compared) == 0, // otherwise a row may stay because of its values
+		marksRowsRead: !m.mayKeepRows(), refusesByRows: len(m.inherited) > 0,
 	}
 	if len(m.steps) == 0 {
 		w.Reads = []conflict.Read{noRows}
@@ -221,15 +269,18 @@ func (m *merge) work() Work {
 		if one.refused != nil {
 			continue
 		}
-		w.Actions = append(w.Actions, one.o.Actions...)
+		w.Actions = append(append(w.Actions, one.o.Actions...), m.growth...) // only a sole member adds columns
 		if one.kind != deleteKeys {
 			w.Operation, w.Metrics = "MERGE", m.metrics
 			w.Parameters["matchedPredicates"] = `[{"actionType":"update"}]`
+			if len(m.members) == 1 && one.o.InsertOnly {
+				w.Parameters["matchedPredicates"] = `[]`
+			}
 			w.Parameters["notMatchedPredicates"] = `[{"actionType":"insert"}]`
 			w.Parameters["notMatchedBySourcePredicates"] = `[]`
 		}
 	}
-	if m.needsOldRows() {
+	if m.readsOldRows() || m.mayKeepRows() {
 		w.Rest = func(_ context.Context, _ *View, _ []File, write batchSink) error { return m.write(m.outcome, write) }
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
 		w.Insert = func(_ context.Context, _ *View, write batchSink) error { return m.write(m.play(nil), write) }
@@ -242,7 +293,7 @@ func (m *merge) write(o *outcome, write batchSink) error {
 	if len(o.newRows) == 0 {
 		return nil
 	}
-	batch, err := m.take(o.newRows)
+	batch, err := m.take(o, o.newRows)
 	if err != nil {
 		return err
 	}
@@ -264,12 +315,12 @@ func (m *merge) write(o *outcome, write batchSink) error {
 }
 
 // take returns the values of new rows, which are in the order of their steps.
-func (m *merge) take(list []newRow) (arrow.RecordBatch, error) {
+func (m *merge) take(o *outcome, list []newRow) (arrow.RecordBatch, error) {
 	positions := make([]int, len(list))
 	for i, r := range list {
-		positions[i] = int(m.steps[r.step].stored)
+		positions[i] = cmp.Or(o.finished[r.step], int(m.steps[r.step].stored))
 	}
-	return takeRows(m.rows, positions, m.mem)
+	return takeRows(o.rows, positions, m.mem)
 }
 
 // changeData writes the net effect of the merge. Readers can't order the changes of one version, so a row that one
@@ -302,7 +353,7 @@ func (m *merge) changeData(ctx context.Context, files []File, feed *feedWriter) 
 		return err
 	}
 	for changeType, list := range newRows {
-		batch, err := m.take(list)
+		batch, err := m.take(m.outcome, list)
 		if err != nil {
 			return err
 		}
@@ -322,14 +373,20 @@ func (m *merge) metrics(r *Result) map[string]int64 {
 			source += one.batch.NumRows()
 		}
 	}
+	return rowMetrics(r, source)
+}
+
+// rowMetrics returns the counts of rows of a MERGE whose source had the given number of rows.
+func rowMetrics(r *Result, source int64) map[string]int64 {
+	updated := r.RowsUpdated + r.RowsReplaced
 	return map[string]int64{
 		"numSourceRows":                          source,
-		"numOutputRows":                          r.RowsInserted + r.RowsCopied,
+		"numOutputRows":                          r.RowsInserted + r.RowsReplaced + r.RowsCopied,
 		"numTargetRowsInserted":                  r.RowsInserted - r.RowsUpdated,
-		"numTargetRowsUpdated":                   r.RowsUpdated,
-		"numTargetRowsMatchedUpdated":            r.RowsUpdated,
-		"numTargetRowsDeleted":                   r.RowsDeleted - r.RowsUpdated,
-		"numTargetRowsMatchedDeleted":            r.RowsDeleted - r.RowsUpdated,
+		"numTargetRowsUpdated":                   updated,
+		"numTargetRowsMatchedUpdated":            updated,
+		"numTargetRowsDeleted":                   r.RowsDeleted - updated,
+		"numTargetRowsMatchedDeleted":            r.RowsDeleted - updated,
 		"numTargetRowsNotMatchedBySourceUpdated": 0,
 		"numTargetRowsNotMatchedBySourceDeleted": 0,
 		"materializeSourceTimeMs":                0,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -21,6 +22,7 @@ type oldRow struct {
 	deletedBy int32 // the step that deletes or replaces it; noStep if it stays
 	hasID     bool
 	id        int64 // of row tracking
+	values    place // only if new rows inherit values
 }
 
 // find implements [Work].Find.
@@ -33,13 +35,13 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	for i, match := range matches {
 		old[i].Match = match
 	}
-	if len(old) > 0 && m.needsOldRows() {
+	if len(old) > 0 && m.readsOldRows() {
 		if err := m.readOldRows(ctx, v, f, keys.Positions(matches), old); err != nil {
 			return Marks{}, err
 		}
 	} else {
 		for i := range old {
-			old[i].deletedBy = m.deleterOf(old[i].Key, nil, 0)
+			old[i].deletedBy = m.deleterOf(old[i].Key, place{})
 		}
 	}
 	var deleted []int64
@@ -57,13 +59,19 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	return Marks{Rows: deletionvector.Of(deleted...)}, nil
 }
 
-// readOldRows reads the ids of old rows, and the columns that decide whether they stay.
+// readOldRows reads the ids of old rows, the columns that decide whether they stay, and those that
+// new rows inherit.
 func (m *merge) readOldRows(
 	ctx context.Context, v *View, f File, positions *deletionvector.Vector, old []oldRow,
 ) error {
 	o := datafile.ReadOptions{
 		Allocator: m.mem, Columns: append([]string{}, m.compared...), Among: positions,
 		Tracking: v.tracksRows(), Zone: v.Zone,
+	}
+	for _, name := range m.inherited {
+		if !slices.Contains(o.Columns, name) {
+			o.Columns = append(o.Columns, name)
+		}
 	}
 	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
 		if err != nil {
@@ -73,10 +81,18 @@ func (m *merge) readOldRows(
 		if n > len(old) {
 			return fmt.Errorf("change: %s has more rows than were found", f.Path)
 		}
+		var values arrow.RecordBatch
+		if len(m.inherited) > 0 {
+			values = rows.RecordBatch
+			values.Retain()
+			m.mu.Lock()
+			m.own(values)
+			m.mu.Unlock()
+		}
 		for i := range old[:n] {
 			r := &old[i]
-			r.deletedBy = m.deleterOf(r.Key, rows.RecordBatch, i)
-			if rows.IDs != nil {
+			r.deletedBy, r.values = m.deleterOf(r.Key, place{rows.RecordBatch, i}), place{values, i}
+			if rows.IDs != nil && rows.IDs.IsValid(i) {
 				r.id, r.hasID = rows.IDs.Value(i), true
 			}
 		}
@@ -88,28 +104,38 @@ func (m *merge) readOldRows(
 	return nil
 }
 
-// deleterOf returns the first step of a key that deletes row i of a batch. The batch has the compared columns.
-func (m *merge) deleterOf(key int32, batch arrow.RecordBatch, i int) int32 {
+// deleterOf returns the first step of a key that deletes an old row, of which old has the compared columns.
+func (m *merge) deleterOf(key int32, old place) int32 {
 	s := m.firstStep[key]
-	for s != noStep && m.keeps(&m.steps[s], batch, i) {
+	for s != noStep && m.keeps(&m.steps[s], func(int) place { return old }) {
 		s = m.steps[s].next
 	}
 	return s
 }
 
-// keeps reports whether a step leaves row i of a batch in the table, although the row has its key.
-func (m *merge) keeps(s *step, batch arrow.RecordBatch, i int) bool {
+// keeps reports whether a step leaves a row in the table, although the row has its key. valueOf returns where the row
+// has its value of a column.
+func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 	one := m.members[s.member]
-	column := func(name string) arrow.Array { return batch.Column(batch.Schema().FieldIndices(name)[0]) }
-	if one.kind == appendRows || one.o.KeepNewer && one.isNewer(column(one.orderField), i, int(s.row)) {
+	if one.kind == appendRows || one.o.InsertOnly {
 		return true
+	}
+	if one.o.KeepNewer {
+		old := valueOf(m.view.Files.ArrowSchema().FieldIndices(one.orderField)[0])
+		if one.isNewer(old.column(one.orderField), old.row, int(s.row)) {
+			return true
+		}
 	}
 	if !one.o.KeepUnchanged || s.stored == noRow {
 		return false
 	}
 	for c, values := range m.rows.Columns() {
-		name, j := m.rows.ColumnName(c), int(s.stored)
-		if old := column(name); !sameValue(old, i, values, j) && !m.sameButForPadding(name, old, i, values, j) {
+		if one.inherits(s.row, c) || slices.Contains(one.computed, c) {
+			continue
+		}
+		name, at, j := m.rows.ColumnName(c), valueOf(c), int(s.stored)
+		if old := at.column(name); !sameValue(old, at.row, values, j) &&
+			!m.sameButForPadding(name, old, at.row, values, j) {
 			return false
 		}
 	}

@@ -37,9 +37,18 @@ type modelCall struct {
 // apply runs the call on the rows of each key, and returns how many it deletes and inserts.
 func (c *modelCall) apply(table map[int64][]row) (deleted, inserted int64) {
 	for _, r := range c.rows {
-		before := len(table[r.id])
+		before, given := len(table[r.id]), r
 		table[r.id] = slices.DeleteFunc(table[r.id], func(old row) bool {
-			return c.kind != "append" && !(c.o.KeepNewer && old.k > r.k) && !(c.o.KeepUnchanged && old == r)
+			next := given
+			if c.o.Partial {
+				next.x = old.x
+			}
+			stays := c.kind == "append" || c.o.InsertOnly || c.o.KeepNewer && old.k > r.k ||
+				c.o.KeepUnchanged && old == next
+			if !stays {
+				r = next
+			}
+			return !stays
 		})
 		deleted += int64(before - len(table[r.id]))
 		if c.kind == "append" || c.kind == "upsert" && len(table[r.id]) == 0 {
@@ -62,6 +71,11 @@ func (c *modelCall) run(t *testing.T, table *deltaskip.Table) (err error) {
 		defer keys.Release()
 		c.result, err = table.DeleteKeys(t.Context(), keys)
 	default:
+		if c.o.Partial {
+			withoutX := arrow.NewSchema(columns.Fields()[:2], nil)
+			batch = array.NewRecordBatch(withoutX, batch.Columns()[:2], batch.NumRows())
+			defer batch.Release()
+		}
 		c.result, err = table.UpsertWith(t.Context(), c.o, batch)
 	}
 	return err
@@ -119,8 +133,15 @@ func playShared(t *testing.T, store logstore.Store, seed uint64) []*modelCall {
 		if c.o.Keys = []string{"id"}; c.kind == "upsert" && !plain {
 			c.o.OrderBy, c.o.KeepNewer, c.o.KeepUnchanged = "k", random.IntN(3) == 0, random.IntN(3) == 0
 		}
+		c.o.InsertOnly = c.kind == "upsert" && random.IntN(6) == 0
+		if seed%5 < 3 && c.kind == "append" { // it is open which of several rows with one key a row inherits from
+			c.kind, c.o.Partial, c.o.KeepUnchanged = "upsert", true, random.IntN(2) == 0
+		}
 		for _, id := range random.Perm(25 + 100*int(seed%3))[:1+random.IntN(3)] {
-			c.rows = append(c.rows, row{int64(id), random.Int64N(3), random.Int64N(2)})
+			c.rows = append(c.rows, row{int64(id), random.Int64N(3), 1 + random.Int64N(2)})
+			if c.o.Partial {
+				c.rows[len(c.rows)-1].x = 0 // NULL
+			}
 		}
 		table := tables[random.IntN(8)/7]
 		callers.Go(func() {

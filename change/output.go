@@ -46,6 +46,11 @@ type insertedFiles struct {
 	rows    int64
 }
 
+// insertedFiles returns the data files whose rows are inserted, rather than replacements or copies.
+func (x *execution) insertedFiles() []*action.Add {
+	return slices.Concat(x.work.loaded.files, x.inserted.files, x.rest.files)
+}
+
 // writeInserted calls Work.Insert, unless an earlier attempt has.
 func (x *execution) writeInserted(ctx context.Context) (err error) {
 	if x.work.Insert != nil && !x.inserted.written {

@@ -16,6 +16,9 @@ import (
 // other writers changed or added. If an error matches [conflict.ErrOutcomeUnknown], the change may be in the table.
 // After any other error it isn't, and nothing is left behind. The result also tells what was done before an error.
 func Run(ctx context.Context, t Table, w Work, o Options) (Result, error) {
+	if len(o.Args) > 0 {
+		return Result{}, errNoPredicate
+	}
 	return execute(ctx, t, o, func(v *View) (Work, error) {
 		if w.Find != nil && v.appendOnly() {
 			return w, errAppendOnly
@@ -23,6 +26,8 @@ func Run(ctx context.Context, t Table, w Work, o Options) (Result, error) {
 		return w, nil
 	})
 }
+
+var errNoPredicate = errors.New("change: Args are only for the predicate of a delete or an update")
 
 // An execution is a change that is being carried out.
 type execution struct {
@@ -48,16 +53,24 @@ type execution struct {
 
 // execute is like [Run]. It calls plan for the work, and again whenever the table's definition has changed.
 func execute(ctx context.Context, t Table, o Options, plan func(*View) (Work, error)) (Result, error) {
-	x := &execution{
-		table: t, store: t.Source().Table, o: o, clock: cmp.Or[retry.Clock](o.Clock, retry.Machine), plan: plan,
-	}
-	x.began = x.clock.Now()
-	policy := retry.Policy{Budget: o.Budget, Clock: x.clock, Random: o.Random}
-	if open, ok := t.(openTable); ok {
+	x := newExecution(t, o)
+	x.plan = plan
+	return x.run(ctx, x.attempt)
+}
+
+func newExecution(t Table, o Options) *execution {
+	clock := cmp.Or[retry.Clock](o.Clock, retry.Machine)
+	return &execution{table: t, store: t.Source().Table, o: o, clock: clock, began: clock.Now()}
+}
+
+// run repeats an attempt after conflicts, and then cleans up.
+func (x *execution) run(ctx context.Context, attempt func(context.Context) error) (Result, error) {
+	policy := retry.Policy{Budget: x.o.Budget, Clock: x.clock, Random: x.o.Random}
+	if open, ok := x.table.(openTable); ok {
 		policy.Turns = open.Turns()
 	}
 	defer x.cleanUp(ctx)
-	err := policy.Do(ctx, func() error { return x.attempt(ctx) }, x.noteConflict)
+	err := policy.Do(ctx, func() error { return attempt(ctx) }, x.noteConflict)
 	return x.result, err
 }
 
@@ -85,15 +98,16 @@ var errNothing = errors.New("change: nothing to commit")
 func (x *execution) attempt(ctx context.Context) error {
 	x.result.Attempts++
 	err := x.writeAndCommit(ctx)
-	if err != nil && !x.sawNewest && ctx.Err() == nil &&
+	if err != nil && err != errAlone && !x.sawNewest && ctx.Err() == nil &&
 		!errors.Is(err, conflict.ErrConflict) && !errors.Is(err, conflict.ErrOutcomeUnknown) {
 		newest, failed := x.beginNewest(ctx)
 		switch {
 		case failed != nil && err == errNothing:
 			return failed
 		case failed != nil:
-		case !x.definition.Same(definitionOf(newest)), err == errNothing &&
-			newest.ReadVersion != x.view.Txn.ReadVersion:
+		case !x.definition.Same(definitionOf(newest)),
+			(err == errNothing || x.view != nil && x.work.refusesByRows) &&
+				newest.ReadVersion != x.view.Txn.ReadVersion:
 			err = x.writeAndCommit(ctx)
 		}
 	}
@@ -115,8 +129,14 @@ func (x *execution) writeAndCommit(ctx context.Context) error {
 		return err
 	}
 	txn := x.view.Txn
-	if txn.Actions = append(x.actions(files), x.work.Actions...); len(txn.Actions) == 0 && !x.settled.inserts {
+	txn.Actions = slices.Concat(x.actions(files), x.work.Actions, x.o.Actions)
+	if len(txn.Actions) == 0 && !x.settled.inserts {
 		return errNothing
+	}
+	if x.work.confirm != nil {
+		if err := guarded(func() error { return x.work.confirm(x.result) }); err != nil {
+			return err
+		}
 	}
 	txn.CommitInfo, txn.FindRow = x.describe(txn), x.work.findRow
 	txn.MarksRowsRead = x.work.marksRowsRead

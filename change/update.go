@@ -26,12 +26,14 @@ func Update(
 		return Result{}, errors.New("change: an update needs a function that changes the rows")
 	}
 	readers := cmp.Or(max(o.Workers, 0), runtime.GOMAXPROCS(0))
-	u := &update{where, set, o.Files, semaphore.NewWeighted(int64(readers)), semaphore.NewWeighted(1)}
-	return Run(ctx, t, Work{
-		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where}, keepsRowIDs: true,
-		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
-		Find:    u.find,
-	}, o)
+	return runWhere(ctx, t, where, o, func(where conflict.Read) Work {
+		u := &update{where, set, o.Files, semaphore.NewWeighted(int64(readers)), semaphore.NewWeighted(1)}
+		return Work{
+			Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where}, keepsRowIDs: true,
+			Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
+			Find:    u.find,
+		}
+	})
 }
 
 // An update passes the matching rows of each file through the caller's function.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -33,6 +34,19 @@ type UpsertOptions struct {
 	// InsertNullKeys inserts rows whose key has a NULL. A NULL equals no other value, so such a row replaces none, and
 	// each call inserts it again. By default, these rows are an error.
 	InsertNullKeys bool
+	// InsertOnly inserts the rows whose keys the table lacks, and leaves all rows of the table as they are.
+	InsertOnly bool
+	// Partial changes only the columns that the batch has. In the others, a row keeps its values, and a new row gets
+	// NULL or the default. Generated columns follow their sources. Identity columns keep their values even without
+	// Partial, unless the batch has one that isn't NULL.
+	Partial bool
+	// Unchanged is a column of the batch with a list of strings. For each row, it names the columns that keep their
+	// values, as with Partial. Rows with the same key apply one after the other, in the order of OrderBy. A row that
+	// replaces none is inserted as it is. The column isn't written.
+	Unchanged string
+	// AddColumns adds the columns that the batch has and the table lacks, except those that OrderBy, Deleted and
+	// Unchanged name. A call that adds columns gets a version of its own.
+	AddColumns bool
 
 	// Actions are committed together with the rows. An [action.Txn] makes a batch of a change feed take effect only
 	// once.
@@ -103,22 +117,33 @@ func upsertRequest(o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
 		return nil, errors.New("change: an upsert needs key columns")
 	case o.KeepNewer && o.OrderBy == "":
 		return nil, errors.New("change: KeepNewer needs a column OrderBy")
+	case o.InsertOnly && o.Deleted != "":
+		return nil, errors.New("change: an upsert with InsertOnly deletes no rows: leave out Deleted")
 	}
-	return &request{upsertRows, o, batch}, nil
+	return newRequest(upsertRows, o, batch)
+}
+
+func newRequest(kind requestKind, o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
+	if len(o.Args) > 0 {
+		return nil, errNoPredicate
+	}
+	// Actions belong to the call, and Options to its whole group.
+	o.Actions, o.Options.Actions, o.Args = slices.Concat(o.Actions, o.Options.Actions), nil, nil
+	return &request{kind, o, batch}, nil
 }
 
 func deleteRequest(keys arrow.RecordBatch, o Options) (*request, error) {
 	if err := datafile.CheckBatch(keys); err != nil {
 		return nil, fmt.Errorf("change: %w", err)
 	}
-	r := &request{deleteKeys, UpsertOptions{InsertNullKeys: true, Options: o}, keys}
+	var names []string
 	for _, f := range keys.Schema().Fields() {
-		r.o.Keys = append(r.o.Keys, f.Name)
+		names = append(names, f.Name)
 	}
-	if len(r.o.Keys) == 0 {
+	if len(names) == 0 {
 		return nil, errors.New("change: a delete by keys needs key columns")
 	}
-	return r, nil
+	return newRequest(deleteKeys, UpsertOptions{Keys: names, InsertNullKeys: true, Options: o}, keys)
 }
 
 // An answer is what a caller gets for its request.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/retry"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -21,6 +22,9 @@ type View struct {
 	Source rows.Source     // opens data files
 	Zone   *time.Location  // of the table's writers, as in [rows.Options]
 
+	table      Table
+	definition retry.Definition // that of Txn, with the columns that the change adds
+
 	// forInserts and forUpdates write rows under the table's rules. They are made on first use, because rows can be
 	// deleted from a table whose rules can't be evaluated here.
 	forInserts, forUpdates func() (*datafile.Table, error)
@@ -30,31 +34,37 @@ type View struct {
 }
 
 // newView prepares for the definition of the table that a transaction reads.
-func newView(t Table, txn *conflict.Transaction) (_ *View, err error) {
-	p, m := txn.Protocol, txn.Metadata
-	v := &View{Txn: txn, Source: t.Source(), Zone: t.Zone()}
+func newView(t Table, txn *conflict.Transaction) (*View, error) {
+	v := &View{Txn: txn, Source: t.Source(), Zone: t.Zone(), table: t}
+	return v, v.define(definitionOf(txn))
+}
+
+// define sets the definition by which rows are read and written. A change that adds columns calls it while it plans.
+func (v *View) define(d retry.Definition) (err error) {
+	t, p, m := v.table, d.Protocol, d.Metadata
+	v.definition = d
 	if v.Schema, err = schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration); err != nil {
-		return nil, fmt.Errorf("change: %w", err)
+		return fmt.Errorf("change: %w", err)
 	}
-	o := datafile.TableOptions{Zone: txn.Env.Zone}
+	o := datafile.TableOptions{Zone: v.Txn.Env.Zone}
 	if open, ok := t.(openTable); ok {
 		o = open.TableOptions()
 	}
 	stored, updated := o, o
 	stored.Stored, updated.KeepIdentity = true, true
 	if v.Files, err = datafile.NewTableWith(p, m, stored); err != nil {
-		return nil, fmt.Errorf("change: %w", err)
+		return fmt.Errorf("change: %w", err)
 	}
 	v.forInserts = sync.OnceValues(func() (*datafile.Table, error) { return t.Definition(p, m) })
 	v.forUpdates = sync.OnceValues(func() (*datafile.Table, error) { return datafile.NewTableWith(p, m, updated) })
-	return v, nil
+	return nil
 }
 
 // at returns the view of another transaction, which has the same definition of the table.
 func (v *View) at(txn *conflict.Transaction) *View {
 	return &View{
 		Txn: txn, Schema: v.Schema, Files: v.Files, Source: v.Source, Zone: v.Zone,
-		forInserts: v.forInserts, forUpdates: v.forUpdates,
+		table: v.table, definition: v.definition, forInserts: v.forInserts, forUpdates: v.forUpdates,
 	}
 }
 
@@ -88,6 +98,15 @@ func (v *View) Bind(read conflict.Read) (bound *predicate.Predicate, err error) 
 		return nil, fmt.Errorf("change: the predicate %q: %w", shortened(read.String()), err)
 	}
 	return bound, nil
+}
+
+// parse returns the read of a predicate with the values of its parameters.
+func (v *View) parse(sql string, args []any) (conflict.Read, error) {
+	e, err := predicate.ParseWith(sql, args, v.Schema)
+	if err != nil {
+		return conflict.Read{}, fmt.Errorf("change: the predicate %q: %w", shortened(sql), err)
+	}
+	return conflict.Read{Expr: e}, nil
 }
 
 // shortened returns the beginning of a long predicate, for messages.

@@ -48,7 +48,7 @@ var noRows = conflict.Read{SQL: "false"}
 
 // A Work says how a change finds its rows. It describes one transaction, and may be carried out in several attempts.
 type Work struct {
-	Operation  string            // as in commitInfo: DELETE, UPDATE or MERGE
+	Operation  string            // as in commitInfo: DELETE, UPDATE, MERGE or WRITE
 	Parameters map[string]string // operationParameters of commitInfo
 	Metrics    func(*Result) map[string]int64
 	// Reads cover all rows that decide what Find and Insert do. Files in which no such row can be are left alone.
@@ -71,6 +71,13 @@ type Work struct {
 
 	keepsRowIDs   bool // rows that take the place of others have their ids
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
+	refusesByRows bool // whether the new rows fit the table depends on the old ones
+	// loaded are new rows that were written before the work began. Their files belong to the operation.
+	loaded insertedFiles
+	// allMetrics returns the operationMetrics, given those of a DELETE; nil means that Metrics adds to these.
+	allMetrics func(usual map[string]int64, r *Result) map[string]int64
+	// confirm may refuse the commit of an attempt; nil means that nothing does.
+	confirm func(Result) error
 	// settle is called in each attempt between Find and Rest.
 	settle func(files []File) (settlement, error)
 	// changeData writes the change data of the attempt; nil means that it follows from the files that were written.
@@ -110,6 +117,11 @@ func (f File) Remove() *action.Remove {
 
 // Options control how a change is carried out. The zero value works.
 type Options struct {
+	// Args are the values of the parameters (?) in the predicate of a delete or an update.
+	Args []any
+	// Actions are committed together with the change, even if no row matches. An [action.Txn] makes a numbered batch
+	// take effect only once.
+	Actions []action.Action
 	// Budget is for how long conflicts are answered by new attempts, counted from the first conflict; 0 means five
 	// minutes. If it is negative, the first conflict is returned.
 	Budget time.Duration

@@ -57,6 +57,11 @@ func newRules(t *Table, zone *time.Location) (*rules, error) {
 			}
 		}
 	}
+	for _, c := range t.required {
+		if err := r.add(&constraint{text: c.text}, c.holds, nil); err != nil {
+			return nil, err
+		}
+	}
 	for i, f := range t.columns {
 		if hasExpression(f) {
 			r.expressions[i] = r.newExpression(f)
@@ -123,8 +128,12 @@ func (r *rules) addConstraintsOf(fields []*schema.Field, path string) error {
 }
 
 func (r *rules) addConstraint(column, text, sql string) error {
-	c := &constraint{column: column, text: text + " " + sql}
 	holds, err := r.parse(sql)
+	return r.add(&constraint{column: column, text: text + " " + sql}, holds, err)
+}
+
+// add compiles a constraint. err is the error of parsing it.
+func (r *rules) add(c *constraint, holds predicate.Expr, err error) error {
 	if err == nil { // NULL violates a constraint, too, as in Spark
 		c.violation, err = predicate.Bind(predicate.AnyOf(predicate.Negate(holds), predicate.Null(holds)),
 			r.table.schema, r.env)

@@ -24,6 +24,8 @@ type Table struct {
 	rules  *rules         // nil for rows that the table has already
 	moves  bool           // rows keep the partition values of the file that they come from
 
+	required []requirement // see Requiring
+
 	columns []*schema.Field // those that have an Arrow type, with the types in which they are stored
 	arrow   *arrow.Schema   // parallel to columns, by logical names
 

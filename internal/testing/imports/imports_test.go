@@ -92,6 +92,7 @@ var mayImport = map[string][]string{
 	"internal/clusterby":          {"action"},
 	"internal/filecache":          {"logstore"},
 	"internal/keys":               {"schema", "predicate", "colstats", "action", "deletionvector", "rows"},
+	"internal/load":               {"action", "rows", "conflict", "datafile", "definition"},
 	"internal/operation":          {"action"},
 	"internal/retry":              {"action", "logstore"},
 	"internal/edits":              {},
