@@ -48,7 +48,7 @@ func (p *planner) parts(ctx context.Context, steps iter.Seq2[deltalog.Step, erro
 			}
 			var parts []part
 			if err = p.advance(ctx, step.Commit); err == nil {
-				parts, err = partsOf(step.Commit, p.head.Metadata)
+				parts, err = p.partsOf(step.Commit)
 			}
 			if err != nil {
 				yield(part{}, &Error{step.Version, err})
@@ -118,7 +118,7 @@ func (p *planner) checkRemoved(ctx context.Context) error {
 }
 
 // partsOf returns the files with the changes of a commit. Parts with deletes come before parts with inserts.
-func partsOf(c *deltalog.Commit, m *action.Metadata) (parts []part, err error) {
+func (p *planner) partsOf(c *deltalog.Commit) (parts []part, err error) {
 	for _, f := range c.CDC {
 		parts = append(parts, part{file: &action.Add{Path: f.Path, PartitionValues: f.PartitionValues, Size: f.Size}})
 	}
@@ -156,7 +156,7 @@ func partsOf(c *deltalog.Commit, m *action.Metadata) (parts []part, err error) {
 			inserts = append(inserts, part{file: a, changeType: Insert, among: r.DeletionVector})
 		}
 	}
-	if removes && newFiles && !m.Enabled(property.ChangeDataFeed) && !replacesWholeFiles(c.Info) {
+	if removes && newFiles && !p.head.Metadata.Enabled(property.ChangeDataFeed) && !replacesWholeFiles(c.Info) {
 		return nil, fmt.Errorf("%w: the version rewrote rows while table property %s was off: set it to true, %s",
 			ErrNotRecorded, property.ChangeDataFeed, startOver)
 	}
@@ -164,17 +164,30 @@ func partsOf(c *deltalog.Commit, m *action.Metadata) (parts []part, err error) {
 		if removed[action.CanonicalPath(r.Path)] != r {
 			continue
 		}
-		if r.PartitionValues == nil && len(m.PartitionColumns) > 0 {
-			return nil, fmt.Errorf("%w: the remove of %s has no partition values: %s",
-				ErrNotRecorded, r.Path, startOver)
-		}
-		file := &action.Add{Path: r.Path, PartitionValues: r.PartitionValues, DeletionVector: r.DeletionVector}
-		if r.Size != nil {
-			file.Size = *r.Size
+		file, err := removedFile(r, p.shape.partitions)
+		if err != nil {
+			return nil, err
 		}
 		parts = append(parts, part{file: file, changeType: Delete})
 	}
 	return append(parts, inserts...), nil
+}
+
+// removedFile returns the file that a remove refers to, given the physical names of the partition columns.
+func removedFile(r *action.Remove, partitions []string) (*action.Add, error) {
+	file := &action.Add{Path: r.Path, PartitionValues: map[string]*string{}, DeletionVector: r.DeletionVector}
+	if r.Size != nil {
+		file.Size = *r.Size
+	}
+	complete := r.PartitionValues != nil && r.ExtendedFileMetadata != nil && *r.ExtendedFileMetadata
+	for _, name := range partitions {
+		value, ok := r.PartitionValues[name]
+		if !ok && !complete { // Spark leaves NULLs out of removes
+			return nil, fmt.Errorf("%w: the remove of %s lacks partition values: %s", ErrNotRecorded, r.Path, startOver)
+		}
+		file.PartitionValues[name] = value
+	}
+	return file, nil
 }
 
 // mergedNothing reports whether a commit is a MERGE that changed no row. Spark may rewrite files in such a commit, and

@@ -43,6 +43,8 @@ func TestCommitsOfOtherWriters(t *testing.T) {
 			`"numTargetRowsInserted":"0","numTargetRowsUpdated":"0","numTargetRowsDeleted":"0"}}}` + rewrite},
 		{name: "compaction", commit: strings.ReplaceAll(rewrite, "true", "false")},
 		{name: "remove without partition", commit: `{"remove":{"path":"a","dataChange":true}}`, err: ErrNotRecorded},
+		{name: "remove without its NULL", want: "delete 2",
+			commit: `{"remove":{"path":"a","dataChange":true,"extendedFileMetadata":true,"partitionValues":{}}}`},
 		{name: "missing file", commit: strings.Replace(add, `"b"`, `"c"`, 1), err: ErrGone},
 		{name: "other partitions", commit: metadata(id+","+p, ""), err: ErrSchemaChanged},
 		{name: "other partitions, from there", from: 1, commit: metadata(id+","+p, "") + "\n" + remove,

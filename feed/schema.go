@@ -36,6 +36,7 @@ var addedFields = []arrow.Field{
 // A shape is the schema in which the files of some versions are read.
 type shape struct {
 	data, changeData *datafile.Table
+	partitions       []string // physical names
 	result           *arrow.Schema
 }
 
@@ -50,7 +51,11 @@ func newShape(h *deltalog.Head) (_ *shape, err error) {
 			return nil, fmt.Errorf("the table has a column %s, and change data adds one of that name", f.Name)
 		}
 	}
-	s.result = arrow.NewSchema(append(fields, addedFields...), nil)
+	table, err := tableOf(h)
+	if err != nil {
+		return nil, err
+	}
+	s.partitions, s.result = partitionsOf(table), arrow.NewSchema(append(fields, addedFields...), nil)
 	s.changeData, err = datafile.NewChangeData(h.Protocol, h.Metadata)
 	return &s, err
 }
@@ -90,16 +95,19 @@ func checkCompatible(from, to *deltalog.Head) error {
 	return checkPartitions(before, after)
 }
 
-func checkPartitions(before, after *schema.Table) error {
-	physical := func(t *schema.Table) (names []string) {
-		for _, name := range t.PartitionColumns {
-			if c, err := t.Lookup(name); err == nil {
-				names = append(names, c.Physical[0])
-			}
+// partitionsOf returns the physical names of the partition columns, sorted.
+func partitionsOf(t *schema.Table) (names []string) {
+	for _, name := range t.PartitionColumns {
+		if c, err := t.Lookup(name); err == nil {
+			names = append(names, c.Physical[0])
 		}
-		return slices.Sorted(slices.Values(names))
 	}
-	if !slices.Equal(physical(before), physical(after)) {
+	slices.Sort(names)
+	return names
+}
+
+func checkPartitions(before, after *schema.Table) error {
+	if !slices.Equal(partitionsOf(before), partitionsOf(after)) {
 		return fmt.Errorf("the partition columns went from %q to %q", before.PartitionColumns, after.PartitionColumns)
 	}
 	return nil
