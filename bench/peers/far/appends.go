@@ -20,6 +20,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/bench/peers/internal/minio"
 	"github.com/deltaskip/deltaskip/cloud"
 	"github.com/deltaskip/deltaskip/definition"
 )
@@ -66,7 +67,7 @@ type appender struct {
 }
 
 func openTable(ctx context.Context, address, table string) (*appender, error) {
-	store, err := cloud.Open(ctx, tableURL(address, table))
+	store, err := cloud.Open(ctx, minio.URL(address, table))
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +113,7 @@ func (a *appender) addMany(ctx context.Context, n int) error {
 }
 
 func createTable(ctx context.Context, address, table string) error {
-	store, err := cloud.Open(ctx, tableURL(address, table))
+	store, err := cloud.Open(ctx, minio.URL(address, table))
 	if err != nil {
 		return err
 	}

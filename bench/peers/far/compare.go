@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/deltaskip/deltaskip/bench/peers/internal/minio"
 )
 
 // A comparison lets programs look for the files that may contain a range of ids.
@@ -46,7 +48,7 @@ func (c *comparison) contestants(ctx context.Context, address, table string) []p
 	command, location, endpoint, path := "far/deltaskip-local", folder, "", folder
 	if address != "" {
 		command, location, endpoint, path =
-			"far/deltaskip", tableURL(address, table), "http://"+address, bucket+"/"+table
+			"far/deltaskip", minio.URL(address, table), "http://"+address, minio.Bucket+"/"+table
 	}
 	where := fmt.Sprintf("id BETWEEN %d AND %d", c.lower, c.upper)
 	python := func(name string) program {

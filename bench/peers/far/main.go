@@ -4,90 +4,24 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
-	"net/http"
-	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/bench/peers/internal/minio"
 	"github.com/deltaskip/deltaskip/cloud"
 )
 
-// The credentials and the bucket of the object store.
-const (
-	user   = "deltaskip"
-	secret = "deltaskip-peers"
-	bucket = "peers"
-)
-
-// An objectStore is a MinIO server on the loopback interface.
-type objectStore struct {
-	cmd     *exec.Cmd
-	address string
-}
-
-// startStore starts the server that setup.sh has installed. Its bucket is in a folder of dir.
-func startStore(dir string) (*objectStore, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	s := &objectStore{address: l.Addr().String()}
-	// A folder is a bucket.
-	if err := errors.Join(l.Close(), os.MkdirAll(filepath.Join(dir, bucket), 0o777)); err != nil {
-		return nil, err
-	}
-	s.cmd = exec.Command("./.minio/bin/minio",
-		"server", "--quiet", "--address", s.address, "--console-address", "127.0.0.1:0", dir)
-	s.cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+user, "MINIO_ROOT_PASSWORD="+secret, "MINIO_UPDATE=off",
-		"MINIO_CALLHOME_ENABLE=off")
-	if err := s.cmd.Start(); err != nil {
-		return nil, err
-	}
-	for range 300 {
-		if r, err := http.Get("http://" + s.address + "/minio/health/ready"); err == nil {
-			r.Body.Close()
-			if r.StatusCode == http.StatusOK {
-				return s, nil
-			}
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	s.close()
-	return nil, errors.New("MinIO does not answer")
-}
-
-func (s *objectStore) close() {
-	_ = s.cmd.Process.Kill()
-	_ = s.cmd.Wait()
-}
-
-// environment is what clients of the store need. It also keeps them from looking for credentials elsewhere.
-var environment = map[string]string{
-	"AWS_ACCESS_KEY_ID": user, "AWS_SECRET_ACCESS_KEY": secret, "AWS_REGION": "us-east-1",
-	"AWS_EC2_METADATA_DISABLED": "true",
-	"AWS_CONFIG_FILE":           os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
-}
-
-// tableURL returns the URL of a table in the store at an address.
-func tableURL(address, table string) string {
-	q := url.Values{"endpoint": {"http://" + address}, "use_path_style": {"true"}, "region": {"us-east-1"}}
-	return "s3://" + bucket + "/" + table + "?" + q.Encode()
-}
-
 // upload copies the log of a table to the store, except commits that its checkpoint covers. It does nothing if the
 // table is there already.
-func (s *objectStore) upload(ctx context.Context, dir, table string) error {
-	store, err := cloud.Open(ctx, tableURL(s.address, table))
+func upload(ctx context.Context, s *minio.Server, dir, table string) error {
+	store, err := cloud.Open(ctx, minio.URL(s.Address, table))
 	if err != nil {
 		return err
 	}
@@ -173,11 +107,6 @@ func main() {
 func run(
 	ctx context.Context, c *comparison, tables []string, onDisk bool, roundTrips []time.Duration, appends int,
 ) error {
-	for name, value := range environment {
-		if err := os.Setenv(name, value); err != nil {
-			return err
-		}
-	}
 	if c.rounds > 0 {
 		printHeader()
 	}
@@ -196,31 +125,29 @@ func run(
 
 // serve uploads tables and serves them at each distance.
 func serve(ctx context.Context, c *comparison, tables []string, roundTrips []time.Duration, appends int) error {
-	s, err := startStore(filepath.Join(c.dir, "store"))
+	s, err := minio.Start(filepath.Join(c.dir, "store"))
 	if err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.Close()
 	for _, table := range tables {
-		if err := s.upload(ctx, c.dir, table); err != nil {
+		if err := upload(ctx, s, c.dir, table); err != nil {
 			return err
 		}
 	}
 	for _, roundTrip := range roundTrips {
-		d, err := farAway(s.address, roundTrip, c.gigabits)
+		address, err := s.Away(roundTrip, c.gigabits)
 		if err != nil {
 			return err
 		}
-		defer d.listener.Close()
-		address := d.listener.Addr().String()
 		if appends > 0 && roundTrip > 0 { // without a distance, there are no round trips to count
-			if err := compareAppends(ctx, address, s.address, roundTrip, appends); err != nil {
+			if err := compareAppends(ctx, address, s.Address, roundTrip, appends); err != nil {
 				return err
 			}
 		}
 		for _, table := range tables {
 			if c.rounds == 0 {
-				fmt.Println(roundTrip, tableURL(address, table))
+				fmt.Println(roundTrip, minio.URL(address, table))
 			} else if err := c.run(ctx, address, table, roundTrip.String()); err != nil {
 				return err
 			}

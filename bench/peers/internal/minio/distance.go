@@ -1,4 +1,4 @@
-package main
+package minio
 
 import (
 	"errors"
@@ -50,16 +50,17 @@ const (
 // buffers keeps the proxy from taking the processors away from the programs that are measured.
 var buffers = sync.Pool{New: func() any { return new([chunkBytes]byte) }}
 
-// farAway starts forwarding connections from a free address of the loopback interface to a server. The caller closes
-// the listener.
-func farAway(server string, roundTrip time.Duration, gigabits float64) (*distance, error) {
+// Away returns another address of the server, which is a round trip away. gigabits is the speed of the line; 0 means
+// no limit.
+func (s *Server) Away(roundTrip time.Duration, gigabits float64) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	d := &distance{l, server, roundTrip, line{gigabits: gigabits}, line{gigabits: gigabits}}
+	s.listeners = append(s.listeners, l)
+	d := &distance{l, s.Address, roundTrip, line{gigabits: gigabits}, line{gigabits: gigabits}}
 	go d.serve()
-	return d, nil
+	return l.Addr().String(), nil
 }
 
 func (d *distance) serve() {
