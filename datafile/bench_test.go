@@ -64,7 +64,7 @@ func BenchmarkStatistics(b *testing.B) {
 			}
 			for b.Loop() {
 				s := table.newStatistics()
-				s.add(columns, rows)
+				s.add(columns, rows, nil)
 				s.json()
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/rows/float64(len(columns)), "ns/value")

@@ -111,7 +111,7 @@ func (w *Writer) copyGroup(g *leaf.StoredGroup, root *leaf.Node) (err error) {
 	if err := f.parquet.CopyRowGroup(g); err != nil {
 		return f.failed(err)
 	}
-	if f.group = 0; f.written() >= w.o.FileBytes {
+	if f.written() >= w.o.FileBytes {
 		return w.finish(f)
 	}
 	return nil

@@ -39,7 +39,7 @@ func (t *Table) AddRows(ctx context.Context, file logstore.Entry, batches ...arr
 		if err != nil {
 			return nil, err
 		}
-		s.add(r.columns, r.len)
+		s.add(r.columns, r.len, nil)
 		groups := r.groups()
 		switch {
 		case len(groups) > 1 || len(groups) == 1 && key != "" && groups[0].key != key:
@@ -260,7 +260,7 @@ func (f *foreignFile) addRows(r *storedRows) error {
 	}
 	records := t.records(r)
 	defer records.release()
-	f.stats.add(records.columns, r.len)
+	f.stats.add(records.columns, r.len, nil)
 	return nil
 }
 

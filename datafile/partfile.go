@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/encoder"
 	"github.com/deltaskip/deltaskip/internal/sink"
 )
@@ -26,7 +25,6 @@ type partFile struct {
 	upload  upload
 	format  *encoder.Format
 	parquet *encoder.Writer
-	group   int64 // bytes of the current row group, before they are encoded
 
 	stats  *statistics      // counts rows and NULLs
 	bounds map[*node]bounds // taken from stats until the file is closed, because the encoder finds the bounds anyway
@@ -93,19 +91,16 @@ func folderOf(add *action.Add) string {
 	return name[:strings.LastIndexByte(name, '/')+1]
 }
 
-// write appends rows, given by the columns of the data file.
-func (f *partFile) write(columns []arrow.Array, n int) error {
-	f.stats.add(columns[:len(f.w.t.files)], n)
-	if err := f.parquet.Write(columns, n); err != nil {
+// write appends the rows at some positions, given the columns of the data file. nil means all rows.
+func (f *partFile) write(columns []arrow.Array, positions []int) error {
+	n := columns[0].Len()
+	f.stats.add(columns[:len(f.w.t.files)], n, positions)
+	if err := f.parquet.WriteSome(columns, n, positions); err != nil {
 		return f.failed(err)
 	}
-	for _, c := range columns {
-		f.group += datacolumn.SizeOf(c)
-	}
-	if f.group < f.w.o.RowGroupBytes {
+	if f.parquet.GroupBytes() < f.w.o.RowGroupBytes {
 		return nil
 	}
-	f.group = 0
 	if err := f.parquet.EndRowGroup(); err != nil {
 		return f.failed(err)
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
 )
@@ -44,29 +44,18 @@ func (r *records) bytes() (n int64) {
 }
 
 // take returns a copy of the given rows.
-func (r *records) take(rows []int, mem memory.Allocator) (*records, error) {
-	all, err := takeRows(r.all(), &group{rows: rows}, mem)
-	if err != nil {
-		return nil, err
+func (r *records) take(rows []int, mem memory.Allocator) (_ *records, err error) {
+	all := r.all()
+	for i, a := range all {
+		if all[i], err = datacolumn.Take(a, rows, mem); err != nil {
+			datacolumn.Release(all[:i])
+			return nil, err
+		}
 	}
 	columns, tracked := len(r.columns), len(r.columns)+len(r.tracked)
 	return &records{
 		len: len(rows), columns: all[:columns], tracked: all[columns:tracked], partitions: all[tracked:],
 	}, nil
-}
-
-// takeRows returns the values that some arrays have in the rows of a group. The caller releases them.
-func takeRows(arrays []arrow.Array, g *group, mem memory.Allocator) (_ []arrow.Array, err error) {
-	taken := make([]arrow.Array, len(arrays))
-	for i, a := range arrays {
-		if g.rows == nil {
-			taken[i] = array.NewSlice(a, int64(g.from), int64(g.to))
-		} else if taken[i], err = datacolumn.Take(a, g.rows, mem); err != nil {
-			datacolumn.Release(taken)
-			return nil, err
-		}
-	}
-	return taken, nil
 }
 
 // A group has the rows of a batch that belong to one partition.
@@ -95,21 +84,24 @@ func (r *records) groups() []*group {
 	var groups []*group
 	index := map[string]*group{}
 	var key []byte
-	var last *group
+	var recent [512]*group         // by a hash of the key; several times as fast as the map
 	owners := make([]int32, r.len) // the number of each row's group
 	for i := range r.len {
 		key = append(key[:0], prefix...)
 		for _, a := range r.partitions {
 			key = appendKey(key, a, i)
 		}
-		if last == nil || last.key != string(key) {
-			if last = index[string(key)]; last == nil {
-				last = &group{key: string(key), from: i, number: int32(len(groups))}
-				index[last.key] = last
-				groups = append(groups, last)
+		slot := &recent[xxh3.Hash(key)%uint64(len(recent))]
+		g := *slot
+		if g == nil || g.key != string(key) {
+			if g = index[string(key)]; g == nil {
+				g = &group{key: string(key), from: i, number: int32(len(groups))}
+				index[g.key] = g
+				groups = append(groups, g)
 			}
+			*slot = g
 		}
-		owners[i], last.to, last.count = last.number, i+1, last.count+1
+		owners[i], g.to, g.count = g.number, i+1, g.count+1
 	}
 	for _, g := range groups {
 		if g.count < g.to-g.from {

@@ -107,33 +107,51 @@ func (s *statistics) leaves() (leaves []*node) {
 	return leaves
 }
 
-// add takes rows in the stored form into account. Their columns are those of the data file.
-func (s *statistics) add(columns []arrow.Array, rows int) {
+// add takes rows in the stored form into account. Their columns are those of the data file. If positions is not nil,
+// only these rows count, and the statistics must collect no bounds.
+func (s *statistics) add(columns []arrow.Array, rows int, positions []int) {
+	if positions != nil {
+		rows = len(positions)
+	}
 	s.rows += int64(rows)
 	for _, n := range s.nodes {
-		n.add(func(i int) arrow.Array { return columns[i] }, rows)
+		n.add(func(i int) arrow.Array { return columns[i] }, rows, positions)
 	}
 }
 
 // add takes rows into account, given the fields of the struct that has the node, or the columns of the file.
-func (n *node) add(field func(i int) arrow.Array, rows int) {
+func (n *node) add(field func(i int) arrow.Array, rows int, positions []int) {
 	switch {
 	case n.field < 0: // no file has the column
 		n.nulls += int64(rows)
 		for _, c := range n.children {
-			c.add(nil, rows)
+			c.add(nil, rows, positions)
 		}
 	case n.column == nil:
 		for _, c := range n.children {
-			c.add(field(n.field).(*array.Struct).Field, rows)
+			c.add(field(n.field).(*array.Struct).Field, rows, positions)
 		}
 	default:
 		a := field(n.field)
-		n.nulls += int64(a.NullN())
+		n.nulls += int64(countNulls(a, positions))
 		if n.bounds != nil {
 			n.bounds.add(a, present(a))
 		}
 	}
+}
+
+// countNulls returns the number of NULLs at some positions. nil means all.
+func countNulls(a arrow.Array, positions []int) (nulls int) {
+	if positions == nil || a.NullN() == 0 {
+		return a.NullN()
+	}
+	valid, offset := a.NullBitmapBytes(), a.Data().Offset()
+	for _, at := range positions {
+		if bitutil.BitIsNotSet(valid, offset+at) {
+			nulls++
+		}
+	}
+	return nulls
 }
 
 // present returns the rows that aren't NULL in a.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet"
 	"golang.org/x/sync/errgroup"
@@ -165,12 +166,14 @@ func (w *Writer) append(r *records, g *group) (err error) {
 			return err
 		}
 	}
-	columns, err := takeRows(slices.Concat(r.columns, r.tracked), g, &w.brief)
-	if err != nil {
-		return fmt.Errorf("datafile: %w", err)
+	columns := slices.Concat(r.columns, r.tracked)
+	if g.rows == nil {
+		for i, a := range columns {
+			columns[i] = array.NewSlice(a, int64(g.from), int64(g.to))
+		}
+		defer datacolumn.Release(columns)
 	}
-	defer datacolumn.Release(columns)
-	if err := f.write(columns, g.len()); err != nil {
+	if err := f.write(columns, g.rows); err != nil {
 		return err
 	}
 	if f.written() >= w.o.FileBytes {

@@ -11,3 +11,5 @@ import (
 func createUnnamed(context.Context, *os.Root, string, string, []byte, func(*os.File) error) error {
 	return errors.ErrUnsupported
 }
+
+func startSync(*os.File) {}

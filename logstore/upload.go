@@ -30,13 +30,21 @@ type localUpload struct {
 	name, temp string
 	file       *os.File // nil after Commit or Discard
 	buffer     *bufio.Writer
+	dirty      int // bytes written since the last call of startSync
 }
+
+// syncBytes is how much of a file is handed to the disk at once, so that Commit only waits for the rest.
+const syncBytes = 2 << 20
 
 func (u *localUpload) Write(p []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, u.l.wrap(u.name, err)
 	}
 	n, err := u.buffer.Write(p)
+	if u.dirty += n; u.dirty >= syncBytes && u.file != nil {
+		u.dirty = 0
+		startSync(u.file)
+	}
 	if err != nil {
 		err = u.l.wrap(u.name, err)
 	}

@@ -36,7 +36,8 @@ func isScattered(numbers []int64, c *leafColumn) bool {
 func (z *compressor) appendLiterals(dst, src []byte) []byte {
 	const (
 		magic            = 0xfd2fb528
-		singleSegment    = 0xa0 // the size follows in four bytes, and there is no checksum
+		descriptor       = 0x80   // the size follows the window in four bytes, and there is no checksum
+		window           = 7 << 3 // 128 KiB, however large the page: streaming readers limit it
 		blockBytes       = 96 << 10
 		rawBlock         = 0 << 1
 		compressedBlock  = 2 << 1
@@ -44,7 +45,7 @@ func (z *compressor) appendLiterals(dst, src []byte) []byte {
 		literalsOverhead = 5 + 1    // their header, and the number of sequences
 	)
 	appendBits := func(v uint64, bytes int) { dst = binary.LittleEndian.AppendUint64(dst, v)[:len(dst)+bytes] }
-	appendBits(magic|singleSegment<<32, 5)
+	appendBits(magic|descriptor<<32|window<<40, 6)
 	appendBits(uint64(len(src)), 4)
 	for len(src) > 0 {
 		block, last := src[:min(len(src), blockBytes)], uint64(0)

@@ -19,7 +19,7 @@ type Options struct {
 	StepRows        int   // maximum rows between two checks of a page's size; 0 means 1024
 
 	PagesV2         bool // write DataPageV2
-	Version1        bool // write the version and the names of encodings of Parquet 1.0
+	Version1        bool // write the version and the names of encodings of Parquet 1.0, and no annotation VARIANT
 	DecimalsAsBytes bool // store all decimals as FIXED_LEN_BYTE_ARRAY; otherwise those of up to 18 digits are integers
 
 	CreatedBy      string // "" means [CreatedBy]
@@ -90,7 +90,7 @@ func (o *Options) FollowTable(configuration map[string]string) error {
 		codec, known := codecNames[strings.ToLower(strings.TrimSpace(name))]
 		if !known {
 			return fmt.Errorf(
-				"table property %s is %q: set it to zstd, snappy, gzip, lz4_raw, lz4, brotli or uncompressed",
+				"table property %s is %q: set it to zstd, snappy, gzip, lz4_raw, lz4 or uncompressed",
 				CodecProperty, name)
 		}
 		o.Column.Codec = codec
@@ -111,9 +111,10 @@ const (
 )
 
 var (
-	version2   = regexp.MustCompile(`^2\.\d+\.\d+$`)
+	version2 = regexp.MustCompile(`^2\.\d+\.\d+$`)
+	// The protocol doesn't name Brotli, and Spark can't read it.
 	codecNames = map[string]Codec{
-		"none": Uncompressed, "uncompressed": Uncompressed, "snappy": Snappy, "gzip": Gzip, "brotli": Brotli,
-		"lz4": LZ4Hadoop, "lz4_raw": LZ4Raw, "zstd": Zstd,
+		"none": Uncompressed, "uncompressed": Uncompressed, "snappy": Snappy, "gzip": Gzip, "lz4": LZ4Hadoop,
+		"lz4_raw": LZ4Raw, "zstd": Zstd,
 	}
 )

@@ -1,6 +1,7 @@
 package encoder
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -104,22 +105,29 @@ func sameLayout(a, b arrow.DataType) bool {
 	return true
 }
 
-// widest returns at most how many bytes some elements of a node add to a single leaf column.
-func (w *Writer) widest(n *node, from, to int) int {
+// widest returns at most how many bytes count elements of a node add to a single leaf column.
+func (w *Writer) widest(n *node, spans []span, count int) int {
 	s := &w.sources[n.index]
 	size := 0
 	switch {
-	case from == to:
+	case count == 0:
 	case n.typ.ID() == arrow.STRUCT:
 		for _, child := range n.children {
-			size = max(size, w.widest(child, from, to))
+			size = max(size, w.widest(child, spans, count))
 		}
 	case n.leaf == nil:
-		size = w.widest(n.children[0], int(s.offsets[s.offset+from]), int(s.offsets[s.offset+to]))
+		for _, r := range spans {
+			from, to := int(s.offsets[s.offset+r.from]), int(s.offsets[s.offset+r.to])
+			size += w.widest(n.children[0], []span{{from, to}}, to-from)
+		}
 	case n.leaf.physical == ByteArray:
-		size = int(s.offsets[s.offset+to]-s.offsets[s.offset+from]) + 4*(to-from)
+		offsets := s.offsets[s.offset:]
+		for _, r := range spans {
+			size += int(offsets[r.to] - offsets[r.from])
+		}
+		size += 4 * count
 	default:
-		size = max(n.leaf.width, 1) * (to - from)
+		size = max(n.leaf.width, 1) * count
 	}
 	return size
 }
@@ -244,38 +252,18 @@ func extend[T any](s []T, n int) (all, added []T) {
 
 // add copies entries and their values into the page.
 func (p *page) add(s *source, e entries, rows int) error {
-	before := p.count()
-	switch c := p.column; c.typ.ID() {
-	case arrow.BOOL:
-		for _, r := range e.spans {
-			for i := s.offset + r.from; i < s.offset+r.to; i++ {
-				p.numbers = append(p.numbers, int64(s.values[i>>3]>>(i&7)&1))
-			}
-		}
-	case arrow.INT8:
-		p.numbers = widen[int8](p.numbers, s, e.spans)
-	case arrow.INT16:
-		p.numbers = widen[int16](p.numbers, s, e.spans)
-	case arrow.INT32, arrow.DATE32, arrow.FLOAT32:
-		p.numbers = widen[int32](p.numbers, s, e.spans)
-	case arrow.INT64, arrow.TIMESTAMP, arrow.FLOAT64:
-		all := arrow.GetData[int64](s.values)
-		for _, r := range e.spans {
-			p.numbers = append(p.numbers, all[s.offset+r.from:s.offset+r.to]...)
-		}
-	case arrow.DECIMAL128:
-		all := arrow.GetData[decimal128.Num](s.values)
-		for _, r := range e.spans {
-			if !p.addDecimals(all[s.offset+r.from:s.offset+r.to], c) {
-				return fmt.Errorf("column %s has a value of more than %d digits", c.path, c.precision)
-			}
-		}
-	default:
-		for _, r := range e.spans {
-			p.addStrings(s.values, s.offsets[s.offset+r.from:s.offset+r.to+1])
-		}
+	n := e.n // number of values
+	if e.def != nil {
+		n = bytes.Count(e.def, []byte{undecided})
 	}
-	p.addLevels(e, p.count()-before)
+	switch c := p.column; {
+	case n == 0:
+	case c.physical == ByteArray:
+		p.addStrings(s, e.spans, n)
+	case !p.addNumbers(s, e.spans, n, c):
+		return fmt.Errorf("column %s has a value of more than %d digits", c.path, c.precision)
+	}
+	p.addLevels(e, n)
 	p.rows += rows
 	if p.rawBytes() > maxPageBytes {
 		return fmt.Errorf("column %s has a row of more than %d MiB", p.column.path, maxPageBytes>>20)
@@ -292,54 +280,106 @@ func (p *page) addLevels(e entries, values int) {
 	p.entries += e.n
 }
 
-func widen[T int8 | int16 | int32](dst []int64, s *source, spans []span) []int64 {
-	all := arrow.GetData[T](s.values)
+// addNumbers appends n values of any type but strings and binary. It returns false if a decimal doesn't fit the
+// column's physical type.
+func (v *values) addNumbers(s *source, spans []span, n int, c *leafColumn) bool {
+	if c.asBytes() {
+		return v.addLongDecimals(elements[decimal128.Num](s), spans, c.width)
+	}
+	var added []int64
+	switch v.numbers, added = extend(v.numbers, n); c.typ.ID() {
+	case arrow.BOOL:
+		next := cursor{spans: spans}
+		for i := range added {
+			at := s.offset + next.next()
+			added[i] = int64(s.values[at>>3] >> (at & 7) & 1)
+		}
+	case arrow.INT8:
+		widen(added, elements[int8](s), spans)
+	case arrow.INT16:
+		widen(added, elements[int16](s), spans)
+	case arrow.INT32, arrow.DATE32, arrow.FLOAT32:
+		widen(added, elements[int32](s), spans)
+	case arrow.DECIMAL128:
+		return narrowDecimals(added, elements[decimal128.Num](s), spans, c.width)
+	default:
+		widen(added, elements[int64](s), spans)
+	}
+	return true
+}
+
+// elements returns the values of an array of fixed width.
+func elements[T arrow.FixedWidthType](s *source) []T {
+	return slices.Clip(arrow.GetData[T](s.values))[s.offset:]
+}
+
+func widen[T int8 | int16 | int32 | int64](dst []int64, src []T, spans []span) {
+	if len(spans) == len(dst) {
+		for i, r := range spans {
+			dst[i] = int64(src[r.from])
+		}
+		return
+	}
 	for _, r := range spans {
-		src := all[s.offset+r.from : s.offset+r.to]
-		var added []int64
-		dst, added = extend(dst, len(src))
-		added = added[:len(src)]
-		for i, v := range src {
-			added[i] = int64(v)
+		some := dst[:r.to-r.from]
+		for i, v := range src[r.from:r.to] {
+			some[i] = int64(v)
+		}
+		dst = dst[len(some):]
+	}
+}
+
+// narrowDecimals converts decimals to integers of width bytes. It returns false if one doesn't fit.
+func narrowDecimals(dst []int64, src []decimal128.Num, spans []span, width int) bool {
+	var lost int64 // has a bit set if the bits that are dropped differ from the sign
+	sign, i := uint(8*width-1)&63, 0
+	for _, r := range spans {
+		for at := r.from; at < r.to; at, i = at+1, i+1 {
+			low := int64(src[at].LowBits())
+			dst[i] = low
+			lost |= (src[at].HighBits() ^ low>>63) | (low>>sign ^ low>>63)
 		}
 	}
-	return dst
+	return lost == 0
 }
 
-// addStrings appends the strings between consecutive offsets.
-func (v *values) addStrings(data []byte, offsets []int32) {
-	shift := uint32(len(v.data)) - uint32(offsets[0])
-	v.data = append(v.data, data[offsets[0]:offsets[len(offsets)-1]]...)
-	var ends []uint32
-	v.ends, ends = extend(v.ends, len(offsets)-1)
-	for i, end := range offsets[1:] {
-		ends[i] = uint32(end) + shift
-	}
-}
-
-// addDecimals appends decimals in the column's physical type. It returns false if one doesn't fit that type.
-func (v *values) addDecimals(src []decimal128.Num, c *leafColumn) bool {
-	if c.asBytes() {
-		for _, d := range src {
+// addLongDecimals appends decimals as strings of width bytes. It returns false if one doesn't fit.
+func (v *values) addLongDecimals(src []decimal128.Num, spans []span, width int) bool {
+	for _, r := range spans {
+		for _, d := range src[r.from:r.to] {
 			var b [16]byte
 			binary.BigEndian.PutUint64(b[:], uint64(d.HighBits()))
 			binary.BigEndian.PutUint64(b[8:], d.LowBits())
-			v.addString(b[16-c.width:])
-			if stored, ok := leaf.Decimal128(b[16-c.width:]); !ok || stored != d {
+			v.addString(b[16-width:])
+			if stored, ok := leaf.Decimal128(b[16-width:]); !ok || stored != d {
 				return false
 			}
 		}
-		return true
 	}
-	var added []int64
-	v.numbers, added = extend(v.numbers, len(src))
-	added = added[:len(src)]
-	var lost int64 // has a bit set if the bits that are dropped differ from the sign
-	sign := uint(8*c.width-1) & 63
-	for i, d := range src {
-		low := int64(d.LowBits())
-		added[i] = low
-		lost |= (d.HighBits() ^ low>>63) | (low>>sign ^ low>>63)
+	return true
+}
+
+// shortBytes is the length up to which a string is copied with whatever follows it, because a copy of a fixed length is
+// several times as fast. The next string overwrites the excess.
+const shortBytes = 48
+
+// addStrings appends n strings or binary values.
+func (v *values) addStrings(s *source, spans []span, n int) {
+	var ends []uint32
+	v.ends, ends = extend(v.ends, n)
+	data, offsets, i := v.data, s.offsets[s.offset:], 0
+	for _, r := range spans {
+		from, to, start := int(offsets[r.from]), int(offsets[r.to]), len(data)
+		if uint(to-from) <= shortBytes && from+shortBytes <= len(s.values) && start+shortBytes <= cap(data) {
+			dst, src := (*[shortBytes]byte)(data[start:start+shortBytes]), (*[shortBytes]byte)(s.values[from:])
+			*(*[16]byte)(dst[:]), *(*[16]byte)(dst[16:]) = [16]byte(src[:]), [16]byte(src[16:])
+			*(*[16]byte)(dst[32:]), data = [16]byte(src[32:]), data[:start+to-from]
+		} else {
+			data = append(data, s.values[from:to]...)
+		}
+		for at := r.from; at < r.to; at, i = at+1, i+1 {
+			ends[i] = uint32(int(offsets[at+1]) - from + start)
+		}
 	}
-	return lost == 0
+	v.data = data
 }

@@ -15,7 +15,8 @@ import (
 type Writer struct {
 	format  *Format
 	sources []source // per node
-	step    [1]span  // the rows that are being shredded
+	spans   []span   // the rows that are being written
+	step    [1]span  // buffer of someRows
 	group   *rowGroup
 	running []*page // pages that goroutines encode, oldest first
 	err     error
@@ -41,6 +42,7 @@ type Writer struct {
 type rowGroup struct {
 	chunks []chunk
 	rows   int64
+	raw    int64 // of its pages that are full, before they are encoded
 	memory int64 // of its encoded pages and its dictionaries
 
 	written chan struct{} // closed when its goroutine has ended
@@ -61,14 +63,20 @@ func (f *Format) NewWriter(out io.Writer) *Writer {
 }
 
 // Write appends rows. It takes an array for each field, and copies what it needs.
-func (w *Writer) Write(columns []arrow.Array, rows int) error {
+func (w *Writer) Write(columns []arrow.Array, rows int) error { return w.WriteSome(columns, rows, nil) }
+
+// WriteSome is like Write, but appends only the rows at the given positions. nil means all rows.
+func (w *Writer) WriteSome(columns []arrow.Array, rows int, positions []int) error {
 	if w.err == nil {
-		w.fail(w.write(columns, rows))
+		w.fail(w.write(columns, rows, positions))
 	}
 	return w.err
 }
 
-func (w *Writer) write(columns []arrow.Array, rows int) (err error) {
+// scatteredRows is how many rows at given positions are written to one column before the next column has its turn.
+const scatteredRows = 1 << 10
+
+func (w *Writer) write(columns []arrow.Array, rows int, positions []int) (err error) {
 	defer catch(&err)
 	defer w.unbind()
 	fields := w.format.fields
@@ -83,6 +91,10 @@ func (w *Writer) write(columns []arrow.Array, rows int) (err error) {
 			return err
 		}
 	}
+	turn := maxPageRows // the columns take turns, because pages of different columns don't wait for each other
+	if positions != nil {
+		rows, turn = len(positions), scatteredRows
+	}
 	for from := 0; from < rows; {
 		if w.group != nil && w.group.rows == w.format.o.RowGroupRows {
 			if err := w.EndRowGroup(); err != nil {
@@ -92,10 +104,16 @@ func (w *Writer) write(columns []arrow.Array, rows int) (err error) {
 		if w.group == nil {
 			w.group = &rowGroup{chunks: make([]chunk, len(w.format.leaves))}
 		}
-		// The columns take turns, because pages of different columns don't wait for each other.
-		to := from + int(min(int64(rows-from), w.format.o.RowGroupRows-w.group.rows, maxPageRows))
+		to := from + int(min(int64(min(rows-from, turn)), w.format.o.RowGroupRows-w.group.rows))
+		if w.spans = append(w.spans[:0], span{from, to}); positions != nil {
+			// Neighbors are not joined, because the processor predicts spans of equal length better.
+			w.spans, _ = extend(w.spans[:0], to-from)
+			for i, at := range positions[from:to] {
+				w.spans[i] = span{at, at + 1}
+			}
+		}
 		for _, n := range fields {
-			if err := w.writeField(n, from, to); err != nil {
+			if err := w.writeField(n, to-from); err != nil {
 				return err
 			}
 		}
@@ -106,21 +124,30 @@ func (w *Writer) write(columns []arrow.Array, rows int) (err error) {
 	return w.err
 }
 
-// writeField appends some rows of one field, in steps that add at most about a page to each leaf.
-func (w *Writer) writeField(n *node, from, to int) error {
+// writeField appends the rows of w.spans to one field, in steps that add at most about a page to each leaf.
+func (w *Writer) writeField(n *node, rows int) error {
 	o := &w.format.o
-	for step := o.StepRows; from < to && w.err == nil; step = min(2*step, o.StepRows) {
-		step = min(step, to-from)
-		for step > 1 && w.widest(n, from, from+step) > o.PageBytes {
+	for from, step := 0, o.StepRows; from < rows && w.err == nil; step = min(2*step, o.StepRows) {
+		step = min(step, rows-from)
+		for step > 1 && w.widest(n, w.someRows(from, step), step) > o.PageBytes {
 			step /= 2
 		}
-		w.step[0] = span{from, from + step}
-		if err := w.shred(n, entries{n: step, spans: w.step[:]}, step); err != nil {
+		if err := w.shred(n, entries{n: step, spans: w.someRows(from, step)}, step); err != nil {
 			return err
 		}
 		from += step
 	}
 	return w.err
+}
+
+// someRows returns n of the rows in w.spans, which has either one span, or one for each row. The result is valid until
+// the next call.
+func (w *Writer) someRows(from, n int) []span {
+	if len(w.spans) > 1 {
+		return w.spans[from : from+n]
+	}
+	w.step[0] = span{w.spans[0].from + from, w.spans[0].from + from + n}
+	return w.step[:]
 }
 
 // unbind drops the references to the caller's arrays.
@@ -161,6 +188,7 @@ func (w *Writer) start(p *page) {
 	p.raw, p.group, p.passed, p.done = p.rawBytes(), w.group, make(chan struct{}), make(chan struct{})
 	w.running = append(w.running, p)
 	w.rawRunning += int64(p.raw)
+	w.group.raw += int64(p.raw)
 	go func() {
 		defer close(p.done)
 		p.encode(&w.format.o)
@@ -189,7 +217,7 @@ func (w *Writer) count(p *page) {
 
 // measure sums up the pages that are being filled.
 func (w *Writer) measure() {
-	w.raw, w.buffers = 0, 0
+	w.raw, w.buffers = 0, int64(16*cap(w.spans))
 	if w.group == nil {
 		return
 	}
@@ -211,6 +239,14 @@ func (w *Writer) Size() int64 {
 	// Pages that aren't encoded yet are expected to shrink like earlier pages.
 	ratio := float64(w.encoded+w.dictionary/2+1<<10) / float64(w.rawDone+2<<10)
 	return int64(len(magic)) + w.copied + int64(ratio*float64(w.rawDone+w.rawRunning+w.raw))
+}
+
+// GroupBytes returns the size of the current row group before it is encoded.
+func (w *Writer) GroupBytes() int64 {
+	if w.group == nil {
+		return 0
+	}
+	return w.group.raw + w.raw
 }
 
 // Held estimates the memory that the writer holds, in bytes.

@@ -106,6 +106,28 @@ func TestArrowReadsRandomFilesBack(t *testing.T) {
 	}
 }
 
+// Invariant 1.
+func TestRowsAtPositionsAreReadBack(t *testing.T) {
+	for seed := range 100 {
+		g := newGenerator(seed)
+		fields, n := g.fields(3), oneOf(g, 1, 9, 9, 64, 300, 300, 2*scatteredRows)
+		columns, want, positions := g.batch(fields, n), [][]arrow.Array{}, g.Perm(n)[g.IntN(n)/2:]
+		for _, at := range positions {
+			row := slices.Clone(columns)
+			for i, a := range row {
+				row[i] = array.NewSlice(a, int64(at), int64(at+1))
+			}
+			want = append(want, row)
+		}
+		var out bytes.Buffer
+		w := must(NewFormat(fields, g.options())).NewWriter(&out)
+		if err := cmp.Or(w.WriteSome(columns, n, positions), w.Close()); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		checkValues(t, out.Bytes(), fields, want...)
+	}
+}
+
 // Invariant 3.
 func TestLargeFilesAreTheSameOnAnyNumberOfCores(t *testing.T) {
 	g := newGenerator(1)
@@ -237,19 +259,19 @@ func TestBothZerosAreFound(t *testing.T) {
 func TestEveryCodecIsReadBack(t *testing.T) {
 	long := strings.Repeat("several blocks ", 3*hadoopBlockBytes/15)
 	fields, columns := column(arrow.BinaryTypes.String, `["", null, "`+long+`", "b"]`)
-	for name, codec := range codecNames {
+	for _, codec := range []Codec{Uncompressed, Snappy, Gzip, Brotli, LZ4Hadoop, Zstd, LZ4Raw} {
 		for _, o := range []Options{
 			{}, {PagesV2: true}, {PagesV2: true, PageBytes: 1, Column: Column{Dictionary: NoDictionary}},
 		} {
 			o.Column.Codec = codec
 			data, _ := encode(t, fields, o, columns)
 			if compressed := len(data) < len(long)/2; compressed != (codec != Uncompressed) {
-				t.Errorf("%s: the file has %d bytes", name, len(data))
+				t.Errorf("codec %d: the file has %d bytes", codec, len(data))
 			}
 			f := must(leaf.Open(bytes.NewReader(data), int64(len(data)), leaf.Limits{}))
 			c := f.Column(must(f.Chunks(0, f.Leaves[0]))[0], memory.DefaultAllocator)
 			if got, _, err := c.ReadArray(4); err != nil || !array.Equal(got, columns[0]) {
-				t.Errorf("%s: read other values: %v", name, err)
+				t.Errorf("codec %d: read other values: %v", codec, err)
 			}
 			c.Close()
 		}

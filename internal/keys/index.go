@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/zeebo/xxh3"
 )
 
@@ -34,6 +35,53 @@ func digestOf(key []byte) (d digest) {
 		return digest{uuidKey, packed}
 	}
 	return digest{hashedKey, xxh3.Hash128(key).Bytes()}
+}
+
+// appendDigests appends the digests of the keys in some rows.
+func (s *Set) appendDigests(dst []digest, values []arrow.Array) []digest {
+	dst = append(dst, make([]digest, values[0].Len())...)
+	added := dst[len(dst)-values[0].Len():]
+	if packIntegers(added, values) {
+		return dst
+	}
+	var key []byte
+	for i := range added {
+		var ok bool
+		if key, ok = s.encode(key[:0], values, i); ok {
+			added[i] = digestOf(key)
+		} else {
+			added[i] = digest{kind: nullKey}
+		}
+	}
+	return dst
+}
+
+// packIntegers fills in digests column by column, which is several times as fast as row by row. It returns false unless
+// the keys are a few integers, dates or timestamps without NULLs.
+func packIntegers(digests []digest, values []arrow.Array) bool {
+	at := 0
+	for _, a := range values {
+		id := a.DataType().ID()
+		switch room := len(digest{}.bytes) - at; {
+		case a.NullN() > 0:
+			return false
+		case (id == arrow.INT32 || id == arrow.DATE32) && room >= 4:
+			for i, v := range arrow.GetValues[uint32](a.Data(), 1) {
+				binary.LittleEndian.PutUint32(digests[i].bytes[at:], v)
+				digests[i].kind = byte(at + 4)
+			}
+			at += 4
+		case (id == arrow.INT64 || id == arrow.TIMESTAMP) && room >= 8:
+			for i, v := range arrow.GetValues[uint64](a.Data(), 1) {
+				binary.LittleEndian.PutUint64(digests[i].bytes[at:], v)
+				digests[i].kind = byte(at + 8)
+			}
+			at += 8
+		default:
+			return false
+		}
+	}
+	return true
 }
 
 // packUUID returns the bytes of a UUID in its usual spelling. It refuses other spellings, which are other keys.

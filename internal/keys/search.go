@@ -168,18 +168,11 @@ func (s *Search) readIndex(ctx context.Context, f *rows.File, records int64) *In
 		return nil
 	}
 	digests := make([]digest, 0, records)
-	var key []byte
 	for c, err := range matcher.Candidates(ctx, f, s.set.columns) {
 		if err != nil || c.First != int64(len(digests)) || c.First+int64(c.Values[0].Len()) > records {
 			return nil
 		}
-		for i := range c.Values[0].Len() {
-			d, ok := digest{kind: nullKey}, false
-			if key, ok = s.set.encode(key[:0], c.Values, i); ok {
-				d = digestOf(key)
-			}
-			digests = append(digests, d)
-		}
+		digests = s.set.appendDigests(digests, c.Values)
 	}
 	if int64(len(digests)) != records {
 		return nil

@@ -54,7 +54,7 @@ var (
 
 	byteCount      = matching(`(?i)^\s*[0-9]+\s*[kmgtp]?b?\s*$`, `a size such as "268435456" or "256mb"`)
 	parquetVersion = matching(`^(1\.0\.0|2\.[0-9]+\.[0-9]+)$`, "1.0.0 or 2.12.0")
-	codec          = oneOf("zstd", "snappy", "gzip", "lz4_raw", "lz4", "brotli", "uncompressed", "none")
+	codec          = oneOf("zstd", "snappy", "gzip", "lz4_raw", "lz4", "uncompressed", "none")
 )
 
 func matching(pattern, description string) values {
