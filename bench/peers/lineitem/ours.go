@@ -2,26 +2,28 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/pprof"
 	"slices"
-	"sync/atomic"
+	"strings"
+	"syscall"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
-	"golang.org/x/sync/errgroup"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/trial"
-	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/cloud/s3store"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
 // batchesPerFile makes files of 100,000 rows.
@@ -29,7 +31,7 @@ const batchesPerFile = 2
 
 // once runs an action in this process, and prints how long it took. Creating or opening the table is part of it, and
 // loading the rows is not.
-func once(ctx context.Context, action, dir, data, codec, profile string) (err error) {
+func once(ctx context.Context, action, location, data, codec, profile string) (err error) {
 	var batches []arrow.RecordBatch
 	switch action {
 	case "append", "partition", "plain", "vectors":
@@ -51,11 +53,11 @@ func once(ctx context.Context, action, dir, data, codec, profile string) (err er
 		}
 		defer pprof.StopCPUProfile()
 	}
-	return trial.Measure(func() error { return act(ctx, action, dir, codec, batches) })
+	return trial.Measure(func() error { return act(ctx, action, location, codec, batches) })
 }
 
-func act(ctx context.Context, action, dir, codec string, batches []arrow.RecordBatch) error {
-	store, err := logstore.OpenLocal(dir)
+func act(ctx context.Context, action, location, codec string, batches []arrow.RecordBatch) error {
+	store, err := open(ctx, location)
 	if err != nil {
 		return err
 	}
@@ -66,6 +68,11 @@ func act(ctx context.Context, action, dir, codec string, batches []arrow.RecordB
 		"delta.enableDeletionVectors": fmt.Sprint(action == "vectors"), "delta.parquet.compression.codec": codec,
 	}}
 	switch action {
+	case "log-appends", "log-removes", "log-v2":
+		return writeLog(ctx, store, action)
+	case "checkpoint":
+		_, err = maintenance.Checkpoint(ctx, deltalog.Open(store, deltalog.Options{}), maintenance.CheckpointOptions{})
+		return err
 	case "partition":
 		d.PartitionBy = []string{"l_shipmode"}
 		fallthrough
@@ -93,47 +100,47 @@ func act(ctx context.Context, action, dir, codec string, batches []arrow.RecordB
 		_, err = table.Delete(ctx, "l_quantity = 7")
 	case "upsert":
 		_, err = table.Upsert(ctx, batches[0], "l_orderkey", "l_linenumber")
-	case "read":
-		err = readAll(ctx, table, store)
+	case "update":
+		_, err = table.Update(ctx, "l_quantity = 7", withoutTax)
 	default:
 		err = fmt.Errorf("no action %q", action)
 	}
 	return err
 }
 
-// readAll reads all rows, one file on each core.
-func readAll(ctx context.Context, table *deltaskip.Table, store logstore.Store) error {
-	txn, files, err := table.BeginWhere(ctx, conflict.Read{SQL: "true"})
-	if err != nil {
-		return err
+// open opens a folder, or a URL of MinIO.
+func open(ctx context.Context, location string) (interface {
+	logstore.Store
+	io.Closer
+}, error) {
+	if strings.HasPrefix(location, "s3://") {
+		return s3store.Open(ctx, location, s3store.Options{})
 	}
-	reader, err := datafile.NewTable(txn.Protocol, txn.Metadata)
-	if err != nil {
-		return err
-	}
-	var count atomic.Int64
-	var g errgroup.Group
-	g.SetLimit(runtime.GOMAXPROCS(0))
-	for _, f := range files {
-		g.Go(func() error {
-			for batch, err := range reader.Read(ctx, rows.Source{Table: store}, f.Add, datafile.ReadOptions{}) {
-				if err != nil {
-					return err
-				}
-				count.Add(batch.NumRows())
-			}
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil || count.Load() > 0 {
-		return err
-	}
-	return errors.New("the table has no rows")
+	return logstore.OpenLocal(location)
 }
 
-// load reads a file in Arrow's format into memory.
+// withoutTax returns a column l_tax of zeros.
+func withoutTax(rows arrow.RecordBatch) (arrow.RecordBatch, error) {
+	tax, _ := rows.Schema().FieldsByName("l_tax")
+	b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(tax, nil))
+	defer b.Release()
+	b.Field(0).AppendEmptyValues(int(rows.NumRows()))
+	return b.NewRecordBatch(), nil
+}
+
+// load reads a file in Arrow's format into memory. The memory is outside Go's heap, because the garbage collector would
+// let garbage grow to the size of the input.
 func load(name string) (batches []arrow.RecordBatch, err error) {
-	data, err := os.ReadFile(name)
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return nil, err
+	}
+	data, err := syscall.Mmap(int(f.Fd()), 0, int(size), syscall.PROT_READ, syscall.MAP_SHARED|syscall.MAP_POPULATE)
 	if err != nil {
 		return nil, err
 	}

@@ -1,21 +1,47 @@
 """Runs one action of delta-rs, Polars or DuckDB, and prints how long it took. main.go has the steps."""
 
 import json
+import os
 import subprocess
 import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
+from urllib.parse import parse_qs
 
 import duckdb
 import polars as pl
 import pyarrow as pa
+import pyarrow.dataset as ds
 import pyarrow.parquet as pq
 from deltalake import DeltaTable, QueryBuilder, write_deltalake
+from pyarrow import fs
 
 BATCH_ROWS = 50_000
 FILE_ROWS = 100_000
 CHANGED_ROWS = 10_000
+
+
+class Location:
+    """A folder, or a URL of MinIO with the parameter endpoint."""
+
+    def __init__(self, text: str) -> None:
+        self.url, _, query = text.partition("?")
+        self.options, self.files = None, fs.LocalFileSystem()
+        if not query:
+            return
+        endpoint = parse_qs(query)["endpoint"][0]
+        key, secret, region = (os.environ[f"AWS_{name}"] for name in ("ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "REGION"))
+        self.options = {
+            "aws_endpoint_url": endpoint, "aws_access_key_id": key, "aws_secret_access_key": secret,
+            "aws_region": region, "aws_allow_http": "true", "aws_virtual_hosted_style_request": "false",
+        }
+        self.files = fs.S3FileSystem(
+            endpoint_override=endpoint, access_key=key, secret_key=secret, region=region, force_virtual_addressing=False
+        )
+
+    def table(self) -> DeltaTable:
+        return DeltaTable(self.url, storage_options=self.options)
 
 
 def generate(scale: str, data: Path) -> None:
@@ -24,24 +50,33 @@ def generate(scale: str, data: Path) -> None:
         return
     program = Path(sys.executable).with_name("tpchgen-cli")
     subprocess.run([program, "parquet", "-s", scale, "--tables=lineitem", f"--output-dir={data}"], check=True)
-    rows = pq.read_table(data / "lineitem.parquet")
-    fields = [f.with_type(pa.string()) if pa.types.is_string_view(f.type) else f for f in rows.schema]
-    rows = rows.cast(pa.schema(fields)).combine_chunks()
-    changes = rows.take(list(range(0, len(rows), len(rows) // CHANGED_ROWS))[:CHANGED_ROWS])
-    comment = rows.schema.get_field_index("l_comment")
-    changes = changes.set_column(comment, rows.field(comment), pa.array(["changed"] * CHANGED_ROWS))
-    for name, table in [("rows", rows), ("changes", changes)]:
-        with pa.ipc.new_file(data / f"{name}.arrow", table.schema) as out:
-            out.write_table(table, max_chunksize=BATCH_ROWS)
+    file = pq.ParquetFile(data / "lineitem.parquet")
+    schema = pa.schema(f.with_type(pa.string()) if pa.types.is_string_view(f.type) else f for f in file.schema_arrow)
+    every, first, changes = file.metadata.num_rows // CHANGED_ROWS, 0, []
+    with pa.ipc.new_file(data / "rows.arrow", schema) as out:
+        for batch in file.iter_batches(BATCH_ROWS):
+            out.write_batch(batch := batch.cast(schema))
+            changes.append(batch.take(pa.array(range(-first % every, len(batch), every), pa.int64())))
+            first += len(batch)
+    rows = pa.Table.from_batches(changes).slice(0, CHANGED_ROWS).combine_chunks()
+    comment = schema.get_field_index("l_comment")
+    with pa.ipc.new_file(data / "changes.arrow", schema) as out:
+        out.write_table(rows.set_column(comment, schema.field(comment), pa.array(["changed"] * CHANGED_ROWS)))
 
 
-def summary(table: str) -> str:
-    """Describes the rows of a table, in any order."""
-    delta = DeltaTable(table)
-    columns = ", ".join(sorted(f.name for f in delta.schema().fields))
-    result = QueryBuilder().register("t", delta).execute(f"SELECT {columns} FROM t")
-    db = connect()
-    db.register("t", pa.RecordBatchReader.from_stream(result))
+def summary(what: str, at: Location) -> str:
+    """Describes the rows of a table or of plain files, or the files in the newest checkpoint, in any order."""
+    folder, db = at.url.removeprefix("s3://"), connect()
+    if what == "checkpoint":
+        names = [f.path for f in at.files.get_file_info(fs.FileSelector(f"{folder}/_delta_log", recursive=True))]
+        file = pq.ParquetFile(max(n for n in names if n.endswith(".parquet")), filesystem=at.files)
+        rows = file.read(columns=["add.path", "add.size"]).flatten().drop_null()
+    elif what == "files":
+        rows = ds.dataset(folder, filesystem=at.files, partitioning="hive").scanner().to_reader()
+    else:
+        rows = pa.RecordBatchReader.from_stream(QueryBuilder().register("t", at.table()).execute("SELECT * FROM t"))
+    columns = ", ".join(f'"{name}"' for name in sorted(rows.schema.names))
+    db.register("t", rows)
     return str(db.sql(f"SELECT count(*), sum(hash({columns})) FROM t").fetchall())
 
 
@@ -54,18 +89,20 @@ def load(name: Path) -> pa.Table:
         return pa.ipc.open_file(f).read_all()
 
 
-def delta_rs(action: str, table: str, data: Path) -> Callable[[], object]:
+def delta_rs(action: str, at: Location, data: Path) -> Callable[[], object]:
+    if action == "checkpoint":
+        return lambda: at.table().create_checkpoint()
     if action == "compact":
-        return lambda: DeltaTable(table).optimize.compact(target_size=256 << 20)
+        return lambda: at.table().optimize.compact(target_size=256 << 20)
     if action == "delete":
-        return lambda: DeltaTable(table).delete("l_quantity = 7")
-    if action == "read":
-        return lambda: sum(b.num_rows for b in QueryBuilder().register("t", DeltaTable(table)).execute("SELECT * FROM t"))
+        return lambda: at.table().delete("l_quantity = 7")
+    if action == "update":
+        return lambda: at.table().update({"l_tax": "0"}, predicate="l_quantity = 7")
     if action == "upsert":
         changes = load(data / "changes.arrow")
         on = "t.l_orderkey = s.l_orderkey AND t.l_linenumber = s.l_linenumber"
         return lambda: (
-            DeltaTable(table)
+            at.table()
             .merge(changes, predicate=on, source_alias="s", target_alias="t")
             .when_matched_update_all()
             .when_not_matched_insert_all()
@@ -75,46 +112,47 @@ def delta_rs(action: str, table: str, data: Path) -> Callable[[], object]:
     if action == "plain":
 
         def append_files() -> None:
-            for at in range(0, len(rows), FILE_ROWS):
-                write_deltalake(table, rows.slice(at, FILE_ROWS), mode="append")
+            for first in range(0, len(rows), FILE_ROWS):
+                write_deltalake(at.url, rows.slice(first, FILE_ROWS), mode="append", storage_options=at.options)
 
         return append_files
-    return lambda: write_deltalake(table, rows, partition_by=["l_shipmode"] if action == "partition" else None)
+    partition_by = ["l_shipmode"] if action == "partition" else None
+    return lambda: write_deltalake(at.url, rows, partition_by=partition_by, storage_options=at.options)
 
 
-def polars(action: str, table: str, data: Path) -> Callable[[], object]:
-    if action == "read":
-        return lambda: pl.read_parquet(f"{table}/*.parquet")
+def polars(action: str, at: Location, data: Path) -> Callable[[], object]:
     rows = pl.DataFrame(load(data / "rows.arrow"))
     if action == "partition":
-        return lambda: rows.write_parquet(table, partition_by="l_shipmode")
-    return lambda: rows.write_parquet(f"{table}/rows.parquet")
+        return lambda: rows.write_parquet(at.url, partition_by="l_shipmode", storage_options=at.options)
+    return lambda: rows.write_parquet(f"{at.url}/rows.parquet", storage_options=at.options)
 
 
-def duck(action: str, table: str, data: Path) -> Callable[[], object]:
+def duck(action: str, at: Location, data: Path) -> Callable[[], object]:
     db = connect()
-    if action == "read":
-        return lambda: sum(b.num_rows for b in db.read_parquet(f"{table}/*.parquet").to_arrow_reader())
     db.register("rows", load(data / "rows.arrow"))
     if action == "partition":
-        return lambda: db.table("rows").write_parquet(table, partition_by=["l_shipmode"])
-    return lambda: db.table("rows").write_parquet(f"{table}/rows.parquet")
+        return lambda: db.table("rows").write_parquet(at.url, partition_by=["l_shipmode"])
+    return lambda: db.table("rows").write_parquet(f"{at.url}/rows.parquet")
+
+
+def status(name: str) -> int:
+    with open("/proc/self/status") as f:
+        return next(int(line.split()[1]) for line in f if line.startswith(name))
 
 
 def main(command: str, table: str, data: str) -> dict[str, object]:
     if command == "generate":
         generate(table, Path(data))
         return {}
-    if command == "summary":
-        return {"result": summary(table)}
     program, action = command.split(":")
-    run = {"delta-rs": delta_rs, "Polars": polars, "DuckDB": duck}[program](action, table, Path(data))
-    began, processor = time.monotonic(), time.process_time()
+    if program == "summary":
+        return {"result": summary(action, Location(table))}
+    run = {"delta-rs": delta_rs, "Polars": polars, "DuckDB": duck}[program](action, Location(table), Path(data))
+    Path("/proc/self/clear_refs").write_text("5")  # forgets the peak of loading
+    before, began, processor = status("VmRSS:"), time.monotonic(), time.process_time()
     run()
-    answer: dict[str, object] = {"seconds": time.monotonic() - began, "processor": time.process_time() - processor}
-    with open("/proc/self/status") as f:
-        answer["peak"] = next(int(line.split()[1]) for line in f if line.startswith("VmHWM:"))
-    return answer
+    seconds, processor = time.monotonic() - began, time.process_time() - processor
+    return {"seconds": seconds, "processor": processor, "before": before, "peak": status("VmHWM:")}
 
 
 if __name__ == "__main__":

@@ -21,6 +21,7 @@ type Answer struct {
 	Processor float64 `json:"processor"` // seconds on all cores together
 	// Peak is the largest resident set in KiB. The process reports it, because the system's figure includes the parent.
 	Peak   int64  `json:"peak"`
+	Before int64  `json:"before"` // the resident set when the step began
 	Result string `json:"result"`
 }
 
@@ -40,15 +41,21 @@ func Run(ctx context.Context, argv ...string) (a Answer, err error) {
 
 // Measure runs a step in this process and prints the answer.
 func Measure(step func() error) error {
+	resident := statusKiB("VmRSS:")
 	began, before := time.Now(), processorTime()
 	if err := step(); err != nil {
 		return err
 	}
 	a := Answer{Seconds: time.Since(began).Seconds(), Processor: (processorTime() - before).Seconds()}
-	status, _ := os.ReadFile("/proc/self/status")
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	_, _ = fmt.Sscan(rest, &a.Peak)
+	a.Peak, a.Before = statusKiB("VmHWM:"), resident
 	return json.NewEncoder(os.Stdout).Encode(a)
+}
+
+func statusKiB(name string) (n int64) {
+	status, _ := os.ReadFile("/proc/self/status")
+	_, rest, _ := strings.Cut(string(status), name)
+	_, _ = fmt.Sscan(rest, &n)
+	return n
 }
 
 func processorTime() time.Duration {
