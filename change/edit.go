@@ -50,7 +50,10 @@ func (x *execution) editFile(ctx context.Context, f File) (deleted int64, err er
 		return 0, err
 	}
 	e := &fileEdit{key: f.Key()}
-	if err = x.decide(ctx, f, marks, e); err == nil && e.outcome != fileUntouched {
+	if err = x.decide(ctx, f, marks, e); err == nil && e.outcome == fileRewritten {
+		err = x.rewrite(ctx, f, e, marks.changed, replacements)
+	}
+	if err == nil && e.outcome != fileUntouched {
 		err = replacements.moveTo(e)
 	}
 	if err != nil {
@@ -60,7 +63,7 @@ func (x *execution) editFile(ctx context.Context, f File) (deleted int64, err er
 	return e.newlyDeleted.Cardinality(), x.addEdit(ctx, e)
 }
 
-// decide decides the outcome for a file, and rewrites the file if it must.
+// decide decides the outcome for a file.
 func (x *execution) decide(ctx context.Context, f File, marks Marks, e *fileEdit) error {
 	if !marks.All && marks.Rows.Cardinality() == 0 {
 		return nil
@@ -87,7 +90,6 @@ func (x *execution) decide(ctx context.Context, f File, marks Marks, e *fileEdit
 		e.outcome = fileMarked
 	default:
 		e.outcome = fileRewritten
-		return x.rewrite(ctx, f, e)
 	}
 	return nil
 }
@@ -115,12 +117,32 @@ func (x *execution) countRecords(ctx context.Context, f File, deleted *deletionv
 	return n, err
 }
 
-// rewrite copies the rows of a file that aren't deleted.
-func (x *execution) rewrite(ctx context.Context, f File, e *fileEdit) (err error) {
+// rewrite copies the rows of a file that aren't deleted. If an update changes only some columns, its replacements take
+// the places of the old rows instead, so that the other columns are copied as bytes.
+func (x *execution) rewrite(
+	ctx context.Context, f File, e *fileEdit, changed *changedColumns, replacements *replacementBuffer,
+) (err error) {
 	v := x.view
 	w := v.Files.NewMover(ctx, x.store, x.o.Files, f.Add)
 	defer w.Abort()
 	live := deletionvector.Range(0, e.records).AndNot(e.allDeleted)
+	// Row ids need columns of their own, and change data is read from the files with the replacements.
+	if changed != nil && replacements.writer == nil && !v.tracksRows() &&
+		!v.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
+		patch := datafile.Patch{Positions: e.newlyDeleted, Columns: changed.names}
+		for _, rows := range replacements.rows {
+			patch.Rows = append(patch.Rows, rows.RecordBatch)
+		}
+		patched, err := w.Patch(v.Source, f.Add, patch)
+		if patched {
+			releaseRows(replacements.rows)
+			replacements.rows, replacements.bytes, e.copiedRows = nil, 0, live.Cardinality()
+			e.copies, err = w.Close()
+		}
+		if patched || err != nil {
+			return err
+		}
+	}
 	o := datafile.ReadOptions{Allocator: x.o.Files.Allocator, Among: live, Tracking: v.tracksRows(), Zone: v.Zone}
 	if e.copiedRows, err = w.CopyRows(v.Source, f.Add, o); err != nil {
 		return err

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
@@ -59,12 +61,14 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 	read := datafile.ReadOptions{
 		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,
 	}
+	marks.changed = &changedColumns{}
 	for old, err := range v.Files.Read(ctx, v.Source, f.Add, read) {
 		if err != nil {
 			return marks, fmt.Errorf("change: %w", err)
 		}
 		updated, err := u.apply(ctx, v, old.RecordBatch)
 		if err == nil {
+			marks.changed.note(old.RecordBatch, updated)
 			// The rows keep their ids. They get a new commit version, that of the commit.
 			err = replace(&datafile.Rows{RecordBatch: updated, IDs: old.IDs})
 			updated.Release()
@@ -74,6 +78,30 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 		}
 	}
 	return marks, nil
+}
+
+// changedColumns are the columns in which an update has changed a value of a file.
+type changedColumns struct{ names []string }
+
+// note adds the columns that differ between two batches.
+func (c *changedColumns) note(old, updated arrow.RecordBatch) {
+	for i, a := range old.Columns() {
+		b, id := updated.Column(i), a.DataType().ID()
+		if slices.Contains(c.names, old.ColumnName(i)) {
+			continue
+		}
+		same := true
+		if !arrow.IsFloating(id) && !arrow.IsNested(id) { // Arrow takes -0.0 for 0.0
+			same = array.Equal(a, b)
+		} else {
+			for row := 0; same && row < a.Len(); row++ {
+				same = sameValue(a, row, b, row)
+			}
+		}
+		if !same {
+			c.names = append(c.names, old.ColumnName(i))
+		}
+	}
 }
 
 // apply returns the updated rows in their stored form.

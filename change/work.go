@@ -99,6 +99,8 @@ type Marks struct {
 	// Rows are physical rows, counted from 0. It doesn't matter whether it includes rows that were deleted before.
 	Rows *deletionvector.Vector
 	All  bool // every row is deleted, whatever Rows has
+
+	changed *changedColumns // nil unless each row has a replacement, and these are in the order of the rows
 }
 
 // A File is a file in which rows may match.

@@ -57,7 +57,7 @@ func (f *fileWriter) append(b *block, from, to int) error {
 		defer some.Release()
 		return f.parquet.Write(some.Columns(), to-from)
 	case b.reused.drop == nil && b.rows >= f.smallRows:
-		return f.parquet.CopyRowGroup(b.stored)
+		return f.parquet.CopyRowGroup(b.stored, nil)
 	}
 	return f.parquet.CopyRows(b.stored, b.reused.drop)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/encoder"
@@ -47,7 +48,7 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 		if g == nil {
 			return r.readGroup(group, all, write)
 		}
-		n, failed = n+g.Rows, w.copyGroup(g, r.parquet.Root)
+		n, failed = n+g.Rows, w.copyGroup(g, r.parquet.Root, nil, nil)
 		return failed
 	})
 	switch {
@@ -66,34 +67,45 @@ func (w *Writer) load(r *fileReader, group int, all span) (*leaf.StoredGroup, er
 	if r.o.Among != nil {
 		wanted = r.o.Among.Rank(all.to) - r.o.Among.Rank(all.from)
 	}
-	if wanted < count || r.o.Tracking || len(w.o.Parquet) > 0 || w.o.RowGroupBytes != defaultRowGroupBytes {
+	if wanted < count {
 		return nil, nil
 	}
-	format, err := w.t.formats.of(w.t.fileTypes, nil)
-	if err != nil || !format.CanCopy(r.parquet.File) {
-		return nil, err
-	}
-	chunks, err := r.parquet.Chunks(group, r.parquet.Leaves...)
-	if err != nil {
-		return nil, err
-	}
-	var size int64
-	for _, c := range chunks {
-		if size += c.Bytes; c.Min == nil && c.Nulls != c.Entries { // only the values can give the log its bounds
-			return nil, nil
-		}
-	}
-	if size < largeGroupBytes && count < largeGroupRows || size > min(maxCopiedBytes, w.o.MemoryBytes, w.o.FileBytes) {
-		return nil, nil
-	}
-	if err := w.ctx.Err(); err != nil {
+	size, err := w.copiedBytes(r, group)
+	if size == 0 || size < largeGroupBytes && count < largeGroupRows {
 		return nil, err
 	}
 	return encoder.Load(r.parquet.File, group)
 }
 
-// copyGroup appends a row group to the mover's file. root is the schema of the row group.
-func (w *Writer) copyGroup(g *leaf.StoredGroup, root *leaf.Node) (err error) {
+// copiedBytes returns the size of a row group, or 0 if its bytes can't be copied.
+func (w *Writer) copiedBytes(r *fileReader, group int) (size int64, _ error) {
+	if r.o.Tracking || len(w.o.Parquet) > 0 || w.o.RowGroupBytes != defaultRowGroupBytes {
+		return 0, nil
+	}
+	format, err := w.t.formats.of(w.t.fileTypes, nil)
+	if err = cmp.Or(err, w.ctx.Err()); err != nil || !format.CanCopy(r.parquet.File) {
+		return 0, err
+	}
+	chunks, err := r.parquet.Chunks(group, r.parquet.Leaves...)
+	if err != nil {
+		return 0, err
+	}
+	for _, c := range chunks {
+		if size += c.Bytes; c.Min == nil && c.Nulls != c.Entries { // only the values can give the log its bounds
+			return 0, nil
+		}
+	}
+	if size > min(maxCopiedBytes, w.o.MemoryBytes, w.o.FileBytes) {
+		return 0, nil
+	}
+	return size, nil
+}
+
+// copyGroup appends a row group to the mover's file. root is the schema of the row group. Unless replace is nil, it
+// writes new values for the columns of the data file at the given positions.
+func (w *Writer) copyGroup(
+	g *leaf.StoredGroup, root *leaf.Node, replaced []int, replace func(*partFile) error,
+) (err error) {
 	f := w.open[""]
 	if f == nil {
 		if f, err = w.begin(&records{}, &group{}); err != nil {
@@ -101,14 +113,20 @@ func (w *Writer) copyGroup(g *leaf.StoredGroup, root *leaf.Node) (err error) {
 		}
 	}
 	f.stats.rows += g.Rows
-	for _, n := range f.stats.leaves() {
+	copied := statistics{nodes: slices.Clone(f.stats.nodes)}
+	copied.nodes = slices.DeleteFunc(copied.nodes, func(n *node) bool { return slices.Contains(replaced, n.field) })
+	for _, n := range copied.leaves() {
 		nulls, err := g.Nulls(root.Find(n.column.Physical...))
 		if err != nil {
 			return f.failed(err)
 		}
 		n.nulls += nulls
 	}
-	if err := f.parquet.CopyRowGroup(g); err != nil {
+	var write func() error
+	if replace != nil {
+		write = func() error { return replace(f) }
+	}
+	if err := f.parquet.CopyRowGroup(g, write); err != nil {
 		return f.failed(err)
 	}
 	if f.written() >= w.o.FileBytes {

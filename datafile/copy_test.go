@@ -20,14 +20,14 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// largeGroups writes a file with three large row groups of four rows each. The second one has NaN.
-func largeGroups(t *testing.T) (*Table, *storetest.Mem, *action.Add) {
+// largeGroups writes a file with three large row groups of four rows each. The second one has the given float.
+func largeGroups(t *testing.T, float string) (*Table, *storetest.Mem, *action.Add) {
 	table := tableOf(t, "b:binary,i:byte,x:float,d:decimal(20,2),r:struct<s:string,l:array<long>>,m:map<string,long>",
 		nil, nil)
 	noise := make([]byte, largeGroupBytes)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	var batches []arrow.RecordBatch
-	for i, x := range []string{`1.5`, `"NaN"`, `-2.5`} {
+	for i, x := range []string{`1.5`, float, `-2.5`} {
 		batch := batchOf(t, table.ArrowSchema(), fmt.Sprintf(`[{}, {"r": {"l": []}, "m": []},
 			{"i": %d, "x": %s, "d": "-%[1]d.25", "r": {"s": "%[1]d%[3]s", "l": [null, 1]}, "m": [{"key": "k", "value": 1}]},
 			{"i": -%[1]d, "x": 1, "d": "%[1]d.00", "r": {}}]`, i+1, x, strings.Repeat("long", 100)))
@@ -58,7 +58,7 @@ func largeGroups(t *testing.T) (*Table, *storetest.Mem, *action.Add) {
 }
 
 func TestCopiedRowGroupsGiveTheSameRowsAndStatistics(t *testing.T) {
-	table, store, add := largeGroups(t)
+	table, store, add := largeGroups(t, `"NaN"`)
 	source := rows.Source{Table: store}
 	copied := func(o Options, among *deletionvector.Vector) (stats string, texts []string, groups []int64) {
 		w := table.NewMover(t.Context(), store, o, add)
@@ -107,8 +107,60 @@ func TestCopiedRowGroupsGiveTheSameRowsAndStatistics(t *testing.T) {
 	}
 }
 
+// Invariants 1 and 7.
+func TestPatchedFileEqualsOneThatIsWrittenAnew(t *testing.T) {
+	table, store, add := largeGroups(t, `0.5`)
+	source, schema := rows.Source{Table: store}, table.ArrowSchema()
+	old, _, err := readAll(t, table, source, add, ReadOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	positions, changed := []int64{0, 2, 3, 10}, batchOf(t, schema, `[
+		{"i": 100, "x": "NaN", "r": {"s": "new", "l": [7, 8]}, "m": [{"key": "a", "value": 2}, {"key": "b"}]},
+		{}, {"d": "77.00", "r": {"l": [9]}, "m": []}, {"x": -7, "m": [{"key": "c", "value": 3}]}]`)
+	first, rest := changed.NewSlice(0, 1), changed.NewSlice(1, 4)
+	defer first.Release()
+	defer rest.Release()
+	for _, names := range [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}} {
+		w := table.NewMover(t.Context(), store, Options{Allocator: arrowtest.Allocator(t)}, add)
+		written, err := w.Patch(source, add, Patch{deletionvector.Of(positions...), names, []arrow.RecordBatch{first, rest}})
+		adds, closing := w.Close()
+		if err != nil || closing != nil || !written {
+			t.Fatal(names, written, err, closing)
+		}
+		got, _, err := readAll(t, table, source, adds[0], ReadOptions{})
+		if err != nil || got.NumRows() != old.NumRows() {
+			t.Fatal(names, err)
+		}
+		for c, values := range got.Columns() {
+			for row := range values.Len() {
+				want := old.Column(c).ValueStr(row)
+				if i := slices.Index(positions, int64(row)); i >= 0 && slices.Contains(names, got.ColumnName(c)) {
+					want = changed.Column(c).ValueStr(i)
+				}
+				if values.ValueStr(row) != want {
+					t.Errorf("%v: row %d, column %d is %.99s, want %.99s", names, row, c, values.ValueStr(row), want)
+				}
+			}
+		}
+		anew, err := table.Write(t.Context(), store, Options{}, seq(got))
+		if err != nil || adds[0].Stats != anew[0].Stats {
+			t.Errorf("%v: %v, statistics\n%s, want\n%s", names, err, adds[0].Stats, anew[0].Stats)
+		}
+	}
+}
+
+func TestFileWithNaNIsNotPatched(t *testing.T) {
+	table, store, add := largeGroups(t, `"NaN"`)
+	w := table.NewMover(t.Context(), store, Options{}, add)
+	written, err := w.Patch(rows.Source{Table: store}, add, Patch{})
+	if adds, closing := w.Close(); written || err != nil || closing != nil || len(adds) > 0 {
+		t.Error(written, err, adds, closing)
+	}
+}
+
 func TestDamagedRowGroupsAreNotCopied(t *testing.T) {
-	table, store, add := largeGroups(t)
+	table, store, add := largeGroups(t, `"NaN"`)
 	data, _, _ := store.Get(t.Context(), add.Path, 1<<30)
 	for name, at := range map[string]int{
 		"a value": 1000, "a bound in the footer": bytes.LastIndex(data, []byte("3long")),

@@ -38,7 +38,10 @@ func Load(file *leaf.File, group int) (*leaf.StoredGroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	sum := crc32.ChecksumIEEE(g.Data)
+	var sum uint32
+	for _, k := range g.Chunks {
+		sum = checksum(sum, k.Data)
+	}
 	for _, k := range g.Chunks {
 		sum = checksum(sum, k.Metadata, k.ColumnIndex)
 	}
@@ -58,46 +61,28 @@ func checksum(sum uint32, pieces ...[]byte) uint32 {
 
 func checksumText(sum uint32) string { return fmt.Sprintf("%08x", sum) }
 
-// CopyRowGroup ends the current row group, and appends one from [Load] as bytes. [Writer.Extremes] includes
-// the bounds that its chunks have. These may be truncated, and a chunk with NaN has none.
-func (w *Writer) CopyRowGroup(g *leaf.StoredGroup) error {
-	w.EndRowGroup()
-	if w.awaitFlush(); w.err == nil {
-		w.fail(w.copyRowGroup(g))
+// CopyRowGroup ends the current row group, and appends one from [Load] as bytes. [Writer.Extremes] includes the bounds
+// that its chunks have. These may be truncated, and a chunk with NaN has none.
+//
+// replace is nil, or gives some fields new values: it writes all rows of the row group, with nil for the other fields.
+func (w *Writer) CopyRowGroup(stored *leaf.StoredGroup, replace func() error) error {
+	if w.EndRowGroup() != nil {
+		return w.err
+	}
+	w.group = w.newGroup()
+	if w.group.stored = stored; replace != nil {
+		w.fail(replace())
+	}
+	if g := w.endGroup(); g != nil {
+		for i, k := range g.chunks {
+			if k.pages == nil {
+				w.copied += stored.Chunks[i].Bytes
+			}
+		}
+		g.rows = stored.Rows
+		w.fail(w.flush(g))
 	}
 	return w.err
-}
-
-func (w *Writer) copyRowGroup(g *leaf.StoredGroup) (err error) {
-	out, f := &w.out, &w.footer
-	out.begin()
-	record := groupRecord{
-		rows: g.Rows, offset: out.offset, bytes: int64(len(g.Data)), checksum: crc32.ChecksumIEEE(g.Data),
-	}
-	out.write(g.Data)
-	w.copied += record.bytes
-	for i, k := range g.Chunks {
-		metadata, offsetIndex := len(record.metadata), len(f.offsetIndexes)
-		var uncompressed int64
-		if record.metadata, uncompressed, err = g.AppendMetadata(record.metadata, i, record.offset); err != nil {
-			return err
-		}
-		if f.offsetIndexes, err = g.AppendOffsetIndex(f.offsetIndexes, i, record.offset); err != nil {
-			return err
-		}
-		f.columnIndexes = append(f.columnIndexes, k.ColumnIndex...)
-		record.uncompressed += uncompressed
-		record.checksum = checksum(record.checksum, record.metadata[metadata:], k.ColumnIndex)
-		bounds := boundsOfChunk(&k.Chunk, w.format.leaves[i])
-		f.bounds[i].merge(&bounds, w.format.leaves[i])
-		record.chunks = append(record.chunks, chunkRecord{
-			metadata:    int32(len(record.metadata) - metadata),
-			columnIndex: int32(len(k.ColumnIndex)),
-			offsetIndex: int32(len(f.offsetIndexes) - offsetIndex),
-		})
-	}
-	f.groups = append(f.groups, record)
-	return out.err
 }
 
 // CopyRows appends the rows of a row group from [Load], except those that drop marks. drop is nil or has an element for
@@ -116,7 +101,7 @@ func (w *Writer) CopyRows(g *leaf.StoredGroup, drop []bool) error {
 		return w.err
 	}
 	if w.group == nil {
-		w.group = &rowGroup{chunks: make([]chunk, len(w.format.leaves))}
+		w.group = w.newGroup()
 	}
 	for _, c := range w.format.leaves {
 		if err := w.copyColumn(g, c, drop); err != nil {

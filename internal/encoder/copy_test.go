@@ -53,8 +53,16 @@ func TestCopiedRowsAreReadBack(t *testing.T) {
 					w.CopyRows(stored, drop)
 				case g.IntN(2) == 0:
 					w.CopyRows(stored, nil)
+				case g.IntN(2) == 0:
+					w.CopyRowGroup(stored, nil)
 				default:
-					w.CopyRowGroup(stored)
+					n, f := int(stored.Rows), g.IntN(len(fields))
+					replaced := make([]arrow.Array, len(fields))
+					replaced[f] = g.batch(fields, n)[f]
+					w.CopyRowGroup(stored, func() error { return w.Write(replaced, n) })
+					for i, row := range want[len(want)-n:] {
+						row[f] = array.NewSlice(replaced[f], int64(i), int64(i+1))
+					}
 				}
 				if g.IntN(3) == 0 {
 					want = append(want, sliced(rows, 0, 7))
@@ -74,6 +82,19 @@ func TestCopiedRowsAreReadBack(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Invariant 1.
+func TestReplacedColumnsMustHaveAllRows(t *testing.T) {
+	fields, columns := column(arrow.PrimitiveTypes.Int64, `[1, 2, 3]`)
+	data, _ := encode(t, fields, Options{Recipe: "one"}, sliced(columns, 0, 2))
+	for _, n := range []int{1, 3} {
+		w := must(NewFormat(fields, Options{Recipe: "one"})).NewWriter(&bytes.Buffer{})
+		err := w.CopyRowGroup(must(Load(open(data), 0)), func() error { return w.Write(sliced(columns, 0, n), n) })
+		if err == nil || w.Close() == nil {
+			t.Errorf("%d values replaced 2", n)
+		}
 	}
 }
 
@@ -116,7 +137,7 @@ func FuzzCopy(f *testing.F) {
 		for group := range file.RowGroups() {
 			if g, err := Load(file, group); err == nil {
 				w := format.NewWriter(&bytes.Buffer{})
-				w.CopyRowGroup(g)
+				w.CopyRowGroup(g, nil)
 				w.CopyRows(g, make([]bool, g.Rows))
 				w.Close()
 			}

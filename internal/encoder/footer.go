@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/bits"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/leaf"
 )
 
 // A footer collects what goes at the end of the file.
@@ -44,28 +46,26 @@ func (w *Writer) flush(g *rowGroup) error {
 	out.begin()
 	record := groupRecord{rows: g.rows, offset: out.offset, chunks: make([]chunkRecord, len(g.chunks))}
 	summaries := make([]chunkSummary, len(g.chunks))
-	for i := range g.chunks {
+	for i, c := range w.format.leaves {
 		k, s := &g.chunks[i], &summaries[i]
-		if err := w.writeChunk(k, s); err != nil {
+		if s.offset = out.offset; k.pages == nil {
+			stored := &g.stored.Chunks[i]
+			record.writePages(out, stored.Data)
+			s.bounds = boundsOfChunk(&stored.Chunk, c)
+		} else if err := k.write(out, &record, s); err != nil {
 			return err
 		}
-		record.bytes += s.bytes
-		record.uncompressed += s.uncompressed
-		f.bounds[i].merge(&s.bounds, k.column)
-		record.checksum = checksum(record.checksum, k.dictionaryPage.bytes)
-		for _, p := range k.pages {
-			record.checksum = checksum(record.checksum, p.bytes)
-		}
+		f.bounds[i].merge(&s.bounds, c)
 	}
+	record.bytes = out.offset - record.offset
 	for i := range g.chunks {
-		k, s := &g.chunks[i], &summaries[i]
-		s.bloomOffset = out.offset
-		out.write(k.bloomFilter)
 		metadata, columnIndex, offsetIndex := len(record.metadata), len(f.columnIndexes), len(f.offsetIndexes)
-		record.metadata = k.appendMetadata(record.metadata, s, &w.format.o)
-		if !k.column.NoPageIndex {
-			f.columnIndexes = k.appendColumnIndex(f.columnIndexes)
-			f.offsetIndexes = k.appendOffsetIndex(f.offsetIndexes, s.dataOffset)
+		if k, s := &g.chunks[i], &summaries[i]; k.pages != nil {
+			s.bloomOffset = out.offset
+			out.write(k.bloomFilter)
+			f.describe(k, &record, s, &w.format.o)
+		} else if err := f.describeCopy(&g.stored.Chunks[i], &record, s.offset); err != nil {
+			return err
 		}
 		record.checksum = checksum(record.checksum, record.metadata[metadata:], f.columnIndexes[columnIndex:])
 		record.chunks[i] = chunkRecord{
@@ -79,8 +79,34 @@ func (w *Writer) flush(g *rowGroup) error {
 	return out.err
 }
 
-// writeChunk writes the pages of a chunk, and sums them up in s.
-func (w *Writer) writeChunk(k *chunk, s *chunkSummary) error {
+func (r *groupRecord) writePages(out *output, pages []byte) {
+	out.write(pages)
+	r.checksum = checksum(r.checksum, pages)
+}
+
+// describe appends the metadata and the page indexes of a chunk.
+func (f *footer) describe(k *chunk, r *groupRecord, s *chunkSummary, o *Options) {
+	r.metadata, r.uncompressed = k.appendMetadata(r.metadata, s, o), r.uncompressed+s.uncompressed
+	if !k.column.NoPageIndex {
+		f.columnIndexes = k.appendColumnIndex(f.columnIndexes)
+		f.offsetIndexes = k.appendOffsetIndex(f.offsetIndexes, s.dataOffset)
+	}
+}
+
+// describeCopy is like describe, for a chunk that was copied to the given offset.
+func (f *footer) describeCopy(k *leaf.StoredChunk, r *groupRecord, offset int64) (err error) {
+	var uncompressed int64
+	if r.metadata, uncompressed, err = k.AppendMetadata(r.metadata, offset); err != nil {
+		return err
+	}
+	r.uncompressed, f.columnIndexes = r.uncompressed+uncompressed, append(f.columnIndexes, k.ColumnIndex...)
+	f.offsetIndexes, err = k.AppendOffsetIndex(f.offsetIndexes, offset)
+	return err
+}
+
+// write waits for the pages of a chunk, writes them, and sums them up in s.
+func (k *chunk) write(out *output, r *groupRecord, s *chunkSummary) error {
+	var rows int64
 	for _, p := range k.pages {
 		if p.done != nil {
 			<-p.done
@@ -88,12 +114,15 @@ func (w *Writer) writeChunk(k *chunk, s *chunkSummary) error {
 		if p.err != nil {
 			return p.err
 		}
+		rows += int64(p.rows)
 	}
-	s.offset, s.uncompressed = w.out.offset, int64(k.dictionaryPage.uncompressed)
-	w.out.write(k.dictionaryPage.bytes)
-	s.dataOffset = w.out.offset
+	if rows != r.rows {
+		return fmt.Errorf("column %s has %d rows, not %d", k.column.path, rows, r.rows)
+	}
+	r.writePages(out, k.dictionaryPage.bytes)
+	s.dataOffset, s.uncompressed = out.offset, int64(k.dictionaryPage.uncompressed)
 	for _, p := range k.pages {
-		w.out.write(p.bytes)
+		r.writePages(out, p.bytes)
 		s.uncompressed += int64(p.uncompressed)
 		s.entries += int64(p.entries)
 		s.nulls += int64(p.nulls)
@@ -102,8 +131,8 @@ func (w *Writer) writeChunk(k *chunk, s *chunkSummary) error {
 			s.indexedPages++
 		}
 	}
-	s.bytes = w.out.offset - s.offset
-	return w.out.err
+	s.bytes = out.offset - s.offset
+	return out.err
 }
 
 // appendMetadata appends parquet.thrift's ColumnMetaData.

@@ -13,8 +13,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 )
 
-// Invariants 1 and 2.
-func TestPyArrowAndDuckDBReadRandomFilesBack(t *testing.T) {
+// With DELTASKIP_SPARK=1, Spark reads the files too. The Python then needs pyspark. Invariants 1 and 2.
+func TestOtherProgramsReadRandomFilesBack(t *testing.T) {
 	python := os.Getenv("DELTASKIP_PYTHON")
 	if python == "" && os.Getenv("CI") != "" {
 		t.Fatal("DELTASKIP_PYTHON does not say which Python is to read our files")
@@ -22,7 +22,12 @@ func TestPyArrowAndDuckDBReadRandomFilesBack(t *testing.T) {
 	if python == "" {
 		t.Skip("NOT TESTED: whether PyArrow and DuckDB read our files. Set DELTASKIP_PYTHON to a Python that has them.")
 	}
-	dir := t.TempDir()
+	dir, readers := t.TempDir(), []string{"PyArrow", "DuckDB"}
+	codecs := []Codec{Uncompressed, Snappy, Gzip, Zstd, LZ4Raw, Brotli}
+	spark := os.Getenv("DELTASKIP_SPARK") != ""
+	if spark { // it has neither Brotli nor BYTE_STREAM_SPLIT, and DuckDB lacks Hadoop's LZ4
+		readers, codecs[5] = []string{"PyArrow", "Spark"}, LZ4Hadoop
+	}
 	want := make([][]arrow.Array, 40)
 	for seed := range want {
 		g := newGenerator(seed)
@@ -30,27 +35,28 @@ func TestPyArrowAndDuckDBReadRandomFilesBack(t *testing.T) {
 			arrow.Field{Name: "flat", Type: leafTypes[seed%len(leafTypes)], Nullable: true}), g.options()
 		adjust := o.Adjust
 		o.Adjust = func(path string, physical Physical, c *Column) {
-			if adjust(path, physical, c); c.Encoding == ByteStreamSplit && physical != Float && physical != Double {
+			adjust(path, physical, c)
+			if c.Encoding == ByteStreamSplit && (spark || physical != Float && physical != Double) {
 				c.Encoding = Plain // DuckDB has it only for floats
 			}
-			c.Codec = oneOf(g, c.Codec, c.Codec, Gzip, Brotli)
-			c.Bloom.FalsePositives = oneOf(g, 0, 0.01)
+			c.Codec, c.Bloom.FalsePositives = oneOf(g, codecs...), oneOf(g, 0, 0.01)
 		}
 		want[seed] = g.batch(fields, 300)
-		if seed == 0 { // frames of zstd that this package writes itself
+		if seed < 2 { // frames of zstd that this package writes itself
 			fields, want[seed] = scattered(g, 30_000)
-			o = Options{Column: Column{Codec: Zstd}}
+			o = Options{Column: Column{Codec: Zstd}, PagesV2: seed == 1}
 		}
 		data, _ := encode(t, fields, o, want[seed])
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(seed, ".parquet")), data, 0o666); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if out, err := exec.CommandContext(t.Context(), python, "testdata/readers.py", dir).CombinedOutput(); err != nil {
+	script := exec.CommandContext(t.Context(), python, "testdata/readers.py", dir, readers[1])
+	if out, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for seed, columns := range want {
-		for _, reader := range []string{"PyArrow", "DuckDB"} {
+		for _, reader := range readers {
 			r := must(
 				ipc.NewReader(bytes.NewReader(must(os.ReadFile(filepath.Join(dir, fmt.Sprint(seed, ".", reader)))))))
 			got := make([][]string, len(columns))

@@ -8,6 +8,8 @@ import (
 	"runtime"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/leaf"
 )
 
 // A Writer writes one file. It is not safe for concurrent use. After an error, all calls return that error. The caller
@@ -41,6 +43,7 @@ type Writer struct {
 // A rowGroup has the pages of a row group until they are written.
 type rowGroup struct {
 	chunks []chunk
+	stored *leaf.StoredGroup // has the bytes of the chunks without pages; see CopyRowGroup
 	rows   int64
 	raw    int64 // of its pages that are full, before they are encoded
 	memory int64 // of its encoded pages and its dictionaries
@@ -48,6 +51,8 @@ type rowGroup struct {
 	written chan struct{} // closed when its goroutine has ended
 	err     error
 }
+
+func (w *Writer) newGroup() *rowGroup { return &rowGroup{chunks: make([]chunk, len(w.format.leaves))} }
 
 // inlineBytes is the size up to which the last pages of a row group are encoded faster than goroutines start.
 const inlineBytes = 16 << 10
@@ -84,6 +89,9 @@ func (w *Writer) write(columns []arrow.Array, rows int, positions []int) (err er
 		return fmt.Errorf("%d columns, but the file has %d", len(columns), len(fields))
 	}
 	for i, n := range fields {
+		if columns[i] == nil && w.group != nil && w.group.stored != nil {
+			continue
+		}
 		if columns[i].Len() != rows {
 			return fmt.Errorf("column %s has %d rows, not %d", n.path, columns[i].Len(), rows)
 		}
@@ -96,15 +104,20 @@ func (w *Writer) write(columns []arrow.Array, rows int, positions []int) (err er
 		rows, turn = len(positions), scatteredRows
 	}
 	for from := 0; from < rows; {
-		if w.group != nil && w.group.rows == w.format.o.RowGroupRows {
+		if w.group == nil {
+			w.group = w.newGroup()
+		}
+		room := w.format.o.RowGroupRows - w.group.rows
+		if w.group.stored != nil { // flush checks the number of rows
+			room = maxPageRows
+		}
+		if room == 0 {
 			if err := w.EndRowGroup(); err != nil {
 				return err
 			}
+			continue
 		}
-		if w.group == nil {
-			w.group = &rowGroup{chunks: make([]chunk, len(w.format.leaves))}
-		}
-		to := from + int(min(int64(min(rows-from, turn)), w.format.o.RowGroupRows-w.group.rows))
+		to := from + int(min(int64(min(rows-from, turn)), room))
 		if w.spans = append(w.spans[:0], span{from, to}); positions != nil {
 			// Neighbors are not joined, because the processor predicts spans of equal length better.
 			w.spans, _ = extend(w.spans[:0], to-from)
@@ -112,7 +125,10 @@ func (w *Writer) write(columns []arrow.Array, rows int, positions []int) (err er
 				w.spans[i] = span{at, at + 1}
 			}
 		}
-		for _, n := range fields {
+		for i, n := range fields {
+			if columns[i] == nil {
+				continue
+			}
 			if err := w.writeField(n, to-from); err != nil {
 				return err
 			}
@@ -222,10 +238,11 @@ func (w *Writer) measure() {
 		return
 	}
 	for i := range w.group.chunks {
-		pages := w.group.chunks[i].pages
-		p := pages[len(pages)-1]
-		w.raw += int64(p.rawBytes())
-		w.buffers += int64(p.buffers.memory()) + leafOverhead
+		if pages := w.group.chunks[i].pages; pages != nil {
+			p := pages[len(pages)-1]
+			w.raw += int64(p.rawBytes())
+			w.buffers += int64(p.buffers.memory()) + leafOverhead
+		}
 	}
 }
 
@@ -288,6 +305,9 @@ func (w *Writer) endGroup() *rowGroup {
 	w.measure()
 	for i := range g.chunks {
 		pages := g.chunks[i].pages
+		if pages == nil {
+			continue
+		}
 		p := pages[len(pages)-1]
 		if p.last = true; w.raw > inlineBytes || len(pages) > 1 {
 			w.start(p)

@@ -11,17 +11,16 @@ import (
 // A StoredGroup is a row group as its file has it, in memory. A writer can copy it to another file with the same
 // schema.
 type StoredGroup struct {
-	Data   []byte // the pages of all chunks
 	Chunks []StoredChunk
 	Rows   int64
 
-	file   *File // reads Data
-	offset int64 // of Data in the file
+	file *File // reads the chunks' Data
 }
 
 // A StoredChunk is a column chunk of a [StoredGroup].
 type StoredChunk struct {
 	Chunk
+	Data        []byte // all pages
 	Metadata    []byte // parquet.thrift's ColumnMetaData
 	ColumnIndex []byte // parquet.thrift's ColumnIndex; it has no offsets, and may be empty
 
@@ -51,10 +50,11 @@ func (f *File) Stored(group int) (*StoredGroup, error) {
 	}
 	held := ahead.NewPartial(f.r)
 	held.Keep(offset, data)
-	g := &StoredGroup{Data: data, Rows: f.groups[group].rows, file: f.Through(held), offset: offset}
+	g := &StoredGroup{Rows: f.groups[group].rows, file: f.Through(held)}
 	for i, c := range chunks {
 		stored := StoredChunk{
-			Chunk: c, ColumnIndex: c.columnIndex.in(columns, columnsAt), offsets: c.offsetIndex.in(offsets, offsetsAt),
+			Chunk: c, Data: section{c.Offset, c.Bytes}.in(data, offset),
+			ColumnIndex: c.columnIndex.in(columns, columnsAt), offsets: c.offsetIndex.in(offsets, offsetsAt),
 		}
 		w := &wire{buf: f.footer, pos: int(f.columns[f.groups[group].first+i])}
 		w.structField(wireStruct, func(id int16, t wireType) {
@@ -132,10 +132,10 @@ func (g *StoredGroup) Nulls(n *Node) (nulls int64, _ error) {
 	return nulls, nil
 }
 
-// AppendMetadata appends a chunk's ColumnMetaData for a file that has Data at the given offset. It also returns the
+// AppendMetadata appends the ColumnMetaData for a file that has Data at the given offset. It also returns the
 // size of the chunk before compression.
-func (g *StoredGroup) AppendMetadata(dst []byte, leaf int, offset int64) (_ []byte, uncompressed int64, err error) {
-	m := &mover{wire: wire{buf: g.Chunks[leaf].Metadata}, dst: dst, shift: offset - g.offset}
+func (c *StoredChunk) AppendMetadata(dst []byte, offset int64) (_ []byte, uncompressed int64, err error) {
+	m := &mover{wire: wire{buf: c.Metadata}, dst: dst, shift: offset - c.Offset}
 	m.structField(wireStruct, func(id int16, t wireType) {
 		switch id {
 		case 6:
@@ -152,9 +152,9 @@ func (g *StoredGroup) AppendMetadata(dst []byte, leaf int, offset int64) (_ []by
 	return dst, uncompressed, err
 }
 
-// AppendOffsetIndex appends a chunk's OffsetIndex, if it has one, for a file that has Data at the given offset.
-func (g *StoredGroup) AppendOffsetIndex(dst []byte, leaf int, offset int64) ([]byte, error) {
-	m := &mover{wire: wire{buf: g.Chunks[leaf].offsets}, dst: dst, shift: offset - g.offset}
+// AppendOffsetIndex appends the OffsetIndex, if there is one, for a file that has Data at the given offset.
+func (c *StoredChunk) AppendOffsetIndex(dst []byte, offset int64) ([]byte, error) {
+	m := &mover{wire: wire{buf: c.offsets}, dst: dst, shift: offset - c.Offset}
 	if len(m.buf) == 0 {
 		return dst, nil
 	}

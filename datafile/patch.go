@@ -1,0 +1,139 @@
+package datafile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/encoder"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// A Patch gives some rows of a data file new values in some columns.
+type Patch struct {
+	Positions *deletionvector.Vector // of the rows in the file
+	Columns   []string               // the columns in which a row changes
+	Rows      []arrow.RecordBatch    // from [Table.Updated]: a row for each position, in ascending order
+}
+
+// Patch writes all rows of a data file, with the new values of a patch. It encodes the patch's columns again, and copies
+// the other columns as bytes. The writer must come from [Table.NewMover].
+//
+// Patch writes nothing and returns false if the file is small, has deleted rows, or has a row group that
+// [Writer.CopyRows] would not copy for another reason than its size. It also does so if a partition column changes.
+func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (written bool, err error) {
+	if w.closed {
+		return false, cmp.Or(w.failed, errClosed)
+	}
+	if w.into == nil {
+		return false, w.fail(errors.New("datafile: Patch needs a writer from NewMover"))
+	}
+	partitions := func(name string) bool { c, err := w.t.schema.Lookup(name); return err == nil && c.Partition }
+	if add.DeletionVector != nil || add.Size < largeGroupBytes || slices.ContainsFunc(patch.Columns, partitions) {
+		return false, nil
+	}
+	p := &patcher{w: w, positions: slices.Collect(patch.Positions.All())}
+	defer func() { datacolumn.Release(p.values) }()
+	if err = p.prepare(patch); err == nil {
+		o := ReadOptions{Allocator: &w.brief, Columns: append([]string{}, patch.Columns...)}
+		err = w.t.read(w.ctx, source, add, o, p.group)
+	}
+	if err == nil && p.done < len(p.positions) {
+		err = fmt.Errorf("the file has no row %d", p.positions[p.done])
+	}
+	if err != nil && err != errNotCopied {
+		return false, w.fail(fmt.Errorf("datafile: patching %s: %w", add.Path, err))
+	}
+	return err == nil, nil
+}
+
+var errNotCopied = errors.New("the bytes of a row group can't be copied")
+
+// A patcher applies a [Patch].
+type patcher struct {
+	w         *Writer
+	fields    []int         // for each column of the patch: its position in the data file
+	values    []arrow.Array // for each column of the patch: all new values
+	positions []int64
+	done      int   // number of positions that have been written
+	next      int64 // the next row of the file
+}
+
+// prepare finds the patch's columns, and joins their values.
+func (p *patcher) prepare(patch Patch) error {
+	t := p.w.t
+	for _, name := range patch.Columns {
+		field := indexOf(t.files, name)
+		if field < 0 || slices.Contains(p.fields, field) {
+			return fmt.Errorf("the table has no column %s, or the patch names it twice", name)
+		}
+		var pieces []arrow.Array
+		for _, batch := range patch.Rows {
+			if !batch.Schema().Equal(t.arrow) {
+				return errors.New("the new rows don't have the table's schema")
+			}
+			pieces = append(pieces, batch.Column(t.fileColumns[field]))
+		}
+		values, err := array.Concatenate(pieces, p.w.o.Allocator)
+		if err != nil {
+			return err
+		}
+		if p.fields, p.values = append(p.fields, field), append(p.values, values); values.Len() != len(p.positions) {
+			return fmt.Errorf("there are %d new rows for %d positions", values.Len(), len(p.positions))
+		}
+	}
+	return nil
+}
+
+// group writes a row group. Before the first one, it checks that all of them can be copied.
+func (p *patcher) group(r *fileReader, group int, all span) error {
+	for g := 0; group == 0 && g < r.parquet.RowGroups(); g++ {
+		if size, err := p.w.copiedBytes(r, g); size == 0 {
+			return cmp.Or(err, errNotCopied)
+		}
+	}
+	stored, err := encoder.Load(r.parquet.File, group)
+	if err != nil {
+		return err
+	}
+	return p.w.copyGroup(stored, r.parquet.Root, p.fields, func(f *partFile) error {
+		var failed error
+		err := r.readGroup(group, all, func(old *Rows) bool {
+			failed = p.write(f, old)
+			return failed == nil
+		})
+		return cmp.Or(failed, err)
+	})
+}
+
+// write writes the next rows of the patch's columns, given their old values.
+func (p *patcher) write(f *partFile, old arrow.RecordBatch) (err error) {
+	n, first := int(old.NumRows()), p.done
+	order := appendRange(make([]int, 0, n), 0, n) // in the old values followed by the new ones
+	for ; p.done < len(p.positions) && p.positions[p.done] < p.next+int64(n); p.done++ {
+		order[p.positions[p.done]-p.next] = n + p.done - first
+	}
+	p.next += int64(n)
+	columns := make([]arrow.Array, len(p.w.t.files))
+	defer datacolumn.Release(columns)
+	for i, field := range p.fields {
+		values := array.NewSlice(p.values[i], int64(first), int64(p.done))
+		columns[field], err = array.Concatenate([]arrow.Array{old.Column(i), values}, &p.w.brief)
+		if values.Release(); err != nil {
+			return err
+		}
+	}
+	for _, stats := range f.stats.nodes {
+		if slices.Contains(p.fields, stats.field) {
+			stats.add(func(i int) arrow.Array { return columns[i] }, n, order)
+		}
+	}
+	return f.parquet.WriteSome(columns, n+p.done-first, order)
+}
