@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +76,8 @@ func TestNameReusedWhileAnAnswerIsLate(t *testing.T) {
 type crowd struct {
 	*run
 	late sync.WaitGroup // writes that the store makes after it has answered
+	// spoilers is how many more versions with several members a foreign writer takes away at the last moment.
+	spoilers atomic.Int64
 
 	mu        sync.Mutex // guards the run, the world and what follows
 	counts    counts
@@ -110,8 +113,9 @@ func (c *crowd) play(ctx context.Context) error {
 		return err
 	}
 	d := newDice(c.Seed, 12)
+	c.spoilers.Store(pick[int64](newDice(c.Seed, 17), 0, maxSpoilers))
 	var processes, janitor sync.WaitGroup
-	for i := range 3 + d.IntN(5) {
+	for i := range 3 + d.IntN(maxProcesses-2) {
 		processes.Go(func() { c.newProcess(i).play(ctx) })
 	}
 	tidying, stop := context.WithCancel(ctx)
@@ -220,6 +224,41 @@ func (c *crowd) cleanLog(ctx context.Context) {
 	c.note("clean-ups", nil)
 }
 
+const maxSpoilers = 4
+
+// A spoiledStore makes collectors lose versions whose members they have already rebased over each other. The foreign
+// winner may conflict with the first of these members, and leave the others to be committed without it.
+type spoiledStore struct {
+	lazyStore
+	c *crowd
+}
+
+func (s spoiledStore) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	if bytes.Count(data, []byte(`"offer":`)) > 1 && bytes.Contains(data, []byte(`"isBlindAppend":false`)) {
+		if n := s.c.spoilers.Add(-1); n >= 0 {
+			s.c.spoil(context.WithoutCancel(ctx), n)
+		}
+	}
+	return s.lazyStore.PutIfAbsent(ctx, name, data)
+}
+
+// spoil commits a transaction of a foreign writer whose requests take no time.
+func (c *crowd) spoil(ctx context.Context, n int64) {
+	log := deltalog.Open(lazyStore{c.world.store, c.world}, deltalog.Options{Workers: 1})
+	committer, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{SkipProbe: true})
+	if err != nil {
+		c.note("errors", err)
+		return
+	}
+	defer committer.Close()
+	c.note("versions spoiled", nil)
+	number := maxProcesses*maxCallers*callsEach + n + 1
+	(&process{crowd: c, number: maxProcesses, foreign: true}).transaction(ctx, committer, number, 0)
+}
+
+// Limits of a crowd.
+const maxProcesses, maxCallers, callsEach = 7, 3, 4
+
 // A process has a committer, and some goroutines that call it.
 type process struct {
 	*crowd
@@ -305,7 +344,8 @@ func (p *process) play(ctx context.Context) {
 	d := newDice(p.Seed, 15, uint64(p.number))
 	o := conflict.CommitOptions{Options: pick(d, Modes...).Options, SkipProbe: true}
 	o.Workers, o.Observer = 1, p
-	log := deltalog.Open(storetest.Faulty(lazyStore{p.world.store, p.world}, p.fault), deltalog.Options{Workers: 1})
+	log := deltalog.Open(storetest.Faulty(spoiledStore{lazyStore{p.world.store, p.world}, p.crowd}, p.fault),
+		deltalog.Options{Workers: 1})
 	var c anyCommitter
 	var err error
 	if d.once(2) {
@@ -318,12 +358,11 @@ func (p *process) play(ctx context.Context) {
 		return
 	}
 	defer c.Close()
-	const most, each = 3, 4
 	var callers sync.WaitGroup
-	for caller := range pick(d, 1, 1, most) {
+	for caller := range pick(d, 1, 1, maxCallers) {
 		callers.Go(func() {
-			for n := range each {
-				p.transaction(ctx, c, int64((p.number*most+caller)*each+n+1))
+			for n := range callsEach {
+				p.transaction(ctx, c, int64((p.number*maxCallers+caller)*callsEach+n+1), 150*time.Millisecond)
 			}
 		})
 	}
@@ -344,9 +383,10 @@ func (p *process) Observe(_ context.Context, e conflict.Event) {
 	}
 }
 
-func (p *process) transaction(ctx context.Context, c anyCommitter, number int64) {
+// transaction plays a transaction after a random pause.
+func (p *process) transaction(ctx context.Context, c anyCommitter, number int64, maxPause time.Duration) {
 	d := newDice(p.Seed, 16, uint64(number))
-	time.Sleep(time.Duration(d.IntN(150)) * time.Millisecond)
+	time.Sleep(time.Duration(d.IntN(150)) * (maxPause / 150))
 	txn, err := c.Begin(ctx)
 	if err != nil {
 		return
