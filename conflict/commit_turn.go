@@ -78,18 +78,20 @@ func (t *turn) inARow() int {
 
 // Turns don't help a committer that is farther from the store than its rivals: it loses the race at the end of every
 // turn. So some versions are reserved for the transaction that has waited longest. Committers agree on them without
-// talking, by their numbers. Before a reserved version, a committer that knows of rivals waits, and the longer its
-// transaction has been trying, the less.
+// talking, by their numbers. A committer that knows of rivals lets its write arrive some time after the version before,
+// and the longer its transaction has been trying, the sooner. That time is counted in the log's pace, the mean time
+// between two versions, which is the same for all committers. Each subtracts its own way to the store.
 const (
 	reservedEvery = 16
-	// maxCourtesy is the wait of a new transaction, and minCourtesy that of one which is about to starve, as multiples
-	// of the duration of a write. A starving committer that is twice as far away needs about minCourtesy to read and
-	// write.
-	maxCourtesy, minCourtesy = 8, 4
+	// maxCourtesy is that time for a new transaction, and minCourtesy for one that is about to starve, in paces.
+	maxCourtesy, minCourtesy = 8, 1
+	// ownWay is the time to notice a version, to look at the log after the wait, and for a write to arrive. usualPace
+	// is the pace until a transaction has measured it. Both are in round trips.
+	ownWay, usualPace = 2.5, 1.5
 	// overdue is the time from which a transaction aims for reserved versions.
 	overdue = 2 * time.Second
 	// starving is the time from which a transaction no longer waits.
-	starving = 5 * time.Second
+	starving = 8 * time.Second
 	// rivalsStay is for how long after a lost race a committer assumes that it has rivals.
 	rivalsStay = 15 * time.Second
 )
@@ -101,13 +103,18 @@ func (t *turn) lost(now time.Time) {
 	t.lostAt = now
 }
 
-// courtesy returns how long to leave a version to others, for a transaction that has been trying for some time.
-func (t *turn) courtesy(version int64, now time.Time, trying, write time.Duration) time.Duration {
+// courtesy returns how long to leave a version to others; 0 or less means not at all. The transaction has been trying
+// for some time, in which others have written passed versions.
+func (t *turn) courtesy(version, passed int64, now time.Time, trying, trip time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if version%reservedEvery != 0 || trying >= starving || now.Sub(t.lostAt) > rivalsStay {
 		return 0
 	}
-	share := float64(trying) / float64(starving)
-	return time.Duration(float64(write) * (maxCourtesy - (maxCourtesy-minCourtesy)*share))
+	pace := usualPace * float64(trip)
+	if passed >= reservedEvery {
+		pace = min(pace, float64(trying)/float64(passed))
+	}
+	paces := maxCourtesy - (maxCourtesy-minCourtesy)*float64(trying)/float64(starving)
+	return time.Duration(paces*pace - ownWay*float64(trip))
 }

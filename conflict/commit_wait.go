@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/deltaskip/deltaskip/internal/retry"
 	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/retry"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -50,7 +50,7 @@ func (u *unit) awaitReserved(ctx context.Context) bool {
 		}
 	}
 	next, now := nextOf(u.members), u.c.o.Clock.Now()
-	d := min(u.c.turn.courtesy(next, now, now.Sub(u.begun), u.c.sharing.trip()), u.c.o.MaxWait)
+	d := min(u.c.turn.courtesy(next, next-u.first, now, now.Sub(u.begun), u.c.sharing.trip()), u.c.o.MaxWait)
 	if d <= 0 || u.yielded == next {
 		return false
 	}
