@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"sync"
+	"time"
 
 	"github.com/goccy/go-json"
 
@@ -16,6 +17,9 @@ import (
 const (
 	defaultCacheBytes = 64 << 20
 	maxTables         = 64 // maximum number of remembered schemas
+	// maxUnused is after how long an unused commit makes room for a new one, even if the cache isn't full. Transactions
+	// are checked against recent commits, so old ones would only fill the budget.
+	maxUnused = 5 * time.Minute
 )
 
 // A WinnerCache keeps commits that transactions lost to, with their decoded statistics, so that a service that checks
@@ -43,6 +47,7 @@ type cacheEntry struct {
 	ready chan struct{} // closed when reading has ended, successfully or not
 	w     *winner       // nil until then; the cache holds one reference
 	bytes int64
+	used  time.Time
 }
 
 // NewWinnerCache returns a cache of about the given number of bytes; 0 means 64 MiB.
@@ -67,10 +72,16 @@ func (c *WinnerCache) present(table any, f deltalog.CommitFile) *winner {
 	if !ok || element.Value.(*cacheEntry).w == nil {
 		return nil
 	}
+	return c.use(element)
+}
+
+// use returns the commit of an entry that has been read. The caller holds mu, and releases the commit.
+func (c *WinnerCache) use(element *list.Element) *winner {
 	c.recent.MoveToFront(element)
-	w := element.Value.(*cacheEntry).w
-	w.retain()
-	return w
+	e := element.Value.(*cacheEntry)
+	e.used = time.Now()
+	e.w.retain()
+	return e.w
 }
 
 // winner returns a commit from the cache, or from read. The caller releases it.
@@ -82,17 +93,15 @@ func (c *WinnerCache) winner(
 		c.mu.Lock()
 		element, ok := c.entries[key]
 		if !ok {
-			e := &cacheEntry{key: key, ready: make(chan struct{})}
+			e := &cacheEntry{key: key, ready: make(chan struct{}), used: time.Now()}
 			c.entries[key] = c.recent.PushFront(e)
 			c.mu.Unlock()
 			return c.fill(e, read)
 		}
 		e := element.Value.(*cacheEntry)
 		if e.w != nil {
-			c.recent.MoveToFront(element)
-			e.w.retain()
-			c.mu.Unlock()
-			return e.w, nil
+			defer c.mu.Unlock()
+			return c.use(element), nil
 		}
 		c.mu.Unlock()
 		select {
@@ -139,8 +148,11 @@ func (c *WinnerCache) charge(e *cacheEntry, bytes int64) {
 	}
 	e.bytes += bytes
 	c.bytes += bytes
-	for last := c.recent.Back(); last != nil && c.bytes > c.budget; {
+	for last := c.recent.Back(); last != nil; {
 		old := last.Value.(*cacheEntry)
+		if c.bytes <= c.budget && time.Since(old.used) < maxUnused {
+			return
+		}
 		last = last.Prev()
 		if old.w != nil {
 			c.remove(old)
