@@ -18,8 +18,9 @@
 //	result, err := table.Upsert(ctx, batch, "id")
 //	result, err := table.Delete(ctx, "id < 500")
 //
-// [Table.Update] changes rows by a function, and [Table.Compact] merges small files. A [Collector] appends the rows of
-// many callers as one file. These calls repeat their work after a conflict.
+// [Table.Update] changes rows by a function. [Table.AppendStream] and [Table.Overwrite] take any number of rows.
+// [Table.Transact] makes one commit of a function that reads, decides and writes. [Table.Compact] merges small files. A
+// [Collector] appends the rows of many callers as one file. These calls repeat their work after a conflict.
 //
 // # Commit your own transactions
 //

@@ -28,10 +28,16 @@ func (x *execution) actions(files []File) (actions []action.Action) {
 	for _, a := range added {
 		actions = append(actions, a)
 	}
-	for _, a := range x.changeData {
+	actions = append(actions, cdcActions(x.changeData)...)
+	x.result.FilesAdded, x.result.RowsInserted = len(added), x.work.loaded.rows+x.inserted.rows+x.rest.rows
+	return actions
+}
+
+// cdcActions returns the actions for files of change data.
+func cdcActions(files []*action.Add) (actions []action.Action) {
+	for _, a := range files {
 		actions = append(actions, &action.CDC{Path: a.Path, PartitionValues: a.PartitionValues, Size: a.Size})
 	}
-	x.result.FilesAdded, x.result.RowsInserted = len(added), x.work.loaded.rows+x.inserted.rows+x.rest.rows
 	return actions
 }
 

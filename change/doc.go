@@ -23,8 +23,12 @@
 //	run.go      writeAndCommit    one attempt: begin, search, write, commit
 //	            merge.find        the old rows with the keys (merge_find.go, package internal/keys)
 //	            merge.settle      the new rows that are left (merge_play.go)
+//	            finishDrafts      they inherit values of the old rows, if asked to (merge_inherit.go)
 //	edit.go     editFile          a file is marked, rewritten or removed
 //	actions.go  actions           what the commit says
+//
+// An overwrite (overwrite.go) is a delete whose new rows were written before. A transaction (transact.go) runs changes
+// against a sandbox, which holds back their commits and records their reads.
 //
 // Sources: Delta protocol, "Deletion Vectors", "Add CDC File", "Row Tracking"; the metrics of Delta on Spark.
 //
@@ -40,4 +44,6 @@
 //  6. Calls that share a version have the effect, and the counts of rows, of running them in order of arrival.
 //  7. A change is refused, or found to have nothing to do, only on a version that was the newest during the call, or
 //     whose definition the commit of its group confirmed.
+//  8. A transaction sees one version and its own changes. It commits their net effect, and only if the rows that it has
+//     read are still the same.
 package change

@@ -69,6 +69,12 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	if open, ok := x.table.(openTable); ok {
 		policy.Turns = open.Turns()
 	}
+	if s, ok := x.table.(*sandbox); ok {
+		if !s.changing.TryLock() { // waiting would never end if the running change has made this call
+			return Result{}, errChangeRunning
+		}
+		defer s.changing.Unlock()
+	}
 	defer x.cleanUp(ctx)
 	err := policy.Do(ctx, func() error { return attempt(ctx) }, x.noteConflict)
 	return x.result, err
@@ -138,8 +144,16 @@ func (x *execution) writeAndCommit(ctx context.Context) error {
 			return err
 		}
 	}
+	if s, ok := x.table.(*sandbox); ok {
+		return s.absorb(x, files)
+	}
 	txn.CommitInfo, txn.FindRow = x.describe(txn), x.work.findRow
 	txn.MarksRowsRead = x.work.marksRowsRead
+	return x.commit(ctx, txn)
+}
+
+// commit commits a transaction, and notes which files have to stay.
+func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error {
 	committed, written, err := x.table.Commit(cmp.Or(x.work.commitContext, ctx), txn)
 	if err == nil || errors.Is(err, conflict.ErrOutcomeUnknown) {
 		x.protect(txn.Actions, written)

@@ -46,10 +46,7 @@ func (v *View) define(d retry.Definition) (err error) {
 	if v.Schema, err = schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration); err != nil {
 		return fmt.Errorf("change: %w", err)
 	}
-	o := datafile.TableOptions{Zone: v.Txn.Env.Zone}
-	if open, ok := t.(openTable); ok {
-		o = open.TableOptions()
-	}
+	o := tableOptions(t, v.Txn)
 	stored, updated := o, o
 	stored.Stored, updated.KeepIdentity = true, true
 	if v.Files, err = datafile.NewTableWith(p, m, stored); err != nil {
@@ -58,6 +55,13 @@ func (v *View) define(d retry.Definition) (err error) {
 	v.forInserts = sync.OnceValues(func() (*datafile.Table, error) { return t.Definition(p, m) })
 	v.forUpdates = sync.OnceValues(func() (*datafile.Table, error) { return datafile.NewTableWith(p, m, updated) })
 	return nil
+}
+
+func tableOptions(t Table, txn *conflict.Transaction) datafile.TableOptions {
+	if open, ok := t.(openTable); ok {
+		return open.TableOptions()
+	}
+	return datafile.TableOptions{Zone: txn.Env.Zone}
 }
 
 // at returns the view of another transaction, which has the same definition of the table.

@@ -1,14 +1,12 @@
 package datafile
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -66,8 +64,7 @@ func (v *tracked) of(positions []int64, arrays []arrow.Array, mem memory.Allocat
 		case stored != nil && stored.IsValid(i):
 			b.Append(stored.Value(i))
 		case v.initial == nil:
-			return nil, datacolumn.ColumnError(v.name,
-				errors.New("the value of a row is NULL, and the add action has none"))
+			b.AppendNull() // the file isn't committed yet, and the row gets its value then
 		default:
 			b.Append(*v.initial + v.step*position)
 		}

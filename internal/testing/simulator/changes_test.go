@@ -87,6 +87,8 @@ type program struct {
 	foreign bool // some transactions are made up by the simulator, as those of other engines
 	late    sync.WaitGroup
 
+	forgetsReads bool // a planted bug: transactions don't record their first scan
+
 	mu      sync.Mutex // guards the run, the world and what follows
 	counts  counts
 	merging int // commits that compactions were told of
@@ -277,7 +279,7 @@ func (w *writer) operate(ctx context.Context, number int64) error {
 	var version int64
 	var id string
 	var err error
-	switch what := p.d.IntN(16); {
+	switch what := p.d.IntN(24); {
 	case what == 15:
 		return w.compact(ctx, t)
 	case what < 3:
@@ -299,6 +301,12 @@ func (w *writer) operate(ctx context.Context, number int64) error {
 			result, err = w.upsert(ctx, p, t)
 		case what < 11:
 			result, err = w.deleteKeys(ctx, p, t)
+		case what > 17:
+			result, err = w.transact(ctx, p, t)
+		case what > 15:
+			o := p.overwriting()
+			t.kind, t.does = "overwrite", o.does
+			result, err = w.table.Overwrite(ctx, o.o, o.stream)
 		default:
 			t.kind = "update"
 			c, set := p.condition(), p.assignment()

@@ -96,13 +96,17 @@ func (b keyed) does(visible []row) changes {
 func (w *writer) upsert(ctx context.Context, p *planner, t *work) (change.Result, error) {
 	b := p.keyed()
 	t.kind, t.does = "upsert", b.does
+	batch := b.batch()
+	defer batch.Release()
+	return w.table.UpsertWith(ctx, b.options(), batch)
+}
+
+func (b keyed) options() change.UpsertOptions {
 	o := change.UpsertOptions{Keys: b.columns, Deleted: "gone"}
 	if b.keepNewer {
 		o.OrderBy, o.KeepNewer = "x", true
 	}
-	batch := b.batch()
-	defer batch.Release()
-	return w.table.UpsertWith(ctx, o, batch)
+	return o
 }
 
 // batch returns the rows with a column that says which of them only delete.

@@ -1,0 +1,166 @@
+package deltaskip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/change"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/scan"
+)
+
+// Transact calls a function that reads the table, decides and writes, and commits its writes as one version. It is
+// [Table.TransactWith] without options.
+//
+//	result, err := table.Transact(ctx, func(tx *deltaskip.Tx) error { … tx.Count(…) … tx.Append(…) … })
+func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, error) {
+	return t.TransactWith(ctx, ChangeOptions{}, f)
+}
+
+// TransactWith calls f with a transaction on the newest version, and commits all writes of f as one version. The commit
+// succeeds only if no other writer has since added, changed or deleted a row that f read, or would have read. That
+// holds even if the table's isolation level is WriteSerializable. After such a conflict, f is called again with a new
+// transaction. So f should have no effects besides those on tx, and should set its results afresh in each call.
+//
+// If f returns an error, nothing is written, and TransactWith returns that error. Other errors are those of
+// [Table.DeleteWith]. The counts of rows in the result are the sums over all writes.
+func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (ChangeResult, error) {
+	return change.Transact(ctx, changeTable{t}, o, func(view change.Table) error {
+		version, err := view.Newest(ctx)
+		if err != nil {
+			return err
+		}
+		return f(&Tx{t, view, version, ChangeOptions{Workers: o.Workers, Files: o.Files}})
+	})
+}
+
+// A Tx reads one version of a table, together with its own earlier writes. Nobody else sees these before the commit.
+// Its methods are like those of [Table]. A write that fails has no effect, and the transaction may go on. Make one
+// write at a time, and none that adds columns. A Tx is valid only until the function of [Table.Transact] returns.
+type Tx struct {
+	t       *Table
+	view    change.Table
+	version int64
+	o       ChangeOptions
+}
+
+// Version returns the version that the transaction reads.
+func (tx *Tx) Version() int64 { return tx.version }
+
+// Scan is like [Table.Scan]. The loop doesn't see writes that are made after it began. All rows of the query count as
+// read, even if it has a Limit, or the loop ends early.
+func (tx *Tx) Scan(ctx context.Context, q Query) iter.Seq2[arrow.RecordBatch, error] {
+	return scan.Batches(func() (*Reader, error) {
+		v, err := tx.scanVersion(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		return scan.Open(ctx, v, q)
+	})
+}
+
+// Count is like [Table.Count].
+func (tx *Tx) Count(ctx context.Context, q Query) (int64, error) {
+	v, err := tx.scanVersion(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	return scan.Count(ctx, v, q)
+}
+
+// scanVersion returns the transaction's view of the table, which records what is read.
+func (tx *Tx) scanVersion(ctx context.Context, q Query) (scan.Version, error) {
+	if q.Version != nil || !q.Time.IsZero() {
+		return scan.Version{}, errors.New("deltaskip: a transaction reads its own version: use Table.Scan for others")
+	}
+	txn, _, err := tx.view.Begin(ctx, Read{SQL: "false"})
+	if err != nil {
+		return scan.Version{}, err
+	}
+	v := tx.t.scanVersion(txn)
+	v.FileCount = 0
+	v.Files = func(ctx context.Context, where predicate.Expr) ([]scan.File, error) {
+		_, found, err := tx.view.Begin(ctx, Read{Expr: where})
+		files := make([]scan.File, len(found))
+		for i, f := range found {
+			files[i] = scan.File{Add: f.Add, AllMatch: f.AllMatch}
+		}
+		return files, err
+	}
+	return v, nil
+}
+
+// Append is like [Table.Append].
+func (tx *Tx) Append(ctx context.Context, batches ...arrow.RecordBatch) error {
+	if err := checkBatches(batches); err != nil {
+		return err
+	}
+	insert := func(_ context.Context, _ *change.View, write func(arrow.RecordBatch) error) (err error) {
+		for i := 0; i < len(batches) && err == nil; i++ {
+			err = write(batches[i])
+		}
+		return err
+	}
+	_, err := change.Run(ctx, tx.view, change.Work{Reads: []Read{{SQL: "false"}}, Insert: insert}, tx.o)
+	return err
+}
+
+// Upsert is like [Table.Upsert].
+func (tx *Tx) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...string) (ChangeResult, error) {
+	return tx.UpsertWith(ctx, UpsertOptions{Keys: keys, Options: tx.o}, batch)
+}
+
+// UpsertWith is like [Table.UpsertWith].
+func (tx *Tx) UpsertWith(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (ChangeResult, error) {
+	return change.Upsert(ctx, tx.view, o, batch)
+}
+
+// DeleteKeys is like [Table.DeleteKeys].
+func (tx *Tx) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (ChangeResult, error) {
+	return change.DeleteKeys(ctx, tx.view, keys, tx.o)
+}
+
+// Delete is like [Table.Delete]. Each ? in the predicate stands for the next of args.
+func (tx *Tx) Delete(ctx context.Context, where string, args ...any) (ChangeResult, error) {
+	o := tx.o
+	o.Args = args
+	return change.Delete(ctx, tx.view, Read{SQL: where}, o)
+}
+
+// Update is like [Table.Update]. Each ? in the predicate stands for the next of args.
+func (tx *Tx) Update(
+	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), args ...any,
+) (ChangeResult, error) {
+	o := tx.o
+	o.Args = args
+	return change.Update(ctx, tx.view, Read{SQL: where}, set, o)
+}
+
+// Overwrite is like [Table.Overwrite]. The stream may be a scan of the transaction. Any other stream has to be made
+// again for each call of the transaction's function.
+func (tx *Tx) Overwrite(
+	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
+) (ChangeResult, error) {
+	return change.Overwrite(ctx, tx.view, o, batches)
+}
+
+// FilesAt implements [change.VersionedTable].
+func (c changeTable) FilesAt(ctx context.Context, txn *Transaction, reads ...Read) ([]File, error) {
+	where, err := expressions(reads)
+	if err != nil {
+		return nil, err
+	}
+	matches, err := c.t.filesAt(ctx, txn, where)
+	if err != nil {
+		return nil, fmt.Errorf("deltaskip: finding the files that may match: %w", err)
+	}
+	files := make([]File, len(matches))
+	for i, m := range matches {
+		files[i] = File{Add: m.Add, AllMatch: m.All}
+	}
+	return files, nil
+}
