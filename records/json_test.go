@@ -334,8 +334,10 @@ func BenchmarkReadJSON(b *testing.B) {
 	var text []byte
 	for i := range 100_000 {
 		text = fmt.Appendf(text,
-			`{"id":%d,"customer":"c-%d","amount":%d.%02d,"score":%g,"at":"2026-01-31T12:00:%02d.123Z",`+
-				`"paid":true,"note":"carefully final deposits detect slyly"}`+"\n", i*7919, i%997, i, i%100, float64(i)/7,
+			`{"id":%d,"customer":"c-%d","amount":%d.%02d,"score":%g,`+
+				`"at":"2026-01-31T12:00:%02d.123Z",`+
+				`"paid":true,"note":"carefully final deposits detect slyly"}`+"\n", i*7919, i%997, i,
+			i%100, float64(i)/7,
 			i%60)
 	}
 	b.SetBytes(int64(len(text)))

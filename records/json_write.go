@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"iter"
@@ -153,6 +154,15 @@ func textFormat(a arrow.Array) (_ format, quoted bool) {
 		return func(dst []byte, i int) []byte { return base64Padded.AppendEncode(dst, a.Value(i)) }, true
 	case *array.Date32:
 		return func(dst []byte, i int) []byte { return appendDateText(dst, int64(a.Value(i))) }, true
+	case *array.Date64:
+		return func(dst []byte, i int) []byte {
+			return bytes.TrimSuffix(appendTimeText(dst, int64(a.Value(i)), 1e3), []byte("T00:00:00"))
+		}, true
+	case *array.Decimal256:
+		scale := int(a.DataType().(arrow.DecimalType).GetScale())
+		return func(dst []byte, i int) []byte {
+			return insertPoint(a.Value(i).BigInt().Append(dst, 10), len(dst), scale)
+		}, false
 	case *array.Timestamp:
 		t, zone := a.DataType().(*arrow.TimestampType), "Z"
 		if t.TimeZone == "" {

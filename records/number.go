@@ -117,13 +117,30 @@ func (n number) float(text []byte, bits int) (float64, bool) {
 	if n.count <= safe || n.count <= printed && (n.exponent < 0 || !n.plain) {
 		return v, true
 	}
-	for _, precision := range []int{-1, min(n.count, 800) - 1} { // no float has 800 digits
-		back, _ := parseNumber(strconv.AppendFloat(nil, v, 'e', precision, bits))
-		if back.exponent == n.exponent && bytes.Equal(withoutPoint(back.digits), withoutPoint(n.digits)) {
-			return v, true
-		}
+	return v, n.equals(strconv.AppendFloat(nil, v, 'e', -1, bits)) ||
+		n.equals(strconv.AppendFloat(nil, v, 'e', min(n.count, 800)-1, bits)) // no float has 800 digits
+}
+
+// equals reports whether a text has the digits and the exponent of n.
+func (n number) equals(text []byte) bool {
+	other, _ := parseNumber(text)
+	return other.exponent == n.exponent && bytes.Equal(withoutPoint(other.digits), withoutPoint(n.digits))
+}
+
+// exactFloat returns the float from which [appendFloatDigits] gives an integer or a decimal back, if there is one.
+func exactFloat(text []byte, bits int) (float64, bool) {
+	n, _ := parseNumber(text)
+	v, err := strconv.ParseFloat(view(text), bits)
+	return v, err == nil && n.equals(appendFloatDigits(make([]byte, 0, 32), v, bits))
+}
+
+// appendFloatDigits appends the decimal number that a float stands for: all digits of an integer, and the shortest
+// digits of a fraction.
+func appendFloatDigits(dst []byte, v float64, bits int) []byte {
+	if v == math.Trunc(v) {
+		return strconv.AppendFloat(dst, v, 'f', 0, bits)
 	}
-	return v, false
+	return strconv.AppendFloat(dst, v, 'g', -1, bits)
 }
 
 func withoutPoint(digits []byte) []byte { return bytes.Replace(digits, []byte("."), nil, 1) }
@@ -200,6 +217,11 @@ func appendDecimalText(dst []byte, v decimal128.Num, scale int) []byte {
 	} else {
 		dst = v.BigInt().Append(dst, 10)
 	}
+	return insertPoint(dst, start, scale)
+}
+
+// insertPoint turns the integer from dst[start] on into that integer × 10^-scale.
+func insertPoint(dst []byte, start, scale int) []byte {
 	if scale == 0 {
 		return dst
 	} else if scale < 0 {

@@ -6,11 +6,7 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"expvar"
 	"flag"
@@ -23,14 +19,12 @@ import (
 	"strconv"
 	"syscall"
 	"time"
-	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/records"
 )
 
 var events = arrow.NewSchema([]arrow.Field{
@@ -116,7 +110,7 @@ func (s *service) put(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	_, err = s.rows.Append(r.Context(), r.PathValue("source"), number, rows)
+	_, err = s.rows.Append(r.Context(), r.PathValue("source"), number, rows...)
 	switch bad := (*deltaskip.RowError)(nil); {
 	case err == nil:
 		fmt.Fprintln(w, "committed")
@@ -143,48 +137,15 @@ func (s *service) last(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// parse reads events, one JSON object a line.
-func parse(body io.Reader) (arrow.RecordBatch, error) {
-	rows := array.NewRecordBuilder(memory.DefaultAllocator, events) // Go's garbage collector frees its memory
-	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, maxBody+1) // a long line reaches the limit of the body first
-	for n := 1; lines.Scan(); n++ {
-		line := bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")) // Windows begins files with a byte order mark
-		if len(bytes.TrimSpace(line)) == 0 {
-			continue
+// parse reads events, one JSON object a line. Go's garbage collector frees the batches.
+func parse(body io.Reader) (rows []arrow.RecordBatch, err error) {
+	o := records.JSONOptions{TruncateTimes: true, MaxLineBytes: maxBody}
+	for batch, err := range records.ReadJSON(body, events, o) {
+		if err != nil {
+			return nil, err
 		}
-		var event map[string]json.RawMessage
-		if !utf8.Valid(line) || json.Unmarshal(line, &event) != nil {
-			return nil, cmp.Or(lines.Err(), fmt.Errorf("line %d is not a JSON object in UTF-8", n))
-		}
-		for name := range event {
-			if !events.HasField(name) { // its value would be lost
-				return nil, fmt.Errorf("line %d, column %s: the table has no such column", n, name)
-			}
-		}
-		for i, column := range rows.Fields() {
-			field := events.Field(i)
-			if err := appendValue(column, field, cmp.Or(string(event[field.Name]), "null")); err != nil {
-				return nil, fmt.Errorf("line %d, column %s: %w", n, field.Name, err)
-			}
-		}
+		batch.Retain()
+		rows = append(rows, batch)
 	}
-	return rows.NewRecordBatch(), lines.Err()
-}
-
-// appendValue appends a JSON value to a column. A time must be text, because a number has no unit.
-func appendValue(column array.Builder, field arrow.Field, value string) error {
-	if value == "null" && !field.Nullable {
-		return errors.New("a value is required")
-	}
-	if times, ok := column.(*array.TimestampBuilder); ok && value != "null" {
-		var text string // Time.UnmarshalJSON doesn't decode escapes
-		var t time.Time
-		if json.Unmarshal([]byte(value), &text) != nil || t.UnmarshalText([]byte(text)) != nil {
-			return errors.New(`expected RFC 3339 text, such as "2026-01-31T12:00:00Z"`)
-		}
-		times.Append(arrow.Timestamp(t.UnixMicro()))
-		return nil
-	}
-	return column.UnmarshalJSON([]byte("[" + value + "]"))
+	return rows, nil
 }

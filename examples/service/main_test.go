@@ -72,7 +72,7 @@ func TestTimesAreCutToMicroseconds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := rows.Column(1).(*array.Timestamp).Value(0); got != 1769860800_123456 {
+		if got := rows[0].Column(1).(*array.Timestamp).Value(0); got != 1769860800_123456 {
 			t.Errorf("%s is stored as %d", text, got)
 		}
 	}
@@ -132,7 +132,7 @@ func TestBadEventsAreRefusedByLineAndColumn(t *testing.T) {
 
 func TestByteOrderMarkAndBlankLines(t *testing.T) {
 	rows, err := parse(strings.NewReader("\ufeff" + `{"id": "a"}` + "\r\n\r\n \n" + `{"id": "b"}` + "\n\n"))
-	if err != nil || rows.NumRows() != 2 || rows.Column(0).ValueStr(0) != "a" {
+	if err != nil || rows[0].NumRows() != 2 || rows[0].Column(0).ValueStr(0) != "a" {
 		t.Errorf("got %v, %v", rows, err)
 	}
 	if _, err := parse(strings.NewReader("\n\n{")); err == nil || !strings.HasPrefix(err.Error(), "line 3 ") {

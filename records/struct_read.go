@@ -1,0 +1,380 @@
+package records
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"iter"
+	"math"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/internal/civil"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// Structs returns the rows of batches as values of type T, whose fields are as in [Schema]. Each field needs a column
+// with its name in any letter case. Other columns are ignored. Times are in UTC.
+//
+// A value that its field can't hold exactly is a [*ValueError], such as NULL in a field that can't be nil, or 300 in an
+// int8. Iteration stops at the first error. Rows share no memory with the batches, or with each other.
+func Structs[T any](batches iter.Seq2[arrow.RecordBatch, error]) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var row, zero T
+		g, err := rowType[T]()
+		if err != nil {
+			yield(zero, err)
+			return
+		}
+		if reflect.TypeFor[T]().Kind() == reflect.Pointer {
+			g = &goType{Type: reflect.TypeFor[T](), shape: asPointer, elem: g}
+		}
+		dst, more := reflect.ValueOf(&row).Elem(), true
+		var rows int64
+		for batch, err := range batches {
+			if err == nil {
+				err = withRows(batch, func(a *array.Struct) error {
+					read, f := reader(g, a, arrow.Field{Type: arrow.Null})
+					for i := 0; f == nil && more && i < a.Len(); i, rows = i+1, rows+1 {
+						row = zero
+						if f := read(dst, i); f != nil {
+							return f.at(rows)
+						}
+						more = yield(row, nil)
+					}
+					return f.at(-1)
+				})
+			}
+			if err != nil {
+				yield(zero, err)
+			}
+			if err != nil || !more {
+				return
+			}
+		}
+	}
+}
+
+// Columns returns the names of the columns that rows of type T need, as a table spells them. table may be nil.
+func Columns[T any](table *arrow.Schema) ([]string, error) {
+	g, err := rowType[T]()
+	if err != nil {
+		return nil, err
+	}
+	existing, err := fieldsOf(table)
+	var names []string
+	for _, f := range g.deltaFields(existing, false) {
+		names = append(names, f.Name)
+	}
+	return names, err
+}
+
+// A read sets a zero value to value i of its array.
+type read func(dst reflect.Value, i int) *fault
+
+// reader returns the read for a plain array.
+func reader(g *goType, a arrow.Array, field arrow.Field) (_ read, f *fault) {
+	var valid read
+	if a.DataType().ID() != arrow.NULL {
+		if valid, f = validReader(g, a, field); a.NullN() == 0 {
+			return valid, f
+		}
+	}
+	return func(dst reflect.Value, i int) *fault {
+		switch {
+		case !isNull(a, i):
+			return valid(dst, i)
+		case g.isNilable() || g.shape == asOptional:
+			return nil
+		}
+		return faultf("the value is NULL, which %s can't hold: use *%[1]s", g.Type)
+	}, f
+}
+
+// typeOf returns the Delta type that has the values of a plain array, or the zero Type. A nested type only has a kind.
+func typeOf(a arrow.Array, field arrow.Field) schema.Type {
+	switch id := a.DataType().ID(); {
+	case isVariant(field):
+		return schema.Type{Kind: schema.Variant}
+	case arrow.IsUnsignedInteger(id):
+		return schema.Type{Kind: schema.Long}
+	case id == arrow.STRUCT:
+		return schema.Type{Kind: schema.Struct, Nested: &schema.Nested{}}
+	}
+	fields, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{{Name: "x", Type: a.DataType()}}, nil))
+	if err != nil {
+		return schema.Type{}
+	}
+	return fields[0].Type
+}
+
+// validReader returns the read for values that are not NULL.
+func validReader(g *goType, a arrow.Array, field arrow.Field) (read, *fault) {
+	t := typeOf(a, field)
+	switch text, _ := textFormat(a); {
+	case g.usesJSON(t.Kind):
+		return jsonReader(g, a, field)
+	case g.shape == asPointer:
+		elem, f := validReader(g.elem, a, field)
+		return func(dst reflect.Value, i int) *fault {
+			dst.Set(reflect.New(g.elem.Type))
+			return elem(dst.Elem(), i)
+		}, f
+	case g.shape == asOptional:
+		elem, f := validReader(g.elem, a, field)
+		return func(dst reflect.Value, i int) *fault {
+			dst.Field(1).SetBool(true)
+			return elem(dst.Field(0), i)
+		}, f
+	case g.shape == asStruct && t.Kind == schema.Struct:
+		return structReader(g, a.(*array.Struct))
+	case g.shape == asList && t.Kind == schema.Array:
+		return listReader(g, a.(*array.List))
+	case g.shape == asMap && t.Kind == schema.Map:
+		return mapReader(g, a.(*array.Map))
+	case text != nil && g.fits(t.Kind):
+		return scalarReader(g, a, t.Kind, text), nil
+	case t.Kind == schema.Invalid || t.Kind == schema.Struct || text == nil && t.Nested == nil &&
+		t.Kind != schema.Variant:
+		return nil, faultf("the field has type %s, and the column Arrow's %s", g.Type, a.DataType())
+	}
+	return nil, faultf("the field has type %s, and the column %s", g.Type, t)
+}
+
+func structReader(g *goType, a *array.Struct) (read, *fault) {
+	columns := a.DataType().(*arrow.StructType).Fields()
+	fields := make([]read, len(g.fields))
+	for i, field := range g.fields {
+		k := columnOf(&field, columns, func(f arrow.Field) string { return f.Name })
+		if k < 0 {
+			return nil, faultf("the rows have no such column: name it in a tag, or tag the field with `delta:\"-\"`").
+				in(field.name)
+		}
+		values := a.Field(k)
+		value, f := reader(field.goType, values, columns[k])
+		if f != nil {
+			return nil, f.in(columns[k].Name)
+		}
+		fields[i] = func(dst reflect.Value, i int) *fault {
+			for _, step := range field.index {
+				if dst.Kind() == reflect.Pointer && dst.IsNil() {
+					if isNull(values, i) { // an embedded pointer stays nil if all of its fields are NULL
+						return nil
+					}
+					dst.Set(reflect.New(dst.Type().Elem()))
+				}
+				dst = reflect.Indirect(dst).Field(step)
+			}
+			return value(dst, i).in(columns[k].Name)
+		}
+		if field.optional { // once more, after later fields may have made the embedded struct
+			again := fields[i]
+			fields = append(fields, func(dst reflect.Value, i int) *fault {
+				if isNull(values, i) {
+					return again(dst, i)
+				}
+				return nil
+			})
+		}
+	}
+	return func(dst reflect.Value, i int) *fault {
+		for _, read := range fields {
+			if f := read(dst, i); f != nil {
+				return f
+			}
+		}
+		return nil
+	}, nil
+}
+
+func listReader(g *goType, a *array.List) (read, *fault) {
+	elem, f := reader(g.elem, a.ListValues(), a.DataType().(*arrow.ListType).ElemField())
+	return func(dst reflect.Value, i int) *fault {
+		from, to := a.ValueOffsets(i)
+		if f := resize(dst, int(to-from)); f != nil {
+			return f
+		}
+		for k := range dst.Len() {
+			if f := elem(dst.Index(k), int(from)+k); f != nil {
+				return f.in("element")
+			}
+		}
+		return nil
+	}, f.in("element")
+}
+
+// resize makes a slice of n elements, or checks the length of an array.
+func resize(dst reflect.Value, n int) *fault {
+	if dst.Kind() == reflect.Slice {
+		dst.Set(reflect.MakeSlice(dst.Type(), n, n))
+	} else if dst.Len() != n {
+		return faultf("the value has length %d, which %s can't hold", n, dst.Type())
+	}
+	return nil
+}
+
+func mapReader(g *goType, a *array.Map) (read, *fault) {
+	t := a.DataType().(*arrow.MapType)
+	readKey, f := reader(g.key, a.Keys(), t.KeyField())
+	if f != nil {
+		return nil, f.in("key")
+	}
+	readValue, f := reader(g.elem, a.Items(), t.ItemField())
+	key, value := reflect.New(g.key.Type).Elem(), reflect.New(g.elem.Type).Elem()
+	return func(dst reflect.Value, i int) *fault {
+		from, to := a.ValueOffsets(i)
+		dst.Set(reflect.MakeMapWithSize(g.Type, int(to-from)))
+		for k := int(from); k < int(to); k++ {
+			key.SetZero()
+			value.SetZero()
+			if f := readKey(key, k); f != nil {
+				return f.in("key")
+			} else if f := readValue(value, k); f != nil {
+				return f.in("value")
+			} else if !key.Comparable() {
+				return faultf("a Go map can't have the key %v", key)
+			}
+			dst.SetMapIndex(key, value)
+		}
+		if dst.Len() != int(to-from) {
+			return faultf("the map has a key twice, which %s can't hold", g.Type)
+		}
+		return nil
+	}, f.in("value")
+}
+
+// jsonReader reads values by way of JSON. A number in an interface becomes a json.Number, which keeps its digits.
+func jsonReader(g *goType, a arrow.Array, field arrow.Field) (read, *fault) {
+	var p printer
+	format := p.value(a, field)
+	if _, isString := a.(*array.String); isString && g.holdsJSON() {
+		format, _ = textFormat(a)
+	}
+	return func(dst reflect.Value, i int) *fault {
+		text := format(nil, i)
+		if p.fault != nil {
+			return &fault{reason: p.fault.reason}
+		} else if g.holdsJSON() {
+			return setBytes(dst, text)
+		}
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.UseNumber()
+		if err := d.Decode(dst.Addr().Interface()); err != nil {
+			return faultf("%v", err)
+		}
+		return nil
+	}, p.fault
+}
+
+// setBytes copies bytes to a string, a slice or an array.
+func setBytes(dst reflect.Value, b []byte) *fault {
+	if dst.Kind() == reflect.String {
+		dst.SetString(string(b))
+		return nil
+	}
+	f := resize(dst, len(b))
+	copy(dst.Bytes(), b)
+	return f
+}
+
+// scalarReader returns the read for a type that fits the array.
+func scalarReader(g *goType, a arrow.Array, kind schema.Kind, format format) read {
+	var buffer []byte
+	text := func(i int) []byte {
+		if b, ok := a.(*array.Binary); ok {
+			return b.Value(i)
+		}
+		buffer = format(buffer[:0], i)
+		return buffer
+	}
+	switch strs, isString := a.(*array.String); {
+	case g.usesText(kind):
+		return func(dst reflect.Value, i int) *fault {
+			if err := dst.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(text(i)); err != nil {
+				return faultf("%v", err)
+			}
+			return nil
+		}
+	case g.shape == asTime:
+		return timeReader(a)
+	case g.Type == dateType:
+		return func(dst reflect.Value, i int) *fault { dst.SetInt(int64(a.(*array.Date32).Value(i))); return nil }
+	case g.Kind() == reflect.Bool:
+		return func(dst reflect.Value, i int) *fault { dst.SetBool(a.(*array.Boolean).Value(i)); return nil }
+	case g.Kind() == reflect.String && isString:
+		return func(dst reflect.Value, i int) *fault { dst.SetString(strings.Clone(strs.Value(i))); return nil }
+	case g.Kind() == reflect.String || isBytes(g.Type):
+		return func(dst reflect.Value, i int) *fault { return setBytes(dst, text(i)) }
+	}
+	return numberReader(g, a, text)
+}
+
+func timeReader(a arrow.Array) read {
+	at := func(i int) time.Time { return time.Unix(int64(a.(*array.Date32).Value(i))*secondsPerDay, 0) }
+	if times, ok := a.(*array.Timestamp); ok {
+		unit := int64(a.DataType().(*arrow.TimestampType).Unit.Multiplier())
+		at = func(i int) time.Time {
+			v, perSecond := int64(times.Value(i)), 1e9/unit
+			seconds := civil.FloorDiv(v, perSecond)
+			return time.Unix(seconds, (v-seconds*perSecond)*unit)
+		}
+	}
+	return func(dst reflect.Value, i int) *fault {
+		*(*time.Time)(dst.Addr().UnsafePointer()) = at(i).UTC() // the type is time.Time, or is defined as it
+		return nil
+	}
+}
+
+// numberReader reads numbers of the field's own kind directly, and all others by way of their text.
+func numberReader(g *goType, a arrow.Array, text func(int) []byte) read {
+	integer, unscaled, scale := integers(a), decimals(a), 0
+	float, bits := floats(a)
+	if g.unscaled {
+		scale = int(g.declared.Scale)
+	}
+	sameScale := unscaled != nil && int(a.DataType().(arrow.DecimalType).GetScale()) == scale
+	return func(dst reflect.Value, i int) *fault {
+		var ok bool
+		switch {
+		case g.isFloat() && float != nil:
+			dst.SetFloat(float(i))
+			ok = dst.Float() == float(i) || math.IsNaN(float(i))
+		case g.isFloat():
+			var v float64
+			v, ok = exactFloat(text(i), g.Bits())
+			dst.SetFloat(v)
+		case g.isSigned() && integer != nil && scale == 0:
+			dst.SetInt(integer(i))
+			ok = dst.Int() == integer(i)
+		case g.isSigned() && sameScale:
+			v := unscaled(i)
+			dst.SetInt(int64(v.LowBits()))
+			ok = dst.Int() == int64(v.LowBits()) && v.HighBits() == dst.Int()>>63
+		case float != nil:
+			ok = setInteger(dst, appendFloatDigits(nil, float(i), bits), scale)
+		default:
+			ok = setInteger(dst, text(i), scale)
+		}
+		if !ok {
+			return faultf("%s can't hold %s exactly", g.Type, text(i))
+		}
+		return nil
+	}
+}
+
+// setInteger sets an integer to a number × 10^scale, if it can hold that.
+func setInteger(dst reflect.Value, text []byte, scale int) bool {
+	n, isNumber := parseNumber(text)
+	if dst.CanInt() {
+		v, ok := n.int64(scale)
+		dst.SetInt(v)
+		return isNumber && ok && dst.Int() == v
+	}
+	v, ok := n.scaled(scale, 20)
+	dst.SetUint(v.LowBits())
+	return isNumber && ok && v.HighBits() == 0 && dst.Uint() == v.LowBits()
+}

@@ -1,0 +1,381 @@
+package records
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// A shape is what a Go type is to this package.
+type shape uint8
+
+const (
+	asScalar shape = iota // a boolean, a number, a string or bytes
+	asTime
+	asText     // a struct that only converts to and from text, such as a decimal of another package
+	asJSON     // a value of a variant
+	asPointer  // nil is NULL
+	asOptional // sql.Null and its like: a value, and whether it is valid
+	asStruct
+	asList
+	asMap
+)
+
+// A goType describes a Go type together with the tag of its field.
+type goType struct {
+	reflect.Type
+	tag
+	shape     shape
+	hasText   bool    // it has MarshalText and UnmarshalText
+	key, elem *goType // of maps; elem also of pointers, optional values and lists
+	fields    []goField
+}
+
+// A tag has the options of a field. They apply to the values below its pointers, slices and maps.
+type tag struct {
+	declared schema.Type
+	truncate bool
+	unscaled bool
+}
+
+type goField struct {
+	*goType
+	name     string
+	goName   string // empty if a tag gives the name
+	index    []int  // for reflect; longer than 1 for fields of embedded structs
+	optional bool   // an embedded pointer leads to the field
+}
+
+// matches reports whether the field belongs to a column: 2 by its name, 1 by its name in Go, 0 not at all.
+func (f *goField) matches(column string) int {
+	if strings.EqualFold(f.name, column) {
+		return 2
+	} else if f.goName != "" && strings.EqualFold(f.goName, column) {
+		return 1
+	}
+	return 0
+}
+
+// columnOf returns the position of a field's column, or -1. Names match in any letter case.
+func columnOf[T any](f *goField, columns []T, name func(T) string) int {
+	if i := slices.IndexFunc(columns, func(c T) bool { return f.matches(name(c)) == 2 }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(columns, func(c T) bool { return f.matches(name(c)) == 1 })
+}
+
+var (
+	timeType    = reflect.TypeFor[time.Time]()
+	dateType    = reflect.TypeFor[arrow.Date32]()
+	rawJSONType = reflect.TypeFor[json.RawMessage]()
+	textType    = reflect.TypeFor[interface {
+		encoding.TextMarshaler
+		encoding.TextUnmarshaler
+	}]()
+
+	rowTypes sync.Map // *goType by reflect.Type
+)
+
+// rowType describes T, which is a struct or a pointer to one. The result describes the struct.
+func rowType[T any]() (*goType, error) {
+	t := reflect.TypeFor[T]()
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if g, ok := rowTypes.Load(t); ok {
+		return g.(*goType), nil
+	}
+	if t.Kind() != reflect.Struct {
+		return nil, fmt.Errorf("records: a row must be a struct, not %s", t)
+	}
+	g := &goType{Type: t, shape: asStruct}
+	if f := g.findFields([]reflect.Type{t}); f != nil && f.column == "" {
+		return nil, fmt.Errorf("records: %s", f.reason)
+	} else if f != nil {
+		return nil, f.at(-1)
+	}
+	rowTypes.Store(t, g)
+	return g, nil
+}
+
+// describe describes a type that is inside the given ones.
+func describe(t reflect.Type, options tag, inside []reflect.Type) (g *goType, f *fault) {
+	if slices.Contains(inside, t) {
+		return nil, faultf("%s contains itself, which no column can: tag the field as variant", t)
+	}
+	inside = append(inside, t)
+	g = &goType{Type: t, tag: options, hasText: reflect.PointerTo(t).Implements(textType)}
+	switch kind := t.Kind(); {
+	case kind == reflect.Pointer:
+		g.shape = asPointer
+		g.elem, f = describe(t.Elem(), options, inside)
+	case kind == reflect.Struct && t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null"):
+		g.shape = asOptional
+		g.elem, f = describe(t.Field(0).Type, options, inside)
+	case t == rawJSONType || kind == reflect.Interface && t.NumMethod() == 0 || options.declared.Kind == schema.Variant:
+		g.shape = asJSON
+	case kind == reflect.Struct && t.ConvertibleTo(timeType):
+		g.shape = asTime
+	case scalarTypes[kind].Kind != schema.Invalid || isBytes(t):
+	case g.hasText:
+		g.shape = asText
+	case kind == reflect.Struct:
+		g.shape, f = asStruct, g.findFields(inside)
+		if options != (tag{}) {
+			f = faultf("the options of the tag don't apply to a struct: tag its fields")
+		}
+	case kind == reflect.Slice || kind == reflect.Array:
+		g.shape = asList
+		g.elem, f = describe(t.Elem(), options, inside)
+	case kind == reflect.Map:
+		g.shape = asMap
+		if g.key, f = describe(t.Key(), tag{}, inside); f == nil {
+			g.elem, f = describe(t.Elem(), options, inside)
+		}
+	default:
+		f = faultf("Delta has no type for %s: tag the field with `delta:\"-\"` to leave it out", t)
+	}
+	if f == nil && options.unscaled && g.elem == nil && (!g.isSigned() || options.declared.Kind != schema.Decimal) {
+		f = faultf("the option unscaled needs a signed integer, and a type such as decimal(12,2)")
+	}
+	return g, f
+}
+
+func isBytes(t reflect.Type) bool {
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) && t.Elem().Kind() == reflect.Uint8
+}
+
+func (g *goType) isSigned() bool   { return g.Kind() >= reflect.Int && g.Kind() <= reflect.Int64 }
+func (g *goType) isUnsigned() bool { return g.Kind() >= reflect.Uint && g.Kind() <= reflect.Uint64 }
+func (g *goType) isFloat() bool    { return g.Kind() == reflect.Float32 || g.Kind() == reflect.Float64 }
+
+// isNilable reports whether the type has nil, which stands for NULL.
+func (g *goType) isNilable() bool {
+	k := g.Kind()
+	return k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || k == reflect.Interface
+}
+
+// usesText reports whether the type's own text stands for its values in a column of the given kind.
+func (g *goType) usesText(kind schema.Kind) bool {
+	return g.shape == asText && !kind.Container() || g.shape == asScalar && g.hasText &&
+		(kind == schema.String || kind != schema.Binary && (g.Kind() == reflect.String || isBytes(g.Type)))
+}
+
+// findFields finds the fields of a struct. As in Go, a field hides those of embedded structs that have its name.
+func (g *goType) findFields(inside []reflect.Type) *fault {
+	all, f := fieldsIn(g.Type, goField{}, inside)
+	if f != nil {
+		return f
+	}
+	for i, field := range all {
+		hidden := false
+		for j, other := range all {
+			if i != j && strings.EqualFold(field.name, other.name) {
+				if len(field.index) == len(other.index) {
+					return faultf("two fields of %s have this name: rename one with a tag", g.Type).in(field.name)
+				}
+				hidden = hidden || len(other.index) < len(field.index)
+			}
+		}
+		if !hidden {
+			g.fields = append(g.fields, field)
+		}
+	}
+	if len(g.fields) == 0 {
+		return faultf("%s has no exported fields", g.Type)
+	}
+	return nil
+}
+
+// fieldsIn returns the fields of a struct that is embedded at outer, and those of the structs that it embeds.
+func fieldsIn(t reflect.Type, outer goField, inside []reflect.Type) (fields []goField, _ *fault) {
+	for sf := range t.Fields() {
+		target := sf.Type
+		if target.Kind() == reflect.Pointer {
+			target = target.Elem()
+		}
+		embeds := sf.Anonymous && target.Kind() == reflect.Struct
+		if sf.Tag.Get("delta") == "-" || !sf.IsExported() && !embeds {
+			continue
+		}
+		name, options, f := parseTag(sf.Tag)
+		field := goField{name: name, index: slices.Concat(outer.index, sf.Index), optional: outer.optional}
+		if name == "" {
+			field.name, field.goName = snakeCase(sf.Name), sf.Name
+		}
+		if f == nil {
+			field.goType, f = describe(sf.Type, options, inside)
+		}
+		described := field.goType
+		if described != nil && described.shape == asPointer {
+			described, field.optional = described.elem, field.optional || embeds
+		}
+		flat := embeds && name == "" && described != nil && described.shape == asStruct
+		switch {
+		case flat && len(described.fields) == 0 && f.column == "": // such as a mutex
+		case f != nil:
+			return nil, f.in(field.name)
+		case !sf.IsExported() && (!flat || sf.Type != target):
+			return nil, faultf("the embedded type %s can't be set: export it", target).in(field.name)
+		case flat:
+			embedded, _ := fieldsIn(target, field, inside) // describe has checked them
+			fields = append(fields, embedded...)
+		default:
+			fields = append(fields, field)
+		}
+	}
+	return fields, nil
+}
+
+// parseTag reads a tag such as `delta:"price,decimal(12,2),unscaled"`. Without a name, that of the json tag counts.
+func parseTag(text reflect.StructTag) (name string, options tag, _ *fault) {
+	name, rest, _ := strings.Cut(text.Get("delta"), ",")
+	if fromJSON, _, _ := strings.Cut(text.Get("json"), ","); fromJSON != "-" {
+		name = cmp.Or(name, fromJSON)
+	}
+	var typ []string // the parts of a type that has a comma
+	for option := range strings.SplitSeq(rest, ",") {
+		switch option = strings.TrimSpace(option); option {
+		case "truncate":
+			options.truncate = true
+		case "unscaled":
+			options.unscaled = true
+		case "":
+		default:
+			typ = append(typ, option)
+		}
+	}
+	if typ == nil {
+		return name, options, nil
+	}
+	spelled := strings.Join(typ, ",")
+	t, err := schema.ParseType(spelled)
+	if err != nil || t.Kind > schema.TimestampNTZ && t.Kind != schema.Variant ||
+		strings.Contains(strings.ToLower(spelled), "char") {
+		return name, options, faultf("the tag has %q: use truncate, unscaled, or a type such as int, decimal(12,2), "+
+			"date, timestamp_ntz or variant", spelled)
+	}
+	options.declared = t
+	return name, options, nil
+}
+
+// snakeCase turns CustomerID into customer_id, HTTPStatus into http_status, and UserIDs into user_ids.
+func snakeCase(name string) string {
+	var out []rune
+	for i, in := 0, []rune(name); i < len(in); i++ {
+		lowerAt := func(i int) bool { return i < len(in) && unicode.IsLower(in[i]) }
+		startsWord := lowerAt(i+1) && (in[i+1] != 's' || lowerAt(i+2))
+		if i > 0 && unicode.IsUpper(in[i]) && in[i-1] != '_' && (!unicode.IsUpper(in[i-1]) || startsWord) {
+			out = append(out, '_')
+		}
+		out = append(out, unicode.ToLower(in[i]))
+	}
+	return string(out)
+}
+
+// scalarTypes are the narrowest Delta types that hold all values of Go's.
+var scalarTypes = map[reflect.Kind]schema.Type{
+	reflect.Bool: {Kind: schema.Boolean}, reflect.String: {Kind: schema.String},
+	reflect.Int8: {Kind: schema.Byte}, reflect.Int16: {Kind: schema.Short}, reflect.Int32: {Kind: schema.Integer},
+	reflect.Int64: {Kind: schema.Long}, reflect.Int: {Kind: schema.Long},
+	reflect.Uint8: {Kind: schema.Short}, reflect.Uint16: {Kind: schema.Integer}, reflect.Uint32: {Kind: schema.Long},
+	reflect.Uint64: {Kind: schema.Decimal, Precision: 20}, reflect.Uint: {Kind: schema.Decimal, Precision: 20},
+	reflect.Float32: {Kind: schema.Float}, reflect.Float64: {Kind: schema.Double},
+}
+
+// deltaFields returns a Delta field for each field of a struct. It takes the name and the type of an existing field.
+//
+// Fields below a value that may be NULL are nullable, and so are elements: Spark refuses to write them otherwise.
+func (g *goType) deltaFields(existing []*schema.Field, nullable bool) []*schema.Field {
+	fields := make([]*schema.Field, len(g.fields))
+	for i, f := range g.fields {
+		field := schema.Field{Name: f.name, Nullable: nullable || f.optional || f.isNilable() || f.shape == asOptional}
+		if k := columnOf(&f, existing, func(f *schema.Field) string { return f.Name }); k >= 0 {
+			field = *existing[k]
+		}
+		field.Type = f.deltaType(field.Type, field.Nullable)
+		fields[i] = &field
+	}
+	return fields
+}
+
+// deltaType returns the type of a column for values of g. existing is the type in the table, or the zero Type.
+func (g *goType) deltaType(existing schema.Type, nullable bool) schema.Type {
+	var nested schema.Nested
+	if existing.Nested != nil {
+		nested = *existing.Nested
+	}
+	isNew := existing.Kind == schema.Invalid
+	switch {
+	case g.shape == asPointer || g.shape == asOptional:
+		return g.elem.deltaType(existing, nullable)
+	case g.shape == asStruct && (isNew || existing.Kind == schema.Struct):
+		nested.Fields = g.deltaFields(nested.Fields, nullable)
+		return schema.Type{Kind: schema.Struct, Nested: &nested}
+	case g.shape == asList && (isNew || existing.Kind == schema.Array):
+		nested.Elem = g.elem.deltaType(nested.Elem, true)
+		return schema.Type{Kind: schema.Array, Nested: &nested}
+	case g.shape == asMap && (isNew || existing.Kind == schema.Map):
+		nested.Key, nested.Elem = g.key.deltaType(nested.Key, true), g.elem.deltaType(nested.Elem, true)
+		return schema.Type{Kind: schema.Map, Nested: &nested}
+	case !isNew:
+		return existing
+	case g.declared.Kind != schema.Invalid:
+		return g.declared
+	case g.shape == asJSON:
+		return schema.Type{Kind: schema.Variant}
+	case g.shape == asTime:
+		return schema.Type{Kind: schema.Timestamp}
+	case g.Type == dateType:
+		return schema.Type{Kind: schema.Date}
+	case g.hasText:
+		return schema.Type{Kind: schema.String}
+	case isBytes(g.Type):
+		return schema.Type{Kind: schema.Binary}
+	}
+	return scalarTypes[g.Kind()]
+}
+
+// fits reports whether values of a type that is not nested mean the same as those of a column. Each value must still
+// convert exactly.
+func (g *goType) fits(kind schema.Kind) bool {
+	switch {
+	case g.usesText(kind):
+		return !kind.Container()
+	case g.shape == asTime:
+		return isTime(kind)
+	case g.shape != asScalar:
+		return false
+	case g.Type == dateType:
+		return kind == schema.Date
+	case g.Kind() == reflect.Bool:
+		return kind == schema.Boolean
+	case g.Kind() == reflect.String:
+		return kind == schema.String || kind == schema.Binary || kind == schema.Decimal ||
+			g.declared.Kind != schema.Invalid && !kind.Container()
+	case isBytes(g.Type):
+		return kind == schema.String || kind == schema.Binary
+	}
+	return isNumber(kind)
+}
+
+// usesJSON reports whether JSON stands for the type's values in a column of the given kind.
+func (g *goType) usesJSON(kind schema.Kind) bool {
+	return g.shape == asJSON || kind == schema.Variant && g.shape != asPointer && g.shape != asOptional
+}
+
+// holdsJSON reports whether the values of the type are JSON text already.
+func (g *goType) holdsJSON() bool {
+	return g.shape == asJSON && (g.Kind() == reflect.String || g.Kind() == reflect.Slice && isBytes(g.Type))
+}
