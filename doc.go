@@ -18,6 +18,9 @@
 //	result, err := table.Upsert(ctx, batch, "id")
 //	result, err := table.Delete(ctx, "id < 500")
 //
+// Rows can also be Go structs: see [CreateFor], [AppendRows], [UpsertRows] and [ScanRows]. Package records converts
+// them, and JSON lines, for all other calls.
+//
 // [Table.Update] changes rows by a function. [Table.AppendStream] and [Table.Overwrite] take any number of rows.
 // [Table.Transact] makes one commit of a function that reads, decides and writes. [Table.Compact] merges small files. A
 // [Collector] appends the rows of many callers as one file. These calls repeat their work after a conflict.

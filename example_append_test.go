@@ -5,18 +5,14 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"strings"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
+	"time"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// This program creates a table and appends rows to it.
-func ExampleCreate() {
+// This program creates a table, appends rows to it, and reads some of them.
+func ExampleCreateFor() {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "events-")
 	if err != nil {
@@ -29,27 +25,26 @@ func ExampleCreate() {
 	}
 	defer store.Close()
 
-	events := arrow.NewSchema([]arrow.Field{
-		{Name: "id", Type: arrow.PrimitiveTypes.Int64},
-		{Name: "at", Type: arrow.FixedWidthTypes.Timestamp_us, Nullable: true},
-	}, nil)
-	layout := deltaskip.Definition{ClusterBy: []string{"at"}}
-	table, err := deltaskip.Create(ctx, store, events, layout, deltaskip.Options{})
+	type Event struct {
+		ID   int64
+		At   time.Time `delta:",truncate"` // to microseconds
+		Kind string
+	}
+	table, err := deltaskip.CreateFor[Event](ctx, store, deltaskip.Definition{}, deltaskip.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer table.Close()
 
-	rows := `[{"id": 1, "at": "2026-01-31T12:00:00Z"}, {"id": 2, "at": "2026-01-31T12:00:05Z"}]`
-	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, events, strings.NewReader(rows))
-	if err != nil {
+	events := []Event{{1, time.Now(), "login"}, {2, time.Now(), "logout"}}
+	if _, err := deltaskip.AppendRows(ctx, table, events); err != nil {
 		log.Fatal(err)
 	}
-	defer batch.Release()
-	committed, err := table.Append(ctx, batch)
-	if err != nil {
-		log.Fatal(err)
+	for event, err := range deltaskip.ScanRows[Event](ctx, table, deltaskip.Where("kind = ?", "login")) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(event.ID, event.Kind)
 	}
-	fmt.Println("committed as version", committed.Version)
-	// Output: committed as version 1
+	// Output: 1 login
 }

@@ -1,11 +1,16 @@
 package deltaskip
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/records"
 )
 
 // Schema returns the columns of the table as record batches have them, at the newest version that the Table knows.
@@ -19,4 +24,108 @@ func (t *Table) Schema() (*arrow.Schema, error) {
 		return nil, fmt.Errorf("deltaskip: %w", err)
 	}
 	return table.ArrowSchema(), nil
+}
+
+// CreateFor is like [Create], with a column for each field of the struct T. [records.Schema] explains the types and the
+// field tags. An existing table may have other types if T's values can be converted to them, such as int for an int64.
+func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options) (*Table, error) {
+	s, err := records.Schema[T]()
+	if err != nil {
+		return nil, fmt.Errorf("deltaskip: %w", err)
+	}
+	t, err := Create(ctx, store, s, d, o)
+	if !errors.Is(err, ErrMismatch) {
+		return t, err
+	}
+	if t, err = Open(ctx, store, o); err != nil {
+		return nil, err
+	}
+	none, err := batchOf[T](ctx, t, nil)
+	if e, ok := errors.AsType[*RowError](err); ok {
+		err = fmt.Errorf("%w: column %s: %s", ErrMismatch, e.Column, e.Reason)
+	} else if err == nil {
+		err = definition.Check(t.Head().Metadata, none.Schema(), d)
+	}
+	if err != nil {
+		t.Close()
+		return nil, fmt.Errorf("deltaskip: %w", err)
+	}
+	return t, nil
+}
+
+// maxRowsAtOnce is the most rows that AppendRows converts to one batch, which can share a version with other calls.
+const maxRowsAtOnce = 1 << 15
+
+// AppendRows is [Table.Append] for structs, whose fields are as in [records.Schema]. Each value is converted exactly to
+// the type of its column, or refused with a [*RowError]. For options, pass [records.Batches] to [Table.AppendStream].
+func AppendRows[T any](ctx context.Context, t *Table, rows []T) (Committed, error) {
+	if len(rows) > maxRowsAtOnce {
+		committed, err := t.AppendStream(ctx, AppendOptions{}, func(yield func(arrow.RecordBatch, error) bool) {
+			if s, err := t.Schema(); err != nil {
+				yield(nil, err)
+			} else {
+				records.Batches(rows, s)(yield)
+			}
+		})
+		return committed, asRowError(err)
+	}
+	batch, err := batchOf(ctx, t, rows)
+	if err != nil {
+		return Committed{}, err
+	}
+	defer batch.Release()
+	return t.Append(ctx, batch)
+}
+
+// UpsertRows is [Table.Upsert] for structs. The keys are names of columns. It replaces whole rows, so a column that T
+// lacks gets NULL or its default. For options such as Partial, pass [records.BatchFor] to [Table.UpsertWith].
+func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) (ChangeResult, error) {
+	batch, err := batchOf(ctx, t, rows)
+	if err != nil {
+		return ChangeResult{}, err
+	}
+	defer batch.Release()
+	return t.Upsert(ctx, batch, keys...)
+}
+
+// batchOf converts structs to the types of a table. The known definition may be a minute old, so it looks at the log
+// before it refuses a value.
+func batchOf[T any](ctx context.Context, t *Table, rows []T) (arrow.RecordBatch, error) {
+	for {
+		known := t.definition()
+		s, err := t.Schema()
+		if err != nil {
+			return nil, err
+		}
+		batch, err := records.BatchFor(rows, s)
+		if err == nil {
+			return batch, nil
+		}
+		if t.Refresh(ctx) != nil || known.Same(t.definition()) {
+			return nil, asRowError(err)
+		}
+	}
+}
+
+// asRowError gives a refused value the error type that all calls for writing have.
+func asRowError(err error) error {
+	if e, ok := errors.AsType[*records.ValueError](err); ok {
+		return fmt.Errorf("deltaskip: %w", &RowError{Row: e.Row, Column: e.Column, Reason: e.Reason})
+	}
+	return err
+}
+
+// ScanRows is [Table.Scan] for structs. It reads only the columns that T has fields for. A value that its field can't
+// hold exactly, such as NULL in a field that is no pointer, is a [*records.ValueError].
+//
+//	for order, err := range deltaskip.ScanRows[Order](ctx, table, deltaskip.Where("id = ?", 7)) { … }
+func ScanRows[T any](ctx context.Context, t *Table, q Query) iter.Seq2[T, error] {
+	return records.Structs[T](func(yield func(arrow.RecordBatch, error) bool) {
+		q := q
+		if len(q.Columns) == 0 {
+			s, _ := t.Schema()                   // only for the spelling of names; Scan reports its errors
+			q.Columns, _ = records.Columns[T](s) // Structs has checked T
+		}
+		t.Scan(ctx, q)(yield)
+	})
 }

@@ -22,6 +22,8 @@ type JSONOptions struct {
 	// AddColumns makes a nullable column or field of each key that the schema lacks. Its values decide its type. So a
 	// batch may have more columns than the one before it. Without this option or the next, such a key is an error.
 	AddColumns bool
+	// CheckName gets the name of each new column or field, if it is not nil. Its error refuses the line.
+	CheckName func(name string) error
 	// IgnoreUnknown drops the values of keys that the schema lacks.
 	IgnoreUnknown bool
 

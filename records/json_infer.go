@@ -32,6 +32,10 @@ func (p *parser) addField(c *column, name string) *fault {
 	case p.added >= p.o.MaxColumns:
 		return faultf("there are more new columns than the limit MaxColumns of %d: "+
 			"if keys are data, give their object a map or variant column", p.o.MaxColumns)
+	case p.o.CheckName != nil:
+		if err := p.o.CheckName(name); err != nil {
+			return faultf("%v", err)
+		}
 	}
 	c.add(openColumn(name, c.n))
 	p.added++

@@ -197,6 +197,9 @@ func TestLines(t *testing.T) {
 		}},
 		{in: `{"b":1,"c":1}`, want: "!MaxColumns of 1", o: JSONOptions{AddColumns: true, MaxColumns: 1}},
 		{in: strings.Repeat(`{"b":`, 200), want: "!limit of 100", o: JSONOptions{AddColumns: true}},
+		{in: `{"b c":1}`, want: "!line 1, column `b c`: has a blank", o: JSONOptions{
+			AddColumns: true, CheckName: func(string) error { return errors.New("has a blank") },
+		}},
 		{in: "{}", want: "!EpochUnit", o: JSONOptions{EpochUnit: time.Hour}},
 	} {
 		if got := jsonOf(ReadJSON(strings.NewReader(tt.in), schemaOf(t, "a:string"), tt.o)); !matches(got, tt.want) {

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
@@ -55,9 +54,8 @@ func run(ctx context.Context, o deltaskip.Options, writers int, duration time.Du
 		return nil, err
 	}
 	defer store.Close()
-	columns := arrow.NewSchema([]arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}, nil)
 	properties := map[string]string{"delta.isolationLevel": "Serializable"} // so that appends can conflict with deletes
-	service, err := deltaskip.Create(ctx, store, columns, deltaskip.Definition{Properties: properties}, o)
+	service, err := deltaskip.CreateFor[struct{ ID int64 }](ctx, store, deltaskip.Definition{Properties: properties}, o)
 	if err != nil {
 		return nil, err
 	}

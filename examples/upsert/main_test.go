@@ -6,13 +6,11 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // TestFeedIsAppliedOnce applies changes, and then a feed that has the same changes and more.
 func TestFeedIsAppliedOnce(t *testing.T) {
-	mem = arrowtest.Allocator(t)
 	store := &storetest.Mem{}
 	first := `{"position": 1, "id": 4, "name": "Ada"}
 {"position": 2, "id": 5, "name": "Bob"}
