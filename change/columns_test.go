@@ -105,9 +105,11 @@ func TestColumnsThatArrowLacksSurviveChanges(t *testing.T) {
 		_, upserted := table.Upsert(t.Context(), rowOf(2, "DAU="), "id")
 		same, repeated := table.UpsertWith(t.Context(), change.UpsertOptions{Keys: []string{"id"}, KeepUnchanged: true},
 			rowOf(2, "DAU="))
+		_, kept := table.UpsertWith(t.Context(), change.UpsertOptions{Keys: byID, Partial: true},
+			parse(t, `[{"id":3},{"id":2}]`, "id", bigint))
 		merged, compacted := table.Compact(t.Context(), deltaskip.CompactOptions{})
-		if err := errors.Join(appended, updated, upserted, repeated, compacted); err != nil || same.RowsInserted != 0 ||
-			merged.Rows != 3 {
+		if err := errors.Join(appended, updated, upserted, repeated, kept, compacted); err != nil ||
+			same.RowsInserted != 0 || merged.Rows != 3 {
 			t.Fatalf("%v, %+v, %+v", err, same, merged)
 		}
 		checkRows(t, table, `10 {"metadata":"AQAA","value":"DAE="} [1] {"a":1}`,

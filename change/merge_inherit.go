@@ -36,6 +36,12 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 	if !m.o.Partial && len(identities)+len(m.inherited) == 0 {
 		return nil
 	}
+	for _, f := range m.merge.view.Schema.Fields {
+		if m.o.Partial && f.Type.Kind != schema.Void && !files.ArrowSchema().HasField(f.Name) {
+			return fmt.Errorf("change: Partial can't keep the values of column %s, because Arrow lacks its type %s",
+				schema.QuoteName(f.Name), f.Type)
+		}
+	}
 	var computed []int
 	for c, f := range files.ArrowSchema().Fields() {
 		_, lacking := columnOf(given, f.Name)

@@ -133,6 +133,22 @@ func TestUpsertKeepsIdentitiesAndComputesGeneratedColumns(t *testing.T) {
 	checkRows(t, table, "1 10 1 1 2", "2 20 2 5 7", "3 31 (null) (null) (null)")
 }
 
+func TestPartialUpsertGivesDefaultsOnlyToNewRows(t *testing.T) {
+	id := field("id", `"long"`, "")
+	table := foreignTable(t, deltaskip.Options{}, true, id, field("x", `"long"`, `"CURRENT_DEFAULT":"42"`))
+	o, keys := change.UpsertOptions{Keys: byID, Partial: true}, parse(t, `[{"id":1},{"id":2}]`, "id", bigint)
+	_, appended := table.Append(t.Context(), parse(t, `[{"id":1}]`, "id", bigint, "x", bigint))
+	if _, err := table.UpsertWith(t.Context(), o, keys); err != nil || appended != nil {
+		t.Fatal(appended, err)
+	}
+	checkRows(t, table, "1 (null)", "2 42")
+
+	table = foreignTable(t, deltaskip.Options{}, true, id, field("x", `"interval"`, ""))
+	if _, err := table.UpsertWith(t.Context(), o, keys); err == nil || !strings.Contains(err.Error(), "Arrow lacks") {
+		t.Errorf("values that can't be read would be lost: %v", err)
+	}
+}
+
 func TestInsertOnlySuitsAnAppendOnlyTable(t *testing.T) {
 	store := &storetest.Mem{}
 	table := create(t, store, with(ways["vectors"], "delta.appendOnly", "true"))

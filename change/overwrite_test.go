@@ -189,6 +189,8 @@ func TestRefusedOverwriteLeavesNothing(t *testing.T) {
 		{options{}, []any{good, broken}, "the source broke"},
 		{options{}, []any{good, func() { panic("in the stream") }}, "in the stream"},
 		{options{}, []any{good, nil}, "is nil"},
+		{options{}, []any{fmt.Errorf("elsewhere: %w", &conflict.Conflict{Kind: conflict.ConcurrentTransaction})},
+			"elsewhere"},
 		{options{Confirm: func(r deltaskip.ChangeResult) error { return fmt.Errorf("not %d", r.RowsDeleted) }},
 			[]any{good}, "not 1"},
 		{options{Partitions: true}, []any{unread}, "no partitions"},

@@ -83,7 +83,7 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 // noteConflict reports whether an error is a conflict that a new attempt can avoid, and adds it to the result if so.
 func (x *execution) noteConflict(err error) bool {
 	c, ok := errors.AsType[*conflict.Conflict](err)
-	if !ok || c.Kind == conflict.UnsupportedFeature || errors.Is(c, conflict.ErrAlreadyCommitted) {
+	if !ok || x.view == nil || c.Kind == conflict.UnsupportedFeature || errors.Is(c, conflict.ErrAlreadyCommitted) {
 		return false
 	}
 	if c.Kind == conflict.ConcurrentTransaction && c.Winner.Version <= x.view.Txn.ReadVersion {
