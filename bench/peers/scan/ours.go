@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"runtime/pprof"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/cloud"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// once opens a table, runs a query with each parameter, and prints the answer.
+func once(ctx context.Context, step, location string, parameters []string, profile string) (err error) {
+	if profile != "" {
+		f, err := os.Create(profile)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if err := pprof.StartCPUProfile(f); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	began := time.Now()
+	var store logstore.Store
+	if strings.HasPrefix(location, "s3://") {
+		store, err = cloud.Open(ctx, location)
+	} else {
+		store, err = logstore.OpenLocal(location)
+	}
+	if err != nil {
+		return err
+	}
+	table, err := deltaskip.Open(ctx, store, deltaskip.Options{})
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+	var a answer
+	for _, parameter := range parameters {
+		n, _ := strconv.Atoi(parameter) // a scan of all rows has none
+		var rows, cents int64
+		for batch, err := range table.Scan(ctx, query(step, n)) {
+			if err != nil {
+				return err
+			}
+			rows += batch.NumRows()
+			for _, price := range batch.Column(batch.Schema().FieldIndices("l_extendedprice")[0]).(*array.Decimal128).Values() {
+				cents += int64(price.LowBits())
+			}
+		}
+		a.Seconds, a.Rows = append(a.Seconds, time.Since(began).Seconds()), append(a.Rows, fmt.Sprint(rows, cents))
+		began = time.Now()
+	}
+	return json.NewEncoder(os.Stdout).Encode(a)
+}
+
+func query(step string, n int) (q deltaskip.Query) {
+	switch step {
+	case "lookup":
+		b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema([]arrow.Field{
+			{Name: "l_orderkey", Type: arrow.PrimitiveTypes.Int64},
+			{Name: "l_linenumber", Type: arrow.PrimitiveTypes.Int64},
+		}, nil))
+		b.Field(0).(*array.Int64Builder).Append(int64(n))
+		b.Field(1).(*array.Int64Builder).Append(1)
+		q.Keys = b.NewRecordBatch()
+	case "where":
+		q = deltaskip.Where("l_orderkey = ? AND l_linenumber = 1", n)
+	case "q6":
+		year := time.Date(n, time.January, 1, 0, 0, 0, 0, time.UTC)
+		q = deltaskip.Where("l_shipdate >= ? AND l_shipdate < ? AND l_discount BETWEEN 0.05 AND 0.07 AND l_quantity < 24",
+			year, year.AddDate(1, 0, 0))
+		q.Columns = []string{"l_extendedprice", "l_discount"}
+	}
+	return q
+}

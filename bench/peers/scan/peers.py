@@ -1,0 +1,128 @@
+"""Runs a query of delta-rs, Polars or DuckDB with each parameter, and prints how long each took.
+
+peers.py PROGRAM STEP ENDPOINT TABLE PARAMETER...    TABLE is a folder, which is in the bucket if there is an ENDPOINT
+peers.py write DATA TABLE
+"""
+
+import json
+import os
+import sys
+import time
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+
+FILE_ROWS = 100_000
+
+Query = Callable[[str, str], Iterable[Any]]  # from columns and a predicate to batches
+
+
+def write(data: str, table: str) -> None:
+    """Lets delta-rs write the rows in the order of l_shipdate, with its defaults, and a checkpoint."""
+    from deltalake import DeltaTable, write_deltalake
+
+    if Path(table, "_delta_log", "_last_checkpoint").exists():
+        return
+    with pa.OSFile(f"{data}/rows.arrow") as f:
+        rows = pa.ipc.open_file(f).read_all().sort_by("l_shipdate")
+    for at in range(0, len(rows), FILE_ROWS):
+        write_deltalake(table, rows.slice(at, FILE_ROWS), mode="append" if at else "overwrite")
+    DeltaTable(table).create_checkpoint()
+
+
+def sql(step: str, parameter: str) -> tuple[str, str]:
+    if step == "lookup":
+        return "*", f"l_orderkey = {int(parameter)} AND l_linenumber = 1"
+    if step == "q6":
+        dates = f"l_shipdate >= DATE '{int(parameter)}-01-01' AND l_shipdate < DATE '{int(parameter) + 1}-01-01'"
+        return "l_extendedprice, l_discount", f"{dates} AND l_discount BETWEEN 0.05 AND 0.07 AND l_quantity < 24"
+    return "*", "true"
+
+
+def storage_options(endpoint: str) -> dict[str, str] | None:
+    if not endpoint:
+        return None
+    keys = {name.lower(): os.environ[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION")}
+    return keys | {
+        "aws_endpoint_url": f"http://{endpoint}",
+        "aws_allow_http": "true",
+        "aws_virtual_hosted_style_request": "false",
+    }
+
+
+def delta_rs(endpoint: str, table: str) -> Callable[[], Query]:
+    from deltalake import DeltaTable, QueryBuilder
+
+    def opened() -> Query:
+        db = QueryBuilder().register("t", DeltaTable(table, storage_options=storage_options(endpoint)))
+        return lambda columns, where: db.execute(f"SELECT {columns} FROM t WHERE {where}")
+
+    return opened
+
+
+def polars(endpoint: str, table: str) -> Callable[[], Query]:
+    import polars as pl
+    from deltalake import DeltaTable
+
+    def opened() -> Query:
+        options = storage_options(endpoint)
+        rows = pl.scan_delta(DeltaTable(table, storage_options=options), storage_options=options)
+        return lambda columns, where: [rows.filter(pl.sql_expr(where)).select(columns.split(", ")).collect()]
+
+    return opened
+
+
+def duck(endpoint: str, table: str, cached: bool) -> Callable[[], Query]:
+    """Reads the Parquet files, without the log. By default, DuckDB keeps distant pages in memory."""
+    import duckdb
+
+    db = duckdb.connect(config={"autoinstall_known_extensions": False, "parquet_metadata_cache": True})
+    db.execute("SET enable_progress_bar = false")
+    if endpoint:
+        db.load_extension(str(next(Path(sys.prefix).rglob("httpfs.duckdb_extension"))))
+        db.execute(f"SET enable_external_file_cache = {cached}; SET enable_http_metadata_cache = true")
+        db.execute("SET threads = 32")  # a thread makes one request at a time
+        db.execute(f"""CREATE SECRET (TYPE s3, ENDPOINT '{endpoint}', URL_STYLE 'path', USE_SSL false,
+            KEY_ID '{os.environ["AWS_ACCESS_KEY_ID"]}', SECRET '{os.environ["AWS_SECRET_ACCESS_KEY"]}',
+            REGION '{os.environ["AWS_REGION"]}')""")
+
+    def opened() -> Query:
+        files = [name for (name,) in db.execute("FROM glob(?)", [f"{table}/*.parquet"]).fetchall()]
+        query = "SELECT {} FROM read_parquet(?) WHERE {}"
+        return lambda columns, where: db.execute(query.format(columns, where), [files]).to_arrow_reader(122_880)
+
+    return opened
+
+
+def cents(prices: Any) -> int:
+    """Sums the low words of decimals."""
+    arrays = pa.chunked_array(prices).chunks
+    return sum(sum(memoryview(a.buffers()[1]).cast("q")[2 * a.offset : 2 * (a.offset + len(a)) : 2]) for a in arrays)
+
+
+def main(program: str, step: str, endpoint: str, table: str, *parameters: str) -> dict[str, object]:
+    if endpoint:
+        table = f"s3://peers/{table}"
+    if program.startswith("DuckDB"):
+        opened = duck(endpoint, table, cached=program == "DuckDB")
+    else:
+        opened = {"delta-rs": delta_rs, "Polars": polars}[program](endpoint, table)
+    seconds, rows = [], []
+    began = time.monotonic()
+    query = opened()
+    for parameter in parameters:
+        prices = [batch["l_extendedprice"] for batch in query(*sql(step, parameter))]
+        seconds.append(time.monotonic() - began)
+        rows.append(f"{sum(map(len, prices))} {sum(cents(p) for p in prices if len(p))}")
+        began = time.monotonic()
+    return {"seconds": seconds, "rows": rows}
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "write":
+        write(*sys.argv[2:])
+        print("{}")
+    else:
+        print(json.dumps(main(*sys.argv[1:])))
