@@ -25,6 +25,13 @@
 // [Table.Transact] makes one commit of a function that reads, decides and writes. [Table.Compact] merges small files. A
 // [Collector] appends the rows of many callers as one file. These calls repeat their work after a conflict.
 //
+// # Read rows
+//
+// [Table.Scan] yields the rows of a [Query]. [Table.Reader] returns them as an Arrow RecordReader, and [Table.Count]
+// counts them.
+//
+//	for batch, err := range table.Scan(ctx, deltaskip.Where("id < ?", 500)) { … }
+//
 // # Commit your own transactions
 //
 // A program that writes its data files itself adds them to a [Transaction]. [Table.Begin] returns one that read

@@ -64,8 +64,8 @@ func (t *Table) Count(ctx context.Context, q Query) (n int64, err error) {
 	return n, nil
 }
 
-// A readFunc reads a version. Its context ends with the call, or when the version turns out to be outdated. In that case
-// discard is called, unless it is nil.
+// A readFunc reads a version. Its context ends with the call, or when the version turns out to be outdated. In that
+// case discard is called, unless it is nil.
 type readFunc func(context.Context, scan.Version) (discard func(), err error)
 
 // atVersion calls read with the version of a query.
@@ -136,10 +136,19 @@ func (t *Table) scanVersion(txn *conflict.Transaction) scan.Version {
 			return scanFiles(t.filesAt(ctx, txn, []predicate.Expr{where}))
 		},
 	}
-	if head := t.Head(); head.Version == v.Number && head.Size != nil {
-		v.FileCount = head.Size.Files
-	}
+	v.FileCount = func() int64 { return t.fileCount(txn.ReadVersion) }
 	return v
+}
+
+// fileCount returns the number of files in a version, or 0 if counting them would take requests.
+func (t *Table) fileCount(version int64) int64 {
+	if head := t.Head(); head.Version == version && head.Size != nil {
+		return head.Size.Files
+	}
+	if x := t.files.index.Load(); x != nil {
+		return x.Count(version)
+	}
+	return 0
 }
 
 // filesAt returns the files of a transaction's version that may match.

@@ -82,7 +82,7 @@ func (tx *Tx) scanVersion(ctx context.Context, q Query) (scan.Version, error) {
 		return scan.Version{}, err
 	}
 	v := tx.t.scanVersion(txn)
-	v.FileCount = 0
+	v.FileCount = nil
 	v.Files = func(ctx context.Context, where predicate.Expr) ([]scan.File, error) {
 		_, found, err := tx.view.Begin(ctx, Read{Expr: where})
 		files := make([]scan.File, len(found))

@@ -17,9 +17,11 @@ import (
 func FactsFromValues(c *schema.Column, values arrow.Array) (*Facts, error) {
 	n := values.Len()
 	f := &Facts{Column: c, NoNull: bitmap(n), AllNull: bitmap(n), ExactZero: true}
-	for i := range n {
-		setTo(f.NoNull, i, values.IsValid(i))
-		setTo(f.AllNull, i, values.IsNull(i))
+	valid := validity(values)
+	for w := range f.NoNull {
+		rows := ^uint64(0) >> max(0, 64*w+64-n)
+		f.NoNull[w] = valid.word(w) & rows
+		f.AllNull[w] = rows &^ f.NoNull[w]
 	}
 	want, ordered := ArrowType(c.Type)
 	if !ordered {

@@ -219,7 +219,7 @@ func (f *foreignFile) readGroup(ctx context.Context, g int, first int64) error {
 		if r.len, err = group.Read(at, int(min(readRows, end-at))); err != nil {
 			return err
 		}
-		if r.columns, err = group.Arrays(); err != nil {
+		if r.columns, err = group.Arrays(nil); err != nil {
 			return err
 		}
 		err := f.addRows(r)

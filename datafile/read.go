@@ -296,6 +296,7 @@ func (r *fileReader) readSpans(g int, all span, at int64) (spans []span, err err
 		if r.group == nil {
 			skips := r.o.Among != nil || r.selected != nil && r.selected.Count() < r.selected.Len
 			o := datacolumn.GroupOptions{Allocator: r.o.Allocator, UseIndex: skips && !r.noIndex}
+			o.Codes = o.UseIndex
 			if r.o.Among == nil && !r.fetched { // otherwise, each page is requested when it is needed
 				o.AheadBytes = aheadBytes(r.file.Data)
 			}
@@ -349,21 +350,19 @@ func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
 		}
 		before += int(s.to - s.from)
 	}
-	r.kept = kept
-	arrays, err := r.group.Arrays()
+	if r.kept = kept; wanted == read {
+		kept = nil
+	}
+	arrays, err := r.group.Arrays(kept)
 	if err != nil {
 		return nil, err
 	}
 	defer datacolumn.Release(arrays)
 	for i, a := range arrays {
-		switch {
-		case a == nil:
-			arrays[i], err = datacolumn.Repeat(r.constants[i], wanted, r.o.Allocator)
-		case wanted < read:
-			arrays[i], err = datacolumn.Take(a, kept, r.o.Allocator)
-			a.Release()
+		if a != nil {
+			continue
 		}
-		if err != nil {
+		if arrays[i], err = datacolumn.Repeat(r.constants[i], wanted, r.o.Allocator); err != nil {
 			return nil, err
 		}
 	}

@@ -44,8 +44,8 @@ func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err e
 	return extents, nil
 }
 
-// Read is like [Table.Read] for the rows that a [rows.Search] has selected in the same file. If fetched is not nil, Read
-// reads the file through it, and reads nothing ahead.
+// Read is like [Table.Read] for the rows that a [rows.Search] has selected in the same file. If fetched is not nil,
+// Read reads the file through it, and reads nothing ahead.
 func (r *Reader) Read(ctx context.Context, selected *rows.Selection, fetched io.ReaderAt) iter.Seq2[*Rows, error] {
 	return func(yield func(*Rows, error) bool) {
 		own := r.r

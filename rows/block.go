@@ -62,7 +62,7 @@ func (b *block) load(rows rowRange) (err error) {
 		}
 		at += int64(n)
 	}
-	if b.Arrays, err = b.group.Arrays(); err != nil {
+	if b.Arrays, err = b.group.Arrays(nil); err != nil {
 		return err
 	}
 	for i := range b.scan.columns {

@@ -11,7 +11,8 @@
 //
 // The program that excludes files ([vectorized]) also excludes row groups, then pages, then rows. The values of rows
 // are exact, so few candidates remain for the slow evaluator, which decides. [Matcher.Candidates] stops before that,
-// and gives the values of the ranges to callers that compare them in another way.
+// and gives the values of the ranges to callers that compare them in another way. A [Search] is for queries: it works
+// on row groups in parallel, and a row that it can't decide is an error.
 //
 // Sources: Delta protocol, "Column Mapping", "Type Widening", "Deletion Vectors"; the Apache Parquet format.
 //

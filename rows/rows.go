@@ -8,6 +8,7 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -38,6 +39,8 @@ type Matcher struct {
 	table   *schema.Table
 	values  bool // the caller compares the values itself, see Candidates
 	o       Options
+
+	conditions func() conditions // of the only read, for a [Search]
 }
 
 // Compile prepares the reads of one transaction. All must be bound to the same table. A nil read reads the whole table.
@@ -49,6 +52,7 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	if len(reads) == 0 {
 		return m, nil
 	}
+	m.conditions = sync.OnceValue(func() conditions { return splitRead(reads[0]) })
 	if m.program = o.Program; m.program == nil {
 		var err error
 		if m.program, err = vectorized.Compile(reads, vectorized.Options{Workers: 1}); err != nil {

@@ -125,12 +125,17 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 	if fetched != nil {
 		s.parquet, o.AheadBytes = s.parquet.Through(fetched), 0
 	}
-	filter := func() error { return s.filter(ctx, rows, o) }
-	o.UseIndex = rows.Count() < rows.Len
-	err := leaf.Guard(filter)
+	err := leaf.Guard(func() error {
+		indexed := o
+		indexed.UseIndex = rows.Count() < rows.Len
+		if decided, err := s.filterByDictionaries(ctx, rows, indexed); decided || err != nil {
+			return err
+		}
+		indexed.UseIndex = rows.Count() < rows.Len
+		return s.filter(ctx, rows, indexed)
+	})
 	if errors.Is(err, leaf.ErrIndex) { // some writers' page indexes are wrong, and their pages are right
-		o.UseIndex = false
-		err = leaf.Guard(filter)
+		err = leaf.Guard(func() error { return s.filter(ctx, rows, o) })
 	}
 	if err != nil {
 		return fmt.Errorf("rows: %w", err)
@@ -138,31 +143,39 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 	return nil
 }
 
-// filterRows is the number of rows that Filter evaluates at once.
-const filterRows = 8192
-
+// filter evaluates the whole predicate for each row.
 func (s *scan) filter(ctx context.Context, rows *Selection, o datacolumn.GroupOptions) error {
 	b, err := s.newBlock(ctx, rows.Group, rows.First, o)
 	if err != nil {
 		return err
 	}
 	defer b.close()
-	set, some := datacolumn.RowSet(rows.Rows), datacolumn.NewRowSet(filterRows)
-	for at := set.Next(0); at >= 0; {
+	return eachRun(ctx, rows, func(from, n int64, set datacolumn.RowSet) error {
+		if err := b.load(rowRange{rows.First + from, rows.First + from + n}); err != nil {
+			return err
+		}
+		return s.removeMatches(b, rows.First+from, set)
+	})
+}
+
+// filterRows is the number of rows that Filter evaluates at once.
+const filterRows = 8192
+
+// eachRun calls visit for ranges of n rows that cover a selection, with the selected rows among them. The rows that
+// visit leaves in the set are removed from the selection.
+func eachRun(ctx context.Context, rows *Selection, visit func(from, n int64, set datacolumn.RowSet) error) error {
+	all, some := datacolumn.RowSet(rows.Rows), datacolumn.NewRowSet(filterRows)
+	for at := all.Next(0); at >= 0; {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		set.Copy(some, at, min(filterRows, rows.Len-at))
+		all.Copy(some, at, min(filterRows, rows.Len-at))
 		_, n := some.FirstRun()
-		set.Copy(some, at, n)
-		if err := b.load(rowRange{rows.First + at, rows.First + at + n}); err != nil {
+		if err := visit(at, n, some[:(n+63)/64]); err != nil {
 			return err
 		}
-		if err := s.removeMatches(b, rows.First+at, some[:(n+63)/64]); err != nil {
-			return err
-		}
-		set.Remove(at, some[:(n+63)/64])
-		at = set.Next(at + n)
+		all.Remove(at, some[:(n+63)/64])
+		at = all.Next(at + n)
 	}
 	return nil
 }

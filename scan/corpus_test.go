@@ -3,6 +3,7 @@ package scan_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"flag"
 	"fmt"
 	"iter"
@@ -34,6 +35,12 @@ var answers = flag.String("answers", "", "rewrite "+goldenFile+" from this outpu
 // goldenFile has a line for each version of a table: its name, the program that read it, and the digest of its rows.
 const goldenFile = "testdata/golden.txt"
 
+// refusedBySpark are versions that delta-rs reads. Their logs have a gap, an unknown feature or indented JSON.
+var refusedBySpark = []string{
+	"delta-rs-err/table_c@0", "delta-rs-err/table_h@0", "delta-rs-err/table_i@0",
+	"duckdb-delta/inlined__null_constraints_lists@0", "duckdb-delta/inlined__null_constraints_lists@newest",
+}
+
 // TestGoldenTablesReadAsInOtherPrograms includes the tables of the Delta Acceptance Testing project, with their
 // expected rows. Invariant 1.
 func TestGoldenTablesReadAsInOtherPrograms(t *testing.T) {
@@ -48,7 +55,12 @@ func TestGoldenTablesReadAsInOtherPrograms(t *testing.T) {
 		if n, _ := strconv.Atoi(strings.Fields(fields[2])[0]); n > 10_000 && !allcases.Wanted() {
 			continue
 		}
-		if got, err := readGolden(t, dir, fields[0]); err != nil || got != fields[2] {
+		got, err := readGolden(t, dir, fields[0])
+		if slices.Contains(refusedBySpark, fields[0]) {
+			if err == nil {
+				t.Errorf("%s: got %s, but Spark refuses the table", fields[0], got)
+			}
+		} else if err != nil || got != fields[2] {
 			t.Errorf("%s: got %s, %v; %s has %s", fields[0], got, err, fields[1], fields[2])
 		}
 	}
@@ -57,6 +69,9 @@ func TestGoldenTablesReadAsInOtherPrograms(t *testing.T) {
 // readGolden returns the digest of a version such as dat/cdf@0 or dat/cdf@newest.
 func readGolden(t *testing.T, dir, name string) (string, error) {
 	folder, version, _ := strings.Cut(name, "@")
+	if folder == "dat/basic_append" { // the corpus has each log only once
+		folder = "delta-kernel-bench/basic_append"
+	}
 	store, err := logstore.OpenLocal(filepath.Join(dir, folder))
 	if err != nil {
 		return "", err
@@ -76,6 +91,15 @@ func readGolden(t *testing.T, dir, name string) (string, error) {
 	text, err := digest(t, table.Scan(t.Context(), q))
 	if err != nil {
 		return "", err
+	}
+	if q.Version == nil {
+		_, r, err := ids(t, table, deltaskip.Where("false"))
+		s, errSnapshot := table.Snapshot(t.Context())
+		must(t, errors.Join(err, errSnapshot))
+		defer s.Close()
+		if size, err := s.Size(t.Context()); size.Files > 0 && r.Stats().Files.Skipped != size.Files {
+			return "", fmt.Errorf("%v, but the table has %d files (%v)", r.Stats(), size.Files, err)
+		}
 	}
 	if n, err := table.Count(t.Context(), q); !strings.HasPrefix(text, fmt.Sprint(n, " rows")) {
 		return "", fmt.Errorf("counted %d rows (%v), but scanned %s", n, err, text)
@@ -119,11 +143,6 @@ func digest(t *testing.T, batches iter.Seq2[arrow.RecordBatch, error]) (string, 
 		plain.Release()
 	}
 	slices.Sort(rows)
-	if os.Getenv("SHOW") != "" && len(rows) < 200 {
-		f, _ := os.OpenFile("/tmp/scan/shown", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
-		fmt.Fprintf(f, "%.6x\n%s\n", sha256.Sum256([]byte(strings.Join(rows, "\n"))), strings.Join(rows, "\n"))
-		f.Close()
-	}
 	return fmt.Sprintf("%d rows %.6x", len(rows), sha256.Sum256([]byte(strings.Join(rows, "\n")))), nil
 }
 

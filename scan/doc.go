@@ -1,5 +1,5 @@
-// Package scan reads the rows of one version of a table that match a predicate. Programs use it through Scan, Reader and
-// Count of the package deltaskip.
+// Package scan reads the rows of one version of a table that match a predicate. Programs use it through Scan, Reader
+// and Count of the package deltaskip.
 //
 //	Query ──► Version.Files ──► open ──► candidates ──► filter ──► decode ──► Reader
 //	          statistics of     footer,  rows of one    columns    the other

@@ -9,13 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-const (
-	// largeBytes is the size from which pages are decoded while they arrive, by a worker that waits for them.
-	largeBytes = aheadBytes / 4
-	// smallBytes take less time to transfer than a round trip.
-	smallBytes = 256 << 10
-)
-
 // A group is the work on one row group.
 type group struct {
 	run      *run
@@ -48,6 +41,9 @@ func (g *group) plan() error {
 	if err != nil {
 		return err
 	}
+	// Large extents are decoded while they arrive, by a worker that waits for them. Small ones take less time to
+	// transfer than another round trip.
+	largeBytes, smallBytes := aheadBytes/4, aheadBytes/512
 	both := slices.Concat(filter, result)
 	g.reserved = min(size(both), largeBytes)
 	switch {

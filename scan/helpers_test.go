@@ -127,7 +127,8 @@ func ids(t testing.TB, table *deltaskip.Table, q deltaskip.Query) (found []int64
 
 func keyBatch(t testing.TB, text string, fields ...arrow.Field) arrow.RecordBatch {
 	t.Helper()
-	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, arrow.NewSchema(fields, nil), strings.NewReader(text))
+	s := arrow.NewSchema(fields, nil)
+	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, s, strings.NewReader(text))
 	must(t, err)
 	return batch
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/scan"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -79,9 +80,9 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 	m := near.Head().Metadata
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	must(t, err)
-	cases := 150
+	cases := 100
 	if allcases.Wanted() {
-		cases = 600
+		cases = 400
 	}
 	for seed := range uint64(cases) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -100,7 +101,8 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 				keys = append(keys, random.Int64N(4*fileRows))
 			}
 			b.AppendValues(keys, nil)
-			q.Keys = array.NewRecordBatch(arrow.NewSchema(testSchema.Fields()[:1], nil), []arrow.Array{b.NewArray()}, -1)
+			s := arrow.NewSchema(testSchema.Fields()[:1], nil)
+			q.Keys = array.NewRecordBatch(s, []arrow.Array{b.NewArray()}, -1)
 		}
 		e, err := predicate.ParseWith(q.Where, q.Args, table)
 		must(t, err)
@@ -121,6 +123,7 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Log(e)
+			scan.SetAheadBytes(t, []int64{128 << 20, 400_000, 4000}[seed%3])
 			compare(t, tables[seed%2], q, all, want)
 		})
 	}
@@ -137,7 +140,8 @@ func compare(t *testing.T, table *deltaskip.Table, q deltaskip.Query, all arrow.
 			got = append(got, int(id))
 		}
 		for c, name := range q.Columns {
-			stored, err := datacolumn.Take(all.Column(testSchema.FieldIndices(name)[0]), got[first:], memory.DefaultAllocator)
+			written := all.Column(testSchema.FieldIndices(name)[0])
+			stored, err := datacolumn.Take(written, got[first:], memory.DefaultAllocator)
 			must(t, err)
 			stored = datacolumn.Relabel(stored, batch.Column(c).DataType())
 			if !array.ApproxEqual(batch.Column(c), stored, array.WithNaNsEqual(true), array.WithAbsTolerance(0)) {

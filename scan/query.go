@@ -19,6 +19,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/filecache"
 	"github.com/deltaskip/deltaskip/internal/keys"
+	"github.com/deltaskip/deltaskip/internal/leaf"
+	"github.com/deltaskip/deltaskip/internal/recycle"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -41,8 +43,8 @@ type Query struct {
 	Version *int64    // nil means the newest version
 	Time    time.Time // chooses the version that was the newest at this time; can't be combined with Version
 
-	// Ordered returns the rows of each file in their order, and file after file. One core then decodes them. By default,
-	// batches come in no particular order.
+	// Ordered returns the rows of each file in their order, and file after file. One core then decodes them. By
+	// default, batches come in no particular order.
 	Ordered   bool
 	Workers   int              // row groups that are decoded at once; 0 means GOMAXPROCS
 	Allocator memory.Allocator // allocates all Arrow buffers; nil means memory.DefaultAllocator
@@ -56,8 +58,10 @@ type Version struct {
 	Metadata *action.Metadata
 	// Files returns the files in which a predicate may be TRUE. It is called once, by the goroutine that calls Open or
 	// Count. The predicate covers all rows that the scan reads.
-	Files     func(ctx context.Context, where predicate.Expr) ([]File, error)
-	FileCount int64 // of the version, for [Stats]; 0 if it is unknown
+	Files func(ctx context.Context, where predicate.Expr) ([]File, error)
+	// FileCount returns the number of the version's files for [Stats], or 0 if it is unknown. It is called after Files,
+	// and may be nil.
+	FileCount func() int64
 
 	Source rows.Source
 	Env    predicate.Env
@@ -79,6 +83,7 @@ type plan struct {
 	table   *datafile.Table
 	schema  *arrow.Schema // of the result; it has no columns if rows are only counted
 	files   []File
+	reused  *recycle.Allocator // keeps nothing before the run
 
 	matcher  *rows.Matcher
 	everyRow *rows.Matcher // for files in which all rows match
@@ -91,9 +96,11 @@ func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 		return nil, fmt.Errorf("a negative Limit (%d) or Workers (%d): use 0 for the default", q.Limit, q.Workers)
 	}
 	q.Workers = cmp.Or(q.Workers, runtime.GOMAXPROCS(0))
-	q.Allocator = cmp.Or[memory.Allocator](q.Allocator, memory.DefaultAllocator)
+	mem := cmp.Or[memory.Allocator](q.Allocator, memory.DefaultAllocator)
+	reused := &recycle.Allocator{Allocator: mem}
+	q.Allocator = &leaf.Allocators{Allocator: mem, Reused: reused}
 	v.Zone, v.Source.Table = cmp.Or(v.Zone, v.Env.Zone), v.Cache.Tails(v.Source.Table)
-	p = &plan{Query: q, version: v}
+	p = &plan{Query: q, version: v, reused: reused}
 	if p.table, err = datafile.NewStored(v.Protocol, v.Metadata); err != nil {
 		return nil, err
 	}

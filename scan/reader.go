@@ -18,8 +18,8 @@ type Tally struct{ Kept, Skipped int64 }
 
 // Stats tell what a scan has skipped so far. Each level counts only within what the level above it has kept.
 type Stats struct {
-	// Files are skipped by their statistics in the log, or by the index of keys. The former are missing from
-	// Files.Skipped if the number of the table's files is unknown.
+	// Files are skipped by their statistics in the log, or by the index of keys. Files.Skipped is -1 if the log would
+	// have to be read to count them, as for earlier versions.
 	Files     Tally
 	RowGroups Tally // skipped by the footer, the page index and deletion vectors
 	Pages     Tally // of the predicate's columns, skipped by the page index
@@ -27,7 +27,12 @@ type Stats struct {
 }
 
 func (s Stats) String() string {
-	of := func(t Tally) string { return fmt.Sprintf("%d of %d", t.Kept, t.Kept+t.Skipped) }
+	of := func(t Tally) string {
+		if t.Skipped < 0 {
+			return fmt.Sprint(t.Kept)
+		}
+		return fmt.Sprintf("%d of %d", t.Kept, t.Kept+t.Skipped)
+	}
 	return fmt.Sprintf("kept %s files, %s row groups, %s pages, %s rows",
 		of(s.Files), of(s.RowGroups), of(s.Pages), of(s.Rows))
 }

@@ -21,9 +21,12 @@ import (
 const (
 	// distantTasks is how many files of a distant store are opened at once, and how many row groups are under way.
 	distantTasks = 64
-	// aheadBytes limits the pages that wait in memory. A store sends about as much within one round trip.
-	aheadBytes = 128 << 20
+	// reusedBytes is how much memory of released batches is kept for each worker. New memory costs more than decoding.
+	reusedBytes = 8 << 20
 )
+
+// aheadBytes limits the pages that wait in memory. A store sends about as much within one round trip. Tests lower it.
+var aheadBytes int64 = 128 << 20
 
 // A run carries out a plan.
 type run struct {
@@ -55,7 +58,11 @@ func start(ctx context.Context, p *plan) *run {
 		tasks: semaphore.NewWeighted(int64(tasks)), turns: semaphore.NewWeighted(int64(p.Workers)),
 		memory: semaphore.NewWeighted(aheadBytes),
 	}
-	r.stats.Files.Skipped = max(0, p.version.FileCount-int64(len(p.files)))
+	r.stats.Files.Skipped = -1
+	if count := p.version.FileCount; count != nil && count() > 0 {
+		r.stats.Files.Skipped = max(0, count()-int64(len(p.files)))
+	}
+	r.reused.MaxFreeBytes = p.Workers * reusedBytes
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	r.window = ahead.NewWindow(r.ctx, aheadBytes) // memory admits no more, so the window never waits
 	if p.Limit > 0 && r.tasks.TryAcquire(int64(tasks-1)) {
@@ -64,6 +71,7 @@ func start(ctx context.Context, p *plan) *run {
 	}
 	go func() {
 		defer close(r.batches)
+		defer r.reused.Close()
 		defer r.window.Close()
 		r.dispatch(tasks)
 	}()
@@ -205,7 +213,11 @@ func (r *run) findGroups(f *openFile) error {
 			found = found.AndNot(found.AndNot(f.Among))
 		}
 		if f.Among = found; found.Cardinality() == 0 {
-			r.count(func(s *Stats) { s.Files.Skipped++ })
+			r.count(func(s *Stats) {
+				if s.Files.Skipped >= 0 {
+					s.Files.Skipped++
+				}
+			})
 			return nil
 		}
 	}

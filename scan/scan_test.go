@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/scan"
 )
 
@@ -67,7 +69,7 @@ func TestQueriesThatCanNotBeAnsweredAreErrors(t *testing.T) {
 		"nois":                   {Columns: []string{"nois"}},
 		"negative Limit":         {Limit: -1},
 		"version 9":              {Version: new(int64(9))},
-		"the keys":               {Keys: keyBatch(t, `[{"l": 1}]`, arrow.Field{Name: "l", Type: arrow.PrimitiveTypes.Int8})},
+		"the keys":               {Keys: keyBatch(t, `[{"l": [1]}]`, testSchema.Field(7))},
 	} {
 		_, _, scanErr := ids(t, table, q)
 		_, countErr := table.Count(t.Context(), q)
@@ -174,5 +176,37 @@ func TestAStoreThatTakesNoWritesRefusesCommits(t *testing.T) {
 	table := open(t, &farStore{Store: makeTable(t, makeRows(10))})
 	if _, err := table.Delete(t.Context(), "true"); !errors.Is(err, errStore) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// Invariant 3.
+func TestAScanWaitsForASlowCaller(t *testing.T) {
+	store := makeTable(t, makeRows(10*fileRows))
+	scan.SetAheadBytes(t, 1<<20)
+	synctest.Test(t, func(t *testing.T) {
+		mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
+		r, err := open(t, &farStore{Store: store}).Reader(t.Context(), deltaskip.Query{Workers: 1, Allocator: mem})
+		must(t, err)
+		defer r.Release()
+		synctest.Wait()
+		if rows := r.Stats().Rows.Kept; rows == 0 || rows > 5*fileRows || mem.CurrentAlloc() > 2<<20 {
+			t.Errorf("the scan has fetched %d rows, and holds %d bytes", rows, mem.CurrentAlloc())
+		}
+	})
+}
+
+// A value of the dictionary that only deleted rows have is no error. Invariant 1.
+func TestDeletedRowsRaiseNoErrors(t *testing.T) {
+	table := open(t, makeTable(t, makeRows(3000)))
+	q := deltaskip.Where("1 / (i - 5) > 0")
+	if _, err := table.Count(t.Context(), q); predicate.ErrorClass(err) != "DIVIDE_BY_ZERO" {
+		t.Errorf("got %v", err)
+	}
+	_, err := table.Delete(t.Context(), "i = 5")
+	must(t, err)
+	want, err := table.Count(t.Context(), deltaskip.Where("i > 5"))
+	must(t, err)
+	if got, err := table.Count(t.Context(), q); got != want || want == 0 {
+		t.Errorf("got %d rows, want %d; %v", got, want, err)
 	}
 }

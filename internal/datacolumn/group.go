@@ -2,6 +2,7 @@ package datacolumn
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -16,6 +17,9 @@ type GroupOptions struct {
 	// UseIndex finds pages by the page index, which is faster if most of them are skipped. Reading then fails with
 	// [leaf.ErrIndex] if the index is wrong.
 	UseIndex bool
+	// Codes reads columns that are [File.Coded] as codes, which is faster if many rows are left out. Reading then fails
+	// with [leaf.ErrIndex] if the footer is wrong.
+	Codes bool
 }
 
 // A Group reads columns of one row group, from front to back.
@@ -56,6 +60,8 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 		r := &leafReader{
 			leafColumn: leaves[i], entries: c.Entries, column: files[i].Column(c, o.Allocator), mem: o.Allocator,
 		}
+		r.coded = o.Codes && c.Coded() &&
+			slices.ContainsFunc(columns, func(c *Column) bool { return c.isLeaf(leaves[i]) })
 		group.readers = append(group.readers, r)
 	}
 	return group, nil
@@ -96,6 +102,14 @@ func (g *Group) dropPending() {
 // first row, counted in the row group. It must not precede the rows of an earlier call.
 func (g *Group) Read(from int64, n int) (int, error) {
 	for _, r := range g.readers {
+		if r.coded {
+			_, longest, err := r.column.Dictionary()
+			if err != nil {
+				return 0, ColumnError(r.name, err)
+			}
+			n = min(n, max(1, maxAheadBytes/max(1, longest)))
+			continue
+		}
 		err := r.skip(from - g.next)
 		if err == nil {
 			err = r.fill(n)
@@ -106,6 +120,12 @@ func (g *Group) Read(from int64, n int) (int, error) {
 		n = min(n, r.rows())
 	}
 	for i, r := range g.readers {
+		if r.coded {
+			if err := r.appendCodes(from, n); err != nil {
+				return 0, ColumnError(r.name, err)
+			}
+			continue
+		}
 		b, err := r.take(n)
 		if err != nil {
 			return 0, ColumnError(r.name, err)
@@ -117,13 +137,19 @@ func (g *Group) Read(from int64, n int) (int, error) {
 	return n, nil
 }
 
-// Arrays returns the rows that were read since its last call, in the stored form. The result is parallel to the
-// columns, and nil where they are. The caller releases the arrays.
-func (g *Group) Arrays() (_ []arrow.Array, err error) {
+// Arrays returns the rows that were read since its last call, in the stored form. If kept is not nil, it returns only
+// the rows at these ascending positions among them. The result is parallel to the columns, and nil where they are. The
+// caller releases the arrays.
+func (g *Group) Arrays(kept []int) (_ []arrow.Array, err error) {
 	defer g.dropPending()
 	blocks := make(map[*leafColumn]*leafBlock, len(g.readers))
 	for i, r := range g.readers {
-		joined, err := r.join(g.pending[i], g.mem)
+		var joined leafBlock
+		if joined.final = r.coded; r.coded {
+			joined.values, err = r.takeCodes(kept)
+		} else {
+			joined, err = r.join(g.pending[i], g.mem)
+		}
 		if err != nil {
 			return nil, ColumnError(r.name, err)
 		}
@@ -135,10 +161,23 @@ func (g *Group) Arrays() (_ []arrow.Array, err error) {
 		if c == nil {
 			continue
 		}
-		if arrays[i], err = c.array(blocks, g.pendingRows, g.mem); err != nil {
+		if arrays[i], err = g.array(c, blocks, kept); err != nil {
 			Release(arrays)
 			return nil, err
 		}
 	}
 	return arrays, nil
+}
+
+func (g *Group) array(c *Column, blocks map[*leafColumn]*leafBlock, kept []int) (arrow.Array, error) {
+	if b := blocks[c.leaf]; b != nil && b.final {
+		b.values.Retain()
+		return b.values, nil
+	}
+	all, err := c.array(blocks, g.pendingRows, g.mem)
+	if err != nil || kept == nil {
+		return all, err
+	}
+	defer all.Release()
+	return Take(all, kept, g.mem)
 }

@@ -55,6 +55,9 @@ type leafReader struct {
 	column  *leaf.Column
 	mem     memory.Allocator
 
+	coded bool     // rows are read as codes, and only those that are wanted become values
+	codes []uint32 // of the rows that were read
+
 	// The entries that were read but not taken yet.
 	def, rep []uint8       // empty unless needsLevels is set
 	values   []arrow.Array // their slots
@@ -66,6 +69,7 @@ type leafReader struct {
 type leafBlock struct {
 	def, rep []uint8     // levels; rep is empty outside of lists
 	values   arrow.Array // the slots; nil if only the levels are needed
+	final    bool        // values has only the rows that are kept
 }
 
 func (b *leafBlock) release() {

@@ -66,7 +66,8 @@ type Index struct {
 	unsorted []*file          // files that are in no segment yet
 	acted    map[key]acted    // by files that commits added or removed
 	changes  int              // files that commits added or removed
-	known    int              // changes when the index was made
+	net      int64            // files that commits added, less those that they removed
+	known    int              // changes when the index was made; -1 before that
 }
 
 // A key identifies a file by a hash of its path and deletion vector. Two keys of a table practically never have the
@@ -114,7 +115,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) (_ *Index, err error
 	x := &Index{
 		o: o, seed: rand.Uint64(), log: log, acted: map[key]acted{}, version: parts.Version - int64(len(parts.Commits)),
 	}
-	x.building = semaphore.NewWeighted(1)
+	x.building, x.known = semaphore.NewWeighted(1), -1
 	defer func() {
 		if err != nil {
 			x.Close()
@@ -139,10 +140,12 @@ func New(ctx context.Context, log *deltalog.Log, o Options) (_ *Index, err error
 			return nil, err
 		}
 	}
-	if x.table == nil {
+	if x.metadata == nil {
 		return nil, fmt.Errorf("fileindex: version %d: %w", x.version, deltalog.ErrNoMetadata)
 	}
-	x.oldest, x.known = x.version, x.changes
+	if x.oldest, x.known = x.version, x.changes; x.table == nil {
+		return nil, x.setMetadata(x.version, x.metadata)
+	}
 	return x, ctx.Err()
 }
 
@@ -302,14 +305,37 @@ func (x *Index) act(version int64, k key, f *file) {
 	if a.file != nil && a.file.removed.Load() == math.MaxInt64 {
 		a.file.removed.Store(version)
 	}
+	switch live := a.file != nil || !known && f == nil && x.stored != nil; {
+	case f != nil && !live:
+		x.net++
+	case f == nil && live:
+		x.net--
+	}
 	a.file = f
 	x.acted[k] = a
+}
+
+// Count returns the number of files in the newest version, after a call of Find. It returns 0 for other versions. The
+// checkpoint isn't searched, so a file of it that a commit added again counts twice.
+func (x *Index) Count(version int64) int64 {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	if x.err != nil || version != x.version || x.stored != nil && x.zones == nil {
+		return 0
+	}
+	n := x.net
+	if x.zones != nil {
+		for _, b := range x.zones.Batches() {
+			n += int64(b.Len())
+		}
+	}
+	return n
 }
 
 // setMetadata prepares for the schema that a version has. Facts about the columns of another schema are of no use.
 func (x *Index) setMetadata(version int64, m *action.Metadata) error {
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
-	if err != nil {
+	if err != nil && x.known >= 0 { // while the index is made, a later version may replace a schema that is invalid
 		return fmt.Errorf("fileindex: version %d: %w", version, err)
 	}
 	x.drop()

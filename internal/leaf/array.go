@@ -232,13 +232,14 @@ func (e *Entries) spreadOffsets() {
 
 // decimals converts densely stored values. Values of more than 128 bits become null.
 func (e *Entries) decimals(valid *memory.Buffer, mem memory.Allocator) (values *memory.Buffer, cleared int) {
-	values = memory.NewResizableBuffer(mem)
+	values = memory.NewResizableBuffer(reused(mem))
 	values.Resize(e.Len * arrow.Decimal128SizeBytes)
 	dst := arrow.Decimal128Traits.CastFromBytes(values.Bytes())
 	if valid == nil { // integers without NULLs
 		if b := e.buf.Bytes(); e.node.Physical == Int64 {
 			for i := range dst {
-				dst[i] = decimal128.FromI64(int64(binary.LittleEndian.Uint64(b[8*i:])))
+				v := int64(binary.LittleEndian.Uint64(b[8*i : 8*i+8]))
+				dst[i] = decimal128.New(v>>63, uint64(v))
 			}
 		} else {
 			for i := range dst {

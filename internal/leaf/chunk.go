@@ -15,6 +15,7 @@ type Chunk struct {
 	Offset, Bytes int64 // position in the file
 	codec         codec
 	indexed       int64 // number of data pages that use the dictionary; -1 if unknown
+	unindexed     int64 // number of other data pages, if indexed is known
 
 	Nulls int64 // entries without a value; -1 if unknown
 	// Min and Max bound the values. They are in PLAIN encoding, but without the length of a ByteArray. They are nil if
@@ -79,7 +80,7 @@ func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
 				case 12:
 					w.statistics(t, &s)
 				case 13:
-					c.indexed = w.indexedPages(t)
+					c.indexed, c.unindexed = w.dataPages(t)
 				default:
 					w.skip(t, 0)
 				}
@@ -135,8 +136,8 @@ func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
 	return nil
 }
 
-// indexedPages parses a list of PageEncodingStats, and returns the number of data pages that use the dictionary.
-func (w *wire) indexedPages(t wireType) (pages int64) {
+// dataPages parses a list of PageEncodingStats, and returns how many data pages use the dictionary, and how many don't.
+func (w *wire) dataPages(t wireType) (indexed, others int64) {
 	w.structList(t, func() {
 		var kind, enc, count int64
 		w.structField(wireStruct, func(id int16, t wireType) {
@@ -151,11 +152,15 @@ func (w *wire) indexedPages(t wireType) (pages int64) {
 				w.skip(t, 0)
 			}
 		})
-		if kind != int64(dictionaryPage) && (enc == int64(plainDictionary) || enc == int64(rleDictionary)) {
-			pages += count
+		switch {
+		case kind == int64(dictionaryPage):
+		case enc == int64(plainDictionary) || enc == int64(rleDictionary):
+			indexed += count
+		default:
+			others += count
 		}
 	})
-	return pages
+	return indexed, others
 }
 
 // pathIs parses path_in_schema and reports whether it is the path of n.

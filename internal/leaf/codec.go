@@ -53,7 +53,7 @@ var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
 // decompress decompresses src into dst. The result must have exactly the length of dst, and memory use is proportional
 // to that length. The capacity of dst may be overwritten. text is a hint that only affects speed: the page holds byte
-// arrays.
+// arrays, or a dictionary, whose matches are as short.
 func (c codec) decompress(dst, src []byte, text bool) error {
 	switch c {
 	case uncompressed:

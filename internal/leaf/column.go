@@ -44,7 +44,8 @@ type state struct {
 	data    []byte
 	longest int // length of the longest byte array
 
-	scratch []uint32 // buffer for indexes
+	scratch     []uint32 // buffer for indexes
+	levelBuffer []uint8  // for AppendCodes
 }
 
 var states = sync.Pool{New: func() any { return new(state) }}
@@ -99,6 +100,8 @@ type Entries struct {
 	lends bool // byte arrays are in views instead of buf, see Column.Lend
 	views [][]byte
 	skips bool // with lends: byte arrays are only checked
+
+	codes []uint32 // if not nil, it gets the indexes into the dictionary instead of values; see Column.AppendCodes
 }
 
 // Release frees the values.
@@ -119,7 +122,9 @@ func (e *Entries) reset(node *Node, n int, mem memory.Allocator) {
 	if e.views = e.views[:0]; e.lends {
 		return
 	}
-	if e.buf == nil {
+	if e.buf == nil && node.Physical < ByteArray {
+		e.buf = memory.NewResizableBuffer(reused(mem))
+	} else if e.buf == nil {
 		e.buf = memory.NewResizableBuffer(mem)
 	}
 	if node.Physical != ByteArray {
@@ -127,7 +132,7 @@ func (e *Entries) reset(node *Node, n int, mem memory.Allocator) {
 		return
 	}
 	if e.offsets == nil {
-		e.offsets = memory.NewResizableBuffer(mem)
+		e.offsets = memory.NewResizableBuffer(reused(mem))
 	}
 	e.offsets.Resize((n + 1) * arrow.Int32SizeBytes)
 	arrow.Int32Traits.CastFromBytes(e.offsets.Bytes())[0] = 0
@@ -298,6 +303,9 @@ func (c *Column) readValues(e *Entries, n int) error {
 	if n == 0 || c.levels {
 		return nil
 	}
+	if e.codes != nil {
+		return c.readCodes(e, n)
+	}
 	node := c.chunk.Node
 	if node.Physical == ByteArray {
 		return c.readByteArrays(e, n)
@@ -328,16 +336,7 @@ func (c *Column) readValues(e *Entries, n int) error {
 		if err != nil {
 			return err
 		}
-		switch w {
-		case 4:
-			gather(arrow.Uint32Traits.CastFromBytes(dst), arrow.Uint32Traits.CastFromBytes(c.fixed), indexes)
-		case 8:
-			gather(arrow.Uint64Traits.CastFromBytes(dst), arrow.Uint64Traits.CastFromBytes(c.fixed), indexes)
-		default:
-			for i, x := range indexes {
-				copy(dst[i*w:(i+1)*w], c.fixed[int(x)*w:])
-			}
-		}
+		c.gatherFixed(dst, indexes)
 	case node.Physical == Boolean:
 		if c.bit+n > len(c.values)*8 {
 			return corrupt("a page of booleans ends early")
@@ -354,6 +353,20 @@ func (c *Column) readValues(e *Entries, n int) error {
 		c.values = c.values[len(dst):]
 	}
 	return nil
+}
+
+// gatherFixed copies values of the dictionary.
+func (c *Column) gatherFixed(dst []byte, indexes []uint32) {
+	switch w := c.chunk.Node.fixedWidth(); w {
+	case 4:
+		gather(arrow.Uint32Traits.CastFromBytes(dst), arrow.Uint32Traits.CastFromBytes(c.fixed), indexes)
+	case 8:
+		gather(arrow.Uint64Traits.CastFromBytes(dst), arrow.Uint64Traits.CastFromBytes(c.fixed), indexes)
+	default:
+		for i, x := range indexes {
+			copy(dst[i*w:(i+1)*w], c.fixed[int(x)*w:])
+		}
+	}
 }
 
 // repeat fills dst with copies of v.
@@ -374,38 +387,55 @@ func (c *Column) readIndexes(n int) ([]uint32, error) {
 	if cap(c.scratch) < n {
 		c.scratch = make([]uint32, n)
 	}
-	indexes := c.scratch[:n]
+	return c.scratch[:n], c.decodeIndexes(c.scratch[:n])
+}
+
+func (c *Column) decodeIndexes(indexes []uint32) error {
 	if err := decodeHybrid(&c.indexes, indexes); err != nil {
-		return nil, err
+		return err
 	}
-	var highest uint32
-	rest := indexes
-	for ; len(rest) >= 4; rest = rest[4:] {
-		highest = max(highest, max(max(rest[0], rest[1]), max(rest[2], rest[3])))
+	if !allBelow(indexes, uint32(c.entries)) {
+		return corrupt("index %d into a dictionary of %d", slices.Max(indexes), c.entries)
 	}
-	for _, x := range rest {
-		highest = max(highest, x)
+	return nil
+}
+
+// allBelow reports whether all numbers are less than a limit below 1<<31. It adds to two numbers at once what makes the
+// limit reach the highest bit. A number that overflows has that bit itself.
+func allBelow(numbers []uint32, limit uint32) bool {
+	const both = 1<<32 | 1
+	var high uint64
+	rest, add := arrow.Uint32Traits.CastToBytes(numbers), uint64(1<<31-limit)*both
+	for ; len(rest) >= 32; rest = rest[32:] {
+		a, b := binary.NativeEndian.Uint64(rest), binary.NativeEndian.Uint64(rest[8:])
+		c, d := binary.NativeEndian.Uint64(rest[16:]), binary.NativeEndian.Uint64(rest[24:])
+		high |= a | b | c | d | (a + add) | (b + add) | (c + add) | (d + add)
 	}
-	if int64(highest) >= int64(c.entries) {
-		return nil, corrupt("index %d into a dictionary of %d", highest, c.entries)
-	}
-	return indexes, nil
+	tooHigh := func(x uint32) bool { return x >= limit }
+	return high&(both<<31) == 0 && !slices.ContainsFunc(numbers[len(numbers)&^7:], tooHigh)
 }
 
 func (c *Column) readByteArrays(e *Entries, n int) error {
 	if e.lends {
 		return c.lendByteArrays(e, n)
 	}
+	if !c.indexed {
+		return c.copyByteArrays(e, n, nil)
+	}
+	indexes, err := c.readIndexes(n)
+	if err != nil {
+		return err
+	}
+	return c.copyByteArrays(e, n, indexes)
+}
+
+// copyByteArrays appends n values of the dictionary, or of the current page if indexes is nil.
+func (c *Column) copyByteArrays(e *Entries, n int, indexes []uint32) error {
 	// The first pass finds the offsets, so that the second one needs no checks.
 	offsets := arrow.Int32Traits.CastFromBytes(e.offsets.Bytes())[e.n : e.n+1+n]
 	ends, size := offsets[1:], int64(e.size)
-	var indexes []uint32
 	plain := c.values
-	if c.indexed {
-		var err error
-		if indexes, err = c.readIndexes(n); err != nil {
-			return err
-		}
+	if indexes != nil {
 		starts := c.offsets
 		for i, x := range indexes {
 			size += int64(starts[x+1] - starts[x])
@@ -433,7 +463,7 @@ func (c *Column) readByteArrays(e *Entries, n int) error {
 		expected := min(size*wanted/int64(e.n), int64(c.lim.RunBytes))
 		e.buf.ResizeNoShrink(int(min(size+expected+expected/8+shortBytes, math.MaxInt32)))
 	}
-	if c.indexed {
+	if indexes != nil {
 		c.copyIndexed(e.buf.Bytes(), offsets, indexes)
 	} else {
 		copyPlain(e.buf.Bytes(), offsets, plain)
@@ -492,7 +522,7 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 	}
 	if c.indexed {
 		indexes, err := c.readIndexes(n)
-		if e.skips {
+		if e.skips || err != nil {
 			return err
 		}
 		for _, x := range indexes {

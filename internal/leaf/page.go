@@ -291,5 +291,5 @@ func (p *pages) readBody(h *pageHeader) ([]byte, error) {
 	if len(body) == levels {
 		return body, nil // all entries are null; writers compress zero bytes differently
 	}
-	return body, c.decompress(body[levels:], raw[levels:], p.text)
+	return body, c.decompress(body[levels:], raw[levels:], p.text || h.kind == dictionaryPage)
 }

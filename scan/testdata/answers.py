@@ -58,7 +58,9 @@ def spark(golden: Path, jars: str, *cases: str) -> Cases:
 
     def read(name: str, version: str) -> pa.Table:
         options = {} if version == "newest" else {"versionAsOf": version}
-        return session.read.format("delta").options(**options).load(str(golden / name)).toArrow()
+        rows = session.read.format("delta").options(**options).load(str(golden / name))
+        batches = rows._collect_as_arrow()  # toArrow fails on a list with a variant that is NULL
+        return pa.Table.from_batches(batches) if batches else pa.table({})
 
     for case in cases:
         yield case, partial(read, *case.split("@"))

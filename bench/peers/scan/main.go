@@ -157,7 +157,8 @@ func (c *comparison) compare(ctx context.Context, s step, endpoint, table string
 			if rows != "" && rows != fmt.Sprint(a.Rows) {
 				return fmt.Errorf("%s found %s, but %s found %s", p.name, a.Rows, all[0].name, rows)
 			}
-			rows, p.first, p.later = fmt.Sprint(a.Rows), append(p.first, a.Seconds[0]), append(p.later, a.Seconds[1:]...)
+			rows = fmt.Sprint(a.Rows)
+			p.first, p.later = append(p.first, a.Seconds[0]), append(p.later, a.Seconds[1:]...)
 		}
 	}
 	for _, p := range all {

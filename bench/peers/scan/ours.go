@@ -56,7 +56,8 @@ func once(ctx context.Context, step, location string, parameters []string, profi
 				return err
 			}
 			rows += batch.NumRows()
-			for _, price := range batch.Column(batch.Schema().FieldIndices("l_extendedprice")[0]).(*array.Decimal128).Values() {
+			prices := batch.Column(batch.Schema().FieldIndices("l_extendedprice")[0]).(*array.Decimal128)
+			for _, price := range prices.Values() {
 				cents += int64(price.LowBits())
 			}
 		}
@@ -80,7 +81,8 @@ func query(step string, n int) (q deltaskip.Query) {
 		q = deltaskip.Where("l_orderkey = ? AND l_linenumber = 1", n)
 	case "q6":
 		year := time.Date(n, time.January, 1, 0, 0, 0, 0, time.UTC)
-		q = deltaskip.Where("l_shipdate >= ? AND l_shipdate < ? AND l_discount BETWEEN 0.05 AND 0.07 AND l_quantity < 24",
+		q = deltaskip.Where(
+			"l_shipdate >= ? AND l_shipdate < ? AND l_discount BETWEEN 0.05 AND 0.07 AND l_quantity < 24",
 			year, year.AddDate(1, 0, 0))
 		q.Columns = []string{"l_extendedprice", "l_discount"}
 	}

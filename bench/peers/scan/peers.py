@@ -90,8 +90,8 @@ def duck(endpoint: str, table: str, cached: bool) -> Callable[[], Query]:
 
     def opened() -> Query:
         files = [name for (name,) in db.execute("FROM glob(?)", [f"{table}/*.parquet"]).fetchall()]
-        query = "SELECT {} FROM read_parquet(?) WHERE {}"
-        return lambda columns, where: db.execute(query.format(columns, where), [files]).to_arrow_reader(122_880)
+        rows = f"read_parquet({files})"
+        return lambda columns, where: db.sql(f"SELECT {columns} FROM {rows} WHERE {where}").to_arrow_reader(FILE_ROWS)
 
     return opened
 

@@ -1,0 +1,72 @@
+package datacolumn
+
+import "github.com/apache/arrow-go/v18/arrow"
+
+// Coded reports whether a column of row group g can be read as codes: see [leaf.Chunk.Coded]. A coded Group has
+// GroupOptions.Codes, and only one such column.
+func (f *File) Coded(g int, c *Column) (bool, error) {
+	if c.leaf == nil || !c.isLeaf(c.leaf) {
+		return false, nil
+	}
+	found, err := f.Chunks(g, c.Node)
+	if err != nil {
+		return false, ColumnError(c.Name, err)
+	}
+	return found[0].Coded(), nil
+}
+
+// isLeaf reports whether the values of a column, which may be nil, are those of a leaf.
+func (c *Column) isLeaf(l *leafColumn) bool {
+	return c != nil && c.leaf == l && c.Node == l.node && !c.presence
+}
+
+// Codes returns the number of codes of a coded Group's column.
+func (g *Group) Codes() (codes int, err error) {
+	if codes, _, err = g.readers[0].column.Dictionary(); err != nil {
+		return 0, ColumnError(g.readers[0].name, err)
+	}
+	return codes, nil
+}
+
+// Decode returns the values of some codes of a coded Group's column. It overwrites codes. The caller releases the
+// result.
+func (g *Group) Decode(codes []uint32) (arrow.Array, error) { return g.readers[0].decode(codes) }
+
+// ReadCodes is like Read for a coded Group, but returns the codes of all n rows. They are valid until the next call.
+func (g *Group) ReadCodes(from int64, n int) ([]uint32, error) {
+	r := g.readers[0]
+	r.codes = r.codes[:0]
+	if err := r.appendCodes(from, n); err != nil {
+		return nil, ColumnError(r.name, err)
+	}
+	return r.codes, nil
+}
+
+// appendCodes reads the codes of n rows. from is the first row, counted in the row group.
+func (r *leafReader) appendCodes(from int64, n int) (err error) {
+	if err = r.column.Skip(from - r.column.Done()); err == nil {
+		r.codes, err = r.column.AppendCodes(r.codes, n)
+	}
+	return err
+}
+
+// takeCodes returns the values of the rows that were read, or of those at some ascending positions among them.
+func (r *leafReader) takeCodes(kept []int) (arrow.Array, error) {
+	codes := r.codes
+	if r.codes = codes[:0]; kept != nil {
+		for i, at := range kept {
+			codes[i] = codes[at]
+		}
+		codes = codes[:len(kept)]
+	}
+	return r.decode(codes)
+}
+
+func (r *leafReader) decode(codes []uint32) (arrow.Array, error) {
+	values, def, err := r.column.Decode(codes)
+	if err != nil {
+		return nil, err
+	}
+	defer values.Release()
+	return r.convert(values, def)
+}

@@ -1,0 +1,193 @@
+package rows
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/cell"
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// Most conditions are about one column, and most columns have a dictionary. Such a condition is evaluated once for each
+// value of the dictionary. A row then costs one lookup in a table, and no row is read if no value matches.
+
+// A condition is the AND of all conjuncts of a read that use only one column.
+type condition struct {
+	column  *schema.Column
+	read    *predicate.Predicate
+	program *vectorized.Program
+}
+
+// conditions are the parts of a read.
+type conditions struct {
+	list     []condition
+	complete bool // the read has no other conjunct
+}
+
+// splitRead returns the conditions of a read.
+func splitRead(read *predicate.Predicate) conditions {
+	c := conditions{complete: true}
+	var columns []*schema.Column
+	conjuncts := map[*schema.Column][]predicate.Expr{}
+	for _, e := range predicate.Conjuncts(read.Root) {
+		used := predicate.ColumnsOf(e)
+		if len(used) != 1 || !(&predicate.Predicate{Root: e}).Deterministic() {
+			c.complete = false
+			continue
+		}
+		if conjuncts[used[0]] = append(conjuncts[used[0]], e); len(conjuncts[used[0]]) == 1 {
+			columns = append(columns, used[0])
+		}
+	}
+	for _, column := range columns {
+		part := &predicate.Predicate{Root: predicate.AllOf(conjuncts[column]...), Table: read.Table, Env: read.Env}
+		program, err := vectorized.Compile([]*predicate.Predicate{part}, vectorized.Options{Verdicts: true, Workers: 1})
+		if err != nil {
+			c.complete = false
+			continue
+		}
+		c.list = append(c.list, condition{column, part, program})
+	}
+	return c
+}
+
+// filterByDictionaries removes rows for which a condition is not TRUE. It reports whether all other rows are known to
+// match.
+func (s *scan) filterByDictionaries(ctx context.Context, rows *Selection, o datacolumn.GroupOptions) (bool, error) {
+	all := s.conditions()
+	decided := all.complete
+	for _, c := range all.list {
+		if datacolumn.RowSet(rows.Rows).Next(0) < 0 {
+			return true, nil
+		}
+		applied, err := s.apply(ctx, c, rows, o)
+		if err != nil {
+			return false, err
+		}
+		decided = decided && applied
+	}
+	return decided, nil
+}
+
+// apply removes the rows for which a condition is not TRUE. If it can't, it removes none and returns false.
+func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o datacolumn.GroupOptions) (bool, error) {
+	source := &s.columns[slices.Index(s.Matcher.columns, c.column)]
+	if !source.ordered || source.upper != nil {
+		return false, nil
+	}
+	if source.constant != nil {
+		matches, ok := s.appendMatches(nil, c, source.constant)
+		if ok && matches[0] == 0 {
+			clear(rows.Rows)
+		}
+		return ok, nil
+	}
+	if coded, err := s.parquet.Coded(rows.Group, source.data); !coded {
+		return false, err
+	}
+	o.Codes = true
+	group, err := s.parquet.OpenGroup(ctx, rows.Group, []*datacolumn.Column{source.data}, o)
+	if err != nil {
+		return false, err
+	}
+	defer group.Close()
+	n, err := group.Codes()
+	if err != nil || int64(n) > rows.Count() { // evaluating the rows is less work
+		return false, err
+	}
+	switch matches, ok := s.judgeCodes(ctx, c, group, n); {
+	case !ok:
+		return false, nil
+	case !slices.Contains(matches, 1):
+		clear(rows.Rows)
+	case slices.Contains(matches, 0):
+		return true, keepCodes(ctx, group, matches, rows)
+	}
+	return true, nil
+}
+
+// judgeCodes returns 1 for each of n codes whose value matches, and 0 for the others. It returns false if some value
+// can't be read or evaluated. That is only an error if a row has the value, which the caller finds out.
+func (s *scan) judgeCodes(ctx context.Context, c condition, group *datacolumn.Group, n int) (matches []byte, ok bool) {
+	matches, codes := make([]byte, 0, n), make([]uint32, min(n, filterRows))
+	for len(matches) < n {
+		codes = codes[:min(len(codes), n-len(matches))]
+		for i := range codes {
+			codes[i] = uint32(len(matches) + i)
+		}
+		values, err := group.Decode(codes)
+		if err != nil {
+			return nil, false
+		}
+		matches, ok = s.appendMatches(matches, c, values)
+		if values.Release(); !ok || ctx.Err() != nil {
+			return nil, false
+		}
+	}
+	return matches, true
+}
+
+// appendMatches appends 1 for each value for which a condition is TRUE, and 0 for the others.
+func (s *scan) appendMatches(dst []byte, c condition, values arrow.Array) (_ []byte, ok bool) {
+	layout := c.program.Layout()
+	columns := slices.Repeat([]arrow.Array{values}, len(layout.Demands))
+	facts, err := colstats.BatchFromValues(layout, values.Len(), columns)
+	if err != nil {
+		return nil, false
+	}
+	defer facts.Release()
+	verdicts, err := c.program.Eval(facts, &s.scratch)
+	if err != nil {
+		return nil, false
+	}
+	first := len(dst)
+	dst = append(dst, make([]byte, values.Len())...)
+	row := &cell.Row{Columns: []*schema.Column{c.column}, Arrays: []arrow.Array{values}}
+	for row.Index = range colstats.EachSet(verdicts.May) {
+		if !colstats.IsSet(verdicts.All, row.Index) {
+			v, err := c.read.Eval(row)
+			if err != nil {
+				return nil, false
+			}
+			if v.Null || v.I == 0 {
+				continue
+			}
+		}
+		dst[first+row.Index] = 1
+	}
+	return dst, true
+}
+
+// keepCodes removes the rows whose code doesn't match.
+func keepCodes(ctx context.Context, group *datacolumn.Group, matches []byte, rows *Selection) error {
+	return eachRun(ctx, rows, func(from, n int64, set datacolumn.RowSet) error {
+		codes, err := group.ReadCodes(from, int(n))
+		if err != nil {
+			return err
+		}
+		for word := range set {
+			set[word] &^= lookUp(matches, codes[64*word:min(64*word+64, len(codes))])
+		}
+		return nil
+	})
+}
+
+// lookUp returns a bit for each of up to 64 codes.
+func lookUp(matches []byte, codes []uint32) (word uint64) {
+	i := 0
+	for ; i+8 <= len(codes); i += 8 {
+		c := (*[8]uint32)(codes[i:])
+		word |= uint64(matches[c[0]]|matches[c[1]]<<1|matches[c[2]]<<2|matches[c[3]]<<3|
+			matches[c[4]]<<4|matches[c[5]]<<5|matches[c[6]]<<6|matches[c[7]]<<7) << (i & 63)
+	}
+	for ; i < len(codes); i++ {
+		word |= uint64(matches[codes[i]]) << i
+	}
+	return word
+}
