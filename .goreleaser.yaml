@@ -2,7 +2,7 @@
 #
 #   goreleaser release --snapshot --clean
 #
-# The command in them also opens tables in S3, Google Cloud Storage and Azure.
+# The commands in them also open tables in S3, Google Cloud Storage and Azure.
 version: 2
 builds:
   - id: deltaskip
@@ -16,6 +16,18 @@ builds:
     flags: [-trimpath]
     ldflags:
       - -s -w -X github.com/deltaskip/deltaskip/internal/app/cli.release={{ .Version }}
+    mod_timestamp: "{{ .CommitTimestamp }}"
+  - id: deltaskip-kafka
+    dir: kafka
+    main: ./cmd/deltaskip-kafka
+    binary: deltaskip-kafka
+    env:
+      - CGO_ENABLED=0
+    goos: [linux, darwin, windows]
+    goarch: [amd64, arm64]
+    flags: [-trimpath]
+    ldflags:
+      - -s -w -X github.com/deltaskip/deltaskip/kafka/internal/command.release={{ .Version }}
     mod_timestamp: "{{ .CommitTimestamp }}"
 archives:
   - formats: [tar.gz]

@@ -1,0 +1,23 @@
+// Command deltaskip-kafka keeps a Delta table in step with a Kafka topic, exactly once:
+//
+//	deltaskip-kafka --brokers localhost:9092 --topic orders --table s3://lake/orders --key id --format debezium
+//
+// docs/kafka.md is its manual.
+package main
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/deltaskip/deltaskip/cloud"
+	"github.com/deltaskip/deltaskip/kafka/internal/command"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once, which is safe, too
+	open := func(ctx context.Context, url string) (command.Store, error) { return cloud.Open(ctx, url) }
+	os.Exit(command.Command{Open: open, Getenv: os.Getenv, Stdout: os.Stdout, Stderr: os.Stderr}.Run(ctx, os.Args[1:]))
+}

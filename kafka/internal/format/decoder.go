@@ -1,0 +1,238 @@
+package format
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/google/uuid"
+	"github.com/tidwall/gjson"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// Options say how messages are read.
+type Options struct {
+	Debezium bool       // values are change events
+	Registry *sr.Client // nil if no message is Avro
+	Keys     []string   // the key columns; none if rows are appended
+	// TextKey is set if the only key column is a string. Then the message key 12 is text, and not a number.
+	TextKey bool
+	// Placeholder is the value that Debezium sends for a large column which an update left unchanged.
+	Placeholder string
+}
+
+// An Event is what a message asks of the table.
+type Event struct {
+	// Row is a JSON object, valid until the next call of Decode. It is nil if the message asks for nothing. Without
+	// key columns, it may be malformed.
+	Row       []byte
+	Delete    bool          // Row has only the key columns
+	Unchanged []string      // columns that keep their values; Row lacks them
+	Op        string        // Debezium's operation: r, c, u or d
+	Schema    *arrow.Schema // the columns that the message declares, or nil. Messages that agree share the pointer
+}
+
+// A Decoder reads messages. It is not safe for concurrent use.
+type Decoder struct {
+	Options
+	registry     registry
+	values, keys connectSchemas
+	placeholders map[string]bool // as JSON
+	avro, row    []byte          // buffers
+}
+
+// NewDecoder returns a decoder.
+func NewDecoder(o Options) *Decoder {
+	return &Decoder{Options: o, registry: registry{client: o.Registry}, placeholders: placeholders(o.Placeholder)}
+}
+
+// placeholders returns the forms that Debezium's placeholder has in columns of each type.
+func placeholders(text string) map[string]bool {
+	quote := func(s string) string { return string(gjson.AppendJSONString(nil, s)) }
+	id := uuid.UUID(md5.Sum([]byte(text))) // Java's UUID.nameUUIDFromBytes
+	id[6], id[8] = id[6]&0x0f|0x30, id[8]&0x3f|0x80
+	var numbers []string
+	for _, b := range []byte(text) {
+		numbers = append(numbers, fmt.Sprint(int8(b)))
+	}
+	s, binary := quote(text), quote(base64.StdEncoding.EncodeToString([]byte(text)))
+	hstore := "{" + s + ":" + s + "}"
+	return map[string]bool{
+		s: true, binary: true, hstore: true, quote(hstore): true, "[" + s + "]": true, "[" + binary + "]": true,
+		"[" + strings.Join(numbers, ",") + "]": true, "[" + quote(id.String()) + "]": true,
+	}
+}
+
+// Decode reads a message.
+func (d *Decoder) Decode(ctx context.Context, m *kgo.Record) (Event, error) {
+	if m.Value == nil {
+		return d.tombstone(ctx, m)
+	}
+	text, t, err := d.unwrap(ctx, m, m.Value, "__value_schema_id", &d.values)
+	switch {
+	case err != nil:
+		return Event{}, err
+	case t == nil && !d.Debezium && len(d.Keys) == 0:
+		return Event{Row: text}, nil
+	case t == nil:
+		if err := checkJSON(text); err != nil {
+			return Event{}, err
+		}
+	}
+	value := gjson.ParseBytes(text)
+	if value.Type == gjson.Null {
+		return d.tombstone(ctx, m)
+	}
+	if d.Debezium {
+		return d.change(value, t)
+	}
+	return d.event(Event{}, value, t)
+}
+
+var errTooLong = errors.New("it has more bytes")
+
+// unwrap returns a key or a value as JSON. If it has a type, it is well-formed.
+func (d *Decoder) unwrap(
+	ctx context.Context, m *kgo.Record, data []byte, header string, schemas *connectSchemas,
+) ([]byte, *dataType, error) {
+	id, body := cutSchemaID(data)
+	if i := slices.IndexFunc(m.Headers, func(h kgo.RecordHeader) bool { return h.Key == header }); i >= 0 {
+		id, _ = cutSchemaID(m.Headers[i].Value)
+		body = data
+	}
+	switch {
+	case id == nil:
+		return schemas.unwrap(body)
+	case d.Registry == nil && bytes.HasPrefix(body, []byte("{")): // a JSON Schema isn't needed to read JSON
+		return body, nil, nil
+	case d.Registry == nil:
+		return nil, nil, errors.New("the message names a schema in a registry: set --registry")
+	}
+	t, err := d.registry.lookUp(ctx, id)
+	if err != nil || t == nil {
+		return body, nil, err
+	}
+	var value any
+	if rest, err := t.avro.Decode(body, &value); err != nil || len(rest) > 0 {
+		return nil, nil, fmt.Errorf("the message doesn't match its Avro schema: %w", cmp.Or(err, errTooLong))
+	}
+	d.avro, err = appendJSON(d.avro[:0], value)
+	return d.avro, t, err
+}
+
+// change reads Debezium's envelope.
+func (d *Decoder) change(envelope gjson.Result, t *dataType) (Event, error) {
+	var before, after gjson.Result
+	var e Event
+	for name, value := range envelope.ForEach {
+		switch name.Str {
+		case "before":
+			before = value
+		case "after":
+			after = value
+		case "op":
+			e.Op = value.Str
+		}
+	}
+	switch e.Op {
+	case "r", "c", "u":
+		return d.event(e, after, t.field("after"))
+	case "d":
+		e.Delete = len(d.Keys) > 0
+		return d.event(e, before, t.field("before"))
+	case "t":
+		return Event{}, errors.New("the source table was truncated, which can't be ordered among other partitions")
+	}
+	return Event{}, fmt.Errorf("the message is not a Debezium event of a row: its op is %.20q", e.Op)
+}
+
+// tombstone reads a message without a value, which deletes its key.
+func (d *Decoder) tombstone(ctx context.Context, m *kgo.Record) (Event, error) {
+	if len(d.Keys) == 0 && d.Debezium {
+		return Event{}, nil // it repeats the delete event before it
+	} else if len(d.Keys) == 0 {
+		return Event{}, errors.New("the message is a tombstone, which can delete a row only with --key")
+	}
+	text, t, err := d.unwrap(ctx, m, m.Key, "__key_schema_id", &d.keys)
+	if err != nil {
+		return Event{}, fmt.Errorf("the key of a tombstone: %w", err)
+	}
+	key := gjson.ParseBytes(text)
+	isJSON := json.Valid(text)
+	if (!isJSON || !key.IsObject()) && len(d.Keys) == 1 && len(text) > 0 && utf8.Valid(text) { // a bare value
+		if !isJSON || d.TextKey && t == nil && key.Type != gjson.String {
+			text = gjson.AppendJSONString(nil, string(text))
+		}
+		key, isJSON = gjson.Parse(fmt.Sprintf("{%s:%s}", gjson.AppendJSONString(nil, d.Keys[0]), text)), true
+		t = &dataType{fields: map[string]*dataType{d.Keys[0]: t}}
+	}
+	if !isJSON {
+		key = gjson.Result{}
+	}
+	e, err := d.event(Event{Delete: true}, key, t)
+	if err != nil && d.Debezium {
+		return Event{}, nil // the table has other keys than the topic, so the delete event has to do
+	} else if err != nil {
+		return Event{}, fmt.Errorf("the key of a tombstone: %w", err)
+	}
+	e.Schema = nil
+	return e, nil
+}
+
+// event completes an event with its row.
+func (d *Decoder) event(e Event, row gjson.Result, t *dataType) (_ Event, err error) {
+	if !row.IsObject() {
+		return Event{}, errors.New("the row is missing, or is not an object")
+	}
+	out, missing := append(d.row[:0], '{'), append(make([]string, 0, 8), d.Keys...)
+	for name, value := range row.ForEach {
+		matches := func(key string) bool { return strings.EqualFold(key, name.Str) }
+		isKey := slices.ContainsFunc(d.Keys, matches)
+		if isKey && value.Type != gjson.Null {
+			missing = slices.DeleteFunc(missing, matches)
+		}
+		switch {
+		case e.Delete && !isKey:
+		case d.Debezium && len(d.Keys) > 0 && d.isPlaceholder(value):
+			if e.Op != "u" || isKey { // as after a change of the primary key
+				return Event{}, fmt.Errorf("the event lacks the value of %q, and the table has no row to take it "+
+					"from: set REPLICA IDENTITY FULL on the source table", name.Str)
+			}
+			e.Unchanged = append(e.Unchanged, name.Str)
+		default:
+			out = append(append(separate(out), name.Raw...), ':')
+			if out, err = t.field(name.Str).appendValue(out, value); err != nil {
+				return Event{}, fmt.Errorf("field %q: %w", name.Str, err)
+			}
+		}
+	}
+	if len(missing) > 0 {
+		return Event{}, fmt.Errorf("the key column %q is missing or null", strings.Clone(missing[0]))
+	}
+	if t != nil {
+		e.Schema = t.schema
+	}
+	d.row = append(out, '}')
+	e.Row = d.row
+	return e, nil
+}
+
+func (d *Decoder) isPlaceholder(v gjson.Result) bool {
+	if len(v.Raw) < len(d.Placeholder) {
+		return false
+	}
+	if v.Type == gjson.JSON && strings.ContainsAny(v.Raw, " \n") {
+		return d.placeholders[v.Get("@ugly").Raw]
+	}
+	return d.placeholders[v.Raw]
+}

@@ -1,0 +1,260 @@
+package kafka_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math/big"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+	"github.com/twmb/franz-go/pkg/sr/srfake"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/kafka"
+	"github.com/deltaskip/deltaskip/kafka/internal/feed"
+)
+
+func TestCreatesTableWithKafkaColumnsAndDate(t *testing.T) {
+	r := newRig(t, 2)
+	r.KafkaColumns, r.DateFrom, r.EpochUnit = true, "meta.at", time.Millisecond
+	r.Schema = columns("id bigint, meta struct<at: timestamp>")
+	at := time.UnixMilli(1_700_000_000_123)
+	r.produce(
+		&kgo.Record{Partition: 1, Timestamp: at, Value: []byte(`{"id":1,"meta":{"at":"2026-01-31T23:30:00-02:00"}}`)},
+		&kgo.Record{Partition: 1, Timestamp: at, Value: []byte("{\n}\n")},
+		&kgo.Record{Timestamp: at, Value: []byte(`{"id":2,"meta":{"at":86400000}}`)},
+	)
+	r.drain()
+	expect(t, rowsOf(t, r.table, "id", "kafka_partition", "kafka_offset", "date"),
+		`{"id":1,"kafka_partition":1,"kafka_offset":0,"date":"2026-02-01"}`,
+		`{"id":null,"kafka_partition":1,"kafka_offset":1,"date":null}`,
+		`{"id":2,"kafka_partition":0,"kafka_offset":0,"date":"1970-01-02"}`)
+	table := open(t, r.table)
+	if n := must(table.Count(t.Context(), deltaskip.Where("kafka_timestamp = ?", at))); n != 3 {
+		t.Errorf("%d rows have the time of their message", n)
+	}
+	m := table.Head().Metadata
+	if !slices.Equal(m.PartitionColumns, []string{"date"}) || !m.Enabled("delta.enableDeletionVectors") ||
+		!m.Enabled("deltaskip.sharedVersions") || !m.Enabled("delta.autoOptimize.autoCompact") {
+		t.Errorf("the table is %+v", m)
+	}
+}
+
+func TestNewFields(t *testing.T) {
+	for choice, want := range map[kafka.NewFields][]string{
+		kafka.Add:    {`{"id":1,"s":null}`, `{"id":2,"s":{"n":5}}`},
+		kafka.Ignore: {`{"id":1}`, `{"id":2}`, `{"id":3}`},
+		kafka.Refuse: {`{"id":1}`},
+	} {
+		for _, keys := range [][]string{nil, {"id"}} {
+			t.Run(fmt.Sprint(choice, keys), func(t *testing.T) {
+				r := newRig(t, 1)
+				r.NewFields, r.Keys, r.DeadLetters = choice, keys, r.letters
+				r.send(`{"id":1}`)
+				r.drain()
+				r.send(`{"id":2,"s":{"n":5}}`, `{"id":3,"no name":1}`)
+				r.drain()
+				expect(t, rowsOf(t, r.table), want...)
+				if dead := lettersOf(t, r.letters); len(dead)+len(want) != 3 {
+					t.Errorf("the dead letters are %+v", dead)
+				}
+			})
+		}
+	}
+}
+
+func TestMisfitStopsTheSinkUntilTheTableFits(t *testing.T) {
+	r := newRig(t, 1)
+	r.Schema = columns("id bigint")
+	r.send(`{"id":1}`, `{"id":2,"name":"x"}`, `{"id":3}`)
+	r.start().fails(kafka.ErrMisfit, "offset 1 of partition 0: column name")
+	r.start().fails(kafka.ErrMisfit, "offset 1 of partition 0")
+	expect(t, rowsOf(t, r.table), `{"id":1}`)
+	must(open(t, r.table).AddColumns(t.Context(), columns("name string").Field(0)))
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1,"name":null}`, `{"id":2,"name":"x"}`, `{"id":3,"name":null}`)
+}
+
+func TestColumnOfAnotherWriterIsUsedAtOnce(t *testing.T) {
+	r := newRig(t, 1)
+	r.send(`{"id":1}`)
+	s := r.start()
+	r.catchUp(s)
+	must(open(t, r.table).AddColumns(t.Context(), columns("name string").Field(0)))
+	r.send(`{"id":2,"name":"x"}`)
+	r.catchUp(s)
+	expect(t, rowsOf(t, r.table), `{"id":1,"name":null}`, `{"id":2,"name":"x"}`)
+}
+
+// Invariant 2.
+func TestDeadLettersHaveMessageAndReason(t *testing.T) {
+	for _, keys := range [][]string{nil, {"id"}} {
+		t.Run(fmt.Sprint(keys), func(t *testing.T) {
+			r := newRig(t, 1)
+			r.Keys, r.DeadLetters, r.KafkaColumns = keys, r.letters, true
+			s := columns("id bigint not null, n int not null")
+			table := must(deltaskip.Create(t.Context(), r.table, s, deltaskip.Definition{}, deltaskip.Options{}))
+			defer table.Close()
+			must(table.AddConstraint(t.Context(), "positive", "n > 0"))
+			reasons := map[string]string{
+				`{"id":2,"n":`: "JSON", "\xff\xfe": "JSON", "": "", `[1]`: "object", `{"n":1}`: "id", `{"id":3}`: "n",
+				`{"id":4,"n":3000000000}`: "column n", `{"id":5,"n":-1}`: "positive", `{"id":6,"n":0}`: "positive",
+				`{"id":7,"n":1,"kafka_offset":0}`: "twice", "\x00\x00\x00\x00\x01\x02": "--registry",
+			}
+			values := slices.Concat([]string{`{"id":1,"n":1}`}, slices.Sorted(maps.Keys(reasons)),
+				[]string{`{"id":9,"n":9}`})
+			for _, v := range values {
+				r.produce(&kgo.Record{Key: []byte("k"), Value: append([]byte{}, v...)})
+			}
+			r.drain()
+			expect(t, rowsOf(t, r.table, "id"), `{"id":1}`, `{"id":9}`)
+			dead := lettersOf(t, r.letters)
+			for _, l := range dead {
+				value := values[l.Offset]
+				if string(l.Value) != value || string(l.Key) != "k" || !strings.Contains(l.Reason, reasons[value]) {
+					t.Errorf("the letter of %q is %q: %s", value, l.Value, l.Reason)
+				}
+			}
+			if len(dead) != len(reasons) {
+				t.Errorf("%d dead letters, want %d", len(dead), len(reasons))
+			}
+		})
+	}
+}
+
+func TestMisfitsBeforeTheFirstRow(t *testing.T) {
+	r := newRig(t, 1)
+	r.send("garbage")
+	r.start().fails(kafka.ErrMisfit, "offset 0")
+	r.DeadLetters = r.letters
+	r.produce(&kgo.Record{Key: []byte("a tombstone")})
+	r.send(`{"id":1}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1}`)
+	expect(t, rowsOf(t, r.letters, "offset"), `{"offset":0}`, `{"offset":1}`)
+}
+
+func TestWrongSettingsEndTheSink(t *testing.T) {
+	r := newRig(t, 1)
+	r.Schema, r.Keys = columns("id bigint"), []string{"number"}
+	r.start().fails(nil, `no column "number"`)
+	r.Topic = "absent"
+	r.start().fails(nil, `no topic "absent"`)
+}
+
+// orderLines returns orders in a form that every engine can make: see orderSQL.
+func orderLines(orders map[int64]feed.Order) (lines []string) {
+	for _, o := range orders {
+		lines = append(lines, fmt.Sprintf("%d|%s|%d|%d|%s", o.ID, o.Status, o.Cents, o.Updated.UnixMilli(), o.Note))
+	}
+	return lines
+}
+
+func ordersOf(t *testing.T, store deltaskip.Store) (lines []string) {
+	type row struct {
+		ID      int64     `delta:"id"`
+		Status  string    `delta:"status"`
+		Cents   int64     `delta:"amount,decimal(12,2),unscaled"`
+		Updated time.Time `delta:"updated"`
+		Note    string    `delta:"note"`
+	}
+	q := deltaskip.Query{Columns: []string{"id", "status", "amount", "updated", "note"}}
+	for o, err := range deltaskip.ScanRows[row](t.Context(), open(t, store), q) {
+		lines = append(lines, orderLines(map[int64]feed.Order{0: feed.Order(must(o, err))})...)
+	}
+	return lines
+}
+
+func TestDebeziumFeed(t *testing.T) {
+	r := newRig(t, 3)
+	r.Format, r.Keys, r.BatchBytes = kafka.Debezium, []string{"id"}, 20_000
+	r.DateFrom = "updated"
+	r.producer = must(kgo.NewClient(append(r.Client, kgo.DefaultProduceTopic(topic))...))
+	defer r.producer.Close()
+	orders := feed.New(1, 200)
+	var messages []*kgo.Record
+	for range 3000 {
+		messages = append(messages, orders.Next()...)
+	}
+	r.produce(messages...)
+	r.drain()
+	expect(t, ordersOf(t, r.table), orderLines(orders.Orders)...)
+	want := "id bigint, status string, amount decimal(12,2), updated timestamp, note string, date date"
+	if got := typesOf(t, r.table); got != want {
+		t.Errorf("the columns are %s, want %s", got, want)
+	}
+}
+
+func TestDebeziumWithoutKeysIsALogOfChanges(t *testing.T) {
+	r := newRig(t, 1)
+	r.Format = kafka.Debezium
+	r.send(`{"op":"r","after":{"id":1}}`, `{"op":"d","before":{"id":1},"after":null}`)
+	r.produce(&kgo.Record{Key: []byte(`{"id":1}`)})
+	s := r.start()
+	r.catchUp(s)
+	s.shows(`messages_total{outcome="skipped"} 1`)
+	expect(t, rowsOf(t, r.table), `{"id":1,"debezium_op":"r"}`, `{"id":1,"debezium_op":"d"}`)
+}
+
+func TestDebeziumInAvroWithNewColumnAndRegistryOutage(t *testing.T) {
+	r := newRig(t, 1)
+	registry := srfake.New()
+	defer registry.Close()
+	var down atomic.Bool
+	registry.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+		if down.Load() {
+			http.Error(w, "down", http.StatusBadGateway)
+			return true
+		}
+		return false
+	})
+	r.Registry = must(sr.NewClient(sr.URLs(registry.URL()), sr.HTTPClient(&http.Client{
+		Transport: &http.Transport{DisableKeepAlives: true}})))
+	r.Format, r.Keys, r.NewFields, r.DeadLetters = kafka.Debezium, []string{"id"}, kafka.Add, r.letters
+	type object = map[string]any
+	encode := func(id int, schema string, v object) []byte {
+		if subject := fmt.Sprint("subject", id); !registry.SubjectExists(subject) {
+			registry.SeedSchema(subject, 1, id, sr.Schema{Schema: schema})
+		}
+		return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), must(avro.MustParse(schema).Encode(v))...)
+	}
+	envelope := func(more string) string {
+		return `{"type":"record","name":"Envelope","fields":[{"name":"before","default":null,"type":["null",
+			{"type":"record","name":"Value",
+			"fields":[{"name":"id","type":"int"},{"name":"text","type":["null","string"]},
+			{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":2}}` + more + `]}]},
+			{"name":"after","default":null,"type":["null","Value"]},{"name":"op","type":"string"}]}`
+	}
+	first := envelope("")
+	second := envelope(`,{"name":"born","type":["null",{"type":"int","connect.name":"io.debezium.time.Date"}]}`)
+	for id := range 3 {
+		row := object{"id": id, "text": "long", "price": big.NewRat(-5, 4)}
+		r.produce(&kgo.Record{Value: encode(1, first, object{"op": "r", "after": row})})
+	}
+	s := r.start()
+	r.catchUp(s)
+	down.Store(true)
+	row := object{"id": 1, "text": "__debezium_unavailable_value", "price": big.NewRat(2, 1), "born": 365}
+	r.produce(
+		&kgo.Record{Value: encode(2, second, object{"op": "u", "after": row})},
+		&kgo.Record{Key: encode(3, `{"type":"record","name":"Key","fields":[{"name":"id","type":"int"}]}`,
+			object{"id": 2})},
+		&kgo.Record{Value: []byte{0, 0, 0, 0, 99, 0}},
+	)
+	s.shows(`restarts_total{reason="failure"}`)
+	down.Store(false)
+	r.catchUp(s)
+	s.stop()
+	expect(t, rowsOf(t, r.table), `{"id":0,"text":"long","price":-1.25,"born":null}`,
+		`{"id":1,"text":"long","price":2.00,"born":"1971-01-01"}`)
+	expect(t, rowsOf(t, r.letters, "offset", "reason"),
+		`{"offset":5,"reason":"schema 99: the registry doesn't have this schema"}`)
+}
