@@ -149,15 +149,20 @@ func (f *File) fields(c *Column) error {
 	return nil
 }
 
-// elements finds the elements of a list. Writers have used several forms (Parquet format, "LogicalTypes.md",
+// Element returns the node of a list's elements. Writers have used several forms (Parquet format, "LogicalTypes.md",
 // "Backward-compatibility rules").
+func Element(list *leaf.Node) *leaf.Node {
+	n := list.Children[0]
+	if n.Leaf < 0 && len(n.Children) == 1 && n.Name != "array" && n.Name != list.Name+"_tuple" {
+		return n.Children[0]
+	}
+	return n
+}
+
+// elements finds the elements of a list.
 func (f *File) elements(c *Column) error {
 	c.list = c.Node.Children[0]
-	element := c.list
-	if n := element; n.Leaf < 0 && len(n.Children) == 1 && n.Name != "array" && n.Name != c.Node.Name+"_tuple" {
-		element = n.Children[0]
-	}
-	return f.addChild(c, "element", element, c.Type.Nested.Elem, c.to.(*arrow.ListType).Elem())
+	return f.addChild(c, "element", Element(c.Node), c.Type.Nested.Elem, c.to.(*arrow.ListType).Elem())
 }
 
 // entries finds the keys and values of a map.

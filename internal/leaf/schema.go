@@ -56,6 +56,7 @@ type Node struct {
 	Physical         Physical // like all following fields, only for leaves unless stated otherwise
 	Width            int      // size in bytes of a FixedLenByteArray
 	Logical          Logical  // List, Map or Plain for groups
+	Bits             uint8    // Signed: 8 or 16 for small integers, otherwise 0
 	Precision, Scale int      // Decimal
 	UTC              bool     // for timestamps: an instant, not a local time
 	OldCalendar      bool     // for dates and timestamps: old values are ambiguous, and null in arrays
@@ -142,6 +143,9 @@ func (w *wire) schemaElement() schemaElement {
 			w.skip(t, 0)
 		}
 	})
+	if converted == 15 || converted == 16 { // writers must set it beside the newer annotation
+		e.node.Bits = 8 << (converted - 15)
+	}
 	if !hasLogical {
 		logical = convertedType(converted, &e.node)
 	}

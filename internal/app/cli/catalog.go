@@ -96,7 +96,7 @@ func (c *catalogFlags) token(ctx context.Context) (string, error) {
 }
 
 // readers are the commands that don't write to the table.
-var readers = []string{"files", "check", "snapshot", "stats", "disjoint", "history", "dv"}
+var readers = []string{"files", "check", "snapshot", "stats", "disjoint", "history", "dv", "read", "changes", "log"}
 
 // withCatalogs returns a function that opens tables by their names in a catalog, too.
 func (a *app) withCatalogs(open OpenStore) OpenStore {

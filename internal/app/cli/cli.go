@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -145,6 +146,7 @@ type app struct {
 	answers        *bufio.Reader // nil if standard input is no terminal
 	// changed is what the command has changed so far, for the message after an interrupt; empty for nothing.
 	changed string
+	noted   []string // by note
 
 	format, zone, output            string
 	asJSON                          bool
@@ -164,7 +166,7 @@ func (a *app) root() *cobra.Command {
 		Short:   "Prove from column statistics that Delta Lake transactions do not conflict",
 		Long: `deltaskip reads the log of a Delta table. From the column statistics in the log it answers two
 questions: Which files may contain rows that match a predicate? Does a transaction conflict with
-the commits that got in first, and why?
+the commits that got in first, and why? It also reads and writes the table's rows.
 
 Did a job fail with a ConcurrentAppendException? Start with deltaskip check, and give it the
 filter of the job.`,
@@ -205,7 +207,9 @@ filter of the job.`,
 	flags.StringVar(&a.traceTo, "trace", "", "write an execution trace to `FILE`")
 	root.AddCommand(a.filesCommand(), a.checkCommand(), a.snapshotCommand(), a.statsCommand(), a.disjointCommand(),
 		a.historyCommand(), a.dvCommand(), a.checkpointCommand(), a.cleanCommand(), a.compactCommand(),
-		a.deleteCommand(), a.doctorCommand(), a.genCommand(), a.manCommand())
+		a.deleteCommand(), a.doctorCommand(), a.genCommand(), a.manCommand(), a.readCommand(), a.changesCommand(),
+		a.logCommand(), a.appendCommand(), a.upsertCommand(), a.overwriteCommand(), a.restoreCommand(),
+		a.alterCommand())
 	a.completeValues(root)
 	refuseRepeats(root)
 	return root
@@ -231,17 +235,11 @@ func (a *app) prepare(cmd *cobra.Command) error {
 	if err := checkStandardInput(cmd.Flags()); err != nil {
 		return err
 	}
-	if a.asJSON {
-		if a.format != "text" && a.format != "json" {
-			return usagef("give --json or --format %s, not both", a.format)
-		}
-		a.format = "json"
+	if err := a.chooseFormat(cmd); err != nil {
+		return err
 	}
-	if a.format == "arrow" && a.command != "files" {
-		return usagef("only deltaskip files supports --format arrow: give text or json")
-	}
-	if a.format != "text" && a.format != "json" && a.format != "arrow" {
-		return usagef("--format %q: give text or json", a.format)
+	if err := a.noteAlias(cmd); err != nil {
+		return err
 	}
 	if _, err := a.location(); err != nil {
 		return err
@@ -253,8 +251,9 @@ func (a *app) prepare(cmd *cobra.Command) error {
 		}
 		a.outputFile, a.raw, a.stdout = f, f.File, &visibleWriter{Writer: f}
 	}
-	if a.format == "arrow" && isTerminal(a.raw) {
-		return usagef("--format arrow is binary, and would garble the terminal: add -o FILE, or pipe it to a program")
+	if rowfile.Format(a.format).Binary() && isTerminal(a.raw) {
+		return usagef("--format %s is binary, and would garble the terminal: add -o FILE, or pipe it to a program",
+			a.format)
 	}
 	if a.cpuProfile != "" {
 		f, err := os.Create(a.cpuProfile)

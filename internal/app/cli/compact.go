@@ -42,8 +42,9 @@ func (a *app) compactCommand() *cobra.Command {
 	var o live.CompactOptions
 	var targetMB int64
 	cmd := &cobra.Command{
-		Use:   "compact TABLE",
-		Short: "Merge small files into larger ones",
+		Use:     "compact TABLE",
+		Aliases: []string{"optimize"},
+		Short:   "Merge small files into larger ones",
 		Long: `compact merges the small files of each partition, as OPTIMIZE does. It leaves out deleted rows, and
 sorts the others by the table's clustering columns if it has any. No row changes. The old files stay
 until deltaskip clean --files, or VACUUM, deletes them.

@@ -14,8 +14,10 @@ import (
 // completeValues makes the shell complete the values of flags, and folders as tables.
 func (a *app) completeValues(root *cobra.Command) {
 	flags := map[string][]string{
-		"format": {"text", "json", "arrow"},
-		"mode":   {conflict.Off.String(), conflict.Stats.String(), conflict.Exact.String()},
+		"format":       {"text", "json", "arrow"},
+		"date-order":   {"dmy", "mdy"},
+		"decimal-mark": {".", ","},
+		"mode":         {conflict.Off.String(), conflict.Stats.String(), conflict.Exact.String()},
 		"isolation": {
 			conflict.Serializable.String(), conflict.WriteSerializable.String(), conflict.SnapshotIsolation.String(),
 		},
@@ -27,10 +29,15 @@ func (a *app) completeValues(root *cobra.Command) {
 		return nil, cobra.ShellCompDirectiveFilterDirs
 	}
 	for _, cmd := range append(root.Commands(), root) {
-		if cmd != root && cmd.ValidArgsFunction == nil {
+		if cmd != root && cmd.ValidArgsFunction == nil && cmd.Annotations[takesRows] == "" { // these also take files
 			cmd.ValidArgsFunction = folders
 		}
 		for name, values := range flags {
+			if name == "format" && cmd.Annotations[printsRows] != "" {
+				values = rowFormats
+			} else if name == "format" && cmd.Annotations[takesRows] != "" {
+				values = inputFormats
+			}
 			if cmd.Flags().Lookup(name) != nil || cmd.PersistentFlags().Lookup(name) != nil {
 				directive := cobra.ShellCompDirectiveNoFileComp
 				if name == "limit" {
@@ -40,8 +47,10 @@ func (a *app) completeValues(root *cobra.Command) {
 				_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, directive))
 			}
 		}
-		if cmd.Flags().Lookup("column") != nil {
-			_ = cmd.RegisterFlagCompletionFunc("column", a.completeColumns)
+		for _, name := range []string{"column", "columns", "key", "order-by", "drop-column"} {
+			if cmd.Flags().Lookup(name) != nil {
+				_ = cmd.RegisterFlagCompletionFunc(name, a.completeColumns)
+			}
 		}
 		if cmd.Flags().Lookup("branch") != nil {
 			_ = cmd.RegisterFlagCompletionFunc("branch", folders)
@@ -65,8 +74,18 @@ func (a *app) completeColumns(
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
-	for _, c := range clustering.Columns(table) {
-		if name := c.String(); strings.HasPrefix(strings.ToLower(name), strings.ToLower(begun)) {
+	var all []string
+	if cmd.Flags().Lookup("column") != nil { // it takes the columns that have statistics
+		for _, c := range clustering.Columns(table) {
+			all = append(all, c.String())
+		}
+	} else {
+		for _, f := range table.Fields {
+			all = append(all, begun[:strings.LastIndex(begun, ",")+1]+f.Name)
+		}
+	}
+	for _, name := range all {
+		if strings.HasPrefix(strings.ToLower(name), strings.ToLower(begun)) {
 			names = append(names, name)
 		}
 	}

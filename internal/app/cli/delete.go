@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/change"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // deleteJSON is the answer of deltaskip delete.
@@ -18,13 +21,13 @@ type deleteJSON struct {
 	DryRun    bool   `json:"dryRun"`
 	Predicate string `json:"predicate"`
 	// Version has the change. In a dry run, or if no row matched, it is the one that was searched.
-	Version        int64  `json:"version"`
-	RowsDeleted    int64  `json:"rowsDeleted"`
-	FilesRemoved   int    `json:"filesRemoved"`   // no row of them was left
-	FilesMarked    int    `json:"filesMarked"`    // by deletion vectors
-	FilesRewritten int    `json:"filesRewritten"` // without the rows
-	Attempts       int    `json:"attempts"`       // more than 1 if other writers changed the same rows
-	Undo           string `json:"undo,omitempty"` // SQL that brings the rows back
+	Version        int64 `json:"version"`
+	RowsDeleted    int64 `json:"rowsDeleted"`
+	FilesRemoved   int   `json:"filesRemoved"`   // no row of them was left
+	FilesMarked    int   `json:"filesMarked"`    // by deletion vectors
+	FilesRewritten int   `json:"filesRewritten"` // without the rows
+	Attempts       int   `json:"attempts"`       // more than 1 if other writers changed the same rows
+	undoJSON
 	upkeepJSON
 }
 
@@ -96,7 +99,7 @@ func (a *app) delete(ctx context.Context, name string, f deleteFlags) error {
 	case f.dryRun:
 		out, err = a.tryDelete(ctx, t, work)
 	default:
-		out, err = a.askAndDelete(ctx, t, work)
+		out, err = a.askAndDelete(ctx, t, where, work)
 	}
 	if errors.Is(err, errDeclined) {
 		return err
@@ -119,9 +122,9 @@ func (a *app) deletedRows(t *writable, where string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	c, err := parseCondition(where, table, predicate.Env{Zone: zone})
+	c, err := parseWhere(where, table, zone)
 	if err != nil {
-		return "", inputError{fmt.Errorf("--where: %w", err)}
+		return "", err
 	}
 	switch {
 	case c.operation != "" && c.operation != "DELETE":
@@ -133,20 +136,24 @@ func (a *app) deletedRows(t *writable, where string) (string, error) {
 			"the statement in --where deletes from %s, which may not be table %s: if it is, give only the condition "+
 				"after WHERE", c.target, t.name)
 	}
-	if err := predicate.CheckQuotes(c.expr, table); err != nil {
-		return "", inputError{fmt.Errorf("--where: %w", err)}
-	}
-	bound, err := c.bind(table, predicate.Env{Zone: zone})
+	bound, err := a.bindCertain(c, table, zone)
 	if err != nil {
-		return "", inputError{fmt.Errorf("--where: %w", err)}
-	}
-	if a.zone == "" && bound.NeedsZone() {
-		return "", usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.text)
+		return "", err
 	}
 	if c.alias != "" && qualified(c.expr, table) != nil { // the library doesn't know the statement's alias
 		return bound.Root.String(), nil
 	}
 	return c.text, nil
+}
+
+// bindCertain binds the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
+// gave none.
+func (a *app) bindCertain(c *condition, table *schema.Table, zone *time.Location) (*predicate.Predicate, error) {
+	bound, err := c.bindRows(table, zone)
+	if err == nil && a.zone == "" && bound.NeedsZone() {
+		err = usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.text)
+	}
+	return bound, err
 }
 
 // tryDelete is the dry run. It reads all that the real run would read.
@@ -159,7 +166,7 @@ func (a *app) tryDelete(ctx context.Context, t *writable, work change.Work) (*de
 }
 
 // askAndDelete deletes no row that the user hasn't confirmed. If other rows match by then, it asks again.
-func (a *app) askAndDelete(ctx context.Context, t *writable, work change.Work) (*deleteJSON, error) {
+func (a *app) askAndDelete(ctx context.Context, t *writable, where string, work change.Work) (*deleteJSON, error) {
 	for {
 		plan, err := a.planDelete(ctx, t, work)
 		if err != nil {
@@ -169,10 +176,7 @@ func (a *app) askAndDelete(ctx context.Context, t *writable, work change.Work) (
 		if planned.RowsDeleted == 0 {
 			return planned, nil
 		}
-		total, err := plan.tableRows(ctx, t)
-		if err == nil {
-			err = buffered(a.stderr, func(w *bufio.Writer) error { return plan.printSample(ctx, w) })
-		}
+		total, err := a.showRows(ctx, t, live.Query{Where: where, Version: &plan.version}, planned.RowsDeleted)
 		if err == nil {
 			err = a.confirm(ctx, fmt.Sprintf("Delete %d of %s from %s?",
 				planned.RowsDeleted, count(total, "row"), count(planned.files(), "file")))
@@ -196,12 +200,7 @@ func (a *app) askAndDelete(ctx context.Context, t *writable, work change.Work) (
 func (a *app) change(ctx context.Context, t *writable, work change.Work) (change.Result, error) {
 	bar := &steps{app: a}
 	defer bar.end()
-	return t.Change(ctx, work, change.Options{Progress: func(p change.Progress) {
-		if p.FilesDone == 1 {
-			bar.begin("files", int64(p.Files))
-		}
-		bar.one()
-	}})
+	return t.Change(ctx, work, change.Options{Progress: bar.files})
 }
 
 func (a *app) runDelete(ctx context.Context, t *writable, work change.Work) (*deleteJSON, error) {
@@ -219,9 +218,7 @@ func (a *app) runDelete(ctx context.Context, t *writable, work change.Work) (*de
 	}
 	a.changed = fmt.Sprintf("the rows are deleted, as version %d", done.Version)
 	out.upkeepJSON = a.upkeep(ctx, t, done.Version, done.Version)
-	if out.CleanedLog == nil || out.CleanedLog.Oldest < done.Version {
-		out.Undo = fmt.Sprintf("RESTORE TABLE %s TO VERSION AS OF %d", sqlName(t.name), done.Version-1)
-	}
+	out.undoJSON = t.undo(done.Version, out.upkeepJSON)
 	return out, nil
 }
 
@@ -232,7 +229,7 @@ func (a *app) printDelete(d *deleteJSON) error {
 	if a.json() {
 		return printJSON(a.stdout, d)
 	}
-	defer a.notes(d.printNotes)
+	defer a.notes(func(w *bufio.Writer) { d.upkeepJSON.print(w); d.undoJSON.print(w) })
 	return buffered(a.stdout, func(w *bufio.Writer) error {
 		if d.RowsDeleted == 0 {
 			fmt.Fprintf(w, "no row of version %d matches\n", d.Version)
@@ -249,15 +246,4 @@ func (a *app) printDelete(d *deleteJSON) error {
 		}
 		return nil
 	})
-}
-
-// printNotes says what else was done, and how to undo the delete.
-func (d *deleteJSON) printNotes(w *bufio.Writer) {
-	d.upkeepJSON.print(w)
-	if d.Undo != "" {
-		wrap(w, 0, 0,
-			fmt.Sprintf("To undo it, and all later commits, restore version %d before its files are vacuumed: with "+
-				"delta-rs, DeltaTable.restore(%[1]d), or in Spark:", d.Version-1))
-		wrapCode(w, 2, d.Undo)
-	}
 }

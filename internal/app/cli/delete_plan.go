@@ -1,17 +1,9 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	pretty "github.com/jedib0t/go-pretty/v6/table"
-	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/change"
@@ -121,19 +113,6 @@ func (p *deletePlan) summary() *deleteJSON {
 	return out
 }
 
-// read passes batches of a file to each, until that returns false.
-func (p *deletePlan) read(
-	ctx context.Context, f plannedFile, o datafile.ReadOptions, each func(*datafile.Rows) bool,
-) error {
-	o.Zone = p.view.Zone
-	for rows, err := range p.view.Files.Read(ctx, p.view.Source, f.Add, o) {
-		if err != nil || !each(rows) {
-			return err
-		}
-	}
-	return nil
-}
-
 // readRewritten reads all columns of the files that would be rewritten. The search has read only those of the
 // predicate.
 func (p *deletePlan) readRewritten(ctx context.Context) error {
@@ -141,78 +120,14 @@ func (p *deletePlan) readRewritten(ctx context.Context) error {
 		if !p.rewritten(f) {
 			continue
 		}
-		if err := p.read(ctx, f, datafile.ReadOptions{Stored: true},
-			func(*datafile.Rows) bool { return true }); err != nil {
-			return err
+		o := datafile.ReadOptions{Stored: true, Zone: p.view.Zone}
+		for _, err := range p.view.Files.Read(ctx, p.view.Source, f.Add, o) {
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
-}
-
-// tableRows returns the number of rows in the table.
-func (p *deletePlan) tableRows(ctx context.Context, t *writable) (total int64, err error) {
-	_, files, err := t.BeginWhere(ctx, conflict.Read{SQL: "true"})
-	if err != nil {
-		return 0, err
-	}
-	for _, f := range files {
-		rows, err := liveRows(ctx, p.view, f)
-		if err != nil {
-			return 0, err
-		}
-		total += rows
-	}
-	return total, nil
-}
-
-// The size of the sample in the question.
-const (
-	sampleRows      = 5
-	sampleCellWidth = 28
-)
-
-// printSample prints a few of the rows. If they can't be read, it says so: a delete may not need to read them.
-func (p *deletePlan) printSample(ctx context.Context, w *bufio.Writer) error {
-	lines := newTable()
-	lines.Style().Size.WidthMax = width
-	for _, path := range slices.Sorted(maps.Keys(p.files)) {
-		f := p.files[path]
-		var o datafile.ReadOptions
-		if !f.marks.All {
-			o.Among = f.marks.Rows
-		}
-		err := p.read(ctx, f, o, func(rows *datafile.Rows) bool {
-			appendSample(lines, rows.RecordBatch)
-			return lines.Length() < sampleRows
-		})
-		if err != nil {
-			wrap(w, 0, 0, "The rows can't be shown: "+oneLine(err))
-			return ctx.Err()
-		}
-		if lines.Length() == sampleRows {
-			break
-		}
-	}
-	fmt.Fprintln(w, lines.Render())
-	if more := p.summary().RowsDeleted - int64(lines.Length()); more > 0 {
-		fmt.Fprintf(w, "and %d more\n", more)
-	}
-	return nil
-}
-
-// appendSample adds rows to the sample until it is full.
-func appendSample(lines pretty.Writer, batch arrow.RecordBatch) {
-	cells := func(value func(column int) string) (row pretty.Row) {
-		for column := range int(batch.NumCols()) {
-			row = append(row, text.Snip(visible(onOneLine(value(column))), sampleCellWidth, "…"))
-		}
-		return row
-	}
-	lines.ResetHeaders()
-	lines.AppendHeader(cells(batch.ColumnName))
-	for row := 0; row < int(batch.NumRows()) && lines.Length() < sampleRows; row++ {
-		lines.AppendRow(cells(func(column int) string { return batch.Column(column).ValueStr(row) }))
-	}
 }
 
 // errUnconfirmed stops a delete that found a row which is not in its plan.

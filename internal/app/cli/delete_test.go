@@ -75,7 +75,7 @@ func TestDeleteDoesWhatWasConfirmed(t *testing.T) {
 	}{
 		{name: "nothing happens", meanwhile: func(string) {}, says: []string{
 			"Delete 7 of 3000 rows from 1 file? [y/N]", "amount", "and 2 more", "deleted 7 rows from 1 file: version 5",
-			"TO VERSION AS OF 4",
+			"deltaskip restore ", " --version 4",
 		}},
 		{name: "more rows match, no", second: "n", meanwhile: func(dir string) { appendLowIDs(t, dir, 5) },
 			code: exitError,
@@ -90,7 +90,7 @@ func TestDeleteDoesWhatWasConfirmed(t *testing.T) {
 		}, says: []string{"Delete 7 of 3993 rows"}},
 		{name: "other rows change",
 			meanwhile: func(dir string) { deltaskip(t, "delete", dir, "--yes", "--where", "id = 2500") },
-			says:      []string{"deleted 7 rows from 1 file: version 6", "TO VERSION AS OF 5"}},
+			says:      []string{"deleted 7 rows from 1 file: version 6", " --version 5"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := copyOf(t, eventsTable)
@@ -215,7 +215,7 @@ func TestDeleteReportsItsUpkeep(t *testing.T) {
 	makeOld(t, dir)
 	_, stderr, _ := deltaskip(t, "delete", dir, "--yes", "--where", "id = 1")
 	checkSays(t, stderr, "Also wrote a checkpoint of version 6.", "expired files of the log",
-		"begins at version 5", "AS OF 5")
+		"begins at version 5", "deltaskip restore ", " --version 5")
 	out, _, _ := deltaskip(t, "compact", dir, "--yes", "--json")
 	if !strings.Contains(out, `"checkpoint":7`) {
 		t.Error(out)

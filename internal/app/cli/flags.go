@@ -46,7 +46,7 @@ func (e *repeatedError) Error() string {
 func refuseRepeats(cmd *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		switch f.Value.(type) {
-		case pflag.SliceValue, *limits, *single:
+		case pflag.SliceValue, *limits, *rowLimit, *single:
 		default:
 			f.Value = &single{Value: f.Value, name: f.Name}
 		}

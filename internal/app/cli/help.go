@@ -8,14 +8,31 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// groups orders the subcommands in deltaskip --help. The others share one line.
+// groups orders the subcommands in deltaskip --help. Each line has names, a colon, and what the commands do. The other
+// commands share the last line.
 var groups = []struct {
-	title    string
-	commands []string
+	title string
+	lines []string
 }{
-	{"Explain and avoid conflicts", []string{"check", "history", "disjoint"}},
-	{"Look at a table", []string{"snapshot", "files", "stats", "dv", "doctor"}},
-	{"Change a table", []string{"delete", "compact", "clean", "checkpoint"}},
+	{"Explain and avoid conflicts", []string{
+		"check: Find the commit that a job conflicts with, and what helps",
+		"history: Show which commits raced, and which conflicts were needless",
+		"disjoint: Show which of several predicates may touch the same file",
+	}},
+	{"Read and write rows, as Parquet, Arrow, JSON lines or CSV", []string{
+		"read, changes: Print rows, or what commits changed",
+		"append, upsert: Add rows, or replace them by key",
+		"overwrite, delete: Replace or delete rows, after a question",
+	}},
+	{"Look at a table", []string{
+		"log, snapshot: List the commits, or describe one version",
+		"files, stats, dv: Show the files, their statistics and their deleted rows",
+		"doctor: Test whether the table's store has what writers need",
+	}},
+	{"Maintain a table", []string{
+		"alter, restore: Change properties and columns, or go back to a version",
+		"compact, clean: Merge small files (optimize), delete unused ones (vacuum)",
+	}},
 }
 
 // overview returns the text of deltaskip --help. It fits 24 lines of 80 columns, so it leaves the flags to the help of
@@ -23,23 +40,21 @@ var groups = []struct {
 func overview(root *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s.\n\nUsage: deltaskip COMMAND TABLE [flags]\n", root.Short)
-	others := slices.Clone(root.Commands())
+	var listed, others []string
 	for _, g := range groups {
 		fmt.Fprintf(&b, "%s:\n", g.title)
-		for _, name := range g.commands {
-			if i := slices.IndexFunc(others, func(c *cobra.Command) bool { return c.Name() == name }); i >= 0 {
-				fmt.Fprintf(&b, "  %-11s %s\n", name, others[i].Short)
-				others = slices.Delete(others, i, i+1)
-			}
+		for _, line := range g.lines {
+			names, text, _ := strings.Cut(line, ": ")
+			fmt.Fprintf(&b, "  %-18s %s\n", names, text)
+			listed = append(listed, strings.Split(names, ", ")...)
 		}
 	}
-	var names []string
-	for _, c := range others {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
+	for _, c := range root.Commands() {
+		if c.IsAvailableCommand() && !slices.Contains(listed, c.Name()) {
+			others = append(others, c.Name())
 		}
 	}
-	fmt.Fprintf(&b, "Also: %s, --version\n\n", strings.Join(names, ", "))
+	fmt.Fprintf(&b, "Also: %s, --version\n\n", strings.Join(others, ", "))
 	b.WriteString("Did a job fail with a conflict? Run: deltaskip check TABLE --error message.txt\n")
 	b.WriteString("deltaskip COMMAND --help shows the flags, such as --json, and examples.\n")
 	return b.String()
@@ -59,26 +74,45 @@ func setHelp(root *cobra.Command) {
 	})
 }
 
-// ourNames has the subcommands for statements that people know from SQL. They are no aliases, because their flags and
-// defaults differ.
+// noteAlias tells users who called a command by its name in SQL what it is called here. VACUUM deletes data files.
+func (a *app) noteAlias(cmd *cobra.Command) error {
+	if !cmd.HasAlias(cmd.CalledAs()) {
+		return nil
+	}
+	a.note(fmt.Sprintf("%s is %s.", cmd.CalledAs(), ourNames[cmd.CalledAs()]))
+	if cmd.CalledAs() == "vacuum" && !cmd.Flags().Changed("files") {
+		return cmd.Flags().Set("files", "true")
+	}
+	return nil
+}
+
+// ourNames has the subcommands for statements that people know from SQL.
 var ourNames = map[string]string{
 	"vacuum":   "deltaskip clean TABLE --files",
 	"optimize": "deltaskip compact TABLE",
 	"optimise": "deltaskip compact TABLE",
 	"reorg":    "deltaskip compact TABLE --purge",
-	"describe": "deltaskip snapshot TABLE, or deltaskip history TABLE",
+	"describe": "deltaskip snapshot TABLE",
 	"detail":   "deltaskip snapshot TABLE",
+	"select":   "deltaskip read TABLE",
+	"insert":   "deltaskip append TABLE FILE",
+	"create":   "deltaskip append TABLE FILE --create",
+	"merge":    "deltaskip upsert TABLE --key NAMES FILE",
 }
 
-// checkSQLName returns an error with our name for a subcommand that is named as in SQL. It runs before the flags are
+// checkSQLName returns an error with our name for a statement of SQL that has no alias. It runs before the flags are
 // parsed, so that an error about a flag doesn't hide it.
 func checkSQLName(root *cobra.Command, args []string) error {
-	if cmd, _, _ := root.Find(args); cmd != root {
-		return nil
-	}
-	for _, arg := range args {
-		if ours := ourNames[strings.ToLower(arg)]; ours != "" {
-			return usagef("unknown command %q; use %s", arg, ours)
+	cmd, _, _ := root.Find(args)
+	for i, arg := range args {
+		switch words := strings.ToLower(strings.Join(args[i:min(i+2, len(args))], " ")); {
+		case words == "describe history" && i+2 < len(args):
+			return usagef("use deltaskip log TABLE, or deltaskip history TABLE for the commits that raced")
+		case words == "describe detail" && i+2 < len(args):
+			return usagef("use %s", ourNames["detail"])
+		case cmd == root && ourNames[strings.ToLower(arg)] != "" && args[0] != "help" && !strings.HasPrefix(args[0],
+			"__"):
+			return usagef("unknown command %q; use %s", arg, ourNames[strings.ToLower(arg)])
 		}
 	}
 	return nil

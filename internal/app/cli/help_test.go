@@ -55,7 +55,7 @@ func TestManualPages(t *testing.T) {
 	if _, stderr, code := deltaskip(t, "man", dir); code != exitDone {
 		t.Fatal(stderr)
 	}
-	for _, cmd := range []string{"", "-files", "-check", "-history", "-man"} {
+	for _, cmd := range []string{"", "-files", "-check", "-history", "-read", "-upsert", "-man"} {
 		page, err := os.ReadFile(filepath.Join(dir, "deltaskip"+cmd+".1"))
 		if err != nil {
 			t.Error(err)
@@ -80,6 +80,15 @@ func TestShellCompletion(t *testing.T) {
 	out, _, _ := deltaskip(t, cobra.ShellCompRequestCmd, "che")
 	if !strings.Contains(out, "check") {
 		t.Errorf("completing che: %s", out)
+	}
+	for want, args := range map[string][]string{
+		"table\njsonl\n": {"read", "--format", ""}, "jsonl\ncsv\n": {"append", "--format", ""},
+		"id,amount\n": {"upsert", eventsTable, "--key", "id,am"},
+	} {
+		if out, _, _ := deltaskip(t, append([]string{cobra.ShellCompRequestCmd},
+			args...)...); !strings.HasPrefix(out, want) {
+			t.Errorf("completing %q: %s", args, out)
+		}
 	}
 }
 
@@ -114,13 +123,13 @@ func TestOverviewFitsOneScreen(t *testing.T) {
 }
 
 func TestNamesOfSQLLeadToOurs(t *testing.T) {
-	for line, want := range map[string]string{
-		"vacuum t --dry-run": "deltaskip clean TABLE --files", "OPTIMIZE t": "deltaskip compact TABLE",
-		"--json describe history t": "deltaskip history TABLE", "vacuum --help": "deltaskip clean",
-	} {
-		if _, stderr, code := deltaskip(t, strings.Fields(line)...); code != exitUsage ||
-			!strings.Contains(stderr, want) {
-			t.Errorf("%s: exit %d, %s", line, code, stderr)
-		}
-	}
+	s := newSandbox(t, people)
+	s.run("append t a.csv --create", exitDone)
+	s.run("vacuum t --dry-run --json", exitDone, "vacuum is deltaskip clean TABLE --files", `"data":{`)
+	s.run("optimize t --dry-run", exitDone, "deltaskip compact TABLE", "no small files")
+	s.run("describe t --json", exitDone, "deltaskip snapshot TABLE", `"version":1`)
+	s.run("help vacuum", exitDone, "deltaskip clean")
+	s.run("OPTIMIZE t", exitUsage, "deltaskip compact TABLE")
+	s.run("merge t --on id", exitUsage, "deltaskip upsert TABLE --key")
+	s.run("--json describe history t", exitUsage, "deltaskip log TABLE")
 }

@@ -17,6 +17,8 @@ type limits struct {
 	rows.Limits
 	maxActionBytes, maxJSONBytes, maxSidecars int
 	maxCommitBytes, maxMemoryBytes            int64
+	maxLineBytes                              int
+	maxBatchBytes, maxUpsertBytes             int64
 	given                                     []string
 }
 
@@ -26,6 +28,7 @@ func (l *limits) byName() map[string]any {
 		"MaxJSONBytes": &l.maxJSONBytes, "MaxSidecars": &l.maxSidecars, "MaxPageBytes": &l.MaxPageBytes,
 		"MaxFooterBytes": &l.MaxFooterBytes, "MaxRows": &l.MaxRows,
 		"MaxVectorBytes": &l.MaxVectorBytes, "MaxVectorRows": &l.MaxVectorRows,
+		"MaxLineBytes": &l.maxLineBytes, "MaxBatchBytes": &l.maxBatchBytes, "MaxUpsertBytes": &l.maxUpsertBytes,
 	}
 }
 

@@ -92,8 +92,9 @@ type cleanFlags struct {
 func (a *app) cleanCommand() *cobra.Command {
 	var f cleanFlags
 	cmd := &cobra.Command{
-		Use:   "clean TABLE",
-		Short: "Delete expired files of the log and, if asked, unused data files",
+		Use:     "clean TABLE",
+		Aliases: []string{"vacuum"},
+		Short:   "Delete expired files of the log and, if asked, unused data files",
 		Long: `clean deletes the files of the log that are older than the table property
 delta.logRetentionDuration (30 days if it isn't set). All later versions can still be read. A table
 needs a checkpoint of that age for this: see deltaskip checkpoint.

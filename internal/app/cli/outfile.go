@@ -18,6 +18,8 @@ type outputFile struct {
 	*os.File
 	replaces string // the existing file; empty if the output is written in place
 	created  bool   // no file had the name
+	// allOrNothing removes a new file if the command fails. A file with some of the rows would look complete.
+	allOrNothing bool
 }
 
 // createOutput opens an output file. It fails at once if the file can't be written, before the command does any work.
@@ -79,7 +81,7 @@ func (f *outputFile) keep() error {
 func (f *outputFile) discard() {
 	info, err := f.Stat()
 	_ = f.Close() // the command has an error to report already
-	if f.replaces != "" || f.created && err == nil && info.Size() == 0 {
+	if f.replaces != "" || f.created && (f.allOrNothing || err == nil && info.Size() == 0) {
 		_ = os.Remove(f.Name()) // likewise
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
+	"github.com/deltaskip/deltaskip/change"
 	"github.com/deltaskip/deltaskip/conflict"
 )
 
@@ -55,6 +56,14 @@ func (s *steps) pass(files int64) { s.begin("files", files) }
 
 // named begins a step as [history.Options] reports it.
 func (s *steps) named(what string, total int) { s.begin(what, int64(total)) }
+
+// files shows the progress of a change.
+func (s *steps) files(p change.Progress) {
+	if p.FilesDone == 1 {
+		s.begin("files", int64(p.Files))
+	}
+	s.one()
+}
 
 func (s *steps) one() { s.add(1) }
 

@@ -21,8 +21,9 @@ func (a *app) snapshotCommand() *cobra.Command {
 	var at moment
 	var validate bool
 	cmd := &cobra.Command{
-		Use:   "snapshot TABLE",
-		Short: "Show the table at a version: protocol, metadata, files",
+		Use:     "snapshot TABLE",
+		Aliases: []string{"describe"},
+		Short:   "Show the table at a version: protocol, metadata, files",
 		Long: `snapshot reads the log up to a version, and shows the protocol, the metadata and the number of
 files. With --format json it lists every file with its partition values, statistics and deletion
 vector, sorted by path.

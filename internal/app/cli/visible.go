@@ -44,13 +44,6 @@ func (v *visibleWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// visible returns a text as a [visibleWriter] writes it, for callers that need its width.
-func visible(text string) string {
-	var b strings.Builder
-	_, _ = io.WriteString(&visibleWriter{Writer: &b}, text) // a Builder doesn't fail
-	return b.String()
-}
-
 // harmless reports whether a text is ASCII without control characters, as most texts are.
 func harmless(text []byte) bool {
 	for _, b := range text {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -16,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -75,10 +77,45 @@ func (a *app) notes(write func(*bufio.Writer)) {
 	_ = buffered(a.stderr, func(w *bufio.Writer) error { write(w); return nil }) // there is no other place to report to
 }
 
+// note tells the user something once, however often it comes up.
+func (a *app) note(text string) {
+	if !slices.Contains(a.noted, text) {
+		a.noted = append(a.noted, text)
+		a.notes(func(w *bufio.Writer) { wrap(w, 0, 0, text) })
+	}
+}
+
+// The size of the sample in a question.
+const (
+	sampleRows      = 5
+	sampleCellWidth = 28
+)
+
+// showRows prints a few of the n rows that a question is about, and returns the number of rows in the table. If the
+// rows can't be read, it says so: a delete may not need to read them.
+func (a *app) showRows(ctx context.Context, t *writable, q live.Query, n int64) (total int64, err error) {
+	zone, err := a.location()
+	if err != nil {
+		return 0, err
+	}
+	q.Limit, q.Ordered = sampleRows, true
+	s, err := t.Schema()
+	if err == nil {
+		err = rowfile.Write(a.stderr, rowfile.Table, s, t.Scan(ctx, q),
+			rowfile.WriteOptions{Zone: zone, MaxCell: sampleCellWidth, MaxLine: width})
+	}
+	if err != nil && ctx.Err() == nil {
+		a.note("The rows can't be shown: " + oneLine(err))
+	} else if err == nil && n > sampleRows {
+		fmt.Fprintf(a.stderr, "and %d more\n", n-sampleRows)
+	}
+	return t.Count(ctx, live.Query{Version: q.Version})
+}
+
 // warn reports an error that changes no result.
 func (a *app) warn(err error) { fmt.Fprintf(a.stderr, "deltaskip: %s\n", oneLine(err)) }
 
-// A writable is a table that is open to be changed.
+// A writable is a table that is open for work on its rows.
 type writable struct {
 	*live.Table
 	name  string // as on the command line
@@ -98,6 +135,29 @@ func (t *writable) schema() (*schema.Table, error) {
 	return schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 }
 
+// explain adds the name of a table to an error of the library. It returns nil for nil.
+func explain(table string, err error) error {
+	if errors.Is(err, errDeclined) {
+		return errDeclined
+	}
+	if err == nil {
+		return nil
+	}
+	return tableError{table, err}
+}
+
+func (t *writable) explain(err error) error { return explain(t.name, err) }
+
+type tableError struct {
+	table string
+	err   error
+}
+
+func (e tableError) Error() string {
+	return e.table + ": " + strings.TrimPrefix(e.err.Error(), "deltaskip: ")
+}
+func (e tableError) Unwrap() error { return e.err }
+
 // validate returns the error with which the table would refuse a commit that removes some files. It writes nothing.
 func (t *writable) validate(ctx context.Context, removes ...action.Action) error {
 	txn, err := t.Begin(ctx)
@@ -106,6 +166,11 @@ func (t *writable) validate(ctx context.Context, removes ...action.Action) error
 	}
 	txn.Actions = removes
 	return t.Validate(ctx, txn)
+}
+
+// openReading opens a table to read its rows. The caller closes it.
+func (a *app) openReading(ctx context.Context, name string) (*writable, error) {
+	return a.openWriting(ctx, name, writing{dryRun: true})
 }
 
 // openWriting opens a table to change it. The caller closes it. In a dry run nothing is written, so the table may be
@@ -132,7 +197,7 @@ func (a *app) openWriting(ctx context.Context, name string, w writing) (*writabl
 	o.Commit.SkipProbe = w.dryRun
 	table, err := live.Open(ctx, store, o)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), store.Close())
+		return nil, errors.Join(explain(name, err), store.Close())
 	}
 	return &writable{table, name, log, store}, nil
 }

@@ -106,11 +106,7 @@ func TestShellSnippetsRun(t *testing.T) {
 	}
 	// As on most machines.
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TMPDIR=") })
-	bin := t.TempDir()
-	if out, err := exec.Command("go",
-		"build", "-o", filepath.Join(bin, "deltaskip"), root+"/cmd/deltaskip").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	bin := buildCommand(t)
 	n := 0
 	for _, s := range snippets(t) {
 		if s.language != "sh" || s.comment == "main job" || s.comment == "tests" {

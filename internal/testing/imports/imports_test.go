@@ -74,6 +74,7 @@ var mayImport = map[string][]string{
 	"internal/testing/allcases": {}, // for tests alone
 	"internal/civil":            {},
 	"internal/app/doctor":       {"logstore", "deltalog"},
+	"internal/app/rowfile":      {"schema", "records"},
 	"internal/app/chart":        {},
 	"internal/fileindex": {
 		"schema", "predicate", "colstats", "vectorized", "action", "checkpoint", "deltalog",

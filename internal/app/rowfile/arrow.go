@@ -1,0 +1,126 @@
+package rowfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+
+	"github.com/deltaskip/deltaskip/internal/leaf"
+)
+
+// An arrowDecoder reads an Arrow IPC stream or file.
+type arrowDecoder struct {
+	content
+	isFile bool
+	o      *Options
+}
+
+// An ipcReader returns batches that are valid until its next call, and then io.EOF.
+type ipcReader interface {
+	Schema() *arrow.Schema
+	Read() (arrow.RecordBatch, error)
+}
+
+// open reads the schema. The caller calls done.
+func (d *arrowDecoder) open() (_ ipcReader, done func(), _ error) {
+	options := []ipc.Option{ipc.WithAllocator(d.o.Allocator), ipc.WithBodySizeLimit(d.o.MaxBatchBytes)}
+	if !d.isFile {
+		r, err := ipc.NewReader(mustGoOn{d.Reader}, options...)
+		if err != nil {
+			return nil, nil, d.explain(err)
+		}
+		return r, r.Release, nil
+	}
+	var r *ipc.FileReader
+	err := leaf.Guard(func() (err error) {
+		r, err = ipc.NewFileReader(d.whole, options...)
+		return err
+	})
+	if err != nil {
+		return nil, nil, fmt.Errorf("it is cut off or damaged: %w", err)
+	}
+	return r, func() { _ = r.Close() }, nil // Close only releases memory
+}
+
+// mustGoOn turns the end of the input into an error. A complete stream ends with a marker before that. Arrow's own
+// reader accepts a stream that stops between two batches, as that of a killed process does.
+type mustGoOn struct{ io.Reader }
+
+// Read implements [io.Reader].
+func (r mustGoOn) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+func (d *arrowDecoder) explain(err error) error {
+	switch text := err.Error(); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the Arrow stream has no end marker: it is cut off, or its writer was not closed")
+	case strings.Contains(text, "body length") && strings.Contains(text, "exceeds limit"): // it has no type
+		return fmt.Errorf("a record batch is larger than the limit MaxBatchBytes, %d: write smaller batches",
+			d.o.MaxBatchBytes)
+	}
+	return err
+}
+
+func (d *arrowDecoder) describe(c *columns) error {
+	r, done, err := d.open()
+	if err != nil {
+		return err
+	}
+	defer done()
+	return c.addAll(r.Schema().Fields())
+}
+
+func (d *arrowDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
+	r, done, err := d.open()
+	if err != nil {
+		return err
+	}
+	defer done()
+	for known := namesOf(s); ; {
+		var batch arrow.RecordBatch
+		err := leaf.Guard(func() (err error) {
+			if batch, err = r.Read(); err == nil {
+				err = array.ValidateRecord(batch)
+			}
+			return err
+		})
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return d.explain(err)
+		}
+		if err := known.emitKnown(batch, d.o, emit); err != nil {
+			return err
+		}
+	}
+	if d.isFile {
+		return nil
+	}
+	switch _, err := d.Peek(1); err {
+	case io.EOF:
+		return nil
+	case nil:
+		return errors.New("more bytes follow the end of the Arrow stream: give each stream as a file of its own")
+	default:
+		return cutOff(err)
+	}
+}
+
+func writeArrow(w io.Writer, s *arrow.Schema, rows Stream) error {
+	out := ipc.NewWriter(w, ipc.WithSchema(s))
+	if err := each(rows, out.Write); err != nil {
+		return err // without the end marker, so that readers can tell
+	}
+	return out.Close()
+}

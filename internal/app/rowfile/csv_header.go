@@ -1,0 +1,183 @@
+package rowfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// readHeader finds the delimiter and the names of the columns. A name may be empty.
+func (d *csvDecoder) readHeader(known names) error {
+	if err := d.skipToHeader(); err != nil {
+		return err
+	}
+	if d.delimiter == 0 {
+		var err error
+		if d.delimiter, err = d.findDelimiter(known); err != nil {
+			return err
+		}
+	}
+	d.values.pointMayGroup = d.delimiter == ';'
+	if d.o.CSV.NoHeader {
+		for _, f := range known.fields {
+			d.header = append(d.header, f.Name)
+		}
+		if len(d.header) == 0 {
+			return errors.New("without a header, the columns need names: give --schema")
+		}
+		return nil
+	}
+	before := d.preview()
+	if _, err := d.next(); err != nil {
+		return err
+	}
+	spaced := 0
+	for _, f := range d.fields {
+		if !f.quoted && strings.HasPrefix(f.text, " ") {
+			spaced++
+		}
+		d.header = append(d.header, d.columnName(f, known))
+	}
+	d.trim = d.trim || spaced > 0 && spaced >= len(d.fields)-1 // the file has a space after each delimiter
+	return d.checkHeader(before, known)
+}
+
+// skipToHeader skips the lines that --skip-lines names, blank lines, and the line sep=; that Excel understands.
+func (d *csvDecoder) skipToHeader() error {
+	for {
+		if len(d.text) < chunkBytes/2 && d.in != nil {
+			if err := d.fill(); err != nil {
+				return err
+			}
+		}
+		line := d.firstLine()
+		switch sep, isSep := strings.CutPrefix(strings.Trim(line, `"`), "sep="); {
+		case d.text == "":
+			return errors.New("it has no header: the program that wrote it may have failed")
+		case isSep && len(sep) == 1:
+			d.delimiter = cmp.Or(d.delimiter, sep[0])
+		case d.lines >= d.o.CSV.SkipLines && strings.TrimSpace(line) != "":
+			return nil
+		}
+		if err := d.skipLine(); err != nil {
+			return err
+		}
+	}
+}
+
+func (d *csvDecoder) columnName(f field, known names) string {
+	name := d.unguard(f)
+	if _, ok := known.find(name); ok || f.quoted {
+		if _, trimmed := known.find(strings.TrimSpace(name)); ok || !trimmed {
+			return strings.Clone(name)
+		}
+	}
+	return strings.Clone(strings.TrimSpace(name))
+}
+
+// delimiters are those that are found without being told.
+const delimiters = ",;\t|"
+
+// splitBy returns the first record of s, split by a delimiter; nil if that fails.
+func splitBy(s *splitter, delimiter byte) []field {
+	p := s.preview()
+	p.delimiter = delimiter
+	if ok, _ := p.next(); !ok {
+		return nil
+	}
+	return p.fields
+}
+
+// countKnown returns how many fields are names of known columns.
+func countKnown(fields []field, known names) (n int) {
+	for _, f := range fields {
+		if _, ok := known.find(strings.TrimSpace(f.text)); ok {
+			n++
+		}
+	}
+	return n
+}
+
+// findDelimiter returns the delimiter that splits the next record into most known names, or else into most fields.
+func (d *csvDecoder) findDelimiter(known names) (byte, error) {
+	var best, tied byte = ',', 0
+	most := []int{0, 1}
+	for _, delimiter := range []byte(delimiters) {
+		fields := splitBy(&d.splitter, delimiter)
+		score := []int{countKnown(fields, known), len(fields)}
+		if order := slices.Compare(score, most); order > 0 {
+			best, tied, most = delimiter, 0, score
+		} else if order == 0 && len(fields) > 1 {
+			tied = delimiter
+		}
+	}
+	if tied != 0 {
+		return 0, fmt.Errorf("line %d: the delimiter may be %q or %q: give --delimiter", d.lines+1, best, tied)
+	}
+	return best, nil
+}
+
+// checkHeader refuses a first record that is no header. before is the text from that record on.
+func (d *csvDecoder) checkHeader(before *splitter, known names) error {
+	seen, typed := map[string]bool{}, 0
+	for _, name := range d.header {
+		if !utf8.ValidString(name) || strings.Contains(name, "\x00") {
+			return fmt.Errorf("line %d is not UTF-8: %s", d.line, encodingAdvice)
+		}
+		if kind := d.values.classify(name); kind < localNumber {
+			typed++
+		}
+	}
+	matches := countKnown(d.fields, known)
+	if line := d.betterHeader(before, known, matches); line > 0 && d.o.CSV.SkipLines == 0 {
+		return fmt.Errorf("line %d is no header, but line %d looks like one: add --skip-lines %d", d.line, line, line-1)
+	}
+	if matches == 0 && 2*typed >= len(d.header) && !d.o.CSV.Verbatim {
+		return fmt.Errorf("line %d has values, and no header: add --no-header, or --verbatim if they are names",
+			d.line)
+	}
+	for _, name := range d.header {
+		if seen[key(name)] && name != "" {
+			return fmt.Errorf("line %d: the header has the column %.60q twice", d.line, name)
+		}
+		seen[key(name)] = true
+	}
+	return nil
+}
+
+// titleLines is the number of lines in which a header is looked for below a title.
+const titleLines = 20
+
+// betterHeader returns a later line that looks more like a header than the first record does, or 0. Such a line has
+// more known names. Or it has only names, and more of them than a title or a row of groups above it.
+func (d *csvDecoder) betterHeader(s *splitter, known names, matches int) int {
+	named := len(slices.DeleteFunc(slices.Clone(d.header), func(name string) bool { return name == "" }))
+	if matches == named && named > 0 {
+		return 0
+	}
+	for range titleLines {
+		_ = s.skipLine() // a preview reads nothing, so it can't fail
+		for _, delimiter := range []byte(delimiters) {
+			fields := splitBy(s, delimiter)
+			onlyNames := !slices.ContainsFunc(fields, func(f field) bool {
+				return strings.TrimSpace(f.text) == "" || d.values.classify(strings.TrimSpace(f.text)) != freeText
+			})
+			if found := countKnown(fields, known); found > matches && 2*found > len(fields) ||
+				matches == 0 && onlyNames && len(fields) > named+1 && (delimiter == d.delimiter || named == 1) &&
+					len(splitBy(nextLine(s), delimiter)) == len(fields) {
+				return s.lines + 1
+			}
+		}
+	}
+	return 0
+}
+
+// nextLine returns a preview that begins one line later.
+func nextLine(s *splitter) *splitter {
+	p := s.preview()
+	_ = p.skipLine() // as above
+	return p
+}

@@ -1,0 +1,203 @@
+package rowfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// A kind is what a text in CSV looks like.
+type kind int
+
+const (
+	boolean kind = iota
+	integer      // small enough for a double to hold it exactly
+	bigInteger
+	fraction
+	date
+	localTime
+	instant
+	localNumber // the first kind that has no type: a number that needs an option, or can't be read
+	localDate
+	missing  // n/a and the like
+	code     // digits that a number would change: 007, or too many
+	freeText // all else
+	kinds
+)
+
+var (
+	missingValue = regexp.MustCompile(`^(?i:null|none|nil|n/?a|\\N|-+|#[A-Z/0]+[!?]?)$`)
+	// numberLike matches numbers with groups, decimal commas, currencies, percent signs, and the signs of accountants.
+	numberLike = regexp.MustCompile(`^[-+−(]?\p{Sc}? ?(?:\p{Nd}{1,3}(?:[.,'’\pZ]\p{Nd}{3})+|\p{Nd}+)(?:[.,]\p{Nd}+)?` +
+		`\pZ?[\p{Sc}%]?[-)]?$`)
+	dateLike = regexp.MustCompile(`^(?:\d{1,2}[-/.]\d{1,2}[-/.]\d{4}|\d{1,2}/\d{1,2}/\d\d|\d{4}-\d\d-\d\d|` +
+		`(?i:\d{1,2}[- ]` + monthName + `[- ]\d{2,4}|` + monthName + ` \d{1,2},? \d{4}))(?:,?[ T]\d{1,2}:\d.*)?$`)
+)
+
+const monthName = `(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\.?`
+
+// isoTime matches a timestamp of ISO 8601.
+var isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? ?([Zz]|UTC|[-+][\d:]{2,5})?$`)
+
+// classify returns the kind of a text without spaces around it.
+func (d *dialect) classify(text string) kind {
+	if plain, err := d.number(text); err == nil {
+		if n, ok := splitNumber(plain); ok {
+			return classifyNumber(plain, n)
+		}
+	}
+	if iso, err := d.time(text); err == nil {
+		if _, err := time.Parse(time.DateOnly, iso); err == nil {
+			return date
+		}
+		if m := isoTime.FindStringSubmatch(iso); m != nil && m[1] != "" {
+			return instant
+		} else if m != nil {
+			return localTime
+		}
+	}
+	switch word := strings.ToLower(text); {
+	case word == "true" || word == "false":
+		return boolean
+	case slices.Contains([]string{"nan", "inf", "-inf", "infinity", "-infinity"}, word):
+		return fraction
+	case missingValue.MatchString(text):
+		return missing
+	case numberLike.MatchString(text):
+		return localNumber
+	case dateLike.MatchString(text):
+		return localDate
+	}
+	return freeText
+}
+
+func classifyNumber(text string, n number) kind {
+	switch {
+	case len(n.whole) > 1 && n.whole[0] == '0', text[0] == '+' && !n.hasPoint: // a postal code, a phone number
+		return code
+	case n.hasPoint || n.hasExponent:
+		digits := len(strings.TrimLeft(n.whole, "0")) + len(strings.TrimRight(n.fraction, "0"))
+		if digits > 17 && len(strings.Trim(n.whole+n.fraction, "0")) > 17 || n.exponent > 308 || n.exponent < -324 {
+			return code // no program prints a double like this
+		}
+		return fraction
+	}
+	switch v, err := strconv.ParseInt(text, 10, 64); {
+	case err != nil:
+		return code
+	case v < -1<<53 || v > 1<<53:
+		return bigInteger
+	}
+	return integer
+}
+
+// A guess has the evidence for the type of a column.
+type guess struct {
+	values   int
+	counts   [kinds]int
+	examples [kinds]string // the first of each kind, with its place
+}
+
+func (d *csvDecoder) describe(c *columns) error {
+	if err := d.readHeader(c.known); err != nil {
+		return err
+	}
+	guesses := make([]*guess, len(d.header))
+	open := false
+	for i, name := range d.header {
+		if name == "" {
+			continue
+		}
+		found := c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true})
+		if found.Type.ID() == arrow.NULL && found.guess == nil {
+			found.guess = &guess{}
+		}
+		guesses[i], open = found.guess, open || found.guess != nil
+	}
+	if !open {
+		return nil
+	}
+	d.o = d.o.withoutNotes() // they come when the rows are read
+	return d.eachRow(false, func() error {
+		for i, g := range guesses {
+			if text, null := d.value(i); g != nil && !null {
+				if !utf8.ValidString(text) {
+					return fmt.Errorf("line %d: %.60q is not UTF-8: %s", d.line, text, encodingAdvice)
+				}
+				g.see(text, d)
+			}
+		}
+		return nil
+	})
+}
+
+func (o Options) withoutNotes() *Options {
+	o.Note = func(string) {}
+	return &o
+}
+
+// enoughText is the number of values of one kind without a type after which a column counts as text.
+const enoughText = 100
+
+func (g *guess) see(text string, d *csvDecoder) {
+	if g.counts[freeText] >= enoughText {
+		return
+	}
+	k := d.values.classify(text)
+	if g.values, g.counts[k] = g.values+1, g.counts[k]+1; g.counts[k] == 1 {
+		g.examples[k] = fmt.Sprintf("%s has %.60q in line %d", d.name, text, d.line)
+	}
+}
+
+// only reports whether all values have one of the given kinds.
+func (g *guess) only(allowed ...kind) bool {
+	n := 0
+	for _, k := range allowed {
+		n += g.counts[k]
+	}
+	return n == g.values
+}
+
+// decide returns a type that fits all values. It fails for a column that would be text only because its numbers or
+// dates need an option.
+func (g *guess) decide(name string, o *Options) (arrow.DataType, error) {
+	asText := fmt.Sprintf("give the type, such as --schema '%s string'", schema.QuoteName(name))
+	refuse := func(k kind, advice string) (arrow.DataType, error) {
+		return nil, fmt.Errorf("the type of column %s is unclear: %s: %s, or %s", name, g.examples[k], advice, asText)
+	}
+	switch {
+	case g.only(missing): // also a column without values
+	case g.only(boolean):
+		return arrow.FixedWidthTypes.Boolean, nil
+	case g.only(integer, bigInteger):
+		return arrow.PrimitiveTypes.Int64, nil
+	case g.only(integer, fraction):
+		return arrow.PrimitiveTypes.Float64, nil
+	case g.only(date):
+		return arrow.FixedWidthTypes.Date32, nil
+	case g.only(instant), g.only(date, localTime, instant) && o.Zone != nil:
+		return arrow.FixedWidthTypes.Timestamp_us, nil
+	case g.only(date, localTime):
+		return &arrow.TimestampType{Unit: arrow.Microsecond}, nil
+	case g.only(date, localTime, instant):
+		return refuse(instant, "other values have no time zone, so add --zone")
+	case g.counts[localNumber] > 0 && g.only(integer, bigInteger, fraction, localNumber, missing):
+		return refuse(localNumber, "write plain numbers, add --decimal-mark")
+	case g.counts[localDate] > 0 && g.only(date, localTime, instant, localDate, missing):
+		return refuse(localDate, "write dates as 2026-01-31, add --date-order")
+	case g.counts[missing] > 0 && (g.only(integer, bigInteger, fraction, missing) || g.only(boolean, missing) ||
+		g.only(date, localTime, instant, missing)):
+		return refuse(missing, "if that means NULL, add --null")
+	case 2*g.counts[freeText] < g.values && g.counts[freeText] > 0:
+		o.Note(fmt.Sprintf("Column %s is a string, because %s.", name, g.examples[freeText]))
+	}
+	return arrow.BinaryTypes.String, nil
+}

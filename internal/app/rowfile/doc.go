@@ -1,0 +1,16 @@
+// Package rowfile reads and writes rows in the formats of the command deltaskip.
+//
+//	file or pipe ── gzip, zstd ──► Parquet, Arrow, JSON lines, CSV ── Reader.Rows ──► record batches
+//	                                                               └─ Reader.Columns ► names and types
+//	record batches ── Write ──► Parquet, Arrow, JSON lines, CSV, or a table for people
+//
+// Errors and notes name the flags of the command that help.
+//
+// Invariants:
+//
+//  1. A value is read exactly or refused. Text that has two readings, such as 01/02/2026, needs an option.
+//  2. Input that was cut off is an error, wherever its format shows the cut.
+//  3. Rows that were written in any format but Table are read back equal. NULL and the empty string stay apart.
+//  4. Text stays text: no CSV field begins a formula, and no cell of a table has a control character.
+//  5. Memory depends on the size of a batch, and not on the size of the input.
+package rowfile

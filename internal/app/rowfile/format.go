@@ -1,0 +1,144 @@
+package rowfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/records"
+)
+
+// A Stream yields record batches. A batch is valid until the next iteration. Iteration stops at the first error.
+type Stream = iter.Seq2[arrow.RecordBatch, error]
+
+// A Format is a way to store rows, by its name on the command line.
+type Format string
+
+// The formats.
+const (
+	Table   Format = "table" // aligned columns for people; it can't be read
+	JSONL   Format = "jsonl"
+	CSV     Format = "csv"
+	Arrow   Format = "arrow" // written as an IPC stream; read as a stream or a file
+	Parquet Format = "parquet"
+)
+
+// Binary reports whether the format would garble a terminal.
+func (f Format) Binary() bool { return f == Arrow || f == Parquet }
+
+// ByExtension returns the format that the name of a file stands for, or "".
+func ByExtension(name string) Format {
+	switch strings.ToLower(filepath.Ext(name)) {
+	case ".csv":
+		return CSV
+	case ".jsonl", ".ndjson", ".json":
+		return JSONL
+	case ".arrows", ".arrow":
+		return Arrow
+	case ".parquet":
+		return Parquet
+	}
+	return ""
+}
+
+// The first bytes of files.
+const (
+	parquetMagic     = "PAR1"
+	arrowFileMagic   = "ARROW1\x00\x00"
+	arrowStreamMagic = "\xff\xff\xff\xff"
+	gzipMagic        = "\x1f\x8b"
+	zstdMagic        = "\x28\xb5\x2f\xfd"
+)
+
+func begins(head []byte, magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+
+// detect returns the format of input that begins with head.
+func detect(head []byte) (Format, error) {
+	text := bytes.TrimLeft(head, "\ufeff\xff\xfe\x00 \t\r\n") // byte order marks, and the zeros of UTF-16
+	switch {
+	case begins(head, parquetMagic) && bytes.ContainsAny(head, "\x00\x15"): // Thrift follows, and no name of a column
+		return Parquet, nil
+	case begins(head, arrowFileMagic), begins(head, arrowStreamMagic):
+		return Arrow, nil
+	case begins(head, "PK\x03\x04"), begins(head, "\xd0\xcf\x11\xe0"):
+		return "", errors.New("it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive")
+	case begins(text, "{"):
+		return JSONL, nil
+	case begins(text, "[") && begins(bytes.TrimLeft(text[1:], "\x00 \t\r\n"), "{"):
+		return "", errors.New("it is a JSON array, and rows must be JSON lines: convert it with jq -c '.[]'")
+	case begins(text, "```"):
+		return "", errors.New("line 1 is a Markdown code fence: remove the lines with ```")
+	}
+	return CSV, nil
+}
+
+// WriteOptions control how rows are written. The zero value works.
+type WriteOptions struct {
+	Zone     *time.Location // in which CSV and Table show instants; nil means UTC
+	Verbatim bool           // don't guard text in CSV that a spreadsheet would take for a formula
+	// MaxCell and MaxLine cut the cells and the lines of a Table to a number of terminal columns; 0 means no limit.
+	MaxCell, MaxLine int
+	// Note is called with what the user should know about the output; nil means never.
+	Note func(string)
+}
+
+// Write writes rows, which have the stored form of a table's columns. Text formats and Arrow write each batch before
+// they ask for the next one. After an error, the output of Arrow and Parquet lacks its end.
+func Write(w io.Writer, f Format, s *arrow.Schema, rows Stream, o WriteOptions) error {
+	if o.Zone == nil {
+		o.Zone = time.UTC
+	}
+	switch f {
+	case JSONL:
+		return records.WriteJSON(w, rows)
+	case CSV:
+		return writeCSV(w, s, rows, o)
+	case Arrow:
+		return writeArrow(w, s, rows)
+	case Parquet:
+		return writeParquet(w, s, rows)
+	}
+	return writeTable(w, s, rows, o)
+}
+
+// texts returns the values of a batch as text, column by column. NULL has the empty text.
+func texts(batch arrow.RecordBatch, zone *time.Location) (columns [][]string, err error) {
+	columns = make([][]string, batch.NumCols())
+	for i, a := range batch.Columns() {
+		if columns[i], err = records.Texts(a); err != nil {
+			return nil, fmt.Errorf("column %s: %w", batch.ColumnName(i), err)
+		}
+		if t, ok := a.DataType().(*arrow.TimestampType); !ok || t.TimeZone == "" || zone == time.UTC {
+			continue
+		}
+		for row, v := range a.(*array.Timestamp).TimestampValues() {
+			t := time.UnixMicro(int64(v)).In(zone)
+			// RFC 3339 can't express the offset of a mean solar time, or a year of five digits. These stay in UTC.
+			if _, offset := t.Zone(); a.IsValid(row) && offset%60 == 0 && t.Year() >= 0 && t.Year() <= 9999 {
+				columns[i][row] = t.Format(time.RFC3339Nano)
+			}
+		}
+	}
+	return columns, nil
+}
+
+// each calls visit for the batches of a stream, until the first error.
+func each(rows Stream, visit func(arrow.RecordBatch) error) error {
+	for batch, err := range rows {
+		if err == nil {
+			err = visit(batch)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

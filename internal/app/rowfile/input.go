@@ -1,0 +1,209 @@
+package rowfile
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// A Source is a file or a pipe with rows.
+type Source struct {
+	Name string // for messages
+	// Open returns an [*os.File] for a regular file, and may then be called again. Any other result is read only once.
+	Open func() (io.ReadCloser, error)
+}
+
+// An input is a source that a [Reader] reads.
+type input struct {
+	Source
+	o    *Options
+	copy *os.File // temporary file with the bytes of a pipe; nil until it is needed
+	rows int64    // yielded by the last stream
+}
+
+// content has the bytes of an input.
+type content struct {
+	*bufio.Reader
+	whole *io.SectionReader // the same bytes; nil for a pipe
+}
+
+// headBytes is how much of an input decides its format.
+const headBytes = 512
+
+// read opens the input, and calls use with its decoder. If keep is set, the input can be read again.
+func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) error {
+	c, done, err := in.open(ctx, keep)
+	if err != nil {
+		return err
+	}
+	defer done()
+	c, unpacked, err := c.unpack()
+	if err != nil {
+		return err
+	}
+	defer unpacked()
+	head, err := c.Peek(headBytes)
+	switch {
+	case err != nil && err != io.EOF:
+		return cutOff(err)
+	case len(head) == 0:
+		return errEmpty
+	}
+	format := in.o.Format
+	if format == "" {
+		if format, err = detect(head); err != nil {
+			return err
+		}
+	}
+	needsWhole := format == Parquet || format == Arrow && begins(head, arrowFileMagic) // their index is at the end
+	if needsWhole && c.whole == nil {
+		unpackedCopy := &input{o: in.o}
+		defer unpackedCopy.dropCopy()
+		if err := unpackedCopy.makeCopy(c); err != nil {
+			return err
+		}
+		if c, err = fileContent(ctx, unpackedCopy.copy, func(int) {}); err != nil {
+			return err
+		}
+	}
+	switch format {
+	case Parquet:
+		return use(&parquetDecoder{ctx, c.whole, in.o})
+	case Arrow:
+		return use(&arrowDecoder{c, needsWhole, in.o})
+	case JSONL:
+		return cutOff(use(&jsonDecoder{in.text(c), in.o}))
+	}
+	return cutOff(use(newCSVDecoder(in.text(c), in.Name, in.o)))
+}
+
+var errEmpty = errors.New("it is empty: the program that wrote it may have failed")
+
+// cutOff explains the error for input that ends too early.
+func cutOff(err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("it is cut off: the program that wrote it may have failed")
+	}
+	return err
+}
+
+// open returns the bytes of the input. The caller calls done.
+func (in *input) open(ctx context.Context, keep bool) (c content, done func(), err error) {
+	if in.copy != nil {
+		c, err = fileContent(ctx, in.copy, in.o.Progress)
+		return c, func() {}, err
+	}
+	source, err := in.Open()
+	if err != nil {
+		return c, nil, err
+	}
+	done = func() { _ = source.Close() } // it was only read
+	if file, ok := source.(*os.File); ok {
+		if c, err = fileContent(ctx, file, in.o.Progress); err != nil {
+			done()
+		}
+		return c, done, err
+	}
+	pipe := &watched{ctx: ctx, Reader: source, progress: in.o.Progress}
+	if !keep {
+		return content{Reader: bufio.NewReaderSize(pipe, chunkBytes)}, done, nil
+	}
+	defer done()
+	if err := in.makeCopy(pipe); err != nil {
+		return c, nil, err
+	}
+	return in.open(ctx, keep)
+}
+
+func fileContent(ctx context.Context, f *os.File, progress func(int)) (content, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return content{}, err
+	}
+	at := &watched{ctx: ctx, ReaderAt: f, progress: progress}
+	whole := io.NewSectionReader(at, 0, info.Size())
+	return content{bufio.NewReader(whole), whole}, nil
+}
+
+func (in *input) makeCopy(from io.Reader) (err error) {
+	if in.copy, err = os.CreateTemp("", "deltaskip-"); err == nil {
+		_ = os.Remove(in.copy.Name()) // then a process that is killed leaves nothing; Windows refuses it
+		_, err = io.Copy(in.copy, from)
+	}
+	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Op != "read" {
+		return fmt.Errorf("copying it to a temporary file: %w; set TMPDIR to a folder with enough space", err)
+	}
+	return cutOff(err)
+}
+
+func (in *input) dropCopy() {
+	if in.copy != nil {
+		_ = in.copy.Close() // its contents are no longer needed
+		_ = os.Remove(in.copy.Name())
+		in.copy = nil
+	}
+}
+
+// unpack decompresses gzip and zstd. The caller calls done.
+func (c content) unpack() (_ content, done func(), err error) {
+	var plain io.Reader
+	done = func() {}
+	switch head, err := c.Peek(len(zstdMagic)); {
+	case err != nil && err != io.EOF:
+		return c, nil, err
+	case begins(head, gzipMagic):
+		if plain, err = gzip.NewReader(c.Reader); err != nil {
+			return c, nil, cutOff(err)
+		}
+	case begins(head, zstdMagic):
+		d, err := zstd.NewReader(c.Reader, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return c, nil, err
+		}
+		plain, done = d, d.Close
+	default:
+		return c, done, nil
+	}
+	return content{Reader: bufio.NewReader(plain)}, done, nil
+}
+
+// text returns the content as UTF-8, without a byte order mark.
+func (in *input) text(c content) io.Reader {
+	var fallback transform.Transformer = transform.Nop
+	if head, _ := c.Peek(1); in.o.Encoding != nil {
+		fallback = in.o.Encoding.NewDecoder()
+	} else if head[0] < 0xef { // no byte order mark
+		return c.Reader
+	}
+	return transform.NewReader(c.Reader, unicode.BOMOverride(fallback))
+}
+
+// watched reports the progress of reading, and stops it when its context ends. It has one of the two readers.
+type watched struct {
+	io.Reader
+	io.ReaderAt
+	ctx      context.Context
+	progress func(int)
+}
+
+// Read implements [io.Reader].
+func (w *watched) Read(p []byte) (int, error) { return w.count(w.Reader.Read(p)) }
+
+// ReadAt implements [io.ReaderAt].
+func (w *watched) ReadAt(p []byte, at int64) (int, error) { return w.count(w.ReaderAt.ReadAt(p, at)) }
+
+func (w *watched) count(n int, err error) (int, error) {
+	if w.ctx.Err() != nil {
+		return 0, w.ctx.Err()
+	}
+	w.progress(n)
+	return n, err
+}

@@ -1,0 +1,133 @@
+package rowfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/jsonscan"
+	"github.com/deltaskip/deltaskip/records"
+)
+
+// A jsonDecoder reads JSON lines.
+type jsonDecoder struct {
+	in io.Reader
+	o  *Options
+}
+
+// records returns the options for package records.
+func (o *Options) records() records.JSONOptions {
+	return records.JSONOptions{Zone: o.Zone, MaxLineBytes: o.MaxLineBytes, BatchRows: batchRows, Allocator: o.Allocator}
+}
+
+// withFlags puts the command's flags in place of the advice that package records gives to programs.
+var withFlags = strings.NewReplacer(
+	"add one, or set a time zone", "add one, or add --zone NAME, such as --zone UTC",
+	": convert the text, or use a binary column", "",
+	"add it to the table, or leave it out", extraAdvice,
+)
+
+// lineError returns the error for a bad line without the name of its package. Other errors stay as they are.
+func lineError(err error) error {
+	if bad, ok := errors.AsType[*records.LineError](err); ok {
+		return errors.New(withFlags.Replace(strings.TrimPrefix(bad.Error(), "records: ")))
+	}
+	return err
+}
+
+func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
+	o := d.o.records()
+	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
+	return lineError(each(records.ReadJSON(d.in, s, o), emit))
+}
+
+func (d *jsonDecoder) describe(c *columns) error {
+	var known []arrow.Field
+	for _, found := range c.list {
+		if found.Type.ID() != arrow.NULL {
+			known = append(known, found.Field)
+		}
+	}
+	for _, f := range c.known.fields {
+		if c.found[key(f.Name)] == nil {
+			known = append(known, f)
+		}
+	}
+	keys := &keyCounter{counts: map[string]*int{}}
+	inferred, err := records.InferJSON(io.TeeReader(d.in, keys), arrow.NewSchema(known, nil), d.o.records())
+	if err != nil {
+		return lineError(err)
+	}
+	keys.countLine(keys.rest)
+	types := namesOf(inferred)
+	for _, name := range keys.names {
+		if n := *keys.counts[name]; d.o.SameKeys && n != keys.rows {
+			return fmt.Errorf("only %d of %d rows have the key %.60q: give all rows the same keys", n, keys.rows, name)
+		}
+		found := c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true})
+		if f, ok := types.find(name); ok && found.guess == nil {
+			found.Type = f.Type // a struct may have got more fields
+		}
+	}
+	return nil
+}
+
+// A keyCounter counts the keys of the objects in the JSON lines that are written to it. A schema can't show which keys
+// are absent, or have only null.
+type keyCounter struct {
+	names  []string
+	counts map[string]*int
+	rows   int
+	rest   []byte // the start of the next line
+}
+
+// Write implements [io.Writer].
+func (k *keyCounter) Write(p []byte) (int, error) {
+	for line := range bytes.Lines(p) {
+		if k.rest = append(k.rest, line...); line[len(line)-1] == '\n' {
+			k.countLine(k.rest)
+			k.rest = k.rest[:0]
+		}
+	}
+	return len(p), nil
+}
+
+// countLine counts the keys of a line. For a line that is no JSON object, the result has no meaning.
+func (k *keyCounter) countLine(line []byte) {
+	for i, depth := 0, 0; i < len(line); i++ {
+		switch line[i] {
+		case '{', '[':
+			if depth++; depth == 1 {
+				k.rows++
+			}
+		case '}', ']':
+			depth--
+		case '"':
+			end, plain := jsonscan.SkipString(line, i, jsonscan.Plain)
+			if end < 0 {
+				return
+			}
+			if name := line[i+1 : end-1]; depth == 1 && jsonscan.At(line, jsonscan.Space(line, end)) == ':' {
+				if !plain {
+					name, _ = jsonscan.Unescape(nil, slices.Clip(name))
+				}
+				k.count(name)
+			}
+			i = end - 1
+		}
+	}
+}
+
+func (k *keyCounter) count(name []byte) {
+	n := k.counts[string(name)]
+	if n == nil {
+		n = new(0)
+		k.names, k.counts[string(name)] = append(k.names, string(name)), n
+	}
+	*n++
+}

@@ -1,0 +1,205 @@
+package rowfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/deltaskip/deltaskip/internal/leaf"
+)
+
+// Options control how rows are read. The zero value works.
+type Options struct {
+	Format Format // "" means that the first bytes of each source decide
+	// IgnoreExtra leaves out the columns that the schema lacks. Otherwise they are an error.
+	IgnoreExtra bool
+	// SameKeys makes [Reader.Columns] refuse JSON lines in which only some rows have a key.
+	SameKeys bool
+	Zone     *time.Location    // of local times in columns of instants; nil means that they are an error
+	Encoding encoding.Encoding // of text without a byte order mark; nil means UTF-8
+	CSV      CSVOptions
+
+	MaxLineBytes  int   // of a row of text; 0 means 16 MiB
+	MaxBatchBytes int64 // of a record batch in Arrow's formats; 0 means 1 GiB
+	Parquet       leaf.Limits
+
+	Allocator memory.Allocator // nil means memory.DefaultAllocator
+	Progress  func(bytes int)  // is called as the sources are read; nil means never
+	Note      func(string)     // is called with what the user should know about a source; nil means never
+
+	// described is set once Columns has seen all JSON keys. Its result only lacks fields that are always null.
+	described bool
+}
+
+// A Reader reads the rows of several sources, one after the other. Close it when you are done.
+type Reader struct {
+	o      Options
+	inputs []*input
+	last   int64 // rows in the last batch
+	keep   bool  // the sources will be read again
+}
+
+// NewReader returns a reader of sources. It opens them only while it reads them.
+func NewReader(sources []Source, o Options) *Reader {
+	o.MaxLineBytes, o.MaxBatchBytes = cmp.Or(o.MaxLineBytes, 16<<20), cmp.Or(o.MaxBatchBytes, 1<<30)
+	o.Allocator = cmp.Or(o.Allocator, memory.DefaultAllocator)
+	if o.Progress == nil {
+		o.Progress = func(int) {}
+	}
+	if o.Note == nil {
+		o.Note = func(string) {}
+	}
+	r := &Reader{o: o}
+	for _, s := range sources {
+		r.inputs = append(r.inputs, &input{Source: s, o: &r.o})
+	}
+	return r
+}
+
+// Keep makes it possible to read the rows again. From now on, pipes are copied to temporary files.
+func (r *Reader) Keep() { r.keep = true }
+
+// Close deletes the temporary files.
+func (r *Reader) Close() {
+	for _, in := range r.inputs {
+		in.dropCopy()
+	}
+}
+
+// A decoder reads one source in its format. It is used for one call.
+type decoder interface {
+	// describe adds the columns of the source to c.
+	describe(c *columns) error
+	// decode passes batches to emit, and returns emit's error. Text is converted to the types of the schema.
+	decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error
+}
+
+// Columns returns the columns that the sources have, in order of appearance. A column in known, which may be nil, has
+// the name and type given there. Other columns of text get a type that fits all their values. Columns implies Keep.
+func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schema, error) {
+	r.Keep()
+	c := &columns{known: namesOf(known), found: map[string]*column{}, o: &r.o}
+	for _, in := range r.inputs {
+		if err := in.read(ctx, true, func(d decoder) error { return d.describe(c) }); err != nil {
+			return nil, fmt.Errorf("%s: %w", in.Name, err)
+		}
+	}
+	r.o.described = true
+	return c.schema()
+}
+
+var errStopped = errors.New("the caller stopped the iteration")
+
+// Rows returns the rows of all sources. Columns are found in s by their names, in any letter case. A batch may lack
+// some. Text is converted to the types of s; Parquet and Arrow keep their own types.
+func (r *Reader) Rows(ctx context.Context, s *arrow.Schema) Stream {
+	return func(yield func(arrow.RecordBatch, error) bool) {
+		for _, in := range r.inputs {
+			in.rows = 0
+		}
+		for _, in := range r.inputs {
+			emit := func(batch arrow.RecordBatch) error {
+				if in.rows, r.last = in.rows+batch.NumRows(), batch.NumRows(); !yield(batch, nil) {
+					return errStopped
+				}
+				return ctx.Err()
+			}
+			err := in.read(ctx, r.keep, func(d decoder) error { return d.decode(s, emit) })
+			if errors.Is(err, errStopped) {
+				return
+			}
+			if err != nil {
+				yield(nil, fmt.Errorf("%s: %w", in.Name, err))
+				return
+			}
+		}
+	}
+}
+
+// Count returns the number of rows that the last stream has yielded.
+func (r *Reader) Count() (rows int64) {
+	for _, in := range r.inputs {
+		rows += in.rows
+	}
+	return rows
+}
+
+// Before returns the number of rows that came before the last batch.
+func (r *Reader) Before() int64 { return r.Count() - r.last }
+
+// Place says where a row of the last stream came from, such as "a.csv: row 7". The stream's rows count from 0, and
+// those of a source from 1.
+func (r *Reader) Place(row int64) string {
+	for _, in := range r.inputs {
+		if row < in.rows {
+			return fmt.Sprintf("%s: row %d", in.Name, row+1)
+		}
+		row -= in.rows
+	}
+	return "the input"
+}
+
+// names finds the fields of a schema by name.
+type names struct {
+	fields []arrow.Field
+	index  map[string]int
+}
+
+func namesOf(s *arrow.Schema) names {
+	n := names{index: map[string]int{}}
+	if s != nil {
+		n.fields = s.Fields()
+	}
+	for i, f := range n.fields {
+		n.index[key(f.Name)] = i
+	}
+	return n
+}
+
+// key is equal for names that differ only in letter case, or in how accents are encoded.
+func key(name string) string { return strings.ToLower(norm.NFC.String(name)) }
+
+func (n names) find(name string) (arrow.Field, bool) {
+	if i, ok := n.index[key(name)]; ok {
+		return n.fields[i], true
+	}
+	return arrow.Field{}, false
+}
+
+const extraAdvice = "add it with --add-columns, or skip it with --ignore-extra"
+
+// ExtraColumn is the error for a column that the schema lacks.
+func ExtraColumn(name string) error {
+	return fmt.Errorf("the table has no column %.60q: %s", name, extraAdvice)
+}
+
+var errNoColumns = errors.New("it has none of the table's columns")
+
+// emitKnown passes on the columns of a batch that the schema has.
+func (n names) emitKnown(batch arrow.RecordBatch, o *Options, emit func(arrow.RecordBatch) error) error {
+	var fields []arrow.Field
+	var arrays []arrow.Array
+	for i, f := range batch.Schema().Fields() {
+		if known, ok := n.find(f.Name); ok {
+			f.Name = known.Name
+			fields, arrays = append(fields, f), append(arrays, batch.Column(i))
+		} else if !o.IgnoreExtra {
+			return ExtraColumn(f.Name)
+		}
+	}
+	if len(fields) == 0 {
+		return errNoColumns
+	}
+	kept := array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, batch.NumRows())
+	defer kept.Release()
+	return emit(kept)
+}

@@ -1,0 +1,79 @@
+package rowfile
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/leaf"
+)
+
+// Whole is like [Reader.Rows], but returns all rows as one batch, for an upsert. All sources must have the same
+// columns, in any order. It fails if the rows take more than maxBytes. The caller releases the result.
+func (r *Reader) Whole(ctx context.Context, s *arrow.Schema, maxBytes int64) (arrow.RecordBatch, error) {
+	w := &whole{r: r}
+	defer func() {
+		for _, parts := range w.parts {
+			datacolumn.Release(parts)
+		}
+	}()
+	err := each(r.Rows(ctx, s), func(batch arrow.RecordBatch) error {
+		if err := leaf.Guard(func() error { return w.add(batch) }); err != nil {
+			return fmt.Errorf("%s: %w", r.Place(r.Before()), err)
+		}
+		if w.bytes > maxBytes {
+			return fmt.Errorf("the rows take more memory than the limit MaxUpsertBytes, %d: split the input, or raise "+
+				"it with --limit", maxBytes)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	columns := make([]arrow.Array, len(w.parts))
+	defer datacolumn.Release(columns)
+	for i, parts := range w.parts {
+		if columns[i], err = array.Concatenate(parts, r.o.Allocator); err != nil {
+			return nil, fmt.Errorf("column %s: %w", w.fields[i].Name, err)
+		}
+		datacolumn.Release(parts)
+		w.parts[i] = nil
+	}
+	return array.NewRecordBatch(arrow.NewSchema(w.fields, nil), columns, r.Count()), nil
+}
+
+// whole collects the arrays of batches.
+type whole struct {
+	r      *Reader
+	fields []arrow.Field
+	parts  [][]arrow.Array // by column
+	bytes  int64
+}
+
+func (w *whole) add(batch arrow.RecordBatch) error {
+	if w.fields == nil {
+		w.fields, w.parts = batch.Schema().Fields(), make([][]arrow.Array, batch.NumCols())
+	}
+	if int(batch.NumCols()) != len(w.fields) {
+		return fmt.Errorf("it has %d columns, and earlier rows have %d", batch.NumCols(), len(w.fields))
+	}
+	for i := range w.fields {
+		f := &w.fields[i]
+		found := batch.Schema().FieldIndices(f.Name)
+		if len(found) != 1 {
+			return fmt.Errorf("the column %s must occur once, as in earlier rows", f.Name)
+		}
+		a, err := datacolumn.Plain(batch.Column(found[0]), w.r.o.Allocator)
+		if err != nil {
+			return fmt.Errorf("column %s: %w", f.Name, err)
+		}
+		w.parts[i], w.bytes = append(w.parts[i], a), w.bytes+datacolumn.SizeOf(a)
+		if f.Type = w.parts[i][0].DataType(); !arrow.TypeEqual(f.Type, a.DataType()) {
+			return fmt.Errorf("column %s has the type %s, and in earlier rows %s", f.Name, a.DataType(), f.Type)
+		}
+	}
+	return nil
+}
