@@ -24,6 +24,7 @@ func (e *ValueError) Error() string {
 type fault struct {
 	column, reason string
 	syntax         bool // the text is not JSON
+	full           bool // the row needs a new batch
 }
 
 func faultf(format string, args ...any) *fault { return &fault{reason: fmt.Sprintf(format, args...)} }

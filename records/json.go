@@ -94,8 +94,8 @@ func (e *LineError) Error() string {
 	return fmt.Sprintf("line %d, column %s: %s", e.Line, e.Column, e.Reason)
 }
 
-// ErrFull means that a row needs a new batch: call NewBatch, and add the row again. A batch is full after 384 MiB of
-// text. Also, either all or none of its lines have a column that the table can compute: see [JSONBuilder].
+// ErrFull means that a row needs a new batch: call NewBatch, and add the row again. A batch can be full from 128 MiB
+// on. Also, either all or none of its lines have a column that the table can compute: see [JSONBuilder].
 var ErrFull = errors.New("records: the row needs a new batch")
 
 // A JSONBuilder collects JSON objects as rows. It is not safe for concurrent use, and needs no Release.
@@ -170,7 +170,7 @@ func (b *JSONBuilder) addRow(size int, line []byte, add func() *fault) error {
 	for _, undo := range slices.Backward(b.undo) {
 		undo()
 	}
-	if f == needsNewBatch {
+	if f.full {
 		return ErrFull
 	}
 	b.lines++

@@ -44,7 +44,7 @@ func (p *parser) addField(c *column, name string) *fault {
 		delete(c.byName, strings.ToLower(name))
 		p.added--
 	})
-	return nil
+	return p.checkSize(c.n)
 }
 
 var bigInteger = schema.Type{Kind: schema.Decimal, Precision: maxDigits}

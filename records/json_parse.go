@@ -21,6 +21,7 @@ type parser struct {
 	lower    []byte // the last key in lower case
 
 	depth int      // of the value that is being read
+	work  int      // values since the last check of the size
 	added int      // columns and fields that were inferred
 	undo  []func() // takes back what the current row has inferred
 }
@@ -31,7 +32,20 @@ type computedColumn struct {
 	absent bool // the rows of this batch lack it
 }
 
-var needsNewBatch = &fault{}
+// checkSize bounds the memory of a batch, which NULLs can make far larger than its text. work is how many values were
+// just added. The check looks at all columns, so it is made only now and then.
+func (p *parser) checkSize(work int) *fault {
+	if p.work += work; p.work < 1024 || p.o.MaxLineBytes == 0 { // structs have no limit
+		return nil
+	}
+	p.work = 0
+	if limit := max(4*p.o.MaxLineBytes, 128<<20); p.root.size() > limit {
+		f := faultf("the row takes more memory than the limit of %d MiB, which MaxLineBytes raises", limit>>20)
+		f.full = p.root.n > 0
+		return f
+	}
+	return nil
+}
 
 func notJSON(why string) *fault {
 	return &fault{reason: "not a JSON object in UTF-8: " + why, syntax: true}
@@ -268,7 +282,7 @@ func (p *parser) leaveOutComputed() *fault {
 	for i, c := range p.computed {
 		absent := c.n == p.root.n
 		if p.root.n > 0 && absent != c.absent {
-			return needsNewBatch
+			return &fault{full: true}
 		}
 		if p.computed[i].absent = absent; absent {
 			c.appendNull()
@@ -281,6 +295,9 @@ func (p *parser) leaveOutComputed() *fault {
 func (p *parser) list(c *column, s []byte, i int) (int, *fault) {
 	first, last, isObject := c.children[0], c.children[len(c.children)-1], s[i] == '{'
 	i, f := p.each(s, i, func(i int) (_ int, f *fault) {
+		if f = p.checkSize(1); f != nil {
+			return i, f
+		}
 		if isObject {
 			var key []byte
 			if key, i, f = p.key(s, i); f == nil {

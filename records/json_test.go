@@ -249,6 +249,29 @@ func TestInference(t *testing.T) {
 	}
 }
 
+// Invariant 5.
+func TestNullsTakeBoundedMemory(t *testing.T) {
+	wide := `{"a":[{"z":1}]`
+	for i := range 1000 {
+		wide += fmt.Sprintf(`,"k%d":1`, i)
+	}
+	wide += "}"
+	var rows []int64
+	for batch, err := range ReadJSON(strings.NewReader(strings.Repeat("{}\n", 60_000)+wide), nil, JSONOptions{}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows = append(rows, batch.NumRows())
+	}
+	if fmt.Sprint(rows) != "[60000 1]" {
+		t.Errorf("the batches have %v rows", rows)
+	}
+	line := `{"v":[` + wide + strings.Repeat(",null", 60_000) + "]}"
+	if got := jsonOf(ReadJSON(strings.NewReader(line), nil, JSONOptions{})); !matches(got, "!limit of 128 MiB") {
+		t.Errorf("got %.100s", got)
+	}
+}
+
 func TestInferJSONLooksAtAllLines(t *testing.T) {
 	lines := strings.NewReader(`{"a":1,"b":1,"c":[]}` + "\n" + `{"b":1.5,"c":[true]}`)
 	s, err := InferJSON(lines, schemaOf(t, "a:int"), JSONOptions{BatchRows: 1})

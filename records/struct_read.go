@@ -292,6 +292,15 @@ func scalarReader(g *goType, a arrow.Array, kind schema.Kind, format format) rea
 		return buffer
 	}
 	switch strs, isString := a.(*array.String); {
+	case g.Type == decimalType:
+		return func(dst reflect.Value, i int) *fault {
+			n, isNumber := parseNumber(text(i))
+			v, ok := n.scaled(int(g.declared.Scale), int(g.declared.Precision))
+			if dst.Set(reflect.ValueOf(v)); !isNumber || !ok {
+				return faultf("%s can't hold %s exactly", g.declared, shown(text(i)))
+			}
+			return nil
+		}
 	case g.usesText(kind):
 		return func(dst reflect.Value, i int) *fault {
 			if err := dst.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(text(i)); err != nil {

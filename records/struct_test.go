@@ -15,6 +15,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -147,7 +148,20 @@ func TestStructsFitOtherTypesExactly(t *testing.T) {
 	type cents struct {
 		N int32 `delta:",decimal(9,2),unscaled"`
 	}
+	type decimals struct {
+		N decimal128.Num `delta:",decimal(9,2)"`
+		R *big.Rat       `delta:",decimal(9,3)"`
+	}
+	type stamped struct {
+		time.Time
+		By string
+	}
 	for i, tt := range [][2]string{
+		{stored(t, decimals{decimal128.FromI64(-5), big.NewRat(1, 8)}, "struct<n:decimal(9,4)>"),
+			`{"n":-0.0500,"r":0.125}`},
+		{stored(t, decimals{R: big.NewRat(1, 3)}, "struct<n:int>"), `!column v.r`},
+		{loaded[decimals](t, `{"n":0.001}`, "struct<n:decimal(9,4),r:int>"), `!decimal(9,2) can't hold`},
+		{stored(t, stamped{time.Unix(0, 0), "x"}, "struct<by:string>"), `{"time":"1970-01-01T00:00:00Z","by":"x"}`},
 		{stored(t, 127, "tinyint"), "127"},
 		{stored(t, 128, "tinyint"), "!row 0, column v: \"128\" is out of the range of tinyint"},
 		{stored(t, 12, "decimal(4,2)"), "12.00"},

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -78,6 +79,7 @@ func columnOf[T any](f *goField, columns []T, name func(T) string) int {
 var (
 	timeType    = reflect.TypeFor[time.Time]()
 	dateType    = reflect.TypeFor[arrow.Date32]()
+	decimalType = reflect.TypeFor[decimal128.Num]()
 	rawJSONType = reflect.TypeFor[json.RawMessage]()
 	textType    = reflect.TypeFor[interface {
 		encoding.TextMarshaler
@@ -115,7 +117,7 @@ func describe(t reflect.Type, options tag, inside []reflect.Type) (g *goType, f 
 		return nil, faultf("%s contains itself, which no column can: tag the field as variant", t)
 	}
 	inside = append(inside, t)
-	g = &goType{Type: t, tag: options, hasText: reflect.PointerTo(t).Implements(textType)}
+	g = &goType{Type: t, tag: options, hasText: hasText(t)}
 	switch kind := t.Kind(); {
 	case kind == reflect.Pointer:
 		g.shape = asPointer
@@ -146,10 +148,30 @@ func describe(t reflect.Type, options tag, inside []reflect.Type) (g *goType, f 
 	default:
 		f = faultf("Delta has no type for %s: tag the field with `delta:\"-\"` to leave it out", t)
 	}
-	if f == nil && options.unscaled && g.elem == nil && (!g.isSigned() || options.declared.Kind != schema.Decimal) {
+	switch isDecimal := options.declared.Kind == schema.Decimal; {
+	case t == decimalType && !isDecimal:
+		f = faultf("%s has no scale: tag the field with a type such as decimal(12,2)", t)
+	case f == nil && options.unscaled && g.elem == nil && t != decimalType && (!g.isSigned() || !isDecimal):
 		f = faultf("the option unscaled needs a signed integer, and a type such as decimal(12,2)")
 	}
 	return g, f
+}
+
+// hasText reports whether a text stands for a whole value. A struct may only have the methods of a type that it embeds.
+func hasText(t reflect.Type) bool {
+	if t == decimalType || !reflect.PointerTo(t).Implements(textType) {
+		return t == decimalType
+	}
+	var borrowed bool
+	exported := 0
+	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
+		f := t.Field(i)
+		borrowed = borrowed || f.Anonymous && (f.Type.Implements(textType) || hasText(f.Type))
+		if f.IsExported() {
+			exported++
+		}
+	}
+	return !borrowed || exported < 2
 }
 
 func isBytes(t reflect.Type) bool {

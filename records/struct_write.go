@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"math/big"
 	"reflect"
 	"slices"
 	"strconv"
@@ -264,7 +265,7 @@ func (w *rowWriter) scalar(g *goType, c *column) write {
 	switch kind := c.t.Kind; {
 	case g.usesText(kind):
 		return func(v reflect.Value) *fault {
-			text, err := v.Addr().Interface().(encoding.TextMarshaler).MarshalText()
+			text, err := marshalText(g, v, kind)
 			if err != nil {
 				return faultf("%v", err)
 			}
@@ -302,6 +303,19 @@ func (w *rowWriter) scalar(g *goType, c *column) write {
 		return func(v reflect.Value) *fault { return w.float(c, v.Float(), g.Bits()) }
 	}
 	return func(v reflect.Value) *fault { return w.goText(c, bytesIn(v)) }
+}
+
+// marshalText returns the text of a value for a column of the given kind.
+func marshalText(g *goType, v reflect.Value, kind schema.Kind) ([]byte, error) {
+	switch v := v.Addr().Interface().(type) {
+	case *decimal128.Num:
+		return appendDecimalText(nil, *v, int(g.declared.Scale)), nil
+	case *big.Rat:
+		if digits, exact := v.FloatPrec(); exact && isNumber(kind) {
+			return []byte(v.FloatString(digits)), nil
+		}
+	}
+	return v.Addr().Interface().(encoding.TextMarshaler).MarshalText()
 }
 
 // goText appends the text of a Go value. Unlike in JSON, binary values are not encoded.
