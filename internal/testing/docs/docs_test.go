@@ -148,7 +148,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, file := range files {
-			for _, m := range link.FindAllStringSubmatch(read(t, file), -1) {
+			for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(read(t, file), ""), -1) {
 				target, anchor := file, m[2]
 				if m[1] != "" {
 					target = filepath.Join(filepath.Dir(file), m[1])
