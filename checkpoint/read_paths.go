@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"slices"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,8 +14,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/leaf"
 )
 
-// lateRun is how many paths are read at once, because surviving adds are often neighbors.
-const lateRun = 1 << 10
+// Paths are read in runs, because surviving adds are often neighbors. A run that directly follows another is twice as
+// long.
+const (
+	shortestRun = 4
+	longestRun  = 1 << 10
+)
 
 // latePaths reads the paths of a batch on demand.
 type latePaths struct {
@@ -32,6 +37,7 @@ type latePaths struct {
 	pages  *ahead.Partial // what col reads from a distant file; nil for a near one
 	wanted []ahead.Range  // pages that are read before the caller gets the batch
 	runs   []pathRun      // read so far
+	end    int64          // no run has this row, or a later one
 }
 
 type pathRun struct {
@@ -72,16 +78,22 @@ func (l *latePaths) Path(i int) (string, error) {
 
 // run returns the run that contains a row, and reads it if necessary.
 func (l *latePaths) run(row int64) (pathRun, error) {
-	for _, r := range l.runs {
+	for _, r := range slices.Backward(l.runs) {
+		if row >= l.end {
+			break
+		}
 		if row >= r.row && row < r.row+int64(r.paths.Len()) {
 			return r, nil
 		}
 	}
-	if l.col != nil && l.col.Done() > row {
+	n := int64(shortestRun)
+	if l.col != nil && l.col.Done() > row { // going back decodes a page again, so it has to be rare
 		l.col.Close()
-		l.col = nil
+		l.col, n = nil, longestRun
+	} else if len(l.runs) > 0 && l.col != nil && row-l.col.Done() < 2*shortestRun {
+		n = min(2*int64(l.runs[len(l.runs)-1].paths.Len()), longestRun)
 	}
-	n := min(lateRun, l.at.from+l.n-row)
+	n = min(n, l.at.from+l.n-row)
 	paths, err := l.read(row, n, byPageIndex)
 	if errors.Is(err, leaf.ErrIndex) {
 		l.col.Close()
@@ -96,7 +108,7 @@ func (l *latePaths) run(row int64) (pathRun, error) {
 		return pathRun{}, corrupt("it ends before row %d", row)
 	}
 	r := pathRun{row, paths}
-	l.runs = append(l.runs, r)
+	l.runs, l.end = append(l.runs, r), max(l.end, row+int64(paths.Len()))
 	return r, nil
 }
 

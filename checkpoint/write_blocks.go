@@ -82,6 +82,9 @@ func (w *writer) blocks(ctx context.Context) iter.Seq2[*block, error] {
 			if b.release(); !more {
 				return
 			}
+			if b.stored = nil; b.reused != nil {
+				w.reuse.loaded.Release(b.reused.weight())
+			}
 		}
 	}
 }
@@ -101,8 +104,8 @@ func (w *writer) collect(ctx context.Context) iter.Seq2[*block, error] {
 			adds = w.clustered(adds)
 		}
 		_ = (w.o.V2 || collect(w, otherRows, others, yield)) &&
-			w.reuse.collect(addRows, yield) && collect(w, addRows, adds, yield) &&
-			w.reuse.collect(removeRows, yield) &&
+			w.reuse.collect(ctx, addRows, yield) && collect(w, addRows, adds, yield) &&
+			w.reuse.collect(ctx, removeRows, yield) &&
 			collect(w, removeRows, withPrevious(ctx, w, "remove", w.s.Removes), yield)
 	}
 }

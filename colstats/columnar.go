@@ -1,9 +1,11 @@
 package colstats
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -11,9 +13,9 @@ import (
 )
 
 // columnar computes a column's facts from struct leaves, 64 rows at a time. It requires leaves of the column's own
-// fixed-width type, which serve as bounds unchanged. It returns false for leaves that need a closer look: only one of
-// the two bounds exists, a bound is NaN, or a file claims to have no rows. Reading the leaves row by row gives the same
-// facts, but is slower.
+// type, which serve as bounds unchanged. It returns false for leaves that need a closer look: only one of the two
+// bounds exists, a bound is NaN, or a file claims to have no rows. Reading the leaves row by row gives the same facts,
+// but is slower.
 func (c *columnBuilder) columnar(mem memory.Allocator, r *reader, raw *Raw, d *RawDemand) (f Facts, ok bool) {
 	switch {
 	case raw.Hull:
@@ -22,6 +24,8 @@ func (c *columnBuilder) columnar(mem memory.Allocator, r *reader, raw *Raw, d *R
 		return c.typedPartition(raw.Len, d)
 	case d.NullCount == nil:
 		return c.withoutCounts(mem, raw.Len)
+	case c.class == texts && raw.texts() > 0: // Facts.put can't replace strings
+		return Facts{}, false
 	}
 	nulls, areLong := d.NullCount.(*array.Int64)
 	records, alsoLong := raw.NumRecords.(*array.Int64)
@@ -74,6 +78,7 @@ func (c *columnBuilder) columnar(mem memory.Allocator, r *reader, raw *Raw, d *R
 			f.MayNaN[w] = f.Bounded[w] &^ r.trusted(w, NaNCounts)
 		}
 	}
+	f.addHeads()
 	return f, true
 }
 
@@ -92,6 +97,9 @@ func (c *columnBuilder) asIs(mem memory.Allocator, d *RawDemand) (lower, upper a
 // takesAsIs reports whether arrays of minima and maxima can serve as bounds of the column unchanged, except for raising
 // timestamps.
 func (c *columnBuilder) takesAsIs(least, greatest arrow.Array) bool {
+	if c.class == texts {
+		return c.arrow.ID() == arrow.STRING && arePlainStrings(least) && arePlainStrings(greatest)
+	}
 	if c.class != integers && c.class != floats || least == nil || greatest == nil {
 		return false
 	}
@@ -99,6 +107,22 @@ func (c *columnBuilder) takesAsIs(least, greatest arrow.Array) bool {
 		return false // two possible values: see floatSetter
 	}
 	return arrow.TypeEqual(least.DataType(), c.arrow) && arrow.TypeEqual(greatest.DataType(), c.arrow)
+}
+
+// arePlainStrings reports whether setText would store all bounds of an array unchanged: they are short and valid, and
+// have no U+FFFD.
+func arePlainStrings(a arrow.Array) bool {
+	strings, ok := a.(*array.String)
+	if !ok || a.Len() == 0 {
+		return false
+	}
+	all, offsets := strings.ValueBytes(), strings.ValueOffsets()
+	for i, end := range offsets[1:] {
+		if at := int(end - offsets[0]); end-offsets[i] > maxTextBytes || at < len(all) && !utf8.RuneStart(all[at]) {
+			return false
+		}
+	}
+	return utf8.Valid(all) && !bytes.Contains(all, []byte("\uFFFD"))
 }
 
 // countsOf returns a function that returns the counts of up to 64 rows, and the rows that have one. An array with one
@@ -153,9 +177,17 @@ func bit(b bool) uint64 {
 }
 
 // orderedRows returns a function that marks, among up to 64 rows, those whose minimum is not above the maximum, and
-// those that can't be compared because a bound is NaN. The arrays have the same fixed-width type.
+// those that can't be compared because a bound is NaN. The arrays have the same type.
 func orderedRows(least, greatest arrow.Array) func(from, to int) (inOrder, unordered uint64) {
 	switch least := least.(type) {
+	case *array.String:
+		greatest := greatest.(*array.String)
+		return func(from, to int) (inOrder, unordered uint64) {
+			for i := range to - from {
+				inOrder |= bit(least.Value(from+i) <= greatest.Value(from+i)) << i
+			}
+			return inOrder, 0
+		}
 	case *array.Int8:
 		return compareRows(least.Int8Values(), greatest.(*array.Int8).Int8Values())
 	case *array.Int16:

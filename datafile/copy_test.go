@@ -123,7 +123,8 @@ func TestPatchedFileEqualsOneThatIsWrittenAnew(t *testing.T) {
 	defer rest.Release()
 	for _, names := range [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}} {
 		w := table.NewMover(t.Context(), store, Options{Allocator: arrowtest.Allocator(t)}, add)
-		written, err := w.Patch(source, add, Patch{deletionvector.Of(positions...), names, []arrow.RecordBatch{first, rest}})
+		patch := Patch{deletionvector.Of(positions...), names, []arrow.RecordBatch{first, rest}}
+		written, err := w.Patch(source, add, patch)
 		adds, closing := w.Close()
 		if err != nil || closing != nil || !written {
 			t.Fatal(names, written, err, closing)

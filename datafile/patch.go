@@ -23,8 +23,8 @@ type Patch struct {
 	Rows      []arrow.RecordBatch    // from [Table.Updated]: a row for each position, in ascending order
 }
 
-// Patch writes all rows of a data file, with the new values of a patch. It encodes the patch's columns again, and copies
-// the other columns as bytes. The writer must come from [Table.NewMover].
+// Patch writes all rows of a data file, with the new values of a patch. It encodes the patch's columns again, and
+// copies the other columns as bytes. The writer must come from [Table.NewMover].
 //
 // Patch writes nothing and returns false if the file is small, has deleted rows, or has a row group that
 // [Writer.CopyRows] would not copy for another reason than its size. It also does so if a partition column changes.

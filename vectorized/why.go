@@ -26,7 +26,9 @@ type Range struct {
 // there is no error, the file can't match. Strings in the reason are valid until the batch is released.
 func (p *Program) Why(b *colstats.Batch, file int) (reason Reason, ok bool, err error) {
 	defer recoverTo(&err)
-	var r run
+	scratch := scratches.Get().(*Scratch)
+	defer scratch.put()
+	r := &scratch.run
 	if err := r.start(p, b); err != nil {
 		return Reason{}, true, err
 	}

@@ -95,9 +95,6 @@ func (z *compressor) stream(key streamKey) (s stream, err error) {
 	return s, nil
 }
 
-// hadoopBlockBytes keeps a compressed block within the 256 KiB that Hadoop's decompressor has by default.
-const hadoopBlockBytes = 128 << 10
-
 // compress appends the compressed form of src.
 func (z *compressor) compress(dst, src []byte, codec Codec, level int) (_ []byte, err error) {
 	switch codec {
@@ -108,16 +105,8 @@ func (z *compressor) compress(dst, src []byte, codec Codec, level int) (_ []byte
 		return dst[:len(dst)-len(room)+len(s2.EncodeSnappy(room, src))], nil
 	case LZ4Raw:
 		return appendLZ4(dst, src)
-	case LZ4Hadoop: // each block has its size before and after compression in front
-		for block := range slices.Chunk(src, hadoopBlockBytes) {
-			dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(block))), 0, 0, 0, 0)
-			start := len(dst)
-			if dst, err = appendLZ4(dst, block); err != nil {
-				return nil, err
-			}
-			binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
-		}
-		return dst, nil
+	case LZ4Hadoop:
+		return appendHadoopLZ4(dst, src)
 	}
 	s, err := z.stream(streamKey{codec, level})
 	if err != nil {
@@ -139,4 +128,33 @@ func appendLZ4(dst, src []byte) ([]byte, error) {
 	dst, room := extend(dst, lz4.CompressBlockBound(len(src)))
 	n, err := lz4.CompressBlock(src, room, nil)
 	return dst[:len(dst)-len(room)+n], err
+}
+
+// hadoopBlockBytes keeps a compressed block within the 256 KiB that Hadoop's decompressor has by default.
+const hadoopBlockBytes = 252 << 10
+
+// appendHadoopLZ4 appends blocks that each have their size before and after compression in front.
+//
+// Arrow's reader in Rust, and so delta-rs, fails unless each block is smaller than all later ones together. So blocks
+// are made from the end, and halved until they are small enough.
+func appendHadoopLZ4(dst, src []byte) ([]byte, error) {
+	var blocks [][]byte
+	for later, n := 0, hadoopBlockBytes; len(src) > 0; {
+		n = min(n, len(src))
+		block, err := appendLZ4(make([]byte, 8), src[len(src)-n:])
+		if err != nil {
+			return nil, err
+		}
+		if later > 0 && len(block)-8 >= later {
+			n /= 2
+			continue
+		}
+		binary.BigEndian.PutUint32(block, uint32(n))
+		binary.BigEndian.PutUint32(block[4:], uint32(len(block)-8))
+		blocks, later, src, n = append(blocks, block), later+len(block), src[:len(src)-n], hadoopBlockBytes
+	}
+	for _, block := range slices.Backward(blocks) {
+		dst = append(dst, block...)
+	}
+	return dst, nil
 }

@@ -3,9 +3,11 @@ package encoder
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
+	"github.com/pierrec/lz4/v4"
 
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -274,6 +277,37 @@ func TestEveryCodecIsReadBack(t *testing.T) {
 				t.Errorf("codec %d: read other values: %v", codec, err)
 			}
 			c.Close()
+		}
+	}
+}
+
+// delta-rs fails on other pages.
+func TestBlocksOfHadoopAreSmallerThanTheLaterOnes(t *testing.T) {
+	page := make([]byte, 3*hadoopBlockBytes+10)
+	rand.NewChaCha8([32]byte{}).Read(page[:2*hadoopBlockBytes])
+	var got []byte
+	for rest := must(appendHadoopLZ4(nil, page)); len(rest) > 0; {
+		block, size := make([]byte, binary.BigEndian.Uint32(rest)), int(binary.BigEndian.Uint32(rest[4:]))
+		got = append(got, block[:must(lz4.UncompressBlock(rest[8:8+size], block))]...)
+		if rest = rest[8+size:]; len(rest) > 0 && len(rest) <= size || size > 256<<10 {
+			t.Errorf("%d bytes follow a block of %d", len(rest), size)
+		}
+	}
+	if !bytes.Equal(got, page) {
+		t.Error("the blocks have other bytes than the page")
+	}
+}
+
+func TestVariantsAreAnnotated(t *testing.T) {
+	both := arrow.StructOf(arrow.Field{Name: "value", Type: arrow.BinaryTypes.Binary},
+		arrow.Field{Name: "metadata", Type: arrow.BinaryTypes.Binary})
+	fields, columns := column(both, `[{"value": "AA==", "metadata": "AQAA"}]`)
+	fields[0].Metadata = arrow.MetadataFrom(map[string]string{"ARROW:extension:name": "arrow.parquet.variant"})
+	for version1, want := range map[bool]string{false: "Variant", true: "None"} {
+		data, _ := encode(t, fields, Options{Version1: version1}, columns)
+		root := must(file.NewParquetReader(bytes.NewReader(data))).MetaData().Schema.Root()
+		if got := root.Field(0).LogicalType().String(); got != want {
+			t.Errorf("version 1: %t, annotation %s, want %s", version1, got, want)
 		}
 	}
 }

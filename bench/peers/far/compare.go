@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -17,11 +18,20 @@ import (
 // A comparison lets programs look for the files that may contain a range of ids.
 type comparison struct {
 	dir      string // has the tables
+	where    string // "range", or a key of predicates
 	lower    int64
 	upper    int64
 	rounds   int
 	gigabits float64 // speed of the line; 0 for no limit
 	programs *regexp.Regexp
+}
+
+// predicates keep about one in a hundred of 100,000 generated files. readers.py has them in DuckDB's terms.
+var predicates = map[string]string{
+	"pairs": "(p = 3 AND country = 'DE' AND quantity < 100000) OR (p = 50 AND price < 100) OR " +
+		"(p = 77 AND id BETWEEN 77000000 AND 78000000)",
+	"prefix": "user LIKE 'user-000%' AND " +
+		"ts >= TIMESTAMP '2026-02-01 00:00:00Z' AND ts < TIMESTAMP '2026-02-08 00:00:00Z'",
 }
 
 // A program is one line of the result.
@@ -50,10 +60,10 @@ func (c *comparison) contestants(ctx context.Context, address, table string) []p
 		command, location, endpoint, path =
 			"far/deltaskip", minio.URL(address, table), "http://"+address, minio.Bucket+"/"+table
 	}
-	where := fmt.Sprintf("id BETWEEN %d AND %d", c.lower, c.upper)
+	where := cmp.Or(predicates[c.where], fmt.Sprintf("id BETWEEN %d AND %d", c.lower, c.upper))
 	python := func(name string) program {
 		return process(name, ".venv/bin/python", "far/readers.py", name, endpoint, path, fmt.Sprint(c.lower),
-			fmt.Sprint(c.upper))
+			fmt.Sprint(c.upper), c.where)
 	}
 	list := []program{
 		process("deltaskip", command, "files", location, "--where", where),
@@ -66,7 +76,7 @@ func (c *comparison) contestants(ctx context.Context, address, table string) []p
 		list = append(list, program{"download", func() (measurement, error) { return download(ctx, folder, location) }})
 	}
 	return slices.DeleteFunc(list, func(p program) bool {
-		return p.name != "deltaskip" && !c.programs.MatchString(p.name)
+		return p.name != "deltaskip" && (!c.programs.MatchString(p.name) || c.where != "range" && p.name != "DuckDB")
 	})
 }
 

@@ -72,11 +72,13 @@ func main() {
 		0, "speed of the line to the store in Gbit/s; 0 is as fast as the processors can copy")
 	id := flag.Int64("id", 50_000_000, "the first of the ids to look for")
 	ids := flag.Int64("ids", 1000, "number of ids to look for; a generated file has 1,000")
+	where := flag.String("where", "range",
+		"the predicate: range (of ids), or pairs or prefix, which only DuckDB is compared on")
 	programs := regexp.MustCompile("")
 	flag.TextVar(programs, "programs", programs,
 		"run only the other programs whose names match this regular expression")
 	flag.Parse()
-	if flag.NArg() < 1 || flag.NArg() < 2 && *appends <= 0 {
+	if flag.NArg() < 1 || flag.NArg() < 2 && *appends <= 0 || *where != "range" && predicates[*where] == "" {
 		fmt.Fprintln(os.Stderr, "usage: far [-rounds N] DIR TABLE…\n       far -appends N DIR")
 		os.Exit(2)
 	}
@@ -96,6 +98,7 @@ func main() {
 	}
 	c := &comparison{
 		dir: flag.Arg(0), lower: *id, upper: *id + *ids - 1, rounds: *rounds, programs: programs, gigabits: *speed,
+		where: *where,
 	}
 	if err := run(context.Background(), c, flag.Args()[1:], onDisk, roundTrips, *appends); err != nil {
 		fmt.Fprintln(os.Stderr, "far:", err)

@@ -1,6 +1,6 @@
 """Counts the files that may contain an id within bounds, with other programs than deltaskip.
 
-readers.py delta-rs|DuckDB|PyArrow ENDPOINT TABLE LOWER UPPER
+readers.py delta-rs|DuckDB|PyArrow ENDPOINT TABLE LOWER UPPER range|pairs|prefix
 
 TABLE is a bucket and a folder in it, or a local folder if ENDPOINT is empty.
 """
@@ -11,7 +11,7 @@ import os
 import sys
 import time
 
-program, endpoint, table, lower, upper = sys.argv[1:]
+program, endpoint, table, lower, upper, where = sys.argv[1:]
 lower, upper = int(lower), int(upper)
 
 
@@ -44,8 +44,16 @@ def with_duckdb():
         bound = "add.stats_parsed.{}Values.id".format
     else:
         bound = "(add.stats->>'$.{}Values.id')::BIGINT".format
+    p, lo, hi = "add.partitionValues_parsed.p", "add.stats_parsed.minValues", "add.stats_parsed.maxValues"
+    condition = {
+        "range": f"{bound('min')} <= {upper} AND {bound('max')} >= {lower}",
+        "pairs": f"({p} = 3 AND {lo}.country <= 'DE' AND {hi}.country >= 'DE' AND {lo}.quantity < 100000)"
+        f" OR ({p} = 50 AND {lo}.price < 100) OR ({p} = 77 AND {lo}.id <= 78000000 AND {hi}.id >= 77000000)",
+        "prefix": f"{lo}.user < 'user-001' AND {hi}.user >= 'user-000'"
+        f" AND {hi}.ts >= '2026-02-01 00:00:00Z' AND {lo}.ts < '2026-02-08 00:00:00Z'",
+    }[where]
     with measured():
-        query = f"SELECT add.path FROM read_parquet({names}) WHERE {bound('min')} <= {upper} AND {bound('max')} >= {lower}"
+        query = f"SELECT add.path FROM read_parquet({names}) WHERE {condition}"
         print("\nkept", len(c.execute(query).fetchall()))  # a progress bar may precede it
 
 
