@@ -86,7 +86,8 @@ func (w *Writer) CopyRowGroup(stored *leaf.StoredGroup, replace func() error) er
 }
 
 // CopyRows appends the rows of a row group from [Load], except those that drop marks. drop is nil or has an element for
-// each row. The rows join the current row group if they all fit.
+// each row. The rows join the current row group if they all fit. Otherwise they begin one, and end it too if they
+// fill half of it: then only a few columns need buffers at a time.
 func (w *Writer) CopyRows(g *leaf.StoredGroup, drop []bool) error {
 	rows := g.Rows
 	for _, dropped := range drop {
@@ -100,6 +101,7 @@ func (w *Writer) CopyRows(g *leaf.StoredGroup, drop []bool) error {
 	if rows == 0 || w.err != nil {
 		return w.err
 	}
+	whole := w.group == nil && 2*rows >= w.format.o.RowGroupRows
 	if w.group == nil {
 		w.group = w.newGroup()
 	}
@@ -108,8 +110,14 @@ func (w *Writer) CopyRows(g *leaf.StoredGroup, drop []bool) error {
 			w.fail(&leaf.ChunkError{Node: g.Chunks[c.number].Node, Err: err})
 			return w.err
 		}
+		if p := w.group.chunks[c.number].open(); whole {
+			p.last = true
+			w.start(p)
+		}
 	}
-	w.group.rows += rows
+	if w.group.rows += rows; whole {
+		return w.EndRowGroup()
+	}
 	w.measure()
 	return w.err
 }

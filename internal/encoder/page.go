@@ -263,6 +263,14 @@ type chunk struct {
 	bloomFilter    []byte
 }
 
+// open returns the page that is being filled, or nil.
+func (k *chunk) open() *page {
+	if n := len(k.pages); n > 0 && !k.pages[n-1].last {
+		return k.pages[n-1]
+	}
+	return nil
+}
+
 func (k *chunk) memory() int { return k.dictionary.memory() + 8*cap(k.hashes) }
 
 // complete encodes the dictionary and the Bloom filter.

@@ -238,8 +238,7 @@ func (w *Writer) measure() {
 		return
 	}
 	for i := range w.group.chunks {
-		if pages := w.group.chunks[i].pages; pages != nil {
-			p := pages[len(pages)-1]
+		if p := w.group.chunks[i].open(); p != nil {
 			w.raw += int64(p.rawBytes())
 			w.buffers += int64(p.buffers.memory()) + leafOverhead
 		}
@@ -304,12 +303,11 @@ func (w *Writer) endGroup() *rowGroup {
 	}
 	w.measure()
 	for i := range g.chunks {
-		pages := g.chunks[i].pages
-		if pages == nil {
+		p := g.chunks[i].open()
+		if p == nil {
 			continue
 		}
-		p := pages[len(pages)-1]
-		if p.last = true; w.raw > inlineBytes || len(pages) > 1 {
+		if p.last = true; w.raw > inlineBytes || len(p.chunk.pages) > 1 {
 			w.start(p)
 			continue
 		}
