@@ -60,9 +60,6 @@ func (l *Log) VersionAt(ctx context.Context, t time.Time) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := inFuture(t, time.Now(), newest.Timestamp()); err != nil {
-		return 0, err
-	}
 	ls, err := l.list(ctx, 0)
 	if err != nil {
 		return 0, err
@@ -73,6 +70,13 @@ func (l *Log) VersionAt(ctx context.Context, t time.Time) (int64, error) {
 	}
 	since, enabled, err := inCommitSince(newest.Metadata)
 	if err != nil {
+		return 0, err
+	}
+	last := newest.Timestamp()
+	if !enabled {
+		last = &fileTimes(commits, math.MinInt64)[len(commits)-1]
+	}
+	if err := inFuture(t, time.Now(), last); err != nil {
 		return 0, err
 	}
 	switch {
