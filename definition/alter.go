@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -159,6 +160,9 @@ func (d *Draft) AddConstraint(name, sql string) error {
 	}
 	if name == "" || strings.ContainsFunc(name, isOdd) || name == "__CHAR_VARCHAR_STRING_LENGTH_CHECK__" {
 		return invalid("constraint %q: choose a name of letters, digits and underscores", name)
+	}
+	if !utf8.ValidString(sql) {
+		return invalid("constraint %s isn't UTF-8", name)
 	}
 	key, exists := d.constraintKey(name)
 	if old := d.metadata.Configuration[key]; exists && old != sql {

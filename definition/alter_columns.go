@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/goccy/go-json"
@@ -47,7 +48,10 @@ func (d *Draft) AddColumns(columns ...arrow.Field) error {
 		_, err := locate(d.table.Fields, path)
 		now, lost := locate(after.Fields, path)
 		switch isNew := err != nil; {
-		case lost != nil: // inside a variant
+		case !utf8.ValidString(f.Name):
+			return invalid("the name of column %q isn't UTF-8", sqlName(path))
+		case lost != nil:
+			return lost
 		case !sameKind(now.field().Type, f.Type),
 			!slices.EqualFunc(leaves(now.field().Type), leaves(f.Type), sameKind):
 			return invalid("column %s exists, with the type %s", sqlName(path), now.field().Type)
@@ -105,8 +109,8 @@ func (d *Draft) RenameColumn(column, name string) error {
 		d.describe("RENAME COLUMN",
 			map[string]string{"oldColumnPath": loggedName(at.path), "newColumnPath": loggedName(renamed)})
 		switch i := indexOf(*at.fields, name); {
-		case name == "":
-			return nil, invalid("column %s: the new name is empty", column)
+		case name == "" || !utf8.ValidString(name):
+			return nil, invalid("column %s: the new name is empty, or isn't UTF-8", column)
 		case i >= 0 && i != at.index:
 			return nil, invalid("column %s exists", sqlName(renamed))
 		}

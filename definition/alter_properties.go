@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/property"
@@ -64,6 +65,8 @@ func (d *Draft) SetProperties(properties map[string]string) error {
 		switch {
 		case name == "":
 			return invalid("a property has no key")
+		case !utf8.ValidString(name) || !utf8.ValidString(value):
+			return invalid("property %q isn't UTF-8", name)
 		case name == comment:
 			d.metadata.Description = &value
 		case name == "location" || name == "provider" || name == "clusteringColumns":
@@ -120,7 +123,8 @@ func (d *Draft) followProperties() error {
 	for _, key := range slices.Concat(slices.Sorted(maps.Keys(m.Configuration)),
 		slices.Sorted(maps.Keys(before.Configuration))) {
 		was, is := before.Configuration[key], m.Configuration[key]
-		if reason := reasonFor(key, fixedProperties); reason != "" && was != is && (was != "" || is != "false") {
+		staysOff := strings.HasPrefix(key, "delta.enable") && !before.Enabled(key) && !m.Enabled(key)
+		if reason := reasonFor(key, fixedProperties); reason != "" && was != is && !staysOff {
 			return invalid("property %s: %s", key, reason)
 		}
 	}
