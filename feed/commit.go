@@ -156,7 +156,7 @@ func (p *planner) partsOf(c *deltalog.Commit) (parts []part, err error) {
 			inserts = append(inserts, part{file: a, changeType: Insert, among: r.DeletionVector})
 		}
 	}
-	if removes && newFiles && !p.head.Metadata.Enabled(property.ChangeDataFeed) && !replacesWholeFiles(c.Info) {
+	if removes && newFiles && !p.head.Metadata.Enabled(property.ChangeDataFeed) && !onlyDeletesAndInserts(c.Info) {
 		return nil, fmt.Errorf("%w: the version rewrote rows while table property %s was off: set it to true, %s",
 			ErrNotRecorded, property.ChangeDataFeed, startOver)
 	}
@@ -200,13 +200,16 @@ func mergedNothing(info *action.CommitInfo) bool {
 	return m["numTargetRowsInserted"] == "0" && m["numTargetRowsUpdated"] == "0" && m["numTargetRowsDeleted"] == "0"
 }
 
-// replacesWholeFiles reports whether an operation deletes all rows that it removes, and inserts all rows that it adds.
-// Writers record no change data for it.
-func replacesWholeFiles(info *action.CommitInfo) bool {
+// onlyDeletesAndInserts reports whether an operation deletes all rows that it removes, and inserts all that it adds.
+// Its changes are exact without change data files.
+func onlyDeletesAndInserts(info *action.CommitInfo) bool {
 	if info == nil {
 		return false
 	}
 	operation, p := info.Operation(), info.OperationParameters()
+	if m := info.OperationMetrics(); operation == "MERGE" {
+		return m["numTargetRowsUpdated"] == "0" && m["numTargetRowsCopied"] == "0"
+	}
 	if where := p["predicate"]; where != "" && where != "[]" {
 		return false
 	}
