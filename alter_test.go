@@ -81,7 +81,8 @@ func TestSetProperties(t *testing.T) {
 		{"delta.universalFormat.enabledFormats", "hudi", "Hudi"},
 		{"delta.columnMapping.maxColumnId", "1", "writers keep"},
 		{"delta.compatibility.symlinkFormatManifest.enabled", "true", "symlink"},
-		{"delta.dataSkippingStatsColumns", "absent", "absent"},
+		{"delta.dataSkippingStatsColumns", "absent", "absent"}, {"team", "\xff", "UTF-8"},
+		{"delta.redirectWriterOnly-preview", "false", "use Spark"},
 	} {
 		s.refuses(c[2])(s.SetProperties(ctx, properties{c[0]: c[1]}))
 	}
@@ -210,6 +211,35 @@ func TestAlterColumns(t *testing.T) {
 	s.refuses("last one")(s.DropColumns(ctx, "id", "v", "items", "`t.u`"))
 	s.ok(s.DropColumns(ctx, "id", "`t.u`"))
 	s.add(`{"v":9}`)
+}
+
+// The table keeps statistics and keys in memory. They must follow the columns, not their names.
+func TestColumnsSwapTheirNames(t *testing.T) {
+	s, ctx := newStock(t, deltaskip.Definition{Properties: properties{mapping: "name", vectorsOn: "true"}}), t.Context()
+	other := stockIn(t, s.Store(), deltaskip.Definition{})
+	count := func(where string, want int64) {
+		t.Helper()
+		if n, err := s.Count(ctx, deltaskip.Where(where)); n != want || err != nil {
+			t.Errorf("%s: %d, %v", where, n, err)
+		}
+	}
+	s.add(`{"id":1,"v":10}`, `{"id":2,"v":20}`, `{"id":3,"v":30}`)
+	s.ok(s.Upsert(ctx, s.batch(`{"id":3,"v":31}`), "id"))
+	count("id > 9", 0)
+	for _, names := range [][2]string{{"id", "x"}, {"v", "id"}, {"x", "v"}} {
+		other.ok(other.RenameColumn(ctx, names[0], names[1]))
+	}
+	count("id > 9", 3)
+	s.ok(s.Upsert(ctx, s.batch(`{"id":20,"v":7}`, `{"id":1,"v":8}`), "id"))
+	s.expect(s.rows(), `{"id":1,"v":8}`, `{"id":10,"v":1}`, `{"id":20,"v":7}`, `{"id":31,"v":3}`)
+	s.ok(s.DropColumns(ctx, "id"))
+	s.ok(s.AddColumns(ctx, longField("id")))
+	count("id IS NULL", 4)
+	s.ok(s.Upsert(ctx, s.batch(`{"id":10,"v":9}`), "id"))
+	count("true", 5)
+	s.ok(s.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(1))}))
+	s.ok(s.Upsert(ctx, s.batch(`{"id":3,"v":32}`), "id"))
+	s.expect(s.rows(), `{"id":1,"v":10}`, `{"id":2,"v":20}`, `{"id":3,"v":32}`)
 }
 
 func TestGeneratedColumnsKeepTheirSources(t *testing.T) {

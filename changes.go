@@ -32,9 +32,9 @@ var (
 //
 //	for batch, err := range table.Changes(ctx, deltaskip.ChangeQuery{From: 12, Follow: true}) { … }
 //
-// Versions come in order, and no batch has rows of two. Rows within a version have no order: apply its deletes and
-// preimages first. All batches have the same schema, unless columns are added while the table is followed, or the range
-// ends in [ErrSchemaChanged].
+// Versions come in order, and no batch has rows of two. Rows within a version have no order. All batches have the same
+// schema, unless columns are added while the table is followed, or the range ends in [ErrSchemaChanged]. To resume
+// without loss, save the version in [ChangeQuery].AfterVersion.
 //
 // Updates, upserts and deletes that rewrite files need the table property delta.enableChangeDataFeed. Appends, and
 // deletes by deletion vectors, don't. Iteration stops at the first error.

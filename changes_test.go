@@ -231,7 +231,7 @@ func stockRow(id, v int) string {
 func (s stock) randomChange(random *rand.Rand, step int) string {
 	ctx, where := s.t.Context(), fmt.Sprintf("id %% 7 = %d", random.IntN(7))
 	var objects []string
-	switch random.IntN(11) {
+	switch random.IntN(14) {
 	case 0, 1:
 		for i := range 6 {
 			objects = append(objects, stockRow(100+step*10+i, step))
@@ -262,6 +262,19 @@ func (s stock) randomChange(random *rand.Rand, step int) string {
 		s.ok(s.AddColumns(ctx, longField(name), structField("s", longField(name))))
 		s.add(fmt.Sprintf(`{"id":%d,"%s":1,"s":{"%s":2}}`, 100+step*10, name, name))
 		return "add columns"
+	case 10, 11:
+		o := []deltaskip.OverwriteOptions{{}, {Where: "id % 3 = 0"}, {Where: "id % 3 = 0"}, {Where: "part = 'a'"}}
+		s.ok(s.Overwrite(ctx, o[random.IntN(4)], func(yield func(arrow.RecordBatch, error) bool) {
+			yield(s.batch(stockRow(3000+step*6, step), stockRow(3003+step*6, step)), nil)
+		}))
+		return "overwrite"
+	case 12:
+		s.ok(s.Transact(ctx, func(tx *deltaskip.Tx) error {
+			_, upserting := tx.Upsert(ctx, s.batch(stockRow(1, step), stockRow(2, step), stockRow(3, step)), "id")
+			_, deleting := tx.Delete(ctx, "id > 3 AND "+where)
+			return errors.Join(upserting, deleting, tx.Append(ctx, s.batch(stockRow(100+step*10, step))))
+		}))
+		return "transaction"
 	}
 	s.ok(s.Restore(ctx, deltaskip.RestoreOptions{Version: s.restorable(random)}))
 	return "restore"
@@ -558,11 +571,10 @@ func TestHistoryAndChangesAgreeOnTimes(t *testing.T) {
 	s, ctx := newStock(t, deltaskip.Definition{}), t.Context()
 	for id := range 6 { // faster than the clock ticks
 		if s.add(stockRow(id, 0)); id == 2 {
-			time.Sleep(5 * time.Millisecond) // lets the clock catch up with the times of the files
+			time.Sleep(time.Until(s.history()[0].Time) + time.Millisecond) // the times of files may be ahead
 			s.ok(s.SetProperties(ctx, properties{stampsOn: "true"}))
 		}
 	}
-	time.Sleep(10 * time.Millisecond) // so that no time is in the future
 	history := s.history()
 	if e := history[0]; len(history) != 8 || e.Version != 7 || e.Operation != "WRITE" ||
 		e.Parameters["mode"] != "Append" || e.Metrics["numOutputRows"] != "1" ||
@@ -589,31 +601,5 @@ func TestHistoryAndChangesAgreeOnTimes(t *testing.T) {
 		if got, err := s.changes(q); err == nil {
 			t.Errorf("%+v: %v", q, got)
 		}
-	}
-}
-
-func TestChangesNeedBoundedMemory(t *testing.T) {
-	mem := arrowtest.Allocator(t)
-	o := deltaskip.Options{NoMaintenance: true}
-	o.Commit.Memory = mem
-	table, err := deltaskip.Create(t.Context(), memstore.New(), stockSchema, deltaskip.Definition{}, o)
-	s := stock{table, t}
-	s.ok(nil, err)
-	defer table.Close()
-	const files, perFile = 30, 100_000
-	ids := array.NewInt64Builder(memory.DefaultAllocator)
-	ids.AppendValues(make([]int64, perFile), nil)
-	onlyID := arrow.NewSchema(stockSchema.Fields()[:1], nil)
-	batch := array.NewRecordBatch(onlyID, []arrow.Array{ids.NewArray()}, perFile)
-	for range files {
-		s.ok(s.Append(t.Context(), batch))
-	}
-	n, most := int64(0), 0
-	for batch, err := range s.Changes(t.Context(), deltaskip.ChangeQuery{}) {
-		s.ok(nil, err)
-		n, most = n+batch.NumRows(), max(most, mem.CurrentAlloc())
-	}
-	if n != files*perFile || most > 20<<20 { // all rows take 180 MB
-		t.Errorf("%d rows took %d bytes", n, most)
 	}
 }

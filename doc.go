@@ -32,6 +32,11 @@
 //
 //	for batch, err := range table.Scan(ctx, deltaskip.Where("id < ?", 500)) { … }
 //
+// # Follow and alter a table
+//
+// [Table.Changes] yields the rows that versions inserted, deleted and updated, and [Table.History] lists the commits.
+// [Table.SetProperties], [Table.AddColumns] and their neighbors alter the table. [Table.Restore] undoes versions.
+//
 // # Commit your own transactions
 //
 // A program that writes its data files itself adds them to a [Transaction]. [Table.Begin] returns one that read

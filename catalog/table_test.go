@@ -90,6 +90,39 @@ func TestLiveTable(t *testing.T) {
 	}
 }
 
+// Alterations and restores reach the catalog, and a follower sees commits before they are published.
+func TestAlterRestoreAndFollow(t *testing.T) {
+	server := ucserver.New(t)
+	registered, folder := newTable(t, server)
+	c := client(t, server, ClientOptions{})
+	table, follower := liveTable(t, open(t, c, folder)), liveTable(t, open(t, c, folder))
+	defer table.Close()
+	defer follower.Close()
+	_, err := table.UnsetProperties(ctx, "delta.enableInCommitTimestamps")
+	wantError(t, err, deltaskip.ErrInvalidDefinition)
+	_, err = table.SetProperties(ctx, map[string]string{"team": "a"})
+	if check(t, err); registered.Properties()["team"] != "a" {
+		t.Errorf("the catalog has %v", registered.Properties())
+	}
+	q := deltaskip.ChangeQuery{To: new(int64(3)), Follow: true, AfterVersion: func(version int64) (err error) {
+		switch version {
+		case 1:
+			_, err = table.Append(ctx, batchOf(t, 7))
+		case 2:
+			_, err = table.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(0))})
+		}
+		return err
+	}}
+	var got []string
+	for batch, err := range follower.Changes(ctx, q) {
+		check(t, err)
+		got = append(got, batch.Column(1).ValueStr(0), batch.Column(2).ValueStr(0))
+	}
+	if fmt.Sprint(got) != "[insert 2 delete 3]" || registered.Properties()["team"] != "" {
+		t.Errorf("%v; the catalog has %v", got, registered.Properties())
+	}
+}
+
 // An append that adds a column changes the schema in the catalog, too.
 func TestAppendAddsAColumn(t *testing.T) {
 	server := ucserver.New(t)
