@@ -213,8 +213,26 @@ func (m *merge) joinRows() (err error) {
 	}
 	if len(batches) > 1 {
 		m.rows, err = m.concatenate(batches)
+	} else if m.rows != nil {
+		countNulls(m.rows.Columns()...)
 	}
 	return err
+}
+
+// countNulls prepares plain arrays for the goroutines that write data files and change data at once. Arrow counts the
+// NULLs of an array when it is first asked, and stores the number without a lock.
+func countNulls(arrays ...arrow.Array) {
+	for _, a := range arrays {
+		a.NullN()
+		switch a := a.(type) {
+		case *array.Struct:
+			for i := range a.NumField() {
+				countNulls(a.Field(i))
+			}
+		case array.ListLike:
+			countNulls(a.ListValues())
+		}
+	}
 }
 
 // concatenate returns the rows of batches in the stored form as one batch, which the merge owns.
@@ -230,6 +248,7 @@ func (m *merge) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, err
 		}
 		m.own(columns[c])
 	}
+	countNulls(columns...)
 	all := array.NewRecordBatch(batches[0].Schema(), columns, int64(columns[0].Len()))
 	m.own(all)
 	return all, nil
