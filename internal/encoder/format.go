@@ -78,7 +78,7 @@ func (c *leafColumn) isFloat() bool { return c.physical == Float || c.physical =
 
 // NewFormat prepares writing files with the given fields. It supports the types that Delta has: booleans, signed
 // integers, floats, Decimal128, Date32, timestamps, strings, binary, structs, lists and maps. The metadata
-// PARQUET:field_id gives a field its id, and the name of Arrow's extension type marks a struct as a variant.
+// PARQUET:field_id gives a field its id.
 func NewFormat(fields []arrow.Field, o Options) (*Format, error) {
 	o = o.withDefaults()
 	b := &formatBuilder{Format: &Format{o: o}}
@@ -174,11 +174,9 @@ func (b *formatBuilder) field(f arrow.Field, parent position) (*node, error) {
 			return nil, fmt.Errorf("column %s is a struct without fields, which Parquet can't store", n.path)
 		}
 		b.group(f.Name, repetition, t.NumFields())
-		a := annotation{converted: noConverted}
-		if name, _ := f.Metadata.GetValue("ARROW:extension:name"); name == "arrow.parquet.variant" && !b.o.Version1 {
-			a.logical = logicalVariant
-		}
-		b.annotate(f, a)
+		// A variant is a plain struct, as the Delta protocol has it. With the annotation VARIANT, Spark 4.0 refuses the
+		// file, and Arrow's reader in Go takes a variant's null for NULL.
+		b.annotate(f, annotation{converted: noConverted})
 		n.children, err = b.children(at, t.Fields()...)
 	case *arrow.MapType:
 		b.group(f.Name, repetition, 1)
@@ -270,7 +268,6 @@ const (
 	logicalDate      = 6
 	logicalTimestamp = 8
 	logicalInteger   = 10
-	logicalVariant   = 16
 )
 
 // setType chooses the physical type. It returns false if there is none.
@@ -354,8 +351,6 @@ func (b *formatBuilder) annotate(f arrow.Field, a annotation) {
 	case logicalInteger:
 		t.i8(1, typ.(arrow.FixedWidthDataType).BitWidth())
 		t.bool(2, true) // isSigned
-	case logicalVariant:
-		t.i8(1, 1) // specification_version
 	}
 	t.end()
 	t.end()

@@ -19,7 +19,7 @@ type Options struct {
 	StepRows        int   // maximum rows between two checks of a page's size; 0 means 1024
 
 	PagesV2         bool // write DataPageV2
-	Version1        bool // write the version and the names of encodings of Parquet 1.0, and no annotation VARIANT
+	Version1        bool // write the version and the names of encodings of Parquet 1.0
 	DecimalsAsBytes bool // store all decimals as FIXED_LEN_BYTE_ARRAY; otherwise those of up to 18 digits are integers
 
 	CreatedBy      string // "" means [CreatedBy]

@@ -298,20 +298,6 @@ func TestBlocksOfHadoopAreSmallerThanTheLaterOnes(t *testing.T) {
 	}
 }
 
-func TestVariantsAreAnnotated(t *testing.T) {
-	both := arrow.StructOf(arrow.Field{Name: "value", Type: arrow.BinaryTypes.Binary},
-		arrow.Field{Name: "metadata", Type: arrow.BinaryTypes.Binary})
-	fields, columns := column(both, `[{"value": "AA==", "metadata": "AQAA"}]`)
-	fields[0].Metadata = arrow.MetadataFrom(map[string]string{"ARROW:extension:name": "arrow.parquet.variant"})
-	for version1, want := range map[bool]string{false: "Variant", true: "None"} {
-		data, _ := encode(t, fields, Options{Version1: version1}, columns)
-		root := must(file.NewParquetReader(bytes.NewReader(data))).MetaData().Schema.Root()
-		if got := root.Field(0).LogicalType().String(); got != want {
-			t.Errorf("version 1: %t, annotation %s, want %s", version1, got, want)
-		}
-	}
-}
-
 func TestDictionaryIsKeptOnlyWhereItPays(t *testing.T) {
 	for _, tt := range []struct {
 		rows, distinct int
