@@ -28,9 +28,14 @@ type ipcReader interface {
 
 // open reads the schema. The caller calls done.
 func (d *arrowDecoder) open() (_ ipcReader, done func(), _ error) {
-	options := []ipc.Option{ipc.WithAllocator(d.o.Allocator), ipc.WithBodySizeLimit(d.o.MaxBatchBytes)}
+	mem := boundedAllocator{d.o.Allocator, d.o.MaxBatchBytes}
+	options := []ipc.Option{ipc.WithAllocator(mem), ipc.WithBodySizeLimit(d.o.MaxBatchBytes)}
 	if !d.isFile {
-		r, err := ipc.NewReader(mustGoOn{d.Reader}, options...)
+		stream, err := checkStream(mustGoOn{d.Reader})
+		if err != nil {
+			return nil, nil, d.explain(err)
+		}
+		r, err := ipc.NewReader(stream, options...)
 		if err != nil {
 			return nil, nil, d.explain(err)
 		}
@@ -38,7 +43,9 @@ func (d *arrowDecoder) open() (_ ipcReader, done func(), _ error) {
 	}
 	var r *ipc.FileReader
 	err := leaf.Guard(func() (err error) {
-		r, err = ipc.NewFileReader(d.whole, options...)
+		if err = checkFile(d.whole); err == nil {
+			r, err = ipc.NewFileReader(d.whole, options...)
+		}
 		return err
 	})
 	if err != nil {

@@ -222,6 +222,24 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// TestDamagedArrowSchema sets each byte of a schema so that a count there would ask for gigabytes.
+func TestDamagedArrowSchema(t *testing.T) {
+	s, _, files := containers(t)
+	for name, from := range map[string]int{"Arrow stream": 0, "Arrow file": len(files["Arrow file"]) - 300} {
+		refused := 0
+		for i := from; i < from+300; i++ {
+			damaged := files[name][:i] + "\x7f" + files[name][i+1:]
+			r := pipes(t, Options{Allocator: memory.DefaultAllocator, Format: Arrow}, nil, damaged)
+			if _, err := r.Columns(t.Context(), s); errors.Is(err, errSchema) {
+				refused++
+			}
+		}
+		if refused == 0 {
+			t.Errorf("%s: no damage was found", name)
+		}
+	}
+}
+
 // FuzzRead: no input causes a panic, with known columns or without.
 func FuzzRead(f *testing.F) {
 	s, rows, files := containers(f)
