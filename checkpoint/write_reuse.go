@@ -46,8 +46,8 @@ type reusedGroup struct {
 // 12 MB, and the garbage collector doubles that.
 const maxLoaded = 4
 
-// weight returns the share of maxLoaded that a row group takes. Encoding a row group again needs memory too, so the next
-// one is then loaded ahead only from a distant store.
+// weight returns the share of maxLoaded that a row group takes. Encoding a row group again needs memory too, so the
+// next one is then loaded ahead only from a distant store.
 func (g *reusedGroup) weight() int64 {
 	switch {
 	case g.drop == nil:

@@ -520,7 +520,8 @@ func TestColumnarAgrees(t *testing.T) {
 						case allNull[row] && !odd():
 							return ""
 						case dt.ID() == arrow.STRING && odd():
-							return []string{"é", "5\uFFFD", "\xc3", "\xa9", strings.Repeat("1", maxTextBytes+1)}[rng.IntN(5)]
+							long := strings.Repeat("1", maxTextBytes+1)
+							return []string{"é", "5\uFFFD", "\xc3", "\xa9", long}[rng.IntN(5)]
 						case dt.ID() == arrow.DATE32:
 							return time.Unix(int64(v)*secondsPerDay, 0).UTC().Format("2006-01-02")
 						case dt.ID() == arrow.TIMESTAMP:
