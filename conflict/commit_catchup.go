@@ -114,6 +114,10 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 			}
 		}
 	}()
+	// The requests took so long that a clean-up may have deleted the unit's own commit. Only a listing shows that.
+	if !u.end.before(from, u.c.now()) {
+		return false, nil
+	}
 	if replaced != nil {
 		if answers[0].err == nil && !u.holds(answers[0].w.Commit) {
 			u.on(notFound)

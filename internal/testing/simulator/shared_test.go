@@ -60,15 +60,20 @@ func TestSharedVersions(t *testing.T) {
 	}
 }
 
-// In this run, the answer to a commit takes 15 minutes. Meanwhile the log is cleaned up, and another late writer reuses
-// the commit's name. The first writer must not be told that it has not committed. The order of the two varies.
-func TestNameReusedWhileAnAnswerIsLate(t *testing.T) {
-	for range 10 {
-		synctest.Test(t, func(t *testing.T) {
-			if err := newCrowd(100261).play(t.Context()); err != nil {
-				t.Error(err)
-			}
-		})
+// In these runs, the log is cleaned up while a writer that has committed waits for the store. The writer must not be
+// told that it has not committed. The order of goroutines varies, so each run is repeated.
+func TestCleanUpWhileAnAnswerIsLate(t *testing.T) {
+	for _, seed := range []uint64{
+		100261, // the answer to a commit takes 15 minutes, and another late writer reuses the commit's name
+		2060,   // the store repeats a write and answers "exists", and reading that version takes 3 minutes
+	} {
+		for range 10 {
+			synctest.Test(t, func(t *testing.T) {
+				if err := newCrowd(seed).play(t.Context()); err != nil {
+					t.Errorf("seed %d: %v", seed, err)
+				}
+			})
+		}
 	}
 }
 
