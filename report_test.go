@@ -32,13 +32,14 @@ func TestOnErrorMayCallTheTable(t *testing.T) {
 				var healthy atomic.Bool
 				var reported sync.WaitGroup
 				reported.Add(1)
-				table = must(deltaskip.Open(t.Context(), storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+				faulty := storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
 					if !healthy.Load() && (c.Op == storetest.Delete && strings.HasSuffix(c.Name, ".parquet") ||
 						strings.HasSuffix(c.Name, "03.json") && c.Op == storetest.PutIfAbsent) {
 						return storetest.Fail(logstore.ErrDenied)
 					}
 					return nil
-				}), deltaskip.Options{OnError: func(error) {
+				})
+				table = must(deltaskip.Open(t.Context(), faulty, deltaskip.Options{OnError: func(error) {
 					if !healthy.Swap(true) {
 						defer reported.Done()
 						tt.call(t, table)
