@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +27,6 @@ import (
 // The steps of an appending program, in the order in which the programs report their times.
 var appendSteps = [...]string{
 	"open the table", "append again", "append a row and its data file", "append after three commits of others",
-	"640 appends by 64 callers",
 }
 
 // filesBefore is how many files a table has, each from a commit of its own, before the programs append to it.
@@ -165,22 +163,7 @@ func measureAppends(ctx context.Context, far, near, table string, repeats int) (
 		return nil, err
 	}
 	raced, err := fastest(repeats, func() error { return others.addMany(ctx, 3) }, appendOne)
-	if err != nil {
-		return nil, err
-	}
-	many, err := fastest(repeats, nothing, func() error { return a.addTogether(ctx, 64, 10) })
-	return []time.Duration{opening, again, rows, raced, many}, err
-}
-
-// addTogether lets callers commit n files each, one after the other.
-func (a *appender) addTogether(ctx context.Context, callers, n int) error {
-	errs := make([]error, callers)
-	var wait sync.WaitGroup
-	for i := range callers {
-		wait.Go(func() { errs[i] = a.addMany(ctx, n) })
-	}
-	wait.Wait()
-	return errors.Join(errs...)
+	return []time.Duration{opening, again, rows, raced}, err
 }
 
 // fastest returns the shortest time of a step, which has the least of other programs' load. The time of before doesn't

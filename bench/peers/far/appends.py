@@ -65,5 +65,4 @@ append(table)
 again = seconds(lambda: append(table))
 rows = seconds(append_row)
 raced = seconds(append_row, others)  # append takes longer
-many = 640 * rows  # each append is a commit of its own: this is the time if they don't get in each other's way
-print(json.dumps([opening, again, rows, raced, many]))
+print(json.dumps([opening, again, rows, raced]))
