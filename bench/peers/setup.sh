@@ -14,8 +14,6 @@ else
 fi
 if command -v micromamba >/dev/null; then
 	micromamba create --yes --quiet --prefix "$PWD/.minio" --channel conda-forge minio-server
-	micromamba create --yes --quiet --prefix "$PWD/.duckdb" --channel conda-forge \
-		python-duckdb=1.5.1 duckdb-extension-httpfs=1.5.1 pyarrow-core
 else
 	echo "no micromamba: without MinIO, which ./far needs"
 fi

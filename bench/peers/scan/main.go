@@ -41,7 +41,7 @@ type answer struct {
 
 // A comparison has the settings of the command.
 type comparison struct {
-	python, duckDB  string
+	python          string
 	rounds          int
 	steps, programs *regexp.Regexp
 }
@@ -53,7 +53,6 @@ func main() {
 	var c comparison
 	flag.IntVar(&c.rounds, "rounds", 3, "how often each program runs")
 	flag.StringVar(&c.python, "python", ".venv/bin/python", "a Python with the packages of requirements.txt")
-	flag.StringVar(&c.duckDB, "duckdb", ".duckdb/bin/python", "a Python with DuckDB and its extension httpfs")
 	away := flag.Duration("away", 0, "the round trip to an object store; 0 means the disk")
 	scale := flag.String("scale", "0.5", "TPC-H's scale factor; 0.5 gives 3 million rows")
 	only := flag.String("step", "", "a regular expression for the steps to run")
@@ -141,9 +140,9 @@ type contestant struct {
 // compare lets the programs take turns, each time in a new process.
 func (c *comparison) compare(ctx context.Context, s step, endpoint, table string) error {
 	var all []*contestant
-	for _, name := range []string{"deltaskip", "deltaskip Where", "delta-rs", "Polars", "DuckDB", "DuckDB uncached"} {
+	for _, name := range []string{"deltaskip", "deltaskip Where", "delta-rs", "Polars", "DuckDB"} {
 		if c.programs.MatchString(name) && (name != "deltaskip Where" || s.name == "lookup") &&
-			(name != "DuckDB uncached" || endpoint != "") {
+			(name != "DuckDB" || endpoint == "") {
 			all = append(all, &contestant{name: name})
 		}
 	}
@@ -170,11 +169,8 @@ func (c *comparison) compare(ctx context.Context, s step, endpoint, table string
 }
 
 func (c *comparison) ask(ctx context.Context, program string, s step, endpoint, table string) (a answer, err error) {
-	python, query := c.python, s.name
-	if endpoint != "" && (program == "DuckDB" || program == "DuckDB uncached") {
-		python = c.duckDB
-	}
-	argv := []string{python, script, program, query, endpoint, table}
+	query := s.name
+	argv := []string{c.python, script, program, query, endpoint, table}
 	if program == "deltaskip" || program == "deltaskip Where" {
 		if program != "deltaskip" {
 			query = "where"

@@ -74,19 +74,12 @@ def polars(endpoint: str, table: str) -> Callable[[], Query]:
     return opened
 
 
-def duck(endpoint: str, table: str, cached: bool) -> Callable[[], Query]:
-    """Reads the Parquet files, without the log. By default, DuckDB keeps distant pages in memory."""
+def duck(endpoint: str, table: str) -> Callable[[], Query]:
+    """Reads local Parquet files, without the log. Object stores need an extension that the package lacks."""
     import duckdb
 
-    db = duckdb.connect(config={"autoinstall_known_extensions": False, "parquet_metadata_cache": True})
-    db.execute("SET enable_progress_bar = false")
-    if endpoint:
-        db.load_extension(str(next(Path(sys.prefix).rglob("httpfs.duckdb_extension"))))
-        db.execute(f"SET enable_external_file_cache = {cached}; SET enable_http_metadata_cache = true")
-        db.execute("SET threads = 32")  # a thread makes one request at a time
-        db.execute(f"""CREATE SECRET (TYPE s3, ENDPOINT '{endpoint}', URL_STYLE 'path', USE_SSL false,
-            KEY_ID '{os.environ["AWS_ACCESS_KEY_ID"]}', SECRET '{os.environ["AWS_SECRET_ACCESS_KEY"]}',
-            REGION '{os.environ["AWS_REGION"]}')""")
+    db = duckdb.connect(config={"autoinstall_known_extensions": False})
+    db.execute("SET enable_progress_bar = false; SET parquet_metadata_cache = true")
 
     def opened() -> Query:
         files = [name for (name,) in db.execute("FROM glob(?)", [f"{table}/*.parquet"]).fetchall()]
@@ -105,10 +98,7 @@ def cents(prices: Any) -> int:
 def main(program: str, step: str, endpoint: str, table: str, *parameters: str) -> dict[str, object]:
     if endpoint:
         table = f"s3://peers/{table}"
-    if program.startswith("DuckDB"):
-        opened = duck(endpoint, table, cached=program == "DuckDB")
-    else:
-        opened = {"delta-rs": delta_rs, "Polars": polars}[program](endpoint, table)
+    opened = {"delta-rs": delta_rs, "Polars": polars, "DuckDB": duck}[program](endpoint, table)
     seconds, rows = [], []
     began = time.monotonic()
     query = opened()
