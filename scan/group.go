@@ -43,7 +43,7 @@ func (g *group) plan() error {
 	}
 	// Large extents are decoded while they arrive, by a worker that waits for them. Small ones take less time to
 	// transfer than another round trip.
-	largeBytes, smallBytes := aheadBytes/4, aheadBytes/512
+	largeBytes, smallBytes := aheadBytes/4, aheadBytes/128
 	both := slices.Concat(filter, result)
 	g.reserved = min(size(both), largeBytes)
 	switch {
