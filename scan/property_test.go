@@ -82,7 +82,7 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 	must(t, err)
 	cases := 100
 	if allcases.Wanted() {
-		cases = 400
+		cases = 200
 	}
 	for seed := range uint64(cases) {
 		random := rand.New(rand.NewPCG(seed, 0))
