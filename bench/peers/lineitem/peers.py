@@ -72,7 +72,10 @@ def summary(what: str, at: Location) -> str:
         file = pq.ParquetFile(max(n for n in names if n.endswith(".parquet")), filesystem=at.files)
         rows = file.read(columns=["add.path", "add.size"]).flatten().drop_null()
     elif what == "files":
-        rows = ds.dataset(folder, filesystem=at.files, partitioning="hive").scanner().to_reader()
+        files = ds.dataset(folder, filesystem=at.files)
+        if "l_shipmode" not in files.schema.names:  # DuckDB has it only in the names of folders
+            files = ds.dataset(folder, filesystem=at.files, partitioning="hive")
+        rows = files.scanner().to_reader()
     else:
         rows = pa.RecordBatchReader.from_stream(QueryBuilder().register("t", at.table()).execute("SELECT * FROM t"))
     columns = ", ".join(f'"{name}"' for name in sorted(rows.schema.names))
