@@ -127,7 +127,7 @@ func TestTLSAndSASL(t *testing.T) {
 				_, password, _ := r.BasicAuth()
 				asked.Do(func() { password = "" }) // one failure, for the log
 				if w.Header().Set("Connection", "close"); password != "secret" {
-					http.Error(w, `{"error_code":401,"message":"Unauthorized"}`, 401)
+					http.Error(w, `{"error_code":401,"message":"Unauthorized"}`, http.StatusUnauthorized)
 					return
 				}
 				io.WriteString(w, `{"schema":"{\"type\":\"record\",\"name\":\"R\",`+
