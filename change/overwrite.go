@@ -66,7 +66,11 @@ func Overwrite(
 			return table.Requiring("the predicate of the overwrite: "+shortened(w.text), w.where)
 		},
 	}
-	defer func() { w.rows.Finish(ctx, err) }()
+	defer func() {
+		if w.rows.Finish(ctx, err); w.refusal != nil {
+			err = w.refusal
+		}
+	}()
 	x := newExecution(t, Options{Actions: o.Actions, Files: o.Files, Budget: o.Budget, Progress: o.Progress})
 	if _, err := x.beginNewest(ctx); err != nil { // rows that an old definition refuses can't be read again
 		return Result{}, err
@@ -81,6 +85,21 @@ type overwrite struct {
 	where predicate.Expr // nil without o.Where
 	text  string         // of where, with the values of its parameters
 	rows  load.Load
+	// refusal is the error of o.Confirm. It is final, even if it is a conflict or an unknown outcome in another table.
+	refusal error
+}
+
+// errNotConfirmed stands for the refusal until Overwrite returns.
+var errNotConfirmed = errors.New("change: the overwrite was not confirmed")
+
+func (w *overwrite) confirm(r Result) error {
+	if w.o.Confirm == nil {
+		return nil
+	}
+	if w.refusal = w.o.Confirm(r); w.refusal != nil {
+		return errNotConfirmed
+	}
+	return nil
 }
 
 // check parses the predicate, and refuses what it can before the stream is read.
@@ -144,7 +163,7 @@ func (w *overwrite) plan(ctx context.Context, v *View) (Work, error) {
 	}
 	work := Deletion(read)
 	work.Operation, work.Parameters, work.Metrics, work.Actions = "WRITE", parameters, nil, w.rows.Actions()
-	work.loaded, work.confirm = insertedFiles{files: w.rows.Adds, rows: w.rows.Rows}, w.o.Confirm
+	work.loaded, work.confirm = insertedFiles{files: w.rows.Adds, rows: w.rows.Rows}, w.confirm
 	work.allMetrics = func(usual map[string]int64, r *Result) map[string]int64 {
 		m := writeMetrics(usual, r)
 		m["numRemovedFiles"], m["numRemovedBytes"] = usual["numRemovedFiles"], usual["numRemovedBytes"]

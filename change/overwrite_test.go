@@ -193,6 +193,12 @@ func TestRefusedOverwriteLeavesNothing(t *testing.T) {
 			"elsewhere"},
 		{options{Confirm: func(r deltaskip.ChangeResult) error { return fmt.Errorf("not %d", r.RowsDeleted) }},
 			[]any{good}, "not 1"},
+		{options{Confirm: func(deltaskip.ChangeResult) error {
+			return fmt.Errorf("elsewhere: %w", &conflict.Conflict{Kind: conflict.ConcurrentAppend})
+		}}, []any{good}, "elsewhere"},
+		{options{Confirm: func(deltaskip.ChangeResult) error {
+			return fmt.Errorf("elsewhere: %w", conflict.ErrOutcomeUnknown)
+		}}, []any{good}, "elsewhere"},
 		{options{Partitions: true}, []any{unread}, "no partitions"},
 		{options{Where: "k = 1", Partitions: true}, []any{unread}, "not both"},
 		{options{Args: []any{1}}, []any{unread}, "no predicate"},
