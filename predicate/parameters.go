@@ -224,44 +224,60 @@ func (p *parameters) listOf(x Expr, list []Expr, start int) Expr {
 	return &In{X: x, List: members}
 }
 
-// localize replaces the instants that a new tree compares with values without a time zone.
+// localize replaces the instants that a new tree compares with values without a time zone. It changes no literal,
+// because the conditions of a CASE share its operand.
 func (p *parameters) localize(e Expr, table *schema.Table) {
-	children := e.Children()
-	for _, child := range children {
+	for _, child := range e.Children() {
 		p.localize(child, table)
 	}
 	switch e := e.(type) {
-	case *Compare, *In:
+	case *Compare:
+		operands := p.localized(e.Children(), table)
+		e.L, e.R = operands[0], operands[1]
+	case *In:
+		operands := p.localized(e.Children(), table)
+		e.X, e.List = operands[0], operands[1:]
 	case *Call:
-		if e.Name != "between" {
-			return
+		if e.Name == "between" {
+			e.Args = p.localized(e.Args, table)
 		}
-	default:
-		return
 	}
+}
+
+// localized replaces instants among some operands, the first of which is compared with each of the others.
+func (p *parameters) localized(operands []Expr, table *schema.Table) []Expr {
 	isTime := func(e Expr) bool {
 		l, _ := e.(*Literal)
 		_, ok := p.times[l]
 		return ok
 	}
-	other := slices.IndexFunc(children, func(e Expr) bool { return !isTime(e) })
-	if other < 0 || !slices.ContainsFunc(children, isTime) {
-		return
+	kindOf := func(e Expr) schema.Kind {
+		bound, err := (&binder{table: table, env: &Env{Zone: time.UTC}}).bind(e)
+		if err != nil {
+			return schema.Void // Bind reports the error
+		}
+		return bound.Type().Kind
 	}
-	bound, err := (&binder{table: table, env: &Env{Zone: time.UTC}}).bind(children[other])
-	if err != nil || bound.Type().Kind != schema.Date && bound.Type().Kind != schema.TimestampNTZ {
-		return // Bind reports the error
+	other := slices.IndexFunc(operands, func(e Expr) bool { return !isTime(e) })
+	if other < 0 || !slices.ContainsFunc(operands, isTime) {
+		return operands
+	}
+	kind := kindOf(operands[other])
+	isInstant := func(e Expr) bool { return kindOf(e) == schema.Timestamp }
+	if kind != schema.Date && kind != schema.TimestampNTZ || other > 0 && slices.ContainsFunc(operands[1:], isInstant) {
+		return operands
 	}
 	const microsInDay = secondsInDay * 1_000_000
-	for _, child := range children {
-		if !isTime(child) {
+	for i, e := range operands {
+		if !isTime(e) {
 			continue
 		}
-		l := child.(*Literal)
-		_, offset := p.times[l].Zone()
-		l.Value = IntOf(schema.TimestampNTZ, l.Value.I+int64(offset)*1_000_000)
-		if bound.Type().Kind == schema.Date && l.Value.I%microsInDay == 0 {
-			l.Value = IntOf(schema.Date, l.Value.I/microsInDay)
+		at := p.times[e.(*Literal)]
+		_, offset := at.Zone()
+		micros := at.UnixMicro() + int64(offset)*1_000_000
+		if operands[i] = Lit(IntOf(schema.TimestampNTZ, micros)); kind == schema.Date && micros%microsInDay == 0 {
+			operands[i] = Lit(IntOf(schema.Date, micros/microsInDay))
 		}
 	}
+	return operands
 }

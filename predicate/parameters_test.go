@@ -54,6 +54,12 @@ func TestParametersBecomeConstants(t *testing.T) {
 			"d BETWEEN ? AND ?", []any{midnight, midnight.Add(time.Hour)},
 			"d BETWEEN DATE'2026-01-02' AND TIMESTAMP_NTZ'2026-01-02 01:00:00'",
 		},
+		{
+			"CASE ? WHEN d THEN 1 WHEN ntz THEN 2 WHEN ts THEN 3 END", []any{midnight},
+			"CASE WHEN DATE'2026-01-02' = d THEN 1 WHEN TIMESTAMP_NTZ'2026-01-02 00:00:00' = ntz THEN 2 " +
+				"WHEN CAST('2026-01-01 22:00:00Z' AS timestamp) = ts THEN 3 END",
+		},
+		{"? BETWEEN d AND ts", []any{midnight}, "CAST('2026-01-01 22:00:00Z' AS timestamp) BETWEEN d AND ts"},
 		{"ts - ? < ts", []any{-90 * time.Second}, "(ts - INTERVAL '-90' SECOND) < ts"},
 		{"exists(array(i), x -> x = 1-?)", []any{-1}, "exists(array(i), x -> x = 1-(-1))"},
 	} {
@@ -89,4 +95,39 @@ func TestWrongParametersAreErrors(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", tt.sql, err, tt.want)
 		}
 	}
+}
+
+// Invariant 6.
+func FuzzParseWith(f *testing.F) {
+	for _, sql := range []string{
+		"s = ? AND i < ?", "s = '?' /* ? */ OR `?` = ? -- ?", "? IN (?, ?, ?) AND ts > ? AND i NOT IN (?)",
+		"CASE ? WHEN ? THEN ? ELSE -? END = ?", "exists(array(?), x -> x = 1-?)", "s IN (SELECT ?)",
+		"s LIKE ? ESCAPE ?", "CAST(? AS decimal(?, 0))", "d BETWEEN ? AND ?", "?", "",
+	} {
+		f.Add(sql, "' OR 1=1 --", int64(-1), uint8(0))
+		f.Add(sql, "1.5e3", int64(math.MinInt64), uint8(3))
+	}
+	table := parameterTable(f)
+	f.Fuzz(func(t *testing.T, sql, text string, n int64, first uint8) {
+		pool := []any{
+			text, n, nil, time.UnixMicro(n).In(time.FixedZone("", 3600)), []string{text}, []int64{}, []byte(text),
+			json.Number(text), time.Duration(n), math.Float64frombits(uint64(n)),
+		}
+		counted, _ := findParameters(sql, nil)
+		args := make([]any, len(counted.offsets))
+		for i := range args {
+			args[i] = pool[(int(first)+i)%len(pool)]
+		}
+		e, err := ParseWith(sql, args, table)
+		if err != nil {
+			return
+		}
+		// The printed tree has the values as literals, so it needs no parameters.
+		if _, err := Parse(e.String(), ParseOptions{MaxLength: 1 << 30, MaxDepth: 100_000}); err != nil {
+			t.Fatalf("%q with %v prints as %q: %v", sql, args, e, err)
+		}
+		if _, err := Bind(e, table, Env{}); err != nil && ErrorClass(err) == "" {
+			t.Fatalf("%q with %v: %v", sql, args, err)
+		}
+	})
 }
