@@ -388,6 +388,18 @@ func TestRestore(t *testing.T) {
 	}
 }
 
+// A restore depends on all files, even if it only adds some. Other writers must not take it for an append.
+func TestRestoreIsNoBlindAppend(t *testing.T) {
+	d := deltaskip.Definition{Properties: properties{"delta.isolationLevel": "WriteSerializable"}}
+	s, other, race := racing(t, d)
+	ctx := t.Context()
+	s.add(`{"id":1,"v":1}`)
+	s.ok(s.Delete(ctx, "true"))
+	race(1, func() { other.ok(other.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(1))})) })
+	s.ok(s.Upsert(ctx, s.batch(`{"id":1,"v":2}`), "id"))
+	s.expect(s.rows(), `{"id":1,"v":2}`)
+}
+
 func TestRestoreNeedsItsFiles(t *testing.T) {
 	for _, suffix := range []string{".bin", ".parquet"} {
 		dir, ctx := t.TempDir(), t.Context()

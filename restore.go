@@ -198,6 +198,7 @@ func (r *restoration) describe() *action.CommitInfo {
 		"numRemovedFiles": r.result.FilesRemoved, "removedFilesSize": r.result.BytesRemoved,
 		"numOfFilesAfterRestore": r.size.Files, "tableSizeAfterRestore": r.size.Bytes,
 	})
+	info.SetBool("isBlindAppend", false) // even if it only adds files
 	parameters := map[string]any{"version": r.o.Version, "timestamp": nil}
 	if r.o.Version == nil {
 		parameters["timestamp"] = r.o.Time.UTC().Format("2006-01-02 15:04:05.000")
