@@ -76,7 +76,7 @@ func (p *planner) advance(ctx context.Context, c *deltalog.Commit) (err error) {
 	case c.Metadata == nil && p.shape != nil:
 		return nil
 	case c.Metadata == nil:
-	case c.Version > p.first:
+	case c.Version > before.Version: // includes the first version, if a follower has waited for it
 		if err := checkCompatible(before, p.head); err != nil {
 			return fmt.Errorf("%w: %w: start again from this version, with its schema", ErrSchemaChanged, err)
 		}

@@ -99,6 +99,23 @@ func TestCommitsOfOtherWriters(t *testing.T) {
 	}
 }
 
+// Invariant 3.
+func TestSchemaChangesInTheVersionThatAFollowerWaitsFor(t *testing.T) {
+	ctx, store, id := t.Context(), memstore.New(), field("id", `"long"`, true, "")
+	both := id + "," + field("p", `"integer"`, true, "")
+	check(t, store.Put(ctx, deltalog.CommitName(0), []byte(protocol+metadata(both, ""))))
+	table, q := tableIn(t, store), Query{From: 1, To: new(int64(1)), Follow: true}
+	b, err := resolve(ctx, table.Log, q)
+	check(t, err)
+	check(t, store.Put(ctx, deltalog.CommitName(1), []byte(metadata(id, ""))))
+	if err := table.read(ctx, q, b, nil); !errors.Is(err, ErrSchemaChanged) {
+		t.Errorf("the follower goes on with the dropped column: %v", err)
+	}
+	for _, err := range table.Read(ctx, q) { // it starts again, as the error says
+		check(t, err)
+	}
+}
+
 // Invariant 4.
 func TestMemoryIsBounded(t *testing.T) {
 	const files, perFile = 30, 100_000
