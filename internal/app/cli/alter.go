@@ -50,6 +50,10 @@ var alterations = []alteration{
 			if err != nil {
 				return live.Committed{}, err
 			}
+			if i := slices.IndexFunc(columns, func(f arrow.Field) bool { return !f.Nullable }); i >= 0 {
+				return live.Committed{}, usagef("--add-column: %s can't be NOT NULL, because existing rows lack it: "+
+					"add it, fill it, and then use --add-constraint", schema.QuoteName(columns[i].Name))
+			}
 			return t.AddColumns(ctx, columns...)
 		}},
 	{"rename-column", "rename a column, `OLD=NEW`; the table needs column mapping", false,

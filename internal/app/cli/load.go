@@ -110,6 +110,11 @@ func (a *app) runLoad(
 
 // open opens the table, unless there is none and it may be created.
 func (l *load) open(ctx context.Context) (err error) {
+	if l.create && !inCatalog(l.name) {
+		if err := l.checkFolder(ctx); err != nil {
+			return err
+		}
+	}
 	l.table, err = l.openWriting(ctx, l.name, l.writing)
 	switch absent := !inCatalog(l.name) && (errors.Is(err, live.ErrNoTable) || errors.Is(err, logstore.ErrNotFound)); {
 	case absent && l.create:

@@ -3,7 +3,9 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"path"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,6 +13,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -113,6 +117,38 @@ func (l *load) newColumns(found *arrow.Schema) *arrow.Schema {
 		return all
 	}
 	return arrow.NewSchema(l.declared, nil)
+}
+
+// checkFolder refuses a folder that has files, but no table. Hidden files don't count, because VACUUM leaves them.
+func (l *load) checkFolder(ctx context.Context) error {
+	store, log, err := l.openLog(ctx, l.name)
+	if errors.Is(err, logstore.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer store.Close()
+	absent := func() bool { _, err := log.Head(ctx); return errors.Is(err, deltalog.ErrNoTable) }
+	walker, ok := store.(logstore.Walker)
+	if !ok || !absent() {
+		return nil
+	}
+	hidden := func(name string) bool { return strings.IndexAny(path.Base(name), "._") == 0 }
+	for e, err := range walker.Walk(ctx, hidden) {
+		switch {
+		case errors.Is(err, logstore.ErrNotFound):
+			return nil
+		case err != nil:
+			return explain(l.name, err)
+		case hidden(e.Name):
+		case !absent(): // another program has just created the table
+			return nil
+		default:
+			return fmt.Errorf("%s is not a table, and has files such as %q, which VACUUM would delete from a table's "+
+				"folder: give a new or empty folder", l.name, e.Name)
+		}
+	}
+	return nil
 }
 
 func (l *load) createTable(ctx context.Context, columns *arrow.Schema) error {

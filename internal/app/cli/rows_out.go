@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,11 @@ import (
 
 // rowFormats are the values of --format for commands that print rows. They also take text and json, as all others do.
 var rowFormats = []string{"table", "jsonl", "csv", "arrow", "parquet"}
+
+// otherExtensions stand for formats that no command writes. A table for people under such a name would mislead.
+var otherExtensions = []string{
+	".avro", ".bz2", ".feather", ".gz", ".ipc", ".orc", ".pq", ".tsv", ".xls", ".xlsx", ".xz", ".zip", ".zst",
+}
 
 // printsRows is the annotation of these commands.
 const printsRows = "prints rows"
@@ -76,6 +82,10 @@ func (a *app) chooseFormat(cmd *cobra.Command) error {
 	case rows && a.format == "text":
 		if a.format = "table"; !cmd.Flags().Changed("format") {
 			a.format = cmp.Or(string(rowfile.ByExtension(a.output)), a.format)
+			if end := strings.ToLower(filepath.Ext(a.output)); slices.Contains(otherExtensions, end) {
+				return usagef("-o %s: %s files can't be written: end the name with .csv, .jsonl, .arrows or .parquet, "+
+					"or give --format", a.output, end)
+			}
 		}
 	case rows && !slices.Contains(rowFormats, a.format):
 		return usagef("--format %q: give one of %s", a.format, strings.Join(rowFormats, ", "))

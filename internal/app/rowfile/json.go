@@ -43,7 +43,35 @@ func lineError(err error) error {
 func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
 	o := d.o.records()
 	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
-	return lineError(each(records.ReadJSON(d.in, s, o), emit))
+	if !d.o.IgnoreExtra {
+		return lineError(each(records.ReadJSON(d.in, s, o), emit))
+	}
+	keys := &keyFinder{keyCounter: keyCounter{counts: map[string]*int{}}, known: namesOf(s)}
+	if err := each(records.ReadJSON(io.TeeReader(d.in, keys), s, o), emit); err != nil {
+		return lineError(err)
+	}
+	if _, _ = keys.Write([]byte("\n")); !keys.found && len(keys.names) > 0 { // the last line may have no end
+		return errNoColumns
+	}
+	return nil
+}
+
+// A keyFinder looks at the JSON lines that are written to it until one has a known key.
+type keyFinder struct {
+	keyCounter
+	known names
+	found bool
+}
+
+// Write implements [io.Writer]. It never fails.
+func (k *keyFinder) Write(p []byte) (int, error) {
+	if k.found {
+		return len(p), nil
+	}
+	seen := len(k.names)
+	n, err := k.keyCounter.Write(p)
+	k.found = slices.ContainsFunc(k.names[seen:], func(name string) bool { _, ok := k.known.find(name); return ok })
+	return n, err
 }
 
 func (d *jsonDecoder) describe(c *columns) error {

@@ -63,7 +63,10 @@ func (w *whole) add(batch arrow.RecordBatch) error {
 	for i := range w.fields {
 		f := &w.fields[i]
 		found := batch.Schema().FieldIndices(f.Name)
-		if len(found) != 1 {
+		if len(found) == 0 {
+			return fmt.Errorf("it lacks the column %s, which earlier rows have: upsert the files one by one", f.Name)
+		}
+		if len(found) > 1 {
 			return fmt.Errorf("the column %s must occur once, as in earlier rows", f.Name)
 		}
 		a, err := datacolumn.Plain(batch.Column(found[0]), w.r.o.Allocator)
