@@ -74,8 +74,8 @@ func (w *Writer) CopyRowGroup(stored *leaf.StoredGroup, replace func() error) er
 		w.fail(replace())
 	}
 	if g := w.endGroup(); g != nil {
-		for i, k := range g.chunks {
-			if k.pages == nil {
+		for i := range g.chunks { // no copies of chunks, because their last pages are still being encoded
+			if g.chunks[i].pages == nil {
 				w.copied += stored.Chunks[i].Bytes
 			}
 		}
