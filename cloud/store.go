@@ -34,6 +34,11 @@ func (s *Store) OpenTail(ctx context.Context, name string, n int64) (logstore.Fi
 	return s.inner().OpenTail(ctx, name, n)
 }
 
+// Reopen implements [logstore.Reopener].
+func (s *Store) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
+	return s.inner().Reopen(ctx, e)
+}
+
 // Walk implements [logstore.Walker].
 func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[logstore.Entry, error] {
 	return s.inner().Walk(ctx, skip)
