@@ -114,6 +114,23 @@ func TestStore(t *testing.T, open func(t *testing.T) logstore.Store) {
 			t.Errorf("got %q, %v", all, err)
 		}
 	})
+	t.Run("a file can be opened again by its entry", func(t *testing.T) {
+		s := open(t)
+		put(t, s, "a/b", "0123456789")
+		first, _, err := logstore.OpenTail(ctx, s, "a/b", 4)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer first.Close()
+		f, err := logstore.Reopen(ctx, s, first.Entry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if all, err := io.ReadAll(logstore.NewReader(f)); err != nil || string(all) != "0123456789" {
+			t.Errorf("got %q, %v", all, err)
+		}
+	})
 	t.Run("PutIfAbsent rejects an existing name and keeps its data", func(t *testing.T) {
 		s := open(t)
 		put(t, s, "a/b", "first")
