@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/apache/arrow-go/v18 v18.9.0
-	github.com/deltaskip/deltaskip v0.0.0-20261226005651-b28c089bc415
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20261226005651-b28c089bc415
+	github.com/deltaskip/deltaskip v0.0.0-20261226012319-5a9d31adee95
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20261226012319-5a9d31adee95
 	github.com/google/uuid v1.6.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/spf13/pflag v1.0.9
