@@ -37,14 +37,20 @@ func (t *Table) BeginWhere(ctx context.Context, reads ...conflict.Read) (*confli
 		return nil, nil, fmt.Errorf("deltaskip: finding the files that may match: %w", err)
 	}
 	txn.Reads = slices.Clone(reads)
-	files := make([]File, len(matches))
-	for i, m := range matches {
-		files[i] = File{Add: m.Add, AllMatch: m.All}
+	for _, m := range matches {
 		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{
 			Path: m.Add.Path, PartitionValues: m.Add.PartitionValues, DeletionVector: m.Add.DeletionVector.UniqueID(),
 		})
 	}
-	return txn, files, nil
+	return txn, filesOf(matches), nil
+}
+
+func filesOf(matches []fileindex.Match) []File {
+	files := make([]File, len(matches))
+	for i, m := range matches {
+		files[i] = File{Add: m.Add, AllMatch: m.All}
+	}
+	return files
 }
 
 // expressions parses the predicates of reads.

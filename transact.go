@@ -158,9 +158,5 @@ func (c changeTable) FilesAt(ctx context.Context, txn *Transaction, reads ...Rea
 	if err != nil {
 		return nil, fmt.Errorf("deltaskip: finding the files that may match: %w", err)
 	}
-	files := make([]File, len(matches))
-	for i, m := range matches {
-		files[i] = File{Add: m.Add, AllMatch: m.All}
-	}
-	return files, nil
+	return filesOf(matches), nil
 }
