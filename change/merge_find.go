@@ -59,7 +59,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	return Marks{Rows: deletionvector.Of(deleted...)}, nil
 }
 
-// readOldRows reads the ids of old rows, the columns that decide whether they stay, and those that
+// readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
 // new rows inherit.
 func (m *merge) readOldRows(
 	ctx context.Context, v *View, f File, positions *deletionvector.Vector, old []oldRow,

@@ -183,7 +183,7 @@ func (s *sandbox) noteChangeData(change *execution, files []File) {
 	}
 }
 
-// close ends the use of the sandbox. It hands the files to the transaction, which deletes those that it doesn't commit.
+// close ends the use of the sandbox. The transaction takes over its files, and deletes the uncommitted ones.
 func (s *sandbox) close() {
 	s.changing.Lock()
 	defer s.changing.Unlock()

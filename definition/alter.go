@@ -23,7 +23,7 @@ type Draft struct {
 	cluster [][]string    // physical names of the clustering columns
 
 	metadata *action.Metadata       // a copy, with its own properties
-	features []string               // wanted beside those that the metadata needs
+	features []string               // requested features that the metadata does not imply
 	domain   *action.DomainMetadata // nil unless the clustering columns change
 	info     *action.CommitInfo
 }

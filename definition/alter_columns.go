@@ -221,7 +221,7 @@ func greatestID(m *action.Metadata) int {
 	return id
 }
 
-// moveStatistics renames a column in the list of those that get statistics, or removes it if to is nil.
+// moveStatistics renames a column in the list of statistics columns. If to is nil, it removes the column.
 func (d *Draft) moveStatistics(from, to []string) {
 	var names []string
 	moved := false

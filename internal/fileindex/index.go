@@ -66,7 +66,7 @@ type Index struct {
 	unsorted []*file          // files that are in no segment yet
 	acted    map[key]acted    // by files that commits added or removed
 	changes  int              // files that commits added or removed
-	net      int64            // files that commits added, less those that they removed
+	net      int64            // files added minus files removed by commits
 	known    int              // changes when the index was made; -1 before that
 }
 

@@ -152,7 +152,7 @@ func hasColumn(fields []arrow.Field, name string) bool {
 	return slices.ContainsFunc(fields, func(f arrow.Field) bool { return strings.EqualFold(f.Name, name) })
 }
 
-// findColumns replaces the columns by those that the input has.
+// findColumns replaces the known columns by the columns of the input.
 func (l *load) findColumns(ctx context.Context) (err error) {
 	l.input.begin("looked at")
 	l.columns, err = l.input.Columns(ctx, merged(l.columns.Fields(), l.declared))

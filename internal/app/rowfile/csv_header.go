@@ -78,7 +78,7 @@ func (d *csvDecoder) columnName(f field, known names) string {
 	return strings.Clone(strings.TrimSpace(name))
 }
 
-// delimiters are those that are found without being told.
+// delimiters are the delimiters that are detected automatically.
 const delimiters = ",;\t|"
 
 // splitBy returns the first record of s, split by a delimiter; nil if that fails.
