@@ -25,6 +25,9 @@ import (
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
+// tableID is the id of every history. Tests must not ask an index for it, because Apply may be changing its metadata.
+const tableID = "x"
+
 // A history is a table that changes at random.
 type history struct {
 	t       testing.TB
@@ -54,7 +57,7 @@ func (h *history) metadata() *action.Metadata {
 		fields = append(fields, fmt.Sprintf(`{"name":"c%d","type":"long","nullable":true,"metadata":{}}`, i))
 	}
 	return &action.Metadata{
-		ID: "x", Format: action.Format{Provider: "parquet"}, PartitionColumns: []string{"p"},
+		ID: tableID, Format: action.Format{Provider: "parquet"}, PartitionColumns: []string{"p"},
 		Configuration: map[string]string{},
 		SchemaString:  `{"type":"struct","fields":[` + strings.Join(fields, ",") + `]}`,
 	}
@@ -246,7 +249,7 @@ func (h *history) apply(x *Index) {
 
 func find(t testing.TB, x *Index, version int64, where string) (map[string]bool, error) {
 	t.Helper()
-	matches, err := x.Find(context.Background(), version, x.metadata.ID, parse(t, where), predicate.Env{})
+	matches, err := x.Find(context.Background(), version, tableID, parse(t, where), predicate.Env{})
 	files := map[string]bool{}
 	for _, m := range matches {
 		if _, twice := files[id(m.Add)]; twice {
