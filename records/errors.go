@@ -25,6 +25,7 @@ type fault struct {
 	column, reason string
 	syntax         bool // the text is not JSON
 	full           bool // the row needs a new batch
+	null           bool // the value is the null of a variant
 }
 
 func faultf(format string, args ...any) *fault { return &fault{reason: fmt.Sprintf(format, args...)} }

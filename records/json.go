@@ -26,6 +26,9 @@ type JSONOptions struct {
 	CheckName func(name string) error
 	// IgnoreUnknown drops the values of keys that the schema lacks.
 	IgnoreUnknown bool
+	// IgnoreUnknownNulls drops a key that the schema lacks if its value is null. Such a key makes no column when a
+	// schema is inferred, so with this option the schema takes all lines from which it was inferred.
+	IgnoreUnknownNulls bool
 
 	// Zone is the time zone of times without an offset in timestamp columns. With nil, such a time is an error.
 	Zone *time.Location

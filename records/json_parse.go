@@ -216,7 +216,7 @@ func (p *parser) object(c *column, s []byte, i int) (int, *fault) {
 			if key, i, f = p.key(s, i); f != nil {
 				return i, f
 			}
-			if next, f = p.find(c, key); f != nil {
+			if next, f = p.find(c, key, jsonscan.At(s, jsonscan.Space(s, i)) == 'n'); f != nil {
 				return i, f.in(strings.ToValidUTF8(string(key[:min(len(key), 100)]), ""))
 			}
 			if next < 0 {
@@ -248,7 +248,7 @@ func (p *parser) object(c *column, s []byte, i int) (int, *fault) {
 }
 
 // find returns the position of the field that a key names in any letter case, or -1 if the key is to be ignored.
-func (p *parser) find(c *column, key []byte) (int, *fault) {
+func (p *parser) find(c *column, key []byte, isNull bool) (int, *fault) {
 	i, ok := c.byName[string(key)]
 	if !ok {
 		p.lower = appendLower(p.lower[:0], key)
@@ -257,7 +257,7 @@ func (p *parser) find(c *column, key []byte) (int, *fault) {
 	switch {
 	case ok:
 		return i, nil
-	case p.o.IgnoreUnknown:
+	case p.o.IgnoreUnknown, p.o.IgnoreUnknownNulls && isNull:
 		return -1, nil
 	case p.o.AddColumns:
 		return len(c.children), p.addField(c, string(key))

@@ -111,6 +111,9 @@ func TestJSONValues(t *testing.T) {
 			`"a\n\"\\é"`, ``, `"\ud83d\ude00"`, `"😀"`, `"\ud83d"`, `!surrogate`, "\"\xff\"", `!invalid UTF-8`,
 			`12`, `!a string`,
 		}},
+		{typ: "struct<a:int>", o: JSONOptions{IgnoreUnknownNulls: true}, pairs: []string{
+			`{"x": null,"a":1}`, `{"a":1}`, `{"x":0}`, `!no such column`, `{"x":nil}`, `!JSON`,
+		}},
 		{typ: "binary", pairs: []string{`"AP8="`, ``, `"AP8"`, `"AP8="`, `""`, ``, `"a b"`, `!base64`}},
 		{typ: "date", pairs: []string{
 			`"2024-02-29"`, ``, `"2023-02-29"`, `!a date`, `"01/02/2024"`, `!a date`, `"-0001-01-01"`, ``,

@@ -23,7 +23,9 @@ import (
 )
 
 // WriteJSON writes each row as a JSON object on one line. [ReadJSON] with the same schema reads the same values back,
-// except that a variant only keeps what JSON can express: its dates, for example, become strings.
+// except that a variant only keeps what JSON can express. Its dates, times, binary values, UUIDs, NaN and infinities
+// become strings, and its numbers keep their digits, but not their width. In an array or a map, a variant that is NULL
+// becomes the variant null.
 //
 // Numbers have all their digits. Timestamps are in UTC, binary values in base64. NaN and the infinities are strings. A
 // map is an object, or an array of [key, value] pairs if its keys are nested. A variant that is NULL is left out of its
@@ -261,12 +263,7 @@ func (p *printer) value(a arrow.Array, field arrow.Field) format {
 func (p *printer) validValue(a arrow.Array, field arrow.Field) format {
 	switch a := a.(type) {
 	case *array.String:
-		return func(dst []byte, i int) []byte {
-			if text := bytesOf(a.Value(i)); jsonscan.InvalidUTF8(text) >= 0 {
-				p.fault = faultf("%s is not valid UTF-8, so JSON can't hold it", shown(text)).in(field.Name)
-			}
-			return jsonscan.Quote(dst, a.Value(i))
-		}
+		return func(dst []byte, i int) []byte { return p.quote(dst, a.Value(i), field.Name) }
 	case *array.Struct:
 		if isVariant(field) {
 			return p.variant(a, field.Name)
@@ -289,6 +286,14 @@ func (p *printer) validValue(a arrow.Array, field arrow.Field) format {
 		}
 		return text(dst, i)
 	}
+}
+
+// quote appends a string of the named field.
+func (p *printer) quote(dst []byte, s, name string) []byte {
+	if text := bytesOf(s); jsonscan.InvalidUTF8(text) >= 0 {
+		p.fault = faultf("%s is not valid UTF-8, so JSON can't hold it", shown(text)).in(name)
+	}
+	return jsonscan.Quote(dst, s)
 }
 
 func (p *printer) object(a *array.Struct) format {
@@ -362,6 +367,6 @@ func (p *printer) variant(a *array.Struct, name string) format {
 			p.fault = faultf("the value is not a valid variant: %v", err).in(name)
 			return append(dst, "null"...)
 		}
-		return appendVariantJSON(dst, v)
+		return p.appendVariant(dst, v, name)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	"fmt"
 	"iter"
 	"math"
 	"reflect"
@@ -122,13 +123,13 @@ func validReader(g *goType, a arrow.Array, field arrow.Field) (read, *fault) {
 		elem, f := validReader(g.elem, a, field)
 		return func(dst reflect.Value, i int) *fault {
 			dst.Set(reflect.New(g.elem.Type))
-			return elem(dst.Elem(), i)
+			return zeroIfNull(dst, elem(dst.Elem(), i))
 		}, f
 	case g.shape == asOptional:
 		elem, f := validReader(g.elem, a, field)
 		return func(dst reflect.Value, i int) *fault {
 			dst.Field(1).SetBool(true)
-			return elem(dst.Field(0), i)
+			return zeroIfNull(dst, elem(dst.Field(0), i))
 		}, f
 	case g.shape == asStruct && t.Kind == schema.Struct:
 		return structReader(g, a.(*array.Struct))
@@ -143,6 +144,15 @@ func validReader(g *goType, a arrow.Array, field arrow.Field) (read, *fault) {
 		return nil, faultf("the field has type %s, and the column Arrow's %s", g.Type, a.DataType())
 	}
 	return nil, faultf("the field has type %s, and the column %s", g.Type, t)
+}
+
+// zeroIfNull lets a pointer or an optional value take the null of a variant, which its content has refused.
+func zeroIfNull(dst reflect.Value, f *fault) *fault {
+	if f == nil || !f.null || f.column != "" {
+		return f
+	}
+	dst.SetZero()
+	return nil
 }
 
 func structReader(g *goType, a *array.Struct) (read, *fault) {
@@ -260,6 +270,8 @@ func jsonReader(g *goType, a arrow.Array, field arrow.Field) (read, *fault) {
 			return &fault{reason: p.fault.reason}
 		} else if g.holdsJSON() {
 			return setBytes(dst, text)
+		} else if view(text) == "null" && !g.isNilable() { // package json would leave the zero value
+			return &fault{reason: fmt.Sprintf("the value is null, which %s can't hold: use *%[1]s", g.Type), null: true}
 		}
 		d := json.NewDecoder(bytes.NewReader(text))
 		d.UseNumber()

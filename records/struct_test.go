@@ -145,6 +145,10 @@ func TestStructsFitOtherTypesExactly(t *testing.T) {
 		Day time.Time `delta:",date,truncate"`
 	}
 	late := time.Date(1969, 1, 1, 0, 30, 0, 1999, east)
+	type texts struct {
+		A string `delta:",timestamp,truncate"`
+		B any    `delta:",truncate"`
+	}
 	type cents struct {
 		N int32 `delta:",decimal(9,2),unscaled"`
 	}
@@ -188,6 +192,8 @@ func TestStructsFitOtherTypesExactly(t *testing.T) {
 		{stored(t, time.Unix(1, 0).In(east), "timestamp_ntz"), "!not in UTC"},
 		{stored(t, lossy{late, late}, "struct<AT:timestamp>"),
 			`{"AT":"1968-12-31T23:30:00.000001Z","day":"1969-01-01"}`},
+		{stored(t, texts{"1970-01-01T00:00:00.0000019Z", time.Unix(0, 1999)}, "struct<b:timestamp>"),
+			`{"a":"1970-01-01T00:00:00.000001Z","b":"1970-01-01T00:00:00.000001Z"}`},
 		{stored(t, cents{150}, "struct<n:decimal(9,4)>"), `{"n":1.5000}`},
 		{stored(t, cents{155}, "struct<n:decimal(9,1)>"), "!column v.n"},
 		{stored(t, audit{}, "struct<createdby:string,x:int>"), `{"createdby":"","small":false}`},
@@ -220,6 +226,9 @@ func TestStructsFitOtherTypesExactly(t *testing.T) {
 		{loaded[address](t, "{}", "struct<city:string>"), "!column v.zip: the rows have no such column"},
 		{loaded[struct{ *Extra }](t, `{"remark":"x"}`, "struct<remark:string,rank:int>"), "!v.rank: the value is NULL"},
 		{loaded[map[string]int](t, `{"a":1}`, "variant"), `{"a":1}`},
+		{loaded[int](t, "null", "variant"), "!use *int"},
+		{loaded[*int](t, "null", "variant"), "null"},
+		{loaded[*cell[int]](t, `{"v":null}`, "struct<v:variant>"), "!column v.v: the value is null"},
 		{loaded[any](t, `[1.50]`, "array<decimal(3,2)>"), `[1.50]`},
 	} {
 		if !matches(tt[0], tt[1]) {
@@ -316,6 +325,92 @@ func TestRandomRowsReadBackEqual(t *testing.T) {
 		}
 		if got != nil && randomrows.Text(got) != randomrows.Text(values) {
 			t.Errorf("seed %d, %s: wrote\n%s\nand read\n%s", seed, sql, randomrows.Text(values), randomrows.Text(got))
+		}
+	}
+}
+
+// The methods of an embedded type don't speak for the fields around it. Invariant 1.
+func TestEmbeddedTypesLoseNoField(t *testing.T) {
+	type Stamped struct {
+		time.Time
+		By string
+	}
+	type Day struct{ time.Time }
+	type outer struct{ Stamped }
+	type beside struct {
+		time.Time
+		address
+	}
+	type left struct{ ID int }
+	type right struct{ ID int }
+	type both struct {
+		left
+		right
+		ID int
+	}
+	type base struct{ UserId int }
+	type alike struct {
+		base
+		UserID int
+	}
+	at, text := time.Unix(0, 0).UTC(), `"1970-01-01T00:00:00Z"`
+	for i, tt := range [][2]string{
+		{jsonOf(Batches([]cell[outer]{{outer{Stamped{at, "x"}}}}, nil)), `{"v":{"time":` + text + `,"by":"x"}}`},
+		{jsonOf(Batches([]cell[beside]{{beside{at, address{City: "x"}}}}, nil)),
+			`{"v":{"time":` + text + `,"city":"x","zip":null}}`},
+		{jsonOf(Batches([]cell[struct{ *time.Time }]{{}}, nil)), `{"v":{"time":null}}`},
+		{jsonOf(Batches([]cell[Day]{{Day{at}}}, nil)), `{"v":` + text + `}`},
+		{jsonOf(Batches([]both{{ID: 1}}, nil)), `{"id":1}`},
+		{jsonOf(Batches([]alike{{base{1}, 2}}, nil)), "!column user_id: two fields"},
+	} {
+		if !matches(tt[0], tt[1]) {
+			t.Errorf("case %d:\n got %s\nwant %s", i, tt[0], tt[1])
+		}
+	}
+}
+
+// Invariant 3.
+func TestOptionalAndRecursiveTypesReadBackEqual(t *testing.T) {
+	type node struct {
+		ID   uuid.NullUUID
+		Next *node `delta:",variant"`
+	}
+	rows := []node{{}, {uuid.NullUUID{UUID: uuid.Max, Valid: true}, &node{Next: &node{}}}}
+	got, err := collect(Structs[node](Batches(rows, nil)))
+	if err != nil || !reflect.DeepEqual(got, rows) {
+		t.Errorf("got %+v, %v\nwant %+v", got, err, rows)
+	}
+	if got := jsonOf(Batches(rows[:1], nil)); got != `{"id":null}` {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestEqualMapsAreStoredAlike(t *testing.T) {
+	type row struct {
+		ByNumber map[uint16]bool
+		ByID     map[uuid.UUID]bool
+		ByFloat  map[float64]bool
+	}
+	rows := []row{{map[uint16]bool{}, map[uuid.UUID]bool{}, map[float64]bool{}}}
+	for i := range 50 {
+		rows[0].ByNumber[uint16(i)], rows[0].ByID[uuid.UUID{byte(i)}], rows[0].ByFloat[float64(i)] = true, true, true
+	}
+	if a, b := jsonOf(Batches(rows, nil)), jsonOf(Batches(rows, nil)); a != b || a[0] != '{' {
+		t.Errorf("got %s\nand %s", a, b)
+	}
+}
+
+// Invariant 1.
+func TestVariantWithInvalidUTF8IsRefused(t *testing.T) {
+	for part, value := range []any{"ab", map[string]int{"ab": 1}} { // a string is in part 0, a key in part 1
+		batch, err := Batch([]cell[any]{{value}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		data := batch.Column(0).(*array.Struct).Field(part).(*array.Binary).Value(0)
+		data[len(data)-1] = 0xff
+		if got := jsonOf(one(batch)); !matches(got, "!UTF-8") {
+			t.Errorf("got %s", got)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"database/sql/driver"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -68,6 +69,13 @@ func (f *goField) matches(column string) int {
 	return 0
 }
 
+// isHiddenBy reports whether a field of an outer struct takes the place of f. UserID doesn't hide UserId, because the
+// program may set both.
+func (f *goField) isHiddenBy(other goField) bool {
+	return len(other.index) < len(f.index) && strings.EqualFold(f.name, other.name) &&
+		(f.goName == other.goName || f.goName == "" || other.goName == "")
+}
+
 // columnOf returns the position of a field's column, or -1. Names match in any letter case.
 func columnOf[T any](f *goField, columns []T, name func(T) string) int {
 	if i := slices.IndexFunc(columns, func(c T) bool { return f.matches(name(c)) == 2 }); i >= 0 {
@@ -81,6 +89,7 @@ var (
 	dateType    = reflect.TypeFor[arrow.Date32]()
 	decimalType = reflect.TypeFor[decimal128.Num]()
 	rawJSONType = reflect.TypeFor[json.RawMessage]()
+	valuerType  = reflect.TypeFor[driver.Valuer]()
 	textType    = reflect.TypeFor[interface {
 		encoding.TextMarshaler
 		encoding.TextUnmarshaler
@@ -122,7 +131,7 @@ func describe(t reflect.Type, options tag, inside []reflect.Type) (g *goType, f 
 	case kind == reflect.Pointer:
 		g.shape = asPointer
 		g.elem, f = describe(t.Elem(), options, inside)
-	case kind == reflect.Struct && t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null"):
+	case isOptional(t):
 		g.shape = asOptional
 		g.elem, f = describe(t.Field(0).Type, options, inside)
 	case t == rawJSONType || kind == reflect.Interface && t.NumMethod() == 0 || options.declared.Kind == schema.Variant:
@@ -157,21 +166,30 @@ func describe(t reflect.Type, options tag, inside []reflect.Type) (g *goType, f 
 	return g, f
 }
 
+// isOptional reports whether a type is made like sql.Null, as uuid.NullUUID and those of database drivers are.
+func isOptional(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && t.NumField() == 2 && t.Field(0).IsExported() && t.Field(1).Name == "Valid" &&
+		t.Field(1).Type.Kind() == reflect.Bool && t.Implements(valuerType)
+}
+
 // hasText reports whether a text stands for a whole value. A struct may only have the methods of a type that it embeds.
+// These know nothing of its other fields, and fail on an embedded nil.
 func hasText(t reflect.Type) bool {
 	if t == decimalType || !reflect.PointerTo(t).Implements(textType) {
 		return t == decimalType
 	}
-	var borrowed bool
-	exported := 0
+	var lender reflect.Type
+	visible := 0
 	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
 		f := t.Field(i)
-		borrowed = borrowed || f.Anonymous && (f.Type.Implements(textType) || hasText(f.Type))
-		if f.IsExported() {
-			exported++
+		if f.Anonymous && (f.Type.Implements(textType) || reflect.PointerTo(f.Type).Implements(textType)) {
+			lender = f.Type
+		}
+		if f.IsExported() || f.Anonymous {
+			visible++
 		}
 	}
-	return !borrowed || exported < 2
+	return lender == nil || visible == 1 && hasText(lender)
 }
 
 func isBytes(t reflect.Type) bool {
@@ -200,19 +218,14 @@ func (g *goType) findFields(inside []reflect.Type) *fault {
 	if f != nil {
 		return f
 	}
-	for i, field := range all {
-		hidden := false
-		for j, other := range all {
-			if i != j && strings.EqualFold(field.name, other.name) {
-				if len(field.index) == len(other.index) {
-					return faultf("two fields of %s have this name: rename one with a tag", g.Type).in(field.name)
-				}
-				hidden = hidden || len(other.index) < len(field.index)
-			}
+	for _, field := range all {
+		if slices.ContainsFunc(all, field.isHiddenBy) {
+			continue
 		}
-		if !hidden {
-			g.fields = append(g.fields, field)
+		if slices.ContainsFunc(g.fields, func(f goField) bool { return strings.EqualFold(f.name, field.name) }) {
+			return faultf("two fields of %s have this name: rename one with a tag", g.Type).in(field.name)
 		}
+		g.fields = append(g.fields, field)
 	}
 	if len(g.fields) == 0 {
 		return faultf("%s has no exported fields", g.Type)
@@ -236,7 +249,9 @@ func fieldsIn(t reflect.Type, outer goField, inside []reflect.Type) (fields []go
 		if name == "" {
 			field.name, field.goName = snakeCase(sf.Name), sf.Name
 		}
-		if f == nil {
+		if f == nil && options.declared.Kind == schema.Variant { // a variant may have the type that it is in
+			field.goType, f = describe(sf.Type, options, nil)
+		} else if f == nil {
 			field.goType, f = describe(sf.Type, options, inside)
 		}
 		described := field.goType

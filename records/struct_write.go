@@ -216,12 +216,7 @@ func (w *rowWriter) maps(g *goType, c *column) (write, *fault) {
 		for key, value := range v.Seq2() {
 			entries = append(entries, [2]reflect.Value{key, value})
 		}
-		slices.SortFunc(entries, func(a, b [2]reflect.Value) int { // so that equal maps are stored alike
-			if g.key.isSigned() {
-				return cmp.Compare(a[0].Int(), b[0].Int())
-			}
-			return cmp.Compare(a[0].String(), b[0].String())
-		})
+		slices.SortFunc(entries, func(a, b [2]reflect.Value) int { return compareKeys(a[0], b[0]) })
 		for _, entry := range entries {
 			key.Set(entry[0])
 			value.Set(entry[1])
@@ -234,8 +229,22 @@ func (w *rowWriter) maps(g *goType, c *column) (write, *fault) {
 	}, f.in("value")
 }
 
+// compareKeys orders the keys of a map, so that equal maps are stored alike.
+func compareKeys(a, b reflect.Value) int {
+	switch {
+	case a.Kind() == reflect.String:
+		return cmp.Compare(a.String(), b.String())
+	case a.CanInt():
+		return cmp.Compare(a.Int(), b.Int())
+	case a.CanUint():
+		return cmp.Compare(a.Uint(), b.Uint())
+	}
+	return cmp.Compare(fmt.Sprint(reflect.Indirect(a)), fmt.Sprint(reflect.Indirect(b)))
+}
+
 // json appends a value by way of JSON.
 func (w *rowWriter) json(g *goType, c *column, v reflect.Value) *fault {
+	w.o.TruncateTimes = g.truncate
 	if g.holdsJSON() && c.t.Kind == schema.String {
 		return w.uncheckedText(c, bytesIn(v))
 	} else if g.holdsJSON() {
@@ -269,7 +278,7 @@ func (w *rowWriter) scalar(g *goType, c *column) write {
 			if err != nil {
 				return faultf("%v", err)
 			}
-			return w.goText(c, text)
+			return w.goText(g, c, text)
 		}
 	case g.shape == asTime:
 		return func(v reflect.Value) *fault {
@@ -302,7 +311,7 @@ func (w *rowWriter) scalar(g *goType, c *column) write {
 	case g.isFloat():
 		return func(v reflect.Value) *fault { return w.float(c, v.Float(), g.Bits()) }
 	}
-	return func(v reflect.Value) *fault { return w.goText(c, bytesIn(v)) }
+	return func(v reflect.Value) *fault { return w.goText(g, c, bytesIn(v)) }
 }
 
 // marshalText returns the text of a value for a column of the given kind.
@@ -319,11 +328,12 @@ func marshalText(g *goType, v reflect.Value, kind schema.Kind) ([]byte, error) {
 }
 
 // goText appends the text of a Go value. Unlike in JSON, binary values are not encoded.
-func (w *rowWriter) goText(c *column, text []byte) *fault {
+func (w *rowWriter) goText(g *goType, c *column, text []byte) *fault {
 	if c.t.Kind == schema.Binary || c.t.Kind == schema.String && c.maxLength == 0 && jsonscan.InvalidUTF8(text) < 0 {
 		c.appendBytes(text)
 		return nil
 	}
+	w.o.TruncateTimes = g.truncate
 	return w.uncheckedText(c, text)
 }
 
@@ -365,6 +375,7 @@ func (w *rowWriter) float(c *column, v float64, bits int) *fault {
 // appendGoTime appends a time to a column of dates or timestamps. Dates and timestamps without a zone get what the
 // time's own clock shows.
 func (c *column) appendGoTime(t time.Time, options tag) *fault {
+	t = t.Round(0) // keeps the monotonic clock out of messages
 	seconds, nanos := t.Unix(), int64(t.Nanosecond())
 	if c.t.Kind != schema.Timestamp {
 		_, offset := t.Zone()
@@ -379,7 +390,7 @@ func (c *column) appendGoTime(t time.Time, options tag) *fault {
 		return faultf("%s is not midnight, and the column is a date: tag the field with `delta:\",truncate\"`", t)
 	case nanos%1000 != 0:
 		return faultf("%s has digits below a microsecond, which Delta doesn't store: "+
-			"tag the field with `delta:\",truncate\"`, or call Truncate(time.Microsecond)", t.Round(0))
+			"tag the field with `delta:\",truncate\"`, or call Truncate(time.Microsecond)", t)
 	}
 	if !c.appendSeconds(seconds, nanos/1000) {
 		return c.outOfRange([]byte(t.String()))

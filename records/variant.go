@@ -104,24 +104,24 @@ func appendVariantNumber(b *variant.Builder, text []byte) (*fault, error) {
 	return nil, b.AppendFloat64(arrow.GetData[float64](double.data)[0])
 }
 
-// appendVariantJSON appends a valid variant as JSON. Types that JSON lacks become strings.
-func appendVariantJSON(dst []byte, v variant.Value) []byte {
+// appendVariant appends a valid variant of the named field as JSON. Types that JSON lacks become strings.
+func (p *printer) appendVariant(dst []byte, v variant.Value, name string) []byte {
 	quoted := func(text []byte) []byte { return jsonscan.Quote(dst, view(text)) }
 	switch x := v.Value().(type) {
 	case variant.ObjectValue:
 		dst = append(dst, '{')
 		for key, value := range x.Values() {
-			dst = append(appendVariantJSON(append(jsonscan.Quote(dst, key), ':'), value), ',')
+			dst = append(p.appendVariant(append(p.quote(dst, key, name), ':'), value, name), ',')
 		}
 		return closeWith(dst, '}')
 	case variant.ArrayValue:
 		dst = append(dst, '[')
 		for value := range x.Values() {
-			dst = append(appendVariantJSON(dst, value), ',')
+			dst = append(p.appendVariant(dst, value, name), ',')
 		}
 		return closeWith(dst, ']')
 	case string:
-		return jsonscan.Quote(dst, x)
+		return p.quote(dst, x, name)
 	case bool:
 		return strconv.AppendBool(dst, x)
 	case int8:
