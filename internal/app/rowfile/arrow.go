@@ -71,6 +71,8 @@ func (d *arrowDecoder) explain(err error) error {
 	switch text := err.Error(); {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the Arrow stream has no end marker: it is cut off, or its writer was not closed")
+	case errors.Is(err, errBatch):
+		return errBatch
 	case strings.Contains(text, "body length") && strings.Contains(text, "exceeds limit"): // it has no type
 		return fmt.Errorf("a record batch is larger than the limit MaxBatchBytes, %d: write smaller batches",
 			d.o.MaxBatchBytes)

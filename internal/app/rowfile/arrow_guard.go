@@ -6,103 +6,125 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
-
-	"github.com/deltaskip/deltaskip/internal/leaf"
 )
 
 // Arrow's reader allocates as much as the counts in its input ask for. One damaged byte can then end the process, so
-// this file checks the counts of a schema first, and bounds the size of buffers.
+// this file checks the counts in each message first, and bounds the size of buffers.
 
-// maxSchemaBytes is the limit of Arrow's reader for the metadata of a message.
-const maxSchemaBytes = 64 << 20
+// maxMetadataBytes is the limit of Arrow's reader for the metadata of a message.
+const maxMetadataBytes = 64 << 20
 
-var errSchema = errors.New("its Arrow schema is damaged, or it has another format")
+var (
+	errSchema = errors.New("its Arrow schema is damaged, or it has another format")
+	errBatch  = errors.New("the description of a record batch is damaged")
+)
+
+// A checkedStream passes on the messages of a stream, each after a check. It doesn't read ahead of its caller.
+type checkedStream struct {
+	from  io.Reader
+	views *viewCounts  // nil before the schema
+	head  bytes.Buffer // what is left of the current message up to its body
+	body  int64        // bytes that are left of its body
+}
 
 // checkStream checks the first message of a stream, and returns a reader of the whole stream.
 func checkStream(r io.Reader) (io.Reader, error) {
-	var seen bytes.Buffer
-	if _, err := io.CopyN(&seen, r, 8); err != nil {
-		return nil, err
-	}
-	size := binary.LittleEndian.Uint32(seen.Bytes()[4:])
-	if !begins(seen.Bytes(), arrowStreamMagic) || size > maxSchemaBytes {
-		return nil, errSchema
-	}
-	if _, err := io.CopyN(&seen, r, int64(size)); err != nil {
-		return nil, err
-	}
-	return io.MultiReader(&seen, r), checkSchema(seen.Bytes()[8:], messageHeader)
+	s := &checkedStream{from: r}
+	return s, s.next()
 }
 
-// checkFile checks the footer of a file, which its length and ARROW1 follow.
+// Read implements [io.Reader].
+func (s *checkedStream) Read(p []byte) (int, error) {
+	if s.head.Len() == 0 && s.body <= 0 {
+		if err := s.next(); err != nil {
+			s.head.Reset()
+			return 0, err
+		}
+	}
+	if s.head.Len() > 0 {
+		return s.head.Read(p)
+	}
+	n, err := s.from.Read(p[:min(int64(len(p)), s.body)])
+	s.body -= int64(n)
+	return n, err
+}
+
+// next reads and checks a message up to its body.
+func (s *checkedStream) next() error {
+	damaged := errBatch
+	if s.views == nil {
+		damaged = errSchema
+	}
+	if _, err := io.CopyN(&s.head, s.from, 4); err != nil {
+		return err
+	} else if s.views != nil && binary.LittleEndian.Uint32(s.head.Bytes()) == 0 { // the old end marker
+		return nil
+	} else if _, err := io.CopyN(&s.head, s.from, 4); err != nil {
+		return err
+	}
+	size := binary.LittleEndian.Uint32(s.head.Bytes()[4:])
+	if !begins(s.head.Bytes(), arrowStreamMagic) || size > maxMetadataBytes {
+		return damaged
+	} else if size == 0 && s.views != nil { // the end marker
+		return nil
+	} else if _, err := io.CopyN(&s.head, s.from, int64(size)); err != nil {
+		return err
+	}
+	return inspect(s.head.Bytes()[8:], damaged, func(f *flatBuffer, message int) {
+		if s.body = f.int64(message, messageBodyLength); s.views == nil {
+			s.views = f.schema(f.member(message, messageHeader))
+		} else {
+			f.batch(message, s.views)
+		}
+	})
+}
+
+// checkFile checks the footer of a file, which its length and ARROW1 follow, and the messages that the footer lists.
 func checkFile(file *io.SectionReader) error {
 	end := make([]byte, 10)
 	if _, err := file.ReadAt(end, file.Size()-10); err != nil || string(end[4:]) != "ARROW1" {
 		return errors.New("it doesn't end with ARROW1")
 	}
 	size := int64(binary.LittleEndian.Uint32(end))
-	if size > min(maxSchemaBytes, file.Size()-10) {
+	if size > min(maxMetadataBytes, file.Size()-10) {
 		return errSchema
 	}
 	footer := make([]byte, size)
 	if _, err := file.ReadAt(footer, file.Size()-10-size); err != nil {
 		return err
 	}
-	return checkSchema(footer, footerSchema)
-}
-
-// The positions of members in their FlatBuffers tables (Arrow format: Message.fbs, File.fbs, Schema.fbs). In a schema
-// and in a field, the metadata follows the fields.
-const (
-	messageHeader = 2
-	footerSchema  = 1
-	schemaFields  = 1
-	fieldChildren = 5
-)
-
-// checkSchema refuses a schema with more entries than its bytes can hold. It is a member of the root table of data.
-func checkSchema(data []byte, member int) error {
-	f := &flatBuffer{data: data, left: len(data) / 4}
-	if leaf.Guard(func() error { return f.checkFields(f.member(f.follow(0), member), schemaFields, 0) }) != nil {
-		return errSchema
-	}
-	return nil
-}
-
-// A flatBuffer is read without checks of bounds, so use it within [leaf.Guard].
-type flatBuffer struct {
-	data []byte
-	left int // entries of vectors that may still come
-}
-
-func (f *flatBuffer) uint32(at int) uint32 { return binary.LittleEndian.Uint32(f.data[at:]) }
-func (f *flatBuffer) uint16(at int) int    { return int(binary.LittleEndian.Uint16(f.data[at:])) }
-func (f *flatBuffer) follow(at int) int    { return int(uint32(at) + f.uint32(at)) }
-
-// member returns where a member of a table points to, or 0 if it is absent.
-func (f *flatBuffer) member(table, i int) int {
-	offsets := table - int(int32(f.uint32(table)))
-	if entry := 4 + 2*i; entry < f.uint16(offsets) && f.uint16(offsets+entry) != 0 {
-		return f.follow(table + f.uint16(offsets+entry))
-	}
-	return 0
-}
-
-func (f *flatBuffer) checkFields(table, fields, depth int) error {
-	const maxDepth = 256
-	for _, i := range []int{fields, fields + 1} {
-		vector := f.member(table, i)
-		if vector == 0 {
-			continue
+	const blockSize = 24 // the position of a message, the length of its metadata, and that of its body
+	var views *viewCounts
+	var blocks [2][]byte
+	err := inspect(footer, errSchema, func(f *flatBuffer, root int) {
+		views = f.schema(f.member(root, footerSchema))
+		for i := range blocks {
+			at, n := f.vector(root, footerDictionaries+i)
+			blocks[i] = footer[at : at+n*blockSize]
 		}
-		n := int(f.uint32(vector))
-		if f.left -= n; n < 0 || f.left < 0 || depth > maxDepth {
-			return errSchema
-		}
-		for k := 0; i == fields && k < n; k++ {
-			if err := f.checkFields(f.follow(vector+4+4*k), fieldChildren, depth+1); err != nil {
+	})
+	if err != nil {
+		return err
+	}
+	left := file.Size() // messages don't overlap
+	for i, kind := range []byte{dictionaryMessage, batchMessage} {
+		for block := range slices.Chunk(blocks[i], blockSize) {
+			size := int64(binary.LittleEndian.Uint32(block[8:]))
+			if left -= size; left < 0 || size < 8 || size > maxMetadataBytes {
+				return errBatch
+			}
+			head := make([]byte, size)
+			if _, err := file.ReadAt(head, int64(binary.LittleEndian.Uint64(block))); err != nil {
+				return fmt.Errorf("%w: %w", errBatch, err)
+			}
+			head = bytes.TrimPrefix(head, []byte(arrowStreamMagic))[4:] // files before Arrow 0.15 only have the length
+			if err := inspect(head, errBatch, func(f *flatBuffer, message int) {
+				f.require(f.byte(message, messageKind) == kind)
+				f.batch(message, views)
+			}); err != nil {
 				return err
 			}
 		}
