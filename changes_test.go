@@ -493,6 +493,38 @@ func TestChangesWithoutChangeData(t *testing.T) {
 	s.expect(brief(got))
 }
 
+func TestChangesHaveTheFilesAmongActions(t *testing.T) {
+	s, ctx := newStock(t, deltaskip.Definition{Properties: properties{feedOn: "true"}}), t.Context()
+	s.add(`{"id":1}`, `{"id":2}`)
+	_, files, err := s.BeginWhere(ctx, deltaskip.Read{SQL: "true"})
+	s.ok(nil, err)
+	twin := *files[0].Add
+	data, _, err := s.Store().Get(ctx, twin.Path, 1<<20)
+	s.ok(nil, err)
+	twin.Path, twin.DataChange = "twin.parquet", true
+	s.ok(nil, s.Store().PutIfAbsent(ctx, twin.Path, data))
+	o := deltaskip.ChangeOptions{Actions: []deltaskip.Action{&twin}}
+	upsert := deltaskip.UpsertOptions{Keys: []string{"id"}, Actions: o.Actions, InsertOnly: true}
+
+	// Change data would hide the file.
+	_, deleting := s.DeleteWith(ctx, "id = 1", o)
+	_, beside := s.TransactWith(ctx, o, func(tx *deltaskip.Tx) error { _, err := tx.Delete(ctx, "id = 1"); return err })
+	_, within := s.Transact(ctx, func(tx *deltaskip.Tx) error {
+		_, err := tx.UpsertWith(ctx, upsert, s.batch(`{"id":1}`))
+		return err
+	})
+	for i, err := range []error{deleting, beside, within} {
+		if !errors.Is(err, deltaskip.ErrTransaction) {
+			t.Errorf("case %d: got %v", i, err)
+		}
+	}
+
+	s.ok(s.UpsertWith(ctx, upsert, s.batch(`{"id":1}`))) // a MERGE that changes no row itself
+	got, err := s.changes(deltaskip.ChangeQuery{From: 2})
+	s.ok(nil, err)
+	s.expect(brief(got), `2 insert {"id":1}`, `2 insert {"id":2}`)
+}
+
 func TestChangesAcrossSchemas(t *testing.T) {
 	s, ctx := newStock(t, deltaskip.Definition{PartitionBy: []string{"part"}}), t.Context()
 	s.add(`{"id":1,"part":"p","v":1}`)

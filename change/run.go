@@ -135,7 +135,9 @@ func (x *execution) writeAndCommit(ctx context.Context) error {
 		return err
 	}
 	txn := x.view.Txn
-	txn.Actions = slices.Concat(x.actions(files), x.work.Actions, x.o.Actions)
+	if txn.Actions, err = x.withGiven(x.actions(files)); err != nil {
+		return err
+	}
 	if len(txn.Actions) == 0 && !x.settled.inserts {
 		return errNothing
 	}

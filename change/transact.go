@@ -57,9 +57,11 @@ func (s *sandbox) commit(ctx context.Context) error {
 	if err := x.writeChangeData(ctx, nil); err != nil {
 		return err
 	}
-	txn.Actions = slices.Concat(s.fileActions(), cdcActions(s.changeFiles), cdcActions(x.changeData), s.others,
-		x.o.Actions)
-	if len(txn.Actions) == 0 {
+	var err error
+	own := slices.Concat(s.fileActions(), cdcActions(s.changeFiles), cdcActions(x.changeData), s.others)
+	if txn.Actions, err = x.withGiven(own); err != nil {
+		return err
+	} else if len(txn.Actions) == 0 {
 		x.result.Version = txn.ReadVersion
 		return nil
 	}

@@ -115,6 +115,8 @@ func (s *sandbox) absorb(change *execution, files []File) error {
 		return errTransactionOver
 	case slices.ContainsFunc(actions, changesDefinition):
 		return errDefinition
+	case changesRows(change.given()): // the transaction would neither count these rows nor record their changes
+		return errGivenFiles
 	}
 	s.noteChangeData(change, files)
 	for _, a := range actions {
