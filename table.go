@@ -104,11 +104,20 @@ func Open(ctx context.Context, store logstore.Store, o Options) (*Table, error) 
 	}
 	t.startJobs(ctx)
 	var g errgroup.Group
-	g.Go(func() (err error) {
+	connect := func() (err error) {
 		t.group, err = t.newCommitter(ctx, o.Commit)
 		return err
-	})
+	}
+	// The test of the store runs meanwhile to save round trips. On a disk it waits, because it would leave a _delta_log
+	// in a folder that is no table.
+	_, onDisk := store.(*logstore.Local)
+	if !onDisk {
+		g.Go(connect)
+	}
 	head, err := t.log.Head(ctx)
+	if onDisk && err == nil {
+		err = connect()
+	}
 	if other := g.Wait(); err == nil {
 		err = other
 	}

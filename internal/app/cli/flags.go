@@ -58,6 +58,19 @@ func refuseRepeats(cmd *cobra.Command) {
 	}
 }
 
+// trimNames removes the blanks after the commas in flags that take lists of names. Other blanks may be part of a name.
+func trimNames(flags *pflag.FlagSet) {
+	flags.Visit(func(f *pflag.Flag) {
+		if list, ok := f.Value.(pflag.SliceValue); ok && f.Value.Type() == "stringSlice" {
+			names := list.GetSlice()
+			for i := 1; i < len(names); i++ {
+				names[i] = strings.TrimLeft(names[i], " ")
+			}
+			_ = list.Replace(names) // never fails for strings
+		}
+	})
+}
+
 // inputFlags are the flags for which - means standard input.
 var inputFlags = []string{"where", "where-json", "where-substrait", "queries", "error", "txn", "tables"}
 

@@ -163,6 +163,30 @@ func TestUpsert(t *testing.T) {
 	s.has("id,name,age 2,bo, 3,cy, 4,di, 5,ed,50 9,new,")
 }
 
+func TestBlanksAfterCommasAreNoPartOfNames(t *testing.T) {
+	s := newSandbox(t, people)
+	s.run("upsert t b.jsonl --key 'id, name' --create --cluster-by 'name, id'", exitDone, "inserted 2 rows")
+	s.run("read t --columns 'name, id' --format csv", exitDone, "name,id cy,3")
+	s.run("alter t --cluster-by 'id, name'", exitDone, "altered")
+	s.run("append u wide.csv --create --partition-by 'id, age'", exitDone)
+}
+
+func TestFailedWriteLeavesAFolderAsItIs(t *testing.T) {
+	s := newSandbox(t, people)
+	if err := os.Mkdir("t", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	before := s.files()
+	for _, line := range []string{
+		"append t a.csv", "upsert t a.csv --key id", "alter t --set a=b", "upsert t twice.csv --key id --create",
+		"append . a.csv", "append t bad.csv --create --schema 'id int'",
+	} {
+		if s.run(line, exitError); !slices.Equal(s.files(), before) {
+			t.Fatalf("%s: the files are %v", line, s.files())
+		}
+	}
+}
+
 func TestOverwrite(t *testing.T) {
 	s := newSandbox(t, people)
 	s.run("append t a.csv --create", exitDone)
