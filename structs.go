@@ -28,6 +28,7 @@ func (t *Table) Schema() (*arrow.Schema, error) {
 
 // CreateFor is like [Create], with a column for each field of the struct T. [records.Schema] explains the types and the
 // field tags. An existing table may have other types if T's values can be converted to them, such as int for an int64.
+// CreateFor adds no columns to it: if T has gained a field, pass the fields of [records.Schema] to [Table.AddColumns].
 func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options) (*Table, error) {
 	s, err := records.Schema[T]()
 	if err != nil {
@@ -115,8 +116,8 @@ func asRowError(err error) error {
 	return err
 }
 
-// ScanRows is [Table.Scan] for structs. It reads only the columns that T has fields for. A value that its field can't
-// hold exactly, such as NULL in a field that is no pointer, is a [*records.ValueError].
+// ScanRows is [Table.Scan] for structs. It reads only the columns that T has fields for, so leave Query.Columns empty.
+// A value that its field can't hold exactly, such as NULL in a field that is no pointer, is a [*records.ValueError].
 //
 //	for order, err := range deltaskip.ScanRows[Order](ctx, table, deltaskip.Where("id = ?", 7)) { … }
 func ScanRows[T any](ctx context.Context, t *Table, q Query) iter.Seq2[T, error] {

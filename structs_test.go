@@ -152,3 +152,24 @@ func TestColumnsThatAppearLateInJSONLines(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestStructGainsAField(t *testing.T) {
+	type old struct{ ID int }
+	type wider struct {
+		ID  int
+		Zip *string
+	}
+	ctx, table := t.Context(), openFor[old](t, &storetest.Mem{}, deltaskip.Definition{})
+	_, err1 := deltaskip.AppendRows(ctx, table, []old{{1}})
+	s, err2 := records.Schema[wider]()
+	_, err3 := table.AddColumns(ctx, s.Fields()...)
+	_, err4 := deltaskip.AppendRows(ctx, table, []wider{{2, new("x")}})
+	if err := errors.Join(err1, err2, err3, err4); err != nil {
+		t.Fatal(err)
+	}
+	got := structsOf[wider](t, table, deltaskip.Query{})
+	slices.SortFunc(got, func(a, b wider) int { return a.ID - b.ID })
+	if !reflect.DeepEqual(got, []wider{{1, nil}, {2, new("x")}}) {
+		t.Errorf("got %+v", got)
+	}
+}
