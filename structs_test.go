@@ -173,3 +173,19 @@ func TestStructGainsAField(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestLineThatNestsTooDeeplyIsSetAside(t *testing.T) {
+	table := openFor[struct{ ID int }](t, &storetest.Mem{}, deltaskip.Definition{})
+	line := func(column string, arrays int) string {
+		return `{"id":1,"` + column + `":` + strings.Repeat("[", arrays) + "1" + strings.Repeat("]", arrays) + "}\n"
+	}
+	var bad []int64
+	o := records.JSONOptions{OnBadLine: func(e *records.LineError) error { bad = append(bad, e.Line); return nil }}
+	batches := records.ReadJSON(strings.NewReader(line("a", 31)+line("b", 32)), nil, o)
+	_, err := table.AppendStream(t.Context(), deltaskip.AppendOptions{AddColumns: true}, batches)
+	var out strings.Builder
+	err = errors.Join(err, records.WriteJSON(&out, table.Scan(t.Context(), deltaskip.Query{})))
+	if err != nil || out.String() != line("a", 31) || !slices.Equal(bad, []int64{2}) {
+		t.Errorf("got %s, bad lines %v, %v", &out, bad, err)
+	}
+}

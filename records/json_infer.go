@@ -47,6 +47,10 @@ func (p *parser) addField(c *column, name string) *fault {
 	return p.checkSize(c.n)
 }
 
+// maxNewDepth limits the objects and arrays around a new value, including its row. A data file has at most 64 levels,
+// and an array takes two. Without this limit, one line would fail its whole batch.
+const maxNewDepth = 32
+
 var bigInteger = schema.Type{Kind: schema.Decimal, Precision: maxDigits}
 
 // infer gives an open column a type that fits the value at i, if there is one.
@@ -75,8 +79,8 @@ func (p *parser) infer(c *column, s []byte, i int) *fault {
 			return p.widen(c, t)
 		}
 		return nil
-	case t.Kind.Container() && p.depth >= schema.MaxDepth:
-		return faultf("new columns nest deeper than the limit of %d levels: use a variant column", schema.MaxDepth)
+	case t.Kind.Container() && p.depth >= maxNewDepth:
+		return faultf("new columns nest deeper than the limit of %d levels: use a variant column", maxNewDepth)
 	}
 	if c.setType(t); t.Kind == schema.Array {
 		c.children = []*column{openColumn("element", 0)}
