@@ -55,7 +55,7 @@ func New(memory *budget.Account) *Cache {
 func (c *Cache) Index(file, variant string) any { return c.get(file, variant) }
 
 // BuildIndex calls build and keeps the result, if there is room for an index of the given size. Otherwise it returns
-// nil. build returns nil if it fails.
+// nil. build returns nil if it fails. If the index has a method Bytes, that replaces the given size.
 func (c *Cache) BuildIndex(file, variant string, bytes int64, build func() any) (index any) {
 	e := &entry{file: file, variant: variant, bytes: bytes + entryBytes}
 	if !c.reserve(e) {
@@ -65,6 +65,9 @@ func (c *Cache) BuildIndex(file, variant string, bytes int64, build func() any) 
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.memory.Add(-e.bytes)
+		if sized, ok := index.(interface{ Bytes() int64 }); ok {
+			e.bytes = sized.Bytes() + entryBytes
+		}
 		if e.value = index; index != nil {
 			c.insert(e)
 		}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/zeebo/xxh3"
+
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A digest stands for the encoding of a key in 17 bytes. Equal keys have equal digests. The converse holds unless the
@@ -98,41 +100,107 @@ func packUUID(text []byte) (packed [16]byte, ok bool) {
 }
 
 // An Index maps the keys of one data file to their rows. Data files never change, so neither does an Index: deleted
-// rows stay in it. It is a hash table without pointers, which takes bytesPerRow however often keys repeat.
+// rows stay in it. It has no pointers, and its size doesn't depend on how often keys repeat. A row takes 23 bytes at
+// most, 14 if the key is an integer, and 8 if the rows are also in ascending order.
 type Index struct {
-	digests []digest // by row
-	rows    []uint32 // sorted by bucket
-	starts  []uint32 // bucket b is rows[starts[b]:starts[b+1]]
+	heads           []uint64 // the first bytes of each row's digest
+	tails           []tail   // the others; only one if all rows agree on them
+	lowest, highest uint64   // the smallest and the largest head
+
+	// A hash table, unless the heads are in ascending order and the tails agree.
+	rows   []uint32 // sorted by bucket
+	starts []uint32 // bucket b is rows[starts[b]:starts[b+1]]
 }
 
-const (
-	rowsPerBucket = 2
-	bytesPerRow   = 17 + 4 + 4/rowsPerBucket
-)
+// A tail is the part of a digest that integers leave unused.
+type tail struct {
+	kind  byte
+	bytes [8]byte
+}
 
-// newIndex sorts rows into buckets by counting.
-func newIndex(digests []digest) *Index {
-	x := &Index{
-		digests: digests, rows: make([]uint32, len(digests)), starts: make([]uint32, len(digests)/rowsPerBucket+2),
-	}
+const rowsPerBucket = 2
+
+// newIndex returns an index with room for n rows. Call add, and then finish.
+func newIndex(n int) *Index { return &Index{heads: make([]uint64, 0, n)} }
+
+// add adds the next rows.
+func (x *Index) add(digests []digest) *Index {
 	for i := range digests {
-		x.starts[x.bucket(&digests[i])]++
+		d := &digests[i]
+		switch t := (tail{d.kind, [8]byte(d.bytes[8:])}); {
+		case len(x.tails) != 1:
+			x.tails = append(x.tails, t)
+		case t != x.tails[0]:
+			x.tails = append(slices.Repeat(x.tails, cap(x.heads))[:len(x.heads)], t)
+		}
+		x.heads = append(x.heads, binary.LittleEndian.Uint64(d.bytes[:]))
+	}
+	return x
+}
+
+// finish sorts the rows into buckets by counting, unless a binary search can find them.
+func (x *Index) finish() *Index {
+	if len(x.heads) > 0 {
+		x.lowest, x.highest = slices.Min(x.heads), slices.Max(x.heads)
+	}
+	if len(x.tails) <= 1 && slices.IsSorted(x.heads) {
+		return x
+	}
+	x.rows, x.starts = make([]uint32, len(x.heads)), make([]uint32, len(x.heads)/rowsPerBucket+2)
+	for i, head := range x.heads {
+		x.starts[x.bucket(head, x.tail(i))]++
 	}
 	for b := 1; b < len(x.starts); b++ {
 		x.starts[b] += x.starts[b-1]
 	}
-	for i := range digests { // fills each bucket from its end, which leaves starts at its beginning
-		b := x.bucket(&digests[i])
+	for i, head := range x.heads { // fills each bucket from its end, which leaves starts at its beginning
+		b := x.bucket(head, x.tail(i))
 		x.starts[b]--
 		x.rows[x.starts[b]] = uint32(i)
 	}
 	return x
 }
 
-func (x *Index) bucket(d *digest) uint64 {
-	hash := mix(mix(uint64(d.kind), binary.LittleEndian.Uint64(d.bytes[:])), binary.LittleEndian.Uint64(d.bytes[8:]))
-	b, _ := bits.Mul64(hash, uint64(len(x.starts)-1))
+// Bytes returns the memory that the index takes.
+func (x *Index) Bytes() int64 {
+	return 8*int64(cap(x.heads)) + 9*int64(cap(x.tails)) + 4*int64(cap(x.rows)) + 4*int64(cap(x.starts))
+}
+
+// bytesPerRow returns the size of an index for the columns of the set, if the rows are in any order and have no NULLs.
+func (s *Set) bytesPerRow() int64 {
+	const withoutTail = 8 + 4 + 4/rowsPerBucket
+	if len(s.columns) == 1 {
+		switch s.columns[0].Type.Kind {
+		case schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Date, schema.Timestamp:
+			return withoutTail
+		}
+	}
+	return withoutTail + 9
+}
+
+func (x *Index) tail(row int) *tail { return &x.tails[min(row, len(x.tails)-1)] }
+
+func (x *Index) bucket(head uint64, t *tail) uint64 {
+	b, _ := bits.Mul64(mix(mix(uint64(t.kind), head), binary.LittleEndian.Uint64(t.bytes[:])), uint64(len(x.starts)-1))
 	return b
+}
+
+// find appends the rows that have a digest.
+func (x *Index) find(rows []uint32, head uint64, t *tail) []uint32 {
+	if x.starts == nil {
+		row, _ := slices.BinarySearch(x.heads, head)
+		for ; row < len(x.heads) && x.heads[row] == head && x.tails[0] == *t; row++ {
+			rows = append(rows, uint32(row))
+		}
+		return rows
+	}
+	b := x.bucket(head, t)
+	for _, row := range x.rows[x.starts[b]:x.starts[b+1]] {
+		if x.heads[row] == head && *x.tail(int(row)) == *t {
+			rows = append(rows, row)
+		}
+	}
+	return rows
 }
 
 // index returns an index of the set, whose rows are the numbers of the keys.
@@ -141,7 +209,7 @@ func (s *Set) index() *Index {
 	for key, number := range s.numbers {
 		digests[number] = digestOf([]byte(key))
 	}
-	return newIndex(digests)
+	return newIndex(len(digests)).add(digests).finish()
 }
 
 // join returns the rows of a file whose digests are among those of a set, in ascending order. No row with a key of the
@@ -149,17 +217,17 @@ func (s *Set) index() *Index {
 func (x *Index) join(set *Index) (matches []Match, certain bool) {
 	certain = true
 	small, large := set, x
-	if len(x.digests) < len(set.digests) {
+	if len(x.heads) < len(set.heads) {
 		small, large = x, set
 	}
-	for i := range small.digests {
-		d := &small.digests[i]
-		b := large.bucket(d)
-		for _, j := range large.rows[large.starts[b]:large.starts[b+1]] {
-			if large.digests[j] != *d { // a set has no nullKey
-				continue
-			}
-			certain = certain && d.kind != hashedKey
+	var found []uint32
+	for i, head := range small.heads {
+		if head-large.lowest > large.highest-large.lowest { // also if it is below lowest
+			continue
+		}
+		found = large.find(found[:0], head, small.tail(i)) // a set has no nullKey
+		for _, j := range found {
+			certain = certain && small.tail(i).kind != hashedKey
 			if small == x {
 				matches = append(matches, Match{Row: int64(i), Key: int32(j)})
 			} else {

@@ -1,10 +1,11 @@
 package keys
 
 import (
+	"encoding/binary"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -17,12 +18,56 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-func TestIndexTakesAtMost24BytesARow(t *testing.T) {
-	const n = 100_000
-	x := newIndex(make([]digest, n)) // all rows have one key, which must not make this slow
-	if bytes := cap(x.digests)*int(unsafe.Sizeof(digest{})) + 4*cap(x.rows) +
-		4*cap(x.starts); bytes > n*bytesPerRow+8 || bytesPerRow > 24 {
-		t.Errorf("%d bytes", bytes)
+func TestEachFormOfIndexHasItsSizeAndFindsTheSameRows(t *testing.T) {
+	const n = 10_000
+	integer := func(i int) digest { return digestOf(binary.LittleEndian.AppendUint64(nil, uint64(i))) }
+	for _, tt := range []struct {
+		name        string
+		bytesPerRow int64
+		key         func(row int) digest
+	}{
+		{"one key", 8, func(int) digest { return integer(7) }},
+		{"ascending with repeats", 8, func(i int) digest { return integer(5 + i/3) }},
+		{"shuffled", 14, func(i int) digest { return integer(i * 7919 % n) }},
+		{"negative", 14, func(i int) digest { return integer(i - n/2) }},
+		{"a late NULL, which isn't 0", 23, func(i int) digest {
+			if i == n-1 {
+				return digest{kind: nullKey}
+			}
+			return integer(i)
+		}},
+		{"equal heads", 23, func(i int) digest { return digestOf(fmt.Append(nil, "customer", i)) }},
+		{"ascending, but of another length", 8, func(i int) digest {
+			return digestOf(binary.LittleEndian.AppendUint32(nil, uint32(i)))
+		}},
+	} {
+		file, digests := newIndex(n), make([]digest, n)
+		for row := range digests {
+			digests[row] = tt.key(row)
+		}
+		if bytes := file.add(digests[:n/3]).add(digests[n/3:]).finish().Bytes(); bytes > n*tt.bytesPerRow+32 {
+			t.Errorf("%s: %d bytes", tt.name, bytes)
+		}
+		for _, size := range []int{0, 1, 100, 2 * n} { // the smaller side is looked up in the larger
+			var keys []digest
+			numbers := map[digest]int32{}
+			for i := range size {
+				for _, d := range []digest{integer(i), digests[i*31%n]}[:2-size/(2*n)] {
+					if _, ok := numbers[d]; !ok && d.kind != nullKey {
+						numbers[d], keys = int32(len(keys)), append(keys, d)
+					}
+				}
+			}
+			var want []Match
+			for row, d := range digests {
+				if key, ok := numbers[d]; ok {
+					want = append(want, Match{int64(row), key})
+				}
+			}
+			if got, certain := file.join(newIndex(len(keys)).add(keys).finish()); !certain || !slices.Equal(got, want) {
+				t.Errorf("%s, %d keys: %d matches, want %d", tt.name, len(keys), len(got), len(want))
+			}
+		}
 	}
 }
 
@@ -67,7 +112,7 @@ func TestEqualHashesAreNoMatch(t *testing.T) {
 	s, _ := searchFor(t, table, []string{"id"}, []arrow.Array{keys}, mem)
 	s.o.Source, s.o.Cache = rows.Source{Table: store}, filecache.New(budget.New(0, 0).Rows)
 	s.o.Cache.BuildIndex(name, s.variant, 0, func() any {
-		return newIndex(slices.Repeat([]digest{digestOf([]byte(someTexts[longText]))}, 3))
+		return newIndex(3).add(slices.Repeat([]digest{digestOf([]byte(someTexts[longText]))}, 3)).finish()
 	})
 	// The second file claims to have fewer rows than it has, so it gets no index.
 	for _, add := range []*action.Add{{Path: name}, {Path: name, Stats: `{"numRecords":1}`}} {

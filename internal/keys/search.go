@@ -147,7 +147,7 @@ func (s *Search) indexOf(ctx context.Context, add *action.Add) *Index {
 	if !known || records < 0 || records > math.MaxInt32 {
 		return nil
 	}
-	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*bytesPerRow, func() any {
+	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), func() any {
 		f, closeFile, err := s.open(ctx, add)
 		if err != nil {
 			return nil
@@ -167,15 +167,17 @@ func (s *Search) readIndex(ctx context.Context, f *rows.File, records int64) *In
 	if err != nil {
 		return nil
 	}
-	digests := make([]digest, 0, records)
+	x := newIndex(int(records))
+	var digests []digest
 	for c, err := range matcher.Candidates(ctx, f, s.set.columns) {
-		if err != nil || c.First != int64(len(digests)) || c.First+int64(c.Values[0].Len()) > records {
+		if err != nil || c.First != int64(len(x.heads)) || c.First+int64(c.Values[0].Len()) > records {
 			return nil
 		}
-		digests = s.set.appendDigests(digests, c.Values)
+		digests = s.set.appendDigests(digests[:0], c.Values)
+		x.add(digests)
 	}
-	if int64(len(digests)) != records {
+	if int64(len(x.heads)) != records {
 		return nil
 	}
-	return newIndex(digests)
+	return x.finish()
 }
