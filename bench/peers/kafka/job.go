@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/bench/peers/internal/minio"
+	"github.com/deltaskip/deltaskip/bench/peers/internal/trial"
+	"github.com/deltaskip/deltaskip/cloud"
+)
+
+// A job is a load with its topic and its table. The Python programs get it as JSON.
+type job struct {
+	load
+	Folder, Bucket string
+	Store, Broker  string // addresses
+	Topic, Table   string
+	Messages       int64 // to generate
+	commit               // to check
+
+	far    string // the store's address for the programs
+	sink   string
+	length time.Duration
+}
+
+// properties has the properties of each program's table. Ours are those of a table that the sink creates.
+var properties = map[string]map[string]string{
+	deltaRS: {"delta.checkpointInterval": "100"},
+	spark:   {"delta.checkpointInterval": "100", "delta.enableDeletionVectors": "true"},
+	ours: {
+		"delta.checkpointInterval": "100", "delta.enableDeletionVectors": "true",
+		"deltaskip.sharedVersions": "true", "delta.autoOptimize.autoCompact": "true",
+	},
+}
+
+func (j job) python(script string, args ...string) *exec.Cmd {
+	text, _ := json.Marshal(j) // can't fail for this type
+	cmd := exec.Command(".venv/bin/python", append(append([]string{"-B", "kafka/" + script}, args...), string(text))...)
+	cmd.Stderr = os.Stderr
+	return cmd
+}
+
+// folderOf returns the folder in which MinIO keeps a table.
+func (j job) folderOf(table string) string { return filepath.Join(j.Folder, "store", j.Bucket, table) }
+
+// prepare fills the topic of a format and writes its first table, once.
+func (j job) prepare(format string) error {
+	done := filepath.Join(j.Folder, format+".done")
+	if _, err := os.Stat(done); err == nil {
+		return nil
+	}
+	j.Format, j.Topic, j.Messages = format, format, backlogs[format]
+	if err := j.python("topics.py", "prepare").Run(); err != nil {
+		return err
+	}
+	return os.WriteFile(done, nil, 0o666)
+}
+
+// measure runs the job on a copy of the first table, and checks the rows.
+func (j job) measure(ctx context.Context) (f figures, err error) {
+	j.Topic, j.Table = j.Format, fmt.Sprint("run-", time.Now().UnixNano())
+	defer os.RemoveAll(j.folderOf(j.Table))
+	err = errors.Join(os.RemoveAll(filepath.Join(j.Folder, "checkpoint")),
+		trial.Link(j.folderOf(j.Format), j.folderOf(j.Table)))
+	if err != nil {
+		return f, err
+	}
+	store, err := cloud.Open(ctx, minio.URL(j.Store, j.Table))
+	if err != nil {
+		return f, err
+	}
+	defer store.Close()
+	table, err := deltaskip.Open(ctx, store, deltaskip.Options{})
+	if err != nil {
+		return f, err
+	}
+	c, err := table.SetProperties(ctx, properties[j.program])
+	if table.Close(); err != nil {
+		return f, err
+	}
+	j.Version = c.Version
+	if f, j.commit, err = j.run(ctx, store); err != nil {
+		return f, err
+	}
+	return f, j.python("topics.py", "check").Run()
+}
+
+// run lets the program write until it has been measured, and returns its last commit.
+func (j job) run(ctx context.Context, store deltaskip.Store) (figures, commit, error) {
+	var firstDue float64 // in seconds since 1970
+	if j.Rate > 0 {
+		j.Topic = j.Table
+		producer := j.python("topics.py", "produce")
+		out, err := producer.StdoutPipe()
+		if err = errors.Join(err, producer.Start()); err != nil {
+			return figures{}, commit{}, err
+		}
+		defer stop(producer, os.Kill)
+		if _, err := fmt.Fscan(out, &firstDue); err != nil {
+			return figures{}, commit{}, fmt.Errorf("starting the producer: %w", err)
+		}
+	}
+	program := j.command()
+	if err := program.Start(); err != nil {
+		return figures{}, commit{}, err
+	}
+	defer stop(program, os.Kill) // Spark's JVM ends with its parent
+	commits, err := j.watch(ctx, store, program.Process.Pid)
+	if err != nil {
+		return figures{}, commit{}, err
+	}
+	return figuresOf(commits, firstDue, j.Rate), commits[len(commits)-1], nil
+}
+
+func (j job) command() *exec.Cmd {
+	switch j.Store = j.far; j.program {
+	case deltaRS:
+		return j.python("deltars.py")
+	case spark:
+		return j.python("streaming.py")
+	}
+	cmd := exec.Command(j.sink, append(strings.Fields(j.flags), "--brokers", j.Broker, "--topic", j.Topic,
+		"--format", j.Format, "--table", minio.URL(j.Store, j.Table))...)
+	if j.Format == "debezium" {
+		cmd.Args = append(cmd.Args, "--key", "o_orderkey")
+	}
+	cmd.Stderr = os.Stderr
+	return cmd
+}

@@ -1,0 +1,75 @@
+"""Writes a topic to a table with Spark Structured Streaming, until it is killed.
+
+streaming.py JOB
+
+Debezium's schema is cut off before parsing. The query's checkpoint is on the local disk, which saves it requests.
+"""
+
+import json
+import os
+import sys
+from pathlib import Path
+
+import pyspark
+from pyspark.sql import DataFrame, SparkSession
+
+COLUMNS = (
+    "o_orderkey bigint, o_custkey bigint, o_orderstatus string, o_totalprice decimal(15,2), o_orderdate date, "
+    "o_orderpriority string, o_clerk string, o_shippriority int, o_comment string"
+)
+job = json.loads(sys.argv[1])
+table = f"s3a://{job['Bucket']}/{job['Table']}"
+os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"
+os.environ["PYSPARK_PYTHON"] = sys.executable
+s3 = {
+    "endpoint": "http://" + job["Store"], "endpoint.region": os.environ["AWS_REGION"], "path.style.access": "true",
+    "aws.credentials.provider": "org.apache.hadoop.fs.s3a.SimpleAWSCredentialsProvider",
+    "access.key": os.environ["AWS_ACCESS_KEY_ID"], "secret.key": os.environ["AWS_SECRET_ACCESS_KEY"],
+    "connection.ssl.enabled": "false", "fast.upload.buffer": "bytebuffer", "create.performance": "true",
+}
+# Spark's own jars come first, because they have newer versions of some libraries.
+jars = [Path(pyspark.__file__).with_name("jars"), Path("spark/jars").resolve()]
+spark = SparkSession.builder.master("local[4]").config(map={
+    "spark.driver.extraClassPath": ":".join(f"{folder}/*" for folder in jars),
+    "spark.driver.extraJavaOptions": "-XX:+UseParallelGC", "spark.driver.memory": "6g",
+    "spark.driver.host": "127.0.0.1", "spark.ui.enabled": "false", "spark.ui.showConsoleProgress": "false",
+    "spark.sql.extensions": "io.delta.sql.DeltaSparkSessionExtension", "spark.log.level": "ERROR",
+    "spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
+    "spark.sql.shuffle.partitions": 2, "spark.databricks.delta.snapshotPartitions": 1,
+    "spark.sql.autoBroadcastJoinThreshold": "512m", "spark.databricks.delta.write.txnAppId": "spark",
+    **{"spark.hadoop.fs.s3a." + name: value for name, value in s3.items()},
+}).getOrCreate()
+
+
+def merge(events: DataFrame, number: int) -> None:
+    session = events.sparkSession
+    session.conf.set("spark.databricks.delta.write.txnVersion", number)
+    events.createOrReplaceTempView("events")
+    names = [column.split()[0] for column in COLUMNS.split(", ")]
+    values = [f"s.e.after.{name}" for name in names]
+    values[names.index("o_orderdate")] = "date_from_unix_date(s.e.after.o_orderdate)"
+    session.sql(f"""
+        MERGE INTO delta.`{table}` t USING (
+            SELECT coalesce(e.after.o_orderkey, e.before.o_orderkey) AS key, max_by(e, offset) AS e
+            FROM events GROUP BY 1
+        ) s ON t.o_orderkey = s.key
+        WHEN MATCHED AND s.e.op = 'd' THEN DELETE
+        WHEN MATCHED THEN UPDATE SET {", ".join(f"{n} = {v}" for n, v in zip(names, values, strict=True))}
+        WHEN NOT MATCHED AND s.e.op != 'd' THEN INSERT ({", ".join(names)}) VALUES ({", ".join(values)})""")
+
+
+messages = spark.readStream.format("kafka").options(**{
+    "kafka.bootstrap.servers": job["Broker"], "subscribe": job["Topic"], "startingOffsets": "earliest",
+    "maxOffsetsPerTrigger": job["Batch"], "kafka.max.poll.records": 10_000,
+}).load()
+if job["Format"] == "json":
+    rows = messages.selectExpr(f"from_json(string(value), '{COLUMNS}') AS r").select("r.*")
+    writer = rows.writeStream.format("delta").option("path", table)
+else:
+    event = f"before struct<o_orderkey bigint>, after struct<{COLUMNS.replace(' date', ' int')}>, op string"
+    first = spark.read.format("kafka").option("kafka.bootstrap.servers", job["Broker"]).option("subscribe", job["Topic"])
+    start = first.load().head().value.index(b'"payload":') + len('"payload":') + 1
+    payload = f"string(substring(value, {start}, length(value) - {start}))"
+    events = messages.where("value IS NOT NULL").selectExpr("offset", f"from_json({payload}, '{event}') AS e")
+    writer = events.writeStream.foreachBatch(merge)
+writer.option("checkpointLocation", f"{job['Folder']}/checkpoint").start().awaitTermination()
