@@ -80,8 +80,9 @@ func (t *Table) atVersion(ctx context.Context, q Query, read readFunc) error {
 	defer s.Close()
 	txn := &conflict.Transaction{ReadVersion: s.Version, Protocol: s.Protocol, Metadata: s.Metadata, Env: t.env()}
 	v := t.scanVersion(txn)
-	v.Files = func(ctx context.Context, where predicate.Expr) ([]scan.File, error) {
-		return scanFiles(fileindex.Scan(ctx, s, []predicate.Expr{where}, txn.Env, t.fileOptions()))
+	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
+		matches, err := fileindex.Scan(ctx, s, []predicate.Expr{where}, txn.Env, t.fileOptions())
+		return filesOf(matches), err
 	}
 	_, err = read(ctx, v)
 	return err
@@ -132,8 +133,8 @@ func (t *Table) scanVersion(txn *conflict.Transaction) scan.Version {
 	v := scan.Version{
 		Number: txn.ReadVersion, Protocol: txn.Protocol, Metadata: txn.Metadata, Env: txn.Env, Zone: o.PartitionZone,
 		Source: rows.Source{Table: t.Store(), Roots: o.Roots, Limits: o.Limits}, Cache: t.writing.cache,
-		Files: func(ctx context.Context, where predicate.Expr) ([]scan.File, error) {
-			return scanFiles(t.filesAt(ctx, txn, []predicate.Expr{where}))
+		Files: func(ctx context.Context, where predicate.Expr) ([]File, error) {
+			return t.filesAt(ctx, txn, where)
 		},
 	}
 	v.FileCount = func() int64 { return t.fileCount(txn.ReadVersion) }
@@ -152,20 +153,10 @@ func (t *Table) fileCount(version int64) int64 {
 }
 
 // filesAt returns the files of a transaction's version that may match.
-func (t *Table) filesAt(
-	ctx context.Context, txn *conflict.Transaction, where []predicate.Expr,
-) ([]fileindex.Match, error) {
+func (t *Table) filesAt(ctx context.Context, txn *conflict.Transaction, where ...predicate.Expr) ([]File, error) {
 	matches, err := t.files.find(ctx, t, txn, where)
 	if errors.Is(err, fileindex.ErrVersion) {
-		return t.scan(ctx, txn, where)
+		matches, err = t.scan(ctx, txn, where)
 	}
-	return matches, err
-}
-
-func scanFiles(matches []fileindex.Match, err error) ([]scan.File, error) {
-	files := make([]scan.File, len(matches))
-	for i, m := range matches {
-		files[i] = scan.File{Add: m.Add, AllMatch: m.All}
-	}
-	return files, err
+	return filesOf(matches), err
 }

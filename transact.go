@@ -83,12 +83,8 @@ func (tx *Tx) scanVersion(ctx context.Context, q Query) (scan.Version, error) {
 	}
 	v := tx.t.scanVersion(txn)
 	v.FileCount = nil
-	v.Files = func(ctx context.Context, where predicate.Expr) ([]scan.File, error) {
-		_, found, err := tx.view.Begin(ctx, Read{Expr: where})
-		files := make([]scan.File, len(found))
-		for i, f := range found {
-			files[i] = scan.File{Add: f.Add, AllMatch: f.AllMatch}
-		}
+	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
+		_, files, err := tx.view.Begin(ctx, Read{Expr: where})
 		return files, err
 	}
 	return v, nil
@@ -154,9 +150,9 @@ func (c changeTable) FilesAt(ctx context.Context, txn *Transaction, reads ...Rea
 	if err != nil {
 		return nil, err
 	}
-	matches, err := c.t.filesAt(ctx, txn, where)
+	files, err := c.t.filesAt(ctx, txn, where...)
 	if err != nil {
 		return nil, fmt.Errorf("deltaskip: finding the files that may match: %w", err)
 	}
-	return filesOf(matches), nil
+	return files, nil
 }

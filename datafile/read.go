@@ -336,6 +336,9 @@ func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
 		read, wanted = read+int(s.to-s.from), wanted+int(r.live(s).Count())
 	}
 	kept, before := r.kept[:0], 0
+	if wanted < read {
+		kept = slices.Grow(kept, wanted+wanted/4)
+	}
 	for _, s := range spans {
 		if wanted == read && positions == nil {
 			break

@@ -18,7 +18,7 @@ type TailOpener interface {
 // A Reopener is a Store that needs no request to open a file whose entry is known.
 type Reopener interface {
 	// Reopen is like Open for a file that had this entry when it was last opened. If the file is gone or has changed,
-	// reads fail.
+	// reads fail. An entry may have only a name and a size; changes may then go unnoticed.
 	Reopen(ctx context.Context, e Entry) (File, error)
 }
 

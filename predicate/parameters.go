@@ -21,7 +21,7 @@ import (
 // ParseWith is like [Parse] for text with parameters. Each ? stands for the next of args. A value becomes a constant of
 // the tree and is never parsed, so it can't change the meaning of the text.
 //
-//	nil, a nil pointer                  NULL
+//	nil, a nil pointer, a nil []byte    NULL
 //	bool, integers, floats, string      as in [Lit]; also types that are defined as one of them
 //	[]byte, [n]byte                     BINARY
 //	time.Time                           TIMESTAMP, rounded down to microseconds
@@ -190,6 +190,9 @@ func (p *parameters) byKind(v reflect.Value, depth int) (Expr, error) {
 		return nil, fmt.Errorf("a %s has no SQL type: pass a number, a string, a []byte, a time.Time or a slice",
 			v.Type())
 	case v.Type().Elem() == reflect.TypeFor[byte]():
+		if kind == reflect.Slice && v.IsNil() { // as in database/sql
+			return Lit(nil), nil
+		}
 		data := make([]byte, v.Len())
 		reflect.Copy(reflect.ValueOf(data), v)
 		return Lit(data), nil

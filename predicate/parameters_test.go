@@ -44,6 +44,7 @@ func TestParametersBecomeConstants(t *testing.T) {
 		{"i NOT IN (?)", []any{[]int{}}, "NOT (FALSE AND (i IS NULL))"},
 		{"array_contains(?, s)", []any{[]string{"a"}}, "array_contains(array('a'), s)"},
 		{"? = ?", []any{[]byte("a"), [2]byte{1, 2}}, "X'61' = X'0102'"},
+		{"? = ?", []any{[]byte(nil), []byte{}}, "NULL = X''"},
 		{"? < ?", []any{uint64(math.MaxUint64), float32(0.5)}, "18446744073709551615BD < 0.5F"},
 		{"? < ?", []any{big.NewRat(-1, 8), json.Number("1.50")}, "-0.125BD < 1.50BD"},
 		{"d = ?", []any{arrow.Date32(1)}, "d = DATE'1970-01-02'"},

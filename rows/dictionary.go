@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -98,15 +99,15 @@ func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o dataco
 	}
 	defer group.Close()
 	n, err := group.Codes()
-	if err != nil || int64(n) > rows.Count() { // evaluating the rows is less work
+	if err != nil || int64(n) > max(rows.Count(), filterRows) { // evaluating the rows is less work
 		return false, err
 	}
 	switch matches, ok := s.judgeCodes(ctx, c, group, n); {
 	case !ok:
 		return false, nil
-	case !slices.Contains(matches, 1):
+	case bytes.IndexByte(matches, 1) < 0:
 		clear(rows.Rows)
-	case slices.Contains(matches, 0):
+	case bytes.IndexByte(matches, 0) >= 0:
 		return true, keepCodes(ctx, group, matches, rows)
 	}
 	return true, nil
@@ -115,13 +116,8 @@ func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o dataco
 // judgeCodes returns 1 for each of n codes whose value matches, and 0 for the others. It returns false if some value
 // can't be read or evaluated. That is only an error if a row has the value, which the caller finds out.
 func (s *scan) judgeCodes(ctx context.Context, c condition, group *datacolumn.Group, n int) (matches []byte, ok bool) {
-	matches, codes := make([]byte, 0, n), make([]uint32, min(n, filterRows))
-	for len(matches) < n {
-		codes = codes[:min(len(codes), n-len(matches))]
-		for i := range codes {
-			codes[i] = uint32(len(matches) + i)
-		}
-		values, err := group.Decode(codes)
+	for matches = make([]byte, 0, n); len(matches) < n; {
+		values, err := group.Decode(len(matches), min(n-len(matches), filterRows))
 		if err != nil {
 			return nil, false
 		}

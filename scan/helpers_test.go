@@ -79,7 +79,7 @@ func makeRows(n int) arrow.RecordBatch {
 }
 
 // makeTable returns a store with a table of the rows. Version 1 has all of them.
-func makeTable(t testing.TB, rows arrow.RecordBatch) logstore.Store {
+func makeTable(t testing.TB, rows arrow.RecordBatch, format ...parquet.WriterProperty) logstore.Store {
 	t.Helper()
 	store := memstore.New()
 	d := deltaskip.Definition{
@@ -89,9 +89,9 @@ func makeTable(t testing.TB, rows arrow.RecordBatch) logstore.Store {
 	must(t, err)
 	defer table.Close()
 	var o deltaskip.AppendOptions
-	o.Files.Parquet = []parquet.WriterProperty{
+	o.Files.Parquet = append([]parquet.WriterProperty{
 		parquet.WithMaxRowGroupLength(5000), parquet.WithDataPageSize(800), parquet.WithBatchSize(100),
-	}
+	}, format...)
 	_, err = table.AppendWith(t.Context(), o, rows)
 	must(t, err)
 	return store

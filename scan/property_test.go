@@ -97,7 +97,7 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 		var keys []int64
 		if random.IntN(4) == 0 {
 			b := array.NewInt64Builder(memory.DefaultAllocator)
-			for range random.IntN(200) {
+			for range random.IntN(1 + random.IntN(200)) {
 				keys = append(keys, random.Int64N(4*fileRows))
 			}
 			b.AppendValues(keys, nil)

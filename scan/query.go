@@ -14,8 +14,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/change"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/filecache"
 	"github.com/deltaskip/deltaskip/internal/keys"
@@ -33,8 +33,8 @@ type Query struct {
 	// strings, times, slices for IN (?) and the like: see [predicate.ParseWith].
 	Where string
 	Args  []any
-	// Keys restricts the result to rows that equal one of its rows in all of its columns; nil means no restriction. The
-	// table keeps an index of these columns in memory, so later lookups read only the pages that have the rows.
+	// Keys restricts the result to rows that equal one of its rows in all of its columns; nil means no restriction. If
+	// lookups repeat, the table keeps an index of these columns in memory, and reads only the pages that have the rows.
 	Keys arrow.RecordBatch
 
 	Columns []string // names of the columns, in the order of the result; none means all
@@ -70,11 +70,7 @@ type Version struct {
 }
 
 // A File is a data file in which rows may match.
-type File struct {
-	*action.Add
-	AllMatch bool                   // statistics prove that all live rows match
-	Among    *deletionvector.Vector // restricts the scan to these positions; nil means all rows
-}
+type File = change.File
 
 // A plan is a query that is bound to a version.
 type plan struct {
@@ -83,11 +79,13 @@ type plan struct {
 	table   *datafile.Table
 	schema  *arrow.Schema // of the result; it has no columns if rows are only counted
 	files   []File
-	reused  *recycle.Allocator // keeps nothing before the run
+	guesses map[string]filecache.Reads // by the name of a file; empty before the run
+	reused  *recycle.Allocator         // keeps nothing before the run
 
 	matcher  *rows.Matcher
-	everyRow *rows.Matcher // for files in which all rows match
-	keys     *keys.Search  // nil without Query.Keys
+	filtered []*schema.Column // the columns of the predicate
+	everyRow *rows.Matcher    // for files in which all rows match
+	keys     *keys.Search     // nil without Query.Keys
 }
 
 // newPlan checks a query, and finds its files.
@@ -99,8 +97,9 @@ func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 	mem := cmp.Or[memory.Allocator](q.Allocator, memory.DefaultAllocator)
 	reused := &recycle.Allocator{Allocator: mem}
 	q.Allocator = &leaf.Allocators{Allocator: mem, Reused: reused}
-	v.Zone, v.Source.Table = cmp.Or(v.Zone, v.Env.Zone), v.Cache.Tails(v.Source.Table)
-	p = &plan{Query: q, version: v, reused: reused}
+	guesses := map[string]filecache.Reads{}
+	v.Zone, v.Source.Table = cmp.Or(v.Zone, v.Env.Zone), v.Cache.Tails(v.Source.Table, guesses)
+	p = &plan{Query: q, version: v, guesses: guesses, reused: reused}
 	if p.table, err = datafile.NewStored(v.Protocol, v.Metadata); err != nil {
 		return nil, err
 	}
@@ -174,6 +173,7 @@ func (p *plan) compile(table *schema.Table) (where predicate.Expr, err error) {
 		return nil, err
 	}
 	reads := []*predicate.Predicate{bound}
+	p.filtered = bound.Columns()
 	if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
 		return nil, err
 	}
@@ -204,7 +204,7 @@ func (p *plan) searchKeys(table *schema.Table) error {
 	set.Add(values)
 	v := p.version
 	p.keys = keys.NewSearch(set, keys.SearchOptions{
-		TableID: v.Metadata.ID, Schema: table, Source: v.Source, Rows: p.rowOptions(), Cache: v.Cache,
+		TableID: v.Metadata.ID, Schema: table, Source: v.Source, Rows: p.rowOptions(), Cache: v.Cache, IndexLate: true,
 	})
 	return nil
 }

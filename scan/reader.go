@@ -177,7 +177,7 @@ func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 
 // matchesIn returns the number of rows of a file that match, if the log has it. Otherwise it returns 0.
 func (p *plan) matchesIn(f File) (n int64, known bool) {
-	if !f.AllMatch || f.Among != nil || p.keys != nil {
+	if !f.AllMatch || p.keys != nil {
 		return 0, false
 	}
 	n, known = colstats.Statistics(f.Stats).NumRecords()

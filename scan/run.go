@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/ahead"
 	"github.com/deltaskip/deltaskip/internal/keys"
 	"github.com/deltaskip/deltaskip/internal/leaf"
@@ -52,6 +53,8 @@ func start(ctx context.Context, p *plan) *run {
 	tasks := max(distantTasks, 2*p.Workers)
 	if _, local := p.version.Source.Table.(*logstore.Local); local {
 		tasks = 2 * p.Workers
+	} else {
+		p.guess()
 	}
 	r := &run{
 		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, p.Workers),
@@ -203,16 +206,13 @@ func (r *run) findGroups(f *openFile) error {
 	if err := r.ctx.Err(); err != nil {
 		return err
 	}
+	var among *deletionvector.Vector
 	if r.keys != nil {
 		matches, err := r.keys.All(r.ctx, f.Add)
 		if err != nil {
 			return err
 		}
-		found := keys.Positions(matches)
-		if f.Among != nil {
-			found = found.AndNot(found.AndNot(f.Among))
-		}
-		if f.Among = found; found.Cardinality() == 0 {
+		if among = keys.Positions(matches); len(matches) == 0 {
 			r.count(func(s *Stats) {
 				if s.Files.Skipped >= 0 {
 					s.Files.Skipped++
@@ -227,7 +227,7 @@ func (r *run) findGroups(f *openFile) error {
 	}
 	f.closers = append(f.closers, func() { _ = closeFile() }) // only read: nothing is lost when closing fails
 	stored, _ := file.Data.(logstore.File)
-	f.data, f.near, file.Among = file.Data, logstore.Near(stored), f.Among
+	f.data, f.near, file.Among = file.Data, logstore.Near(stored), among
 	matcher := r.matcher
 	if f.AllMatch {
 		matcher = r.everyRow
@@ -255,7 +255,9 @@ func (r *run) findGroups(f *openFile) error {
 		if err := g.plan(); err != nil {
 			return err
 		}
-		f.groups = append(f.groups, g)
+		if f.groups = append(f.groups, g); f.search.Groups == 1 {
+			g.remember()
+		}
 	}
 	return nil
 }

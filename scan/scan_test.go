@@ -1,7 +1,9 @@
 package scan_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
@@ -11,8 +13,10 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/scan"
@@ -97,20 +101,20 @@ func TestRoundTripsToADistantStore(t *testing.T) {
 	store := makeTable(t, makeRows(3*fileRows))
 	keys := keyBatch(t, `[{"id": 20}, {"id": 30000}]`, testSchema.Field(0))
 	for name, tt := range map[string]struct {
-		q          deltaskip.Query
-		cold, warm time.Duration // in round trips
+		q     deltaskip.Query
+		trips []time.Duration // of the first scans
 	}{
-		"all rows":                  {deltaskip.Query{}, 2, 1},
-		"a limit":                   {deltaskip.Query{Limit: 5}, 2, 1},
-		"a range":                   {deltaskip.Where("id BETWEEN 100 AND 13000"), 2, 1},
-		"a filter without a bound":  {deltaskip.Where("id % 9000 = 1"), 2, 1},
-		"keys":                      {deltaskip.Query{Keys: keys}, 4, 1}, // the index reads row group after row group
-		"a predicate without files": {deltaskip.Where("id < 0"), 0, 0},
+		"all rows":                  {deltaskip.Query{}, []time.Duration{2, 1}},
+		"a limit":                   {deltaskip.Query{Limit: 5}, []time.Duration{2, 1}},
+		"a range":                   {deltaskip.Where("id BETWEEN 100 AND 13000"), []time.Duration{2, 1}},
+		"a filter without a bound":  {deltaskip.Where("id % 9000 = 1"), []time.Duration{2, 1}},
+		"keys":                      {deltaskip.Query{Keys: keys}, []time.Duration{3, 4, 1}}, // the second one indexes
+		"a predicate without files": {deltaskip.Where("id < 0"), []time.Duration{0, 0}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			far := &farStore{Store: store, trip: time.Second}
 			table := open(t, far)
-			for _, want := range []time.Duration{tt.cold, tt.warm} {
+			for _, want := range tt.trips {
 				start := time.Now()
 				_, _, err := ids(t, table, tt.q)
 				if got := time.Since(start) / far.trip; got > want || err != nil {
@@ -118,6 +122,75 @@ func TestRoundTripsToADistantStore(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Invariant 2.
+func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
+	all := makeRows(3 * fileRows)
+	for _, groupRows := range []int64{fileRows, 5000} {
+		store := makeTable(t, all, parquet.WithMaxRowGroupLength(groupRows))
+		query := func(file int) deltaskip.Query {
+			q := deltaskip.Where("p = ? AND n < 1", file)
+			q.Columns = []string{"id", "noise"}
+			return q
+		}
+		want, _, err := ids(t, open(t, store), query(1))
+		must(t, err)
+		for failAt := range int64(4) { // a guess may fail, but the footer may not
+			synctest.Test(t, func(t *testing.T) {
+				far := &farStore{Store: store, trip: time.Second}
+				table := open(t, far)
+				_, _, err := ids(t, table, query(0))
+				must(t, err)
+				far.requests.Store(0)
+				far.failAt = failAt
+				start := time.Now()
+				got, _, err := ids(t, table, query(1))
+				if failAt > 0 && errors.Is(err, errStore) {
+					return
+				}
+				slices.Sort(got)
+				if slices.Sort(want); !slices.Equal(got, want) || len(want) == 0 || far.open.Load() != 0 {
+					t.Errorf("got %d rows, want %d; %d open files; %v", len(got), len(want), far.open.Load(), err)
+				}
+				if trips := time.Since(start) / far.trip; failAt == 0 && (trips == 1) != (groupRows == fileRows) {
+					t.Errorf("row groups of %d rows: %d round trips", groupRows, trips)
+				}
+			})
+		}
+	}
+}
+
+// Invariant 1.
+func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
+	store := makeTable(t, makeRows(fileRows),
+		parquet.WithDictionaryPageSizeLimit(2000), parquet.WithDictionaryFor("n", true))
+	q := deltaskip.Where("n < 30 AND i > 3")
+	want, _, err := ids(t, open(t, store), q)
+	must(t, err)
+	_, files, err := open(t, store).BeginWhere(t.Context(), deltaskip.Read{SQL: "true"})
+	must(t, err)
+	data, _, err := store.Get(t.Context(), files[0].Path, 1<<30)
+	must(t, err)
+	// A PageEncodingStats of data pages (0) in PLAIN encoding (0) now claims RLE_DICTIONARY (8, as a zigzag number).
+	data = slices.Clone(data)
+	footer := data[len(data)-8-int(binary.LittleEndian.Uint32(data[len(data)-8:])):]
+	copy(footer, bytes.ReplaceAll(footer, []byte{0, 0x15, 0, 0x15, 0, 0x15}, []byte{0, 0x15, 0, 0x15, 16, 0x15}))
+	parsed, err := leaf.Open(bytes.NewReader(data), int64(len(data)), leaf.Limits{})
+	must(t, err)
+	chunks, err := parsed.Chunks(0, parsed.Leaves[5])
+	must(t, err)
+	column := parsed.Column(chunks[0], memory.DefaultAllocator)
+	defer column.Close()
+	if err := column.ReadCodes(5000); !chunks[0].Coded() || !errors.Is(err, leaf.ErrIndex) {
+		t.Fatalf("the footer isn't wrong about column n: %v", err)
+	}
+	must(t, store.Put(t.Context(), files[0].Path, data))
+	got, _, err := ids(t, open(t, store), q)
+	slices.Sort(want)
+	if slices.Sort(got); !slices.Equal(got, want) || len(want) == 0 {
+		t.Errorf("got %d rows, want %d; %v", len(got), len(want), err)
 	}
 }
 

@@ -28,42 +28,43 @@ func (g *Group) Codes() (codes int, err error) {
 	return codes, nil
 }
 
-// Decode returns the values of some codes of a coded Group's column. It overwrites codes. The caller releases the
-// result.
-func (g *Group) Decode(codes []uint32) (arrow.Array, error) { return g.readers[0].decode(codes) }
+// Decode returns the values of n consecutive codes of a coded Group's column. The caller releases the result.
+func (g *Group) Decode(first, n int) (arrow.Array, error) {
+	return g.readers[0].decoded(g.readers[0].column.DecodeRange(first, n))
+}
 
 // ReadCodes is like Read for a coded Group, but returns the codes of all n rows. They are valid until the next call.
 func (g *Group) ReadCodes(from int64, n int) ([]uint32, error) {
 	r := g.readers[0]
-	r.codes = r.codes[:0]
+	r.column.Codes = r.column.Codes[:0]
 	if err := r.appendCodes(from, n); err != nil {
 		return nil, ColumnError(r.name, err)
 	}
-	return r.codes, nil
+	return r.column.Codes, nil
 }
 
 // appendCodes reads the codes of n rows. from is the first row, counted in the row group.
-func (r *leafReader) appendCodes(from int64, n int) (err error) {
-	if err = r.column.Skip(from - r.column.Done()); err == nil {
-		r.codes, err = r.column.AppendCodes(r.codes, n)
+func (r *leafReader) appendCodes(from int64, n int) error {
+	if err := r.column.Skip(from - r.column.Done()); err != nil {
+		return err
 	}
-	return err
+	return r.column.ReadCodes(n)
 }
 
 // takeCodes returns the values of the rows that were read, or of those at some ascending positions among them.
 func (r *leafReader) takeCodes(kept []int) (arrow.Array, error) {
-	codes := r.codes
-	if r.codes = codes[:0]; kept != nil {
+	codes := r.column.Codes
+	if r.column.Codes = codes[:0]; kept != nil {
 		for i, at := range kept {
 			codes[i] = codes[at]
 		}
 		codes = codes[:len(kept)]
 	}
-	return r.decode(codes)
+	return r.decoded(r.column.Decode(codes))
 }
 
-func (r *leafReader) decode(codes []uint32) (arrow.Array, error) {
-	values, def, err := r.column.Decode(codes)
+// decoded converts and releases the values of codes.
+func (r *leafReader) decoded(values arrow.Array, def []uint8, err error) (arrow.Array, error) {
 	if err != nil {
 		return nil, err
 	}

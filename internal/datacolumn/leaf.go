@@ -55,8 +55,7 @@ type leafReader struct {
 	column  *leaf.Column
 	mem     memory.Allocator
 
-	coded bool     // rows are read as codes, and only those that are wanted become values
-	codes []uint32 // of the rows that were read
+	coded bool // rows are read as codes, and only those that are wanted become values
 
 	// The entries that were read but not taken yet.
 	def, rep []uint8       // empty unless needsLevels is set

@@ -4,6 +4,7 @@
 package filecache
 
 import (
+	"cmp"
 	"container/list"
 	"sync"
 	"time"
@@ -40,7 +41,8 @@ type Cache struct {
 // An entry has the contents of a file, or one of its indexes.
 type entry struct {
 	file, variant string // variant is empty for the contents
-	value         any    // nil for a large index that was wanted once
+	value         any    // nil for an index that wasn't wanted often enough yet
+	wanted        int    // how often, if value is nil
 	bytes         int64
 	used          time.Time
 	place         *list.Element
@@ -54,11 +56,15 @@ func New(memory *budget.Account) *Cache {
 // Index returns an index of a file, or nil. variant distinguishes the indexes of one file, and isn't empty.
 func (c *Cache) Index(file, variant string) any { return c.get(file, variant) }
 
-// BuildIndex calls build and keeps the result, if there is room for an index of the given size. Otherwise it returns
-// nil. build returns nil if it fails. If the index has a method Bytes, that replaces the given size.
-func (c *Cache) BuildIndex(file, variant string, bytes int64, build func() any) (index any) {
+// BuildIndex calls build and keeps the result, if there is room for an index of the given size, and after that many
+// earlier calls for the index. Otherwise it returns nil. build returns nil if it fails. If the index has a method
+// Bytes, that replaces the given size.
+func (c *Cache) BuildIndex(file, variant string, bytes int64, after int, build func() any) (index any) {
 	e := &entry{file: file, variant: variant, bytes: bytes + entryBytes}
-	if !c.reserve(e) {
+	if e.bytes > largeIndex {
+		after = max(after, 1)
+	}
+	if !c.reserve(e, after) {
 		return nil
 	}
 	defer func() {
@@ -76,16 +82,17 @@ func (c *Cache) BuildIndex(file, variant string, bytes int64, build func() any) 
 }
 
 // reserve makes room for an index.
-func (c *Cache) reserve(e *entry) bool {
+func (c *Cache) reserve(e *entry, after int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	limit := c.memory.Limit()
 	room := limit - limit/contentShare
-	if e.bytes > room {
+	old := cmp.Or(c.entries[e.file][e.variant], e)
+	if e.bytes > room || old.value != nil { // another caller may have been faster
 		return false
 	}
-	if e.bytes > largeIndex && c.entries[e.file][e.variant] == nil {
-		c.insert(&entry{file: e.file, variant: e.variant, bytes: entryBytes})
+	if old.wanted < after {
+		c.insert(&entry{file: e.file, variant: e.variant, wanted: old.wanted + 1, bytes: entryBytes})
 		return false
 	}
 	for c.memory.Used()-c.contentBytes+e.bytes > room {

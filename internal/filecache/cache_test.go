@@ -81,7 +81,7 @@ func TestIndexesStayWithinTheBudget(t *testing.T) {
 		memory := budget.New(4<<20, -1).Rows // 3 MiB
 		cache := New(memory)
 		builds := func(file int) bool {
-			built := cache.BuildIndex(nameOf(file), "id", 1<<20, func() any { return file }) != nil
+			built := cache.BuildIndex(nameOf(file), "id", 1<<20, 0, func() any { return file }) != nil
 			if memory.Over() {
 				t.Errorf("%d bytes are in use", memory.Used())
 			}
@@ -109,7 +109,7 @@ func TestIndexesStayWithinTheBudget(t *testing.T) {
 func TestLargeIndexIsBuiltWhenWantedAgain(t *testing.T) {
 	cache := New(budget.New(0, 0).Rows)
 	for i, want := range []any{nil, "index"} {
-		if got := cache.BuildIndex("f", "id", largeIndex+1, func() any { return "index" }); got != want {
+		if got := cache.BuildIndex("f", "id", largeIndex+1, 0, func() any { return "index" }); got != want {
 			t.Errorf("call %d: %v", i+1, got)
 		}
 	}

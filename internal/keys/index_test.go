@@ -111,7 +111,7 @@ func TestEqualHashesAreNoMatch(t *testing.T) {
 	}
 	s, _ := searchFor(t, table, []string{"id"}, []arrow.Array{keys}, mem)
 	s.o.Source, s.o.Cache = rows.Source{Table: store}, filecache.New(budget.New(0, 0).Rows)
-	s.o.Cache.BuildIndex(name, s.variant, 0, func() any {
+	s.o.Cache.BuildIndex(name, s.variant, 0, 0, func() any {
 		return newIndex(3).add(slices.Repeat([]digest{digestOf([]byte(someTexts[longText]))}, 3)).finish()
 	})
 	// The second file claims to have fewer rows than it has, so it gets no index.

@@ -11,9 +11,11 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/filecache"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // A Match is a row of a data file that has one of the keys.
@@ -38,6 +40,8 @@ type SearchOptions struct {
 	Source  rows.Source
 	Rows    rows.Options
 	Cache   *filecache.Cache // nil means that files are read each time
+	// IndexLate builds the index of a file only when searches without it have cost about as much as building it does.
+	IndexLate bool
 }
 
 // A Search finds the rows of data files that have a key of a [Set]. It is safe for concurrent use.
@@ -65,7 +69,12 @@ func NewSearch(set *Set, o SearchOptions) *Search {
 			if err != nil {
 				return nil, err
 			}
-			return rows.Compile([]*predicate.Predicate{bound}, o.Rows)
+			reads, options := []*predicate.Predicate{bound}, o.Rows
+			options.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: s.few(), Workers: 1})
+			if err != nil {
+				return nil, err
+			}
+			return rows.Compile(reads, options)
 		})
 	}
 	s.pruning, s.everyRow = compiled(s.Predicate), compiled(predicate.Lit(true))
@@ -115,6 +124,12 @@ func (s *Search) scan(ctx context.Context, f *rows.File) (matches []Match, err e
 	if err != nil {
 		return nil, err
 	}
+	// In a distant file, comparing the keys after the filter would take another round trip.
+	if stored, _ := f.Data.(logstore.File); f.Among == nil && s.few() && logstore.Near(stored) {
+		if f.Among = filter(ctx, matcher, f); f.Among != nil && f.Among.Cardinality() == 0 {
+			return nil, nil
+		}
+	}
 	var hashes []uint64
 	for c, err := range matcher.Candidates(ctx, f, s.set.columns) {
 		if err != nil {
@@ -125,6 +140,40 @@ func (s *Search) scan(ctx context.Context, f *rows.File) (matches []Match, err e
 		})
 	}
 	return matches, nil
+}
+
+// few reports whether the predicate lists so few keys that evaluating it is faster than hashing every row.
+func (s *Search) few() bool { return s.set.Len() <= maxKeyGroups }
+
+// filter returns the rows that match. For most files it reads only dictionaries. After an error it returns nil, which
+// stands for all rows.
+func filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionvector.Vector {
+	search, err := matcher.Search(f)
+	if err != nil {
+		return nil
+	}
+	defer search.Close()
+	var positions []int64
+	for _, selected := range search.Candidates {
+		if search.Filter(ctx, selected, nil) != nil {
+			return nil
+		}
+		for i := range colstats.EachSet(selected.Rows) {
+			positions = append(positions, selected.First+int64(i))
+		}
+	}
+	return deletionvector.Of(positions...)
+}
+
+// searchesBeforeIndex returns how often a file is searched without an index.
+func (s *Search) searchesBeforeIndex() int {
+	switch _, local := s.o.Source.Table.(*logstore.Local); {
+	case !s.o.IndexLate:
+		return 0
+	case local && s.few():
+		return 5 // the filter takes a sixth of the time
+	}
+	return 1 // a search reads and hashes the same rows
 }
 
 // indexOf returns the index of a file, and builds it if the cache has room. It returns nil if there is none. Errors are
@@ -147,7 +196,7 @@ func (s *Search) indexOf(ctx context.Context, add *action.Add) *Index {
 	if !known || records < 0 || records > math.MaxInt32 {
 		return nil
 	}
-	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), func() any {
+	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), s.searchesBeforeIndex(), func() any {
 		f, closeFile, err := s.open(ctx, add)
 		if err != nil {
 			return nil

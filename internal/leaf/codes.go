@@ -42,13 +42,13 @@ func (c *Column) Dictionary() (codes, longest int, err error) {
 	return codes, longest, nil
 }
 
-// AppendCodes appends the codes of the next n rows.
-func (c *Column) AppendCodes(dst []uint32, n int) ([]uint32, error) {
+// ReadCodes appends the codes of the next n rows to c.Codes.
+func (c *Column) ReadCodes(n int) error {
 	if int64(n) > c.chunk.Entries-c.done {
-		return nil, corrupt("the column ends %d rows early", int64(n)-c.chunk.Entries+c.done)
+		return corrupt("the column ends %d rows early", int64(n)-c.chunk.Entries+c.done)
 	}
-	dst = slices.Grow(dst, n)
-	e := Entries{node: c.chunk.Node, codes: dst[len(dst) : len(dst)+n], Def: c.levelBuffer[:0]}
+	c.Codes = grown(c.Codes, n)
+	e := Entries{node: c.chunk.Node, codes: c.Codes[len(c.Codes)-n:], Def: c.levelBuffer[:0]}
 	for e.Len < n {
 		var err error
 		if c.left == 0 {
@@ -57,7 +57,7 @@ func (c *Column) AppendCodes(dst []uint32, n int) ([]uint32, error) {
 			err = c.readInPage(&e, min(n-e.Len, c.left))
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for i, from := n-1, e.n-1; i > from; i-- { // once i meets from, the remaining codes are in place
@@ -69,7 +69,7 @@ func (c *Column) AppendCodes(dst []uint32, n int) ([]uint32, error) {
 		}
 	}
 	c.levelBuffer = e.Def
-	return dst[:len(dst)+n], nil
+	return nil
 }
 
 // readCodes appends the indexes of n values of the current page.
@@ -87,7 +87,7 @@ func (c *Column) Decode(codes []uint32) (arrow.Array, []uint8, error) {
 	defer e.Release()
 	node, null := c.chunk.Node, uint32(c.entries)
 	e.reset(node, len(codes), c.mem)
-	if e.Len = len(codes); slices.Contains(codes, null) {
+	if e.Len = len(codes); !allBelow(codes, null) {
 		e.Def = make([]uint8, len(codes))
 		for i, code := range codes {
 			if code != null {
@@ -105,6 +105,22 @@ func (c *Column) Decode(codes []uint32) (arrow.Array, []uint8, error) {
 		}
 	}
 	return e.array(c.mem), e.Def, nil
+}
+
+// DecodeRange is like Decode for n consecutive codes.
+func (c *Column) DecodeRange(first, n int) (arrow.Array, []uint8, error) {
+	if w := c.chunk.Node.fixedWidth(); w > 0 && first+n <= c.entries {
+		var e Entries
+		defer e.Release()
+		e.reset(c.chunk.Node, n, c.mem)
+		e.Len, e.n = n, copy(e.buf.Bytes(), c.fixed[first*w:(first+n)*w])/w
+		return e.array(c.mem), nil, nil
+	}
+	c.scratch = grown(c.scratch[:0], n)
+	for i := range c.scratch {
+		c.scratch[i] = uint32(first + i)
+	}
+	return c.Decode(c.scratch)
 }
 
 // Allocators is an allocator with a second one for buffers that a column overwrites completely, and that Go strings

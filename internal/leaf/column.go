@@ -45,7 +45,10 @@ type state struct {
 	longest int // length of the longest byte array
 
 	scratch     []uint32 // buffer for indexes
-	levelBuffer []uint8  // for AppendCodes
+	levelBuffer []uint8  // for ReadCodes
+
+	// Codes has what [Column.ReadCodes] has read. Callers may overwrite and shorten it.
+	Codes []uint32
 }
 
 var states = sync.Pool{New: func() any { return new(state) }}
@@ -57,7 +60,7 @@ const maxPooledBytes = 8 << 20
 func (f *File) Column(c Chunk, mem memory.Allocator) *Column {
 	s := states.Get().(*state)
 	s.pages.init(f, &c)
-	s.left, s.hasDict = 0, false
+	s.left, s.hasDict, s.Codes = 0, false, s.Codes[:0]
 	return &Column{chunk: c, mem: mem, lim: f.lim, state: s}
 }
 
@@ -101,7 +104,7 @@ type Entries struct {
 	views [][]byte
 	skips bool // with lends: byte arrays are only checked
 
-	codes []uint32 // if not nil, it gets the indexes into the dictionary instead of values; see Column.AppendCodes
+	codes []uint32 // if not nil, it gets the indexes into the dictionary instead of values; see Column.ReadCodes
 }
 
 // Release frees the values.
@@ -688,6 +691,9 @@ func (c *Column) load(h *pageHeader) error {
 		c.pages.skipBody(h)
 		return nil
 	}
+	if h.kind == dictionaryPage {
+		return c.loadDictionary(h)
+	}
 	if err := c.needDictionary(h); err != nil {
 		return err
 	}
@@ -698,9 +704,6 @@ func (c *Column) load(h *pageHeader) error {
 	body, err := read(h)
 	if err != nil {
 		return err
-	}
-	if h.kind == dictionaryPage {
-		return c.loadDictionary(h, body)
 	}
 	node := c.chunk.Node
 	if h.kind == dataPage {
@@ -753,20 +756,27 @@ func levelsV1(e encoding, most uint8, body []byte) (hybrid, []byte, error) {
 	return newHybrid(levels, bitWidth(most)), rest, err
 }
 
-func (c *Column) loadDictionary(h *pageHeader, body []byte) error {
+func (c *Column) loadDictionary(h *pageHeader) error {
 	if c.hasDict {
 		return corrupt("two dictionaries")
 	}
 	if h.encoding != plain && h.encoding != plainDictionary {
 		return unsupported("dictionary in encoding %d", h.encoding)
 	}
+	c.fixed, c.pages.body = c.pages.body, c.fixed // values of fixed width are decompressed into their place
+	body, err := c.pages.readBody(h)
+	if c.fixed, c.pages.body = c.pages.body, c.fixed; err != nil {
+		return err
+	}
 	c.hasDict = true
 	if w := c.chunk.Node.fixedWidth(); w > 0 {
 		if h.entries*int64(w) > int64(len(body)) {
 			return corrupt("a dictionary of %d values in %d bytes", h.entries, len(body))
 		}
-		c.entries = int(h.entries)
-		c.fixed = append(c.fixed[:0], body[:c.entries*w]...)
+		if c.entries = int(h.entries); len(body) > 0 && (len(c.fixed) == 0 || &body[0] != &c.fixed[0]) {
+			c.fixed = append(c.fixed[:0], body...) // the page wasn't compressed
+		}
+		c.fixed = c.fixed[:c.entries*w]
 		return nil
 	}
 	if h.entries*4 > int64(len(body)) {

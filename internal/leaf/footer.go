@@ -43,7 +43,7 @@ const maxPageBytes = "MaxPageBytes"
 const (
 	maxElements  = 1 << 17 // of a schema
 	maxRowGroups = 1 << 20
-	tailBytes    = 64 << 10 // size of the first read at the end of a file; most footers fit
+	tailBytes    = 16 << 10 // size of the first read at the end of a file; most footers fit
 	trailerBytes = 8        // footer length and magic
 )
 

@@ -92,7 +92,7 @@ func decodeHybrid[T uint8 | uint32](h *hybrid, dst []T) error {
 			continue
 		}
 		n := min(len(dst), h.packed)
-		unpack(dst[:n], h.buf[:h.after], h.bit, h.width)
+		unpack(dst[:n], h.buf, h.bit, h.width)
 		h.bit += n * int(h.width)
 		if h.packed -= n; h.packed == 0 {
 			h.buf = h.buf[h.after:]
@@ -102,7 +102,7 @@ func decodeHybrid[T uint8 | uint32](h *hybrid, dst []T) error {
 	return nil
 }
 
-// unpack decodes values of width bits, LSB first, starting at the given bit. src must be long enough.
+// unpack decodes values of width bits, LSB first, starting at a multiple of width. src must be long enough.
 func unpack[T uint8 | uint32](dst []T, src []byte, bit int, width uint) {
 	if width == 0 {
 		clear(dst)
@@ -110,6 +110,14 @@ func unpack[T uint8 | uint32](dst []T, src []byte, bit int, width uint) {
 	}
 	mask := uint64(1)<<width - 1
 	i := 0
+	if words, ok := any(dst).([]uint32); ok && len(dst) >= 16 {
+		for bit&7 != 0 { // one of eight values begins with a byte
+			unpack(dst[i:i+1], src, bit, width)
+			i, bit = i+1, bit+int(width)
+		}
+		n := unpackMany(words[i:], src[bit>>3:], width)
+		i, bit = i+n, bit+n*int(width)
+	}
 	if width <= 14 { // four values fit a word, whichever bit of a byte they begin at
 		w := width & 63
 		for ; i+4 <= len(dst) && bit>>3+8 <= len(src); i, bit = i+4, bit+4*int(w) {
