@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/cell"
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -108,7 +109,7 @@ func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o dataco
 	case bytes.IndexByte(matches, 1) < 0:
 		clear(rows.Rows)
 	case bytes.IndexByte(matches, 0) >= 0:
-		return true, keepCodes(ctx, group, matches, rows)
+		return true, keepCodes(ctx, group, leaf.NewCodeSet(matches), rows)
 	}
 	return true, nil
 }
@@ -161,29 +162,15 @@ func (s *scan) appendMatches(dst []byte, c condition, values arrow.Array) (_ []b
 }
 
 // keepCodes removes the rows whose code doesn't match.
-func keepCodes(ctx context.Context, group *datacolumn.Group, matches []byte, rows *Selection) error {
+func keepCodes(ctx context.Context, group *datacolumn.Group, matches *leaf.CodeSet, rows *Selection) error {
 	return eachRun(ctx, rows, func(from, n int64, set datacolumn.RowSet) error {
 		codes, err := group.ReadCodes(from, int(n))
 		if err != nil {
 			return err
 		}
 		for word := range set {
-			set[word] &^= lookUp(matches, codes[64*word:min(64*word+64, len(codes))])
+			set[word] &^= matches.Match(codes[64*word : min(64*word+64, len(codes))])
 		}
 		return nil
 	})
-}
-
-// lookUp returns a bit for each of up to 64 codes.
-func lookUp(matches []byte, codes []uint32) (word uint64) {
-	i := 0
-	for ; i+8 <= len(codes); i += 8 {
-		c := (*[8]uint32)(codes[i:])
-		word |= uint64(matches[c[0]]|matches[c[1]]<<1|matches[c[2]]<<2|matches[c[3]]<<3|
-			matches[c[4]]<<4|matches[c[5]]<<5|matches[c[6]]<<6|matches[c[7]]<<7) << (i & 63)
-	}
-	for ; i < len(codes); i++ {
-		word |= uint64(matches[codes[i]]) << i
-	}
-	return word
 }

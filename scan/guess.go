@@ -8,11 +8,11 @@ import (
 	"github.com/deltaskip/deltaskip/internal/filecache"
 )
 
-// A distant file takes two round trips: one for its footer, and one for the pages that the footer locates. But the files
-// of a table are alike, so a column is at about the same fraction of each file. An open table remembers these fractions
-// from earlier queries, and a scan requests the guessed bytes together with the footer. The footer still decides what is
-// read: a wrong guess costs only its bytes. Only the first files need a guess, because later footers arrive while these
-// files are read.
+// A distant file takes two round trips: one for its footer, and one for the pages that the footer locates. But the
+// files of a table are alike, so a column is at about the same fraction of each file. An open table remembers these
+// fractions from earlier queries, and a scan requests the guessed bytes together with the footer. The footer still
+// decides what is read: a wrong guess costs only its bytes. Only the first files need a guess, because later footers
+// arrive while these files are read.
 
 // guessKey names what queries with the same columns read of a file. It is empty if the query reads only a few rows.
 func (p *plan) guessKey(f File) string {

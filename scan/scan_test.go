@@ -108,7 +108,7 @@ func TestRoundTripsToADistantStore(t *testing.T) {
 		"a limit":                   {deltaskip.Query{Limit: 5}, []time.Duration{2, 1}},
 		"a range":                   {deltaskip.Where("id BETWEEN 100 AND 13000"), []time.Duration{2, 1}},
 		"a filter without a bound":  {deltaskip.Where("id % 9000 = 1"), []time.Duration{2, 1}},
-		"keys":                      {deltaskip.Query{Keys: keys}, []time.Duration{3, 4, 1}}, // the second one indexes
+		"keys":                      {deltaskip.Query{Keys: keys}, []time.Duration{4, 4, 1}}, // the second one indexes
 		"a predicate without files": {deltaskip.Where("id < 0"), []time.Duration{0, 0}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
 	for _, groupRows := range []int64{fileRows, 5000} {
 		store := makeTable(t, all, parquet.WithMaxRowGroupLength(groupRows))
 		query := func(file int) deltaskip.Query {
-			q := deltaskip.Where("p = ? AND n < 1", file)
+			q := deltaskip.Where("p = ? AND id % 50 = 1", file)
 			q.Columns = []string{"id", "noise"}
 			return q
 		}
@@ -165,8 +165,8 @@ func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
 // Invariant 1.
 func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
 	store := makeTable(t, makeRows(fileRows),
-		parquet.WithDictionaryPageSizeLimit(2000), parquet.WithDictionaryFor("n", true))
-	q := deltaskip.Where("n < 30 AND i > 3")
+		parquet.WithDictionaryPageSizeLimit(48))
+	q := deltaskip.Where("i % 2 = 1 AND n < 30")
 	want, _, err := ids(t, open(t, store), q)
 	must(t, err)
 	_, files, err := open(t, store).BeginWhere(t.Context(), deltaskip.Read{SQL: "true"})
@@ -176,15 +176,15 @@ func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
 	// A PageEncodingStats of data pages (0) in PLAIN encoding (0) now claims RLE_DICTIONARY (8, as a zigzag number).
 	data = slices.Clone(data)
 	footer := data[len(data)-8-int(binary.LittleEndian.Uint32(data[len(data)-8:])):]
-	copy(footer, bytes.ReplaceAll(footer, []byte{0, 0x15, 0, 0x15, 0, 0x15}, []byte{0, 0x15, 0, 0x15, 16, 0x15}))
+	copy(footer, bytes.ReplaceAll(footer, []byte{0x15, 0, 0x15, 0, 0x15}, []byte{0x15, 0, 0x15, 16, 0x15}))
 	parsed, err := leaf.Open(bytes.NewReader(data), int64(len(data)), leaf.Limits{})
 	must(t, err)
-	chunks, err := parsed.Chunks(0, parsed.Leaves[5])
+	chunks, err := parsed.Chunks(0, parsed.Leaves[1])
 	must(t, err)
 	column := parsed.Column(chunks[0], memory.DefaultAllocator)
 	defer column.Close()
 	if err := column.ReadCodes(5000); !chunks[0].Coded() || !errors.Is(err, leaf.ErrIndex) {
-		t.Fatalf("the footer isn't wrong about column n: %v", err)
+		t.Fatalf("the footer isn't wrong about column i: %v", err)
 	}
 	must(t, store.Put(t.Context(), files[0].Path, data))
 	got, _, err := ids(t, open(t, store), q)

@@ -17,7 +17,7 @@ type Reads struct {
 	Ranges    []ahead.Range
 }
 
-// PutExample keeps the reads of one file as an example for similar queries. It does nothing if c is nil or key is empty.
+// PutExample keeps the reads of one file as an example for similar queries, unless c is nil or key is empty.
 func (c *Cache) PutExample(key string, r Reads) {
 	if c != nil && key != "" {
 		c.mu.Lock()
@@ -35,8 +35,8 @@ func (c *Cache) Example(key string) (r Reads) {
 }
 
 // Tails returns a store for reading, which opens a distant data file and reads its end in one request. It keeps the end
-// for the next time, unless c is nil. If it has to request the end of a file that guesses names, it requests the guessed
-// ranges at the same time.
+// for the next time, unless c is nil. If it has to request the end of a file that guesses names, it requests the
+// guessed ranges at the same time.
 func (c *Cache) Tails(s logstore.Store, guesses map[string]Reads) logstore.Store {
 	if _, local := s.(*logstore.Local); local {
 		return s

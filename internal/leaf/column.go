@@ -403,19 +403,10 @@ func (c *Column) decodeIndexes(indexes []uint32) error {
 	return nil
 }
 
-// allBelow reports whether all numbers are less than a limit below 1<<31. It adds to two numbers at once what makes the
-// limit reach the highest bit. A number that overflows has that bit itself.
+// allBelow reports whether all numbers are less than a limit.
 func allBelow(numbers []uint32, limit uint32) bool {
-	const both = 1<<32 | 1
-	var high uint64
-	rest, add := arrow.Uint32Traits.CastToBytes(numbers), uint64(1<<31-limit)*both
-	for ; len(rest) >= 32; rest = rest[32:] {
-		a, b := binary.NativeEndian.Uint64(rest), binary.NativeEndian.Uint64(rest[8:])
-		c, d := binary.NativeEndian.Uint64(rest[16:]), binary.NativeEndian.Uint64(rest[24:])
-		high |= a | b | c | d | (a + add) | (b + add) | (c + add) | (d + add)
-	}
-	tooHigh := func(x uint32) bool { return x >= limit }
-	return high&(both<<31) == 0 && !slices.ContainsFunc(numbers[len(numbers)&^7:], tooHigh)
+	below, rest := checkMany(numbers, limit)
+	return below && (len(rest) == 0 || slices.Max(rest) < limit)
 }
 
 func (c *Column) readByteArrays(e *Entries, n int) error {

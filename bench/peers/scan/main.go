@@ -141,8 +141,7 @@ type contestant struct {
 func (c *comparison) compare(ctx context.Context, s step, endpoint, table string) error {
 	var all []*contestant
 	for _, name := range []string{"deltaskip", "deltaskip Where", "delta-rs", "Polars", "DuckDB"} {
-		if c.programs.MatchString(name) && (name != "deltaskip Where" || s.name == "lookup") &&
-			(name != "DuckDB" || endpoint == "") {
+		if c.programs.MatchString(name) && (name != "deltaskip Where" || s.name == "lookup") {
 			all = append(all, &contestant{name: name})
 		}
 	}

@@ -75,11 +75,24 @@ def polars(endpoint: str, table: str) -> Callable[[], Query]:
 
 
 def duck(endpoint: str, table: str) -> Callable[[], Query]:
-    """Reads local Parquet files, without the log. Object stores need an extension that the package lacks."""
+    """Reads the Parquet files without the log. The package lacks the extension for S3, so s3fs makes the requests."""
     import duckdb
 
-    db = duckdb.connect(config={"autoinstall_known_extensions": False})
+    db = duckdb.connect(config={"autoinstall_known_extensions": False, "autoload_known_extensions": False})
     db.execute("SET enable_progress_bar = false; SET parquet_metadata_cache = true")
+    if endpoint:
+        from s3fs import S3FileSystem
+
+        store = S3FileSystem(
+            key=os.environ["AWS_ACCESS_KEY_ID"],
+            secret=os.environ["AWS_SECRET_ACCESS_KEY"],
+            client_kwargs={"endpoint_url": f"http://{endpoint}", "region_name": os.environ["AWS_REGION"]},
+            config_kwargs={"s3": {"addressing_style": "path"}, "max_pool_connections": 64},
+            default_cache_type="none",
+        )
+        store.connect()
+        db.register_filesystem(store)
+        db.execute("SET threads = 32")  # each thread waits for one request
 
     def opened() -> Query:
         files = [name for (name,) in db.execute("FROM glob(?)", [f"{table}/*.parquet"]).fetchall()]
