@@ -2,6 +2,7 @@ package deltaskip
 
 import (
 	"context"
+	"maps"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -21,4 +22,20 @@ func (t *Table) LastBatch(ctx context.Context, appID string) (*action.Txn, error
 	}
 	defer s.Close()
 	return s.Txns[appID], nil
+}
+
+// LastBatches is [Table.LastBatch] for all applications, by their ids. The batches belong to one version of the table.
+func (t *Table) LastBatches(ctx context.Context) (map[string]*action.Txn, error) {
+	if err := t.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	if batches, complete := t.Head().Txns(); complete {
+		return maps.Collect(batches), nil
+	}
+	s, err := t.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	return s.Txns, nil
 }

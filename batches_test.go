@@ -2,6 +2,7 @@ package deltaskip_test
 
 import (
 	"errors"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -28,6 +29,9 @@ func TestLastBatchOfAnyWriterIsFound(t *testing.T) {
 		batch, err := table.LastBatch(t.Context(), app)
 		if err != nil || (batch == nil) != (want == 0) || batch != nil && batch.Version != want {
 			t.Errorf("the last batch of %s: %+v, %v, want %d", app, batch, err, want)
+		}
+		if all, err := table.LastBatches(t.Context()); err != nil || !reflect.DeepEqual(all[app], batch) {
+			t.Errorf("all last batches: %v, %v, want %+v for %s", all, err, batch, app)
 		}
 	}
 	other, err := deltaskip.Open(t.Context(), store, deltaskip.Options{NoChecksums: true})

@@ -1,6 +1,7 @@
 package definition
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -63,6 +64,14 @@ func AddColumns(p *action.Protocol, m *action.Metadata, s *arrow.Schema) ([]acti
 		return []action.Action{&changed}, nil
 	}
 	return []action.Action{protocol, &changed}, nil
+}
+
+// CheckColumns returns an error if a table with these properties can't have such columns, because of their names or
+// types. It needs no table, so a source can refuse a single message before its columns spoil a batch.
+func CheckColumns(properties map[string]string, columns ...arrow.Field) error {
+	mapping := map[string]string{mappingMode: cmp.Or(properties[mappingMode], "none")}
+	_, err := New(arrow.NewSchema(columns, nil), Options{Properties: mapping})
+	return err
 }
 
 // spelledType is Spark's metadata key for the SQL text of a type that contains char or varchar. Fields inside the type
