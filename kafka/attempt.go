@@ -1,23 +1,39 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/change"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
-// fetchBytes limits what one broker sends at a time, before decompression.
-const fetchBytes = 2 << 20
+const (
+	fetchBytes = 2 << 20               // what one broker sends at a time, before decompression
+	pollTime   = 20 * time.Millisecond // how late a batch that is due may be noticed
+	stopTime   = 20 * time.Second      // for the last commits after a stop or a rebalance
+)
+
+// errAgain ends an attempt whose messages were decoded for other columns than the table has now.
+var errAgain = errors.New("the table has a new schema")
+
+// refusals are messages whose rows broke a rule of the table, such as a constraint. As an error, they end an attempt.
+// The next one takes them for misfits, so that a batch needn't keep its messages.
+type refusals map[source]error
+
+func (r refusals) Error() string { return fmt.Sprintf("the table refuses %d rows", len(r)) }
 
 // An attempt writes messages from the table's offsets on, until it is stopped or something unexpected happens.
 type attempt struct {
@@ -25,16 +41,21 @@ type attempt struct {
 	partitions []int32
 	refused    refusals // by earlier attempts
 
-	topicID   kadm.TopicID
-	metadata  *action.Metadata // for which messages are decoded; nil if there is no table
-	progress  progress
-	committed bool
+	topicID kadm.TopicID
+	head    *deltalog.Head // the version for whose columns messages are decoded; nil if there is no table
+	columns []arrow.Field
+	outcome chan error // has the result of the last commit; empty while one is running
+
+	progress   progress // belongs to the running commit, like the next field
+	progressed bool
 }
 
 // run returns nil after it has committed all that it had fetched when stop was done.
 func (a *attempt) run(stop context.Context) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
-	defer cancel()
+	var cleaning sync.WaitGroup
+	defer func() { cancel(); cleaning.Wait() }()
+	defer context.AfterFunc(stop, func() { time.AfterFunc(stopTime, cancel) })()
 	client, err := a.client(
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		// Markers of transactions move the offset, too. Otherwise an idle partition would seem to lag, and to have lost
@@ -46,156 +67,84 @@ func (a *attempt) run(stop context.Context) error {
 		return err
 	}
 	defer client.Close()
-	filling, err := a.begin(stop, client)
-	if err != nil {
-		return err
+	a.outcome = make(chan error, 1)
+	a.outcome <- nil
+	b, err := a.begin(stop, client)
+	if err == nil && a.partitions[0] == 0 && a.table != nil { // one instance is enough
+		cleaning.Go(func() { a.cleanUp(ctx) })
 	}
+	for err == nil && stop.Err() == nil {
+		if err = a.poll(ctx, client, b); err == nil && len(a.outcome) > 0 { // no commit is running
+			if err = a.wait(); err == nil && time.Now().After(b.due) {
+				err = b.cut(ctx)
+			}
+		}
+	}
+	if err == nil {
+		err = b.cut(ctx)
+	}
+	if failed := a.wait(); failed != nil {
+		return failed
+	} else if columns, ok := errors.AsType[newColumns](err); ok {
+		return a.define(ctx, columns)
+	} else if errors.Is(err, ErrMisfit) && a.table != nil { // the message may fit a column that has just been added
+		return cmp.Or(a.checkColumns(ctx, true), err)
+	}
+	return err
+}
 
-	g, ctx := errgroup.WithContext(ctx)
-	fetches, batches, idle, done := make(chan kgo.Fetches), make(chan *batch), make(chan struct{}), make(chan struct{})
-	g.Go(func() error {
-		for {
-			select {
-			case fetches <- client.PollFetches(ctx):
-			case <-ctx.Done():
-				return nil
-			}
-		}
-	})
-	g.Go(func() error {
-		defer close(batches)
-		return a.fill(ctx, stop, filling, fetches, idle, batches)
-	})
-	g.Go(func() error {
-		for {
-			select {
-			case idle <- struct{}{}:
-			case b, ok := <-batches:
-				if !ok {
-					close(done)
-					return nil
-				}
-				if err := a.commit(ctx, b); err != nil {
-					return err
-				}
-			}
-		}
-	})
-	if slices.Contains(a.partitions, 0) && a.metadata != nil { // one instance is enough
-		g.Go(func() error { a.cleanUp(ctx); return nil })
-	}
-	select {
-	case <-ctx.Done():
-	case <-stop.Done():
-		select {
-		case <-ctx.Done():
-		case <-done:
-		case <-time.After(stopTime):
-		}
-	}
-	cancel()
-	return g.Wait()
+// wait waits until no commit is running, and returns the error of the last one.
+func (a *attempt) wait() error {
+	err := <-a.outcome
+	a.outcome <- err
+	return err
 }
 
 // begin reads the table's offsets, lets the client fetch from there, and returns a builder for the first batch.
 func (a *attempt) begin(ctx context.Context, client *kgo.Client) (*builder, error) {
-	t, err := a.describe(ctx, client)
+	t, p, err := a.locate(ctx, client)
 	if err != nil {
 		return nil, err
 	}
-	if a.progress, err = a.load(ctx, t); err != nil {
-		return nil, err
-	}
-	// Ask again, because another instance may have committed messages that are newer than the first answer.
-	if t.ends, err = listed(kadm.NewClient(client).ListEndOffsets(ctx, a.c.Topic)); err != nil {
-		return nil, fmt.Errorf("asking the brokers for offsets: %w", err)
-	}
-	if a.topicID = t.id; a.table != nil {
-		a.metadata = a.table.Head().Metadata
-	}
+	a.topicID, a.progress = t.id, p
 	b, err := a.newBuilder()
 	if err != nil {
-		return nil, fatal{err}
+		return nil, err
 	}
-	offsets := map[int32]kgo.Offset{}
+	offsets, behind := map[int32]kgo.Offset{}, false
 	for _, partition := range a.partitions {
-		last := a.progress.of(a.offsetApp(partition))
+		last := p.of(a.offsetApp(partition))
 		next, err := a.next(t, partition, last)
 		if err != nil {
 			return nil, err
-		}
-		if next > last+1 { // record the gap, even if no message follows
+		} else if next > last+1 { // record the gap, even if no message follows
 			b.last[partition] = next - 1
 		}
-		offsets[partition] = kgo.NoResetOffset().At(next)
-		a.monitor.reached(partition, next)
+		offsets[partition], behind = kgo.NoResetOffset().At(next), behind || next < t.ends[partition].Offset
+		a.offsets.Store(partition, next)
 	}
-	maps.DeleteFunc(a.refused, func(m source, _ error) bool {
-		return m.offset <= a.progress.of(a.offsetApp(m.partition))
-	})
-	// The last owner may have died between its commit and its dead letters.
-	if err := a.publishLetters(ctx, a.partitions); err != nil {
-		return nil, err
-	}
+	a.failing.CompareAndSwap(true, behind) // otherwise no commit would show that writing works again
+	maps.DeleteFunc(a.refused, func(m source, _ error) bool { return m.Offset <= p.of(a.offsetApp(m.Partition)) })
 	client.AddConsumePartitions(map[string]map[int32]kgo.Offset{a.c.Topic: offsets})
-	return b, nil
+	return b, a.publishLetters(ctx, a.partitions) // the last owner may have died between its commit and its letters
 }
 
-// fill decodes messages, and hands on a batch when it is due and the committer is idle, or when it is full.
-func (a *attempt) fill(
-	ctx, stop context.Context, b *builder, fetches <-chan kgo.Fetches, idle <-chan struct{}, batches chan<- *batch,
-) error {
-	due := time.NewTimer(a.c.Interval)
-	defer due.Stop()
-	isDue := false
-	b.flush = func(full *batch) error {
-		select {
-		case batches <- full:
-			isDue = false
-			due.Reset(a.c.Interval)
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	for {
-		var ready <-chan struct{}
-		if isDue && b.worthCommitting() {
-			ready = idle
-		}
-		var err error
-		select {
-		case <-due.C:
-			isDue = true
-		case <-ready:
-			err = b.cut()
-		case f := <-fetches:
-			err = a.decode(ctx, f, b)
-		case <-stop.Done():
-			return b.cut()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		if errors.Is(err, ErrMisfit) { // the committer reports it after the messages before it
-			<-ctx.Done()
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-}
-
-func (a *attempt) decode(ctx context.Context, fetches kgo.Fetches, b *builder) error {
-	for _, fetch := range fetches {
+// poll adds the messages that have arrived to the batch.
+func (a *attempt) poll(ctx context.Context, client *kgo.Client, b *builder) error {
+	brief, cancel := context.WithTimeout(ctx, pollTime)
+	defer cancel()
+	for _, fetch := range client.PollFetches(brief) {
 		for _, t := range fetch.Topics {
 			if t.TopicID != [16]byte{} && t.TopicID != a.topicID {
 				return errors.New("the topic has a new id")
 			}
 			for _, p := range t.Partitions {
-				if _, lost := errors.AsType[*kgo.ErrDataLoss](p.Err); lost {
+				switch _, lost := errors.AsType[*kgo.ErrDataLoss](p.Err); {
+				case lost:
 					return fatal{fmt.Errorf("%w: %w. The table may have rows that the topic no longer has. Compare "+
 						"them before you start again", ErrOffsetsLost, p.Err)}
-				} else if p.Err != nil && (!kerr.IsRetriable(p.Err) || errors.Is(p.Err, kerr.UnknownTopicID)) {
+				case p.Err == nil || p.Err == brief.Err():
+				case !kerr.IsRetriable(p.Err) || errors.Is(p.Err, kerr.UnknownTopicID):
 					// The next attempt explains an offset that is out of range, or a recreated topic.
 					return fmt.Errorf("fetching partition %d: %w", p.Partition, p.Err)
 				}
@@ -208,4 +157,85 @@ func (a *attempt) decode(ctx context.Context, fetches kgo.Fetches, b *builder) e
 		}
 	}
 	return nil
+}
+
+// commit commits a batch with its offsets, and then its dead letters.
+func (a *attempt) commit(ctx context.Context, b *batch) error {
+	began := time.Now()
+	if err := a.checkColumns(ctx, b.dead > 0); err != nil { // a misfit may fit a column that has just been added
+		return err
+	}
+	next, err := a.stageLetters(ctx, b.letters)
+	if err != nil {
+		return fmt.Errorf("staging dead letters: %w", err)
+	}
+	for partition, last := range b.last {
+		next[a.offsetApp(partition)] = last
+	}
+	upsert := len(a.c.Keys) > 0 && len(b.extras) > 0
+	rows, err := a.withExtras(b.rows, b.extras, upsert)
+	if txns := a.progress.advance(next); err == nil && upsert {
+		_, err = a.table.UpsertWith(ctx, deltaskip.UpsertOptions{
+			Keys: a.c.Keys, Actions: txns, OrderBy: orderColumn, Deleted: deletedColumn, Unchanged: unchangedColumn,
+		}, rows)
+	} else if err == nil {
+		_, err = a.table.AppendWith(ctx, deltaskip.AppendOptions{Actions: txns}, rows)
+	}
+	if err != nil {
+		return a.explain(ctx, b, err)
+	}
+	maps.Copy(a.progress, next)
+	a.progressed = true
+	a.committed(b, began)
+	return a.publishLetters(ctx, slices.Collect(maps.Keys(b.letters)))
+}
+
+// checkColumns returns errAgain if the table has other columns than those that the attempt began with.
+func (a *attempt) checkColumns(ctx context.Context, refresh bool) (err error) {
+	if refresh {
+		err = a.table.Refresh(ctx)
+	}
+	if was, is := a.head.Metadata, a.table.Head().Metadata; is.ID != was.ID || is.SchemaString != was.SchemaString {
+		return errAgain
+	}
+	return err
+}
+
+// explain decides what follows from a commit that failed.
+func (a *attempt) explain(ctx context.Context, b *batch, err error) error {
+	rowErr, isRow := errors.AsType[*deltaskip.RowError](err)
+	keyErr, isKey := errors.AsType[*deltaskip.KeyError](err)
+	unknown, isUnknown := errors.AsType[*deltaskip.OutcomeUnknownError](err)
+	switch {
+	case isUnknown:
+		// The answer doesn't matter, because the next attempt reads the offsets. If this commit arrives later still,
+		// only one of the two holds. Resolve withdraws an offer, and lets the table forget the transaction.
+		_, _ = a.table.Resolve(ctx, unknown)
+		return err
+	case isKey:
+		err = refusals{b.extras[keyErr.Row].source: fmt.Errorf("key %s: %s", keyErr.Key, keyErr.Reason)}
+	case isRow && rowErr.Row >= 0 && rowErr.Row < b.rows.NumRows():
+		found := refusals{b.extras[rowErr.Row].source: reason(rowErr.Column, rowErr.Reason)}
+		rows, _ := a.withExtras(b.rows, b.extras, false)
+		others, _ := a.table.CheckRows(rows) // so that one more attempt is enough, however many rows are bad
+		for _, e := range others {
+			if x := b.extras[e.Row]; !x.Deleted && len(x.Unchanged) == 0 { // otherwise the row lacks values
+				found[x.source] = reason(e.Column, e.Reason)
+			}
+		}
+		err = found
+	case isRow || errors.Is(err, deltaskip.ErrTransaction) || errors.Is(err, change.ErrKeyType):
+		err = fatal{fmt.Errorf("the table refuses the messages: %w", err)}
+	default:
+		return err
+	}
+	return cmp.Or(a.checkColumns(ctx, true), err)
+}
+
+// reason says why a row is refused, without its position in a batch.
+func reason(column, why string) error {
+	if column == "" {
+		return errors.New(why)
+	}
+	return fmt.Errorf("column %s: %s", column, why)
 }

@@ -1,18 +1,18 @@
 package kafka
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -21,140 +21,101 @@ import (
 	"github.com/deltaskip/deltaskip/records"
 )
 
-// A source is the place of a message in the topic.
-type source struct {
-	partition int32
-	offset    int64
-}
-
 // A batch is the content of one commit. Its buffers belong to the garbage collector, so it can be dropped at any time.
 type batch struct {
-	rows    arrow.RecordBatch
-	changes []arrow.Array // for an upsert, the columns of changeFields
-	sources []source      // of each row
-	grows   bool          // the rows may have columns that the table lacks
+	rows    arrow.RecordBatch // the values of the messages
+	extras  []extra           // of each row
+	last    map[int32]int64   // the last offset of each partition
+	letters map[int32][]byte  // the dead letters of each partition, as JSON lines
 
-	last    map[int32]int64 // the last offset of each partition
-	letters map[int32][]letter
-	misfit  error // ends the sink after this batch
-
-	bytes, dead, skipped int64
-	oldest               time.Time
+	bytes, dead, skipped int
+	oldest               time.Time // of its messages
 }
 
-// changeFields are the columns that control an upsert. Their names are random, so that no message can have them.
-var changeFields = []arrow.Field{
-	{Name: "order" + rand.Text(), Type: arrow.PrimitiveTypes.Int64},
-	{Name: "deleted" + rand.Text(), Type: arrow.FixedWidthTypes.Boolean},
-	{Name: "unchanged" + rand.Text(), Type: arrow.ListOf(arrow.BinaryTypes.String)},
+func newBatch(rows int) *batch {
+	return &batch{extras: make([]extra, 0, rows), last: map[int32]int64{}, letters: map[int32][]byte{}}
 }
 
-// A builder makes batches of messages.
+// A builder makes batches of messages, and starts their commits.
 type builder struct {
 	*batch
-	a       *attempt
-	flush   func(*batch) error
-	decoder *format.Decoder
-
-	table    *arrow.Schema // the columns that the table has
-	columns  *arrow.Schema // those, the sink's own, and new ones that messages have declared
-	declared *arrow.Schema // by the last message
-	json     *records.JSONBuilder
-	change   *array.RecordBuilder
-	line     []byte
+	a          *attempt
+	adds       bool              // new fields become columns. Without a table, all fields are new
+	declared   *arrow.Schema     // by the last message
+	due        time.Time         // of the next commit
+	properties map[string]string // of the table
+	decoder    *format.Decoder
+	json       *records.JSONBuilder
 }
 
-func (a *attempt) newBuilder() (*builder, error) {
-	b := &builder{a: a, batch: newBatch()}
-	var fields []arrow.Field
+func (a *attempt) newBuilder() (b *builder, err error) {
+	fields, properties := a.ownColumns(), a.c.Properties
 	if a.table != nil {
+		a.head = a.table.Head() // first: if the schema is newer, the attempt counts as outdated
 		s, err := a.table.Schema()
 		if err != nil {
+			return nil, fatal{err}
+		}
+		a.columns = s.Fields()
+		if err := a.checkMissing(fields); err != nil {
 			return nil, err
 		}
-		fields = s.Fields()
-		for i, f := range fields {
-			// Deletes and unchanged values leave columns out. The table checks the others when they are committed.
-			fields[i].Nullable = f.Nullable || len(a.c.Keys) > 0
-			if a.c.Format == Debezium && f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 {
-				fields[i].Metadata = arrow.Metadata{}
-			}
+		fields, properties = s.Fields(), a.head.Metadata.Configuration
+	}
+	for i, f := range fields {
+		// Deletes and unchanged values leave columns out. The table checks the others when they are committed.
+		fields[i].Nullable = f.Nullable || len(a.c.Keys) > 0 || indexOf(a.ownColumns(), f.Name) >= 0
+		if a.c.Format == Debezium && f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 {
+			fields[i].Metadata = arrow.Metadata{} // the source has applied its own default
 		}
 	}
-	b.table = arrow.NewSchema(fields, nil)
-	b.change = array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(changeFields, nil))
 	o := format.Options{
 		Debezium: a.c.Format == Debezium, Registry: a.c.Registry, Keys: a.c.Keys, Placeholder: a.c.Placeholder,
 	}
 	for _, key := range a.c.Keys {
-		i := indexOf(fields, key)
+		i := indexOf(a.columns, key)
 		if i < 0 && a.table != nil {
-			return nil, fmt.Errorf("the table has no column %q: correct --key", key)
+			return nil, fatal{fmt.Errorf("the table has no column %q: correct --key", key)}
 		}
-		o.TextKey = i >= 0 && fields[i].Type.ID() == arrow.STRING
+		o.TextKey = i >= 0 && a.columns[i].Type.ID() == arrow.STRING
 	}
-	b.decoder = format.NewDecoder(o)
-	return b, b.use(union(fields, a.ownColumns()))
-}
-
-func newBatch() *batch { return &batch{last: map[int32]int64{}, letters: map[int32][]letter{}} }
-
-// adds reports whether new fields become columns. Without a table, all fields are new.
-func (b *builder) adds() bool { return b.a.c.NewFields == Add || b.a.metadata == nil }
-
-// use sets the columns of the next rows. The batch must have none.
-func (b *builder) use(fields []arrow.Field) (err error) {
-	b.columns = arrow.NewSchema(fields, nil)
-	b.json, err = records.NewJSONBuilder(b.columns, records.JSONOptions{
-		AddColumns: b.adds(), IgnoreUnknown: !b.adds() && b.a.c.NewFields == Ignore,
-		Zone: time.UTC, EpochUnit: b.a.c.EpochUnit, MaxLineBytes: 128 << 20,
+	b = &builder{a: a, batch: newBatch(0), decoder: format.NewDecoder(o), properties: properties}
+	b.adds, b.due = a.c.NewFields == Add || a.table == nil, time.Now().Add(a.c.Interval)
+	b.json, err = records.NewJSONBuilder(arrow.NewSchema(fields, nil), records.JSONOptions{
+		AddColumns: b.adds, IgnoreUnknown: !b.adds && a.c.NewFields == Ignore, IgnoreUnknownNulls: true,
+		Zone: time.UTC, EpochUnit: a.c.EpochUnit, MaxLineBytes: 128 << 20,
 		CheckName: func(name string) error {
-			return b.checkColumns(arrow.Field{Name: name, Type: arrow.BinaryTypes.String})
+			return definition.CheckColumns(properties, arrow.Field{Name: name, Type: arrow.BinaryTypes.String})
 		},
 	})
-	return err
+	return b, err
 }
 
-// checkColumns refuses columns that the table can't get, before they spoil a whole batch.
-func (b *builder) checkColumns(fields ...arrow.Field) error {
-	const mapping = "delta.columnMapping.mode"
-	properties, o := b.a.c.Properties, definition.Options{}
-	if b.a.metadata != nil {
-		properties = b.a.metadata.Configuration
-	}
-	if mode := properties[mapping]; mode != "" {
-		o.Properties = map[string]string{mapping: mode}
-	}
-	_, err := definition.New(arrow.NewSchema(fields, nil), o)
-	return err
-}
-
-// add adds a message to the batch, and hands the batch on if it is full. It returns ErrMisfit after it has handed on
-// the last batch.
-func (b *builder) add(ctx context.Context, m *kgo.Record) error {
+// add adds a message to the batch, and commits the batch if it is full.
+func (b *builder) add(ctx context.Context, m *kgo.Record) (err error) {
 	if !m.Attrs.IsControl() {
-		misfit, err := b.a.refused[source{m.Partition, m.Offset}], error(nil)
+		misfit := b.a.refused[source{m.Partition, m.Offset}]
 		if misfit == nil {
 			misfit, err = b.addRow(ctx, m)
 		}
-		if err == nil && misfit != nil {
-			err = b.refuse(m, misfit)
+		if misfit != nil {
+			err = b.refuse(ctx, m, misfit)
 		}
 		if err != nil {
 			return err
 		}
-		if m.Timestamp.UnixMilli() > 0 && (b.oldest.IsZero() || m.Timestamp.Before(b.oldest)) {
+		if m.Timestamp.Unix() > 0 && (b.oldest.IsZero() || m.Timestamp.Before(b.oldest)) {
 			b.oldest = m.Timestamp
 		}
 	}
 	b.last[m.Partition] = m.Offset
-	if b.bytes += 32; b.bytes >= b.a.c.BatchBytes {
-		return b.cut()
+	if int64(b.bytes) >= b.a.c.BatchBytes {
+		return b.cut(ctx)
 	}
 	return nil
 }
 
-// addRow returns why the message doesn't fit, or an error that has nothing to do with the message.
+// addRow returns why the message doesn't fit, or else an error that ends the attempt.
 func (b *builder) addRow(ctx context.Context, m *kgo.Record) (misfit, err error) {
 	e, err := b.decoder.Decode(ctx, m)
 	switch {
@@ -162,148 +123,181 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) (misfit, err error)
 		return nil, err
 	case err != nil:
 		return err, nil
-	case e.Row == nil, e.Delete && b.a.metadata == nil:
+	case e.Row == nil, e.Delete && b.a.table == nil:
 		b.skipped++
 		return nil, nil
-	}
-	if e.Schema != nil && e.Schema != b.declared && b.adds() {
-		if fields := union(b.columns.Fields(), e.Schema.Fields()); !arrow.NewSchema(fields, nil).Equal(b.columns) {
-			if misfit := b.checkColumns(e.Schema.Fields()...); misfit != nil {
-				return misfit, nil
-			}
-			if err := errors.Join(b.cut(), b.use(fields)); err != nil {
-				return nil, err
-			}
+	case b.adds && e.Schema != nil && e.Schema != b.declared:
+		if err := b.a.checkMissing(e.Schema.Fields()); err != nil {
+			return definition.CheckColumns(b.properties, err.(newColumns)...), err
 		}
 		b.declared = e.Schema
 	}
-	line, misfit := b.withOwnColumns(e, m)
+	x, misfit := b.extraOf(e, m)
 	if misfit != nil {
 		return misfit, nil
 	}
-	if misfit = b.json.Add(line); errors.Is(misfit, records.ErrFull) {
-		if err := b.cut(); err != nil {
+	if misfit = b.json.Add(e.Row); misfit == records.ErrFull {
+		if err := b.cut(ctx); err != nil {
 			return nil, err
 		}
-		misfit = b.json.Add(line)
+		misfit = b.json.Add(e.Row)
 	}
-	if bad, ok := errors.AsType[*records.LineError](misfit); ok && bad.Column != "" {
-		return fmt.Errorf("column %s: %s", bad.Column, bad.Reason), nil
-	} else if ok {
-		return errors.New(bad.Reason), nil
-	} else if b.json.Len() == len(b.sources) {
-		return errors.New("the message is empty"), nil
+	if bad, ok := misfit.(*records.LineError); ok {
+		return reason(bad.Column, bad.Reason), nil
+	} else if b.json.Len() == len(b.extras) {
+		return cmp.Or(misfit, errors.New("the message is empty")), nil
 	}
-	if len(b.a.c.Keys) > 0 {
-		b.change.Field(0).(*array.Int64Builder).Append(int64(len(b.sources)))
-		b.change.Field(1).(*array.BooleanBuilder).Append(e.Delete)
-		unchanged := b.change.Field(2).(*array.ListBuilder)
-		unchanged.Append(true)
-		for _, name := range e.Unchanged {
-			if indexOf(b.columns.Fields(), name) >= 0 {
-				unchanged.ValueBuilder().(*array.StringBuilder).Append(name)
-			}
-		}
-	}
-	b.sources = append(b.sources, source{m.Partition, m.Offset})
-	// A short row of a wide table takes more memory than its text.
-	b.bytes += int64(max(len(line), 8*b.columns.NumFields()))
+	b.extras = append(b.extras, x)
+	// A short row of a wide table takes more memory than its text. The rest is for the extra.
+	b.bytes += max(len(e.Row), 8*len(b.a.columns)) + 96
 	return nil, nil
 }
 
-// withOwnColumns returns the row of an event with the values of [Sink.ownColumns].
-func (b *builder) withOwnColumns(e format.Event, m *kgo.Record) ([]byte, error) {
-	c := &b.a.c
-	hasOp := e.Op != "" && len(c.Keys) == 0
-	if e.Delete || !c.KafkaColumns && !hasOp && c.DateFrom == "" {
-		return e.Row, nil
+// refuse makes a dead letter of a message, or commits the messages before it and returns [ErrMisfit].
+func (b *builder) refuse(ctx context.Context, m *kgo.Record, why error) error {
+	if b.a.letters == nil {
+		return cmp.Or[error](b.cut(ctx), fatal{fmt.Errorf("%w: offset %d of partition %d: %w. Change the table, or "+
+			"set --new-fields or --dead-letters, and start again", ErrMisfit, m.Offset, m.Partition, why)})
 	}
-	open, isObject := bytes.CutSuffix(bytes.TrimRight(e.Row, " \t\r\n"), []byte("}"))
-	if !isObject {
-		return e.Row, nil // the JSON builder refuses it
+	if b.dead++; b.dead == 1 { // once for each batch
+		b.a.c.Logger.Warn(ErrMisfit.Error(), "partition", m.Partition, "offset", m.Offset, "reason", why)
 	}
-	line := append(b.line[:0], bytes.TrimRight(open, " \t\r\n")...)
-	if !bytes.HasSuffix(line, []byte("{")) {
-		line = append(line, ',')
+	line := letterLine(m, why)
+	b.letters[m.Partition], b.bytes = append(b.letters[m.Partition], line...), b.bytes+len(line)
+	return nil
+}
+
+// cut waits for the last commit, starts that of the batch, and begins the next batch.
+func (b *builder) cut(ctx context.Context) error {
+	if err := b.a.wait(); err != nil || len(b.last) == 0 {
+		return err
 	}
-	if c.KafkaColumns {
-		line = strconv.AppendInt(append(line, `"kafka_partition":`...), int64(m.Partition), 10)
-		line = strconv.AppendInt(append(line, `,"kafka_offset":`...), m.Offset, 10)
-		line = appendTime(append(line, `,"kafka_timestamp":`...), timeOf(m), time.RFC3339Nano)
-	}
-	if hasOp {
-		line = append(append(append(line, `"debezium_op":"`...), e.Op...), `",`...)
-	}
-	if c.DateFrom != "" {
-		at, err := b.dateOf(e.Row, m)
-		if err != nil {
-			return nil, err
+	full := b.batch
+	full.rows, b.batch, b.due = b.json.NewBatch(), newBatch(len(full.extras)), time.Now().Add(b.a.c.Interval)
+	if b.adds && len(full.extras) > 0 {
+		if err := b.a.checkMissing(full.rows.Schema().Fields()); err != nil {
+			return err
 		}
-		line = appendTime(append(gjson.AppendJSONString(line, c.DateColumn), ':'), at, time.DateOnly)
 	}
-	b.line = append(line[:len(line)-1], '}')
-	return b.line, nil
+	if b.a.table != nil { // otherwise the messages are read again when there is a table
+		<-b.a.outcome
+		go func() { b.a.outcome <- b.a.commit(ctx, full) }()
+	}
+	return nil
 }
 
-// appendTime appends a value and a comma.
-func appendTime(line []byte, t *time.Time, layout string) []byte {
-	if t == nil {
-		return append(line, "null,"...)
-	}
-	return append(t.UTC().AppendFormat(append(line, '"'), layout), `",`...)
+// An extra has what the sink knows about a row beside its values. The settings decide which fields become columns.
+type extra struct {
+	source
+	Time *time.Time
+	Op   string     // Debezium's operation
+	Date *time.Time `delta:",date"`
+
+	Order     int // this field and the next two control an upsert
+	Deleted   bool
+	Unchanged []string
 }
 
-// dateOf returns the time in the field DateFrom, or nil if it is null or missing.
-func (b *builder) dateOf(row []byte, m *kgo.Record) (*time.Time, error) {
+// A source is the place of a message in the topic.
+type source struct {
+	Partition int32
+	Offset    int64
+}
+
+// The columns that control an upsert have random names, so that no message can have them.
+var orderColumn, deletedColumn, unchangedColumn = "order" + rand.Text(), "deleted" + rand.Text(), "same" + rand.Text()
+
+// withExtras returns the rows with the values of the sink's own columns, and for an upsert with its controls.
+func (s *Sink) withExtras(rows arrow.RecordBatch, extras []extra, upsert bool) (arrow.RecordBatch, error) {
+	k, hasOp := s.c.KafkaColumns, s.c.Format == Debezium && len(s.c.Keys) == 0
+	wanted := []bool{k, k, k, hasOp, s.c.DateFrom != "", upsert, upsert, upsert}
+	if !slices.Contains(wanted, true) {
+		return rows, nil
+	}
+	all, err := records.Batch(extras)
+	if err != nil {
+		return nil, fatal{err}
+	}
+	fields, columns, taken := rows.Schema().Fields(), slices.Clone(rows.Columns()), refusals{}
+	for i, name := range []string{"kafka_partition", "kafka_offset", "kafka_timestamp", "debezium_op", s.c.DateColumn,
+		orderColumn, deletedColumn, unchangedColumn} {
+		if !wanted[i] {
+			continue
+		} else if j := indexOf(fields, name); j >= 0 {
+			for row := range extras {
+				if columns[j].IsValid(row) {
+					taken[extras[row].source] = reason(name, "the sink writes this column, so a message can't")
+				}
+			}
+			fields, columns = slices.Delete(fields, j, j+1), slices.Delete(columns, j, j+1)
+		}
+		fields = append(fields, arrow.Field{Name: name, Type: all.Column(i).DataType(), Nullable: true})
+		columns = append(columns, all.Column(i))
+	}
+	if len(taken) > 0 {
+		return nil, taken
+	}
+	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, all.NumRows()), nil
+}
+
+// ownColumns returns the columns whose values the sink adds to each row.
+func (s *Sink) ownColumns() []arrow.Field {
+	none, _ := s.withExtras(array.NewRecordBatch(arrow.NewSchema(nil, nil), nil, 0), nil, false)
+	return none.Schema().Fields()
+}
+
+func indexOf(fields []arrow.Field, name string) int {
+	return slices.IndexFunc(fields, func(f arrow.Field) bool { return strings.EqualFold(f.Name, name) })
+}
+
+// extraOf returns the extra of the next row, or why its message doesn't fit.
+func (b *builder) extraOf(e format.Event, m *kgo.Record) (x extra, err error) {
+	x = extra{
+		source: source{m.Partition, m.Offset}, Op: e.Op, Order: len(b.extras), Deleted: e.Delete,
+		Unchanged: slices.DeleteFunc(e.Unchanged, func(name string) bool { return indexOf(b.a.columns, name) < 0 }),
+	}
 	c := &b.a.c
-	if c.DateFrom == "kafka_timestamp" {
-		return timeOf(m), nil
+	if c.KafkaColumns || c.DateFrom == "kafka_timestamp" {
+		x.Time = timeOf(m)
 	}
-	v := gjson.GetBytes(row, c.DateFrom)
+	at := x.Time
+	if c.DateFrom != "" && c.DateFrom != "kafka_timestamp" {
+		at, err = c.timeIn(gjson.GetBytes(e.Row, c.DateFrom))
+	}
+	if c.DateFrom != "" && at != nil {
+		x.Date = new(at.UTC().Truncate(24 * time.Hour))
+	}
+	return x, err
+}
+
+// timeOf returns the time of a message in UTC, or nil if it has none. Kafka's "none" is -1 ms.
+func timeOf(m *kgo.Record) *time.Time {
+	if m.Timestamp.UnixMilli() == -1 {
+		return nil
+	}
+	return new(m.Timestamp.UTC())
+}
+
+var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05", time.DateOnly, time.DateTime, time.DateTime + "Z07:00"}
+
+// timeIn returns the time in the field DateFrom, or nil if it is null or missing.
+func (c *Config) timeIn(v gjson.Result) (*time.Time, error) {
 	if v.Type == gjson.Null {
 		return nil, nil
 	}
-	if v.Type == gjson.Number && c.EpochUnit > 0 {
-		return new(time.Unix(v.Int()/int64(time.Second/c.EpochUnit), v.Int()%int64(time.Second/c.EpochUnit))), nil
+	// A number must fit an int64, and its time the years up to 9999.
+	if v.Type == gjson.Number && c.EpochUnit > 0 && math.Abs(v.Num) < min(9e18, 253e9/c.EpochUnit.Seconds()) {
+		n, perSecond := v.Int(), int64(time.Second/c.EpochUnit)
+		if v.Num < float64(n) { // a negative fraction
+			n--
+		}
+		return new(time.Unix(n/perSecond, n%perSecond)), nil
 	}
-	for _, layout := range []string{
-		time.RFC3339, "2006-01-02T15:04:05", time.DateOnly, time.DateTime, time.DateTime + "Z07:00",
-	} {
+	for _, layout := range timeLayouts {
 		if t, err := time.Parse(layout, v.Str); err == nil {
 			return &t, nil
 		}
 	}
-	return nil, fmt.Errorf("field %s: %.40s is not a date or a time (numbers need --epoch-unit)", c.DateFrom, v.Raw)
-}
-
-// refuse makes a dead letter of a message, or ends the last batch before it.
-func (b *builder) refuse(m *kgo.Record, reason error) error {
-	if b.a.letters == nil {
-		b.misfit = fatal{fmt.Errorf("%w: offset %d of partition %d: %w. Change the table, or set --new-fields or "+
-			"--dead-letters, and start again", ErrMisfit, m.Offset, m.Partition, reason)}
-		return errors.Join(b.cut(), ErrMisfit)
-	}
-	if b.dead++; b.dead == 1 { // once for each batch
-		b.a.c.Logger.Warn("a message doesn't fit the table", "partition", m.Partition, "offset", m.Offset,
-			"reason", reason)
-	}
-	l, size := newLetter(m, reason)
-	b.letters[m.Partition], b.bytes = append(b.letters[m.Partition], l), b.bytes+int64(size)+200
-	return nil
-}
-
-// worthCommitting reports whether the batch moves an offset, or has rows from which to create the table.
-func (b *builder) worthCommitting() bool {
-	return b.misfit != nil || len(b.sources) > 0 || len(b.last) > 0 && b.a.metadata != nil
-}
-
-// cut hands on the batch, and begins the next. Messages from before the table exists are read again afterwards.
-func (b *builder) cut() error {
-	full, worth := b.batch, b.worthCommitting()
-	if b.batch = newBatch(); !worth {
-		return nil
-	}
-	full.rows, full.changes = b.json.NewBatch(), slices.Clone(b.change.NewRecordBatch().Columns())
-	full.grows = !full.rows.Schema().Equal(b.table)
-	return b.flush(full)
+	return nil, fmt.Errorf("field %s: %.40s is not a date or a time (numbers need the right --epoch-unit)",
+		c.DateFrom, v.Raw)
 }

@@ -104,9 +104,12 @@ type running struct {
 	err    error
 }
 
-func (r *rig) start() *running {
+func (r *rig) start(prepare ...func(*kafka.Sink)) *running {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &running{Sink: must(kafka.New(r.Config)), t: r.t, cancel: cancel, done: make(chan struct{})}
+	for _, f := range prepare {
+		f(s.Sink)
+	}
 	go func() { s.err = s.Run(ctx); close(s.done) }()
 	r.t.Cleanup(func() { cancel(); <-s.done })
 	return s

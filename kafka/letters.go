@@ -1,15 +1,15 @@
 package kafka
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
@@ -25,73 +25,61 @@ import (
 //  2. commit:  the batch records that number with its offsets
 //  3. publish: append the file's letters to their table, with the number as a txn, and delete the file
 //
-// An attempt publishes a partition's last file before it commits another batch. Files of batches that were never
-// committed are never published.
+// An attempt publishes a partition's last file before it commits another batch. The high bits of a number count the
+// commits, and the low bits keep the files of rival instances apart. So a file with the count of a committed one can
+// never be committed, and is deleted with it.
+const rivalBits = 24
 
 // A letter is a message that doesn't fit.
 type letter struct {
-	Topic     string     `delta:"topic"`
-	Partition int32      `delta:"partition"`
-	Offset    int64      `delta:"offset"`
-	Timestamp *time.Time `delta:"timestamp"`
-	Key       []byte     `delta:"key"`
-	Value     []byte     `delta:"value"`
-	Headers   []header   `delta:"headers"`
-	Reason    string     `delta:"reason"`
+	Topic      string
+	Partition  int32
+	Offset     int64
+	Timestamp  *time.Time
+	Key, Value []byte
+	Headers    []header
+	Reason     string
 }
 
 type header struct {
-	Key   string `delta:"key"`
-	Value []byte `delta:"value"`
+	Key   string
+	Value []byte
 }
 
-// newLetter copies a message, so that the fetch around it can be freed. It also returns the size of the copy.
-func newLetter(m *kgo.Record, reason error) (letter, int) {
-	l := letter{
-		Topic: m.Topic, Partition: m.Partition, Offset: m.Offset, Timestamp: timeOf(m),
-		Key: slices.Clone(m.Key), Value: slices.Clone(m.Value), Reason: fmt.Sprintf("%.1000s", reason),
-	}
-	size := len(l.Key) + len(l.Value) + len(l.Reason)
+// letterLine returns the letter of a message as a line of JSON.
+func letterLine(m *kgo.Record, reason error) []byte {
+	l := letter{m.Topic, m.Partition, m.Offset, timeOf(m), m.Key, m.Value, nil, fmt.Sprintf("%.1000s", reason)}
 	for _, h := range m.Headers {
-		l.Headers, size = append(l.Headers, header{h.Key, slices.Clone(h.Value)}), size+len(h.Key)+len(h.Value)
+		l.Headers = append(l.Headers, header(h))
 	}
-	return l, size
-}
-
-// timeOf returns the time of a message in UTC, or nil if it has none.
-func timeOf(m *kgo.Record) *time.Time {
-	if m.Timestamp.UnixMilli() < 0 {
-		return nil
-	}
-	return new(m.Timestamp.UTC())
+	line, _ := json.Marshal(l) // only a year after 9999 could fail, and the client has none after 2262
+	return append(line, '\n')
 }
 
 // lettersOf names a partition's letters in their table, which the sinks of several tables may share.
 func (a *attempt) lettersOf(partition int32) string {
-	return a.metadata.ID + "-" + a.offsetApp(partition)
+	return a.head.Metadata.ID + "-" + a.offsetApp(partition)
+}
+
+func (a *attempt) lettersFolder(partition int32) string {
+	return fmt.Sprintf("_staged/%x", sha256.Sum224([]byte(a.lettersOf(partition))))
 }
 
 func (a *attempt) lettersFile(partition int32, number int64) string {
-	return fmt.Sprintf("_staged/%s-%d.json", uuid.NewSHA1(uuid.Nil, []byte(a.lettersOf(partition))), number)
+	return fmt.Sprintf("%s/%020d.json", a.lettersFolder(partition), number)
 }
 
-// stageLetters writes a file for each partition, and returns the actions that make the files count.
-func (a *attempt) stageLetters(ctx context.Context, all map[int32][]letter) (txns []deltaskip.Action, _ error) {
+// stageLetters writes a file for each partition, and returns the numbers that make the files count.
+func (a *attempt) stageLetters(ctx context.Context, all map[int32][]byte) (progress, error) {
 	var g errgroup.Group
+	next := progress{}
 	for partition, letters := range all {
-		// The high bits count, and the low bits keep the files of rival instances apart.
 		app := a.lettersApp(partition)
-		number := (a.progress.of(app)>>24+1)<<24 | rand.Int64N(1<<24)
-		txns = append(txns, a.progress.advance(app, number))
-		g.Go(func() error {
-			text, err := json.Marshal(letters)
-			if err != nil {
-				return err
-			}
-			return a.c.DeadLetters.PutIfAbsent(ctx, a.lettersFile(partition, number), text)
-		})
+		next[app] = (a.progress.of(app)>>rivalBits+1)<<rivalBits | rand.Int64N(1<<rivalBits)
+		name := a.lettersFile(partition, next[app])
+		g.Go(func() error { return a.c.DeadLetters.PutIfAbsent(ctx, name, letters) })
 	}
-	return txns, g.Wait()
+	return next, g.Wait()
 }
 
 // publishLetters makes sure that the table of dead letters has the last files of the partitions.
@@ -110,27 +98,23 @@ func (a *attempt) publishLetters(ctx context.Context, partitions []int32) error 
 }
 
 func (a *attempt) publish(ctx context.Context, partition int32, number int64) error {
-	name := a.lettersFile(partition, number)
-	text, _, err := a.c.DeadLetters.Get(ctx, name, 1<<31-1)
-	if errors.Is(err, logstore.ErrNotFound) {
-		return nil // published and deleted
-	} else if err != nil {
-		return err
+	store, name := a.c.DeadLetters, a.lettersFile(partition, number)
+	text, _, err := store.Get(ctx, name, 1<<31-1) // not found if it was published and deleted
+	if err == nil {
+		columns, _ := records.Schema[letter]()
+		once := []deltaskip.Action{&deltaskip.Txn{AppID: a.lettersOf(partition), Version: number}}
+		_, err = a.letters.AppendStream(ctx, deltaskip.AppendOptions{Actions: once},
+			records.ReadJSON(bytes.NewReader(text), columns, records.JSONOptions{MaxLineBytes: 256 << 20}))
+	} else if errors.Is(err, logstore.ErrNotFound) {
+		err = nil
 	}
-	var letters []letter
-	if err := json.Unmarshal(text, &letters); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	rows, err := records.Batch(letters)
-	if err != nil {
-		return err
-	}
-	defer rows.Release()
-	once := &deltaskip.Txn{AppID: a.lettersOf(partition), Version: number}
-	_, err = a.letters.AppendWith(ctx, deltaskip.AppendOptions{Actions: []deltaskip.Action{once}}, rows)
 	if err != nil && !errors.Is(err, deltaskip.ErrAlreadyCommitted) {
 		return err
 	}
-	_ = a.c.DeadLetters.Delete(ctx, name) // a file that stays does no harm
+	for file, err := range store.List(ctx, a.lettersFolder(partition), "") {
+		if err == nil && file.Name <= a.lettersFile(partition, number|(1<<rivalBits-1)) {
+			_ = store.Delete(ctx, file.Name) // or else the next time
+		}
+	}
 	return nil
 }

@@ -1,146 +1,90 @@
 package kafka
 
 import (
+	"context"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/VictoriaMetrics/metrics"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A Status describes the work of one sink.
-type Status struct {
-	Rows        int64 // messages that were committed as rows or as deletes
-	DeadLetters int64
+const metricPrefix = "deltaskip_kafka_"
+
+// A monitor has the metrics and the health of a sink.
+type monitor struct {
+	metrics                     *metrics.Set
+	inGroup, noBrokers, failing atomic.Bool
+	offsets                     sync.Map // the first offset that the table lacks, for each partition of the sink
 }
 
-// Status returns the current status.
-func (s *Sink) Status() Status {
-	s.monitor.mu.Lock()
-	defer s.monitor.mu.Unlock()
-	return s.monitor.status
+// Messages returns how many messages the sink has committed with an outcome: "written", "dead" or "skipped".
+func (s *Sink) Messages(outcome string) int64 {
+	return int64(s.counter("messages_total{outcome=%q}", outcome).Get())
 }
 
 // Handler serves /metrics for Prometheus, /healthz, and /readyz, which fails while the sink can't do its work.
 func (s *Sink) Handler() http.Handler {
-	m, mux := s.monitor, http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+		metrics.WriteProcessMetrics(w)
+		s.metrics.WritePrometheus(w)
+	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		m.mu.Lock()
-		failing := slices.Sorted(maps.Keys(m.failing))
-		m.mu.Unlock()
-		if len(failing) > 0 {
-			http.Error(w, fmt.Sprint("waiting for: ", failing), http.StatusServiceUnavailable)
-			return
+		group, brokers, writes := s.inGroup.Load(), !s.noBrokers.Load(), !s.failing.Load()
+		if !group || !brokers || !writes {
+			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-		fmt.Fprintln(w, "ok")
+		fmt.Fprintf(w, "in the group: %t\nbrokers answer: %t\nwriting works: %t\n", group, brokers, writes)
 	})
 	return mux
 }
 
-// A monitor has the metrics and the health of a sink.
-type monitor struct {
-	registry           *prometheus.Registry
-	messages, restarts *prometheus.CounterVec
-	commits, delay     prometheus.Histogram
-	lag                *prometheus.GaugeVec
-
-	mu      sync.Mutex
-	status  Status
-	next    map[int32]kgo.EpochOffset // the first offset that the table lacks, by partition
-	failing map[string]bool           // "group", "brokers" or "table"
+func (m *monitor) counter(name, label string) *metrics.Counter {
+	return m.metrics.GetOrCreateCounter(metricPrefix + fmt.Sprintf(name, label))
 }
 
-func newMonitor() *monitor {
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	add := promauto.With(prometheus.WrapRegistererWithPrefix("deltaskip_kafka_", registry))
+func (m *monitor) histogram(name string) *metrics.PrometheusHistogram {
 	seconds := []float64{.025, .05, .1, .25, .5, .75, 1, 2.5, 5, 15, 60, 300}
-	return &monitor{
-		registry: registry, next: map[int32]kgo.EpochOffset{}, failing: map[string]bool{"group": true},
-		messages: add.NewCounterVec(prometheus.CounterOpts{
-			Name: "messages_total", Help: "Messages in acknowledged commits."}, []string{"outcome"}),
-		restarts: add.NewCounterVec(prometheus.CounterOpts{
-			Name: "restarts_total", Help: "Returns to the table's offsets."}, []string{"reason"}),
-		commits: add.NewHistogram(prometheus.HistogramOpts{
-			Name: "commit_seconds", Help: "Time to write and commit a batch.", Buckets: seconds}),
-		delay: add.NewHistogram(prometheus.HistogramOpts{
-			Name: "delay_seconds", Help: "Age of a batch's oldest message at its commit.", Buckets: seconds}),
-		lag: add.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "lag", Help: "Offsets that the table lacks."}, []string{"partition"}),
-	}
+	return m.metrics.GetOrCreatePrometheusHistogramExt(metricPrefix+name, seconds)
 }
 
-// set records whether a part of the sink works.
-func (m *monitor) set(part string, works bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.failing[part] = true; works {
-		delete(m.failing, part)
-	}
-}
-
-func (m *monitor) reached(partition int32, next int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.next[partition] = kgo.EpochOffset{Epoch: -1, Offset: next}
-}
-
-// offsets returns the offsets for the group.
-func (m *monitor) offsets() map[int32]kgo.EpochOffset {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return maps.Clone(m.next)
-}
-
-// forget forgets what is known about the partitions, which may have another owner now.
-func (m *monitor) forget() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	clear(m.next)
-	m.lag.Reset()
-	delete(m.failing, "table")
-	delete(m.failing, "brokers")
-}
-
-func (m *monitor) measure(ends map[int32]kadm.ListedOffset) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var total int64
-	for partition, next := range m.next {
-		lag := max(ends[partition].Offset-next.Offset, 0)
-		m.lag.WithLabelValues(fmt.Sprint(partition)).Set(float64(lag))
-		total += lag
-	}
-	if total == 0 && len(m.next) > 0 { // no commit will show that the table works again
-		delete(m.failing, "table")
-	}
-}
-
-func (m *monitor) committed(b *batch, took time.Duration) {
+// committed records a batch whose commit began at the given time.
+func (m *monitor) committed(b *batch, began time.Time) {
+	m.failing.Store(false)
 	for partition, last := range b.last {
-		m.reached(partition, last+1)
+		m.offsets.Store(partition, last+1)
 	}
-	m.commits.Observe(took.Seconds())
+	for outcome, n := range map[string]int{"written": len(b.extras), "dead": b.dead, "skipped": b.skipped} {
+		m.counter("messages_total{outcome=%q}", outcome).Add(n)
+	}
+	m.histogram("commit_seconds").UpdateDuration(began)
 	if !b.oldest.IsZero() {
-		m.delay.Observe(time.Since(b.oldest).Seconds())
+		m.histogram("delay_seconds").UpdateDuration(b.oldest)
 	}
-	m.messages.WithLabelValues("written").Add(float64(len(b.sources)))
-	m.messages.WithLabelValues("dead").Add(float64(b.dead))
-	m.messages.WithLabelValues("skipped").Add(float64(b.skipped))
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.status.Rows += int64(len(b.sources))
-	m.status.DeadLetters += b.dead
-	delete(m.failing, "table")
+}
+
+// report copies the table's offsets to the group, and measures the lag. Nothing depends on its success.
+func (s *Sink) report(ctx context.Context, group *kgo.Client) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	ends, err := s.listed(kadm.NewClient(group).ListEndOffsets(ctx, s.c.Topic))
+	s.noBrokers.Store(err != nil)
+	offsets := map[int32]kgo.EpochOffset{}
+	for partition, end := range ends {
+		lag := fmt.Sprintf(metricPrefix+`lag{partition="%d"}`, partition)
+		if next, owned := s.offsets.Load(partition); !owned {
+			s.metrics.UnregisterMetric(lag)
+		} else if end.Err == nil {
+			offsets[partition] = kgo.EpochOffset{Epoch: -1, Offset: next.(int64)}
+			s.metrics.GetOrCreateGauge(lag, nil).Set(float64(max(end.Offset-next.(int64), 0)))
+		}
+	}
+	group.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{s.c.Topic: offsets}, nil)
 }

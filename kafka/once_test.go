@@ -74,7 +74,7 @@ func TestRivalsWriteEachMessageOnce(t *testing.T) {
 	r := newRig(t, 3)
 	r.Schema, r.DeadLetters = columns("id bigint"), r.letters
 	var sinks []*running
-	for i, choice := range []kafka.NewFields{kafka.Refuse, kafka.Ignore, kafka.Refuse} {
+	for i, choice := range []string{kafka.Refuse, kafka.Ignore, kafka.Refuse} {
 		r.Group, r.BatchBytes, r.NewFields = fmt.Sprint("group", i), int64(700+900*i), choice
 		sinks = append(sinks, r.start())
 	}
@@ -112,6 +112,16 @@ func lettersOf(t *testing.T, store deltaskip.Store) (all []letter) {
 		all = append(all, must(l, err))
 	}
 	return all
+}
+
+// staged returns the names of the files with letters.
+func staged(t *testing.T, store logstore.Walker) (names []string) {
+	for file, err := range store.Walk(t.Context(), func(string) bool { return false }) {
+		if strings.HasPrefix(must(file, err).Name, "_staged/") {
+			names = append(names, file.Name)
+		}
+	}
+	return names
 }
 
 // finishLetters runs a sink until it has read its offsets, and so has published what others left.
@@ -163,6 +173,7 @@ func TestFaultAtEachWrite(t *testing.T) {
 				s.stop()
 				expect(t, rowsOf(t, r.table), `{"id":0}`, `{"id":1}`, `{"id":3}`, `{"id":4}`)
 				expect(t, rowsOf(t, r.letters, "offset"), `{"offset":2}`)
+				expect(t, staged(t, r.letters)) // not even the file of a batch that was never committed
 			})
 		}
 	}
@@ -181,7 +192,7 @@ func TestGroupSharesPartitionsAndItsOffsetsFollow(t *testing.T) {
 	send()
 	r.catchUp(first)
 	second := r.start()
-	eventually(t, "the second sink has written rows", func() bool { send(); return second.Status().Rows > 0 })
+	eventually(t, "the second sink has written rows", func() bool { send(); return second.Messages("written") > 0 })
 	first.stop()
 	send()
 	r.catchUp(second)
@@ -237,8 +248,8 @@ func TestCompactedTopic(t *testing.T) {
 	s := r.start()
 	r.catchUp(s)
 	s.stop()
-	if s.Status().Rows >= 12 {
-		t.Errorf("the sink got %d messages, so the topic has no gaps", s.Status().Rows)
+	if s.Messages("written") >= 12 {
+		t.Errorf("the sink got %d messages, so the topic has no gaps", s.Messages("written"))
 	}
 	expect(t, rowsOf(t, r.table), `{"id":1,"v":4}`, `{"id":3,"v":4}`, `{"id":4,"v":0}`)
 }

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math/big"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/kafka"
 	"github.com/deltaskip/deltaskip/kafka/internal/feed"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 func TestCreatesTableWithKafkaColumnsAndDate(t *testing.T) {
@@ -49,7 +52,7 @@ func TestCreatesTableWithKafkaColumnsAndDate(t *testing.T) {
 }
 
 func TestNewFields(t *testing.T) {
-	for choice, want := range map[kafka.NewFields][]string{
+	for choice, want := range map[string][]string{
 		kafka.Add:    {`{"id":1,"s":null}`, `{"id":2,"s":{"n":5}}`},
 		kafka.Ignore: {`{"id":1}`, `{"id":2}`, `{"id":3}`},
 		kafka.Refuse: {`{"id":1}`},
@@ -69,6 +72,90 @@ func TestNewFields(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The first messages give such a field no type, and so no column.
+func TestNullNeedsNoColumn(t *testing.T) {
+	r := newRig(t, 1)
+	r.send(`{"id":1,"note":null}`)
+	r.drain()
+	r.send(`{"id":2,"note":"x"}`)
+	r.start().fails(kafka.ErrMisfit, "offset 1 of partition 0: column note")
+	expect(t, rowsOf(t, r.table), `{"id":1}`)
+}
+
+func TestUnchangedValueOfAColumnThatIsNewInTheBatch(t *testing.T) {
+	r := newRig(t, 1)
+	r.Format, r.Keys, r.NewFields, r.Schema = kafka.Debezium, []string{"id"}, kafka.Add, columns("id bigint, n int")
+	r.send(`{"op":"c","after":{"id":1,"n":1,"note":"long"}}`,
+		`{"op":"u","after":{"id":1,"n":2,"note":"__debezium_unavailable_value"}}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1,"n":2,"note":"long"}`)
+}
+
+// The table keeps its own types, gets the declared types for what is new, and refuses only the message with a bad name.
+func TestDeclaredFieldsBecomeColumns(t *testing.T) {
+	r := newRig(t, 1)
+	r.NewFields, r.DeadLetters, r.KafkaColumns = kafka.Add, r.letters, true
+	table := must(deltaskip.Create(t.Context(), r.table, columns("day string, s struct<a: int>, n int not null"),
+		deltaskip.Definition{}, deltaskip.Options{}))
+	defer table.Close()
+	message := func(name string) string {
+		const date = `"type":"int32","name":"io.debezium.time.Date"`
+		return `{"schema":{"type":"struct","fields":[{"field":"day",` + date + `},{"field":"n","type":"int64"},` +
+			`{"field":"s","type":"struct","fields":[{"field":"` + name + `",` + date + `}]}]},` +
+			`"payload":{"day":1,"n":1,"s":{"` + name + `":2}}}`
+	}
+	r.send(message("no name"), message("b"))
+	r.drain()
+	want := "day string, s struct<a:int,b:date>, n int, kafka_partition int, kafka_offset bigint, " +
+		"kafka_timestamp timestamp"
+	if got := typesOf(t, r.table); got != want {
+		t.Errorf("the columns are %s, want %s", got, want)
+	}
+	expect(t, rowsOf(t, r.table, "day", "s"), `{"day":"1970-01-02","s":{"a":null,"b":"1970-01-03"}}`)
+	expect(t, rowsOf(t, r.letters, "offset"), `{"offset":0}`)
+}
+
+func TestDatesOfNumbers(t *testing.T) {
+	r := newRig(t, 1)
+	r.DateFrom, r.EpochUnit, r.DeadLetters, r.Schema = "@t", time.Second, r.letters, columns("`@t` double")
+	r.send(`{"@t":-0.5}`, `{"@t":86399.5}`, `{"@t":1700000000000}`, `{"@t":1e30}`, `{"@t":0,"date":"2026-01-01"}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table, "date"), `{"date":"1969-12-31"}`, `{"date":"1970-01-01"}`)
+	expect(t, rowsOf(t, r.letters, "offset"), `{"offset":2}`, `{"offset":3}`, `{"offset":4}`)
+}
+
+func TestDeadLetterHasTimeAndHeaders(t *testing.T) {
+	r := newRig(t, 1)
+	r.DeadLetters, r.Schema = r.letters, columns("id bigint")
+	r.produce(&kgo.Record{Value: []byte{}, Timestamp: time.UnixMilli(1), Headers: []kgo.RecordHeader{
+		{Key: "a", Value: []byte{0xff}}, {Key: "a"}}})
+	r.drain()
+	expect(t, rowsOf(t, r.letters), `{"topic":"orders","partition":0,"offset":0,`+
+		`"timestamp":"1970-01-01T00:00:00.001Z","key":null,"value":"",`+
+		`"headers":[{"key":"a","value":"/w=="},{"key":"a","value":null}],"reason":"the message is empty"}`)
+}
+
+// All files are a month old. One of them is in no version.
+func TestCleanUpDeletesUnusedFiles(t *testing.T) {
+	r, dir := newRig(t, 1), t.TempDir()
+	store := must(logstore.CreateLocal(dir))
+	t.Cleanup(func() { store.Close() })
+	r.Table = store
+	r.send(`{"id":1}`)
+	s := r.start()
+	s.shows(`messages_total{outcome="written"} 1`)
+	s.stop()
+	unused, old := filepath.Join(dir, "unused.parquet"), time.Now().AddDate(0, -1, 0)
+	check(os.WriteFile(unused, nil, 0o666))
+	for _, name := range must(filepath.Glob(filepath.Join(dir, "*.parquet"))) {
+		check(os.Chtimes(name, old, old))
+	}
+	s = r.start((*kafka.Sink).CleanUpAtOnce)
+	eventually(t, "the unused file is gone", func() bool { _, err := os.Stat(unused); return err != nil })
+	s.stop()
+	expect(t, rowsOf(t, store), `{"id":1}`)
 }
 
 func TestMisfitStopsTheSinkUntilTheTableFits(t *testing.T) {
@@ -107,7 +194,7 @@ func TestDeadLettersHaveMessageAndReason(t *testing.T) {
 			reasons := map[string]string{
 				`{"id":2,"n":`: "JSON", "\xff\xfe": "JSON", "": "", `[1]`: "object", `{"n":1}`: "id", `{"id":3}`: "n",
 				`{"id":4,"n":3000000000}`: "column n", `{"id":5,"n":-1}`: "positive", `{"id":6,"n":0}`: "positive",
-				`{"id":7,"n":1,"kafka_offset":0}`: "twice", "\x00\x00\x00\x00\x01\x02": "--registry",
+				`{"id":7,"n":1,"kafka_offset":0}`: "the sink writes", "\x00\x00\x00\x00\x01\x02": "--registry",
 			}
 			values := slices.Concat([]string{`{"id":1,"n":1}`}, slices.Sorted(maps.Keys(reasons)),
 				[]string{`{"id":9,"n":9}`})

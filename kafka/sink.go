@@ -1,29 +1,105 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/deltaskip/deltaskip"
 )
 
+// The formats of messages, and the choices for a field for which the table has no column.
 const (
-	stopTime    = 20 * time.Second // for the last commits after a stop or a rebalance
-	requestTime = 15 * time.Second // for a question to the brokers
-	reportEvery = time.Second
-	minPause    = 100 * time.Millisecond // between attempts that fail
-	maxPause    = 10 * time.Second
+	JSON     = "json"     // an object for each row, with or without the schema of Kafka Connect
+	Avro     = "avro"     // a record for each row, with its schema in a registry
+	Debezium = "debezium" // change events, in JSON or Avro
+
+	Refuse = "refuse" // the message doesn't fit, unless the field is null
+	Add    = "add"    // the field becomes a column
+	Ignore = "ignore" // the field is left out
 )
+
+// Config configures a sink. Client, Topic, Group and Table are required.
+type Config struct {
+	Client []kgo.Opt // how to reach the brokers: kgo.SeedBrokers, TLS and SASL
+	Topic  string
+	Group  string // the consumer group. Sinks of different tables need different groups
+	// AppID names the offsets in the table: partition 3 is the application "AppID-3". The default is that of
+	// kafka-delta-ingest, "kafka_delta_ingest".
+	AppID string
+	// SkipLost continues with the oldest message if retention has deleted messages that the table lacks.
+	SkipLost bool
+	// SessionTimeout is how long the partitions of a killed instance wait for another one; 0 means 10 seconds.
+	SessionTimeout time.Duration
+
+	Format      string     // "" means JSON
+	Registry    *sr.Client // needed for Avro
+	Placeholder string     // Debezium's unavailable.value.placeholder; "" means its default
+
+	Table deltaskip.Store
+	// DeadLetters has the table for messages that don't fit. If it is nil, such a message stops the sink.
+	DeadLetters deltaskip.Store
+	Keys        []string // the columns by which rows are upserted; without them, rows are appended
+	NewFields   string   // "" means Refuse
+	// Schema has the columns of a new table. If it is nil, the first messages decide.
+	Schema *arrow.Schema
+	// Properties of a new table override those that the sink sets.
+	Properties map[string]string
+	// EpochUnit is the unit of numbers that stand for times in messages without a schema. With 0, they don't fit.
+	EpochUnit time.Duration
+	// KafkaColumns adds the columns kafka_partition, kafka_offset and kafka_timestamp.
+	KafkaColumns bool
+	// DateFrom names a field, or kafka_timestamp. Its date in UTC becomes the column DateColumn, by which a new table
+	// is partitioned. The default of DateColumn is "date".
+	DateFrom, DateColumn string
+
+	Interval   time.Duration // the shortest time between commits, unless a batch is full; 0 means 500 ms
+	BatchBytes int64         // the size of a full batch, with its rows as JSON; 0 means 32 MiB
+	CacheBytes int64         // the memory for the table's files and keys; 0 means 256 MiB
+	Logger     *slog.Logger  // nil means slog.Default()
+}
+
+// Complete fills in the defaults, and checks all but the stores. [New] calls it.
+func (c *Config) Complete() error {
+	c.AppID = cmp.Or(c.AppID, "kafka_delta_ingest")
+	c.SessionTimeout = cmp.Or(c.SessionTimeout, 10*time.Second)
+	c.Format, c.NewFields = cmp.Or(c.Format, JSON), cmp.Or(c.NewFields, Refuse)
+	c.Placeholder = cmp.Or(c.Placeholder, "__debezium_unavailable_value")
+	c.DateColumn = cmp.Or(c.DateColumn, "date")
+	c.Interval = cmp.Or(c.Interval, 500*time.Millisecond)
+	c.BatchBytes, c.CacheBytes = cmp.Or(c.BatchBytes, 32<<20), cmp.Or(c.CacheBytes, 256<<20)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	switch {
+	case len(c.Client) == 0 || c.Topic == "" || c.Group == "":
+		return errors.New("brokers, a topic and a group are required")
+	case c.Format != JSON && c.Format != Avro && c.Format != Debezium:
+		return fmt.Errorf("the format %q is not json, avro or debezium", c.Format)
+	case c.Format == Avro && c.Registry == nil:
+		return errors.New("the format avro needs a schema registry: set --registry")
+	case c.NewFields != Refuse && c.NewFields != Add && c.NewFields != Ignore:
+		return fmt.Errorf("the choice %q for new fields is not refuse, add or ignore", c.NewFields)
+	case !slices.Contains([]time.Duration{0, time.Second, time.Millisecond, time.Microsecond, 1}, c.EpochUnit):
+		return fmt.Errorf("the epoch unit %s is not 1s, 1ms, 1us or 1ns", c.EpochUnit)
+	case c.Interval < 0 || c.SessionTimeout < 0 || c.BatchBytes < 0 || c.CacheBytes < 0:
+		return errors.New("durations and sizes can't be negative")
+	}
+	return nil
+}
+
+const minPause, maxPause = 100 * time.Millisecond, 10 * time.Second // between attempts that fail
 
 // These errors end [Sink.Run], because they need a person's decision.
 var (
@@ -41,10 +117,15 @@ type fatal struct{ error }
 
 func (f fatal) Unwrap() error { return f.error }
 
+func isFatal(err error) bool {
+	return errors.As(err, new(fatal)) || errors.Is(err, kerr.TopicAuthorizationFailed) ||
+		errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.InvalidSessionTimeout)
+}
+
 // A Sink writes the messages of a topic to a table. Any number of sinks with the same [Config] share the work.
 type Sink struct {
-	c       Config
-	monitor *monitor
+	c Config
+	monitor
 
 	// Only one attempt runs at a time, so these need no lock.
 	table   *deltaskip.Table // nil until there is one
@@ -54,10 +135,10 @@ type Sink struct {
 
 // New returns a sink. It sends no request.
 func New(c Config) (*Sink, error) {
-	if err := c.complete(); err != nil {
+	if err := c.Complete(); err != nil {
 		return nil, fmt.Errorf("kafka: %w", err)
 	}
-	return &Sink{c: c, monitor: newMonitor(), cleanAt: time.Now().Add(firstCleanUp)}, nil
+	return &Sink{c: c, monitor: monitor{metrics: metrics.NewSet()}, cleanAt: time.Now().Add(firstCleanUp)}, nil
 }
 
 // Run writes messages until ctx is done. Then it commits what it has fetched, leaves the group, and returns nil. It
@@ -65,83 +146,50 @@ func New(c Config) (*Sink, error) {
 // decision. Other failures are logged, and the work is repeated. Call Run only once.
 func (s *Sink) Run(ctx context.Context) error {
 	defer s.close()
-	if err := s.start(ctx); err != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
+	if err := s.start(ctx); ctx.Err() != nil {
+		return nil
+	} else if err != nil {
 		return err
 	}
-	running, fail := context.WithCancelCause(ctx)
+	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	m := &member{Sink: s, ctx: running, fail: fail, stop: func() {}}
-	client, err := s.client(
+	m := &member{Sink: s, ctx: ctx, fail: fail, owned: map[int32]bool{}, stop: func() {}}
+	group, err := s.client(
 		kgo.ConsumerGroup(s.c.Group), kgo.ConsumeTopics(s.c.Topic), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(s.c.SessionTimeout), kgo.HeartbeatInterval(s.c.SessionTimeout/10),
 		kgo.MetadataMaxAge(30*time.Second), // so that new partitions are noticed
-		kgo.OnPartitionsAssigned(m.assigned), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.revoked),
+		kgo.OnPartitionsAssigned(m.own(true)), kgo.OnPartitionsRevoked(m.own(false)),
+		kgo.OnPartitionsLost(m.own(false)),
 	)
 	if err != nil {
 		return err
 	}
-	client.PauseFetchTopics(s.c.Topic) // attempts fetch with clients of their own
-	for running.Err() == nil {
-		client.PollFetches(running).EachError(func(_ string, _ int32, err error) {
-			if denied(err) || errors.Is(err, kerr.InvalidSessionTimeout) {
-				fail(fatal{fmt.Errorf("joining the group %s: %w", s.c.Group, err)})
-			} else if running.Err() == nil {
-				s.c.Logger.Warn("the consumer group failed", "err", err)
+	defer group.Close()
+	group.PauseFetchTopics(s.c.Topic) // attempts fetch with clients of their own
+	for sleep(ctx, time.Second) {
+		group.PollFetches(nil).EachError(func(_ string, _ int32, err error) { //lint:ignore SA1012 nil doesn't wait
+			if err = fmt.Errorf("joining the group %s: %w", s.c.Group, err); isFatal(err) {
+				fail(err)
 			}
+			s.c.Logger.Warn("the consumer group failed", "err", err)
 		})
+		s.report(ctx, group)
 	}
-	m.reassign(client, nil, nil)
+	m.mu.Lock()
+	m.stop()
+	m.mu.Unlock()
 	leaving, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	_ = client.LeaveGroupContext(leaving) // otherwise the session times out
-	client.Close()
-	if err, ok := errors.AsType[fatal](context.Cause(running)); ok {
-		return err.error
+	s.report(leaving, group)
+	_ = group.LeaveGroupContext(leaving) // otherwise the session times out
+	if err := context.Cause(ctx); isFatal(err) {
+		return err
 	}
 	return nil
 }
 
-// start opens the tables, and makes sure that the topic is there.
-func (s *Sink) start(ctx context.Context) error {
-	client, err := s.client()
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	topic, err := s.describe(ctx, client)
-	if err != nil {
-		return err
-	}
-	if s.c.DeadLetters != nil {
-		s.letters, err = deltaskip.CreateFor[letter](ctx, s.c.DeadLetters,
-			deltaskip.Definition{Properties: properties()}, s.tableOptions(16<<20))
-		if err != nil {
-			return fmt.Errorf("opening the table of dead letters: %w", err)
-		}
-	}
-	_, err = s.load(ctx, topic)
-	return err
-}
-
-func (s *Sink) close() {
-	s.monitor.set("group", false)
-	if s.table != nil {
-		s.table.Close()
-	}
-	if s.letters != nil {
-		s.letters.Close()
-	}
-}
-
 func (s *Sink) client(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.ClientID("deltaskip-kafka")}, s.c.Client, options)...)
-}
-
-func denied(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
 }
 
 // A member is a sink in its consumer group.
@@ -150,100 +198,62 @@ type member struct {
 	ctx  context.Context
 	fail func(error)
 
-	mu         sync.Mutex
-	partitions []int32
-	stop       func() // ends the work on the partitions, and waits for it
+	mu    sync.Mutex
+	owned map[int32]bool
+	stop  func() // ends the work on the partitions, and waits for it
 }
 
-func (m *member) assigned(_ context.Context, client *kgo.Client, topics map[string][]int32) {
-	m.monitor.set("group", true)
-	m.reassign(client, topics[m.c.Topic], nil)
-}
-
-func (m *member) revoked(_ context.Context, client *kgo.Client, topics map[string][]int32) {
-	m.reassign(client, nil, topics[m.c.Topic])
-}
-
-// reassign ends the work on the old partitions, and begins with the new ones unless the sink is stopping.
-func (m *member) reassign(client *kgo.Client, added, removed []int32) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(added)+len(removed) == 0 && m.ctx.Err() == nil {
-		return
-	}
-	m.stop()
-	partitions := slices.DeleteFunc(slices.Concat(m.partitions, added), func(p int32) bool {
-		return slices.Contains(removed, p)
-	})
-	slices.Sort(partitions)
-	m.partitions = slices.Compact(partitions)
-	m.monitor.forget()
-	if m.ctx.Err() != nil {
-		return
-	}
-	m.c.Logger.Info("partitions assigned", "topic", m.c.Topic, "group", m.c.Group, "partitions", m.partitions)
-	if len(m.partitions) == 0 {
-		return
-	}
-	ctx, cancel := context.WithCancel(m.ctx)
-	var work sync.WaitGroup
-	m.stop = func() { cancel(); work.Wait() }
-	work.Go(func() {
-		if err := m.follow(ctx, m.partitions); err != nil {
-			m.fail(err)
+// own returns the callback for partitions that are assigned, or taken away. It restarts the work on those that remain.
+func (m *member) own(assigned bool) func(context.Context, *kgo.Client, map[string][]int32) {
+	return func(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.inGroup.Store(assigned); len(topics[m.c.Topic]) == 0 || m.ctx.Err() != nil {
+			return
 		}
-		m.report(context.Background(), client)
-	})
-	work.Go(func() {
-		for sleep(ctx, reportEvery) {
-			m.report(ctx, client)
+		m.stop()
+		m.offsets.Clear()
+		m.failing.Store(false)
+		for _, partition := range topics[m.c.Topic] {
+			if m.owned[partition] = true; !assigned {
+				delete(m.owned, partition)
+			}
 		}
-	})
+		partitions := slices.Sorted(maps.Keys(m.owned))
+		m.c.Logger.Info("partitions assigned", "topic", m.c.Topic, "group", m.c.Group, "partitions", partitions)
+		ctx, cancel := context.WithCancel(m.ctx)
+		var work sync.WaitGroup
+		m.stop = func() { cancel(); work.Wait() }
+		work.Go(func() { m.follow(ctx, partitions) })
+	}
 }
 
 // follow makes attempts until ctx is done, or until an error is fatal.
-func (s *Sink) follow(ctx context.Context, partitions []int32) error {
-	refused := refusals{}
-	for pause := minPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
-		a := &attempt{Sink: s, partitions: partitions, refused: refused}
+func (m *member) follow(ctx context.Context, partitions []int32) {
+	refused := map[source]error{}
+	for pause := minPause; ctx.Err() == nil && len(partitions) > 0; pause = min(2*pause, maxPause) {
+		a := &attempt{Sink: m.Sink, partitions: partitions, refused: refused}
 		err := a.run(ctx)
-		if a.committed {
+		if a.progressed || errors.Is(err, errAgain) {
 			pause = minPause
 		}
 		more, isRefusal := errors.AsType[refusals](err)
-		_, isFatal := errors.AsType[fatal](err)
 		switch {
-		case isFatal || denied(err):
-			return fatal{err}
-		case isRefusal:
+		case isFatal(err):
+			m.fail(err)
+			return
+		case isRefusal || errors.Is(err, errAgain) || ctx.Err() != nil:
 			maps.Copy(refused, more)
 			continue
-		case err == nil || errors.Is(err, errNewSchema) || ctx.Err() != nil:
-			continue
 		case errors.Is(err, deltaskip.ErrConflict):
-			s.monitor.restarts.WithLabelValues("conflict").Inc()
-			s.c.Logger.Warn("another writer was first: continuing from the table's offsets", "err", err)
+			m.counter("restarts_total{reason=%q}", "conflict").Inc()
+			m.c.Logger.Warn("another writer was first: continuing from the table's offsets", "err", err)
 		default:
-			s.monitor.restarts.WithLabelValues("failure").Inc()
-			s.monitor.set("table", false)
-			s.c.Logger.Warn("failed: trying again from the table's offsets", "err", err)
+			m.counter("restarts_total{reason=%q}", "failure").Inc()
+			m.failing.Store(true)
+			m.c.Logger.Warn("failed: trying again from the table's offsets", "err", err)
 		}
 		sleep(ctx, pause/2+rand.N(pause/2))
-	}
-	return nil
-}
-
-// report copies the table's offsets to the group, and measures the lag. Nothing depends on its success.
-func (s *Sink) report(ctx context.Context, client *kgo.Client) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	client.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{s.c.Topic: s.monitor.offsets()}, nil)
-	ends, err := listed(kadm.NewClient(client).ListEndOffsets(ctx, s.c.Topic))
-	if !errors.Is(err, context.Canceled) {
-		s.monitor.set("brokers", err == nil)
-	}
-	if err == nil {
-		s.monitor.measure(ends[s.c.Topic])
 	}
 }
 

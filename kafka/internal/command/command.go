@@ -10,13 +10,12 @@ package command
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
@@ -24,12 +23,12 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"golang.org/x/sync/errgroup"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/kafka"
+	"github.com/deltaskip/deltaskip/kafka/internal/feed"
 	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // release is set by the linker.
@@ -63,9 +62,9 @@ func (c Command) Run(ctx context.Context, args []string) int {
 		fmt.Fprintln(c.Stdout, "deltaskip-kafka", cmp.Or(release, info.Main.Version))
 		return 0
 	case err == nil && s.demo:
-		var broker *kfake.Cluster
-		if broker, err = s.startDemo(); err == nil {
-			defer broker.Close()
+		var stop func()
+		if stop, err = s.startDemo(); err == nil {
+			defer stop()
 		}
 	}
 	if err == nil {
@@ -82,60 +81,19 @@ func (c Command) Run(ctx context.Context, args []string) int {
 	return 0
 }
 
-// complete checks the settings, and derives all of the sink's configuration but the stores.
-func (s *settings) complete(log io.Writer) error {
-	switch {
-	case len(s.brokers) == 0 || s.Topic == "" || s.table == "":
-		return errors.New("--brokers, --topic and --table are required")
-	case s.deadLetters != "" && placeOf(s.deadLetters) == placeOf(s.table):
-		return errors.New("--dead-letters needs a table of its own")
-	case s.log == "json":
-		s.Logger = slog.New(slog.NewJSONHandler(log, nil))
-	case s.log == "text":
-		s.Logger = slog.New(slog.NewTextHandler(log, nil))
-	default:
-		return errors.New("--log must be text or json")
-	}
-	// Sinks of two tables in one group would each get only some of the partitions.
-	hash := sha256.Sum256([]byte(placeOf(s.table) + "\n" + s.AppID))
-	s.Group = cmp.Or(s.Group, fmt.Sprintf("deltaskip-%s-%x", s.Topic, hash[:4]))
-	s.BatchBytes, s.CacheBytes = s.batchMiB<<20, s.cacheMiB<<20
-	if s.schema != "" {
-		t, err := schema.ParseType("struct<" + s.schema + ">")
-		if err == nil {
-			s.Schema, err = schema.ToArrow(t.Nested.Fields)
-		}
-		if err != nil {
-			return fmt.Errorf("--schema: %w", err)
-		}
-	}
-	if err := s.connect(); err != nil {
-		return err
-	}
-	check := s.Config
-	check.Table = (*logstore.Local)(nil) // so that wrong settings leave no folder behind
-	_, err := kafka.New(check)
-	return err
-}
-
 // placeOf returns an absolute path, or a URL without its parameters.
-func placeOf(table string) string {
-	if folder, ok := folderOf(table); ok {
-		folder, _ = filepath.Abs(folder)
-		return folder
+func placeOf(table string) (place string) {
+	if place = strings.TrimPrefix(table, "file://"); !strings.Contains(place, "://") {
+		place, _ = filepath.Abs(place)
+		return place
 	}
-	place, _, _ := strings.Cut(table, "?")
+	place, _, _ = strings.Cut(table, "?")
 	return strings.TrimSuffix(place, "/")
 }
 
-func folderOf(table string) (string, bool) {
-	folder := strings.TrimPrefix(table, "file://")
-	return folder, !strings.Contains(folder, "://")
-}
-
 func (c Command) open(ctx context.Context, table string) (Store, error) {
-	if folder, ok := folderOf(table); ok {
-		return logstore.CreateLocal(folder)
+	if place := placeOf(table); filepath.IsAbs(place) {
+		return logstore.CreateLocal(place)
 	}
 	return c.Open(ctx, table)
 }
@@ -168,13 +126,66 @@ func (c Command) sink(ctx context.Context, s *settings) error {
 		go server.Serve(listener)
 		s.Logger.Info("serving metrics", "address", listener.Addr().String())
 	}
-	ctx, stop := context.WithCancel(ctx)
-	var g errgroup.Group
 	if s.demo {
-		g.Go(func() error { defer stop(); return c.demo(ctx, s, sink) })
+		return c.demo(ctx, s, sink)
+	} else if c.Getenv("GOMEMLIMIT") == "" { // otherwise garbage would double the memory
+		debug.SetMemoryLimit(s.CacheBytes + 4*s.BatchBytes + 64<<20)
 	}
 	err = sink.Run(ctx)
-	stop()
-	s.Logger.Info("stopped", "rows", sink.Status().Rows, "dead_letters", sink.Status().DeadLetters)
-	return errors.Join(err, g.Wait())
+	s.Logger.Info("stopped", "rows", sink.Messages("written"), "dead_letters", sink.Messages("dead"))
+	return err
+}
+
+const demoRate = 10_000 // changes a second
+
+// startDemo starts a broker, and sets the flags for it.
+func (s *settings) startDemo() (stop func(), err error) {
+	s.Topic, s.Format, s.Keys, s.KafkaColumns = "orders", kafka.Debezium, []string{"id"}, true
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(4, s.Topic))
+	if err == nil {
+		s.brokers = broker.ListenAddrs()
+		s.table, err = os.MkdirTemp("", "deltaskip-orders-")
+	}
+	return broker.Close, err
+}
+
+// demo runs the sink, feeds it and shows its progress, until the time is up and the table has all messages.
+func (c Command) demo(ctx context.Context, s *settings, sink *kafka.Sink) (err error) {
+	ctx, stop := context.WithCancel(ctx)
+	ended := make(chan error)
+	go func() { err := sink.Run(ctx); stop(); ended <- err }()
+	defer func() { stop(); err = cmp.Or(<-ended, err) }()
+	producer, err := kgo.NewClient(append(s.Client, kgo.DefaultProduceTopic(s.Topic))...)
+	if err != nil {
+		return err
+	}
+	defer producer.Close()
+	fmt.Fprintf(c.Stdout, "Upserting %d Debezium events a second into %s\n", demoRate, s.table)
+	orders, began := feed.New(1, 50_000), time.Now()
+	var sent, rows, shownRows int64
+	for shown := began; rows < sent || sent == 0 || time.Since(began) < s.demoTime; rows = sink.Messages("written") {
+		for float64(sent) <= min(time.Since(began), s.demoTime).Seconds()*demoRate {
+			for _, m := range orders.Next() {
+				producer.Produce(ctx, m, nil)
+				sent++
+			}
+		}
+		if since := time.Since(shown).Seconds(); since >= 1 {
+			fmt.Fprintf(c.Stdout, "%9d rows %7.0f rows/s   lag %d\n", rows, float64(rows-shownRows)/since, sent-rows)
+			shown, shownRows = time.Now(), rows
+		}
+		if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
+			return nil
+		}
+	}
+	table, err := deltaskip.Open(ctx, s.Table, deltaskip.Options{})
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+	if rows, err = table.Count(ctx, deltaskip.Query{}); err == nil {
+		fmt.Fprintf(c.Stdout, "After %d messages, the source has %d orders, and the table has %d. To see them:\n\n"+
+			"  go run ./cmd/deltaskip read %s\n\n", sent, len(orders.Orders), rows, s.table)
+	}
+	return err
 }

@@ -80,6 +80,7 @@ func TestWrongSettings(t *testing.T) {
 	for want, args := range map[string][]string{
 		"are required":          {"--topic="},
 		"without a flag":        {"--sasl-password=my", "secret"},
+		"two hyphens":           {"-sasl-password=secret"},
 		"json, avro or":         {"--format=xml"},
 		"set --registry":        {"--format=avro"},
 		"--registry is not":     {"--registry=user:secret@127.0.0.1"},

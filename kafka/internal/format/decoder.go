@@ -45,15 +45,15 @@ type Event struct {
 // A Decoder reads messages. It is not safe for concurrent use.
 type Decoder struct {
 	Options
-	registry     registry
+	registered   map[schemaID]*avroSchema
 	values, keys connectSchemas
 	placeholders map[string]bool // as JSON
-	avro, row    []byte          // buffers
+	row          []byte
 }
 
 // NewDecoder returns a decoder.
 func NewDecoder(o Options) *Decoder {
-	return &Decoder{Options: o, registry: registry{client: o.Registry}, placeholders: placeholders(o.Placeholder)}
+	return &Decoder{Options: o, registered: map[schemaID]*avroSchema{}, placeholders: placeholders(o.Placeholder)}
 }
 
 // placeholders returns the forms that Debezium's placeholder has in columns of each type.
@@ -99,61 +99,83 @@ func (d *Decoder) Decode(ctx context.Context, m *kgo.Record) (Event, error) {
 	return d.event(Event{}, value, t)
 }
 
-var errTooLong = errors.New("it has more bytes")
-
 // unwrap returns a key or a value as JSON. If it has a type, it is well-formed.
 func (d *Decoder) unwrap(
 	ctx context.Context, m *kgo.Record, data []byte, header string, schemas *connectSchemas,
 ) ([]byte, *dataType, error) {
-	id, body := cutSchemaID(data)
+	var wire sr.ConfluentHeader
+	id, guid, body, noID := wire.DecodeIDOrGUID(data)
 	if i := slices.IndexFunc(m.Headers, func(h kgo.RecordHeader) bool { return h.Key == header }); i >= 0 {
-		id, _ = cutSchemaID(m.Headers[i].Value)
+		id, guid, _, noID = wire.DecodeIDOrGUID(m.Headers[i].Value)
 		body = data
 	}
 	switch {
-	case id == nil:
-		return schemas.unwrap(body)
-	case d.Registry == nil && bytes.HasPrefix(body, []byte("{")): // a JSON Schema isn't needed to read JSON
+	case noID != nil:
+		return schemas.unwrap(data)
+	case d.Registry != nil:
+		return d.fromRegistry(ctx, schemaID{id, guid}, body)
+	case bytes.HasPrefix(body, []byte("{")): // a JSON Schema isn't needed to read JSON
 		return body, nil, nil
-	case d.Registry == nil:
-		return nil, nil, errors.New("the message names a schema in a registry: set --registry")
 	}
-	t, err := d.registry.lookUp(ctx, id)
-	if err != nil || t == nil {
-		return body, nil, err
+	return nil, nil, errors.New("the message names a schema in a registry: set --registry")
+}
+
+// connectSchemas reads the JSON of Kafka Connect, in which each message repeats its schema:
+//
+//	{"schema": {"type": "struct", "fields": […]}, "payload": {…}}
+//
+// The schema is most of the message, so a message that begins like the last one is not parsed up to its payload.
+type connectSchemas struct {
+	prefix []byte // of the last message, up to its payload
+	last   *dataType
+}
+
+// unwrap returns the payload of a message and its type. It returns other JSON as it is, with a nil type.
+func (c *connectSchemas) unwrap(message []byte) ([]byte, *dataType, error) {
+	if rest, ok := bytes.CutPrefix(message, c.prefix); ok && c.last != nil {
+		if payload, ok := bytes.CutSuffix(rest, []byte("}")); ok && checkJSON(payload) == nil {
+			return payload, c.last, nil
+		}
 	}
-	var value any
-	if rest, err := t.avro.Decode(body, &value); err != nil || len(rest) > 0 {
-		return nil, nil, fmt.Errorf("the message doesn't match its Avro schema: %w", cmp.Or(err, errTooLong))
+	var whole map[string]json.RawMessage
+	start := bytes.TrimLeft(message, "{ \t\r\n")
+	if !bytes.HasPrefix(start, []byte(`"schema"`)) && !bytes.HasPrefix(start, []byte(`"payload"`)) ||
+		json.Unmarshal(message, &whole) != nil || len(whole) != 2 || whole["payload"] == nil {
+		return message, nil, nil
 	}
-	d.avro, err = appendJSON(d.avro[:0], value)
-	return d.avro, t, err
+	schema, payload, t := whole["schema"], whole["payload"], &dataType{}
+	if string(schema) == "null" {
+		return payload, nil, nil
+	} else if !gjson.GetBytes(schema, "type").Exists() {
+		return message, nil, nil
+	} else if err := cmp.Or(json.Unmarshal(schema, t), t.resolve(0)); err != nil {
+		return nil, nil, fmt.Errorf("the schema in the message: %w", err)
+	}
+	if prefix, ok := bytes.CutSuffix(message, append(payload, '}')); ok && bytes.HasPrefix(start, []byte(`"schema"`)) {
+		c.prefix, c.last = bytes.Clone(prefix), t
+	}
+	return payload, t, nil
+}
+
+func checkJSON(text []byte) error {
+	if len(text) < 1<<16 && gjson.ValidBytes(text) || json.Valid(text) { // gjson is faster, but has no limit of depth
+		return nil
+	}
+	return fmt.Errorf("the message is not JSON: %w", json.Unmarshal(text, new(json.RawMessage)))
 }
 
 // change reads Debezium's envelope.
 func (d *Decoder) change(envelope gjson.Result, t *dataType) (Event, error) {
-	var before, after gjson.Result
-	var e Event
-	for name, value := range envelope.ForEach {
-		switch name.Str {
-		case "before":
-			before = value
-		case "after":
-			after = value
-		case "op":
-			e.Op = value.Str
-		}
-	}
-	switch e.Op {
+	op := strings.Clone(envelope.Get("op").Str) // so that the event doesn't keep the message in memory
+	switch op {
 	case "r", "c", "u":
-		return d.event(e, after, t.field("after"))
+		return d.event(Event{Op: op}, envelope.Get("after"), t.field("after"))
 	case "d":
-		e.Delete = len(d.Keys) > 0
-		return d.event(e, before, t.field("before"))
+		return d.event(Event{Op: op, Delete: len(d.Keys) > 0}, envelope.Get("before"), t.field("before"))
 	case "t":
 		return Event{}, errors.New("the source table was truncated, which can't be ordered among other partitions")
 	}
-	return Event{}, fmt.Errorf("the message is not a Debezium event of a row: its op is %.20q", e.Op)
+	return Event{}, fmt.Errorf("the message is not a Debezium event of a row: its op is %.20q", op)
 }
 
 // tombstone reads a message without a value, which deletes its key.
@@ -167,26 +189,23 @@ func (d *Decoder) tombstone(ctx context.Context, m *kgo.Record) (Event, error) {
 	if err != nil {
 		return Event{}, fmt.Errorf("the key of a tombstone: %w", err)
 	}
-	key := gjson.ParseBytes(text)
-	isJSON := json.Valid(text)
-	if (!isJSON || !key.IsObject()) && len(d.Keys) == 1 && len(text) > 0 && utf8.Valid(text) { // a bare value
-		if !isJSON || d.TextKey && t == nil && key.Type != gjson.String {
+	var key gjson.Result
+	if json.Valid(text) {
+		key = gjson.ParseBytes(text)
+	}
+	if !key.IsObject() && len(d.Keys) == 1 && len(text) > 0 && utf8.Valid(text) { // a bare value
+		if !key.Exists() || d.TextKey && t == nil && key.Type != gjson.String {
 			text = gjson.AppendJSONString(nil, string(text))
 		}
-		key, isJSON = gjson.Parse(fmt.Sprintf("{%s:%s}", gjson.AppendJSONString(nil, d.Keys[0]), text)), true
+		key = gjson.Parse(fmt.Sprintf("{%s:%s}", gjson.AppendJSONString(nil, d.Keys[0]), text))
 		t = &dataType{fields: map[string]*dataType{d.Keys[0]: t}}
 	}
-	if !isJSON {
-		key = gjson.Result{}
-	}
 	e, err := d.event(Event{Delete: true}, key, t)
-	if err != nil && d.Debezium {
-		return Event{}, nil // the table has other keys than the topic, so the delete event has to do
-	} else if err != nil {
+	if err != nil && !d.Debezium {
 		return Event{}, fmt.Errorf("the key of a tombstone: %w", err)
 	}
 	e.Schema = nil
-	return e, nil
+	return e, nil // e is empty if the table has other keys than Debezium's topic. Then the delete event has to do
 }
 
 // event completes an event with its row.
@@ -208,7 +227,7 @@ func (d *Decoder) event(e Event, row gjson.Result, t *dataType) (_ Event, err er
 				return Event{}, fmt.Errorf("the event lacks the value of %q, and the table has no row to take it "+
 					"from: set REPLICA IDENTITY FULL on the source table", name.Str)
 			}
-			e.Unchanged = append(e.Unchanged, name.Str)
+			e.Unchanged = append(e.Unchanged, strings.Clone(name.Str))
 		default:
 			out = append(append(separate(out), name.Raw...), ':')
 			if out, err = t.field(name.Str).appendValue(out, value); err != nil {
@@ -228,11 +247,8 @@ func (d *Decoder) event(e Event, row gjson.Result, t *dataType) (_ Event, err er
 }
 
 func (d *Decoder) isPlaceholder(v gjson.Result) bool {
-	if len(v.Raw) < len(d.Placeholder) {
-		return false
+	if v.Type == gjson.JSON && len(v.Raw) < 1024+8*len(d.Placeholder) { // it may have spaces
+		v = v.Get("@ugly")
 	}
-	if v.Type == gjson.JSON && strings.ContainsAny(v.Raw, " \n") {
-		return d.placeholders[v.Get("@ugly").Raw]
-	}
-	return d.placeholders[v.Raw]
+	return len(v.Raw) >= len(d.Placeholder) && d.placeholders[v.Raw]
 }

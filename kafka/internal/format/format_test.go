@@ -137,6 +137,8 @@ var avroCases = []struct {
 	{`"boolean"`, true, `boolean true`},
 	{`"string"`, "\"é\n", `string "\"é\n"`},
 	{`"string"`, rawAvro{2, 0xff}, `error: UTF-8`},
+	{`{"type":"map","values":"int"}`, rawAvro{2, 2, 0xff, 2, 0}, `error: UTF-8`},
+	{`["null","double"]`, math.NaN(), `double "NaN"`},
 	{`"string"`, rawAvro{8, 'a'}, `error: doesn't match`},
 	{`"int"`, rawAvro{2, 2}, `error: doesn't match`},
 	{`["null","bytes"]`, []byte{0, 1}, `binary "AAE="`},

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/tidwall/gjson"
-	"github.com/twmb/avro"
 )
 
 const (
@@ -19,19 +19,21 @@ const (
 	maxScale = 16383 // of decimals, as in PostgreSQL
 )
 
-// A dataType is a type of Kafka Connect or of Avro. A nil *dataType is unknown: its values stay as they are.
+// A dataType is a type as Kafka Connect's JSON declares it. Avro schemas are translated to this form. A nil *dataType
+// is unknown: its values stay as they are.
 type dataType struct {
-	kind    string // as the schema spells it, such as "int32" or "long". An Avro record is a "struct"
-	logical logical
-	scale   int // of a decimal
-	arrow   arrow.DataType
+	Type          string // such as "int32" or "long". An Avro record is a "struct"
+	Name          string // of the logical type
+	Field         string // the name of the field that has this type
+	Parameters    map[string]any
+	Fields        []*dataType // of a struct
+	Items, Values *dataType   // of an array, and of a map
 
-	element *dataType            // of an array, or the values of a map
-	names   []string             // of the fields of a struct
-	fields  map[string]*dataType // of a struct
-	schema  *arrow.Schema        // of a struct
-
-	avro *avro.Schema // decodes the messages of an Avro schema; nil in its parts
+	// resolve sets these.
+	logical
+	scale  int // of a decimal
+	fields map[string]*dataType
+	schema *arrow.Schema // of a struct
 }
 
 // A logical is a meaning that a schema gives to a number, a string or a struct.
@@ -69,7 +71,8 @@ var logicals = map[string]logical{
 	"io.debezium.time.IsoTimestamp":           {localTime, withoutZone},
 	"decimal":                                 decimal,
 	"org.apache.kafka.connect.data.Decimal":   decimal,
-	"io.debezium.data.VariableScaleDecimal":   {arrow.BinaryTypes.String, convertVariableDecimal},
+	"io.debezium.data.VariableScaleDecimal":   {arrow.BinaryTypes.String, convertDecimal},
+	"union":                                   {arrow.BinaryTypes.String, asText},
 }
 
 const localLayout = "2006-01-02T15:04:05.999999999"
@@ -85,14 +88,6 @@ var primitives = map[string]arrow.DataType{
 	"bytes": arrow.BinaryTypes.Binary, "fixed": arrow.BinaryTypes.Binary,
 }
 
-// addField adds a field to a struct.
-func (t *dataType) addField(name string, field *dataType) {
-	if t.fields == nil {
-		t.fields = map[string]*dataType{}
-	}
-	t.names, t.fields[name] = append(t.names, name), field
-}
-
 // field returns the type of a field, or nil if it is unknown.
 func (t *dataType) field(name string) *dataType {
 	if t == nil {
@@ -101,61 +96,68 @@ func (t *dataType) field(name string) *dataType {
 	return t.fields[name]
 }
 
-// complete chooses the type of the column, once the parts of t are known. precision is 0 if the schema has none.
-func (t *dataType) complete(logicalName string, precision int) (*dataType, error) {
-	switch t.kind {
-	case "struct":
-		var fields []arrow.Field
-		for _, name := range t.names {
-			if field := t.fields[name].arrow; field != arrow.Null {
-				fields = append(fields, arrow.Field{Name: name, Type: field, Nullable: true})
-			}
+// resolve chooses the Arrow types and the conversions of a type and its parts.
+func (t *dataType) resolve(depth int) error {
+	if t == nil || depth > maxDepth {
+		return errors.New("a type is missing, or nested too deeply")
+	}
+	parts := t.Fields
+	if t.Items = cmp.Or(t.Items, t.Values); t.Type == "array" || t.Type == "map" {
+		parts = []*dataType{t.Items}
+	}
+	var fields []arrow.Field
+	t.fields = map[string]*dataType{}
+	for _, part := range parts {
+		if err := part.resolve(depth + 1); err != nil {
+			return err
 		}
-		t.arrow, t.schema = arrow.StructOf(fields...), arrow.NewSchema(fields, nil)
-	case "array":
-		t.arrow = arrow.ListOf(t.element.arrow)
-	case "map":
-		t.arrow = arrow.MapOf(arrow.BinaryTypes.String, t.element.arrow)
-	default:
-		if t.arrow = primitives[t.kind]; t.arrow == nil {
-			return nil, fmt.Errorf("the type %q is unknown, or contains itself", t.kind)
+		if t.fields[part.Field] = part; part.arrow != arrow.Null {
+			fields = append(fields, arrow.Field{Name: part.Field, Type: part.arrow, Nullable: true})
 		}
 	}
-	t.logical = logicals[logicalName]
-	switch {
-	case t.logical.arrow != nil:
-		t.arrow = t.logical.arrow
-	case t.logical.convert == nil:
-	case t.scale < 0 || t.scale > 38: // Delta has no such decimal
+	t.logical = logicals[t.Name]
+	t.scale, _ = strconv.Atoi(fmt.Sprint(t.Parameters["scale"]))
+	switch isDecimal := t.convert != nil; {
+	case t.arrow != nil:
+	case isDecimal && (t.scale < 0 || t.scale > 38): // Delta has no such decimal
 		t.arrow = arrow.BinaryTypes.String
-	default:
-		if precision <= 0 || precision > 38 {
-			precision = 38
-		}
+	case isDecimal:
+		precision, _ := strconv.Atoi(fmt.Sprint(t.Parameters["connect.decimal.precision"]))
+		precision = cmp.Or(min(max(precision, 0), 38), 38)
 		t.arrow = &arrow.Decimal128Type{Precision: int32(max(precision, t.scale)), Scale: int32(t.scale)}
+	case t.Type == "struct":
+		t.arrow, t.schema = arrow.StructOf(fields...), arrow.NewSchema(fields, nil)
+	case t.Type == "array":
+		t.arrow = arrow.ListOf(t.Items.arrow)
+	case t.Type == "map":
+		t.arrow = arrow.MapOf(arrow.BinaryTypes.String, t.Items.arrow)
+	default:
+		if t.arrow = primitives[t.Type]; t.arrow == nil {
+			return fmt.Errorf("the type %q is unknown, or contains itself", t.Type)
+		}
 	}
-	return t, nil
+	return nil
 }
 
 // appendValue appends a value of Kafka Connect's JSON as plain JSON.
 func (t *dataType) appendValue(dst []byte, v gjson.Result) (_ []byte, err error) {
 	switch {
-	case t != nil && t.logical.convert != nil && v.Type != gjson.Null:
-		return t.logical.convert(t, dst, v)
+	case t != nil && t.convert != nil && v.Type != gjson.Null:
+		return t.convert(t, dst, v)
 	case t == nil || v.Type != gjson.JSON:
 		return append(dst, v.Raw...), nil
 	}
-	isObject := v.IsObject() || t.kind == "map"
+	isObject := v.IsObject() || t.Type == "map"
 	brackets := "[]"
 	if isObject {
 		brackets = "{}"
 	}
 	dst = append(dst, brackets[0])
 	for key, member := range v.ForEach {
-		part := t.element
-		if t.kind == "struct" {
+		part := t.Items
+		if t.Type == "struct" {
 			part = t.fields[key.Str]
-		} else if t.kind == "map" && v.IsArray() { // pairs, because the keys aren't strings
+		} else if t.Type == "map" && v.IsArray() { // pairs, because the keys aren't strings
 			key, member = member.Get("0"), member.Get("1")
 			key.Raw = string(gjson.AppendJSONString(nil, key.String()))
 		}
@@ -192,24 +194,24 @@ func sinceEpoch(column arrow.DataType, layout string, toTime func(int64) time.Ti
 	}}
 }
 
+// asText converts a value of an Avro union of several types.
+func asText(_ *dataType, dst []byte, v gjson.Result) ([]byte, error) {
+	return gjson.AppendJSONString(dst, v.Raw), nil
+}
+
 // withoutZone removes the Z that Debezium appends to dates and local times.
 func withoutZone(_ *dataType, dst []byte, v gjson.Result) ([]byte, error) {
 	return gjson.AppendJSONString(dst, strings.TrimSuffix(v.String(), "Z")), nil
 }
 
+// convertDecimal appends a decimal as a string. Its unscaled value is a big-endian two's complement in base64.
 func convertDecimal(t *dataType, dst []byte, v gjson.Result) ([]byte, error) {
+	unscaled, scale := v.Str, int64(t.scale)
 	if v.Type == gjson.Number { // decimal.format=NUMERIC
 		return append(append(append(dst, '"'), v.Raw...), '"'), nil
+	} else if v.IsObject() && v.Get("scale").Exists() { // each value has its own scale
+		unscaled, scale = v.Get("value").Str, v.Get("scale").Int()
 	}
-	return appendDecimal(dst, v.Str, int64(t.scale))
-}
-
-func convertVariableDecimal(_ *dataType, dst []byte, v gjson.Result) ([]byte, error) {
-	return appendDecimal(dst, v.Get("value").Str, v.Get("scale").Int())
-}
-
-// appendDecimal appends a decimal as a string. unscaled is a big-endian two's complement in base64.
-func appendDecimal(dst []byte, unscaled string, scale int64) ([]byte, error) {
 	raw, err := base64.StdEncoding.DecodeString(unscaled)
 	if err != nil || len(raw) == 0 || len(raw) > 1<<16 || scale > maxScale || scale < -maxScale {
 		return nil, errors.New("the value is not a decimal in base64")
@@ -219,11 +221,10 @@ func appendDecimal(dst []byte, unscaled string, scale int64) ([]byte, error) {
 		n.Sub(new(big.Int).Lsh(big.NewInt(1), uint(8*len(raw))), n)
 		dst = append(dst, '-')
 	}
-	digits := n.String()
-	if scale <= 0 {
-		return append(append(append(dst, digits...), strings.Repeat("0", int(-scale))...), '"'), nil
-	}
+	digits := n.String() + strings.Repeat("0", int(max(-scale, 0)))
 	digits = strings.Repeat("0", max(int(scale)+1-len(digits), 0)) + digits
-	point := len(digits) - int(scale)
-	return append(append(append(append(dst, digits[:point]...), '.'), digits[point:]...), '"'), nil
+	if point := len(digits) - int(scale); scale > 0 {
+		digits = digits[:point] + "." + digits[point:]
+	}
+	return append(append(dst, digits...), '"'), nil
 }
