@@ -199,7 +199,7 @@ func TestLines(t *testing.T) {
 			MaxLineBytes: 99, OnBadLine: func(*LineError) error { return nil },
 		}},
 		{in: `{"b":1,"c":1}`, want: "!MaxColumns of 1", o: JSONOptions{AddColumns: true, MaxColumns: 1}},
-		{in: strings.Repeat(`{"b":`, 200), want: "!limit of 100", o: JSONOptions{AddColumns: true}},
+		{in: strings.Repeat(`{"b":`, 200), want: "!limit of 32", o: JSONOptions{AddColumns: true}},
 		{in: `{"b c":1}`, want: "!line 1, column `b c`: has a blank", o: JSONOptions{
 			AddColumns: true, CheckName: func(string) error { return errors.New("has a blank") },
 		}},
