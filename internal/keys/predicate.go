@@ -79,6 +79,16 @@ func (s *Set) columnPredicate(c int, keys []origin) predicate.Expr {
 		values[i] = cell.At(s.added[o.batch][c], s.columns[c].Type, int(o.row))
 		values[i].S = strings.Clone(values[i].S)
 	}
+	if countable(s.columns[c].Type.Kind) { // sorting bare numbers is several times as fast as leaving it to cover
+		numbers := make([]int64, len(values))
+		for i := range values {
+			numbers[i] = values[i].I
+		}
+		slices.Sort(numbers)
+		for i, n := range numbers {
+			values[i].I = n
+		}
+	}
 	column := predicate.Col(s.columns[c].Field.Name)
 	e := cover(column, values, MaxListed)
 	if in, ok := e.(*predicate.In); ok && len(in.List) > maxPrinted {
@@ -141,19 +151,16 @@ func keyRanges(keys []predicate.Value) [][]predicate.Value {
 		return [][]predicate.Value{keys}
 	}
 	gap := func(i int) uint64 { return uint64(keys[i].I) - uint64(keys[i-1].I) } // wraps around to the true distance
-	cuts := make([]int, 0, len(keys))
+	var cuts []int // the widest first
 	for i := 1; i < len(keys); i++ {
-		if gap(i) > 1 {
-			cuts = append(cuts, i)
+		at := len(cuts)
+		for at > 0 && gap(cuts[at-1]) < gap(i) {
+			at--
+		}
+		if gap(i) > 1 && at < maxKeyRanges-1 {
+			cuts = slices.Insert(cuts[:min(len(cuts), maxKeyRanges-2)], at, i)
 		}
 	}
-	slices.SortStableFunc(cuts, func(a, b int) int {
-		if gap(a) > gap(b) {
-			return -1
-		}
-		return 1
-	})
-	cuts = cuts[:min(len(cuts), maxKeyRanges-1)]
 	slices.Sort(cuts)
 	var ranges [][]predicate.Value
 	start := 0
