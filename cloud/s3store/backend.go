@@ -63,6 +63,9 @@ func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
 		client.ExpressCredentials = nil
 	}
 	client.DisableLogOutputChecksumValidationSkipped = true // ranges have no checksum
+	if client.ContinueHeaderThresholdBytes == 0 {
+		client.ContinueHeaderThresholdBytes = -1 // "Expect: 100-continue" would add a round trip to writes from 2 MiB
+	}
 	client.APIOptions = append(slices.Clip(client.APIOptions),
 		middleware.AddUserAgentKeyValue(useragent.Product, useragent.Version()))
 	if o.RequesterPays {
