@@ -78,7 +78,7 @@ func (j job) measure(ctx context.Context) (f figures, err error) {
 		return f, err
 	}
 	defer store.Close()
-	table, err := deltaskip.Open(ctx, store, deltaskip.Options{})
+	table, err := deltaskip.Open(ctx, store, deltaskip.Options{NoMaintenance: true})
 	if err != nil {
 		return f, err
 	}

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pyspark
 from pyspark.sql import DataFrame, SparkSession
+from topics import VALUE_PREFIX
 
 COLUMNS = (
     "o_orderkey bigint, o_custkey bigint, o_orderstatus string, o_totalprice decimal(15,2), o_orderdate date, "
@@ -67,8 +68,7 @@ if job["Format"] == "json":
     writer = rows.writeStream.format("delta").option("path", table)
 else:
     event = f"before struct<o_orderkey bigint>, after struct<{COLUMNS.replace(' date', ' int')}>, op string"
-    first = spark.read.format("kafka").option("kafka.bootstrap.servers", job["Broker"]).option("subscribe", job["Topic"])
-    start = first.load().head().value.index(b'"payload":') + len('"payload":') + 1
+    start = len(VALUE_PREFIX) + 1
     payload = f"string(substring(value, {start}, length(value) - {start}))"
     events = messages.where("value IS NOT NULL").selectExpr("offset", f"from_json({payload}, '{event}') AS e")
     writer = events.writeStream.foreachBatch(merge)

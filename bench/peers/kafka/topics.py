@@ -22,6 +22,7 @@ from deltalake import DeltaTable, QueryBuilder, write_deltalake
 
 PARTITIONS = 4
 TABLE_ROWS = 10_000_000
+FILE_ROWS = 1_000_000
 # Each column's type in the table, and in Debezium's schema with decimal.handling.mode=string.
 COLUMNS = {
     "o_orderkey": (pa.int64(), "int64"), "o_custkey": (pa.int64(), "int64"), "o_orderstatus": (pa.string(), "string"),
@@ -136,11 +137,11 @@ def prepare(job: Job, db: duckdb.DuckDBPyConnection) -> None:
     """Fills the topic of a format, and lets delta-rs write the table from which its runs start."""
     generate(job, db)
     produce(job, db)
-    rows = db.sql(f"SELECT {NAMES} FROM orders WHERE n < {TABLE_ROWS if job['Format'] == 'debezium' else 0}")
     url, options = f"s3://{job['Bucket']}/{job['Format']}", storage(job["Store"])
     DeltaTable.create(url, SCHEMA, storage_options=options)
-    for batch in rows.to_arrow_reader(TABLE_ROWS // 10):
-        write_deltalake(url, batch.cast(SCHEMA), mode="append", storage_options=options)
+    for first in range(0, TABLE_ROWS if job["Format"] == "debezium" else 0, FILE_ROWS):
+        rows = db.sql(f"SELECT {NAMES} FROM orders WHERE n >= {first} AND n < {first + FILE_ROWS}").to_arrow_table()
+        write_deltalake(url, rows.cast(SCHEMA).combine_chunks(), mode="append", storage_options=options)
 
 
 def check(job: Job, db: duckdb.DuckDBPyConnection) -> None:

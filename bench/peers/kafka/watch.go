@@ -45,7 +45,8 @@ func (j job) watch(ctx context.Context, store deltaskip.Store, pid int) (commits
 		name := fmt.Sprintf("_delta_log/%020d.json", c.Version)
 		// Asking the file system costs less than asking MinIO, which makes an object visible by creating this file.
 		for began := time.Now(); !exists(filepath.Join(j.folderOf(j.Table), name, "xl.meta")); {
-			if time.Sleep(5 * time.Millisecond); time.Since(began) > patience || !exists(fmt.Sprint("/proc/", pid, "/exe")) {
+			time.Sleep(5 * time.Millisecond)
+			if time.Since(began) > patience || !exists(fmt.Sprint("/proc/", pid, "/exe")) {
 				return nil, fmt.Errorf("the program didn't commit version %d", c.Version)
 			}
 		}
