@@ -9,8 +9,9 @@ if command -v cargo >/dev/null; then (cd kernel && cargo build --release); else 
 if command -v java >/dev/null && command -v mvn >/dev/null; then
 	.venv/bin/pip install --quiet pyspark==4.1.0
 	mvn --quiet --batch-mode --file spark dependency:copy-dependencies -DoutputDirectory=jars -DincludeScope=runtime
+	../../kafka/broker.sh
 else
-	echo "no Java or no Maven: without Spark"
+	echo "no Java or no Maven: without Spark and Kafka"
 fi
 if command -v micromamba >/dev/null; then
 	micromamba create --yes --quiet --prefix "$PWD/.minio" --channel conda-forge minio-server
@@ -19,3 +20,4 @@ else
 fi
 go build -C ../../cloud -o ../bench/peers/far/deltaskip ./cmd/deltaskip
 go build -C ../.. -o bench/peers/far/deltaskip-local ./cmd/deltaskip
+go build -C ../../kafka -o ../bench/peers/kafka/deltaskip-kafka ./cmd/deltaskip-kafka

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/deltaskip/deltaskip"
@@ -103,7 +104,7 @@ func (j job) run(ctx context.Context, store deltaskip.Store) (figures, commit, e
 		if err = errors.Join(err, producer.Start()); err != nil {
 			return figures{}, commit{}, err
 		}
-		defer stop(producer, os.Kill)
+		defer stop(producer, syscall.SIGKILL)
 		if _, err := fmt.Fscan(out, &firstDue); err != nil {
 			return figures{}, commit{}, fmt.Errorf("starting the producer: %w", err)
 		}
@@ -112,7 +113,7 @@ func (j job) run(ctx context.Context, store deltaskip.Store) (figures, commit, e
 	if err := program.Start(); err != nil {
 		return figures{}, commit{}, err
 	}
-	defer stop(program, os.Kill) // Spark's JVM ends with its parent
+	defer stop(program, syscall.SIGKILL)
 	commits, err := j.watch(ctx, store, program.Process.Pid)
 	if err != nil {
 		return figures{}, commit{}, err

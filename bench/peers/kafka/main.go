@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -135,11 +134,6 @@ func startBroker(dir string) (*exec.Cmd, string, error) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	stop(cmd, os.Kill)
+	stop(cmd, syscall.SIGKILL)
 	return nil, "", fmt.Errorf("the broker doesn't listen at %s", address)
-}
-
-func stop(cmd *exec.Cmd, signal os.Signal) {
-	_ = cmd.Process.Signal(signal) // it may have ended
-	_ = cmd.Wait()
 }

@@ -46,7 +46,7 @@ func (j job) watch(ctx context.Context, store deltaskip.Store, pid int) (commits
 		// Asking the file system costs less than asking MinIO, which makes an object visible by creating this file.
 		for began := time.Now(); !exists(filepath.Join(j.folderOf(j.Table), name, "xl.meta")); {
 			time.Sleep(5 * time.Millisecond)
-			if time.Since(began) > patience || !exists(fmt.Sprint("/proc/", pid, "/exe")) {
+			if time.Since(began) > patience || !exists(procFile(pid, "exe")) {
 				return nil, fmt.Errorf("the program didn't commit version %d", c.Version)
 			}
 		}
@@ -111,32 +111,6 @@ func (j job) readOffsets(actions []byte, offsets *[partitions]int64) error {
 		}
 	}
 	return nil
-}
-
-// usage is what a process and its children have used since they started.
-type usage struct {
-	processor float64 // seconds on all cores together
-	peakKiB   int64   // the sum of the largest resident sets
-}
-
-func usageOf(pid int) (u usage) {
-	read := func(name string) string {
-		text, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/", name)) // a process that has ended counts as 0
-		return string(text)
-	}
-	_, peak, _ := strings.Cut(read("status"), "VmHWM:")
-	_, _ = fmt.Sscan(peak, &u.peakKiB)
-	if stat := strings.Fields(read("stat")); len(stat) > 14 {
-		var user, system float64
-		_, _ = fmt.Sscan(stat[13]+" "+stat[14], &user, &system)
-		u.processor = (user + system) / 100
-	}
-	for child := range strings.FieldsSeq(read(fmt.Sprint("task/", pid, "/children"))) {
-		pid, _ := strconv.Atoi(child)
-		more := usageOf(pid)
-		u.processor, u.peakKiB = u.processor+more.processor, u.peakKiB+more.peakKiB
-	}
-	return u
 }
 
 // figures are the result of a job, between its first and its last measured commit.
