@@ -333,16 +333,18 @@ func TestInterruptWhileRowsArrive(t *testing.T) {
 	s.run("append t a.csv --create", exitDone)
 	for _, line := range []string{"append t", "upsert t --key id", "overwrite t --yes",
 		"changes t --from next --follow"} {
-		in := pipeIn(t)
-		if _, err := io.WriteString(in, "id,name\n8,x\n"); err != nil {
-			t.Fatal(err)
+		for _, after := range []time.Duration{0, 200 * time.Microsecond, time.Millisecond, 50 * time.Millisecond} {
+			in := pipeIn(t)
+			if _, err := io.WriteString(in, "id,name\n8,x\n"); err != nil {
+				t.Fatal(err)
+			}
+			ctx, stop := context.WithTimeout(t.Context(), after)
+			if _, stderr, code := atTerminal(ctx, nil, arguments(line)...); code != exitError ||
+				!strings.Contains(stderr, "interrupted: "+unchanged) {
+				t.Errorf("%s, after %s: exit %d, %s", line, after, code, stderr)
+			}
+			stop()
 		}
-		ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, stderr, code := atTerminal(ctx, nil, arguments(line)...); code != exitError ||
-			!strings.Contains(stderr, "interrupted: "+unchanged) {
-			t.Errorf("%s: exit %d, %s", line, code, stderr)
-		}
-		stop()
 	}
 	s.has(`id,name 1,ann 2,"" 3,`)
 }
