@@ -147,9 +147,9 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) (misfit, err error)
 	} else if b.json.Len() == len(b.extras) {
 		return cmp.Or(misfit, errors.New("the message is empty")), nil
 	}
-	b.extras = append(b.extras, x)
-	// A short row of a wide table takes more memory than its text. The rest is for the extra.
-	b.bytes += max(len(e.Row), 8*len(b.a.columns)) + 96
+	if b.extras, b.bytes = append(b.extras, x), b.bytes+len(e.Row)+96; len(b.extras)%256 == 0 { // 96 for the extra
+		b.bytes = max(b.bytes, b.json.Size()) // a short row of a wide table takes more memory than its text
+	}
 	return nil, nil
 }
 

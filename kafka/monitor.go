@@ -29,6 +29,7 @@ func (s *Sink) Messages(outcome string) int64 {
 
 // Handler serves /metrics for Prometheus, /healthz, and /readyz, which fails while the sink can't do its work.
 func (s *Sink) Handler() http.Handler {
+	metrics.ExposeMetadata(true) // the types of metrics
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")

@@ -325,6 +325,19 @@ func TestOffsetsMustNotExpire(t *testing.T) {
 	r.start().fails(nil, "unset the property")
 }
 
+// Invariant 4.
+func TestNullsOfAWideTableFillABatch(t *testing.T) {
+	r := newRig(t, 1)
+	var wide []string
+	for i := range 500 {
+		wide = append(wide, fmt.Sprint("c", i, ": bigint"))
+	}
+	r.Schema, r.BatchBytes = columns("id bigint, s struct<"+strings.Join(wide, ",")+">"), 1<<19
+	r.Interval = time.Hour
+	r.send(ids(0, 300)...)
+	r.start().shows(`messages_total{outcome="written"} 256`)
+}
+
 type fetched struct{ atomic.Int64 }
 
 func (f *fetched) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {

@@ -72,9 +72,16 @@ func runInstance() int {
 		}
 		return nil
 	}
+	logged := func(c storetest.Call) storetest.Fault {
+		fault := plan(c)
+		if fault != nil {
+			fmt.Fprintln(os.Stderr, "injected a fault:", c.Name)
+		}
+		return fault
+	}
 	open := func(_ context.Context, url string) (command.Store, error) {
 		local, err := logstore.CreateLocal(strings.TrimPrefix(url, "faulty://"))
-		return faultyFolder{storetest.Faulty(local, plan), local}, err
+		return faultyFolder{storetest.Faulty(local, logged), local}, err
 	}
 	return command.Command{Open: open, Getenv: os.Getenv, Stdout: os.Stdout, Stderr: os.Stderr}.Run(ctx, os.Args[1:])
 }
@@ -135,7 +142,8 @@ func freePorts() (ports [2]string) {
 
 // TestStorm runs the command against Apache Kafka. Three instances upsert a change feed into one table, and three
 // append it to another, where a repeated message would show. Instances are killed, stopped, and frozen until they have
-// lost their partitions. Their stores fail, and the broker is restarted. Invariants 1 and 2.
+// lost their partitions. Some are rivals of all others. Their stores fail, and the broker is restarted. Invariants 1
+// and 2.
 //
 // DELTASKIP_STORM sets the duration (10s), and DELTASKIP_STORM_SEED the seed.
 func TestStorm(t *testing.T) {
@@ -168,7 +176,13 @@ func TestStorm(t *testing.T) {
 	})
 
 	var instances []*process
-	start := func(p *process) { p.start(fmt.Sprint(instanceVariable, "=", random.Uint64())) }
+	start := func(p *process) {
+		env := []string{fmt.Sprint(instanceVariable, "=", random.Uint64())}
+		if random.IntN(6) == 0 { // alone in a group, it believes that it owns all partitions
+			env = append(env, fmt.Sprint("DELTASKIP_KAFKA_GROUP=rival", random.Uint64()))
+		}
+		p.start(env...)
+	}
 	for i := range 6 {
 		name, more := "upserts", "--key=id"
 		if i >= 3 {
@@ -180,10 +194,12 @@ func TestStorm(t *testing.T) {
 		start(instances[i])
 	}
 	// An instance ends if it starts while the broker or the store is down. A supervisor would start it again.
+	restarts := 0
 	supervise := func() {
 		for _, p := range instances {
 			if p.ended() {
 				start(p)
+				restarts++
 			}
 		}
 	}
@@ -272,7 +288,8 @@ func TestStorm(t *testing.T) {
 			t.Errorf("an instance ended: %s", line)
 		}
 	}
-	t.Logf("%v; %d conflicts and %d failures in the log; %d orders, %d dead letters; versions %d and %d", counts,
+	t.Logf("%v; %d restarts, %d faults of the stores", counts, restarts, strings.Count(text, "injected a fault"))
+	t.Logf("%d conflicts and %d failures in the log; %d orders, %d dead letters; versions %d and %d",
 		strings.Count(text, "another writer was first"), strings.Count(text, "failed: trying again"),
 		len(orders.Orders), len(dead), open(t, upserts).Head().Version, open(t, appends).Head().Version)
 

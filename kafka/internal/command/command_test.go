@@ -80,6 +80,8 @@ func TestWrongSettings(t *testing.T) {
 	for want, args := range map[string][]string{
 		"are required":          {"--topic="},
 		"without a flag":        {"--sasl-password=my", "secret"},
+		"a password":            {"--table=s3a://key:secret/1@lake/t"},
+		"a signature":           {"--dead-letters=azblob://lake/t?sv=1&sig=secret"},
 		"two hyphens":           {"-sasl-password=secret"},
 		"json, avro or":         {"--format=xml"},
 		"set --registry":        {"--format=avro"},

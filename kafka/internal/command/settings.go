@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -133,6 +134,8 @@ func (s *settings) complete(log io.Writer) error {
 		return errors.New("--brokers, --topic and --table are required")
 	case s.deadLetters != "" && placeOf(s.deadLetters) == placeOf(s.table):
 		return errors.New("--dead-letters needs a table of its own")
+	case regexp.MustCompile(`://[^/:]*:\d*([^\d/? ]\S*)?@|[?&]sig=`).MatchString(s.table + " " + s.deadLetters):
+		return errors.New("a table's URL can't have a password or a signature, because errors show it")
 	case s.log == "json":
 		s.Logger = slog.New(slog.NewJSONHandler(log, nil))
 	case s.log == "text":
