@@ -167,7 +167,8 @@ func (s *Sink) Run(ctx context.Context) error {
 	defer group.Close()
 	group.PauseFetchTopics(s.c.Topic) // attempts fetch with clients of their own
 	for sleep(ctx, time.Second) {
-		group.PollFetches(nil).EachError(func(_ string, _ int32, err error) { //lint:ignore SA1012 nil doesn't wait
+		//lint:ignore SA1012 with nil, the call doesn't wait
+		group.PollFetches(nil).EachError(func(_ string, _ int32, err error) {
 			if err = fmt.Errorf("joining the group %s: %w", s.c.Group, err); isFatal(err) {
 				fail(err)
 			}
