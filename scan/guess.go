@@ -32,12 +32,20 @@ func (g *group) remember() {
 	}
 }
 
-// guess fills p.guesses.
+// guess fills p.guesses. Row groups start in the order of their files, so it also moves files whose footers are known
+// to the front, where they don't wait for the footers of others.
 func (p *plan) guess() {
-	room := aheadBytes / 4
-	for _, f := range p.files[:min(len(p.files), distantTasks)] {
-		like := p.version.Cache.Example(p.guessKey(f))
+	room, known := aheadBytes/4, 0
+	for i, f := range p.files[:min(len(p.files), distantTasks)] {
 		name, outside := action.FileName(f.Path)
+		if p.version.Cache.HasTail(name) {
+			if !p.Ordered && p.Limit == 0 {
+				p.files[known], p.files[i] = f, p.files[known]
+				known++
+			}
+			continue
+		}
+		like := p.version.Cache.Example(p.guessKey(f))
 		if outside != nil || f.Size <= like.FileBytes/2 || f.Size/2 >= like.FileBytes {
 			continue
 		}
@@ -48,9 +56,8 @@ func (p *plan) guess() {
 			to := min(f.Size, int64(float64(r.Offset+r.Bytes)*scale)+margin)
 			ranges = append(ranges, ahead.Range{Offset: from, Bytes: to - from})
 		}
-		if room -= size(ranges); room < 0 {
-			return
+		if room -= size(ranges); room >= 0 {
+			p.guesses[name] = filecache.Reads{FileBytes: f.Size, Ranges: ahead.Merge(ranges)}
 		}
-		p.guesses[name] = filecache.Reads{FileBytes: f.Size, Ranges: ahead.Merge(ranges)}
 	}
 }

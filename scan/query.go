@@ -120,7 +120,8 @@ func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 		}
 		where = predicate.AllOf(where, p.keys.Predicate)
 	}
-	p.files, err = v.Files(ctx, where)
+	files, err := v.Files(ctx, where)
+	p.files = slices.Clone(files) // the plan reorders and removes files
 	return p, err
 }
 

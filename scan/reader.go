@@ -156,7 +156,7 @@ func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 		return 0, fmt.Errorf("scan: %w", err)
 	}
 	p.Columns, p.schema, p.Ordered = []string{}, arrow.NewSchema(nil, nil), false
-	p.files = slices.DeleteFunc(slices.Clone(p.files), func(f File) bool {
+	p.files = slices.DeleteFunc(p.files, func(f File) bool {
 		matches, known := p.matchesIn(f)
 		n += matches
 		return known

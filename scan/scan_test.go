@@ -131,7 +131,7 @@ func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
 	for _, groupRows := range []int64{fileRows, 5000} {
 		store := makeTable(t, all, parquet.WithMaxRowGroupLength(groupRows))
 		query := func(file int) deltaskip.Query {
-			q := deltaskip.Where("p = ? AND id % 50 = 1", file)
+			q := deltaskip.Where("p IN (2, ?) AND id % 50 = 1", file) // the last file's footer is known later
 			q.Columns = []string{"id", "noise"}
 			return q
 		}
@@ -141,7 +141,7 @@ func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				far := &farStore{Store: store, trip: time.Second}
 				table := open(t, far)
-				_, _, err := ids(t, table, query(0))
+				_, _, err := ids(t, table, query(2))
 				must(t, err)
 				far.requests.Store(0)
 				far.failAt = failAt

@@ -34,6 +34,12 @@ func (c *Cache) Example(key string) (r Reads) {
 	return r
 }
 
+// HasTail reports whether the end of a file is kept. c may be nil.
+func (c *Cache) HasTail(name string) bool { return c != nil && c.get(tailKey(name), "") != nil }
+
+// tailKey returns a name that no file has.
+func tailKey(name string) string { return name + "\x00tail" }
+
 // Tails returns a store for reading, which opens a distant data file and reads its end in one request. It keeps the end
 // for the next time, unless c is nil. If it has to request the end of a file that guesses names, it requests the
 // guessed ranges at the same time.
@@ -59,7 +65,7 @@ type tail struct {
 // Open implements [logstore.Store].
 func (s tailStore) Open(ctx context.Context, name string) (logstore.File, error) {
 	keeps := s.cache != nil && s.cache.maxSize(name) >= tailBytes
-	key := name + "\x00tail" // no file has this name
+	key := tailKey(name)
 	if keeps {
 		if isVectorFile(name) || s.cache.get(name, "") != nil {
 			return store{s.Store, s.cache}.Open(ctx, name)
