@@ -142,6 +142,7 @@ type fileReader struct {
 
 	group   *datacolumn.Group // nil until the current row group has a wanted row
 	noIndex bool              // the file's page index is wrong
+	wanted  []uint64          // buffer for live
 	kept    []int             // buffer: the wanted rows among those that were read
 }
 

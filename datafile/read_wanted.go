@@ -33,10 +33,11 @@ func (r *fileReader) next(at, end int64) span {
 	return span{}
 }
 
-// live returns a bitmap of the wanted rows of a span.
+// live returns a bitmap of the wanted rows of a span. It is valid until the next call.
 func (r *fileReader) live(s span) datacolumn.RowSet {
 	n := int(s.to - s.from)
-	live := make([]uint64, (n+63)/64)
+	r.wanted = append(r.wanted[:0], make([]uint64, (n+63)/64)...)
+	live := r.wanted
 	if r.selected != nil {
 		datacolumn.RowSet(r.selected.Rows).Copy(live, s.from-r.selected.First, s.to-s.from)
 	} else if r.o.Among != nil { // without deleted rows, see open

@@ -117,7 +117,8 @@ func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o dataco
 // judgeCodes returns 1 for each of n codes whose value matches, and 0 for the others. It returns false if some value
 // can't be read or evaluated. That is only an error if a row has the value, which the caller finds out.
 func (s *scan) judgeCodes(ctx context.Context, c condition, group *datacolumn.Group, n int) (matches []byte, ok bool) {
-	for matches = make([]byte, 0, n); len(matches) < n; {
+	s.matches = slices.Grow(s.matches[:0], n)
+	for matches = s.matches; len(matches) < n; {
 		values, err := group.Decode(len(matches), min(n-len(matches), filterRows))
 		if err != nil {
 			return nil, false

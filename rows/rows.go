@@ -124,7 +124,7 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 	}
 	whole := *f
 	whole.Deleted, whole.Among = nil, nil
-	s := &scan{Matcher: m, file: &whole, may: make([][]uint64, len(m.reads))}
+	s := m.newScan(&whole)
 	defer s.release()
 	err = leaf.Guard(func() error {
 		if err := s.open(); err != nil {
@@ -154,11 +154,30 @@ var errStopped = errors.New("stopped")
 // A scan is one pass over a file.
 type scan struct {
 	*Matcher
-	file    *File
-	parquet *datacolumn.File
-	columns []columnSource // parallel to Matcher.columns
+	file     *File
+	parquet  *datacolumn.File
+	columns  []columnSource // parallel to Matcher.columns
+	may      [][]uint64     // by read: which files or rows of the latest evaluation may match
+	*buffers                // nil after putBuffers
+}
+
+// buffers are reused from file to file, because most files take less time to search than new memory takes to fill.
+type buffers struct {
 	scratch vectorized.Scratch
-	may     [][]uint64 // by read: which files or rows of the latest evaluation may match
+	matches []byte // by code
+}
+
+var freeBuffers = sync.Pool{New: func() any { return new(buffers) }}
+
+func (m *Matcher) newScan(f *File) *scan {
+	return &scan{Matcher: m, file: f, may: make([][]uint64, len(m.reads)), buffers: freeBuffers.Get().(*buffers)}
+}
+
+func (s *scan) putBuffers() {
+	if s.buffers != nil {
+		freeBuffers.Put(s.buffers)
+		s.buffers = nil
+	}
 }
 
 // hits calls emit for each hit, until emit returns false.
@@ -176,7 +195,7 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit visitor) error {
 	if m.program == nil {
 		return ctx.Err()
 	}
-	s := &scan{Matcher: m, file: f, may: make([][]uint64, len(m.reads))}
+	s := m.newScan(f)
 	defer s.release()
 	if err := leaf.Guard(s.open); err != nil {
 		return err
@@ -206,6 +225,7 @@ func (s *scan) open() (err error) {
 }
 
 func (s *scan) release() {
+	s.putBuffers()
 	for i := range s.columns {
 		if s.columns[i].constant != nil {
 			s.columns[i].constant.Release()
@@ -278,7 +298,7 @@ func (s *scan) anyWanted(rows rowRange) bool {
 // wanted returns a bitmap of the given rows. Bits are set for live rows that File.Among includes.
 func (s *scan) wanted(rows rowRange) []uint64 {
 	n := int(rows.end - rows.first)
-	live, others := make([]uint64, (n+63)/64), make([]uint64, (n+63)/64)
+	live := make([]uint64, (n+63)/64)
 	if s.file.Among != nil {
 		s.file.Among.Bitmap(live, rows.first)
 	} else {
@@ -286,9 +306,10 @@ func (s *scan) wanted(rows rowRange) []uint64 {
 			live[i] = ^uint64(0)
 		}
 	}
-	s.file.Deleted.Bitmap(others, rows.first)
-	for i := range live {
-		live[i] &^= others[i]
+	if s.file.Deleted.Cardinality() > 0 {
+		deleted := make(datacolumn.RowSet, len(live))
+		s.file.Deleted.Bitmap(deleted, rows.first)
+		datacolumn.RowSet(live).Remove(0, deleted)
 	}
 	if n%64 != 0 {
 		live[n/64] &= 1<<(n%64) - 1

@@ -46,7 +46,8 @@ func (m *Matcher) Search(f *File) (*Search, error) {
 	if len(m.reads) != 1 {
 		return nil, fmt.Errorf("rows: a search takes one read, not %d", len(m.reads))
 	}
-	x := &Search{s: &scan{Matcher: m, file: f, may: make([][]uint64, 1)}}
+	x := &Search{s: m.newScan(f)}
+	defer x.s.putBuffers()
 	if err := leaf.Guard(x.open); err != nil {
 		x.Close()
 		return nil, fmt.Errorf("rows: %w", err)
@@ -77,12 +78,10 @@ func (x *Search) open() (err error) {
 		if len(ranges) == 0 {
 			continue
 		}
-		set := datacolumn.NewRowSet(rows.end - rows.first)
-		for _, r := range ranges {
-			set.Add(r.first-rows.first, r.end-rows.first)
-		}
-		for i, live := range s.wanted(rows) {
-			set[i] &= live
+		set, skipped := datacolumn.RowSet(s.wanted(rows)), rows.first
+		for _, r := range append(ranges, wantedRange{rowRange: rowRange{rows.end, rows.end}}) {
+			set.Clear(skipped-rows.first, r.first-rows.first)
+			skipped = r.end
 		}
 		if set.Next(0) >= 0 {
 			x.Candidates = append(x.Candidates, &Selection{g, rows.first, rows.end - rows.first, set})
@@ -117,8 +116,9 @@ func (e *UnsureError) Error() string {
 // Filter removes the rows for which the predicate is not TRUE from a selection. A row that can't be decided is an
 // [*UnsureError]. If fetched is not nil, Filter reads the file through it, and reads nothing ahead.
 func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderAt) error {
-	s := &scan{Matcher: x.s.Matcher, file: x.s.file, parquet: x.s.parquet, columns: x.s.columns}
-	if s.reads[0] == nil {
+	s := x.s.newScan(x.s.file)
+	defer s.putBuffers()
+	if s.parquet, s.columns = x.s.parquet, x.s.columns; s.reads[0] == nil {
 		return nil
 	}
 	o := s.groupOptions()

@@ -50,9 +50,10 @@ func TestGoldenTablesReadAsInOtherPrograms(t *testing.T) {
 	}
 	golden, err := os.ReadFile(goldenFile)
 	must(t, err)
-	for line := range strings.Lines(string(golden)) {
+	for i, line := range slices.Collect(strings.Lines(string(golden))) {
 		fields := strings.Split(strings.TrimSpace(line), "\t")
-		if n, _ := strconv.Atoi(strings.Fields(fields[2])[0]); n > 10_000 && !allcases.Wanted() {
+		if n, _ := strconv.Atoi(strings.Fields(fields[2])[0]); n > 10_000 && !allcases.Wanted() ||
+			i%5 > 0 && testing.Short() {
 			continue
 		}
 		got, err := readGolden(t, dir, fields[0])

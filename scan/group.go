@@ -38,7 +38,7 @@ func (g *group) plan() error {
 	if g.skipsPages = skipped > 0; g.file.near {
 		return nil
 	}
-	result, err := g.file.reader.Extents(g.rows)
+	result, err := g.resultExtents()
 	if err != nil {
 		return err
 	}
@@ -54,6 +54,15 @@ func (g *group) plan() error {
 		g.first = filter
 	}
 	return nil
+}
+
+// resultExtents returns the bytes of the result's columns for the selected rows.
+func (g *group) resultExtents() ([]rows.Extent, error) {
+	reader, err := g.file.reader()
+	if err != nil {
+		return nil, err
+	}
+	return reader.Extents(g.rows)
 }
 
 // applyLimit drops the rows that can't be needed.
@@ -93,7 +102,7 @@ func (g *group) read() error {
 
 // fetchResult fetches the pages that have the rows that match, and gives back the memory that they don't need.
 func (g *group) fetchResult() (*ahead.Buffer, error) {
-	extents, err := g.file.reader.Extents(g.rows)
+	extents, err := g.resultExtents()
 	bytes := size(extents)
 	if err != nil || bytes > g.reserved {
 		return nil, err
@@ -129,7 +138,11 @@ func (g *group) compute(fetched *ahead.Buffer, f func(data io.ReaderAt) error) e
 }
 
 func (g *group) decode(data io.ReaderAt) error {
-	for some, err := range g.file.reader.Read(g.run.ctx, g.rows, data) {
+	reader, err := g.file.reader()
+	if err != nil {
+		return err
+	}
+	for some, err := range reader.Read(g.run.ctx, g.rows, data) {
 		if err != nil {
 			return err
 		}

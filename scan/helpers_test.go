@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -77,6 +78,9 @@ func makeRows(n int) arrow.RecordBatch {
 	}
 	return b.NewRecordBatch()
 }
+
+// threeFiles returns the rows of three files, which tests share.
+var threeFiles = sync.OnceValue(func() arrow.RecordBatch { return makeRows(3 * fileRows) })
 
 // makeTable returns a store with a table of the rows. Version 1 has all of them.
 func makeTable(t testing.TB, rows arrow.RecordBatch, format ...parquet.WriterProperty) logstore.Store {

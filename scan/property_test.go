@@ -70,7 +70,7 @@ func (r *tableRow) Value(c *schema.Column) predicate.Value {
 
 // Invariant 1. Invariant 2.
 func TestScansEqualTheSlowEvaluator(t *testing.T) {
-	all := makeRows(3 * fileRows)
+	all := threeFiles()
 	store := makeTable(t, all)
 	near := open(t, store)
 	deleted := func(id int) bool { return id%7 == 3 && id < 20_000 || id >= 5000 && id < 11_000 }
@@ -83,6 +83,8 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 	cases := 100
 	if allcases.Wanted() {
 		cases = 200
+	} else if testing.Short() {
+		cases = 18
 	}
 	for seed := range uint64(cases) {
 		random := rand.New(rand.NewPCG(seed, 0))

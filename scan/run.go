@@ -175,7 +175,7 @@ type openFile struct {
 	data   rows.Data
 	near   bool
 	search *rows.Search
-	reader *datafile.Reader
+	reader func() (*datafile.Reader, error) // opens it at the first call
 	groups []*group
 
 	refs    atomic.Int64
@@ -246,10 +246,13 @@ func (r *run) findGroups(f *openFile) error {
 		return nil
 	}
 	o := datafile.ReadOptions{Allocator: r.Allocator, Columns: r.Columns, Zone: r.version.Zone}
-	if f.reader, err = r.table.NewReader(file, f.Add, r.version.Source.Limits, o); err != nil {
-		return err
-	}
-	f.closers = append(f.closers, f.reader.Close)
+	f.reader = sync.OnceValues(func() (*datafile.Reader, error) {
+		reader, err := r.table.NewReader(file, f.Add, r.version.Source.Limits, o)
+		if err == nil {
+			f.closers = append(f.closers, reader.Close)
+		}
+		return reader, err
+	})
 	for _, selected := range f.search.Candidates {
 		g := &group{run: r, file: f, rows: selected, filters: matcher != r.everyRow}
 		if err := g.plan(); err != nil {

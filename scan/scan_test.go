@@ -23,7 +23,7 @@ import (
 )
 
 func TestStatsTellWhatEachLevelSkipped(t *testing.T) {
-	table := open(t, makeTable(t, makeRows(3*fileRows)))
+	table := open(t, makeTable(t, threeFiles()))
 	found, r, err := ids(t, table, deltaskip.Where("id BETWEEN ? AND ?", 17_150, 17_249))
 	must(t, err)
 	want := scan.Stats{
@@ -98,7 +98,7 @@ func TestKeysOfSeveralColumnsAreComparedAsAWhole(t *testing.T) {
 
 // Invariant 3.
 func TestRoundTripsToADistantStore(t *testing.T) {
-	store := makeTable(t, makeRows(3*fileRows))
+	store := makeTable(t, threeFiles())
 	keys := keyBatch(t, `[{"id": 20}, {"id": 30000}]`, testSchema.Field(0))
 	for name, tt := range map[string]struct {
 		q     deltaskip.Query
@@ -127,7 +127,7 @@ func TestRoundTripsToADistantStore(t *testing.T) {
 
 // Invariant 2.
 func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
-	all := makeRows(3 * fileRows)
+	all := threeFiles()
 	for _, groupRows := range []int64{fileRows, 5000} {
 		store := makeTable(t, all, parquet.WithMaxRowGroupLength(groupRows))
 		query := func(file int) deltaskip.Query {
@@ -195,7 +195,7 @@ func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
 }
 
 func TestCountOpensOnlyUndecidedFiles(t *testing.T) {
-	far := &farStore{Store: makeTable(t, makeRows(3*fileRows))}
+	far := &farStore{Store: makeTable(t, threeFiles())}
 	table := open(t, far)
 	if n, err := table.Count(t.Context(), deltaskip.Where("id >= ?", fileRows)); n != 2*fileRows || err != nil {
 		t.Errorf("%d rows, %v", n, err)
@@ -207,7 +207,7 @@ func TestCountOpensOnlyUndecidedFiles(t *testing.T) {
 
 // Invariant 1. Invariant 4.
 func TestFailedRequestsEndAScanAndLeaveNothing(t *testing.T) {
-	store := makeTable(t, makeRows(3*fileRows))
+	store := makeTable(t, threeFiles())
 	for failAt := int64(1); ; failAt++ {
 		far := &farStore{Store: store, failAt: failAt}
 		found, _, err := ids(t, open(t, far), deltaskip.Where("id % 2 = 0"))
@@ -228,7 +228,7 @@ func TestFailedRequestsEndAScanAndLeaveNothing(t *testing.T) {
 
 // Invariant 4.
 func TestScanStopsWithItsCaller(t *testing.T) {
-	far := &farStore{Store: makeTable(t, makeRows(3*fileRows))}
+	far := &farStore{Store: makeTable(t, threeFiles())}
 	table, q := open(t, far), deltaskip.Query{Allocator: arrowtest.Allocator(t)}
 	for range table.Scan(t.Context(), q) {
 		break

@@ -12,11 +12,11 @@ type RowSet []uint64
 // NewRowSet returns an empty set with room for n rows.
 func NewRowSet(n int64) RowSet { return make(RowSet, (n+63)/64) }
 
-// Add adds a range of rows. It includes from and excludes to.
-func (s RowSet) Add(from, to int64) {
+// Clear removes a range of rows. It includes from and excludes to.
+func (s RowSet) Clear(from, to int64) {
 	for from < to {
 		n := min(to-from, 64-from%64)
-		s[from/64] |= ^uint64(0) >> (64 - n) << (from % 64)
+		s[from/64] &^= ^uint64(0) >> (64 - n) << (from % 64)
 		from += n
 	}
 }

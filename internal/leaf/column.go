@@ -774,7 +774,8 @@ func (c *Column) loadDictionary(h *pageHeader) error {
 		return corrupt("a dictionary of %d values in %d bytes", h.entries, len(body))
 	}
 	c.entries, c.longest = int(h.entries), 0
-	c.offsets, c.data = append(c.offsets[:0], 0), c.data[:0]
+	c.offsets = append(slices.Grow(c.offsets[:0], c.entries+1), 0)
+	c.data = slices.Grow(c.data[:0], len(body)+shortBytes)
 	for range c.entries {
 		v, rest, err := byteArray(body)
 		if err != nil {
@@ -785,6 +786,5 @@ func (c *Column) loadDictionary(h *pageHeader) error {
 		c.offsets = append(c.offsets, uint32(len(c.data)))
 		c.longest = max(c.longest, len(v))
 	}
-	c.data = slices.Grow(c.data, shortBytes)
 	return nil
 }

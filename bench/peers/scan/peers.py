@@ -92,7 +92,8 @@ def duck(endpoint: str, table: str) -> Callable[[], Query]:
         )
         store.connect()
         db.register_filesystem(store)
-        db.execute("SET threads = 32")  # each thread waits for one request
+        db.execute("SET threads = 32; SET async_threads = 32")  # each thread waits for one request
+        db.execute("SET validate_external_file_cache = 'NO_VALIDATION'")
 
     def opened() -> Query:
         files = [name for (name,) in db.execute("FROM glob(?)", [f"{table}/*.parquet"]).fetchall()]

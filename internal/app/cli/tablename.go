@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/catalog"
@@ -58,19 +59,21 @@ func sqlName(table string) string {
 // namePart matches a word of a table's name, or a quoted one.
 const namePart = "(?:[\\pL\\pN_]+|`(?:[^`]|``)+`|\"[^\"]+\")"
 
+// These patterns are compiled when they are needed, because their Unicode classes would slow the start of each command.
 var (
-	namePartPattern = regexp.MustCompile(namePart)
+	namePartPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(namePart) })
 	// targetPattern matches a table's name with an optional alias, and nothing else: no second table, no join, no
 	// partition and no version.
-	targetPattern = regexp.MustCompile(`^(` + namePart + `(?:\.` + namePart + `)*)(?:\s+(?:(?i:AS)\s+)?` +
-		namePart + `)?$`)
+	targetPattern = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(` + namePart + `(?:\.` + namePart + `)*)(?:\s+(?:(?i:AS)\s+)?` + namePart + `)?$`)
+	})
 )
 
 // namesTable reports whether the target of a statement, such as sales.events AS e, clearly is the table of a TABLE
 // argument. Only a catalog knows what a name stands for. So each part of the name must agree with the table's own name,
 // or with its folder and those above it, as in sales.db/events.
 func namesTable(target, table string, m *action.Metadata) bool {
-	match := targetPattern.FindStringSubmatch(target)
+	match := targetPattern().FindStringSubmatch(target)
 	if match == nil {
 		return false
 	}
@@ -78,7 +81,7 @@ func namesTable(target, table string, m *action.Metadata) bool {
 		return sameFolder(tableFolder(match[1]), table)
 	}
 	var parts []string
-	for _, part := range namePartPattern.FindAllString(match[1], -1) {
+	for _, part := range namePartPattern().FindAllString(match[1], -1) {
 		parts = append(parts, strings.Trim(part, "`\""))
 	}
 	if len(parts) == 3 && slices.Contains([]string{"spark_catalog", "hive_metastore"}, parts[0]) {
