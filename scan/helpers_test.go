@@ -101,6 +101,16 @@ func makeTable(t testing.TB, rows arrow.RecordBatch, format ...parquet.WriterPro
 	return store
 }
 
+var shared logstore.Store
+
+// sharedTable returns a table of threeFiles for tests that only read.
+func sharedTable(t testing.TB) logstore.Store {
+	if shared == nil {
+		shared = makeTable(t, threeFiles())
+	}
+	return shared
+}
+
 func open(t testing.TB, store logstore.Store) *deltaskip.Table {
 	t.Helper()
 	table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{Zone: time.UTC})

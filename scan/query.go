@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/filecache"
 	"github.com/deltaskip/deltaskip/internal/keys"
 	"github.com/deltaskip/deltaskip/internal/leaf"
-	"github.com/deltaskip/deltaskip/internal/recycle"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -80,7 +79,7 @@ type plan struct {
 	schema  *arrow.Schema // of the result; it has no columns if rows are only counted
 	files   []File
 	guesses map[string]filecache.Reads // by the name of a file; empty before the run
-	reused  *recycle.Allocator         // keeps nothing before the run
+	arrays  *leaf.Allocators           // is Query.Allocator; it reuses nothing before the run
 
 	matcher  *rows.Matcher
 	filtered []*schema.Column // the columns of the predicate
@@ -95,11 +94,11 @@ func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 	}
 	q.Workers = cmp.Or(q.Workers, runtime.GOMAXPROCS(0))
 	mem := cmp.Or[memory.Allocator](q.Allocator, memory.DefaultAllocator)
-	reused := &recycle.Allocator{Allocator: mem}
-	q.Allocator = &leaf.Allocators{Allocator: mem, Reused: reused}
+	arrays := &leaf.Allocators{Allocator: mem, Reused: mem}
+	q.Allocator = arrays
 	guesses := map[string]filecache.Reads{}
 	v.Zone, v.Source.Table = cmp.Or(v.Zone, v.Env.Zone), v.Cache.Tails(v.Source.Table, guesses)
-	p = &plan{Query: q, version: v, guesses: guesses, reused: reused}
+	p = &plan{Query: q, version: v, guesses: guesses, arrays: arrays}
 	if p.table, err = datafile.NewStored(v.Protocol, v.Metadata); err != nil {
 		return nil, err
 	}

@@ -3,10 +3,12 @@ package scan
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/datafile"
@@ -15,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/keys"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/internal/ordered"
+	"github.com/deltaskip/deltaskip/internal/recycle"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -65,7 +68,7 @@ func start(ctx context.Context, p *plan) *run {
 	if count := p.version.FileCount; count != nil && count() > 0 {
 		r.stats.Files.Skipped = max(0, count()-int64(len(p.files)))
 	}
-	r.reused.MaxFreeBytes = p.Workers * reusedBytes
+	endReuse := p.reuseMemory()
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	r.window = ahead.NewWindow(r.ctx, aheadBytes) // memory admits no more, so the window never waits
 	if p.Limit > 0 && r.tasks.TryAcquire(int64(tasks-1)) {
@@ -74,11 +77,28 @@ func start(ctx context.Context, p *plan) *run {
 	}
 	go func() {
 		defer close(r.batches)
-		defer r.reused.Close()
+		defer endReuse()
 		defer r.window.Close()
 		r.dispatch(tasks)
 	}()
 	return r
+}
+
+// warmMemory passes the free buffers of a scan on to the next one, unless the garbage collector frees them first.
+var warmMemory = sync.Pool{New: func() any {
+	return &recycle.Allocator{Allocator: memory.NewGoAllocator(), MaxFreeBytes: runtime.GOMAXPROCS(0) * reusedBytes}
+}}
+
+// reuseMemory lets batches use the memory of released ones, until end is called.
+func (p *plan) reuseMemory() (end func()) {
+	if _, collected := p.arrays.Allocator.(*memory.GoAllocator); collected {
+		warm := warmMemory.Get().(*recycle.Allocator)
+		p.arrays.Reused = warm
+		return func() { warmMemory.Put(warm) }
+	}
+	own := &recycle.Allocator{Allocator: p.arrays.Allocator, MaxFreeBytes: p.Workers * reusedBytes}
+	p.arrays.Reused = own
+	return own.Close
 }
 
 // filesForLimit returns how many of the first files have enough rows, going by their statistics, or most if more are

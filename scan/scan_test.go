@@ -23,7 +23,7 @@ import (
 )
 
 func TestStatsTellWhatEachLevelSkipped(t *testing.T) {
-	table := open(t, makeTable(t, threeFiles()))
+	table := open(t, sharedTable(t))
 	found, r, err := ids(t, table, deltaskip.Where("id BETWEEN ? AND ?", 17_150, 17_249))
 	must(t, err)
 	want := scan.Stats{
@@ -98,7 +98,7 @@ func TestKeysOfSeveralColumnsAreComparedAsAWhole(t *testing.T) {
 
 // Invariant 3.
 func TestRoundTripsToADistantStore(t *testing.T) {
-	store := makeTable(t, threeFiles())
+	store := sharedTable(t)
 	keys := keyBatch(t, `[{"id": 20}, {"id": 30000}]`, testSchema.Field(0))
 	for name, tt := range map[string]struct {
 		q     deltaskip.Query
@@ -127,9 +127,8 @@ func TestRoundTripsToADistantStore(t *testing.T) {
 
 // Invariant 2.
 func TestFilesLikeEarlierOnesTakeOneRoundTrip(t *testing.T) {
-	all := threeFiles()
 	for _, groupRows := range []int64{fileRows, 5000} {
-		store := makeTable(t, all, parquet.WithMaxRowGroupLength(groupRows))
+		store := makeTable(t, threeFiles(), parquet.WithMaxRowGroupLength(groupRows))
 		query := func(file int) deltaskip.Query {
 			q := deltaskip.Where("p IN (2, ?) AND id % 50 = 1", file) // the last file's footer is known later
 			q.Columns = []string{"id", "noise"}
@@ -195,7 +194,7 @@ func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
 }
 
 func TestCountOpensOnlyUndecidedFiles(t *testing.T) {
-	far := &farStore{Store: makeTable(t, threeFiles())}
+	far := &farStore{Store: sharedTable(t)}
 	table := open(t, far)
 	if n, err := table.Count(t.Context(), deltaskip.Where("id >= ?", fileRows)); n != 2*fileRows || err != nil {
 		t.Errorf("%d rows, %v", n, err)
@@ -207,7 +206,7 @@ func TestCountOpensOnlyUndecidedFiles(t *testing.T) {
 
 // Invariant 1. Invariant 4.
 func TestFailedRequestsEndAScanAndLeaveNothing(t *testing.T) {
-	store := makeTable(t, threeFiles())
+	store := sharedTable(t)
 	for failAt := int64(1); ; failAt++ {
 		far := &farStore{Store: store, failAt: failAt}
 		found, _, err := ids(t, open(t, far), deltaskip.Where("id % 2 = 0"))
@@ -228,7 +227,7 @@ func TestFailedRequestsEndAScanAndLeaveNothing(t *testing.T) {
 
 // Invariant 4.
 func TestScanStopsWithItsCaller(t *testing.T) {
-	far := &farStore{Store: makeTable(t, threeFiles())}
+	far := &farStore{Store: sharedTable(t)}
 	table, q := open(t, far), deltaskip.Query{Allocator: arrowtest.Allocator(t)}
 	for range table.Scan(t.Context(), q) {
 		break
@@ -254,15 +253,15 @@ func TestAStoreThatTakesNoWritesRefusesCommits(t *testing.T) {
 
 // Invariant 3.
 func TestAScanWaitsForASlowCaller(t *testing.T) {
-	store := makeTable(t, makeRows(10*fileRows))
-	scan.SetAheadBytes(t, 1<<20)
+	store := sharedTable(t)
+	scan.SetAheadBytes(t, 400_000)
 	synctest.Test(t, func(t *testing.T) {
 		mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
 		r, err := open(t, &farStore{Store: store}).Reader(t.Context(), deltaskip.Query{Workers: 1, Allocator: mem})
 		must(t, err)
 		defer r.Release()
 		synctest.Wait()
-		if rows := r.Stats().Rows.Kept; rows == 0 || rows > 5*fileRows || mem.CurrentAlloc() > 2<<20 {
+		if rows := r.Stats().Rows.Kept; rows == 0 || rows > 2*fileRows || mem.CurrentAlloc() > 2<<20 {
 			t.Errorf("the scan has fetched %d rows, and holds %d bytes", rows, mem.CurrentAlloc())
 		}
 	})

@@ -114,3 +114,12 @@ func TestLargeIndexIsBuiltWhenWantedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIndexIsBuiltAfterTheGivenNumberOfCalls(t *testing.T) {
+	cache := New(budget.New(0, 0).Rows)
+	for i, want := range []any{nil, nil, nil, "index"} {
+		if got := cache.BuildIndex("f", "id", 100, 3, func() any { return "index" }); got != want {
+			t.Errorf("call %d: got %v, want %v", i, got, want)
+		}
+	}
+}

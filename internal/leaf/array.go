@@ -199,8 +199,9 @@ func (e *Entries) spread(w int) {
 		return
 	}
 	b, from := e.buf.Bytes(), e.n-1
-	for i := e.Len - 1; i > from && from >= 0; i-- { // once i meets from, the remaining values are in place
+	for i := e.Len - 1; i > from; i-- { // once i meets from, the remaining values are in place
 		if e.Def[i] != e.node.Def {
+			clear(b[i*w : (i+1)*w]) // a reused buffer may have values of another table
 			continue
 		}
 		switch w {

@@ -4,6 +4,9 @@ import (
 	"math"
 	"slices"
 	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
 // Invariant 2.
@@ -20,5 +23,17 @@ func TestEveryIndexPastTheDictionaryIsFound(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestNullsShowNothingOfAReusedBuffer(t *testing.T) {
+	var e Entries
+	defer e.Release()
+	e.reset(&Node{Physical: Int32, Def: 1}, 4, memory.NewGoAllocator())
+	memory.Set(e.buf.Bytes(), 0xff)
+	e.Len, e.n, e.Def = 4, 1, []uint8{0, 0, 1, 0}
+	e.spread(4)
+	if got := arrow.Int32Traits.CastFromBytes(e.buf.Bytes()); !slices.Equal(got, []int32{0, 0, -1, 0}) {
+		t.Errorf("got %v", got)
 	}
 }
