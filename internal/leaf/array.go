@@ -192,27 +192,26 @@ func (e *Entries) validity(mem memory.Allocator) *memory.Buffer {
 	return valid
 }
 
-// spread moves densely stored values of w bytes to the positions of their entries. Entries without a value keep
-// arbitrary bytes.
+// spread moves values of w bytes to the positions of their entries. Entries without a value become zero, because a
+// reused buffer may have the values of another table.
 func (e *Entries) spread(w int) {
-	if e.n == e.Len {
-		return
-	}
-	b, from := e.buf.Bytes(), e.n-1
-	for i := e.Len - 1; i > from; i-- { // once i meets from, the remaining values are in place
-		if e.Def[i] != e.node.Def {
-			clear(b[i*w : (i+1)*w]) // a reused buffer may have values of another table
+	b, from, i := e.buf.Bytes(), e.n-1, e.Len-1
+	for ; i > from && from >= 0; i-- { // once i meets from, the remaining values are in place
+		switch {
+		case e.Def[i] != e.node.Def:
+			clear(b[i*w : (i+1)*w])
 			continue
-		}
-		switch w {
-		case 8:
+		case w == 8:
 			*(*[8]byte)(b[i*8:]) = *(*[8]byte)(b[from*8:])
-		case 4:
+		case w == 4:
 			*(*[4]byte)(b[i*4:]) = *(*[4]byte)(b[from*4:])
 		default:
 			copy(b[i*w:(i+1)*w], b[from*w:(from+1)*w])
 		}
 		from--
+	}
+	if from < 0 {
+		clear(b[:(i+1)*w])
 	}
 }
 
