@@ -82,7 +82,7 @@ func (z *compressor) stream(key streamKey) (s stream, err error) {
 		s = brotli.NewWriterLevel(nil, key.level)
 	default:
 		s, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(key.level)),
-			zstd.WithEncoderCRC(false),
+			zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true),
 			zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(256<<10), zstd.WithLowerEncoderMem(true))
 	}
 	if err != nil {

@@ -88,20 +88,27 @@ func (w *Writer) CopyRowGroup(stored *leaf.StoredGroup, replace func() error) er
 // CopyRows appends the rows of a row group from [Load], except those that drop marks. drop is nil or has an element for
 // each row. The rows join the current row group if they all fit. Otherwise they begin one, and end it too if they
 // fill half of it: then only a few columns need buffers at a time.
-func (w *Writer) CopyRows(g *leaf.StoredGroup, drop []bool) error {
+func (w *Writer) CopyRows(g *leaf.StoredGroup, drop []bool) error { return w.copyRows(g, drop, false) }
+
+// FilterRowGroup is like CopyRows, but the rows always get a row group of their own.
+func (w *Writer) FilterRowGroup(g *leaf.StoredGroup, drop []bool) error {
+	return w.copyRows(g, drop, true)
+}
+
+func (w *Writer) copyRows(g *leaf.StoredGroup, drop []bool, alone bool) error {
 	rows := g.Rows
 	for _, dropped := range drop {
 		if dropped {
 			rows--
 		}
 	}
-	if w.group != nil && w.group.rows+rows > w.format.o.RowGroupRows {
+	if w.group != nil && (alone || w.group.rows+rows > w.format.o.RowGroupRows) {
 		w.EndRowGroup()
 	}
 	if rows == 0 || w.err != nil {
 		return w.err
 	}
-	whole := w.group == nil && 2*rows >= w.format.o.RowGroupRows
+	whole := alone || w.group == nil && 2*rows >= w.format.o.RowGroupRows
 	if w.group == nil {
 		w.group = w.newGroup()
 	}
@@ -128,16 +135,17 @@ func (w *Writer) copyColumn(g *leaf.StoredGroup, c *leafColumn, drop []bool) err
 	defer column.Close()
 	var e leaf.Entries
 	defer e.Release()
-	step := w.format.o.StepRows
-	if c.physical == ByteArray { // strings may be long, and a page can only end between steps
-		step = min(step, 64)
-	}
+	step := min(w.format.o.StepRows, 16)
 	var p *page
 	row := -1 // of the previous entry
 	for column.Done() < g.Chunks[c.number].Entries {
-		if err := column.Lend(&e, step); err != nil {
+		if err := column.Read(&e, step); err != nil {
 			return err
 		}
+		var s source
+		s.values, s.offsets = e.Buffers()
+		// Strings may be long, and a page can only end between steps.
+		step = max(1, min(w.format.o.StepRows, int(int64(e.Len)*int64(w.format.o.PageBytes/4)/int64(len(s.values)+1))))
 		for from, value := 0, 0; from < e.Len; {
 			to, rows := nextRun(&e, from, row, drop)
 			if row += rows; row < 0 || int64(row) >= g.Rows {
@@ -151,7 +159,7 @@ func (w *Writer) copyColumn(g *leaf.StoredGroup, c *leafColumn, drop []bool) err
 				if rows > 0 { // otherwise the entries continue a row, which must stay in its page
 					p = w.pageOf(c, rows)
 				}
-				p.addEntries(&e, span{from, to}, span{value, value + values})
+				p.addEntries(&e, &s, span{from, to}, span{value, value + values})
 				p.rows += rows
 			}
 			from, value = to, value+values
@@ -196,14 +204,18 @@ func nextRun(e *leaf.Entries, from, row int, drop []bool) (to, rows int) {
 	return to, rows
 }
 
-// addEntries copies some decoded entries and their values into the page.
-func (p *page) addEntries(e *leaf.Entries, some, values span) {
-	for i := values.from; i < values.to; i++ {
-		if p.column.asBytes() {
+// addEntries copies some decoded entries and their values into the page. s has the buffers of e.
+func (p *page) addEntries(e *leaf.Entries, s *source, some, values span) {
+	switch c, n := p.column, values.to-values.from; {
+	case n == 0:
+	case c.physical == ByteArray:
+		p.addStrings(s, []span{values}, n)
+	case c.physical == FixedLenByteArray:
+		for i := values.from; i < values.to; i++ {
 			p.addString(e.Bytes(i))
-		} else {
-			p.numbers = append(p.numbers, e.Bits(i))
 		}
+	default:
+		p.numbers = e.AppendBits(p.numbers, values.from, values.to)
 	}
 	added := entries{n: some.to - some.from}
 	if len(e.Def) > 0 {

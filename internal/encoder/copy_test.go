@@ -49,6 +49,8 @@ func TestCopiedRowsAreReadBack(t *testing.T) {
 					}
 				}
 				switch {
+				case share > 0 && g.IntN(2) == 0:
+					w.FilterRowGroup(stored, drop)
 				case share > 0:
 					w.CopyRows(stored, drop)
 				case g.IntN(2) == 0:

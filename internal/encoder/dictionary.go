@@ -19,6 +19,11 @@ type dictionary struct {
 	page  uint32 // number of the current page, from 1
 	seen  int64  // values that were looked up
 
+	// As long as integers lie close together, direct replaces slots. A number's low bits are its position, so there are
+	// no collisions.
+	direct []uint32
+	bounds bounds
+
 	// For each string:
 	keys     []int64  // the string itself if it is short, otherwise a negative hash
 	lastPage []uint32 // the last page that has it
@@ -26,6 +31,9 @@ type dictionary struct {
 
 // maxProbes limits the search for a slot. Only values that were chosen to collide reach it; they get no dictionary.
 const maxProbes = 256
+
+// maxDirect is the maximum length of dictionary.direct.
+const maxDirect = 1 << 16
 
 // strideValues is how many values are looked up between two checks of whether the dictionary pays off.
 const strideValues = 1 << 10
@@ -57,7 +65,24 @@ func (d *dictionary) reserve(n int) {
 	}
 }
 
-func (d *dictionary) memory() int { return d.values.memory() + 4*len(d.slots) + 12*cap(d.keys) }
+// reserveDirect makes room in d.direct for a page's integers. It returns false if they are too far apart for that.
+func (d *dictionary) reserveDirect(p *page) bool {
+	d.bounds.merge(&p.bounds, p.column)
+	spread := uint64(d.bounds.max - d.bounds.min)
+	if d.slots != nil || spread >= uint64(min(maxDirect, 8*(d.seen+int64(p.count())))) {
+		d.direct = nil
+	} else if spread >= uint64(len(d.direct)) {
+		d.direct = make([]uint32, 1<<bits.Len64(spread))
+		for i, v := range d.numbers {
+			d.direct[int(v)&(len(d.direct)-1)] = uint32(i + 1)
+		}
+	}
+	return d.direct != nil
+}
+
+func (d *dictionary) memory() int {
+	return d.values.memory() + 4*len(d.slots) + 4*len(d.direct) + 12*cap(d.keys)
+}
 
 // index stores the indexes of a page's values in s.indexes. For strings, s.distinct gets the position of each distinct
 // value in the page. index returns false if the dictionary should be given up; it then has the values of earlier pages
@@ -68,12 +93,20 @@ func (d *dictionary) index(p *page, s *scratch, limit int) bool {
 	s.distinct = s.distinct[:0]
 	d.page++
 	ok := d.page > 1 || c.Dictionary == DictionaryUntilFull || c.Codec == Uncompressed || !isSequence(p.numbers)
-	for from := 0; from < n && ok; from += strideValues {
-		to := min(from+strideValues, n)
-		d.reserve(to - from)
-		if c.asBytes() {
+	direct := ok && p.bounds.found && !c.isFloat() && d.reserveDirect(p)
+	if spread := uint64(d.bounds.max - d.bounds.min); c.Dictionary == DictionaryIfUseful && c.Codec == Zstd &&
+		c.physical == Int64 && spread >= maxDirect && spread < uint64(limit/2) {
+		limit = 2 * int(spread) // with a quarter of all these numbers, indexes are hardly shorter than zstd makes them
+	}
+	for from, to := 0, 0; from < n && ok; from = to {
+		switch to = min(from+strideValues, n); {
+		case direct:
+			d.indexDirect(p.numbers[from:to], s.indexes[from:to])
+		case c.asBytes():
+			d.reserve(to - from)
 			ok = d.indexStrings(p, s, from, to)
-		} else {
+		default:
+			d.reserve(to - from)
 			ok = d.indexNumbers(p.numbers[from:to], s.indexes[from:to])
 		}
 		d.seen += int64(to - from)
@@ -85,7 +118,7 @@ func (d *dictionary) index(p *page, s *scratch, limit int) bool {
 	}
 	if !ok {
 		d.truncate(before)
-		d.slots, d.keys, d.lastPage = nil, nil, nil
+		d.slots, d.direct, d.keys, d.lastPage = nil, nil, nil, nil
 	}
 	return ok
 }
@@ -114,6 +147,19 @@ func (d *dictionary) staysBelow(limit int, c *leafColumn) bool {
 
 // width returns the bits of an index.
 func (d *dictionary) width() uint { return uint(bits.Len(uint(max(d.count()-1, 1)))) }
+
+func (d *dictionary) indexDirect(numbers []int64, indexes []uint32) {
+	direct := d.direct
+	indexes = indexes[:len(numbers)]
+	for i, v := range numbers {
+		slot := &direct[int(v)&(len(direct)-1)]
+		if *slot == 0 {
+			d.numbers = append(d.numbers, v)
+			*slot = uint32(len(d.numbers))
+		}
+		indexes[i] = *slot - 1
+	}
+}
 
 func (d *dictionary) indexNumbers(numbers []int64, indexes []uint32) bool {
 	slots, mask, known := d.slots, len(d.slots)-1, d.numbers

@@ -7,8 +7,8 @@
 // Write only copies values into pages, so the caller can prepare its next batch while all cores encode. Small files
 // start no goroutine.
 //
-// Other encoders need more processor time with zstd. On lineitem, parquet-go's column writers take 1.6 times as much
-// and Arrow's twice; on lists of longs, 5 and 2.5 times. Their files are up to 4 % smaller, Arrow's lists 26 %.
+// Other encoders need more processor time with zstd. On lineitem, parquet-go's column writers take at least 1.6 times
+// as much and Arrow's twice; on lists of longs, 5 and 2.5 times.
 //
 // Source: the Apache Parquet format 2.11 (parquet.thrift, Encodings.md, Compression.md, BloomFilter.md, PageIndex.md).
 //

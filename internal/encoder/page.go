@@ -78,7 +78,7 @@ type scratch struct {
 	indexes        []uint32
 	distinct       []int
 	body, squeezed []byte // before and after compression
-	scattered      bool   // body has integers for which isScattered holds
+	scattered      scattered
 	compressor
 }
 
@@ -87,15 +87,16 @@ var scratches = sync.Pool{New: func() any { return new(scratch) }}
 // encode encodes the page and releases its buffers. The last page of a chunk also completes the chunk.
 func (p *page) encode(o *Options) {
 	defer catch(&p.err)
-	s, c := scratches.Get().(*scratch), p.column
-	p.nulls = p.entries - p.count()
+	c := p.column
+	p.nulls, p.bounds = p.entries-p.count(), boundsOfNumbers(p.numbers, c)
+	if p.turn != nil {
+		<-p.turn
+	}
+	s := scratches.Get().(*scratch) // only now, because many pages may wait
 	width, indexed := p.useChunk(s, o)
-	switch {
-	case !c.asBytes():
-		p.bounds = boundsOfNumbers(p.numbers, c)
-	case indexed:
+	if c.asBytes() && indexed {
 		p.bounds = boundsOfStrings(&p.values, s.distinct, c)
-	default:
+	} else if c.asBytes() {
 		p.bounds = boundsOfStrings(&p.values, nil, c)
 	}
 
@@ -116,7 +117,9 @@ func (p *page) encode(o *Options) {
 	} else {
 		body = p.appendEncoded(body, c.Encoding, c)
 	}
-	s.body, s.scattered = body, !indexed && c.Encoding == Plain && isScattered(p.numbers, c)
+	if s.body, s.scattered = body, (scattered{}); p.encoding == Plain {
+		s.scattered = scatteredIn(p.numbers, c)
+	}
 	if o.PagesV2 {
 		p.encoded, p.err = p.encodeV2(s, repBytes, levelBytes)
 	} else {
@@ -141,9 +144,6 @@ func (p *page) encode(o *Options) {
 func (p *page) useChunk(s *scratch, o *Options) (width uint, indexed bool) {
 	if p.passed != nil {
 		defer close(p.passed)
-	}
-	if p.turn != nil {
-		<-p.turn
 	}
 	k, c := p.chunk, p.column
 	size, memory := k.dictionary.plainBytes(c), k.memory()
@@ -215,8 +215,8 @@ func (s *scratch) seal(kind int, c *leafColumn, keep int, describe func(*thrift)
 	stored := s.body
 	if c.Codec != Uncompressed && len(s.body) > keep {
 		stored = append(s.squeezed[:0], s.body[:keep]...)
-		if s.scattered && c.Codec == Zstd && c.Level == nil {
-			stored = s.appendLiterals(stored, s.body[keep:])
+		if s.scattered.count > 0 && c.Codec == Zstd && c.Level == nil {
+			stored = s.appendFrame(stored, s.body[keep:], s.scattered)
 		} else if stored, err = s.compress(stored, s.body[keep:], c.Codec, c.level()); err != nil {
 			return encoded{}, fmt.Errorf("compressing column %s: %w", c.path, err)
 		}
@@ -281,7 +281,7 @@ func (k *chunk) complete(s *scratch, o *Options) (err error) {
 	}
 	if k.indexed {
 		d.complete(c)
-		s.body, s.scattered = d.appendPlain(s.body[:0], c), isScattered(d.numbers, c)
+		s.body, s.scattered = d.appendPlain(s.body[:0], c), scatteredIn(d.numbers, c)
 		k.dictionaryPage, err = s.seal(dictionaryPage, c, 0, func(t *thrift) {
 			t.begin(7)
 			t.i32(1, d.count())

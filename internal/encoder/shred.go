@@ -246,7 +246,10 @@ func appendRepeated(dst []uint8, v uint8, n int) []uint8 {
 
 // extend returns s with n more elements, and these elements. Their values are arbitrary.
 func extend[T any](s []T, n int) (all, added []T) {
-	all = slices.Grow(s, n)[:len(s)+n]
+	if len(s)+n > cap(s) { // append would grow by a quarter, which makes a page allocate five times its size
+		s = slices.Grow(s, max(n, min(len(s), 1<<16)))
+	}
+	all = s[:len(s)+n]
 	return all, all[len(s):]
 }
 

@@ -265,12 +265,17 @@ func (w *Writer) GroupBytes() int64 {
 	return w.group.raw + w.raw
 }
 
+// GroupMemory returns the memory of the encoded pages and the dictionaries of the current row group.
+func (w *Writer) GroupMemory() int64 {
+	if w.group == nil {
+		return 0
+	}
+	return w.group.memory
+}
+
 // Held estimates the memory that the writer holds, in bytes.
 func (w *Writer) Held() int64 {
-	held := w.buffers + w.rawRunning
-	if w.group != nil {
-		held += w.group.memory
-	}
+	held := w.buffers + w.rawRunning + w.GroupMemory()
 	if g := w.flushing; g != nil {
 		select {
 		case <-g.written:

@@ -401,32 +401,54 @@ func TestArraysAreNotKept(t *testing.T) {
 	checkValues(t, out.Bytes(), fields, want)
 }
 
-// scattered returns columns of random integers: of 17 bits, of 30 bits, and of 32 bits in an int32.
-func scattered(g generator, n int) (fields []arrow.Field, columns []arrow.Array) {
-	small, large := array.NewInt64Builder(memory.DefaultAllocator), array.NewInt64Builder(memory.DefaultAllocator)
+// scatteredColumns returns columns of random integers: of 12, 17, 30 and 40 bits with other bits above them, some with
+// NULLs, and of 31 bits in an int32.
+func scatteredColumns(g generator, n int) (fields []arrow.Field, columns []arrow.Array) {
 	noise := array.NewInt32Builder(memory.DefaultAllocator)
 	for range n {
-		small.Append(g.Int64N(1 << 17))
-		large.Append(g.Int64N(1 << 30))
 		noise.Append(g.Int32())
 	}
-	for i, b := range []array.Builder{small, large, noise} {
-		fields, columns = append(fields, arrow.Field{Name: fmt.Sprint("c", i), Type: b.Type()}),
-			append(columns, b.NewArray())
+	columns = append(columns, noise.NewArray())
+	for _, bits := range []int{12, 17, 30, 40} {
+		b, high, nulls := array.NewInt64Builder(memory.DefaultAllocator), oneOf[int64](g, 0, -1, 77), oneOf(g, 0, 0.01)
+		for range n {
+			if g.Float64() < nulls {
+				b.AppendNull()
+			} else {
+				b.Append(high<<bits | g.Int64N(1<<bits))
+			}
+		}
+		columns = append(columns, b.NewArray())
+	}
+	for i, a := range columns {
+		fields = append(fields, arrow.Field{Name: fmt.Sprint("c", i), Type: a.DataType(), Nullable: true})
 	}
 	return fields, columns
 }
 
 // Invariant 1.
 func TestScatteredIntegersAreReadBack(t *testing.T) {
-	for _, n := range []int{strideValues, 12_289, 40_000} {
-		fields, columns := scattered(newGenerator(n), n)
-		if !isScattered(columns[1].(*array.Int64).Values(), &leafColumn{physical: Int64}) {
-			t.Fatal("random integers don't count as scattered")
+	for _, n := range []int{strideValues + 50, 12_290, 12_291, 40_000} {
+		fields, columns := scatteredColumns(newGenerator(n), n)
+		o := Options{Column: Column{Codec: Zstd, Dictionary: NoDictionary}, PagesV2: n%2 == 1}
+		data, _ := encode(t, fields, o, columns)
+		if checkValues(t, data, fields, columns); len(data) > 18*n+1000 {
+			t.Errorf("%d rows of 18 varying bytes take %d bytes", n, len(data))
 		}
-		data, _ := encode(t, fields, Options{Column: Column{Codec: Zstd}, PagesV2: n%2 == 1}, columns)
-		if checkValues(t, data, fields, columns); len(data) > 15*n {
-			t.Errorf("%d rows of 20 bytes take %d bytes", n, len(data))
+	}
+}
+
+// Invariant 1.
+func TestDictionaryOutgrowsItsDirectTable(t *testing.T) {
+	g, b := newGenerator(1), array.NewInt64Builder(memory.DefaultAllocator)
+	for _, spread := range []int64{1, 8, 9, 1000, maxDirect / 2, maxDirect, 1 << 40, 8} {
+		for range maxPageRows {
+			b.Append(spread * (g.Int64N(201) - 100) / 100)
 		}
+	}
+	fields, columns := []arrow.Field{{Name: "x", Type: b.Type()}}, []arrow.Array{b.NewArray()}
+	data, _ := encode(t, fields, Options{}, columns)
+	if checkValues(t, data, fields, columns); len(data) > 2*columns[0].Len() {
+		t.Errorf("%d values take %d bytes", columns[0].Len(), len(data))
 	}
 }

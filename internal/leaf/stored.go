@@ -3,6 +3,8 @@ package leaf
 import (
 	"encoding/binary"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/endian"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/ahead"
@@ -102,34 +104,71 @@ func (g *StoredGroup) Column(leaf int, mem memory.Allocator) *Column {
 }
 
 // Nulls returns the number of rows in which a node, or a struct around it, is NULL. The node must not be inside a list.
-// A nil node is NULL in all rows.
-func (g *StoredGroup) Nulls(n *Node) (nulls int64, _ error) {
+// A nil node is NULL in all rows. drop is nil, or has an element for each row, and marks the rows that don't count.
+func (g *StoredGroup) Nulls(n *Node, drop []bool) (nulls int64, _ error) {
 	if n == nil {
-		return g.Rows, nil
+		for _, dropped := range drop {
+			if dropped {
+				nulls--
+			}
+		}
+		return g.Rows + nulls, nil
 	}
 	first := n
 	for first.Leaf < 0 {
 		first = first.Children[0]
 	}
 	chunk := g.Chunks[first.Leaf]
-	if first == n && chunk.Nulls >= 0 {
+	if chunk.Nulls == 0 || first == n && chunk.Nulls > 0 && drop == nil {
 		return chunk.Nulls, nil
 	}
 	column := g.Column(first.Leaf, memory.DefaultAllocator)
 	defer column.Close()
 	var e Entries
 	defer e.Release()
-	for column.Done() < chunk.Entries {
+	for row := 0; column.Done() < chunk.Entries; {
 		if err := column.Lend(&e, 1<<12); err != nil {
 			return 0, &ChunkError{first, err}
 		}
-		for _, d := range e.Def {
-			if d < n.Def { // such an entry is a whole row
+		for i := range e.Len {
+			if len(e.Rep) > 0 && e.Rep[i] > 0 {
+				continue
+			}
+			if len(e.Def) > 0 && e.Def[i] < n.Def && (row >= len(drop) || !drop[row]) {
 				nulls++
 			}
+			row++
 		}
 	}
 	return nulls, nil
+}
+
+// Buffers returns the bytes of all values, and for a ByteArray their offsets. The entries must come from Read.
+func (e *Entries) Buffers() (values []byte, offsets []int32) {
+	if e.node.Physical != ByteArray {
+		return e.buf.Bytes(), nil
+	}
+	return e.buf.Bytes()[:e.size], arrow.Int32Traits.CastFromBytes(e.offsets.Bytes())
+}
+
+// AppendBits appends what [Entries.Bits] returns for a range of values.
+func (e *Entries) AppendBits(dst []int64, from, to int) []int64 {
+	dst = grown(dst, to-from)
+	added := dst[len(dst)-(to-from):]
+	b, width := e.buf.Bytes(), e.node.fixedWidth()
+	switch b = b[from*width : to*width]; {
+	case width == 8 && !endian.IsBigEndian:
+		copy(arrow.GetBytes(added), b)
+	case width == 4 && !endian.IsBigEndian:
+		for i, v := range arrow.GetData[int32](b) {
+			added[i] = int64(v)
+		}
+	default:
+		for i := range added {
+			added[i] = e.Bits(from + i)
+		}
+	}
+	return dst
 }
 
 // AppendMetadata appends the ColumnMetaData for a file that has Data at the given offset. It also returns the
