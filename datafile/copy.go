@@ -7,12 +7,13 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/encoder"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// A row group is copied as bytes if it has one of these sizes. Smaller ones are merged, which suits readers better.
+// A row group stays one of its own if it has one of these sizes. Smaller ones are merged, which suits readers better.
 const (
 	largeGroupBytes = 2 << 20
 	largeGroupRows  = 1 << 19
@@ -24,9 +25,9 @@ const maxCopiedBytes = 128 << 20
 // CopyRows writes the rows that [Table.Read] returns for a data file with [ReadOptions].Stored, and returns their
 // number. The writer must come from [Table.NewMover], and its allocator replaces that of o.
 //
-// A large row group is copied as bytes if all its rows are wanted, and if this package wrote it with the table's
-// current columns and codec. Rows are encoded again if they need row ids, or if the writer's options set Parquet or
-// RowGroupBytes.
+// Two faster ways apply to row groups that this package wrote with the table's current columns and codec. A large one
+// is copied as bytes if all its rows are wanted. Any other is filtered column by column, without Arrow arrays. Neither
+// applies if rows need row ids, or if the writer's options set Parquet or RowGroupBytes.
 func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n int64, err error) {
 	if w.closed {
 		return 0, cmp.Or(w.failed, errClosed)
@@ -41,14 +42,23 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 		return failed == nil
 	}
 	err = w.t.read(w.ctx, source, add, o, func(r *fileReader, group int, all span) error {
-		g, err := w.load(r, group, all)
+		size, err := w.copiedBytes(r, group)
 		if err != nil {
 			return err
 		}
-		if g == nil {
+		if size == 0 {
 			return r.readGroup(group, all, write)
 		}
-		n, failed = n+g.Rows, w.copyGroup(g, r.parquet.Root, nil, nil)
+		live := r.live(all)
+		wanted := int64(live.Count())
+		if wanted == 0 {
+			return nil
+		}
+		g, err := encoder.Load(r.parquet.File, group)
+		if err != nil {
+			return err
+		}
+		n, failed = n+wanted, w.copyLive(g, r.parquet.Root, size, live)
 		return failed
 	})
 	switch {
@@ -60,21 +70,27 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 	return n, nil
 }
 
-// load reads a row group that can be copied as bytes. It returns nil for any other.
-func (w *Writer) load(r *fileReader, group int, all span) (*leaf.StoredGroup, error) {
-	count := all.to - all.from
-	wanted := count - (r.file.Deleted.Rank(all.to) - r.file.Deleted.Rank(all.from))
-	if r.o.Among != nil {
-		wanted = r.o.Among.Rank(all.to) - r.o.Among.Rank(all.from)
+// copyLive appends the live rows of a row group of the given size.
+func (w *Writer) copyLive(g *leaf.StoredGroup, root *leaf.Node, size int64, live datacolumn.RowSet) error {
+	wanted := int64(live.Count())
+	var drop []bool
+	if wanted < g.Rows {
+		drop = make([]bool, g.Rows)
+		for i := range drop {
+			drop[i] = live[i/64]>>(i%64)&1 == 0
+		}
 	}
-	if wanted < count {
-		return nil, nil
-	}
-	size, err := w.copiedBytes(r, group)
-	if size == 0 || size < largeGroupBytes && count < largeGroupRows {
-		return nil, err
-	}
-	return encoder.Load(r.parquet.File, group)
+	large := wanted >= largeGroupRows || size*wanted/g.Rows >= largeGroupBytes
+	return w.copyGroup(g, root, drop, nil, func(f *partFile) error {
+		f.stats.rows += wanted
+		switch {
+		case !large:
+			return f.parquet.CopyRows(g, drop)
+		case drop != nil:
+			return f.parquet.FilterRowGroup(g, drop)
+		}
+		return f.parquet.CopyRowGroup(g, nil)
+	})
 }
 
 // copiedBytes returns the size of a row group, or 0 if its bytes can't be copied.
@@ -101,10 +117,10 @@ func (w *Writer) copiedBytes(r *fileReader, group int) (size int64, _ error) {
 	return size, nil
 }
 
-// copyGroup appends a row group to the mover's file. root is the schema of the row group. Unless replace is nil, it
-// writes new values for the columns of the data file at the given positions.
+// copyGroup calls write to append a row group to the mover's file, and counts its NULLs. root is the schema of the row
+// group. The rows that drop marks don't count, and neither do the columns of the data file at the positions replaced.
 func (w *Writer) copyGroup(
-	g *leaf.StoredGroup, root *leaf.Node, replaced []int, replace func(*partFile) error,
+	g *leaf.StoredGroup, root *leaf.Node, drop []bool, replaced []int, write func(*partFile) error,
 ) (err error) {
 	f := w.open[""]
 	if f == nil {
@@ -112,25 +128,17 @@ func (w *Writer) copyGroup(
 			return err
 		}
 	}
-	f.stats.rows += g.Rows
 	copied := statistics{nodes: slices.Clone(f.stats.nodes)}
 	copied.nodes = slices.DeleteFunc(copied.nodes, func(n *node) bool { return slices.Contains(replaced, n.field) })
 	for _, n := range copied.leaves() {
-		nulls, err := g.Nulls(root.Find(n.column.Physical...))
+		nulls, err := g.Nulls(root.Find(n.column.Physical...), drop)
 		if err != nil {
 			return f.failed(err)
 		}
 		n.nulls += nulls
 	}
-	var write func() error
-	if replace != nil {
-		write = func() error { return replace(f) }
-	}
-	if err := f.parquet.CopyRowGroup(g, write); err != nil {
+	if err := write(f); err != nil {
 		return f.failed(err)
 	}
-	if f.written() >= w.o.FileBytes {
-		return w.finish(f)
-	}
-	return nil
+	return w.keepLimits(f)
 }

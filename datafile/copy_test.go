@@ -24,7 +24,7 @@ import (
 func largeGroups(t *testing.T, float string) (*Table, *storetest.Mem, *action.Add) {
 	table := tableOf(t, "b:binary,i:byte,x:float,d:decimal(20,2),r:struct<s:string,l:array<long>>,m:map<string,long>",
 		nil, nil)
-	noise := make([]byte, largeGroupBytes)
+	noise := make([]byte, largeGroupBytes*3/2)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	var batches []arrow.RecordBatch
 	for i, x := range []string{`1.5`, float, `-2.5`} {
@@ -87,14 +87,16 @@ func TestCopiedRowGroupsGiveTheSameRowsAndStatistics(t *testing.T) {
 		}
 		return adds[0].Stats, texts, groups
 	}
-	// Rows that are encoded again share a row group, so the row groups show what was copied.
+	// Rows that pass through Arrow, as those with NaN do, share a row group. So do those of small row groups.
 	for _, tt := range []struct {
 		among  *deletionvector.Vector
 		groups []int64
 	}{
 		{deletionvector.Range(0, 12), []int64{4, 4, 4}},
-		{deletionvector.Range(1, 12), []int64{7, 4}},
-		{deletionvector.Range(0, 11), []int64{4, 7}},
+		{deletionvector.Range(1, 12), []int64{3, 4, 4}},
+		{deletionvector.Range(0, 11), []int64{4, 4, 3}},
+		{deletionvector.Of(1, 2, 4, 5, 8, 11), []int64{6}},
+		{deletionvector.Of(0, 3, 9, 10, 11), []int64{2, 3}},
 		{deletionvector.Range(8, 12), []int64{4}},
 	} {
 		stats, texts, groups := copied(Options{}, tt.among)

@@ -98,12 +98,6 @@ func (f *partFile) write(columns []arrow.Array, positions []int) error {
 	if err := f.parquet.WriteSome(columns, n, positions); err != nil {
 		return f.failed(err)
 	}
-	if f.parquet.GroupBytes() < f.w.o.RowGroupBytes {
-		return nil
-	}
-	if err := f.parquet.EndRowGroup(); err != nil {
-		return f.failed(err)
-	}
 	return nil
 }
 

@@ -103,13 +103,15 @@ func (p *patcher) group(r *fileReader, group int, all span) error {
 	if err != nil {
 		return err
 	}
-	return p.w.copyGroup(stored, r.parquet.Root, p.fields, func(f *partFile) error {
-		var failed error
-		err := r.readGroup(group, all, func(old *Rows) bool {
-			failed = p.write(f, old)
-			return failed == nil
+	return p.w.copyGroup(stored, r.parquet.Root, nil, p.fields, func(f *partFile) error {
+		f.stats.rows += stored.Rows
+		return f.parquet.CopyRowGroup(stored, func() (failed error) {
+			err := r.readGroup(group, all, func(old *Rows) bool {
+				failed = p.write(f, old)
+				return failed == nil
+			})
+			return cmp.Or(failed, err)
 		})
-		return cmp.Or(failed, err)
 	})
 }
 

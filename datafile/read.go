@@ -298,7 +298,9 @@ func (r *fileReader) readSpans(g int, all span, at int64) (spans []span, err err
 			skips := r.o.Among != nil || r.selected != nil && r.selected.Count() < r.selected.Len
 			o := datacolumn.GroupOptions{Allocator: r.o.Allocator, UseIndex: skips && !r.noIndex}
 			o.Codes = o.UseIndex
-			if r.o.Among == nil && !r.fetched { // otherwise, each page is requested when it is needed
+			// If most pages have no wanted row, each page is requested when it is needed.
+			dense := r.o.Among == nil || (r.o.Among.Rank(all.to)-r.o.Among.Rank(all.from))*readRows >= all.to-all.from
+			if dense && !r.fetched {
 				o.AheadBytes = aheadBytes(r.file.Data)
 			}
 			if r.group, err = r.parquet.OpenGroup(r.ctx, g, r.columns, o); err != nil {

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -65,6 +66,32 @@ func TestManyPartitionsStayWithinTheLimits(t *testing.T) {
 				t.Errorf("the files have %d rows", len(ids))
 			}
 		})
+	}
+}
+
+// Invariant 8.
+func TestOpenFilesEndRowGroupsBeforeMemoryRunsOut(t *testing.T) {
+	const partitions = 3
+	table := tableOf(t, "b:binary,p:bigint", []string{"p"}, nil)
+	store, _ := newStore(t)
+	w := table.NewWriter(t.Context(), store, Options{MemoryBytes: 64 << 20})
+	defer w.Abort()
+	b := array.NewRecordBuilder(memory.DefaultAllocator, table.ArrowSchema())
+	noise := make([]byte, 64<<10)
+	random := rand.NewChaCha8([32]byte{})
+	for i := range 32 * partitions {
+		random.Read(noise)
+		b.Field(0).(*array.BinaryBuilder).Append(noise)
+		b.Field(1).(*array.Int64Builder).Append(int64(i % partitions))
+	}
+	batch := b.NewRecordBatch()
+	for range 15 { // 90 MiB
+		if err := w.Write(batch); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if adds, err := w.Close(); err != nil || len(adds) != partitions {
+		t.Errorf("%d files, %v", len(adds), err)
 	}
 }
 

@@ -176,6 +176,19 @@ func (w *Writer) append(r *records, g *group) (err error) {
 	if err := f.write(columns, g.rows); err != nil {
 		return err
 	}
+	return w.keepLimits(f)
+}
+
+// keepLimits ends a row group or the file if the rows that were just written to a file have filled it.
+//
+// With several files open, their row groups share a quarter of the memory, so that it doesn't grow with the input.
+func (w *Writer) keepLimits(f *partFile) error {
+	share := max(w.o.MemoryBytes/4/int64(len(w.open)), 2*largeGroupBytes)
+	if f.parquet.GroupBytes() >= w.o.RowGroupBytes || len(w.open) > 1 && f.parquet.GroupMemory() >= share {
+		if err := f.parquet.EndRowGroup(); err != nil {
+			return f.failed(err)
+		}
+	}
 	if f.written() >= w.o.FileBytes {
 		return w.finish(f)
 	}
