@@ -51,7 +51,7 @@ func (x *execution) editFile(ctx context.Context, f File) (deleted int64, err er
 	}
 	e := &fileEdit{key: f.Key()}
 	if err = x.decide(ctx, f, marks, e); err == nil && e.outcome == fileRewritten {
-		err = x.rewrite(ctx, f, e, marks.changed, replacements)
+		err = x.rewrite(ctx, f, e, marks, replacements)
 	}
 	if err == nil && e.outcome != fileUntouched {
 		err = replacements.moveTo(e)
@@ -117,39 +117,50 @@ func (x *execution) countRecords(ctx context.Context, f File, deleted *deletionv
 	return n, err
 }
 
-// rewrite copies the rows of a file that aren't deleted. If an update changes only some columns, its replacements take
-// the places of the old rows instead, so that the other columns are copied as bytes.
-func (x *execution) rewrite(
-	ctx context.Context, f File, e *fileEdit, changed *changedColumns, replacements *replacementBuffer,
-) (err error) {
-	v := x.view
-	w := v.Files.NewMover(ctx, x.store, x.o.Files, f.Add)
+// rewrite writes the files with the rows of a file that aren't deleted.
+func (x *execution) rewrite(ctx context.Context, f File, e *fileEdit, marks Marks, r *replacementBuffer) error {
+	w := x.view.Files.NewMover(ctx, x.store, x.o.Files, f.Add)
 	defer w.Abort()
+	err := x.copyRows(ctx, w, f, e, marks, r)
+	if err == nil {
+		e.copies, err = w.Close()
+	}
+	return err
+}
+
+// copyRows copies the rows that stay. If an update changes only some columns, its replacements take the places of the
+// old rows instead, so that the other columns are copied as bytes.
+func (x *execution) copyRows(
+	ctx context.Context, w *datafile.Writer, f File, e *fileEdit, marks Marks, replacements *replacementBuffer,
+) (err error) {
+	v, source := x.view, x.view.Source
+	if marks.held != nil {
+		source.Table = marks.held
+	}
+	if source, err = x.decoding.enter(ctx, source, f); err != nil {
+		return err
+	}
+	defer x.decoding.leave()
 	live := deletionvector.Range(0, e.records).AndNot(e.allDeleted)
 	// Row ids need columns of their own, and change data is read from the files with the replacements.
-	if changed != nil && replacements.writer == nil && !v.tracksRows() &&
+	if marks.changed != nil && replacements.writer == nil && !v.tracksRows() &&
 		!v.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
-		patch := datafile.Patch{Positions: e.newlyDeleted, Columns: changed.names}
+		patch := datafile.Patch{Positions: e.newlyDeleted, Columns: marks.changed.names}
 		for _, rows := range replacements.rows {
 			patch.Rows = append(patch.Rows, rows.RecordBatch)
 		}
-		patched, err := w.Patch(v.Source, f.Add, patch)
+		patched, err := w.Patch(source, f.Add, patch)
 		if patched {
 			releaseRows(replacements.rows)
 			replacements.rows, replacements.bytes, e.copiedRows = nil, 0, live.Cardinality()
-			e.copies, err = w.Close()
 		}
 		if patched || err != nil {
 			return err
 		}
 	}
 	o := datafile.ReadOptions{Allocator: x.o.Files.Allocator, Among: live, Tracking: v.tracksRows(), Zone: v.Zone}
-	if e.copiedRows, err = w.CopyRows(v.Source, f.Add, o); err != nil {
-		return err
+	if e.copiedRows, err = w.CopyRows(source, f.Add, o); err == nil && e.copiedRows != live.Cardinality() {
+		err = fmt.Errorf("%d rows were read, and the file has %d that stay", e.copiedRows, live.Cardinality())
 	}
-	if e.copiedRows != live.Cardinality() {
-		return fmt.Errorf("%d rows were read, and the file has %d that stay", e.copiedRows, live.Cardinality())
-	}
-	e.copies, err = w.Close()
 	return err
 }

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 
@@ -8,6 +9,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/filecache"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // Reading a small file is mostly waiting for the store, and reading a large one takes memory and a processor. So by
@@ -45,6 +48,24 @@ func eachFile[T any](
 	}
 	return ctx.Err()
 }
+
+// decoders limits the files of which whole rows are decoded at once. That takes many times their size in memory.
+type decoders struct{ *semaphore.Weighted }
+
+func newDecoders(workers int) decoders {
+	return decoders{semaphore.NewWeighted(int64(cmp.Or(max(workers, 0), runtime.GOMAXPROCS(0))))}
+}
+
+// enter waits until it is the turn of a file, and returns the source to read it from. A small file is downloaded
+// before, so that its turn takes no round trip. Unless enter fails, the caller calls leave.
+func (d decoders) enter(ctx context.Context, source rows.Source, f File) (_ rows.Source, err error) {
+	if source.Table, err = filecache.Hold(ctx, source.Table, f.Add); err == nil {
+		err = d.Acquire(ctx, 1)
+	}
+	return source, err
+}
+
+func (d decoders) leave() { d.Release(1) }
 
 // together runs some tasks at once, and stops at the first error.
 func together(ctx context.Context, tasks ...func(context.Context) error) error {

@@ -42,6 +42,7 @@ type execution struct {
 	view       *View    // of the current attempt; nil if planning failed
 	boundReads []string // the reads as they were bound for the view
 	settled    settlement
+	decoding   decoders // of files that are rewritten
 	output
 
 	result    Result
@@ -60,7 +61,10 @@ func execute(ctx context.Context, t Table, o Options, plan func(*View) (Work, er
 
 func newExecution(t Table, o Options) *execution {
 	clock := cmp.Or[retry.Clock](o.Clock, retry.Machine)
-	return &execution{table: t, store: t.Source().Table, o: o, clock: clock, began: clock.Now()}
+	return &execution{
+		table: t, store: t.Source().Table, o: o, clock: clock, began: clock.Now(),
+		decoding: newDecoders(o.Workers),
+	}
 }
 
 // run repeats an attempt after conflicts, and then cleans up.
@@ -332,9 +336,8 @@ func (x *execution) search(ctx context.Context, files []File) error {
 	}
 	report(0, 0)
 	weight := func(f File) int64 { return f.Size }
-	if !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
-		// Rewriting a file takes memory for its decoded pages, and already encodes on all cores.
-		weight = func(f File) int64 { return min(f.Size, maxOpenBytes) * 24 }
+	if !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") { // a file is downloaded, and its copy uploaded
+		weight = func(f File) int64 { return min(f.Size, maxOpenBytes) * 4 }
 	}
 	return eachFile(ctx, x.o.Workers, left, weight, func(ctx context.Context, f File) error {
 		deleted, err := x.editFile(ctx, f)

@@ -1,11 +1,9 @@
 package change
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -27,9 +25,8 @@ func Update(
 	if set == nil {
 		return Result{}, errors.New("change: an update needs a function that changes the rows")
 	}
-	readers := cmp.Or(max(o.Workers, 0), runtime.GOMAXPROCS(0))
 	return runWhere(ctx, t, where, o, func(where conflict.Read) Work {
-		u := &update{where, set, o.Files, semaphore.NewWeighted(int64(readers)), semaphore.NewWeighted(1)}
+		u := &update{where, set, o.Files, newDecoders(o.Workers), semaphore.NewWeighted(1)}
 		return Work{
 			Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where}, keepsRowIDs: true,
 			Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
@@ -44,7 +41,7 @@ type update struct {
 	set   func(arrow.RecordBatch) (arrow.RecordBatch, error)
 	files datafile.Options
 
-	reading *semaphore.Weighted // limits the files of which whole rows are in memory
+	reading decoders
 	setting *semaphore.Weighted // keeps calls of set apart
 }
 
@@ -54,15 +51,16 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 	if err != nil || !marks.All && marks.Rows.Cardinality() == 0 {
 		return marks, err
 	}
-	if err := u.reading.Acquire(ctx, 1); err != nil {
-		return marks, err
+	source, err := u.reading.enter(ctx, v.Source, f)
+	if err != nil {
+		return marks, fmt.Errorf("change: reading %s: %w", f.Path, err)
 	}
-	defer u.reading.Release(1)
+	defer u.reading.leave()
 	read := datafile.ReadOptions{
 		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,
 	}
-	marks.changed = &changedColumns{}
-	for old, err := range v.Files.Read(ctx, v.Source, f.Add, read) {
+	marks.changed, marks.held = &changedColumns{}, source.Table
+	for old, err := range v.Files.Read(ctx, source, f.Add, read) {
 		if err != nil {
 			return marks, fmt.Errorf("change: %w", err)
 		}

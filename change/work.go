@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/filecache"
 	"github.com/deltaskip/deltaskip/internal/retry"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -101,6 +102,7 @@ type Marks struct {
 	All  bool // every row is deleted, whatever Rows has
 
 	changed *changedColumns // nil unless each row has a replacement, and these are in the order of the rows
+	held    logstore.Store  // replaces the table's store if Find has downloaded the file; may be nil
 }
 
 // A File is a file in which rows may match.

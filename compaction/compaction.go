@@ -230,11 +230,7 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	workers.SetLimit(c.o.Workers)
 	for _, g := range groups {
 		workers.Go(func() (err error) {
-			defer func() {
-				if v := recover(); v != nil { // in this goroutine, it would end the caller's program
-					err = &conflict.PanicError{Value: v}
-				}
-			}()
+			defer catch(&err)
 			return c.merge(merging, g)
 		})
 	}
@@ -242,6 +238,13 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 		return err
 	}
 	return c.commit(ctx, groups)
+}
+
+// catch turns a panic into an error. In one of our goroutines, it would end the caller's program.
+func catch(err *error) {
+	if v := recover(); v != nil {
+		*err = &conflict.PanicError{Value: v}
+	}
 }
 
 // discard deletes the files of groups that were not committed.

@@ -80,12 +80,18 @@ func (s store) Open(ctx context.Context, name string) (logstore.File, error) {
 	return logstore.NewFile(ctx, f.Entry(), data), nil
 }
 
-// open opens a file. Most files of deletion vectors are small, so it asks for their contents in the same request.
+// open opens a file. If it can, it asks in the same request for the end of a data file, and for the contents of a file
+// of deletion vectors, most of which are small.
 func (s store) open(ctx context.Context, name string, most int64) (logstore.File, []byte, error) {
-	if opener, ok := s.Store.(logstore.TailOpener); ok && isVectorFile(name) {
+	opener, ok := s.Store.(logstore.TailOpener)
+	if ok && isVectorFile(name) {
 		return opener.OpenTail(ctx, name, most)
 	}
-	f, err := s.Store.Open(ctx, name)
+	open := s.Store.Open
+	if ok && most >= tailBytes {
+		open = tailStore{s.Store, s.cache, nil}.open
+	}
+	f, err := open(ctx, name)
 	return f, nil, err
 }
 

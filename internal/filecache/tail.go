@@ -64,12 +64,21 @@ type tail struct {
 
 // Open implements [logstore.Store].
 func (s tailStore) Open(ctx context.Context, name string) (logstore.File, error) {
-	keeps := s.cache != nil && s.cache.maxSize(name) >= tailBytes
+	if s.keeps(name) && (isVectorFile(name) || s.cache.get(name, "") != nil) {
+		return store{s.Store, s.cache}.Open(ctx, name)
+	}
+	return s.open(ctx, name)
+}
+
+func (s tailStore) keeps(name string) bool {
+	return s.cache != nil && s.cache.maxSize(name) >= tailBytes
+}
+
+// open opens a data file whose contents the cache lacks.
+func (s tailStore) open(ctx context.Context, name string) (logstore.File, error) {
+	keeps := s.keeps(name)
 	key := tailKey(name)
 	if keeps {
-		if isVectorFile(name) || s.cache.get(name, "") != nil {
-			return store{s.Store, s.cache}.Open(ctx, name)
-		}
 		if t, ok := s.cache.get(key, "").(tail); ok {
 			f, err := logstore.Reopen(ctx, s.Store, t.entry)
 			if err != nil {

@@ -92,7 +92,7 @@ var mayImport = map[string][]string{
 	"internal/cell":               {"schema", "predicate"},
 	"internal/datacolumn":         {"schema", "colstats"}, // of the data files that rows and datafile read
 	"internal/clusterby":          {"action"},
-	"internal/filecache":          {"logstore"},
+	"internal/filecache":          {"action", "logstore"},
 	"internal/keys": {
 		"schema", "predicate", "colstats", "vectorized", "action", "deletionvector", "logstore", "rows",
 	},
