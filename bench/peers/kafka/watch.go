@@ -18,7 +18,7 @@ import (
 
 const (
 	warmUp   = 5 * time.Second // after the first commit; it isn't measured
-	patience = 3 * time.Minute // for one commit
+	patience = 10 * time.Minute // for one commit
 )
 
 // A commit is a version that has moved the offsets.
