@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,9 +28,10 @@ type job struct {
 	Messages       int64 // to generate
 	commit               // to check
 
-	far    string // the store's address for the programs
-	sink   string
-	length time.Duration
+	far     string // the store's address for the programs
+	sink    string
+	length  time.Duration
+	session *session
 }
 
 // properties has the properties of each program's table. Ours are those of a table that the sink creates.
@@ -109,30 +111,64 @@ func (j job) run(ctx context.Context, store deltaskip.Store) (figures, commit, e
 			return figures{}, commit{}, fmt.Errorf("starting the producer: %w", err)
 		}
 	}
-	program := j.command()
-	if err := program.Start(); err != nil {
+	pid, end, err := j.start()
+	if err != nil {
 		return figures{}, commit{}, err
 	}
-	defer stop(program, syscall.SIGKILL)
-	commits, err := j.watch(ctx, store, program.Process.Pid)
+	defer end()
+	commits, err := j.watch(ctx, store, pid)
 	if err != nil {
 		return figures{}, commit{}, err
 	}
 	return figuresOf(commits, firstDue, j.Rate), commits[len(commits)-1], nil
 }
 
-func (j job) command() *exec.Cmd {
-	switch j.Store = j.far; j.program {
-	case deltaRS:
-		return j.python("deltars.py")
-	case spark:
-		return j.python("streaming.py")
-	}
+// start starts the job's program, and returns its process and a function that ends its work.
+func (j job) start() (pid int, end func(), err error) {
+	j.Store = j.far
 	cmd := exec.Command(j.sink, append(strings.Fields(j.flags), "--brokers", j.Broker, "--topic", j.Topic,
 		"--format", j.Format, "--table", minio.URL(j.Store, j.Table))...)
-	if j.Format == "debezium" {
+	if cmd.Stderr = os.Stderr; j.Format == "debezium" {
 		cmd.Args = append(cmd.Args, "--key", "o_orderkey")
 	}
-	cmd.Stderr = os.Stderr
-	return cmd
+	switch j.program {
+	case spark:
+		return j.session.start(j)
+	case deltaRS:
+		cmd = j.python("deltars.py")
+	}
+	if err := cmd.Start(); err != nil {
+		return 0, nil, err
+	}
+	return cmd.Process.Pid, func() { stop(cmd, syscall.SIGKILL) }, nil
+}
+
+// A session is the process of streaming.py, which runs all of Spark's jobs.
+type session struct {
+	cmd *exec.Cmd // nil before the first job
+	in  io.Writer
+	out io.Reader
+}
+
+func (s *session) start(j job) (pid int, end func(), err error) {
+	if s.cmd == nil {
+		cmd := j.python("streaming.py")
+		in, err := cmd.StdinPipe()
+		out, other := cmd.StdoutPipe()
+		if err = errors.Join(err, other, cmd.Start()); err != nil {
+			return 0, nil, err
+		}
+		*s = session{cmd, in, out}
+	}
+	end = func() { // if Spark has died, its next job fails
+		_, _ = fmt.Fprintln(s.in)
+		_, _ = fmt.Fscan(s.out, new(string))
+	}
+	return s.cmd.Process.Pid, end, json.NewEncoder(s.in).Encode(j)
+}
+
+func (s *session) close() {
+	if s.cmd != nil {
+		stop(s.cmd, syscall.SIGKILL)
+	}
 }

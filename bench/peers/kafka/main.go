@@ -40,11 +40,12 @@ type load struct {
 
 var loads = []load{
 	{"append", ours, "json", 0, 0, ""},
+	{"append, 96 MiB", ours, "json", 0, 0, "--batch-mib=96"},
 	{"append", deltaRS, "json", 0, 500_000, ""},
 	{"append", spark, "json", 0, 1_000_000, ""},
-	{"upsert, small batches", ours, "debezium", 0, 0, "--batch-mib=3"},
-	{"upsert, small batches", deltaRS, "debezium", 0, 12_500, ""},
-	{"upsert, small batches", spark, "debezium", 0, 12_500, ""},
+	{"upsert, small batches", ours, "debezium", 0, 0, "--batch-mib=4"},
+	{"upsert, small batches", deltaRS, "debezium", 0, 13_000, ""},
+	{"upsert, small batches", spark, "debezium", 0, 13_000, ""},
 	{"upsert, large batches", ours, "debezium", 0, 0, ""},
 	{"upsert, large batches", deltaRS, "debezium", 0, 1_000_000, ""},
 	{"upsert, large batches", spark, "debezium", 0, 1_000_000, ""},
@@ -86,7 +87,8 @@ func compare(ctx context.Context, j job, chosen *regexp.Regexp, away time.Durati
 		return err
 	}
 	defer stop(broker, syscall.SIGTERM)
-	j.Store, j.Broker = store.Address, address
+	j.Store, j.Broker, j.session = store.Address, address, &session{}
+	defer j.session.close()
 	for format := range backlogs {
 		if err := j.prepare(format); err != nil {
 			return fmt.Errorf("preparing the topic %s: %w", format, err)

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	warmUp   = 5 * time.Second // after the first commit; it isn't measured
+	warmUp   = 5 * time.Second  // after the first commit; it isn't measured
 	patience = 10 * time.Minute // for one commit
 )
 
