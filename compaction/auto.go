@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/bits"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -94,7 +95,8 @@ func (a *Auto) compact(ctx context.Context) error {
 	if err := a.Refresh(ctx); err != nil { // the last holder may have merged the same files
 		return err
 	}
-	_, err = (&compactor{table: a.Table, automatic: true}).run(ctx, Options{KeepOrder: true})
+	workers := min(max(runtime.GOMAXPROCS(0)/2, 1), 4) // each takes memory and time from the program's own work
+	_, err = (&compactor{table: a.Table, automatic: true}).run(ctx, Options{KeepOrder: true, Workers: workers})
 	return err
 }
 
