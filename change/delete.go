@@ -24,7 +24,7 @@ func runWhere(
 		read := where
 		switch {
 		case v.appendOnly():
-			return Work{}, errAppendOnly
+			return Work{}, ErrAppendOnly
 		case len(o.Args) == 0:
 		case where.Expr != nil:
 			return Work{}, errors.New("change: Args need a predicate in SQL, not an expression")

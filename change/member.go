@@ -41,7 +41,7 @@ type member struct {
 // admit checks the request, adds its keys to those of the merge, and converts its rows.
 func (m *member) admit() error {
 	if m.kind == deleteKeys && m.merge.view.appendOnly() {
-		return errAppendOnly
+		return ErrAppendOnly
 	}
 	if err := errors.Join(m.findDeleted(), m.findOrder()); err != nil {
 		return err

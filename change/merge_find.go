@@ -51,7 +51,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 		}
 	}
 	if len(deleted) > 0 && v.appendOnly() {
-		return Marks{}, errAppendOnly
+		return Marks{}, ErrAppendOnly
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -49,7 +49,7 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 	}
 	m.outcome = m.play(old)
 	if m.view.appendOnly() && slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
-		return s, errAppendOnly // one member replaces the row of another
+		return s, ErrAppendOnly // one member replaces the row of another
 	}
 	for _, r := range m.outcome.newRows {
 		if r.updates != nil {

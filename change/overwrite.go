@@ -106,7 +106,7 @@ func (w *overwrite) confirm(r Result) error {
 func (w *overwrite) check(v *View) error {
 	switch {
 	case v.appendOnly():
-		return errAppendOnly
+		return ErrAppendOnly
 	case w.o.Partitions && len(v.Schema.PartitionColumns) == 0:
 		return errors.New("change: the table has no partitions to overwrite: " +
 			"use Where, or leave out Partitions to replace all rows")

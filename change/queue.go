@@ -385,7 +385,7 @@ func contextsOf(callers []context.Context) (_ groupContexts, stop func()) {
 // ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the
 // table has already, or a file with their keys that can't be read.
 var ofOneCall = []error{
-	errAlone, errAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
+	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
 	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
 	deletionvector.ErrCorrupt,
 }

@@ -21,7 +21,7 @@ func Run(ctx context.Context, t Table, w Work, o Options) (Result, error) {
 	}
 	return execute(ctx, t, o, func(v *View) (Work, error) {
 		if w.Find != nil && v.appendOnly() {
-			return w, errAppendOnly
+			return w, ErrAppendOnly
 		}
 		return w, nil
 	})

@@ -72,7 +72,8 @@ func (v *View) at(txn *conflict.Transaction) *View {
 	}
 }
 
-var errAppendOnly = errors.New(
+// ErrAppendOnly is returned for a change that would delete or replace rows of a table with delta.appendOnly.
+var ErrAppendOnly = errors.New(
 	"change: the table is append-only: to delete or change rows, set table property delta.appendOnly to false first")
 
 func (v *View) appendOnly() bool { return v.Txn.Metadata.Enabled("delta.appendOnly") }

@@ -1,9 +1,12 @@
 package records
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/civil"
 	"github.com/deltaskip/deltaskip/internal/jsonscan"
@@ -160,6 +163,19 @@ func (c *column) appendTime(text []byte, o *JSONOptions) *fault {
 		return c.outOfRange(text)
 	}
 	return nil
+}
+
+// ParseTime reads a text as a timestamp column reads it, with the options Zone, EpochUnit and TruncateTimes. The result
+// is in UTC.
+func ParseTime(text string, o JSONOptions) (time.Time, error) {
+	if _, err := o.checked(); err != nil {
+		return time.Time{}, err
+	}
+	c := column{t: schema.Type{Kind: schema.Timestamp}, width: 8}
+	if f := c.appendTime(bytesOf(text), &o); f != nil {
+		return time.Time{}, errors.New(f.reason)
+	}
+	return time.UnixMicro(arrow.GetData[int64](c.data)[0]).UTC(), nil
 }
 
 func tooFine(text []byte) *fault {
