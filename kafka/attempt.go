@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -46,6 +47,8 @@ type attempt struct {
 	columns []arrow.Field
 	outcome chan error // has the result of the last commit; empty while one is running
 
+	packed, unpacked atomic.Int64 // the bytes that were fetched, before and after decompression
+
 	progress   progress // belongs to the running commit, like the next field
 	progressed bool
 }
@@ -61,13 +64,12 @@ func (a *attempt) run(stop context.Context) error {
 		// Markers of transactions move the offset, too. Otherwise an idle partition would seem to lag, and to have lost
 		// a message once retention deletes its last marker.
 		kgo.KeepControlRecords(), kgo.KeepRetryableFetchErrors(),
-		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MetadataMinAge(time.Second),
+		kgo.FetchMaxPartitionBytes(1), kgo.WithHooks(a), kgo.MetadataMinAge(time.Second),
 	)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	a.outcome = make(chan error, 1)
 	a.outcome <- nil
 	b, err := a.begin(stop, client)
 	if err == nil && a.partitions[0] == 0 && a.table != nil { // one instance is enough
@@ -129,8 +131,18 @@ func (a *attempt) begin(ctx context.Context, client *kgo.Client) (*builder, erro
 	return b, a.publishLetters(ctx, a.partitions) // the last owner may have died between its commit and its letters
 }
 
+// OnFetchBatchRead implements [kgo.HookFetchBatchRead].
+func (a *attempt) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+	a.packed.Add(int64(m.CompressedBytes))
+	a.unpacked.Add(int64(m.UncompressedBytes))
+}
+
 // poll adds the messages that have arrived to the batch.
 func (a *attempt) poll(ctx context.Context, client *kgo.Client, b *builder) error {
+	// A fetch is decompressed whole, and may grow 500 times. Begin slowly, and aim at 1/32 batch for each partition.
+	packed := float64(a.packed.Load())
+	each := min(packed/float64(a.unpacked.Load()+1)*float64(a.c.BatchBytes/32), packed, fetchBytes)
+	client.UpdateFetchMaxBytes(fetchBytes, 1+int32(each))
 	brief, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
 	for _, fetch := range client.PollFetches(brief) {
@@ -224,7 +236,8 @@ func (a *attempt) explain(ctx context.Context, b *batch, err error) error {
 			}
 		}
 		err = found
-	case isRow || errors.Is(err, deltaskip.ErrTransaction) || errors.Is(err, change.ErrKeyType):
+	case isRow, errors.Is(err, deltaskip.ErrTransaction), errors.Is(err, change.ErrKeyType),
+		errors.Is(err, change.ErrAppendOnly):
 		err = fatal{fmt.Errorf("the table refuses the messages: %w", err)}
 	default:
 		return err

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -72,15 +71,21 @@ func (a *attempt) newBuilder() (b *builder, err error) {
 	o := format.Options{
 		Debezium: a.c.Format == Debezium, Registry: a.c.Registry, Keys: a.c.Keys, Placeholder: a.c.Placeholder,
 	}
-	for _, key := range a.c.Keys {
-		i := indexOf(a.columns, key)
+	names, field := a.c.Keys, strings.Split(a.c.DateFrom, ".")[0]
+	if field != "" && field != "kafka_timestamp" && a.c.NewFields != Ignore {
+		names = append([]string{field}, names...)
+	}
+	for _, name := range names {
+		i := indexOf(a.columns, name)
 		if i < 0 && a.table != nil {
-			return nil, fatal{fmt.Errorf("the table has no column %q: correct --key", key)}
+			return nil, fatal{fmt.Errorf("the table has no column %q: correct --key or --date-from", name)}
 		}
 		o.TextKey = i >= 0 && a.columns[i].Type.ID() == arrow.STRING
 	}
 	b = &builder{a: a, batch: newBatch(0), decoder: format.NewDecoder(o), properties: properties}
-	b.adds, b.due = a.c.NewFields == Add || a.table == nil, time.Now().Add(a.c.Interval)
+	if b.adds = a.c.NewFields == Add || a.table == nil; b.adds { // more messages give better types
+		b.due = time.Now().Add(a.c.Interval)
+	}
 	b.json, err = records.NewJSONBuilder(arrow.NewSchema(fields, nil), records.JSONOptions{
 		AddColumns: b.adds, IgnoreUnknown: !b.adds && a.c.NewFields == Ignore, IgnoreUnknownNulls: true,
 		Zone: time.UTC, EpochUnit: a.c.EpochUnit, MaxLineBytes: 128 << 20,
@@ -120,14 +125,19 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) (misfit, err error)
 	e, err := b.decoder.Decode(ctx, m)
 	switch {
 	case errors.Is(err, format.ErrRegistry):
-		return nil, err
+		return nil, fmt.Errorf("offset %d of partition %d: %w", m.Offset, m.Partition, err)
 	case err != nil:
 		return err, nil
 	case e.Row == nil, e.Delete && b.a.table == nil:
 		b.skipped++
 		return nil, nil
-	case b.adds && e.Schema != nil && e.Schema != b.declared:
-		if err := b.a.checkMissing(e.Schema.Fields()); err != nil {
+	case e.Schema != nil && e.Schema != b.declared:
+		for _, f := range e.Schema.Fields() { // in JSON, bytes and text look the same
+			if i := indexOf(b.a.columns, f.Name); i >= 0 && isBinary(f) != isBinary(b.a.columns[i]) {
+				return reason(f.Name, "either the column or the field is binary, and the other is not"), nil
+			}
+		}
+		if err := b.a.checkMissing(e.Schema.Fields()); err != nil && b.adds {
 			return definition.CheckColumns(b.properties, err.(newColumns)...), err
 		}
 		b.declared = e.Schema
@@ -182,6 +192,8 @@ func (b *builder) cut(ctx context.Context) error {
 	if b.a.table != nil { // otherwise the messages are read again when there is a table
 		<-b.a.outcome
 		go func() { b.a.outcome <- b.a.commit(ctx, full) }()
+	} else if full.dead+len(full.extras) > 0 && int64(full.bytes) < b.a.c.BatchBytes {
+		return errors.New("no message so far can define the table: correct --format or --key, or set --schema")
 	}
 	return nil
 }
@@ -246,6 +258,8 @@ func (s *Sink) ownColumns() []arrow.Field {
 	return none.Schema().Fields()
 }
 
+func isBinary(f arrow.Field) bool { return f.Type.ID() == arrow.BINARY }
+
 func indexOf(fields []arrow.Field, name string) int {
 	return slices.IndexFunc(fields, func(f arrow.Field) bool { return strings.EqualFold(f.Name, name) })
 }
@@ -257,47 +271,31 @@ func (b *builder) extraOf(e format.Event, m *kgo.Record) (x extra, err error) {
 		Unchanged: slices.DeleteFunc(e.Unchanged, func(name string) bool { return indexOf(b.a.columns, name) < 0 }),
 	}
 	c := &b.a.c
-	if c.KafkaColumns || c.DateFrom == "kafka_timestamp" {
+	if c.KafkaColumns {
 		x.Time = timeOf(m)
 	}
-	at := x.Time
-	if c.DateFrom != "" && c.DateFrom != "kafka_timestamp" {
-		at, err = c.timeIn(gjson.GetBytes(e.Row, c.DateFrom))
+	if c.DateFrom == "kafka_timestamp" {
+		x.Date = timeOf(m)
+	} else if c.DateFrom == "" {
+		return x, nil
+	} else if v := gjson.GetBytes(e.Row, c.DateFrom); v.Type != gjson.Null {
+		o := records.JSONOptions{Zone: time.UTC, EpochUnit: c.EpochUnit, TruncateTimes: true}
+		at, err := records.ParseTime(v.String(), o)
+		if x.Date = &at; err != nil || at.Year() < 0 || at.Year() > 9999 {
+			return x, fmt.Errorf("field %s: %.40s is not a time (check --epoch-unit for numbers)", c.DateFrom, v.Raw)
+		}
 	}
-	if c.DateFrom != "" && at != nil {
-		x.Date = new(at.UTC().Truncate(24 * time.Hour))
+	if x.Date != nil {
+		*x.Date = x.Date.Truncate(24 * time.Hour)
 	}
-	return x, err
+	return x, nil
 }
 
-// timeOf returns the time of a message in UTC, or nil if it has none. Kafka's "none" is -1 ms.
+// timeOf returns the time of a message in UTC. It is nil if the message has none, which is -1 ms, or one after the year
+// 2262, which overflows in the client.
 func timeOf(m *kgo.Record) *time.Time {
-	if m.Timestamp.UnixMilli() == -1 {
+	if m.Timestamp.UnixMilli() == -1 || m.Timestamp.Nanosecond()%1e6 != 0 {
 		return nil
 	}
 	return new(m.Timestamp.UTC())
-}
-
-var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05", time.DateOnly, time.DateTime, time.DateTime + "Z07:00"}
-
-// timeIn returns the time in the field DateFrom, or nil if it is null or missing.
-func (c *Config) timeIn(v gjson.Result) (*time.Time, error) {
-	if v.Type == gjson.Null {
-		return nil, nil
-	}
-	// A number must fit an int64, and its time the years up to 9999.
-	if v.Type == gjson.Number && c.EpochUnit > 0 && math.Abs(v.Num) < min(9e18, 253e9/c.EpochUnit.Seconds()) {
-		n, perSecond := v.Int(), int64(time.Second/c.EpochUnit)
-		if v.Num < float64(n) { // a negative fraction
-			n--
-		}
-		return new(time.Unix(n/perSecond, n%perSecond)), nil
-	}
-	for _, layout := range timeLayouts {
-		if t, err := time.Parse(layout, v.Str); err == nil {
-			return &t, nil
-		}
-	}
-	return nil, fmt.Errorf("field %s: %.40s is not a date or a time (numbers need the right --epoch-unit)",
-		c.DateFrom, v.Raw)
 }

@@ -2,5 +2,8 @@ package kafka
 
 import "time"
 
+// TimeOf returns the time of a message.
+var TimeOf = timeOf
+
 // CleanUpAtOnce moves the first clean-up to the start of Run.
 func (s *Sink) CleanUpAtOnce() { s.cleanAt = time.Time{} }

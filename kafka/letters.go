@@ -37,21 +37,13 @@ type letter struct {
 	Offset     int64
 	Timestamp  *time.Time
 	Key, Value []byte
-	Headers    []header
+	Headers    []kgo.RecordHeader
 	Reason     string
-}
-
-type header struct {
-	Key   string
-	Value []byte
 }
 
 // letterLine returns the letter of a message as a line of JSON.
 func letterLine(m *kgo.Record, reason error) []byte {
-	l := letter{m.Topic, m.Partition, m.Offset, timeOf(m), m.Key, m.Value, nil, fmt.Sprintf("%.1000s", reason)}
-	for _, h := range m.Headers {
-		l.Headers = append(l.Headers, header(h))
-	}
+	l := letter{m.Topic, m.Partition, m.Offset, timeOf(m), m.Key, m.Value, m.Headers, fmt.Sprintf("%.1000s", reason)}
 	line, _ := json.Marshal(l) // only a year after 9999 could fail, and the client has none after 2262
 	return append(line, '\n')
 }

@@ -346,8 +346,7 @@ func (f *fetched) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kg
 
 // Invariant 4.
 func TestSlowStorePausesFetching(t *testing.T) {
-	r := newRig(t, 1)
-	r.producer = r.newProducer(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	r := newRig(t, 1) // its producer compresses the messages twenty times
 	const n = 400
 	for range n {
 		r.send(fmt.Sprintf(`{"text":"%s"}`, strings.Repeat("x", 50_000)))
@@ -359,7 +358,7 @@ func TestSlowStorePausesFetching(t *testing.T) {
 	s := r.start()
 	wait()
 	s.shows(fmt.Sprintf(`lag{partition="0"} %d`, n)) // after a second
-	if bytes.Load() > 10<<20 {
+	if bytes.Load() > 4<<20 {
 		t.Errorf("%d bytes were fetched during one commit", bytes.Load())
 	}
 	release()

@@ -137,6 +137,35 @@ func TestDeadLetterHasTimeAndHeaders(t *testing.T) {
 		`"headers":[{"key":"a","value":"/w=="},{"key":"a","value":null}],"reason":"the message is empty"}`)
 }
 
+// A producer has sent microseconds for milliseconds, and the client multiplies them like this.
+func TestTimeThatOverflowsIsNull(t *testing.T) {
+	millis := int64(1798252800123456)
+	if at := kafka.TimeOf(&kgo.Record{Timestamp: time.Unix(0, millis*1e6)}); at != nil {
+		t.Errorf("the time is %v", at)
+	}
+}
+
+func TestTextIsNotTakenForBytes(t *testing.T) {
+	r := newRig(t, 1)
+	r.DeadLetters, r.Schema = r.letters, columns("b binary, s string")
+	for _, field := range [][2]any{{"b", "bytes"}, {"b", "string"}, {"s", "bytes"}} {
+		r.send(fmt.Sprintf(`{"schema":{"type":"struct","fields":[{"field":%q,"type":%q}]},"payload":{%[1]q:"test"}}`,
+			field[:]...))
+	}
+	r.drain()
+	expect(t, rowsOf(t, r.letters, "offset"), `{"offset":1}`, `{"offset":2}`)
+}
+
+func TestUpsertIntoAppendOnlyTableEndsTheSink(t *testing.T) {
+	r := newRig(t, 1)
+	r.Properties = map[string]string{"delta.appendOnly": "true"}
+	r.send(`{"id":1}`)
+	r.drain()
+	r.Keys = []string{"id"}
+	r.send(`{"id":1}`)
+	r.start().fails(nil, "the table refuses the messages")
+}
+
 // All files are a month old. One of them is in no version.
 func TestCleanUpDeletesUnusedFiles(t *testing.T) {
 	r, dir := newRig(t, 1), t.TempDir()
@@ -222,6 +251,9 @@ func TestMisfitsBeforeTheFirstRow(t *testing.T) {
 	r.send("garbage")
 	r.start().fails(kafka.ErrMisfit, "offset 0")
 	r.DeadLetters = r.letters
+	s := r.start()
+	s.shows(`restarts_total{reason="failure"}`) // the letter has to wait for the table, which users must notice
+	s.stop()
 	r.produce(&kgo.Record{Key: []byte("a tombstone")})
 	r.send(`{"id":1}`)
 	r.drain()
@@ -233,6 +265,8 @@ func TestWrongSettingsEndTheSink(t *testing.T) {
 	r := newRig(t, 1)
 	r.Schema, r.Keys = columns("id bigint"), []string{"number"}
 	r.start().fails(nil, `no column "number"`)
+	r.Keys, r.DateFrom = nil, "typo"
+	r.start().fails(nil, `no column "typo"`)
 	r.Topic = "absent"
 	r.start().fails(nil, `no topic "absent"`)
 }

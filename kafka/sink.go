@@ -233,7 +233,7 @@ func (m *member) own(assigned bool) func(context.Context, *kgo.Client, map[strin
 func (m *member) follow(ctx context.Context, partitions []int32) {
 	refused := map[source]error{}
 	for pause := minPause; ctx.Err() == nil && len(partitions) > 0; pause = min(2*pause, maxPause) {
-		a := &attempt{Sink: m.Sink, partitions: partitions, refused: refused}
+		a := &attempt{Sink: m.Sink, partitions: partitions, refused: refused, outcome: make(chan error, 1)}
 		err := a.run(ctx)
 		if a.progressed || errors.Is(err, errAgain) {
 			pause = minPause

@@ -129,7 +129,7 @@ func (c Command) sink(ctx context.Context, s *settings) error {
 	if s.demo {
 		return c.demo(ctx, s, sink)
 	} else if c.Getenv("GOMEMLIMIT") == "" { // otherwise garbage would double the memory
-		debug.SetMemoryLimit(s.CacheBytes + 4*s.BatchBytes + 64<<20)
+		debug.SetMemoryLimit(s.CacheBytes + 2*s.BatchBytes + 96<<20)
 	}
 	err = sink.Run(ctx)
 	s.Logger.Info("stopped", "rows", sink.Messages("written"), "dead_letters", sink.Messages("dead"))

@@ -19,12 +19,9 @@ import (
 // ErrRegistry matches failures of the schema registry. They say nothing about the message: try it again later.
 var ErrRegistry = errors.New("the schema registry failed")
 
-const (
-	maxSchemas     = 1000  // in memory
-	schemaNotFound = 40403 // the registry's error code
-)
-
 var errNoSchema = errors.New("the registry doesn't have this schema")
+
+const maxSchemas = 1000 // in memory
 
 // A schemaID names a schema in a registry, by a number or by a GUID.
 type schemaID struct {
@@ -72,7 +69,7 @@ func (d *Decoder) fetch(ctx context.Context, id schemaID, s *avroSchema) (err er
 		found.Schema, err = d.Registry.SchemaByID(ctx, id.number)
 	}
 	switch answer, _ := errors.AsType[*sr.ResponseError](err); {
-	case int32(id.number) < 0 || answer != nil && answer.ErrorCode == schemaNotFound:
+	case int32(id.number) < 0 || answer != nil && answer.ErrorCode == sr.ErrSchemaNotFound.Code:
 		return errNoSchema
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrRegistry, err)

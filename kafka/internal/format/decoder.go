@@ -47,7 +47,7 @@ type Decoder struct {
 	Options
 	registered   map[schemaID]*avroSchema
 	values, keys connectSchemas
-	placeholders map[string]bool // as JSON
+	placeholders map[string]bool
 	row          []byte
 }
 
@@ -56,21 +56,21 @@ func NewDecoder(o Options) *Decoder {
 	return &Decoder{Options: o, registered: map[schemaID]*avroSchema{}, placeholders: placeholders(o.Placeholder)}
 }
 
-// placeholders returns the forms that Debezium's placeholder has in columns of each type.
+// placeholders returns the forms that Debezium's placeholder has in columns of each type: strings, or else JSON.
 func placeholders(text string) map[string]bool {
-	quote := func(s string) string { return string(gjson.AppendJSONString(nil, s)) }
 	id := uuid.UUID(md5.Sum([]byte(text))) // Java's UUID.nameUUIDFromBytes
 	id[6], id[8] = id[6]&0x0f|0x30, id[8]&0x3f|0x80
-	var numbers []string
+	var numbers []int8
 	for _, b := range []byte(text) {
-		numbers = append(numbers, fmt.Sprint(int8(b)))
+		numbers = append(numbers, int8(b))
 	}
-	s, binary := quote(text), quote(base64.StdEncoding.EncodeToString([]byte(text)))
-	hstore := "{" + s + ":" + s + "}"
-	return map[string]bool{
-		s: true, binary: true, hstore: true, quote(hstore): true, "[" + s + "]": true, "[" + binary + "]": true,
-		"[" + strings.Join(numbers, ",") + "]": true, "[" + quote(id.String()) + "]": true,
+	binary := base64.StdEncoding.EncodeToString([]byte(text))
+	forms := map[string]bool{text: true, binary: true, fmt.Sprintf("{%q:%[1]q}", text): true}
+	for _, v := range []any{[]any{text}, []any{binary}, []any{id}, numbers, map[string]any{text: text}} {
+		form, _ := json.Marshal(v)
+		forms[string(form)] = true
 	}
+	return forms
 }
 
 // Decode reads a message.
@@ -103,8 +103,8 @@ func (d *Decoder) Decode(ctx context.Context, m *kgo.Record) (Event, error) {
 func (d *Decoder) unwrap(
 	ctx context.Context, m *kgo.Record, data []byte, header string, schemas *connectSchemas,
 ) ([]byte, *dataType, error) {
-	var wire sr.ConfluentHeader
-	id, guid, body, noID := wire.DecodeIDOrGUID(data)
+	wire, guid := sr.ConfluentHeader{}, ""
+	id, body, noID := wire.DecodeID(data)
 	if i := slices.IndexFunc(m.Headers, func(h kgo.RecordHeader) bool { return h.Key == header }); i >= 0 {
 		id, guid, _, noID = wire.DecodeIDOrGUID(m.Headers[i].Value)
 		body = data
@@ -193,7 +193,8 @@ func (d *Decoder) tombstone(ctx context.Context, m *kgo.Record) (Event, error) {
 	if json.Valid(text) {
 		key = gjson.ParseBytes(text)
 	}
-	if !key.IsObject() && len(d.Keys) == 1 && len(text) > 0 && utf8.Valid(text) { // a bare value
+	isText := len(text) > 0 && utf8.Valid(text) && !d.Debezium           // for Debezium, text is like "Struct{id=1}"
+	if !key.IsObject() && len(d.Keys) == 1 && (key.Exists() || isText) { // a bare value
 		if !key.Exists() || d.TextKey && t == nil && key.Type != gjson.String {
 			text = gjson.AppendJSONString(nil, string(text))
 		}
@@ -247,8 +248,9 @@ func (d *Decoder) event(e Event, row gjson.Result, t *dataType) (_ Event, err er
 }
 
 func (d *Decoder) isPlaceholder(v gjson.Result) bool {
-	if v.Type == gjson.JSON && len(v.Raw) < 1024+8*len(d.Placeholder) { // it may have spaces
-		v = v.Get("@ugly")
+	if v.Type == gjson.JSON && len(v.Raw) < 1024+8*len(d.Placeholder) {
+		form, _ := json.Marshal(json.RawMessage(v.Raw)) // with the same spaces and escapes
+		return d.placeholders[string(form)]
 	}
-	return len(v.Raw) >= len(d.Placeholder) && d.placeholders[v.Raw]
+	return v.Type == gjson.String && d.placeholders[v.Str]
 }

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -210,6 +211,7 @@ func TestRegistry(t *testing.T) {
 		want string
 	}{
 		{kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x00")}, `{"v":"A"}`},
+		{kgo.Record{Value: []byte("\x01 is no GUID in a value")}, "\x01 is no GUID in a value"},
 		{kgo.Record{Value: []byte{6}, Headers: inHeader}, `{"v":3}`},
 		{kgo.Record{Value: []byte("\x00\x00\x00\x00\x02{}")}, `{}`},
 		{kgo.Record{Value: []byte("\x00\x00\x00\x00\x03\x00")}, `error: not Avro`},
@@ -255,6 +257,10 @@ func TestEvents(t *testing.T) {
 		{changes, `{"id":1}`, ``, `delete {"id":1}`},
 		{changes, `{"id":1}`, `{"schema":null,"payload":null}`, `delete {"id":1}`},
 		{changes, `{"other":1}`, ``, ``},
+		{changes, `Struct{id=1}`, ``, ``},
+		{Options{Debezium: true, Keys: id, Placeholder: "<x>"}, ``, update(`"<x>"`), unchanged},
+		{Options{Debezium: true, Keys: id, Placeholder: "<x>"}, ``, update(`["<x>"]`), unchanged},
+		{changes, ``, update(`"{\"` + placeholder + `\":\"` + placeholder + `\"}"`), unchanged},
 		{upserts, `12`, ``, `delete {"id":12}`},
 		{upserts, `a"b`, ``, `delete {"id":"a\"b"}`},
 		{upserts, `{"schema":{"type":"int32","name":"io.debezium.time.Date"},"payload":0}`, ``,
@@ -269,7 +275,7 @@ func TestEvents(t *testing.T) {
 		if c.value != "" {
 			m.Value = []byte(c.value)
 		}
-		c.o.Placeholder = placeholder
+		c.o.Placeholder = cmp.Or(c.o.Placeholder, placeholder)
 		e, err := NewDecoder(c.o).Decode(t.Context(), m)
 		got := string(e.Row)
 		switch {

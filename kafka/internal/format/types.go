@@ -12,12 +12,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/tidwall/gjson"
+
+	"github.com/deltaskip/deltaskip/schema"
 )
 
-const (
-	maxDepth = 100   // of types
-	maxScale = 16383 // of decimals, as in PostgreSQL
-)
+const maxScale = 16383 // of decimals, as in PostgreSQL
 
 // A dataType is a type as Kafka Connect's JSON declares it. Avro schemas are translated to this form. A nil *dataType
 // is unknown: its values stay as they are.
@@ -98,7 +97,7 @@ func (t *dataType) field(name string) *dataType {
 
 // resolve chooses the Arrow types and the conversions of a type and its parts.
 func (t *dataType) resolve(depth int) error {
-	if t == nil || depth > maxDepth {
+	if t == nil || depth > schema.MaxDepth {
 		return errors.New("a type is missing, or nested too deeply")
 	}
 	parts := t.Fields
