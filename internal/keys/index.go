@@ -101,13 +101,13 @@ func packUUID(text []byte) (packed [16]byte, ok bool) {
 
 // An Index maps the keys of one data file to their rows. Data files never change, so neither does an Index: deleted
 // rows stay in it. It has no pointers, and its size doesn't depend on how often keys repeat. A row takes 23 bytes at
-// most, 14 if the key is an integer, and 8 if the rows are also in ascending order.
+// most, and 14 if the key is an integer. Rows in ascending order take 6 less.
 type Index struct {
 	heads           []uint64 // the first bytes of each row's digest
 	tails           []tail   // the others; only one if all rows agree on them
 	lowest, highest uint64   // the smallest and the largest head
 
-	// A hash table, unless the heads are in ascending order and the tails agree.
+	// A hash table, unless the heads are in ascending order and few rows of a head differ in their tails.
 	rows   []uint32 // sorted by bucket
 	starts []uint32 // bucket b is rows[starts[b]:starts[b+1]]
 }
@@ -125,16 +125,19 @@ func newIndex(n int) *Index { return &Index{heads: make([]uint64, 0, n)} }
 
 // add adds the next rows.
 func (x *Index) add(digests []digest) *Index {
+	heads, tails := x.heads, x.tails
 	for i := range digests {
 		d := &digests[i]
-		switch t := (tail{d.kind, [8]byte(d.bytes[8:])}); {
-		case len(x.tails) != 1:
-			x.tails = append(x.tails, t)
-		case t != x.tails[0]:
-			x.tails = append(slices.Repeat(x.tails, cap(x.heads))[:len(x.heads)], t)
+		if len(tails) != 1 || d.kind != tails[0].kind || [8]byte(d.bytes[8:]) != tails[0].bytes {
+			if len(tails) == 1 {
+				tails = append(make([]tail, 0, cap(heads)), slices.Repeat(tails, len(heads))...)
+			}
+			tails = append(tails, tail{kind: d.kind})
+			tails[len(tails)-1].bytes = [8]byte(d.bytes[8:]) // a whole tail would be built on the stack first
 		}
-		x.heads = append(x.heads, binary.LittleEndian.Uint64(d.bytes[:]))
+		heads = append(heads, binary.LittleEndian.Uint64(d.bytes[:]))
 	}
+	x.heads, x.tails = heads, tails
 	return x
 }
 
@@ -143,7 +146,7 @@ func (x *Index) finish() *Index {
 	if len(x.heads) > 0 {
 		x.lowest, x.highest = slices.Min(x.heads), slices.Max(x.heads)
 	}
-	if len(x.tails) <= 1 && slices.IsSorted(x.heads) {
+	if slices.IsSorted(x.heads) && (len(x.tails) <= 1 || !hasLongRun(x.heads)) {
 		return x
 	}
 	x.rows, x.starts = make([]uint32, len(x.heads)), make([]uint32, len(x.heads)/rowsPerBucket+2)
@@ -159,6 +162,17 @@ func (x *Index) finish() *Index {
 		x.rows[x.starts[b]] = uint32(i)
 	}
 	return x
+}
+
+// hasLongRun reports whether one of some sorted heads repeats too often to compare the tails of all its rows.
+func hasLongRun(heads []uint64) bool {
+	const long = 32
+	for i := long; i < len(heads); i++ {
+		if heads[i] == heads[i-long] {
+			return true
+		}
+	}
+	return false
 }
 
 // Bytes returns the memory that the index takes.
@@ -189,8 +203,12 @@ func (x *Index) bucket(head uint64, t *tail) uint64 {
 func (x *Index) find(rows []uint32, head uint64, t *tail) []uint32 {
 	if x.starts == nil {
 		row, _ := slices.BinarySearch(x.heads, head)
-		for ; row < len(x.heads) && x.heads[row] == head && x.tails[0] == *t; row++ {
-			rows = append(rows, uint32(row))
+		for ; row < len(x.heads) && x.heads[row] == head; row++ {
+			if *x.tail(row) == *t {
+				rows = append(rows, uint32(row))
+			} else if len(x.tails) == 1 {
+				break
+			}
 		}
 		return rows
 	}

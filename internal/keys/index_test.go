@@ -21,6 +21,9 @@ import (
 func TestEachFormOfIndexHasItsSizeAndFindsTheSameRows(t *testing.T) {
 	const n = 10_000
 	integer := func(i int) digest { return digestOf(binary.LittleEndian.AppendUint64(nil, uint64(i))) }
+	pair := func(a, b int) digest {
+		return digestOf(binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(nil, uint64(a)), uint32(b)))
+	}
 	for _, tt := range []struct {
 		name        string
 		bytesPerRow int64
@@ -36,6 +39,8 @@ func TestEachFormOfIndexHasItsSizeAndFindsTheSameRows(t *testing.T) {
 			}
 			return integer(i)
 		}},
+		{"ascending pairs", 17, func(i int) digest { return pair(i/7, i%7) }},
+		{"ascending pairs with long runs", 23, func(i int) digest { return pair(i/100, i%100) }},
 		{"equal heads", 23, func(i int) digest { return digestOf(fmt.Append(nil, "customer", i)) }},
 		{"ascending, but of another length", 8, func(i int) digest {
 			return digestOf(binary.LittleEndian.AppendUint32(nil, uint32(i)))
