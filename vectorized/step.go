@@ -173,6 +173,9 @@ func (k *cutter) add(v predicate.Value) {
 	if v.F == 0 {
 		v.F = 0 // both zeros count as the same value
 	}
+	if len(k.cuts) == cap(k.cuts) { // append would copy a long list of keys five times
+		k.cuts = slices.Grow(k.cuts, len(k.cuts))
+	}
 	k.cuts = append(k.cuts, v)
 }
 
@@ -366,7 +369,7 @@ type ask struct {
 func (q ask) edges() (start bool, edges []predicate.Value) {
 	answers := q.step.answers[:q.step.numbers()]
 	start = answers[0]&q.bit != 0
-	now := start
+	now, edges := start, make([]predicate.Value, 0, len(answers)-1)
 	for i, a := range answers[1:] {
 		if here := a&q.bit != 0; here != now {
 			edges = append(edges, q.step.cuts[i])
