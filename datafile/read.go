@@ -161,6 +161,11 @@ func (r *fileReader) open(l rows.Limits) (err error) {
 	if r.parquet, err = datacolumn.Open(r.file.Data, r.file.Data.Size(), limits, r.t.schema, r.o.Zone); err != nil {
 		return err
 	}
+	return r.prepare()
+}
+
+// prepare checks the vectors against the footer, and finds the columns.
+func (r *fileReader) prepare() (err error) {
 	for _, v := range []*deletionvector.Vector{r.file.Deleted, r.o.Among} {
 		if last, ok := v.Max(); ok && last >= r.parquet.Rows {
 			return fmt.Errorf("a vector names row %d of a file with %d rows", last, r.parquet.Rows)

@@ -17,11 +17,12 @@ import (
 // concurrent use.
 type Reader struct{ r fileReader }
 
-// NewReader reads the footer of an open data file. o.Among is ignored. The caller closes the result, and then the file.
-func (t *Table) NewReader(file *rows.File, add *action.Add, l rows.Limits, o ReadOptions) (*Reader, error) {
+// NewReader prepares reading the file of a search. o.Among is ignored. The caller closes the result, and then the file.
+func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (*Reader, error) {
 	o.Allocator, o.Zone, o.Among = orDefault(o.Allocator), cmp.Or(o.Zone, t.zone), nil
-	r := &Reader{fileReader{t: t, o: o, add: add, file: file}}
-	if err := leaf.Guard(func() error { return r.r.open(l) }); err != nil {
+	file, parquet := search.File()
+	r := &Reader{fileReader{t: t, o: o, add: add, file: file, parquet: parquet.Reopen(t.schema, o.Zone)}}
+	if err := leaf.Guard(r.r.prepare); err != nil {
 		r.Close()
 		return nil, fmt.Errorf("datafile: %w", err)
 	}

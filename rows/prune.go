@@ -62,6 +62,9 @@ func (s *scan) prune(g int, rows rowRange) ([]wantedRange, error) {
 		chunks[i] = &found[0]
 		sums[i][0] = summarise(found[0].Min, found[0].Max, found[0].Nulls, found[0].Entries)
 	}
+	if s.likely && !slices.ContainsFunc(chunks, func(c *leaf.Chunk) bool { return c == nil || !c.Paged() }) {
+		return s.prunePages(rows, []wantedRange{{rowRange: rows}}, chunks)
+	}
 	wanted, err := s.judge([]rowRange{rows}, sums)
 	if err != nil || len(wanted) == 0 {
 		return wanted, err

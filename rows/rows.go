@@ -156,6 +156,7 @@ type scan struct {
 	*Matcher
 	file     *File
 	parquet  *datacolumn.File
+	likely   bool           // the row group has probably passed the same statistics in the log
 	columns  []columnSource // parallel to Matcher.columns
 	may      [][]uint64     // by read: which files or rows of the latest evaluation may match
 	*buffers                // nil after putBuffers

@@ -55,6 +55,9 @@ func (m *Matcher) Search(f *File) (*Search, error) {
 	return x, nil
 }
 
+// File returns the file that is searched, and its footer.
+func (x *Search) File() (*File, *datacolumn.File) { return x.s.file, x.s.parquet }
+
 // Close frees the partition values.
 func (x *Search) Close() { x.s.release() }
 
@@ -64,6 +67,7 @@ func (x *Search) open() (err error) {
 		return err
 	}
 	x.Groups = s.parquet.RowGroups()
+	s.likely = x.Groups == 1
 	var rows rowRange
 	for g := range x.Groups {
 		if rows = (rowRange{rows.end, rows.end + s.parquet.GroupRows(g)}); !s.anyWanted(rows) {

@@ -267,7 +267,7 @@ func (r *run) findGroups(f *openFile) error {
 	}
 	o := datafile.ReadOptions{Allocator: r.Allocator, Columns: r.Columns, Zone: r.version.Zone}
 	f.reader = sync.OnceValues(func() (*datafile.Reader, error) {
-		reader, err := r.table.NewReader(file, f.Add, r.version.Source.Limits, o)
+		reader, err := r.table.NewReader(f.search, f.Add, o)
 		if err == nil {
 			f.closers = append(f.closers, reader.Close)
 		}

@@ -30,9 +30,16 @@ func Open(data io.ReaderAt, size int64, limits leaf.Limits, table *schema.Table,
 	if err != nil {
 		return nil, err
 	}
-	f := &File{File: parquet, table: table, zone: zone}
-	f.ByID = table != nil && table.MappingMode() == "id"
-	return f, nil
+	return newFile(parquet, table, zone), nil
+}
+
+func newFile(parquet *leaf.File, table *schema.Table, zone *time.Location) *File {
+	return &File{File: parquet, ByID: table != nil && table.MappingMode() == "id", table: table, zone: zone}
+}
+
+// Reopen is like [Open] for a file whose footer has been read.
+func (f *File) Reopen(table *schema.Table, zone *time.Location) *File {
+	return newFile(f.File, table, zone)
 }
 
 // Through returns the same file, but reads it through r, which must return the same bytes.

@@ -51,14 +51,25 @@ type state struct {
 	Codes []uint32
 }
 
-var states = sync.Pool{New: func() any { return new(state) }}
+// Large chunks have their own pool, so that only as many states grow as large chunks are read at once.
+var smallStates, largeStates sync.Pool
+
+func (c *Chunk) states() *sync.Pool {
+	if c.Bytes > readAhead/2 {
+		return &largeStates
+	}
+	return &smallStates
+}
 
 // maxPooledBytes is the maximum size of buffers that are reused. Larger ones are left to the garbage collector.
 const maxPooledBytes = 8 << 20
 
 // Column returns a reader for a chunk. It allocates arrays from mem.
 func (f *File) Column(c Chunk, mem memory.Allocator) *Column {
-	s := states.Get().(*state)
+	s, ok := c.states().Get().(*state)
+	if !ok {
+		s = new(state)
+	}
 	s.pages.init(f, &c)
 	s.left, s.hasDict, s.Codes = 0, false, s.Codes[:0]
 	return &Column{chunk: c, mem: mem, lim: f.lim, state: s}
@@ -79,7 +90,7 @@ func (c *Column) Close() {
 		c.state = nil
 		if cap(s.pages.window)+cap(s.pages.body)+cap(s.fixed)+cap(s.data) <= maxPooledBytes {
 			s.pages.r, s.pages.held, s.values, s.defs, s.reps, s.indexes = nil, nil, nil, hybrid{}, hybrid{}, hybrid{}
-			states.Put(s)
+			c.chunk.states().Put(s)
 		}
 	}
 }

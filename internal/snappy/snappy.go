@@ -154,6 +154,14 @@ func next(dst, src []byte, d, s int) (dNext, sNext int) {
 func element(src []byte) (length, offset, size int) {
 	tag := src[0]
 	high := int(tag >> 2)
+	switch { // the usual elements
+	case tag&3 == literal && high < 60:
+		return high + 1, 0, 1
+	case (tag&3 == copy1 || tag&3 == copy2) && len(src) > 2:
+		if offset := uint32(binary.LittleEndian.Uint16(src[1:]))&tags.mask[tag] + tags.offset[tag]; offset > 0 {
+			return int(tags.length[tag]), int(offset), int(tags.size[tag])
+		}
+	}
 	size = [...]int{1, 2, 3, 5}[tag&3]
 	if tag&3 == literal && high >= 60 {
 		size = high - 58
@@ -167,10 +175,8 @@ func element(src []byte) (length, offset, size int) {
 	}
 	n := int(min(number, math.MaxInt32-1))
 	switch {
-	case tag&3 == literal && size > 1:
-		return n + 1, 0, size
 	case tag&3 == literal:
-		return high + 1, 0, size
+		return n + 1, 0, size
 	case tag&3 == copy1:
 		n |= high >> 3 << 8
 		high = high&7 + 3
