@@ -99,7 +99,8 @@ func (w *Writer) copiedBytes(r *fileReader, group int) (size int64, _ error) {
 		return 0, nil
 	}
 	format, err := w.t.formats.of(w.t.fileTypes, nil)
-	if err = cmp.Or(err, w.ctx.Err()); err != nil || !format.CanCopy(r.parquet.File) {
+	if err = cmp.Or(err, w.ctx.Err()); err != nil || !format.CanCopy(r.parquet.File) ||
+		r.parquet.GroupRows(group) > format.Options().RowGroupRows { // it limits the memory that marks rows
 		return 0, err
 	}
 	chunks, err := r.parquet.Chunks(group, r.parquet.Leaves...)
