@@ -180,19 +180,36 @@ func (w *Writer) append(r *records, g *group) (err error) {
 }
 
 // keepLimits ends a row group or the file if the rows that were just written to a file have filled it.
-//
-// With several files open, their row groups share a quarter of the memory, so that it doesn't grow with the input.
 func (w *Writer) keepLimits(f *partFile) error {
-	share := max(w.o.MemoryBytes/4/int64(len(w.open)), 2*largeGroupBytes)
-	if f.parquet.GroupBytes() >= w.o.RowGroupBytes || len(w.open) > 1 && f.parquet.GroupMemory() >= share {
-		if err := f.parquet.EndRowGroup(); err != nil {
-			return f.failed(err)
+	full := f
+	if f.parquet.GroupBytes() < w.o.RowGroupBytes {
+		full = w.crowding()
+	}
+	if full != nil {
+		if err := full.parquet.EndRowGroup(); err != nil {
+			return full.failed(err)
 		}
 	}
 	if f.written() >= w.o.FileBytes {
 		return w.finish(f)
 	}
 	return nil
+}
+
+// crowding returns the file with the largest row group if those of several files together take an eighth of the memory,
+// and if that row group is large enough to end. Otherwise it returns nil. So memory doesn't grow with the input.
+func (w *Writer) crowding() (largest *partFile) {
+	var total, most int64
+	for _, f := range w.open {
+		memory := f.parquet.GroupMemory()
+		if total += memory; memory > most {
+			largest, most = f, memory
+		}
+	}
+	if len(w.open) == 1 || total < w.o.MemoryBytes/8 || most < 2*largeGroupBytes {
+		return nil
+	}
+	return largest
 }
 
 // held returns the approximate number of bytes that the writer has in memory.

@@ -76,6 +76,15 @@ func TestEachFormOfIndexHasItsSizeAndFindsTheSameRows(t *testing.T) {
 	}
 }
 
+func TestOneSearchIndexesALimitedNumberOfRows(t *testing.T) {
+	s := &Search{}
+	for i, want := range []int{0, 0, 1, 1} {
+		if got := s.searchesBeforeIndex(maxEagerRows / 2); got != want {
+			t.Errorf("file %d is indexed after %d searches, want %d", i, got, want)
+		}
+	}
+}
+
 func TestDifferentKeysHaveDifferentDigests(t *testing.T) {
 	const uuid = "0a1b2c3d-0000-4000-8000-00000000000f"
 	packed, _ := packUUID([]byte(uuid))

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -51,6 +52,8 @@ type Search struct {
 	set     *Set
 	o       SearchOptions
 	variant string // distinguishes the indexes of a file that are for other columns or types
+
+	unindexed atomic.Int64 // rows of the files that had no index
 
 	// These are made on first use: a search by indexes needs no compiled predicate, and other searches no index.
 	pruning, everyRow func() (*rows.Matcher, error)
@@ -165,12 +168,16 @@ func filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionv
 	return deletionvector.Of(positions...)
 }
 
-// searchesBeforeIndex returns how often a file is searched without an index.
-func (s *Search) searchesBeforeIndex() int {
+// maxEagerRows limits the rows that a search indexes at first sight. So a single search in a large table doesn't fill
+// the cache, and the next one indexes the rest.
+const maxEagerRows = 4 << 20
+
+// searchesBeforeIndex returns how often a file with the given number of rows is searched without an index.
+func (s *Search) searchesBeforeIndex(records int64) int {
 	switch _, local := s.o.Source.Table.(*logstore.Local); {
-	case !s.o.IndexLate:
+	case !s.o.IndexLate && s.unindexed.Add(records) <= maxEagerRows:
 		return 0
-	case local && s.few():
+	case s.o.IndexLate && local && s.few():
 		return 5 // the filter takes a sixth of the time
 	}
 	return 1 // a search reads and hashes the same rows
@@ -196,7 +203,8 @@ func (s *Search) indexOf(ctx context.Context, add *action.Add) *Index {
 	if !known || records < 0 || records > math.MaxInt32 {
 		return nil
 	}
-	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), s.searchesBeforeIndex(), func() any {
+	after := s.searchesBeforeIndex(records)
+	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), after, func() any {
 		f, closeFile, err := s.open(ctx, add)
 		if err != nil {
 			return nil
