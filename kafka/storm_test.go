@@ -55,7 +55,10 @@ func runInstance() int {
 		writes := c.Op == storetest.PutIfAbsent || c.Op == storetest.Put
 		switch {
 		case time.Since(began) < 300*time.Millisecond: // most instances get past their start
-		case n < 3 || time.Now().Before(outage):
+		case time.Now().Before(outage): // reads fail only then, because object stores repeat a read that fails
+			return storetest.Fail(errStore)
+		case writes && n < 5:
+			outage = time.Now().Add(delay / 2)
 			return storetest.Fail(errStore)
 		case writes && n < 20:
 			return storetest.LoseAnswer(unknown)
