@@ -29,7 +29,8 @@ func largeGroups(t *testing.T, float string) (*Table, *storetest.Mem, *action.Ad
 	var batches []arrow.RecordBatch
 	for i, x := range []string{`1.5`, float, `-2.5`} {
 		batch := batchOf(t, table.ArrowSchema(), fmt.Sprintf(`[{}, {"r": {"l": []}, "m": []},
-			{"i": %d, "x": %s, "d": "-%[1]d.25", "r": {"s": "%[1]d%[3]s", "l": [null, 1]}, "m": [{"key": "k", "value": 1}]},
+			{"i": %d, "x": %s, "d": "-%[1]d.25", "r": {"s": "%[1]d%[3]s", "l": [null, 1]},
+				"m": [{"key": "k", "value": 1}]},
 			{"i": -%[1]d, "x": 1, "d": "%[1]d.00", "r": {}}]`, i+1, x, strings.Repeat("long", 100)))
 		b := array.NewBinaryBuilder(arrowtest.Allocator(t), arrow.BinaryTypes.Binary)
 		b.AppendValues([][]byte{noise, nil, nil, nil}, nil)
