@@ -151,7 +151,8 @@ func keyRanges(keys []predicate.Value) [][]predicate.Value {
 		return [][]predicate.Value{keys}
 	}
 	gap := func(i int) uint64 { return uint64(keys[i].I) - uint64(keys[i-1].I) } // wraps around to the true distance
-	var cuts []int                                                               // the widest first
+
+	var cuts []int // the widest first
 	for i := 1; i < len(keys); i++ {
 		at := len(cuts)
 		for at > 0 && gap(cuts[at-1]) < gap(i) {

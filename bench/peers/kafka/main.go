@@ -40,19 +40,19 @@ type load struct {
 
 var loads = []load{
 	{"append", ours, "json", 0, 0, ""},
-	{"append, 96 MiB", ours, "json", 0, 0, "--batch-mib=96"},
+	{"append, 96 MiB", ours, "json", 0, 0, "--batch-mib=96 --cache-mib=64"},
 	{"append", deltaRS, "json", 0, 500_000, ""},
 	{"append", spark, "json", 0, 1_000_000, ""},
 	{"live append", ours, "json", 10_000, 0, ""},
 	{"live append", deltaRS, "json", 10_000, 1_000_000, ""},
 	{"live append", spark, "json", 10_000, 1_000_000, ""},
+	{"live upsert", ours, "debezium", 10_000, 0, ""},
 	{"upsert, small batches", ours, "debezium", 0, 0, "--batch-mib=4"},
 	{"upsert, small batches", deltaRS, "debezium", 0, 13_000, ""},
 	{"upsert, small batches", spark, "debezium", 0, 13_000, ""},
 	{"upsert, large batches", ours, "debezium", 0, 0, ""},
 	{"upsert, large batches", deltaRS, "debezium", 0, 1_000_000, ""},
 	{"upsert, large batches", spark, "debezium", 0, 1_000_000, ""},
-	{"live upsert", ours, "debezium", 10_000, 0, ""},
 }
 
 func main() {
