@@ -23,10 +23,16 @@ func writeLog(ctx context.Context, store logstore.Store, kind string) error {
 		return err
 	}
 	commits := make([][]byte, 5)
-	if kind == "log-v2" {
-		commits = make([][]byte, 100)
-	}
 	put := func(commit int, a action.Action) { commits[commit] = append(action.Append(commits[commit], a), '\n') }
+	if kind == "log-v2" {
+		metadata, err := old.Metadata()
+		if err != nil {
+			return err
+		}
+		metadata.Configuration["delta.checkpointPolicy"] = "v2" // otherwise the next checkpoint is classic
+		commits = make([][]byte, 100)
+		put(0, metadata)
+	}
 	i, now := 0, time.Now().UnixMilli()
 	for add := range files {
 		if kind == "log-removes" && i%1000 == 0 {
