@@ -16,12 +16,8 @@ func (t *Table) LastBatch(ctx context.Context, appID string) (*action.Txn, error
 	if batch, known := t.Head().Txn(appID); known {
 		return batch, nil
 	}
-	s, err := t.Snapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close()
-	return s.Txns[appID], nil
+	batches, err := t.batchesInLog(ctx)
+	return batches[appID], err
 }
 
 // LastBatches is [Table.LastBatch] for all applications, by their ids. The batches belong to one version of the table.
@@ -32,6 +28,11 @@ func (t *Table) LastBatches(ctx context.Context) (map[string]*action.Txn, error)
 	if batches, complete := t.Head().Txns(); complete {
 		return maps.Collect(batches), nil
 	}
+	return t.batchesInLog(ctx)
+}
+
+// batchesInLog reads the last batches of all applications from the log. The head may lack some of them.
+func (t *Table) batchesInLog(ctx context.Context) (map[string]*action.Txn, error) {
 	s, err := t.Snapshot(ctx)
 	if err != nil {
 		return nil, err
