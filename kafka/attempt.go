@@ -202,7 +202,7 @@ func (a *attempt) commit(ctx context.Context, b *batch) error {
 	return a.publishLetters(ctx, slices.Collect(maps.Keys(b.letters)))
 }
 
-// checkColumns returns errAgain if the table has other columns than those that the attempt began with.
+// checkColumns returns errAgain if the table's columns have changed since the attempt began.
 func (a *attempt) checkColumns(ctx context.Context, refresh bool) (err error) {
 	if refresh {
 		err = a.table.Refresh(ctx)

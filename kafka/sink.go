@@ -56,7 +56,7 @@ type Config struct {
 	NewFields   string   // "" means Refuse
 	// Schema has the columns of a new table. If it is nil, the first messages decide.
 	Schema *arrow.Schema
-	// Properties of a new table override those that the sink sets.
+	// Properties of a new table override the sink's default properties.
 	Properties map[string]string
 	// EpochUnit is the unit of numbers that stand for times in messages without a schema. With 0, they don't fit.
 	EpochUnit time.Duration
@@ -204,7 +204,7 @@ type member struct {
 	stop  func() // ends the work on the partitions, and waits for it
 }
 
-// own returns the callback for partitions that are assigned, or taken away. It restarts the work on those that remain.
+// own returns the callback for partitions that are assigned or taken away. It restarts work on the owned partitions.
 func (m *member) own(assigned bool) func(context.Context, *kgo.Client, map[string][]int32) {
 	return func(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
 		m.mu.Lock()

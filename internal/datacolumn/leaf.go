@@ -55,7 +55,7 @@ type leafReader struct {
 	column  *leaf.Column
 	mem     memory.Allocator
 
-	coded bool // rows are read as codes, and only those that are wanted become values
+	coded bool // rows are read as codes, and only the wanted rows are decoded
 
 	// The entries that were read but not taken yet.
 	def, rep []uint8       // empty unless needsLevels is set

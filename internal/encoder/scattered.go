@@ -59,7 +59,7 @@ func (z *compressor) appendFrame(dst, src []byte, s scattered) []byte {
 		blockBytes = 96 << 10
 	)
 	dst = appendBytes(appendBytes(dst, magic|descriptor<<32|window<<40, 6), uint64(len(src)), 4)
-	var values []byte // those that copy from their predecessor
+	var values []byte // the values that copy their high bytes from the previous value
 	if s.varying < s.width {
 		first := len(src) - 8*(s.count-1)
 		src, values = src[:first], src[first:]

@@ -110,7 +110,7 @@ func (d *Decoder) parse(
 }
 
 // forJSON gets each decoded value, in place of the library's logical types. So values are the numbers and bytes that
-// Kafka Connect's JSON has, too. It handles those that encoding/json would change or refuse.
+// Kafka Connect's JSON has, too. It converts the values that encoding/json would change or refuse.
 func forJSON(value any, n *avro.SchemaNode) (any, error) {
 	switch v := value.(type) {
 	case float32:
