@@ -15,7 +15,7 @@ func (l *Local) PutIfAbsentNamed(ctx context.Context, name string, data []byte) 
 // Linked interprets errors of link(2), including those that only other systems return.
 func Linked(err error) error { return published(linked(err)) }
 
-// FailSync replaces the function that syncs folders.
+// FailSync replaces the function that syncs folders, and unfinished uploads.
 func (l *Local) FailSync(sync func(folder *os.File) error) { l.sync = sync }
 
 // Dir returns the folder of a store.

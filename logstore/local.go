@@ -27,7 +27,7 @@ type Local struct {
 	root    *os.Root
 	escapes error // the error that root returns for a link that leads out of it
 	follow  []*os.Root
-	sync    func(folder *os.File) error // (*os.File).Sync, except in tests
+	sync    func(*os.File) error // (*os.File).Sync, except in tests
 }
 
 // errNoFolder is the error for an empty name, which often comes from a setting that is missing.

@@ -38,6 +38,3 @@ func createUnnamed(
 	}
 	return published(err)
 }
-
-// startSync starts writing a file to the disk, and doesn't wait for that. Sync reports any error.
-func startSync(f *os.File) { _ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) }

@@ -11,5 +11,3 @@ import (
 func createUnnamed(context.Context, *os.Root, string, string, []byte, func(*os.File) error) error {
 	return errors.ErrUnsupported
 }
-
-func startSync(*os.File) {}

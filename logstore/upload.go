@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -30,25 +31,35 @@ type localUpload struct {
 	name, temp string
 	file       *os.File // nil after Commit or Discard
 	buffer     *bufio.Writer
-	dirty      int // bytes written since the last call of startSync
+	dirty      int        // bytes written since the last sync began
+	syncing    chan error // gets the result of that sync; nil if it has been taken
+	syncErr    error      // the first failure of a sync, which the system reports only once
 }
 
-// syncBytes is how much of a file is handed to the disk at once, so that Commit only waits for the rest.
-const syncBytes = 2 << 20
+// syncBytes is how much of a file is synced in the background at least, so that Commit only waits for the rest.
+const syncBytes = 4 << 20
 
 func (u *localUpload) Write(p []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, u.l.wrap(u.name, err)
 	}
 	n, err := u.buffer.Write(p)
-	if u.dirty += n; u.dirty >= syncBytes && u.file != nil {
-		u.dirty = 0
-		startSync(u.file)
+	if u.dirty += n; u.dirty >= syncBytes && u.file != nil && (u.syncing == nil || len(u.syncing) > 0) {
+		f, syncing := u.file, make(chan error, 1)
+		u.awaitSync()
+		u.dirty, u.syncing = 0, syncing
+		go func() { syncing <- u.l.sync(f) }()
 	}
-	if err != nil {
+	if err = cmp.Or(err, u.syncErr); err != nil {
 		err = u.l.wrap(u.name, err)
 	}
 	return n, err
+}
+
+func (u *localUpload) awaitSync() {
+	if u.syncing != nil {
+		u.syncErr, u.syncing = cmp.Or(u.syncErr, <-u.syncing), nil
+	}
 }
 
 func (u *localUpload) Commit() error { return u.commit(u.l.root.Rename) }
@@ -61,7 +72,9 @@ func (u *localUpload) commit(publish func(temp, name string) error) error {
 	defer u.l.root.Remove(u.temp) // after a rename it no longer exists
 	f := u.file
 	u.file = nil
-	if err := errors.Join(u.buffer.Flush(), f.Sync(), f.Close(), u.ctx.Err()); err != nil {
+	err := errors.Join(u.buffer.Flush(), f.Sync())
+	u.awaitSync()
+	if err := errors.Join(err, u.syncErr, f.Close(), u.ctx.Err()); err != nil {
 		return u.l.wrap(u.name, err)
 	}
 	return u.l.named(u.name, func() error { return published(publish(u.temp, u.name)) })
@@ -69,6 +82,7 @@ func (u *localUpload) commit(publish func(temp, name string) error) error {
 
 func (u *localUpload) Discard() {
 	if u.file != nil {
+		u.awaitSync()
 		u.file.Close()
 		u.l.root.Remove(u.temp)
 		u.file = nil

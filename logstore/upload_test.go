@@ -3,6 +3,7 @@ package logstore_test
 import (
 	"context"
 	"errors"
+	"os"
 	"testing"
 
 	"github.com/deltaskip/deltaskip/logstore"
@@ -89,5 +90,29 @@ func TestUpload(t *testing.T) {
 	}
 	if _, err := store.Create(t.Context(), "../a"); !errors.Is(err, logstore.ErrInvalidName) {
 		t.Errorf("a name outside: %v", err)
+	}
+}
+
+// A system reports a failed write to the disk only once, so the sync at the end of an upload would succeed.
+func TestUploadKeepsTheFailureOfAnEarlySync(t *testing.T) {
+	store, err := logstore.OpenLocal(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	u, err := store.Create(t.Context(), "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	broken := errors.New("the disk is broken")
+	store.FailSync(func(*os.File) error { return broken })
+	if _, err := u.Write(make([]byte, 8<<20)); err != nil {
+		t.Fatal(err)
+	}
+	if err := u.Commit(); !errors.Is(err, broken) {
+		t.Errorf("commit: %v", err)
+	}
+	if left, err := os.ReadDir(store.Dir()); len(left) > 0 || err != nil {
+		t.Errorf("left behind: %v, %v", left, err)
 	}
 }
