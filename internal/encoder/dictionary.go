@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/deltaskip/deltaskip/internal/shortkey"
 )
 
 // A dictionary numbers the distinct values of a column chunk. Pages use it one after another.
@@ -102,6 +104,9 @@ func (d *dictionary) index(p *page, s *scratch, limit int) bool {
 		switch to = min(from+strideValues, n); {
 		case direct:
 			d.indexDirect(p.numbers[from:to], s.indexes[from:to])
+		case c.asBytes() && from > 0 && d.count() <= fewStrings && len(d.data) < d.count()*shortkey.Bytes:
+			d.reserve(to - from)
+			ok = d.indexFewStrings(p, s, from, to)
 		case c.asBytes():
 			d.reserve(to - from)
 			ok = d.indexStrings(p, s, from, to)
@@ -182,6 +187,34 @@ func (d *dictionary) indexNumbers(numbers []int64, indexes []uint32) bool {
 		indexes[i] = slot - 1
 	}
 	d.numbers = known
+	return true
+}
+
+// fewStrings is the number of strings up to which most have a slot of their own in indexFewStrings.
+const fewStrings = 64
+
+// indexFewStrings is like indexStrings, but remembers the indexes of short strings. from must be positive.
+func (d *dictionary) indexFewStrings(p *page, into *scratch, from, to int) bool {
+	var recent [256]struct {
+		key   shortkey.Key
+		index uint32
+	}
+	data, ends, indexes := p.data, p.ends[from-1:to], into.indexes[from:to]
+	for i := range indexes {
+		var key shortkey.Key
+		if start, n := int(ends[i]), int(ends[i+1]-ends[i]); n < shortkey.Bytes && start+shortkey.Bytes <= len(data) {
+			key = shortkey.Of((*[shortkey.Bytes]byte)(data[start:]), n)
+			if r := &recent[key.Slot()]; r.key == key {
+				indexes[i] = r.index
+				continue
+			}
+		}
+		if !d.indexStrings(p, into, from+i, from+i+1) {
+			return false
+		}
+		r := &recent[key.Slot()]
+		r.key, r.index = key, indexes[i]
+	}
 	return true
 }
 

@@ -94,7 +94,7 @@ func (z *compressor) appendBlock(dst, literals, sequences []byte) []byte {
 		rawLiterals     = 0 | 3<<2 // with a size of 20 bits
 		huffmanLiterals = 2 | 3<<2 // in four streams, with sizes of 18 bits
 	)
-	z.huffman.Reuse = huff0.ReusePolicyNone
+	z.huffman.Reuse, z.huffman.Out = huff0.ReusePolicyNone, slices.Grow(z.huffman.Out[:0], len(literals)*3/2)
 	coded, _, err := huff0.Compress4X(literals, &z.huffman)
 	header, size := huffmanLiterals|uint64(len(literals))<<4|uint64(len(coded))<<22, 5
 	if err != nil || len(coded)+64 > len(literals) { // an error means that coding gains nothing

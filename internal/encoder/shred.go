@@ -336,11 +336,20 @@ func widen[T int8 | int16 | int32 | int64](dst []int64, src []T, spans []span) {
 func narrowDecimals(dst []int64, src []decimal128.Num, spans []span, width int) bool {
 	var lost int64 // has a bit set if the bits that are dropped differ from the sign
 	sign, i := uint(8*width-1)&63, 0
+	narrow := func(d decimal128.Num) {
+		low := int64(d.LowBits())
+		dst[i], i = low, i+1
+		lost |= (d.HighBits() ^ low>>63) | (low>>sign ^ low>>63)
+	}
+	if len(spans) == len(dst) { // without an inner loop, the processor waits for many elements at once
+		for _, r := range spans {
+			narrow(src[r.from])
+		}
+		return lost == 0
+	}
 	for _, r := range spans {
-		for at := r.from; at < r.to; at, i = at+1, i+1 {
-			low := int64(src[at].LowBits())
-			dst[i] = low
-			lost |= (src[at].HighBits() ^ low>>63) | (low>>sign ^ low>>63)
+		for _, d := range src[r.from:r.to] {
+			narrow(d)
 		}
 	}
 	return lost == 0
@@ -370,19 +379,39 @@ const shortBytes = 48
 func (v *values) addStrings(s *source, spans []span, n int) {
 	var ends []uint32
 	v.ends, ends = extend(v.ends, n)
-	data, offsets, i := v.data, s.offsets[s.offset:], 0
-	for _, r := range spans {
-		from, to, start := int(offsets[r.from]), int(offsets[r.to]), len(data)
-		if uint(to-from) <= shortBytes && from+shortBytes <= len(s.values) && start+shortBytes <= cap(data) {
-			dst, src := (*[shortBytes]byte)(data[start:start+shortBytes]), (*[shortBytes]byte)(s.values[from:])
-			*(*[16]byte)(dst[:]), *(*[16]byte)(dst[16:]) = [16]byte(src[:]), [16]byte(src[16:])
-			*(*[16]byte)(dst[32:]), data = [16]byte(src[32:]), data[:start+to-from]
-		} else {
-			data = append(data, s.values[from:to]...)
-		}
-		for at := r.from; at < r.to; at, i = at+1, i+1 {
-			ends[i] = uint32(int(offsets[at+1]) - from + start)
-		}
+	offsets := s.offsets[s.offset:]
+	if len(spans) == n {
+		v.addSingleStrings(s.values, offsets, spans, ends)
+		return
 	}
-	v.data = data
+	for _, r := range spans {
+		from, to := offsets[r.from], offsets[r.to]
+		shift, some := uint32(len(v.data))-uint32(from), ends[:r.to-r.from]
+		for i, end := range offsets[r.from+1:][:len(some)] {
+			some[i] = uint32(end) + shift
+		}
+		v.data, ends = append(v.data, s.values[from:to]...), ends[len(some):]
+	}
+}
+
+// addSingleStrings appends the one string of each span, and fills in their ends.
+func (v *values) addSingleStrings(src []byte, offsets []int32, spans []span, ends []uint32) {
+	start, end := len(v.data), len(v.data)
+	for i, r := range spans {
+		end += int(offsets[r.to] - offsets[r.from])
+		ends[i] = uint32(end)
+	}
+	data, _ := extend(v.data, end-start+shortBytes)
+	for i, r := range spans {
+		from, next := int(offsets[r.from]), int(ends[i])
+		if uint(next-start) <= shortBytes && from+shortBytes <= len(src) {
+			a, b := (*[shortBytes]byte)(data[start:]), (*[shortBytes]byte)(src[from:])
+			*(*[16]byte)(a[:]), *(*[16]byte)(a[16:]) = [16]byte(b[:]), [16]byte(b[16:])
+			*(*[16]byte)(a[32:]) = [16]byte(b[32:])
+		} else {
+			copy(data[start:next], src[from:from+next-start])
+		}
+		start = next
+	}
+	v.data = data[:end]
 }

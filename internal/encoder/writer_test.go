@@ -452,3 +452,20 @@ func TestDictionaryOutgrowsItsDirectTable(t *testing.T) {
 		t.Errorf("%d values take %d bytes", columns[0].Len(), len(data))
 	}
 }
+
+// Invariant 1. The strings differ only in their length or their last byte, and some are too long for a short key.
+func TestFewStringsAreReadBack(t *testing.T) {
+	for seed := range 10 {
+		g, b := newGenerator(seed), array.NewStringBuilder(memory.DefaultAllocator)
+		for i := range 30_000 {
+			last := oneOf(g, "", "a")
+			if i > 25_000 && g.IntN(10) == 0 { // the dictionary grows in the middle of a page
+				last = string(rune('b' + g.IntN(20)))
+			}
+			b.Append(strings.Repeat("\x00", g.IntN(3*seed+1)) + last)
+		}
+		fields, columns := []arrow.Field{{Name: "s", Type: arrow.BinaryTypes.String}}, []arrow.Array{b.NewArray()}
+		data, _ := encode(t, fields, Options{}, columns)
+		checkValues(t, data, fields, columns)
+	}
+}

@@ -110,6 +110,7 @@ var mayImport = map[string][]string{
 	"internal/property":      {},
 	"internal/ordered":       {},
 	"internal/recycle":       {},
+	"internal/shortkey":      {},
 	"internal/sink":          {"logstore"},
 	"internal/useragent":     {},
 	"internal/snappy":        {},
