@@ -84,7 +84,7 @@ def summary(what: str, at: Location) -> str:
 
 
 def connect() -> duckdb.DuckDBPyConnection:
-    return duckdb.connect(config={"autoinstall_known_extensions": False})
+    return duckdb.connect(config={"autoinstall_known_extensions": False, "autoload_known_extensions": False})
 
 
 def load(name: Path) -> pa.Table:
@@ -131,10 +131,22 @@ def polars(action: str, at: Location, data: Path) -> Callable[[], object]:
 
 
 def duck(action: str, at: Location, data: Path) -> Callable[[], object]:
+    """The package lacks the extension for S3, so s3fs makes the requests."""
     db = connect()
+    if at.options:
+        from s3fs import S3FileSystem
+
+        store = S3FileSystem(
+            key=at.options["aws_access_key_id"],
+            secret=at.options["aws_secret_access_key"],
+            client_kwargs={"endpoint_url": at.options["aws_endpoint_url"], "region_name": at.options["aws_region"]},
+            config_kwargs={"s3": {"addressing_style": "path"}, "max_pool_connections": 64},
+        )
+        store.connect()
+        db.register_filesystem(store)
     db.register("rows", load(data / "rows.arrow"))
     if action == "partition":
-        return lambda: db.table("rows").write_parquet(at.url, partition_by=["l_shipmode"])
+        return lambda: db.table("rows").write_parquet(at.url, partition_by=["l_shipmode"], overwrite=True)
     return lambda: db.table("rows").write_parquet(f"{at.url}/rows.parquet")
 
 
