@@ -17,6 +17,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/middleware"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -201,7 +202,7 @@ func (b *backend) Put(ctx context.Context, key string, data []byte, c objects.Co
 	if strings.HasSuffix(key, ".json") {
 		in.ContentType = aws.String("application/json")
 	}
-	o, err := b.client.PutObject(ctx, in, once)
+	o, err := b.client.PutObject(ctx, in, once, hashOnce(in.ContentMD5))
 	if err != nil {
 		return "", b.writeError(c, err)
 	}
@@ -222,6 +223,16 @@ func (b *backend) contentMD5(data []byte) *string {
 	}
 	sum := md5.Sum(data)
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
+}
+
+// hashOnce leaves out the SHA-256 of a body that has the header Content-MD5. The signature covers that header, and the
+// server compares it with the body. Over TLS, the library never computes the SHA-256.
+func hashOnce(contentMD5 *string) func(*s3.Options) {
+	return func(o *s3.Options) {
+		if contentMD5 != nil {
+			o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
+		}
+	}
 }
 
 func (b *backend) Delete(ctx context.Context, key string) error {

@@ -44,11 +44,12 @@ func (b *backend) Begin(ctx context.Context, plan objects.Plan) (objects.Parts, 
 
 func (p *parts) Send(ctx context.Context, number int, data []byte) error {
 	part := types.CompletedPart{PartNumber: aws.Int32(int32(number))}
-	o, err := p.b.client.UploadPart(ctx, &s3.UploadPartInput{
+	in := &s3.UploadPartInput{
 		Bucket: p.b.bucket, Key: &p.plan.Key, UploadId: p.uploadID, PartNumber: part.PartNumber,
 		Body: bytes.NewReader(data), ContentLength: aws.Int64(int64(len(data))),
 		ChecksumAlgorithm: p.b.checksum, ContentMD5: p.b.contentMD5(data),
-	}, once)
+	}
+	o, err := p.b.client.UploadPart(ctx, in, once, hashOnce(in.ContentMD5))
 	if err != nil {
 		return p.b.partError(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"sync"
+	"time"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -50,10 +51,11 @@ type upload struct {
 	plan   Plan
 	limit  int64
 
-	parts    Parts         // nil before the first part is full, and after the end
+	begun    chan struct{} // closed when the store has answered the first request; nil before the first part is full
+	parts    Parts         // set before begun is closed; nil if that request has failed, and after the end
 	buffer   []byte        // the part that the caller fills
 	flushed  int           // how many parts came before it
-	previous chan struct{} // closed when the part before it has been sent; nil for the first part
+	previous chan struct{} // closed when the part before it has been sent; begun for the first part
 	senders  sync.WaitGroup
 	ended    bool
 
@@ -155,7 +157,7 @@ func (u *upload) failure() error {
 
 // flush begins to send the buffer.
 func (u *upload) flush() error {
-	if u.parts == nil {
+	if u.begun == nil {
 		u.begin()
 	}
 	if err := u.failure(); err != nil {
@@ -172,31 +174,38 @@ func (u *upload) flush() error {
 	return nil
 }
 
+// begin asks the store for an upload in parts. The caller goes on writing meanwhile.
 func (u *upload) begin() {
 	if u.traits.Chunks {
 		rest := int(min(max(u.limit, 0), 2*DefaultLimit)) - u.besideChunk()
 		u.plan.ChunkBytes = max(rest&^(1<<20-1), PartBytes) // Google wants multiples of 256 KiB
 	}
-	u.account(0, u.folder.again(u.ctx, Writes, func(ctx context.Context) (err error) {
-		u.parts, err = u.folder.backend.Begin(ctx, u.plan)
-		u.plan.Repeated = true
-		return err
-	}))
+	u.begun = make(chan struct{})
+	u.previous = u.begun
+	plan := u.plan
+	u.senders.Go(func() {
+		defer close(u.begun)
+		u.account(0, u.folder.again(u.ctx, Writes, func(ctx context.Context) (err error) {
+			u.parts, err = u.folder.backend.Begin(ctx, plan)
+			plan.Repeated = true
+			return err
+		}))
+	})
 }
 
 // send sends a part. previous is closed when the part before it has been sent.
 func (u *upload) send(number int, data []byte, previous <-chan struct{}) error {
 	send := func(ctx context.Context) error { return u.parts.Send(ctx, number, data) }
-	if !u.traits.Streams {
-		return u.folder.again(u.ctx, Writes, send)
-	}
-	if previous != nil {
+	if <-u.begun; u.traits.Streams {
 		<-previous
 	}
-	if err := u.ctx.Err(); err != nil {
+	switch err := u.ctx.Err(); {
+	case err != nil:
 		return err
+	case u.traits.Streams:
+		return send(u.ctx)
 	}
-	return send(u.ctx)
+	return u.folder.again(u.ctx, Writes, send)
 }
 
 // account adds to the bytes in flight. An error stops all other parts.
@@ -225,7 +234,7 @@ func (u *upload) commit(c Condition) error {
 	if c == IfAbsent && u.plan.Unconditional {
 		return fmt.Errorf("cloud: writing %s: CommitIfAbsent was called after Unconditional", u.name)
 	}
-	if u.parts == nil {
+	if u.begun == nil {
 		_, err := u.folder.put(u.ctx, u.name, u.buffer, c)
 		return err
 	}
@@ -262,6 +271,12 @@ func (u *upload) Discard() {
 
 // Abort implements [logstore.PartUpload].
 func (u *upload) Abort() error {
+	if u.begun != nil { // without the answer, the store would keep an upload whose id is lost
+		select {
+		case <-u.begun:
+		case <-time.After(CleanupPatience):
+		}
+	}
 	u.cancel()
 	u.senders.Wait()
 	parts := u.parts

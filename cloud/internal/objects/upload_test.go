@@ -31,7 +31,7 @@ func TestEqualPartsNeverGrow(t *testing.T) {
 	}
 }
 
-// slowParts is a backend that takes a second for each part.
+// slowParts is a backend that takes a second to begin, and for each part.
 type slowParts struct {
 	Backend
 	Parts
@@ -41,10 +41,14 @@ type slowParts struct {
 	releases, bytes atomic.Int64
 }
 
-func (s *slowParts) Traits() Traits                             { return s.traits }
-func (s *slowParts) Begin(context.Context, Plan) (Parts, error) { return s, nil }
-func (s *slowParts) Finish(context.Context, Condition) error    { return nil }
-func (s *slowParts) Release(context.Context) error              { s.releases.Add(1); return nil }
+func (s *slowParts) Begin(ctx context.Context, _ Plan) (Parts, error) {
+	time.Sleep(time.Second)
+	return s, ctx.Err()
+}
+
+func (s *slowParts) Traits() Traits                          { return s.traits }
+func (s *slowParts) Finish(context.Context, Condition) error { return nil }
+func (s *slowParts) Release(context.Context) error           { s.releases.Add(1); return nil }
 
 func (s *slowParts) Send(_ context.Context, number int, data []byte) error {
 	for now, most := s.sending.Add(1), s.most.Load(); now > most && !s.most.CompareAndSwap(most, now); {
@@ -56,6 +60,23 @@ func (s *slowParts) Send(_ context.Context, number int, data []byte) error {
 		return logstore.ErrDenied
 	}
 	return nil
+}
+
+// The writer doesn't wait for the first request. An upload that is dropped during that request is still released.
+func TestUploadsBeginInTheBackground(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, began := &slowParts{}, time.Now()
+		u, err := (&Folder{backend: b}).Create(t.Context(), "x")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := u.Write(make([]byte, 2*PartBytes+1)); err != nil || time.Since(began) > 0 {
+			t.Errorf("writing took %v: %v", time.Since(began), err)
+		}
+		if u.Discard(); b.releases.Load() != 1 {
+			t.Errorf("%d releases", b.releases.Load())
+		}
+	})
 }
 
 func TestUploadsKeepTheirLimit(t *testing.T) {
