@@ -34,22 +34,20 @@ func Create(
 	if store == nil {
 		return Open(ctx, store, o)
 	}
-	if _, err := definition.Create(ctx, deltalog.Open(store, o.Log), s, d); err != nil {
+	txn, err := definition.Transaction(s, d)
+	var head *deltalog.Head
+	if err == nil {
+		creation := conflict.CommitOptions{SkipProbe: o.Commit.SkipProbe}
+		head, _, err = conflict.CreateTable(ctx, deltalog.Open(store, o.Log), txn, creation)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("deltaskip: creating the table: %w", err)
 	}
-	t, err := Open(ctx, store, o)
-	if err != nil {
-		return nil, err
-	}
-	err = definition.Check(t.Head().Metadata, s, d)
-	if unwritable := t.untested.Load(); unwritable != nil { // callers of Create want to write
-		err = *unwritable
-	}
-	if err != nil {
-		t.Close()
+	if err := definition.Check(head.Metadata, s, d); err != nil {
 		return nil, fmt.Errorf("deltaskip: %w", err)
 	}
-	return t, nil
+	o.Commit.SkipProbe = true // the store has passed
+	return openAt(ctx, store, o, head)
 }
 
 // AppendOptions control how rows are appended. The zero value works.

@@ -12,6 +12,8 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/budget"
 	"github.com/deltaskip/deltaskip/internal/fileindex"
+	"github.com/deltaskip/deltaskip/internal/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -140,7 +142,12 @@ func (f *files) current(ctx context.Context, t *Table) (*fileindex.Index, error)
 		return nil, nil
 	}
 	gaps := f.gaps.Load()
-	x, err := fileindex.New(ctx, t.log, t.fileOptions())
+	o := t.fileOptions()
+	o.Head = t.Head()
+	x, err := fileindex.New(ctx, t.log, o)
+	if errors.Is(err, logstore.ErrNotFound) { // the log has changed since the head was read
+		x, err = fileindex.New(ctx, t.log, t.fileOptions())
+	}
 	if errors.Is(err, fileindex.ErrTooLarge) {
 		f.tooLarge = retryAfter
 		return nil, nil
@@ -162,8 +169,14 @@ func (t *Table) catchUp(ctx context.Context, x *fileindex.Index, version int64) 
 	for wait := time.Microsecond; x.Version() < version && wait < time.Millisecond; wait *= 2 {
 		time.Sleep(wait)
 	}
-	for v := x.Version() + 1; v <= version; v = x.Version() + 1 {
-		c, err := t.log.Commit(ctx, v)
+	var missing []int64
+	for v := x.Version() + 1; v <= version; v++ {
+		missing = append(missing, v)
+	}
+	if missing == nil {
+		return nil
+	}
+	for c, err := range ordered.Map(ctx, maxBehind, ordered.Items(missing), t.log.Commit, nil) {
 		if err == nil {
 			err = x.Apply(c)
 		}

@@ -87,6 +87,11 @@ func Open(ctx context.Context, store logstore.Store, o Options) (*Table, error) 
 	if store == nil {
 		return nil, errors.New("deltaskip: no store: open one with logstore.OpenLocal or cloud.Open")
 	}
+	return openAt(ctx, store, o, nil)
+}
+
+// openAt opens a table whose newest version the caller has just read. If head is nil, openAt reads it.
+func openAt(ctx context.Context, store logstore.Store, o Options, head *deltalog.Head) (_ *Table, err error) {
 	if o.Commit.Mode == conflict.Off && !o.LikeDelta {
 		o.Commit.Mode = conflict.Stats
 	}
@@ -114,7 +119,9 @@ func Open(ctx context.Context, store logstore.Store, o Options) (*Table, error) 
 	if !onDisk {
 		g.Go(connect)
 	}
-	head, err := t.log.Head(ctx)
+	if head == nil {
+		head, err = t.log.Head(ctx)
+	}
 	if onDisk && err == nil {
 		err = connect()
 	}

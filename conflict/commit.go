@@ -41,7 +41,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	checker.partial = o.PartialCompaction
 	arbiter := logstore.ArbiterOf(log.Store())
 	if !o.SkipProbe && arbiter == nil {
-		if err := probeOnce(ctx, log.Store()); err != nil {
+		if err := probeOnce(ctx, log.Store(), func() {}); err != nil {
 			return nil, fmt.Errorf("conflict: this store cannot be committed to: %w", err)
 		}
 	}

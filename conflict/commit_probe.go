@@ -20,15 +20,17 @@ var probed struct {
 }
 
 // probeOnce tests whether a store refuses to create a name twice, unless the store has passed that test before.
-func probeOnce(ctx context.Context, store logstore.Store) error {
+// It calls then as [logstore.ProbeThen] does.
+func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
 	comparable := reflect.ValueOf(store).Comparable()
 	probed.mu.Lock()
 	passed := comparable && slices.Contains(probed.stores, store)
 	probed.mu.Unlock()
 	if passed {
+		then()
 		return nil
 	}
-	err := logstore.Probe(ctx, store, deltalog.Dir)
+	err := logstore.ProbeThen(ctx, store, deltalog.Dir, then)
 	if err == nil && comparable {
 		probed.mu.Lock()
 		defer probed.mu.Unlock()

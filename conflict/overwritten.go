@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/deltaskip/deltaskip/internal/retry"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/retry"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -175,10 +175,10 @@ func (w *watch) end() {
 	}
 	w.timer = nil
 	w.mu.Unlock()
-	w.running.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), lastLook)
 	defer cancel()
-	err := w.compare(ctx)
+	err := w.compare(ctx) // the search for commits by Spark may still be running
+	w.running.Wait()
 	w.mu.Lock()
 	own := w.own
 	w.own = nil

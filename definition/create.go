@@ -29,14 +29,8 @@ func Create(ctx context.Context, log *deltalog.Log, s *arrow.Schema, o Options) 
 	case !errors.Is(err, deltalog.ErrNoTable):
 		return false, fmt.Errorf("definition: %w", err)
 	}
-	committer, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{})
-	if err != nil {
-		return false, fmt.Errorf("definition: %w", err)
-	}
-	if _, err = committer.Commit(ctx, txn); errors.Is(err, conflict.ErrConflict) {
-		return false, nil
-	}
-	return err == nil, err
+	_, created, err = conflict.CreateTable(ctx, log, txn, conflict.CommitOptions{})
+	return created, err
 }
 
 // Transaction returns the transaction that creates a table, for programs with a committer of their own. If another

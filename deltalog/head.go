@@ -27,7 +27,8 @@ type Head struct {
 	txns     layered[string, *action.Txn] // by application id
 	partial  bool                         // the log may have applications that txns lacks
 
-	arbitrated bool // as in [Log]
+	arbitrated bool     // as in [Log]
+	listed     *segment // from which the head was read; nil if it was derived from another one
 }
 
 // Txn returns the last batch that an application has committed, or nil if it has committed none. The second result is
@@ -73,7 +74,7 @@ func (h *Head) After(c *Commit) (*Head, error) {
 func (h *Head) after(c *Commit) *Head {
 	next := *h
 	next.Version, next.Entry, next.TxnID = c.Version, c.Entry, ""
-	next.Size, next.NewestAt, next.inCommit = nil, time.Time{}, nil
+	next.Size, next.NewestAt, next.inCommit, next.listed = nil, time.Time{}, nil, nil
 	if c.Info != nil {
 		next.TxnID, next.inCommit = c.Info.TxnID(), c.Info.InCommitTimestamp()
 	}

@@ -87,7 +87,7 @@ func (l *Log) follow(
 	case h.Metadata == nil:
 		return nil, fmt.Errorf("deltalog: version %d: %w", way.version, ErrNoMetadata)
 	}
-	h.NewestAt, h.arbitrated = way.newestAt, l.arbitrated
+	h.NewestAt, h.arbitrated, h.listed = way.newestAt, l.arbitrated, way
 	if way.head != nil {
 		h.Entry = way.head.Entry
 		if h.inCommit == nil && len(commits) == 0 && h.Metadata.Enabled(inCommitTimestamps) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -39,6 +40,20 @@ func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 	return nearest(ctx, l, nil, h, func(ctx context.Context, way *segment) (*Parts, error) {
 		return l.parts(ctx, way, hinted)
 	})
+}
+
+// freshListing is for how long the listing behind a head replaces a new one.
+const freshListing = 2 * time.Second
+
+// PartsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
+// which saves the two round trips of a listing. h may be nil.
+func (l *Log) PartsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
+	if h != nil && h.listed != nil && time.Since(h.listed.newestAt) < freshListing {
+		if p, err := l.parts(ctx, h.listed, nil); !avoidable(err) {
+			return p, err
+		}
+	}
+	return l.Parts(ctx)
 }
 
 func (l *Log) parts(ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint]) (*Parts, error) {

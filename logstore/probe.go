@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // ErrNotExclusive reports that a store let one name be created twice. Two commits could then take the same version.
@@ -16,18 +18,31 @@ var ErrNotExclusive = errors.New(
 //
 // A store that denies the deletion passes, because writers need no permission to delete. The file then stays until a
 // cleanup of the log deletes it.
-func Probe(ctx context.Context, s Store, dir string) (err error) {
+func Probe(ctx context.Context, s Store, dir string) error { return ProbeThen(ctx, s, dir, func() {}) }
+
+// ProbeThen is like [Probe]. If the store passes, ProbeThen calls then while the file is being deleted, which saves a
+// round trip. The deletion may still fail.
+func ProbeThen(ctx context.Context, s Store, dir string, then func()) error {
 	name := fmt.Sprintf("%s/.probe-of-put-if-absent-%016x.tmp", dir, rand.Uint64())
-	defer func() {
-		deleteErr := s.Delete(context.WithoutCancel(ctx), name)
-		if err == nil && deleteErr != nil && !errors.Is(deleteErr, ErrNotFound) && !errors.Is(deleteErr, ErrDenied) {
-			err = fmt.Errorf("logstore: removing the probe: %w", deleteErr)
-		}
-	}()
+	err := probe(ctx, s, name)
+	var deleting errgroup.Group
+	deleting.Go(func() error { return s.Delete(context.WithoutCancel(ctx), name) })
+	if err == nil {
+		then()
+	}
+	left := deleting.Wait()
+	if err == nil && left != nil && !errors.Is(left, ErrNotFound) && !errors.Is(left, ErrDenied) {
+		return fmt.Errorf("logstore: removing the probe: %w", left)
+	}
+	return err
+}
+
+func probe(ctx context.Context, s Store, name string) error {
 	if err := s.PutIfAbsent(ctx, name, []byte("first")); err != nil {
 		return fmt.Errorf("logstore: probing: %w", err)
 	}
-	switch err := s.PutIfAbsent(ctx, name, []byte("second")); {
+	// The second file is empty, because a server may close the connection if it refuses a request before its body.
+	switch err := s.PutIfAbsent(ctx, name, []byte{}); {
 	case err == nil:
 		return fmt.Errorf("logstore: %w", ErrNotExclusive)
 	case !errors.Is(err, ErrExists):

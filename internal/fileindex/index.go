@@ -34,6 +34,9 @@ var (
 
 // Options configure an index.
 type Options struct {
+	// Head may save [New] a listing: see [deltalog.Log.PartsAfterHead]. The index may then be of the head's version.
+	Head *deltalog.Head
+
 	MaxBytes  int64            // 0 means 256 MiB
 	Workers   int              // batches that are evaluated at once; 0 means GOMAXPROCS
 	Allocator memory.Allocator // makes every Arrow buffer; nil means memory.DefaultAllocator
@@ -92,8 +95,15 @@ type file struct {
 // at reports whether the file is in a version of the table.
 func (f *file) at(version int64) bool { return f.added <= version && version < f.removed.Load() }
 
-// readAhead is how many commits are read at once. A remote store takes as long for one as for many.
-const readAhead = 16
+// readAhead returns how many commits are read at once. A remote store takes as long for one as for many, so small
+// commits are limited by their bytes.
+func readAhead(commits []deltalog.CommitFile) int {
+	largest := int64(1)
+	for _, c := range commits {
+		largest = max(largest, c.Entry.Size)
+	}
+	return int(min(max(8<<20/largest, 16), 128))
+}
 
 // New returns an index of the files of the newest version. Once it has returned, canceling ctx doesn't affect the
 // index.
@@ -107,7 +117,8 @@ func New(ctx context.Context, log *deltalog.Log, o Options) (_ *Index, err error
 	reading, cancel := context.WithCancel(context.WithoutCancel(ctx)) // ends all reads of the checkpoint
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
-	parts, err := log.Parts(reading)
+	parts, err := log.PartsAfterHead(reading, o.Head)
+	o.Head = nil // the index would keep its listing in memory
 	if err != nil {
 		cancel()
 		return nil, err
@@ -132,7 +143,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) (_ *Index, err error
 	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
 		return log.Commit(ctx, f.Version)
 	}
-	for c, err := range ordered.Map(ctx, readAhead, ordered.Items(parts.Commits), read, nil) {
+	for c, err := range ordered.Map(ctx, readAhead(parts.Commits), ordered.Items(parts.Commits), read, nil) {
 		if err == nil {
 			err = x.Apply(c)
 		}

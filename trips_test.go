@@ -1,0 +1,115 @@
+package deltaskip
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+var onlyID = arrow.NewSchema([]arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}, nil)
+
+// sparkMayOverwrite is a store like S3, in which a table compares its commits with the log when it is closed.
+type sparkMayOverwrite struct{ *storetest.Mem }
+
+func (sparkMayOverwrite) SparkOverwrites() bool { return true }
+
+func atMost(t *testing.T, store *storetest.DistantStore, most int, step string, f func()) {
+	t.Helper()
+	if trips, sent := store.Trips(f); trips > most {
+		t.Errorf("%s: %d round trips, want %d: %v", step, trips, most, sent)
+	}
+}
+
+func TestRoundTripsOfAProgramThatCreatesATable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near := sparkMayOverwrite{&storetest.Mem{}}
+		for version := range int64(2) { // the second program finds the table
+			store := storetest.Distant(near)
+			var table *Table
+			atMost(t, store, 4, "Create", func() {
+				var err error
+				if table, err = Create(t.Context(), store, onlyID, Definition{}, Options{}); err != nil {
+					t.Fatal(err)
+				}
+			})
+			if head := table.Head(); head.Version != version || head.Size == nil || head.Size.Files != version {
+				t.Errorf("the head is %+v", head)
+			}
+			atMost(t, store, 1, "Commit", func() { mustAppend(t, table, 0) })
+			atMost(t, store, 2, "Close", table.Close) // one more than S3, because this store tells no ETags
+		}
+	})
+}
+
+// A wrongPut replaces files in PutIfAbsent. It reports existed if there was a file.
+type wrongPut struct {
+	*storetest.Mem
+	existed error
+}
+
+func (s wrongPut) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	if s.Mem.PutIfAbsent(ctx, name, data) == nil {
+		return nil
+	}
+	return errors.Join(s.Put(ctx, name, data), s.existed)
+}
+
+func TestCreateWritesNothingToAStoreThatFailsTheTest(t *testing.T) {
+	for _, existed := range []error{nil, logstore.ErrExists} {
+		store := wrongPut{&storetest.Mem{}, existed}
+		_, err := Create(t.Context(), store, onlyID, Definition{}, Options{})
+		if !errors.Is(err, logstore.ErrNotExclusive) {
+			t.Errorf("a store that replaces a file, and answers %v: %v", existed, err)
+		}
+		for e := range store.List(t.Context(), deltalog.Dir, "") {
+			t.Errorf("the log has %s", e.Name)
+		}
+	}
+}
+
+// Right after Open, the log isn't listed again. Later, or if the log has changed, it is.
+func TestRoundTripsOfTheFirstFiles(t *testing.T) {
+	for name, tt := range map[string]struct {
+		wait     time.Duration
+		replaced bool
+		trips    int
+	}{"at once": {trips: 1}, "later": {wait: 3 * time.Second, trips: 3}, "another table": {replaced: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			const commits = 50
+			near := newStore(t)
+			writer := open(t, near, Options{NoMaintenance: true})
+			for i := range commits {
+				mustAppend(t, writer, 10*i)
+			}
+			writer.Close()
+			store := storetest.Distant(near)
+			table := open(t, store, Options{})
+			time.Sleep(tt.wait)
+			if tt.replaced {
+				for e := range near.List(t.Context(), deltalog.Dir, "") {
+					if err := near.Delete(t.Context(), e.Name); err != nil {
+						t.Fatal(err)
+					}
+				}
+				create(t, near, "y")
+				if x, err := table.files.current(t.Context(), table); err != nil || x.Version() != 0 {
+					t.Errorf("%s: %v", name, err)
+				}
+				return
+			}
+			atMost(t, store, tt.trips, name, func() {
+				if _, files, err := table.BeginWhere(t.Context(), Read{SQL: "true"}); err != nil || len(files) != commits {
+					t.Errorf("%s: %d files, %v", name, len(files), err)
+				}
+			})
+		})
+	}
+}
