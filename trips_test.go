@@ -106,7 +106,8 @@ func TestRoundTripsOfTheFirstFiles(t *testing.T) {
 				return
 			}
 			atMost(t, store, tt.trips, name, func() {
-				if _, files, err := table.BeginWhere(t.Context(), Read{SQL: "true"}); err != nil || len(files) != commits {
+				_, files, err := table.BeginWhere(t.Context(), Read{SQL: "true"})
+				if err != nil || len(files) != commits {
 					t.Errorf("%s: %d files, %v", name, len(files), err)
 				}
 			})
