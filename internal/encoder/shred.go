@@ -216,10 +216,7 @@ func (s *source) expandLists(e entries, list *node) entries {
 			continue
 		}
 		out.addSpan(from, to)
-		out.def = append(out.def, undecided)
-		for range to - from - 1 {
-			out.def, out.rep = append(out.def, undecided), append(out.rep, list.rep+1)
-		}
+		out.def, out.rep = appendRepeated(out.def, undecided, to-from), appendRepeated(out.rep, list.rep+1, to-from-1)
 	}
 	out.n = len(out.rep)
 	return *out
@@ -234,14 +231,11 @@ func appendLevels(dst []uint8, e entries) []uint8 {
 }
 
 func appendRepeated(dst []uint8, v uint8, n int) []uint8 {
-	dst, added := extend(dst, n)
-	if n > 0 {
-		added[0] = v
-		for done := 1; done < n; done *= 2 {
-			copy(added[done:], added[:done])
-		}
+	dst, added := extend(dst, n+8) // whole words are stored
+	for ; len(added) > 8; added = added[8:] {
+		binary.LittleEndian.PutUint64(added, uint64(v)*0x0101010101010101)
 	}
-	return dst
+	return dst[:len(dst)-8]
 }
 
 // extend returns s with n more elements, and these elements. Their values are arbitrary.
