@@ -283,14 +283,16 @@ func contradictory(args []Expr) bool {
 		}
 		return said[key]
 	}
-	texts := map[string]bool{}
+	texts, anyNot := map[string]bool{}, slices.ContainsFunc(args, isNot)
 	for _, a := range args {
 		if !deterministic(a) {
 			continue
 		}
-		texts[a.String()] = true
-		if texts[negated(a).String()] {
-			return true
+		if _, in := a.(*In); !in || anyNot { // a list may be long, and only a NOT can be its negation
+			texts[a.String()] = true
+			if texts[negated(a).String()] {
+				return true
+			}
 		}
 		switch x := a.(type) {
 		case *IsNull:

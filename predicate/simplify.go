@@ -226,6 +226,9 @@ func (b *binder) simplifyIn(x Expr, list []Expr) Expr {
 			inner = cast.X
 		}
 	}
+	if inner == x && len(list) > shortList && plainAndAscending(list) {
+		return inConstants(x, list)
+	}
 	null := false
 	var kept []Expr
 	seen := map[string]bool{}
@@ -261,6 +264,17 @@ func (b *binder) simplifyIn(x Expr, list []Expr) Expr {
 		return &Compare{Op: EQ, L: inner, R: kept[0]}
 	}
 	return inConstants(inner, kept)
+}
+
+// plainAndAscending reports whether a list of literals has nothing to simplify, as the keys of an upsert do.
+func plainAndAscending(list []Expr) bool {
+	for i, e := range list {
+		l := e.(*Literal)
+		if l.Value.Null || l.text != "" || i > 0 && list[i-1].(*Literal).Value.Compare(l.Value) >= 0 {
+			return false
+		}
+	}
+	return true
 }
 
 func firstValue(list []Expr) Value {

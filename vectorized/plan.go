@@ -269,6 +269,9 @@ func (c *compiler) agreement(terms []term, yes tri, given *premise) int32 {
 			ids = append(ids, c.askStep(t.step, yes, given))
 		}
 	}
+	if len(ids) == len(terms) { // no term is left that could use a premise
+		return c.all(ids...)
+	}
 	for _, t := range terms {
 		if t.step != nil {
 			given = given.with(c, t.step, yes)
@@ -450,7 +453,10 @@ func (c *compiler) stepOf(n *node) *step {
 	case *predicate.Or:
 		s = c.mergeAll(n.args, canFalse, tri.or)
 	default:
-		if s = c.makeStep(n); s != nil {
+		if s = c.listStep(n); s == nil {
+			s = c.makeStep(n)
+		}
+		if s != nil {
 			s = c.intern(s)
 		}
 	}
@@ -512,10 +518,7 @@ func (c *compiler) askStep(s *step, bit tri, given *premise) int32 {
 	}
 	key := fmt.Appendf(nil, "step %d %t %t %t", s.column, t.start, t.nan, t.null)
 	_, edges := q.edges()
-	for i := range edges {
-		key = appendValue(key, &edges[i])
-	}
-	return c.place(string(key), func() planNode {
+	return c.place(string(appendValues(key, edges)), func() planNode {
 		return planNode{kind: planStep, column: s.column, ask: q, test: t, cost: 1 + t.cost()}
 	})
 }
@@ -579,13 +582,13 @@ func (c *compiler) node(e predicate.Expr, env *predicate.Env) *node {
 	case *predicate.Compare:
 		detail = e.Op.String()
 	case *predicate.In:
-		var b strings.Builder
+		key := make([]byte, 0, valueKeyBytes*len(e.List))
 		for _, member := range e.List {
 			if l, ok := member.(*predicate.Literal); ok {
-				b.WriteString(valueKey(l.Value))
+				key = appendValue(key, &l.Value)
 			}
 		}
-		detail = b.String()
+		detail = string(key)
 	case *predicate.Arith:
 		detail = fmt.Sprintf("%v %t %d", e.Op, e.Try, c.envID(env))
 	case *predicate.Cast:
@@ -654,6 +657,18 @@ func (c *compiler) envID(env *predicate.Env) int {
 
 // valueKey returns a text for a value. Different values have different texts.
 func valueKey(v predicate.Value) string { return string(appendValue(nil, &v)) }
+
+// valueKeyBytes is about the length of the key for an integer.
+const valueKeyBytes = 12
+
+// appendValues appends the keys for some values.
+func appendValues(key []byte, values []predicate.Value) []byte {
+	key = slices.Grow(key, valueKeyBytes*len(values))
+	for i := range values {
+		key = appendValue(key, &values[i])
+	}
+	return key
+}
 
 // appendValue appends a key for a value. No key is the beginning of another one.
 func appendValue(key []byte, v *predicate.Value) []byte {

@@ -110,6 +110,7 @@ func (n *node) dig() {
 
 func (n *node) prepareIn(e *predicate.In) {
 	n.dig()
+	n.list = make([]predicate.Value, 0, len(e.List))
 	for _, member := range e.List {
 		l, ok := member.(*predicate.Literal)
 		switch {

@@ -56,6 +56,34 @@ func (c *compiler) makeStep(n *node) *step {
 	return &r
 }
 
+// listStep returns the step that makeStep would, if n is a column IN (constants) and the column has an order and no
+// NaN. Otherwise it returns nil. It evaluates no segment, which makes it several times as fast for long lists.
+func (c *compiler) listStep(n *node) *step {
+	if _, in := n.expr.(*predicate.In); !in || len(n.args) > 1 || len(n.list) == 0 || n.listNull {
+		return nil
+	}
+	d := domainOf(n.args[0].typ())
+	if _, column := n.args[0].expr.(*predicate.Column); !column || d.unordered || isFloat(d.t) ||
+		n.list[0].Compare(d.least) <= 0 {
+		return nil
+	}
+	cuts := make([]predicate.Value, 0, 2*len(n.list))
+	for _, v := range n.list {
+		if last := len(cuts) - 1; last >= 0 && sameOrder(cuts[last], v) { // v follows the previous constant directly
+			cuts = cuts[:last]
+		} else {
+			cuts = append(cuts, v)
+		}
+		next, ok := d.after(v)
+		if !ok {
+			return nil
+		}
+		cuts = append(cuts, next)
+	}
+	answers := append(slices.Repeat([]tri{canFalse, canTrue}, len(cuts)/2), canFalse)
+	return &step{column: n.columns[0], cuts: cuts, answers: answers, null: canNull}
+}
+
 // extend appends the segment that starts at cuts[i-1]. If the answer equals the previous one, it extends the previous
 // segment.
 func (s *step) extend(cuts []predicate.Value, i int, answer tri) {
@@ -102,9 +130,7 @@ func (c *compiler) intern(s *step) *step {
 	for _, a := range s.answers {
 		key = append(key, byte(a))
 	}
-	for i := range s.cuts {
-		key = appendValue(key, &s.cuts[i])
-	}
+	key = appendValues(key, s.cuts)
 	known, ok := c.steps[string(key)]
 	if !ok {
 		known = s
@@ -365,15 +391,19 @@ type ask struct {
 }
 
 // edges returns the column values at which "the answer may be bit" changes, and whether it is true below the first one.
-// It ignores the segment of NaN.
+// It ignores the segment of NaN. The caller must not change the values.
 func (q ask) edges() (start bool, edges []predicate.Value) {
 	answers := q.step.answers[:q.step.numbers()]
 	start = answers[0]&q.bit != 0
-	now, edges := start, make([]predicate.Value, 0, len(answers)-1)
-	for i, a := range answers[1:] {
-		if here := a&q.bit != 0; here != now {
-			edges = append(edges, q.step.cuts[i])
-			now = here
+	isEdge := func(cut int) bool { return (answers[cut]&q.bit == 0) != (answers[cut+1]&q.bit == 0) }
+	cuts, shared := q.step.cuts[:len(answers)-1], 0
+	for shared < len(cuts) && isEdge(shared) { // in a long list of keys, all cuts are edges, or none
+		shared++
+	}
+	edges = slices.Clip(cuts[:shared])
+	for i := shared; i < len(cuts); i++ {
+		if isEdge(i) {
+			edges = append(edges, cuts[i])
 		}
 	}
 	return start, edges

@@ -1,0 +1,52 @@
+package vectorized
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+func TestListStepEqualsTheGeneralStep(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, constants := range map[string][]string{
+		"byte":         {"-128", "-127", "-1", "0", "1", "2", "4", "126", "127", "NULL"},
+		"long":         {"-9223372036854775808", "-3", "-2", "0", "1", "9223372036854775806", "9223372036854775807"},
+		"decimal(3,1)": {"-99.9", "-0.1", "0.0", "0.1", "0.3", "99.8", "99.9"},
+		"date":         {"DATE '1969-12-31'", "DATE '1970-01-01'", "DATE '1970-01-03'", "DATE '9999-12-31'"},
+		"string":       {"''", `'\u0000'`, "'a'", `'a\u0000'`, `'a\u0000\u0000'`, "'ab'", "'b'"},
+	} {
+		table, err := schema.Parse(`{"type":"struct","fields":[{"name":"c","type":"`+name+`"}]}`, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		compared := 0
+		for range 100 {
+			var list []string
+			for range 2 + random.IntN(5) {
+				list = append(list, constants[random.IntN(len(constants))])
+			}
+			e, err := predicate.Parse("c IN ("+strings.Join(list, ", ")+")", predicate.ParseOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			bound, err := predicate.Bind(e, table, predicate.Env{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := newCompiler()
+			n := c.node(bound.Root, &bound.Env)
+			if got := c.listStep(n); got != nil {
+				if compared++; !reflect.DeepEqual(got, c.makeStep(n)) {
+					t.Errorf("%s: %v, want %v", e, got, c.makeStep(n))
+				}
+			}
+		}
+		if compared < 10 {
+			t.Errorf("%s: only %d lists were compared", name, compared)
+		}
+	}
+}
