@@ -36,6 +36,7 @@ type Cache struct {
 	indexes      list.List                    // likewise
 	contentBytes int64
 	loading      map[string]chan struct{} // files that are being read; closed when that has ended
+	variants     map[string]bool          // see FirstUse
 }
 
 // An entry has the contents of a file, or one of its indexes.
@@ -50,7 +51,19 @@ type entry struct {
 
 // New returns an empty cache that stays within the limit of an account.
 func New(memory *budget.Account) *Cache {
-	return &Cache{memory: memory, entries: map[string]map[string]*entry{}, loading: map[string]chan struct{}{}}
+	return &Cache{
+		memory: memory, entries: map[string]map[string]*entry{}, loading: map[string]chan struct{}{},
+		variants: map[string]bool{},
+	}
+}
+
+// FirstUse reports whether this is its first call for a variant of indexes.
+func (c *Cache) FirstUse(variant string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	first := !c.variants[variant]
+	c.variants[variant] = true
+	return first
 }
 
 // Index returns an index of a file, or nil. variant distinguishes the indexes of one file, and isn't empty.

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/budget"
 	"github.com/deltaskip/deltaskip/internal/filecache"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -81,6 +82,22 @@ func TestOneSearchIndexesALimitedNumberOfRows(t *testing.T) {
 	for i, want := range []int{0, 0, 1, 1} {
 		if got := s.searchesBeforeIndex(maxEagerRows / 2); got != want {
 			t.Errorf("file %d is indexed after %d searches, want %d", i, got, want)
+		}
+	}
+}
+
+func TestFirstSearchOnADiskBuildsNoIndex(t *testing.T) {
+	disk, err := logstore.OpenLocal(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	for store, late := range map[logstore.Store][]bool{disk: {true, false, false}, &storetest.Mem{}: {false, false}} {
+		o := SearchOptions{Source: rows.Source{Table: store}, Cache: filecache.New(budget.New(0, 0).Rows)}
+		for i, want := range late {
+			if got := NewSearch(NewSet(nil, 0), o).searchesBeforeIndex(1) > 0; got != want {
+				t.Errorf("%T: search %d puts off indexing: %t, want %t", store, i, got, want)
+			}
 		}
 	}
 }

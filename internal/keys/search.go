@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -42,6 +43,7 @@ type SearchOptions struct {
 	Rows    rows.Options
 	Cache   *filecache.Cache // nil means that files are read each time
 	// IndexLate builds the index of a file only when searches without it have cost about as much as building it does.
+	// On a local disk, the first search of a cache for some columns always does so: most programs make no second one.
 	IndexLate bool
 }
 
@@ -54,6 +56,8 @@ type Search struct {
 	variant string // distinguishes the indexes of a file that are for other columns or types
 
 	unindexed atomic.Int64 // rows of the files that had no index
+	// reading limits the local files that are searched at once. More would take memory, and save no time.
+	reading chan struct{}
 
 	// These are made on first use: a search by indexes needs no compiled predicate, and other searches no index.
 	pruning, everyRow func() (*rows.Matcher, error)
@@ -63,8 +67,12 @@ type Search struct {
 // NewSearch prepares a search for the keys of a complete set.
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
+	s.reading = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	for _, c := range set.columns {
 		s.variant += fmt.Sprintf(" %q %d %s %d", c.Physical, c.Field.ID, c.Type, c.Field.Char)
+	}
+	if o.Cache != nil && s.local() && !o.IndexLate {
+		s.o.IndexLate = o.Cache.FirstUse(s.variant)
 	}
 	compiled := func(e predicate.Expr) func() (*rows.Matcher, error) {
 		return sync.OnceValues(func() (*rows.Matcher, error) {
@@ -99,6 +107,10 @@ func (s *Search) Live(ctx context.Context, add *action.Add) ([]Match, error) {
 
 // All is like Live, but ignores the file's deletion vector.
 func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
+	if s.local() {
+		s.reading <- struct{}{}
+		defer func() { <-s.reading }()
+	}
 	var among *deletionvector.Vector
 	if x := s.indexOf(ctx, add); x != nil {
 		matches, certain := x.join(s.ownIndex())
@@ -172,12 +184,15 @@ func filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionv
 // the cache, and the next one indexes the rest.
 const maxEagerRows = 4 << 20
 
+// local reports whether reading a file again takes no round trip.
+func (s *Search) local() bool { _, ok := s.o.Source.Table.(*logstore.Local); return ok }
+
 // searchesBeforeIndex returns how often a file with the given number of rows is searched without an index.
 func (s *Search) searchesBeforeIndex(records int64) int {
-	switch _, local := s.o.Source.Table.(*logstore.Local); {
+	switch {
 	case !s.o.IndexLate && s.unindexed.Add(records) <= maxEagerRows:
 		return 0
-	case s.o.IndexLate && local && s.few():
+	case s.o.IndexLate && s.local() && s.few():
 		return 5 // the filter takes a sixth of the time
 	}
 	return 1 // a search reads and hashes the same rows
