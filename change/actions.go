@@ -15,6 +15,7 @@ import (
 // actions returns the actions that carry out what was written, and counts the new files and rows.
 func (x *execution) actions(files []File) (actions []action.Action) {
 	var added []*action.Add
+	inserted := x.work.loaded.rows + x.inserted.rows + x.rest.rows
 	for _, f := range files {
 		e := x.edits[f.Key()]
 		if e.outcome != fileUntouched {
@@ -23,14 +24,14 @@ func (x *execution) actions(files []File) (actions []action.Action) {
 		if e.outcome == fileMarked {
 			actions = append(actions, f.withVector(e))
 		}
-		added = append(added, e.copies...)
+		added, inserted = append(added, e.copies...), inserted+int64(len(e.placed))
 	}
 	added = slices.Concat(added, x.replacementFiles(files), x.insertedFiles())
 	for _, a := range added {
 		actions = append(actions, a)
 	}
 	actions = append(actions, cdcActions(x.changeData)...)
-	x.result.FilesAdded, x.result.RowsInserted = len(added), x.work.loaded.rows+x.inserted.rows+x.rest.rows
+	x.result.FilesAdded, x.result.RowsInserted = len(added), inserted
 	return actions
 }
 

@@ -25,6 +25,7 @@
 //	            merge.settle      the new rows that are left (merge_play.go)
 //	            finishDrafts      they inherit values of the old rows, if asked to (merge_inherit.go)
 //	edit.go     editFile          a file is marked, rewritten or removed
+//	place.go    rewritePostponed  large files are rewritten with the new rows in the places of the old ones
 //	actions.go  actions           what the commit says
 //
 // An overwrite (overwrite.go) is a delete whose new rows were written before. A transaction (transact.go) runs changes
@@ -46,4 +47,5 @@
 //     whose definition the commit of its group confirmed.
 //  8. A transaction sees one version and its own changes. It commits their net effect, and only if the rows that it has
 //     read are still the same.
+//  9. Whether a new row takes the place of an old one in its file changes no value, count of rows or change data.
 package change

@@ -32,6 +32,8 @@ type fileEdit struct {
 
 	copies     []*action.Add // files with the other rows, if the file is rewritten
 	copiedRows int64
+	postponed  bool     // the file is rewritten after the search: see place.go
+	placed     []newRow // the new rows that are in copies
 
 	// The rows that replace deleted ones are in one of three places.
 	replacedRows int64
@@ -41,26 +43,29 @@ type fileEdit struct {
 	common       *commonFiles     // together with those of other edits, if memory ran out
 }
 
-// editFile calls Find for a file, and prepares what it asks for. It returns how many rows are deleted.
-func (x *execution) editFile(ctx context.Context, f File) (deleted int64, err error) {
+// editFile calls Find for a file, and prepares what it asks for.
+func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	replacements := &replacementBuffer{x: x, ctx: ctx}
 	defer replacements.abort()
 	marks, err := x.work.Find(ctx, x.view, f, replacements.add)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	e := &fileEdit{key: f.Key()}
 	if err = x.decide(ctx, f, marks, e); err == nil && e.outcome == fileRewritten {
-		err = x.rewrite(ctx, f, e, marks, replacements)
+		e.copiedRows = e.records - e.allDeleted.Cardinality()
+		if e.postponed = x.postpones(f); !e.postponed {
+			err = x.rewrite(ctx, f, e, marks, replacements)
+		}
 	}
 	if err == nil && e.outcome != fileUntouched {
 		err = replacements.moveTo(e)
 	}
 	if err != nil {
 		x.discard(e.copies)
-		return 0, fmt.Errorf("change: %s: %w", f.Path, err)
+		return nil, fmt.Errorf("change: %s: %w", f.Path, err)
 	}
-	return e.newlyDeleted.Cardinality(), x.addEdit(ctx, e)
+	return e, x.addEdit(ctx, e)
 }
 
 // decide decides the outcome for a file.
@@ -117,50 +122,69 @@ func (x *execution) countRecords(ctx context.Context, f File, deleted *deletionv
 	return n, err
 }
 
-// rewrite writes the files with the rows of a file that aren't deleted.
-func (x *execution) rewrite(ctx context.Context, f File, e *fileEdit, marks Marks, r *replacementBuffer) error {
+// rewritingBytes returns about how much memory it takes to download a file, and to upload its copy.
+func rewritingBytes(f File) int64 { return min(f.Size, maxOpenBytes) * 4 }
+
+// rewrite writes the files with the rows of a file that aren't deleted, and with the rows that are placed in it.
+// replacements may be nil unless marks has changed columns.
+func (x *execution) rewrite(
+	ctx context.Context, f File, e *fileEdit, marks Marks, replacements *replacementBuffer,
+) (err error) {
+	source := x.view.Source
+	if marks.held != nil {
+		source.Table = marks.held
+	}
 	w := x.view.Files.NewMover(ctx, x.store, x.o.Files, f.Add)
 	defer w.Abort()
-	err := x.copyRows(ctx, w, f, e, marks, r)
+	err = func() error {
+		if source, err = x.decoding.enter(ctx, source, f); err != nil {
+			return err
+		}
+		defer x.decoding.leave() // before Close, which waits for the store
+		if e.placed != nil {
+			return x.copyWithPlaced(w, source, f, e)
+		}
+		if patched, err := x.patchUpdated(w, source, f, e, marks, replacements); patched || err != nil {
+			return err
+		}
+		return x.copyRows(w, source, f, e)
+	}()
 	if err == nil {
 		e.copies, err = w.Close()
 	}
 	return err
 }
 
-// copyRows copies the rows that stay. If an update changes only some columns, its replacements take the places of the
-// old rows instead, so that the other columns are copied as bytes.
-func (x *execution) copyRows(
-	ctx context.Context, w *datafile.Writer, f File, e *fileEdit, marks Marks, replacements *replacementBuffer,
-) (err error) {
-	v, source := x.view, x.view.Source
-	if marks.held != nil {
-		source.Table = marks.held
-	}
-	if source, err = x.decoding.enter(ctx, source, f); err != nil {
-		return err
-	}
-	defer x.decoding.leave()
-	live := deletionvector.Range(0, e.records).AndNot(e.allDeleted)
+// patchUpdated lets the replacements of an update take the places of the old rows, if it can. Then the columns that
+// the update doesn't change are copied as bytes.
+func (x *execution) patchUpdated(
+	w *datafile.Writer, source rows.Source, f File, e *fileEdit, marks Marks, replacements *replacementBuffer,
+) (patched bool, err error) {
 	// Row ids need columns of their own, and change data is read from the files with the replacements.
-	if marks.changed != nil && replacements.writer == nil && !v.tracksRows() &&
-		!v.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
-		patch := datafile.Patch{Positions: e.newlyDeleted, Columns: marks.changed.names}
-		for _, rows := range replacements.rows {
-			patch.Rows = append(patch.Rows, rows.RecordBatch)
-		}
-		patched, err := w.Patch(source, f.Add, patch)
-		if patched {
-			releaseRows(replacements.rows)
-			replacements.rows, replacements.bytes, e.copiedRows = nil, 0, live.Cardinality()
-		}
-		if patched || err != nil {
-			return err
-		}
+	if marks.changed == nil || replacements.writer != nil || x.view.tracksRows() ||
+		x.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
+		return false, nil
 	}
-	o := datafile.ReadOptions{Allocator: x.o.Files.Allocator, Among: live, Tracking: v.tracksRows(), Zone: v.Zone}
-	if e.copiedRows, err = w.CopyRows(source, f.Add, o); err == nil && e.copiedRows != live.Cardinality() {
-		err = fmt.Errorf("%d rows were read, and the file has %d that stay", e.copiedRows, live.Cardinality())
+	patch := datafile.Patch{Positions: e.newlyDeleted, Columns: marks.changed.names}
+	for _, rows := range replacements.rows {
+		patch.Rows = append(patch.Rows, rows.RecordBatch)
+	}
+	if patched, err = w.Patch(source, f.Add, patch); patched {
+		releaseRows(replacements.rows)
+		replacements.rows, replacements.bytes = nil, 0
+	}
+	return patched, err
+}
+
+// copyRows copies the rows that stay.
+func (x *execution) copyRows(w *datafile.Writer, source rows.Source, f File, e *fileEdit) error {
+	o := datafile.ReadOptions{
+		Allocator: x.o.Files.Allocator, Among: deletionvector.Range(0, e.records).AndNot(e.allDeleted),
+		Tracking: x.view.tracksRows(), Zone: x.view.Zone,
+	}
+	n, err := w.CopyRows(source, f.Add, o)
+	if err == nil && n != e.copiedRows {
+		err = fmt.Errorf("%d rows were read, and the file has %d that stay", n, e.copiedRows)
 	}
 	return err
 }

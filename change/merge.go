@@ -30,7 +30,7 @@ import (
 //	prepare   requests ──► members: keys and rows in their stored form ──► steps, chained by key in order of arrival
 //	find      for each row of a file that has a key: which step of its chain deletes it, if any?
 //	settle    play each chain: which new rows are left at its end, and which old row does each of them update?
-//	write     only those rows, to one file for each partition
+//	write     only those rows, to one file for each partition, or to the places of the old rows (place.go)
 type merge struct {
 	view       *View
 	mem        memory.Allocator
@@ -278,7 +278,7 @@ func (m *merge) work() Work {
 		Reads:      []conflict.Read{{Expr: m.search.Predicate}},
 		Find:       m.find,
 
-		keepsRowIDs: true, settle: m.settle, changeData: m.changeData, findRow: m.findRow,
+		keepsRowIDs: true, fixedReads: true, settle: m.settle, changeData: m.changeData, findRow: m.findRow,
 		marksRowsRead: !m.mayKeepRows(), refusesByRows: len(m.inherited) > 0,
 	}
 	if len(m.steps) == 0 {
@@ -300,28 +300,38 @@ func (m *merge) work() Work {
 		}
 	}
 	if m.readsOldRows() || m.mayKeepRows() {
-		w.Rest = func(_ context.Context, _ *View, _ []File, write batchSink) error { return m.write(m.outcome, write) }
+		w.Rest = m.writeRest
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
 		w.Insert = func(_ context.Context, _ *View, write batchSink) error { return m.write(m.play(nil), write) }
+	}
+	if m.mayPlace() {
+		w.placer = m
 	}
 	return w
 }
 
-// write writes the new rows of an outcome. A row that replaces another keeps that row's id.
+// writeRest implements [Work].Rest.
+func (m *merge) writeRest(_ context.Context, _ *View, _ []File, write batchSink) error {
+	return m.write(m.outcome, write)
+}
+
+// write writes the new rows of an outcome that have no place in a rewritten file. A row that replaces another keeps
+// that row's id.
 func (m *merge) write(o *outcome, write batchSink) error {
-	if len(o.newRows) == 0 {
+	list := slices.DeleteFunc(slices.Clone(o.newRows), func(r newRow) bool { return o.replaced[r.step].placed })
+	if len(list) == 0 {
 		return nil
 	}
-	batch, err := m.take(o, o.newRows)
+	batch, err := m.take(o, list)
 	if err != nil {
 		return err
 	}
 	result := &datafile.Rows{RecordBatch: batch}
 	defer result.Release()
-	if slices.ContainsFunc(o.newRows, newRow.inheritsID) {
+	if slices.ContainsFunc(list, newRow.inheritsID) {
 		ids := array.NewInt64Builder(m.mem)
 		defer ids.Release()
-		for _, r := range o.newRows {
+		for _, r := range list {
 			if r.inheritsID() {
 				ids.Append(r.updates.id)
 			} else {
@@ -333,13 +343,18 @@ func (m *merge) write(o *outcome, write batchSink) error {
 	return write(result)
 }
 
-// take returns the values of new rows, which are in the order of their steps.
+// take returns the values of new rows.
 func (m *merge) take(o *outcome, list []newRow) (arrow.RecordBatch, error) {
 	positions := make([]int, len(list))
 	for i, r := range list {
-		positions[i] = cmp.Or(o.finished[r.step], int(m.steps[r.step].stored))
+		positions[i] = m.position(o, r)
 	}
 	return takeRows(o.rows, positions, m.mem)
+}
+
+// position returns where a new row is in the rows of an outcome.
+func (m *merge) position(o *outcome, r newRow) int {
+	return cmp.Or(o.finished[r.step], int(m.steps[r.step].stored))
 }
 
 // changeData writes the net effect of the merge. Readers can't order the changes of one version, so a row that one

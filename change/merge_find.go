@@ -3,7 +3,6 @@ package change
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/keys"
 )
 
@@ -134,7 +134,7 @@ func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 			continue
 		}
 		name, at, j := m.rows.ColumnName(c), valueOf(c), int(s.stored)
-		if old := at.column(name); !sameValue(old, at.row, values, j) &&
+		if old := at.column(name); !datacolumn.SameValue(old, at.row, values, j) &&
 			!m.sameButForPadding(name, old, at.row, values, j) {
 			return false
 		}
@@ -151,42 +151,6 @@ func (m *merge) sameButForPadding(name string, a arrow.Array, i int, b arrow.Arr
 	}
 	c, err := m.view.Schema.Lookup(name)
 	return err == nil && c.Field.Char > 0
-}
-
-// sameValue reports whether two arrays of one stored type have the same value at i and j. NaN is the same as NaN, and
-// -0.0 isn't the same as 0.0, because a reader can tell them apart.
-func sameValue(a arrow.Array, i int, b arrow.Array, j int) bool {
-	if a.IsNull(i) || b.IsNull(j) {
-		return a.IsNull(i) == b.IsNull(j)
-	}
-	sameFloat := func(x, y float64) bool { return math.Float64bits(x) == math.Float64bits(y) || x != x && y != y }
-	switch a := a.(type) {
-	case *array.Int64:
-		return a.Value(i) == b.(*array.Int64).Value(j)
-	case *array.String:
-		return a.Value(i) == b.(*array.String).Value(j)
-	case *array.Float32:
-		return sameFloat(float64(a.Value(i)), float64(b.(*array.Float32).Value(j)))
-	case *array.Float64:
-		return sameFloat(a.Value(i), b.(*array.Float64).Value(j))
-	case *array.Struct:
-		for f := range a.NumField() {
-			if !sameValue(a.Field(f), i, b.(*array.Struct).Field(f), j) {
-				return false
-			}
-		}
-		return true
-	case array.ListLike: // also maps, whose entries have an order
-		b := b.(array.ListLike)
-		from, to := a.ValueOffsets(i)
-		otherFrom, otherTo := b.ValueOffsets(j)
-		same := to-from == otherTo-otherFrom
-		for k := int64(0); same && k < to-from; k++ {
-			same = sameValue(a.ListValues(), int(from+k), b.ListValues(), int(otherFrom+k))
-		}
-		return same
-	}
-	return array.SliceEqual(a, int64(i), int64(i+1), b, int64(j), int64(j+1))
 }
 
 // findRow implements [conflict.RowFinder]. It compares whole keys, so it is more exact than the predicate.

@@ -25,6 +25,7 @@ type replacedRow struct {
 	step    int32   // noStep unless it is the row of an earlier step
 	inserts bool    // the step inserts its row, and no later step of the same member replaces it
 	counted bool    // the member counts the step's row as updated
+	placed  bool    // the step's row is written with the file of the row that it updates
 }
 
 // A newRow is a row that a step inserts.

@@ -92,24 +92,56 @@ func TestSharedVersionsEqualCallsInOrder(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			store := strictStore{&storetest.Mem{}}
 			var calls []*modelCall
-			synctest.Test(t, func(t *testing.T) { calls = playShared(t, store, seed) })
+			synctest.Test(t, func(t *testing.T) { calls = playShared(t, store, seed, 0) })
 			checkShared(t, store, calls) // outside the bubble, because Arrow's reader has global channels
 		})
 	}
 }
 
-// playShared makes the calls. The bits of the seed choose the table's features.
-func playShared(t *testing.T, store logstore.Store, seed uint64) []*modelCall {
+// TestSharedVersionsOfLargeFiles does the same with files in which new rows take the places of old ones.
+// Invariants 6 and 9.
+func TestSharedVersionsOfLargeFiles(t *testing.T) {
+	seeds := []uint64{11, 23}
+	if allcases.Wanted() {
+		seeds = append(seeds, 1, 5, 17, 19, 29, 35)
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			store := strictStore{&storetest.Mem{}}
+			var calls []*modelCall
+			synctest.Test(t, func(t *testing.T) { calls = playShared(t, store, seed, 4) })
+			checkShared(t, store, calls)
+			if !slices.ContainsFunc(calls, func(c *modelCall) bool {
+				return c.result.RowsUpdated > 0 && c.result.FilesAdded == c.result.FilesRewritten
+			}) {
+				t.Error("no version has all its new rows in rewritten files")
+			}
+		})
+	}
+}
+
+// playShared makes the calls, on a table that begins with some large files. The bits of the seed choose the table's
+// features.
+func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int64) []*modelCall {
 	d := ways[[]string{"vectors", "rewriting"}[seed%2]]
 	feeds, plain := seed&2 != 0, seed&4 != 0
 	if feeds {
 		d = with(d, "delta.enableChangeDataFeed", "true")
 	}
-	if !plain {
+	if !plain && largeFiles == 0 {
 		d = with(d, "delta.enableRowTracking", "true")
 	}
-	d = with(d, "delta.autoOptimize.autoCompact", "true")
-	create(t, store, d)
+	d = with(d, "delta.autoOptimize.autoCompact", fmt.Sprint(largeFiles == 0))
+	first, keys := create(t, store, d), 25+100*int(seed%3)
+	var earlier []*modelCall
+	for file := range largeFiles {
+		c := &modelCall{kind: "append", rows: []row{{-1 - file, 0, 1}}}
+		for id := file; id < int64(keys)*9/10; id += largeFiles {
+			c.rows = append(c.rows, row{id, 1, 1})
+		}
+		c.result.Version = appendLarge(t, first, c.rows...)
+		earlier = append(earlier, c)
+	}
 	o := deltaskip.Options{OnError: func(err error) { t.Error(err) }}
 	if seed&8 != 0 {
 		o.MaxCacheBytes = -1
@@ -126,7 +158,7 @@ func playShared(t *testing.T, store logstore.Store, seed uint64) []*modelCall {
 		tables = append(tables, table)
 	}
 	random := rand.New(rand.NewPCG(seed, 0))
-	calls := make([]*modelCall, 150)
+	calls := make([]*modelCall, 150-20*largeFiles)
 	var callers sync.WaitGroup
 	for i := range calls {
 		c := &modelCall{kind: []string{"upsert", "upsert", "upsert", "delete", "append"}[random.IntN(5)], arrival: i}
@@ -137,7 +169,7 @@ func playShared(t *testing.T, store logstore.Store, seed uint64) []*modelCall {
 		if seed%5 < 3 && c.kind == "append" { // it is open which of several rows with one key a row inherits from
 			c.kind, c.o.Partial, c.o.KeepUnchanged = "upsert", true, random.IntN(2) == 0
 		}
-		for _, id := range random.Perm(25 + 100*int(seed%3))[:1+random.IntN(3)] {
+		for _, id := range random.Perm(keys)[:1+random.IntN(3)] {
 			c.rows = append(c.rows, row{int64(id), random.Int64N(3), 1 + random.Int64N(2)})
 			if c.o.Partial {
 				c.rows[len(c.rows)-1].x = 0 // NULL
@@ -150,13 +182,13 @@ func playShared(t *testing.T, store logstore.Store, seed uint64) []*modelCall {
 			}
 		})
 		calls[i] = c
-		time.Sleep(time.Duration(1 + random.Int64N(int64(20*time.Millisecond))))
+		time.Sleep(time.Duration(1 + random.Int64N(int64(20*time.Millisecond)*(1+largeFiles))))
 	}
 	callers.Wait()
 	for _, table := range tables {
 		table.Close()
 	}
-	return calls
+	return append(calls, earlier...)
 }
 
 // checkShared compares the answers, the change data and the table with the model.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
@@ -259,6 +260,9 @@ func (x *execution) planFor(txn *conflict.Transaction) error {
 
 // bindReads drops what was done if the reads now mean something else, as those with the current time do.
 func (x *execution) bindReads() error {
+	if x.work.fixedReads {
+		return nil
+	}
 	texts := make([]string, len(x.work.Reads))
 	for i, read := range x.work.Reads {
 		bound, err := x.view.Bind(read)
@@ -278,6 +282,7 @@ func (x *execution) bindReads() error {
 //
 //	──┬── Insert ─────────────────────────────────────┬──► change data, if it is read from these files
 //	  └── Find, for each file ──┬── Rest ─────────────┤
+//	                            ├── postponed files ──┤
 //	                            ├── replacements ─────┤
 //	                            ├── deletion vectors ─┤
 //	                            └── change data ──────┘
@@ -291,8 +296,10 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 	if x.work.changeData != nil {
 		afterSearch = append(afterSearch, changeData)
 	}
+	x.choosePlacing(files)
+	progress := x.newProgress(files)
 	err := together(ctx, x.writeInserted, func(ctx context.Context) (err error) {
-		if err := x.search(ctx, files); err != nil {
+		if err := x.search(ctx, files, progress); err != nil {
 			return err
 		}
 		if x.countEdits(); x.work.settle != nil {
@@ -300,6 +307,11 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 				return err
 			}
 			x.result.RowsUpdated = x.settled.updated
+		}
+		if postponed := x.place(files); len(postponed) > 0 {
+			afterSearch = append(afterSearch, func(ctx context.Context) error {
+				return x.rewritePostponed(ctx, postponed, progress)
+			})
 		}
 		return together(ctx, afterSearch...)
 	})
@@ -310,40 +322,29 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 }
 
 // search calls Find for the files that have not been searched.
-func (x *execution) search(ctx context.Context, files []File) error {
+func (x *execution) search(ctx context.Context, files []File, progress *progress) error {
 	began := x.clock.Now()
-	defer func() { x.searching += x.clock.Now().Sub(began) }()
-	progress := Progress{Attempt: x.result.Attempts, Files: len(files)}
-	var left []File
-	for _, f := range files {
-		if e := x.edits[f.Key()]; e != nil {
-			progress.FilesDone++
-			progress.RowsDeleted += e.newlyDeleted.Cardinality()
-		} else {
-			left = append(left, f)
+	left := slices.DeleteFunc(slices.Clone(files), func(f File) bool { return x.edits[f.Key()] != nil })
+	var searched atomic.Int64
+	defer func() {
+		x.searching += x.clock.Now().Sub(began)
+		x.result.FilesSearched += int(searched.Load())
+	}()
+	progress.report(nil)
+	weight := func(f File) int64 {
+		if x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") || x.postpones(f) {
+			return f.Size
 		}
-	}
-	reporting := make(chan struct{}, 1) // no mutex, because the caller's function may make requests
-	report := func(files int, rows int64) {
-		reporting <- struct{}{}
-		defer func() { <-reporting }()
-		progress.FilesDone += files
-		progress.RowsDeleted += rows
-		x.result.FilesSearched += files
-		if x.o.Progress != nil {
-			x.o.Progress(progress)
-		}
-	}
-	report(0, 0)
-	weight := func(f File) int64 { return f.Size }
-	if !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") { // a file is downloaded, and its copy uploaded
-		weight = func(f File) int64 { return min(f.Size, maxOpenBytes) * 4 }
+		return rewritingBytes(f)
 	}
 	return eachFile(ctx, x.o.Workers, left, weight, func(ctx context.Context, f File) error {
-		deleted, err := x.editFile(ctx, f)
-		if err == nil {
-			report(1, deleted)
+		e, err := x.editFile(ctx, f)
+		if err != nil {
+			return err
 		}
-		return err
+		if searched.Add(1); !e.postponed {
+			progress.report(e)
+		}
+		return nil
 	})
 }

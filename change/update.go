@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/datacolumn"
 )
 
 // Update changes the rows for which a predicate is TRUE. set gets batches of these rows, in the table's schema, and
@@ -84,20 +84,8 @@ type changedColumns struct{ names []string }
 // note adds the columns that differ between two batches.
 func (c *changedColumns) note(old, updated arrow.RecordBatch) {
 	for i, a := range old.Columns() {
-		b, id := updated.Column(i), a.DataType().ID()
-		if slices.Contains(c.names, old.ColumnName(i)) {
-			continue
-		}
-		same := true
-		if !arrow.IsFloating(id) && !arrow.IsNested(id) { // Arrow takes -0.0 for 0.0
-			same = array.Equal(a, b)
-		} else {
-			for row := 0; same && row < a.Len(); row++ {
-				same = sameValue(a, row, b, row)
-			}
-		}
-		if !same {
-			c.names = append(c.names, old.ColumnName(i))
+		if name := old.ColumnName(i); !slices.Contains(c.names, name) && !datacolumn.Same(a, updated.Column(i)) {
+			c.names = append(c.names, name)
 		}
 	}
 }

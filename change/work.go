@@ -72,6 +72,7 @@ type Work struct {
 
 	keepsRowIDs   bool // rows that take the place of others have their ids
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
+	fixedReads    bool // the reads compare columns with constants, so their meaning never changes
 	refusesByRows bool // whether the new rows fit the table depends on the old ones
 	// loaded are new rows that were written before the work began. Their files belong to the operation.
 	loaded insertedFiles
@@ -84,6 +85,8 @@ type Work struct {
 	// changeData writes the change data of the attempt; nil means that it follows from the files that were written.
 	changeData func(ctx context.Context, files []File, feed *feedWriter) error
 	findRow    conflict.RowFinder
+	// placer can write new rows in the places of old ones (place.go); nil means that nothing can.
+	placer *merge
 	// commitContext replaces the context of the change while the commit is written; nil means that it doesn't.
 	commitContext context.Context
 }

@@ -124,7 +124,7 @@ func TestPatchedFileEqualsOneThatIsWrittenAnew(t *testing.T) {
 	first, rest := changed.NewSlice(0, 1), changed.NewSlice(1, 4)
 	defer first.Release()
 	defer rest.Release()
-	for _, names := range [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}} {
+	for _, names := range [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}, {"i", "x", "d", "r", "m"}} {
 		w := table.NewMover(t.Context(), store, Options{Allocator: arrowtest.Allocator(t)}, add)
 		patch := Patch{deletionvector.Of(positions...), names, []arrow.RecordBatch{first, rest}}
 		written, err := w.Patch(source, add, patch)
@@ -151,6 +151,35 @@ func TestPatchedFileEqualsOneThatIsWrittenAnew(t *testing.T) {
 		if err != nil || adds[0].Stats != anew[0].Stats {
 			t.Errorf("%v: %v, statistics\n%s, want\n%s", names, err, adds[0].Stats, anew[0].Stats)
 		}
+	}
+}
+
+func TestPatchEncodesOnlyWhatChanges(t *testing.T) {
+	table, store, add := largeGroups(t, `0`)
+	long := strings.Repeat("long", 100)
+	// Rows 1 and 2 stay as they are. Row 6 gets the other zero, and row 11 a NULL in place of a struct of NULLs.
+	batch := batchOf(t, table.ArrowSchema(), fmt.Sprintf(`[{"r": {"l": []}, "m": []},
+		{"i": 1, "x": 1.5, "d": "-1.25", "r": {"s": "1%[1]s", "l": [null, 1]}, "m": [{"key": "k", "value": 1}]},
+		{"r": {"l": []}, "m": []},
+		{"i": 2, "x": -0.0, "d": "-2.25", "r": {"s": "2%[1]s", "l": [null, 1]}, "m": [{"key": "k", "value": 1}]},
+		{"r": {"l": []}}, {"i": -3, "x": 1, "d": "3.00"}]`, long))
+	names := []string{"i", "x", "d", "r", "m"}
+	p := &patcher{w: table.NewMover(t.Context(), store, Options{}, add), positions: []int64{1, 2, 5, 6, 9, 11}}
+	if err := p.prepare(Patch{Columns: names, Rows: []arrow.RecordBatch{batch}}); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	o := ReadOptions{Allocator: arrowtest.Allocator(t), Columns: names}
+	err := table.read(t.Context(), rows.Source{Table: store}, add, o, func(r *fileReader, group int, all span) error {
+		changed, err := p.changed(r, group, all)
+		for _, c := range changed {
+			got = append(got, fmt.Sprint(group, names[c]))
+		}
+		p.done += 2
+		return err
+	})
+	if want := []string{"1x", "2m", "2r"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("row groups and columns %v, want %v; %v", got, want, err)
 	}
 }
 

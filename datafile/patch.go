@@ -19,12 +19,15 @@ import (
 // A Patch gives some rows of a data file new values in some columns.
 type Patch struct {
 	Positions *deletionvector.Vector // of the rows in the file
-	Columns   []string               // the columns in which a row changes
+	Columns   []string               // the columns in which a row may change
 	Rows      []arrow.RecordBatch    // from [Table.Updated]: a row for each position, in ascending order
 }
 
-// Patch writes all rows of a data file, with the new values of a patch. It encodes the patch's columns again, and
-// copies the other columns as bytes. The writer must come from [Table.NewMover].
+// MayPatch reports whether [Writer.Patch] may accept a file, as far as its add action tells.
+func MayPatch(add *action.Add) bool { return add.DeletionVector == nil && add.Size >= largeGroupBytes }
+
+// Patch writes all rows of a data file, with the new values of a patch. In each row group, it encodes the columns in
+// which a value changes, and copies the others as bytes. The writer must come from [Table.NewMover].
 //
 // Patch writes nothing and returns false if the file is small, has deleted rows, or has a row group that
 // [Writer.CopyRows] would not copy for another reason than its size. It also does so if a partition column changes.
@@ -36,7 +39,7 @@ func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (writte
 		return false, w.fail(errors.New("datafile: Patch needs a writer from NewMover"))
 	}
 	partitions := func(name string) bool { c, err := w.t.schema.Lookup(name); return err == nil && c.Partition }
-	if add.DeletionVector != nil || add.Size < largeGroupBytes || slices.ContainsFunc(patch.Columns, partitions) {
+	if !MayPatch(add) || slices.ContainsFunc(patch.Columns, partitions) {
 		return false, nil
 	}
 	p := &patcher{w: w, positions: slices.Collect(patch.Positions.All())}
@@ -103,20 +106,74 @@ func (p *patcher) group(r *fileReader, group int, all span) error {
 	if err != nil {
 		return err
 	}
-	return p.w.copyGroup(stored, r.parquet.Root, nil, p.fields, func(f *partFile) error {
-		f.stats.rows += stored.Rows
+	held := *r
+	held.parquet, held.fetched = r.parquet.Through(stored), true
+	changed, err := p.changed(&held, group, all)
+	if err != nil {
+		return err
+	}
+	var fields []int
+	for _, c := range changed {
+		fields = append(fields, p.fields[c])
+	}
+	p.next = all.from
+	err = p.w.copyGroup(stored, r.parquet.Root, nil, fields, func(f *partFile) error {
+		if f.stats.rows += stored.Rows; len(changed) == 0 {
+			return f.parquet.CopyRowGroup(stored, nil)
+		}
 		return f.parquet.CopyRowGroup(stored, func() (failed error) {
-			err := r.readGroup(group, all, func(old *Rows) bool {
-				failed = p.write(f, old)
+			err := held.only(changed, nil).readGroup(group, all, func(old *Rows) bool {
+				failed = p.write(f, changed, old)
 				return failed == nil
 			})
 			return cmp.Or(failed, err)
 		})
 	})
+	p.done, _ = slices.BinarySearch(p.positions, all.to)
+	return err
 }
 
-// write writes the next rows of the patch's columns, given their old values.
-func (p *patcher) write(f *partFile, old arrow.RecordBatch) (err error) {
+// changed returns the columns of the patch in which a value of a row group changes. A column that changes usually does
+// so in the first row, and then its other rows needn't be read.
+//
+// All NaNs count as one value. That loses no bits, because a row group with a NaN isn't copied: it lacks bounds.
+func (p *patcher) changed(r *fileReader, group int, all span) (changed []int, _ error) {
+	end, _ := slices.BinarySearch(p.positions, all.to)
+	same := appendRange(nil, 0, len(p.fields))
+	for at, to := p.done, p.done+1; at < end && len(same) > 0; to = end {
+		err := r.only(same, deletionvector.Of(p.positions[at:to]...)).readGroup(group, all, func(old *Rows) bool {
+			for i, c := range same {
+				values := array.NewSlice(p.values[c], int64(at), int64(at)+old.NumRows())
+				if !slices.Contains(changed, c) && !datacolumn.Same(old.Column(i), values) {
+					changed = append(changed, c)
+				}
+				values.Release()
+			}
+			at += int(old.NumRows())
+			return true
+		})
+		if err != nil || at != to {
+			return nil, cmp.Or(err, fmt.Errorf("row %d was not read", p.positions[to-1]))
+		}
+		same = slices.DeleteFunc(same, func(c int) bool { return slices.Contains(changed, c) })
+	}
+	return changed, nil
+}
+
+// only returns a reader for some of r's columns, none of which is a partition column. among is as in [ReadOptions].
+func (r *fileReader) only(columns []int, among *deletionvector.Vector) *fileReader {
+	own := *r
+	own.o.Among, own.columns, own.constants = among, nil, make([]arrow.Array, len(columns))
+	var fields []arrow.Field
+	for _, c := range columns {
+		own.columns, fields = append(own.columns, r.columns[c]), append(fields, r.schema.Field(c))
+	}
+	own.schema = arrow.NewSchema(fields, nil)
+	return &own
+}
+
+// write writes the next rows of some of the patch's columns, given their old values.
+func (p *patcher) write(f *partFile, changed []int, old arrow.RecordBatch) (err error) {
 	n, first := int(old.NumRows()), p.done
 	order := appendRange(make([]int, 0, n), 0, n) // in the old values followed by the new ones
 	for ; p.done < len(p.positions) && p.positions[p.done] < p.next+int64(n); p.done++ {
@@ -125,15 +182,15 @@ func (p *patcher) write(f *partFile, old arrow.RecordBatch) (err error) {
 	p.next += int64(n)
 	columns := make([]arrow.Array, len(p.w.t.files))
 	defer datacolumn.Release(columns)
-	for i, field := range p.fields {
-		values := array.NewSlice(p.values[i], int64(first), int64(p.done))
-		columns[field], err = array.Concatenate([]arrow.Array{old.Column(i), values}, &p.w.brief)
+	for i, c := range changed {
+		values := array.NewSlice(p.values[c], int64(first), int64(p.done))
+		columns[p.fields[c]], err = array.Concatenate([]arrow.Array{old.Column(i), values}, &p.w.brief)
 		if values.Release(); err != nil {
 			return err
 		}
 	}
 	for _, stats := range f.stats.nodes {
-		if slices.Contains(p.fields, stats.field) {
+		if stats.field >= 0 && columns[stats.field] != nil {
 			stats.add(func(i int) arrow.Array { return columns[i] }, n, order)
 		}
 	}

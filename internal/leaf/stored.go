@@ -29,6 +29,9 @@ type StoredChunk struct {
 	offsets []byte // parquet.thrift's OffsetIndex
 }
 
+// ReadAt reads the file. It takes the row group's pages and offset indexes from memory.
+func (g *StoredGroup) ReadAt(p []byte, offset int64) (int, error) { return g.file.r.ReadAt(p, offset) }
+
 // Schema returns the list of schema elements in Thrift, which the caller must not change.
 func (f *File) Schema() []byte { return f.schema }
 
@@ -52,6 +55,7 @@ func (f *File) Stored(group int) (*StoredGroup, error) {
 	}
 	held := ahead.NewPartial(f.r)
 	held.Keep(offset, data)
+	held.Keep(offsetsAt, offsets)
 	g := &StoredGroup{Rows: f.groups[group].rows, file: f.Through(held)}
 	for i, c := range chunks {
 		stored := StoredChunk{

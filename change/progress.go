@@ -1,0 +1,36 @@
+package change
+
+// A progress counts the files of an attempt that are done. It is safe for concurrent use.
+type progress struct {
+	Progress
+	tell      func(Progress) // may be nil
+	reporting chan struct{}  // no mutex, because the caller's function may make requests
+}
+
+// newProgress begins with the files that earlier attempts have done.
+func (x *execution) newProgress(files []File) *progress {
+	p := &progress{Progress{Attempt: x.result.Attempts, Files: len(files)}, x.o.Progress, make(chan struct{}, 1)}
+	for _, f := range files {
+		if e := x.edits[f.Key()]; e != nil && (!e.postponed || e.copies != nil) {
+			p.count(e)
+		}
+	}
+	return p
+}
+
+func (p *progress) count(e *fileEdit) {
+	p.FilesDone++
+	p.RowsDeleted += e.newlyDeleted.Cardinality()
+}
+
+// report counts an edit unless it is nil, and tells the caller.
+func (p *progress) report(e *fileEdit) {
+	p.reporting <- struct{}{}
+	defer func() { <-p.reporting }()
+	if e != nil {
+		p.count(e)
+	}
+	if p.tell != nil {
+		p.tell(p.Progress)
+	}
+}
