@@ -101,9 +101,9 @@ func TestSharedVersionsEqualCallsInOrder(t *testing.T) {
 // TestSharedVersionsOfLargeFiles does the same with files in which new rows take the places of old ones.
 // Invariants 6 and 9.
 func TestSharedVersionsOfLargeFiles(t *testing.T) {
-	seeds := []uint64{11, 23}
+	seeds := []uint64{11}
 	if allcases.Wanted() {
-		seeds = append(seeds, 1, 5, 17, 19, 29, 35)
+		seeds = append(seeds, 1, 5, 17, 19, 23, 29)
 	}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

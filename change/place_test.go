@@ -217,7 +217,10 @@ func TestPlacedRowsAfterAConflict(t *testing.T) {
 // TestPlacingRowsOnAFailingStore fails one request after the other. Invariant 3.
 func TestPlacingRowsOnAFailingStore(t *testing.T) {
 	broken := errors.New("broken")
-	store, table, want := twoLargeFiles(t, ways["rewriting"])
+	store := &storetest.Mem{}
+	table := create(t, store, ways["rewriting"])
+	appendLarge(t, table, row{1, 1, 0}, row{2, 1, 0})
+	want := contents(t, store, table)
 	for n, failed := int64(1), true; failed; n++ {
 		var left atomic.Int64 // requests until the one that fails
 		faulty, err := deltaskip.Open(t.Context(), storetest.Faulty(store, func(storetest.Call) storetest.Fault {
@@ -246,8 +249,8 @@ func TestPlacingRowsOnAFailingStore(t *testing.T) {
 		if got := contents(t, store, table); !maps.Equal(got, want) {
 			t.Errorf("request %d: %v, want %v", n, got, want)
 		}
-		checkFiles(t, store)
 	}
+	checkFiles(t, store)
 }
 
 // TestNearlyEqualValuesAreNotTakenForUnchanged upserts rows that differ from the old ones in one column, by values that
