@@ -12,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/encoder"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/internal/ordered"
 )
@@ -41,6 +40,7 @@ type block struct {
 
 	reused *reusedGroup
 	stored *leaf.StoredGroup // the bytes of reused
+	buffer []byte            // has the pages of stored
 }
 
 // A block of actions ends at one of these sizes.
@@ -63,10 +63,9 @@ func (b *block) release() {
 func (w *writer) blocks(ctx context.Context) iter.Seq2[*block, error] {
 	return func(yield func(*block, error) bool) {
 		trees := sync.Pool{New: func() any { return w.columns.newTree() }}
-		prepare := func(_ context.Context, b *block) (_ *block, err error) {
+		prepare := func(ctx context.Context, b *block) (*block, error) {
 			if g := b.reused; g != nil {
-				b.stored, err = encoder.Load(g.file.File, g.group)
-				return b, g.file.fail(g.group, nil, err)
+				return b, g.file.fail(g.group, nil, w.reuse.loader.load(ctx, b))
 			}
 			c := converter{columns: w.columns, tree: trees.Get().(*statsTree), o: &w.o}
 			defer trees.Put(c.tree)
@@ -82,8 +81,8 @@ func (w *writer) blocks(ctx context.Context) iter.Seq2[*block, error] {
 			if b.release(); !more {
 				return
 			}
-			if b.stored = nil; b.reused != nil {
-				w.reuse.loaded.Release(b.reused.weight())
+			if b.reused != nil {
+				w.reuse.loader.unload(b)
 			}
 		}
 	}

@@ -8,8 +8,6 @@ import (
 	"path"
 	"slices"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -30,7 +28,7 @@ type reuse struct {
 	sidecars  []*action.Sidecar
 	groups    []*reusedGroup
 	converted []*parquetFile
-	loaded    *semaphore.Weighted // limits the row groups in memory to maxLoaded
+	loader    *loader
 }
 
 // A reusedGroup is a row group of the previous checkpoint.
@@ -40,22 +38,6 @@ type reusedGroup struct {
 	kind  rowKind
 	drop  []bool // marks obsolete rows; nil if there are none
 	kept  int    // number of the other rows
-}
-
-// maxLoaded is the weight of the row groups that are in memory at once. A row group with statistics of 16 columns has
-// 12 MB, and the garbage collector doubles that.
-const maxLoaded = 4
-
-// weight returns the share of maxLoaded that a row group takes. Encoding a row group again needs memory too, so the
-// next one is then loaded ahead only from a distant store.
-func (g *reusedGroup) weight() int64 {
-	switch {
-	case g.drop == nil:
-		return 1
-	case g.file.far != nil:
-		return maxLoaded / 2
-	}
-	return maxLoaded
 }
 
 // planReuse fills w.reuse, and counts the reused sidecars in w.last.
@@ -76,7 +58,7 @@ func (w *writer) planReuse(ctx context.Context) error {
 		return nil
 	}
 	loadIndexes(ctx, own)
-	w.reuse.loaded = semaphore.NewWeighted(maxLoaded)
+	w.reuse.loader = newLoader()
 	groups := map[*parquetFile][]*reusedGroup{}
 	err := eachGroup(ctx, own, keyGroups(own), func(ctx context.Context, g *actionGroup) (bool, error) {
 		reused, err := w.findObsolete(ctx, g)
@@ -221,7 +203,7 @@ func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, er
 		if g.kind != kind || g.kept == 0 {
 			continue
 		}
-		err := r.loaded.Acquire(ctx, g.weight())
+		err := r.loader.room.Acquire(ctx, g.weight())
 		if !yield(&block{kind: kind, rows: g.kept, reused: g}, err) || err != nil {
 			return false
 		}

@@ -27,6 +27,7 @@ type growingTable struct {
 	metadata     *action.Metadata
 	version      int64
 	unused, live []*action.Add
+	distant      bool // how the previous checkpoint is read
 }
 
 func newGrowingTable(t *testing.T, rnd *rand.Rand, files int) *growingTable {
@@ -73,7 +74,11 @@ func (g *growingTable) remove(i int) *action.Add {
 
 // checkpoint writes a checkpoint of the newest version to a store, by reusing the previous checkpoint.
 func (g *growingTable) checkpoint(to logstore.Store, o checkpoint.WriteOptions) (*checkpoint.LastCheckpoint, error) {
-	state, err := snapshot(g.t, g.store).StateSinceCheckpoint(g.t.Context())
+	var from logstore.Store = g.store
+	if g.distant { // the files of a wrapper count as distant
+		from = storetest.Faulty(from, func(storetest.Call) storetest.Fault { return nil })
+	}
+	state, err := snapshot(g.t, from).StateSinceCheckpoint(g.t.Context())
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -121,6 +126,7 @@ func TestCheckpointsThatReuseOthersHaveTheSameFiles(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		g := newGrowingTable(t, rnd, 400)
 		o := checkpoint.WriteOptions{V2: seed%2 == 0, RowGroupRows: 8, SidecarRows: 24}
+		g.distant = seed%4 >= 2
 		g.add(60)
 		for range 10 {
 			for range 1 + rnd.IntN(4) {
@@ -245,9 +251,13 @@ func TestDamageIsNotCopied(t *testing.T) {
 		[]byte(strings.Replace(string(data), `"numRecords"`, `"numRecordz"`, 1))); err != nil {
 		t.Fatal(err)
 	}
-	g.add(1)
-	if _, err := g.checkpoint(g.store, checkpoint.WriteOptions{RowGroupRows: 20}); !errors.Is(err,
-		checkpoint.ErrCorrupt) {
-		t.Errorf("copying a damaged row group: %v", err)
+	for i, change := range []func(){func() { g.add(1) }, func() { g.remove(1) }} { // copied, then filtered
+		change()
+		for _, g.distant = range []bool{false, true} {
+			_, err := g.checkpoint(g.store, checkpoint.WriteOptions{RowGroupRows: 20})
+			if !errors.Is(err, checkpoint.ErrCorrupt) {
+				t.Errorf("a damaged row group, change %d, distant %t: %v", i, g.distant, err)
+			}
+		}
 	}
 }

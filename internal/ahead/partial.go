@@ -34,11 +34,15 @@ func (p *Partial) Load(ctx context.Context, r Range) error {
 	if v, _ := p.View(r.Offset, int(r.Bytes)); v != nil || r.Bytes == 0 {
 		return nil
 	}
-	data := make([]byte, r.Bytes)
-	if err := readFull(ctx, p.file, data, r.Offset); err != nil {
+	return p.LoadInto(ctx, r.Offset, make([]byte, r.Bytes))
+}
+
+// LoadInto fills data with the bytes at an offset, and keeps it.
+func (p *Partial) LoadInto(ctx context.Context, offset int64, data []byte) error {
+	if err := readFull(ctx, p.file, data, offset); err != nil {
 		return err
 	}
-	p.Keep(r.Offset, data)
+	p.Keep(offset, data)
 	return nil
 }
 

@@ -42,6 +42,32 @@ func Load(file *leaf.File, group int) (*leaf.StoredGroup, error) {
 	for _, k := range g.Chunks {
 		sum = checksum(sum, k.Data)
 	}
+	return verified(file, group, g, sum)
+}
+
+// Verify is like [Load], but leaves the pages in the file, so the result only suits [Writer.CopyRows]. The pages are
+// read twice, and need no memory in between.
+func Verify(file *leaf.File, group int) (*leaf.StoredGroup, error) {
+	g, err := file.WithoutPages(group)
+	if err != nil {
+		return nil, err
+	}
+	var sum uint32
+	buffer := make([]byte, 128<<10)
+	for _, k := range g.Chunks {
+		for at := int64(0); at < k.Bytes; at += int64(len(buffer)) {
+			piece := buffer[:min(k.Bytes-at, int64(len(buffer)))]
+			if err := file.ReadPages(k.Chunk, piece, at); err != nil {
+				return nil, err
+			}
+			sum = checksum(sum, piece)
+		}
+	}
+	return verified(file, group, g, sum)
+}
+
+// verified returns a row group if its checksum is right. sum is that of its pages.
+func verified(file *leaf.File, group int, g *leaf.StoredGroup, sum uint32) (*leaf.StoredGroup, error) {
 	for _, k := range g.Chunks {
 		sum = checksum(sum, k.Metadata, k.ColumnIndex)
 	}

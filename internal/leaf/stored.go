@@ -37,11 +37,23 @@ func (f *File) Schema() []byte { return f.schema }
 
 // Stored reads a whole row group with its page indexes. It needs three reads.
 func (f *File) Stored(group int) (*StoredGroup, error) {
+	return f.stored(group, func(c *Chunk) section { return section{c.Offset, c.Bytes} })
+}
+
+// WithoutPages is like [File.Stored], but leaves the pages in the file. The chunks have no Data.
+func (f *File) WithoutPages(group int) (*StoredGroup, error) {
+	return f.stored(group, func(*Chunk) section { return section{} })
+}
+
+// ReadPages fills b with bytes of a chunk, from an offset in that chunk.
+func (f *File) ReadPages(c Chunk, b []byte, at int64) error { return readAt(f.r, b, c.Offset+at) }
+
+func (f *File) stored(group int, pages func(*Chunk) section) (*StoredGroup, error) {
 	chunks, err := f.Chunks(group, f.Leaves...)
 	if err != nil {
 		return nil, err
 	}
-	data, offset, err := f.readSections(chunks, func(c *Chunk) section { return section{c.Offset, c.Bytes} })
+	data, offset, err := f.readSections(chunks, pages)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +71,7 @@ func (f *File) Stored(group int) (*StoredGroup, error) {
 	g := &StoredGroup{Rows: f.groups[group].rows, file: f.Through(held)}
 	for i, c := range chunks {
 		stored := StoredChunk{
-			Chunk: c, Data: section{c.Offset, c.Bytes}.in(data, offset),
+			Chunk: c, Data: pages(&c).in(data, offset),
 			ColumnIndex: c.columnIndex.in(columns, columnsAt), offsets: c.offsetIndex.in(offsets, offsetsAt),
 		}
 		w := &wire{buf: f.footer, pos: int(f.columns[f.groups[group].first+i])}
@@ -102,7 +114,7 @@ func (s section) in(data []byte, offset int64) []byte {
 	return data[s.offset-offset:][:s.bytes]
 }
 
-// Column returns a reader for a chunk. It reads nothing from the file.
+// Column returns a reader for a chunk. It reads from the file only after [File.WithoutPages].
 func (g *StoredGroup) Column(leaf int, mem memory.Allocator) *Column {
 	return g.file.Column(g.Chunks[leaf].Chunk, mem)
 }
