@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"errors"
-	"slices"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -37,6 +36,7 @@ type latePaths struct {
 	pages  *ahead.Partial // what col reads from a distant file; nil for a near one
 	wanted []ahead.Range  // pages that are read before the caller gets the batch
 	runs   []pathRun      // read so far
+	last   int            // index of the run that was used last
 	end    int64          // no run has this row, or a later one
 }
 
@@ -78,11 +78,10 @@ func (l *latePaths) Path(i int) (string, error) {
 
 // run returns the run that contains a row, and reads it if necessary.
 func (l *latePaths) run(row int64) (pathRun, error) {
-	for _, r := range slices.Backward(l.runs) {
-		if row >= l.end {
-			break
-		}
-		if row >= r.row && row < r.row+int64(r.paths.Len()) {
+	for i := 0; i < len(l.runs) && row < l.end; i++ {
+		at := (l.last + i) % len(l.runs) // most callers ask in order
+		if r := l.runs[at]; row >= r.row && row < r.row+int64(r.paths.Len()) {
+			l.last = at
 			return r, nil
 		}
 	}
@@ -108,6 +107,7 @@ func (l *latePaths) run(row int64) (pathRun, error) {
 		return pathRun{}, corrupt("it ends before row %d", row)
 	}
 	r := pathRun{row, paths}
+	l.last = len(l.runs)
 	l.runs, l.end = append(l.runs, r), max(l.end, row+int64(paths.Len()))
 	return r, nil
 }

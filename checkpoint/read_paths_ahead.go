@@ -82,3 +82,13 @@ func (l *latePaths) want(adds iter.Seq[int]) {
 	}
 	l.wanted = ahead.Merge(l.wanted)
 }
+
+// decode reads the paths of some adds from a near file. Workers call it, so that the caller's goroutine need not.
+func (l *latePaths) decode(adds iter.Seq[int]) {
+	for add := range adds {
+		if _, err := l.run(l.at.row(add)); err != nil {
+			l.Release() // Path reads again, and reports the error
+			return
+		}
+	}
+}

@@ -56,8 +56,11 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 	}
 	got.paths = r.paths
 	for i, l := range got.paths {
-		if p.scan.Paths && l.pages != nil {
+		switch {
+		case p.scan.Paths && l.pages != nil:
 			l.want(p.scan.survivors(got.batches[i]))
+		case p.scan.Paths:
+			l.decode(p.scan.survivors(got.batches[i]))
 		}
 	}
 	return got, nil

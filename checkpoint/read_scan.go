@@ -30,7 +30,7 @@ type Scan struct {
 	Prune func(rowGroups *colstats.Batch) []uint64
 
 	// Paths announces that the caller asks for the path of every add that Prune keeps. Prune then also receives the
-	// batches of distant files, and these paths are read ahead. It only affects speed.
+	// batches, and these paths are read ahead. It only affects speed.
 	Paths bool
 
 	Left *Left // optional: receives the adds that Prune excluded

@@ -1,8 +1,6 @@
 package vectorized
 
 import (
-	"fmt"
-
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -20,7 +18,7 @@ func (r Range) String() string {
 	if r.Upper.Type.Kind == schema.String && r.Upper.S == colstats.MaxString {
 		upper = "…" // the upper bound is unknown
 	}
-	s := fmt.Sprintf("%s in [%s, %s]", name, r.Lower, upper)
+	s := name + " in [" + r.Lower.String() + ", " + upper + "]"
 	if r.MayNaN {
 		s += " or NaN"
 	}

@@ -1,6 +1,8 @@
 package vectorized
 
 import (
+	"slices"
+
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -36,7 +38,7 @@ func (p *Program) Why(b *colstats.Batch, file int) (reason Reason, ok bool, err 
 	if read < 0 {
 		return Reason{}, false, nil
 	}
-	reason.Read = read
+	reason.Read, reason.Ranges = read, slices.Grow(reason.Ranges, len(p.reads[read].columns))
 	for _, i := range p.reads[read].columns {
 		s := spanOf(r.columns[i], file)
 		reason.Ranges = append(reason.Ranges, Range{

@@ -332,7 +332,7 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 				return err
 			}
 			kept++
-			fmt.Fprint(w, onOneLine(path))
+			w.WriteString(onOneLine(path))
 			if s.verdict {
 				fmt.Fprintf(w, "  %s", v)
 			}
@@ -342,7 +342,8 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 			}
 			if ok {
 				for i, r := range reason.Ranges {
-					fmt.Fprint(w, []string{"  ", ", "}[min(i, 1)], onOneLine(r.String()))
+					w.WriteString([]string{"  ", ", "}[min(i, 1)])
+					w.WriteString(onOneLine(r.String()))
 				}
 			}
 			return w.WriteByte('\n')
