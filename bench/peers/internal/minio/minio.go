@@ -3,12 +3,15 @@ package minio
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -67,6 +70,23 @@ func Start(dir string) (*Server, error) {
 	}
 	s.Close()
 	return nil, errors.New("MinIO does not answer")
+}
+
+// ProcessorTime returns how much processor time the server has used, and this process, which runs the delay. It is 0
+// for a nil server.
+func (s *Server) ProcessorTime() (total time.Duration) {
+	if s == nil {
+		return 0
+	}
+	for _, pid := range []int{s.cmd.Process.Pid, os.Getpid()} {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		if fields := strings.Fields(string(stat)); len(fields) > 14 {
+			user, _ := strconv.Atoi(fields[13])
+			system, _ := strconv.Atoi(fields[14])
+			total += time.Duration(user+system) * 10 * time.Millisecond
+		}
+	}
+	return total
 }
 
 // Close stops the server at all of its addresses.
