@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
+
+	"github.com/deltaskip/deltaskip/internal/lazy"
 )
 
 // restoreJSON is the answer of deltaskip restore.
@@ -178,11 +179,11 @@ func (u *undoJSON) print(w *bufio.Writer) {
 	}
 }
 
-var plainWord = regexp.MustCompile(`^[\w./:@%+,=-]+$`)
+var plainWord = lazy.Regexp(`^[\w./:@%+,=-]+$`)
 
 // shellWord returns a text as one word for a POSIX shell.
 func shellWord(text string) string {
-	if plainWord.MatchString(text) {
+	if plainWord().MatchString(text) {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"

@@ -3,25 +3,24 @@ package cli
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/catalog"
+	"github.com/deltaskip/deltaskip/internal/lazy"
 )
 
 // inCatalog reports whether a TABLE argument is a name in a catalog.
 func inCatalog(table string) bool { return strings.HasPrefix(table, catalog.Scheme) }
 
 // pathInName is the path in a name such as delta.`/data/events`.
-var pathInName = regexp.MustCompile("^(?:spark_catalog\\.)?(?i:delta)\\.`(.+)`$")
+var pathInName = lazy.Regexp("^(?:spark_catalog\\.)?(?i:delta)\\.`(.+)`$")
 
 // tableFolder returns the folder of a table from the forms in which engines print it: delta.`/data/events`,
 // file:/data/events, /data/events/_delta_log.
 func tableFolder(name string) string {
-	if m := pathInName.FindStringSubmatch(name); m != nil {
+	if m := pathInName().FindStringSubmatch(name); m != nil {
 		name = strings.ReplaceAll(m[1], "``", "`")
 	}
 	if rest, ok := strings.CutPrefix(name, "file:"); ok {
@@ -61,12 +60,10 @@ const namePart = "(?:[\\pL\\pN_]+|`(?:[^`]|``)+`|\"[^\"]+\")"
 
 // These patterns are compiled when they are needed, because their Unicode classes would slow the start of each command.
 var (
-	namePartPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(namePart) })
+	namePartPattern = lazy.Regexp(namePart)
 	// targetPattern matches a table's name with an optional alias, and nothing else: no second table, no join, no
 	// partition and no version.
-	targetPattern = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(` + namePart + `(?:\.` + namePart + `)*)(?:\s+(?:(?i:AS)\s+)?` + namePart + `)?$`)
-	})
+	targetPattern = lazy.Regexp(`^(` + namePart + `(?:\.` + namePart + `)*)(?:\s+(?:(?i:AS)\s+)?` + namePart + `)?$`)
 )
 
 // namesTable reports whether the target of a statement, such as sales.events AS e, clearly is the table of a TABLE
@@ -77,7 +74,7 @@ func namesTable(target, table string, m *action.Metadata) bool {
 	if match == nil {
 		return false
 	}
-	if pathInName.MatchString(match[1]) {
+	if pathInName().MatchString(match[1]) {
 		return sameFolder(tableFolder(match[1]), table)
 	}
 	var parts []string

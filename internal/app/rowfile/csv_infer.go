@@ -2,7 +2,6 @@ package rowfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -34,18 +34,18 @@ const (
 )
 
 var (
-	missingValue = regexp.MustCompile(`^(?i:null|none|nil|n/?a|\\N|-+|#[A-Z/0]+[!?]?)$`)
+	missingValue = lazy.Regexp(`^(?i:null|none|nil|n/?a|\\N|-+|#[A-Z/0]+[!?]?)$`)
 	// numberLike matches numbers with groups, decimal commas, currencies, percent signs, and the signs of accountants.
-	numberLike = regexp.MustCompile(`^[-+−(]?\p{Sc}? ?(?:\p{Nd}{1,3}(?:[.,'’\pZ]\p{Nd}{3})+|\p{Nd}+)(?:[.,]\p{Nd}+)?` +
+	numberLike = lazy.Regexp(`^[-+−(]?\p{Sc}? ?(?:\p{Nd}{1,3}(?:[.,'’\pZ]\p{Nd}{3})+|\p{Nd}+)(?:[.,]\p{Nd}+)?` +
 		`\pZ?[\p{Sc}%]?[-)]?$`)
-	dateLike = regexp.MustCompile(`^(?:\d{1,2}[-/.]\d{1,2}[-/.]\d{4}|\d{1,2}/\d{1,2}/\d\d|\d{4}-\d\d-\d\d|` +
+	dateLike = lazy.Regexp(`^(?:\d{1,2}[-/.]\d{1,2}[-/.]\d{4}|\d{1,2}/\d{1,2}/\d\d|\d{4}-\d\d-\d\d|` +
 		`(?i:\d{1,2}[- ]` + monthName + `[- ]\d{2,4}|` + monthName + ` \d{1,2},? \d{4}))(?:,?[ T]\d{1,2}:\d.*)?$`)
 )
 
 const monthName = `(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\.?`
 
 // isoTime matches a timestamp of ISO 8601.
-var isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? ?([Zz]|UTC|[-+][\d:]{2,5})?$`)
+var isoTime = lazy.Regexp(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? ?([Zz]|UTC|[-+][\d:]{2,5})?$`)
 
 // classify returns the kind of a text without spaces around it.
 func (d *dialect) classify(text string) kind {
@@ -58,7 +58,7 @@ func (d *dialect) classify(text string) kind {
 		if _, err := time.Parse(time.DateOnly, iso); err == nil {
 			return date
 		}
-		if m := isoTime.FindStringSubmatch(iso); m != nil && m[1] != "" {
+		if m := isoTime().FindStringSubmatch(iso); m != nil && m[1] != "" {
 			return instant
 		} else if m != nil {
 			return localTime
@@ -69,11 +69,11 @@ func (d *dialect) classify(text string) kind {
 		return boolean
 	case slices.Contains([]string{"nan", "inf", "-inf", "infinity", "-infinity"}, word):
 		return fraction
-	case missingValue.MatchString(text):
+	case missingValue().MatchString(text):
 		return missing
-	case numberLike.MatchString(text):
+	case numberLike().MatchString(text):
 		return localNumber
-	case dateLike.MatchString(text):
+	case dateLike().MatchString(text):
 		return localDate
 	}
 	return freeText

@@ -3,12 +3,13 @@ package rowfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/lazy"
 )
 
 // A dialect rewrites values as people write them into the forms that package records reads. It returns other text as it
@@ -85,8 +86,8 @@ func (n number) mayBeGrouped() bool {
 
 var (
 	// grouped matches digits in groups of three, if the decimal mark is a point.
-	grouped    = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}(?:[,'’\pZ]\d{3})+(?:\.\d*)?$`)
-	groupMarks = regexp.MustCompile(`[,'’\pZ]`)
+	grouped    = lazy.Regexp(`^[-+]?[1-9]\d{0,2}(?:[,'’\pZ]\d{3})+(?:\.\d*)?$`)
+	groupMarks = lazy.Regexp(`[,'’\pZ]`)
 	swapMarks  = strings.NewReplacer(",", ".", ".", ",")
 	errGrouped = errors.New("may have a fraction or a separator of thousands: add --decimal-mark . or --decimal-mark ,")
 )
@@ -108,9 +109,9 @@ func (d *dialect) number(text string) (string, error) {
 	switch _, ok := splitNumber(plain); {
 	case ok:
 		return plain, nil
-	case grouped.MatchString(plain):
-		return groupMarks.ReplaceAllString(plain, ""), nil
-	case numberLike.MatchString(text):
+	case grouped().MatchString(plain):
+		return groupMarks().ReplaceAllString(plain, ""), nil
+	case numberLike().MatchString(text):
 		return "", fmt.Errorf("is no number with the decimal mark %q", d.decimalMark)
 	}
 	return text, nil
@@ -132,7 +133,7 @@ func (d *dialect) integer(text string) (string, error) {
 }
 
 // typedTime matches a date in digits, and perhaps a time, in the forms that spreadsheets save.
-var typedTime = regexp.MustCompile(
+var typedTime = lazy.Regexp(
 	`^(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?)(?:,?[ T](\d\d?)(:[\d:.]+)(?:\pZ?((?i)[ap]m))?(.*))?$`)
 
 // time rewrites a date or a timestamp as ISO 8601 has it.
@@ -141,7 +142,7 @@ func (d *dialect) time(text string) (string, error) {
 		(n == 10 || n > 13 && text[13] == ':' && !strings.ContainsAny(text[n-1:], "mM")) {
 		return text, nil
 	}
-	m := typedTime.FindStringSubmatch(text)
+	m := typedTime().FindStringSubmatch(text)
 	if m == nil || (len(m[1]) == 4) == (len(m[3]) == 4) {
 		return text, nil
 	}
@@ -179,11 +180,11 @@ func advice(text string, t arrow.DataType) string {
 	case !utf8.ValidString(text):
 		return encodingAdvice
 	case isText(t):
-	case missingValue.MatchString(text):
+	case missingValue().MatchString(text):
 		return fmt.Sprintf("if it means NULL, add --null '%s'", text)
 	case arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id):
-		if _, ok := splitNumber(groupMarks.ReplaceAllString(strings.ReplaceAll(text, ".", ""), "")); ok &&
-			groupMarks.MatchString(text) {
+		if _, ok := splitNumber(groupMarks().ReplaceAllString(strings.ReplaceAll(text, ".", ""), "")); ok &&
+			groupMarks().MatchString(text) {
 			return "for a decimal comma or groups of digits, add --decimal-mark , or --decimal-mark ."
 		}
 	}

@@ -105,6 +105,7 @@ var mayImport = map[string][]string{
 	"internal/interval":      {},
 	"internal/javatext":      {},
 	"internal/jsonscan":      {},
+	"internal/lazy":          {},
 	"internal/leaf":          {"action"},
 	"internal/memstore":      {"logstore"},
 	"internal/property":      {},
