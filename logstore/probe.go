@@ -41,8 +41,7 @@ func probe(ctx context.Context, s Store, name string) error {
 	if err := s.PutIfAbsent(ctx, name, []byte("first")); err != nil {
 		return fmt.Errorf("logstore: probing: %w", err)
 	}
-	// The second file is empty, because a server may close the connection if it refuses a request before its body.
-	switch err := s.PutIfAbsent(ctx, name, []byte{}); {
+	switch err := s.PutIfAbsent(ctx, name, []byte("second")); {
 	case err == nil:
 		return fmt.Errorf("logstore: %w", ErrNotExclusive)
 	case !errors.Is(err, ErrExists):
