@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/datacolumn"
 	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // Without deletion vectors, a merge rewrites each file in which it replaces a row. If the new rows take the places of
@@ -162,7 +163,7 @@ func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f Fil
 	defer batch.Release()
 	patch := datafile.Patch{Positions: e.newlyDeleted, Rows: []arrow.RecordBatch{batch}}
 	for _, field := range batch.Schema().Fields() {
-		if c, err := x.view.Schema.Lookup(field.Name); err != nil || !c.Partition {
+		if m.mayChange(field.Name) {
 			patch.Columns = append(patch.Columns, field.Name)
 		}
 	}
@@ -173,4 +174,15 @@ func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f Fil
 		return err
 	}
 	return w.Write(batch)
+}
+
+// mayChange reports whether a placed row may differ from its old row in a column. Equal keys differ only in the sign of
+// a zero, the bits of a NaN, or the padding of a char.
+func (m *merge) mayChange(name string) bool {
+	c, err := m.view.Schema.Lookup(name)
+	if err != nil {
+		return true
+	}
+	exact := c.Type.Kind != schema.Float && c.Type.Kind != schema.Double && c.Field.Char == 0
+	return !c.Partition && !(exact && slices.Contains(m.keyColumns, c))
 }

@@ -340,9 +340,9 @@ func TestNearlyEqualValuesAreNotTakenForUnchanged(t *testing.T) {
 }
 
 // Invariant 9.
-func TestNaNKeepsItsBits(t *testing.T) {
+func TestZerosAndNaNsKeepTheirBits(t *testing.T) {
 	batch := func(bits uint64) arrow.RecordBatch {
-		b := parse(t, `[{"id":0,"f":0},{"id":1,"f":0}]`, "id", bigint, "f", arrow.PrimitiveTypes.Float64)
+		b := parse(t, `[{"id":0,"f":2},{"id":1,"f":0}]`, "id", bigint, "f", arrow.PrimitiveTypes.Float64)
 		b.Column(1).(*array.Float64).Values()[1] = math.Float64frombits(bits)
 		return b
 	}
@@ -353,8 +353,8 @@ func TestNaNKeepsItsBits(t *testing.T) {
 	}
 	defer table.Close()
 	addLarge(t, table, batch(0))
-	for _, bits := range []uint64{0x7ff8000000000001, 0xfff8000000000002} {
-		if _, err := table.Upsert(t.Context(), batch(bits).NewSlice(1, 2), "id"); err != nil {
+	for i, bits := range []uint64{1 << 63, 0x7ff8000000000001, 0xfff8000000000002} { // -0.0 equals the key 0.0
+		if _, err := table.Upsert(t.Context(), batch(bits).NewSlice(1, 2), []string{"f", "id"}[i%2]); err != nil {
 			t.Fatal(err)
 		}
 		var got []uint64
@@ -363,8 +363,8 @@ func TestNaNKeepsItsBits(t *testing.T) {
 				got = append(got, math.Float64bits(f))
 			}
 		})
-		if !slices.Equal(got, []uint64{0, bits}) {
-			t.Errorf("%x, want 0 and %x", got, bits)
+		if !slices.Equal(got, []uint64{math.Float64bits(2), bits}) {
+			t.Errorf("%x, want %x in the second row", got, bits)
 		}
 	}
 }
