@@ -294,7 +294,7 @@ func TestNearlyEqualValuesAreNotTakenForUnchanged(t *testing.T) {
 		}
 		return list
 	}
-	random, model := rand.New(rand.NewPCG(3, 4)), make([][]string, 6)
+	random, model := rand.New(rand.NewPCG(3, 4)), make([][]string, 260) // one or two new rows count as sparse
 	for id := range model {
 		model[id] = []string{fmt.Sprint(id)}
 		for _, some := range values[1:] {
@@ -318,16 +318,15 @@ func TestNearlyEqualValuesAreNotTakenForUnchanged(t *testing.T) {
 		readFiles(t, store, table, func(_ string, b arrow.RecordBatch) { got = append(got, texts(b)...) })
 		return got
 	}
-	steps := 40
+	steps := 25
 	if allcases.Wanted() {
-		steps = 150
+		steps = 100
 	}
 	for step := range steps {
 		var list [][]string
-		for _, i := range random.Perm(len(model) - 1)[:1+random.IntN(3)] {
-			c := 1 + random.IntN(len(values)-1)
-			model[i+1][c] = values[c][random.IntN(len(values[c]))]
-			list = append(list, model[i+1])
+		for _, i := range random.Perm(5)[:1+random.IntN(3)] {
+			r, c := model[[]int{1, 2, 100, 258, 259}[i]], 1+random.IntN(len(values)-1)
+			r[c], list = values[c][random.IntN(len(values[c]))], append(list, r)
 		}
 		if got, want := upsert(list...), texts(batch(model...)); !slices.Equal(got, want) { // also in their order
 			t.Fatalf("step %d: the table has\n%v, want\n%v", step, got, want)
@@ -336,6 +335,32 @@ func TestNearlyEqualValuesAreNotTakenForUnchanged(t *testing.T) {
 	model[1][8] = `-0.0` // another partition
 	if got, want := upsert(model[1]), texts(batch(model...)); len(got) != len(want) || len(without(want, got)) > 0 {
 		t.Errorf("the table has\n%v, want\n%v", got, want)
+	}
+}
+
+// Invariant 9.
+func TestPlacedRowsGiveTheStatisticsOfANewFile(t *testing.T) {
+	random, list := rand.New(rand.NewPCG(1, 1)), make([]row, 150_000)
+	for i := range list {
+		list[i] = row{int64(i), random.Int64N(1 << 62), random.Int64N(1 << 62)}
+	}
+	store := &storetest.Mem{}
+	table := create(t, store, ways["rewriting"])
+	appendRows(t, table, list...)
+	var changes []row
+	for _, id := range []int{149_999, 0, 8191, 8192, 8193, 70_000} { // batches have 8,192 rows
+		list[id].x = -int64(id)
+		changes = append(changes, list[id])
+	}
+	if _, err := table.Upsert(t.Context(), batchOf(changes...), "id"); err != nil {
+		t.Fatal(err)
+	}
+	var got []row
+	readFiles(t, store, table, func(_ string, b arrow.RecordBatch) { got = append(got, rowsOf(b)...) })
+	appendRows(t, table, list...)
+	_, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
+	if err != nil || !slices.Equal(got, list) || len(files) != 2 || files[0].Stats != files[1].Stats {
+		t.Errorf("%v; the rows are equal: %t; %v", err, slices.Equal(got, list), files)
 	}
 }
 

@@ -172,27 +172,58 @@ func (r *fileReader) only(columns []int, among *deletionvector.Vector) *fileRead
 	return &own
 }
 
+// If there are at least sparseRows old rows for each new one, writing them run by run is faster than joining them.
+const sparseRows = 128
+
 // write writes the next rows of some of the patch's columns, given their old values.
-func (p *patcher) write(f *partFile, changed []int, old arrow.RecordBatch) (err error) {
-	n, first := int(old.NumRows()), p.done
-	order := appendRange(make([]int, 0, n), 0, n) // in the old values followed by the new ones
-	for ; p.done < len(p.positions) && p.positions[p.done] < p.next+int64(n); p.done++ {
-		order[p.positions[p.done]-p.next] = n + p.done - first
+func (p *patcher) write(f *partFile, changed []int, old arrow.RecordBatch) error {
+	n, from, first := old.NumRows(), p.next, p.done
+	p.next += n
+	p.done, _ = slices.BinarySearch(p.positions, p.next)
+	if int64(p.done-first)*sparseRows > n {
+		order := appendRange(make([]int, 0, n), 0, int(n)) // in the old values followed by the new ones
+		for i, position := range p.positions[first:p.done] {
+			order[position-from] = int(n) + i
+		}
+		return p.emit(f, changed, order, func(i int) (arrow.Array, error) {
+			values := array.NewSlice(p.values[changed[i]], int64(first), int64(p.done))
+			defer values.Release()
+			return array.Concatenate([]arrow.Array{old.Column(i), values}, &p.w.brief)
+		})
 	}
-	p.next += int64(n)
+	for at, next := int64(0), first; at < n; {
+		to := n
+		if next < p.done {
+			to = p.positions[next] - from
+		}
+		column := func(i int) (arrow.Array, error) { return array.NewSlice(old.Column(i), at, to), nil }
+		if at == to {
+			row := int64(next)
+			column = func(i int) (arrow.Array, error) { return array.NewSlice(p.values[changed[i]], row, row+1), nil }
+			to, next = to+1, next+1
+		}
+		if err := p.emit(f, changed, nil, column); err != nil {
+			return err
+		}
+		at = to
+	}
+	return nil
+}
+
+// emit writes the rows at some positions of the arrays that column returns. nil means all rows.
+func (p *patcher) emit(f *partFile, changed, order []int, column func(i int) (arrow.Array, error)) (err error) {
 	columns := make([]arrow.Array, len(p.w.t.files))
 	defer datacolumn.Release(columns)
 	for i, c := range changed {
-		values := array.NewSlice(p.values[c], int64(first), int64(p.done))
-		columns[p.fields[c]], err = array.Concatenate([]arrow.Array{old.Column(i), values}, &p.w.brief)
-		if values.Release(); err != nil {
+		if columns[p.fields[c]], err = column(i); err != nil {
 			return err
 		}
 	}
+	n := columns[p.fields[changed[0]]].Len()
 	for _, stats := range f.stats.nodes {
 		if stats.field >= 0 && columns[stats.field] != nil {
-			stats.add(func(i int) arrow.Array { return columns[i] }, n, order)
+			stats.add(func(i int) arrow.Array { return columns[i] }, cmp.Or(len(order), n), order)
 		}
 	}
-	return f.parquet.WriteSome(columns, n+p.done-first, order)
+	return f.parquet.WriteSome(columns, n, order)
 }
