@@ -67,7 +67,7 @@ type Search struct {
 // NewSearch prepares a search for the keys of a complete set.
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
-	s.reading = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
+	s.reading = make(chan struct{}, max(16, runtime.GOMAXPROCS(0))) // enough to keep a slow disk busy
 	for _, c := range set.columns {
 		s.variant += fmt.Sprintf(" %q %d %s %d", c.Physical, c.Field.ID, c.Type, c.Field.Char)
 	}
