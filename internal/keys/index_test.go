@@ -78,7 +78,7 @@ func TestEachFormOfIndexHasItsSizeAndFindsTheSameRows(t *testing.T) {
 }
 
 func TestOneSearchIndexesALimitedNumberOfRows(t *testing.T) {
-	s := &Search{}
+	s := NewSearch(NewSet(nil, 0), SearchOptions{Cache: filecache.New(budget.New(0, 0).Rows)})
 	for i, want := range []int{0, 0, 1, 1} {
 		if got := s.searchesBeforeIndex(maxEagerRows / 2); got != want {
 			t.Errorf("file %d is indexed after %d searches, want %d", i, got, want)
@@ -86,18 +86,21 @@ func TestOneSearchIndexesALimitedNumberOfRows(t *testing.T) {
 	}
 }
 
-func TestFirstSearchOnADiskBuildsNoIndex(t *testing.T) {
+func TestFirstSearchIndexesLess(t *testing.T) {
 	disk, err := logstore.OpenLocal(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer disk.Close()
-	for store, late := range map[logstore.Store][]bool{disk: {true, false, false}, &storetest.Mem{}: {false, false}} {
-		o := SearchOptions{Source: rows.Source{Table: store}, Cache: filecache.New(budget.New(0, 0).Rows)}
-		for i, want := range late {
-			if got := NewSearch(NewSet(nil, 0), o).searchesBeforeIndex(1) > 0; got != want {
-				t.Errorf("%T: search %d puts off indexing: %t, want %t", store, i, got, want)
-			}
+	for _, tt := range []struct {
+		store logstore.Store
+		keys  int
+		want  int64
+	}{{disk, 1, 0}, {disk, 100, 0}, {&storetest.Mem{}, 1, maxEagerRows}, {&storetest.Mem{}, 100, maxFirstEagerRows}} {
+		s := &Search{set: &Set{origins: make([]origin, tt.keys)}}
+		s.o = SearchOptions{Source: rows.Source{Table: tt.store}, Cache: filecache.New(budget.New(0, 0).Rows)}
+		if first, second := s.mostEagerRows(), s.mostEagerRows(); first != tt.want || second != maxEagerRows {
+			t.Errorf("%T, %d keys: %d and then %d rows, want %d at first", tt.store, tt.keys, first, second, tt.want)
 		}
 	}
 }

@@ -43,7 +43,6 @@ type SearchOptions struct {
 	Rows    rows.Options
 	Cache   *filecache.Cache // nil means that files are read each time
 	// IndexLate builds the index of a file only when searches without it have cost about as much as building it does.
-	// On a local disk, the first search of a cache for some columns always does so: most programs make no second one.
 	IndexLate bool
 }
 
@@ -55,7 +54,7 @@ type Search struct {
 	o       SearchOptions
 	variant string // distinguishes the indexes of a file that are for other columns or types
 
-	unindexed atomic.Int64 // rows of the files that had no index
+	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
 	// reading limits the local files that are searched at once. More would take memory, and save no time.
 	reading chan struct{}
 
@@ -67,13 +66,11 @@ type Search struct {
 // NewSearch prepares a search for the keys of a complete set.
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
-	s.reading = make(chan struct{}, max(16, runtime.GOMAXPROCS(0))) // enough to keep a slow disk busy
+	s.reading = make(chan struct{}, max(8, runtime.GOMAXPROCS(0))) // enough to keep a slow disk busy
 	for _, c := range set.columns {
 		s.variant += fmt.Sprintf(" %q %d %s %d", c.Physical, c.Field.ID, c.Type, c.Field.Char)
 	}
-	if o.Cache != nil && s.local() && !o.IndexLate {
-		s.o.IndexLate = o.Cache.FirstUse(s.variant)
-	}
+	s.eagerRows.Store(s.mostEagerRows())
 	compiled := func(e predicate.Expr) func() (*rows.Matcher, error) {
 		return sync.OnceValues(func() (*rows.Matcher, error) {
 			bound, err := predicate.Bind(e, o.Schema, predicate.Env{})
@@ -180,9 +177,28 @@ func filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionv
 	return deletionvector.Of(positions...)
 }
 
-// maxEagerRows limits the rows that a search indexes at first sight. So a single search in a large table doesn't fill
-// the cache, and the next one indexes the rest.
-const maxEagerRows = 4 << 20
+// These limit the rows that a search indexes at first sight. So a single search in a large table doesn't fill the
+// cache, and the next one indexes the rest.
+const (
+	maxEagerRows      = 4 << 20
+	maxFirstEagerRows = 1 << 19
+)
+
+// mostEagerRows returns how many rows the search may index at first sight. Many programs search only once, so the first
+// search of a cache indexes less. Only a few keys suggest a service, whose next call should take no round trip.
+func (s *Search) mostEagerRows() int64 {
+	switch {
+	case s.o.Cache == nil || s.o.IndexLate:
+		return 0
+	case !s.o.Cache.FirstUse(s.variant):
+		return maxEagerRows
+	case s.local():
+		return 0
+	case s.few():
+		return maxEagerRows
+	}
+	return maxFirstEagerRows
+}
 
 // local reports whether reading a file again takes no round trip.
 func (s *Search) local() bool { _, ok := s.o.Source.Table.(*logstore.Local); return ok }
@@ -190,7 +206,7 @@ func (s *Search) local() bool { _, ok := s.o.Source.Table.(*logstore.Local); ret
 // searchesBeforeIndex returns how often a file with the given number of rows is searched without an index.
 func (s *Search) searchesBeforeIndex(records int64) int {
 	switch {
-	case !s.o.IndexLate && s.unindexed.Add(records) <= maxEagerRows:
+	case s.eagerRows.Add(-records) >= 0:
 		return 0
 	case s.o.IndexLate && s.local() && s.few():
 		return 5 // the filter takes a sixth of the time
