@@ -75,6 +75,22 @@ func TestCreateWritesNothingToAStoreThatFailsTheTest(t *testing.T) {
 	}
 }
 
+// The file with which the store was tested is deleted while version 0 is written. An error would deny that version.
+func TestCreateSucceedsIfOnlyTheDeletionOfTheProbeFails(t *testing.T) {
+	store := storetest.Faulty(&storetest.Mem{}, func(c storetest.Call) storetest.Fault {
+		if c.Op == storetest.Delete {
+			return storetest.Fail(errors.New("unavailable"))
+		}
+		return nil
+	})
+	table, err := Create(t.Context(), store, onlyID, Definition{}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	mustAppend(t, table, 0)
+}
+
 // Right after Open, the log isn't listed again. Later, or if the log has changed, it is.
 func TestRoundTripsOfTheFirstFiles(t *testing.T) {
 	for name, tt := range map[string]struct {

@@ -13,8 +13,8 @@ import (
 // CreateTable commits a transaction that creates a table, unless the log has a table already. In both cases it returns
 // the newest version. created is false if the table existed before, or if another writer created it at the same time.
 //
-// It tests the store like [NewCommitter], and commits only after the store has passed. The other requests take no time
-// of their own:
+// It tests the store like [NewCommitter], and commits only after the store has passed. Once the table is created, it is
+// no error if the test's file can't be deleted. The other requests take no time of their own:
 //
 //	test of the store   create a file, create it again, read it ─┬─ delete it
 //	log                 read _last_checkpoint, list ─────────────┴─ write version 0
@@ -39,7 +39,7 @@ func CreateTable(
 	}
 	if trusted {
 		create()
-	} else if failed := probeOnce(ctx, log.Store(), create); failed != nil {
+	} else if failed := probeOnce(ctx, log.Store(), create); failed != nil && !created {
 		if reading.Wait(); err == nil || errors.Is(err, deltalog.ErrNoTable) {
 			err = fmt.Errorf("conflict: this store cannot be committed to: %w", failed)
 		}
