@@ -2,10 +2,12 @@ package keys
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -155,4 +157,22 @@ func TestEqualHashesAreNoMatch(t *testing.T) {
 		}
 		s.o.Cache.Clear()
 	}
+}
+
+// Reading a small file on a network mount is mostly waiting, so the caller decides how many are searched at once.
+func TestSmallLocalFilesDontWaitForLargeOnes(t *testing.T) {
+	disk, err := logstore.OpenLocal(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSearch(NewSet(nil, 0), SearchOptions{Source: rows.Source{Table: disk}})
+		for range cap(s.reading) {
+			s.reading <- struct{}{}
+		}
+		if _, err := s.All(t.Context(), &action.Add{Path: "a", Size: 1000}); !errors.Is(err, logstore.ErrNotFound) {
+			t.Error(err)
+		}
+	})
 }

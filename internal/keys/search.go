@@ -55,7 +55,7 @@ type Search struct {
 	variant string // distinguishes the indexes of a file that are for other columns or types
 
 	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
-	// reading limits the local files that are searched at once. More would take memory, and save no time.
+	// reading limits the large local files that are searched at once. More would take memory, and save no time.
 	reading chan struct{}
 
 	// These are made on first use: a search by indexes needs no compiled predicate, and other searches no index.
@@ -102,9 +102,12 @@ func (s *Search) Live(ctx context.Context, add *action.Add) ([]Match, error) {
 	return slices.DeleteFunc(matches, func(m Match) bool { return deleted.Contains(m.Row) }), nil
 }
 
+// smallFileBytes is the size up to which searching a file takes little memory.
+const smallFileBytes = 1 << 20
+
 // All is like Live, but ignores the file's deletion vector.
 func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
-	if s.local() {
+	if s.local() && add.Size > smallFileBytes {
 		s.reading <- struct{}{}
 		defer func() { <-s.reading }()
 	}
