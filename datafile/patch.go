@@ -20,7 +20,7 @@ import (
 type Patch struct {
 	Positions *deletionvector.Vector // of the rows in the file
 	Columns   []string               // the columns in which a row may change
-	Rows      []arrow.RecordBatch    // from [Table.Updated]: a row for each position, in ascending order
+	Rows      []arrow.RecordBatch    // from [Table.Conform] or Updated: a row for each position, in ascending order
 }
 
 // MayPatch reports whether [Writer.Patch] may accept a file, as far as its add action tells.
