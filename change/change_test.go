@@ -17,6 +17,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -68,6 +69,28 @@ func appendRows(t testing.TB, table *deltaskip.Table, list ...row) {
 	defer batch.Release()
 	if _, err := table.Append(t.Context(), batch); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// readFiles calls f with the rows of each file of the newest version, and with their row ids if they have any.
+func readFiles(t *testing.T, store logstore.Store, table *deltaskip.Table, f func(path string, b *datafile.Rows)) {
+	t.Helper()
+	txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader, err := datafile.NewStored(txn.Protocol, txn.Metadata)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := datafile.ReadOptions{Tracking: true}
+	for _, file := range files {
+		for batch, err := range reader.Read(t.Context(), rows.Source{Table: store}, file.Add, o) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			f(file.Path, batch)
+		}
 	}
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 // field returns a nullable field of a Delta schema. deltaType and metadata are JSON.
@@ -51,30 +50,16 @@ func foreignTable(t *testing.T, o deltaskip.Options, vectors bool, fields ...str
 // checkRows compares the rows of a table, each as its values with spaces between them.
 func checkRows(t *testing.T, table *deltaskip.Table, want ...string) {
 	t.Helper()
-	txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	reader, err := datafile.NewStored(txn.Protocol, txn.Metadata)
-	if err != nil {
-		t.Fatal(err)
-	}
 	var got []string
-	for _, f := range files {
-		for batch, err := range reader.Read(t.Context(), rows.Source{Table: table.Store()}, f.Add,
-			datafile.ReadOptions{}) {
-			if err != nil {
-				t.Fatal(err)
+	readFiles(t, table.Store(), table, func(_ string, batch *datafile.Rows) {
+		for i := range int(batch.NumRows()) {
+			var values []string
+			for _, c := range batch.Columns() {
+				values = append(values, c.ValueStr(i))
 			}
-			for i := range int(batch.NumRows()) {
-				var values []string
-				for _, c := range batch.Columns() {
-					values = append(values, c.ValueStr(i))
-				}
-				got = append(got, strings.Join(values, " "))
-			}
+			got = append(got, strings.Join(values, " "))
 		}
-	}
+	})
 	if slices.Sort(got); !slices.Equal(got, want) {
 		t.Errorf("the table has %q, want %q", got, want)
 	}

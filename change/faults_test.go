@@ -13,8 +13,29 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/change"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
+
+// failingAt opens a table whose request number n after opening fails. reached reports whether it has been made.
+func failingAt(t *testing.T, store logstore.Store, n int64, failure error) (_ *deltaskip.Table, reached func() bool) {
+	t.Helper()
+	var left atomic.Int64 // requests until the one that fails
+	faulty, err := deltaskip.Open(t.Context(), storetest.Faulty(store, func(storetest.Call) storetest.Fault {
+		if left.Add(-1) != 0 {
+			return nil
+		}
+		return storetest.Fail(failure)
+	}), deltaskip.Options{
+		NoMaintenance: true, NoChecksums: true,
+		Commit: conflict.GroupOptions{CommitOptions: conflict.CommitOptions{Retries: -1}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	left.Store(n)
+	return faulty, func() bool { return left.Load() <= 0 }
+}
 
 // TestFailingStoreChangesEverythingOrNothing fails one request after the other. Invariant 3.
 func TestFailingStoreChangesEverythingOrNothing(t *testing.T) {
@@ -29,25 +50,10 @@ func TestFailingStoreChangesEverythingOrNothing(t *testing.T) {
 				appendRows(t, table, row{1, 1, 0}, row{2, 2, 0})
 				appendRows(t, table, row{3, 2, 0}, row{4, 3, 0})
 				before := contents(t, store, table)
-				failed = false
-				var left atomic.Int64 // requests until the one that fails
-				faulty, err := deltaskip.Open(t.Context(),
-					storetest.Faulty(store, func(storetest.Call) storetest.Fault {
-						if left.Add(-1) != 0 {
-							return nil
-						}
-						failed = true
-						return storetest.Fail(broken)
-					}), deltaskip.Options{
-						NoMaintenance: true, NoChecksums: true,
-						Commit: conflict.GroupOptions{CommitOptions: conflict.CommitOptions{Retries: -1}},
-					})
-				if err != nil {
-					t.Fatal(err)
-				}
-				left.Store(n)
-				_, err = faulty.Update(t.Context(), "k = 2", plus(1))
+				faulty, reached := failingAt(t, store, n, broken)
+				_, err := faulty.Update(t.Context(), "k = 2", plus(1))
 				faulty.Close()
+				failed = reached()
 				want := maps.Clone(before)
 				if err == nil {
 					want[2], want[3] = row{2, 2, 1}, row{3, 2, 1}

@@ -16,13 +16,11 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/change"
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 // A modelCall is an upsert, a delete by keys or an append, with its answer.
@@ -257,29 +255,15 @@ func allRows(t *testing.T, store logstore.Store, table *deltaskip.Table) (list [
 	if err := table.Refresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	reader, err := datafile.NewStored(txn.Protocol, txn.Metadata)
-	if err != nil {
-		t.Fatal(err)
-	}
 	ids := map[int64]bool{}
-	for _, f := range files {
-		for batch, err := range reader.Read(t.Context(), rows.Source{Table: store}, f.Add,
-			datafile.ReadOptions{Tracking: true}) {
-			if err != nil {
-				t.Fatal(err)
+	readFiles(t, store, table, func(_ string, batch *datafile.Rows) {
+		list = append(list, rowsOf(batch.RecordBatch)...)
+		for i := 0; batch.IDs != nil && i < batch.IDs.Len(); i++ {
+			if ids[batch.IDs.Value(i)] {
+				t.Errorf("two rows have the id %d", batch.IDs.Value(i))
 			}
-			list = append(list, rowsOf(batch.RecordBatch)...)
-			for i := 0; batch.IDs != nil && i < batch.IDs.Len(); i++ {
-				if ids[batch.IDs.Value(i)] {
-					t.Errorf("two rows have the id %d", batch.IDs.Value(i))
-				}
-				ids[batch.IDs.Value(i)] = true
-			}
+			ids[batch.IDs.Value(i)] = true
 		}
-	}
+	})
 	return sorted(list)
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -25,7 +24,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 // noise makes a file large enough to be patched.
@@ -55,32 +53,11 @@ func appendLarge(t testing.TB, table *deltaskip.Table, list ...row) int64 {
 	return addLarge(t, table, batchOf(list...))
 }
 
-// readFiles calls f with the rows of each file of the newest version.
-func readFiles(t *testing.T, store logstore.Store, table *deltaskip.Table, f func(path string, b arrow.RecordBatch)) {
-	t.Helper()
-	txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	reader, err := datafile.NewStored(txn.Protocol, txn.Metadata)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, file := range files {
-		for batch, err := range reader.Read(t.Context(), rows.Source{Table: store}, file.Add, datafile.ReadOptions{}) {
-			if err != nil {
-				t.Fatal(err)
-			}
-			f(file.Path, batch.RecordBatch)
-		}
-	}
-}
-
 // layout returns the positive ids of each file in their order, such as "1 2 | 3".
 func layout(t *testing.T, store logstore.Store, table *deltaskip.Table) string {
 	t.Helper()
 	ids := map[string]string{}
-	readFiles(t, store, table, func(path string, batch arrow.RecordBatch) {
+	readFiles(t, store, table, func(path string, batch *datafile.Rows) {
 		for _, id := range batch.Column(0).(*array.Int64).Values() {
 			if id > 0 {
 				ids[path] += fmt.Sprint(id, " ")
@@ -222,23 +199,10 @@ func TestPlacingRowsOnAFailingStore(t *testing.T) {
 	appendLarge(t, table, row{1, 1, 0}, row{2, 1, 0})
 	want := contents(t, store, table)
 	for n, failed := int64(1), true; failed; n++ {
-		var left atomic.Int64 // requests until the one that fails
-		faulty, err := deltaskip.Open(t.Context(), storetest.Faulty(store, func(storetest.Call) storetest.Fault {
-			if left.Add(-1) != 0 {
-				return nil
-			}
-			return storetest.Fail(broken)
-		}), deltaskip.Options{
-			NoMaintenance: true, NoChecksums: true,
-			Commit: conflict.GroupOptions{CommitOptions: conflict.CommitOptions{Retries: -1}},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		left.Store(n)
-		_, err = faulty.Upsert(t.Context(), batchOf(row{2, 1, n}, row{7, 1, n}), "id")
+		faulty, reached := failingAt(t, store, n, broken)
+		_, err := faulty.Upsert(t.Context(), batchOf(row{2, 1, n}, row{7, 1, n}), "id")
 		faulty.Close()
-		if failed = left.Load() <= 0 && n < 100; err == nil {
+		if failed = reached() && n < 100; err == nil {
 			want[2], want[7] = row{2, 1, n}, row{7, 1, n}
 		} else if !errors.Is(err, broken) {
 			t.Errorf("request %d: %v", n, err)
@@ -315,7 +279,7 @@ func TestNearlyEqualValuesAreNotTakenForUnchanged(t *testing.T) {
 		if _, err := table.UpsertWith(t.Context(), o, batch(list...)); err != nil {
 			t.Fatal(err)
 		}
-		readFiles(t, store, table, func(_ string, b arrow.RecordBatch) { got = append(got, texts(b)...) })
+		readFiles(t, store, table, func(_ string, b *datafile.Rows) { got = append(got, texts(b)...) })
 		return got
 	}
 	steps := 25
@@ -356,7 +320,7 @@ func TestPlacedRowsGiveTheStatisticsOfANewFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []row
-	readFiles(t, store, table, func(_ string, b arrow.RecordBatch) { got = append(got, rowsOf(b)...) })
+	readFiles(t, store, table, func(_ string, b *datafile.Rows) { got = append(got, rowsOf(b)...) })
 	appendRows(t, table, list...)
 	_, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
 	if err != nil || !slices.Equal(got, list) || len(files) != 2 || files[0].Stats != files[1].Stats {
@@ -383,7 +347,7 @@ func TestZerosAndNaNsKeepTheirBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got []uint64
-		readFiles(t, store, table, func(_ string, b arrow.RecordBatch) {
+		readFiles(t, store, table, func(_ string, b *datafile.Rows) {
 			for _, f := range b.Column(1).(*array.Float64).Values() {
 				got = append(got, math.Float64bits(f))
 			}
