@@ -52,8 +52,8 @@ type postponedFile struct {
 	counted bool // in the attempt's progress
 }
 
-// place decides which new rows the postponed files get, and returns those that have to be written. A file that an
-// earlier attempt wrote is kept if it gets the same rows.
+// place assigns new rows to the postponed files, and returns the files to write. It keeps a file from an earlier
+// attempt if its rows are the same.
 func (x *execution) place(files []File) (postponed []postponedFile) {
 	if !x.places() {
 		return nil

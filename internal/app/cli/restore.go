@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
-
 	"github.com/deltaskip/deltaskip/internal/lazy"
 )
 
