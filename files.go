@@ -25,8 +25,9 @@ type files struct {
 
 	gaps atomic.Int64 // how often moved was called with a gap
 
-	building *semaphore.Weighted // held while an index is built, which takes requests; protects tooLarge
+	building *semaphore.Weighted // held while an index is built, which takes requests; protects the next fields
 	tooLarge int                 // how often the log is still read before the next attempt to keep the files in memory
+	closed   bool                // no index is built any more, because nobody would free it
 }
 
 // retryAfter is how often the log is read before the files are counted again after they had not fit into memory.
@@ -74,6 +75,7 @@ func (f *files) account() {
 func (f *files) close() {
 	_ = f.building.Acquire(context.Background(), 1) // fails only if the context ends
 	defer f.building.Release(1)
+	f.closed = true
 	if x := f.index.Load(); x != nil {
 		f.drop(x)
 	}
@@ -115,7 +117,8 @@ func (f *files) find(
 	return matches, err
 }
 
-// current returns the index, and makes one if necessary. It returns nil if the table doesn't fit into memory.
+// current returns the index, and makes one if necessary. It returns nil if the table doesn't fit into memory, or is
+// closed.
 func (f *files) current(ctx context.Context, t *Table) (*fileindex.Index, error) {
 	if f.memory.Limit() == 0 {
 		return nil, nil
@@ -127,6 +130,9 @@ func (f *files) current(ctx context.Context, t *Table) (*fileindex.Index, error)
 		return nil, err
 	}
 	defer f.building.Release(1)
+	if f.closed {
+		return nil, nil
+	}
 	old := f.index.Load()
 	if old != nil && old.Err() == nil && !old.Worn() { // another goroutine was faster
 		return old, nil

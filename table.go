@@ -39,9 +39,8 @@ type Options struct {
 	MaxCacheBytes int64
 
 	// MaxFileBytes limits the part of MaxCacheBytes for the files of the table, which BeginWhere uses; 0 means half.
-	// Two numeric columns of
-	// a million files take about 50 MB. A table that needs more is read from the log each time, and so is every table
-	// if MaxFileBytes is negative.
+	// Two numeric columns of a million files take about 50 MB. A table that needs more is read from the log each time,
+	// and so is every table if MaxFileBytes is negative.
 	MaxFileBytes int64
 
 	// NoChecksums leaves out the version checksum files (.crc), with which other readers open the table faster. They
@@ -53,9 +52,9 @@ type Options struct {
 	NoMaintenance bool
 
 	// OnError is called with errors of work in the background, which change no result; nil logs them to
-	// [slog.Default]. An exception is a
-	// [*conflict.OverwrittenError]: another writer has overwritten a commit, and its changes are lost. OnError may call
-	// the table, and calls of it may overlap. The table waits for each call, but at most for a second.
+	// [slog.Default]. An exception is a [*conflict.OverwrittenError]: another writer has overwritten a commit, and its
+	// changes are lost. OnError may call the table, and calls of it may overlap. The table waits for each call, but at
+	// most for a second.
 	OnError func(error)
 }
 
@@ -166,6 +165,7 @@ func (t *Table) wrote(version int64) {
 }
 
 // Close waits for commits and for work in the background, and frees all memory. It doesn't close the store.
+// Afterwards, commits fail with [conflict.ErrClosed], and each query reads the log.
 func (t *Table) Close() {
 	t.writing.queue.Close()
 	t.jobs.compaction.finish()
