@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -184,43 +185,45 @@ func TestOrdinaryTable(t *testing.T) {
 
 func TestCredentialsRenewThemselves(t *testing.T) {
 	server := ucserver.New(t)
-	newTable(t, server)
-	var made atomic.Int64
-	server.Vend(200*time.Millisecond, func() map[string]string {
-		return map[string]string{"s3.access-key-id": fmt.Sprint(made.Add(1)), "s3.secret-access-key": "SECRET"}
-	})
-	name, _ := ParseName(name0)
-	credentials := newCredentials(client(t, server, ClientOptions{}), name.path(), location+"/", readWrite)
-	var group sync.WaitGroup
-	for range 20 {
-		group.Go(func() {
-			if c, err := credentials.Get(ctx); err != nil || c.Config["s3.access-key-id"] != "1" {
-				t.Error(c, err)
-			}
+	synctest.Test(t, func(t *testing.T) {
+		newTable(t, server)
+		var made atomic.Int64
+		server.Vend(200*time.Millisecond, func() map[string]string {
+			return map[string]string{"s3.access-key-id": fmt.Sprint(made.Add(1)), "s3.secret-access-key": "SECRET"}
 		})
-	}
-	group.Wait()
-	time.Sleep(160 * time.Millisecond)
-	c, err := credentials.Get(ctx)
-	if err != nil || c.Config["s3.access-key-id"] != "2" {
-		t.Error(c, err)
-	}
-	credentials.Refused(c)
-	credentials.Refused(c) // by another goroutine
-	if c, err = credentials.Get(ctx); err != nil || c.Config["s3.access-key-id"] != "3" {
-		t.Error(c, err)
-	}
-	for _, text := range []string{
-		fmt.Sprint(c), fmt.Sprintf("%+v", c), fmt.Sprintf("%#v", c), fmt.Sprintf("%+v", []Credential{c}),
-	} {
-		if strings.Contains(text, "SECRET") {
-			t.Error("a log would have the secret:", text)
+		name, _ := ParseName(name0)
+		credentials := newCredentials(directClient(t, server), name.path(), location+"/", readWrite)
+		var group sync.WaitGroup
+		for range 20 {
+			group.Go(func() {
+				if c, err := credentials.Get(ctx); err != nil || c.Config["s3.access-key-id"] != "1" {
+					t.Error(c, err)
+				}
+			})
 		}
-	}
-	server.Drop(name0)
-	credentials.Refused(c)
-	_, err = credentials.Get(ctx)
-	wantError(t, err, ErrNotFound)
+		group.Wait()
+		time.Sleep(160 * time.Millisecond)
+		c, err := credentials.Get(ctx)
+		if err != nil || c.Config["s3.access-key-id"] != "2" {
+			t.Error(c, err)
+		}
+		credentials.Refused(c)
+		credentials.Refused(c) // by another goroutine
+		if c, err = credentials.Get(ctx); err != nil || c.Config["s3.access-key-id"] != "3" {
+			t.Error(c, err)
+		}
+		for _, text := range []string{
+			fmt.Sprint(c), fmt.Sprintf("%+v", c), fmt.Sprintf("%#v", c), fmt.Sprintf("%+v", []Credential{c}),
+		} {
+			if strings.Contains(text, "SECRET") {
+				t.Error("a log would have the secret:", text)
+			}
+		}
+		server.Drop(name0)
+		credentials.Refused(c)
+		_, err = credentials.Get(ctx)
+		wantError(t, err, ErrNotFound)
+	})
 }
 
 func TestLongestPrefixWins(t *testing.T) {

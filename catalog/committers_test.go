@@ -150,7 +150,7 @@ func keepCommitting(t *testing.T, store *Store, told *ledger.Ledger, i int, begi
 		t.Error(err)
 		return
 	}
-	for n := 0; time.Since(begin) < *lasting; n++ {
+	for n := 0; n == 0 || time.Since(begin) < *lasting; n++ {
 		txn, err := c.Begin(ctx)
 		if err != nil {
 			continue

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -78,6 +80,22 @@ func client(t *testing.T, server *ucserver.Server, o ClientOptions) *Client {
 	}
 	t.Cleanup(c.o.HTTP.CloseIdleConnections)
 	return c
+}
+
+// direct passes requests to a server without a connection. In a bubble, the server then has the clock of the test.
+type direct struct{ server http.Handler }
+
+func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	received := httptest.NewRequest(r.Method, r.URL.String(), r.Body)
+	received.Header = r.Header
+	d.server.ServeHTTP(w, received)
+	return w.Result(), nil
+}
+
+// directClient returns a client for a test in a bubble.
+func directClient(t *testing.T, server *ucserver.Server) *Client {
+	return client(t, server, ClientOptions{HTTP: &http.Client{Transport: direct{server}}})
 }
 
 // open opens the table with a folder, which may have faults.

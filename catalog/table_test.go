@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -182,37 +183,39 @@ func TestUnpublishedWinnersAreChecked(t *testing.T) {
 func TestCommitTakesTwoRequests(t *testing.T) {
 	server := ucserver.New(t)
 	_, folder := newTable(t, server)
-	distant := storetest.Distant(folder)
-	s := open(t, client(t, server, ClientOptions{}), distant)
-	c, err := conflict.NewCommitter(ctx, deltalog.Open(s, deltalog.Options{}), conflict.CommitOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range 3 {
-		txn, err := c.Begin(ctx)
+	synctest.Test(t, func(t *testing.T) {
+		distant := storetest.Distant(folder)
+		s := open(t, directClient(t, server), distant)
+		c, err := conflict.NewCommitter(ctx, deltalog.Open(s, deltalog.Options{}), conflict.CommitOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		txn.Actions = []action.Action{
-			&action.Add{
-				Path: fmt.Sprint(i), PartitionValues: map[string]*string{}, Size: 1, DataChange: true,
-				Stats: `{"numRecords":1}`,
-			},
-		}
-		s.publisher.turn <- struct{}{} // publishing waits until the requests are counted
-		server.Requests()
-		_, sent := distant.Trips(func() {
-			if _, err := c.Commit(ctx, txn); err != nil {
+		for i := range 3 {
+			txn, err := c.Begin(ctx)
+			if err != nil {
 				t.Fatal(err)
 			}
-		})
-		<-s.publisher.turn
-		if posts := server.Requests(); len(sent) != 1 || sent[0].Op != storetest.PutIfAbsent || len(posts) != 1 ||
-			posts["POST table"] != 1 {
-			t.Errorf("commit %d sent %v to the folder, and %v to the catalog", i, sent, posts)
+			txn.Actions = []action.Action{
+				&action.Add{
+					Path: fmt.Sprint(i), PartitionValues: map[string]*string{}, Size: 1, DataChange: true,
+					Stats: `{"numRecords":1}`,
+				},
+			}
+			s.publisher.turn <- struct{}{} // publishing waits until the requests are counted
+			server.Requests()
+			_, sent := distant.Trips(func() {
+				if _, err := c.Commit(ctx, txn); err != nil {
+					t.Fatal(err)
+				}
+			})
+			<-s.publisher.turn
+			if posts := server.Requests(); len(sent) != 1 || sent[0].Op != storetest.PutIfAbsent || len(posts) != 1 ||
+				posts["POST table"] != 1 {
+				t.Errorf("commit %d sent %v to the folder, and %v to the catalog", i, sent, posts)
+			}
+			time.Sleep(time.Millisecond)
 		}
-		time.Sleep(time.Millisecond)
-	}
+	})
 }
 
 // Each mode gives the answer that it gives on a plain store. Only the rows show that the ids 1 and 9 don't include 5.
