@@ -101,7 +101,7 @@ func race(t *testing.T, plain logstore.Store, open func() logstore.Store, faults
 				return
 			}
 			txn := empty
-			for n := 0; time.Since(begin) < *lasting; n++ {
+			for n := 0; n == 0 || time.Since(begin) < *lasting; n++ {
 				if got, err := told.Commit(ctx, c, &txn, fmt.Sprintf("%d-%d.parquet", i, n)); err == nil {
 					txn.ReadVersion = got.Version
 				}

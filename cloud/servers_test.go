@@ -173,10 +173,11 @@ func gofakes3Server() (*url.URL, error) {
 }
 
 func gcsServer() (*url.URL, error) {
-	host, err := freeHost()
+	free, err := freeHosts(1)
 	if err != nil {
 		return nil, err
 	}
+	host := free[0]
 	s, err := fakestorage.NewServerWithOptions(fakestorage.Options{
 		Scheme: "http", Host: host.IP.String(), Port: uint16(host.Port), PublicHost: host.String(), Writer: io.Discard,
 	})
@@ -187,13 +188,17 @@ func gcsServer() (*url.URL, error) {
 	return url.Parse(httptest.NewServer(newStrictGCS(s, host.String())).URL)
 }
 
-// freeHost returns an unused loopback address.
-func freeHost() (*net.TCPAddr, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
+// freeHosts returns n unused loopback addresses.
+func freeHosts(n int) (hosts []*net.TCPAddr, err error) {
+	for range n {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer l.Close() // not before all addresses are known, so that they differ
+		hosts = append(hosts, l.Addr().(*net.TCPAddr))
 	}
-	return l.Addr().(*net.TCPAddr), l.Close()
+	return hosts, nil
 }
 
 func motoServer() (*url.URL, error) {
@@ -220,20 +225,17 @@ func commandWith(env []string, health string, argv ...string) (*url.URL, error) 
 	if _, err := os.Stat(argv[0]); err != nil {
 		return nil, err
 	}
-	host := ""
-	for _, name := range []string{"PORT9", "PORT8", "PORT7", "PORT6", "PORT5", "PORT4", "PORT3", "PORT2", "PORT"} {
-		if !strings.Contains(strings.Join(argv, " "), name) {
-			continue
-		}
-		free, err := freeHost()
-		if err != nil {
-			return nil, err
-		}
-		host = free.String()
+	names := []string{"PORT9", "PORT8", "PORT7", "PORT6", "PORT5", "PORT4", "PORT3", "PORT2", "PORT"}
+	free, err := freeHosts(len(names))
+	if err != nil {
+		return nil, err
+	}
+	for n, name := range names {
 		for i, a := range argv {
-			argv[i] = strings.ReplaceAll(a, name, strconv.Itoa(free.Port))
+			argv[i] = strings.ReplaceAll(a, name, strconv.Itoa(free[n].Port))
 		}
 	}
+	host := free[len(free)-1].String()
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), env...)
 	if err := cmd.Start(); err != nil {
