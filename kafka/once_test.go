@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -198,16 +199,22 @@ func TestGroupSharesPartitionsAndItsOffsetsFollow(t *testing.T) {
 	r.catchUp(second)
 	second.shows(`lag{partition="0"} 0`)
 	second.shows(`commit_seconds_count`)
-	if code, text := second.get("/readyz"); code != 200 {
-		t.Errorf("/readyz answers %d: %s", code, text)
+	// After a pause of the machine, the sink has to join the group again first.
+	eventually(t, "the sink is ready", func() bool { code, _ := second.get("/readyz"); return code == 200 })
+	want := slices.Repeat([]int64{int64(sent / 4)}, 4)
+	groupOffsets := func() (at []int64) {
+		offsets := must(kadm.NewClient(r.producer).FetchOffsets(t.Context(), r.Group))
+		for partition := range int32(4) {
+			o, _ := offsets.Lookup(topic, partition)
+			at = append(at, o.At)
+		}
+		return at
 	}
+	eventually(t, "the group has the table's offsets", func() bool { return slices.Equal(groupOffsets(), want) })
 	second.stop()
 	expect(t, rowsOf(t, r.table), ids(0, sent)...)
-	offsets := must(kadm.NewClient(r.producer).FetchOffsets(t.Context(), r.Group))
-	for partition := range int32(4) {
-		if o, _ := offsets.Lookup(topic, partition); o.At != int64(sent/4) {
-			t.Errorf("the group is at %d of partition %d, want %d", o.At, partition, sent/4)
-		}
+	if got := groupOffsets(); !slices.Equal(got, want) {
+		t.Errorf("the group is at %d, want %d", got, want)
 	}
 }
 
