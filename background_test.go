@@ -49,21 +49,23 @@ func TestAJobSkipsVersionsAndEndsWithItsGrace(t *testing.T) {
 }
 
 func TestErrorsInTheBackgroundAreLoggedByDefault(t *testing.T) {
-	var logged bytes.Buffer
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
-	table := open(t, storetest.Faulty(newStore(t), func(c storetest.Call) storetest.Fault {
-		if strings.HasSuffix(c.Name, ".crc") {
-			return storetest.Fail(logstore.ErrDenied)
+	synctest.Test(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		defer slog.SetDefault(slog.Default())
+		slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
+		table := open(t, storetest.Faulty(newStore(t), func(c storetest.Call) storetest.Fault {
+			if strings.HasSuffix(c.Name, ".crc") {
+				return storetest.Fail(logstore.ErrDenied)
+			}
+			return nil
+		}), Options{})
+		mustAppend(t, table, 0)
+		table.Close()
+		if text := logged.String(); !strings.Contains(text, "checksum file of version 1") ||
+			!strings.Contains(text, "denied") {
+			t.Errorf("logged %q", text)
 		}
-		return nil
-	}), Options{})
-	mustAppend(t, table, 0)
-	table.Close()
-	if text := logged.String(); !strings.Contains(text, "checksum file of version 1") ||
-		!strings.Contains(text, "denied") {
-		t.Errorf("logged %q", text)
-	}
+	})
 }
 
 // A caller that waits while another one reads the table's files leaves when its context ends.

@@ -367,26 +367,28 @@ func TestReplacedTable(t *testing.T) {
 
 // TestChecksumFiles: a table that was opened again needs no checkpoint, and the files are right.
 func TestChecksumFiles(t *testing.T) {
-	store := newStore(t)
-	table, err := Open(t.Context(), store, Options{OnError: func(err error) { t.Error(err) }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range 20 {
-		mustAppend(t, table, i)
-	}
-	table.Close()
-	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	if sum, err := s.Checksum(t.Context()); err != nil || sum == nil || *sum.NumFiles != 20 {
-		t.Errorf("%+v, %v", sum, err)
-	}
-	if err := s.Validate(t.Context()); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		store := newStore(t)
+		table, err := Open(t.Context(), store, Options{OnError: func(err error) { t.Error(err) }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range 20 {
+			mustAppend(t, table, i)
+		}
+		table.Close()
+		s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		if sum, err := s.Checksum(t.Context()); err != nil || sum == nil || *sum.NumFiles != 20 {
+			t.Errorf("%+v, %v", sum, err)
+		}
+		if err := s.Validate(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // TestFilesAreCountedOnce: a table without any checksum file gets one, although the head of a checkpoint lacks the
@@ -426,24 +428,26 @@ func TestFilesAreCountedOnce(t *testing.T) {
 // TestWrongHeadEndsChecksumFiles: the comparison with the whole state finds a wrong head, and no more files are
 // written.
 func TestWrongHeadEndsChecksumFiles(t *testing.T) {
-	var reported []error
-	table := open(t, newStore(t), Options{OnError: func(err error) { reported = append(reported, err) }})
-	wrong := *table.Head()
-	wrong.Size = &deltalog.Size{Files: 7, Bytes: 7}
-	table.group.SetSize(&wrong)
-	table.sums.written = checkEvery
-	for i := range 3 {
-		mustAppend(t, table, i)
-		table.jobs.checksums.wait()
-	}
-	var sum *deltalog.ChecksumError
-	if len(reported) != 1 || !errors.As(reported[0], &sum) || sum.Field != "numFiles" {
-		t.Errorf("%v", reported)
-	}
-	if _, _, err := table.log.Store().Get(t.Context(), "_delta_log/00000000000000000003.crc", 1000); !errors.Is(err,
-		logstore.ErrNotFound) {
-		t.Errorf("%v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var reported []error
+		table := open(t, newStore(t), Options{OnError: func(err error) { reported = append(reported, err) }})
+		wrong := *table.Head()
+		wrong.Size = &deltalog.Size{Files: 7, Bytes: 7}
+		table.group.SetSize(&wrong)
+		table.sums.written = checkEvery
+		for i := range 3 {
+			mustAppend(t, table, i)
+			table.jobs.checksums.wait()
+		}
+		var sum *deltalog.ChecksumError
+		if len(reported) != 1 || !errors.As(reported[0], &sum) || sum.Field != "numFiles" {
+			t.Errorf("%v", reported)
+		}
+		if _, _, err := table.log.Store().Get(t.Context(), "_delta_log/00000000000000000003.crc", 1000); !errors.Is(err,
+			logstore.ErrNotFound) {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 func TestErrorsSayWhatToDo(t *testing.T) {
