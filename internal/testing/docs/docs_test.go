@@ -3,6 +3,7 @@ package docs
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -98,7 +99,7 @@ func flush(code string) string {
 }
 
 // TestShellSnippetsRun runs every block of shell commands in the root of the repository, with deltaskip in the path. A
-// folder of the test's own takes the place of /tmp.
+// folder of the test's own takes the place of /tmp, and a free port that of the service's port.
 func TestShellSnippetsRun(t *testing.T) {
 	shell, err := exec.LookPath("bash")
 	if err != nil {
@@ -120,7 +121,8 @@ func TestShellSnippetsRun(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			cmd := exec.Command(shell, "-euo", "pipefail", "-c", strings.ReplaceAll(s.code, "/tmp/", t.TempDir()+"/"))
+			own := strings.NewReplacer("/tmp/", t.TempDir()+"/", "localhost:8099", freeAddress(t))
+			cmd := exec.Command(shell, "-euo", "pipefail", "-c", own.Replace(s.code))
 			cmd.Dir = root
 			cmd.Env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "NO_COLOR=1")
 			out, err := cmd.CombinedOutput()
@@ -132,6 +134,16 @@ func TestShellSnippetsRun(t *testing.T) {
 	if n == 0 {
 		t.Error("no shell commands found")
 	}
+}
+
+// freeAddress returns an address that nothing listens on.
+func freeAddress(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
 }
 
 var (
