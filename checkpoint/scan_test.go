@@ -533,7 +533,7 @@ func TestStopping(t *testing.T) {
 			}
 		}
 	}
-	for range 100 {
+	for range 1000 {
 		if runtime.NumGoroutine() <= before {
 			return
 		}

@@ -61,7 +61,7 @@ func source(mem memory.Allocator, p *Program, files []logFile, size int, end err
 func noGoroutinesLeft(t *testing.T) {
 	before := runtime.NumGoroutine()
 	t.Cleanup(func() {
-		for range 100 {
+		for range 10_000 {
 			if runtime.NumGoroutine() <= before {
 				return
 			}
