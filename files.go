@@ -27,7 +27,7 @@ type files struct {
 
 	building *semaphore.Weighted // held while an index is built, which takes requests; protects the next fields
 	tooLarge int                 // how often the log is still read before the next attempt to keep the files in memory
-	closed   bool                // no index is built any more, because nobody would free it
+	closed   bool                // no index is built any more, because it would never be freed
 }
 
 // retryAfter is how often the log is read before the files are counted again after they had not fit into memory.

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -126,5 +128,23 @@ func TestACountOfReplacedFilesIsDropped(t *testing.T) {
 	}
 	if size := table.Head().Size; size != nil && size.Files != 2 {
 		t.Errorf("%d files, want 2", size.Files)
+	}
+}
+
+// A query may come late, when a server shuts down. What the table kept for it would never be freed.
+func TestClosedTableKeepsNoFiles(t *testing.T) {
+	mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
+	store := newStore(t)
+	var o Options
+	o.Commit.Memory = mem
+	table, other := open(t, store, o), open(t, store, Options{})
+	mustAppend(t, table, 0)
+	table.Close()
+	for i := range 3 {
+		mustAppend(t, other, 10*(i+1))
+		if n, err := table.Count(t.Context(), Query{Where: "id >= 10"}); err != nil || n != int64(10*(i+1)) {
+			t.Errorf("%d rows after %d appends: %v", n, i+1, err)
+		}
+		mem.AssertSize(t, 0)
 	}
 }
