@@ -174,6 +174,14 @@ func isNumber(k schema.Kind) bool  { return k >= schema.Byte && k <= schema.Deci
 
 // appendNumber appends a number to a column of integers, floats or decimals.
 func (c *column) appendNumber(text []byte) *fault {
+	if isInt := isInteger(c.t.Kind); isInt && c.plainInteger(text, 0, endOfText) > 0 ||
+		!isInt && c.plainFraction(text, 0, endOfText) > 0 {
+		return nil
+	}
+	return c.appendAnyNumber(text)
+}
+
+func (c *column) appendAnyNumber(text []byte) *fault {
 	n, ok := parseNumber(text)
 	switch {
 	case !ok:

@@ -137,6 +137,13 @@ var timeForms = map[schema.Kind]string{
 
 // appendTime appends a text to a column of dates or timestamps.
 func (c *column) appendTime(text []byte, o *JSONOptions) *fault {
+	if c.plainTime(text, 0, endOfText) > 0 {
+		return nil
+	}
+	return c.appendAnyTime(text, o)
+}
+
+func (c *column) appendAnyTime(text []byte, o *JSONOptions) *fault {
 	t, ok := parseClock(text)
 	if !ok && o.EpochUnit != 0 {
 		if n, ok := parseNumber(text); ok && c.t.Kind != schema.Date {

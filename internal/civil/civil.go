@@ -36,11 +36,11 @@ func Days(year int64, month, day int) int64 {
 	if month <= 2 {
 		year--
 	}
-	era := FloorDiv(year, 400)
-	yoe := year - era*400
-	mp := int64(month+9) % 12
-	doy := (153*mp+2)/5 + int64(day) - 1
-	return era*146097 + yoe*365 + yoe/4 - yoe/100 + doy - 719468
+	const eras = 1 << 50 // of 400 years; they make every year positive, and unsigned division is cheaper
+	y, mp := uint64(year+400*eras), uint(month+9)%12
+	centuries := y / 100
+	days := y*365 + y/4 - centuries + centuries/4 + uint64((153*mp+2)/5)
+	return int64(days-146097*eras%(1<<64)) + int64(day) - 1 - 719468
 }
 
 // DaysIn returns how many days a month has.
