@@ -129,7 +129,7 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 	s := &source{bar: steps{app: a}}
 	var sources []rowfile.Source
 	for i, name := range files {
-		from := rowfile.Source{Name: name, Open: func() (io.ReadCloser, error) {
+		from := rowfile.Source{Name: name, Open: func(ctx context.Context) (io.ReadCloser, error) {
 			in, _, err := openInput(ctx, name)
 			return in, err
 		}}
@@ -147,7 +147,7 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 		case !info.Mode().IsRegular():
 			s.bytes = -1
 		default:
-			from.Open = func() (io.ReadCloser, error) { return os.Open(name) }
+			from.Open = func(context.Context) (io.ReadCloser, error) { return os.Open(name) }
 			if s.bytes >= 0 {
 				s.bytes += info.Size()
 			}

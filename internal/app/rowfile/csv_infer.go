@@ -1,15 +1,18 @@
 package rowfile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/civil"
 	"github.com/deltaskip/deltaskip/internal/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -49,6 +52,63 @@ var isoTime = lazy.Regexp(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? 
 
 // classify returns the kind of a text without spaces around it.
 func (d *dialect) classify(text string) kind {
+	if k, ok := d.classifyPlain(text); ok {
+		return k
+	}
+	return d.classifyAny(text)
+}
+
+// classifyPlain is a shortcut for the most common forms. It reports false for all others.
+func (d *dialect) classifyPlain(text string) (kind, bool) {
+	whole, rest := cutDigits(strings.TrimPrefix(text, "-"))
+	switch {
+	case whole == "":
+		return boolean, strings.EqualFold(text, "true") || len(text) == len("false") && strings.EqualFold(text, "false")
+	case len(whole) > 15 || len(whole) > 1 && whole[0] == '0':
+		return 0, false
+	case rest == "":
+		return integer, true
+	case rest[0] == '.':
+		digits, rest := cutDigits(rest[1:])
+		return fraction, rest == "" && len(strings.TrimPrefix(whole, "0"))+len(digits) <= 17 && d.pointIsDecimal()
+	}
+	if rest, ok := cutForm(text, "0000-00-00"); ok && rest == "" {
+		year, month, day := digitsValue(text[:4]), digitsValue(text[5:7]), digitsValue(text[8:])
+		return date, month >= 1 && month <= 12 && day >= 1 && (day <= 28 || day <= civil.DaysIn(int64(year), month))
+	} else if !ok || rest[0] != 'T' && rest[0] != ' ' {
+		return 0, false
+	}
+	rest, ok := cutForm(text[11:], "00:00:00")
+	if len(rest) > 1 && rest[0] == '.' && rest[1]-'0' <= 9 {
+		_, rest = cutDigits(rest[1:])
+	}
+	if rest == "" {
+		return localTime, ok
+	}
+	return instant, ok && (rest == "Z" || rest == "+00" || rest == "+00:00")
+}
+
+// cutForm returns the rest of a text that begins with a form, in which 0 stands for any digit.
+func cutForm(text, form string) (rest string, ok bool) {
+	if len(text) < len(form) {
+		return "", false
+	}
+	for i := range len(form) {
+		if text[i] != form[i] && (form[i] != '0' || text[i]-'0' > 9) {
+			return "", false
+		}
+	}
+	return text[len(form):], true
+}
+
+func digitsValue(digits string) (v int) {
+	for i := range len(digits) {
+		v = 10*v + int(digits[i]-'0')
+	}
+	return v
+}
+
+func (d *dialect) classifyAny(text string) kind {
 	if plain, err := d.number(text); err == nil {
 		if n, ok := splitNumber(plain); ok {
 			return classifyNumber(plain, n)
@@ -104,6 +164,7 @@ type guess struct {
 	values   int
 	counts   [kinds]int
 	examples [kinds]string // the first of each kind, with its place
+	isText   atomic.Bool   // there is enough text, so further values don't count
 }
 
 func (d *csvDecoder) describe(c *columns) error {
@@ -125,36 +186,81 @@ func (d *csvDecoder) describe(c *columns) error {
 	if !open {
 		return nil
 	}
-	d.o = d.o.withoutNotes() // they come when the rows are read
-	return d.eachRow(false, func() error {
+	return d.inBlocks(d.cutter(), func(b *block) part {
+		own := make([]*guess, len(guesses))
 		for i, g := range guesses {
-			if text, null := d.value(i); g != nil && !null {
-				if !utf8.ValidString(text) {
+			if g != nil {
+				own[i] = &guess{}
+				own[i].isText.Store(g.isText.Load())
+			}
+		}
+		rows := d.decoderOf(b)
+		err := rows.see(own)
+		return part{settle: func() error {
+			if err != nil {
+				return err
+			}
+			if !addGuesses(guesses, own) {
+				_ = d.decoderOf(b).see(guesses) // it has succeeded once
+			}
+			return d.addTotals(rows, b)
+		}}
+	}, nil)
+}
+
+// see adds all rows to the guesses, which are parallel to the header and may be nil. Notes come when the rows are read.
+func (d *csvDecoder) see(guesses []*guess) error {
+	for {
+		before := d.text
+		if more, err := d.nextRow(false); !more {
+			return err
+		}
+		allValid := d.delimiter < utf8.RuneSelf && utf8.ValidString(before[:len(before)-len(d.text)])
+		for i, g := range guesses {
+			if text, null := d.value(d.fields[i]); g != nil && !null {
+				if !allValid && !utf8.ValidString(text) {
 					return fmt.Errorf("line %d: %.60q is not UTF-8: %s", d.line, text, encodingAdvice)
 				}
 				g.see(text, d)
 			}
 		}
-		return nil
-	})
-}
-
-func (o Options) withoutNotes() *Options {
-	o.Note = func(string) {}
-	return &o
+	}
 }
 
 // enoughText is the number of values of one kind without a type after which a column counts as text.
 const enoughText = 100
 
 func (g *guess) see(text string, d *csvDecoder) {
-	if g.counts[freeText] >= enoughText {
+	if g.isText.Load() {
 		return
 	}
 	k := d.values.classify(text)
 	if g.values, g.counts[k] = g.values+1, g.counts[k]+1; g.counts[k] == 1 {
 		g.examples[k] = fmt.Sprintf("%s has %.60q in line %d", d.name, text, d.line)
 	}
+	if g.counts[freeText] == enoughText {
+		g.isText.Store(true)
+	}
+}
+
+// addGuesses adds the evidence of a block to that of the blocks before it. If a column gets enough text in the block,
+// only the values up to there count. Then addGuesses adds nothing, and reports false.
+func addGuesses(guesses, block []*guess) bool {
+	for i, g := range guesses {
+		if g != nil && !g.isText.Load() && g.counts[freeText]+block[i].counts[freeText] >= enoughText {
+			return false
+		}
+	}
+	for i, g := range guesses {
+		if g == nil || g.isText.Load() {
+			continue
+		}
+		g.values += block[i].values
+		for k, n := range block[i].counts {
+			g.counts[k], g.examples[k] = g.counts[k]+n, cmp.Or(g.examples[k], block[i].examples[k])
+		}
+	}
+	return true
 }
 
 // only reports whether all values have one of the given kinds.

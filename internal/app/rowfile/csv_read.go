@@ -1,16 +1,11 @@
 package rowfile
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/apache/arrow-go/v18/arrow"
-
-	"github.com/deltaskip/deltaskip/records"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // CSVOptions describe CSV that can't be read without them. The zero value reads a header and rows as RFC 4180 has them.
@@ -26,46 +21,110 @@ type CSVOptions struct {
 	Verbatim bool
 }
 
-// A csvDecoder reads CSV.
+// A csvDecoder reads CSV. It reads the header itself, and has a copy of itself read each block of rows.
 type csvDecoder struct {
 	splitter
+	reading
 	name   string
 	o      *Options
 	values dialect
 	header []string
 	trim   bool
-	noted  map[string]bool
+
+	notes     []note // the first of each text
+	totals    int    // number of rows that look like totals
+	lastTotal int    // line of the last row if it is one of them, or else 0; -1 before the first row
 }
 
-func newCSVDecoder(in io.Reader, name string, o *Options) *csvDecoder {
+// A note is the rest of a sentence about a line.
+type note struct {
+	line int
+	text string
+}
+
+const (
+	spacesNote = "has text with spaces around it. They are kept; --trim removes them."
+	emptyNote  = `has "", which is the empty string. If it means NULL in this file, add --null ''.`
+)
+
+func newCSVDecoder(r reading, in io.Reader, name string, o *Options) *csvDecoder {
 	return &csvDecoder{
-		splitter: splitter{in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter}, name: name, o: o,
-		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder},
-		trim:   o.CSV.Trim, noted: map[string]bool{},
+		splitter: splitter{in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter}, reading: r, name: name, o: o,
+		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder}, trim: o.CSV.Trim,
 	}
 }
 
-// note reports something about the current line, unless an earlier line had the same.
+// blockCells limits the fields in a block, so that one batch usually takes all its rows.
+const blockCells = 512 << 10
+
+// cutter returns the cutter for the text after the header.
+func (d *csvDecoder) cutter() *cutter {
+	rows := cmp.Or(d.o.blockRows, min(batchRows, blockCells/(len(d.header)+1)+1))
+	in := io.Reader(strings.NewReader(d.text))
+	if d.in != nil {
+		in = io.MultiReader(in, d.in)
+	}
+	return &cutter{in: in, lines: d.lines, rows: rows, measure: d.measure, o: d.o}
+}
+
+// decoderOf returns the decoder for the rows of a block.
+func (d *csvDecoder) decoderOf(b *block) *csvDecoder {
+	s := splitter{text: b.text, maxBytes: d.maxBytes, delimiter: d.delimiter, lines: b.lines}
+	if b.err != nil && b.err != io.EOF {
+		s.in = failing{b.err}
+	}
+	return &csvDecoder{
+		splitter: s, name: d.name, o: d.o, values: d.values, header: d.header, trim: d.trim, lastTotal: -1,
+	}
+}
+
+// failing is a reader that has only an error.
+type failing struct{ err error }
+
+// Read implements [io.Reader].
+func (f failing) Read([]byte) (int, error) { return 0, f.err }
+
+// addTotals takes over what the decoder of a block has seen of totals. After the last block, it refuses a last row that
+// is the only one of its kind.
+func (d *csvDecoder) addTotals(rows *csvDecoder, b *block) error {
+	if d.totals += rows.totals; rows.lastTotal >= 0 {
+		d.lastTotal = rows.lastTotal
+	}
+	if b.err == io.EOF && d.totals == 1 && d.lastTotal > 0 && !d.o.CSV.Verbatim {
+		return fmt.Errorf("line %d looks like a row of totals: remove it, or add --verbatim to keep it", d.lastTotal)
+	}
+	return nil
+}
+
+// note records something about the current line, unless an earlier line had the same.
 func (d *csvDecoder) note(text string) {
-	if !d.noted[text] {
-		d.noted[text] = true
-		d.o.Note(fmt.Sprintf("%s: line %d %s", d.name, d.line, text))
+	if !d.noted(text) {
+		d.notes = append(d.notes, note{d.line, text})
 	}
 }
 
-// eachRow calls visit when the fields are those of the next row. allText means that all columns are strings. Then a row
-// without values is a row of NULLs, since CSV has no other way to write it. Otherwise, spreadsheets leave such rows.
-func (d *csvDecoder) eachRow(allText bool, visit func() error) error {
-	totals, lastTotal := 0, 0
+func (d *csvDecoder) noted(text string) bool {
+	return slices.ContainsFunc(d.notes, func(n note) bool { return n.text == text })
+}
+
+// report passes on the notes of a block that no earlier block had.
+func (d *csvDecoder) report(notes []note) {
+	for _, n := range notes {
+		if !d.noted(n.text) {
+			d.notes = append(d.notes, n)
+			d.o.Note(fmt.Sprintf("%s: line %d %s", d.name, n.line, n.text))
+		}
+	}
+}
+
+// nextRow moves to the next row, and reports whether there is one. allText means that all columns are strings. Then a
+// row without values is a row of NULLs, since CSV has no other way to write it. Otherwise, spreadsheets leave such
+// rows.
+func (d *csvDecoder) nextRow(allText bool) (bool, error) {
 	for {
-		more, err := d.next()
-		switch {
-		case err != nil:
-			return err
-		case !more && totals == 1 && lastTotal > 0 && !d.o.CSV.Verbatim:
-			return fmt.Errorf("line %d looks like a row of totals: remove it, or add --verbatim to keep it", lastTotal)
+		switch more, err := d.next(); {
 		case !more:
-			return nil
+			return false, err
 		case !d.empty():
 		case len(d.fields) == 1 && len(d.header) > 1: // a blank line
 			continue
@@ -76,17 +135,15 @@ func (d *csvDecoder) eachRow(allText bool, visit func() error) error {
 			continue
 		}
 		if err := d.checkFields(); err != nil {
-			return fmt.Errorf("line %d %w", d.line, err)
+			return false, fmt.Errorf("line %d %w", d.line, err)
 		}
-		if lastTotal = 0; !d.fields[0].quoted && isTotal(d.fields[0].text) && len(d.fields) > 1 {
-			totals, lastTotal = totals+1, d.line
+		if d.lastTotal = 0; !d.fields[0].quoted && isTotal(d.fields[0].text) && len(d.fields) > 1 {
+			d.totals, d.lastTotal = d.totals+1, d.line
 		}
 		if d.unended {
 			d.note("has no line end. If the input was cut off there, its last value is incomplete.")
 		}
-		if err := visit(); err != nil {
-			return err
-		}
+		return true, nil
 	}
 }
 
@@ -116,27 +173,27 @@ func (d *csvDecoder) checkFields() error {
 	return nil
 }
 
-// value returns field i of a column that isn't text. Spaces and quotes make no difference there.
-func (d *csvDecoder) value(i int) (text string, null bool) {
-	text = strings.TrimSpace(d.fields[i].text)
+// value returns a field of a column that isn't text. Spaces and quotes make no difference there.
+func (d *csvDecoder) value(f field) (text string, null bool) {
+	text = trimSpace(f.text)
 	return text, text == "" || d.o.CSV.Null != nil && text == *d.o.CSV.Null
 }
 
-// textValue returns field i of a column of strings or bytes.
-func (d *csvDecoder) textValue(i int) (text string, null bool) {
-	f, marker := d.fields[i], d.o.CSV.Null
+// textValue returns a field of a column of strings or bytes.
+func (d *csvDecoder) textValue(f field) (text string, null bool) {
+	marker := d.o.CSV.Null
 	if f.quoted {
-		if f.text == "" && marker == nil && d.quotesNumbers() {
-			d.note(`has "", which is the empty string. If it means NULL in this file, add --null ''.`)
-		}
 		return d.unguard(f), f.text == "" && marker != nil && *marker == ""
 	}
 	if text = f.text; d.trim {
-		text = strings.TrimSpace(text)
-	} else if text != "" && (text[0] == ' ' || text[len(text)-1] == ' ') {
-		d.note("has text with spaces around it. They are kept; --trim removes them.")
+		text = trimSpace(text)
 	}
 	return text, text == "" || marker != nil && text == *marker
+}
+
+// keepsSpaces reports whether textValue keeps spaces around a field without quotes.
+func (d *csvDecoder) keepsSpaces(f field) bool {
+	return !f.quoted && !d.trim && f.text != "" && (f.text[0] == ' ' || f.text[len(f.text)-1] == ' ')
 }
 
 // quotesNumbers reports whether the current record has quotes around all fields, even around a number.
@@ -151,102 +208,4 @@ func (d *csvDecoder) unguard(f field) string {
 		return f.text[1:]
 	}
 	return f.text
-}
-
-// batchBytes is the amount of text after which a batch ends.
-const batchBytes = 8 << 20
-
-func (d *csvDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
-	b, err := d.newBuilder(namesOf(s))
-	if err != nil {
-		return err
-	}
-	flush := func() error {
-		batch := b.NewBatch()
-		defer batch.Release()
-		return emit(batch)
-	}
-	allText := !slices.ContainsFunc(b.columns, func(c csvColumn) bool { return !c.isText })
-	err = d.eachRow(allText, func() error {
-		if err := d.addRow(b); err != nil || b.Len() < batchRows && b.Size() < batchBytes {
-			return err
-		}
-		return flush()
-	})
-	if err != nil || b.Len() == 0 {
-		return err
-	}
-	return flush()
-}
-
-// isText reports whether "" is a value of the type.
-func isText(t arrow.DataType) bool { return t.ID() == arrow.STRING || t.ID() == arrow.BINARY }
-
-// A csvBuilder builds batches with the columns that both the header and the schema have.
-type csvBuilder struct {
-	*records.TextBuilder
-	columns []csvColumn
-	texts   []string // of the current row, parallel to columns
-	nulls   []bool
-}
-
-type csvColumn struct {
-	arrow.Field
-	index   int // among the fields of a record
-	isText  bool
-	rewrite func(string) (string, error) // may be nil
-}
-
-// newBuilder reads the header.
-func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
-	if err := d.readHeader(known); err != nil {
-		return nil, err
-	}
-	b = &csvBuilder{}
-	var fields []arrow.Field
-	for i, name := range d.header {
-		if f, ok := known.find(name); ok {
-			fields = append(fields, f)
-			b.columns = append(b.columns, csvColumn{f, i, isText(f.Type), d.values.rewriter(f.Type)})
-		} else if name != "" && !d.o.IgnoreExtra {
-			return nil, fmt.Errorf("line %d: %w", d.line, ExtraColumn(name))
-		}
-	}
-	if len(fields) == 0 {
-		return nil, errNoColumns
-	}
-	b.texts, b.nulls = make([]string, len(fields)), make([]bool, len(fields))
-	b.TextBuilder, err = records.NewTextBuilder(arrow.NewSchema(fields, nil), d.o.records())
-	return b, err
-}
-
-// addRow adds the current record.
-func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
-	for i := range b.columns {
-		c := &b.columns[i]
-		if c.isText {
-			b.texts[i], b.nulls[i] = d.textValue(c.index)
-			continue
-		}
-		text, null := d.value(c.index)
-		if b.texts[i], b.nulls[i] = text, null; null || c.rewrite == nil {
-			continue
-		}
-		if b.texts[i], err = c.rewrite(text); err != nil {
-			return fmt.Errorf("line %d, column %s: %.60q %w", d.line, schema.QuoteName(c.Name), text, err)
-		}
-	}
-	err = b.Add(b.texts, b.nulls)
-	if err == nil {
-		return nil
-	}
-	if bad, ok := errors.AsType[*records.LineError](err); ok {
-		bad.Line = int64(d.line)
-		for i, c := range b.columns {
-			if schema.QuoteName(c.Name) == bad.Column && advice(b.texts[i], c.Type) != "" {
-				bad.Reason += ": " + advice(b.texts[i], c.Type)
-			}
-		}
-	}
-	return lineError(err)
 }

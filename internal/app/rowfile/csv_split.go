@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -30,6 +31,7 @@ type splitter struct {
 	line    int     // on which the current record begins, from 1
 	lines   int     // number of lines that have been split
 	unended bool    // the current record has no line end
+	lineEnd byte    // the first byte of the last line end; 0 before the first
 }
 
 // fill reads more text. It at least doubles the text, so that a long record is scanned only a few times.
@@ -78,36 +80,48 @@ func (s *splitter) split() (int, error) {
 	text, delimiter := s.text, s.delimiter
 	s.fields = s.fields[:0]
 	for i := 0; ; i++ {
-		start := i
-		if i = skipSpaces(text, i); i < len(text) && text[i] == '"' {
-			value, n := unquote(text[i:])
-			if n == 0 && s.in == nil {
-				return 0, errors.New("a quote is not closed: the input may be cut off")
-			} else if n == 0 {
-				return 0, nil
-			}
-			i, s.fields = skipSpaces(text, i+n), append(s.fields, field{value, true})
-		} else {
-			for i < len(text) && text[i] != delimiter && text[i] != '\n' && text[i] != '\r' {
-				i++
-			}
-			s.fields = append(s.fields, field{text: text[start:i]})
+		var f field
+		if f, i = cutField(text, i, delimiter); i < 0 && s.in == nil {
+			return 0, errors.New("a quote is not closed: the input may be cut off")
+		} else if i < 0 {
+			return 0, nil
 		}
+		s.fields = append(s.fields, f)
 		switch s.unended = i == len(text); {
 		case i+1 >= len(text) && s.in != nil: // the next byte may be a second quote, or the rest of a line end
 			return 0, nil
 		case s.unended:
 			return i, nil
 		case text[i] == delimiter:
-		case strings.HasPrefix(text[i:], "\r\n"):
-			return i + 2, nil
 		case text[i] == '\n' || text[i] == '\r':
+			if s.lineEnd = text[i]; strings.HasPrefix(text[i:], "\r\n") {
+				i++
+			}
 			return i + 1, nil
 		default:
 			return 0, fmt.Errorf(`text follows the closing quote of field %d: write a quote in it as "", not as \"`,
 				len(s.fields))
 		}
 	}
+}
+
+// cutField returns the field that begins at start, and the position after it; -1 if its quote isn't closed.
+func cutField(text string, start int, delimiter byte) (f field, end int) {
+	i := skipSpaces(text, start)
+	if i < len(text) && text[i] == '"' {
+		n, doubled := quotedLength(text[i:])
+		if n == 0 {
+			return f, -1
+		}
+		if f = (field{text[i+1 : i+n-1], true}); doubled {
+			f.text = strings.ReplaceAll(f.text, `""`, `"`)
+		}
+		return f, skipSpaces(text, i+n)
+	}
+	for i < len(text) && text[i] != delimiter && text[i] != '\n' && text[i] != '\r' {
+		i++
+	}
+	return field{text: text[start:i]}, i
 }
 
 func skipSpaces(text string, i int) int {
@@ -117,31 +131,82 @@ func skipSpaces(text string, i int) int {
 	return i
 }
 
-// unquote returns the value in quotes at the start of a text, and its length there; 0 if the quote isn't closed.
-func unquote(text string) (value string, n int) {
-	for n, doubled := 1, false; ; n, doubled = n+1, true {
+// quotedLength returns the length of the value in quotes at the start of a text; 0 if the quote isn't closed. doubled
+// reports whether the value contains quotes.
+func quotedLength(text string) (n int, doubled bool) {
+	for n = 1; ; n, doubled = n+1, true {
 		quote := strings.IndexByte(text[n:], '"')
 		if quote < 0 {
-			return "", 0
+			return 0, false
 		}
-		if n += quote + 1; n < len(text) && text[n] == '"' {
+		if n += quote + 1; n == len(text) || text[n] != '"' {
+			return n, doubled
+		}
+	}
+}
+
+// measure is [cutter.measure] for CSV. It agrees with next up to the first error, but looks only at quotes and line
+// ends.
+func (s *splitter) measure(text string, most int) (records, bytes, lines int) {
+	lf, cr, quote := -1, -1, -1 // the next of each
+	for i, feeds := 0, 0; records < most; {
+		lf, cr, quote = seek(text, '\n', i, lf), seek(text, '\r', i, cr), seek(text, '"', i, quote)
+		end := min(lf, cr)
+		if quote < end {
+			if i = quote + 1; s.beginsField(text[bytes:quote]) {
+				n, _ := quotedLength(text[quote:])
+				if n == 0 {
+					break
+				}
+				if i = quote + n; lf < i {
+					feeds += strings.Count(text[quote:i], "\n")
+				}
+			}
 			continue
 		}
-		if value = text[1 : n-1]; doubled {
-			value = strings.ReplaceAll(value, `""`, `"`)
+		if end+1 >= len(text) { // as in split
+			break
 		}
-		return value, n
+		if end == lf || end+1 == lf {
+			end, feeds = lf, feeds+1
+		}
+		i = end + 1
+		records, bytes, lines, feeds = records+1, i, lines+max(1, feeds), 0
 	}
+	return records, bytes, lines
+}
+
+// seek returns the position of the first c from i on, or the length of the text. last is its result for a smaller i.
+func seek(text string, c byte, i, last int) int {
+	if last >= i {
+		return last
+	}
+	return i + int(min(uint(strings.IndexByte(text[i:], c)), uint(len(text)-i)))
+}
+
+// beginsField reports whether a quote after the given start of a record is the first character of a field.
+func (s *splitter) beginsField(before string) bool {
+	i := len(before) - 1
+	for i >= 0 && before[i] == ' ' && s.delimiter != ' ' {
+		i--
+	}
+	return i < 0 || before[i] == s.delimiter
+}
+
+// blank reports whether the field has only spaces.
+func (f field) blank() bool { return !f.quoted && trimSpace(f.text) == "" }
+
+// trimSpace is [strings.TrimSpace], but faster for text that it doesn't change.
+func trimSpace(text string) string {
+	if text == "" || text[0]-'!' < '~'-' ' && text[len(text)-1]-'!' < '~'-' ' {
+		return text
+	}
+	return strings.TrimSpace(text)
 }
 
 // empty reports whether the current record has only spaces and delimiters.
 func (s *splitter) empty() bool {
-	for _, f := range s.fields {
-		if f.quoted || strings.TrimSpace(f.text) != "" {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(s.fields, func(f field) bool { return !f.blank() })
 }
 
 // firstLine returns the first line of the remaining text, without its end.

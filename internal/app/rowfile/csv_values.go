@@ -20,6 +20,11 @@ type dialect struct {
 	dateOrder     string
 }
 
+// pointIsDecimal reports whether the point in a number such as 1.234 always comes before its fraction.
+func (d *dialect) pointIsDecimal() bool {
+	return d.decimalMark == '.' || d.decimalMark == 0 && !d.pointMayGroup
+}
+
 // rewriter returns the function for the values of a type, or nil if they need none.
 func (d *dialect) rewriter(t arrow.DataType) func(string) (string, error) {
 	switch id := t.ID(); {

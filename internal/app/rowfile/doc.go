@@ -4,6 +4,9 @@
 //	                                                               └─ Reader.Columns ► names and types
 //	record batches ── Write ──► Parquet, Arrow, JSON lines, CSV, or a table for people
 //
+// CSV and JSON lines are cut into blocks of whole records, which several goroutines parse (blocks.go). A row of CSV
+// takes one of two paths: csv_quick.go adds ordinary rows in one pass, and leaves all others to csv_batches.go.
+//
 // Errors and notes name the flags of the command that help.
 //
 // Invariants:
@@ -13,4 +16,5 @@
 //  3. Rows that were written in any format but Table are read back equal. NULL and the empty string stay apart.
 //  4. Text stays text: no CSV field begins a formula, and no cell of a table has a control character.
 //  5. Memory depends on the size of a batch, and not on the size of the input.
+//  6. Rows, types, notes and errors don't depend on where blocks end, or on the number of goroutines.
 package rowfile

@@ -2,6 +2,7 @@ package rowfile
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"strings"
@@ -150,9 +151,9 @@ func (e *endless) Read(p []byte) (int, error) {
 func TestPipesStream(t *testing.T) {
 	for header, line := range map[string]string{"id,name\n": "1,a\n", "": `{"id":1}` + "\n"} {
 		in := &endless{line: line}
-		r := NewReader([]Source{{"in", func() (io.ReadCloser, error) {
+		r := NewReader([]Source{{"in", func(context.Context) (io.ReadCloser, error) {
 			return io.NopCloser(io.MultiReader(strings.NewReader(header), in)), nil
-		}}}, Options{})
+		}}}, Options{workers: 2})
 		for _, err := range r.Rows(t.Context(), schemaOf(t, orderColumns)) {
 			if err != nil {
 				t.Fatal(err)

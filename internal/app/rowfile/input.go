@@ -12,13 +12,16 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/deltaskip/deltaskip/internal/recycle"
 )
 
 // A Source is a file or a pipe with rows.
 type Source struct {
 	Name string // for messages
 	// Open returns an [*os.File] for a regular file, and may then be called again. Any other result is read only once.
-	Open func() (io.ReadCloser, error)
+	// Its reads must not wait for a pipe after the context has ended.
+	Open func(context.Context) (io.ReadCloser, error)
 }
 
 // An input is a source that a [Reader] reads.
@@ -40,6 +43,8 @@ const headBytes = 512
 
 // read opens the input, and calls use with its decoder. If keep is set, the input can be read again.
 func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	c, done, err := in.open(ctx, keep)
 	if err != nil {
 		return err
@@ -79,10 +84,13 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 		return use(&parquetDecoder{ctx, c.whole, in.o})
 	case Arrow:
 		return use(&arrowDecoder{c, needsWhole, in.o})
-	case JSONL:
-		return cutOff(use(&jsonDecoder{in.text(c), in.o}))
 	}
-	return cutOff(use(newCSVDecoder(in.text(c), in.Name, in.o)))
+	o, mem := *in.o, &recycle.Allocator{Allocator: in.o.Allocator, MaxFreeBytes: batchBytes}
+	defer mem.Close()
+	if o.Allocator = mem; format == JSONL {
+		return cutOff(use(&jsonDecoder{reading{ctx, stop}, in.text(c), &o}))
+	}
+	return cutOff(use(newCSVDecoder(reading{ctx, stop}, in.text(c), in.Name, &o)))
 }
 
 var errEmpty = errors.New("it is empty: the program that wrote it may have failed")
@@ -101,7 +109,7 @@ func (in *input) open(ctx context.Context, keep bool) (c content, done func(), e
 		c, err = fileContent(ctx, in.copy, in.o.Progress)
 		return c, func() {}, err
 	}
-	source, err := in.Open()
+	source, err := in.Open(ctx)
 	if err != nil {
 		return c, nil, err
 	}

@@ -2,11 +2,14 @@ package rowfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"sync"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -16,6 +19,7 @@ import (
 
 // A jsonDecoder reads JSON lines.
 type jsonDecoder struct {
+	reading
 	in io.Reader
 	o  *Options
 }
@@ -41,19 +45,85 @@ func lineError(err error) error {
 }
 
 func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
-	o := d.o.records()
-	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
 	if !d.o.IgnoreExtra {
-		return lineError(each(records.ReadJSON(d.in, s, o), emit))
+		return d.decodeFrom(d.in, s, emit)
 	}
 	keys := &keyFinder{keyCounter: keyCounter{counts: map[string]*int{}}, known: namesOf(s)}
-	if err := each(records.ReadJSON(io.TeeReader(d.in, keys), s, o), emit); err != nil {
-		return lineError(err)
+	if err := d.decodeFrom(io.TeeReader(d.in, keys), s, emit); err != nil {
+		return err
 	}
 	if _, _ = keys.Write([]byte("\n")); !keys.found && len(keys.names) > 0 { // the last line may have no end
 		return errNoColumns
 	}
 	return nil
+}
+
+func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
+	o := d.o.records()
+	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
+	first, err := records.NewJSONBuilder(s, o)
+	if err != nil {
+		return err
+	}
+	builders := sync.Pool{New: func() any { b, _ := records.NewJSONBuilder(s, o); return b }} // it has succeeded once
+	builders.Put(first)
+	var parse func(*block) part
+	parse = func(from *block) (p part) {
+		b := builders.Get().(*records.JSONBuilder)
+		err := addLines(b, from)
+		if bad, ok := errors.AsType[*records.LineError](err); ok && bad.Line == 1 { // ReadJSON also detects UTF-16
+			err = cmp.Or(each(records.ReadJSON(strings.NewReader(from.text), s, o), nil), err)
+		}
+		if p.settle = func() error { return lineError(err) }; err != nil {
+			return p
+		}
+		if b.Len() > 0 {
+			p.batch = b.NewBatch()
+		}
+		if builders.Put(b); from.text != "" {
+			p.rest = func() part { return parse(from) }
+		}
+		return p
+	}
+	return d.inBlocks(d.cutter(in), parse, emit)
+}
+
+func (d *jsonDecoder) cutter(in io.Reader) *cutter {
+	return &cutter{in: in, rows: cmp.Or(d.o.blockRows, batchRows), measure: measureLines, o: d.o}
+}
+
+// measureLines is [cutter.measure] for JSON lines.
+func measureLines(text string, most int) (records, bytes, lines int) {
+	for ; lines < most; lines++ {
+		end := strings.IndexByte(text[bytes:], '\n')
+		if end < 0 {
+			break
+		}
+		bytes += end + 1
+	}
+	return lines, bytes, lines
+}
+
+// addLines moves lines from a block to a builder, until the block is empty or the builder is full.
+func addLines(b *records.JSONBuilder, from *block) error {
+	for {
+		line, rest, ended := strings.Cut(from.text, "\n")
+		if !ended && from.err != nil && from.err != io.EOF && from.err != errLongRecord {
+			return fmt.Errorf("records: reading line %d: %w", from.lines+1, from.err)
+		}
+		line = strings.TrimSuffix(line, "\r")
+		err := b.Add(unsafe.Slice(unsafe.StringData(line), len(line))) // Add doesn't change the line
+		if err == records.ErrFull {
+			return nil
+		} else if bad, ok := err.(*records.LineError); ok {
+			bad.Line = int64(from.lines + 1)
+			return bad
+		}
+		from.text, from.lines = rest, from.lines+1
+		if !ended || rest != "" && b.Len()%64 == 0 && b.Size() >= batchBytes {
+			return nil
+		}
+	}
 }
 
 // A keyFinder looks at the JSON lines that are written to it until one has a known key.

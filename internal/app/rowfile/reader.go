@@ -38,6 +38,8 @@ type Options struct {
 
 	// described is set once Columns has seen all JSON keys. Its result only lacks fields that are always null.
 	described bool
+	// Tests set these, to cut text in other ways. 0 means the default.
+	blockRows, readBytes, workers int
 }
 
 // A Reader reads the rows of several sources, one after the other. Close it when you are done.

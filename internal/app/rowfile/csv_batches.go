@@ -1,0 +1,177 @@
+package rowfile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/records"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+func (d *csvDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
+	known := namesOf(s)
+	if err := d.readHeader(known); err != nil {
+		return err
+	}
+	first, err := d.newBuilder(known)
+	if err != nil {
+		return err
+	}
+	builders := sync.Pool{New: func() any { b, _ := d.newBuilder(known); return b }} // it has succeeded once
+	builders.Put(first)
+	var parse func(rows *csvDecoder, from *block) part
+	parse = func(rows *csvDecoder, from *block) (p part) {
+		b := builders.Get().(*csvBuilder)
+		more, err := rows.addRows(b)
+		if err == nil {
+			if b.Len() > 0 {
+				p.batch = b.NewBatch()
+			}
+			builders.Put(b)
+		}
+		if more {
+			p.rest = func() part { return parse(rows, from) }
+		}
+		p.settle = func() error {
+			if d.report(rows.notes); err != nil || more {
+				return err
+			}
+			return d.addTotals(rows, from)
+		}
+		return p
+	}
+	return d.inBlocks(d.cutter(), func(b *block) part { return parse(d.decoderOf(b), b) }, emit)
+}
+
+// isText reports whether "" is a value of the type.
+func isText(t arrow.DataType) bool { return t.ID() == arrow.STRING || t.ID() == arrow.BINARY }
+
+// A csvBuilder builds batches with the columns that both the header and the schema have.
+type csvBuilder struct {
+	*records.TextBuilder
+	columns []*csvColumn
+	byField []*csvColumn // parallel to the header; nil for a field that is skipped
+	quick   bool         // addQuickly can read the rows: no column is nested
+	texts   []string     // of the current row, parallel to columns
+	nulls   []bool
+}
+
+type csvColumn struct {
+	arrow.Field
+	index   int // among the fields of a record
+	isText  bool
+	plain   int                          // how many fields from this one on may be read by PutPlain
+	rewrite func(string) (string, error) // may be nil
+}
+
+// newBuilder returns a builder for the header.
+func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
+	b = &csvBuilder{byField: make([]*csvColumn, len(d.header)), quick: d.delimiter < utf8.RuneSelf}
+	var fields []arrow.Field
+	for i, name := range d.header {
+		if f, ok := known.find(name); ok {
+			c := &csvColumn{f, i, isText(f.Type), 0, d.values.rewriter(f.Type)}
+			fields, b.columns, b.byField[i] = append(fields, f), append(b.columns, c), c
+			b.quick = b.quick && (c.isText || c.rewrite != nil)
+		} else if name != "" && !d.o.IgnoreExtra {
+			return nil, fmt.Errorf("line %d: %w", d.line, ExtraColumn(name))
+		}
+	}
+	if len(fields) == 0 {
+		return nil, errNoColumns
+	}
+	run := 0
+	for _, c := range slices.Backward(b.byField) {
+		if run++; c == nil || !d.takesPlain(c.Type) {
+			run = 0
+		} else {
+			c.plain = run
+		}
+	}
+	b.texts, b.nulls = make([]string, len(fields)), make([]bool, len(fields))
+	b.TextBuilder, err = records.NewTextBuilder(arrow.NewSchema(fields, nil), d.o.records())
+	return b, err
+}
+
+// takesPlain reports whether [records.TextBuilder.PutPlain] may read the values of a type.
+func (d *csvDecoder) takesPlain(t arrow.DataType) bool {
+	switch id, null := t.ID(), d.o.CSV.Null; {
+	case strings.IndexByte(delimiters, d.delimiter) < 0: // it may be part of a number or a time
+		return false
+	case id == arrow.STRING:
+		return !d.trim && (null == nil || *null == "")
+	case null != nil && (strings.ContainsAny(*null, "0123456789") || id == arrow.BOOL):
+		return false
+	case arrow.IsFloating(id), arrow.IsDecimal(id):
+		return d.values.pointIsDecimal()
+	}
+	return true
+}
+
+// addRows adds rows until the text ends or the builder is full. It reports whether the builder is full.
+func (d *csvDecoder) addRows(b *csvBuilder) (full bool, err error) {
+	allText := !slices.ContainsFunc(b.columns, func(c *csvColumn) bool { return !c.isText })
+	for {
+		if b.quick { // the size of a block limits the size of such rows
+			d.addQuickly(b)
+		}
+		if more, err := d.nextRow(allText); !more {
+			return false, err
+		}
+		if err := d.addRow(b); err != nil {
+			return false, err
+		}
+		if !b.quick && b.Size() >= batchBytes {
+			return true, nil
+		}
+	}
+}
+
+// rewritten returns a field of a column that isn't text, in the form that package records reads.
+func (d *csvDecoder) rewritten(c *csvColumn, f field) (value string, null bool, err error) {
+	text, null := d.value(f)
+	if null || c.rewrite == nil {
+		return text, null, nil
+	}
+	if value, err = c.rewrite(text); err != nil {
+		err = fmt.Errorf("line %d, column %s: %.60q %w", d.line, schema.QuoteName(c.Name), text, err)
+	}
+	return value, false, err
+}
+
+// addRow adds the current record.
+func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
+	for i, c := range b.columns {
+		f := d.fields[c.index]
+		if !c.isText {
+			if b.texts[i], b.nulls[i], err = d.rewritten(c, f); err != nil {
+				return err
+			}
+			continue
+		}
+		if b.texts[i], b.nulls[i] = d.textValue(f); d.keepsSpaces(f) {
+			d.note(spacesNote)
+		} else if f == (field{"", true}) && d.o.CSV.Null == nil && d.quotesNumbers() {
+			d.note(emptyNote)
+		}
+	}
+	err = b.Add(b.texts, b.nulls)
+	if err == nil {
+		return nil
+	}
+	if bad, ok := errors.AsType[*records.LineError](err); ok {
+		bad.Line = int64(d.line)
+		for i, c := range b.columns {
+			if schema.QuoteName(c.Name) == bad.Column && advice(b.texts[i], c.Type) != "" {
+				bad.Reason += ": " + advice(b.texts[i], c.Type)
+			}
+		}
+	}
+	return lineError(err)
+}
