@@ -32,6 +32,9 @@ const batchesPerFile = 2
 // once runs an action in this process, and prints how long it took. Creating or opening the table is part of it, and
 // loading the rows is not.
 func once(ctx context.Context, action, location, data, codec, profile string) (err error) {
+	if what, ok := strings.CutPrefix(action, shell); ok {
+		return appendFile(ctx, what, location, data, codec)
+	}
 	var batches []arrow.RecordBatch
 	switch action {
 	case "append", "partition", "plain", "vectors":
@@ -76,7 +79,7 @@ func act(ctx context.Context, action, location, codec string, batches []arrow.Re
 	case "partition":
 		d.PartitionBy = []string{"l_shipmode"}
 		fallthrough
-	case "append", "plain", "vectors":
+	case "create", "append", "plain", "vectors":
 		table, err = deltaskip.Create(ctx, store, batches[0].Schema(), d, o)
 	default:
 		table, err = deltaskip.Open(ctx, store, o)
@@ -86,6 +89,7 @@ func act(ctx context.Context, action, location, codec string, batches []arrow.Re
 	}
 	defer table.Close()
 	switch action {
+	case "create":
 	case "append", "partition":
 		_, err = table.Append(ctx, batches...)
 	case "plain", "vectors":

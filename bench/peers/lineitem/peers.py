@@ -6,6 +6,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qs
 
@@ -15,7 +16,8 @@ import pyarrow as pa
 import pyarrow.dataset as ds
 import pyarrow.parquet as pq
 from deltalake import DeltaTable, QueryBuilder, write_deltalake
-from pyarrow import fs
+from pyarrow import csv, fs
+from pyarrow import json as jsonl
 
 BATCH_ROWS = 50_000
 FILE_ROWS = 100_000
@@ -64,6 +66,15 @@ def generate(scale: str, data: Path) -> None:
         out.write_table(rows.set_column(comment, schema.field(comment), pa.array(["changed"] * CHANGED_ROWS)))
 
 
+def export(action: str, data: Path) -> None:
+    """Writes all rows in the format that an action such as shell-csv reads."""
+    extension = action.split("-")[1]
+    if not (file := data / f"lineitem.{extension}").exists():
+        form = "json" if extension == "jsonl" else "csv"
+        connect().sql(f"COPY (FROM '{data}/lineitem.parquet') TO '{file}.part' (FORMAT {form})")
+        Path(f"{file}.part").rename(file)
+
+
 def summary(what: str, at: Location) -> str:
     """Describes the rows of a table or of plain files, or the files in the newest checkpoint, in any order."""
     folder, db = at.url.removeprefix("s3://"), connect()
@@ -92,7 +103,27 @@ def load(name: Path) -> pa.Table:
         return pa.ipc.open_file(f).read_all()
 
 
-def delta_rs(action: str, at: Location, data: Path) -> Callable[[], object]:
+def read_file(action: str, data: Path, whole: bool) -> pa.Table | pa.RecordBatchReader:
+    """Reads the file of an action such as shell-csv. For shell-csv-create, PyArrow infers the types."""
+    schema = pa.ipc.open_file(data / "changes.arrow").schema
+    extension = action.split("-")[1]
+    file = data / f"lineitem.{extension}"
+    if extension == "csv":
+        types = csv.ConvertOptions(column_types=None if action.endswith("-create") else schema)
+        return (csv.read_csv if whole else csv.open_csv)(file, convert_options=types)
+    if extension == "jsonl":  # this reader has no dates, and is faster with blocks of more than its default size
+        read = pa.schema(f.with_type(pa.timestamp("s")) if f.type == pa.date32() else f for f in schema)
+        options = jsonl.ReadOptions(block_size=8 << 20), jsonl.ParseOptions(explicit_schema=read)
+        return (jsonl.read_json if whole else jsonl.open_json)(file, *options).cast(schema)
+    if whole:
+        return pq.read_table(file)
+    rows = pq.ParquetFile(file)
+    return pa.RecordBatchReader.from_batches(rows.schema_arrow, rows.iter_batches())
+
+
+def delta_rs(action: str, at: Location, data: Path, whole: bool = False) -> Callable[[], object]:
+    if action.startswith("shell-"):
+        return lambda: write_deltalake(at.url, read_file(action, data, whole))
     if action == "checkpoint":
         return lambda: at.table().create_checkpoint()
     if action == "compact":
@@ -159,10 +190,16 @@ def main(command: str, table: str, data: str) -> dict[str, object]:
     if command == "generate":
         generate(table, Path(data))
         return {}
+    if command == "export":
+        export(table, Path(data))
+        return {}
     program, action = command.split(":")
     if program == "summary":
         return {"result": summary(action, Location(table))}
-    run = {"delta-rs": delta_rs, "Polars": polars, "DuckDB": duck}[program](action, Location(table), Path(data))
+    programs: dict[str, Callable[..., Callable[[], object]]] = {
+        "delta-rs": delta_rs, "delta-rs whole": partial(delta_rs, whole=True), "Polars": polars, "DuckDB": duck,
+    }
+    run = programs[program](action, Location(table), Path(data))
     Path("/proc/self/clear_refs").write_text("5")  # forgets the peak of loading
     before, began, processor = status("VmRSS:"), time.monotonic(), time.process_time()
     run()
