@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -56,11 +57,11 @@ func (c *cutter) next() *block {
 		b = &block{}
 	}
 	b.text, b.buffer, b.lines, b.err = c.text, b.buffer[:0], c.lines, nil
-	for records, end := 0, 0; b.err == nil; {
+	for records, end, paused := 0, 0, false; b.err == nil; {
 		more, bytes, lines := c.measure(b.text[end:], c.rows-records)
 		records, end, c.lines = records+more, end+bytes, c.lines+lines
 		switch rest := len(b.text) - end; {
-		case records == c.rows || end >= blockBytes:
+		case records == c.rows || end >= blockBytes || paused && records > 0:
 			if b.text, c.text = b.text[:end], b.text[end:]; len(b.buffer) > 0 {
 				c.text = strings.Clone(c.text)
 			}
@@ -70,7 +71,10 @@ func (c *cutter) next() *block {
 		case rest-len("\r\n") > c.o.MaxLineBytes:
 			b.err = errLongRecord
 		default: // the incomplete record at least doubles, so that it is scanned only a few times
-			b.err = c.read(b, max(cmp.Or(c.o.readBytes, chunkBytes), rest))
+			err := c.read(b, max(cmp.Or(c.o.readBytes, chunkBytes), rest))
+			if paused = err == errPause; !paused {
+				b.err = err
+			}
 		}
 	}
 	return b
@@ -105,8 +109,9 @@ func (p part) release() {
 
 // A reading is one pass over a source.
 type reading struct {
-	ctx  context.Context
-	stop func() // ends ctx, and with it a read that waits for a pipe
+	ctx    context.Context
+	stop   func() // ends ctx, and with it a read that waits for a pipe
+	isPipe bool
 }
 
 // inBlocks parses the blocks of a text on several cores, and passes their batches to emit in the order of the text.
@@ -114,6 +119,12 @@ func (r reading) inBlocks(c *cutter, parse func(*block) part, emit func(arrow.Re
 	type parsed struct {
 		*block
 		part
+	}
+	if r.isPipe { // its writer may pause for long, and the rows so far or their error must not wait for it
+		pipe := &impatient{in: c.in, ticks: time.Tick(patience), buffer: make([]byte, chunkBytes)}
+		defer pipe.wait()
+		defer r.stop()
+		c.in = pipe
 	}
 	blocks := func(ctx context.Context) iter.Seq2[*block, error] {
 		return func(yield func(*block, error) bool) {

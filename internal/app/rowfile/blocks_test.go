@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -184,7 +186,9 @@ func TestEnoughTextInAnyBlock(t *testing.T) {
 }
 
 // Invariant 5.
-func TestNullsEndABatch(t *testing.T) {
+func TestNullsEndABatch(t *testing.T) { synctest.Test(t, testNullsEndABatch) } // no tick ends a block early
+
+func testNullsEndABatch(t *testing.T) {
 	var fields []string
 	for i := range 200 {
 		fields = append(fields, fmt.Sprintf("f%d:decimal(38,0)", i))
@@ -212,7 +216,9 @@ func (s stalled) Read([]byte) (int, error) {
 }
 
 // The input is read ahead. That read must not keep a caller waiting, and its error must not hide an earlier one.
-func TestReadingAheadEnds(t *testing.T) {
+func TestReadingAheadEnds(t *testing.T) { synctest.Test(t, testReadingAheadEnds) }
+
+func testReadingAheadEnds(t *testing.T) {
 	errCaller, errDisk := errors.New("the caller failed"), errors.New("the disk failed")
 	for header, line := range map[string]string{"i,s\n": "1,a\n", "": `{"i":1}` + "\n"} {
 		for _, tt := range []struct {
@@ -246,4 +252,71 @@ func TestReadingAheadEnds(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A pipe may stay open for long. The rows that it has delivered, and their errors, don't wait for more.
+func TestStalledPipeHoldsNothingBack(t *testing.T) { synctest.Test(t, testStalledPipeHoldsNothingBack) }
+
+func testStalledPipeHoldsNothingBack(t *testing.T) {
+	errAll := errors.New("all rows have arrived")
+	for header, line := range map[string]string{"i,s\n": "1,a\n", "": `{"i":1}` + "\n"} {
+		rows := chunkBytes/len(line) + 100 // the header of CSV is looked for in a whole chunk
+		for last, want := range map[string]string{line: errAll.Error(), "{,\n": fmt.Sprint("line ", rows+len(header)/4)} {
+			r := NewReader([]Source{{"in", func(ctx context.Context) (io.ReadCloser, error) {
+				text := strings.NewReader(header + strings.Repeat(line, rows-1) + last)
+				return io.NopCloser(io.MultiReader(text, stalled{ctx, make(chan struct{})})), nil
+			}}}, Options{Allocator: arrowtest.Allocator(t)})
+			err := each(r.Rows(t.Context(), schemaOf(t, mixedColumns)), func(arrow.RecordBatch) error {
+				if r.Count() == int64(rows) {
+					return errAll
+				}
+				return nil
+			})
+			if !strings.Contains(cmp.Or(err, io.EOF).Error(), want) {
+				t.Errorf("%q: got %v, want %s", last, err, want)
+			}
+		}
+	}
+}
+
+// slow is a pipe that pauses before each read, and delivers a few bytes.
+type slow struct {
+	io.Reader
+	r *rand.Rand
+}
+
+func (s slow) Read(p []byte) (int, error) {
+	time.Sleep(time.Duration(s.r.Int64N(int64(3 * patience))))
+	return s.Reader.Read(p[:min(len(p), 1+s.r.IntN(20))])
+}
+
+// Invariant 6.
+func TestPausesChangeNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, start := schemaOf(t, mixedColumns), strings.Repeat("x", chunkBytes) // the header is read without pauses
+		for seed := range uint64(20) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			first, rest := `{"s":"`+start+"\"}\n", randomJSON(r)
+			if seed%2 == 0 {
+				first, rest = "s,t\n"+start+",\n", ""
+				for range 50 {
+					rest += pick(r, cells[0][0]...) + "," + pick(r, cells[0][0]...) + pick(r, "\n", "\r\n", "\r")
+				}
+				rest += pick(r, "", "1,2,3\n")
+			}
+			read := func(in io.Reader) (all string) {
+				reader := NewReader([]Source{{"in", func(context.Context) (io.ReadCloser, error) {
+					return io.NopCloser(io.MultiReader(strings.NewReader(first), in)), nil
+				}}}, Options{Note: func(note string) { all += note }})
+				rows, err := asJSON(reader.Rows(t.Context(), s))
+				if err != nil {
+					rows = err.Error()
+				}
+				return all + strings.Replace(rows, start, "", 1)
+			}
+			if got, want := read(slow{strings.NewReader(rest), r}), read(strings.NewReader(rest)); got != want {
+				t.Errorf("%q:\ngot  %s\nwant %s", rest, got, want)
+			}
+		}
+	})
 }

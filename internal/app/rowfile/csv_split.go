@@ -164,7 +164,7 @@ func (s *splitter) measure(text string, most int) (records, bytes, lines int) {
 			}
 			continue
 		}
-		if end+1 >= len(text) { // as in split
+		if end == cr && end+1 >= len(text) { // there is no line end, or a line feed may follow
 			break
 		}
 		if end == lf || end+1 == lf {

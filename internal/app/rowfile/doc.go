@@ -6,6 +6,7 @@
 //
 // CSV and JSON lines are cut into blocks of whole records, which several goroutines parse (blocks.go). A row of CSV
 // takes one of two paths: csv_quick.go adds ordinary rows in one pass, and leaves all others to csv_batches.go.
+// A block from a pipe also ends after a second (impatient.go), so rows and errors don't wait for a slow writer.
 //
 // Errors and notes name the flags of the command that help.
 //

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -148,7 +149,9 @@ func (e *endless) Read(p []byte) (int, error) {
 }
 
 // Invariant 5.
-func TestPipesStream(t *testing.T) {
+func TestPipesStream(t *testing.T) { synctest.Test(t, testPipesStream) } // no tick ends a block early
+
+func testPipesStream(t *testing.T) {
 	for header, line := range map[string]string{"id,name\n": "1,a\n", "": `{"id":1}` + "\n"} {
 		in := &endless{line: line}
 		r := NewReader([]Source{{"in", func(context.Context) (io.ReadCloser, error) {

@@ -50,6 +50,7 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 		return err
 	}
 	defer done()
+	pass := reading{ctx, stop, c.whole == nil}
 	c, unpacked, err := c.unpack()
 	if err != nil {
 		return err
@@ -88,9 +89,9 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	o, mem := *in.o, &recycle.Allocator{Allocator: in.o.Allocator, MaxFreeBytes: batchBytes}
 	defer mem.Close()
 	if o.Allocator = mem; format == JSONL {
-		return cutOff(use(&jsonDecoder{reading{ctx, stop}, in.text(c), &o}))
+		return cutOff(use(&jsonDecoder{pass, in.text(c), &o}))
 	}
-	return cutOff(use(newCSVDecoder(reading{ctx, stop}, in.text(c), in.Name, &o)))
+	return cutOff(use(newCSVDecoder(pass, in.text(c), in.Name, &o)))
 }
 
 var errEmpty = errors.New("it is empty: the program that wrote it may have failed")
