@@ -149,7 +149,7 @@ func (c *column) plainBoolean(s []byte, i, end int) int {
 // Eight bytes 0x01, and eight bytes 0x80.
 const ones, highBits = 0x0101010101010101, 0x8080808080808080
 
-// plainString reads a string as [TextBuilder.PutPlain] describes it.
+// plainString reads a string as PutPlain of [csvrow.Writer] describes it.
 func (c *column) plainString(s []byte, i, end int, delimiter byte) int {
 	stop, below := uint64(delimiter)*ones, uint64(' '*ones) // the scan stops at this byte, and at all below that one
 	quoted := s[i] == '"'

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"strings"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/csvrow"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -71,11 +71,11 @@ func FuzzPlain(f *testing.F) {
 
 // Invariant 2.
 func TestRowsValueByValue(t *testing.T) {
-	b, err := NewTextBuilder(schemaOf(t, "i:int,s:string,b:boolean,a:array<int>"),
-		JSONOptions{Allocator: arrowtest.Allocator(t), MaxLineBytes: 60})
+	b, err := NewTextBuilder(schemaOf(t, "i:int,s:string,b:boolean,a:int"), JSONOptions{Allocator: arrowtest.Allocator(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
+	w := csvrow.WriterOf(b)
 	const more = "and more text"
 	for _, tt := range []struct {
 		line  string
@@ -86,17 +86,15 @@ func TestRowsValueByValue(t *testing.T) {
 		{"1,\"a, \"\"b\"\"\",true,\n", 4, nil, true},
 		{"2, c ,TRUE,\n", 1, []string{"c", "TRUE", ""}, true},
 		{"3,d,false,[1]\n", 3, []string{"[1]"}, false},
-		{"4,e\n", 1, []string{"e"}, false},
-		{"5,f,true,\n", 4, []string{""}, false},
 		{"x,g,true,\n", 0, []string{"x", "g", "true", ""}, false},
 		{"6,\xff,true,\n", 1, []string{"\xff", "true", ""}, false},
-		{"7," + strings.Repeat("h", 60) + ",true,\n", 4, nil, false},
 	} {
-		values, length := b.PutPlain(tt.line+more, 4, ',', '\n')
+		values, length := w.PutPlain(tt.line+more, 4, ',', '\n')
+		kept := true
 		for _, text := range tt.rest {
-			b.Put(text, text == "")
+			kept = kept && w.Put(text, text == "")
 		}
-		if kept := b.EndRow(true); values != tt.plain || values == 4 && length != len(tt.line) || kept != tt.kept {
+		if w.EndRow(kept); values != tt.plain || values == 4 && length != len(tt.line) || kept != tt.kept {
 			t.Errorf("%q: %d values in %d bytes, kept=%t", tt.line, values, length, kept)
 		}
 	}

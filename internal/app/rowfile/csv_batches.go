@@ -10,6 +10,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/csvrow"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -55,6 +56,7 @@ func isText(t arrow.DataType) bool { return t.ID() == arrow.STRING || t.ID() == 
 // A csvBuilder builds batches with the columns that both the header and the schema have.
 type csvBuilder struct {
 	*records.TextBuilder
+	csvrow.Writer
 	columns []*csvColumn
 	byField []*csvColumn // parallel to the header; nil for a field that is skipped
 	quick   bool         // addQuickly can read the rows: no column is nested
@@ -95,11 +97,14 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 		}
 	}
 	b.texts, b.nulls = make([]string, len(fields)), make([]bool, len(fields))
-	b.TextBuilder, err = records.NewTextBuilder(arrow.NewSchema(fields, nil), d.o.records())
-	return b, err
+	if b.TextBuilder, err = records.NewTextBuilder(arrow.NewSchema(fields, nil), d.o.records()); err != nil {
+		return nil, err
+	}
+	b.Writer = csvrow.WriterOf(b.TextBuilder)
+	return b, nil
 }
 
-// takesPlain reports whether [records.TextBuilder.PutPlain] may read the values of a type.
+// takesPlain reports whether PutPlain may read the values of a type.
 func (d *csvDecoder) takesPlain(t arrow.DataType) bool {
 	switch id, null := t.ID(), d.o.CSV.Null; {
 	case strings.IndexByte(delimiters, d.delimiter) < 0: // it may be part of a number or a time
@@ -127,7 +132,7 @@ func (d *csvDecoder) addRows(b *csvBuilder) (full bool, err error) {
 		if err := d.addRow(b); err != nil {
 			return false, err
 		}
-		if !b.quick && b.Size() >= batchBytes {
+		if b.Size() >= batchBytes {
 			return true, nil
 		}
 	}

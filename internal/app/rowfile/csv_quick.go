@@ -15,7 +15,8 @@ func (d *csvDecoder) addQuickly(b *csvBuilder) {
 	for ; d.text != ""; rows++ {
 		n := d.putFields(b)
 		// The limit also applies to the values after they are rewritten, and "0," becomes "false".
-		if !b.EndRow(n > 0 && n <= d.maxBytes/4) {
+		keep := n > 0 && n <= d.maxBytes/4
+		if b.EndRow(keep); !keep {
 			_, _, lines := d.measure(start[:len(start)-len(d.text)+1], rows)
 			d.lines += lines
 			return

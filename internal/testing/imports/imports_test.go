@@ -99,6 +99,7 @@ var mayImport = map[string][]string{
 	"internal/load":          {"action", "rows", "conflict", "datafile", "definition"},
 	"internal/operation":     {"action"},
 	"internal/retry":         {"action", "logstore"},
+	"internal/csvrow":        {},
 	"internal/edits":         {},
 	"internal/effort":        {},
 	"internal/encoder":       {},
