@@ -71,7 +71,8 @@ func FuzzPlain(f *testing.F) {
 
 // Invariant 2.
 func TestRowsValueByValue(t *testing.T) {
-	b, err := NewTextBuilder(schemaOf(t, "i:int,s:string,b:boolean,a:int"), JSONOptions{Allocator: arrowtest.Allocator(t)})
+	b, err := NewTextBuilder(schemaOf(t, "i:int,s:string,b:boolean,a:int"),
+		JSONOptions{Allocator: arrowtest.Allocator(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,8 @@ type block struct {
 	// err is io.EOF for the last block of a complete input. After another error, the last record may be incomplete.
 	err    error
 	buffer []byte // has the text, unless the cutter had all of it; it is reused for a later block
+	// used is closed when the batches are consumed. It is nil unless the block is so large that the next one waits.
+	used chan struct{}
 }
 
 // errLongRecord ends a block whose last record exceeds the limit. The parser refuses that record.
@@ -56,7 +58,7 @@ func (c *cutter) next() *block {
 	if b == nil {
 		b = &block{}
 	}
-	b.text, b.buffer, b.lines, b.err = c.text, b.buffer[:0], c.lines, nil
+	b.text, b.buffer, b.lines, b.err, b.used = c.text, b.buffer[:0], c.lines, nil, nil
 	for records, end, paused := 0, 0, false; b.err == nil; {
 		more, bytes, lines := c.measure(b.text[end:], c.rows-records)
 		records, end, c.lines = records+more, end+bytes, c.lines+lines
@@ -64,6 +66,9 @@ func (c *cutter) next() *block {
 		case records == c.rows || end >= blockBytes || paused && records > 0:
 			if b.text, c.text = b.text[:end], b.text[end:]; len(b.buffer) > 0 {
 				c.text = strings.Clone(c.text)
+			}
+			if end > 2*blockBytes {
+				b.used = make(chan struct{})
 			}
 			return b
 		case c.in == nil:
@@ -135,6 +140,13 @@ func (r reading) inBlocks(c *cutter, parse func(*block) part, emit func(arrow.Re
 				if last := err != nil || b.err != nil; !yield(b, err) || last {
 					return
 				}
+				if b.used != nil { // only this goroutine writes the field
+					select {
+					case <-b.used:
+					case <-ctx.Done():
+						return
+					}
+				}
 			}
 		}
 	}
@@ -158,6 +170,9 @@ func (r reading) inBlocks(c *cutter, parse func(*block) part, emit func(arrow.Re
 		}
 		if err != nil {
 			return err
+		}
+		if p.used != nil {
+			close(p.used)
 		}
 		c.buffers.Put(p.block)
 	}

@@ -261,7 +261,8 @@ func testStalledPipeHoldsNothingBack(t *testing.T) {
 	errAll := errors.New("all rows have arrived")
 	for header, line := range map[string]string{"i,s\n": "1,a\n", "": `{"i":1}` + "\n"} {
 		rows := chunkBytes/len(line) + 100 // the header of CSV is looked for in a whole chunk
-		for last, want := range map[string]string{line: errAll.Error(), "{,\n": fmt.Sprint("line ", rows+len(header)/4)} {
+		lastLine := fmt.Sprint("line ", rows+strings.Count(header, "\n"))
+		for last, want := range map[string]string{line: errAll.Error(), "{,\n": lastLine} {
 			r := NewReader([]Source{{"in", func(ctx context.Context) (io.ReadCloser, error) {
 				text := strings.NewReader(header + strings.Repeat(line, rows-1) + last)
 				return io.NopCloser(io.MultiReader(text, stalled{ctx, make(chan struct{})})), nil
@@ -317,6 +318,29 @@ func TestPausesChangeNothing(t *testing.T) {
 			if got, want := read(slow{strings.NewReader(rest), r}), read(strings.NewReader(rest)); got != want {
 				t.Errorf("%q:\ngot  %s\nwant %s", rest, got, want)
 			}
+		}
+	})
+}
+
+// Invariant 5.
+func TestHugeRowsAreNotReadAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		line := "1," + strings.Repeat("x", 2*blockBytes) + "\n"
+		parts, read := []io.Reader{strings.NewReader("i,s\n")}, 0
+		for range 4 {
+			parts = append(parts, strings.NewReader(line))
+		}
+		r := NewReader([]Source{{"in", func(context.Context) (io.ReadCloser, error) {
+			return io.NopCloser(io.MultiReader(parts...)), nil
+		}}}, Options{workers: maxWorkers, Progress: func(n int) { read += n }})
+		err := each(r.Rows(t.Context(), schemaOf(t, mixedColumns)), func(arrow.RecordBatch) error {
+			if synctest.Wait(); read > int(r.Count()+2)*len(line) {
+				t.Errorf("%d bytes were read for %d rows", read, r.Count())
+			}
+			return nil
+		})
+		if err != nil || r.Count() != 4 {
+			t.Errorf("%d rows, %v", r.Count(), err)
 		}
 	})
 }
