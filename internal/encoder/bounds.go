@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/leaf"
 )
 
-// bounds are the exact minimum and maximum of some values of a leaf column.
+// bounds are the minimum and maximum of some values of a leaf column. They are exact until shorten is called.
 type bounds struct {
 	found bool // there is a value other than NaN
 	nan   bool
@@ -132,6 +132,14 @@ func (b *bounds) merge(other *bounds, c *leafColumn) {
 		b.min, b.max = min(b.min, other.min), max(b.max, other.max)
 	}
 	b.nan = nan
+}
+
+// shorten frees the ends of long strings. It leaves what stored needs: one byte more than BoundBytes.
+func (b *bounds) shorten(c *leafColumn) {
+	if c.physical == ByteArray && max(len(b.minString), len(b.maxString)) > c.BoundBytes {
+		cut := func(s []byte) []byte { return bytes.Clone(s[:min(len(s), c.BoundBytes+1)]) }
+		b.minString, b.maxString = cut(b.minString), cut(b.maxString)
+	}
 }
 
 // stored returns the bounds as footers and page indexes have them. Long strings are truncated; ok is false if there

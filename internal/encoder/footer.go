@@ -126,12 +126,11 @@ func (k *chunk) write(out *output, r *groupRecord, s *chunkSummary) error {
 		s.uncompressed += int64(p.uncompressed)
 		s.entries += int64(p.entries)
 		s.nulls += int64(p.nulls)
-		s.bounds.merge(&p.bounds, k.column)
 		if p.encoding != k.column.Encoding {
 			s.indexedPages++
 		}
 	}
-	s.bytes = out.offset - s.offset
+	s.bytes, s.bounds = out.offset-s.offset, k.bounds
 	return out.err
 }
 

@@ -99,6 +99,8 @@ func (p *page) encode(o *Options) {
 	} else if c.asBytes() {
 		p.bounds = boundsOfStrings(&p.values, nil, c)
 	}
+	p.chunk.widen(&p.bounds, c)
+	p.bounds.shorten(c)
 
 	body := s.body[:0]
 	if c.rep > 0 {
@@ -258,9 +260,19 @@ type chunk struct {
 	gaveUp     bool // no further page uses it
 	hashes     []uint64
 
+	mu     sync.Mutex // protects bounds while pages are being encoded
+	bounds bounds     // exact, unlike those of the pages
+
 	// The last page sets these.
 	dictionaryPage encoded
 	bloomFilter    []byte
+}
+
+// widen makes the bounds of the chunk include those of a page.
+func (k *chunk) widen(b *bounds, c *leafColumn) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.bounds.merge(b, c)
 }
 
 // open returns the page that is being filled, or nil.

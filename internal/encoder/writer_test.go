@@ -6,10 +6,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -467,5 +469,33 @@ func TestFewStringsAreReadBack(t *testing.T) {
 		fields, columns := []arrow.Field{{Name: "s", Type: arrow.BinaryTypes.String}}, []arrow.Array{b.NewArray()}
 		data, _ := encode(t, fields, Options{}, columns)
 		checkValues(t, data, fields, columns)
+	}
+}
+
+// Held doesn't count bounds, so a row group may not keep two whole strings for each of its pages.
+func TestPagesKeepNoLongStrings(t *testing.T) {
+	const n = 20
+	long := func(i int) string { return strings.Repeat("é", 100<<10) + fmt.Sprint(100+i*7%n) }
+	var texts []string
+	for i := range n {
+		texts = append(texts, strconv.Quote(long(i)))
+	}
+	fields, columns := column(arrow.BinaryTypes.String, "["+strings.Join(texts, ",")+"]")
+	w := must(NewFormat(fields, Options{})).NewWriter(io.Discard)
+	defer w.Abort()
+	if err := w.Write(columns, n); err != nil {
+		t.Fatal(err)
+	}
+	pages := w.group.chunks[0].pages
+	if err := w.Close(); err != nil || len(pages) != n {
+		t.Fatalf("%d pages, %v", len(pages), err)
+	}
+	for i, p := range pages {
+		if kept := cap(p.bounds.minString) + cap(p.bounds.maxString); kept > 1<<10 {
+			t.Errorf("page %d keeps %d bytes of bounds", i, kept)
+		}
+	}
+	if got := w.Extremes(0).(*array.String); got.Value(0) != long(0) || got.Value(1) != long(17) {
+		t.Error("the extremes are not exact")
 	}
 }
