@@ -14,6 +14,7 @@ import (
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/leaf"
 	"github.com/deltaskip/deltaskip/internal/ordered"
@@ -22,6 +23,7 @@ import (
 const (
 	blockBytes = 4 << 20  // of text, after which a block ends even if it has few records
 	batchBytes = 16 << 20 // of values, after which a batch ends; NULLs can take far more memory than their text
+	aheadBytes = 16 << 20 // of text in the blocks that are being parsed or consumed, unless there is only one
 	maxWorkers = 8        // more would only wait for the goroutines that cut the text and that take the batches
 )
 
@@ -32,8 +34,7 @@ type block struct {
 	// err is io.EOF for the last block of a complete input. After another error, the last record may be incomplete.
 	err    error
 	buffer []byte // has the text, unless the cutter had all of it; it is reused for a later block
-	// used is closed when the batches are consumed. It is nil unless the block is so large that the next one waits.
-	used chan struct{}
+	share  int64  // of aheadBytes, which the block has until its batches are consumed
 }
 
 // errLongRecord ends a block whose last record exceeds the limit. The parser refuses that record.
@@ -58,7 +59,7 @@ func (c *cutter) next() *block {
 	if b == nil {
 		b = &block{}
 	}
-	b.text, b.buffer, b.lines, b.err, b.used = c.text, b.buffer[:0], c.lines, nil, nil
+	b.text, b.buffer, b.lines, b.err = c.text, b.buffer[:0], c.lines, nil
 	for records, end, paused := 0, 0, false; b.err == nil; {
 		more, bytes, lines := c.measure(b.text[end:], c.rows-records)
 		records, end, c.lines = records+more, end+bytes, c.lines+lines
@@ -66,9 +67,6 @@ func (c *cutter) next() *block {
 		case records == c.rows || end >= blockBytes || paused && records > 0:
 			if b.text, c.text = b.text[:end], b.text[end:]; len(b.buffer) > 0 {
 				c.text = strings.Clone(c.text)
-			}
-			if end > 2*blockBytes {
-				b.used = make(chan struct{})
 			}
 			return b
 		case c.in == nil:
@@ -131,21 +129,19 @@ func (r reading) inBlocks(c *cutter, parse func(*block) part, emit func(arrow.Re
 		defer r.stop()
 		c.in = pipe
 	}
+	ahead := semaphore.NewWeighted(aheadBytes)
 	blocks := func(ctx context.Context) iter.Seq2[*block, error] {
 		return func(yield func(*block, error) bool) {
 			defer context.AfterFunc(ctx, r.stop)() // a loop over the results that ends early waits for this goroutine
 			for {
 				var b *block
 				err := leaf.Guard(func() error { b = c.next(); return nil })
+				if err == nil {
+					b.share = int64(min(len(b.text), aheadBytes))
+					err = ahead.Acquire(ctx, b.share)
+				}
 				if last := err != nil || b.err != nil; !yield(b, err) || last {
 					return
-				}
-				if b.used != nil { // only this goroutine writes the field
-					select {
-					case <-b.used:
-					case <-ctx.Done():
-						return
-					}
 				}
 			}
 		}
@@ -171,9 +167,7 @@ func (r reading) inBlocks(c *cutter, parse func(*block) part, emit func(arrow.Re
 		if err != nil {
 			return err
 		}
-		if p.used != nil {
-			close(p.used)
-		}
+		ahead.Release(p.share)
 		c.buffers.Put(p.block)
 	}
 	return nil

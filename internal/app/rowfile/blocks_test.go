@@ -323,24 +323,27 @@ func TestPausesChangeNothing(t *testing.T) {
 }
 
 // Invariant 5.
-func TestHugeRowsAreNotReadAhead(t *testing.T) {
+func TestLongRowsAreNotReadFarAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		line := "1," + strings.Repeat("x", 2*blockBytes) + "\n"
-		parts, read := []io.Reader{strings.NewReader("i,s\n")}, 0
-		for range 4 {
-			parts = append(parts, strings.NewReader(line))
-		}
-		r := NewReader([]Source{{"in", func(context.Context) (io.ReadCloser, error) {
-			return io.NopCloser(io.MultiReader(parts...)), nil
-		}}}, Options{workers: maxWorkers, Progress: func(n int) { read += n }})
-		err := each(r.Rows(t.Context(), schemaOf(t, mixedColumns)), func(arrow.RecordBatch) error {
-			if synctest.Wait(); read > int(r.Count()+2)*len(line) {
-				t.Errorf("%d bytes were read for %d rows", read, r.Count())
+		for _, size := range []int{blockBytes / 4, 2 * blockBytes} {
+			line, rows := "1,"+strings.Repeat("x", size)+"\n", 3*aheadBytes/size
+			parts, read := []io.Reader{strings.NewReader("i,s\n")}, 0
+			for range rows {
+				parts = append(parts, strings.NewReader(line))
 			}
-			return nil
-		})
-		if err != nil || r.Count() != 4 {
-			t.Errorf("%d rows, %v", r.Count(), err)
+			r := NewReader([]Source{{"in", func(context.Context) (io.ReadCloser, error) {
+				return io.NopCloser(io.MultiReader(parts...)), nil
+			}}}, Options{workers: maxWorkers, Progress: func(n int) { read += n }})
+			err := each(r.Rows(t.Context(), schemaOf(t, mixedColumns)), func(arrow.RecordBatch) error {
+				cutting := blockBytes + 2*len(line) // one more block, and what was read beyond its end
+				if synctest.Wait(); read > int(r.Count())*len(line)+aheadBytes+cutting {
+					t.Errorf("%d bytes were read for %d rows of %d", read, r.Count(), size)
+				}
+				return nil
+			})
+			if err != nil || r.Count() != int64(rows) {
+				t.Errorf("%d rows, %v", r.Count(), err)
+			}
 		}
 	})
 }
