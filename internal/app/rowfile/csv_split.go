@@ -34,6 +34,8 @@ type splitter struct {
 	lineEnd byte    // the first byte of the last line end; 0 before the first
 }
 
+const limitAdvice = "raise the limit with --limit MaxLineBytes=N"
+
 // fill reads more text. It at least doubles the text, so that a long record is scanned only a few times.
 func (s *splitter) fill() error {
 	size := len(s.text) + max(chunkBytes, len(s.text))
@@ -61,8 +63,8 @@ func (s *splitter) next() (bool, error) {
 		case err != nil:
 			return false, fmt.Errorf("line %d: %w", s.line, err)
 		case n > s.maxBytes || n == 0 && len(s.text) > s.maxBytes:
-			return false, fmt.Errorf("line %d: a row exceeds the limit MaxLineBytes, %d: a quote may be open",
-				s.line, s.maxBytes)
+			return false, fmt.Errorf("line %d: a row exceeds the limit MaxLineBytes, %d: a quote may be open. "+
+				"If not, %s", s.line, s.maxBytes, limitAdvice)
 		case n > 0:
 			s.lines += max(1, strings.Count(s.text[:n], "\n"))
 			s.text = s.text[n:]
@@ -98,6 +100,9 @@ func (s *splitter) split() (int, error) {
 				i++
 			}
 			return i + 1, nil
+		case strings.ContainsAny(f.text, "\r\n") && !strings.HasSuffix(f.text, `\`):
+			return 0, fmt.Errorf(`the quote of field %d ends in a later line, and text follows it: add the closing `+
+				`quote if it is missing, and write a quote in a value as ""`, len(s.fields))
 		default:
 			return 0, fmt.Errorf(`text follows the closing quote of field %d: write a quote in it as "", not as \"`,
 				len(s.fields))
@@ -221,7 +226,8 @@ func (s *splitter) firstLine() string {
 func (s *splitter) skipLine() error {
 	for s.in != nil && len(s.firstLine())+1 >= len(s.text) {
 		if len(s.text) > s.maxBytes {
-			return fmt.Errorf("line %d is longer than the limit MaxLineBytes, %d", s.lines+1, s.maxBytes)
+			return fmt.Errorf("line %d is longer than the limit MaxLineBytes, %d: %s",
+				s.lines+1, s.maxBytes, limitAdvice)
 		}
 		if err := s.fill(); err != nil {
 			return err

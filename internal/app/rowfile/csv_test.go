@@ -129,6 +129,8 @@ func TestCSVValues(t *testing.T) {
 		{typ: "string", text: `"NA"`, want: `"NA"`, o: Options{CSV: CSVOptions{Null: new("NA")}}},
 		{typ: "string", text: `""`, want: "null", o: Options{CSV: CSVOptions{Null: new("")}}},
 		{typ: "string", text: `"'=1"`, want: `"'=1"`, o: Options{CSV: CSVOptions{Verbatim: true}}},
+		{typ: "string", text: "\"x\n2,y\n3,\"z\"", want: "line 2: the quote of field 2 ends in a later line"},
+		{typ: "string", text: strings.Repeat("x", 100), want: "--limit MaxLineBytes=N", o: Options{MaxLineBytes: 64}},
 		{typ: "string not null", text: "", want: "NOT NULL"},
 		{typ: "string", text: strings.Repeat("x", 100), want: "MaxLineBytes, 64", o: Options{MaxLineBytes: 64}},
 	} {

@@ -264,3 +264,11 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestLongJSONLineNamesTheFlag(t *testing.T) {
+	r := pipes(t, Options{MaxLineBytes: 64}, nil, "{}\n"+`{"v":"`+strings.Repeat("x", 100)+"\"}\n")
+	_, err := asJSON(r.Rows(t.Context(), schemaOf(t, "v string")))
+	if err == nil || !strings.Contains(err.Error(), "line 2") || !strings.HasSuffix(err.Error(), limitAdvice) {
+		t.Errorf("got %v", err)
+	}
+}

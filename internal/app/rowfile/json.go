@@ -39,6 +39,9 @@ var withFlags = strings.NewReplacer(
 // lineError returns the error for a bad line without the name of its package. Other errors stay as they are.
 func lineError(err error) error {
 	if bad, ok := errors.AsType[*records.LineError](err); ok {
+		if strings.HasPrefix(bad.Reason, "the line is longer than the limit") {
+			bad.Reason += ": " + limitAdvice
+		}
 		return errors.New(withFlags.Replace(strings.TrimPrefix(bad.Error(), "records: ")))
 	}
 	return err
