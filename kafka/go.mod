@@ -5,8 +5,8 @@ go 1.26.0
 require (
 	github.com/VictoriaMetrics/metrics v1.45.0
 	github.com/apache/arrow-go/v18 v18.9.0
-	github.com/deltaskip/deltaskip v0.0.0-20261226063246-87d9ee3060f1
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20261226063246-87d9ee3060f1
+	github.com/deltaskip/deltaskip v0.0.0-20261226085726-177ffe94098a
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20261226085726-177ffe94098a
 	github.com/google/uuid v1.6.0
 	github.com/spf13/pflag v1.0.9
 	github.com/tidwall/gjson v1.21.0
