@@ -28,6 +28,7 @@ func (a *attempt) readColumns() error {
 	if err := a.readNotes(); err != nil {
 		return err
 	}
+	a.checkInterval()
 	a.chooseOwnColumns()
 	if missing := a.missingColumns(a.ownColumns()); len(missing) > 0 {
 		return missing

@@ -5,11 +5,18 @@ import (
 	"maps"
 	"strings"
 	"time"
+
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 // DefaultInterval is the time between commits unless [Config] has another. At the prices of S3, the requests of a sink
 // then cost about $10 a month, and other engines find the time to commit between two versions.
 const DefaultInterval = 5 * time.Second
+
+// versionInterval is the least time between two versions of a new table. A sink with a backlog commits each batch as
+// soon as it is full, and so do several instances together. Spark, which checks each version that it lost to, would
+// then never get its turn. A default batch holds 10,000 events a second for this long if each takes up to 1,600 bytes.
+const versionInterval = 2 * time.Second
 
 const (
 	logRetention  = "delta.logRetentionDuration"
@@ -46,9 +53,21 @@ func (c *Config) tableProperties() map[string]string {
 	if c.upserts() || c.KeyFromMessage { // appends need none, and some readers refuse a table that may have them
 		p["delta.enableDeletionVectors"] = "true"
 	}
+	if c.Interval >= versionInterval { // a user who asks for less prefers fresh rows to the turns of other engines
+		p[conflict.IntervalProperty] = versionInterval.String()
+	}
 	maps.DeleteFunc(p, func(key, _ string) bool { return c.sets(key) })
 	maps.Copy(p, c.Properties)
 	return p
+}
+
+// checkInterval warns if the table keeps the sink from committing as often as it was told to.
+func (a *attempt) checkInterval() {
+	least, err := time.ParseDuration(a.head.Metadata.Configuration[conflict.IntervalProperty])
+	if err == nil && a.config.Interval < least {
+		a.warnf("--interval is %s, but the table leaves %s between its versions, so that other engines can commit. "+
+			"For faster commits, run: %s", a.config.Interval, least, alter("--unset", conflict.IntervalProperty))
+	}
 }
 
 // sets reports whether the user has chosen a property. Delta takes its keys in any letter case.

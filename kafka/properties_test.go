@@ -3,6 +3,8 @@ package kafka
 import (
 	"testing"
 	"time"
+
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 func TestPropertiesOfNewTables(t *testing.T) {
@@ -27,6 +29,24 @@ func TestPropertiesOfNewTables(t *testing.T) {
 		p := tt.config.tableProperties()
 		if p[logRetention] != tt.log || p[fileRetention] != tt.files || p[vectors] != tt.vectors {
 			t.Errorf("%s: got %v", tt.name, p)
+		}
+	}
+}
+
+func TestIntervalOfNewTables(t *testing.T) {
+	tests := []struct {
+		name   string
+		config Config
+		want   string
+	}{
+		{"the default leaves room for other engines", Config{Interval: DefaultInterval}, "2s"},
+		{"a shorter --interval stays possible", Config{Interval: time.Second / 2}, ""},
+		{"the user decides", Config{Interval: DefaultInterval,
+			Properties: map[string]string{conflict.IntervalProperty: "0s"}}, "0s"},
+	}
+	for _, tt := range tests {
+		if got := tt.config.tableProperties()[conflict.IntervalProperty]; got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

@@ -396,3 +396,11 @@ func TestTheFirstRowOfANewBatchIsItsOldest(t *testing.T) {
 	r.drain()
 	expect(t, rowsOf(t, r.table, "id", "v"), `{"id":1,"v":"a"}`, `{"id":2,"v":"b"}`, `{"id":3,"v":"new"}`)
 }
+
+func TestIntervalBelowThatOfTheTable(t *testing.T) {
+	r := newMirror(t, 1)
+	r.Properties = map[string]string{"deltaskip.minCommitInterval": "20ms"}
+	r.produce(r.event("c", `{"id":1,"v":"a"}`))
+	r.drain()
+	r.warned("deltaskip alter TABLE --unset 'deltaskip.minCommitInterval'")
+}
