@@ -180,7 +180,7 @@ func (a *blindAppend) writeAndCommit(ctx context.Context, c *live.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := a.rows.WriteFor(ctx, definitionOf(txn)); err != nil {
+	if err := a.rows.WriteFor(ctx, live.DefinitionOf(txn)); err != nil {
 		return fmt.Errorf("deltaskip: %w", err)
 	}
 	txn.Actions = slices.Concat(a.o.Actions, a.rows.Actions())

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -80,7 +79,7 @@ func (t *Table) submit(ctx context.Context, txn *Transaction, use func(*Transact
 		if err != nil {
 			return err
 		}
-		if !onlyContinuesBatches(txn) || !definitionOf(newest).Same(definitionOf(txn)) {
+		if !onlyContinuesBatches(txn) || !live.DefinitionOf(newest).Same(live.DefinitionOf(txn)) {
 			return refusal
 		}
 		newest.Actions = txn.Actions
@@ -112,10 +111,6 @@ func onlyContinuesBatches(txn *Transaction) bool {
 		newRows := add != nil && add.DataChange && add.BaseRowID == nil // a later version may have taken given row ids
 		return !newRows && !continuesBatch(a)
 	})
-}
-
-func definitionOf(txn *Transaction) retry.Definition {
-	return retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}
 }
 
 // Validate returns the error with which [Table.Commit] would refuse a transaction before its first attempt. It writes

@@ -57,7 +57,7 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 func (u *unit) commit(ctx context.Context) {
 	defer u.deleteUnusedVectors(ctx)
 	defer func() {
-		if err := recovered(recover()); err != nil {
+		if err := Recovered(recover()); err != nil {
 			u.failAll(err)
 		}
 	}()

@@ -19,8 +19,9 @@ func (e *PanicError) Error() string {
 	return fmt.Sprintf("conflict: panic: %v\n\n%s", e.Value, e.Stack)
 }
 
-// recovered returns the error for a result of recover. Call it in the deferred function, which still has the stack.
-func recovered(v any) error {
+// Recovered returns a [*PanicError] for a result of recover, or nil if that is nil. Call it in the deferred function,
+// which still has the stack.
+func Recovered(v any) error {
 	if v == nil {
 		return nil
 	}
@@ -29,7 +30,7 @@ func recovered(v any) error {
 
 // recoverTo turns a panic into the error that a function returns. Call it with defer.
 func recoverTo(err *error) {
-	if v := recovered(recover()); v != nil {
+	if v := Recovered(recover()); v != nil {
 		*err = v
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // A commit whose files have dataChange false claims that the table has the same rows afterwards. Streams skip it,
@@ -32,7 +33,7 @@ type rearrangement struct {
 
 // rearrangementOf returns nil unless a transaction has adds or removes, and none of them changes data.
 func rearrangementOf(t *Transaction) *rearrangement {
-	if !slices.ContainsFunc(t.Actions, isAddOrRemove) || slices.ContainsFunc(t.Actions, changesRows) {
+	if !slices.ContainsFunc(t.Actions, isAddOrRemove) || operation.ChangesRows(t.Actions) {
 		return nil
 	}
 	r := &rearrangement{
@@ -59,16 +60,6 @@ func isAddOrRemove(a action.Action) bool {
 	switch a.(type) {
 	case *action.Add, *action.Remove:
 		return true
-	}
-	return false
-}
-
-func changesRows(a action.Action) bool {
-	switch a := a.(type) {
-	case *action.Add:
-		return a.DataChange
-	case *action.Remove:
-		return a.DataChange
 	}
 	return false
 }

@@ -49,7 +49,7 @@ func (k *collector) checkOffers(ctx context.Context, head *deltalog.Head) {
 	}
 	k.dropDecided(ctx)
 	commits := k.c.commitsUpTo(ctx, head, oldest)
-	definition := definitionOf(head.Protocol, head.Metadata)
+	definition := definitionHash(head.Protocol, head.Metadata)
 	eachAtOnce(k.pending, func(p *pendingOffer) {
 		missed := next - p.searched
 		// It has read a version that this log lacks, or commits are missing.

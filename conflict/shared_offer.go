@@ -81,7 +81,7 @@ type offerSeal struct {
 // An offerHeader says what a transaction read, and how to check it.
 type offerHeader struct {
 	TableID    string   `json:"tableId"`
-	Definition string   `json:"definition"` // see definitionOf
+	Definition string   `json:"definition"` // see definitionHash
 	TxnIDs     []string `json:"txnIds"`     // its own, and then those of its members if it is a group
 
 	ReadVersion   int64  `json:"readVersion"`
@@ -154,9 +154,9 @@ func (k offeredCheck) apply(o Options) (_ Options, err error) {
 	return o, err
 }
 
-// definitionOf returns a hash of everything in a table's protocol and metadata that writers depend on. It is the same
-// whether they were read from a commit, a checkpoint or a checksum file.
-func definitionOf(p *action.Protocol, m *action.Metadata) string {
+// definitionHash returns a hash of everything in a table's protocol and metadata that writers depend on. It is the
+// same whether they were read from a commit, a checkpoint or a checksum file.
+func definitionHash(p *action.Protocol, m *action.Metadata) string {
 	h := sha256.New()
 	list := func(texts ...string) {
 		fmt.Fprintf(h, "%d\n", len(texts))
@@ -179,7 +179,7 @@ func definitionOf(p *action.Protocol, m *action.Metadata) string {
 func (c *Committer) offerOf(t *candidate) (*offerFile, error) {
 	txn, o := t.txn, c.checker.checks(t.txn).o
 	f := &offerFile{info: t.info, actions: txn.Actions, offerHeader: offerHeader{
-		TableID: txn.tableID(), Definition: definitionOf(t.protocol, t.metadata), TxnIDs: t.ids,
+		TableID: txn.tableID(), Definition: definitionHash(t.protocol, t.metadata), TxnIDs: t.ids,
 		ReadVersion: t.offeredFrom() - 1, ReadTimestamp: txn.ReadTimestamp, RowIDMark: txn.RowIDHighWaterMark,
 		ReadWholeTable: txn.ReadWholeTable, ReadAppIDs: t.appIDs, ReadDomains: txn.ReadDomains,
 		MarksRowsRead: txn.MarksRowsRead, SameKindOnly: t.kind().needsSameKind(),

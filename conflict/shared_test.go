@@ -474,7 +474,7 @@ func FuzzOffer(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOffice(t, basicProtocol, table(sharesVersions), add("old"))
 			good := o.txn("good", add("good"))
-			body = strings.Replace(body, "DEFINITION", definitionOf(good.Protocol, good.Metadata), 1)
+			body = strings.Replace(body, "DEFINITION", definitionHash(good.Protocol, good.Metadata), 1)
 			o.offer(good)
 			name := offerName{1, uuid.NewString()}
 			o.put(name.path(), string(sealOffer([]byte(body))))

@@ -3,6 +3,7 @@ package operation
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -47,4 +48,13 @@ func PreservesRowIDs(info *action.CommitInfo, m *action.Metadata) {
 func object(m map[string]string) []byte {
 	text, _ := json.Marshal(m) // strings always marshal
 	return text
+}
+
+// ChangesRows reports whether some actions add or remove a file with dataChange.
+func ChangesRows(actions []action.Action) bool {
+	return slices.ContainsFunc(actions, func(a action.Action) bool {
+		add, _ := a.(*action.Add)
+		remove, _ := a.(*action.Remove)
+		return add != nil && add.DataChange || remove != nil && remove.DataChange
+	})
 }

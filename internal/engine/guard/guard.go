@@ -4,23 +4,17 @@ package guard
 
 import (
 	"context"
-	"runtime/debug"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/conflict"
 )
 
-// Error returns the error for a result of recover. Call it in the deferred function, which still has the stack.
-func Error(recovered any) error {
-	return &conflict.PanicError{Value: recovered, Stack: string(debug.Stack())}
-}
-
 // Call calls f, and returns a panic as a [*conflict.PanicError].
 func Call(f func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = Error(v)
+			err = conflict.Recovered(v)
 		}
 	}()
 	return f()

@@ -46,14 +46,6 @@ func cdcActions(files []*action.Add) (actions []action.Action) {
 // given returns the actions that the caller commits together with the change.
 func (x *execution) given() []action.Action { return slices.Concat(x.work.Actions, x.o.Actions) }
 
-func changesRows(actions []action.Action) bool {
-	return slices.ContainsFunc(actions, func(a action.Action) bool {
-		add, _ := a.(*action.Add)
-		remove, _ := a.(*action.Remove)
-		return add != nil && add.DataChange || remove != nil && remove.DataChange
-	})
-}
-
 var errGivenFiles = fmt.Errorf("change: %w: Actions add or remove rows that the change data of this commit would "+
 	"lack: commit them on their own", conflict.ErrTransaction)
 
@@ -62,7 +54,8 @@ var errGivenFiles = fmt.Errorf("change: %w: Actions add or remove rows that the 
 func (x *execution) withGiven(own []action.Action) ([]action.Action, error) {
 	isCDC := func(a action.Action) bool { _, ok := a.(*action.CDC); return ok }
 	given := x.given()
-	if changesRows(own) && changesRows(given) && slices.ContainsFunc(own, isCDC) != slices.ContainsFunc(given, isCDC) {
+	bothChangeRows := operation.ChangesRows(own) && operation.ChangesRows(given)
+	if bothChangeRows && slices.ContainsFunc(own, isCDC) != slices.ContainsFunc(given, isCDC) {
 		return nil, errGivenFiles
 	}
 	return append(own, given...), nil
@@ -112,7 +105,7 @@ func (x *execution) describe(txn *conflict.Transaction) *action.CommitInfo {
 	if x.work.allMetrics != nil {
 		metrics = x.work.allMetrics(metrics, &x.result)
 	}
-	if changesRows(x.given()) { // readers of change data skip a MERGE whose counts are 0
+	if operation.ChangesRows(x.given()) { // readers of change data skip a MERGE whose counts are 0
 		maps.DeleteFunc(metrics, func(name string, _ int64) bool { return strings.HasPrefix(name, "numTargetRows") })
 	}
 	info := operation.Info(x.work.Operation, x.work.Parameters, metrics)

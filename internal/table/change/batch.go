@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -69,7 +70,7 @@ func transactAll(contexts groupContexts, t Target, calls []*call) (answers []ans
 	b.x.small = true
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
-			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, guard.Error(v))
+			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
 			answers = slices.Repeat([]answer{{err: err}}, len(calls))
 		}
 	}()
@@ -115,7 +116,7 @@ func (b *batch) check(ctx context.Context) error {
 		case c.checked == nil: // it ran on the writes of a batch that wasn't committed
 			c.lose(rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion))
 		default:
-			id := versionID{c.checked.ReadVersion, definitionOf(c.checked)}
+			id := versionID{c.checked.ReadVersion, live.DefinitionOf(c.checked)}
 			byVersion[id] = append(byVersion[id], c.candidate)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -22,7 +23,7 @@ type difference struct {
 func (v *View) since(ctx context.Context, old *conflict.Transaction, reads overlay.Selection) *difference {
 	d := &difference{to: v.Txn.ReadVersion}
 	switch {
-	case old.ReadVersion > d.to || !v.definition.Same(definitionOf(old)):
+	case old.ReadVersion > d.to || !v.definition.Same(live.DefinitionOf(old)):
 		d.doubt = rowConflict(conflict.MetadataChanged, d.to)
 		d.doubt.Reason = conflict.MetadataChange
 		return d

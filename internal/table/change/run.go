@@ -123,10 +123,6 @@ func (x *execution) noteConflict(err error) bool {
 	return true
 }
 
-func definitionOf(txn *conflict.Transaction) retry.Definition {
-	return retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}
-}
-
 // attempt does what is left to do, and commits it. It takes two round trips if the search needs none: one for all
 // files, and one for the commit.
 func (x *execution) attempt(ctx context.Context) error {
@@ -206,13 +202,13 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 		txn, err = x.beginNewest(ctx)
 	}
 	for err == nil {
-		if x.view == nil || !x.definition.Same(definitionOf(txn)) {
+		if x.view == nil || !x.definition.Same(live.DefinitionOf(txn)) {
 			if err := x.planFor(txn); err != nil {
 				return nil, err
 			}
 		}
 		txn, files, err = x.beginReading(ctx, x.work.Reads...)
-		if err == nil && x.definition.Same(definitionOf(txn)) {
+		if err == nil && x.definition.Same(live.DefinitionOf(txn)) {
 			x.view = x.view.at(txn)
 			return files, x.bindReads()
 		}
@@ -260,7 +256,7 @@ func (x *execution) look(ctx context.Context) error {
 // planFor plans the work for a definition of the table. What was written for another one is of no use.
 func (x *execution) planFor(txn *conflict.Transaction) error {
 	x.discardAll()
-	x.definition, x.view = definitionOf(txn), nil
+	x.definition, x.view = live.DefinitionOf(txn), nil
 	v, err := newView(x.Target, txn)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -127,7 +128,7 @@ func (s *Sandbox) absorb(change *execution, files []File) error {
 		return errTransactionOver
 	case slices.ContainsFunc(actions, changesDefinition):
 		return errDefinition
-	case changesRows(change.given()): // the transaction would neither count these rows nor record their changes
+	case operation.ChangesRows(change.given()): // the transaction would neither count nor record these changes
 		return errGivenFiles
 	}
 	s.noteChangeData(change, files)

@@ -210,7 +210,7 @@ func (s *Transactor) begin(ctx context.Context, look bool) (*View, error) {
 		return nil, err
 	}
 	v := s.view.Load()
-	if v == nil || v.definition != definitionOf(txn) {
+	if v == nil || v.definition != live.DefinitionOf(txn) {
 		if v, err = newView(s.queue.target, txn); err != nil {
 			return nil, err
 		}

@@ -117,7 +117,7 @@ func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []
 	var m *merge
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
-			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, guard.Error(v))
+			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
 			answers = m.answers(len(requests), Result{}, err)
 		}
 		m.release()

@@ -38,24 +38,21 @@ type View struct {
 // newView prepares for the definition of the table that a transaction reads.
 func newView(t Target, txn *conflict.Transaction) (*View, error) {
 	v := &View{Txn: txn, Source: t.table.Source, Zone: t.table.Zone, table: t.table, sandbox: t.sandbox}
-	return v, v.define(definitionOf(txn))
+	return v, v.define(live.DefinitionOf(txn))
 }
 
 // define sets the definition by which rows are read and written. A change that adds columns calls it while it plans.
-func (v *View) define(d retry.Definition) (err error) {
+func (v *View) define(d retry.Definition) error {
 	t := v.table
 	p := d.Protocol
 	m := d.Metadata
 	v.definition = d
-	if v.Schema, err = schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration); err != nil {
+	stored, err := t.Stored(p, m, v.Txn.Env.Zone)
+	if err != nil {
 		return fmt.Errorf("change: %w", err)
 	}
-	o := datafile.TableOptions{Zone: v.Txn.Env.Zone, ClusterBy: t.ClusterBy()}
-	stored, updated := o, o
-	stored.Stored, updated.KeepIdentity = true, true
-	if v.Files, err = datafile.NewTableWith(p, m, stored); err != nil {
-		return fmt.Errorf("change: %w", err)
-	}
+	v.Schema, v.Files = stored.Schema, stored.Files
+	updated := datafile.TableOptions{Zone: v.Txn.Env.Zone, ClusterBy: t.ClusterBy(), KeepIdentity: true}
 	v.forInserts = sync.OnceValues(func() (*datafile.Table, error) { return t.Rules(p, m) })
 	v.forUpdates = sync.OnceValues(func() (*datafile.Table, error) { return datafile.NewTableWith(p, m, updated) })
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // commit commits merged groups. After a conflict, it leaves out the groups that can't follow what other writers did to
@@ -38,7 +39,7 @@ func (c *compactor) commit(ctx context.Context, groups []*group) (err error) {
 		if failed != nil {
 			return failed
 		}
-		if next.ReadVersion == at.ReadVersion || !definitionOf(next).Same(definitionOf(at)) {
+		if next.ReadVersion == at.ReadVersion || !live.DefinitionOf(next).Same(live.DefinitionOf(at)) {
 			return err
 		}
 		if groups, _, failed = c.follow(ctx, groups, files); failed != nil || len(groups) == 0 {
@@ -69,7 +70,7 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 		if err != nil {
 			return nil, nil, err
 		}
-		if !definitionOf(next).Same(definitionOf(at)) { // the committer knows which changes are conflicts
+		if !live.DefinitionOf(next).Same(live.DefinitionOf(at)) { // the committer knows which changes are conflicts
 			break
 		}
 		at = next
@@ -111,10 +112,6 @@ func (c *compactor) follow(
 		c.result.FilesLeft += g.Files
 	}
 	return left, marks, nil
-}
-
-func definitionOf(txn *conflict.Transaction) retry.Definition {
-	return retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}
 }
 
 // written returns the groups that a commit has. The others were dropped because of

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/table/fileindex"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -25,6 +26,11 @@ type Version struct {
 // VersionOf returns the version that a transaction reads.
 func VersionOf(txn *conflict.Transaction) Version {
 	return Version{Number: txn.ReadVersion, Protocol: txn.Protocol, Metadata: txn.Metadata, Env: txn.Env}
+}
+
+// DefinitionOf returns the definition that a transaction reads.
+func DefinitionOf(txn *conflict.Transaction) retry.Definition {
+	return retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}
 }
 
 // Known returns the newest version that is known, without a request.

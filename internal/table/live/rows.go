@@ -17,7 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 	"github.com/deltaskip/deltaskip/rows"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A rowCache keeps small data files, deletion vectors and indexes of keys in memory.
@@ -116,37 +115,4 @@ func (s *State) Rules(p *action.Protocol, m *action.Metadata) (*datafile.Table, 
 	}
 	r.definition = definition
 	return r.table, nil
-}
-
-// Stored is what reading the rows of a table needs. It is immutable.
-type Stored struct {
-	Files  *datafile.Table
-	Schema *schema.Table
-
-	definition retry.Definition
-}
-
-// NewStored prepares reading the rows of a table.
-func NewStored(p *action.Protocol, m *action.Metadata) (*Stored, error) {
-	files, err := datafile.NewStored(p, m)
-	if err != nil {
-		return nil, err
-	}
-	columns, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
-	if err != nil {
-		return nil, err
-	}
-	return &Stored{Files: files, Schema: columns, definition: retry.Definition{Protocol: p, Metadata: m}}, nil
-}
-
-// Stored is like [NewStored], and remembers its last result. Parsing the schema costs more than a lookup.
-func (s *State) Stored(p *action.Protocol, m *action.Metadata) (*Stored, error) {
-	if last := s.stored.Load(); last != nil && last.definition.Protocol == p && last.definition.Metadata == m {
-		return last, nil
-	}
-	stored, err := NewStored(p, m)
-	if err == nil {
-		s.stored.Store(stored)
-	}
-	return stored, err
 }

@@ -48,7 +48,6 @@ type State struct {
 	files   files
 	rows    rowCache
 	rules   rules
-	stored  atomic.Pointer[Stored]
 	looks   looks
 
 	reporter   reporter

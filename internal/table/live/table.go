@@ -3,6 +3,7 @@ package live
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -26,6 +27,7 @@ type Table struct {
 
 	versions Versions
 	watched  watched
+	stored   atomic.Pointer[Stored]
 }
 
 // Versions begin and commit transactions. That is the job of a [State]. The deprecated packages change and compaction

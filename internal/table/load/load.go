@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -98,7 +97,7 @@ func (l *Load) write(ctx context.Context, f *Files, batches iter.Seq2[arrow.Reco
 	var w *datafile.Writer
 	defer func() {
 		if v := recover(); v != nil { // of the stream, or of an array whose buffers are too short
-			err = guard.Error(v)
+			err = conflict.Recovered(v)
 		}
 		if w != nil {
 			w.Abort()
