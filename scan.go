@@ -70,7 +70,7 @@ type readFunc func(context.Context, scan.Version) (discard func(), err error)
 func (t *Table) atVersion(ctx context.Context, q Query, read readFunc) error {
 	if q.Version == nil && q.Time.IsZero() {
 		return t.state.Read(ctx, func(ctx context.Context, v live.Version) (func(), error) {
-			return read(ctx, scan.At(t.state, v))
+			return read(ctx, scan.Shared(t.state, v))
 		})
 	}
 	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: q.Version, Time: q.Time})

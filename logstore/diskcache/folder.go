@@ -26,7 +26,7 @@ const (
 	fetchBytes    = 64 << 10
 	segmentBlocks = 512
 	sumBytes      = 8
-	headBytes     = segmentBlocks * sumBytes // of a segment: the checksums of its blocks; 0 if a block is missing
+	slotBytes     = sumBytes + blockBytes // in a segment: a checksum, which is 0 if the block is missing, and the block
 	extension     = ".blocks"
 	// touchAfter is how old a segment's time of use may become before it is renewed.
 	touchAfter = time.Hour
@@ -114,18 +114,18 @@ func (f *folder) loadSegment(open *segment, key string, block int64, dst []byte)
 			_ = f.root.Chtimes(name, now, now)
 		}
 	}
-	first := block % segmentBlocks
-	head := make([]byte, (len(dst)+blockBytes-1)/blockBytes*sumBytes)
-	if _, err := open.file.ReadAt(head, first*sumBytes); err != nil {
+	sums := make([]uint64, (len(dst)+blockBytes-1)/blockBytes)
+	slots := buffers.get(len(dst) + len(sums)*sumBytes)
+	defer buffers.put(slots)
+	n, err := open.file.ReadAt(slots, block%segmentBlocks*slotBytes)
+	if err != nil && err != io.EOF {
 		return nil
 	}
-	// What the file lacks has no checksum, or a wrong one.
-	if _, err := open.file.ReadAt(dst, headBytes+first*blockBytes); err != nil && err != io.EOF {
-		return nil
-	}
-	sums := make([]uint64, len(head)/sumBytes)
+	clear(slots[n:])
 	for i := range sums {
-		sums[i] = binary.LittleEndian.Uint64(head[i*sumBytes:])
+		slot := slots[i*slotBytes : min((i+1)*slotBytes, len(slots))]
+		sums[i] = binary.LittleEndian.Uint64(slot)
+		copy(dst[i*blockBytes:], slot[sumBytes:])
 	}
 	return sums
 }
@@ -155,23 +155,23 @@ func (f *folder) save(key string, block int64, data []byte) {
 	}
 }
 
-// saveSegment stores blocks of one segment. The checksums come last, so that readers who see them find the blocks.
+// saveSegment stores blocks of one segment. A reader who sees half of a block takes it for missing.
 func (f *folder) saveSegment(key string, block int64, data []byte) error {
 	file, err := f.root.OpenFile(segmentName(key, block), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	first := block % segmentBlocks
-	if _, err := file.WriteAt(data, headBytes+first*blockBytes); err != nil {
-		return err
-	}
-	var sums []byte
+	buffer := buffers.get(len(data) + segmentBlocks*sumBytes)
+	defer buffers.put(buffer)
+	slots := buffer[:0]
+	at := block % segmentBlocks * slotBytes
 	for part := range slices.Chunk(data, blockBytes) {
-		sums = binary.LittleEndian.AppendUint64(sums, blockSum(key, block, part))
+		slots = binary.LittleEndian.AppendUint64(slots, blockSum(key, block, part))
+		slots = append(slots, part...)
 		block++
 	}
-	_, err = file.WriteAt(sums, first*sumBytes)
+	_, err = file.WriteAt(slots, at)
 	return err
 }
 

@@ -26,7 +26,7 @@ func (v *View) holdsRows() bool {
 }
 
 // scanned returns the version for ordinary scans.
-func (s *snapshot) scanned() scan.Version { return scan.At(s.state, live.VersionOf(s.Txn)) }
+func (s *snapshot) scanned() scan.Version { return scan.Shared(s.state, live.VersionOf(s.Txn)) }
 
 // rows returns the stored rows of some keys, or of one predicate.
 func (s *snapshot) rows(ctx context.Context, chosen *overlay.Selector, room *room) ([]*overlay.Row, error) {

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -40,6 +41,7 @@ type State struct {
 	group   *conflict.GroupCommitter // also knows where the table is
 	Pending Pending
 	Readers Readers
+	Lookups lookup.Queue
 
 	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
 

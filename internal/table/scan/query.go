@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -49,7 +50,8 @@ type Version struct {
 	Zone   *time.Location   // of the table's writers, as in [rows.Options]; nil means Env.Zone
 	Cache  *filecache.Cache // of an open table; nil means that nothing is kept
 
-	stored func(*action.Protocol, *action.Metadata) (*live.Stored, error) // nil means [live.NewStored]
+	stored  func(*action.Protocol, *action.Metadata) (*live.Stored, error) // nil means [live.NewStored]
+	lookups *lookup.Queue                                                  // see [Shared]; may be nil
 }
 
 // A File is a data file in which rows may match.
@@ -60,19 +62,25 @@ type plan struct {
 	Query
 	version Version
 	table   *datafile.Table
-	schema  *arrow.Schema // of the result; it has no columns if rows are only counted
-	files   []File
+	schema  *arrow.Schema    // of the result; it has no columns if rows are only counted
+	where   predicate.Expr   // covers the rows
+	files   []File           // are found by findFiles
 	arrays  *leaf.Allocators // is Query.Allocator; it reuses nothing before the run
 
 	matcher  *rows.Matcher
 	everyRow *rows.Matcher // for files in which all rows match
 	keys     *keys.Search  // nil without Query.Keys
+
+	call *lookup.Call // nil unless the query shares the work of other lookups
 }
 
-// newPlan checks a query, and finds its files.
+// newPlan checks a query, and finds its files, unless it leaves that to a group of lookups.
 func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 	if q.Limit < 0 || q.Workers < 0 {
 		return nil, fmt.Errorf("a negative Limit (%d) or Workers (%d): use 0 for the default", q.Limit, q.Workers)
+	}
+	if !mayShare(q) {
+		v.lookups = nil
 	}
 	q.Workers = cmp.Or(q.Workers, runtime.GOMAXPROCS(0))
 	mem := cmp.Or[memory.Allocator](q.Allocator, memory.DefaultAllocator)
@@ -92,19 +100,25 @@ func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 	if err := p.chooseColumns(table); err != nil {
 		return nil, err
 	}
-	where, err := p.compile(table)
-	if err != nil {
+	if p.where, err = p.compile(table); err != nil {
 		return nil, fmt.Errorf("the predicate %.500q: %w", q.Where, err)
 	}
 	if q.Keys != nil {
 		if err := p.searchKeys(table); err != nil {
 			return nil, fmt.Errorf("the keys: %w", err)
 		}
-		where = predicate.AllOf(where, p.keys.Predicate)
+		p.where = predicate.AllOf(p.where, p.keys.Predicate)
 	}
-	files, err := v.Files(ctx, where)
+	if p.call != nil {
+		return p, nil
+	}
+	return p, p.findFiles(ctx)
+}
+
+func (p *plan) findFiles(ctx context.Context) error {
+	files, err := p.version.Files(ctx, p.where)
 	p.files = slices.Clone(files) // the plan reorders and removes files
-	return p, err
+	return err
 }
 
 // chooseColumns sets the schema of the result.
@@ -171,7 +185,7 @@ func (p *plan) compile(table *schema.Table) (where predicate.Expr, err error) {
 }
 
 // searchKeys prepares the search for Query.Keys. The search doesn't refer to the batch.
-func (p *plan) searchKeys(table *schema.Table) error {
+func (p *plan) searchKeys(table *schema.Table) (err error) {
 	if p.Keys.NumCols() == 0 {
 		return errors.New("the batch has no columns")
 	}
@@ -192,11 +206,15 @@ func (p *plan) searchKeys(table *schema.Table) error {
 	set := keys.NewSet(columns, int(p.Keys.NumRows()))
 	set.Add(values)
 	v := p.version
-	p.keys = keys.NewSearch(set, keys.SearchOptions{
+	o := keys.SearchOptions{
 		TableID: v.Metadata.ID, Schema: table, Source: v.Source, Rows: p.rowOptions(), Cache: v.Cache,
 		IndexLate: true, ReadsRows: true,
-	})
-	return nil
+	}
+	p.keys = keys.NewSearch(set, o)
+	if v.lookups != nil && v.lookups.Crowded() {
+		p.call, err = p.newCall(columns, values, o)
+	}
+	return err
 }
 
 // keyValues converts keys as an upsert does, so a lookup finds the rows that an upsert would replace.

@@ -158,6 +158,7 @@ func Batches(open func() (*Reader, error)) iter.Seq2[arrow.RecordBatch, error] {
 
 // Count returns the number of rows that [Open] would return. It doesn't open files whose statistics decide.
 func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
+	v.lookups = nil // they would read the rows
 	p, err := newPlan(ctx, v, q)
 	if err != nil {
 		return 0, fmt.Errorf("scan: %w", err)

@@ -65,8 +65,8 @@ func start(ctx context.Context, p *plan) *run {
 		memory: semaphore.NewWeighted(aheadBytes),
 	}
 	r.stats.Files.Skipped = -1
-	if count := p.version.FileCount; count != nil && count() > 0 {
-		r.stats.Files.Skipped = max(0, count()-int64(len(p.files)))
+	if p.call == nil {
+		r.countSkippedFiles(int64(len(p.files)))
 	}
 	endReuse := p.reuseMemory()
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
@@ -79,9 +79,31 @@ func start(ctx context.Context, p *plan) *run {
 		defer close(r.batches)
 		defer endReuse()
 		defer r.window.Close()
-		r.dispatch(tasks)
+		r.carryOut(tasks)
 	}()
 	return r
+}
+
+// carryOut sends all rows to the reader. It opens that many files at once.
+func (r *run) carryOut(opens int) {
+	if lookups := r.version.lookups; lookups != nil {
+		defer lookups.Count()()
+	}
+	if r.call != nil {
+		if err := leaf.Guard(r.lookUpTogether); err != nil {
+			r.cancel(err)
+			return
+		}
+	}
+	r.dispatch(opens)
+}
+
+// countSkippedFiles counts the files of the version as skipped, except for some.
+func (r *run) countSkippedFiles(except int64) {
+	if count := r.version.FileCount; count != nil && count() > 0 {
+		skipped := max(0, count()-except)
+		r.count(func(s *Stats) { s.Files.Skipped = skipped })
+	}
 }
 
 // warmMemory passes the free buffers of a scan on to the next one, unless the garbage collector frees them first.

@@ -26,6 +26,14 @@ func At(s *live.State, v live.Version) Version {
 	}
 }
 
+// Shared is like [At], and lets a lookup by a few keys be answered together with others. Version.Files may then be
+// called late, or not at all, so the caller must not replace it.
+func Shared(s *live.State, v live.Version) Version {
+	shared := At(s, v)
+	shared.lookups = &s.Lookups
+	return shared
+}
+
 // AtSnapshot returns any version of an open table. The snapshot has to stay open until [Open] or [Count] returns.
 func AtSnapshot(s *live.State, snapshot *deltalog.Snapshot) Version {
 	env := s.Env()

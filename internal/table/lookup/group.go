@@ -1,0 +1,124 @@
+package lookup
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
+)
+
+const (
+	// groupBytes and groupRows limit the rows of a group, which wait in memory for their callers. The bytes are those
+	// in the files.
+	groupBytes = 4 << 20
+	groupRows  = 16 * groupKeys
+	// filesAtOnce limits the files that a group searches and reads at once.
+	filesAtOnce = 64
+)
+
+var (
+	errTooMany = errors.New("lookup: the keys have too many rows")
+	errCount   = errors.New("lookup: a file has other rows than were found in it")
+)
+
+// A group is calls that are answered by one search.
+type group struct {
+	calls   []*Call
+	callers atomic.Int64       // that still wait
+	cancel  context.CancelFunc // is called when all of them have left
+	done    chan struct{}
+	err     error
+
+	search      *keys.Search
+	askers      [][]*Call // by the number of a key; each call once
+	rows, bytes atomic.Int64
+	mu          sync.Mutex // protects what the calls have found
+}
+
+func (g *group) run(ctx context.Context) error {
+	g.joinKeys()
+	files, err := g.calls[0].Files(ctx, g.search.Predicate)
+	if err != nil {
+		return err
+	}
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(filesAtOnce)
+	for _, f := range files {
+		all.Go(func() error { return guard.Call(func() error { return g.lookIn(ctx, f.Add) }) })
+	}
+	return all.Wait()
+}
+
+// joinKeys prepares the search for the keys of all calls.
+func (g *group) joinKeys() {
+	first := g.calls[0]
+	set := keys.NewSet(first.KeyColumns, len(g.calls))
+	for _, c := range g.calls {
+		for _, key := range set.Add(c.Keys) {
+			if key == keys.None {
+				continue
+			}
+			if int(key) == len(g.askers) { // a new key gets the next number
+				g.askers = append(g.askers, nil)
+			}
+			if others := g.askers[key]; len(others) == 0 || others[len(others)-1] != c {
+				g.askers[key] = append(others, c)
+			}
+		}
+	}
+	g.search = keys.NewSearch(set, first.Search)
+}
+
+// lookIn gives the calls their rows of one file.
+func (g *group) lookIn(ctx context.Context, add *action.Add) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	matches, err := g.search.Live(ctx, add)
+	if err != nil || len(matches) == 0 {
+		return err
+	}
+	n := int64(len(matches))
+	if g.rows.Add(n) > groupRows || g.bytes.Add(BytesOf(add, n)) > groupBytes {
+		return errTooMany
+	}
+	batches, err := g.calls[0].Reader.Read(ctx, add, keys.Positions(matches))
+	if err != nil {
+		return err
+	}
+	return g.handOut(batches, matches)
+}
+
+// handOut gives each row to the calls that have asked for its key. Rows and matches are both in the order of the file.
+func (g *group) handOut(batches []arrow.RecordBatch, matches []keys.Match) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	served := map[*Call]bool{}
+	for _, batch := range batches {
+		if batch.NumRows() > int64(len(matches)) {
+			return errCount
+		}
+		for i, m := range matches[:batch.NumRows()] {
+			row := batch.NewSlice(int64(i), int64(i+1))
+			for _, c := range g.askers[m.Key] {
+				c.found.Rows = append(c.found.Rows, row)
+				served[c] = true
+			}
+		}
+		matches = matches[batch.NumRows():]
+	}
+	if len(matches) > 0 {
+		return errCount
+	}
+	for c := range served {
+		c.found.Files++
+	}
+	return nil
+}

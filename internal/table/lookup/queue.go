@@ -1,0 +1,150 @@
+package lookup
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
+	"github.com/deltaskip/deltaskip/params"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+const (
+	// MaxKeys limits the keys of a call. With more, a lookup gains little from company.
+	MaxKeys = 16
+	// Crowd is how many lookups must be under way before the next one waits for others. Fewer don't keep the processors
+	// busy with a distant store, so waiting would only delay them.
+	Crowd = 64
+	// groupKeys is the number of keys that completes a group.
+	groupKeys = 256
+	// minLanes is the least number of groups that run at once, so that some compute while others wait for the store.
+	minLanes = 4
+)
+
+// A Call is a lookup. Nobody releases its arrays and batches, so they must be in memory that the garbage collector
+// frees, and so must be those that its options allocate.
+type Call struct {
+	Version    int64
+	KeyColumns []*schema.Column
+	Keys       []arrow.Array // as for [keys.Set.Add]
+
+	// Of these, a group uses those of its first call.
+	Files  func(context.Context, predicate.Expr) ([]params.File, error) // of the version
+	Search keys.SearchOptions
+	Reader Reader
+
+	ctx   context.Context // its values go with the group's requests
+	taken chan struct{}   // closed when the call has its group
+	group *group
+	found Found // is the group's until that is done
+}
+
+// Found is the result of a call.
+type Found struct {
+	Rows  []arrow.RecordBatch // a batch for each row
+	Files int64               // that have some of the rows
+}
+
+// fits reports whether two calls can be answered by one search.
+func (c *Call) fits(other *Call) bool {
+	same := func(a, b *schema.Column) bool { return slices.Equal(a.Physical, b.Physical) }
+	return c.Version == other.Version &&
+		c.Reader.Table == other.Reader.Table &&
+		slices.Equal(c.Reader.Options.Columns, other.Reader.Options.Columns) &&
+		slices.EqualFunc(c.KeyColumns, other.KeyColumns, same)
+}
+
+// A Queue has the lookups of an open table. The zero value is ready, and is safe for concurrent use.
+type Queue struct {
+	underWay atomic.Int64
+
+	setUp   sync.Once
+	waiting gather.Queue[*Call]
+	lanes   chan struct{} // has an element for each group that runs
+}
+
+// Crowded reports whether a new lookup should wait for others.
+func (q *Queue) Crowded() bool { return q.underWay.Load() >= Crowd }
+
+// Count counts a lookup as under way, alone or in a group, until end is called.
+func (q *Queue) Count() (end func()) {
+	q.underWay.Add(1)
+	return func() { q.underWay.Add(-1) }
+}
+
+// Do answers a call together with others. If it returns false, the caller looks by itself, unless ctx has ended.
+func (q *Queue) Do(ctx context.Context, c *Call) (Found, bool) {
+	q.setUp.Do(func() {
+		q.lanes = make(chan struct{}, max(minLanes, runtime.GOMAXPROCS(0)))
+		q.waiting.Begin = q.begin
+		q.waiting.Commit = q.start
+	})
+	c.ctx = ctx
+	c.taken = make(chan struct{})
+	q.waiting.Join(c) // the queue is never closed
+	select {
+	case <-c.taken:
+	case <-ctx.Done():
+		if q.waiting.Leave(c) {
+			return Found{}, false
+		}
+		<-c.taken // at once: begin has waited for the lane
+	}
+	g := c.group
+	select {
+	case <-g.done:
+		return c.found, g.err == nil
+	case <-ctx.Done():
+	}
+	if g.callers.Add(-1) == 0 { // no request outlives its callers
+		g.cancel()
+		<-g.done
+	}
+	return Found{}, false
+}
+
+// begin waits for a free lane, while more calls arrive. The lane stays free, because only start takes lanes, and the
+// same goroutine calls it next.
+func (q *Queue) begin() gather.Group[*Call] {
+	q.lanes <- struct{}{}
+	<-q.lanes
+	var first *Call
+	var admitted int // keys
+	return gather.Group[*Call]{Admit: func(c *Call) (joins, complete bool) {
+		if first == nil {
+			first = c
+		}
+		if admitted >= groupKeys || !c.fits(first) {
+			return false, false
+		}
+		admitted += c.Keys[0].Len()
+		return true, admitted >= groupKeys
+	}}
+}
+
+// start starts a group in a free lane.
+func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
+	q.lanes <- struct{}{}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(calls[0].ctx))
+	g := &group{calls: calls, cancel: cancel, done: make(chan struct{})}
+	g.callers.Store(int64(len(calls)))
+	for _, c := range calls {
+		c.group = g
+		close(c.taken)
+	}
+	go func() {
+		g.err = guard.Call(func() error { return g.run(ctx) })
+		cancel()
+		<-q.lanes
+		close(g.done)
+	}()
+	return gather.Outcome[*Call]{}
+}
