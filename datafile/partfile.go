@@ -74,6 +74,7 @@ func (w *Writer) begin(r *records, g *group) (*partFile, error) {
 		return nil, fmt.Errorf("datafile: %w", err)
 	}
 	f.upload.sink.Limit(w.o.MemoryBytes / 4)
+	f.upload.sink.Expect(w.expected)
 	f.parquet = f.format.NewWriter(&f.upload)
 	w.open[f.key] = f
 	for _, open := range w.open { // the parts that wait for a distant store share a quarter of the memory

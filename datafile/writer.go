@@ -73,14 +73,15 @@ type Writer struct {
 	store logstore.Store
 	o     Options
 
-	into    *action.Add          // for a mover: a file of the partition that gets all rows
-	open    map[string]*partFile // by partition, see appendKey
-	waiting waiting
-	brief   recycle.Allocator // for rows that are released as soon as the encoder has copied them
-	files   int               // number of files begun
-	done    []*action.Add
-	failed  error
-	closed  bool
+	into     *action.Add          // for a mover: a file of the partition that gets all rows
+	expected int64                // for a sorted mover: about the most bytes of a file; 0 if unknown
+	open     map[string]*partFile // by partition, see appendKey
+	waiting  waiting
+	brief    recycle.Allocator // for rows that are released as soon as the encoder has copied them
+	files    int               // number of files begun
+	done     []*action.Add
+	failed   error
+	closed   bool
 }
 
 // NewWriter returns a writer for a store that has the table's files. Call Close to get the add actions, or Abort to
@@ -110,11 +111,14 @@ func (t *Table) NewMover(ctx context.Context, store logstore.Store, o Options, l
 }
 
 // NewSortedMover is like NewMover, and declares in its files that they are sorted. The caller must write the rows in
-// the order of the table's declared key (property deltaskip.keys): ascending, with NULL first.
+// the order of the table's declared key (property deltaskip.keys): ascending, with NULL first. The Size of like is
+// about the most that a file will have, or 0 if that is unknown. It saves memory with stores that can't stream.
 func (t *Table) NewSortedMover(ctx context.Context, store logstore.Store, o Options, like *action.Add) *Writer {
 	sorted := *t
 	sorted.sorted = true
-	return sorted.NewMover(ctx, store, o, like)
+	w := sorted.NewMover(ctx, store, o, like)
+	w.expected = like.Size
+	return w
 }
 
 // Size returns the approximate size of all files so far, in bytes.

@@ -58,6 +58,17 @@ func (s *Sink) Limit(bytes int64) {
 	}
 }
 
+// Expect says how large the file will be at most, as far as that is known. If it has to be buffered, it then takes its
+// size in memory. A buffer that grows by itself takes up to three times that.
+func (s *Sink) Expect(bytes int64) {
+	if s.upload == nil && bytes > 0 {
+		s.buffer.Grow(int(min(bytes, maxExpected)))
+	}
+}
+
+// maxExpected limits what a wrong estimate can waste.
+const maxExpected = 1 << 30
+
 // Write implements [io.Writer], but never returns an error: Arrow's writer would leak memory, and would wrap the
 // store's error in words that explain nothing. Callers check Err after writing.
 func (s *Sink) Write(p []byte) (int, error) {

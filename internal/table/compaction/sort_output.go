@@ -116,7 +116,9 @@ func (o *output) fill(s *shelf, r *sortedRows, from, to int) error {
 			}
 		}
 		if s.w == nil {
-			s.w = o.files.NewSortedMover(o.ctx, o.table.Source.Table, o.writeOptions(), o.g.sources[0])
+			like := *o.g.sources[0]
+			like.Size = o.expectedSize(s)
+			s.w = o.files.NewSortedMover(o.ctx, o.table.Source.Table, o.writeOptions(), &like)
 			s.stop = o.moves.trail.newStop()
 			s.first = bytes.Clone(r.key(from))
 		}
@@ -130,6 +132,16 @@ func (o *output) fill(s *shelf, r *sortedRows, from, to int) error {
 		from += n
 	}
 	return nil
+}
+
+// expectedSize returns a little more than the size at which the next file of a shelf is likely to end.
+func (o *output) expectedSize(s *shelf) int64 {
+	size := float64(s.expected) * float64(o.g.Bytes) / float64(max(o.rows, 1))
+	target := float64(o.o.TargetBytes)
+	if size >= 1.75*target { // well above the 1.5 of isFull
+		size = target
+	}
+	return int64(min(size*1.125, 1.6*target))
 }
 
 // isFull reports whether a shelf should begin another file. A file grows beyond the target if that spares a small one.
