@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"iter"
@@ -27,6 +28,7 @@ var (
 	tables    = flag.Int("tables", 100, "the tables of BenchmarkManyTables")
 	idleTime  = flag.Duration("idle", 30*time.Second, "for how long BenchmarkManyTables measures the idle sink")
 	rows      = flag.Int64("rows", 1_000_000, "the rows of the table in BenchmarkRandomKeys")
+	keep      = flag.String("keep", "", "a name for that table, so that later runs with the same store reuse it")
 	events    = flag.Int("events", 1_000_000, "the events of each backlog")
 	sinkFlags = flag.String("sink-flags", "", "more flags for the sink, separated by spaces")
 )
@@ -80,13 +82,14 @@ func BenchmarkManyTables(b *testing.B) {
 }
 
 // BenchmarkRandomKeys updates random rows of a large table with change data, from a backlog. It does so again after a
-// restart. Each rate includes the start of the process.
+// restart. Each rate includes the start of the process. With -events 0, it only makes the table.
 func BenchmarkRandomKeys(b *testing.B) {
 	const topic = "shop.public.orders"
 	r := newRig(b, 4, topic)
-	url := r.urlOf(newID())
+	url := r.urlOf(cmp.Or(*keep, newID()))
 	args := append(strings.Fields(*sinkFlags),
-		"--topic", topic, "--table", url, "--property=delta.enableChangeDataFeed=true", "--cache-dir", b.TempDir())
+		"--topic", topic, "--table", url, "--property=delta.enableChangeDataFeed=true", "--cache-dir", b.TempDir(),
+		"--app-id", newID()) // a kept table has the offsets of other brokers
 
 	// The sink creates the table, so it has the columns and properties that users get.
 	first, _ := feed.New(0, 1).Update()
@@ -96,10 +99,16 @@ func BenchmarkRandomKeys(b *testing.B) {
 	s.await(1)
 	s.stop()
 	table := openTable(b, url)
-	must(table.AppendStream(b.Context(), deltaskip.AppendOptions{}, oldOrders(must(table.Schema()), 1, *rows)))
+	if had := must(table.Count(b.Context(), deltaskip.Query{})); had < *rows {
+		must(table.AppendStream(b.Context(), deltaskip.AppendOptions{}, oldOrders(must(table.Schema()), had, *rows)))
+	}
+	if *events == 0 {
+		return
+	}
 
-	orders := feed.New(1, *rows)
-	updated := map[int64]bool{0: true}
+	start := time.Now().UTC()
+	orders := feed.New(uint64(start.UnixNano()), *rows)
+	updated := map[int64]bool{}
 	for _, run := range []string{"first", "restarted"} {
 		for range *events {
 			m, o := orders.Update()
@@ -117,7 +126,9 @@ func BenchmarkRandomKeys(b *testing.B) {
 	}
 	b.ReportMetric(0, "ns/op")
 	expectRows(b, table, deltaskip.Query{}, *rows)
-	expectRows(b, table, deltaskip.Query{Where: "status <> 'old'"}, int64(len(updated)))
+	// The positions of these events begin with the times of their messages.
+	isUpdated := deltaskip.Where("debezium_position >= ?", start.Format("2006-01-02T15:04:05.000"))
+	expectRows(b, table, isUpdated, int64(len(updated)))
 }
 
 // oldOrders returns rows with the ids from one number up to another, in order, as after a snapshot. Columns that the
@@ -152,6 +163,8 @@ func appendOld(column array.Builder, name string, id int64, random *rand.Rand) {
 		column.(*array.TimestampBuilder).Append(arrow.Timestamp(1e15 + random.Int64N(1e14)))
 	case "note":
 		column.(*array.StringBuilder).Append(fmt.Sprintf("note %x", random.Uint64()))
+	case "debezium_position":
+		column.(*array.StringBuilder).Append("2001-09-09T01:46:40.000000Z 0000000000000001")
 	default:
 		column.AppendNull()
 	}
