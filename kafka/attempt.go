@@ -28,7 +28,8 @@ type attempt struct {
 
 	head    *deltalog.Head // the version for whose columns messages are decoded; nil if there is no table
 	columns []arrow.Field  // the table's columns at that version
-	notes
+	fields  fieldsNote
+	source  sourceNote
 
 	lastCommit backgroundCommit
 
@@ -78,6 +79,11 @@ func (a *attempt) run(stop context.Context) error {
 
 // begin returns a builder for the first batch, and the offsets at which the partitions continue.
 func (a *attempt) begin(ctx context.Context, t topic) (*builder, map[int32]kgo.Offset, error) {
+	if a.table != nil {
+		if err := a.readNotes(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
 	b, err := a.newBuilder(t)
 	if err != nil {
 		return nil, nil, err

@@ -69,7 +69,8 @@ type builder struct {
 	partitioner kgo.TopicPartitioner
 	lagging     map[int32]bool // partitions that have yet to reach their ends in topic
 	held        held
-	replaying   bool // the messages are dead letters, or follow them
+	recalled    *recall // nil unless events have arrived late
+	replaying   bool    // the messages are dead letters, or follow them
 
 	hasSeenUnchanged, hasSeenOtherKey, hasSeenSeveral bool
 
@@ -287,6 +288,7 @@ func (b *builder) flush(ctx context.Context) error {
 	if b.batch.isEmpty() {
 		return nil
 	}
+	b.dropUnusedRecall()
 	full := b.batch
 	full.rows = b.rows.NewBatch()
 	b.batch = newBatch()
@@ -298,6 +300,7 @@ func (b *builder) flush(ctx context.Context) error {
 		}
 	}
 	if b.table != nil {
+		b.decoder.Settle()
 		b.storeMarks(full)
 		b.lastCommit.start(func() error { return b.commit(ctx, full) })
 		return nil

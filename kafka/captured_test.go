@@ -73,7 +73,7 @@ func TestCapturedEvents(t *testing.T) {
 			}
 			if c.warning != "" {
 				r.warned(c.warning)
-			} else if c.file != "iso-times" { // its first row has a default, before any row has NULL
+			} else {
 				r.warned()
 			}
 		})

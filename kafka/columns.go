@@ -25,9 +25,6 @@ func (a *attempt) readColumns() error {
 		return fatal{err}
 	}
 	a.columns = schema.Fields()
-	if err := a.readNotes(); err != nil {
-		return err
-	}
 	a.checkInterval()
 	a.chooseOwnColumns()
 	if missing := a.missingColumns(a.ownColumns()); len(missing) > 0 {
@@ -71,24 +68,19 @@ func (s *Sink) messageSchema(columns []arrow.Field) *arrow.Schema {
 	return arrow.NewSchema(fields, nil)
 }
 
-// checkColumns returns errSchemaChanged if the open table has seen other columns or notes than the attempt has.
+// checkColumns returns errSchemaChanged if the open table has seen other columns than the attempt has.
 func (a *attempt) checkColumns() error {
 	then := a.head.Metadata
 	now := a.table.Head().Metadata
 	if now.ID != then.ID || now.SchemaString != then.SchemaString {
 		return errSchemaChanged
 	}
-	for property, text := range a.texts {
-		if now.Configuration[property] != text {
-			return errSchemaChanged
-		}
-	}
 	return nil
 }
 
-// refreshColumns is like checkColumns, but first reads the newest commits.
+// refreshColumns is like checkColumns, but first reads the newest commits, and also checks the notes.
 func (a *attempt) refreshColumns(ctx context.Context) error {
-	err := a.table.Refresh(ctx)
+	err := a.checkNotes(ctx)
 	return cmp.Or(a.checkColumns(), err)
 }
 

@@ -26,6 +26,7 @@ type mirrorRig struct {
 	name      string
 	partition int32 // gets the next events
 	lsn, time int64
+	sent      int64 // the connector's clock
 	commit    int64 // the lsn of the last commit
 }
 
@@ -89,9 +90,10 @@ func (r *mirrorRig) message(op, row, snapshot, commit string) *kgo.Record {
 	if op == "d" {
 		side = "before"
 	}
-	value := fmt.Appendf(nil, `{"op":%q,%q:%s,"source":{"connector":"postgresql","table":%q,"snapshot":%q,`+
+	r.sent = max(r.sent, r.time) + 1
+	value := fmt.Appendf(nil, `{"op":%q,%q:%s,"ts_us":%d,"source":{"connector":"postgresql","table":%q,"snapshot":%q,`+
 		`"ts_us":%d,"txId":7,"lsn":%d,"sequence":%q}}`,
-		op, side, row, r.name, snapshot, r.time, r.lsn, fmt.Sprintf(`[%s,"%d"]`, commit, r.lsn))
+		op, side, row, r.sent, r.name, snapshot, r.time, r.lsn, fmt.Sprintf(`[%s,"%d"]`, commit, r.lsn))
 	m := &kgo.Record{Partition: r.partition, Value: withSchema(envelopeFields(r.fields), value)}
 	if id := gjson.Get(row, "id"); id.Exists() {
 		m.Key = fmt.Appendf(nil, `{"id":%s}`, id.Raw)
@@ -115,6 +117,12 @@ func (r *mirrorRig) moveRow(from int, row string) (deletion, insert *kgo.Record)
 
 // change sends the next change.
 func (r *mirrorRig) change(op, row string) { r.produce(r.event(op, row)) }
+
+// partitionOf returns the partition to which producers write a row, if the topic has two.
+func partitionOf(id int) int32 {
+	m := &kgo.Record{Key: fmt.Appendf(nil, `{"id":%d}`, id)}
+	return int32(kgo.StickyKeyPartitioner(nil).ForTopic(topic).Partition(m, 2))
+}
 
 // again returns a copy of a message that can be produced.
 func again(m *kgo.Record) *kgo.Record {

@@ -14,11 +14,16 @@ const deletesPerGeneration = 4096
 type recentDeletes struct {
 	young, old map[uint64]deletion
 	incomplete bool // the table has had deletes that are not here
+	// forgotten has a time for each partition, in microseconds. None of those deletes is later, except those that other
+	// instances have written during the attempt.
+	forgotten     map[int32]int64
+	lastForgotten int64 // of all partitions
 }
 
 // A deletion is the delete of a key.
 type deletion struct {
 	position stamp
+	trace    trace
 	message  position
 	version  int64 // if the row has moved to another key, the table has its last values in this version
 }
@@ -34,10 +39,21 @@ func (r *recentDeletes) of(key uint64) (deletion, bool) {
 func (r *recentDeletes) add(key uint64, d deletion) {
 	if r.young == nil || len(r.young) >= deletesPerGeneration {
 		r.incomplete = r.incomplete || len(r.old) > 0
+		for _, d := range r.old {
+			r.forget(d.message.Partition, d.position.Micros)
+		}
 		r.old = r.young
 		r.young = map[uint64]deletion{}
 	}
 	r.young[key] = d
+}
+
+func (r *recentDeletes) forget(partition int32, micros int64) {
+	if r.forgotten == nil {
+		r.forgotten = map[int32]int64{}
+	}
+	r.forgotten[partition] = max(r.forgotten[partition], micros)
+	r.lastForgotten = max(r.lastForgotten, micros)
 }
 
 // resumeDeletes forgets the deletes that the attempt will read again.
@@ -49,15 +65,20 @@ func (b *builder) resumeDeletes() {
 	maps.DeleteFunc(r.young, isAhead)
 	maps.DeleteFunc(r.old, isAhead)
 
-	othersWrite := len(b.partitions) < len(b.topic.ends)
+	for partition := range b.topic.ends { // other processes may have written since the last attempt
+		r.forget(partition, b.progress.of(b.timeApp(partition)))
+	}
 	othersWrote := b.hasOffsets && !b.mirror.hasStarted
-	r.incomplete = r.incomplete || othersWrite || othersWrote
+	r.incomplete = r.incomplete || b.othersWrite() || othersWrote
 	b.mirror.hasStarted = true
 }
 
+// othersWrite reports whether other instances have some partitions of the topic.
+func (b *builder) othersWrite() bool { return len(b.partitions) < len(b.topic.ends) }
+
 var keySeed = maphash.MakeSeed()
 
-// hashKey returns the hash by which the sink remembers a key. Two of the few thousand keys that it remembers are too
+// hashKey returns the hash by which the sink remembers a key. Two of the keys that it remembers are too
 // unlikely to share 64 random bits.
 func hashKey(key []byte) uint64 { return maphash.Bytes(keySeed, key) }
 

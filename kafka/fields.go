@@ -186,10 +186,9 @@ func (b *builder) recordFields(ctx context.Context, e *event, fields []sourceFie
 		b.warnOfOrder(e, fields)
 		b.warnOfMissing(fields)
 	}
-	if err := b.record(ctx, b.fieldsProperty(), note); err != nil {
+	if err := b.record(ctx, notes{Fields: note, Source: b.source}); err != nil {
 		return err
 	}
-	b.fields = note
 	b.outdated = outdated{}
 	clear(b.checked)
 	return nil

@@ -42,6 +42,7 @@ func (b *builder) takeKey(ctx context.Context, m *kgo.Record) error {
 	b.config.Logger.Info("taking the key from the messages", "columns", names)
 	b.config.Keys = names
 	b.decoder.Keys = names
+	b.recalled = nil
 	return nil
 }
 

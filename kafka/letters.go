@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,14 +27,6 @@ import (
 //
 // An attempt publishes a partition's last file before it commits another batch. So after a crash, only the last file
 // can be unpublished, and the next attempt knows its number from the table.
-//
-// The high bits of a number count the commits. The low bits are random, and keep the files of rival instances apart.
-// Say that two instances stage the files 7.a and 7.b, and the first one commits. The other commit then conflicts, since
-// it must follow count 6. So 7.b can never count, and is deleted together with 7.a.
-const (
-	rivalBits = 24
-	rivalMask = 1<<rivalBits - 1
-)
 
 const (
 	maxLetterBytes     = 256 << 20 // as JSON
@@ -81,7 +72,7 @@ func (a *attempt) lettersFolder(partition int32) string {
 }
 
 func (a *attempt) lettersFile(partition int32, number int64) string {
-	return fmt.Sprintf("%s/%020d.json", a.lettersFolder(partition), number)
+	return numberedFile(a.lettersFolder(partition), number)
 }
 
 // stageLetters writes a file for each partition, and returns the numbers that the commit has to record.
@@ -90,8 +81,7 @@ func (a *attempt) stageLetters(ctx context.Context, byPartition map[int32][]byte
 	next := progress{}
 	for partition, letters := range byPartition {
 		app := a.lettersApp(partition)
-		count := a.progress.of(app)>>rivalBits + 1
-		number := count<<rivalBits | rand.Int64N(1<<rivalBits)
+		number := nextNumber(a.progress.of(app))
 		next[app] = number
 		g.Go(func() error { return a.config.DeadLetters.PutIfAbsent(ctx, a.lettersFile(partition, number), letters) })
 	}
@@ -114,7 +104,7 @@ func (a *attempt) publishLetters(ctx context.Context, partitions []int32) error 
 			if err := a.appendStaged(ctx, partition, number); err != nil {
 				return err
 			}
-			a.deleteStaged(ctx, partition, number)
+			deleteNumbered(ctx, a.config.DeadLetters, a.lettersFolder(partition), number)
 			return nil
 		})
 	}
@@ -144,16 +134,4 @@ func (a *attempt) appendStaged(ctx context.Context, partition int32, number int6
 		return nil
 	}
 	return err
-}
-
-// deleteStaged deletes a published file, those of its rivals, and all earlier ones. What it fails to delete goes with
-// the next file.
-func (a *attempt) deleteStaged(ctx context.Context, partition int32, number int64) {
-	store := a.config.DeadLetters
-	lastRival := a.lettersFile(partition, number|rivalMask)
-	for file, err := range store.List(ctx, a.lettersFolder(partition), "") {
-		if err == nil && file.Name <= lastRival {
-			_ = store.Delete(ctx, file.Name)
-		}
-	}
 }

@@ -5,10 +5,15 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 )
 
-// maxCommits is how many tables commit at a time. A commit needs memory beside its batch, to encode and find rows.
-const maxCommits = 16
+const (
+	// maxCommits is how many tables commit at a time. A commit needs memory beside its batch, to encode and find rows.
+	maxCommits = 16
+	// longestTurn is for how long a commit counts as one of these. Then it may hang, or its table may be paused.
+	longestTurn = 5 * time.Second
+)
 
 // unlimited is more bytes than any machine has, and can be doubled without an overflow.
 const unlimited = 1 << 52
@@ -22,7 +27,7 @@ type batchPool struct {
 	limit   int64 // bytes
 	used    atomic.Int64
 	tables  atomic.Int64  // that have a running attempt
-	commits chan struct{} // has an element for each running commit
+	commits chan struct{} // has an element for each commit that has its turn
 }
 
 func newBatchPool(batchBytes int64) *batchPool {
@@ -57,8 +62,12 @@ func (c *backgroundCommit) start(commit func() error) {
 	c.done = make(chan struct{})
 	go func() {
 		c.pool.commits <- struct{}{}
+		endTurn := func() { <-c.pool.commits }
+		overdue := time.AfterFunc(longestTurn, endTurn)
 		c.err = commit()
-		<-c.pool.commits
+		if overdue.Stop() {
+			endTurn()
+		}
 		c.pool.used.Add(-bytes)
 		close(c.done)
 	}()

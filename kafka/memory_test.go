@@ -5,6 +5,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestSingleTableGetsAllOfTheCache(t *testing.T) {
@@ -53,4 +55,28 @@ func TestSharesOfTheCacheStayWithinItAndSeldomChange(t *testing.T) {
 	if reopened > 4*topics {
 		t.Errorf("tables were opened again %d times", reopened)
 	}
+}
+
+// Invariant 6.
+func TestHangingCommitsLetOthersGoOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := newBatchPool(1)
+		hangs := make(chan error)
+		for range 2 * maxCommits {
+			c := &backgroundCommit{pool: pool}
+			c.start(func() error { return <-hangs })
+		}
+		synctest.Wait()
+		healthy := &backgroundCommit{pool: pool}
+		healthy.start(func() error { return nil })
+		time.Sleep(3 * longestTurn)
+		if healthy.running() {
+			t.Error("the commit still waits for its turn")
+		}
+		close(hangs)
+		synctest.Wait()
+		if len(pool.commits) > 0 {
+			t.Errorf("%d turns haven't ended", len(pool.commits))
+		}
+	})
 }

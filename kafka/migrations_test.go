@@ -103,11 +103,12 @@ func TestNewUnitStopsUntilOldValuesAreConverted(t *testing.T) {
 	r.declare(field("v", "int64", meaning("time.MicroTime")))
 	r.change("c", `{"id":2,"v":5}`)
 	r.start().fails(kafka.ErrMisfit, `deltaskip alter TABLE --change-type 'v bigint' --rewrite `+
-		`--using 'CAST(v AS bigint) * 1000' && deltaskip alter TABLE --unset 'deltaskip.kafka.fields.app'`)
+		`--using 'CAST(v AS bigint) * 1000' && `+
+		`deltaskip alter TABLE --set 'deltaskip.kafka.unit.v=io.debezium.time.MicroTime'`)
 	table := open(t, r.table)
 	o := deltaskip.TypeOptions{Rewrite: true, Using: "CAST(v AS bigint) * 1000"}
 	must(table.ChangeType(t.Context(), "v", arrow.PrimitiveTypes.Int64, o))
-	must(table.UnsetProperties(t.Context(), "deltaskip.kafka.fields.app"))
+	must(table.SetProperties(t.Context(), map[string]string{"deltaskip.kafka.unit.v": "io.debezium.time.MicroTime"}))
 	r.drain()
 	r.equals([]string{`{"id":1,"v":86000000000}`, `{"id":2,"v":5}`})
 

@@ -16,6 +16,7 @@ import (
 //
 //	keys.go       is the table's key that of the message?
 //	order.go      where does the event stand among the others, and is it outdated?
+//	recall.go     has the source deleted the row since?
 //	fields.go     has the source changed its columns?  (types.go: their types, defaults.go: the values of old rows)
 //	snapshots.go  does the event begin or end a snapshot, or truncate the table?
 //	moves.go      has the row changed its key?
@@ -55,6 +56,7 @@ type event struct {
 	message *kgo.Record
 	key     uint64 // the hash of Key
 
+	trace    trace
 	own      stamp // as the message has it
 	position stamp // by which it takes effect
 	isAhead  bool  // its own position is larger than all before it in its partition
@@ -84,11 +86,17 @@ func (b *builder) decode(ctx context.Context, m *kgo.Record) (*event, error) {
 	}
 	e := &event{Event: decoded, message: m}
 	if e.Debezium || b.mirror.hasPositions {
-		e.key = hashKey(e.Key)
-		e.own = stampOf(e)
-		e.position = e.own
+		e.identify()
 	}
 	return e, b.checkKey(ctx, e)
+}
+
+// identify sets what an event's message alone says about its key and its position.
+func (e *event) identify() {
+	e.key = hashKey(e.Key)
+	e.own = stampOf(e)
+	e.position = e.own
+	e.trace = trace{own: e.own, written: e.message.Timestamp.UnixMicro(), partition: e.message.Partition}
 }
 
 // follow brings the table in line with what an event shows of its source, and completes the event's row. It returns
@@ -109,6 +117,10 @@ func (b *builder) follow(ctx context.Context, e *event) error {
 	if err := b.place(e); err != nil {
 		return err
 	}
+	if err := b.skipIfDeleted(ctx, e); err != nil {
+		return err
+	}
+	b.checkPartition(e)
 	if e.Op == "t" {
 		return b.truncate(ctx, e)
 	}

@@ -67,10 +67,13 @@ func lacksValue(e *event) error {
 }
 
 func (b *builder) rememberDelete(ctx context.Context, e *event) error {
+	if b.recalled != nil && !(e.Tombstone && e.resent) { // such a tombstone only repeats its delete
+		b.recalled.add(e)
+	}
 	if last, ok := b.mirror.deletes.of(e.key); ok && e.resent && !last.position.before(e.position) {
 		return nil
 	}
-	d := deletion{position: e.position, message: positionOf(e.message)}
+	d := deletion{position: e.position, trace: e.trace, message: positionOf(e.message)}
 	if e.NewKey != nil {
 		if _, changed := b.batch.keys[e.key]; changed {
 			if err := b.flush(ctx); err != nil {

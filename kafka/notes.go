@@ -2,21 +2,27 @@ package kafka
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// notes has what the sink has learned about the source. It is stored as JSON in two properties of the table, which
-// change only with the source's columns, snapshots and truncations.
+// notes has what the sink has learned about the source. It changes only with the source's columns, snapshots and
+// truncations.
+//
+// Notes are a numbered file in the table's folder, and a txn action has the number. They are no properties of the
+// table, because those belong to its owner, and a change of them fails the running transactions of all other engines.
 type notes struct {
-	fields fieldsNote
-	source sourceNote
-	texts  map[string]string // the two properties as the attempt knows them
+	Fields fieldsNote `json:"fields"`
+	Source sourceNote `json:"source"`
 }
+
+const maxNotesBytes = 64 << 20
 
 // A sourceNote describes the table in the database.
 type sourceNote struct {
@@ -24,95 +30,138 @@ type sourceNote struct {
 	Several  bool         `json:"several,omitempty"` // the topic has had events of other tables, too
 	Snapshot snapshotNote `json:"snapshot,omitzero"` // the newest one
 	Floor    stamp        `json:"floor,omitzero"`    // a truncation has undone all events before it
-	Pruned   stamp        `json:"pruned,omitzero"`   // the start of the last snapshot that has removed rows
+
+	// These are Start and Sent of the last snapshot that has removed rows.
+	Pruned     stamp `json:"pruned,omitzero"`
+	PrunedSent int64 `json:"prunedSent,omitempty"`
 }
 
-func (s *Sink) fieldsProperty() string { return "deltaskip.kafka.fields." + s.config.AppID }
-func (s *Sink) sourceProperty() string { return "deltaskip.kafka.source." + s.config.AppID }
+func (s *Sink) notesApp() string { return s.config.AppID + "-notes" }
 
-// readNotes reads the notes at the attempt's head.
-func (a *attempt) readNotes() error {
-	a.texts = map[string]string{}
-	for property, note := range map[string]any{a.fieldsProperty(): &a.fields, a.sourceProperty(): &a.source} {
-		text := a.head.Metadata.Configuration[property]
-		a.texts[property] = text
+// notesFolder begins with an underscore, so that VACUUM leaves it alone.
+func (s *Sink) notesFolder() string {
+	return fmt.Sprintf("_deltaskip_kafka/%x", sha256.Sum224([]byte(s.config.AppID)))
+}
+
+// readNotes reads the notes that belong to the attempt's progress.
+func (a *attempt) readNotes(ctx context.Context) error {
+	n, err := a.loadNotes(ctx)
+	a.fields = n.Fields
+	a.source = n.Source
+	return err
+}
+
+func (a *attempt) loadNotes(ctx context.Context) (notes, error) {
+	number := a.progress.of(a.notesApp())
+	if number < 0 {
+		return a.notesInProperties()
+	}
+	name := numberedFile(a.notesFolder(), number)
+	text, _, err := a.config.Table.Get(ctx, name, maxNotesBytes)
+	if errors.Is(err, logstore.ErrNotFound) {
+		if err := a.checkNotes(ctx); err != nil {
+			return notes{}, err
+		}
+		a.warnf("the table's folder lacks the file %s, so the sink doesn't know the source's earlier columns, "+
+			"snapshots and truncations. If the table was copied, copy that file too, and start again. Otherwise, "+
+			"take a new snapshot if the source has had one of these lately", name)
+		return notes{}, nil
+	}
+	if err != nil {
+		return notes{}, fmt.Errorf("reading the sink's notes: %w", err)
+	}
+	var n notes
+	if err := json.Unmarshal(text, &n); err != nil {
+		return notes{}, fatalf("the sink can't read its file %s in the table's folder: %w. Delete it", name, err)
+	}
+	return n, nil
+}
+
+// notesInProperties returns the notes of an earlier release, if there are any.
+func (a *attempt) notesInProperties() (notes, error) {
+	var n notes
+	for kind, note := range map[string]any{"fields": &n.Fields, "source": &n.Source} {
+		property := "deltaskip.kafka." + kind + "." + a.config.AppID
+		text := a.table.Head().Metadata.Configuration[property]
 		if text == "" {
 			continue
 		}
 		if err := json.Unmarshal([]byte(text), note); err != nil {
-			return fatalf("the sink can't read its property %s: %w. Run: %s", property, err, alter("--unset", property))
+			return n, fatalf("the sink can't read its property %s: %w. Run: %s",
+				property, err, alter("--unset", property))
 		}
 	}
-	return nil
+	return n, nil
+}
+
+// checkNotes reads the newest commits, and returns errSchemaChanged if another instance has changed the notes.
+func (a *attempt) checkNotes(ctx context.Context) error {
+	txn, err := a.table.LastBatch(ctx, a.notesApp())
+	if err == nil && txn != nil && txn.Version != a.progress.of(a.notesApp()) {
+		return errSchemaChanged
+	}
+	return err
 }
 
 func (b *builder) recordSource(ctx context.Context, note sourceNote) error {
 	if note == b.source {
 		return nil
 	}
-	err := b.record(ctx, b.sourceProperty(), note)
-	if err == nil {
-		b.source = note
-	}
-	return err
+	return b.record(ctx, notes{Fields: b.fields, Source: note})
 }
 
-// recordTries is how often a note may lose against the commits of other instances before the attempt ends.
+// recordTries is how often notes may lose against the commits of other instances before the attempt ends.
 const recordTries = 5
 
-// record commits a note. It returns errSchemaChanged if another instance has changed the notes or the columns.
-func (b *builder) record(ctx context.Context, property string, note any) error {
-	text, err := json.Marshal(note)
+// record commits new notes. It returns errSchemaChanged if another instance has changed the notes or the columns.
+func (b *builder) record(ctx context.Context, n notes) error {
+	text, err := json.Marshal(n)
 	if err != nil {
 		return err
 	}
 	if err := b.lastCommit.wait(); err != nil {
 		return err
 	}
+	last := b.progress.of(b.notesApp())
+	number := nextNumber(last)
+	if err := b.config.Table.PutIfAbsent(ctx, numberedFile(b.notesFolder(), number), text); err != nil {
+		return fmt.Errorf("writing the sink's notes: %w", err)
+	}
 	for range recordTries {
-		err = b.commitNote(ctx, property, string(text))
+		err = b.commitNotes(ctx, number)
 		if !errors.Is(err, deltaskip.ErrConflict) {
 			break
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	b.fields = n.Fields
+	b.source = n.Source
+	if last >= 0 {
+		deleteNumbered(ctx, b.config.Table, b.notesFolder(), last)
+	}
+	return nil
 }
 
-// commitNote sets a property, and moves the fence of each partition. Other instances have filled their batches by the
-// old notes. The fences make these batches conflict, so their messages are read again.
-func (b *builder) commitNote(ctx context.Context, property, text string) error {
+// commitNotes records the number of the notes, and moves the fence of each partition. Other instances have filled their
+// batches by the old notes. The fences make these batches conflict, so their messages are read again.
+func (b *builder) commitNotes(ctx context.Context, number int64) error {
 	now, err := b.readProgress(ctx)
 	if err != nil {
 		return err
 	}
-	txn, err := b.table.Begin(ctx)
-	if err != nil {
-		return err
+	if b.checkColumns() != nil || now.of(b.notesApp()) != b.progress.of(b.notesApp()) {
+		return errSchemaChanged
 	}
-	if err := b.checkColumns(); err != nil {
-		return err
-	}
-	draft, err := definition.Alter(txn, b.table.Head().Domains)
-	if err != nil {
-		return err
-	}
-	if err := draft.SetProperties(map[string]string{property: text}); err != nil {
-		return err
-	}
-	if err := draft.Fill(); err != nil {
-		return err
-	}
-
-	fences := progress{}
+	next := progress{b.notesApp(): number}
 	for partition := range b.topic.ends {
-		fences[b.fenceApp(partition)] = b.fenceOf(now, partition) + fenceStep
+		next[b.fenceApp(partition)] = b.fenceOf(now, partition) + fenceStep
 	}
-	txn.Actions = append(txn.Actions, now.advance(fences)...)
-	if _, err := b.table.Commit(ctx, txn); err != nil {
+	if _, err := b.table.AppendWith(ctx, deltaskip.AppendOptions{Actions: now.advance(next)}); err != nil {
 		b.forgetOutcome(ctx, err)
 		return err
 	}
-	b.texts[property] = text
-	maps.Copy(b.progress, fences)
+	maps.Copy(b.progress, next)
 	return nil
 }

@@ -64,6 +64,25 @@ func (s stamp) surelyBefore(other stamp) bool {
 	return s.Micros <= other.Micros && s.Log < other.Log
 }
 
+// A trace has what it takes to order two events of one key, whichever partitions they are in.
+type trace struct {
+	own       stamp
+	written   int64 // the time of the message, in microseconds
+	partition int32
+}
+
+// precedes reports whether one event is surely older than another. Without places in the log, only the times of the
+// messages can tell, and in one partition the offsets know better.
+func (t trace) precedes(other trace) bool {
+	if t.own.Log == "" || other.own.Log == "" {
+		return t.partition != other.partition && t.written < other.written
+	}
+	return t.own.surelyBefore(other.own)
+}
+
+// earliest returns the earlier one of the source's time and that of the message.
+func (t trace) earliest() int64 { return min(t.own.Micros, t.written) }
+
 // A mark says how far the events of a partition have come in the source.
 type mark struct {
 	position stamp // the largest that an event has got
@@ -95,7 +114,19 @@ func (k *mark) repeats(e *event, commit int64) bool {
 	return e.own.Micros == k.own.Micros && e.own.Log < k.own.Log
 }
 
-// place sets the position of an event, and returns errSkip if a later event has undone it.
+// advance moves the mark to an event that is no repetition, and reports whether the event is ahead of all before it.
+func (k *mark) advance(own stamp) bool {
+	isAhead := k.position.before(own)
+	if isAhead {
+		k.position = own
+	}
+	// With the very position of the event before it, a row would be overwritten if that one is sent again.
+	k.position.Log = max(k.position.Log, own.Log)
+	k.own = own
+	return isAhead
+}
+
+// place sets the position of an event, and returns errSkip if a truncation or a snapshot has undone it.
 func (b *builder) place(e *event) error {
 	k := b.marks[e.message.Partition]
 	var commit int64
@@ -116,14 +147,11 @@ func (b *builder) place(e *event) error {
 		if e.Tombstone && k.position != (stamp{}) && b.fields.Since.Log != "" {
 			e.own = k.position // the time of its message may be hours after those of the source
 		}
-		e.isAhead = k.position.before(e.own)
-		if e.isAhead {
-			k.position = e.own
+		if b.followsPruning(e) && k.position.before(b.source.Pruned) {
+			k.position = b.source.Pruned // as if the partition had had rows of the snapshot
 		}
-		// With the very position of the event before it, a row would be overwritten if that one is sent again.
-		k.position.Log = max(k.position.Log, e.own.Log)
+		e.isAhead = k.advance(e.own)
 		e.position = k.position
-		k.own = e.own
 		k.commit = commit
 	}
 	k.offset = e.message.Offset
@@ -134,31 +162,45 @@ func (b *builder) place(e *event) error {
 	if b.isUndone(e) {
 		return errSkip
 	}
-	// A deleted row has no position that the commit could compare.
-	if d, ok := b.mirror.deletes.of(e.key); ok && b.mirror.hasPositions && e.position.before(d.position) {
-		return errSkip
-	}
-	b.checkPartition(e)
 	return nil
 }
 
 // isUndone reports whether an event is from before a truncation, or before a snapshot that has removed rows.
 //
 // A transaction that was open when the snapshot began has earlier places in the log, and may have an earlier time,
-// although the snapshot lacks it. So an event that follows rows of the snapshot in its partition still takes effect.
+// although the snapshot lacks it. So an event that the connector has sent after the snapshot still takes effect.
 func (b *builder) isUndone(e *event) bool {
-	followsSnapshot := !b.replaying && !e.position.before(b.source.Pruned)
-	return e.own.surelyBefore(b.source.Floor) || e.own.surelyBefore(b.source.Pruned) && !followsSnapshot
+	if e.own.surelyBefore(b.source.Floor) {
+		return true
+	}
+	isPlacedAfter := !e.position.before(b.source.Pruned) && (!b.replaying || b.followsPruning(e))
+	if isPlacedAfter || !e.own.surelyBefore(b.source.Pruned) {
+		return false
+	}
+	if !e.Tombstone && !e.resent && (e.Sent == 0 || b.source.PrunedSent == 0) {
+		b.warnOnce("the sink skips events that seem older than a snapshot. Without the envelope's ts_ms, it can't " +
+			"tell them from those of a transaction that the snapshot lacks: take another one")
+	}
+	return true
+}
+
+// followsPruning reports whether the connector has sent an event after the last snapshot that has removed rows.
+func (b *builder) followsPruning(e *event) bool {
+	return b.source.PrunedSent > 0 && e.Sent > b.source.PrunedSent
+}
+
+// hasMovedOn reports whether producers would now write the key of a message to another partition.
+func (b *builder) hasMovedOn(m *kgo.Record) bool {
+	partitions := len(b.topic.ends)
+	return partitions > 1 && m.Key != nil && b.partitioner.Partition(m, partitions) != int(m.Partition)
 }
 
 // checkPartition warns if the key of an event has moved to another partition, and the sink may have missed something
 // of the newer events there.
 func (b *builder) checkPartition(e *event) {
-	m := e.message
-	partitions := len(b.topic.ends)
 	b.hasSeenUnchanged = b.hasSeenUnchanged || len(e.Unchanged) > 0
-	isExact := b.mirror.hasPositions && !b.mirror.deletes.incomplete && !b.hasSeenUnchanged
-	if isExact || partitions == 1 || m.Key == nil || b.partitioner.Partition(m, partitions) == int(m.Partition) {
+	isExact := b.mirror.hasPositions && !b.othersWrite() && !b.hasSeenUnchanged
+	if isExact || b.replaying || !b.hasMovedOn(e.message) {
 		return
 	}
 	if !b.mirror.hasPositions {

@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,18 +25,6 @@ func TestLateEventsOfAnotherPartition(t *testing.T) {
 	r.catchUp(s)
 	r.equals([]string{`{"id":1,"v":"new"}`})
 	r.warned()
-}
-
-// A new process doesn't know the deletes of the last one.
-func TestLateEventsAfterARestartAreReported(t *testing.T) {
-	r := newMirror(t, 2)
-	r.change("c", `{"id":1,"v":"a"}`)
-	r.drain()
-	for r.partition = range 2 { // the key belongs to only one of them
-		r.change("u", `{"id":1,"v":"b"}`)
-	}
-	r.drain()
-	r.warned("keys are in other partitions than before")
 }
 
 func TestEventsThatAreSentAgainChangeNothing(t *testing.T) {
@@ -217,6 +206,36 @@ func TestLateEventDoesNotUndoASnapshot(t *testing.T) {
 	r.produce(late)
 	r.drain()
 	r.equals([]string{`{"id":2}`, `{"id":3}`})
+	r.warned()
+}
+
+// The insert was committed between the snapshot's place in the log and its time. Its partition has no row of it.
+func TestInsertThatASnapshotLacksInAnotherPartition(t *testing.T) {
+	for _, arrivesFirst := range []bool{false, true} {
+		t.Run(fmt.Sprint("arrives first: ", arrivesFirst), func(t *testing.T) {
+			r := newMirror(t, 2)
+			r.PruneBySnapshot = true
+			r.change("c", `{"id":1}`)
+			r.partition = 1
+			r.time += 5000
+			r.lsn += 100
+			snapshot := r.snapshot(`{"id":2}`, `{"id":3}`)
+			r.partition = 0
+			r.time -= 3000
+			r.lsn -= 50
+			steps := [][]*kgo.Record{snapshot, {r.event("c", `{"id":4}`)}}
+			if arrivesFirst {
+				slices.Reverse(steps)
+			}
+			for _, messages := range steps {
+				r.produce(messages...)
+				r.drain()
+			}
+			r.change("c", `{"id":5}`)
+			r.drain()
+			r.equals(ids(2, 6))
+		})
+	}
 }
 
 // The sink of another topic begins to write to the table while this one is running.
@@ -393,4 +412,28 @@ func TestDeadLettersAreAppliedAgain(t *testing.T) {
 		}
 		expect(t, rowsOf(t, r.table, "id"), ids(1, 5)...)
 	})
+}
+
+// The topic has grown, so the letters' rows have newer events in another partition.
+func TestDeadLettersLeaveNewerRowsAlone(t *testing.T) {
+	r := newMirror(t, 2)
+	r.NewFields, r.DeadLetters = kafka.Refuse, r.letters
+	r.change("c", `{"id":9,"v":"a"}`)
+	r.drain()
+	r.declare(field("v", "string"), field("n", "int32"))
+	for id := range 4 {
+		r.change("c", fmt.Sprintf(`{"id":%d,"v":"letter","n":1}`, id))
+	}
+	r.partition = 1
+	r.change("u", `{"id":1,"v":"newer"}`)
+	r.change("d", `{"id":2}`)
+	unread := r.event("u", `{"id":3,"v":"newer"}`)
+	r.partition = 0
+	r.change("u", `{"id":9,"v":"b"}`)
+	r.drain()
+
+	r.produce(unread)
+	r.NewFields, r.ReplayDeadLetters = kafka.Add, true
+	r.drain()
+	r.equals([]string{`{"id":0,"v":"letter"}`, `{"id":1,"v":"newer"}`, `{"id":3,"v":"newer"}`, `{"id":9,"v":"b"}`})
 }

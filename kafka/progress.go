@@ -20,7 +20,7 @@ const txnRetentionProperty = "delta.setTransactionRetentionDuration"
 //	APP-3-dead-letters  the number of the last file of its dead letters
 //	APP-topic           63 bits of the topic's id
 //
-// A mirror has more: see order.go and replay.go.
+// A mirror has more: see order.go, notes.go and replay.go.
 type progress map[string]int64
 
 func (s *Sink) offsetApp(partition int32) string  { return fmt.Sprint(s.config.AppID, "-", partition) }

@@ -13,6 +13,7 @@ import (
 // A snapshotNote describes a snapshot, in which the connector sends every row of the source.
 type snapshotNote struct {
 	Start    stamp `json:"start"`              // none of its rows has a smaller position
+	Sent     int64 `json:"sent,omitempty"`     // when the connector sent one of them, in microseconds
 	Prunes   bool  `json:"prunes,omitempty"`   // when it is complete, older rows are to be removed
 	Complete bool  `json:"complete,omitempty"` // the sink has seen its last row
 }
@@ -143,7 +144,7 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	case isOther && e.own.before(s.Start):
 		return nil // another partition has got to a newer snapshot
 	case isOther:
-		*s = snapshotNote{Start: e.own}
+		*s = snapshotNote{Start: e.own, Sent: e.Sent}
 		if !b.config.PruneBySnapshot || note.Several {
 			if err := b.warnOfOldRows(ctx, e.own, isFirst(marker) || isLast(marker)); err != nil {
 				return err
@@ -204,7 +205,7 @@ func (b *builder) pruneIfDue(ctx context.Context) error {
 	if err := b.commitNow(ctx); err != nil {
 		return err
 	}
-	if err := b.prune(ctx, s.Start); err != nil {
+	if err := b.prune(ctx, s); err != nil {
 		return err
 	}
 	note := b.source
@@ -213,7 +214,7 @@ func (b *builder) pruneIfDue(ctx context.Context) error {
 }
 
 // prune removes the rows from before the start of a snapshot, unless some may be of another source.
-func (b *builder) prune(ctx context.Context, start stamp) error {
+func (b *builder) prune(ctx context.Context, s snapshotNote) error {
 	isShared, err := b.isShared(ctx)
 	if err != nil {
 		return err
@@ -223,14 +224,67 @@ func (b *builder) prune(ctx context.Context, start stamp) error {
 		return nil
 	}
 	note := b.source
-	note.Pruned = start
+	note.Pruned = s.Start
+	note.PrunedSent = s.Sent
 	if err := b.recordSource(ctx, note); err != nil {
 		return err
 	}
-	b.batch.removal = olderThan("<", start)
+	kept, err := b.positionsAfter(ctx, s)
+	if err != nil {
+		return err
+	}
+	if len(kept) > maxKept {
+		b.config.Logger.Warn("a snapshot is complete, and the table keeps the rows that it lacks, because many later " +
+			"changes seem older than it: synchronize the clocks of the database and the connector, and take another")
+		return nil
+	}
+	b.batch.removal = olderThan("<", s.Start)
+	if len(kept) > 0 {
+		b.batch.removal += fmt.Sprintf(" AND %s NOT IN (%s)", positionColumn, strings.Join(kept, ", "))
+	}
 	if err := b.commitNow(ctx); err != nil {
 		return err
 	}
 	b.config.Logger.Info("removed the rows that the snapshot lacks")
 	return nil
+}
+
+// maxKept bounds the result of positionsAfter.
+const maxKept = 10_000
+
+// positionsAfter returns the positions, in SQL, that are before a snapshot although their events followed it. Only a
+// partition without rows of the snapshot has such events. The note of the pruning keeps more from being committed.
+func (b *builder) positionsAfter(ctx context.Context, s snapshotNote) ([]string, error) {
+	if len(b.topic.ends) == 1 || s.Sent == 0 {
+		return nil, nil
+	}
+	now, err := b.readProgress(ctx)
+	if err != nil {
+		return nil, err
+	}
+	offsets, err := b.offsetsSince(ctx, s.Sent)
+	if err != nil {
+		return nil, err
+	}
+	var positions []string
+	for partition, first := range offsets {
+		var k mark
+		for e, err := range b.reread(ctx, partition, first.Offset, now.of(b.offsetApp(partition))) {
+			if err != nil {
+				return nil, err
+			}
+			if e.Row == nil || e.Tombstone {
+				continue
+			}
+			k.advance(e.own)
+			if !k.position.before(s.Start) || len(positions) > maxKept {
+				break
+			}
+			if e.Sent > s.Sent {
+				afterRestart := stamp{Micros: k.position.Micros, Log: endOfLog} // see readMarks
+				positions = append(positions, stringLiteral(k.position.String()), stringLiteral(afterRestart.String()))
+			}
+		}
+	}
+	return positions, nil
 }

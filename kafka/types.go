@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -34,7 +35,10 @@ func (b *builder) followTypes(ctx context.Context, e *event) error {
 		}
 		earlier, _ := fieldNamed(b.fields.Fields, f.Name)
 		if changesUnit(earlier.Meaning, f.Meaning) {
-			return b.refuseUnit(ctx, e, earlier, f)
+			if b.properties[unitProperty(f)] != unitName(f) {
+				return b.refuseUnit(ctx, e, earlier, f)
+			}
+			earlier = sourceField{} // old values have been converted
 		}
 		name := schema.QuoteName(b.columns[i].Name)
 		columns := leavesOf(name, typeOf(b.columns[i]))
@@ -134,7 +138,14 @@ func changesUnit(earlier, declared string) bool {
 	return unitOf(earlier) != 0 && unitOf(earlier) != unitOf(declared)
 }
 
-// refuseUnit stops at a new unit. No type shows that old values were converted, so the person also removes the note.
+// unitProperty is the property by which a person confirms the unit of a column's values, which no type shows.
+func unitProperty(f format.Field) string {
+	return "deltaskip.kafka.unit." + url.QueryEscape(strings.ToLower(f.Name))
+}
+
+func unitName(f format.Field) string { return cmp.Or(f.Meaning, typeOf(f.Field).String()) }
+
+// refuseUnit stops at a new unit.
 func (b *builder) refuseUnit(ctx context.Context, e *event, earlier sourceField, f format.Field) error {
 	name := schema.QuoteName(f.Name)
 	from := unitOf(earlier.Meaning)
@@ -149,9 +160,10 @@ func (b *builder) refuseUnit(ctx context.Context, e *event, earlier sourceField,
 		using = fmt.Sprintf("CAST(%s AS bigint) * %d", name, from/to)
 		after = ""
 	}
+	convert := typeCommand(name, typeOf(f.Field), "--rewrite", "--using", using)
+	confirm := alter("--set", unitProperty(f)+"="+unitName(f))
 	return b.stop(ctx, e, "the source has changed the type and unit of the column %s from %s to %s. To convert old "+
-		"values, run: %s && %s. Then start again%s", name, earlier.Meaning, cmp.Or(f.Meaning, typeOf(f.Field).String()),
-		typeCommand(name, typeOf(f.Field), "--rewrite", "--using", using), alter("--unset", b.fieldsProperty()), after)
+		"values, run: %s && %s. Then start again%s", name, earlier.Meaning, unitName(f), convert, confirm, after)
 }
 
 // typeOf returns the type of a column. It is invalid if Delta has no such type.

@@ -100,7 +100,8 @@ func BenchmarkRandomKeys(b *testing.B) {
 	s.stop()
 	table := openTable(b, url)
 	if had := must(table.Count(b.Context(), deltaskip.Query{})); had < *rows {
-		must(table.AppendStream(b.Context(), deltaskip.AppendOptions{}, oldOrders(must(table.Schema()), had, *rows)))
+		o := deltaskip.AppendOptions{Files: deltaskip.FileOptions{FileBytes: 64 << 20}} // as compaction leaves them
+		must(table.AppendStream(b.Context(), o, oldOrders(must(table.Schema()), had, *rows)))
 	}
 	if *events == 0 {
 		return

@@ -21,6 +21,7 @@ const (
 // change reads Debezium's envelope, or an event from which a transformation has removed it.
 func (d *Decoder) change(m *kgo.Record, value gjson.Result, t *dataType) (Event, error) {
 	var op, before, after, source gjson.Result
+	var millis, micros int64
 	for name, v := range value.ForEach {
 		switch name.Str {
 		case "op":
@@ -31,6 +32,10 @@ func (d *Decoder) change(m *kgo.Record, value gjson.Result, t *dataType) (Event,
 			after = v
 		case "source":
 			source = v
+		case "ts_ms":
+			millis = v.Int()
+		case "ts_us":
+			micros = v.Int()
 		}
 	}
 	isEnvelope := op.Exists() && (before.Exists() || after.Exists() || source.IsObject())
@@ -44,6 +49,8 @@ func (d *Decoder) change(m *kgo.Record, value gjson.Result, t *dataType) (Event,
 
 	// The clone keeps the event from holding the message in memory.
 	e := Event{Debezium: true, Op: strings.Clone(op.Str), Source: parseSource(source)}
+	e.Sent = cmp.Or(micros, millis*1000)
+	d.doubts.aboutSource(source)
 	t = cmp.Or(t.field("after"), t.field("before"))
 	d.doubts.aboutType(t, e.Source)
 	switch e.Op {

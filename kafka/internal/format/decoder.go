@@ -47,6 +47,7 @@ type Event struct {
 	Debezium bool    // the message is a change event, with or without its envelope
 	Op       string  // Debezium's operation: r, c, u, d or t. An unwrapped event may lack it
 	Source   *Source // nil if the event doesn't say where it is from
+	Sent     int64   // when the connector made the event, in microseconds since 1970; 0 if it doesn't say
 }
 
 // A Decoder reads messages. It is not safe for concurrent use.
@@ -107,6 +108,9 @@ func (d *Decoder) Decode(ctx context.Context, m *kgo.Record) (Event, error) {
 	}
 	return d.withRow(Event{}, value, t)
 }
+
+// Settle gives the warnings that later messages could have shown to be needless. Call it before rows are committed.
+func (d *Decoder) Settle() { d.doubts.settle() }
 
 // unwrap returns data, which is the key or the value of m, as JSON. If it also returns a type, the JSON is well-formed.
 func (d *Decoder) unwrap(ctx context.Context, m *kgo.Record, data []byte, s *side) ([]byte, *dataType, error) {

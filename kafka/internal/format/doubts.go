@@ -3,6 +3,7 @@ package format
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/gjson"
 )
@@ -16,6 +17,7 @@ type doubts struct {
 	checked     *dataType // the last type of a row
 	mayBeToast  bool      // the source is PostgreSQL, or unknown
 	nullsArrive bool      // a field with a default has been null
+	hasDefaults bool      // a nullable field has had its default, which may stand for NULL
 }
 
 const (
@@ -70,12 +72,26 @@ func (d *doubts) aboutType(row *dataType, source *Source) {
 	}
 }
 
+// aboutSource checks the field source of an envelope. Debezium declares the default "false" for its member snapshot,
+// and leaves it null in a change. So each change shows whether the converter replaces nulls.
+func (d *doubts) aboutSource(source gjson.Result) {
+	if !d.nullsArrive && strings.Contains(source.Raw, `"snapshot":null`) {
+		d.nullsArrive = true
+	}
+}
+
+func (d *doubts) settle() {
+	if d.hasDefaults && !d.nullsArrive {
+		d.tell(defaultWarning)
+	}
+}
+
 // aboutValue checks a value. mayLackValues is set for an update that has no old row.
 func (d *doubts) aboutValue(v gjson.Result, t *dataType, mayLackValues bool) {
 	if t.Optional && t.hasDefault() && !d.nullsArrive {
 		d.nullsArrive = v.Type == gjson.Null
 		if v.Raw == string(t.Default) || v.Type == gjson.String && v.Str == gjson.ParseBytes(t.Default).Str {
-			d.tell(defaultWarning)
+			d.hasDefaults = true
 		}
 	}
 	isEmpty := v.Type == gjson.Null || !t.Optional && isBlank(v)

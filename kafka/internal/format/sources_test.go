@@ -40,6 +40,7 @@ func TestWarnings(t *testing.T) {
 		{`"type":"int64","name":"org.apache.kafka.connect.data.Timestamp"`, `"op":"c","after":{"id":1}`,
 			"time.precision.mode"},
 		{`"type":"int32","optional":true,"default":5`, `"op":"c","after":{"id":1,"v":5}`, "replace.null"},
+		{`"type":"int32","optional":true,"default":5`, `"op":"c","after":{"id":1,"v":5},"source":{"snapshot":null}`, ""},
 		{`"type":"int32","optional":false,"default":5`, `"op":"c","after":{"id":1,"v":5}`, ""},
 		{floats, `"op":"u","after":{"id":1,"v":null}`, "REPLICA IDENTITY FULL"},
 		{floats, `"op":"u","before":{"id":1,"v":null},"after":{"id":1,"v":null}`, ""},
@@ -56,6 +57,7 @@ func TestWarnings(t *testing.T) {
 			if _, err := d.Decode(t.Context(), &kgo.Record{Value: value}); err != nil {
 				t.Fatal(err)
 			}
+			d.Settle()
 		}
 		if len(warnings) != min(len(c.want), 1) || !strings.Contains(strings.Join(warnings, ""), c.want) {
 			t.Errorf("%s, %s: %q, want %q", c.schema, c.payload, warnings, c.want)

@@ -1,0 +1,80 @@
+package kafka_test
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/kafka"
+)
+
+func (r *mirrorRig) create(properties map[string]string) {
+	d := deltaskip.Definition{Properties: properties}
+	must(deltaskip.Create(r.t.Context(), r.table, columns("id int, v int"), d, deltaskip.Options{})).Close()
+}
+
+func (r *mirrorRig) notesFiles() (names []string) {
+	for file, err := range r.table.Walk(r.t.Context(), func(string) bool { return false }) {
+		if strings.HasPrefix(must(file, err).Name, "_deltaskip_kafka/") {
+			names = append(names, file.Name)
+		}
+	}
+	return names
+}
+
+func TestExistingTableKeepsItsProperties(t *testing.T) {
+	r := newMirror(t, 1)
+	r.NewFields = kafka.Refuse
+	r.create(map[string]string{"owner": "sales"})
+	before := open(t, r.table).Head().Metadata.Configuration
+	r.declare(field("v", "int32", meaning("time.Time")))
+	r.produce(r.snapshot(`{"id":1,"v":1}`, `{"id":2,"v":2}`)...)
+	r.change("t", "null")
+	r.drain()
+	if after := open(t, r.table).Head().Metadata.Configuration; !maps.Equal(after, before) {
+		t.Errorf("the properties are %v, and were %v", after, before)
+	}
+	if files := r.notesFiles(); len(files) != 1 {
+		t.Errorf("the notes are in %q", files)
+	}
+
+	r.declare(field("v", "int64", meaning("time.MicroTime"))) // only the notes have the earlier unit
+	r.change("c", `{"id":3,"v":3}`)
+	r.start().fails(kafka.ErrMisfit, "changed the type and unit")
+}
+
+func TestNotesOfAnEarlierRelease(t *testing.T) {
+	r := newMirror(t, 1)
+	r.create(map[string]string{"deltaskip.kafka.fields.app": `{"since":{"micros":1},"fields":[` +
+		`{"name":"id","type":"int"},{"name":"v","type":"int","meaning":"io.debezium.time.Time"}]}`})
+	r.declare(field("v", "int64", meaning("time.MicroTime")))
+	r.change("c", `{"id":1,"v":1}`)
+	r.start().fails(kafka.ErrMisfit, "changed the type and unit")
+}
+
+func TestMissingNotesAreReported(t *testing.T) {
+	r := newMirror(t, 1)
+	r.change("c", `{"id":1}`)
+	r.drain()
+	check(r.table.Delete(t.Context(), r.notesFiles()[0]))
+	r.change("c", `{"id":2}`)
+	r.drain()
+	r.equals(ids(1, 3))
+	r.warned("the table's folder lacks the file _deltaskip_kafka/")
+}
+
+// Each column needs its own conversion.
+func TestNewUnitsOfTwoColumns(t *testing.T) {
+	r := newMirror(t, 1)
+	r.declare(field("a", "int64", meaning("time.MicroTime")), field("b", "int64", meaning("time.MicroTime")))
+	r.change("c", `{"id":1}`)
+	r.declare(field("a", "int64", meaning("time.NanoTime")), field("b", "int64", meaning("time.NanoTime")))
+	r.change("c", `{"id":2}`)
+	for _, property := range []string{"deltaskip.kafka.unit.a", "deltaskip.kafka.unit.b"} {
+		r.start().fails(kafka.ErrMisfit, property)
+		must(open(t, r.table).SetProperties(t.Context(), map[string]string{property: "io.debezium.time.NanoTime"}))
+	}
+	r.drain()
+	r.warned()
+}

@@ -1,0 +1,77 @@
+package kafka_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestDeletedRowsStayDeleted(t *testing.T) {
+	// Each case returns an insert of the row 1, and sends a later delete.
+	cases := map[string]func(r *mirrorRig) *kgo.Record{
+		"the insert is sent again": func(r *mirrorRig) *kgo.Record {
+			r.partition = partitionOf(1)
+			insert := r.event("c", `{"id":1}`)
+			deletion := r.event("d", `{"id":1}`)
+			r.produce(insert, deletion, &kgo.Record{Partition: r.partition, Key: deletion.Key})
+			return again(insert)
+		},
+		"the insert is late, in the key's earlier partition": func(r *mirrorRig) *kgo.Record {
+			r.partition = 1 - partitionOf(1)
+			insert := r.event("c", `{"id":1}`)
+			r.partition = partitionOf(1)
+			r.change("d", `{"id":1}`)
+			return insert
+		},
+	}
+	for name, begin := range cases {
+		t.Run(name+", after a restart", func(t *testing.T) {
+			r := newMirror(t, 2)
+			r.change("c", `{"id":0}`)
+			insert := begin(r)
+			r.drain()
+			r.produce(insert)
+			r.drain()
+			r.equals(ids(0, 1))
+
+			r.change("c", `{"id":1}`)
+			r.drain()
+			r.equals(ids(0, 2))
+			r.warned()
+		})
+		t.Run(name+", after many deletes", func(t *testing.T) {
+			r := newMirror(t, 2)
+			r.change("c", `{"id":0}`)
+			insert := begin(r)
+			var deletes []*kgo.Record
+			for id := range 8200 {
+				deletes = append(deletes, r.event("d", fmt.Sprintf(`{"id":%d}`, 2+id)))
+			}
+			r.produce(deletes...)
+			s := r.start()
+			r.catchUp(s)
+			r.produce(insert)
+			r.catchUp(s)
+			r.equals(ids(0, 1))
+			r.warned()
+		})
+	}
+}
+
+// The tombstone's message is newer than the insert's time in the source.
+func TestRecalledTombstoneKeepsNoNewerRowOut(t *testing.T) {
+	r := newMirror(t, 2)
+	r.partition = partitionOf(0)
+	r.change("c", `{"id":0}`)
+	r.partition = 1 - partitionOf(1)
+	deletion := r.event("d", `{"id":1}`)
+	insert := r.event("c", `{"id":1}`)
+	r.produce(deletion, &kgo.Record{Partition: r.partition, Key: deletion.Key})
+	r.partition = partitionOf(1)
+	r.change("c", `{"id":2}`)
+	r.drain()
+	r.produce(insert)
+	r.drain()
+	r.equals(ids(0, 3))
+}
