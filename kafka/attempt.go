@@ -112,6 +112,10 @@ func (a *attempt) begin(ctx context.Context, t topic) (*builder, map[int32]kgo.O
 		return at.Offset <= a.progress.of(a.offsetApp(at.Partition)) // committed meanwhile
 	})
 
+	if err := b.findAbsences(ctx); err != nil {
+		return nil, nil, err
+	}
+
 	// The last owner of a partition may have died between its commit and its letters.
 	return b, offsets, a.publishLetters(ctx, a.partitions)
 }

@@ -67,7 +67,8 @@ type builder struct {
 	outdated    outdated                // the last schema from before a migration
 	marks       map[int32]*mark
 	partitioner kgo.TopicPartitioner
-	lagging     map[int32]bool // partitions that have yet to reach their ends in topic
+	lagging     map[int32]bool  // partitions that have yet to reach their ends in topic
+	absences    map[int32]int64 // the last offsets of the partitions whose tombstones may be gone
 	held        held
 	recalled    *recall // nil unless events have arrived late
 	replaying   bool    // the messages are dead letters, or follow them
@@ -166,6 +167,7 @@ func (b *builder) addMessage(ctx context.Context, m *kgo.Record) error {
 			b.batch.oldest = m.Timestamp
 		}
 	}
+	b.checkGap(m)
 	b.batch.last[m.Partition] = m.Offset
 	b.batch.epochs[m.Partition] = m.LeaderEpoch
 	if len(b.lagging) > 0 && m.Offset+1 >= b.topic.ends[m.Partition].Offset {
@@ -182,10 +184,13 @@ func (b *builder) isFull(batch *batch) bool {
 }
 
 func (b *builder) flushIfFull(ctx context.Context) error {
-	if b.isFull(b.batch) {
-		return b.flush(ctx)
+	if !b.isFull(b.batch) {
+		return nil
 	}
-	return nil
+	if b.batch.removal == "" {
+		b.explainRate()
+	}
+	return b.flush(ctx)
 }
 
 // addRow adds the row of a message. The error is a [misfit] or errWait, or else it ends the attempt.

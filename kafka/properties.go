@@ -61,13 +61,30 @@ func (c *Config) tableProperties() map[string]string {
 	return p
 }
 
+// tableInterval returns the least time between the table's versions. It is 0 for a value in Delta's own spelling, which
+// only a person who knows of the interval can have set.
+func (a *attempt) tableInterval() time.Duration {
+	least, _ := time.ParseDuration(a.head.Metadata.Configuration[conflict.IntervalProperty])
+	return least
+}
+
 // checkInterval warns if the table keeps the sink from committing as often as it was told to.
 func (a *attempt) checkInterval() {
-	least, err := time.ParseDuration(a.head.Metadata.Configuration[conflict.IntervalProperty])
-	if err == nil && a.config.Interval < least {
+	if least := a.tableInterval(); a.config.Interval < least {
 		a.warnf("--interval is %s, but the table leaves %s between its versions, so that other engines can commit. "+
 			"For faster commits, run: %s", a.config.Interval, least, alter("--unset", conflict.IntervalProperty))
 	}
+}
+
+// explainRate says once what limits a sink whose batches are full.
+func (a *attempt) explainRate() {
+	if a.head == nil || a.tableInterval() == 0 || a.hasExplainedRate {
+		return
+	}
+	a.hasExplainedRate = true
+	a.config.Logger.Info(fmt.Sprintf("a batch is full, and the table takes one every %s, so that other engines can "+
+		"commit. If the lag grows, raise --batch-mib, or run: %s",
+		a.tableInterval(), alter("--unset", conflict.IntervalProperty)))
 }
 
 // sets reports whether the user has chosen a property. Delta takes its keys in any letter case.

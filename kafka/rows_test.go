@@ -400,7 +400,11 @@ func TestTheFirstRowOfANewBatchIsItsOldest(t *testing.T) {
 func TestIntervalBelowThatOfTheTable(t *testing.T) {
 	r := newMirror(t, 1)
 	r.Properties = map[string]string{"deltaskip.minCommitInterval": "20ms"}
+	r.BatchBytes = 1
 	r.produce(r.event("c", `{"id":1,"v":"a"}`))
 	r.drain()
 	r.warned("deltaskip alter TABLE --unset 'deltaskip.minCommitInterval'")
+	if !strings.Contains(strings.Join(r.log.lines, ""), "the table takes one every 20ms") {
+		t.Error("the log doesn't say what limits full batches")
+	}
 }

@@ -18,12 +18,13 @@ type Sink struct {
 	monitor *monitor
 
 	// Only one attempt runs at a time, so these need no lock.
-	config      Config           // without stores until the fleet's Configure has succeeded
-	table       *deltaskip.Table // nil until there is one
-	letters     *deltaskip.Table // nil if misfits stop the sink
-	mirror      mirror
-	nextCleanUp time.Time
-	skipsEpochs bool // SkipLost has passed a truncation, so the table's epochs would only report it again
+	config           Config           // without stores until the fleet's Configure has succeeded
+	table            *deltaskip.Table // nil until there is one
+	letters          *deltaskip.Table // nil if misfits stop the sink
+	mirror           mirror
+	nextCleanUp      time.Time
+	hasExplainedRate bool
+	skipsEpochs      bool // SkipLost has passed a truncation, so the table's epochs would only report it again
 }
 
 // New returns a sink. It sends no request.

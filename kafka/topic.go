@@ -7,14 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-const describeTimeout = 15 * time.Second
+const (
+	describeTimeout      = 15 * time.Second
+	defaultTombstoneLife = 24 * time.Hour // Kafka's
+)
 
 // A topic is what the brokers report about the sink's topic.
 type topic struct {
@@ -23,6 +27,9 @@ type topic struct {
 	starts    map[int32]kadm.ListedOffset // the oldest offset of each partition
 	ends      map[int32]kadm.ListedOffset // the offset after the newest one
 	compacted bool                        // and without retention, so a gap in the offsets is no loss
+
+	dropsTombstones bool  // it is compacted, with or without retention
+	tombstoneMillis int64 // for how long it keeps them then
 }
 
 // shortID returns as much of the topic's id as the version of a txn action holds. It is 0 if the brokers have no ids.
@@ -64,11 +71,25 @@ func (s *Sink) describeTopic(ctx context.Context, admin *kadm.Client) (topic, er
 	if err != nil {
 		return topic{}, err
 	}
+	t := topic{id: topics[name].ID, leaders: topics[name].Partitions, starts: starts}
 	configs, _ := admin.DescribeTopicConfigs(ctx, name) // without the right to ask, a gap counts as a loss
-	compacted := len(configs) == 1 && slices.ContainsFunc(configs[0].Configs, func(c kadm.Config) bool {
-		return c.Key == "cleanup.policy" && c.MaybeValue() == "compact"
-	})
-	return topic{id: topics[name].ID, leaders: topics[name].Partitions, starts: starts, compacted: compacted}, nil
+	if len(configs) == 1 {
+		t.configure(configs[0].Configs)
+	}
+	return t, nil
+}
+
+func (t *topic) configure(configs []kadm.Config) {
+	t.tombstoneMillis = defaultTombstoneLife.Milliseconds()
+	for _, c := range configs {
+		switch c.Key {
+		case "cleanup.policy":
+			t.compacted = c.MaybeValue() == "compact"
+			t.dropsTombstones = strings.Contains(c.MaybeValue(), "compact")
+		case "delete.retention.ms":
+			t.tombstoneMillis, _ = strconv.ParseInt(c.MaybeValue(), 10, 64) // with 0, every absence counts
+		}
+	}
 }
 
 // ofTopic takes the results of a listing of offsets, and returns the offsets of the sink's topic and the first error.
