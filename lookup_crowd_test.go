@@ -132,6 +132,11 @@ func TestEachLookupOfACrowdGetsItsOwnRows(t *testing.T) {
 			}
 		})
 		c.callers.Go(func() {
+			if found, _, err := balances(t.Context(), c.table, deltaskip.Query{}, idsOf()); err != nil || found != nil {
+				t.Errorf("without keys, found %v and %v", found, err)
+			}
+		})
+		c.callers.Go(func() {
 			found, _, err := balances(t.Context(), c.table, deltaskip.Query{Limit: 1}, idsOf(60, 61))
 			if err != nil || len(found) != 1 {
 				t.Errorf("with a limit of 1, found %v and %v", found, err)

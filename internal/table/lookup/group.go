@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 )
@@ -97,6 +98,9 @@ func (g *group) lookIn(ctx context.Context, add *action.Add) error {
 }
 
 // handOut gives each row to the calls that have asked for its key. Rows and matches are both in the order of the file.
+//
+// Arrow counts the NULLs of an array at the first use, and stores the number without a lock. So each call gets its own
+// slice, and the nested arrays, which the slices share, are counted here.
 func (g *group) handOut(batches []arrow.RecordBatch, matches []keys.Match) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -105,10 +109,10 @@ func (g *group) handOut(batches []arrow.RecordBatch, matches []keys.Match) error
 		if batch.NumRows() > int64(len(matches)) {
 			return errCount
 		}
+		datacolumn.CountNulls(batch.Columns()...)
 		for i, m := range matches[:batch.NumRows()] {
-			row := batch.NewSlice(int64(i), int64(i+1))
 			for _, c := range g.askers[m.Key] {
-				c.found.Rows = append(c.found.Rows, row)
+				c.found.Rows = append(c.found.Rows, batch.NewSlice(int64(i), int64(i+1)))
 				served[c] = true
 			}
 		}
