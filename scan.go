@@ -34,8 +34,9 @@ func (t *Table) Reader(ctx context.Context, q Query) (*Reader, error) {
 
 // reader chooses the version by q, and reads it by the query that complete returns for it.
 func (t *Table) reader(ctx context.Context, q Query, complete func(scan.Version) Query) (r *Reader, err error) {
-	reading := t.beginReading(q)
-	// The function runs again if the version was old. It uses ctx, because the Reader outlives the function's context.
+	reading := t.beginReading(q) // until it ends, this process deletes no file of the version
+	// The scan starts on the known version. If the log has a newer one, the Reader is released unread, and the function
+	// runs again. It uses ctx, because the Reader outlives the function's context.
 	err = t.atVersion(ctx, q, func(_ context.Context, v scan.Version) (func(), error) {
 		if r, err = scan.Open(ctx, v, complete(v)); err != nil {
 			return nil, err

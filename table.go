@@ -71,11 +71,11 @@ type Options struct {
 type Table struct {
 	o       Options
 	log     *deltalog.Log
-	arbiter logstore.Arbiter // nil if the table has no catalog
-	state   *live.State
-	live    *live.Table
-	queue   *change.Queue
-	changes *change.Transactor
+	arbiter logstore.Arbiter   // nil if the table has no catalog
+	state   *live.State        // follows the log, and commits
+	live    *live.Table        // the part of state that changes and compactions use
+	queue   *change.Queue      // upserts and deletes by keys enter here
+	changes *change.Transactor // transactions, and deletes and updates by predicate; they go on to queue
 
 	jobs   struct{ checksums, maintenance, compaction *live.Job } // nil for those that are off
 	sums   checksums

@@ -17,11 +17,12 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // UpsertWith replaces the rows of the table that have the same keys as rows of the batch, and inserts the others, in
 // one commit. With [UpsertOptions], it also deletes rows, adds columns, changes only some columns, or only inserts. A
 // replaced row counts as updated: it keeps its row id, and change data has it before and after. Files with these keys
-// are found by statistics. Their keys are read once, and stay in memory within [Options].MaxCacheBytes.
+// are found by statistics. If the table declares its key (property deltaskip.keys), only the pages that may have the
+// keys are read. Otherwise the keys of these files are read once, and stay in memory within [Options].MaxCacheBytes.
 //
 // Small upserts, deletes by keys and appends that wait at the same time become one version, with the result of running
-// them in order of arrival. So many goroutines may each upsert one row. A call
-// runs by itself if it has more than 10,000 rows or 8 MiB, or if its options have OwnVersion or Progress.
+// them in order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than
+// 10,000 rows or 8 MiB, or if its options have OwnVersion or Progress.
 //
 // Other writers may change the table meanwhile. Upserts of other keys never conflict, and of two concurrent upserts of
 // one key, the later one replaces the row of the other. The batch has to fit the table, as in [Table.AppendWith]. Rows

@@ -1,5 +1,5 @@
-// Package gather is the queue in which calls wait to be committed together. Commits, changes of rows and collected
-// appends each have a [Queue], and only say which calls fit together and how a group is committed.
+// Package gather is the queue in which calls wait to be committed together. Commits, changes of rows, collected appends
+// and lookups each have a [Queue], and say which calls fit together and what Commit does. For lookups it only reads.
 //
 //	Join ──► waiting ──► Group.Admit ──► linger ──► Commit ──► Outcome.Answer
 //	            ▲                                      │

@@ -11,7 +11,8 @@ import (
 type ReadFunc func(context.Context, Version) (discard func(), err error)
 
 // Read is [Table.Do] for work that never commits, and so always needs a look at the log. It looks while read works on
-// the version that is known, which saves a round trip. If there is a newer version, it calls read again.
+// the version that is known, which saves a round trip. If there is a newer version, it calls read again. It returns
+// only after the look, so a caller that passes on nothing before then gives no answer from an old version.
 func (s *State) Read(ctx context.Context, read ReadFunc) error {
 	c := &Call{table: s.table}
 	known := s.Known()

@@ -41,7 +41,7 @@ type State struct {
 	group   *conflict.GroupCommitter // also knows where the table is
 	Pending Pending
 	Readers Readers
-	Lookups lookup.Queue
+	Lookups lookup.Queue // used by package scan
 
 	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
 

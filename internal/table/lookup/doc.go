@@ -6,9 +6,16 @@
 //
 //	Call ──► Queue ──► a group: one set of keys ──► search of each file ──► Read ──► each Call gets slices
 //
+// Package scan makes the calls. A lookup that runs alone uses only [Reader]. For a group, read [Queue.Do], and then
+// group.run. A few groups run at once, each in a lane, and the next group grows while it waits for a free lane.
+//
+// The calls of a group wait for its slowest file. A request that hangs holds the lane until the store gives up on the
+// request, or all callers of the group have left.
+//
 // Invariants:
 //
 //  1. A call gets from its group exactly the rows that it would find alone, or nothing. It never gets the group's
 //     error: it then looks by itself, and so does every call of a group whose rows are too many to hold.
 //  2. A group has calls for one version and the same columns. It reads nothing after its last call has left.
+//  3. Calls share the buffers of their rows, but nothing that Arrow writes to while it reads them.
 package lookup

@@ -43,6 +43,7 @@ type group struct {
 	mu          sync.Mutex // protects what the calls have found
 }
 
+// run searches the files for the keys of all calls, and gives each call its rows.
 func (g *group) run(ctx context.Context) error {
 	g.joinKeys()
 	files, err := g.calls[0].Files(ctx, g.search.Predicate)

@@ -36,7 +36,7 @@ type Call struct {
 	KeyColumns []*schema.Column
 	Keys       []arrow.Array // as for [keys.Set.Add]
 
-	// Of these, a group uses those of its first call.
+	// A group uses these fields of its first call for all of its calls.
 	Files  func(context.Context, predicate.Expr) ([]params.File, error) // of the version
 	Search keys.SearchOptions
 	Reader Reader
@@ -44,7 +44,7 @@ type Call struct {
 	ctx   context.Context // its values go with the group's requests
 	taken chan struct{}   // closed when the call has its group
 	group *group
-	found Found // is the group's until that is done
+	found Found // only the group uses it until group.done is closed
 }
 
 // Found is the result of a call.
@@ -80,7 +80,8 @@ func (q *Queue) Count() (end func()) {
 	return func() { q.underWay.Add(-1) }
 }
 
-// Do answers a call together with others. If it returns false, the caller looks by itself, unless ctx has ended.
+// Do answers a call together with others. It returns false if the group has failed or ctx has ended. After a failure,
+// the caller reads the rows by itself, and so gets only an error that concerns its own keys.
 func (q *Queue) Do(ctx context.Context, c *Call) (Found, bool) {
 	q.setUp.Do(func() {
 		q.lanes = make(chan struct{}, max(minLanes, runtime.GOMAXPROCS(0)))
@@ -130,7 +131,7 @@ func (q *Queue) begin() gather.Group[*Call] {
 	}}
 }
 
-// start starts a group in a free lane.
+// start starts a group in a free lane. It doesn't wait for the group, so the queue forms the next one meanwhile.
 func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
 	q.lanes <- struct{}{}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(calls[0].ctx))

@@ -11,6 +11,25 @@
 // requests the pages of the predicate's columns at once. It requests the other pages with them if they are small, and
 // otherwise when it knows which rows match.
 //
+// To follow a scan from Table.Scan to its batches, read:
+//
+//	version.go  Shared      the version; live.State.Read checks meanwhile that it is the newest, or opens another scan
+//	query.go    newPlan     checks the query, compiles its predicate, and finds the files
+//	run.go      start       starts the goroutine of the scan; Open returns here
+//	            findGroups  opens a file, and finds its candidates
+//	            dispatch    starts the row groups in order
+//	group.go    group.read  fetches, filters and decodes one row group, and sends its batches
+//	reader.go   Next        receives them in the program's goroutine
+//
+// # Lookups
+//
+// With Query.Keys, the candidates are the rows that package keys finds in a file. Two shortcuts (lookup.go) bypass the
+// row groups if the query has no predicate:
+//
+//   - If a file has few such rows, lookUp reads them from pages that all callers share.
+//   - If many lookups are under way, newPlan finds no files, and lookUpTogether passes the keys to package lookup.
+//     That package searches for the keys of many callers at once. Each row then comes in a batch of its own.
+//
 // Invariants:
 //
 //  1. A scan returns each live row for which the predicate is TRUE once, and no other row, or it ends with an error. A
@@ -19,5 +38,6 @@
 //     unless Query.Ordered is set.
 //  3. Memory doesn't grow with the number of rows: a scan holds two batches for each worker, the footers of the files
 //     that are open, and a limited number of bytes that were read ahead.
-//  4. When a Reader is released, no goroutine, request, open file or Arrow buffer of it is left.
+//  4. When a Reader is released, no goroutine, request, open file or Arrow buffer of it is left. A group of lookups
+//     goes on for its other callers, and the garbage collector frees its buffers.
 package scan

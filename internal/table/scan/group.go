@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// A group is the work on one row group.
+// A group is the work on one row group. It has nothing to do with the groups of calls in package lookup.
 type group struct {
 	run      *run
 	file     *openFile

@@ -23,7 +23,7 @@ func (r *run) isLookup(f File, among *deletionvector.Vector) bool {
 	return few && r.matcher == r.everyRow
 }
 
-// lookUp reads some live rows of a file.
+// lookUp reads some live rows of a file into f.found.
 func (r *run) lookUp(f *openFile, among *deletionvector.Vector) (err error) {
 	reader := r.pageReader(r.Allocator)
 	if f.found, err = reader.Read(r.ctx, f.Add, among); err != nil {
@@ -37,6 +37,7 @@ func (r *run) lookUp(f *openFile, among *deletionvector.Vector) (err error) {
 	return nil
 }
 
+// pageReader returns a reader of the result's columns that uses the pages in the table's cache.
 func (p *plan) pageReader(mem memory.Allocator) lookup.Reader {
 	source := p.version.Source
 	source.Table = p.version.Cache.Pages(source.Table)

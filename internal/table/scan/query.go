@@ -39,7 +39,7 @@ type Version struct {
 	Protocol *action.Protocol
 	Metadata *action.Metadata
 	// Files returns the files in which a predicate may be TRUE. It is called once, by the goroutine that calls Open or
-	// Count. The predicate covers all rows that the scan reads.
+	// Count, unless the version is from [Shared]. The predicate covers all rows that the scan reads.
 	Files func(ctx context.Context, where predicate.Expr) ([]File, error)
 	// FileCount returns the number of the version's files for [Stats], or 0 if it is unknown. It is called after Files,
 	// and may be nil.
@@ -63,11 +63,11 @@ type plan struct {
 	version Version
 	table   *datafile.Table
 	schema  *arrow.Schema    // of the result; it has no columns if rows are only counted
-	where   predicate.Expr   // covers the rows
-	files   []File           // are found by findFiles
-	arrays  *leaf.Allocators // is Query.Allocator; it reuses nothing before the run
+	where   predicate.Expr   // Query.Where, and the predicate that covers Query.Keys
+	files   []File           // set by findFiles; nil while a group of lookups does the work
+	arrays  *leaf.Allocators // replaces Query.Allocator; reuseMemory lets it reuse buffers during the run
 
-	matcher  *rows.Matcher
+	matcher  *rows.Matcher // of Query.Where; the same pointer as everyRow if the query has none
 	everyRow *rows.Matcher // for files in which all rows match
 	keys     *keys.Search  // nil without Query.Keys
 
@@ -184,7 +184,8 @@ func (p *plan) compile(table *schema.Table) (where predicate.Expr, err error) {
 	return where, err
 }
 
-// searchKeys prepares the search for Query.Keys. The search doesn't refer to the batch.
+// searchKeys prepares the search for Query.Keys. The search doesn't refer to the batch. If many lookups are under way,
+// it also sets p.call, and the query joins a group of them.
 func (p *plan) searchKeys(table *schema.Table) (err error) {
 	if p.Keys.NumCols() == 0 {
 		return errors.New("the batch has no columns")

@@ -51,7 +51,7 @@ type Reader struct {
 var _ array.RecordReader = (*Reader)(nil)
 
 // Open checks a query, finds its files and starts reading them. ctx covers the whole scan. The caller releases the
-// result.
+// result. A lookup that joins a group finds its files later, so an error of that step comes from [Reader.Err].
 func Open(ctx context.Context, v Version, q Query) (*Reader, error) {
 	p, err := newPlan(ctx, v, q)
 	if err != nil {
@@ -158,7 +158,7 @@ func Batches(open func() (*Reader, error)) iter.Seq2[arrow.RecordBatch, error] {
 
 // Count returns the number of rows that [Open] would return. It doesn't open files whose statistics decide.
 func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
-	v.lookups = nil // they would read the rows
+	v.lookups = nil // a group of lookups would read the rows, and a count needs only their number
 	p, err := newPlan(ctx, v, q)
 	if err != nil {
 		return 0, fmt.Errorf("scan: %w", err)

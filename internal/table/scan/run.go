@@ -35,15 +35,15 @@ var aheadBytes int64 = 128 << 20
 // A run carries out a plan.
 type run struct {
 	*plan
-	caller context.Context
-	ctx    context.Context // ends with the first error
+	caller context.Context // as passed to Open; its error takes precedence over those that it causes
+	ctx    context.Context // also ends with the first error, and when the Reader is released
 	cancel context.CancelCauseFunc
 
 	batches chan arrow.RecordBatch // closed when all goroutines have ended
 	tasks   *semaphore.Weighted    // row groups that are under way
 	turns   *semaphore.Weighted    // those of them that compute
 	memory  *semaphore.Weighted    // bytes that they may read ahead
-	window  *ahead.Window
+	window  *ahead.Window          // requests these bytes, and holds them
 	// withheld is the part of tasks that a scan with a limit doesn't use yet, because one row group may be enough.
 	withheld atomic.Int64
 
@@ -84,7 +84,8 @@ func start(ctx context.Context, p *plan) *run {
 	return r
 }
 
-// carryOut sends all rows to the reader. It opens that many files at once.
+// carryOut sends all rows to the reader. opens is the number of files that are opened at once. If a group of lookups
+// has sent the rows, the plan has no files, and dispatch does nothing.
 func (r *run) carryOut(opens int) {
 	if lookups := r.version.lookups; lookups != nil {
 		defer lookups.Count()()
@@ -98,7 +99,7 @@ func (r *run) carryOut(opens int) {
 	r.dispatch(opens)
 }
 
-// countSkippedFiles counts the files of the version as skipped, except for some.
+// countSkippedFiles counts all files of the version as skipped, except for the given number.
 func (r *run) countSkippedFiles(except int64) {
 	if count := r.version.FileCount; count != nil && count() > 0 {
 		skipped := max(0, count()-except)
@@ -234,7 +235,7 @@ func (r *run) finish(g *group, err error) {
 type openFile struct {
 	File
 	data   rows.Data
-	near   bool
+	near   bool // reads take no round trip, so nothing is requested ahead
 	search *rows.Search
 	reader func() (*datafile.Reader, error) // opens it at the first call
 	groups []*group
@@ -263,7 +264,8 @@ func (r *run) open(_ context.Context, file File) (*openFile, error) {
 	return f, nil
 }
 
-// findGroups reads the deletion vector, the footer and the page index of a file.
+// findGroups reads the deletion vector, the footer and the page index of a file, and sets f.groups. With Query.Keys it
+// first searches the file for them. If they have few rows, it reads these into f.found instead.
 func (r *run) findGroups(f *openFile) error {
 	if err := r.ctx.Err(); err != nil {
 		return err
