@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -105,5 +106,43 @@ func (c *Checker) prefetchVectors(ctx context.Context, t *candidate, winners []*
 	})
 }
 
-// maxPrefetched limits the files of vectors that are read ahead, so that the cache still has them when they are needed.
-const maxPrefetched = 256
+// prefetchWritten begins to read the deletion vectors that an offer has written, and with rows also its small data
+// files. The members of a version are checked against each other one by one, and would take a round trip each. Errors
+// occur again in these checks.
+func (c *Checker) prefetchWritten(ctx context.Context, t *candidate, rows bool) (wait func()) {
+	o := c.checks(t.txn).o
+	if o.DataFiles == nil || t.blind {
+		return func() {}
+	}
+	byFile := map[string]*action.Add{}
+	room := int64(maxPrefetchedBytes)
+	for path, a := range t.read.adds {
+		switch {
+		case len(byFile) == maxPrefetched:
+		case a.DeletionVector != nil:
+			if o.RowLevel && t.vectors[path] == nil { // otherwise it isn't needed, or is in memory
+				byFile[a.DeletionVector.PathOrInlineDV] = a
+			}
+		case rows && o.Mode == Exact && a.Size <= room:
+			byFile[a.Path] = a
+			room -= a.Size
+		}
+	}
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		eachAtOnce(slices.Collect(maps.Values(byFile)), func(a *action.Add) {
+			if a.DeletionVector != nil {
+				_, _ = c.source().Vector(ctx, a.DeletionVector, -1)
+			} else if _, closeFile, err := c.source().Open(ctx, a); err == nil {
+				_ = closeFile()
+			}
+		})
+	})
+	return reading.Wait
+}
+
+// These limit what is read ahead, so that the cache still has it when it is needed.
+const (
+	maxPrefetched      = 256       // files
+	maxPrefetchedBytes = 256 << 10 // of the data files of one offer
+)

@@ -112,6 +112,9 @@ func (k *collector) check(
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.c.sharing.timeout(checkTime))
 	defer cancel()
+	if others := len(k.pending) > 1; others || len(commits) > 0 {
+		defer p.checker.prefetchWritten(ctx, p.candidate, others)()
+	}
 	p.checker.prefetchVectors(ctx, p.candidate, commits)
 	for _, commit := range commits {
 		if commit.Protocol != nil || commit.Metadata != nil {

@@ -67,7 +67,6 @@ func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*sharedV
 		}
 	}()
 	ready := slices.DeleteFunc(slices.Clone(k.pending), func(p *pendingOffer) bool { return !p.ready(head) })
-	prefetchMarks(ctx, ready)
 	checking, cancel := context.WithTimeout(ctx, k.c.sharing.timeout(checkTime))
 	defer cancel()
 	for _, p := range ready {
@@ -102,27 +101,6 @@ func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*sharedV
 func (v *sharedVersion) refuse(p *pendingOffer, reason string) {
 	v.refused = append(v.refused, p)
 	v.record.Refused = append(v.record.Refused, RefusedOffer{p.String(), reason})
-}
-
-// prefetchMarks reads the deletion vectors of files that several offers mark, all at once. The checks between members
-// run one after the other, and then find them in the cache of Options.DataFiles.
-func prefetchMarks(ctx context.Context, offers []*pendingOffer) {
-	marks := map[dataFile]int{}
-	offers = slices.DeleteFunc(slices.Clone(offers), func(p *pendingOffer) bool {
-		return p.candidate == nil || p.checker.o.DataFiles == nil
-	})
-	for _, p := range offers {
-		for path := range p.candidate.read.removes {
-			marks[path]++
-		}
-	}
-	eachAtOnce(offers, func(p *pendingOffer) {
-		for path, a := range p.candidate.read.adds {
-			if marks[path] > 1 && p.candidate.vectors[path] == nil {
-				_, _ = p.checker.source().Vector(ctx, a.DeletionVector, -1) // an error occurs again in the check
-			}
-		}
-	})
 }
 
 // fits reports whether an offer may be a member beside those so far. If not, it waits for a later version.
