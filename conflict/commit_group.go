@@ -167,7 +167,7 @@ func (t *ticket) leave() (err error, left bool) {
 
 // newGroup admits a transaction that must be committed alone, or a run of appends.
 func (g *GroupCommitter) newGroup() gather.Group[*member] {
-	g.c.awaitInterval()
+	g.AwaitInterval(0)
 	var f folding
 	var ended bool
 	admit := func(m *member) (joins, complete bool) {

@@ -137,9 +137,13 @@ func (c *Committer) sitOut(ctx context.Context, h hold) (time.Duration, error) {
 	return c.o.Clock.Now().Sub(began), err
 }
 
-// awaitInterval waits before a group is formed, so that it has all calls that arrive until its version is due.
-func (c *Committer) awaitInterval() {
-	if h := c.holdOnNewest(true); h.forInterval && !c.collectorAtWork() && !c.rest.HasRivals(c.o.Clock.Now()) {
+// AwaitInterval waits until the next version is due by [IntervalProperty], less the time lead. A program that gathers
+// calls into one transaction calls it before it takes them, so that the version has all that arrive until then. lead is
+// how long the program then needs to call Commit. While other processes race or collect, it returns at once.
+func (g *GroupCommitter) AwaitInterval(lead time.Duration) {
+	c := g.c
+	h := c.holdOnNewest(true).lessBy(lead)
+	if h.Held && h.forInterval && !c.collectorAtWork() && !c.rest.HasRivals(c.o.Clock.Now()) {
 		_ = c.o.Clock.Sleep(context.Background(), h.Wait) // the unit asks again
 	}
 }

@@ -55,12 +55,14 @@ type Queue struct {
 	target Target
 	calls  gather.Queue[*call]
 	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
+
+	preparing time.Duration // how long the last group took until its commit; only the queue's goroutine uses it
 }
 
 // NewQueue returns a queue of changes to a table. The caller must close it.
 func NewQueue(t *live.Table) *Queue {
 	q := &Queue{target: On(t)}
-	q.calls = gather.Queue[*call]{Begin: newGroup, Commit: q.commit}
+	q.calls = gather.Queue[*call]{Begin: q.newGroup, Commit: q.commit}
 	return q
 }
 
@@ -205,7 +207,13 @@ type group struct {
 
 // newGroup admits the longest run of calls that fit into one commit. It passes over calls of the other kind, so that
 // the two kinds take turns instead of cutting each other's groups short.
-func newGroup() gather.Group[*call] {
+//
+// If the table has an interval, calls wait for it here. A group that waited in the committer would leave out the calls
+// that arrive meanwhile, and these would wait for a second interval.
+func (q *Queue) newGroup() gather.Group[*call] {
+	if await := q.target.table.AwaitInterval; await != nil {
+		await(2 * q.preparing) // being late would waste a part of each interval
+	}
 	g := &group{apps: map[string]bool{}}
 	return gather.Group[*call]{Admit: g.admit}
 }
@@ -302,7 +310,9 @@ func (q *Queue) answers(group []*call) map[*call]answer {
 		commitAll = transactAll
 	}
 	contexts, stop := contextsOf(callers)
-	results, err := commitAll(contexts, q.target, calls)
+	began, target := time.Now(), q.target
+	target.committing = func() { q.preparing = time.Since(began) }
+	results, err := commitAll(contexts, target, calls)
 	callerLeft := contexts.work.Err() != nil
 	stop()
 	if err != nil && len(calls) > 1 && !errors.Is(err, conflict.ErrOutcomeUnknown) {

@@ -155,6 +155,9 @@ func (x *execution) attempt(ctx context.Context) error {
 // commit commits a transaction, and notes which files have to stay.
 func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error {
 	txn.OwnVersion = x.o.OwnVersion
+	if x.committing != nil {
+		x.committing()
+	}
 	committed, err := x.call.Commit(cmp.Or(x.work.commitContext, ctx), txn)
 	if err == nil || errors.Is(err, conflict.ErrOutcomeUnknown) {
 		x.protect(txn.Actions, committed.Written)

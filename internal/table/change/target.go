@@ -6,6 +6,8 @@ import "github.com/deltaskip/deltaskip/internal/table/live"
 type Target struct {
 	table   *live.Table
 	sandbox *Sandbox // nil outside a transaction
+
+	committing func() // is called before each commit; may be nil
 }
 
 // On returns the target for changes that each commit by themselves.

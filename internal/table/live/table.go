@@ -24,6 +24,8 @@ type Table struct {
 	Turns   *pacing.Line     // the table's place among writers of the same rows; nil means that it takes no turns
 	Report  func(error)      // is told of errors that change no result
 	Vectors VectorCosts
+	// AwaitInterval is [conflict.GroupCommitter.AwaitInterval]; nil means that only commits wait.
+	AwaitInterval func(lead time.Duration)
 
 	versions Versions
 	watched  watched
