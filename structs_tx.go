@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/records"
 )
 
@@ -17,8 +18,12 @@ func (tx *Tx) Schema() (*arrow.Schema, error) { return tx.t.schemaOf(tx.tx.Versi
 //	for account, err := range deltaskip.ScanRowsIn[Account](ctx, tx, deltaskip.Where("id = ?", 7)) { … }
 func ScanRowsIn[T any](ctx context.Context, tx *Tx, q Query) iter.Seq2[T, error] {
 	if len(q.Columns) == 0 {
-		s, _ := tx.Schema()                  // the scan reports its errors
-		q.Columns, _ = records.Columns[T](s) // Structs checks T
+		q = tx.tx.QueryFor(ctx, func(v live.Version) Query {
+			named := q
+			s, _ := tx.t.schemaOf(v)                 // the scan reports its errors
+			named.Columns, _ = records.Columns[T](s) // Structs checks T
+			return named
+		})
 	}
 	return records.Structs[T](tx.Scan(ctx, q))
 }

@@ -20,7 +20,8 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 // TransactWith calls f with a transaction on the newest version, and commits all writes of f as one version. The commit
 // succeeds only if no other writer has since added, changed or deleted a row that f read, or would have read. That
 // holds even if the table's isolation level is WriteSerializable. After such a conflict, f is called again with a new
-// transaction. So f should have no effects besides those on tx, and should set its results afresh in each call.
+// transaction. So f should have no effects besides those on tx, and should set its results afresh in each call. The
+// version may be chosen as late as the first use of tx.
 //
 // Small transactions that wait at the same time become one version, with the result of running them one after the
 // other. So many goroutines may each transfer money between two rows. If they touch the same rows, f is called again,

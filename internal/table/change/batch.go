@@ -134,11 +134,7 @@ type versionID struct {
 
 // checkSame is like check for candidates that have been checked up to the same version.
 func (b *batch) checkSame(ctx context.Context, same []*candidate) error {
-	var reads overlay.Selection
-	for _, c := range same {
-		reads.Add(c.tx.reads...)
-	}
-	d := b.snapshot.since(ctx, same[0].checked, reads)
+	d := b.snapshot.since(ctx, same[0].checked, readsOf(same...))
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("change: not committed: %w", err)
 	}

@@ -19,8 +19,29 @@ type difference struct {
 	doubt      *conflict.Conflict // applies to every read; nil unless the rows are unknown
 }
 
+// A readSet is the reads of some runs, which hold in one version.
+type readSet struct {
+	all    overlay.Selection
+	placed overlay.Selection // the reads whose rows need no search in that version
+	rows   []*overlay.Row    // these rows
+}
+
+// readsOf returns the reads of some candidates that aren't stale. Their rows have not moved since they were fetched.
+func readsOf(candidates ...*candidate) *readSet {
+	reads := &readSet{}
+	for _, c := range candidates {
+		reads.all.Add(c.tx.reads...)
+		for _, s := range c.tx.reads {
+			placed, rows := c.tx.snapshot.cache.Placed(s)
+			reads.placed.Add(placed)
+			reads.rows = append(reads.rows, rows...)
+		}
+	}
+	return reads
+}
+
 // since compares an older version with that of the view.
-func (v *View) since(ctx context.Context, old *conflict.Transaction, reads overlay.Selection) *difference {
+func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *readSet) *difference {
 	d := &difference{to: v.Txn.ReadVersion}
 	switch {
 	case old.ReadVersion > d.to || !v.definition.Same(live.DefinitionOf(old)):
@@ -31,8 +52,8 @@ func (v *View) since(ctx context.Context, old *conflict.Transaction, reads overl
 		return d
 	}
 	room := groupRoom()
-	for _, s := range reads {
-		if err := d.add(ctx, v, old, s, room); err != nil { // in doubt, the rows have changed
+	for _, s := range reads.all {
+		if err := d.add(ctx, v, old, s, reads, room); err != nil { // in doubt, the rows have changed
 			d.doubt = rowConflict(conflict.ConcurrentWrite, d.to)
 			d.doubt.Reason, d.doubt.Note = conflict.SkippingFailed, err.Error()
 			break
@@ -43,7 +64,7 @@ func (v *View) since(ctx context.Context, old *conflict.Transaction, reads overl
 
 // add adds the rows of one selector.
 func (d *difference) add(
-	ctx context.Context, v *View, old *conflict.Transaction, s *overlay.Selector, room *room,
+	ctx context.Context, v *View, old *conflict.Transaction, s *overlay.Selector, reads *readSet, room *room,
 ) error {
 	l, err := v.locate(s)
 	if err != nil {
@@ -57,18 +78,50 @@ func (d *difference) add(
 	if err != nil {
 		return err
 	}
-	only := func(own, other []File, into *overlay.Overlay) func(context.Context) error {
-		return func(ctx context.Context) error {
-			parts, err := v.partsOnlyIn(ctx, own, other)
-			if err != nil {
-				return err
-			}
-			rows, err := l.fetch(ctx, parts, room)
-			into.Apply(overlay.Edit{New: rows})
+	findGone := func(ctx context.Context) error {
+		parts, err := v.partsOnlyIn(ctx, before, after)
+		if err != nil {
 			return err
 		}
+		rows, err := reads.rowsIn(ctx, v, s, parts, room)
+		d.gone.Apply(overlay.Edit{New: rows})
+		return err
 	}
-	return guard.Together(ctx, only(before, after, &d.gone), only(after, before, &d.come))
+	findCome := func(ctx context.Context) error {
+		parts, err := v.partsOnlyIn(ctx, after, before)
+		if err != nil {
+			return err
+		}
+		rows, err := l.fetch(ctx, parts, room)
+		d.come.Apply(overlay.Edit{New: rows})
+		return err
+	}
+	return guard.Together(ctx, findGone, findCome)
+}
+
+// rowsIn returns at least the rows that one selector of the set chooses in some parts of the set's version.
+func (reads *readSet) rowsIn(
+	ctx context.Context, v *View, s *overlay.Selector, parts []filePart, room *room,
+) (rows []*overlay.Row, err error) {
+	byPath := make(map[string]filePart, len(parts))
+	for _, p := range parts {
+		byPath[p.Path] = p
+	}
+	for _, r := range reads.rows {
+		if p, ok := byPath[r.Path]; ok && p.has(r.Position) {
+			rows = append(rows, r)
+		}
+	}
+	unplaced := s.Without(reads.placed)
+	if unplaced.Len() == 0 {
+		return rows, nil
+	}
+	l, err := v.locate(unplaced)
+	if err != nil {
+		return nil, err
+	}
+	found, err := l.fetch(ctx, parts, room)
+	return append(rows, found...), err
 }
 
 // partsOnlyIn returns the rows that are live in one list of files, and not in another.

@@ -38,6 +38,8 @@ type Transactor struct {
 	room   room
 	active atomic.Int64 // transactions, updates and deletes that are under way
 	begun  atomic.Int64 // numbers the transactions
+
+	lookTook atomic.Int64 // nanoseconds of the last look at the log
 }
 
 // NewTransactor returns the transactor of a table, which commits through the table's queue.
@@ -146,18 +148,15 @@ var errRunAgain = errors.New("change: the transaction must run again")
 // attempt runs the function on the newest version, and then waits for a batch.
 func (t *transaction) attempt(ctx context.Context, losses int) (Result, error) {
 	began := time.Now()
-	v, err := t.begin(ctx, losses == 0)
+	tx, err := t.beginRun(ctx, losses == 0)
 	if err != nil {
 		return Result{}, err
 	}
-	if !v.holdsRows() {
-		return Result{}, errNeedsFiles
-	}
-	tx := t.newTx(&snapshot{View: v, state: t.state})
 	t.run(tx)
 	if tx.sandbox != nil {
 		return t.runInSandbox(ctx, tx)
 	}
+	v := tx.snapshot.View
 	if tx.refusal != nil || !tx.writes() && len(t.o.Actions) == 0 { // the version was the newest during the call
 		return t.withAttempts(tx.resultAt(v.Txn.ReadVersion)), tx.refusal
 	}
@@ -166,7 +165,7 @@ func (t *transaction) attempt(ctx context.Context, losses int) (Result, error) {
 		if v, err = t.begin(ctx, false); err != nil {
 			return Result{}, err
 		}
-		if lost := v.since(ctx, c.checked, tx.reads).conflictWith(tx.reads); lost != nil {
+		if lost := v.since(ctx, c.checked, readsOf(c)).conflictWith(tx.reads); lost != nil {
 			c.lose(lost)
 		}
 		c.checked = v.Txn
@@ -175,6 +174,25 @@ func (t *transaction) attempt(ctx context.Context, losses int) (Result, error) {
 	a := t.await(ctx, c)
 	t.conflicts = append(t.conflicts, a.Conflicts...)
 	return t.withAttempts(a.Result), a.err
+}
+
+// beginRun returns a Tx on the newest version. The first run of a transaction looks at the log.
+func (t *transaction) beginRun(ctx context.Context, first bool) (*Tx, error) {
+	if first && ctx.Err() == nil && t.looksLate() {
+		if known, err := t.begin(ctx, false); err == nil && known.holdsRows() { // an old version refuses nothing
+			tx := t.newTx(&snapshot{View: known, state: t.state})
+			tx.late = &lateLook{ctx: ctx}
+			return tx, nil
+		}
+	}
+	v, err := t.begin(ctx, first)
+	if err != nil {
+		return nil, err
+	}
+	if !v.holdsRows() {
+		return nil, errNeedsFiles
+	}
+	return t.newTx(&snapshot{View: v, state: t.state}), nil
 }
 
 // withAttempts adds the transaction's conflicts to a result.
@@ -199,9 +217,11 @@ func (s *Transactor) begin(ctx context.Context, look bool) (*View, error) {
 	err := s.queue.target.table.Do(ctx, func(c *live.Call) (err error) {
 		c.PassOn() // the first attempt looks, so later versions were the newest during the call, too
 		if look {
+			began := time.Now()
 			if err := c.Look(ctx); err != nil {
 				return err
 			}
+			s.lookTook.Store(int64(time.Since(began)))
 		}
 		txn, _, err = c.BeginChange(ctx)
 		return err
@@ -263,6 +283,9 @@ func (t *transaction) run(tx *Tx) {
 	}
 	began := time.Now()
 	tx.refusal = guard.Call(func() error { return t.f(tx) })
+	if err := tx.look(context.Background(), nil); err != nil { // the function may have ignored it, or never used tx
+		tx.refusal = err
+	}
 	tx.took = time.Since(began)
 }
 

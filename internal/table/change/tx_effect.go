@@ -55,8 +55,8 @@ func workOf(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Sele
 	return w, nil
 }
 
-// locateRemoved prepares finding the stored rows that edits remove. A lookup by keys tells no places, so these keys are
-// searched again. Each edit removes all rows with its keys.
+// locateRemoved prepares finding the stored rows that edits remove. If a lookup hasn't told the place of one, the keys
+// of its edit are searched again. Each edit removes all rows with its keys.
 func (e *effect) locateRemoved(ctx context.Context, edits []overlay.Edit) error {
 	var searched overlay.Selection
 	for _, edit := range edits {

@@ -63,12 +63,15 @@ type filePart struct {
 	among *deletionvector.Vector // nil means all
 }
 
+// has reports whether a live row of the file is in the part.
+func (p filePart) has(row int64) bool { return p.among == nil || p.among.Contains(row) }
+
 // positions calls found for the rows of a part that the locator finds, until it returns an error.
 func (l *locator) positions(ctx context.Context, part filePart, found func(row int64) error) error {
 	if l.search != nil {
 		matches, err := l.search.Live(ctx, part.Add)
 		for i := 0; err == nil && i < len(matches); i++ {
-			if part.among == nil || part.among.Contains(matches[i].Row) {
+			if part.has(matches[i].Row) {
 				err = found(matches[i].Row)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -76,6 +77,13 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 	if q.Version != nil || !q.Time.IsZero() {
 		return r, errors.New("deltaskip: a transaction reads its own version: use Table.Scan for others")
 	}
+	next := func(live.Version) scan.Query { return q }
+	if counts {
+		next = nil // it needs no rows
+	}
+	if err := tx.look(ctx, next); err != nil {
+		return r, err
+	}
 	err = guard.Call(func() (err error) {
 		r, err = tx.readInMemory(ctx, q, counts)
 		return err
@@ -112,7 +120,7 @@ func (tx *Tx) readInMemory(ctx context.Context, q scan.Query, counts bool) (r re
 	}
 	_, missing := tx.snapshot.cache.Get(b.chosen)
 	cached := missing.Len() == 0
-	wholeRows := q.Keys != nil && !counts && q.Limit == 0 && b.columns.NumFields() >= len(tx.snapshot.Schema.Fields)
+	wholeRows := b.wholeRows && !counts
 	plain := reply{files: new(tx.snapshot.scanned())}
 	switch {
 	case !touched && (q.Ordered || !cached && !wholeRows):
@@ -198,6 +206,8 @@ type boundQuery struct {
 	chosen  *overlay.Selector // what counts as read: the keys if there are any, and otherwise the predicate
 	filter  *overlay.Selector // the predicate beside keys; may be nil
 	columns *arrow.Schema
+
+	wholeRows bool // it asks for all rows of some keys, with all columns
 }
 
 // bindQuery returns an error for every query that is wrong or unusual.
@@ -214,6 +224,7 @@ func (v *View) bindQuery(q scan.Query) (b boundQuery, err error) {
 		}
 	}
 	if q.Keys != nil {
+		b.wholeRows = q.Limit == 0 && b.columns.NumFields() >= len(v.Schema.Fields)
 		b.filter = b.chosen
 		b.chosen, err = v.selectKeys(q.Keys)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
 )
@@ -63,7 +64,9 @@ func (s *snapshot) lookUp(ctx context.Context, chosen *overlay.Selector, room *r
 		fields[i] = arrow.Field{Name: c.Field.Name, Type: values[i].DataType(), Nullable: true}
 	}
 	q := scan.Query{Keys: array.NewRecordBatch(arrow.NewSchema(fields, nil), values, int64(chosen.Len()))}
-	for batch, err := range scan.Batches(func() (*scan.Reader, error) { return scan.Open(ctx, s.scanned(), q) }) {
+	v := s.scanned()
+	v.TellsPlaces = true
+	for batch, err := range scan.Batches(func() (*scan.Reader, error) { return scan.Open(ctx, v, q) }) {
 		if err != nil {
 			return nil, err
 		}
@@ -71,8 +74,12 @@ func (s *snapshot) lookUp(ctx context.Context, chosen *overlay.Selector, room *r
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range some {
+		placed, _ := batch.(lookup.Placed)
+		for i, r := range some {
 			r.Origin = r
+			if placed.Matches != nil {
+				r.Path, r.Position = placed.Path, placed.Matches[i].Row
+			}
 		}
 		all = append(all, some...)
 	}

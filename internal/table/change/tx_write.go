@@ -24,6 +24,9 @@ func (tx *Tx) write(ctx context.Context, edit editor, inFiles func(Target) (Resu
 		return Result{}, errChangeRunning
 	}
 	defer tx.changing.Unlock()
+	if err := tx.look(ctx, nil); err != nil {
+		return Result{}, err
+	}
 	var result Result
 	err := guard.Call(func() (err error) {
 		if err := cmp.Or(tx.stillInMemory(), ctx.Err()); err != nil {

@@ -95,14 +95,14 @@ func (g *group) lookIn(ctx context.Context, add *action.Add) error {
 	if err != nil {
 		return err
 	}
-	return g.handOut(batches, matches)
+	return g.handOut(add.Path, batches, matches)
 }
 
 // handOut gives each row to the calls that have asked for its key. Rows and matches are both in the order of the file.
 //
 // Arrow counts the NULLs of an array at the first use, and stores the number without a lock. So each call gets its own
 // slice, and the nested arrays, which the slices share, are counted here.
-func (g *group) handOut(batches []arrow.RecordBatch, matches []keys.Match) error {
+func (g *group) handOut(path string, batches []arrow.RecordBatch, matches []keys.Match) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	served := map[*Call]bool{}
@@ -113,7 +113,8 @@ func (g *group) handOut(batches []arrow.RecordBatch, matches []keys.Match) error
 		datacolumn.CountNulls(batch.Columns()...)
 		for i, m := range matches[:batch.NumRows()] {
 			for _, c := range g.askers[m.Key] {
-				c.found.Rows = append(c.found.Rows, batch.NewSlice(int64(i), int64(i+1)))
+				row := batch.NewSlice(int64(i), int64(i+1))
+				c.found.Rows = append(c.found.Rows, Placed{row, path, matches[i : i+1]})
 				served[c] = true
 			}
 		}

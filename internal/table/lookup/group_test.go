@@ -27,7 +27,8 @@ func TestCallsForOneKeyShareNoUncountedArray(t *testing.T) {
 
 	first, second := &Call{}, &Call{}
 	g := &group{askers: [][]*Call{{first}, {first, second}}}
-	if err := g.handOut([]arrow.RecordBatch{batch}, []keys.Match{{Row: 5, Key: 0}, {Row: 9, Key: 1}}); err != nil {
+	matches := []keys.Match{{Row: 5, Key: 0}, {Row: 9, Key: 1}}
+	if err := g.handOut("file", []arrow.RecordBatch{batch}, matches); err != nil {
 		t.Fatal(err)
 	}
 	if len(first.found.Rows) != 2 || len(second.found.Rows) != 1 {

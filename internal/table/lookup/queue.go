@@ -49,8 +49,15 @@ type Call struct {
 
 // Found is the result of a call.
 type Found struct {
-	Rows  []arrow.RecordBatch // a batch for each row
-	Files int64               // that have some of the rows
+	Rows  []Placed // one for each row
+	Files int64    // that have some of the rows
+}
+
+// Placed is a batch of rows together with their places in a data file.
+type Placed struct {
+	arrow.RecordBatch
+	Path    string
+	Matches []keys.Match // one for each row; use only their positions
 }
 
 // fits reports whether two calls can be answered by one search.

@@ -1,6 +1,9 @@
 package overlay
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // A Cache has the stored rows of one version, by the keys and predicates that were read. The zero Cache is empty. It is
 // safe for concurrent use.
@@ -22,6 +25,22 @@ func (c *Cache) Get(s *Selector) (rows []*Row, missing *Selector) {
 		return !known
 	})
 	return rows, missing
+}
+
+// Placed returns the keys or predicates of a selector whose rows the cache has with their places, and these rows. A row
+// appears once for each predicate that chooses it.
+func (c *Cache) Placed(s *Selector) (placed *Selector, rows []*Row) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	placed = s.where(func(t *term) bool {
+		some, known := c.rows[termID{s.family, t.text}]
+		if !known || slices.ContainsFunc(some, func(r *Row) bool { return r.Path == "" }) {
+			return false
+		}
+		rows = append(rows, some...)
+		return true
+	})
+	return placed, rows
 }
 
 // Put records all stored rows that a selector chooses. It leaves out what it can't tell apart.

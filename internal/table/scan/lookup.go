@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -24,17 +25,33 @@ func (r *run) isLookup(f File, among *deletionvector.Vector) bool {
 }
 
 // lookUp reads some live rows of a file into f.found.
-func (r *run) lookUp(f *openFile, among *deletionvector.Vector) (err error) {
+func (r *run) lookUp(f *openFile, matches []keys.Match, among *deletionvector.Vector) (err error) {
 	reader := r.pageReader(r.Allocator)
 	if f.found, err = reader.Read(r.ctx, f.Add, among); err != nil {
 		return err
 	}
 	f.closers = append(f.closers, func() { lookup.Release(f.found) })
+	for i, batch := range f.found { // the rows and the matches are both in the order of the file
+		n := int(batch.NumRows())
+		if n > len(matches) {
+			return errors.New("the file has more rows than were found in it")
+		}
+		f.found[i] = r.toSend(lookup.Placed{RecordBatch: batch, Path: f.Path, Matches: matches[:n]})
+		matches = matches[n:]
+	}
 	r.count(func(s *Stats) {
 		s.Files.Kept++
 		s.Rows.Kept += among.Cardinality()
 	})
 	return nil
+}
+
+// toSend returns some rows as the reader gets them.
+func (p *plan) toSend(rows lookup.Placed) arrow.RecordBatch {
+	if p.version.TellsPlaces {
+		return rows
+	}
+	return rows.RecordBatch
 }
 
 // pageReader returns a reader of the result's columns that uses the pages in the table's cache.
@@ -91,7 +108,7 @@ func (r *run) lookUpTogether() error {
 		s.Rows.Kept = int64(len(found.Rows))
 	})
 	for _, row := range found.Rows {
-		if err := r.send(row); err != nil {
+		if err := r.send(r.toSend(row)); err != nil {
 			return err
 		}
 	}

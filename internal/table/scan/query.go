@@ -49,6 +49,8 @@ type Version struct {
 	Env    predicate.Env
 	Zone   *time.Location   // of the table's writers, as in [rows.Options]; nil means Env.Zone
 	Cache  *filecache.Cache // of an open table; nil means that nothing is kept
+	// TellsPlaces makes the batches of a lookup [lookup.Placed], as far as its rows are a small part of their files.
+	TellsPlaces bool
 
 	stored  func(*action.Protocol, *action.Metadata) (*live.Stored, error) // nil means [live.NewStored]
 	lookups *lookup.Queue                                                  // see [Shared]; may be nil

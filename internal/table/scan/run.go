@@ -286,7 +286,7 @@ func (r *run) findGroups(f *openFile) error {
 			return nil
 		}
 		if r.isLookup(f.File, among) {
-			return r.lookUp(f, among)
+			return r.lookUp(f, matches, among)
 		}
 	}
 	file, closeFile, err := r.version.Source.Open(r.ctx, f.Add)

@@ -1,0 +1,85 @@
+package change
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/internal/table/scan"
+)
+
+// slowLook is the time from which a look at the log is worth overlapping with a read.
+const slowLook = 5 * time.Millisecond
+
+// A lateLook is the look at the log of a run that has begun without one. The first use of the Tx makes it, and
+// meanwhile fetches its rows from the version that is known. That saves a round trip unless there is a newer version.
+// Nothing returns from the Tx before the look has ended, so the function never sees an old version.
+type lateLook struct {
+	ctx  context.Context // of the transaction: the look must outlast a call whose own context ends
+	once sync.Once
+	err  error // ends the transaction
+}
+
+// looksLate reports whether the first run should begin before the look. With other transactions under way, the version
+// would often be replaced during the look, and the rows would be fetched twice.
+func (t *transaction) looksLate() bool {
+	return !t.onlyInMemory && t.active.Load() == 1 && time.Duration(t.lookTook.Load()) >= slowLook
+}
+
+// QueryFor returns a query that depends on the transaction's version. Asking for [Tx.Version] instead would make a late
+// look with nothing to fetch.
+func (tx *Tx) QueryFor(ctx context.Context, query func(live.Version) scan.Query) scan.Query {
+	_ = tx.look(ctx, query) // the query reports an error
+	return query(tx.Version())
+}
+
+// look makes the late look, unless there is none or it has been made. Every method calls it before it uses the
+// snapshot. If next isn't nil, the caller goes on with that query.
+func (tx *Tx) look(ctx context.Context, next func(live.Version) scan.Query) error {
+	if tx.late == nil {
+		return nil
+	}
+	tx.late.once.Do(func() {
+		defer tx.noteWait(time.Now())
+		tx.late.err = guard.Call(func() error { return tx.lookAndFetch(ctx, next) })
+	})
+	return tx.late.err
+}
+
+func (tx *Tx) lookAndFetch(ctx context.Context, next func(live.Version) scan.Query) error {
+	known := tx.snapshot
+	var fetching sync.WaitGroup
+	ctx, cancel := context.WithCancel(ctx)
+	defer fetching.Wait()
+	defer cancel()
+	if next != nil {
+		fetching.Go(func() { // an error occurs again in the query
+			_ = guard.Call(func() error { return known.fetchFor(ctx, next(live.VersionOf(known.Txn)), &tx.room) })
+		})
+	}
+	v, err := tx.t.begin(tx.late.ctx, true)
+	if err != nil {
+		return err
+	}
+	// A table that has taken the place of this one may have as many versions, but not the same Metadata.
+	if v.Txn.ReadVersion == known.Txn.ReadVersion && v.definition == known.definition {
+		fetching.Wait()
+		return nil
+	}
+	tx.snapshot = &snapshot{View: v, state: known.state}
+	if !v.holdsRows() {
+		_, err = tx.toSandbox(tx.late.ctx)
+	}
+	return err
+}
+
+// fetchFor puts the rows of a query into the cache, if the query would do so.
+func (s *snapshot) fetchFor(ctx context.Context, q scan.Query, room *room) error {
+	b, err := s.bindQuery(q)
+	if err == nil && b.wholeRows && !q.Ordered {
+		_, err = s.rows(ctx, b.chosen, room)
+	}
+	return err
+}
