@@ -135,6 +135,10 @@ var bugsOfBatches = []bug{
 		old: "conflict.ConcurrentDeleteRead, reads); c != nil {", new: "conflict.ConcurrentDeleteRead, reads); false {",
 	},
 	{
+		name: "batch: a turn is used again after a lost commit", file: "internal/table/change/batch.go",
+		old: "c.checked = tx, false, nil", new: "c.checked = tx, false, b.snapshot.Txn",
+	},
+	{
 		name: "batch: the commit has only the reads of writes", file: "internal/table/change/batch.go",
 		old: "workOf(ctx, x.view, b.writes, b.reads)", new: "workOf(ctx, x.view, b.writes, b.writes.Removes)",
 	},
