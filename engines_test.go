@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -251,6 +253,44 @@ func TestEnginesUseAlteredTables(t *testing.T) {
 			if name == "clustered" {
 				ours.spark("OPTIMIZE {t}")
 			}
+		})
+	}
+}
+
+// Transactions that touch the same rows share versions. Spark must read the net effect of each.
+func TestChangesOfBatchesEqualSparks(t *testing.T) {
+	const callers, callsEach, ids = 16, 3, 8
+	for i, d := range stockKinds() {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			f, ctx := newForeign(t, d), t.Context()
+			f.add(stockRow(0, -1), stockRow(1, -1), stockRow(2, -1), stockRow(3, -1), stockRow(40, -1))
+			var shared atomic.Int64
+			var all sync.WaitGroup
+			for c := range callers {
+				all.Go(func() {
+					for n := c * callsEach; n < (c+1)*callsEach; n++ {
+						upserted, appended := f.batch(stockRow(n%ids, n)), f.batch(stockRow(100+n, n))
+						result, err := f.Transact(ctx, func(tx *deltaskip.Tx) error {
+							_, upserting := tx.Upsert(ctx, upserted, "id")
+							_, deleting := tx.Delete(ctx, "id IN (?, ?)", n*5%ids, 100+n/2)
+							_, updating := tx.Update(ctx, "id = 40", deltaskip.Set(struct{ V int64 }{int64(n)}))
+							return errors.Join(upserting, deleting, updating, tx.Append(ctx, appended))
+						})
+						if err != nil {
+							t.Error(err)
+						}
+						shared.Add(int64(min(result.Shared, 1)))
+					}
+				})
+			}
+			all.Wait()
+			if shared.Load() == 0 {
+				t.Error("no transactions have shared a version")
+			}
+			f.checkReplay()
+			changes := f.sameChanges(deltaskip.ChangeQuery{}, "0")
+			f.expect(sorted(f.spark("SELECT * FROM {t}")), f.rows()...)
+			t.Logf("%d calls shared %d versions, with %d changes", shared.Load(), f.newest().Version-1, len(changes))
 		})
 	}
 }
