@@ -13,7 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -31,7 +31,7 @@ func foreignPartition(t *testing.T, typ, metadata, text string, vectors bool) *d
 	}
 	store := &storetest.Mem{}
 	var errs []error
-	files := map[string][]byte{"a": arrowtest.ParquetOf(t, 1, 2, 3), "b": arrowtest.ParquetOf(t, 4, 5, 6)}
+	files := map[string][]byte{"a": parquettest.FileOf(t, 1, 2, 3), "b": parquettest.FileOf(t, 4, 5, 6)}
 	for name, data := range files {
 		errs = append(errs, store.Put(t.Context(), name, data))
 		lines = append(lines, fmt.Sprintf(`{"add":{"path":%q,"partitionValues":{"p":%q},"size":%d,`+

@@ -16,7 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
-	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/internal/testing/servicetest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -69,7 +69,7 @@ func TestWeekOfCommits(t *testing.T) {
 	}
 	w := &week{
 		store: &timedStore{}, pause: pause, perDay: int(oneDay / pause), interval: interval,
-		size: len(arrowtest.ParquetOf(t, 0)),
+		size: len(parquettest.FileOf(t, 0)),
 	}
 	synctest.Test(t, w.play)
 
@@ -255,7 +255,7 @@ func (w *week) readWithSpark(t *testing.T, versions []int64) {
 	for _, version := range versions {
 		want[version] = weekIDs(version)
 		for _, id := range want[version] {
-			write(weekPath(id), arrowtest.ParquetOf(t, id))
+			write(weekPath(id), parquettest.FileOf(t, id))
 		}
 	}
 	servicetest.SparkVersions(t, "spark", dir, want)

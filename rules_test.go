@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -84,13 +85,14 @@ func TestDeleteByListsAndContents(t *testing.T) {
 		}
 		return strings.Join(keys, between)
 	}
+	pairs := allcases.Share(1000, 10_000)
 	for where, want := range map[string]int64{
-		"id IN (" + list(100_000, "%[1]d", ",") + ")":               500,
-		list(10_000, "id = %d AND day = 'd%d'", " OR "):             100,
-		"(id, day) IN (" + list(10_000, "(%dL, 'd%d')", ",") + ")":  100,
-		"(id, day) NOT IN (" + list(200, "(%dL, 'd%d')", ",") + ")": 960,
-		"tags[0] = 3 AND size(tags) = 2":                            100,
-		"array_contains(tags, 2) OR forall(tags, x -> x = id % 10)": 200,
+		"id IN (" + list(allcases.Share(10_000, 100_000), "%[1]d", ",") + ")": 500,
+		list(pairs, "id = %d AND day = 'd%d'", " OR "):                        100,
+		"(id, day) IN (" + list(pairs, "(%dL, 'd%d')", ",") + ")":             100,
+		"(id, day) NOT IN (" + list(200, "(%dL, 'd%d')", ",") + ")":           960,
+		"tags[0] = 3 AND size(tags) = 2":                                      100,
+		"array_contains(tags, 2) OR forall(tags, x -> x = id % 10)":           200,
 	} {
 		done, err := tableOfAnotherWriter(t, "a", "b").Delete(t.Context(), where)
 		if err != nil || done.RowsDeleted != want {

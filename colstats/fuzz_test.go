@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 )
 
@@ -113,7 +114,7 @@ func TestCorpusLines(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines := 0
-		for _, log := range append(logs, more...) {
+		for _, log := range allcases.Sample(4, append(logs, more...)) {
 			data, err := os.ReadFile(log)
 			if err != nil {
 				t.Fatal(err)

@@ -72,6 +72,9 @@ func TestCommittersTakeTurns(t *testing.T) {
 		if !allcases.Wanted() && tt.committers > 8 { // simulating them takes a while
 			continue
 		}
+		if testing.Short() && tt.lasting == time.Minute {
+			continue
+		}
 		t.Run(fmt.Sprintf("committers=%d/way=%s/work=%s", tt.committers, tt.way, tt.work), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := farStore{newTable(t), tt.way}

@@ -23,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/txnfile"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -132,6 +133,7 @@ func TestConflictCorpus(t *testing.T) {
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no scenarios in %s: %v", dir, err)
 	}
+	names = allcases.Sample(3, names)
 	right, tighter := map[string]int{}, []string{}
 	for _, name := range names {
 		folder := filepath.Dir(name)
@@ -202,7 +204,7 @@ func TestConflictCorpus(t *testing.T) {
 // TestEngineOnConflictCorpus asks an Engine about each scenario, with the winners as bytes. The answers must be those
 // of a Checker, which the other tests compare with Delta's.
 func TestEngineOnConflictCorpus(t *testing.T) {
-	for _, name := range corpus.Glob(t, "conflicts", "*", "txn.json") {
+	for _, name := range allcases.Sample(3, corpus.Glob(t, "conflicts", "*", "txn.json")) {
 		table := filepath.Join(filepath.Dir(name), "table")
 		t.Run(filepath.Base(filepath.Dir(name)), func(t *testing.T) {
 			log, txn := open(t, table, name)
@@ -280,6 +282,7 @@ func TestOffDoesNotLookAtStatistics(t *testing.T) {
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no scenarios: %v", err)
 	}
+	names = allcases.Sample(5, names)
 	removed, outcomes := 0, map[conflict.Outcome]int{}
 	strip := func(name string, data []byte) []byte {
 		if !strings.HasSuffix(name, ".json") {

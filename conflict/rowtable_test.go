@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/rows"
@@ -42,7 +42,7 @@ func (r *rowTable) put(name string, data []byte) {
 // file writes a data file with the given ids and returns its add.
 func (r *rowTable) file(name string, ids ...int64) *action.Add {
 	r.t.Helper()
-	data := arrowtest.ParquetOf(r.t, ids...)
+	data := parquettest.FileOf(r.t, ids...)
 	r.put(name, data)
 	return &action.Add{
 		Path: name, PartitionValues: map[string]*string{}, Size: int64(len(data)), DataChange: true,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -32,16 +33,30 @@ func benchPair(n int, runs bool) (a, b *Vector) {
 	return expand(blocks[:n/length]), expand(blocks[n/length:])
 }
 
-func eachPair(b *testing.B, f func(b *testing.B, x, y *Vector)) {
+type namedPair struct {
+	name string
+	rows int
+	x, y *Vector
+}
+
+// benchPairs takes seconds, so all benchmarks share its vectors.
+var benchPairs = sync.OnceValue(func() (pairs []namedPair) {
 	for _, shape := range []string{"random", "runs"} {
 		for _, n := range []int{10, 1000, 100_000, 1_000_000} {
 			x, y := benchPair(n, shape == "runs")
-			b.Run(fmt.Sprintf("shape=%s/rows=%d", shape, n), func(b *testing.B) {
-				b.ReportAllocs()
-				f(b, x, y)
-				b.ReportMetric(float64(2*n)*float64(b.N)/b.Elapsed().Seconds(), "rows/s")
-			})
+			pairs = append(pairs, namedPair{fmt.Sprintf("shape=%s/rows=%d", shape, n), n, x, y})
 		}
+	}
+	return pairs
+})
+
+func eachPair(b *testing.B, f func(b *testing.B, x, y *Vector)) {
+	for _, pair := range benchPairs() {
+		b.Run(pair.name, func(b *testing.B) {
+			b.ReportAllocs()
+			f(b, pair.x, pair.y)
+			b.ReportMetric(float64(2*pair.rows)*float64(b.N)/b.Elapsed().Seconds(), "rows/s")
+		})
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -40,7 +41,7 @@ func sizeOf(t testing.TB, s *deltalog.Snapshot) deltalog.Size {
 }
 
 func TestAHeadFollowsTheLog(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range allcases.Share[uint64](2, 8) {
 		mem := &storetest.Mem{}
 		log := deltalog.Open(mem, deltalog.Options{})
 		r := newRandomLog(seed)
@@ -214,7 +215,8 @@ func withoutTxns(text string) string {
 // TestHeadByChecksumIsHeadByReplay opens random tables, in which some versions have a checkpoint or a checksum file.
 func TestHeadByChecksumIsHeadByReplay(t *testing.T) {
 	sums, sized := 0, 0
-	for seed := range uint64(8) {
+	seeds := allcases.Share(3, 8)
+	for seed := range uint64(seeds) {
 		r := newRandomLog(seed)
 		mem := &storetest.Mem{}
 		log := deltalog.Open(mem, deltalog.Options{})
@@ -256,7 +258,7 @@ func TestHeadByChecksumIsHeadByReplay(t *testing.T) {
 			}
 		}
 	}
-	if sums < 40 || sized < 200 {
+	if sums < 5*seeds || sized < 25*seeds {
 		t.Errorf("only %d checksum files, and %d heads with a size", sums, sized)
 	}
 }
@@ -273,11 +275,11 @@ func TestHeadsOfTheCorpora(t *testing.T) {
 			t.Fatal(err)
 		}
 		opened := 0
-		for _, log := range logsOf(sums) {
+		for _, log := range allcases.Sample(4, logsOf(sums)) {
 			opened += headsOfTable(t, log)
 		}
 		t.Logf("%s: %d versions without a checkpoint", name, opened)
-		if opened < 100 {
+		if opened < allcases.Share(10, 100) {
 			t.Errorf("%s: only %d versions were opened by their checksum file", name, opened)
 		}
 	}

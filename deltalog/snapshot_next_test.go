@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -75,7 +76,7 @@ func (f countedFile) Close() error {
 // TestNextIsTheNewestSnapshot follows random tables, of which old commits are cleaned up, and which are sometimes
 // replaced.
 func TestNextIsTheNewestSnapshot(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range allcases.Share[uint64](3, 12) {
 		r := newRandomLog(seed)
 		mem := &storetest.Mem{}
 		store := &openFiles{Store: mem}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/app/chart"
 	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // pageData returns what a page was made of.
@@ -254,6 +255,7 @@ func TestPictures(t *testing.T) {
 
 // TestPagesInABrowser opens the pages where there is a browser: no message on the console, and the chart is drawn.
 func TestPagesInABrowser(t *testing.T) {
+	allcases.SkipIfShort(t)
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("no chromium here")

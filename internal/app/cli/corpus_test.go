@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 )
 
@@ -109,7 +110,7 @@ type expectation struct {
 
 // TestConflictsCorpus holds `check --txn` to the outcome and the error class of every race.
 func TestConflictsCorpus(t *testing.T) {
-	files := corpus.Glob(t, "conflicts", "*", "txn.json")
+	files := allcases.Sample(8, corpus.Glob(t, "conflicts", "*", "txn.json"))
 	for _, mode := range []struct {
 		flag, key string
 		more      []string

@@ -10,13 +10,13 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 )
 
 // writeRows writes a data file whose column id has the given values and returns the line that adds it.
 func writeRows(t *testing.T, table, name string, ids ...int64) string {
 	t.Helper()
-	data := arrowtest.ParquetOf(t, ids...)
+	data := parquettest.FileOf(t, ids...)
 	if err := os.WriteFile(filepath.Join(table, name), data, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -119,7 +120,8 @@ func checkBlocks(t *testing.T, r *rand.Rand, text string) string {
 // Invariant 6.
 func TestBlocksChangeNothing(t *testing.T) {
 	withRows, withErrors := 0, 0
-	for seed := range uint64(300) {
+	seeds := allcases.Share(60, 300)
+	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		got := checkBlocks(t, r, pick(r, randomCSV, randomCSV, randomCSV, randomJSON)(r))
 		if strings.Contains(got, "}\n") {
@@ -128,7 +130,7 @@ func TestBlocksChangeNothing(t *testing.T) {
 			withErrors++
 		}
 	}
-	if withRows < 100 || withErrors < 30 {
+	if withRows < seeds/3 || withErrors < seeds/10 {
 		t.Errorf("%d texts had rows, and %d had only errors", withRows, withErrors)
 	}
 }

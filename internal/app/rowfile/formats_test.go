@@ -96,6 +96,9 @@ func TestEveryCutIsAnError(t *testing.T) {
 	s, want, files := containers(t)
 	for name, file := range files {
 		for n := range len(file) + 1 {
+			if testing.Short() && (len(file)-n)%5 != 0 {
+				continue
+			}
 			// Arrow's reader keeps some buffers of a file that it refuses.
 			r := pipes(t, Options{Allocator: memory.DefaultAllocator}, nil, file[:n])
 			if got, err := asJSON(r.Rows(t.Context(), s)); n < len(file) && err == nil {

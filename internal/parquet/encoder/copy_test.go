@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 func open(data []byte) *leaf.File {
@@ -25,7 +26,7 @@ func sliced(columns []arrow.Array, from, to int) (some []arrow.Array) {
 
 // Invariant 1.
 func TestCopiedRowsAreReadBack(t *testing.T) {
-	for seed := range 150 {
+	for seed := range allcases.Share(30, 150) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g := newGenerator(seed)
 			fields, o := g.fields(3), g.options()

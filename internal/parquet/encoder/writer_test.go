@@ -24,6 +24,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -100,7 +101,7 @@ func (g generator) batches(fields []arrow.Field) [][]arrow.Array {
 
 // Invariant 1.
 func TestArrowReadsRandomFilesBack(t *testing.T) {
-	for seed := range 300 {
+	for seed := range allcases.Share(60, 300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g := newGenerator(seed)
 			fields := g.fields(3)
@@ -113,7 +114,7 @@ func TestArrowReadsRandomFilesBack(t *testing.T) {
 
 // Invariant 1.
 func TestRowsAtPositionsAreReadBack(t *testing.T) {
-	for seed := range 100 {
+	for seed := range allcases.Share(25, 100) {
 		g := newGenerator(seed)
 		fields, n := g.fields(3), oneOf(g, 1, 9, 9, 64, 300, 300, 2*scatteredRows)
 		columns, want, positions := g.batch(fields, n), [][]arrow.Array{}, g.Perm(n)[g.IntN(n)/2:]
@@ -175,7 +176,7 @@ func compareValues(a arrow.Array, i int, b arrow.Array, j int) int {
 
 // Invariant 2.
 func TestBoundsEncloseTheValues(t *testing.T) {
-	for seed := range 300 {
+	for seed := range allcases.Share(60, 300) {
 		g := newGenerator(seed)
 		fields := []arrow.Field{g.field("x", 0)}
 		data, w := encode(t, fields, g.options(), g.batches(fields)...)

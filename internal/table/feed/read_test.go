@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -98,7 +99,7 @@ func TestCommitsOfOtherWriters(t *testing.T) {
 			first := protocol + metadata(id+","+p, `"p"`)
 			for name, data := range map[string][]byte{
 				deltalog.CommitName(0): []byte(first), deltalog.CommitName(1): []byte(c.commit),
-				"a": arrowtest.ParquetOf(t, 1, 2), "b": arrowtest.ParquetOf(t, 3, 4, 5),
+				"a": parquettest.FileOf(t, 1, 2), "b": parquettest.FileOf(t, 3, 4, 5),
 			} {
 				check(t, store.Put(ctx, name, data))
 			}
@@ -137,7 +138,7 @@ func TestSchemaChangesInTheVersionThatAFollowerWaitsFor(t *testing.T) {
 // Invariant 4.
 func TestMemoryIsBounded(t *testing.T) {
 	const files, perFile = 30, 100_000
-	ctx, store, data := t.Context(), memstore.New(), arrowtest.ParquetOf(t, make([]int64, perFile)...)
+	ctx, store, data := t.Context(), memstore.New(), parquettest.FileOf(t, make([]int64, perFile)...)
 	commit := protocol + metadata(field("id", `"long"`, true, ""), "")
 	for i := range files {
 		commit += fmt.Sprintf("\n"+`{"add":{"path":"%d","partitionValues":{},"size":1,"dataChange":true}}`, i)

@@ -39,6 +39,18 @@ func Share[N int | uint64](few, usual N) N {
 	return usual
 }
 
+// Sample returns the cases that a test runs: every nth in a short run, and otherwise all.
+func Sample[T any](n int, cases []T) []T {
+	if !testing.Short() {
+		return cases
+	}
+	var sample []T
+	for i := 0; i < len(cases); i += n {
+		sample = append(sample, cases[i])
+	}
+	return sample
+}
+
 // SkipIfShort skips a test that has only one long case.
 func SkipIfShort(t *testing.T) {
 	if testing.Short() {

@@ -1,14 +1,10 @@
-// Package arrowtest has what tests of Arrow and Parquet data share.
+// Package arrowtest has what tests of Arrow data share.
 package arrowtest
 
 import (
-	"bytes"
 	"testing"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 )
 
 // Allocator returns an allocator that fails the test if a buffer has not been released at its end.
@@ -16,29 +12,4 @@ func Allocator(t testing.TB) *memory.CheckedAllocator {
 	mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
 	t.Cleanup(func() { mem.AssertSize(t, 0) })
 	return mem
-}
-
-// ParquetOf returns a Parquet file whose only column, id, has the given values.
-func ParquetOf(t testing.TB, ids ...int64) []byte {
-	t.Helper()
-	b := array.NewInt64Builder(memory.DefaultAllocator)
-	defer b.Release()
-	b.AppendValues(ids, nil)
-	column := b.NewArray()
-	defer column.Release()
-	s := arrow.NewSchema([]arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64, Nullable: true}}, nil)
-	record := array.NewRecordBatch(s, []arrow.Array{column}, int64(len(ids)))
-	defer record.Release()
-	var out bytes.Buffer
-	w, err := pqarrow.NewFileWriter(s, &out, nil, pqarrow.DefaultWriterProps())
-	if err == nil {
-		err = w.Write(record)
-	}
-	if err == nil {
-		err = w.Close()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out.Bytes()
 }
