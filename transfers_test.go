@@ -143,8 +143,22 @@ func TestTransactionsUseThePlacesOfTheirRows(t *testing.T) {
 }
 
 // The members of a shared version are checked against each other's files, which must not take a round trip each.
+// Chance decides who shares a version. About three runs in four have a large version that follows another at once.
 func TestCollectorReadsTheFilesOfItsMembersAtOnce(t *testing.T) {
-	const processes, callsEach, manyMembers = 12, 4, 5
+	const members, runs = 5, 40
+	for range runs {
+		if fastestSharedVersion(t, members) <= members*storetest.Trip {
+			return
+		}
+	}
+	t.Errorf("no version with %d members or more took at most as many round trips", members)
+}
+
+// fastestSharedVersion lets some processes upsert. It returns the least time that a version with many members came
+// after the one before it.
+func fastestSharedVersion(t *testing.T, manyMembers int) time.Duration {
+	const processes, callsEach = 12, 4
+	shortest := time.Hour
 	synctest.Test(t, func(t *testing.T) {
 		near := manyUsers(t, conflict.SharedVersionsProperty)
 		var all sync.WaitGroup
@@ -153,7 +167,7 @@ func TestCollectorReadsTheFilesOfItsMembersAtOnce(t *testing.T) {
 			all.Go(func() {
 				for i := range callsEach { // no statistics tell these keys apart
 					rows := fmt.Sprintf(`[{"id":%d},{"id":%d}]`, -1-p-processes*i, 1000+p+processes*i)
-					if _, err := table.Upsert(t.Context(), rowsOf(t, rows, onlyUserID), "id"); err != nil {
+					if _, err := table.Upsert(t.Context(), rowsOf(t, rows, userRows.Field(0)), "id"); err != nil {
 						t.Error(err)
 					}
 				}
@@ -162,7 +176,6 @@ func TestCollectorReadsTheFilesOfItsMembersAtOnce(t *testing.T) {
 		all.Wait()
 		log := deltalog.Open(near, deltalog.Options{})
 		var before time.Time
-		shortest := time.Hour
 		for _, file := range must(log.Since(t.Context(), 0)) {
 			commit := must(log.Commit(t.Context(), file.Version))
 			at := conflict.InfoOf(commit).Timestamp
@@ -171,13 +184,9 @@ func TestCollectorReadsTheFilesOfItsMembersAtOnce(t *testing.T) {
 			}
 			before = at
 		}
-		if shortest > manyMembers*storetest.Trip {
-			t.Errorf("the fastest version with %d members or more took %s", manyMembers, shortest)
-		}
 	})
+	return shortest
 }
-
-var onlyUserID = userRows.Field(0)
 
 // A call that arrives while an earlier one waits for the interval gets into the same version.
 func TestCallsWaitForOneInterval(t *testing.T) {
