@@ -161,6 +161,8 @@ func (f *Fleet) findTopics(ctx context.Context) ([]string, error) {
 // probe opens the tables, and makes sure that the topic is there and belongs to them. It closes them again, because
 // another instance may get the topic.
 func (s *Sink) probe(ctx context.Context) error {
+	s.isProbing = true
+	defer func() { s.isProbing = false }()
 	defer s.close()
 	if err := s.open(ctx); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip"
@@ -399,5 +400,19 @@ func TestTombstonesThatMayBeGoneAreReported(t *testing.T) {
 			r.drain()
 			r.warned(strings.Fields(warning)...)
 		})
+	}
+}
+
+// The brokers refuse the session timeout, so the sink only checks its settings. That records the topic in the table.
+func TestStartDoesNotWaitForMaintenance(t *testing.T) {
+	r := newRig(t, 1)
+	r.SessionTimeout = 500 * time.Millisecond
+	d := deltaskip.Definition{Properties: map[string]string{"delta.checkpointInterval": "1"}}
+	must(deltaskip.Create(t.Context(), r.table, columns("id bigint"), d, deltaskip.Options{})).Close()
+	r.start().fails(kerr.InvalidSessionTimeout, "")
+	for file, err := range r.table.List(t.Context(), "_delta_log", "") {
+		if name := must(file, err).Name; strings.Contains(name, "checkpoint") {
+			t.Errorf("the sink has written %s", name)
+		}
 	}
 }

@@ -23,6 +23,7 @@ type Sink struct {
 	letters          *deltaskip.Table // nil if misfits stop the sink
 	mirror           mirror
 	nextCleanUp      time.Time
+	isProbing        bool
 	hasExplainedRate bool
 	skipsEpochs      bool // SkipLost has passed a truncation, so the table's epochs would only report it again
 }

@@ -25,6 +25,7 @@ func (s *Sink) tableOptions(cacheBytes int64) deltaskip.Options {
 		MaxFileBytes:  cacheBytes / 8,
 		CacheDir:      s.config.CacheDir,
 		MaxDiskBytes:  s.config.DiskBytes,
+		NoMaintenance: s.isProbing, // closing the table would wait for it, before the first message
 		OnError:       func(err error) { s.config.Logger.Warn("work in the background failed", "err", err) },
 	}
 	// After this time, a failure shows in the log and at /readyz, and another attempt begins.

@@ -4,6 +4,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"iter"
@@ -91,17 +92,21 @@ func BenchmarkRandomKeys(b *testing.B) {
 		"--topic", topic, "--table", url, "--property=delta.enableChangeDataFeed=true", "--cache-dir", b.TempDir(),
 		"--app-id", newID()) // a kept table has the offsets of other brokers
 
-	// The sink creates the table, so it has the columns and properties that users get.
-	first, _ := feed.New(0, 1).Update()
-	r.send(topic, first)
-	r.flush()
-	s := r.start(args...)
-	s.await(1)
-	s.stop()
+	if !hasTable(b, url) { // the sink creates it, so it has the columns and properties that users get
+		first, _ := feed.New(0, 1).Update()
+		r.send(topic, first)
+		r.flush()
+		s := r.start(args...)
+		s.await(1)
+		s.stop()
+	}
 	table := openTable(b, url)
-	if had := must(table.Count(b.Context(), deltaskip.Query{})); had < *rows {
-		o := deltaskip.AppendOptions{Files: deltaskip.FileOptions{FileBytes: 64 << 20}} // as compaction leaves them
-		must(table.AppendStream(b.Context(), o, oldOrders(must(table.Schema()), had, *rows)))
+	had := must(table.Count(b.Context(), deltaskip.Query{}))
+	if had < *rows {
+		must(table.AppendStream(b.Context(), deltaskip.AppendOptions{}, oldOrders(must(table.Schema()), had, *rows)))
+	}
+	if had < *rows || *events == 0 { // a sink that had written these rows would have sorted them on its way
+		must(table.Compact(b.Context(), deltaskip.CompactOptions{}))
 	}
 	if *events == 0 {
 		return
@@ -169,6 +174,17 @@ func appendOld(column array.Builder, name string, id int64, random *rand.Rand) {
 	default:
 		column.AppendNull()
 	}
+}
+
+func hasTable(b *testing.B, url string) bool {
+	store := must(cloud.Open(b.Context(), url))
+	defer store.Close()
+	table, err := deltaskip.Open(b.Context(), store, deltaskip.Options{NoMaintenance: true})
+	if errors.Is(err, deltaskip.ErrNoTable) {
+		return false
+	}
+	must(table, err).Close()
+	return true
 }
 
 func openTable(b *testing.B, url string) *deltaskip.Table {
