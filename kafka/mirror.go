@@ -21,7 +21,8 @@ import (
 //	snapshots.go  does the event begin or end a snapshot, or truncate the table?
 //	moves.go      has the row changed its key?
 //
-// notes.go keeps what must outlast the process, and replay.go applies dead letters again.
+// notes.go keeps what must outlast the process, reread.go finds the rest in the topic, and replay.go applies dead
+// letters again.
 
 // A mirror has what a sink remembers of its source from one attempt to the next.
 type mirror struct {

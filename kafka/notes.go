@@ -96,6 +96,9 @@ func (a *attempt) notesInProperties() (notes, error) {
 
 // checkNotes reads the newest commits, and returns errSchemaChanged if another instance has changed the notes.
 func (a *attempt) checkNotes(ctx context.Context) error {
+	if a.progress.of(a.notesApp()) < 0 { // most tables never have any, and the search for a missing txn is costly
+		return a.table.Refresh(ctx)
+	}
 	txn, err := a.table.LastBatch(ctx, a.notesApp())
 	if err == nil && txn != nil && txn.Version != a.progress.of(a.notesApp()) {
 		return errSchemaChanged
