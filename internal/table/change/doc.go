@@ -55,7 +55,7 @@
 //
 // The order also agrees with real time. Members are under way together, and C is committed during each of their calls.
 // A run that writes nothing needs no commit: its version was the newest at some moment of the call, because the call
-// looks at the log before the function sees anything. A lone transaction fetches its first rows meanwhile (tx_look.go).
+// looks at the log before the function sees anything. It may fetch its first rows meanwhile (tx_look.go).
 //
 // Nobody starves within a process: a turn can't lose to other members, the oldest losers get the first turns, and each
 // batch gives at least one. Against other processes, a batch takes turns as any change does.

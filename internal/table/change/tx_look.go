@@ -22,10 +22,13 @@ type lateLook struct {
 	err  error // ends the transaction
 }
 
-// looksLate reports whether the first run should begin before the look. With other transactions under way, the version
-// would often be replaced during the look, and the rows would be fetched twice.
+// maxLookingLate is how many transactions may be under way for one to look late. If a commit lands during the look,
+// the rows are fetched twice. Most pages are then in the cache, but in a crowd the processors are what is short.
+const maxLookingLate = 128
+
+// looksLate reports whether the first run should begin before the look.
 func (t *transaction) looksLate() bool {
-	return !t.onlyInMemory && t.active.Load() == 1 && time.Duration(t.lookTook.Load()) >= slowLook
+	return !t.onlyInMemory && t.active.Load() <= maxLookingLate && time.Duration(t.lookTook.Load()) >= slowLook
 }
 
 // QueryFor returns a query that depends on the transaction's version. Asking for [Tx.Version] instead would make a late
