@@ -96,6 +96,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		t.reportDropped(version)
 		return false, nil
 	}
+	t.mentionLarge(last)
 	ctx, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	go func() {
@@ -123,7 +124,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 func (t *Table) reportDropped(version int64) {
 	remedy := "run `deltaskip checkpoint`"
 	if !upkeep.IsV2(t.Head().Metadata) {
-		remedy += ", and set delta.checkpointPolicy=v2, with which a checkpoint writes only what has changed"
+		remedy += ", and " + upkeep.AdviceV2
 	}
 	t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d needs more than the minute that Close "+
 		"allows, so readers have more commits to read: %s", ErrUnfinished, version, remedy))

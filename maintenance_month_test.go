@@ -216,6 +216,25 @@ func TestATableOnItsWayToAMillionFilesSaysSoOnce(t *testing.T) {
 	}
 }
 
+func TestLargeClassicCheckpointsAreMentionedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		defer slog.SetDefault(slog.Default())
+		slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
+		a := newAging(t, map[string]string{"delta.checkpointInterval": "1"})
+		for _, tt := range []struct{ bytes, mentions int }{{1e6, 0}, {1e9, 1}, {1e9, 1}} {
+			hint := fmt.Appendf(nil, `{"version":0,"size":1000,"sizeInBytes":%d}`, tt.bytes)
+			if err := a.store.Put(t.Context(), deltalog.Dir+"/_last_checkpoint", hint); err != nil {
+				t.Fatal(err)
+			}
+			a.appendEvery(0, 1)
+			if text := logged.String(); strings.Count(text, upkeep.AdviceV2) != tt.mentions {
+				t.Errorf("after a checkpoint of %d bytes: logged %q", tt.bytes, text)
+			}
+		}
+	})
+}
+
 func TestAnIdleFollowerIsCheap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAging(t, nil)

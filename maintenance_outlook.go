@@ -13,10 +13,21 @@ const (
 	outlookEvery = 24 * time.Hour
 )
 
-// An outlook is the state of the warning about what a table is going to cost.
+// An outlook is the state of the warnings about what a table is going to cost.
 type outlook struct {
 	next   time.Time // zero before the first checkpoint
 	warned bool
+
+	mentionedLarge bool
+}
+
+// mentionLarge says once that the table's checkpoints are large, and what would help.
+func (t *Table) mentionLarge(last upkeep.Last) {
+	o, m := &t.upkeep.outlook, t.Head().Metadata
+	if last.Large() && !o.mentionedLarge {
+		o.mentionedLarge = true
+		slog.Warn("deltaskip: "+last.Notice(m), "table", m.ID)
+	}
 }
 
 // lookAhead warns once if the table is on its way to a log that other engines can't use, or to a large bill. Nothing

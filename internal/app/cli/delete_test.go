@@ -224,6 +224,24 @@ func TestDeleteReportsItsUpkeep(t *testing.T) {
 	}
 }
 
+func TestLargeCheckpointsAreAnnounced(t *testing.T) {
+	for _, args := range [][]string{{"checkpoint"}, {"delete", "--yes", "--where", "id = 1"}} {
+		dir := copyOf(t, eventsTable)
+		configure(t, dir, `"delta.checkpointInterval":"1"`)
+		hint := []byte(`{"version":0,"size":10000000,"sizeInBytes":3000000000}`)
+		if err := os.WriteFile(filepath.Join(dir, deltalog.Dir, "_last_checkpoint"), hint, 0o666); err != nil {
+			t.Fatal(err)
+		}
+		_, stderr, _ := deltaskip(t, append(args, dir)...)
+		checkSays(t, stderr, "a checkpoint of about 3.0 GB", "delta.checkpointPolicy=v2")
+
+		_, stderr, code := deltaskip(t, "delete", dir, "--yes", "--where", "id = 2")
+		if code != 0 || strings.Contains(stderr, "checkpointPolicy") {
+			t.Errorf("after a small checkpoint: exit %d, %s", code, stderr)
+		}
+	}
+}
+
 // makeOld dates all files of a table 100 days back.
 func makeOld(t *testing.T, dir string) {
 	t.Helper()

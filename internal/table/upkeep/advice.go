@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 )
 
@@ -19,6 +20,21 @@ const (
 	tooManyLogFiles = 1_000_000
 	tooLarge        = 100 // times the data
 )
+
+// AdviceV2 is the remedy for checkpoints that take long.
+const AdviceV2 = "set delta.checkpointPolicy=v2, with which a checkpoint writes only what has changed"
+
+// Large reports whether the next checkpoint takes long enough to tell the user.
+func (l Last) Large() bool { return l.Bytes > largeCheckpoint }
+
+// Notice describes the checkpoint that follows a large one, in a table with this metadata.
+func (l Last) Notice(m *action.Metadata) string {
+	notice := fmt.Sprintf("writing a checkpoint of about %s, which can take minutes", size(l.Bytes))
+	if IsV2(m) { // the first of its kind
+		return notice
+	}
+	return notice + ": " + AdviceV2
+}
 
 // Alarming reports whether the table is on its way to a million files in its log, or to a hundred times the size of its
 // data.
@@ -62,7 +78,7 @@ func (l *model) advise(f *Forecast) (advice []string) {
 		add("set delta.autoOptimize.autoCompact=true for fewer data files")
 	}
 	if f.CheckpointBytes > largeCheckpoint && !IsV2(l.m) {
-		add("set delta.checkpointPolicy=v2, with which a checkpoint writes only what has changed")
+		add(AdviceV2)
 	}
 	if f.RequestDollars > manyDollars {
 		add("commit less often, in larger batches: requests grow with the number of commits")

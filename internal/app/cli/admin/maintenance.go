@@ -42,8 +42,7 @@ Spark. Use this command for tables to which only other programs commit.`,
 				return err
 			}
 			a.Changed = "the checkpoint may not have been written; no row has changed"
-			done, err := maintenance.Checkpoint(cmd.Context(), log,
-				maintenance.CheckpointOptions{Zone: a.Writers(zone)})
+			done, err := a.Checkpoint(cmd.Context(), log, maintenance.CheckpointOptions{Zone: a.Writers(zone)})
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
@@ -24,6 +25,28 @@ func (a *App) Progress(total int64, what string) *progressbar.ProgressBar {
 		progressbar.OptionThrottle(time.Second),
 		progressbar.OptionClearOnFinish(),
 	)
+}
+
+// showCount shows a counter as [App.Progress] does, until end is called.
+func (a *App) showCount(what string, count *atomic.Int64) (end func()) {
+	bar := a.Progress(-1, what)
+	done := make(chan struct{})
+	var showing sync.WaitGroup
+	showing.Go(func() {
+		for {
+			select {
+			case <-done:
+				_ = bar.Finish() // it fails only if the terminal does
+				return
+			case <-time.After(time.Second):
+				_ = bar.Set64(count.Load())
+			}
+		}
+	})
+	return func() {
+		close(done)
+		showing.Wait()
+	}
 }
 
 // late is a writer that drops what comes too early, so that quick work shows no bar.

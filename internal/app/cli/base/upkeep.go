@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/table/upkeep"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -30,8 +32,7 @@ func (a *App) Upkeep(ctx context.Context, t *Writable, first, last int64) (done 
 	if !upkeep.ReadLast(ctx, t.Log).Due(ctx, t.Log, t.Head().Metadata, last, time.Now()) {
 		return done
 	}
-	written, err := maintenance.Checkpoint(ctx, t.Log,
-		maintenance.CheckpointOptions{Version: &last, Zone: a.Writers(zone)})
+	written, err := a.Checkpoint(ctx, t.Log, maintenance.CheckpointOptions{Version: &last, Zone: a.Writers(zone)})
 	if err != nil {
 		a.warn(fmt.Errorf("the change is committed, but version %d got no checkpoint: %w", last, err))
 		return done
@@ -43,6 +44,25 @@ func (a *App) Upkeep(ctx context.Context, t *Writable, first, last int64) (done 
 		a.warn(fmt.Errorf("the change is committed, but cleaning the log failed: %w", err))
 	}
 	return done
+}
+
+// Checkpoint is [maintenance.Checkpoint] with a progress bar. It announces a large checkpoint, also without a terminal.
+func (a *App) Checkpoint(
+	ctx context.Context, log *deltalog.Log, o maintenance.CheckpointOptions,
+) (*maintenance.Written, error) {
+	last := upkeep.ReadLast(ctx, log)
+	if last.Large() {
+		head, err := log.Head(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if head.Version > last.Version {
+			a.Note(fmt.Sprintf("Now %s. Interrupting this does no harm.", last.Notice(head.Metadata)))
+		}
+	}
+	o.Progress = new(atomic.Int64)
+	defer a.showCount("actions in the checkpoint", o.Progress)()
+	return maintenance.Checkpoint(ctx, log, o)
 }
 
 // cleanLog deletes the expired files of the log, right after a commit. It returns nil if there are none.
