@@ -24,6 +24,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
@@ -136,7 +137,8 @@ func (l load) sinkRetention() (log, files time.Duration) {
 }
 
 func (l load) properties(log, files time.Duration) map[string]string {
-	return map[string]string{
+	p := map[string]string{
+		conflict.IntervalProperty:        "2s",
 		"deltaskip.sharedVersions":       "true",
 		"delta.autoOptimize.autoCompact": "true",
 		"delta.enableDeletionVectors":    fmt.Sprint(l.keys > 0),
@@ -144,6 +146,10 @@ func (l load) properties(log, files time.Duration) map[string]string {
 		property.LogRetention:            fmt.Sprintf("%d hours", log/time.Hour),
 		property.FileRetention:           fmt.Sprintf("%d hours", files/time.Hour),
 	}
+	if l.keys > 0 {
+		p["deltaskip.keys"] = "id"
+	}
+	return p
 }
 
 func must[T any](v T, err error) T {
