@@ -28,8 +28,8 @@ import (
 var (
 	tables    = flag.Int("tables", 100, "the tables of BenchmarkManyTables")
 	idleTime  = flag.Duration("idle", 30*time.Second, "for how long BenchmarkManyTables measures the idle sink")
-	rows      = flag.Int64("rows", 1_000_000, "the rows of the table in BenchmarkRandomKeys")
-	keep      = flag.String("keep", "", "a name for that table, so that later runs with the same store reuse it")
+	rows      = flag.Int64("rows", 1_000_000, "the rows of the table in BenchmarkRandomKeys and BenchmarkSteadyLoad")
+	keep      = flag.String("keep", "", "a name for the table of BenchmarkRandomKeys, so that later runs reuse it")
 	events    = flag.Int("events", 1_000_000, "the events of each backlog")
 	sinkFlags = flag.String("sink-flags", "", "more flags for the sink, separated by spaces")
 )
@@ -91,23 +91,7 @@ func BenchmarkRandomKeys(b *testing.B) {
 	args := append(strings.Fields(*sinkFlags),
 		"--topic", topic, "--table", url, "--property=delta.enableChangeDataFeed=true", "--cache-dir", b.TempDir(),
 		"--app-id", newID()) // a kept table has the offsets of other brokers
-
-	if !hasTable(b, url) { // the sink creates it, so it has the columns and properties that users get
-		first, _ := feed.New(0, 1).Update()
-		r.send(topic, first)
-		r.flush()
-		s := r.start(args...)
-		s.await(1)
-		s.stop()
-	}
-	table := openTable(b, url)
-	had := must(table.Count(b.Context(), deltaskip.Query{}))
-	if had < *rows {
-		must(table.AppendStream(b.Context(), deltaskip.AppendOptions{}, oldOrders(must(table.Schema()), had, *rows)))
-	}
-	if had < *rows || *events == 0 { // a sink that had written these rows would have sorted them on its way
-		must(table.Compact(b.Context(), deltaskip.CompactOptions{}))
-	}
+	table := r.createOrders(topic, url, args)
 	if *events == 0 {
 		return
 	}
@@ -135,6 +119,27 @@ func BenchmarkRandomKeys(b *testing.B) {
 	// The positions of these events begin with the times of their messages.
 	isUpdated := deltaskip.Where("debezium_position >= ?", start.Format("2006-01-02T15:04:05.000"))
 	expectRows(b, table, isUpdated, int64(len(updated)))
+}
+
+// createOrders returns a table of as many orders as -rows says.
+func (r *rig) createOrders(topic, url string, args []string) *deltaskip.Table {
+	if !hasTable(r.b, url) { // the sink creates it, so it has the columns and properties that users get
+		first, _ := feed.New(0, 1).Update()
+		r.send(topic, first)
+		r.flush()
+		s := r.start(args...)
+		s.await(1)
+		s.stop()
+	}
+	table := openTable(r.b, url)
+	had := must(table.Count(r.b.Context(), deltaskip.Query{}))
+	if had < *rows {
+		must(table.AppendStream(r.b.Context(), deltaskip.AppendOptions{}, oldOrders(must(table.Schema()), had, *rows)))
+	}
+	if had < *rows || *events == 0 { // a sink that had written these rows would have sorted them on its way
+		must(table.Compact(r.b.Context(), deltaskip.CompactOptions{}))
+	}
+	return table
 }
 
 // oldOrders returns rows with the ids from one number up to another, in order, as after a snapshot. Columns that the
