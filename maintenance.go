@@ -46,7 +46,7 @@ type upkeepState struct {
 }
 
 func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location) {
-	u.workers = max(runtime.GOMAXPROCS(0)/2, 1)
+	u.workers = upkeep.Workers(runtime.GOMAXPROCS(0))
 	if o.Workers > 0 {
 		u.workers = min(u.workers, o.Workers)
 	}

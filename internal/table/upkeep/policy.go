@@ -55,6 +55,13 @@ func Interval(m *action.Metadata) (versions int64, chosen bool) {
 	return versions, true
 }
 
+// Workers returns the workers for each stage of a checkpoint in the background. One stage decodes the previous
+// checkpoint while another converts its actions, and both together get half of the processors.
+func Workers(processors int) int {
+	const stages = 2
+	return max(processors/2/stages, 1)
+}
+
 // IsV2 reports whether a table asks for V2 checkpoints.
 func IsV2(m *action.Metadata) bool {
 	return strings.EqualFold(m.Configuration["delta.checkpointPolicy"], "v2")

@@ -92,3 +92,11 @@ func FuzzForecast(f *testing.F) {
 		}
 	})
 }
+
+func TestBothStagesOfACheckpointShareHalfOfTheProcessors(t *testing.T) {
+	for processors, want := range map[int]int{1: 1, 2: 1, 4: 1, 8: 2, 64: 16} {
+		if got := Workers(processors); got != want {
+			t.Errorf("%d workers for %d processors, want %d", got, processors, want)
+		}
+	}
+}
