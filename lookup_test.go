@@ -3,6 +3,7 @@ package deltaskip_test
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -191,6 +192,44 @@ func TestANewProcessFindsAKeyWithFewBytes(t *testing.T) {
 		_, sent := store.Trips(func() { checkBalance(t, table, 77_777, 77_777) })
 		if requests, bytes := dataReads(sent); requests == 0 || requests > 6 || bytes > 256<<10 {
 			t.Errorf("%d bytes in %d requests", bytes, requests)
+		}
+	})
+}
+
+func TestALookupInALargeFileGetsTheKeyAndTheRowTogether(t *testing.T) {
+	stored := &storetest.Mem{}
+	d := deltaskip.Definition{Properties: map[string]string{"deltaskip.keys": "id"}}
+	writer, err := deltaskip.CreateFor[ledgerRow](t.Context(), stored, d, deltaskip.Options{NoMaintenance: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	random := rand.NewChaCha8([32]byte{})
+	rows := make([]ledgerRow, 150_000) // 17 MB
+	for n := range rows {
+		var note [110]byte
+		_, _ = random.Read(note[:])
+		rows[n] = ledgerRow{ledgerKey(n), int64(n), base64.StdEncoding.EncodeToString(note[:])}
+	}
+	if _, err := deltaskip.AppendRows(t.Context(), writer, rows); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(stored)
+		table := openQuiet(t, store, deltaskip.Options{})
+		checkBalance(t, table, 0, 0)
+		trips, sent := store.Trips(func() { checkBalance(t, table, 9000, 9000) })
+		if requests, _ := dataReads(sent); trips != 1 || requests > 3 {
+			t.Errorf("a lookup takes %d round trips: %v", trips, sent)
+		}
+		_, sent = store.Trips(func() {
+			found, _, err := balances(t.Context(), table, deltaskip.Query{Columns: []string{"balance"}}, idsOf(20_000))
+			if err != nil || len(found) != 1 {
+				t.Errorf("found %v and %v", found, err)
+			}
+		})
+		if requests, _ := dataReads(sent); requests != 2 {
+			t.Errorf("a lookup of one column makes the requests %v", sent)
 		}
 	})
 }

@@ -89,6 +89,33 @@ func (f *File) Sparse(ctx context.Context, columns []*Column, wanted Runs) (*Spa
 	return s, nil
 }
 
+// Preload gives the file's keeper the pages of all columns for some rows, unless they take more than the given bytes.
+// It ignores errors, which occur again when the pages are read.
+func (f *File) Preload(ctx context.Context, wanted Runs, most int64) {
+	var all leaf.PageList
+	for _, g := range f.GroupsOf(wanted) {
+		found, err := f.Chunks(g.Number, f.Leaves...)
+		if err != nil {
+			return
+		}
+		chunks := make([]*leaf.Chunk, len(found))
+		for i := range found {
+			chunks[i] = &found[i]
+		}
+		if f.LocateAll(ctx, chunks) != nil {
+			return
+		}
+		list, _ := pagesOf(chunks, g.Runs)
+		all.Join(list)
+	}
+	if all.Bytes > most {
+		return
+	}
+	if _, release, err := f.Hold(ctx, all); err == nil {
+		release()
+	}
+}
+
 // GroupsOf divides rows of the file among its row groups. It ignores rows that the file lacks.
 func (f *File) GroupsOf(wanted Runs) (groups []SparseGroup) {
 	var first int64

@@ -47,6 +47,9 @@ func (s *Search) searchPages(
 		if err != nil {
 			return err
 		}
+		if among == nil && p.expectsRows(add) {
+			p.file.Preload(ctx, runs, maxEarlyBytes)
+		}
 		var hashes []uint64
 		return p.eachOf(ctx, runs, func(first int64, values []arrow.Array) {
 			hashes = s.set.match(values, allRows[:(values[0].Len()+63)/64], hashes, func(i int, key int32) {
@@ -58,6 +61,20 @@ func (s *Search) searchPages(
 		return nil, errWholeFile
 	}
 	return matches, err
+}
+
+// These limit the rows that are requested before it is known that they have a key.
+const (
+	maxEarlyKeys  = 4
+	maxEarlyBytes = 192 << 10
+)
+
+// expectsRows reports whether the other columns of the candidates are worth requesting together with their keys, which
+// saves a round trip. If a key is within the bounds of a large file, the file usually has it. Small files lie above the
+// large ones, and usually don't.
+func (p *keyFile) expectsRows(add *action.Add) bool {
+	whole := p.o.ReadsAllColumns && len(p.file.Leaves) <= maxEarlyLeaves
+	return whole && !p.near && p.file.Keeps() && p.set.Len() <= maxEarlyKeys && add.Size >= largeFileBytes
 }
 
 // allRows is a bitmap of a whole block.

@@ -51,6 +51,8 @@ type SearchOptions struct {
 	IndexLate bool
 	// ReadsRows says that the caller goes on to read the rows. The search then also gets the page indexes for that.
 	ReadsRows bool
+	// ReadsAllColumns says that it reads all columns of them. The search may then get their pages too.
+	ReadsAllColumns bool
 }
 
 // A Search finds the rows of data files that have a key of a [Set]. It is safe for concurrent use.

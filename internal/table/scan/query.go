@@ -77,11 +77,11 @@ type plan struct {
 }
 
 // newPlan checks a query, and finds its files, unless it leaves that to a group of lookups.
-func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
+func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan, err error) {
 	if q.Limit < 0 || q.Workers < 0 {
 		return nil, fmt.Errorf("a negative Limit (%d) or Workers (%d): use 0 for the default", q.Limit, q.Workers)
 	}
-	if !mayShare(q) {
+	if onlyCounts || !mayShare(q) { // a group of lookups reads the rows
 		v.lookups = nil
 	}
 	q.Workers = cmp.Or(q.Workers, runtime.GOMAXPROCS(0))
@@ -101,6 +101,10 @@ func newPlan(ctx context.Context, v Version, q Query) (p *plan, err error) {
 	table := stored.Schema
 	if err := p.chooseColumns(table); err != nil {
 		return nil, err
+	}
+	if onlyCounts {
+		p.Columns = []string{}
+		p.schema = arrow.NewSchema(nil, nil)
 	}
 	if p.where, err = p.compile(table); err != nil {
 		return nil, fmt.Errorf("the predicate %.500q: %w", q.Where, err)
@@ -211,7 +215,7 @@ func (p *plan) searchKeys(table *schema.Table) (err error) {
 	v := p.version
 	o := keys.SearchOptions{
 		TableID: v.Metadata.ID, Schema: table, Source: v.Source, Rows: p.rowOptions(), Cache: v.Cache,
-		IndexLate: true, ReadsRows: true,
+		IndexLate: true, ReadsRows: true, ReadsAllColumns: p.schema.NumFields() >= len(table.Fields),
 	}
 	p.keys = keys.NewSearch(set, o)
 	if v.lookups != nil && v.lookups.Crowded() {

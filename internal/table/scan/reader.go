@@ -53,7 +53,7 @@ var _ array.RecordReader = (*Reader)(nil)
 // Open checks a query, finds its files and starts reading them. ctx covers the whole scan. The caller releases the
 // result. A lookup that joins a group finds its files later, so an error of that step comes from [Reader.Err].
 func Open(ctx context.Context, v Version, q Query) (*Reader, error) {
-	p, err := newPlan(ctx, v, q)
+	p, err := newPlan(ctx, v, q, false)
 	if err != nil {
 		return nil, fmt.Errorf("scan: %w", err)
 	}
@@ -158,13 +158,10 @@ func Batches(open func() (*Reader, error)) iter.Seq2[arrow.RecordBatch, error] {
 
 // Count returns the number of rows that [Open] would return. It doesn't open files whose statistics decide.
 func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
-	v.lookups = nil // a group of lookups would read the rows, and a count needs only their number
-	p, err := newPlan(ctx, v, q)
+	p, err := newPlan(ctx, v, q, true)
 	if err != nil {
 		return 0, fmt.Errorf("scan: %w", err)
 	}
-	p.Columns = []string{}
-	p.schema = arrow.NewSchema(nil, nil)
 	p.Ordered = false
 	p.files = slices.DeleteFunc(p.files, func(f File) bool {
 		matches, known := p.matchesIn(f)
