@@ -68,6 +68,11 @@ func (a *attempt) run(stop context.Context) error {
 	if err := b.replayLetters(stop); err != nil {
 		return a.finish(ctx, err)
 	}
+	if len(b.lagging) == 0 { // the last attempt may have ended before its pruning, and no message may follow
+		if err := b.pruneIfDue(ctx); err != nil {
+			return a.finish(ctx, err)
+		}
+	}
 	if a.partitions[0] == 0 && a.table != nil { // one instance is enough, and only one has partition 0
 		cleaning.Go(func() { a.cleanUp(ctx) })
 	}

@@ -155,6 +155,12 @@ func (l *logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+func (l *logLines) has(text string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.lines, func(line string) bool { return strings.Contains(line, text) })
+}
+
 // warnings returns the warnings about the source. Those about failures and rivals depend on timing.
 func (l *logLines) warnings() (texts []string) {
 	l.mu.Lock()

@@ -1,15 +1,18 @@
 package kafka_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/kafka"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // The topic has grown, and the sink gets the newer events of two keys before their older ones.
@@ -183,6 +186,28 @@ func TestSnapshotRemovesTheRowsThatItLacks(t *testing.T) {
 	r.drain()
 	r.equals([]string{`{"id":3,"v":"only"}`, `{"id":5,"v":"c"}`})
 	r.warned()
+}
+
+// The table has the snapshot's last row when the store fails, and the source doesn't change any more.
+func TestFailedPruningIsRepeatedWithoutMessages(t *testing.T) {
+	r := newMirror(t, 1)
+	r.PruneBySnapshot = true
+	r.change("c", `{"id":1}`)
+	r.drain()
+	const pruningNote = 3 // after those of the snapshot's start and end
+	var notes atomic.Int64
+	r.Table = storetest.Faulty(r.table, func(c storetest.Call) storetest.Fault {
+		isNote := c.Op == storetest.PutIfAbsent && strings.HasPrefix(c.Name, "_deltaskip_kafka/")
+		if isNote && notes.Add(1) == pruningNote {
+			return storetest.Fail(errors.New("the store is down"))
+		}
+		return nil
+	})
+	r.produce(r.snapshot(`{"id":2}`, `{"id":3}`)...)
+	s := r.start()
+	eventually(t, "the sink removes rows", func() bool { return r.log.has("removed the rows that the snapshot lacks") })
+	s.shows(`restarts_total{reason="failure"}`)
+	r.equals(ids(2, 4))
 }
 
 // The transaction was open when the snapshot got its place in the log, and ended before the snapshot got its time.
