@@ -63,6 +63,7 @@ type event struct {
 	isAhead  bool  // its own position is larger than all before it in its partition
 	isNew    bool  // it is an insert, and all earlier events have arrived, so the table should lack its key
 	resent   bool  // the connector has sent it before
+	wentBack bool  // its partition has had a later commit, so it may be a repetition that went unnoticed
 }
 
 // errSkip means that a message changes nothing.

@@ -86,6 +86,7 @@ func (t trace) earliest() int64 { return min(t.own.Micros, t.written) }
 // A mark says how far the events of a partition have come in the source.
 type mark struct {
 	position stamp // the largest that an event has got
+	furthest int64 // the largest commit that an event has had
 
 	// These are of the last event that was no repetition.
 	own    stamp
@@ -152,7 +153,9 @@ func (b *builder) place(e *event) error {
 		}
 		e.isAhead = k.advance(e.own)
 		e.position = k.position
+		e.wentBack = commit < k.furthest
 		k.commit = commit
+		k.furthest = max(k.furthest, commit)
 	}
 	k.offset = e.message.Offset
 	k.isDelete = e.Delete && !e.Tombstone
@@ -242,8 +245,9 @@ func (a *attempt) readMarks() map[int32]*mark {
 		fence := a.fenceOf(a.progress, partition)
 		k.offset = a.progress.of(a.offsetApp(partition))
 		k.isDelete = fence&deleteFlag != 0
+		k.furthest = max(a.progress.of(a.commitApp(partition)), 0)
 		if fence&wentBackFlag == 0 {
-			k.commit = max(a.progress.of(a.commitApp(partition)), 0)
+			k.commit = k.furthest
 		}
 		marks[partition] = k
 	}

@@ -65,8 +65,9 @@ func (b *builder) skipIfDeleted(ctx context.Context, e *event) error {
 // mayPrecedeForgotten reports whether a forgotten delete may be a newer event of an event's key.
 func (b *builder) mayPrecedeForgotten(e *event) bool {
 	r := &b.mirror.deletes
-	wentBack := e.resent || e.own.Log != "" && e.Op != "r" && e.own.Micros < e.position.Micros
-	if wentBack && e.own.Micros <= r.forgotten[e.message.Partition] {
+	// An early time alone is no sign of a repetition. Changes during a snapshot have one, and so do slow ones in MySQL.
+	mayRepeat := e.resent || e.wentBack && e.own.Log != "" && e.Op != "r" && e.own.Micros < e.position.Micros
+	if mayRepeat && e.own.Micros <= r.forgotten[e.message.Partition] {
 		return true
 	}
 	return e.own.Micros <= r.lastForgotten && b.hasMovedOn(e.message)

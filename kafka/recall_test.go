@@ -75,3 +75,31 @@ func TestRecalledTombstoneKeepsNoNewerRowOut(t *testing.T) {
 	r.drain()
 	r.equals(ids(0, 3))
 }
+
+// The changes were made while the snapshot was running, so their times are before those of its rows.
+func TestNewEventsWithEarlyTimesRecallNothing(t *testing.T) {
+	r := newMirror(t, 1)
+	r.produce(r.snapshot(`{"id":1}`, `{"id":2}`)...)
+	r.time -= 5000
+	for _, row := range ids(3, 6) {
+		r.drain()
+		r.change("c", row)
+	}
+	r.drain()
+	r.equals(ids(1, 6))
+	if r.log.has("reading the deletes") {
+		t.Error("the sink has read the topic again")
+	}
+}
+
+// After a snapshot, the sink doesn't notice the repetition.
+func TestInsertFromBeforeASnapshotIsSentAgain(t *testing.T) {
+	r := newMirror(t, 1)
+	r.change("c", `{"id":0}`)
+	insert := r.event("c", `{"id":1}`)
+	r.produce(insert, r.event("d", `{"id":1}`))
+	r.drain()
+	r.produce(r.snapshot(`{"id":0}`)[0], again(insert))
+	r.drain()
+	r.equals(ids(0, 1))
+}
