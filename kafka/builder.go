@@ -62,6 +62,7 @@ type builder struct {
 	// These are as at the start of the attempt.
 	topic      topic
 	hasOffsets bool // the table has had messages of the topic
+	lacksMarks bool // it has had some in a partition without a mark, as from a release that kept no positions
 
 	checked     map[*format.Schema]bool // schemas of messages that fit the table
 	outdated    outdated                // the last schema from before a migration
@@ -94,7 +95,10 @@ func (a *attempt) newBuilder(t topic) (*builder, error) {
 		batch:       newBatch(),
 	}
 	for partition, start := range t.starts {
-		b.hasOffsets = b.hasOffsets || a.progress.of(a.offsetApp(partition)) >= start.Offset
+		if a.progress.of(a.offsetApp(partition)) >= start.Offset {
+			b.hasOffsets = true
+			b.lacksMarks = b.lacksMarks || a.progress.of(a.timeApp(partition)) < 0
+		}
 	}
 	b.resumeDeletes()
 

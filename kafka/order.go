@@ -202,7 +202,8 @@ func (b *builder) hasMovedOn(m *kgo.Record) bool {
 // of the newer events there.
 func (b *builder) checkPartition(e *event) {
 	b.hasSeenUnchanged = b.hasSeenUnchanged || len(e.Unchanged) > 0
-	isExact := b.mirror.hasPositions && !b.othersWrite() && !b.hasSeenUnchanged
+	knowsOthers := !b.othersWrite() && !b.lacksMarks && !b.topic.mayLackTombstones(e.message.Timestamp)
+	isExact := b.mirror.hasPositions && knowsOthers && !b.hasSeenUnchanged
 	if isExact || b.replaying || !b.hasMovedOn(e.message) {
 		return
 	}

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip"
 )
 
 func TestDeletedRowsStayDeleted(t *testing.T) {
@@ -102,4 +105,34 @@ func TestInsertFromBeforeASnapshotIsSentAgain(t *testing.T) {
 	r.produce(r.snapshot(`{"id":0}`)[0], again(insert))
 	r.drain()
 	r.equals(ids(0, 1))
+}
+
+// The topic has grown, and neither it nor the table shows whether the row has had newer events.
+func TestLateEventsThatCannotBeOrderedAreReported(t *testing.T) {
+	cases := map[string]func(r *mirrorRig){
+		"an earlier release has had the delete": func(r *mirrorRig) {
+			r.create(nil)
+			r.change("d", `{"id":1}`)
+			offset := []deltaskip.Action{&deltaskip.Txn{AppID: fmt.Sprint("app-", r.partition), Version: 0}}
+			must(open(r.t, r.table).AppendWith(r.t.Context(), deltaskip.AppendOptions{Actions: offset}))
+		},
+		"compaction may have removed it": func(r *mirrorRig) {
+			must(kadm.NewClient(r.producer).AlterTopicConfigs(r.t.Context(), []kadm.AlterConfig{
+				{Name: "cleanup.policy", Value: new("compact")},
+				{Name: "delete.retention.ms", Value: new("0")},
+			}, topic))
+		},
+	}
+	for name, prepare := range cases {
+		t.Run(name, func(t *testing.T) {
+			r := newMirror(t, 2)
+			r.partition = 1 - partitionOf(1)
+			insert := r.event("c", `{"id":1}`)
+			r.partition = partitionOf(1)
+			prepare(r)
+			r.produce(insert)
+			r.drain()
+			r.warned("These may bring back a deleted row")
+		})
+	}
 }

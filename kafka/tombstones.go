@@ -10,6 +10,11 @@ import (
 // A compacted topic removes a delete for good, some time after its tombstone. All that is left is a gap in the offsets,
 // as for any message that a newer one has replaced. So a gap is suspect only if the sink was away for that long.
 
+// mayLackTombstones reports whether compaction may have removed a tombstone from some time on.
+func (t *topic) mayLackTombstones(since time.Time) bool {
+	return t.dropsTombstones && time.Since(since).Milliseconds() >= t.tombstoneMillis
+}
+
 // findAbsences notes the lagging partitions that had their last commits longer ago than the topic keeps tombstones.
 func (b *builder) findAbsences(ctx context.Context) error {
 	if !b.topic.dropsTombstones || b.table == nil || !b.hasKeys() || len(b.lagging) == 0 {
@@ -25,7 +30,7 @@ func (b *builder) findAbsences(ctx context.Context) error {
 		if txn == nil || txn.LastUpdated == nil {
 			continue
 		}
-		if time.Now().UnixMilli()-*txn.LastUpdated >= b.topic.tombstoneMillis {
+		if b.topic.mayLackTombstones(time.UnixMilli(*txn.LastUpdated)) {
 			b.absences[partition] = b.progress.of(b.offsetApp(partition))
 		}
 	}
