@@ -116,13 +116,17 @@ func (b *builder) recordSource(ctx context.Context, note sourceNote) error {
 // recordTries is how often notes may lose against the commits of other instances before the attempt ends.
 const recordTries = 5
 
-// record commits new notes. It returns errSchemaChanged if another instance has changed the notes or the columns.
+// record commits new notes. It returns errSchemaChanged if another instance has changed the notes or the columns,
+// or if the topic has grown.
 func (b *builder) record(ctx context.Context, n notes) error {
 	text, err := json.Marshal(n)
 	if err != nil {
 		return err
 	}
 	if err := b.lastCommit.wait(); err != nil {
+		return err
+	}
+	if err := b.checkGrowth(ctx); err != nil { // each partition needs its fence
 		return err
 	}
 	last := b.progress.of(b.notesApp())

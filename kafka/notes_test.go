@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/kafka"
 )
@@ -77,4 +79,19 @@ func TestNewUnitsOfTwoColumns(t *testing.T) {
 	}
 	r.drain()
 	r.warned()
+}
+
+// Another instance may own the new partition, and have a batch from before the TRUNCATE.
+func TestNoteFencesNewPartitions(t *testing.T) {
+	r := newMirror(t, 1)
+	r.change("c", `{"id":1}`)
+	s := r.start()
+	r.catchUp(s)
+	check(must(kadm.NewClient(r.producer).CreatePartitions(t.Context(), 1, topic)).Error())
+	r.change("t", "null")
+	r.catchUp(s)
+	if must(open(t, r.table).LastBatch(t.Context(), "app-1-fence")) == nil {
+		t.Error("the new partition has no fence")
+	}
+	expect(t, rowsOf(t, r.table))
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -90,6 +91,28 @@ func (t *topic) configure(configs []kadm.Config) {
 			t.tombstoneMillis, _ = strconv.ParseInt(c.MaybeValue(), 10, 64) // with 0, every absence counts
 		}
 	}
+}
+
+// checkGrowth returns errSchemaChanged if the topic has got more partitions since the attempt began. If other instances
+// own these, nothing else ends the attempt.
+func (b *builder) checkGrowth(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	request := kmsg.NewPtrMetadataRequest() // kadm would answer from a cache
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(b.config.Topic)}}
+	answer, err := request.RequestWith(ctx, b.fleet.consumer.client)
+	if err != nil {
+		return b.topicError(err)
+	}
+	for _, t := range answer.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return b.topicError(err)
+		}
+		if len(t.Partitions) > len(b.topic.ends) {
+			return errSchemaChanged
+		}
+	}
+	return nil
 }
 
 // ofTopic takes the results of a listing of offsets, and returns the offsets of the sink's topic and the first error.
