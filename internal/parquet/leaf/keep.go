@@ -113,6 +113,10 @@ const (
 	// pieceGap is how many unneeded bytes may lie between two pieces that share a request. It is small, because pieces
 	// are: a larger gap would mostly add unneeded bytes.
 	pieceGap = 4 << 10
+	// From manyPieces on, a call of load is bound by the number of its requests, each of which takes as much processor
+	// time as 100 KB. Pieces then share a request as long as they are at least 1/denseShare of its bytes.
+	manyPieces = 512
+	denseShare = 4
 	// requestsAtOnce limits one call of load.
 	requestsAtOnce = 1024
 )
@@ -132,8 +136,9 @@ func (f *File) load(ctx context.Context, pieces []piece) error {
 	var all errgroup.Group
 	all.SetLimit(requestsAtOnce)
 	var err error
+	many := len(missing) >= manyPieces
 	for len(missing) > 0 && err == nil && ctx.Err() == nil {
-		n, whole := neighbors(missing)
+		n, whole := neighbors(missing, many)
 		some := missing[:n]
 		missing = missing[n:]
 		// A goroutine only pays off for a request.
@@ -146,12 +151,16 @@ func (f *File) load(ctx context.Context, pieces []piece) error {
 }
 
 // neighbors returns how many of some sorted pieces share the first request, and its range.
-func neighbors(pieces []*piece) (n int, whole ahead.Range) {
+func neighbors(pieces []*piece, many bool) (n int, whole ahead.Range) {
 	whole = pieces[0].at
+	wanted := whole.Bytes
 	for n = 1; n < len(pieces); n++ {
 		at := pieces[n].at
 		bytes := at.Offset + at.Bytes - whole.Offset
-		if at.Offset > whole.Offset+whole.Bytes+pieceGap || bytes > ahead.RequestBytes {
+		wanted += at.Bytes
+		adjacent := at.Offset <= whole.Offset+whole.Bytes+pieceGap
+		dense := many && bytes <= denseShare*wanted
+		if !adjacent && !dense || bytes > ahead.RequestBytes {
 			break
 		}
 		whole.Bytes = max(whole.Bytes, bytes)
