@@ -9,6 +9,8 @@ if command -v cargo >/dev/null; then (cd kernel && cargo build --release); else 
 if command -v java >/dev/null && command -v mvn >/dev/null; then
 	.venv/bin/pip install --quiet pyspark==4.1.0
 	mvn --quiet --batch-mode --file spark dependency:copy-dependencies -DoutputDirectory=jars -DincludeScope=runtime
+	mvn --quiet --batch-mode --file ../../spark/logstore package
+	cp ../../spark/logstore/target/delta-s3-logstore.jar spark/jars
 	../../kafka/broker.sh
 else
 	echo "no Java or no Maven: without Spark and Kafka"

@@ -19,7 +19,7 @@ def s3(address: str) -> dict[str, str]:
     return {"spark.hadoop.fs.s3a." + name: value for name, value in settings.items()}
 
 
-def session(store: str | None) -> SparkSession:
+def session(store: str | None, settings: dict[str, str] | None = None) -> SparkSession:
     """Returns a session for the MinIO server at an address, or for local tables only."""
     os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"
     os.environ["PYSPARK_PYTHON"] = sys.executable
@@ -34,4 +34,5 @@ def session(store: str | None) -> SparkSession:
         "spark.sql.shuffle.partitions": 2, "spark.databricks.delta.snapshotPartitions": 1,
         "spark.sql.join.preferSortMergeJoin": "false",
         **(s3(store) if store else {}),
+        **(settings or {}),
     }).getOrCreate()

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/deltaskip/deltaskip/cloud/s3store"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -34,10 +36,7 @@ func (s *Server) Upload(ctx context.Context, dir, table string, wanted func(name
 		return err
 	}
 	defer store.Close()
-	return fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !wanted(name) {
-			return err
-		}
+	upload := func(name string) error {
 		if _, _, err := store.OpenTail(ctx, name, 1); !errors.Is(err, logstore.ErrNotFound) {
 			return err
 		}
@@ -46,5 +45,14 @@ func (s *Server) Upload(ctx context.Context, dir, table string, wanted func(name
 			return err
 		}
 		return store.Put(ctx, name, data)
+	}
+	var uploads errgroup.Group
+	uploads.SetLimit(4)
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() && wanted(name) {
+			uploads.Go(func() error { return upload(name) })
+		}
+		return err
 	})
+	return errors.Join(err, uploads.Wait())
 }
