@@ -18,8 +18,9 @@
 // To follow an upsert from the call to the commit, read:
 //
 //	queue.go    Queue.Upsert      calls that wait together become a group, in package internal/base/gather
-//	upsert.go   mergeAll          the group becomes one Work
-//	merge.go    merge.prepare     rows pass the table's rules, and keys are collected (member.go)
+//	upsert.go   mergeAll          the group becomes one execution; its first attempt makes the Work, by planFor
+//	merge.go    merge.prepare     rows pass the table's rules, and keys are collected (member.go); again if the
+//	                              table's definition changes
 //	run.go      attempt           one attempt: begin, search, write, commit
 //	            merge.find        the old rows with the keys (merge_find.go, package internal/engine/keys)
 //	            merge.settle      the new rows that are left (merge_play.go)
@@ -28,6 +29,9 @@
 //	place.go    rewritePostponed  large files are rewritten with the new rows in the places of the old ones
 //	actions.go  actions           what the commit says
 //	run.go      commit            live.Call.Commit, live.State.Commit, conflict.GroupCommitter.Commit
+//
+// The group's transaction passes through the committer's queue, where it meets appends and compactions. It doesn't
+// linger there. With a single queue, those would have to wait for searches, and for the turns of transactions.
 //
 // An overwrite (overwrite.go) is a delete whose new rows were written before.
 //

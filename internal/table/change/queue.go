@@ -70,7 +70,8 @@ func NewQueue(t *live.Table) *Queue {
 func (q *Queue) Close() { q.calls.Close() }
 
 // Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and
-// mergeAll. The function [Upsert] has the rules.
+// mergeAll. A call that can't share a version runs mergeAlone in its own goroutine.
+// The function [Upsert] has the rules.
 func (q *Queue) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
 	r, err := upsertRequest(o, batch)
 	if err != nil {
