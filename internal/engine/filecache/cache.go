@@ -59,6 +59,7 @@ type Cache struct {
 	used     [classes]list.List        // of *entry, the least recently used first
 	bytes    [classes]int64
 	flights  map[flightKey]*flight
+	replaced replacedFiles
 	variants map[string]bool // see FirstUse
 	recent   [1024]uint64    // hashes of pages that were wanted; see pagedFile.Wants
 }
@@ -76,11 +77,12 @@ var contentsKey = key{class: contents}
 type entry struct {
 	file string
 	key
-	value  any // nil for an index that wasn't wanted often enough yet
-	wanted int // how often, if value is nil
-	bytes  int64
-	used   time.Time // only of indexes
-	place  *list.Element
+	value    any // nil for an index that wasn't wanted often enough yet
+	wanted   int // how often, if value is nil
+	bytes    int64
+	replaced int64     // of a file of deletion vectors: the bytes that the newest version no longer needs
+	used     time.Time // only of indexes
+	place    *list.Element
 }
 
 // New returns an empty cache that stays within the limit of an account.
@@ -185,6 +187,7 @@ func (c *Cache) Clear() {
 			c.remove(e)
 		}
 	}
+	c.replaced = replacedFiles{}
 }
 
 func (c *Cache) get(file string, k key) any {

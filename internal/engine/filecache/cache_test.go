@@ -123,3 +123,26 @@ func TestAnIndexIsBuiltAfterTheGivenNumberOfCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacedVectorsKeepOnlyASmallShare(t *testing.T) {
+	memory := budget.New(0, 0).Rows
+	cache := New(memory)
+	const vectorBytes = 256 << 10
+	name := func(n int) string { return nameOf(n) + ".bin" }
+	for n := range 60 {
+		const fileBytes = headerBytes + 2*(frameBytes+vectorBytes)
+		cache.put(name(n), contentsKey, make([]byte, fileBytes), fileBytes)
+		cache.Replaced(name(n), vectorBytes)
+		if n > 0 { // the first file keeps a vector that is needed
+			cache.Replaced(name(n), vectorBytes)
+		}
+	}
+	if most := memory.Limit()/replacedShare + 3*vectorBytes; memory.Used() > most {
+		t.Errorf("the cache has %d bytes, want at most %d", memory.Used(), most)
+	}
+	for n, want := range map[int]bool{0: true, 1: false, 59: true} {
+		if kept := cache.get(name(n), contentsKey) != nil; kept != want {
+			t.Errorf("file %d is kept: %v", n, kept)
+		}
+	}
+}

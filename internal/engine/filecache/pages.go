@@ -116,8 +116,8 @@ func (f *pagedFile) Keep(ctx context.Context, p leaf.Part, decode func() (any, i
 	return f.cache.load(ctx, f.name, f.key(p), decode)
 }
 
-// Wants implements [leaf.Keeper]. Once the cache is full, it only takes a page that was recently wanted before. Most
-// pages of a large table are wanted once, and keeping those would cost memory, and push out the popular ones.
+// Wants implements [leaf.Keeper]. Once the cache is half full, it only takes a page that was recently wanted before.
+// Most pages of a large table are wanted once, and keeping those would cost memory, and push out the popular ones.
 func (f *pagedFile) Wants(p leaf.Part) bool {
 	if f.again {
 		return true
@@ -129,7 +129,7 @@ func (f *pagedFile) Wants(p leaf.Part) bool {
 	slot := &c.recent[hash%uint64(len(c.recent))]
 	again := *slot == hash
 	*slot = hash
-	return again || c.bytes[pages] < c.memory.Limit()/shares[pages]/8*7
+	return again || c.bytes[pages] < c.memory.Limit()/shares[pages]/2
 }
 
 var seed = maphash.MakeSeed()
