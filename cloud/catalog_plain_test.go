@@ -7,7 +7,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,12 +29,17 @@ import (
 func TestOrdinaryTableOfACatalogIsLikeAnyOther(t *testing.T) {
 	ctx := context.Background()
 	credentials(t)
-	var valid atomic.Int64
+	// While expiring is set, each request finds that its credentials have just expired, and succeeds with other ones.
+	var expiring atomic.Bool
+	var expired sync.Map // the key with which a request came first
+	var refusals atomic.Int64
+	keyOf := regexp.MustCompile(`Credential=(\w+)/`)
 	fake := gofakes3.New(s3mem.New()).Server()
 	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		auth := r.Header.Get("Authorization")
-		if !strings.Contains(auth, fmt.Sprintf("Credential=key%d/", valid.Load())) &&
-			!strings.Contains(auth, "Credential=test/") {
+		key := keyOf.FindString(r.Header.Get("Authorization"))
+		first, _ := expired.LoadOrStore(r.Method+r.URL.String(), key)
+		if key == "" || expiring.Load() && key == first && key != "Credential=test/" {
+			refusals.Add(1)
 			_, _ = io.Copy(io.Discard, r.Body) // otherwise the client may lose the answer
 			w.WriteHeader(http.StatusForbidden)
 			fmt.Fprint(w, `<Error><Code>AccessDenied</Code><Message>no</Message></Error>`)
@@ -58,7 +65,6 @@ func TestOrdinaryTableOfACatalogIsLikeAnyOther(t *testing.T) {
 	var vended atomic.Int64
 	server.Vend(time.Hour, func() map[string]string {
 		n := vended.Add(1)
-		valid.Store(n)
 		return map[string]string{
 			"s3.access-key-id": fmt.Sprintf("key%d", n), "s3.secret-access-key": "s", "s3.session-token": "t",
 		}
@@ -83,6 +89,7 @@ func TestOrdinaryTableOfACatalogIsLikeAnyOther(t *testing.T) {
 	if err != nil || created.ETag == "" {
 		t.Errorf("a commit was created without its ETag: %+v, %v", created, err)
 	}
+	expiring.Store(true)
 	file, err := table.(logstore.Creator).Create(ctx, "large")
 	if err != nil {
 		t.Fatal(err)
@@ -90,14 +97,13 @@ func TestOrdinaryTableOfACatalogIsLikeAnyOther(t *testing.T) {
 	defer file.Discard()
 	part := make([]byte, objects.PartBytes)
 	for range 3 {
-		valid.Add(100) // the store refuses the credentials from now on
 		if _, err := file.Write(part); err != nil {
 			t.Fatal(err)
 		}
 	}
-	valid.Add(100)
-	if err := file.Commit(); err != nil {
-		t.Errorf("a large file: %v", err)
+	const requests = 5 // the beginning, three parts, and the end
+	if err := file.Commit(); err != nil || refusals.Load() < requests {
+		t.Errorf("a large file: %v, after %d refusals", err, refusals.Load())
 	}
 }
 
