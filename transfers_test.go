@@ -111,7 +111,8 @@ func TestTransactionThatLooksLateSeesNoOldVersion(t *testing.T) {
 	})
 }
 
-// Lookups tell the places of rows, alone or in a crowd. A batch marks these rows, and finds by them who has lost.
+// A lookup reports where its rows are, also in a crowd. A batch uses these places to mark the rows, and to find
+// conflicts.
 func TestTransactionsUseThePlacesOfTheirRows(t *testing.T) {
 	const callers, rows, apart = 90, 30, 7000
 	near := ledger(t)

@@ -14,8 +14,8 @@ const deletesPerGeneration = 4096
 type recentDeletes struct {
 	young, old map[uint64]deletion
 	incomplete bool // the table has had deletes that are not here
-	// forgotten has a time for each partition, in microseconds. None of those deletes is later, except those that other
-	// instances have written during the attempt.
+	// forgotten has a time for each partition, in microseconds. No forgotten delete is later than that, unless another
+	// instance has written it during the attempt.
 	forgotten     map[int32]int64
 	lastForgotten int64 // of all partitions
 }

@@ -53,7 +53,7 @@ func (c *Config) tableProperties() map[string]string {
 	if c.upserts() || c.KeyFromMessage { // appends need none, and some readers refuse a table that may have them
 		p["delta.enableDeletionVectors"] = "true"
 	}
-	if c.Interval >= versionInterval { // a user who asks for less prefers fresh rows to the turns of other engines
+	if c.Interval >= versionInterval { // a shorter one asks for fresh rows, even if other engines must wait
 		p[conflict.IntervalProperty] = versionInterval.String()
 	}
 	maps.DeleteFunc(p, func(key, _ string) bool { return c.sets(key) })
