@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -24,10 +23,7 @@ const (
 	filesAtOnce = 64
 )
 
-var (
-	errTooMany = errors.New("lookup: the keys have too many rows")
-	errCount   = errors.New("lookup: a file has other rows than were found in it")
-)
+var errTooMany = errors.New("lookup: the keys have too many rows")
 
 // A group is calls that are answered by one search.
 type group struct {
@@ -91,40 +87,33 @@ func (g *group) lookIn(ctx context.Context, add *action.Add) error {
 	if g.rows.Add(n) > groupRows || g.bytes.Add(BytesOf(add, n)) > groupBytes {
 		return errTooMany
 	}
-	batches, err := g.calls[0].Reader.Read(ctx, add, keys.Positions(matches))
+	batches, err := g.calls[0].Reader.Read(ctx, add, matches)
 	if err != nil {
 		return err
 	}
-	return g.handOut(add.Path, batches, matches)
+	g.handOut(batches)
+	return nil
 }
 
-// handOut gives each row to the calls that have asked for its key. Rows and matches are both in the order of the file.
+// handOut gives each row to the calls that have asked for its key.
 //
 // Arrow counts the NULLs of an array at the first use, and stores the number without a lock. So each call gets its own
 // slice, and the nested arrays, which the slices share, are counted here.
-func (g *group) handOut(path string, batches []arrow.RecordBatch, matches []keys.Match) error {
+func (g *group) handOut(batches []Placed) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	served := map[*Call]bool{}
 	for _, batch := range batches {
-		if batch.NumRows() > int64(len(matches)) {
-			return errCount
-		}
 		datacolumn.CountNulls(batch.Columns()...)
-		for i, m := range matches[:batch.NumRows()] {
+		for i, m := range batch.Matches {
 			for _, c := range g.askers[m.Key] {
 				row := batch.NewSlice(int64(i), int64(i+1))
-				c.found.Rows = append(c.found.Rows, Placed{row, path, matches[i : i+1]})
+				c.found.Rows = append(c.found.Rows, Placed{row, batch.Path, batch.Matches[i : i+1]})
 				served[c] = true
 			}
 		}
-		matches = matches[batch.NumRows():]
-	}
-	if len(matches) > 0 {
-		return errCount
 	}
 	for c := range served {
 		c.found.Files++
 	}
-	return nil
 }

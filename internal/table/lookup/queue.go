@@ -29,8 +29,8 @@ const (
 	minLanes = 4
 )
 
-// A Call is a lookup. Nobody releases its arrays and batches, so they must be in memory that the garbage collector
-// frees, and so must be those that its options allocate.
+// A Call is a lookup. Nobody releases its keys or its rows. So the keys, and the allocators in its options, must use
+// memory that the garbage collector frees.
 type Call struct {
 	Version    int64
 	KeyColumns []*schema.Column
@@ -51,13 +51,6 @@ type Call struct {
 type Found struct {
 	Rows  []Placed // one for each row
 	Files int64    // that have some of the rows
-}
-
-// Placed is a batch of rows together with their places in a data file.
-type Placed struct {
-	arrow.RecordBatch
-	Path    string
-	Matches []keys.Match // one for each row; use only their positions
 }
 
 // fits reports whether two calls can be answered by one search.

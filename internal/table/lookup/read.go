@@ -2,13 +2,14 @@ package lookup
 
 import (
 	"context"
+	"errors"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -19,27 +20,46 @@ type Reader struct {
 	Options datafile.ReadOptions
 }
 
-// Read returns some live rows of a file, in their order. It reads them all before it returns, because the pages count
-// against the memory of all callers, and a program may take its time with a batch. The caller releases the batches.
-func (r *Reader) Read(ctx context.Context, add *action.Add, among *deletionvector.Vector) ([]arrow.RecordBatch, error) {
+// Placed is a batch of rows together with their places in a data file.
+type Placed struct {
+	arrow.RecordBatch
+	Path    string
+	Matches []keys.Match // one for each row
+}
+
+var errCount = errors.New("lookup: the file has other rows than were found in it")
+
+// Read returns the rows that a search has found in a file, in their order. It reads them all before it returns, because
+// the pages count against the memory of all callers, and a program may take its time with a batch. The caller releases
+// the batches.
+func (r *Reader) Read(ctx context.Context, add *action.Add, matches []keys.Match) ([]Placed, error) {
 	o := r.Options
-	o.Among = among
+	o.Among = keys.Positions(matches)
 	whole := *add
 	whole.DeletionVector = nil // the search has left out deleted rows
-	var batches []arrow.RecordBatch
+	var found []Placed
 	for some, err := range r.Table.Read(ctx, r.Source, &whole, o) {
+		if err == nil && some.NumRows() > int64(len(matches)) {
+			err = errCount
+		}
 		if err != nil {
-			Release(batches)
+			Release(found)
 			return nil, err
 		}
 		some.RecordBatch.Retain()
-		batches = append(batches, some.RecordBatch)
+		n := some.NumRows() // the rows and the matches are both in the order of the file
+		found = append(found, Placed{some.RecordBatch, add.Path, matches[:n]})
+		matches = matches[n:]
 	}
-	return batches, nil
+	if len(matches) > 0 {
+		Release(found)
+		return nil, errCount
+	}
+	return found, nil
 }
 
 // Release releases batches.
-func Release(batches []arrow.RecordBatch) {
+func Release(batches []Placed) {
 	for _, batch := range batches {
 		batch.Release()
 	}

@@ -1,7 +1,6 @@
 package scan
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -25,23 +24,15 @@ func (r *run) isLookup(f File, among *deletionvector.Vector) bool {
 }
 
 // lookUp reads some live rows of a file into f.found.
-func (r *run) lookUp(f *openFile, matches []keys.Match, among *deletionvector.Vector) (err error) {
+func (r *run) lookUp(f *openFile, matches []keys.Match) (err error) {
 	reader := r.pageReader(r.Allocator)
-	if f.found, err = reader.Read(r.ctx, f.Add, among); err != nil {
+	if f.found, err = reader.Read(r.ctx, f.Add, matches); err != nil {
 		return err
 	}
 	f.closers = append(f.closers, func() { lookup.Release(f.found) })
-	for i, batch := range f.found { // the rows and the matches are both in the order of the file
-		n := int(batch.NumRows())
-		if n > len(matches) {
-			return errors.New("the file has more rows than were found in it")
-		}
-		f.found[i] = r.toSend(lookup.Placed{RecordBatch: batch, Path: f.Path, Matches: matches[:n]})
-		matches = matches[n:]
-	}
 	r.count(func(s *Stats) {
 		s.Files.Kept++
-		s.Rows.Kept += among.Cardinality()
+		s.Rows.Kept += int64(len(matches))
 	})
 	return nil
 }

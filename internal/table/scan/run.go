@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
+	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -35,7 +36,7 @@ var aheadBytes int64 = 128 << 20
 // A run carries out a plan.
 type run struct {
 	*plan
-	caller context.Context // as passed to Open; its error takes precedence over those that it causes
+	caller context.Context // as passed to Open; if it ends, the scan reports its error
 	ctx    context.Context // also ends with the first error, and when the Reader is released
 	cancel context.CancelCauseFunc
 
@@ -197,7 +198,7 @@ func (r *run) dispatch(opens int) {
 			<-previous
 		}
 		for _, batch := range f.found {
-			_ = r.send(batch) // fails only if the run has ended, and then so does the loop
+			_ = r.send(r.toSend(batch)) // fails only if the run has ended, and then so does the loop
 		}
 		for _, g := range f.groups {
 			if r.tasks.Acquire(r.ctx, 1) != nil || r.memory.Acquire(r.ctx, g.reserved) != nil {
@@ -239,7 +240,7 @@ type openFile struct {
 	search *rows.Search
 	reader func() (*datafile.Reader, error) // opens it at the first call
 	groups []*group
-	found  []arrow.RecordBatch // the rows of a lookup, which has no groups
+	found  []lookup.Placed // the rows of a lookup, which has no groups
 
 	refs    atomic.Int64
 	closers []func()
@@ -286,7 +287,7 @@ func (r *run) findGroups(f *openFile) error {
 			return nil
 		}
 		if r.isLookup(f.File, among) {
-			return r.lookUp(f, matches, among)
+			return r.lookUp(f, matches)
 		}
 	}
 	file, closeFile, err := r.version.Source.Open(r.ctx, f.Add)
