@@ -120,7 +120,7 @@ type Entries struct {
 
 	lends bool // byte arrays are in views instead of buf, see Column.Lend
 	views [][]byte
-	skips bool // with lends: byte arrays are only checked
+	skips bool // values are passed over; see Column.Skip
 
 	codes []uint32 // if not nil, it gets the indexes into the dictionary instead of values; see Column.ReadCodes
 }
@@ -144,7 +144,7 @@ func (e *Entries) reset(node *Node, n int, mem memory.Allocator) {
 	e.size = 0
 	e.Def, e.Rep = e.Def[:0], e.Rep[:0]
 	e.views = e.views[:0]
-	if e.lends {
+	if e.lends || e.skips {
 		return
 	}
 	if e.buf == nil && node.Physical < ByteArray {
@@ -331,6 +331,9 @@ func (c *Column) readValues(e *Entries, n int) error {
 	}
 	if e.codes != nil {
 		return c.readCodes(e, n)
+	}
+	if e.skips {
+		return c.skipValues(n)
 	}
 	node := c.chunk.Node
 	if node.Physical == ByteArray {
@@ -537,12 +540,10 @@ func copyShort(dst, src []byte) {
 
 func (c *Column) lendByteArrays(e *Entries, n int) error {
 	e.n += n
-	if !e.skips {
-		e.views = slices.Grow(e.views, n)
-	}
+	e.views = slices.Grow(e.views, n)
 	if c.indexed {
 		indexes, err := c.readIndexes(n)
-		if e.skips || err != nil {
+		if err != nil {
 			return err
 		}
 		for _, x := range indexes {
@@ -556,9 +557,7 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 			return err
 		}
 		c.values = rest
-		if !e.skips {
-			e.views = append(e.views, v)
-		}
+		e.views = append(e.views, v)
 	}
 	return nil
 }
@@ -594,7 +593,6 @@ func (c *Column) Skip(n int64) error {
 		return fmt.Errorf("cannot skip %d entries of %d", n, c.chunk.Entries-c.done)
 	}
 	skipped := Entries{skips: true}
-	defer skipped.Release()
 	for n > 0 {
 		switch {
 		case c.left > 0 && int64(c.left) <= n:
@@ -602,7 +600,8 @@ func (c *Column) Skip(n int64) error {
 			c.done += int64(c.left)
 			c.left = 0
 		case c.left > 0:
-			if err := c.Lend(&skipped, int(min(n, 1<<12))); err != nil {
+			skipped.reset(c.chunk.Node, 0, nil)
+			if err := c.readInPage(&skipped, int(min(n, 1<<12))); err != nil {
 				return err
 			}
 			n -= int64(skipped.Len)
@@ -625,6 +624,35 @@ func (c *Column) Skip(n int64) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// skipValues passes over n values of the current page.
+func (c *Column) skipValues(n int) error {
+	node := c.chunk.Node
+	switch {
+	case c.indexed:
+		_, err := c.readIndexes(n)
+		return err
+	case node.Physical == Boolean:
+		c.bit += n // reading the next one checks that
+	case node.Physical == ByteArray:
+		rest := c.values
+		for range n {
+			if len(rest) < 4 || uint64(binary.LittleEndian.Uint32(rest)) > uint64(len(rest)-4) {
+				_, _, err := byteArray(rest)
+				return err
+			}
+			rest = rest[4+binary.LittleEndian.Uint32(rest):]
+		}
+		c.values = rest
+	default:
+		size := int64(n) * int64(node.fixedWidth())
+		if size > int64(len(c.values)) {
+			return corrupt("a page's values end early")
+		}
+		c.values = c.values[size:]
 	}
 	return nil
 }

@@ -102,10 +102,10 @@ func (f *File) decompress(raw []byte, codec Codec, private bool) *readyPage {
 	switch {
 	case h.uncompressed > int64(p.maxBytes):
 	case private:
-		page.buffer = newBuffer(h.uncompressed)
+		page.buffer = newBuffer(h.uncompressed + zstdSlack)
 		p.body = (*page.buffer)[:0]
 	default:
-		p.body = make([]byte, 0, h.uncompressed)
+		p.body = make([]byte, 0, h.uncompressed+zstdSlack)
 	}
 	body, err := p.readBody(&h)
 	if err != nil {

@@ -168,20 +168,31 @@ func neighbors(pieces []*piece, many bool) (n int, whole ahead.Range) {
 	return n, whole
 }
 
-// buffers has free memory for pages, by the logarithm of its size.
-var buffers [bits.UintSize]sync.Pool
+// buffers has free memory for pages, by the class of its size.
+var buffers [4 * bits.UintSize]sync.Pool
+
+// classOf rounds a size up to 5, 6, 7 or 8 times a power of two, so a buffer wastes less than a fifth of its memory.
+func classOf(n int64) (class int, size int64) {
+	last := uint64(max(n, 8) - 1)
+	shift := bits.Len64(last) - 3
+	units := last>>shift + 1
+	return 4*shift + int(units) - 5, int64(units << shift)
+}
 
 // newBuffer returns at least n bytes with arbitrary contents.
 func newBuffer(n int64) *[]byte {
-	class := bits.Len64(uint64(max(n, 1) - 1))
+	class, size := classOf(n)
 	if free, ok := buffers[class].Get().(*[]byte); ok {
 		return free
 	}
-	b := make([]byte, int64(1)<<class)
+	b := make([]byte, size)
 	return &b
 }
 
-func freeBuffer(b *[]byte) { buffers[bits.Len(uint(len(*b)-1))].Put(b) }
+func freeBuffer(b *[]byte) {
+	class, _ := classOf(int64(len(*b)))
+	buffers[class].Put(b)
+}
 
 var errDistant = errors.New("the bytes are not near")
 

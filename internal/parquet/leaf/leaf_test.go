@@ -516,46 +516,52 @@ func TestReadArray(t *testing.T) {
 }
 
 func TestSkip(t *testing.T) {
-	mem := arrowtest.Allocator(t)
-	data := oddFile(t, 2000, 0.2, parquet.WithDataPageSize(500), parquet.WithBatchSize(50))
-	f, err := Open(bytes.NewReader(data), int64(len(data)), Limits{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range f.Root.Find("flat", "deep").Children {
-		for g := range f.RowGroups() {
-			want, err := readOurs(f, g, n.Leaf, 100, mem)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, skip := range []int{0, 1, 49, 50, 51, len(want) / 2, len(want) - 1, len(want)} {
-				if skip > len(want) {
-					continue
-				}
-				chunks, _ := f.Chunks(g, n)
-				c := f.Column(chunks[0], mem)
-				if err := c.Skip(int64(skip)); err != nil {
-					t.Fatalf("%s: %v", n, err)
-				}
-				arr, _, err := c.ReadArray(10)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if arr.Len() != min(10, len(want)-skip) {
-					t.Fatalf("%s: %d entries after skipping %d of %d", n, arr.Len(), skip, len(want))
-				}
-				for i := range arr.Len() {
-					if w := want[skip+i]; n.Physical == Int64 && w.def == n.Def && arr.ValueStr(i) != w.value {
-						t.Fatalf("%s, entry %d: %s, want %s", n, skip+i, arr.ValueStr(i), w.value)
-					}
-				}
-				arr.Release()
-				if err := c.Skip(1 << 40); err == nil {
-					t.Error("skipped past the end")
-				}
-				c.Close()
+	for _, dictionary := range []bool{true, false} {
+		data := oddFile(t, 2000, 0.2,
+			parquet.WithDataPageSize(500), parquet.WithBatchSize(50), parquet.WithDictionaryDefault(dictionary))
+		f, err := Open(bytes.NewReader(data), int64(len(data)), Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range f.Root.Find("flat", "deep").Children {
+			for g := range f.RowGroups() {
+				checkSkips(t, f, g, n)
 			}
 		}
+	}
+}
+
+// checkSkips compares the entries after a skip with those of a column that is read from its start.
+func checkSkips(t *testing.T, f *File, group int, n *Node) {
+	mem := arrowtest.Allocator(t)
+	chunks, _ := f.Chunks(group, n)
+	read := func(skip, entries int) arrow.Array {
+		c := f.Column(chunks[0], mem)
+		defer c.Close()
+		if err := c.Skip(int64(skip)); err != nil {
+			t.Fatalf("%s: %v", n, err)
+		}
+		values, _, err := c.ReadArray(entries)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Skip(1 << 40); err == nil {
+			t.Error("skipped past the end")
+		}
+		return values
+	}
+	total := int(chunks[0].Entries)
+	all := read(0, total)
+	defer all.Release()
+	for _, skip := range []int{0, 1, 7, 49, 50, 51, total / 2, total - 1, total} {
+		skip = min(skip, total)
+		got := read(skip, 10)
+		want := array.NewSlice(all, int64(skip), int64(min(skip+10, total)))
+		if got.String() != want.String() {
+			t.Errorf("%s after %d entries: %v, want %v", n, skip, got, want)
+		}
+		got.Release()
+		want.Release()
 	}
 }
 
