@@ -20,6 +20,8 @@ type File struct {
 	zone  *time.Location
 
 	calendar *oldCalendar // nil until it is needed
+	// located has chunks that [Sparse] has parsed and located already, by row group; may be nil.
+	located map[int][]*leaf.Chunk
 }
 
 // Open reads the footer of a data file. zone is the session time zone of the table's writers, or nil if it is unknown.

@@ -41,14 +41,11 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 	leaves := leavesOf(columns)
 	chunks := make([]leaf.Chunk, len(leaves))
 	for i, l := range leaves {
-		found, err := f.Chunks(g, l.node)
-		if err == nil && o.UseIndex {
-			err = f.File.Locate(&found[0])
-		}
+		chunk, err := f.chunk(g, i, l.node, o.UseIndex)
 		if err != nil {
 			return nil, ColumnError(l.name, err)
 		}
-		chunks[i] = found[0]
+		chunks[i] = *chunk
 		chunks[i].Expect(o.Expected[l.node])
 		if l.decodeAs != nil {
 			chunks[i].Node = l.decodeAs
@@ -69,6 +66,21 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 		group.readers = append(group.readers, r)
 	}
 	return group, nil
+}
+
+// chunk returns the chunk of a leaf in row group g. The leaf is at position i among those that are read.
+func (f *File) chunk(g, i int, node *leaf.Node, locate bool) (*leaf.Chunk, error) {
+	if known := f.located[g]; locate && i < len(known) && known[i].Node == node {
+		return known[i], nil
+	}
+	found, err := f.Chunks(g, node)
+	if err != nil {
+		return nil, err
+	}
+	if locate {
+		err = f.File.Locate(&found[0])
+	}
+	return &found[0], err
 }
 
 func leavesOf(columns []*Column) (leaves []*leafColumn) {

@@ -29,6 +29,8 @@ type Sparse struct {
 	file  *File
 	lists map[int]leaf.PageList // by row group; lacks those that are better read as a whole
 
+	located map[int][]*leaf.Chunk // by row group
+
 	held    *File
 	until   int // the first row group whose pages held lacks
 	release func()
@@ -67,6 +69,7 @@ func RunsOf(rows *deletionvector.Vector) (runs Runs) {
 // Sparse plans reading some columns of the wanted rows. Columns may be nil. The caller closes the result.
 func (f *File) Sparse(ctx context.Context, columns []*Column, wanted Runs) (*Sparse, error) {
 	s := &Sparse{Groups: f.GroupsOf(wanted), file: f, lists: map[int]leaf.PageList{}}
+	s.located = make(map[int][]*leaf.Chunk, len(s.Groups))
 	leaves := leavesOf(columns)
 	var chunks []*leaf.Chunk
 	for _, g := range s.Groups {
@@ -82,7 +85,8 @@ func (f *File) Sparse(ctx context.Context, columns []*Column, wanted Runs) (*Spa
 		return nil, err
 	}
 	for i, g := range s.Groups {
-		if list, ok := pagesOf(chunks[i*len(leaves):][:len(leaves)], g.Runs); ok {
+		s.located[g.Number] = chunks[i*len(leaves):][:len(leaves)]
+		if list, ok := pagesOf(s.located[g.Number], g.Runs); ok {
 			s.lists[g.Number] = list
 		}
 	}
@@ -181,6 +185,7 @@ func (s *Sparse) Group(ctx context.Context, g int) (*File, error) {
 	}
 	through := *s.file
 	through.File = held
+	through.located = s.located
 	s.held = &through
 	s.until = until
 	s.release = release
