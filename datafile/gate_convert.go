@@ -161,9 +161,8 @@ func (c converter) values(a arrow.Array, t schema.Type, to arrow.DataType) (arro
 
 func typeError(from arrow.DataType, t schema.Type, to arrow.DataType) *RowError {
 	have := from.String()
-	if fields, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{{Name: "x", Type: from}}, nil)); err == nil &&
-		!fields[0].Type.Equal(t) {
-		have = fields[0].Type.String()
+	if given, err := schema.TypeFromArrow(from); err == nil && !given.Equal(t) {
+		have = given.String()
 	}
 	if datacolumn.IsVariant(t) {
 		return rowError(-1,

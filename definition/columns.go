@@ -155,11 +155,11 @@ func unwrapped(t arrow.DataType) arrow.DataType {
 // checkFamily returns an error if no value of type u can be stored in a column of type t. Whether the values of a
 // related type fit is checked when they are written.
 func checkFamily(t schema.Type, u arrow.DataType, path []string) error {
-	given, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{{Name: "value", Type: u}}, nil))
-	if err != nil || withoutArrowType(t) || family(t.Kind) == family(given[0].Type.Kind) {
+	given, err := schema.TypeFromArrow(u)
+	if err != nil || withoutArrowType(t) || family(t.Kind) == family(given.Kind) {
 		return nil
 	}
-	return invalid("column %s: the table has %s, and the rows have %s", strings.Join(path, "."), t, given[0].Type)
+	return invalid("column %s: the table has %s, and the rows have %s", strings.Join(path, "."), t, given)
 }
 
 // family returns the same kind for all kinds of numbers.

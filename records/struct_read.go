@@ -112,11 +112,8 @@ func typeOf(a arrow.Array, field arrow.Field) schema.Type {
 	case id == arrow.STRUCT:
 		return schema.Type{Kind: schema.Struct, Nested: &schema.Nested{}}
 	}
-	fields, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{{Name: "x", Type: a.DataType()}}, nil))
-	if err != nil {
-		return schema.Type{}
-	}
-	return fields[0].Type
+	t, _ := schema.TypeFromArrow(a.DataType()) // the zero Type after an error
+	return t
 }
 
 // validReader returns the read for values that are not NULL.

@@ -36,6 +36,15 @@ func FromArrow(s *arrow.Schema) ([]*Field, error) {
 	return fromArrowFields(s.Fields(), nil)
 }
 
+// TypeFromArrow is like [FromArrow] for one type. An error calls the column "value".
+func TypeFromArrow(t arrow.DataType) (Type, error) {
+	converted, err := fromArrowType(t, []string{"value"})
+	if err != nil {
+		return Type{}, err
+	}
+	return converted, nil
+}
+
 func fromArrowFields(from []arrow.Field, path []string) ([]*Field, error) {
 	fields := make([]*Field, len(from))
 	for i, a := range from {

@@ -46,6 +46,9 @@ func TestFromArrow(t *testing.T) {
 		fields, err := FromArrow(arrow.NewSchema([]arrow.Field{
 			{Name: "c", Type: arrow.StructOf(arrow.Field{Name: "x", Type: tt.arrow})},
 		}, nil))
+		if alone, refused := TypeFromArrow(tt.arrow); (refused == nil) != (alone.String() == tt.delta) {
+			t.Errorf("%s by itself: %s and %v, want %s", tt.arrow, alone, refused, tt.delta)
+		}
 		if err != nil {
 			if e, ok := errors.AsType[*ArrowError](err); !ok || e.Column != "c.x" ||
 				!strings.Contains(err.Error(), tt.delta) || !errors.Is(err, ErrInvalid) {
