@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -139,6 +140,41 @@ func TestTransactionsUseThePlacesOfTheirRows(t *testing.T) {
 		})
 		if err == nil || !strings.Contains(err.Error(), "row 1 is missing") {
 			t.Errorf("%v after %d runs, although the row that was read is gone", err, runs)
+		}
+	})
+}
+
+// If all transactions of a crowd waited for one commit, the processors would be idle meanwhile.
+func TestACrowdOfTransactionsReadsWhileOthersCommit(t *testing.T) {
+	const callers, depositsEach, apart = 300, 4, 700
+	near := ledger(t)
+	synctest.Test(t, func(t *testing.T) {
+		table := openQuiet(t, storetest.Distant(near), deltaskip.Options{})
+		before := table.Head().Version
+		var all sync.WaitGroup
+		for i := range callers {
+			think := func(int64) { time.Sleep(time.Duration(i) * time.Millisecond) }
+			all.Go(func() {
+				for range depositsEach {
+					deposit(t, table, i*apart, think)
+				}
+			})
+		}
+		all.Wait()
+		log := deltalog.Open(near, deltalog.Options{})
+		var gaps []time.Duration
+		var last time.Time
+		for _, file := range must(log.Since(t.Context(), before)) {
+			at := conflict.InfoOf(must(log.Commit(t.Context(), file.Version))).Timestamp
+			gaps = append(gaps, at.Sub(last))
+			last = at
+		}
+		slices.Sort(gaps)
+		if median := gaps[len(gaps)/2]; median != 2*storetest.Trip { // one for the files, and one for the commit
+			t.Errorf("the times between versions: %v", gaps)
+		}
+		for n := 0; n < callers*apart; n += 7 * apart {
+			checkBalance(t, table, n, int64(n+depositsEach))
 		}
 	})
 }

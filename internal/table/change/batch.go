@@ -97,7 +97,7 @@ func (b *batch) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.snapshot = &snapshot{View: x.view, state: b.calls[0].tx.t.state}
+	b.snapshot = &snapshot{View: x.view, state: b.calls[0].tx.t.state, ofBatch: true}
 	if err := b.check(ctx); err != nil {
 		return err
 	}

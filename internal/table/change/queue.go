@@ -280,6 +280,11 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 			outcome.Away = max(outcome.Away, c.preparing)
 		}
 	}
+	// In a crowd, some transactions are always arriving. If a group waited for all, nobody would compute during its
+	// commit.
+	if first := group[0]; first.candidate != nil && outcome.Away == 0 && first.tx.t.crowded() {
+		outcome.Took = 0
+	}
 	outcome.Answer = func() {
 		for _, c := range group {
 			if a := answers[c]; a.err != errWaits {

@@ -192,7 +192,7 @@ func (t *transaction) beginRun(ctx context.Context, first bool) (*Tx, error) {
 	if !v.holdsRows() {
 		return nil, errNeedsFiles
 	}
-	return t.newTx(&snapshot{View: v, state: t.state}), nil
+	return t.newTx(&snapshot{View: v, state: t.state, crowded: t.crowded()}), nil
 }
 
 // withAttempts adds the transaction's conflicts to a result.

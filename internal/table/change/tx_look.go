@@ -22,13 +22,15 @@ type lateLook struct {
 	err  error // ends the transaction
 }
 
-// maxLookingLate is how many transactions may be under way for one to look late. If a commit lands during the look,
-// the rows are fetched twice. Most pages are then in the cache, but in a crowd the processors are what is short.
-const maxLookingLate = 128
+// crowd is the number of transactions under way above which the processors are what is short, and not the round trips.
+const crowd = 128
 
-// looksLate reports whether the first run should begin before the look.
+func (s *Transactor) crowded() bool { return s.active.Load() > crowd }
+
+// looksLate reports whether the first run should begin before the look. If a commit lands during the look, the rows
+// are fetched twice. Most pages are then in the cache, but a crowd can't spare the processors.
 func (t *transaction) looksLate() bool {
-	return !t.onlyInMemory && t.active.Load() <= maxLookingLate && time.Duration(t.lookTook.Load()) >= slowLook
+	return !t.onlyInMemory && !t.crowded() && time.Duration(t.lookTook.Load()) >= slowLook
 }
 
 // QueryFor returns a query that depends on the transaction's version. Asking for [Tx.Version] instead would make a late

@@ -1,6 +1,12 @@
 package change
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/datafile"
+)
 
 // A room limits what is kept in memory. It is safe for concurrent use.
 type room struct {
@@ -29,6 +35,11 @@ func (r *room) take(rows, bytes int64) error {
 	r.rows += rows
 	r.bytes += bytes
 	return nil
+}
+
+// takeFor is like take for the rows of a batch.
+func (r *room) takeFor(batch arrow.RecordBatch) error {
+	return r.take(batch.NumRows(), (&datafile.Rows{RecordBatch: batch}).Bytes())
 }
 
 func (r *room) taken() (rows, bytes int64) {

@@ -6,7 +6,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
@@ -18,6 +17,9 @@ type snapshot struct {
 	*View
 	state *live.State
 	cache overlay.Cache
+
+	crowded bool // so many transactions are under way that the processors are short, and not the round trips
+	ofBatch bool // a whole batch waits for its lookups, so they don't wait for others
 }
 
 // holdsRows reports whether transactions can keep rows of the table in memory, and write them later.
@@ -27,7 +29,14 @@ func (v *View) holdsRows() bool {
 }
 
 // scanned returns the version for ordinary scans.
-func (s *snapshot) scanned() scan.Version { return scan.Shared(s.state, live.VersionOf(s.Txn)) }
+func (s *snapshot) scanned() scan.Version {
+	if s.ofBatch {
+		return scan.At(s.state, live.VersionOf(s.Txn))
+	}
+	v := scan.Shared(s.state, live.VersionOf(s.Txn))
+	v.Crowded = s.crowded
+	return v
+}
 
 // rows returns the stored rows of some keys, or of one predicate.
 func (s *snapshot) rows(ctx context.Context, chosen *overlay.Selector, room *room) ([]*overlay.Row, error) {
@@ -54,7 +63,7 @@ func (s *snapshot) fetch(ctx context.Context, chosen *overlay.Selector, room *ro
 }
 
 // lookUp reads rows by their keys, as any other lookup does.
-func (s *snapshot) lookUp(ctx context.Context, chosen *overlay.Selector, room *room) (all []*overlay.Row, err error) {
+func (s *snapshot) lookUp(ctx context.Context, chosen *overlay.Selector, room *room) ([]*overlay.Row, error) {
 	values, err := chosen.Keys()
 	if err != nil {
 		return nil, err
@@ -66,29 +75,44 @@ func (s *snapshot) lookUp(ctx context.Context, chosen *overlay.Selector, room *r
 	q := scan.Query{Keys: array.NewRecordBatch(arrow.NewSchema(fields, nil), values, int64(chosen.Len()))}
 	v := s.scanned()
 	v.TellsPlaces = true
+	var batches []arrow.RecordBatch
 	for batch, err := range scan.Batches(func() (*scan.Reader, error) { return scan.Open(ctx, v, q) }) {
+		if err == nil {
+			err = room.takeFor(batch)
+		}
 		if err != nil {
 			return nil, err
 		}
-		some, err := keepRows(batch, room)
-		if err != nil {
-			return nil, err
-		}
+		batch.Retain()
+		defer batch.Release()
+		batches = append(batches, batch)
+	}
+	return storedRows(batches)
+}
+
+// storedRows copies the result of a lookup. The rows get their places, as far as the lookup has told them.
+func storedRows(batches []arrow.RecordBatch) ([]*overlay.Row, error) {
+	all, err := overlay.Copy(batches...)
+	if err != nil {
+		return nil, err
+	}
+	rest := all
+	for _, batch := range batches {
 		placed, _ := batch.(lookup.Placed)
-		for i, r := range some {
+		for i, r := range rest[:batch.NumRows()] {
 			r.Origin = r
 			if placed.Matches != nil {
 				r.Path, r.Position = placed.Path, placed.Matches[i].Row
 			}
 		}
-		all = append(all, some...)
+		rest = rest[batch.NumRows():]
 	}
 	return all, nil
 }
 
 // keepRows copies rows in the stored form, if there is room for them.
 func keepRows(batch arrow.RecordBatch, room *room) ([]*overlay.Row, error) {
-	if err := room.take(batch.NumRows(), (&datafile.Rows{RecordBatch: batch}).Bytes()); err != nil {
+	if err := room.takeFor(batch); err != nil {
 		return nil, err
 	}
 	return overlay.Copy(batch)

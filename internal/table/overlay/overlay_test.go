@@ -91,3 +91,35 @@ func TestOverlay(t *testing.T) {
 		t.Error("a predicate that fails for a changed row proves nothing")
 	}
 }
+
+// A group of lookups hands out slices of its batches.
+func TestCopyJoinsSlicesOfNestedColumns(t *testing.T) {
+	long := arrow.PrimitiveTypes.Int64
+	inner := arrow.StructOf(
+		arrow.Field{Name: "flag", Type: arrow.FixedWidthTypes.Boolean, Nullable: true},
+		arrow.Field{Name: "list", Type: arrow.ListOf(arrow.BinaryTypes.String), Nullable: true})
+	nested := arrow.NewSchema([]arrow.Field{
+		{Name: "s", Type: inner, Nullable: true},
+		{Name: "l", Type: arrow.ListOf(inner), Nullable: true},
+		{Name: "m", Type: arrow.MapOf(long, inner), Nullable: true},
+	}, nil)
+	whole, _, err := array.RecordFromJSON(Memory, nested, strings.NewReader(`[
+		{"s": {"flag": true, "list": ["a"]}, "l": [{"flag": false}, null], "m": [{"key": 1, "value": {"list": []}}]},
+		{},
+		{"s": {"list": [null, "bc"]}, "l": [], "m": [{"key": 2}, {"key": 3, "value": {"flag": true}}]},
+		{"s": {"flag": false}, "l": [{"list": ["d", ""]}], "m": []}]`))
+	whole = must(whole, err)
+	for first := range int64(4) {
+		for second := range int64(4) {
+			pieces := []arrow.RecordBatch{whole.NewSlice(first, first+1), whole.NewSlice(second, 4)}
+			rows := must(Copy(pieces...))
+			for _, want := range pieces {
+				got := must(Batch(nested, rows[:want.NumRows()], Memory))
+				if !array.RecordEqual(got, want) {
+					t.Errorf("rows %d and %d: got %v, want %v", first, second, got, want)
+				}
+				rows = rows[want.NumRows():]
+			}
+		}
+	}
+}

@@ -45,16 +45,26 @@ type block struct {
 	keys map[string][]string // the text of each row's key, by family
 }
 
-// Copy returns the rows of a batch in the stored form. They don't refer to the batch.
-func Copy(batch arrow.RecordBatch) ([]*Row, error) {
-	b := &block{schema: batch.Schema(), keys: map[string][]string{}}
-	n := int(batch.NumRows())
-	for _, a := range batch.Columns() {
-		copied, err := copyOf(a)
+// Copy returns the rows of some batches in the stored form, which have the same schema. The rows don't refer to them.
+func Copy(batches ...arrow.RecordBatch) ([]*Row, error) {
+	if len(batches) == 0 {
+		return nil, nil
+	}
+	b := &block{schema: batches[0].Schema(), keys: map[string][]string{}}
+	pieces := make([]arrow.Array, len(batches))
+	for c := range b.schema.NumFields() {
+		for i, batch := range batches {
+			pieces[i] = batch.Column(c)
+		}
+		copied, err := copyOf(pieces...)
 		if err != nil {
 			return nil, err
 		}
 		b.columns = append(b.columns, copied)
+	}
+	var n int64
+	for _, batch := range batches {
+		n += batch.NumRows()
 	}
 	all, rows := make([]Row, n), make([]*Row, n)
 	for i := range all {
@@ -64,7 +74,17 @@ func Copy(batch arrow.RecordBatch) ([]*Row, error) {
 	return rows, nil
 }
 
-func copyOf(a arrow.Array) (arrow.Array, error) {
+// copyOf returns the values of one or more arrays in new memory.
+func copyOf(pieces ...arrow.Array) (arrow.Array, error) {
+	if len(pieces) > 1 {
+		joined, err := array.Concatenate(pieces, Memory)
+		if err != nil {
+			return nil, fmt.Errorf("overlay: %w", err)
+		}
+		datacolumn.CountNulls(joined)
+		return joined, nil
+	}
+	a := pieces[0]
 	all := make([]int, a.Len())
 	for i := range all {
 		all[i] = i

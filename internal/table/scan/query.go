@@ -51,6 +51,8 @@ type Version struct {
 	Cache  *filecache.Cache // of an open table; nil means that nothing is kept
 	// TellsPlaces makes the batches of a lookup [lookup.Placed], as far as its rows are a small part of their files.
 	TellsPlaces bool
+	// Crowded makes a lookup in a version from [Shared] wait for others, however few are under way.
+	Crowded bool
 
 	stored  func(*action.Protocol, *action.Metadata) (*live.Stored, error) // nil means [live.NewStored]
 	lookups *lookup.Queue                                                  // see [Shared]; may be nil
@@ -218,7 +220,7 @@ func (p *plan) searchKeys(table *schema.Table) (err error) {
 		IndexLate: true, ReadsRows: true, ReadsAllColumns: p.schema.NumFields() >= len(table.Fields),
 	}
 	p.keys = keys.NewSearch(set, o)
-	if v.lookups != nil && v.lookups.Crowded() {
+	if v.lookups != nil && (v.Crowded || v.lookups.Crowded()) {
 		p.call, err = p.newCall(columns, values, o)
 	}
 	return err
