@@ -157,14 +157,14 @@ func (c *compactor) takeMarks(
 const followTime = 5 * time.Second
 
 // closeMoves frees what a group knows about its rows. After a commit, that waits for the writers who lost to it, unless
-// a temporary file would outlive the call. Without it, they search again.
+// that would leave a file in the temporary folder. Without it, they search again.
 func (c *compactor) closeMoves(g *group) {
 	m := g.moves
 	g.moves = nil
 	switch {
 	case m == nil:
-	case g.committed && m.trail.file == nil:
-		time.AfterFunc(followTime, func() { _ = m.trail.close() }) // only closing a file can fail
+	case g.committed && !m.trail.named:
+		time.AfterFunc(followTime, func() { _ = m.trail.close() }) // nobody needs the file any more
 	default:
 		c.table.Report(m.trail.close())
 	}

@@ -3,6 +3,7 @@ package compaction
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"sort"
@@ -25,6 +26,7 @@ type trail struct {
 	stops []*stop // nil once the trail is closed
 	file  *os.File
 	size  int64 // of the file
+	named bool  // the file is still in its folder, because the system can't delete open files
 }
 
 // A stop is a source, a run or a new file. The rows of a source are its live ones.
@@ -35,20 +37,25 @@ type stop struct {
 	tail   []place // of the rows after those of the blocks
 }
 
-// A block has the next places of consecutive rows.
+// A block has the next places of consecutive rows, in one of three forms.
 type block struct {
-	end    int64   // the row after its last
-	places []place // nil if they are in the file
-	offset int64   // in the file
+	end int64 // the row after its last
+
+	places []place
+	// Most rows come from large sorted files, and stay near each other. Their places are distances from the least one.
+	least     place
+	distances []uint16
+	offset    int64 // in the file, if the block has neither places nor distances
 }
 
 // A place is a stop's number in the high bits, and one of its rows in the others.
 type place = int64
 
 const (
-	rowBits     = 40
-	placeBytes  = 8
-	blockPlaces = 4096
+	rowBits       = 40
+	placeBytes    = 8
+	distanceBytes = 2
+	blockPlaces   = 4096
 )
 
 func (t *trail) newStop() *stop {
@@ -91,11 +98,21 @@ func (t *trail) seal(s *stop) error {
 	if len(s.blocks) > 0 {
 		b.end += s.blocks[len(s.blocks)-1].end
 	}
-	data := arrow.GetBytes(s.tail)
-	if t.room.Add(-int64(len(data))) >= 0 {
+	b.least = slices.Min(s.tail)
+	near := slices.Max(s.tail)-b.least <= math.MaxUint16
+	rows := int64(len(s.tail))
+	switch {
+	case near && t.room.Add(-rows*distanceBytes) >= 0:
+		b.distances = make([]uint16, rows)
+		for i, p := range s.tail {
+			b.distances[i] = uint16(p - b.least)
+		}
+	case !near && t.room.Add(-rows*placeBytes) >= 0:
 		b.places = slices.Clone(s.tail)
-	} else if err := t.write(data); err != nil {
-		return tempError(err)
+	default:
+		if err := t.write(arrow.GetBytes(s.tail)); err != nil {
+			return tempError(err)
+		}
 	}
 	s.blocks = append(s.blocks, b)
 	s.tail = nil
@@ -107,6 +124,7 @@ func (t *trail) write(data []byte) (err error) {
 		if t.file, err = os.CreateTemp(t.folder, tempPattern); err != nil {
 			return err
 		}
+		t.named = os.Remove(t.file.Name()) != nil // without a name, it ends with the process at the latest
 	}
 	t.size += int64(len(data))
 	_, err = t.file.Write(data)
@@ -151,6 +169,9 @@ func (t *trail) next(s *stop, row int64) (place, error) {
 	if b.places != nil {
 		return b.places[row], nil
 	}
+	if b.distances != nil {
+		return b.least + place(b.distances[row]), nil
+	}
 	var next [1]place
 	_, err := t.file.ReadAt(arrow.GetBytes(next[:]), b.offset+row*placeBytes)
 	return next[0], err
@@ -167,5 +188,9 @@ func (t *trail) close() error {
 	if t.file == nil {
 		return nil
 	}
-	return errors.Join(t.file.Close(), os.Remove(t.file.Name()))
+	err := t.file.Close()
+	if t.named {
+		err = errors.Join(err, os.Remove(t.file.Name()))
+	}
+	return err
 }
