@@ -3,6 +3,7 @@ package lookup
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -50,6 +51,9 @@ func (g *group) run(ctx context.Context) error {
 	all.SetLimit(filesAtOnce)
 	for _, f := range files {
 		all.Go(func() error { return guard.Call(func() error { return g.lookIn(ctx, f.Add) }) })
+		// The next file begins when a processor is free. With a local disk, hundreds of files would otherwise be ready
+		// to run, and each step of a commit would wait behind them.
+		runtime.Gosched()
 	}
 	return all.Wait()
 }
