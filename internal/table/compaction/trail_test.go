@@ -62,7 +62,12 @@ func TestATrailOnDiskOutlastsItsCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		(&compactor{table: &live.Table{}}).closeMoves(&group{moves: m, committed: true})
+		report := func(err error) {
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		(&compactor{table: &live.Table{Report: report}}).closeMoves(&group{moves: m, committed: true})
 		if left, err := os.ReadDir(m.trail.folder); len(left) > 0 || err != nil {
 			t.Errorf("the folder has %v: %v", left, err)
 		}
