@@ -179,6 +179,44 @@ func TestACrowdOfTransactionsReadsWhileOthersCommit(t *testing.T) {
 	})
 }
 
+// Lookups on a local disk end so fast that few are under way at once, however many transactions make them.
+func TestLookupsInACrowdOfTransactionsWaitForCompany(t *testing.T) {
+	near := ledger(t)
+	synctest.Test(t, func(t *testing.T) {
+		table := openQuiet(t, near, deltaskip.Options{})
+		// Alone, these neighbors come in one batch. A group hands out each row by itself.
+		batchesOfNeighbors := func() (batches int) {
+			keys := must(records.Batch(idsOf(50, 51)))
+			defer keys.Release()
+			must(table.Transact(t.Context(), func(tx *deltaskip.Tx) error {
+				for _, err := range tx.Scan(t.Context(), deltaskip.Query{Keys: keys, Columns: []string{"balance"}}) {
+					if err != nil {
+						return err
+					}
+					batches++
+				}
+				return nil
+			}))
+			return batches
+		}
+		alone := batchesOfNeighbors()
+		var crowd sync.WaitGroup
+		for range 200 {
+			crowd.Go(func() {
+				must(table.Transact(t.Context(), func(*deltaskip.Tx) error {
+					time.Sleep(time.Second)
+					return nil
+				}))
+			})
+		}
+		time.Sleep(time.Second / 2)
+		if crowded := batchesOfNeighbors(); alone != 1 || crowded != 2 {
+			t.Errorf("%d batches alone, and %d in a crowd", alone, crowded)
+		}
+		crowd.Wait()
+	})
+}
+
 // The members of a shared version are checked against each other's files, which must not take a round trip each.
 // Chance decides who shares a version. About three runs in four have a large version that follows another at once.
 func TestCollectorReadsTheFilesOfItsMembersAtOnce(t *testing.T) {

@@ -51,9 +51,11 @@ func (g *group) run(ctx context.Context) error {
 	all.SetLimit(filesAtOnce)
 	for _, f := range files {
 		all.Go(func() error { return guard.Call(func() error { return g.lookIn(ctx, f.Add) }) })
-		// The next file begins when a processor is free. With a local disk, hundreds of files would otherwise be ready
-		// to run, and each step of a commit would wait behind them.
-		runtime.Gosched()
+		// Goroutines that are ready go before the next file. With a local disk, hundreds of files would otherwise be
+		// ready at once, and each step of a commit would wait behind them.
+		if ctx.Err() == nil {
+			runtime.Gosched()
+		}
 	}
 	return all.Wait()
 }
