@@ -25,7 +25,8 @@ type CompactOptions struct {
 	// Rows that don't need sorting take less.
 	MemoryBytes int64
 	// TempDir is the folder for rows that are sorted by a declared key and exceed MemoryBytes; empty means that of the
-	// system. It needs room for about twice their size in the table.
+	// system. It needs room for about twice their size in the table. Some of that is freed only seconds after the
+	// call, because writers may still ask where their rows went.
 	TempDir string
 	// CommitBytes is the size of merged files after which they are committed, before the next ones are made; 0 means 4
 	// GiB. Files that are sorted together are committed together.

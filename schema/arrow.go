@@ -36,7 +36,7 @@ func FromArrow(s *arrow.Schema) ([]*Field, error) {
 	return fromArrowFields(s.Fields(), nil)
 }
 
-// TypeFromArrow is like [FromArrow] for one type. An error calls the column "value".
+// TypeFromArrow is like [FromArrow] for one type.
 func TypeFromArrow(t arrow.DataType) (Type, error) {
 	converted, err := fromArrowType(t, []string{"value"})
 	if err != nil {

@@ -120,7 +120,7 @@ type Entries struct {
 
 	lends bool // byte arrays are in views instead of buf, see Column.Lend
 	views [][]byte
-	skips bool // values are passed over; see Column.Skip
+	skips bool // values are skipped; see Column.Skip
 
 	codes []uint32 // if not nil, it gets the indexes into the dictionary instead of values; see Column.ReadCodes
 }
@@ -628,7 +628,7 @@ func (c *Column) Skip(n int64) error {
 	return nil
 }
 
-// skipValues passes over n values of the current page.
+// skipValues skips n values of the current page.
 func (c *Column) skipValues(n int) error {
 	node := c.chunk.Node
 	switch {
@@ -636,7 +636,7 @@ func (c *Column) skipValues(n int) error {
 		_, err := c.readIndexes(n)
 		return err
 	case node.Physical == Boolean:
-		c.bit += n // reading the next one checks that
+		c.bit += n // the next read checks the bounds
 	case node.Physical == ByteArray:
 		rest := c.values
 		for range n {

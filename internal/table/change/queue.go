@@ -281,7 +281,7 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 		}
 	}
 	// In a crowd, some transactions are always arriving. If a group waited for all, nobody would compute during its
-	// commit.
+	// commit. That is worth it only if they are back soon, as Away says.
 	if first := group[0]; first.candidate != nil && outcome.Away == 0 && first.tx.t.crowded() {
 		outcome.Took = 0
 	}

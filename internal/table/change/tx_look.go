@@ -22,7 +22,7 @@ type lateLook struct {
 	err  error // ends the transaction
 }
 
-// crowd is the number of transactions under way above which the processors are what is short, and not the round trips.
+// crowd is the number of transactions under way above which the processors are the bottleneck.
 const crowd = 128
 
 func (s *Transactor) crowded() bool { return s.active.Load() > crowd }

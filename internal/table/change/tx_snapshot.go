@@ -18,8 +18,8 @@ type snapshot struct {
 	state *live.State
 	cache overlay.Cache
 
-	crowded bool // so many transactions are under way that the processors are short, and not the round trips
-	ofBatch bool // a whole batch waits for its lookups, so they don't wait for others
+	crowded bool // so many transactions are under way that the processors are the bottleneck
+	ofBatch bool // a whole batch waits for its lookups, so these don't wait for other lookups
 }
 
 // holdsRows reports whether transactions can keep rows of the table in memory, and write them later.

@@ -157,7 +157,7 @@ func (c *compactor) takeMarks(
 const followTime = 5 * time.Second
 
 // closeMoves frees what a group knows about its rows. After a commit, that waits for the writers who lost to it, unless
-// that would leave a file in the temporary folder. Without it, they search again.
+// that would leave a file in the temporary folder. Writers that come later search again.
 func (c *compactor) closeMoves(g *group) {
 	m := g.moves
 	g.moves = nil

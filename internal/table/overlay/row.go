@@ -45,7 +45,7 @@ type block struct {
 	keys map[string][]string // the text of each row's key, by family
 }
 
-// Copy returns the rows of some batches in the stored form, which have the same schema. The rows don't refer to them.
+// Copy copies the rows of batches that are in the stored form and have the same schema.
 func Copy(batches ...arrow.RecordBatch) ([]*Row, error) {
 	if len(batches) == 0 {
 		return nil, nil

@@ -192,8 +192,8 @@ func (p *plan) compile(table *schema.Table) (where predicate.Expr, err error) {
 	return where, err
 }
 
-// searchKeys prepares the search for Query.Keys. The search doesn't refer to the batch. If many lookups are under way,
-// it also sets p.call, and the query joins a group of them.
+// searchKeys prepares the search for Query.Keys. The search doesn't refer to the batch. If many lookups or transactions
+// are under way, it also sets p.call, and the query joins a group of lookups.
 func (p *plan) searchKeys(table *schema.Table) (err error) {
 	if p.Keys.NumCols() == 0 {
 		return errors.New("the batch has no columns")
