@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -181,15 +182,7 @@ func TestLookupsOfACrowdDoNotShareTheirTroubles(t *testing.T) {
 		t.Fatal(err)
 	}
 	var broken atomic.Bool // the file of the common key
-	var name string
-	for e, err := range stored.Walk(t.Context(), func(string) bool { return false }) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		if strings.HasSuffix(e.Name, ".parquet") && e.Size < 1<<20 {
-			name = e.Name
-		}
-	}
+	name := smallFile(t, stored)
 	store := storetest.Faulty(stored, func(c storetest.Call) storetest.Fault {
 		if c.Name == name && broken.Load() {
 			return storetest.Fail(errBroken)
@@ -228,6 +221,52 @@ func TestLookupsOfACrowdDoNotShareTheirTroubles(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestHangingRequestsDoNotStopOtherLookups(t *testing.T) {
+	stored := ledger(t)
+	far := []ledgerRow{{ID: ledgerKey(3 * ledgerFileRows), Balance: 3 * ledgerFileRows}}
+	if _, err := deltaskip.AppendRows(t.Context(), openQuiet(t, stored, deltaskip.Options{}), far); err != nil {
+		t.Fatal(err)
+	}
+	name := smallFile(t, stored)
+	synctest.Test(t, func(t *testing.T) {
+		answer := make(chan struct{})
+		c := newThrong(t, storetest.Faulty(stored, func(c storetest.Call) storetest.Fault {
+			if c.Name == name {
+				return storetest.Delay(answer)
+			}
+			return nil
+		}))
+		// The first wave keeps the crowd there. Each later one is a group, and there are more of them than lanes.
+		for range runtime.GOMAXPROCS(0) + 5 {
+			for range lookup.Crowd {
+				c.callers.Go(func() { checkBalance(t, c.table, 3*ledgerFileRows, 3*ledgerFileRows) })
+			}
+			time.Sleep(2 * time.Second)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		found, batches, err := balances(ctx, c.table, deltaskip.Query{}, idsOf(50, 51))
+		if err != nil || batches != 2 {
+			t.Errorf("found %v in %d batches, and %v", found, batches, err)
+		}
+		close(answer)
+		c.callers.Wait()
+	})
+}
+
+// smallFile returns the name of the file that was added to a ledger.
+func smallFile(t *testing.T, stored *storetest.Mem) (name string) {
+	for e, err := range stored.Walk(t.Context(), func(string) bool { return false }) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.HasSuffix(e.Name, ".parquet") && e.Size < 1<<20 {
+			name = e.Name
+		}
+	}
+	return name
 }
 
 var errBroken = errors.New("the file is broken")

@@ -9,8 +9,8 @@
 // Package scan makes the calls. A lookup that runs alone uses only [Reader]. For a group, read [Queue.Do], and then
 // group.run. A few groups run at once, each in a lane, and the next group grows while it waits for a free lane.
 //
-// The calls of a group wait for its slowest file. A request that hangs holds the lane until the store gives up on the
-// request, or all callers of the group have left.
+// The calls of a group wait for its slowest file. A request that hangs delays them until the store gives up on it.
+// Other calls go on, because such a group loses its lane.
 //
 // Invariants:
 //

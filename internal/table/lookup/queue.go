@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -27,6 +28,8 @@ const (
 	groupKeys = 256
 	// minLanes is the least number of groups that run at once, so that some compute while others wait for the store.
 	minLanes = 4
+	// laneTime is how long a group may keep its lane. Groups take a fraction of it, unless a request hangs.
+	laneTime = time.Second
 )
 
 // A Call is a lookup. Nobody releases its keys or its rows. So the keys, and the allocators in its options, must use
@@ -68,7 +71,7 @@ type Queue struct {
 
 	setUp   sync.Once
 	waiting gather.Queue[*Call]
-	lanes   chan struct{} // has an element for each group that runs
+	lanes   chan struct{} // has an element for each group that runs, and isn't overdue
 }
 
 // Crowded reports whether a new lookup should wait for others.
@@ -141,10 +144,13 @@ func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
 		c.group = g
 		close(c.taken)
 	}
+	freeLane := sync.OnceFunc(func() { <-q.lanes })
+	overdue := time.AfterFunc(laneTime, freeLane)
 	go func() {
 		g.err = guard.Call(func() error { return g.run(ctx) })
 		cancel()
-		<-q.lanes
+		overdue.Stop()
+		freeLane()
 		close(g.done)
 	}()
 	return gather.Outcome[*Call]{}
