@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -240,6 +241,11 @@ func (d *Draft) checkRetyped(at slot) error {
 	if slices.Contains(logicalNames(after, d.cluster), sqlName(at.path)) {
 		if _, err := clustering(after, []string{sqlName(at.path)}); err != nil {
 			return err
+		}
+	}
+	if d.keyIndex(at.path) >= 0 {
+		if _, err := declared.Parse(after); err != nil {
+			return invalid("the column is part of the key in property %s: %v", declared.Property, err)
 		}
 	}
 	return checkExpressionsOf(at.fields[0], after)

@@ -48,3 +48,22 @@ func TestInvalidKeyIsRefusedOnlyWhenItIsSet(t *testing.T) {
 		}
 	}
 }
+
+func TestAColumnOfTheKeyGetsNoTypeThatKeysCannotHave(t *testing.T) {
+	for _, tt := range []struct {
+		key     string
+		to      arrow.DataType
+		refused bool
+	}{
+		{"a", arrow.PrimitiveTypes.Float64, true},
+		{"a", arrow.PrimitiveTypes.Int64, false},
+		{"b", arrow.PrimitiveTypes.Float64, false},
+	} {
+		properties := map[string]string{declared.Property: tt.key, "delta.enableTypeWidening": "true"}
+		d := draftOf(t, mappedHead(properties, [3]string{"a", `"integer"`, ""}, [3]string{"b", `"string"`, ""}))
+		_, err := d.ChangeType("a", tt.to, NeverRewrite)
+		if refused := errors.Is(err, ErrInvalid); refused != tt.refused || !refused && err != nil {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
