@@ -421,3 +421,26 @@ func BenchmarkLookup(b *testing.B) {
 		checkBalance(b, table, n, int64(n))
 	}
 }
+
+func TestALookupReadsOnlyItsVectorOfAFileThatTheCacheCannotHold(t *testing.T) {
+	stored := ledger(t)
+	if result, err := openQuiet(t, stored, deltaskip.Options{}).Delete(t.Context(), "balance % 3 = 1"); err != nil {
+		t.Fatal(result, err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(stored)
+		table := openQuiet(t, store, deltaskip.Options{MaxCacheBytes: 512 << 10})
+		checkBalance(t, table, 0, 0)
+		_, sent := store.Trips(func() { checkBalance(t, table, 3, 3) })
+		var read int64
+		for _, r := range sent {
+			if strings.HasSuffix(r.Name, ".bin") {
+				read += r.Bytes
+			}
+		}
+		const vectorBytes = 3 * 8 << 10 // a bitmap for each 65,536 rows
+		if read < vectorBytes || read > vectorBytes+1<<10 {
+			t.Errorf("%d bytes for one of two vectors: %v", read, sent)
+		}
+	})
+}

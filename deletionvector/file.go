@@ -108,10 +108,29 @@ func fetch(ctx context.Context, d *action.DeletionVector, open Opener) (blob []b
 		return nil, name, fmt.Errorf("deletionvector: opening %s: %w", name, err)
 	}
 	defer f.Close() // the file was only read, so a failure to close loses nothing
+	if distant, ok := f.(exactReader); ok {
+		f = exactFile{f, distant, ctx}
+	}
 	if blob, err = readFrame(d, f); err != nil && !errors.Is(err, ErrCorrupt) {
 		err = fmt.Errorf("deletionvector: reading %s: %w", name, err)
 	}
 	return blob, name, err
+}
+
+// An exactReader is a distant file, see logstore.ContextReaderAt. Its plain reads fetch far more than a vector.
+type exactReader interface {
+	ReadAtContext(ctx context.Context, p []byte, offset int64) (int, error)
+}
+
+// An exactFile requests only the bytes that are read.
+type exactFile struct {
+	File
+	exact exactReader
+	ctx   context.Context
+}
+
+func (f exactFile) ReadAt(p []byte, offset int64) (int, error) {
+	return f.exact.ReadAtContext(f.ctx, p, offset)
 }
 
 // inlineBlob decodes the blob in the descriptor. Z85 pads it by up to three bytes.

@@ -68,13 +68,22 @@ func (s store) Open(ctx context.Context, name string) (logstore.File, error) {
 	if most == 0 {
 		return s.Store.Open(ctx, name)
 	}
+	if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && e.Size > most && isVectorFile(name) {
+		return logstore.Reopen(ctx, s.Store, e) // the caller reads only its own vector
+	}
 	// One file has the deletion vectors of many data files, which are searched at the same time. So it is loaded once.
 	var large logstore.File
 	value, err := s.cache.load(ctx, name, contentsKey, func() (any, int64, error) {
 		f, data, err := s.open(ctx, name, most)
-		if err != nil || f.Size() > most {
-			large = f
+		if err != nil {
 			return nil, 0, err
+		}
+		if f.Size() > most {
+			if isVectorFile(name) {
+				s.cache.put(name, entryKey, f.Entry(), 0)
+			}
+			large = f
+			return nil, 0, nil
 		}
 		defer f.Close() // only read: nothing is lost when closing fails
 		if int64(len(data)) != f.Size() {
