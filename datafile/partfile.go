@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 )
@@ -128,11 +130,35 @@ func (f *partFile) close() (*action.Add, error) {
 		n.bounds = b
 	}
 	add := f.w.t.add(f.name, file.Size, time.Now(), f.values, f.stats)
+	f.tagKeyBounds(add)
 	if err := file.Commit(); err != nil {
 		file.Discard()
 		return add, fmt.Errorf("datafile: %w", err)
 	}
 	return add, nil
+}
+
+// tagKeyBounds records the bounds of a declared key that statistics can't tell. Without them, a search for a key would
+// open every file of the table.
+func (f *partFile) tagKeyBounds(add *action.Add) {
+	for _, c := range f.w.t.keys {
+		leaf := f.format.Leaf(c.Physical)
+		if !declared.NeedsBoundsTag(c) || leaf < 0 {
+			continue
+		}
+		extremes := f.parquet.Extremes(leaf)
+		switch a := extremes.(type) {
+		case *array.Binary:
+			if a.Len() == 2 {
+				declared.TagBounds(add, c, a.ValueString(0), a.ValueString(1))
+			}
+		case *array.String:
+			if a.Len() == 2 {
+				declared.TagBounds(add, c, a.Value(0), a.Value(1))
+			}
+		}
+		extremes.Release()
+	}
 }
 
 // discard drops the file.

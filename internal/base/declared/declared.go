@@ -1,4 +1,5 @@
-// Package declared reads the key that a table declares by the property deltaskip.keys.
+// Package declared reads the key that a table declares by the property deltaskip.keys, and the bounds of its columns
+// that don't fit into statistics.
 //
 // The key is a wish for a layout, and no constraint: compactions sort rows by it, and data files get small pages. Rows
 // may have equal keys or NULL, and other writers may add unsorted files at any time. So no answer may depend on it.

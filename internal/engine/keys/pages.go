@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/schema"
@@ -94,6 +95,28 @@ func boundedColumns(columns []*schema.Column) (partitions, stored []int) {
 	return partitions, stored
 }
 
+// excludes reports whether the tags of a file prove that it has none of the keys. The caller has chosen the file by its
+// statistics, which say nothing about some types.
+func (s *Search) excludes(add *action.Add) bool {
+	if s.points == nil || len(add.Tags) == 0 {
+		return false
+	}
+	b := make(box, len(s.partitions)+len(s.stored))
+	for i, at := range s.stored {
+		c := s.set.columns[at]
+		if !declared.NeedsBoundsTag(c) {
+			continue
+		}
+		e := &b[len(s.partitions)+i]
+		e.min, e.max = declared.TaggedBounds(add, c)
+		if c.Field.Char > 0 {
+			e.min = withoutPadding(e.min)
+		}
+	}
+	_, some := b.narrow(s.points)
+	return !some
+}
+
 // A rowGroup is one in which the given points may be.
 type rowGroup struct {
 	number int
@@ -110,7 +133,7 @@ func (p *keyFile) candidates(ctx context.Context, most int64) (runs datacolumn.R
 	}
 	b := make(box, len(p.partitions)+len(p.stored))
 	for i, c := range p.partitions {
-		b[i] = newExtents([]int64{0, 1}, p.constants[c], p.constants[c]).at(0)
+		b[i] = newExtents(p.set.columns[c], []int64{0, 1}, p.constants[c], p.constants[c]).at(0)
 	}
 	groups, err := p.groups(ctx, b)
 	if err != nil {
@@ -240,7 +263,7 @@ func (p *keyFile) readPageBounds(ctx context.Context, groups []*rowGroup) error 
 // pageExtents returns the extents of a column's pages. Without a page index, the row group is one page without bounds.
 func (p *keyFile) pageExtents(g *rowGroup, column int, pages []leaf.Page) *extents {
 	if len(pages) == 0 {
-		return newExtents([]int64{g.first, g.first + p.file.GroupRows(g.number)}, nil, nil)
+		return newExtents(p.set.columns[column], []int64{g.first, g.first + p.file.GroupRows(g.number)}, nil, nil)
 	}
 	rows := make([]int64, len(pages)+1)
 	mins, maxes := make([][]byte, len(pages)), make([][]byte, len(pages))
@@ -265,5 +288,5 @@ func (p *keyFile) extents(column int, rows []int64, mins, maxes [][]byte) *exten
 		}
 		stored.Release()
 	}
-	return newExtents(rows, converted[0], converted[1])
+	return newExtents(p.set.columns[column], rows, converted[0], converted[1])
 }

@@ -142,3 +142,24 @@ func TestAMaximumThatWasCutOffCoversLongerKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestBoundsOfCharValuesHoldWithoutTheirSpaces(t *testing.T) {
+	texts := []string{""}
+	for i := 0; len(texts[i]) < 4; i++ {
+		for _, c := range []string{"\t", " ", "a", "\xc3"} {
+			texts = append(texts, texts[i]+c)
+		}
+	}
+	for _, bound := range texts {
+		for _, value := range texts {
+			key := strings.TrimRight(value, " ")
+			e := extent{withoutPadding(bound), bound}
+			if value >= bound && e.below(key) || value <= bound && e.above(key) {
+				t.Fatalf("the bound %q excludes %q", bound, value)
+			}
+		}
+	}
+	if got := withoutPadding("a b  "); got != "a b" {
+		t.Errorf("an ordinary bound becomes %q", got)
+	}
+}

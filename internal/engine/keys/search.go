@@ -114,6 +114,9 @@ func (s *Search) compile() (*rows.Matcher, error) {
 
 // Live returns the rows of a file that have one of the keys and aren't deleted, in ascending order.
 func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, err error) {
+	if s.excludes(add) {
+		return nil, nil
+	}
 	var deleted *deletionvector.Vector
 	var unreadable error // only matters if the file has a key
 	readVector := func() {
@@ -128,7 +131,7 @@ func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, er
 	if early {
 		reading.Go(readVector)
 	}
-	matches, err = s.All(ctx, add)
+	matches, err = s.find(ctx, add)
 	reading.Wait()
 	if err != nil || len(matches) == 0 {
 		return nil, err
@@ -153,7 +156,15 @@ func Few(add *action.Add, among *deletionvector.Vector) bool {
 	return among != nil && among.Cardinality() <= records/datacolumn.SparseShare
 }
 
-// All is like Live, but ignores the file's deletion vector. It takes the first way that works:
+// All is like Live, but ignores the file's deletion vector.
+func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
+	if s.excludes(add) {
+		return nil, nil
+	}
+	return s.find(ctx, add)
+}
+
+// find searches a file. It takes the first way that works:
 //
 //  1. The file's index is in memory.
 //  2. The bounds of the pages exclude most of them, so the others are read.
@@ -161,7 +172,7 @@ func Few(add *action.Add, among *deletionvector.Vector) bool {
 //  4. The keys that may match are read, however many they are.
 //
 // Any number of calls may run at once: the cache limits their memory.
-func (s *Search) All(ctx context.Context, add *action.Add) (matches []Match, err error) {
+func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, err error) {
 	records, known := colstats.Statistics(add.Stats).NumRecords()
 	paged := !known || records > pagedRows
 	x := s.keptIndex(add)

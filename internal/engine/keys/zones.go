@@ -15,16 +15,14 @@ import (
 
 // Keys and bounds are compared as texts whose bytewise order is that of the values.
 
-// A point is a key, with a text for each column that has bounds.
+// A point is a key, with a text for each column that has bounds. Values of char(n) have no trailing spaces.
 type point []string
 
 // hasBounds reports whether a value that lies outside some bounds differs from all values within them. That isn't so
-// for floats, because of NaN and -0.0, nor for char(n), which ignores padding.
+// for floats, because of NaN and -0.0.
 func hasBounds(c *schema.Column) bool {
 	switch c.Type.Kind {
-	case schema.String:
-		return c.Field.Char == 0
-	case schema.Binary, schema.Decimal:
+	case schema.String, schema.Binary, schema.Decimal:
 		return true
 	}
 	return countable(c.Type.Kind)
@@ -68,7 +66,7 @@ func (s *Set) points(columns []int) []point {
 			if text, ok = appendOrdered(text[:0], s.added[o.batch][c], int(o.row)); !ok {
 				return nil
 			}
-			points[i][j] = string(text)
+			points[i][j] = s.text(c, string(text))
 		}
 	}
 	slices.SortFunc(points, slices.Compare)
@@ -84,17 +82,28 @@ func (e extent) below(text string) bool { return text < e.min }
 // above also allows for writers who cut off a long maximum without raising it.
 func (e extent) above(text string) bool { return text > e.max && !strings.HasPrefix(text, e.max) }
 
+// withoutPadding returns a lower bound for values of char(n) without their trailing spaces, given one for the values
+// with them. A value that loses its spaces becomes less than the bound only if it is then a prefix of the bound, whose
+// rest sorts before some spaces: "a " is above "a\tb", but "a" is below. So the result has no such rest.
+func withoutPadding(least string) string {
+	if control := strings.IndexFunc(least, func(r rune) bool { return r < ' ' }); control >= 0 {
+		least = least[:control]
+	}
+	return strings.TrimRight(least, " ")
+}
+
 // extents are the bounds of a column in the row groups of a file, or in the pages of a row group. They have no
 // pointers for the garbage collector to follow.
 type extents struct {
-	texts string
-	ends  []uint32 // in texts: of each minimum and maximum, after a 0
-	rows  []int64  // where each begins, counted in the file, and where the last one ends
+	texts  string
+	ends   []uint32 // in texts: of each minimum and maximum, after a 0
+	rows   []int64  // where each begins, counted in the file, and where the last one ends
+	padded bool     // the column is char(n)
 }
 
-// newExtents returns the bounds of ranges of rows. mins and maxes may be nil, or have NULLs.
-func newExtents(rows []int64, mins, maxes arrow.Array) *extents {
-	x := &extents{rows: rows, ends: make([]uint32, 1, 2*len(rows)-1)}
+// newExtents returns the bounds of a column in ranges of rows. mins and maxes may be nil, or have NULLs.
+func newExtents(c *schema.Column, rows []int64, mins, maxes arrow.Array) *extents {
+	x := &extents{rows: rows, ends: make([]uint32, 1, 2*len(rows)-1), padded: c.Field.Char > 0}
 	var texts []byte
 	for i := range len(rows) - 1 {
 		for _, bounds := range []arrow.Array{mins, maxes} {
@@ -114,7 +123,11 @@ const maxExtentBytes = 1 << 30
 func (x *extents) len() int { return len(x.rows) - 1 }
 
 func (x *extents) at(i int) extent {
-	return extent{x.texts[x.ends[2*i]:x.ends[2*i+1]], x.texts[x.ends[2*i+1]:x.ends[2*i+2]]}
+	e := extent{x.texts[x.ends[2*i]:x.ends[2*i+1]], x.texts[x.ends[2*i+1]:x.ends[2*i+2]]}
+	if x.padded {
+		e.min = withoutPadding(e.min)
+	}
+	return e
 }
 
 func (x *extents) bytes() int64 { return int64(len(x.texts) + 4*len(x.ends) + 8*len(x.rows)) }

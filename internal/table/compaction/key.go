@@ -124,7 +124,10 @@ func orderName(columns []*schema.Column) string {
 func tagSorted(add *action.Add, order string, s span) {
 	first := base64.RawStdEncoding.EncodeToString([]byte(s.first))
 	last := base64.RawStdEncoding.EncodeToString([]byte(s.last))
-	add.Tags = map[string]*string{sortedTag: new(order + ":" + first + ":" + last)}
+	if add.Tags == nil {
+		add.Tags = map[string]*string{}
+	}
+	add.Tags[sortedTag] = new(order + ":" + first + ":" + last)
 }
 
 // spanOf returns the span of a file, or false if the file isn't known to be in the given order.
