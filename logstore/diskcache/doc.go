@@ -18,4 +18,7 @@
 //     sidecars are unique, so they need no listing.
 //  2. Each block has a checksum. What is damaged, cut off or deleted is read again. No failure of the disk is an error.
 //  3. Processes share a folder without locks. All of them write the same bytes to the same place.
+//  4. The limit bounds the bytes and the number of files, however short the processes are. No read waits for that: old
+//     segments are deleted in the background (limit.go).
+//  5. Small files never push out a segment of a large file that was used within about an hour.
 package diskcache

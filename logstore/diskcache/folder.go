@@ -1,15 +1,12 @@
 package diskcache
 
 import (
-	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"io"
-	"io/fs"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -28,23 +25,15 @@ const (
 	sumBytes      = 8
 	slotBytes     = sumBytes + blockBytes // in a segment: a checksum, which is 0 if the block is missing, and the block
 	extension     = ".blocks"
-	// touchAfter is how old a segment's time of use may become before it is renewed.
-	touchAfter = time.Hour
 )
 
 // A folder holds segments. A segment is a file with up to 512 consecutive blocks of a distant file. Its time of change
 // shows when it was last used.
 type folder struct {
-	root  *os.Root
-	limit int64 // bytes
+	root      *os.Root
+	limit     int64      // bytes
+	shrinking sync.Mutex // held while a shrink runs
 }
-
-// written has the bytes that this process has saved in each folder since it last shrank it. Stores count together,
-// because a hundred of them would otherwise fill the folder several times before any of them looked at its size.
-var written = struct {
-	sync.Mutex
-	bytes map[string]int64 // by the folder's name
-}{bytes: map[string]int64{}}
 
 func checksum(block []byte) uint64 { return max(1, xxhash.Sum64(block)) }
 
@@ -133,18 +122,6 @@ func (f *folder) loadSegment(open *segment, key string, block int64, dst []byte)
 // save stores consecutive blocks, starting with the given one. Only the last block of the file may be incomplete. If it
 // fails, the blocks are missing.
 func (f *folder) save(key string, block int64, data []byte) {
-	name := f.root.Name()
-	written.Lock()
-	_, measured := written.bytes[name] // otherwise, many short processes would fill the folder without end
-	written.bytes[name] += int64(len(data))
-	full := !measured || written.bytes[name] > f.limit/16
-	if full {
-		written.bytes[name] = 0
-	}
-	written.Unlock()
-	if full {
-		f.shrink()
-	}
 	for len(data) > 0 {
 		n := min(len(data), int(segmentBlocks-block%segmentBlocks)*blockBytes)
 		if f.saveSegment(key, block, data[:n]) != nil {
@@ -155,13 +132,9 @@ func (f *folder) save(key string, block int64, data []byte) {
 	}
 }
 
-// saveSegment stores blocks of one segment. A reader who sees half of a block takes it for missing.
+// saveSegment stores blocks of one segment. A block that is half written counts as missing.
 func (f *folder) saveSegment(key string, block int64, data []byte) error {
-	file, err := f.root.OpenFile(segmentName(key, block), os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+	name := segmentName(key, block)
 	buffer := buffers.get(len(data) + segmentBlocks*sumBytes)
 	defer buffers.put(buffer)
 	slots := buffer[:0]
@@ -171,43 +144,14 @@ func (f *folder) saveSegment(key string, block int64, data []byte) error {
 		slots = append(slots, part...)
 		block++
 	}
-	_, err = file.WriteAt(slots, at)
-	return err
-}
-
-// shrink deletes the segments that were not used for the longest time, until there is room for new ones. Other files in
-// the folder stay.
-func (f *folder) shrink() {
-	entries, err := fs.ReadDir(f.root.FS(), ".")
-	if err != nil {
-		return
-	}
-	var all []fs.FileInfo
-	total := int64(0)
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil && info.Mode().IsRegular() && strings.HasSuffix(e.Name(), extension) {
-			all = append(all, info)
-			total += info.Size()
-		}
-	}
-	slices.SortFunc(all, func(a, b fs.FileInfo) int {
-		return cmp.Or(a.ModTime().Compare(b.ModTime()), cmp.Compare(a.Name(), b.Name()))
-	})
-	for _, info := range all {
-		if total <= f.limit*7/8 {
-			return
-		}
-		if f.root.Remove(info.Name()) == nil {
-			total -= info.Size()
-		}
-	}
+	return f.write(name, 0, slots, at)
 }
 
 // saveEntry stores the entry of a file whose name is unique.
 func (f *folder) saveEntry(key string, e logstore.Entry) {
 	if text, err := json.Marshal(e); err == nil {
-		_ = f.root.WriteFile(key+"-entry"+extension,
-			append(binary.LittleEndian.AppendUint64(nil, checksum(text)), text...), 0o600)
+		data := append(binary.LittleEndian.AppendUint64(nil, checksum(text)), text...)
+		_ = f.write(key+"-entry"+extension, os.O_TRUNC, data, 0)
 	}
 }
 

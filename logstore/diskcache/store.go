@@ -24,8 +24,8 @@ const DefaultBytes = 2 << 30
 type Options struct {
 	// Table identifies the table, for instance by its URL. Stores with the same Table and folder share what is kept.
 	Table string
-	// Bytes is about how much the folder may hold, for all tables; 0 means DefaultBytes. What was not used for the
-	// longest time is deleted first.
+	// Bytes is about how much the folder may hold, for all tables; 0 means DefaultBytes. Each file in it counts as
+	// 128 KiB or more. What was not used for the longest time is deleted first, and small files an hour earlier.
 	Bytes int64
 	// DataFiles also keeps what is read of data files, except by Get.
 	DataFiles bool
@@ -75,8 +75,8 @@ func New(s logstore.Store, dir string, o Options) (*Store, error) {
 	}, nil
 }
 
-// Close closes the folder, but not the store below.
-func (s *Store) Close() error { return s.folder.root.Close() }
+// Close closes the folder, but not the store below. If the store is deleting old files from the folder, Close waits.
+func (s *Store) Close() error { return s.folder.close() }
 
 // Unwrap implements [logstore.Wrapper].
 func (s *Store) Unwrap() logstore.Store { return s.Store }
@@ -142,7 +142,11 @@ func (s *Store) key(e logstore.Entry) string {
 	if state == "" {
 		state = e.ModTime.UTC().Format(time.RFC3339Nano)
 	}
-	return s.hash(e.Name, state, strconv.FormatInt(e.Size, 10), layout)
+	key := s.hash(e.Name, state, strconv.FormatInt(e.Size, 10), layout)
+	if e.Size <= segmentBlocks*blockBytes {
+		return smallPrefix + key
+	}
+	return key
 }
 
 func (s *Store) hash(parts ...string) string {
@@ -250,6 +254,9 @@ func (s *Store) OpenTail(ctx context.Context, name string, n int64) (logstore.Fi
 		return f, last(tail, n), err
 	}
 	e := f.Entry()
+	if s.isData(name) && e.Size <= n { // opening a data file always takes a request, and that brings all of this one
+		return f, tail, nil
+	}
 	s.found(e)
 	begin := e.Size - int64(len(tail))
 	first := (begin + blockBytes - 1) / blockBytes
