@@ -163,7 +163,7 @@ func (c *compactor) closeMoves(g *group) {
 	g.moves = nil
 	switch {
 	case m == nil:
-	case g.committed && !m.trail.named:
+	case g.committed && (m.trail.file == nil || !m.trail.file.named):
 		time.AfterFunc(followTime, func() { _ = m.trail.close() }) // nobody needs the file any more
 	default:
 		c.table.Report(m.trail.close())

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -15,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -41,10 +39,9 @@ type sorter struct {
 	places []place
 
 	runs      []*run
-	temp      *logstore.Local // nil until a run is spilled
-	tempName  string
-	bytesRead int64 // of the sources
-	reported  int64 // bytes of the sources that count as done
+	temp      *tempStore // nil until a run is spilled
+	bytesRead int64      // of the sources
+	reported  int64      // bytes of the sources that count as done
 	pending   []*action.Add
 }
 
@@ -160,7 +157,7 @@ func (s *sorter) release() {
 	}
 	s.runs = nil
 	if s.temp != nil {
-		s.table.Report(errors.Join(s.temp.Close(), os.RemoveAll(s.tempName)))
+		s.table.Report(s.temp.file.Close())
 		s.temp = nil
 	}
 }

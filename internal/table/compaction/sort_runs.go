@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"os"
 	"slices"
 	"sort"
 
@@ -15,7 +14,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -95,8 +93,12 @@ func (s *sorter) spillPile() error { return s.spill(s.sortPile) }
 
 // spill makes a run on the local disk of the rows that fill passes on.
 func (s *sorter) spill(fill func(pass func(*sortedRows) error) error) error {
-	if err := s.createTemp(); err != nil {
-		return tempError(err)
+	if s.temp == nil {
+		temp, err := newTempStore(s.o.TempDir)
+		if err != nil {
+			return tempError(err)
+		}
+		s.temp = temp
 	}
 	o := s.writeOptions()
 	o.FileBytes = runFileBytes
@@ -128,19 +130,6 @@ func (s *sorter) spill(fill func(pass func(*sortedRows) error) error) error {
 	return s.moves.trail.flush()
 }
 
-func (s *sorter) createTemp() (err error) {
-	if s.temp != nil {
-		return nil
-	}
-	if s.tempName, err = os.MkdirTemp(s.o.TempDir, tempPattern); err != nil {
-		return err
-	}
-	if s.temp, err = logstore.OpenLocal(s.tempName); err != nil {
-		s.table.Report(os.Remove(s.tempName))
-	}
-	return err
-}
-
 func (s *sorter) readSpilled(files []*action.Add, at *stop) iter.Seq2[leg, error] {
 	return func(yield func(leg, error) bool) {
 		for _, f := range files {
@@ -170,7 +159,7 @@ func (s *sorter) reduceRuns() error {
 	return nil
 }
 
-// maxOpenRuns stays below the usual limit of open files.
+// maxOpenRuns limits the runs of one merge, each of whose steps visits them all.
 const maxOpenRuns = 192
 
 // A cursor reads a run.

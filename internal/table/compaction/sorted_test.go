@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -373,6 +374,9 @@ func TestFailedSortLeavesNothing(t *testing.T) {
 	for at := 1; at <= files; at++ {
 		ctx, cancel := context.WithCancel(t.Context())
 		o.Progress = func(p deltaskip.CompactProgress) {
+			if named := must(os.ReadDir(o.TempDir)); len(named) > 0 && runtime.GOOS != "windows" {
+				t.Errorf("a process that is killed at file %d leaves %v", p.FilesDone, named)
+			}
 			if p.FilesDone == at {
 				cancel()
 			}

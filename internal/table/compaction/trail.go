@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"sort"
 	"sync"
@@ -24,9 +23,8 @@ type trail struct {
 
 	mu    sync.RWMutex
 	stops []*stop // nil once the trail is closed
-	file  *os.File
+	file  *tempFile
 	size  int64 // of the file
-	named bool  // the file is still in its folder, because the system can't delete open files
 }
 
 // A stop is a source, a run or a new file. The rows of a source are its live ones.
@@ -121,21 +119,13 @@ func (t *trail) seal(s *stop) error {
 
 func (t *trail) write(data []byte) (err error) {
 	if t.file == nil {
-		if t.file, err = os.CreateTemp(t.folder, tempPattern); err != nil {
+		if t.file, err = createTemp(t.folder); err != nil {
 			return err
 		}
-		t.named = os.Remove(t.file.Name()) != nil // without a name, it ends with the process at the latest
 	}
 	t.size += int64(len(data))
 	_, err = t.file.Write(data)
 	return err
-}
-
-const tempPattern = "deltaskip-sort-*"
-
-func tempError(err error) error {
-	return fmt.Errorf("the rows are too many to sort in memory, and need a temporary folder with room "+
-		"(option TempDir, or the variable TMPDIR): %w", err)
 }
 
 var errTrailClosed = errors.New("the compaction has forgotten where its rows went")
@@ -188,9 +178,5 @@ func (t *trail) close() error {
 	if t.file == nil {
 		return nil
 	}
-	err := t.file.Close()
-	if t.named {
-		err = errors.Join(err, os.Remove(t.file.Name()))
-	}
-	return err
+	return t.file.Close()
 }
