@@ -49,7 +49,8 @@ type Options struct {
 	// no disk. A table in a local folder ignores it.
 	CacheDir string
 
-	// MaxDiskBytes is about how much CacheDir may hold, for all tables that use it; 0 means 10 GiB.
+	// MaxDiskBytes is about how much CacheDir may hold, for all tables that use it; 0 means 10 GiB. Each file in it
+	// counts as 128 KiB or more.
 	MaxDiskBytes int64
 
 	// NoChecksums leaves out the version checksum files (.crc), with which other readers open the table faster. They

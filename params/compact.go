@@ -24,9 +24,10 @@ type CompactOptions struct {
 	// MemoryBytes limits the rows that are sorted at once; 0 means 1 GiB, or 384 MiB for a table with a declared key.
 	// Rows that don't need sorting take less.
 	MemoryBytes int64
-	// TempDir is the folder for rows that are sorted by a declared key and exceed MemoryBytes; empty means that of the
-	// system. It needs room for about twice their size in the table. Some of that is freed only seconds after the
-	// call, because writers may still ask where their rows went.
+	// TempDir is the folder for rows that are sorted by a declared key; empty means that of the system. Rows go there
+	// if they exceed a quarter of a worker's share of MemoryBytes. It needs room for about twice their size in the
+	// table. Some of that is freed only seconds after the call, because writers may still ask where their rows went. A
+	// process that is killed leaves nothing there.
 	TempDir string
 	// CommitBytes is the size of merged files after which they are committed, before the next ones are made; 0 means 4
 	// GiB. Files that are sorted together are committed together.

@@ -34,8 +34,9 @@ const (
 	lookEvery = tierFiles / 2
 	// lookShare limits the time for looking: after a look that took a second, the next may begin nine later.
 	lookShare = 9
-	// errorPause keeps an error that lasts from being reported after every few commits.
-	errorPause = time.Minute
+	// The pause after an error doubles with each further one, from errorPause up to maxErrorPause.
+	errorPause    = time.Minute
+	maxErrorPause = time.Hour
 	// A group is heavy from 1/heavyShare of the target size on.
 	heavyShare = 8
 	// besidePause is the least time between two looks at the small files during heavy work.
@@ -63,7 +64,8 @@ func Automatic(m *action.Metadata) bool {
 // keep their order, so changes of rows don't conflict with it. In a table with a declared key, it sorts instead, and
 // keeps the tree of plan_sorted.go in shape. In both, it rewrites files that deletion vectors have worn out.
 //
-// Heavy work takes at most half of the time, and small files are merged beside it.
+// Heavy work takes at most half of the time, and small files are merged beside it. plan_disk.go limits its use
+// of the temporary folder.
 type Auto struct {
 	table *live.Table
 
@@ -71,6 +73,22 @@ type Auto struct {
 	version  int64     // of the last look
 	nextLook time.Time // the earliest time for it
 	rested   time.Time // the earliest time for heavy work
+
+	backoff, heavyBackoff backoff // the failures of heavy work don't delay the merging of small files
+	toldToCompact         bool
+}
+
+// A backoff lengthens the pause after each failure in a row.
+type backoff struct{ pause time.Duration }
+
+// after returns the pause after an attempt.
+func (b *backoff) after(err error) time.Duration {
+	if err == nil {
+		b.pause = 0
+	} else {
+		b.pause = min(max(2*b.pause, errorPause), maxErrorPause)
+	}
+	return b.pause
 }
 
 // NewAuto returns the automatic compaction of a table.
@@ -93,11 +111,17 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	if err == nil && len(planned.Groups) > 0 {
 		err = a.compact(ctx, c)
 	}
-	if isHarmless(err) {
-		return nil
+	if c.needsCompact && !a.toldToCompact {
+		a.toldToCompact = true
+		a.table.Report(errNeedsCompact)
 	}
-	if err != nil {
-		a.nextLook = time.Now().Add(errorPause)
+	if isHarmless(err) {
+		err = nil
+	}
+	if c.heavyTime > 0 { // a worker keeps up to two processors busy
+		a.rested = time.Now().Add(max(c.heavyTime, a.heavyBackoff.after(err)))
+	} else if pause := a.backoff.after(err); pause > 0 {
+		a.nextLook = time.Now().Add(pause)
 	}
 	return err
 }
@@ -116,9 +140,6 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 	defer release()
 	workers := min(max(runtime.GOMAXPROCS(0)/2, 1), 4) // each takes memory and time from the program's own work
 	_, err = c.run(ctx, Options{Workers: workers, MemoryBytes: autoMemory})
-	if c.heavyTime > 0 { // a worker keeps up to two processors busy
-		a.rested = time.Now().Add(c.heavyTime)
-	}
 	return err
 }
 

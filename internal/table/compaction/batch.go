@@ -68,16 +68,16 @@ func (b batch) write(w *datafile.Writer, positions []int, mem memory.Allocator) 
 	return w.WriteRows(rows)
 }
 
-// A pile collects rows that are sorted together. The zero pile is empty.
-type pile struct {
+// A buffer collects rows that are sorted together. The zero buffer is empty.
+type buffer struct {
 	schema *arrow.Schema
 	held   [][]arrow.Array // for each column, an array for each call of add
 }
 
-func (p *pile) empty() bool { return p.held == nil }
+func (p *buffer) empty() bool { return p.held == nil }
 
 // add keeps some rows of a batch.
-func (p *pile) add(b batch, from, to int) {
+func (p *buffer) add(b batch, from, to int) {
 	if p.empty() {
 		p.schema = b.schema
 		p.held = make([][]arrow.Array, len(b.columns))
@@ -87,8 +87,8 @@ func (p *pile) add(b batch, from, to int) {
 	}
 }
 
-// join empties the pile, and returns its rows. The caller releases them.
-func (p *pile) join(mem memory.Allocator) (batch, error) {
+// join empties the buffer, and returns its rows. The caller releases them.
+func (p *buffer) join(mem memory.Allocator) (batch, error) {
 	defer p.release()
 	joined := batch{schema: p.schema}
 	for i, arrays := range p.held { // column by column, so that few rows are in memory twice
@@ -104,7 +104,7 @@ func (p *pile) join(mem memory.Allocator) (batch, error) {
 	return joined, nil
 }
 
-func (p *pile) release() {
+func (p *buffer) release() {
 	for _, arrays := range p.held {
 		datacolumn.Release(arrays)
 	}

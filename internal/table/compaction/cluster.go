@@ -24,7 +24,7 @@ type clusterer struct {
 	w     *datafile.Writer
 	most  int64 // bytes
 
-	pile
+	buffer
 	bytes int64
 }
 

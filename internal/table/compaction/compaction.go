@@ -97,6 +97,8 @@ type compactor struct {
 	taken     map[string]bool // the paths of files that another compactor of the process is merging
 	heavyTime time.Duration   // that heavy groups took
 
+	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
+
 	reporting chan struct{} // holds a value while progress is in use. No mutex: Options.Progress may make requests
 	progress  Progress
 }
@@ -158,17 +160,28 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 		defer c.beginHeavyWork(ctx, groups)()
 	}
 	for len(groups) > 0 {
-		n, bytes := 0, int64(0)
-		for n < len(groups) && (n == 0 || bytes+groups[n].Bytes <= c.o.CommitBytes) {
-			bytes += groups[n].Bytes
-			n++
-		}
+		n := c.inOneCommit(groups)
 		if err := c.mergeAndCommit(ctx, groups[:n]); err != nil {
 			return err
 		}
 		groups = groups[n:]
 	}
 	return nil
+}
+
+// inOneCommit returns how many of the first groups are merged and committed together; at least one.
+func (c *compactor) inOneCommit(groups []*group) int {
+	var bytes, disk int64
+	for i, g := range groups {
+		bytes += g.Bytes
+		if c.automatic && len(c.sortedBy) > 0 { // trails stay until the commit
+			disk += diskBytes(c.filesOf(g), c.o.MemoryBytes/int64(c.o.Workers))
+		}
+		if i > 0 && (bytes > c.o.CommitBytes || disk > autoDiskBytes) {
+			return i
+		}
+	}
+	return len(groups)
 }
 
 // begin finds the table's files, and refuses tables that can't be compacted.

@@ -12,9 +12,18 @@
 // For a table with a declared key, read:
 //
 //	plan_sorted.go  which files are sorted together: large files, and a few recent ones above them
+//	plan_disk.go    how automatic compaction keeps these groups within the temporary folder
 //	sort.go         the external sort, with sort_runs.go, key.go and radix.go
 //	sort_output.go  where one new file ends and the next begins
 //	moves.go        how the marks of other writers get to the new files, by trail.go
+//	temp.go         the temporary files of runs and trails
+//
+// The sort uses these words:
+//
+//	run    rows in the order of the key: in memory, in a temporary file, or in sorted files that follow each other
+//	stage  anything that holds a row during the sort: a source file, a run, or a new file
+//	place  a stage, and the position of a row in it
+//	trail  the record of each row's next place, which leads from a row of a source to its row in a new file
 //
 // Invariants:
 //
@@ -24,4 +33,5 @@
 //  4. A file that claims to be sorted by the declared key is, whatever its sources claimed.
 //  5. The memory for sorting by a declared key doesn't grow with the number of rows.
 //  6. In a table with deletion vectors, rows that others mark during a sort by the key don't make it start again.
+//  7. Automatic compaction plans no group whose temporary files exceed a fixed size, by its estimate.
 package compaction

@@ -19,31 +19,31 @@ type moves struct {
 	trail   trail
 	sources map[string]*source // by path
 	files   []string           // the paths of the new files
-	numbers map[*stop]int      // their positions in files
+	numbers map[*stage]int     // their positions in files
 
 	deleted []*deletionvector.Vector // parallel to files
 }
 
 // A source is a file that was sorted.
 type source struct {
-	stop    *stop
+	stage   *stage
 	skipped *deletionvector.Vector // the rows that weren't read
 	marked  *deletionvector.Vector // those, and the ones that are in moves.deleted
 }
 
-func (s *source) numRecords() int64 { return s.stop.rows + s.skipped.Cardinality() }
+func (s *source) numRecords() int64 { return s.stage.rows + s.skipped.Cardinality() }
 
 func newMoves(folder string, room *atomic.Int64) *moves {
-	return &moves{trail: trail{folder: folder, room: room}, sources: map[string]*source{}, numbers: map[*stop]int{}}
+	return &moves{trail: trail{folder: folder, room: room}, sources: map[string]*source{}, numbers: map[*stage]int{}}
 }
 
-func (m *moves) addSource(add *action.Add, deleted *deletionvector.Vector) *stop {
-	s := &source{stop: m.trail.newStop(), skipped: deleted, marked: deleted}
+func (m *moves) addSource(add *action.Add, deleted *deletionvector.Vector) *stage {
+	s := &source{stage: m.trail.newStage(), skipped: deleted, marked: deleted}
 	m.sources[add.Path] = s
-	return s.stop
+	return s.stage
 }
 
-func (m *moves) addFile(add *action.Add, s *stop) {
+func (m *moves) addFile(add *action.Add, s *stage) {
 	m.numbers[s] = len(m.files)
 	m.files = append(m.files, add.Path)
 	m.deleted = append(m.deleted, nil)
@@ -57,7 +57,7 @@ func (m *moves) locate(path string, rows *deletionvector.Vector) ([]*deletionvec
 	}
 	positions := make([][]int64, len(m.files))
 	for row := range rows.All() {
-		file, position, err := m.trail.follow(s.stop, row-s.skipped.Rank(row))
+		file, position, err := m.trail.follow(s.stage, row-s.skipped.Rank(row))
 		if err != nil {
 			return nil, err
 		}

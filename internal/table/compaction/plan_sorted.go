@@ -36,6 +36,14 @@ func (c *compactor) fileOf(add *action.Add) *file {
 	return f
 }
 
+func (c *compactor) filesOf(g *group) []*file {
+	files := make([]*file, len(g.sources))
+	for i, add := range g.sources {
+		files[i] = c.fileOf(add)
+	}
+	return files
+}
+
 func bytesIn(files []*file) (bytes int64) {
 	for _, f := range files {
 		bytes += f.bytes
@@ -92,6 +100,8 @@ type tree struct {
 	*compactor
 	large  []*file // in the order of the key
 	recent []*file
+
+	oversized bool // a group that was due didn't fit into the temporary folder
 }
 
 // planSorted chooses at most one group in each partition of a table with a declared key.
@@ -231,30 +241,36 @@ func (t *tree) endOf(i int) string {
 
 func successor(bound string) string { return bound + "\x00" }
 
-func groupOf(files []*file) *group {
+func addsOf(files []*file) []*action.Add {
 	adds := make([]*action.Add, len(files))
 	for i, f := range files {
 		adds[i] = f.Add
 	}
+	return adds
+}
+
+func groupOf(files []*file) *group {
+	adds := addsOf(files)
 	slices.SortFunc(adds, byAge)
 	return newGroup(adds...)
 }
 
-// planAutomatic is described at [Auto].
-func (t *tree) planAutomatic() *group {
-	chosen := t.worn()
+// rewriteDue returns the group of the large files that are worn out or outgrown, or nil if there is none.
+func (t *tree) rewriteDue() *group {
+	due := t.worn()
 	for _, f := range t.recent {
-		if len(chosen) > 0 {
+		if len(due) > 0 {
 			break
 		}
-		for _, below := range t.outgrown(f, automaticRatio) {
-			chosen[below] = true
+		due = t.outgrown(f, automaticRatio)
+	}
+	return t.largestFitting(len(due), func(last int) *group {
+		chosen := map[*file]bool{}
+		for _, f := range due[:last+1] {
+			chosen[f] = true
 		}
-	}
-	if g := t.rewrite(chosen); g != nil {
-		return g
-	}
-	return t.mergeRecent()
+		return t.rewrite(chosen)
+	})
 }
 
 const (
@@ -265,8 +281,8 @@ const (
 	earlyWear = 0.25
 )
 
-// worn returns the large files to rewrite because of their deletion vectors.
-func (t *tree) worn() map[*file]bool {
+// worn returns the large files to rewrite because of their deletion vectors, the worst first.
+func (t *tree) worn() (worn []*file) {
 	wear := map[*file]float64{}
 	for _, f := range t.large {
 		wear[f] = t.wear(f.Add)
@@ -279,9 +295,10 @@ func (t *tree) worn() map[*file]bool {
 			break
 		}
 		chosen[f] = true
+		worn = append(worn, f)
 		bytes += f.bytes
 	}
-	return chosen
+	return worn
 }
 
 const (
@@ -290,6 +307,10 @@ const (
 	// An unsorted file is sorted if it has 1/unsortedShare of the target size: a lookup reads all its keys.
 	unsortedShare = 64
 )
+
+func (c *compactor) worthSorting(f *file) bool {
+	return !f.sorted && f.Size >= max(c.o.TargetBytes/unsortedShare, smallestTier)
+}
 
 // mergeRecent merges the smallest runs of recent rows if they are many, and the largest of them is no larger than the
 // others together. So each merge doubles the run of a row, and the number of runs is about their logarithm.
@@ -300,19 +321,14 @@ func (t *tree) mergeRecent() *group {
 		runs = append(runs, []*file{f})
 	}
 	slices.SortStableFunc(runs, func(a, b []*file) int { return cmp.Compare(bytesIn(a), bytesIn(b)) })
-	due := func(f *file) bool {
-		return !f.sorted && f.Size >= max(t.o.TargetBytes/unsortedShare, smallestTier) || t.wear(f.Add) >= 1
-	}
-	var merged int
+	due := func(f *file) bool { return t.worthSorting(f) || t.wear(f.Add) >= 1 }
+	var counts []int // of the smallest runs, for which merging pays off
 	var smaller int64
 	for i, run := range runs {
 		if i+1 >= recentRuns && bytesIn(run) <= smaller || slices.ContainsFunc(run, due) {
-			merged = i + 1
+			counts = append(counts, i+1)
 		}
 		smaller += bytesIn(run)
 	}
-	if merged == 0 {
-		return nil
-	}
-	return groupOf(slices.Concat(runs[:merged]...))
+	return t.largestFitting(len(counts), func(i int) *group { return groupOf(slices.Concat(runs[:counts[i]]...)) })
 }

@@ -32,8 +32,8 @@ type sorter struct {
 	moves  *moves
 	memory int64 // bytes
 
-	pile   pile
-	pieces []piece // where the rows of the pile are from
+	buffer buffer
+	pieces []piece // where the rows of the buffer are from
 	keys   keyList
 	radix  radixSorter
 	places []place
@@ -45,25 +45,25 @@ type sorter struct {
 	pending   []*action.Add
 }
 
-// A piece is the next rows of a stop.
+// A piece counts consecutive rows of the buffer that come from one stage.
 type piece struct {
-	from *stop
+	from *stage
 	rows int
 }
 
-// sortedRows are rows on their way to the next stop.
+// sortedRows are rows on their way to the next stage.
 type sortedRows struct {
 	batch
 	keys   *keyList
 	order  []int   // positions in the batch
-	places []place // by position in the batch; set by whoever takes the rows
+	places []place // by position in the batch; set by arrive
 }
 
 // key returns the key of the row with a rank.
 func (r *sortedRows) key(rank int) []byte { return r.keys.at(r.order[rank]) }
 
-// arrive notes that some rows, given by their positions, are the next ones of a stop.
-func (r *sortedRows) arrive(at *stop, positions []int) {
+// arrive notes that some rows, given by their positions, are the next ones of a stage.
+func (r *sortedRows) arrive(at *stage, positions []int) {
 	for _, position := range positions {
 		r.places[position] = at.arrive()
 	}
@@ -77,8 +77,8 @@ func (r *sortedRows) rowsIn(bytes int64) int {
 const (
 	// sortBytes is the memory for sorting a row, besides its values and its key.
 	sortBytes = 56
-	// maxPileBytes keeps the strings of a column within the offsets of an Arrow array.
-	maxPileBytes = 1 << 30
+	// maxBufferBytes keeps the strings of a column within the offsets of an Arrow array.
+	maxBufferBytes = 1 << 30
 	// A sorted file is a run if it is larger than 1/runShare of the memory. Smaller ones are sorted again, because
 	// they can be downloaded together.
 	runShare = 64
@@ -93,8 +93,8 @@ var errUnsorted = errors.New("the rows of a sorted file are not in the order of 
 // sort is like merge for a table with a declared key. It takes about the given memory.
 func (c *compactor) sort(ctx context.Context, g *group, memory int64) error {
 	s := &sorter{compactor: c, ctx: ctx, mem: c.o.Files.Allocator, g: g, memory: memory, pending: g.sources}
-	runs, unsorted := s.chooseRuns()
-	err := s.sort(runs, unsorted)
+	runs, others := chooseRuns(c.filesOf(g), memory)
+	err := s.sort(runs, addsOf(others))
 	if errors.Is(err, errUnsorted) {
 		c.discard(ctx, []*group{g})
 		c.closeMoves(g)
@@ -103,23 +103,14 @@ func (c *compactor) sort(ctx context.Context, g *group, memory int64) error {
 	return err
 }
 
-// chooseRuns divides the sources into runs, and files that have to be sorted.
-func (s *sorter) chooseRuns() (runs [][]*file, unsorted []*action.Add) {
-	var sorted []*file
-	for _, add := range s.g.sources {
-		if f := s.fileOf(add); f.sorted && f.Size > s.memory/runShare {
-			sorted = append(sorted, f)
-		} else {
-			unsorted = append(unsorted, add)
-		}
-	}
+// chooseRuns divides files into the runs that can be read together in the given memory, and files that have to be
+// sorted.
+func chooseRuns(files []*file, memory int64) (runs [][]*file, others []*file) {
+	sorted, others := divide(files, func(f *file) bool { return f.sorted && f.Size > memory/runShare })
 	runs = runsOf(sorted)
 	slices.SortStableFunc(runs, func(a, b []*file) int { return cmp.Compare(bytesIn(b), bytesIn(a)) })
-	most := int(min(max(s.memory/2/sourceRunBytes, 2), int64(len(runs))))
-	for _, f := range slices.Concat(runs[most:]...) {
-		unsorted = append(unsorted, f.Add)
-	}
-	return runs[:most], unsorted
+	most := int(min(max(memory/2/sourceRunBytes, 2), int64(len(runs))))
+	return runs[:most], append(others, slices.Concat(runs[most:]...)...)
 }
 
 func (s *sorter) sort(sorted [][]*file, unsorted []*action.Add) error {
@@ -150,7 +141,7 @@ func (s *sorter) sort(sorted [][]*file, unsorted []*action.Add) error {
 
 // release frees the runs.
 func (s *sorter) release() {
-	s.pile.release()
+	s.buffer.release()
 	s.pieces = nil
 	for _, r := range s.runs {
 		r.release()
@@ -174,7 +165,7 @@ func (s *sorter) report(written float64) {
 
 // makeRuns sorts the rows of some files into runs.
 func (s *sorter) makeRuns(files []*action.Add) error {
-	var bytes int64 // for sorting the pile
+	var bytes int64 // for sorting the buffer
 	for f, err := range s.download(s.ctx, files) {
 		if err != nil {
 			return err
@@ -188,21 +179,21 @@ func (s *sorter) makeRuns(files []*action.Add) error {
 			for _, column := range s.keyColumns(b.batch) {
 				bytes += datacolumn.SizeOf(column)
 			}
-			if bytes < min(s.memory/2, maxPileBytes) {
+			if bytes < min(s.memory/2, maxBufferBytes) {
 				continue
 			}
-			if err := s.spillPile(); err != nil {
+			if err := s.spillBuffer(); err != nil {
 				return err
 			}
 			bytes = 0
 		}
 		s.report(0)
 	}
-	keep := s.holdPile
+	keep := s.holdBuffer
 	if bytes > s.memory/4 { // it would be in memory twice
-		keep = s.spillPile
+		keep = s.spillBuffer
 	}
-	if s.pile.empty() {
+	if s.buffer.empty() {
 		return nil
 	}
 	err := keep()
@@ -210,21 +201,21 @@ func (s *sorter) makeRuns(files []*action.Add) error {
 	return err
 }
 
-// A leg has the next rows of a stop.
-type leg struct {
+// A stageBatch has the next rows of a stage.
+type stageBatch struct {
 	batch
-	from *stop
+	from *stage
 }
 
-// readSource returns the live rows of a source. Each leg is valid until the next iteration.
-func (s *sorter) readSource(f input) iter.Seq2[leg, error] {
-	return func(yield func(leg, error) bool) {
+// readSource returns the live rows of a source. Each batch is valid until the next iteration.
+func (s *sorter) readSource(f input) iter.Seq2[stageBatch, error] {
+	return func(yield func(stageBatch, error) bool) {
 		from := s.moves.addSource(f.Add, f.deleted)
 		for b, err := range s.read(f.source, f.Add) {
 			if err == nil {
 				from.rows += int64(b.len())
 			}
-			if !yield(leg{b, from}, err) {
+			if !yield(stageBatch{b, from}, err) {
 				return
 			}
 		}
@@ -259,15 +250,15 @@ func (s *sorter) keyColumns(b batch) []arrow.Array {
 	return columns
 }
 
-// add puts some rows on the pile.
-func (s *sorter) add(l leg, from, to int) {
-	s.pile.add(l.batch, from, to)
-	s.pieces = append(s.pieces, piece{l.from, to - from})
+// add puts some rows into the buffer.
+func (s *sorter) add(b stageBatch, from, to int) {
+	s.buffer.add(b.batch, from, to)
+	s.pieces = append(s.pieces, piece{b.from, to - from})
 }
 
-// sortPile empties the pile, passes its rows on, and records where they went.
-func (s *sorter) sortPile(pass func(*sortedRows) error) error {
-	b, err := s.pile.join(s.mem)
+// sortBuffer empties the buffer, passes its rows on, and records where they went.
+func (s *sorter) sortBuffer(pass func(*sortedRows) error) error {
+	b, err := s.buffer.join(s.mem)
 	if err != nil {
 		return err
 	}

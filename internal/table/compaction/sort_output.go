@@ -18,18 +18,18 @@ type region struct {
 type output struct {
 	*sorter
 	regions      []region // that aren't complete yet
-	inside, rest shelf
+	inside, rest series
 	last         []byte // the key of the last row
 	rows         int64  // about as many as the group has
 }
 
-// A shelf writes sorted rows to files of about the target size.
-type shelf struct {
+// A series writes sorted rows to files of about the target size.
+type series struct {
 	expected int64 // rows that are still to come, roughly
 
 	// The open file:
 	w           *datafile.Writer // nil if there is none
-	stop        *stop
+	stage       *stage
 	first, last []byte // keys
 }
 
@@ -71,8 +71,8 @@ func (o *output) write(r *sortedRows) error {
 	return nil
 }
 
-// route returns the shelf for the row with a rank, and the rank of the first row that belongs elsewhere.
-func (o *output) route(r *sortedRows, rank int) (into *shelf, to int, err error) {
+// route returns the series for the row with a rank, and the rank of the first row that belongs elsewhere.
+func (o *output) route(r *sortedRows, rank int) (into *series, to int, err error) {
 	below := func(bound string) int {
 		return sort.Search(r.len(), func(i int) bool { return string(boundOf(r.key(i))) >= bound })
 	}
@@ -101,8 +101,8 @@ func (o *output) route(r *sortedRows, rank int) (into *shelf, to int, err error)
 // sizeChecks is how often the size of a file is looked at while it fills, at least.
 const sizeChecks = 16
 
-// fill writes the rows with some ranks to a shelf.
-func (o *output) fill(s *shelf, r *sortedRows, from, to int) error {
+// fill writes the rows with some ranks to a series.
+func (o *output) fill(s *series, r *sortedRows, from, to int) error {
 	step := r.rowsIn(o.o.TargetBytes / sizeChecks)
 	for from < to {
 		n := min(step, to-from)
@@ -119,14 +119,14 @@ func (o *output) fill(s *shelf, r *sortedRows, from, to int) error {
 			like := *o.g.sources[0]
 			like.Size = o.expectedSize(s)
 			s.w = o.files.NewSortedMover(o.ctx, o.table.Source.Table, o.writeOptions(), &like)
-			s.stop = o.moves.trail.newStop()
+			s.stage = o.moves.trail.newStage()
 			s.first = bytes.Clone(r.key(from))
 		}
 		positions := r.order[from : from+n]
 		if err := r.write(s.w, positions, o.mem); err != nil {
 			return err
 		}
-		r.arrive(s.stop, positions)
+		r.arrive(s.stage, positions)
 		s.last = append(s.last[:0], r.key(from+n-1)...)
 		s.expected -= int64(n)
 		from += n
@@ -134,8 +134,8 @@ func (o *output) fill(s *shelf, r *sortedRows, from, to int) error {
 	return nil
 }
 
-// expectedSize returns a little more than the size at which the next file of a shelf is likely to end.
-func (o *output) expectedSize(s *shelf) int64 {
+// expectedSize returns a little more than the size at which the next file of a series is likely to end.
+func (o *output) expectedSize(s *series) int64 {
 	size := float64(s.expected) * float64(o.g.Bytes) / float64(max(o.rows, 1))
 	target := float64(o.o.TargetBytes)
 	if size >= 1.75*target { // well above the 1.5 of isFull
@@ -144,18 +144,18 @@ func (o *output) expectedSize(s *shelf) int64 {
 	return int64(min(size*1.125, 1.6*target))
 }
 
-// isFull reports whether a shelf should begin another file. A file grows beyond the target if that spares a small one.
-func (o *output) isFull(s *shelf) bool {
+// isFull reports whether a series should begin another file. A file grows beyond the target if that spares a small one.
+func (o *output) isFull(s *series) bool {
 	if s.w == nil {
 		return false
 	}
 	size, target := float64(s.w.Size()), float64(o.o.TargetBytes)
-	toCome := float64(s.expected) * size / float64(s.stop.rows)
+	toCome := float64(s.expected) * size / float64(s.stage.rows)
 	return size >= 1.5*target || size >= target && toCome >= target/2
 }
 
-// finish completes the open file of a shelf, if it has one.
-func (o *output) finish(s *shelf) error {
+// finish completes the open file of a series, if it has one.
+func (o *output) finish(s *series) error {
 	if s.w == nil {
 		return nil
 	}
@@ -168,7 +168,7 @@ func (o *output) finish(s *shelf) error {
 	add.DataChange = false
 	tagSorted(add, o.order, span{string(boundOf(s.first)), string(boundOf(s.last))})
 	o.g.adds = append(o.g.adds, add)
-	o.moves.addFile(add, s.stop)
+	o.moves.addFile(add, s.stage)
 	return nil
 }
 
@@ -181,7 +181,7 @@ func (o *output) close() error {
 
 // abort deletes the open files. The others are the group's.
 func (o *output) abort() {
-	for _, s := range []*shelf{&o.inside, &o.rest} {
+	for _, s := range []*series{&o.inside, &o.rest} {
 		if s.w != nil {
 			s.w.Abort()
 		}

@@ -20,7 +20,7 @@ import (
 // A run has rows in the order of the key.
 type run struct {
 	rows    int64
-	legs    iter.Seq2[leg, error]
+	batches iter.Seq2[stageBatch, error]
 	held    []batch       // the rows, if they are in memory
 	spilled []*action.Add // their files, if they are on the local disk
 }
@@ -45,15 +45,15 @@ func (s *sorter) runOfSources(files []*file) *run {
 	for _, f := range files {
 		r.rows += f.rows
 	}
-	r.legs = func(yield func(leg, error) bool) {
+	r.batches = func(yield func(stageBatch, error) bool) {
 		for _, f := range files {
 			deleted, err := s.vectorOf(s.ctx, f.Add)
 			if err != nil {
-				yield(leg{}, err)
+				yield(stageBatch{}, err)
 				return
 			}
-			for l, err := range s.readSource(input{f.Add, s.table.Source, deleted}) {
-				if !yield(l, err) {
+			for b, err := range s.readSource(input{f.Add, s.table.Source, deleted}) {
+				if !yield(b, err) {
 					return
 				}
 			}
@@ -62,19 +62,19 @@ func (s *sorter) runOfSources(files []*file) *run {
 	return r
 }
 
-// holdPile makes a run in memory of the pile.
-func (s *sorter) holdPile() error {
+// holdBuffer turns the buffer into a run in memory.
+func (s *sorter) holdBuffer() error {
 	r := &run{}
-	at := s.moves.trail.newStop()
-	r.legs = func(yield func(leg, error) bool) {
+	at := s.moves.trail.newStage()
+	r.batches = func(yield func(stageBatch, error) bool) {
 		for _, b := range r.held {
-			if !yield(leg{b, at}, nil) {
+			if !yield(stageBatch{b, at}, nil) {
 				return
 			}
 		}
 	}
 	s.runs = append(s.runs, r)
-	return s.sortPile(func(sorted *sortedRows) error {
+	return s.sortBuffer(func(sorted *sortedRows) error {
 		r.rows = int64(sorted.len())
 		sorted.arrive(at, sorted.order)
 		for some := range slices.Chunk(sorted.order, sorted.rowsIn(runBatchBytes)) {
@@ -88,8 +88,8 @@ func (s *sorter) holdPile() error {
 	})
 }
 
-// spillPile makes a run on the local disk of the pile.
-func (s *sorter) spillPile() error { return s.spill(s.sortPile) }
+// spillBuffer turns the buffer into a run on the local disk.
+func (s *sorter) spillBuffer() error { return s.spill(s.sortBuffer) }
 
 // spill makes a run on the local disk of the rows that fill passes on.
 func (s *sorter) spill(fill func(pass func(*sortedRows) error) error) error {
@@ -109,7 +109,7 @@ func (s *sorter) spill(fill func(pass func(*sortedRows) error) error) error {
 	}
 	w := s.files.NewMover(s.ctx, s.temp, o, &action.Add{PartitionValues: s.g.Partition})
 	defer w.Abort()
-	at := s.moves.trail.newStop()
+	at := s.moves.trail.newStage()
 	err := fill(func(sorted *sortedRows) error {
 		sorted.arrive(at, sorted.order)
 		for some := range slices.Chunk(sorted.order, sorted.rowsIn(runBatchBytes)) {
@@ -126,15 +126,15 @@ func (s *sorter) spill(fill func(pass func(*sortedRows) error) error) error {
 	if err != nil {
 		return cmp.Or(s.ctx.Err(), tempError(err))
 	}
-	s.runs = append(s.runs, &run{rows: at.rows, legs: s.readSpilled(files, at), spilled: files})
+	s.runs = append(s.runs, &run{rows: at.rows, batches: s.readSpilled(files, at), spilled: files})
 	return s.moves.trail.flush()
 }
 
-func (s *sorter) readSpilled(files []*action.Add, at *stop) iter.Seq2[leg, error] {
-	return func(yield func(leg, error) bool) {
+func (s *sorter) readSpilled(files []*action.Add, at *stage) iter.Seq2[stageBatch, error] {
+	return func(yield func(stageBatch, error) bool) {
 		for _, f := range files {
 			for b, err := range s.read(rows.Source{Table: s.temp, Limits: s.table.Source.Limits}, f) {
-				if !yield(leg{b, at}, err) {
+				if !yield(stageBatch{b, at}, err) {
 					return
 				}
 			}
@@ -164,24 +164,24 @@ const maxOpenRuns = 192
 
 // A cursor reads a run.
 type cursor struct {
-	next func() (leg, error, bool)
-	leg
-	keys []arrow.Array // of the leg; nil at the end of the run
+	next func() (stageBatch, error, bool)
+	stageBatch
+	keys []arrow.Array // of the batch; nil at the end of the run
 	at   int           // its first row that isn't merged yet
 	last []byte        // its last key
 }
 
-// advance reads the next leg.
+// advance reads the next batch.
 func (s *sorter) advance(c *cursor) error {
-	l, err, ok := c.next()
+	b, err, ok := c.next()
 	if !ok || err != nil {
 		c.keys = nil
 		return err
 	}
-	c.leg = l
-	c.keys = s.keyColumns(l.batch)
+	c.stageBatch = b
+	c.keys = s.keyColumns(b.batch)
 	c.at = 0
-	c.last = appendKey(c.last[:0], c.keys, l.len()-1)
+	c.last = appendKey(c.last[:0], c.keys, b.len()-1)
 	return nil
 }
 
@@ -189,7 +189,7 @@ func (s *sorter) advance(c *cursor) error {
 func (s *sorter) mergeRuns(runs []*run, pass func(*sortedRows) error) error {
 	var cursors []*cursor
 	for _, r := range runs {
-		next, stop := iter.Pull2(r.legs)
+		next, stop := iter.Pull2(r.batches)
 		defer stop()
 		c := &cursor{next: next}
 		if err := s.advance(c); err != nil {
@@ -202,17 +202,17 @@ func (s *sorter) mergeRuns(runs []*run, pass func(*sortedRows) error) error {
 		if len(cursors) == 0 {
 			return s.moves.trail.flush()
 		}
-		if err := s.pileUp(cursors); err != nil {
+		if err := s.fillBuffer(cursors); err != nil {
 			return err
 		}
-		if err := s.sortPile(pass); err != nil {
+		if err := s.sortBuffer(pass); err != nil {
 			return err
 		}
 	}
 }
 
-// pileUp puts the rows on the pile that no unread row precedes: those up to the least of the cursors' last keys.
-func (s *sorter) pileUp(cursors []*cursor) error {
+// fillBuffer adds the rows that no unread row precedes: those up to the least of the cursors' last keys.
+func (s *sorter) fillBuffer(cursors []*cursor) error {
 	least := slices.MinFunc(cursors, func(a, b *cursor) int { return bytes.Compare(a.last, b.last) })
 	bound := bytes.Clone(least.last)
 	var key []byte
@@ -225,7 +225,7 @@ func (s *sorter) pileUp(cursors []*cursor) error {
 			})
 		}
 		if end > c.at {
-			s.add(c.leg, c.at, end)
+			s.add(c.stageBatch, c.at, end)
 		}
 		c.at = end
 		if end < c.len() {

@@ -12,23 +12,23 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 )
 
-// A trail records where a sort puts each row. Rows move from stop to stop: from a source, through runs, to a new file.
-// Each stop has the next place of all its rows. Rows leave a stop in their order, so these lists only grow at their
-// ends, and can go to a temporary file if they are too large for memory.
+// A trail records where a sort puts each row. Rows move from stage to stage: from a source, through runs, to a new
+// file. Each stage has the next place of all its rows. Rows leave a stage in their order, so these lists only grow at
+// their ends, and can go to a temporary file if they are too large for memory.
 //
 // One goroutine records. After flush, follow and close are safe for concurrent use.
 type trail struct {
 	folder string        // for the file
 	room   *atomic.Int64 // bytes that the blocks of this trail and of others may still take in memory
 
-	mu    sync.RWMutex
-	stops []*stop // nil once the trail is closed
-	file  *tempFile
-	size  int64 // of the file
+	mu     sync.RWMutex
+	stages []*stage // nil once the trail is closed
+	file   *tempFile
+	size   int64 // of the file
 }
 
-// A stop is a source, a run or a new file. The rows of a source are its live ones.
-type stop struct {
+// A stage is a source, a run or a new file. The rows of a source are its live ones.
+type stage struct {
 	number int
 	rows   int64 // that have arrived, or that were read from a source
 	blocks []block
@@ -46,7 +46,7 @@ type block struct {
 	offset    int64 // in the file, if the block has neither places nor distances
 }
 
-// A place is a stop's number in the high bits, and one of its rows in the others.
+// A place is a stage's number in the high bits, and one of its rows in the others.
 type place = int64
 
 const (
@@ -56,20 +56,20 @@ const (
 	blockPlaces   = 4096
 )
 
-func (t *trail) newStop() *stop {
-	s := &stop{number: len(t.stops)}
-	t.stops = append(t.stops, s)
+func (t *trail) newStage() *stage {
+	s := &stage{number: len(t.stages)}
+	t.stages = append(t.stages, s)
 	return s
 }
 
-// arrive returns the place of the next row that comes to a stop.
-func (s *stop) arrive() place {
+// arrive returns the place of the next row that comes to a stage.
+func (s *stage) arrive() place {
 	s.rows++
 	return int64(s.number)<<rowBits | (s.rows - 1)
 }
 
-// record notes where the next rows of a stop went.
-func (t *trail) record(s *stop, places []place) error {
+// record notes where the next rows of a stage went.
+func (t *trail) record(s *stage, places []place) error {
 	s.tail = append(s.tail, places...)
 	if len(s.tail) < blockPlaces {
 		return nil
@@ -77,9 +77,9 @@ func (t *trail) record(s *stop, places []place) error {
 	return t.seal(s)
 }
 
-// flush seals the tails of all stops.
+// flush seals the tails of all stages.
 func (t *trail) flush() error {
-	for _, s := range t.stops {
+	for _, s := range t.stages {
 		if err := t.seal(s); err != nil {
 			return err
 		}
@@ -87,8 +87,8 @@ func (t *trail) flush() error {
 	return nil
 }
 
-// seal makes a block of a stop's tail.
-func (t *trail) seal(s *stop) error {
+// seal makes a block of a stage's tail.
+func (t *trail) seal(s *stage) error {
 	if len(s.tail) == 0 {
 		return nil
 	}
@@ -130,11 +130,11 @@ func (t *trail) write(data []byte) (err error) {
 
 var errTrailClosed = errors.New("the compaction has forgotten where its rows went")
 
-// follow returns the last stop of a row, and its position there.
-func (t *trail) follow(s *stop, row int64) (*stop, int64, error) {
+// follow returns the last stage of a row, and its position there.
+func (t *trail) follow(s *stage, row int64) (*stage, int64, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if t.stops == nil {
+	if t.stages == nil {
 		return nil, 0, errTrailClosed
 	}
 	for len(s.blocks) > 0 {
@@ -142,12 +142,12 @@ func (t *trail) follow(s *stop, row int64) (*stop, int64, error) {
 		if err != nil {
 			return nil, 0, err
 		}
-		s, row = t.stops[next>>rowBits], next&(1<<rowBits-1)
+		s, row = t.stages[next>>rowBits], next&(1<<rowBits-1)
 	}
 	return s, row, nil
 }
 
-func (t *trail) next(s *stop, row int64) (place, error) {
+func (t *trail) next(s *stage, row int64) (place, error) {
 	i := sort.Search(len(s.blocks), func(i int) bool { return s.blocks[i].end > row })
 	if i == len(s.blocks) {
 		return 0, fmt.Errorf("row %d of a file with %d rows", row, s.rows)
@@ -171,10 +171,10 @@ func (t *trail) next(s *stop, row int64) (place, error) {
 func (t *trail) close() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range t.stops {
+	for _, s := range t.stages {
 		s.blocks = nil
 	}
-	t.stops = nil
+	t.stages = nil
 	if t.file == nil {
 		return nil
 	}

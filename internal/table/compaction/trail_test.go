@@ -19,7 +19,7 @@ func recordSpread(t *testing.T, spread, roomBytes int64) *trail {
 	room.Store(roomBytes)
 	tr := &trail{folder: t.TempDir(), room: &room}
 	t.Cleanup(func() { _ = tr.close() })
-	from, to := tr.newStop(), tr.newStop()
+	from, to := tr.newStage(), tr.newStage()
 	positionOf := func(row int64) int64 { return 7 + (blockPlaces-1-row)*spread/(blockPlaces-1) }
 	places := make([]place, blockPlaces)
 	for row := range places {
@@ -57,7 +57,7 @@ func TestATrailOnDiskOutlastsItsCommit(t *testing.T) {
 	m := &moves{}
 	m.trail.room = &atomic.Int64{}
 	m.trail.folder = t.TempDir()
-	from, to := m.trail.newStop(), m.trail.newStop()
+	from, to := m.trail.newStage(), m.trail.newStage()
 	if err := errors.Join(m.trail.record(from, []place{to.arrive()}), m.trail.flush()); err != nil {
 		t.Fatal(err)
 	}
