@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -182,6 +183,92 @@ func TestOldRowsCostTheirOwnPages(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRowsWithListsCostTheirOwnPages(t *testing.T) {
+	type item struct{ Price, Count int64 }
+	type order struct {
+		ID     int64
+		Tags   []int64
+		Items  []item
+		Totals map[string]int64
+	}
+	stored := &storetest.Mem{}
+	d := deltaskip.Definition{Properties: map[string]string{
+		"deltaskip.keys": "id", "delta.enableDeletionVectors": "true", "delta.enableChangeDataFeed": "true",
+	}}
+	writer, err := deltaskip.CreateFor[order](t.Context(), stored, d, deltaskip.Options{NoMaintenance: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	random := rand.New(rand.NewPCG(1, 2))
+	orders := make([]order, 60_000) // 7 MB
+	for n := range orders {
+		orders[n] = order{ID: int64(n), Items: []item{{random.Int64(), 1}}, Totals: map[string]int64{"net": int64(n)}}
+		for range 10 {
+			orders[n].Tags = append(orders[n].Tags, random.Int64())
+		}
+	}
+	if _, err := deltaskip.AppendRows(t.Context(), writer, orders); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(stored)
+		table := openQuiet(t, store, deltaskip.Options{})
+		find := func(q deltaskip.Query, n int) {
+			var found []order
+			for row, err := range deltaskip.ScanRows[order](t.Context(), table, q) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				found = append(found, row)
+			}
+			if !reflect.DeepEqual(found, orders[n:n+1]) {
+				t.Errorf("row %d: %v", n, found)
+			}
+		}
+		lookUp := func(n int) {
+			keys, err := records.Batch([]struct{ ID int64 }{{int64(n)}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer keys.Release()
+			find(deltaskip.Query{Keys: keys}, n)
+		}
+		scan := func(n int) { find(deltaskip.Query{Where: fmt.Sprint("id = ", n)}, n) }
+		upsert := func(n int) {
+			result, err := deltaskip.UpsertRows(t.Context(), table, []order{{ID: int64(n)}}, "id")
+			if err != nil || result.RowsUpdated != 1 {
+				t.Fatal(result, err)
+			}
+		}
+		upsert(10_000)
+		lookUp(15_000)
+		const sectionBytes, leaves = 128 << 10, 6
+		for _, tt := range []struct {
+			name       string
+			call       func(n int)
+			row, trips int
+		}{
+			{name: "lookup", call: lookUp, row: 50_000, trips: 2},
+			{name: "upsert", call: upsert, row: 40_000, trips: 4},
+			{name: "scan", call: scan, row: 30_000, trips: 2},
+		} {
+			trips, sent := store.Trips(func() { tt.call(tt.row) })
+			requests, bytes := dataReads(sent)
+			if trips > tt.trips || requests > leaves || bytes > sectionBytes {
+				t.Errorf("%s: %d round trips, %d requests, %d bytes", tt.name, trips, requests, bytes)
+			}
+		}
+		for range 3 { // a page is kept once it has been wanted repeatedly
+			lookUp(50_001)
+		}
+		_, sent := store.Trips(func() { lookUp(50_002) })
+		if requests, _ := dataReads(sent); requests > 0 {
+			t.Errorf("%d requests for pages that were read before", requests)
+		}
+	})
 }
 
 func TestANewProcessFindsAKeyWithFewBytes(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 // FuzzRead reads damaged files. They give rows or an error, and never a panic.
 func FuzzRead(f *testing.F) {
 	table := tableOf(f,
-		"a:int,s:struct<x:string,l:array<struct<y:double>>>,m:map<string,array<int>>,d:decimal(20,2),t:timestamp", nil,
-		nil)
+		"a:int,s:struct<x:string,l:array<struct<y:double>>>,m:map<string,array<int>>,d:decimal(20,2),t:timestamp,"+
+			"l:array<int>", nil, nil)
 	store := &storetest.Mem{}
 	for _, text := range []string{
 		`[{"a": 1, "s": {"x": "b", "l": [{"y": 1}, null, {"y": null}]}, "m": [{"key": "k", "value": [1, 2]}, {"key": ` +
@@ -31,12 +31,19 @@ func FuzzRead(f *testing.F) {
 		}
 		f.Add(data)
 	}
+	for _, createdBy := range []string{"parquet-mr version 1.15.2", "parquet-rs version 39.0.0"} {
+		f.Add(pairs(f, table, createdBy).data) // its pages have no checksums
+	}
+	// These have the first, a middle and the last row of pages of pairs.
+	some := []*deletionvector.Vector{
+		nil, deletionvector.Of(0), deletionvector.Of(79), deletionvector.Of(120, 130), deletionvector.Of(pairRows - 1),
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		store := &storetest.Mem{}
 		if err := store.Put(t.Context(), "x.parquet", data); err != nil {
 			t.Fatal(err)
 		}
-		for _, among := range []*deletionvector.Vector{nil, deletionvector.Of(0)} {
+		for _, among := range some {
 			source := rows.Source{Table: store, Limits: rows.Limits{MaxPageBytes: 1 << 20, MaxRows: 1 << 16}}
 			for _, err := range table.Read(t.Context(), source, &action.Add{Path: "x.parquet"},
 				ReadOptions{Among: among}) {

@@ -126,7 +126,7 @@ func (g *Group) Read(from int64, n int) (int, error) {
 			n = min(n, max(1, maxAheadBytes/max(1, longest)))
 			continue
 		}
-		err := r.skip(from - g.next)
+		err := r.skip(g.next, from)
 		if err == nil {
 			err = r.fill(n)
 		}

@@ -42,14 +42,10 @@ func (f *File) newLeafColumn(c *Column) *leafColumn {
 	return l
 }
 
-const (
-	// maxAheadBytes limits the values that a leafReader holds, unless a single row has more.
-	maxAheadBytes = 8 << 20
-	// skipRows is the number of rows with lists that are read at once to skip them.
-	skipRows = 8192
-)
+// maxAheadBytes limits the values that a leafReader holds, unless a single row has more.
+const maxAheadBytes = 8 << 20
 
-// A leafReader reads a leaf in blocks of whole rows, from the start of a row group to its end.
+// A leafReader reads a leaf in blocks of whole rows, in the order of its row group.
 type leafReader struct {
 	*leafColumn
 	entries int64 // of the chunk
@@ -106,7 +102,7 @@ func (r *leafReader) done() bool { return r.column.Done() == r.entries }
 
 // rows returns the number of rows that have been read to their end.
 func (r *leafReader) rows() int {
-	if r.node.Rep > 0 && !r.done() && r.begun > 0 {
+	if r.begun > 0 && !r.column.RowEnded() {
 		return r.begun - 1 // the last row may have more entries
 	}
 	return r.begun
@@ -219,9 +215,7 @@ func (r *leafReader) take(n int) (b leafBlock, err error) {
 	if err != nil {
 		return b, err
 	}
-	Release(r.values)
-	r.values = r.values[:0]
-	r.bytes = 0
+	r.dropValues()
 	b.values = all
 	if slots < all.Len() {
 		defer all.Release()
@@ -233,27 +227,27 @@ func (r *leafReader) take(n int) (b leafBlock, err error) {
 	return b, nil
 }
 
-// skip skips n rows.
-func (r *leafReader) skip(n int64) error {
-	for n > 0 {
-		if have := r.rows(); have > 0 {
-			have = int(min(int64(have), n))
-			b, err := r.take(have)
-			if err != nil {
-				return err
-			}
-			b.release()
-			n -= int64(have)
-			continue
-		}
-		if r.node.Rep == 0 {
-			return r.column.Skip(n)
-		}
-		if err := r.fill(int(min(n, skipRows))); err != nil {
-			return err
-		}
+// skip skips the rows before to. from is the first row that hasn't been taken.
+func (r *leafReader) skip(from, to int64) error {
+	switch n := to - from; {
+	case n <= 0:
+		return nil
+	case n < int64(r.begun):
+		b, err := r.take(int(n))
+		b.release()
+		return err
 	}
-	return nil
+	r.dropValues()
+	r.def = nil
+	r.rep = nil
+	r.begun = 0
+	return r.column.SkipTo(to)
+}
+
+func (r *leafReader) dropValues() {
+	Release(r.values)
+	r.values = r.values[:0]
+	r.bytes = 0
 }
 
 // concatenate returns the values of all arrays, which have the given type. The caller releases the result.

@@ -108,7 +108,7 @@ type Pages struct {
 func (f *File) PagesOf(g int, columns []*Column, rows RowSet) (p Pages, err error) {
 	for _, l := range leavesOf(columns) {
 		found, err := f.Chunks(g, l.node)
-		if err == nil && l.node.Rep == 0 { // lists are read from their start
+		if err == nil {
 			err = f.File.Locate(&found[0])
 		}
 		if err != nil {
@@ -116,7 +116,11 @@ func (f *File) PagesOf(g int, columns []*Column, rows RowSet) (p Pages, err erro
 		}
 		chunk, needed := &found[0], p.Needed
 		for at := rows.Next(0); at >= 0; at = rows.Next(chunk.PageEnd(at + 1)) {
-			p.Ranges = chunk.Ranges(p.Ranges, at, at+1)
+			to := at + 1
+			if end := chunk.PageEnd(to); rows.Next(end-1) == end-1 { // the last row of a list may need the next page
+				to = end
+			}
+			p.Ranges = chunk.Ranges(p.Ranges, at, to)
 			p.Needed++
 			if !chunk.Located() {
 				break

@@ -21,8 +21,8 @@ const (
 //
 // The methods also work on a nil Sparse, which holds no pages.
 //
-// Lists and maps can only be read from the start of their row group, and so can columns without a page index. Their
-// pages are requested when they are needed.
+// Columns without a usable page index can only be read from the start of their row group. Their pages are requested
+// when they are needed.
 type Sparse struct {
 	Groups []SparseGroup // those with wanted rows, in ascending order
 
@@ -146,15 +146,15 @@ func pagesOf(chunks []*leaf.Chunk, runs Runs) (list leaf.PageList, ok bool) {
 	var all, unlisted int64
 	for _, c := range chunks {
 		all += c.Bytes
-		if !c.Located() || c.Node.Rep > 0 {
+		if !c.Located() {
 			unlisted += c.Bytes
 			continue
 		}
 		var listed int64 // rows
 		for _, r := range runs {
-			if from := max(r.From, listed); from < r.To {
-				list.Add(c, from, r.To)
-				listed = c.PageEnd(r.To)
+			if from, to := max(r.From, listed), c.Reach(r.To); from < to {
+				list.Add(c, from, to)
+				listed = c.PageEnd(to)
 			}
 		}
 	}

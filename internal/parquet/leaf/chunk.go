@@ -27,6 +27,7 @@ type Chunk struct {
 	pages                    []location // nil unless the chunk is located
 	expected                 []location // see Expect
 	listed                   bool       // a PageList has the dictionary
+	trust                    rowTrust   // that of the file
 }
 
 // A section is a range of the file. It is absent if it has no bytes.
@@ -59,6 +60,7 @@ func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
 	c.Group = group
 	c.Nulls = -1
 	c.indexed = -1
+	c.trust = f.trust
 	physical := int64(-1)
 	codecID := int64(-1)
 	dataOffset := int64(-1)

@@ -1,6 +1,7 @@
 package leaf
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -22,6 +23,10 @@ type Column struct {
 	levels bool // only levels are read, not values; see File.Levels
 
 	done int64 // number of entries that were read or skipped
+
+	// For repeated leaves.
+	begun  int64 // number of rows that begin among those entries
+	jumped bool  // SkipTo has skipped pages, whose entries done lacks until the last page is read
 }
 
 // state holds the buffers that columns reuse.
@@ -45,7 +50,7 @@ type state struct {
 	longest int // length of the longest byte array
 
 	scratch     []uint32 // buffer for indexes
-	levelBuffer []uint8  // for ReadCodes
+	levelBuffer []uint8  // for ReadCodes and measure
 
 	// Codes has what [Column.ReadCodes] has read. Callers may overwrite and shorten it.
 	Codes []uint32
@@ -102,7 +107,8 @@ func (c *Column) Close() {
 	}
 }
 
-// Done returns the number of entries that were read or skipped.
+// Done returns the number of entries that were read or skipped. After [Column.SkipTo] on a repeated leaf, it may be too
+// low until the last page is read.
 func (c *Column) Done() int64 { return c.done }
 
 // Entries are consecutive entries of a leaf column. A flat leaf has one per row. Only entries with the leaf's maximum
@@ -192,9 +198,16 @@ func (e *Entries) Bits(i int) int64 {
 }
 
 // Read reads the next n entries into e and reuses the memory of e. It reads fewer entries at the end of the chunk, and
-// if the values get large; see Limits.RunBytes. It reads none only at the end of the chunk.
+// if the values get large; see Limits.RunBytes. It reads none only at the end of the chunk. If the chunk is repeated
+// and located, it stops at the end of a page, because the caller can't know how many entries its rows have.
 func (c *Column) Read(e *Entries, n int) error {
 	node := c.chunk.Node
+	if c.chunk.pagedRows() {
+		if err := c.needEntries(); err != nil {
+			return err
+		}
+		n = min(n, c.left)
+	}
 	n = int(min(int64(n), c.chunk.Entries-c.done))
 	if w := node.fixedWidth(); w > 16 {
 		n = min(n, max(1, c.lim.RunBytes/w))
@@ -225,10 +238,8 @@ func (c *Column) Lend(e *Entries, n int) error {
 	if c.chunk.Node.Physical != ByteArray {
 		return c.Read(e, n)
 	}
-	for c.left == 0 && c.done < c.chunk.Entries {
-		if err := c.nextPage(); err != nil {
-			return err
-		}
+	if err := c.needEntries(); err != nil {
+		return err
 	}
 	n = min(n, c.left)
 	e.lends = true
@@ -291,6 +302,7 @@ func (c *Column) readInPage(e *Entries, k int) error {
 				return corrupt("repetition level %d, the maximum is %d", r, node.Rep)
 			}
 		}
+		c.begun += int64(bytes.Count(reps, []byte{0}))
 	}
 	if err := c.readValues(e, values); err != nil {
 		return err
@@ -682,11 +694,17 @@ func (c *Column) checkIndex(h *pageHeader, at int64) error {
 	if pages == nil {
 		pages = c.chunk.expected
 	}
-	if pages == nil || c.chunk.Node.Rep > 0 || h.kind != DataPage && h.kind != DataPageV2 {
+	if pages == nil || h.kind != DataPage && h.kind != DataPageV2 {
 		return nil
 	}
-	p := &pages[pageOf(pages, c.done)]
-	if p.First != c.done || p.Rows != h.entries || p.at.Offset != at || p.at.Bytes != c.pages.at-at+h.compressed {
+	flat := c.chunk.Node.Rep == 0 // the rows of other pages are left to checkRows
+	row := c.begun
+	if flat {
+		row = c.done
+	}
+	p := &pages[pageOf(pages, row)]
+	inPlace := p.at.Offset == at && p.at.Bytes == c.pages.at-at+h.compressed
+	if !inPlace || p.First != row || flat && p.Rows != h.entries {
 		return fmt.Errorf("%w: it differs from the page at byte %d", ErrIndex, at)
 	}
 	return nil
@@ -707,6 +725,16 @@ func (c *Column) needDictionary(h *pageHeader) error {
 	}
 	c.pages.at = body
 	return err
+}
+
+// needEntries reads pages until the current one has an entry left, or the chunk ends.
+func (c *Column) needEntries() error {
+	for c.left == 0 && c.done < c.chunk.Entries {
+		if err := c.nextPage(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // nextPage reads the next page. The caller repeats this until a page has data.
@@ -766,6 +794,11 @@ func (c *Column) load(h *pageHeader) error {
 	c.indexed = false
 	c.values = body
 	c.bit = 0
+	if c.chunk.pagedRows() {
+		if err := c.checkRows(); err != nil {
+			return err
+		}
+	}
 	if c.levels {
 		return nil
 	}

@@ -25,6 +25,6 @@
 //     is an error. Pages without a checksum are accepted.
 //  4. A value that the Arrow type can't represent becomes null. Readers of statistics treat it as missing.
 //  5. A page index is never trusted alone: each page that is read must be as the index says, or reading fails with
-//     [ErrIndex].
+//     [ErrIndex]. A page of a repeated leaf must also begin with a row.
 //  6. A page index that contradicts itself, the footer or the schema is ignored. So are such statistics in the footer.
 package leaf

@@ -62,6 +62,7 @@ type File struct {
 	footer   []byte // the Thrift struct
 	schema   []byte // its list of schema elements
 	calendar calendar
+	trust    rowTrust
 	groups   []rowGroup
 	columns  []uint32 // positions in footer of the column chunks, row group by row group
 	pairs    int      // position in footer of the key-value metadata; 0 if there is none
@@ -229,6 +230,7 @@ func (f *File) parseFooter(like *File) error {
 		return w.err
 	}
 	f.CreatedBy = string(createdBy)
+	f.trust = rowTrustOf(f.CreatedBy)
 	if f.calendar = f.readCalendar(); like != nil && f.calendar == like.calendar && bytes.Equal(f.schema, like.schema) {
 		f.Root, f.Leaves = like.Root, like.Leaves
 	} else if err := f.parseSchema(); err != nil {

@@ -153,7 +153,7 @@ func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int)
 	var pieces []piece
 	var owners []int
 	for i, c := range chunks {
-		if !f.hasSection(c.offsetIndex) {
+		if !f.canLocate(c) {
 			continue
 		}
 		locate := func(raw []byte) (any, int64, error) {

@@ -66,8 +66,9 @@ func (f *File) describe(c *Chunk, located []location, columnIndex []byte) []Page
 	return pages
 }
 
-// Locate finds the pages of a chunk by its offset index, so that [Column.Skip] and [Chunk.Ranges] know where they are.
-// It does nothing if the file has no index or an invalid one. An error means that reading failed.
+// Locate finds the pages of a chunk by its offset index, so that [Column.SkipTo] and [Chunk.Ranges] know where they
+// are. It does nothing if the file has no index or an invalid one, or for a repeated leaf from an unknown writer. An
+// error means that reading failed.
 func (f *File) Locate(c *Chunk) (err error) {
 	if c.pages == nil {
 		c.pages, err = f.locations(c)
@@ -78,7 +79,7 @@ func (f *File) Locate(c *Chunk) (err error) {
 // locations reads the offset index of a chunk. It returns nil unless the pages follow each other without gaps up to the
 // end of the chunk, and are as many as the footer counts.
 func (f *File) locations(c *Chunk) ([]location, error) {
-	if !f.hasSection(c.offsetIndex) {
+	if !f.canLocate(c) {
 		return nil, nil
 	}
 	if kept, ok := f.Keeper().Kept(Part{locationsPart, c.offsetIndex.offset}).([]location); ok {
@@ -89,6 +90,11 @@ func (f *File) locations(c *Chunk) ([]location, error) {
 		return nil, err
 	}
 	return f.fitting(c, f.parseLocations(c, b)), nil
+}
+
+// canLocate reports whether a chunk has an offset index that may be used.
+func (f *File) canLocate(c *Chunk) bool {
+	return f.hasSection(c.offsetIndex) && (c.Node.Rep == 0 || c.trust != noRows)
 }
 
 // parseLocations parses an offset index. It returns nil unless the pages follow each other without gaps.
@@ -158,7 +164,7 @@ func (c *Chunk) Ranges(dst []ahead.Range, from, to int64) []ahead.Range {
 		return append(dst, ahead.Range{Offset: c.Offset, Bytes: c.Bytes})
 	}
 	first := c.pageOf(from)
-	last := c.pageOf(to - 1)
+	last := c.pageOf(c.Reach(to) - 1)
 	begin, end := c.pages[first].at.Offset, c.pages[last].at
 	// The last page may be smaller than a read of its header.
 	size := min(end.Offset+end.Bytes+headerBytes, c.Offset+c.Bytes) - begin
