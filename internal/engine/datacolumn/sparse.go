@@ -68,9 +68,12 @@ func RunsOf(rows *deletionvector.Vector) (runs Runs) {
 
 // Sparse plans reading some columns of the wanted rows. Columns may be nil. The caller closes the result.
 func (f *File) Sparse(ctx context.Context, columns []*Column, wanted Runs) (*Sparse, error) {
+	return f.sparse(ctx, leavesOf(columns), wanted)
+}
+
+func (f *File) sparse(ctx context.Context, leaves []*leafColumn, wanted Runs) (*Sparse, error) {
 	s := &Sparse{Groups: f.GroupsOf(wanted), file: f, lists: map[int]leaf.PageList{}}
 	s.located = make(map[int][]*leaf.Chunk, len(s.Groups))
-	leaves := leavesOf(columns)
 	var chunks []*leaf.Chunk
 	for _, g := range s.Groups {
 		for _, l := range leaves {
@@ -96,20 +99,16 @@ func (f *File) Sparse(ctx context.Context, columns []*Column, wanted Runs) (*Spa
 // Preload gives the file's keeper the pages of all columns for some rows, unless they take more than the given bytes.
 // It ignores errors, which occur again when the pages are read.
 func (f *File) Preload(ctx context.Context, wanted Runs, most int64) {
+	leaves := make([]*leafColumn, len(f.Leaves))
+	for i, node := range f.Leaves {
+		leaves[i] = &leafColumn{name: node.Name, node: node}
+	}
+	s, err := f.sparse(ctx, leaves, wanted)
+	if err != nil {
+		return
+	}
 	var all leaf.PageList
-	for _, g := range f.GroupsOf(wanted) {
-		found, err := f.Chunks(g.Number, f.Leaves...)
-		if err != nil {
-			return
-		}
-		chunks := make([]*leaf.Chunk, len(found))
-		for i := range found {
-			chunks[i] = &found[i]
-		}
-		if f.LocateAll(ctx, chunks) != nil {
-			return
-		}
-		list, _ := pagesOf(chunks, g.Runs)
+	for _, list := range s.lists {
 		all.Join(list)
 	}
 	if all.Bytes > most {
