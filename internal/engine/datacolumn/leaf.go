@@ -1,6 +1,7 @@
 package datacolumn
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -150,11 +151,7 @@ func (r *leafReader) read(n int) error {
 	if r.node.Rep == 0 {
 		r.begun += e.Len
 	}
-	for _, rep := range e.Rep {
-		if rep == 0 {
-			r.begun++
-		}
-	}
+	r.begun += bytes.Count(e.Rep, []byte{0})
 	if r.node.Rep > 0 && r.rep[0] != 0 {
 		return errors.New("a row begins inside a list")
 	}
