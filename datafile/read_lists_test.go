@@ -45,6 +45,7 @@ func randomLists(t *testing.T, random randomrows.Source, o Options) listFile {
 	}
 	columns = strings.ReplaceAll(columns, "void", "int")
 	table := tableOf(t, columns, nil, map[string]string{"deltaskip.keys": "n"}) // for small pages
+
 	const distinct = 60 // random representations of more rows take long to build
 	var fields []arrow.Field
 	var arrays []arrow.Array
