@@ -27,6 +27,11 @@ const (
 	maxFirst        = 30 * time.Second
 	attemptsAsFirst = 3
 	maxLosses       = 3 * LookEvery
+
+	// Changes of the same process wait for a claim on rows for a window. It has time for the attempt that they have
+	// spoiled, for a whole one after that, and for the requests in between.
+	attemptsPerWindow = 3
+	minWindow         = 250 * time.Millisecond
 )
 
 // A Claim asks other writers to wait, from [Claim.Raise] to [Claim.End]. One goroutine uses it.
@@ -41,9 +46,12 @@ type Claim struct {
 	losses    int  // since it last waited for another claim
 	pauses    int  // Line.pauses when Paused was last asked
 	stop      func()
+	window    time.Duration // is set before the claim is raised
+	withdrawn chan struct{} // is made when the claim is raised
 
 	// Line.mu protects these.
 	raised, waited time.Time
+	windowEnds     time.Time
 	limit          time.Duration // for how long it may be first
 }
 
@@ -134,6 +142,7 @@ func (c *Claim) Raise(ctx context.Context) error {
 	l := c.line
 	l.mu.Lock()
 	c.raised, c.waited = time.Now(), time.Now()
+	c.withdrawn = make(chan struct{})
 	l.own = append(l.own, c)
 	l.mu.Unlock()
 
@@ -184,6 +193,7 @@ func (c *Claim) withdraw(ctx context.Context) {
 	l := c.line
 	l.mu.Lock()
 	l.own = slices.DeleteFunc(l.own, func(other *Claim) bool { return other == c })
+	close(c.withdrawn)
 	close(l.ended)
 	l.ended = make(chan struct{})
 	l.mu.Unlock()
@@ -233,6 +243,7 @@ func (c *Claim) Lost(ctx context.Context, attempt time.Duration) (atOnce bool) {
 	}
 	switch {
 	case !c.Raised():
+		c.window = max(attemptsPerWindow*attempt, minWindow)
 		if c.Raise(ctx) != nil {
 			return false
 		}

@@ -13,6 +13,8 @@
 // long is that of a writer that died. The content only makes each renewal differ. Any other name with a lease counts by
 // its place in the order, so later releases can add kinds, and the first release honors all of these in its changes.
 //
+// Within a process, changes wait for a claim on rows only for a few of its attempts at a time.
+//
 // Busy writers list the claims now and then, while they work. A pause, or a restore that still loses, is also announced
 // by a version, which each writer has to read before it can write the next. Other engines make no claims, so writers
 // also rest unasked: after a run of commits, and for the table's least time between versions.

@@ -327,7 +327,7 @@ func (l *Line) await(ctx context.Context, rank string, waited func()) {
 }
 
 // Begin implements [retry.Turns] for a change of rows. If the writer has just looked for claims, it waits for those
-// that it found. Otherwise it goes on, so that a turn has a few commits.
+// that it found. Otherwise it goes on, so that a turn has a few commits. It also yields to its own process.
 func (l *Line) Begin(ctx context.Context) retry.Turn {
 	if l == nil {
 		return nil
@@ -341,10 +341,39 @@ func (l *Line) Begin(ctx context.Context) retry.Turn {
 	if last != "" {
 		l.await(ctx, last+"\x00", func() {})
 	}
+	l.yieldToOwn(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.yields = l.yields && ctx.Err() != nil
 	return l.newClaim(rowsPrefix, claimLease)
+}
+
+// yieldToOwn waits until the first claim on rows of this process ends, but only for that claim's window. The claim may
+// be losing to another engine, or its work may be waiting for this very change. So if a window hasn't helped, changes
+// go on for as long before the next one begins.
+func (l *Line) yieldToOwn(ctx context.Context) {
+	l.mu.Lock()
+	var first *Claim
+	for _, c := range l.own {
+		if c.onRows && (first == nil || c.name < first.name) {
+			first = c
+		}
+	}
+	if first == nil || claimIn(ctx, l) != nil {
+		l.mu.Unlock()
+		return
+	}
+	if now := time.Now(); now.After(first.windowEnds.Add(first.window)) {
+		first.windowEnds = now.Add(first.window)
+	}
+	withdrawn := first.withdrawn
+	left := time.Until(first.windowEnds)
+	l.mu.Unlock()
+	select {
+	case <-withdrawn:
+	case <-time.After(left):
+	case <-ctx.Done():
+	}
 }
 
 // Admit waits while this process has an exclusive claim that comes before the one in ctx. Commits wait here before they

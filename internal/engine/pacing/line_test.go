@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -224,6 +225,28 @@ func FuzzNamesOfClaims(f *testing.F) {
 		}
 		if isAbandoned(logstore.Entry{Name: name, ModTime: now}, now) {
 			t.Error("a new file counts as abandoned")
+		}
+	})
+}
+
+// The work makes a change of its own in each attempt, so that change can't wait for the end of the claim.
+func TestChangesWaitForAClaimOfTheirProcessForOneWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, l := t.Context(), NewLine(memstore.New())
+		const attempt = time.Second
+		var waits []time.Duration
+		err := retry.Policy{Turns: l}.Do(ctx, func() error {
+			time.Sleep(attempt)
+			began := time.Now()
+			l.Begin(ctx)
+			if waits = append(waits, time.Since(began)); len(waits) < 7 {
+				return errLost
+			}
+			return nil
+		}, isLost)
+		const window = attemptsPerWindow * attempt
+		if err != nil || !slices.Equal(waits, []time.Duration{0, 0, window, 0, 0, 0, window}) {
+			t.Errorf("%v, and the changes have waited for %v", err, waits)
 		}
 	})
 }
