@@ -1,20 +1,25 @@
 package deltaskip_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/records"
 )
 
 func TestLastBatchOfAnyWriterIsFound(t *testing.T) {
@@ -117,5 +122,74 @@ func TestBatchBeginsWhereTheLastOneEnds(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The second call finds the effect of the first, so its function refuses before a commit could compare the numbers.
+func TestResentChangeThatRefusesLearnsThatItIsCommitted(t *testing.T) {
+	type call struct {
+		ctx   context.Context
+		table *deltaskip.Table
+		o     deltaskip.ChangeOptions
+	}
+	transact := func(c call) error {
+		_, err := c.table.TransactWith(c.ctx, c.o, pay(c.ctx, 1, -80, 0))
+		return err
+	}
+	update := func(c call) error {
+		_, err := c.table.UpdateWith(c.ctx, "id = 1", func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
+			if old.Column(1).(*array.Int64).Value(0) < 80 {
+				return nil, errOverdrawn
+			}
+			return records.Batch([]balanceRow{{1, 20}})
+		}, c.o)
+		return err
+	}
+	overwrite := func(c call) error {
+		o := deltaskip.OverwriteOptions{Where: "id = 1 OR id = 2", Actions: c.o.Actions}
+		o.Confirm = func(r deltaskip.ChangeResult) error {
+			if r.RowsDeleted < 2 {
+				return errOverdrawn
+			}
+			return nil
+		}
+		_, err := c.table.Overwrite(c.ctx, o, func(yield func(arrow.RecordBatch, error) bool) {
+			yield(records.Batch([]balanceRow{{1, 20}}))
+		})
+		return err
+	}
+	sends := map[string]func(call) error{"transact": transact, "update": update, "overwrite": overwrite}
+	for name, send := range sends {
+		for _, alone := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/alone=", alone), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					table, store := purses(t, 3)
+					other := openDistant(t, store, deltaskip.Options{NoMaintenance: true})
+					numbered := func(table *deltaskip.Table, number int64) error {
+						batch := &deltaskip.Txn{AppID: "payments", Version: number}
+						o := deltaskip.ChangeOptions{Actions: []deltaskip.Action{batch}, OwnVersion: alone}
+						return send(call{t.Context(), table, o})
+					}
+					var errs [3]error
+					var copies sync.WaitGroup
+					for i := range errs {
+						copies.Go(func() { errs[i] = numbered(table, 1) })
+					}
+					copies.Wait()
+					repeats := 0
+					for _, err := range append(errs[:], numbered(table, 1), numbered(other, 1)) {
+						if errors.Is(err, deltaskip.ErrAlreadyCommitted) {
+							repeats++
+						} else if err != nil {
+							t.Errorf("the payment was made, and a copy gets: %v", err)
+						}
+					}
+					if err := numbered(table, 2); !errors.Is(err, errOverdrawn) || repeats != 4 {
+						t.Errorf("%d of 5 calls were repeats, and the next payment gets: %v", repeats, err)
+					}
+					checkPurse(t, table, 1, 20)
+				})
+			})
+		}
 	}
 }

@@ -32,7 +32,8 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 // Within f, change the table only through tx. A call on the Table commits by itself, and if it changes what f has read,
 // TransactWith ends with an error that says so.
 //
-// If f returns an error, nothing is written, and TransactWith returns that error. Other errors are those of
+// If f returns an error, nothing is written, and TransactWith returns that error. But if the table has the numbered
+// batch among o.Actions, the error matches [ErrAlreadyCommitted], whatever f returns. Other errors are those of
 // [Table.DeleteWith]. The counts of rows in the result are the sums over all writes.
 func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (ChangeResult, error) {
 	return t.changes.Transact(ctx, o, func(tx *change.Tx) error { return f(&Tx{t: t, tx: tx, o: o}) })

@@ -27,7 +27,8 @@ type Options struct {
 	// share one. In a table with shared versions, so do changes of several processes.
 	OwnVersion bool
 	// UserMetadata is a text for the table's history, such as who made the change and why. Calls of one process share a
-	// version only if they have the same text.
+	// version only if they have the same text. So a text that differs in each call, such as a request id, costs a
+	// version for each call.
 	UserMetadata string
 
 	Clock  conflict.Clock // nil means the machine's clock

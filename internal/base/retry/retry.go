@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,7 +34,13 @@ type Policy struct {
 	Clock  Clock          // nil means Machine
 	Random func() float64 // returns at least 0 and less than 1; nil means math/rand/v2
 	Turns  Turns          // nil means that the work neither claims a turn nor yields to others
+	// GivesWay is for work that holds up other work. If its turn has not helped, it ends with ErrGaveWay instead of
+	// backing off.
+	GivesWay bool
 }
+
+// ErrGaveWay says that work which keeps losing has stopped before its budget was spent, so that other work can go on.
+var ErrGaveWay = errors.New("gave way to other work")
 
 // Turns keeps writers from starving each other. Package pacing implements it.
 type Turns interface {
@@ -81,6 +88,9 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 		}
 		// After the first loss there is no wait: the winner is done, and most tables have no other.
 		if lost > 1 && (turn == nil || !turn.Lost(ctx, time.Since(began))) {
+			if p.GivesWay && turn != nil && ctx.Err() == nil {
+				return fmt.Errorf("%w: %w", ErrGaveWay, err)
+			}
 			_ = waits.Sleep(ctx, lost) // fails only if ctx ends
 		}
 		if ctx.Err() != nil {

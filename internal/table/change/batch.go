@@ -38,6 +38,16 @@ type candidate struct {
 	stale     bool // the run can't be committed, so the candidate needs a turn
 	dismissed bool // it gets no turn, so its caller must run it again
 	conflicts []*conflict.Conflict
+
+	// These are set if it is dismissed because its batch kept losing to other writers.
+	firstLoss time.Time // of that batch
+	goesAlone bool      // its caller must commit it without the queue
+}
+
+// needsLongTurn reports whether the candidate is due for a turn of more than turnTimeout. It gets a batch of its own
+// for that: other members would wait for it, and the end of their contexts would cut it short.
+func (c *candidate) needsLongTurn() bool {
+	return c.stale && c.losses >= slowLosses && c.tx.took > turnTimeout
 }
 
 func (c *candidate) lose(reason *conflict.Conflict) {
@@ -51,7 +61,10 @@ func (c *candidate) lose(reason *conflict.Conflict) {
 //	admit     in order of arrival, those whose rows no earlier member has touched
 //	turns     the others run again, one after the other, on the writes of the members so far
 //	write     the net effect of all members, and commit it with all their reads    (tx_effect.go)
+//
+// If the commit loses, all steps are repeated. If it keeps losing, the batch goes on without the cause (batch_lost.go).
 type batch struct {
+	*Transactor
 	calls  []*call
 	x      *execution
 	commit context.Context
@@ -66,16 +79,27 @@ type batch struct {
 // transactAll commits transactions as one version. A candidate that has yet to get its turn has the answer errWaits.
 // The error is that of the commit as a whole, which is also in the other answers.
 func transactAll(contexts groupContexts, t Target, calls []*call) (answers []answer, err error) {
-	b := &batch{calls: calls, x: newExecution(t, calls[0].options), commit: contexts.commit}
-	b.x.small = true
+	b := &batch{Transactor: calls[0].tx.t.Transactor, calls: calls, commit: contexts.commit}
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
 			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
 			answers = slices.Repeat([]answer{{err: err}}, len(calls))
 		}
 	}()
-	result, err := b.x.run(contexts.work, b.attempt)
-	return b.answers(result, err), err
+	var firstLoss time.Time
+	for again := false; ; again = true {
+		b.x = newExecution(t, calls[0].options)
+		b.x.small = true
+		b.x.goOnAfter(firstLoss)
+		result, err := b.x.run(contexts.work, b.attempt)
+		if contexts.work.Err() != nil || !b.endedByLosing(err) {
+			return b.answers(result, err), err
+		}
+		if left, err := b.dismissCauses(contexts.work, again); err != nil || left == 0 {
+			return b.answers(result, err), err
+		}
+		firstLoss = b.x.firstLoss
+	}
 }
 
 // errWaits says that a call stays in the queue. It never reaches a caller.
@@ -97,13 +121,14 @@ func (b *batch) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.snapshot = &snapshot{View: x.view, state: b.calls[0].tx.t.state, ofBatch: true}
+	b.snapshot = &snapshot{View: x.view, state: b.state, ofBatch: true}
 	if err := b.check(ctx); err != nil {
 		return err
 	}
 	if err := b.giveTurns(ctx, b.admit()); err != nil {
 		return err
 	}
+	x.longTurn = len(b.calls) == 1 && b.calls[0].tx.took > turnTimeout
 	return b.write(ctx)
 }
 
@@ -134,13 +159,13 @@ type versionID struct {
 
 // checkSame is like check for candidates that have been checked up to the same version.
 func (b *batch) checkSame(ctx context.Context, same []*candidate) error {
-	d := b.snapshot.since(ctx, same[0].checked, readsOf(same...))
+	reasons := b.changedFor(ctx, same[0].checked, b.snapshot.View, same...)
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("change: not committed: %w", err)
 	}
-	for _, c := range same {
-		if lost := d.conflictWith(c.tx.reads); lost != nil {
-			c.lose(lost)
+	for i, c := range same {
+		if reasons[i] != nil {
+			c.lose(reasons[i])
 		}
 		c.checked = b.snapshot.Txn
 	}
@@ -159,6 +184,7 @@ func (b *batch) admit() (stale []*call) {
 		case c.dismissed:
 		case c.tx.thinking() > slowThinking && c.losses < slowLosses, !b.snapshot.holdsRows():
 			c.dismissed = true
+		case c.needsLongTurn() && len(b.calls) > 1: // it waits for the next batch
 		default:
 			stale = append(stale, c)
 		}

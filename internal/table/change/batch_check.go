@@ -26,7 +26,8 @@ type readSet struct {
 	rows   []*overlay.Row    // these rows
 }
 
-// readsOf returns the reads of some candidates that aren't stale. Their rows have not moved since they were fetched.
+// readsOf returns the reads of some candidates. The rows of one that isn't stale have not moved since they were
+// fetched. For a stale one, a difference may miss rows, so it proves nothing.
 func readsOf(candidates ...*candidate) *readSet {
 	reads := &readSet{}
 	for _, c := range candidates {
@@ -40,8 +41,24 @@ func readsOf(candidates ...*candidate) *readSet {
 	return reads
 }
 
+// changedFor returns for each candidate why its reads have other rows in a view than in an older version, or nil if
+// they have the same. All comparisons of a table share one room.
+func (s *Transactor) changedFor(
+	ctx context.Context, old *conflict.Transaction, v *View, candidates ...*candidate,
+) []*conflict.Conflict {
+	room := groupRoom()
+	room.within = &s.comparing
+	defer room.free()
+	d := v.since(ctx, old, readsOf(candidates...), room)
+	reasons := make([]*conflict.Conflict, len(candidates))
+	for i, c := range candidates {
+		reasons[i] = d.conflictWith(c.tx.reads)
+	}
+	return reasons
+}
+
 // since compares an older version with that of the view.
-func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *readSet) *difference {
+func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *readSet, room *room) *difference {
 	d := &difference{to: v.Txn.ReadVersion}
 	switch {
 	case old.ReadVersion > d.to || !v.definition.Same(live.DefinitionOf(old)):
@@ -51,7 +68,6 @@ func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *read
 	case old.ReadVersion == d.to:
 		return d
 	}
-	room := groupRoom()
 	for _, s := range reads.all {
 		if err := d.add(ctx, v, old, s, reads, room); err != nil { // in doubt, the rows have changed
 			d.doubt = rowConflict(conflict.ConcurrentWrite, d.to)

@@ -42,6 +42,7 @@
 //	transactor.go   looks at the log, runs the function, and waits in the queue
 //	tx*.go          one run: it records keys and predicates, and has old and new rows in package overlay
 //	batch.go        checks the runs, lets the losers run again one after the other, and commits the net effect
+//	batch_lost.go   if the batch keeps losing to other writers, it goes on without the members that are the cause
 //	transact*.go    a large or unusual transaction goes on in a sandbox, which writes files and commits by itself
 //
 // A batch begins on a version W, and commits as a later version C. Its result is that of running its members one after
@@ -62,7 +63,9 @@
 // looks at the log before the function sees anything. It may fetch its first rows meanwhile (tx_look.go).
 //
 // Nobody starves within a process: a turn can't lose to other members, the oldest losers get the first turns, and each
-// batch gives at least one. Against other processes, a batch takes turns as any change does.
+// batch gives at least one. A long turn gets a batch of its own. Against other processes, a batch takes turns as any
+// change does. So does a change that commits alone, and the queue yields to its claim, too. A group that keeps losing
+// in spite of its claim gives way: the call that causes this goes on alone, and the queue goes on without it.
 //
 // Sources: Delta protocol, "Deletion Vectors", "Add CDC File", "Row Tracking"; the metrics of Delta on Spark. Batches
 // follow Aria (Lu et al., VLDB 2020), and the check of reads against rows is HyPer's (Neumann et al., SIGMOD 2015).
@@ -77,7 +80,8 @@
 //  5. The memory of Delete and Update doesn't grow with the number of rows that they change. A change by keys takes
 //     about 60 bytes for each row of the table that has one of its keys.
 //  6. Calls that share a version have the effect, and the counts of rows, of running them in the order of their
-//     positions. For upserts, deletes by keys and appends, that is the order of arrival.
+//     positions. For upserts, deletes by keys and appends, that is the order of arrival. Calls that are under way
+//     together and share no version may commit in any order.
 //  7. A change is refused, or found to have nothing to do, only on a version that was the newest during the call.
 //     [live.Table.Do] sees to that.
 //  8. A transaction sees one version and its own changes. It commits their net effect, and only if the rows that it has

@@ -52,6 +52,7 @@ func Overwrite(
 		if w.refusal != nil {
 			err = w.refusal
 		}
+		err = t.unlessResent(ctx, o.Actions, err)
 	}()
 	x := newExecution(t, Options{
 		Actions: o.Actions, Files: o.Files, Budget: o.Budget, Progress: o.Progress, UserMetadata: o.UserMetadata,

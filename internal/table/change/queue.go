@@ -40,7 +40,7 @@ const (
 // A Queue lets the upserts, deletes by keys and appends of one process share versions. A call that finds the queue idle
 // starts at once. Calls that arrive meanwhile form a group, which costs one search, one data file for each partition,
 // and one commit. The result is that of running them in order of arrival. Each caller gets its own [Result], and a call
-// that is refused doesn't affect the others.
+// that is refused doesn't affect the others. Calls with other key columns or [Options] wait for a later group.
 //
 // The transactions of a [Transactor] wait in the same queue, and form groups of their own.
 //
@@ -92,9 +92,9 @@ func (q *Queue) DeleteKeys(ctx context.Context, keys arrow.RecordBatch, o Option
 func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
 	a := q.submit(ctx, r)
 	if a.err == ErrNotShared {
-		return mergeAlone(ctx, q.target, r)
+		a.Result, a.err = mergeAlone(ctx, q.target, r)
 	}
-	return a.Result, a.err
+	return a.Result, q.target.unlessResent(ctx, r.o.Actions, a.err)
 }
 
 // ErrNotShared is returned by [Queue.Append] if the rows could not share a version with a change. Nothing was written.
@@ -203,11 +203,12 @@ type group struct {
 	rows, bytes int64
 	predicates  int
 	apps        map[string]bool // a commit has at most one batch of an application
-	ended       bool
+	full        bool
 }
 
-// newGroup admits the longest run of calls that fit into one commit. It passes over calls of the other kind, so that
-// the two kinds take turns instead of cutting each other's groups short.
+// newGroup admits the oldest call, and the calls that fit into one commit with it. It skips the others, so that calls
+// of different kinds or options take turns instead of cutting each other's groups short. Any order is right for calls
+// that are under way together. None starves, because skipped calls come first in the next group.
 //
 // If the table has an interval, calls wait for it here. A group that waited in the committer would leave out the calls
 // that arrive meanwhile, and these would wait for a second interval.
@@ -222,24 +223,29 @@ func (q *Queue) newGroup() gather.Group[*call] {
 func (g *group) admit(c *call) (joins, complete bool) {
 	g.first = cmp.Or(g.first, c)
 	repeats := slices.ContainsFunc(c.actions, func(a action.Action) bool { return g.apps[a.(*action.Txn).AppID] })
-	for _, a := range c.actions { // also of calls that are passed over: batches of an application stay in order
+	for _, a := range c.actions { // also of calls that are skipped: batches of an application stay in order
 		g.apps[a.(*action.Txn).AppID] = true
 	}
 	if (c.request == nil) != (g.first.request == nil) {
-		return false, g.ended
+		return false, g.full
+	}
+	if g.full || repeats || !g.fits(c) {
+		return false, true // the next group has work already, so this one waits for nobody
 	}
 	g.rows += c.rows
 	g.bytes += c.bytes
 	if c.candidate != nil {
 		g.predicates += c.tx.reads.Predicates()
 	}
-	full := g.rows > maxGroupRows || g.bytes > maxGroupBytes || g.predicates > maxGroupPredicates
-	g.ended = g.ended || full || repeats || !g.fits(c)
-	return !g.ended, g.ended
+	g.full = c != g.first && (g.rows > maxGroupRows || g.bytes > maxGroupBytes || g.predicates > maxGroupPredicates)
+	return !g.full, g.full
 }
 
 // fits reports whether a call has the keys and the options of the group.
 func (g *group) fits(c *call) bool {
+	if c != g.first && c.candidate != nil && (c.needsLongTurn() || g.first.needsLongTurn()) {
+		return false
+	}
 	if c.options.UserMetadata != g.first.options.UserMetadata {
 		return false
 	}
@@ -317,6 +323,7 @@ func (q *Queue) answers(group []*call) map[*call]answer {
 	}
 	contexts, stop := contextsOf(callers)
 	began, target := time.Now(), q.target
+	target.inQueue = true
 	target.committing = func() { q.preparing = time.Since(began) }
 	results, err := commitAll(contexts, target, calls)
 	callerLeft := contexts.work.Err() != nil
@@ -394,15 +401,15 @@ func contextsOf(callers []context.Context) (_ groupContexts, stop func()) {
 }
 
 // ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the
-// table has already, or a file with their keys that can't be read.
+// table has already, a file with their keys that can't be read, or a rival for their keys that takes no turns.
 var ofOneCall = []error{
 	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
 	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
-	deletionvector.ErrCorrupt,
+	deletionvector.ErrCorrupt, retry.ErrGaveWay,
 }
 
 // mayBeOneCall reports whether the other calls of a group may succeed without the one that caused an error. That isn't
-// so if the store fails, or if another writer keeps winning.
+// so if the store fails, or if their budget is spent.
 func mayBeOneCall(err error) bool {
 	_, badRow := errors.AsType[*datafile.RowError](err)
 	_, panicked := errors.AsType[*conflict.PanicError](err)

@@ -35,16 +35,17 @@ type Transactor struct {
 	queue  *Queue
 	state  *live.State
 	view   atomic.Pointer[View] // for the newest definition that a transaction has seen
-	room   room
-	active atomic.Int64 // transactions, updates and deletes that are under way
-	begun  atomic.Int64 // numbers the transactions
+	room   room                 // for the rows of all runs
+	active atomic.Int64         // transactions, updates and deletes that are under way
+	begun  atomic.Int64         // numbers the transactions
 
-	lookTook atomic.Int64 // nanoseconds of the last look at the log
+	comparing room         // for the rows in which versions differ
+	lookTook  atomic.Int64 // nanoseconds of the last look at the log
 }
 
 // NewTransactor returns the transactor of a table, which commits through the table's queue.
 func NewTransactor(q *Queue, s *live.State) *Transactor {
-	return &Transactor{queue: q, state: s, room: room{maxBytes: maxHeldBytes}}
+	return &Transactor{queue: q, state: s, room: room{maxBytes: maxHeldBytes}, comparing: room{maxBytes: maxGroupBytes}}
 }
 
 // Transact calls f with a transaction on the newest version, and commits its writes. It is like the function
@@ -57,16 +58,16 @@ func (s *Transactor) Transact(ctx context.Context, o Options, f func(*Tx) error)
 	defer s.active.Add(-1)
 	t := &transaction{Transactor: s, o: o, f: f}
 	result, err := t.runInMemory(ctx)
-	if err != errNeedsFiles {
-		return result, err
+	if err == errNeedsFiles {
+		result, err = t.runInSandbox(ctx, nil)
 	}
-	return t.runInSandbox(ctx, nil)
+	return result, s.queue.target.unlessResent(ctx, o.Actions, err)
 }
 
 // Delete is like the function [Delete]. A small delete shares a version with the transactions that are under way.
 func (s *Transactor) Delete(ctx context.Context, where string, o Options) (Result, error) {
 	shared := func(tx *Tx) (Result, error) { return tx.Delete(ctx, where, o.Args) }
-	return s.change(ctx, o, shared, func() (Result, error) {
+	return s.change(ctx, o, shared, func(o Options) (Result, error) {
 		return Delete(ctx, s.queue.target, conflict.Read{SQL: where}, o)
 	})
 }
@@ -76,7 +77,7 @@ func (s *Transactor) Update(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options,
 ) (Result, error) {
 	shared := func(tx *Tx) (Result, error) { return tx.Update(ctx, where, set, o.Args) }
-	return s.change(ctx, o, shared, func() (Result, error) {
+	return s.change(ctx, o, shared, func(o Options) (Result, error) {
 		return Update(ctx, s.queue.target, conflict.Read{SQL: where}, set, o)
 	})
 }
@@ -84,21 +85,23 @@ func (s *Transactor) Update(
 // change runs a change by a predicate as a transaction, if that may gain something. By itself it takes a round trip
 // less, and under WriteSerializable it may ignore appends that a transaction would conflict with.
 func (s *Transactor) change(
-	ctx context.Context, o Options, shared func(*Tx) (Result, error), alone func() (Result, error),
-) (Result, error) {
+	ctx context.Context, o Options, shared func(*Tx) (Result, error), alone func(Options) (Result, error),
+) (result Result, err error) {
+	defer func() { err = s.queue.target.unlessResent(ctx, o.Actions, err) }()
 	others := s.active.Add(1) - 1
 	defer s.active.Add(-1)
 	if others == 0 || conflict.TableIsolation(s.state.Head().Metadata).Level != conflict.Serializable {
-		return alone()
+		return alone(o)
 	}
-	o.Args = nil
 	t := &transaction{Transactor: s, o: o, onlyInMemory: true, f: func(tx *Tx) error {
 		_, err := shared(tx)
 		return err
 	}}
-	result, err := t.runInMemory(ctx)
+	t.o.Args = nil
+	result, err = t.runInMemory(ctx)
 	if needsFiles(err) {
-		return alone()
+		o.Budget = budgetLeft(o, t.firstLoss)
+		return alone(o)
 	}
 	return result, err
 }
@@ -115,7 +118,8 @@ type transaction struct {
 	runs      int
 	ownCalls  int  // runs in a row in which the function has called the table
 	last      *Tx  // the newest run in memory
-	needsMore bool // a turn had to move to a sandbox
+	needsMore bool // it must commit by itself: a turn had to move to a sandbox, or it keeps losing to other writers
+	firstLoss time.Time
 	conflicts []*conflict.Conflict
 }
 
@@ -127,14 +131,13 @@ func (t *transaction) runInMemory(ctx context.Context) (Result, error) {
 	}
 	t.number = t.begun.Add(1)
 	defer t.replaceLast(nil)
-	var firstLoss time.Time
 	for losses := 0; !t.needsMore; losses++ {
 		result, err := t.attempt(ctx, losses)
 		if err != errRunAgain {
 			return result, err
 		}
-		firstLoss = cmp.Or(firstLoss, time.Now())
-		if spent := time.Since(firstLoss); spent >= cmp.Or(t.o.Budget, retry.DefaultBudget) {
+		t.firstLoss = cmp.Or(t.firstLoss, time.Now())
+		if spent := time.Since(t.firstLoss); spent >= cmp.Or(t.o.Budget, retry.DefaultBudget) {
 			return result, fmt.Errorf("change: gave up after %d attempts in %s: %w",
 				t.runs, spent.Round(time.Millisecond), t.conflicts[len(t.conflicts)-1])
 		}
@@ -165,7 +168,7 @@ func (t *transaction) attempt(ctx context.Context, losses int) (Result, error) {
 		if v, err = t.begin(ctx, false); err != nil {
 			return Result{}, err
 		}
-		if lost := v.since(ctx, c.checked, readsOf(c)).conflictWith(tx.reads); lost != nil {
+		if lost := t.changedFor(ctx, c.checked, v, c)[0]; lost != nil {
 			c.lose(lost)
 		}
 		c.checked = v.Txn
@@ -173,6 +176,8 @@ func (t *transaction) attempt(ctx context.Context, losses int) (Result, error) {
 	c.preparing = time.Since(began)
 	a := t.await(ctx, c)
 	t.conflicts = append(t.conflicts, a.Conflicts...)
+	t.firstLoss = cmp.Or(t.firstLoss, c.firstLoss)
+	t.needsMore = t.needsMore || c.goesAlone
 	return t.withAttempts(a.Result), a.err
 }
 
@@ -347,6 +352,7 @@ func (t *transaction) runInSandbox(ctx context.Context, first *Tx) (Result, erro
 		x = done.x
 	}
 	x.result.Conflicts = t.conflicts
+	x.goOnAfter(t.firstLoss)
 	if first != nil && first.refusal != nil {
 		x.cleanUp(ctx)
 		return t.withAttempts(x.result), first.refusal

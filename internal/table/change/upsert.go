@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 )
@@ -136,6 +137,10 @@ func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []
 		return w, nil
 	}
 	result, err := x.run(contexts.work, x.attempt)
+	if len(requests) == 1 && errors.Is(err, retry.ErrGaveWay) { // its caller goes on with it
+		first.o.Budget = budgetLeft(first.o.Options, x.firstLoss)
+		return []answer{{err: ErrNotShared}}, nil
+	}
 	return m.answers(len(requests), result, err), err
 }
 

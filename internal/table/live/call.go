@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -55,6 +56,38 @@ func isNoAnswer(ctx context.Context, err error) bool {
 	}
 	return errors.Is(err, conflict.ErrOutcomeUnknown) || errors.Is(err, conflict.ErrRetriesExhausted) ||
 		errors.Is(err, conflict.ErrClosed) || ctx.Err() != nil && errors.Is(err, ctx.Err())
+}
+
+// UnlessResent returns the error of a change, unless the table has the numbered batches among its actions. A change
+// that is sent again works on its own effect, and may refuse before a commit compares the numbers. For example, the
+// second payment of 80 finds only 20. Its caller must get [conflict.ErrAlreadyCommitted] instead, because the payment
+// was made.
+//
+// The newest version that is known is at least the one that the change has refused, so no look at the log is needed.
+func (t *Table) UnlessResent(ctx context.Context, actions []action.Action, refusal error) error {
+	if refusal == nil || t.Validate == nil || errors.Is(refusal, conflict.ErrAlreadyCommitted) {
+		return refusal
+	}
+	batches := slices.DeleteFunc(slices.Clone(actions), func(a action.Action) bool {
+		batch, _ := a.(*action.Txn)
+		return batch == nil
+	})
+	if len(batches) == 0 || isNoAnswer(ctx, refusal) {
+		return refusal
+	}
+	txn, err := t.versions.Begin(ctx)
+	if err == nil {
+		txn.Actions = batches
+		err = t.Validate(ctx, txn)
+	}
+	switch {
+	case errors.Is(err, conflict.ErrAlreadyCommitted):
+		return err
+	case err == nil, errors.Is(err, conflict.ErrConflict), errors.Is(err, conflict.ErrTransaction):
+		return refusal
+	}
+	// Callers must not take the refusal for final, so it is only quoted.
+	return fmt.Errorf("%w, so the table may have this batch, although the change has failed: %v", err, refusal)
 }
 
 // Begin is [Versions].Begin.

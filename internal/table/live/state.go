@@ -71,6 +71,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
 	s.table.Cache = s.rows.cache
 	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
+	s.table.Validate = s.Validate
 	s.table.Turns = pacing.LineFor(ctx, log.Store())
 	return s
 }

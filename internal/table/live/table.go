@@ -26,6 +26,8 @@ type Table struct {
 	Vectors VectorCosts
 	// AwaitInterval is [conflict.GroupCommitter.AwaitInterval]; nil means that only commits wait.
 	AwaitInterval func(lead time.Duration)
+	// Validate is [State.Validate]; nil means that only commits compare the numbers of batches.
+	Validate func(context.Context, *conflict.Transaction) error
 
 	versions Versions
 	watched  watched
