@@ -46,11 +46,11 @@ type Claim struct {
 	losses    int  // since it last waited for another claim
 	pauses    int  // Line.pauses when Paused was last asked
 	stop      func()
-	window    time.Duration // is set before the claim is raised
 	withdrawn chan struct{} // is made when the claim is raised
 
 	// Line.mu protects these.
 	raised, waited time.Time
+	window         time.Duration // 0 while it holds no changes of its own process
 	windowEnds     time.Time
 	limit          time.Duration // for how long it may be first
 }
@@ -203,6 +203,17 @@ func (c *Claim) withdraw(ctx context.Context) {
 	_ = safely(func() error { return l.store.Delete(ctx, c.name) }) // if this fails, the lease runs out
 }
 
+// enterWindow returns how long a change of the same process waits for the claim, and a channel that ends the wait. If
+// a window hasn't helped, changes go on for as long before the next one begins.
+func (c *Claim) enterWindow() (left time.Duration, withdrawn <-chan struct{}) {
+	c.line.mu.Lock()
+	defer c.line.mu.Unlock()
+	if now := time.Now(); c.window > 0 && now.After(c.windowEnds.Add(c.window)) {
+		c.windowEnds = now.Add(c.window)
+	}
+	return time.Until(c.windowEnds), c.withdrawn
+}
+
 // Waited records that the writer has waited for its turn, which doesn't count as time in which it was first.
 func (c *Claim) Waited() {
 	c.line.mu.Lock()
@@ -236,14 +247,15 @@ func (c *Claim) Lost(ctx context.Context, attempt time.Duration) (atOnce bool) {
 		c.End()
 		return false
 	}
+	c.line.mu.Lock()
 	if !c.onRows {
-		c.line.mu.Lock()
 		c.limit = max(c.limit, attemptsAsFirst*attempt)
-		c.line.mu.Unlock()
+	} else if c.losses > 1 && c.window == 0 { // the line alone hasn't helped
+		c.window = max(attemptsPerWindow*attempt, minWindow)
 	}
+	c.line.mu.Unlock()
 	switch {
 	case !c.Raised():
-		c.window = max(attemptsPerWindow*attempt, minWindow)
 		if c.Raise(ctx) != nil {
 			return false
 		}

@@ -348,32 +348,33 @@ func (l *Line) Begin(ctx context.Context) retry.Turn {
 	return l.newClaim(rowsPrefix, claimLease)
 }
 
-// yieldToOwn waits until the first claim on rows of this process ends, but only for that claim's window. The claim may
-// be losing to another engine, or its work may be waiting for this very change. So if a window hasn't helped, changes
-// go on for as long before the next one begins.
+// yieldToOwn waits for the first claim on rows of this process. While that claim is in line, so is the whole process:
+// it looks so often that Committing never does. After that, a change waits only for the claim's window, because the
+// claim may be losing to another engine, or its work may be waiting for this very change.
 func (l *Line) yieldToOwn(ctx context.Context) {
-	l.mu.Lock()
-	var first *Claim
-	for _, c := range l.own {
-		if c.onRows && (first == nil || c.name < first.name) {
-			first = c
-		}
-	}
+	first := l.firstOnRows()
 	if first == nil || claimIn(ctx, l) != nil {
-		l.mu.Unlock()
 		return
 	}
-	if now := time.Now(); now.After(first.windowEnds.Add(first.window)) {
-		first.windowEnds = now.Add(first.window)
-	}
-	withdrawn := first.withdrawn
-	left := time.Until(first.windowEnds)
-	l.mu.Unlock()
+	l.await(ctx, first.name, func() {})
+	left, withdrawn := first.enterWindow()
 	select {
 	case <-withdrawn:
 	case <-time.After(left):
 	case <-ctx.Done():
 	}
+}
+
+// firstOnRows returns the first of the raised claims on rows of this process, or nil.
+func (l *Line) firstOnRows() (first *Claim) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.own {
+		if c.onRows && (first == nil || c.name < first.name) {
+			first = c
+		}
+	}
+	return first
 }
 
 // Admit waits while this process has an exclusive claim that comes before the one in ctx. Commits wait here before they

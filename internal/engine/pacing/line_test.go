@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -239,14 +241,42 @@ func TestChangesWaitForAClaimOfTheirProcessForOneWindow(t *testing.T) {
 			time.Sleep(attempt)
 			began := time.Now()
 			l.Begin(ctx)
-			if waits = append(waits, time.Since(began)); len(waits) < 7 {
+			if waits = append(waits, time.Since(began)); len(waits) < 8 {
 				return errLost
 			}
 			return nil
 		}, isLost)
 		const window = attemptsPerWindow * attempt
-		if err != nil || !slices.Equal(waits, []time.Duration{0, 0, window, 0, 0, 0, window}) {
+		if err != nil || !slices.Equal(waits, []time.Duration{0, 0, 0, window, 0, 0, 0, window}) {
 			t.Errorf("%v, and the changes have waited for %v", err, waits)
+		}
+	})
+}
+
+// A claim that is in line keeps looking at the claims, so the other changes of its process never come to look.
+func TestChangesWaitInLineWithAClaimOfTheirProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, store := t.Context(), memstore.New()
+		earlier := NewLine(store).Begin(ctx)
+		earlier.Lost(ctx, time.Millisecond)
+		time.Sleep(time.Millisecond)
+		l := NewLine(store)
+		var work sync.WaitGroup
+		defer work.Wait()
+		work.Go(func() {
+			later := l.Begin(ctx)
+			defer later.End()
+			later.Lost(ctx, time.Millisecond)
+		})
+		synctest.Wait()
+		var ended atomic.Bool
+		work.Go(func() {
+			time.Sleep(time.Second)
+			ended.Store(true)
+			earlier.End()
+		})
+		if err := change(ctx, l); err != nil || !ended.Load() {
+			t.Errorf("the change has passed the claim of another process: %v", err)
 		}
 	})
 }
