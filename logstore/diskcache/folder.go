@@ -122,19 +122,25 @@ func (f *folder) loadSegment(open *segment, key string, block int64, dst []byte)
 // save stores consecutive blocks, starting with the given one. Only the last block of the file may be incomplete. If it
 // fails, the blocks are missing.
 func (f *folder) save(key string, block int64, data []byte) {
-	for len(data) > 0 {
-		n := min(len(data), int(segmentBlocks-block%segmentBlocks)*blockBytes)
-		if f.saveSegment(key, block, data[:n]) != nil {
-			return
+	f.withRoom(len(data), func() {
+		for len(data) > 0 {
+			n := min(len(data), int(segmentBlocks-block%segmentBlocks)*blockBytes)
+			if f.saveSegment(key, block, data[:n]) != nil {
+				return
+			}
+			data = data[n:]
+			block += int64((n + blockBytes - 1) / blockBytes)
 		}
-		data = data[n:]
-		block += int64((n + blockBytes - 1) / blockBytes)
-	}
+	})
 }
 
 // saveSegment stores blocks of one segment. A block that is half written counts as missing.
 func (f *folder) saveSegment(key string, block int64, data []byte) error {
-	name := segmentName(key, block)
+	file, err := f.root.OpenFile(segmentName(key, block), os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
 	buffer := buffers.get(len(data) + segmentBlocks*sumBytes)
 	defer buffers.put(buffer)
 	slots := buffer[:0]
@@ -144,14 +150,15 @@ func (f *folder) saveSegment(key string, block int64, data []byte) error {
 		slots = append(slots, part...)
 		block++
 	}
-	return f.write(name, 0, slots, at)
+	_, err = file.WriteAt(slots, at)
+	return err
 }
 
 // saveEntry stores the entry of a file whose name is unique.
 func (f *folder) saveEntry(key string, e logstore.Entry) {
 	if text, err := json.Marshal(e); err == nil {
 		data := append(binary.LittleEndian.AppendUint64(nil, checksum(text)), text...)
-		_ = f.write(key+"-entry"+extension, os.O_TRUNC, data, 0)
+		f.withRoom(len(data), func() { _ = f.root.WriteFile(key+"-entry"+extension, data, 0o600) })
 	}
 }
 

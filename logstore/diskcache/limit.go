@@ -23,61 +23,51 @@ const (
 	smallAge = time.Hour
 
 	// tallyName is a file that grows by a byte for each leastBytes that any process saves. It is reset when a shrink
-	// begins. So a short process needn't measure the folder, and many of them can't fill it unnoticed.
+	// has ended. So a short process needn't measure the folder, and many of them can't fill it unnoticed.
 	tallyName = "deltaskip.tally"
 	// A shrink is due after 1/shrinkShare of the limit was saved, and makes room for twice as much.
 	shrinkShare = 16
+	// maxDue keeps the tally small if the limit is huge.
+	maxDue = 1 << 20
 )
 
-var errShrinking = errors.New("the folder has no room until it has shrunk")
-
-// write writes to a file of the folder, and starts a shrink if one is due. If the last shrink is still running by then,
-// write saves nothing: callers neither wait for the disk nor overfill it.
-func (f *folder) write(name string, flag int, data []byte, offset int64) error {
-	due, err := f.tally(len(data))
+// withRoom calls write, which saves the given bytes, and starts a shrink if one is due. If shrinks have fallen behind,
+// it saves nothing: callers neither wait for the disk nor overfill it.
+func (f *folder) withRoom(bytes int, write func()) {
+	due := min(max(f.limit/shrinkShare/leastBytes, 1), maxDue)
+	before, after, err := f.tally(bytes, due)
 	if err != nil {
-		return err
+		return
 	}
-	if due {
-		if !f.shrinking.TryLock() {
-			return errShrinking
-		}
-		_ = f.root.WriteFile(tallyName, []byte{0}, 0o600) // if this fails, the next write shrinks again
-		defer f.startShrink()
+	if before <= 2*due {
+		write()
 	}
-	file, err := f.root.OpenFile(name, os.O_CREATE|os.O_WRONLY|flag, 0o600)
-	if err != nil {
-		return err
+	if after > due && f.shrinking.TryLock() {
+		go func() {
+			defer f.shrinking.Unlock()
+			f.shrink()
+		}()
 	}
-	_, err = file.WriteAt(data, offset)
-	return errors.Join(err, file.Close())
 }
 
-// tally counts bytes that are about to be saved, and reports whether a shrink is due.
-func (f *folder) tally(bytes int) (due bool, err error) {
+// tally counts bytes that are about to be saved. If the size of the folder is unknown, it also counts what makes a
+// shrink due.
+func (f *folder) tally(bytes int, due int64) (before, after int64, err error) {
 	file, err := f.root.OpenFile(tallyName, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
-		return false, err
+		return 0, 0, err
 	}
 	defer file.Close()
-	added, err := file.Write(make([]byte, (bytes+leastBytes-1)/leastBytes))
-	if err != nil {
-		return false, err
-	}
 	info, err := file.Stat()
 	if err != nil {
-		return false, err
+		return 0, 0, err
 	}
-	isNew := info.Size() == int64(added) // then the size of the folder is unknown
-	return isNew || info.Size() > f.limit/shrinkShare/leastBytes, nil
-}
-
-// startShrink shrinks the folder in the background, and then unlocks f.shrinking.
-func (f *folder) startShrink() {
-	go func() {
-		defer f.shrinking.Unlock()
-		f.shrink()
-	}()
+	added := int64(bytes+leastBytes-1) / leastBytes
+	if info.Size() == 0 {
+		added += due
+	}
+	_, err = file.Write(make([]byte, added))
+	return info.Size(), info.Size() + added, err
 }
 
 // close waits for a shrink that is running. Otherwise short processes would never complete one.
@@ -107,12 +97,13 @@ func (f *folder) shrink() {
 	})
 	for _, info := range all {
 		if total <= f.limit-f.limit/shrinkShare*2 {
-			return
+			break
 		}
 		if err := f.root.Remove(info.Name()); err == nil || errors.Is(err, fs.ErrNotExist) { // by another shrink
 			total -= countedBytes(info)
 		}
 	}
+	_ = f.root.WriteFile(tallyName, []byte{0}, 0o600) // if this fails, the next save shrinks again
 }
 
 func countedBytes(segment fs.FileInfo) int64 { return max(segment.Size(), leastBytes) }

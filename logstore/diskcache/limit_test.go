@@ -121,8 +121,29 @@ func TestSlowShrinkNeitherBlocksNorOverfills(t *testing.T) {
 	for i := range 2 * files {
 		f.save(fmt.Sprint("file", i), 0, []byte("data"))
 	}
-	if n := len(segmentsIn(dir)); n < 2 || n > files/shrinkShare {
+	if n := len(segmentsIn(dir)); n < 2 || n > 1+2*files/shrinkShare {
 		t.Errorf("%d segments", n)
+	}
+}
+
+// Invariant 4.
+func TestProcessesThatEndBeforeTheirShrinkDoNotFillTheFolder(t *testing.T) {
+	const files = 64
+	dir := t.TempDir()
+	for i := range 2 * files {
+		f := must(New(nil, dir, Options{Bytes: files * leastBytes})).folder
+		f.shrinking.Lock() // no shrink of this process ends
+		f.save(fmt.Sprint("file", i), 0, []byte("data"))
+		check(t, f.root.Close())
+	}
+	if n := len(segmentsIn(dir)); n == 0 || n > files {
+		t.Errorf("%d segments", n)
+	}
+	readOnce(t, dir, files*leastBytes, commitName(0), 100)
+	before := len(segmentsIn(dir))
+	readOnce(t, dir, files*leastBytes, commitName(1), 100)
+	if n := len(segmentsIn(dir)); n != before+1 {
+		t.Errorf("after a complete shrink, a save makes %d segments of %d", n, before)
 	}
 }
 
