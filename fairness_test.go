@@ -275,3 +275,26 @@ func TestCallsWithTwoKindsOfOptionsShareFewVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestABudgetBoundsUpsertsWhoseGroupsGiveWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const budget, callers = 5 * time.Second, 32
+		_, store := purses(t, 10)
+		table := besideSpark(t, store, true)
+		o := deltaskip.UpsertOptions{Keys: byID.Keys, Options: deltaskip.ChangeOptions{Budget: budget}}
+		began := time.Now()
+		var all sync.WaitGroup
+		for i := range int64(callers) {
+			all.Go(func() {
+				result, err := deltaskip.UpsertRowsWith(t.Context(), table, o, []balanceRow{{rivalsRow, i}})
+				if !errors.Is(err, deltaskip.ErrConflict) || len(result.Conflicts) < 3 {
+					t.Errorf("caller %d has %d conflicts: %v", i, len(result.Conflicts), err)
+				}
+			})
+		}
+		all.Wait()
+		if took := time.Since(began); took < budget || took > 5*budget {
+			t.Errorf("the last call ends after %s of simulated time, with a budget of %s", took, budget)
+		}
+	})
+}

@@ -34,9 +34,11 @@ type Policy struct {
 	Clock  Clock          // nil means Machine
 	Random func() float64 // returns at least 0 and less than 1; nil means math/rand/v2
 	Turns  Turns          // nil means that the work neither claims a turn nor yields to others
-	// GivesWay is for work that holds up other work. If its turn has not helped, it ends with ErrGaveWay instead of
-	// backing off.
-	GivesWay bool
+	// FirstLoss carries the start of the budget from one call of Do to the next; may be nil. It is zero before a loss.
+	FirstLoss *time.Time
+	// GivesWay is set for work that holds up other work. If its turn has not helped, it ends with ErrGaveWay instead of
+	// backing off. It does so at once if GivesWay reports that a turn won't help against a repeated loss.
+	GivesWay func(loss error) bool
 }
 
 // ErrGaveWay says that work which keeps losing has stopped before its budget was spent, so that other work can go on.
@@ -70,25 +72,28 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 	if turn != nil {
 		defer turn.End()
 	}
-	var firstLoss time.Time
+	firstLoss := cmp.Or(p.FirstLoss, new(time.Time))
 	for lost := 1; ; lost++ {
 		began := time.Now()
 		err := attempt()
 		if err == nil || !repeatable(err) {
 			return err
 		}
-		if turn != nil && turn.Paused() || lost == 1 {
-			firstLoss = clock.Now()
+		if turn != nil && turn.Paused() || lost == 1 && firstLoss.IsZero() {
+			*firstLoss = clock.Now()
 		}
-		if spent := clock.Now().Sub(firstLoss); budget < 0 || spent >= budget {
+		if spent := clock.Now().Sub(*firstLoss); budget < 0 || spent >= budget {
 			if lost > 1 {
 				err = fmt.Errorf("gave up after %d attempts in %s: %w", lost, spent.Round(time.Millisecond), err)
 			}
 			return err
 		}
+		if lost > 1 && p.GivesWay != nil && p.GivesWay(err) && ctx.Err() == nil {
+			return fmt.Errorf("%w: %w", ErrGaveWay, err)
+		}
 		// After the first loss there is no wait: the winner is done, and most tables have no other.
 		if lost > 1 && (turn == nil || !turn.Lost(ctx, time.Since(began))) {
-			if p.GivesWay && turn != nil && ctx.Err() == nil {
+			if p.GivesWay != nil && turn != nil && ctx.Err() == nil {
 				return fmt.Errorf("%w: %w", ErrGaveWay, err)
 			}
 			_ = waits.Sleep(ctx, lost) // fails only if ctx ends

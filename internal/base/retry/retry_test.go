@@ -65,3 +65,33 @@ func TestDefinitionsAreComparedByValue(t *testing.T) {
 		t.Error("definitions are not compared by their values")
 	}
 }
+
+// A pausedTurn reports one pause.
+type pausedTurn struct{ paused bool }
+
+func (p *pausedTurn) Begin(context.Context) Turn               { return p }
+func (p *pausedTurn) Lost(context.Context, time.Duration) bool { return true }
+func (p *pausedTurn) End()                                     {}
+
+func (p *pausedTurn) Paused() bool {
+	defer func() { p.paused = false }()
+	return p.paused
+}
+
+func TestTheBudgetGoesOnFromAnEarlierLossUnlessThereWasAPause(t *testing.T) {
+	for paused, want := range map[bool]int{false: 3, true: 11} {
+		synctest.Test(t, func(t *testing.T) {
+			firstLoss := time.Now().Add(-7 * time.Second)
+			p := Policy{Budget: 10 * time.Second, FirstLoss: &firstLoss, Turns: &pausedTurn{paused}}
+			var attempts int
+			err := p.Do(t.Context(), func() error {
+				attempts++
+				time.Sleep(time.Second)
+				return errors.New("lost")
+			}, func(error) bool { return true })
+			if spent := time.Since(firstLoss); err == nil || attempts != want || spent != p.Budget {
+				t.Errorf("paused %t: %d attempts, %s after the first loss: %v", paused, attempts, spent, err)
+			}
+		})
+	}
+}

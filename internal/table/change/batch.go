@@ -90,13 +90,17 @@ func transactAll(contexts groupContexts, t Target, calls []*call) (answers []ans
 	for again := false; ; again = true {
 		b.x = newExecution(t, calls[0].options)
 		b.x.small = true
-		b.x.goOnAfter(firstLoss)
+		b.x.firstLoss = firstLoss
 		result, err := b.x.run(contexts.work, b.attempt)
 		if contexts.work.Err() != nil || !b.endedByLosing(err) {
 			return b.answers(result, err), err
 		}
-		if left, err := b.dismissCauses(contexts.work, again); err != nil || left == 0 {
+		left, err := b.dismissCauses(contexts.work, again)
+		if err != nil {
 			return b.answers(result, err), err
+		}
+		if left == 0 { // each caller goes on with its own transaction
+			return b.answers(Result{}, errRunAgain), nil
 		}
 		firstLoss = b.x.firstLoss
 	}

@@ -94,6 +94,8 @@ func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
 	if a.err == ErrNotShared {
 		a.Result, a.err = mergeAlone(ctx, q.target, r)
 	}
+	a.Attempts += len(r.conflicts)
+	a.Conflicts = slices.Concat(r.conflicts, a.Conflicts)
 	return a.Result, q.target.unlessResent(ctx, r.o.Actions, a.err)
 }
 
@@ -223,7 +225,7 @@ func (q *Queue) newGroup() gather.Group[*call] {
 func (g *group) admit(c *call) (joins, complete bool) {
 	g.first = cmp.Or(g.first, c)
 	repeats := slices.ContainsFunc(c.actions, func(a action.Action) bool { return g.apps[a.(*action.Txn).AppID] })
-	for _, a := range c.actions { // also of calls that are skipped: batches of an application stay in order
+	for _, a := range c.actions { // also of calls that are skipped, so that skipping changes no order of batches
 		g.apps[a.(*action.Txn).AppID] = true
 	}
 	if (c.request == nil) != (g.first.request == nil) {

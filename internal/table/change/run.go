@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -59,7 +58,7 @@ type execution struct {
 
 	result    Result
 	began     time.Time
-	firstLoss time.Time     // by the machine's clock
+	firstLoss time.Time     // the budget counts from here, also if that was in an earlier execution
 	searching time.Duration // the time that searching files took
 	small     bool          // doing the work twice costs less than a round trip
 	longTurn  bool          // each attempt waits for a slow function
@@ -94,7 +93,10 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	}
 	defer x.cleanUp(ctx)
 	policy := retry.Policy{
-		Budget: x.o.Budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns, GivesWay: x.inQueue,
+		Budget: x.o.Budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns, FirstLoss: &x.firstLoss,
+	}
+	if x.inQueue {
+		policy.GivesWay = x.givesWay
 	}
 	var err error
 	answer := x.table.Do(ctx, func(c *live.Call) error {
@@ -107,7 +109,7 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 		if err != nil { // this is the second run, and the first may have stopped anywhere
 			x.view = nil
 		}
-		err = policy.Do(ctx, func() error { return x.orGiveWay(attempt(ctx)) }, x.noteConflict)
+		err = policy.Do(ctx, func() error { return attempt(ctx) }, x.noteConflict)
 		if err == errAlone {
 			c.PassOn()
 		}
@@ -116,46 +118,24 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	return x.result, answer
 }
 
-// avoidable returns the conflict of an error if a new attempt can avoid it, or else nil.
-func (x *execution) avoidable(err error) *conflict.Conflict {
+// noteConflict reports whether an error is a conflict that a new attempt can avoid, and adds it to the result if so.
+func (x *execution) noteConflict(err error) bool {
 	c, ok := errors.AsType[*conflict.Conflict](err)
 	if !ok || x.view == nil || c.Kind == conflict.UnsupportedFeature || errors.Is(c, conflict.ErrAlreadyCommitted) {
-		return nil
-	}
-	if c.Kind == conflict.ConcurrentTransaction && c.Winner.Version <= x.view.Txn.ReadVersion {
-		return nil // the table had some of the numbered batches already, and will still have them
-	}
-	return c
-}
-
-// orGiveWay returns the error of an attempt. It adds [retry.ErrGaveWay] if a group has lost again, has held up the
-// queue for long, and should not wait for a claim to work: appends ignore claims on rows, and long turns take too long.
-func (x *execution) orGiveWay(err error) error {
-	c := x.avoidable(err)
-	if c == nil || !x.inQueue || len(x.result.Conflicts) == 0 || time.Since(x.began) < turnTimeout {
-		return err
-	}
-	if c.Winner.BlindAppend || x.longTurn {
-		return fmt.Errorf("%w: %w", retry.ErrGaveWay, err)
-	}
-	return err
-}
-
-// noteConflict adds an avoidable conflict to the result, and reports whether to make a new attempt.
-func (x *execution) noteConflict(err error) bool {
-	c := x.avoidable(err)
-	if c == nil {
 		return false
 	}
+	if c.Kind == conflict.ConcurrentTransaction && c.Winner.Version <= x.view.Txn.ReadVersion {
+		return false // the table had some of the numbered batches already, and will still have them
+	}
 	x.result.Conflicts = append(x.result.Conflicts, c)
-	x.firstLoss = cmp.Or(x.firstLoss, time.Now())
-	return !errors.Is(err, retry.ErrGaveWay)
+	return true
 }
 
-// goOnAfter counts the budget from a loss in an earlier execution. The zero time means that there was none.
-func (x *execution) goOnAfter(firstLoss time.Time) {
-	x.firstLoss = firstLoss
-	x.o.Budget = budgetLeft(x.o, firstLoss)
+// givesWay reports whether a group has held up the queue for long, and should not wait for a claim to work: appends
+// ignore claims on rows, and long turns take too long.
+func (x *execution) givesWay(loss error) bool {
+	c, _ := errors.AsType[*conflict.Conflict](loss)
+	return time.Since(x.began) >= turnTimeout && (c.Winner.BlindAppend || x.longTurn)
 }
 
 // budgetLeft returns the Budget for going on with a change that has lost, in another execution.

@@ -352,7 +352,7 @@ func (t *transaction) runInSandbox(ctx context.Context, first *Tx) (Result, erro
 		x = done.x
 	}
 	x.result.Conflicts = t.conflicts
-	x.goOnAfter(t.firstLoss)
+	x.firstLoss = t.firstLoss
 	if first != nil && first.refusal != nil {
 		x.cleanUp(ctx)
 		return t.withAttempts(x.result), first.refusal

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -48,6 +49,10 @@ type request struct {
 	o     UpsertOptions // an append has only Actions and Files
 	batch arrow.RecordBatch
 	small bool // it fits a group of a [Queue], so it looks at the log beside its work instead of before it
+
+	// These are set when its group gives way, and the request goes on in a smaller group or alone.
+	firstLoss time.Time
+	conflicts []*conflict.Conflict
 }
 
 type requestKind int
@@ -126,6 +131,8 @@ func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []
 	first := firstKeyed(requests)
 	x := newExecution(t, first.o.Options)
 	x.small = first.small
+	newest := slices.MinFunc(requests, func(a, b *request) int { return len(a.conflicts) - len(b.conflicts) })
+	x.firstLoss = newest.firstLoss         // nobody pays for the losses of others
 	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
 		m.release()
 		m = &merge{view: v}
@@ -137,9 +144,14 @@ func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []
 		return w, nil
 	}
 	result, err := x.run(contexts.work, x.attempt)
-	if len(requests) == 1 && errors.Is(err, retry.ErrGaveWay) { // its caller goes on with it
-		first.o.Budget = budgetLeft(first.o.Options, x.firstLoss)
-		return []answer{{err: ErrNotShared}}, nil
+	if errors.Is(err, retry.ErrGaveWay) {
+		for _, r := range requests {
+			r.firstLoss = x.firstLoss
+			r.conflicts = append(r.conflicts, result.Conflicts...)
+		}
+		if len(requests) == 1 { // its caller goes on with it
+			return []answer{{err: ErrNotShared}}, nil
+		}
 	}
 	return m.answers(len(requests), result, err), err
 }
