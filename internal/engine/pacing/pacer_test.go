@@ -68,3 +68,27 @@ func TestAnIntervalEndsEvenIfItsWritersClockIsAhead(t *testing.T) {
 		t.Errorf("%v are left, and then %v", first, later)
 	}
 }
+
+func TestACommitterThatLeavesGapsRestsHalfAsOften(t *testing.T) {
+	const attempt = 10 * ms
+	for gap, want := range map[time.Duration][]int{0: {64, 128, 192, 256}, 2 * attempt: {128, 256}} {
+		var rest Rest
+		var rests, looks []int
+		now := time.Now()
+		for commits := range 300 {
+			now = now.Add(gap)
+			wait := rest.begin(now)
+			if wait > 0 {
+				rests = append(rests, commits)
+			}
+			if rest.EndsLongRun() {
+				looks = append(looks, commits+1)
+			}
+			now = now.Add(wait + attempt)
+			rest.end(now, attempt, 0)
+		}
+		if !slices.Equal(rests, want) || !slices.Equal(looks, []int{64, 128, 192, 256}) {
+			t.Errorf("with gaps of %s, it rests after the commits %v, and looks for claims at %v", gap, rests, looks)
+		}
+	}
+}

@@ -24,12 +24,15 @@ const (
 // this pause.
 //
 // A pause may leave the log idle, so turns are long if there are few committers. The longer a committer had to wait for
-// its turn, the more others there are, and the shorter its turn is.
+// its turn, the more others there are, and the shorter its turn is. A committer that has noticed no others, and leaves
+// the log free for most of the time, makes runs that are twice as long. Others have a chance in each of its gaps, and
+// its pauses then delay less than one call in a hundred.
 //
 // The zero Rest is ready for use. It is safe for concurrent use.
 type Rest struct {
 	mu      sync.Mutex
 	commits int           // in a row
+	free    time.Duration // between these commits
 	waited  time.Duration // for a turn: a moving average in which the last wait counts half
 	ended   time.Time     // when the last commit ended
 	attempt time.Duration // duration of the last attempt
@@ -45,12 +48,17 @@ func (r *Rest) begin(now time.Time) time.Duration {
 	defer r.mu.Unlock()
 	length := min(max(int(turnShare*r.attempt/max(r.waited, 1)), minRun), maxRun)
 	pause, since := turnPause*r.attempt, now.Sub(r.ended)
+	if length == maxRun && r.free > time.Duration(r.commits)*r.attempt {
+		length = 2 * maxRun
+	}
 	switch {
 	case since >= pause, since < 0: // since < 0: the clock was set back
 		r.commits = 0
 	case r.commits >= length:
 		r.commits = 0
 		return pause - since
+	default:
+		r.free += since
 	}
 	return 0
 }
@@ -65,6 +73,7 @@ func (r *Rest) end(now time.Time, attempt, waited time.Duration) {
 	}
 	if r.commits == 0 {
 		r.waited += (waited - r.waited) / 2
+		r.free = 0
 	}
 	r.commits++
 	r.ended, r.attempt = now, attempt
@@ -87,8 +96,8 @@ func (r *Rest) lost(now time.Time) {
 	r.lostAt = now
 }
 
-// EndsLongRun reports whether the next commit is the last of the longest run. Others may have lost to all of them.
-func (r *Rest) EndsLongRun() bool { return r.InARow() == maxRun-1 }
+// EndsLongRun reports whether the next commit completes maxRun in a row. Others may have lost to all of them.
+func (r *Rest) EndsLongRun() bool { return r.InARow()%maxRun == maxRun-1 }
 
 // HasRivals reports whether the committer has lost a race lately.
 func (r *Rest) HasRivals(now time.Time) bool {
