@@ -68,8 +68,10 @@ func (s store) Open(ctx context.Context, name string) (logstore.File, error) {
 	if most == 0 {
 		return s.Store.Open(ctx, name)
 	}
-	if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && e.Size > most && isVectorFile(name) {
-		return logstore.Reopen(ctx, s.Store, e) // the caller reads only its own vector
+	if isVectorFile(name) {
+		if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && e.Size > most {
+			return logstore.Reopen(ctx, s.Store, e) // the caller reads only its own vector
+		}
 	}
 	// One file has the deletion vectors of many data files, which are searched at the same time. So it is loaded once.
 	var large logstore.File

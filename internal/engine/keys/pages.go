@@ -98,7 +98,7 @@ func boundedColumns(columns []*schema.Column) (partitions, stored []int) {
 // excludes reports whether the tags of a file prove that it has none of the keys. The caller has chosen the file by its
 // statistics, which say nothing about some types.
 func (s *Search) excludes(add *action.Add) bool {
-	if s.points == nil || len(add.Tags) == 0 {
+	if s.points == nil || !slices.ContainsFunc(s.set.columns, declared.NeedsBoundsTag) {
 		return false
 	}
 	b := make(box, len(s.partitions)+len(s.stored))

@@ -95,20 +95,23 @@ func withoutPadding(least string) string {
 // extents are the bounds of a column in the row groups of a file, or in the pages of a row group. They have no
 // pointers for the garbage collector to follow.
 type extents struct {
-	texts  string
-	ends   []uint32 // in texts: of each minimum and maximum, after a 0
-	rows   []int64  // where each begins, counted in the file, and where the last one ends
-	padded bool     // the column is char(n)
+	texts string
+	ends  []uint32 // in texts: of each minimum and maximum, after a 0
+	rows  []int64  // where each begins, counted in the file, and where the last one ends
 }
 
 // newExtents returns the bounds of a column in ranges of rows. mins and maxes may be nil, or have NULLs.
 func newExtents(c *schema.Column, rows []int64, mins, maxes arrow.Array) *extents {
-	x := &extents{rows: rows, ends: make([]uint32, 1, 2*len(rows)-1), padded: c.Field.Char > 0}
+	x := &extents{rows: rows, ends: make([]uint32, 1, 2*len(rows)-1)}
 	var texts []byte
 	for i := range len(rows) - 1 {
-		for _, bounds := range []arrow.Array{mins, maxes} {
+		for side, bounds := range []arrow.Array{mins, maxes} {
+			start := len(texts)
 			if bounds != nil && bounds.IsValid(i) && len(texts) < maxExtentBytes {
 				texts, _ = appendOrdered(texts, bounds, i)
+			}
+			if isMinimum := side == 0; isMinimum && c.Field.Char > 0 {
+				texts = append(texts[:start], withoutPadding(string(texts[start:]))...)
 			}
 			x.ends = append(x.ends, uint32(len(texts)))
 		}
@@ -123,11 +126,7 @@ const maxExtentBytes = 1 << 30
 func (x *extents) len() int { return len(x.rows) - 1 }
 
 func (x *extents) at(i int) extent {
-	e := extent{x.texts[x.ends[2*i]:x.ends[2*i+1]], x.texts[x.ends[2*i+1]:x.ends[2*i+2]]}
-	if x.padded {
-		e.min = withoutPadding(e.min)
-	}
-	return e
+	return extent{x.texts[x.ends[2*i]:x.ends[2*i+1]], x.texts[x.ends[2*i+1]:x.ends[2*i+2]]}
 }
 
 func (x *extents) bytes() int64 { return int64(len(x.texts) + 4*len(x.ends) + 8*len(x.rows)) }

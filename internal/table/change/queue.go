@@ -232,7 +232,7 @@ func (g *group) admit(c *call) (joins, complete bool) {
 		return false, g.full
 	}
 	if g.full || repeats || !g.fits(c) {
-		return false, true // the next group has work already, so this one waits for nobody
+		return false, true // the next group has work already, so this one begins at once
 	}
 	g.rows += c.rows
 	g.bytes += c.bytes

@@ -131,8 +131,9 @@ func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []
 	first := firstKeyed(requests)
 	x := newExecution(t, first.o.Options)
 	x.small = first.small
+	// The budget is that of the request with the fewest losses, so no request fails for the losses of another.
 	newest := slices.MinFunc(requests, func(a, b *request) int { return len(a.conflicts) - len(b.conflicts) })
-	x.firstLoss = newest.firstLoss         // nobody pays for the losses of others
+	x.firstLoss = newest.firstLoss
 	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
 		m.release()
 		m = &merge{view: v}
