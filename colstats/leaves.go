@@ -91,12 +91,13 @@ func (c *columnBuilder) integerSetter(a arrow.Array) func(row int, s side) {
 		lo, hi := v, v
 		switch {
 		case cut && times.Unit == arrow.Second:
-			if v <= 0 { // Arrow's casts round toward 1970, so they raise earlier times
-				lo = max(v, math.MinInt64+microsPerSecond) - microsPerSecond
-			}
 			hi = min(v, math.MaxInt64-microsPerSecond) + microsPerSecond
 		case cut:
 			hi = raisedMillisecond(v)
+		}
+		if cut && v <= 0 && times.Unit < arrow.Microsecond { // Arrow's casts round toward 1970: they raise such times
+			unit := times.Unit.Multiplier().Microseconds()
+			lo = max(v, math.MinInt64+unit) - unit
 		}
 		c.setSide(row, s, lo, hi)
 	}

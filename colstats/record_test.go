@@ -128,6 +128,8 @@ func TestRecordTypes(t *testing.T) {
 			"[2020-01-01T12:00:00Z, 2020-01-01T12:00:01Z], no NULL"},
 		{"seconds before 1970 may be raised", "timestamp", "", arrow.FixedWidthTypes.Timestamp_s, "-5", "-5",
 			"[1969-12-31T23:59:54Z, 1969-12-31T23:59:56Z], no NULL"},
+		{"milliseconds before 1970 may be raised", "timestamp", "", arrow.FixedWidthTypes.Timestamp_ms, "-5", "-5",
+			"[1969-12-31T23:59:59.994Z, 1969-12-31T23:59:59.996Z], no NULL"},
 		{"nanoseconds were milliseconds", "timestamp", "", arrow.FixedWidthTypes.Timestamp_ns, noon, noon,
 			"[2020-01-01T12:00:00Z, 2020-01-01T12:00:00.001Z], no NULL"},
 		{"local times for instants", "timestamp", "", &arrow.TimestampType{Unit: arrow.Microsecond}, "0", "0", ""},
