@@ -31,6 +31,7 @@ type Builder struct {
 	n       int
 	paths   text
 	lines   [][]byte // if Options.Lines is set; nil for files that were not appended as a line
+	stats   []byte   // scratch
 	foreign bool     // Options.OwnTrust doesn't apply to the next lines
 }
 
@@ -98,7 +99,7 @@ func (b *Builder) Append(f *File) error {
 	if err := b.begin(); err != nil {
 		return err
 	}
-	b.reader.statisticsText(asBytes(f.Stats))
+	b.reader.statisticsText(b.withRoom(f.Stats))
 	for name, id := range b.reader.values.wanted {
 		p := &b.reader.partitions[id]
 		v, ok := f.PartitionValues[name]
@@ -112,6 +113,15 @@ func (b *Builder) Append(f *File) error {
 	b.commit(asBytes(f.Path), f.WroteItself)
 	b.keepLine(nil)
 	return nil
+}
+
+// withRoom returns statistics with the spare capacity that [shapes] need. Copying a text costs less than parsing it.
+func (b *Builder) withRoom(stats string) []byte {
+	if len(stats) > maxShapedBytes {
+		return asBytes(stats)
+	}
+	b.stats = append(slices.Grow(b.stats[:0], len(stats)+overread), stats...)
+	return b.stats
 }
 
 // SetTrust sets the trust in statistics that were computed by the commit of the next lines. If own lacks part of

@@ -79,6 +79,8 @@ type Line struct {
 	// DeletionVector is the unique id of the deletion vector of an add or remove: storageType, pathOrInlineDv, and
 	// @offset if there is one (protocol, "Deletion Vector Descriptor Schema"). It is empty if there is no vector.
 	DeletionVector []byte
+	// PartitionValues is the JSON of that member of an add, remove or cdc. It is nil if there is none.
+	PartitionValues []byte
 
 	action       object
 	files        [CDCLine + 1]object // by kind
@@ -103,6 +105,7 @@ func (l *Line) scan(text []byte, r *reader) error {
 	l.Path = nil
 	l.DataChange = false
 	l.DeletionVector = nil
+	l.PartitionValues = nil
 	l.problem = ""
 	i := jsonscan.Space(text, 0)
 	if i == len(text) {
@@ -181,8 +184,8 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 				end++ // the closing quote
 			}
 			return end
-		case id == partitionValuesKey && r != nil && c == '{':
-			return r.partitionValuesAt(s, i)
+		case id == partitionValuesKey:
+			return l.partitionValuesAt(s, i, r)
 		}
 		return jsonscan.SkipValue(s, i, jsonscan.Plain, jsonscan.MaxDepth-2)
 	})
@@ -192,6 +195,19 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 	}
 	if r != nil && times[partitionValuesKey] > 1 {
 		r.forgetPartition()
+	}
+	return end
+}
+
+// partitionValuesAt parses the partition values that start at i. If r is not nil, they go to its current row.
+func (l *Line) partitionValuesAt(s []byte, i int, r *reader) (end int) {
+	if r != nil && jsonscan.At(s, i) == '{' {
+		end = r.partitionValuesAt(s, i)
+	} else {
+		end = jsonscan.SkipValue(s, i, jsonscan.Plain, jsonscan.MaxDepth-2)
+	}
+	if end >= 0 {
+		l.PartitionValues = s[i:end]
 	}
 	return end
 }

@@ -107,7 +107,7 @@ func parseCommit(
 		}
 		batch = p.batch
 		if c.adds == nil && lines == 0 {
-			c.adds = p.adds
+			c.adds = slices.Grow(p.adds, len(p.adds)*(len(data)/pieceBytes)) // most pieces have as many as the first
 		} else {
 			for _, add := range p.adds {
 				add.line += lines
