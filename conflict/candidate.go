@@ -50,7 +50,7 @@ type candidate struct {
 	unwritten map[string]*deletionvector.Vector
 	// compacted records where the rows went if the transaction is a compaction with a record; nil for any other.
 	compacted []*compactionGroup
-	unseen    map[dataFile]bool // files with rows that the transaction has not seen and did not have to see
+	unseen    *unseenFiles // files with rows that the transaction has not seen and did not have to see
 
 	compiled *probe           // the reads, compiled for the metadata in bound; nil before the first use
 	bound    *action.Metadata // nil where there was no table
@@ -153,7 +153,6 @@ func (t *candidate) clone() *candidate {
 	c.info.Fields = slices.Clone(t.info.Fields)
 	c.actions = slices.Clip(t.actions)
 	c.vectors = maps.Clone(t.vectors)
-	c.unseen = maps.Clone(t.unseen)
 	c.read.files = maps.Clone(t.read.files)
 	c.read.adds = maps.Clone(t.read.adds)
 	c.read.removes = maps.Clone(t.read.removes)

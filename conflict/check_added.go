@@ -20,7 +20,7 @@ import (
 func (c *Checker) checkAddedFiles(
 	ctx context.Context, t *candidate, w *winner, byRows *rowCheck,
 ) (skipped NoConflict, err error) {
-	if !t.countsAdds(w) || len(byRows.settledAdds) == w.NumAdds() {
+	if !t.countsAdds(w) || byRows.unsettledAdds() == 0 {
 		return skipped, nil
 	}
 	partitioned := len(t.read.partitions) > 0
@@ -28,7 +28,7 @@ func (c *Checker) checkAddedFiles(
 	case t.txn.ReadWholeTable:
 		return skipped, c.firstAdd(t, w, byRows, WholeTableRead)
 	case len(t.txn.Reads) == 0 && partitioned:
-		n := int64(w.NumAdds() - len(byRows.settledAdds))
+		n := int64(byRows.unsettledAdds())
 		t.counts.FilesConsidered += n
 		t.counts.SkippedByPartition += n
 		return skipped, nil // as in Delta: it is unknown which partitions were read
@@ -78,8 +78,8 @@ func (c *Checker) checkAddedFiles(
 	return skipped, c.checkPartitions(ctx, t, w, byRows, p, SkippingFailed)
 }
 
-// byStatistics returns the files that statistics keep, in log order. In mode Stats only the first is needed, and the
-// others may be missing. On error, statistics have neither kept nor excluded any file.
+// byStatistics returns the files that statistics keep, in log order. In mode Stats it returns only the first.
+// On error, statistics have neither kept nor excluded any file.
 func (c *Checker) byStatistics(
 	ctx context.Context, w *winner, p *probe, settled map[int64]bool,
 ) (kept []survivor, s vectorized.Stats, err error) {
@@ -89,7 +89,7 @@ func (c *Checker) byStatistics(
 	if c.o.Mode == Exact {
 		kept, s, err = w.survivors(ctx, p.stats, c.colstats(), settled)
 	} else {
-		kept, s, err = c.firstKept(ctx, w, p.stats, settled)
+		kept, s, err = w.first(ctx, p.stats, c.colstats(), settled)
 	}
 	if err == nil && (len(kept) == 0 || c.o.Mode == Exact) {
 		err = p.partitionError(w)
@@ -107,16 +107,6 @@ func (p *probe) counted(s vectorized.Stats) vectorized.Stats {
 		s.SkippedByStats, s.SkippedByPartition = s.SkippedByStats+s.SkippedByPartition, 0
 	}
 	return s
-}
-
-// firstKept returns the first file that a question keeps, except for settled ones. It may return later files, too.
-func (c *Checker) firstKept(
-	ctx context.Context, w *winner, q *question, settled map[int64]bool,
-) ([]survivor, vectorized.Stats, error) {
-	if len(settled) > 0 {
-		return w.survivors(ctx, q, c.colstats(), settled)
-	}
-	return w.first(ctx, q, c.colstats())
 }
 
 // countsAdds reports whether the winner's added files matter to the loser at all.
@@ -164,7 +154,7 @@ func (c *Checker) checkPartitions(
 	if q == nil {
 		return c.firstAdd(t, w, byRows, PredicateNotUsable)
 	}
-	kept, s, err := c.firstKept(ctx, w, q, byRows.settledAdds)
+	kept, s, err := w.first(ctx, q, c.colstats(), byRows.settledAdds)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"context"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -11,11 +12,14 @@ import (
 // reported in Delta's order: files that were read, the whole table, files that the loser removes too. Unlike Delta,
 // this check also looks for files that the loser only adds again, which would restore removed rows.
 func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner, byRows *rowCheck) error {
-	var first, readded, twice error
-	for _, r := range w.Removes {
-		path := dataFileOf(r.Path)
+	if len(w.Removes) == 0 || byRows.moved {
+		return nil
+	}
+	var readded, twice error
+	for _, path := range t.knownAmong(w.removedFiles().byFile) {
+		r := w.removeOf(path)
 		f := byRows.files[path]
-		if f == nil { // no option compares rows
+		if f == nil { // no option has compared its rows
 			f = &changedFile{}
 		}
 		if f.settled {
@@ -23,11 +27,6 @@ func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner
 		}
 		if f.clash != nil {
 			return f.clash
-		}
-		if first == nil && t.txn.ReadWholeTable {
-			whole := t.conflict(w, ConcurrentDeleteRead, WholeTableRead)
-			whole.Path = r.Path
-			first = whole
 		}
 		if read, ok := t.read.files[path]; ok {
 			conflict := t.removedConflict(w, ConcurrentDeleteRead, FileRemoved, r, read.PartitionValues)
@@ -54,10 +53,14 @@ func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner
 			twice = conflict
 		}
 	}
-	switch {
-	case first != nil:
-		return first
-	case twice != nil:
+	if t.txn.ReadWholeTable {
+		if i := slices.IndexFunc(w.Removes, byRows.isUnsettled); i >= 0 {
+			whole := t.conflict(w, ConcurrentDeleteRead, WholeTableRead)
+			whole.Path = w.Removes[i].Path
+			return whole
+		}
+	}
+	if twice != nil {
 		return twice
 	}
 	return readded

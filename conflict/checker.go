@@ -355,7 +355,7 @@ func (c *Checker) questions(runs []*run) []*question {
 func (c *Checker) decode(ctx context.Context, w *winner, runs []*run, questions []*question) {
 	for i, q := range questions {
 		if q != nil && runs[i].candidate.countsAdds(w) {
-			_, _ = w.batches(ctx, q, c.colstats()) // a failure occurs again, and is handled, when the winner is checked
+			w.prefetch(ctx, q, c.colstats())
 		}
 	}
 }
@@ -405,7 +405,7 @@ func (c *Checker) readWinner(ctx context.Context, version int64, runs []*run, qu
 	case w.trust() != trust: // commitInfo came after the files, and changes how far their statistics are trusted
 		batch.Release()
 	default:
-		w.decoded[asked.key] = &decoded{batches: []*colstats.Batch{batch}}
+		w.adopt(asked, batch)
 	}
 	return w, nil
 }

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -19,7 +20,8 @@ type Winner struct{ parsed *winner }
 // It fails for a file without actions, and for one that ends in the middle of an action. The format has no end marker,
 // so the caller must make sure that no whole lines are missing.
 func ParseWinner(version int64, commit []byte) (*Winner, error) {
-	return parseWinner(version, append(make([]byte, 0, len(commit)+readAheadBytes), commit...))
+	data := bytes.Join([][]byte{commit, make([]byte, readAheadBytes)}, nil) // Join doesn't clear its memory first
+	return parseWinner(version, data[:len(commit)])
 }
 
 // readAheadBytes is spare capacity, with which the statistics of the last line are decoded as fast as the others.

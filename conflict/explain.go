@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/schema"
@@ -216,16 +215,7 @@ func (r *Reach) scan(
 
 // rearranged reports whether the winner added and removed files, all with dataChange false.
 func (w *winner) rearranged() bool {
-	if w.NumAdds() == 0 || len(w.Removes) == 0 ||
-		slices.ContainsFunc(w.Removes, func(r *action.Remove) bool { return r.DataChange }) {
-		return false
-	}
-	for a, err := range w.Adds() {
-		if err != nil || a.DataChange {
-			return false
-		}
-	}
-	return true
+	return w.NumAdds() > 0 && len(w.Removes) > 0 && !w.removedFiles().changeData && !w.addsChangeData()
 }
 
 // rearranges reports the same about the loser.

@@ -157,10 +157,11 @@ func hasOneSpelling(path string) bool {
 // writer spells paths differently from the log. The rows that the winner moved are then in the table twice.
 func (c *Checker) tookEffect(ctx context.Context, t *candidate, w *winner) (bool, error) {
 	wanted := map[dataFile]bool{}
-	for _, r := range w.Removes {
+	doubtful := w.removedFiles().respellable
+	for _, r := range doubtful {
 		file := dataFileOf(r.Path)
 		known := t.spells(file, r.Path) && (t.read.files[file] != nil || t.read.removes[file] != nil)
-		if !known && !hasOneSpelling(r.Path) {
+		if !known {
 			wanted[file] = true
 		}
 	}
@@ -171,7 +172,7 @@ func (c *Checker) tookEffect(ctx context.Context, t *candidate, w *winner) (bool
 	if err != nil {
 		return false, ctx.Err()
 	}
-	return !slices.ContainsFunc(w.Removes, func(r *action.Remove) bool {
+	return !slices.ContainsFunc(doubtful, func(r *action.Remove) bool {
 		return wanted[dataFileOf(r.Path)] && !live.has(r.Path)
 	}), nil
 }

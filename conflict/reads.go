@@ -1,16 +1,11 @@
 package conflict
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -287,137 +282,4 @@ func (t *Transaction) partitionPart(f *predicate.Filter) *predicate.Predicate {
 		return nil
 	}
 	return t.ofPartition(&predicate.Predicate{Root: predicate.AllOf(bound...), Table: one.Table, Env: one.Env})
-}
-
-// A survivor is an added file that a question keeps.
-type survivor struct {
-	index int64 // position among the winner's added files
-	path  string
-	upTo  vectorized.Stats // counts of the files up to this one
-}
-
-// first returns the first of the winner's files that a question keeps, if there is one, and the counts of the files up
-// to it.
-func (w *winner) first(
-	ctx context.Context, q *question, o colstats.Options,
-) (kept []survivor, s vectorized.Stats, err error) {
-	defer recoverTo(&err)
-	if q.loose >= 0 {
-		a, err := w.Add(0)
-		if err != nil {
-			return nil, s, err
-		}
-		s.Considered = 1
-		return []survivor{{0, a.Path, s}}, s, nil
-	}
-	batches, err := w.batches(ctx, q, o)
-	if err != nil {
-		return nil, s, err
-	}
-	hit, s, err := q.FirstOf(ctx, batches)
-	if hit != nil {
-		kept = []survivor{{hit.Index, hit.Path, s}}
-	}
-	return kept, s, err
-}
-
-// survivors returns all of the winner's files that a question keeps, in log order, and the counts of all files. It
-// leaves out settled files.
-func (w *winner) survivors(
-	ctx context.Context, q *question, o colstats.Options, settled map[int64]bool,
-) (kept []survivor, s vectorized.Stats, err error) {
-	defer recoverTo(&err)
-	if q.loose >= 0 {
-		for i := range w.NumAdds() {
-			if settled[int64(i)] {
-				continue
-			}
-			a, err := w.Add(i)
-			if err != nil {
-				return nil, s, err
-			}
-			s.Considered++
-			kept = append(kept, survivor{int64(i), a.Path, s})
-		}
-		return kept, s, nil
-	}
-	batches, err := w.batches(ctx, q, o)
-	if err != nil {
-		return nil, s, err
-	}
-	_, err = q.Scan(ctx, ordered.Items(batches)(ctx), func(b *colstats.Batch, base int64, r vectorized.Result) error {
-		for i := range b.Len() {
-			if settled[base+int64(i)] {
-				continue
-			}
-			s.Considered++
-			switch {
-			case colstats.IsSet(r.May, i):
-				path, err := b.Path(i)
-				if err != nil {
-					return err
-				}
-				kept = append(kept, survivor{base + int64(i), path, s})
-			case colstats.IsSet(r.Partition, i):
-				s.SkippedByStats++
-			default:
-				s.SkippedByPartition++
-			}
-		}
-		return nil
-	})
-	return kept, s, err
-}
-
-// partitionError returns the error that Delta meets when it evaluates the partition predicates on each of the winner's
-// files, from left to right, or nil if there is none. Questions evaluate cheap conjuncts first, and may exclude a file
-// without meeting the error.
-func (p *probe) partitionError(w *winner) error {
-	if !p.partitioned || p.stats != nil && p.stats.infallible {
-		return nil
-	}
-	partitions, err := p.partitions()
-	if err != nil {
-		return err
-	}
-	fallible := slices.DeleteFunc(slices.Clone(partitions), func(p *predicate.Predicate) bool {
-		return p == nil || !predicate.MayRaise(p.Root)
-	})
-	if len(fallible) == 0 {
-		return nil
-	}
-	for a, err := range w.Adds() {
-		if err != nil {
-			return err
-		}
-		for _, partition := range fallible {
-			var failed *predicate.EvalError
-			if _, err := partition.Eval(partitionRow{a, &partition.Env}); errors.As(err, &failed) {
-				return fmt.Errorf("conflict: partition predicate %s on %s: %w", partition.Root, a.Path, failed)
-			}
-		}
-	}
-	return nil
-}
-
-// A partitionRow presents a file as a row of its partition values, which Spark casts from text.
-type partitionRow struct {
-	add *action.Add
-	env *predicate.Env
-}
-
-// Value implements [predicate.Row]. Text that is no value of the column's type is NULL here; questions treat it as any
-// value.
-func (r partitionRow) Value(c *schema.Column) predicate.Value {
-	text := r.add.PartitionValues[c.Physical[0]]
-	if text == nil || *text == "" {
-		return predicate.NullOf(c.Type)
-	}
-	v, err := predicate.Eval(&predicate.Cast{
-		X: &predicate.Literal{Value: predicate.StringOf(*text)}, To: c.Type, Try: true,
-	}, r.env, nil)
-	if err != nil {
-		return predicate.NullOf(c.Type)
-	}
-	return v
 }

@@ -1,7 +1,6 @@
 package conflict
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,24 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
-
-// why returns the first read that may match a file which the question keeps, and what is known about the read's
-// columns.
-func (q *question) why(ctx context.Context, w *winner, kept survivor, o colstats.Options) vectorized.Reason {
-	if q.loose >= 0 {
-		return vectorized.Reason{Read: q.loose}
-	}
-	i := kept.index
-	batches, _ := w.batches(ctx, q, o) // already decoded
-	for _, b := range batches {
-		if i < int64(b.Len()) {
-			r, _, _ := q.Why(b, int(i)) // on error, the first read
-			return r
-		}
-		i -= int64(b.Len())
-	}
-	return vectorized.Reason{}
-}
 
 // explain says why the statistics program keeps one of the winner's files. It returns the reason and, as text, either
 // what the file's statistics contain or the conjunct that is the cause.

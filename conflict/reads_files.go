@@ -3,7 +3,6 @@ package conflict
 import (
 	"context"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
@@ -33,15 +32,15 @@ func (c *Checker) inferReadFiles(ctx context.Context, t *candidate, w *winner) e
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	for _, r := range w.Removes {
-		file := &colstats.File{Path: r.Path, PartitionValues: r.PartitionValues, Stats: r.Stats}
-		if q == nil || q.mayMatch(ctx, file, c.colstats()) {
-			t.countAsRead(&ReadFile{
-				Path: r.Path, PartitionValues: r.PartitionValues, DeletionVector: r.DeletionVector.UniqueID(),
-			})
+	// Only these options lift a conflict over a file that was just read. Without them, the first such file decides.
+	lifts := c.o.RemovedRows || c.o.Rearranged || c.o.Compaction
+	for r := range w.keptRemoves(ctx, q, c.colstats()) {
+		file := &ReadFile{Path: r.Path, PartitionValues: r.PartitionValues, DeletionVector: r.DeletionVector.UniqueID()}
+		if t.countAsRead(file) && !lifts {
+			break
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 // inferFromLog counts as read the files of the read version that a question keeps.
@@ -61,23 +60,13 @@ func (c *Checker) inferFromLog(ctx context.Context, t *candidate, q *question) e
 	return nil
 }
 
-// countAsRead adds a file to those that were read, unless the transaction's own actions depend on it already.
-func (t *candidate) countAsRead(f *ReadFile) {
+// countAsRead adds a file to those that were read, unless the transaction depends on it already. It reports whether
+// it did.
+func (t *candidate) countAsRead(f *ReadFile) bool {
 	file := dataFileOf(f.Path)
-	if t.read.files[file] == nil && t.read.removes[file] == nil && t.read.adds[file] == nil {
-		put(&t.read.files, file, f)
+	if t.knows(file) {
+		return false
 	}
-}
-
-// mayMatch reports whether a question keeps one file. An error keeps it.
-func (q *question) mayMatch(ctx context.Context, file *colstats.File, o colstats.Options) bool {
-	builder := colstats.NewBuilder(q.Layout(), o)
-	defer builder.Close()
-	if builder.Append(file) != nil {
-		return true
-	}
-	batch := builder.Flush()
-	defer batch.Release()
-	hit, _, err := q.FirstOf(ctx, []*colstats.Batch{batch})
-	return hit != nil || err != nil
+	put(&t.read.files, file, f)
+	return true
 }

@@ -21,17 +21,7 @@ const (
 func (w *winner) isBackfill() bool   { return w.operation == backfillOperation && w.onlyReadds() }
 func (w *winner) isUnbackfill() bool { return w.operation == unbackfillOperation && w.onlyReadds() }
 
-func (w *winner) onlyReadds() bool {
-	if len(w.Removes)+len(w.CDC) > 0 {
-		return false
-	}
-	for a, err := range w.Adds() {
-		if err != nil || a.DataChange {
-			return false
-		}
-	}
-	return true
-}
+func (w *winner) onlyReadds() bool { return len(w.Removes)+len(w.CDC) == 0 && !w.addsChangeData() }
 
 func onlyReadds(actions []action.Action) bool {
 	return !slices.ContainsFunc(actions, func(a action.Action) bool {

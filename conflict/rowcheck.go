@@ -32,8 +32,10 @@ type rowCheck struct {
 	t *candidate
 	w *winner
 
-	files       map[dataFile]*changedFile // files that the winner changed; nil if no option needs them
-	settledAdds map[int64]bool            // the winner's adds that are no conflict, by their index in the commit
+	// files has those of the winner's files that this check has looked at: see file. A winner may have far more.
+	files       map[dataFile]*changedFile
+	settledAdds map[int64]bool // the winner's adds that are no conflict, by their index in the commit
+	allAdds     bool           // all adds are settled, whatever settledAdds has
 
 	// Input of rebase.
 	edits map[dataFile]edit  // by file of the loser
@@ -63,14 +65,12 @@ var (
 
 // settle finds the files that both sides can change. An error is about the context or the winner's commit.
 func (r *rowCheck) settle(ctx context.Context) (err error) {
-	o := &r.c.o
-	if r.t.blind || !o.RowLevel && !o.RemovedRows && !o.Rearranged && !o.Compaction && !r.c.partial {
+	if len(r.w.Removes) == 0 || !r.enabled() {
 		return nil
 	}
-	if err := r.listFiles(); err != nil {
-		return err
-	}
+	o := &r.c.o
 	r.settledAdds, r.edits = map[int64]bool{}, map[dataFile]edit{}
+	removed := r.knownRemoved()
 	rearranges := (o.Rearranged || o.Compaction) && r.onlyRearranges()
 	if rearranges {
 		if rearranges, err = r.c.tookEffect(ctx, r.t, r.w); err != nil {
@@ -78,61 +78,75 @@ func (r *rowCheck) settle(ctx context.Context) (err error) {
 		}
 	}
 	switch {
-	case o.Rearranged && rearranges && r.unaffected():
+	case o.Rearranged && rearranges && r.unaffected(removed):
 		r.settleAll()
 	case o.Compaction && rearranges && r.t.compacted == nil:
-		err = r.followCompaction(ctx)
+		err = r.followCompaction(ctx, removed)
 	case r.t.compacted != nil:
 		err = r.keepCompaction(ctx)
 	}
-	if err == nil && o.RowLevel {
-		err = r.mergeMarks(ctx)
+	if err == nil && o.RowLevel && !r.moved {
+		err = r.mergeMarks(ctx, removed)
 	}
 	return err
 }
 
-// listFiles finds the files that the winner changed.
-func (r *rowCheck) listFiles() error {
-	r.files = map[dataFile]*changedFile{}
-	file := func(path string) *changedFile {
-		key := dataFileOf(path)
-		f := r.files[key]
-		if f == nil {
-			f = &changedFile{path: key}
-			r.files[key] = f
-		}
-		if !r.t.spells(key, path) {
-			f.unclear = errOtherSpelling
-		}
+// enabled reports whether any option compares the rows of the two sides.
+func (r *rowCheck) enabled() bool {
+	o := &r.c.o
+	return !r.t.blind && (o.RowLevel || o.RemovedRows || o.Rearranged || o.Compaction || r.c.partial)
+}
+
+// file returns what the winner did to a data file, or nil if it neither added nor removed the file.
+func (r *rowCheck) file(path dataFile) *changedFile {
+	if f := r.files[path]; f != nil {
 		return f
 	}
-	var place int64
-	for a, err := range r.w.Adds() {
-		if err != nil {
-			return err
-		}
-		f := file(a.Path)
-		if f.add != nil {
-			f.unclear = errAmbiguous
-		}
-		f.add, f.place = a, place
-		place++
+	added := r.w.addedFiles()
+	place, adds := added.byFile[path]
+	f := &changedFile{path: path, place: int64(place), remove: r.w.removeOf(path), unclear: added.unclear[path]}
+	if !adds && f.remove == nil {
+		return nil
 	}
-	for _, removed := range r.w.Removes {
-		f := file(removed.Path)
-		if f.remove != nil {
-			f.unclear = errAmbiguous
-		} else if f.add != nil && !sameLogFile(f.add.Path, removed.Path) {
-			f.unclear = errOtherSpelling
-		}
-		f.remove = removed
+	if adds && f.unclear == nil {
+		f.add, f.unclear = r.w.Add(place)
 	}
-	for _, f := range r.files {
+	if f.unclear == nil && !r.t.agreesOn(f) {
+		f.unclear = errOtherSpelling
+	}
+	if f.unclear != nil {
+		f.add, f.remove = nil, nil
+	}
+	put(&r.files, path, f)
+	return f
+}
+
+// knownRemoved returns the files that the winner removed and that the loser knows, in the order of the commit.
+func (r *rowCheck) knownRemoved() []*changedFile { return r.known(r.w.removedFiles().byFile) }
+
+// known returns the files in one of the winner's indexes that the loser knows, in the order of the commit.
+func (r *rowCheck) known(index map[dataFile]int) (files []*changedFile) {
+	for _, path := range r.t.knownAmong(index) {
+		files = append(files, r.file(path))
+	}
+	return files
+}
+
+// unclearFiles returns all files of the winner that are unclear. A file may occur twice.
+func (r *rowCheck) unclearFiles() []dataFile {
+	added := r.w.addedFiles()
+	unclear := slices.Collect(maps.Keys(added.unclear))
+	for _, f := range slices.Concat(r.known(added.byFile), r.knownRemoved()) {
 		if f.unclear != nil {
-			f.add, f.remove = nil, nil
+			unclear = append(unclear, f.path)
 		}
 	}
-	return nil
+	return unclear
+}
+
+// agreesOn reports whether the winner's actions spell a file as the loser does.
+func (t *candidate) agreesOn(f *changedFile) bool {
+	return (f.add == nil || t.spells(f.path, f.add.Path)) && (f.remove == nil || t.spells(f.path, f.remove.Path))
 }
 
 // spells reports whether replay treats path as the file that the loser knows. It returns true for files that the loser
@@ -158,10 +172,22 @@ func (r *rowCheck) settleFile(f *changedFile) {
 
 // settleAll settles all files of a winner that only moved rows.
 func (r *rowCheck) settleAll() {
-	for _, f := range r.files {
-		r.settleFile(f)
-	}
+	r.allAdds = true
 	r.moved = true
+}
+
+// unsettledAdds returns how many of the winner's adds may be a conflict.
+func (r *rowCheck) unsettledAdds() int {
+	if r.allAdds {
+		return 0
+	}
+	return r.w.NumAdds() - len(r.settledAdds)
+}
+
+// isUnsettled reports whether a remove of the winner may be a conflict.
+func (r *rowCheck) isUnsettled(removed *action.Remove) bool {
+	f := r.files[dataFileOf(removed.Path)]
+	return !r.moved && (f == nil || !f.settled)
 }
 
 // unsettled records why a file is not settled, unless the context has ended.
@@ -180,7 +206,7 @@ func (r *rowCheck) annotate(err error) error {
 		return err
 	}
 	path := dataFileOf(c.Path)
-	c.Marked = slices.ContainsFunc(r.w.Removes, func(r *action.Remove) bool { return dataFileOf(r.Path) == path })
+	c.Marked = r.w.removeOf(path) != nil
 	if f := r.files[path]; f != nil && c.Note == "" {
 		c.Note = f.note
 	}
@@ -189,7 +215,10 @@ func (r *rowCheck) annotate(err error) error {
 
 // count returns how many file actions of the winner are settled.
 func (r *rowCheck) count() int {
-	n := len(r.settledAdds)
+	n := r.w.NumAdds() - r.unsettledAdds()
+	if r.moved {
+		return n + len(r.w.Removes)
+	}
 	for _, f := range r.files {
 		if f.settled && f.remove != nil {
 			n++
@@ -225,7 +254,7 @@ type edit struct {
 
 // rebase changes the loser's actions as settled.
 func (r *rowCheck) rebase() {
-	if r.files == nil {
+	if !r.enabled() {
 		return
 	}
 	r.noticeUnseen()
@@ -247,43 +276,19 @@ func (r *rowCheck) rebase() {
 	}
 }
 
-// noticeUnseen tracks the files with rows that the loser has not seen and did not have to see. These are files of
-// winners whose adds don't count, and the files that such rows move to. If a winner whose adds count writes such a file
-// again, it commits the rows before the loser.
-func (r *rowCheck) noticeUnseen() {
-	t := r.t
-	counted := t.countsAdds(r.w)
-	moved := false
-	for path, f := range r.files {
-		moved = moved || f.remove != nil && t.unseen[path]
-	}
-	for path, f := range r.files {
-		switch {
-		case f.unclear != nil:
-			put(&t.unseen, path, true)
-		case f.add == nil || r.w.isBackfill() || r.w.isUnbackfill():
-		case !r.settledAdds[f.place]:
-			put(&t.unseen, path, !counted)
-		case f.remove == nil: // rows were moved to a new file
-			put(&t.unseen, path, moved)
-		}
-	}
-}
-
 // readMoved updates the files that the loser has read. If the loser read any of the files that the winner compacted, it
 // counts as having read the files that contain their rows now.
 func (r *rowCheck) readMoved() {
 	read := r.t.read.files
-	for path, f := range r.files {
-		if f.remove == nil || read[path] == nil {
-			continue
-		}
-		for path, f := range r.files {
-			if f.add != nil {
-				read[path] = &ReadFile{Path: f.add.Path, PartitionValues: f.add.PartitionValues}
-			}
-		}
+	if !slices.ContainsFunc(r.knownRemoved(), func(f *changedFile) bool { return read[f.path] != nil }) {
 		return
+	}
+	for path, place := range r.w.addedFiles().byFile {
+		file := &ReadFile{Path: string(path)} // an add that can't be parsed still counts as read
+		if a, err := r.w.Add(place); err == nil {
+			file.Path, file.PartitionValues = a.Path, a.PartitionValues
+		}
+		read[path] = file
 	}
 }
 

@@ -17,12 +17,7 @@ import (
 // recorded where its rows went. The flags alone excuse nothing, because people set dataChange=false for other purposes,
 // too.
 func (r *rowCheck) onlyRearranges() bool {
-	for _, f := range r.files {
-		if f.unclear != nil {
-			return false
-		}
-	}
-	if len(r.w.CDC) > 0 || !r.w.rearranged() {
+	if len(r.w.CDC) > 0 || !r.w.rearranged() || len(r.unclearFiles()) > 0 {
 		return false
 	}
 	switch r.w.operation {
@@ -34,17 +29,14 @@ func (r *rowCheck) onlyRearranges() bool {
 
 // unaffected reports whether a winner that only moved rows doesn't affect the loser. This is so if the loser only adds
 // new files, or if it neither read nor removes any file that the winner removed.
-func (r *rowCheck) unaffected() bool {
+func (r *rowCheck) unaffected(removed []*changedFile) bool {
 	t := r.t
 	touched := t.txn.ReadWholeTable
-	for path, f := range r.files {
-		if f.remove == nil {
-			continue
-		}
-		if t.read.adds[path] != nil { // the loser adds the file again: its rows would be in the table twice
+	for _, f := range removed {
+		if t.read.adds[f.path] != nil { // the loser adds the file again: its rows would be in the table twice
 			return false
 		}
-		touched = touched || t.read.files[path] != nil || t.read.removes[path] != nil
+		touched = touched || t.read.files[f.path] != nil || t.read.removes[f.path] != nil
 	}
 	return !touched || len(t.read.removes) == 0
 }
@@ -184,11 +176,11 @@ func (r *rowCheck) taken(
 
 // followCompaction lets a loser that changed rows commit after a winner that compacted their files. The rows that the
 // loser deleted from a source are deleted from the file that contains the source's rows now.
-func (r *rowCheck) followCompaction(ctx context.Context) error {
+func (r *rowCheck) followCompaction(ctx context.Context, removed []*changedFile) error {
 	record, err := CompactionOf(r.w.Info)
 	if err != nil || len(record) == 0 && !hasSortings(r.w.Info) {
-		for _, removed := range r.w.Removes {
-			r.files[dataFileOf(removed.Path)].note = errors.Join(errNoRecord, err).Error()
+		for _, f := range removed {
+			f.note = errors.Join(errNoRecord, err).Error()
 		}
 		return nil
 	}
@@ -197,14 +189,13 @@ func (r *rowCheck) followCompaction(ctx context.Context) error {
 		source int
 	}
 	places := map[dataFile]place{}
-	for _, g := range append(groupsOf(record), r.c.sortings.of(r.files)...) {
+	for _, g := range append(groupsOf(record), r.c.sortings.of(r.w)...) {
 		for i, s := range g.Sources {
 			places[dataFileOf(s.Path)] = place{g, i}
 		}
 	}
 	edits, clash := map[dataFile]edit{}, false
-	for _, removed := range r.w.Removes {
-		f := r.files[dataFileOf(removed.Path)]
+	for _, f := range removed {
 		p := places[f.path]
 		switch {
 		case r.t.read.removes[f.path] != nil:
@@ -222,11 +213,7 @@ func (r *rowCheck) followCompaction(ctx context.Context) error {
 		r.edits = edits
 		return nil
 	}
-	for _, f := range r.files { // the conflict is over a removed file
-		if f.add != nil {
-			r.settledAdds[f.place] = true
-		}
-	}
+	r.allAdds = true // the conflict is over a removed file
 	return nil
 }
 
@@ -243,7 +230,7 @@ func (r *rowCheck) moveMarks(
 	if g.sorting != nil {
 		return r.moveSortedMarks(ctx, f, g, source, edits)
 	}
-	target := r.files[dataFileOf(g.Path)]
+	target := r.file(dataFileOf(g.Path))
 	if target == nil || target.add == nil {
 		return errNoRecord
 	}
@@ -298,7 +285,7 @@ func (r *rowCheck) keepCompaction(ctx context.Context) error {
 	for _, g := range lost { // the sources stay as the winners left them
 		for _, name := range g.paths() {
 			path := dataFileOf(name)
-			if f := r.files[path]; f != nil && f.remove != nil && r.t.read.removes[path] != nil {
+			if f := r.file(path); f != nil && f.remove != nil && r.t.read.removes[path] != nil {
 				r.settleFile(f)
 			}
 			r.edits[path] = edit{}
@@ -318,7 +305,7 @@ func (r *rowCheck) takeMarks(ctx context.Context, g *compactionGroup) (ok bool, 
 	var changed []*changedFile
 	ok = true
 	for i, s := range g.Sources {
-		f := r.files[dataFileOf(s.Path)]
+		f := r.file(dataFileOf(s.Path))
 		if f == nil || f.remove == nil || r.t.read.removes[f.path] == nil {
 			continue
 		}

@@ -33,15 +33,14 @@ var (
 //
 // The loser then marks the union, on top of theirs. If both sides marked the file and a condition fails, the removal of
 // the file is a conflict.
-func (r *rowCheck) mergeMarks(ctx context.Context) error {
-	for _, removed := range r.w.Removes {
-		f := r.files[dataFileOf(removed.Path)]
+func (r *rowCheck) mergeMarks(ctx context.Context, removed []*changedFile) error {
+	for _, f := range removed {
 		mine := r.t.read.removes[f.path]
 		if f.settled || mine == nil {
 			continue
 		}
 		obstacle := r.unmergeable(f)
-		if obstacle == nil && mine.Key().DV != removed.Key().DV {
+		if obstacle == nil && mine.Key().DV != f.remove.Key().DV {
 			obstacle = errOtherBase
 		}
 		if obstacle != nil {
@@ -57,7 +56,7 @@ func (r *rowCheck) mergeMarks(ctx context.Context) error {
 			}
 			continue
 		}
-		if !r.t.unseen[f.path] {
+		if !r.t.unseen.has(f.path) {
 			r.settledAdds[f.place] = true
 		}
 		if f.clash == nil {
@@ -148,20 +147,16 @@ type SharedFile struct {
 }
 
 // sharedFiles describes the first ten files that both sides changed, whatever the options are. An error is about the
-// context or the winner's commit.
+// context.
 func (r *rowCheck) sharedFiles(ctx context.Context) (list []SharedFile, err error) {
 	if len(r.t.read.removes) == 0 || len(r.w.Removes) == 0 {
 		return nil, nil
 	}
-	if err := r.listFiles(); err != nil {
-		return nil, err
-	}
-	for _, removed := range r.w.Removes {
-		f := r.files[dataFileOf(removed.Path)]
+	for _, f := range r.knownRemoved() {
 		if r.t.read.removes[f.path] == nil || len(list) == maxReached {
 			continue
 		}
-		s := SharedFile{Path: removed.Path, Obstacle: r.unmergeable(f)}
+		s := SharedFile{Path: r.w.removeOf(f.path).Path, Obstacle: r.unmergeable(f)}
 		if f.add != nil && r.t.read.adds[f.path] != nil {
 			err := r.countMarks(ctx, &s, f)
 			if s.Obstacle == nil {

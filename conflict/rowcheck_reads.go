@@ -108,9 +108,9 @@ func (r *rowCheck) addedRow(ctx context.Context, p *probe, s survivor) reading {
 		return reading{err: err}
 	}
 	path := dataFileOf(add.Path)
-	f := r.files[path]
+	f := r.files[path] // settle has looked at the removed files that the loser read
 	if !r.c.o.RemovedRows || f == nil || f.add == nil || f.remove == nil || r.t.read.files[path] == nil ||
-		r.t.unseen[path] {
+		r.t.unseen.has(path) {
 		return r.read(ctx, p, add, deleted, nil)
 	}
 	before, err := r.vector(ctx, f.remove.DeletionVector)
@@ -132,7 +132,7 @@ func (r *rowCheck) removedRow(ctx context.Context, removed *action.Remove) (*Con
 
 // disappeared looks for a row that the winner deleted from a file and that the loser read.
 func (r *rowCheck) disappeared(ctx context.Context, removed *action.Remove) (x reading) {
-	f := r.files[dataFileOf(removed.Path)]
+	f := r.file(dataFileOf(removed.Path))
 	if f.unclear != nil {
 		return reading{err: f.unclear}
 	}

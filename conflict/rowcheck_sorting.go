@@ -44,7 +44,10 @@ func (r *rowCheck) moveSortedMarks(
 		if moved[i].Cardinality() == 0 {
 			continue
 		}
-		target := r.files[dataFileOf(path)]
+		target := r.file(dataFileOf(path))
+		if target.add == nil {
+			return target.unclear
+		}
 		e, err := r.editOf(ctx, target, edits)
 		if err != nil {
 			return err
@@ -64,7 +67,7 @@ func (r *rowCheck) takeSortedMarks(ctx context.Context, g *compactionGroup) (ok 
 	var changed []*changedFile
 	marked := make([]*deletionvector.Vector, len(g.sorting.Files))
 	for i, s := range g.Sources {
-		f := r.files[dataFileOf(s.Path)]
+		f := r.file(dataFileOf(s.Path))
 		if f == nil || f.remove == nil || r.t.read.removes[f.path] == nil {
 			continue
 		}

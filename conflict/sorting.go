@@ -141,15 +141,16 @@ func (o *ownSortings) remember(groups []*compactionGroup) {
 
 // of returns the groups whose files a winner has added. Names of data files are unique, so the winner is their
 // transaction.
-func (o *ownSortings) of(files map[dataFile]*changedFile) (groups []*compactionGroup) {
+func (o *ownSortings) of(w *winner) (groups []*compactionGroup) {
 	if o == nil {
 		return nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lacks := func(path string) bool {
-		f := files[dataFileOf(path)]
-		return f == nil || f.add == nil || f.remove != nil
+		file := dataFileOf(path)
+		_, added := w.addedFiles().byFile[file]
+		return !added || w.removeOf(file) != nil
 	}
 	for _, some := range o.recent {
 		for _, g := range some {

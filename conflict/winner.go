@@ -1,59 +1,43 @@
 package conflict
 
 import (
-	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
-// A winner is a commit that got in before the loser, with the decoded statistics of its added files. It is shared, and
-// freed when its last reference is released.
+// A winner is a commit that got in before the loser. It is shared, and freed when its last reference is released.
+//
+// A check costs what is new in it. So the winner keeps whatever follows from the commit alone, from the first check that
+// needs it: parsed adds, an index of its files (winner_index.go), decoded statistics (winner_batches.go), and its
+// distinct partitions (winner_partitions.go).
 type winner struct {
 	*deltalog.Commit
 	operation string            // from commitInfo; empty if there is none
-	grown     func(bytes int64) // called with the size of newly decoded batches; nil if the size is not tracked
+	grown     func(bytes int64) // called with the size of what the winner keeps from then on; nil if that is not tracked
 	collected bool              // the garbage collector frees the batches, and no cache limits them
+	kept      atomic.Int64      // estimated bytes that the winner keeps in addition to the commit
 
-	mu      sync.Mutex
-	refs    int
-	decoded map[layoutKey]*decoded
-}
+	removed     lazy[*removedFiles]
+	added       lazy[*addedFiles]
+	changesData lazy[bool]
 
-// decoded holds a winner's added files as batches of one layout.
-type decoded struct {
-	mu      sync.Mutex // held while decoding
-	batches []*colstats.Batch
-}
-
-// A layoutKey identifies a decoded form of files. It includes the rules for reading statistics, because checkers that
-// share a winner may use different ones.
-type layoutKey struct {
-	table         *schema.Table
-	first         [2]colstats.Demand // most layouts have no more, and their keys need no allocation
-	others        string             // the remaining demands, with the paths of their columns in the table
-	zone          *time.Location
-	maxStatsBytes int
-}
-
-func keyOf(layout *colstats.Layout, o colstats.Options) layoutKey {
-	key := layoutKey{table: layout.Table, zone: o.Zone, maxStatsBytes: o.MaxStatsBytes}
-	n := copy(key.first[:], layout.Demands)
-	var others []byte
-	for _, d := range layout.Demands[n:] {
-		others = fmt.Appendf(others, "%q %t %t\n", d.Column.Path, d.Bounds, d.Nulls)
-	}
-	key.others = string(others)
-	return key
+	mu         sync.Mutex
+	refs       int
+	adds       map[int]*action.Add // those that were parsed, by their position in the commit
+	decoded    map[decodedKey]*decodedFiles
+	partitions map[string]*lazy[[]*action.Add] // by the names of the columns that tell them apart
 }
 
 func newWinner(c *deltalog.Commit) *winner {
-	w := &winner{Commit: c, refs: 1, decoded: map[layoutKey]*decoded{}}
+	w := &winner{Commit: c, refs: 1}
 	if c.Info != nil {
 		w.operation = c.Info.Operation()
 	}
@@ -74,83 +58,66 @@ func (w *winner) release() {
 		return
 	}
 	for _, d := range w.decoded {
-		for _, b := range d.batches {
-			b.Release()
-		}
+		d.release()
 	}
 	w.decoded = nil
 }
 
-// maxLayouts limits the decoded forms that a [Winner] keeps. A caller that loads Engine.PartitionZone for each check
-// asks for a new form each time.
-const maxLayouts = 64
-
-// batches returns the added files in order, decoded for a question. The batches are valid as long as the winner.
-func (w *winner) batches(ctx context.Context, q *question, o colstats.Options) ([]*colstats.Batch, error) {
-	w.mu.Lock()
-	d := w.decoded[q.key]
-	if d == nil {
-		if w.collected && len(w.decoded) >= maxLayouts {
-			clear(w.decoded) // without releasing them, because other checks may still use the batches
-		}
-		d = &decoded{}
-		w.decoded[q.key] = d
+// grow counts memory that the winner keeps. The caller must not hold mu, because a cache may release the winner.
+func (w *winner) grow(bytes int64) {
+	w.kept.Add(bytes)
+	if w.grown != nil {
+		w.grown(bytes)
 	}
+}
+
+// Add returns the i-th add, which is parsed only once. Unlike the commit's own, it must not be changed.
+func (w *winner) Add(i int) (*action.Add, error) {
+	w.mu.Lock()
+	a := w.adds[i]
 	w.mu.Unlock()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.batches == nil { // failures are not cached: the earlier one may have been a canceled context
-		batches, err := w.decode(ctx, q.Layout(), o)
-		if err != nil {
-			return nil, err
-		}
-		d.batches = batches
+	if a != nil {
+		return a, nil
 	}
-	return d.batches, nil
-}
-
-// hasDecoded reports whether decoding for a question is done, or has at least begun.
-func (w *winner) hasDecoded(q *question) bool {
+	a, err := w.Commit.Add(i)
+	if err != nil {
+		return nil, err
+	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.decoded[q.key] != nil
+	put(&w.adds, i, a)
+	w.mu.Unlock()
+	w.grow(parsedAddBytes + int64(len(w.AddLine(i))))
+	return a, nil
 }
 
-func (w *winner) decode(
-	ctx context.Context, layout *colstats.Layout, o colstats.Options,
-) (batches []*colstats.Batch, err error) {
-	defer func() {
-		if err != nil {
-			for _, b := range batches {
-				b.Release()
+// parsedAddBytes is about the memory of a parsed add without its strings.
+const parsedAddBytes = 512
+
+// Adds yields all adds in order, as Add returns them. Iteration stops at the first error.
+func (w *winner) Adds() iter.Seq2[*action.Add, error] {
+	return func(yield func(*action.Add, error) bool) {
+		for i := range w.NumAdds() {
+			if a, err := w.Add(i); !yield(a, err) || err != nil {
+				return
 			}
 		}
-	}()
-	defer recoverTo(&err)
-	o.OwnTrust = w.trust()
-	for b, err := range w.Batches(ctx, layout, o) {
-		if err != nil {
-			return batches, err
-		}
-		b.Retain()
-		batches = append(batches, b)
 	}
-	if w.grown != nil {
-		w.grown(layoutBytes(layout, w.NumAdds()))
-	}
-	return batches, nil
 }
 
-// decodedBytes estimates the memory of all batches decoded so far.
-func (w *winner) decodedBytes() (n int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, d := range w.decoded {
-		for _, b := range d.batches {
-			n += layoutBytes(b.Layout(), b.Len())
+// scanned yields the position and the line of each add, which costs a tenth of parsing it. A line is valid until the
+// next iteration.
+func (w *winner) scanned() iter.Seq2[int, *colstats.Line] {
+	return func(yield func(int, *colstats.Line) bool) {
+		var line colstats.Line
+		for i := range w.NumAdds() {
+			if err := line.Scan(w.AddLine(i)); err != nil {
+				panic(err) // a bug: the same scanner accepted the line when the commit was parsed
+			}
+			if !yield(i, &line) {
+				return
+			}
 		}
 	}
-	return n
 }
 
 // trust returns how far to trust the statistics that this commit itself wrote.
@@ -159,12 +126,6 @@ func (w *winner) trust() colstats.Trust {
 		return 0
 	}
 	return colstats.TrustOf(w.Info.EngineInfo(), w.operation)
-}
-
-// layoutBytes estimates the memory for the facts of a layout about the given number of files. Each column has two
-// bounds, and each bound takes at most 16 bytes or is the beginning of a string.
-func layoutBytes(layout *colstats.Layout, files int) int64 {
-	return int64(files) * int64(16+2*16*len(layout.Demands))
 }
 
 // InfoOf describes a commit by its commitInfo.

@@ -123,7 +123,7 @@ func (c *WinnerCache) fill(e *cacheEntry, read func() (*winner, error)) (*winner
 	if c.holds(e) { // the cache has not been closed meanwhile
 		w.retain()
 		e.w = w
-		c.charge(e, w.Entry.Size+w.decodedBytes())
+		c.charge(e, w.Entry.Size+w.kept.Load())
 	}
 	return w, nil
 }
