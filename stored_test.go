@@ -1,18 +1,26 @@
 package deltaskip_test
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/diskcache"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -106,5 +114,131 @@ func TestTablesOfEarlierReleases(t *testing.T) {
 			defer table.Close()
 			compare()
 		})
+	}
+}
+
+// A tenantRow is a row of testdata/stored/587e6f43/keyed.
+type tenantRow struct {
+	Tenant  []byte
+	ID      string
+	Balance int64
+}
+
+func tenantRowOf(n int) tenantRow {
+	return tenantRow{[]byte{byte(n % 3), 0xff}, fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, n))), int64(n)}
+}
+
+// keyedBalances are the balances of some rows of that table. It has the rows 0 to 4500, except 8.
+var keyedBalances = map[int][]int64{1: {1}, 7: {-7}, 8: nil, 2000: {2000}, 4500: {4500}}
+
+// storedKeyed copies that table into a store, whose files get the ETags that the stored cache knows.
+func storedKeyed(t *testing.T) *storetest.Mem {
+	store, files := &storetest.Mem{}, os.DirFS("testdata/stored/587e6f43/keyed")
+	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		data, err := fs.ReadFile(files, name)
+		if err != nil {
+			return err
+		}
+		return store.Put(t.Context(), name, data)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
+func checkKeyed(t *testing.T, table *deltaskip.Table, balances map[int][]int64) {
+	t.Helper()
+	type key struct {
+		Tenant []byte
+		ID     string
+	}
+	for n, want := range balances {
+		row := tenantRowOf(n)
+		keys, err := records.Batch([]key{{row.Tenant, row.ID}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []int64
+		for row, err := range deltaskip.ScanRows[tenantRow](t.Context(), table, deltaskip.Query{Keys: keys}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, row.Balance)
+		}
+		keys.Release()
+		if !slices.Equal(got, want) {
+			t.Errorf("row %d has the balances %v, want %v", n, got, want)
+		}
+	}
+}
+
+// The pause and the claims of an earlier release hold a writer until their leases end, and its sorted files take
+// upserts.
+func TestKeysAndClaimsOfAnEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, store := t.Context(), storedKeyed(t)
+		time.Sleep(time.Until(time.UnixMicro(1798372393222934))) // the name of the last claim
+		began := time.Now()
+		table := openQuiet(t, store, deltaskip.Options{})
+		checkKeyed(t, table, keyedBalances)
+
+		changed := tenantRowOf(2000)
+		changed.Balance = 5
+		if _, err := deltaskip.UpsertRows(ctx, table, []tenantRow{changed, tenantRowOf(8)}, "tenant", "id"); err != nil {
+			t.Fatal(err)
+		}
+		if waited := time.Since(began); waited < 20*time.Second || waited > time.Minute {
+			t.Errorf("the upsert waited for %s, and the pause had a lease of 20 s", waited)
+		}
+		for e, err := range store.List(ctx, pacing.Dir, "") {
+			t.Errorf("the claim %s is left, %v", e.Name, err)
+		}
+		if _, err := table.Compact(ctx, deltaskip.CompactOptions{Purge: true}); err != nil {
+			t.Fatal(err)
+		}
+		checkKeyed(t, table, map[int][]int64{7: {-7}, 8: {8}, 2000: {5}, 4499: {4499}})
+		if rows := len(contents(t, store)); rows != 4501 {
+			t.Errorf("%d rows", rows)
+		}
+	})
+}
+
+func TestDiskCacheOfAnEarlierRelease(t *testing.T) {
+	// read returns the requests for Parquet files that the lookups of a new process make.
+	read := func(dir string) (ofLog, ofRows int) {
+		synctest.Test(t, func(t *testing.T) {
+			store := storetest.Distant(storedKeyed(t))
+			cached, err := diskcache.New(store, filepath.Join(dir, "log"), diskcache.Options{Table: "keyed"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer cached.Close()
+			_, sent := store.Trips(func() {
+				table := openQuiet(t, cached, deltaskip.Options{CacheDir: filepath.Join(dir, "rows")})
+				defer table.Close()
+				checkKeyed(t, table, keyedBalances)
+			})
+			for _, r := range sent {
+				if strings.HasSuffix(r.Name, ".checkpoint.parquet") {
+					ofLog++
+				} else if strings.HasSuffix(r.Name, ".parquet") {
+					ofRows++
+				}
+			}
+		})
+		return ofLog, ofRows
+	}
+	stored := t.TempDir()
+	if err := os.CopyFS(stored, os.DirFS("testdata/stored/587e6f43/cache")); err != nil {
+		t.Fatal(err)
+	}
+	coldLog, coldRows := read(t.TempDir())
+	if ofLog, ofRows := read(stored); ofLog >= coldLog || ofRows >= coldRows {
+		t.Errorf("%d requests for the checkpoint and %d for rows; with an empty cache %d and %d",
+			ofLog, ofRows, coldLog, coldRows)
 	}
 }
