@@ -24,7 +24,7 @@ jobs:
       matrix:
         include:
           - name: lint
-            steps: files versions promise platforms lint workflows notices
+            steps: files versions promise upgrades platforms lint workflows notices
           - name: tests
             steps: scripts tests benchmarks
             servers: true
@@ -38,7 +38,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the nested modules require earlier commits of the library
+          fetch-depth: 0 # the steps upgrades and install need earlier commits
       - uses: ./.github/actions/setup
         with:
           cache: ${{ matrix.name }}

@@ -28,7 +28,10 @@ var layers = []struct {
 	}},
 	{"table", []string{"internal/table", ".", "records", "datafile", "definition", "maintenance", "catalog", "params"}},
 	{"app", []string{"internal/app", "cmd", "bench", "examples"}},
-	{"deprecated", []string{"change", "scan", "feed", "compaction", "history", "clustering"}},
+	{"deprecated", []string{
+		"change", "scan", "feed", "compaction", "history", "clustering",
+		"internal/cli", "internal/sink", "internal/useragent",
+	}},
 	{"testing", []string{"internal/testing"}},
 }
 

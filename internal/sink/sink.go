@@ -1,0 +1,16 @@
+// Package sink keeps its names for the module cloud of release a0081c8.
+//
+// Deprecated: Use internal/base/sink.
+package sink
+
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// InMemory is [sink.InMemory].
+func InMemory(ctx context.Context, store logstore.Store, name string) (logstore.Upload, error) {
+	return sink.InMemory(ctx, store, name)
+}

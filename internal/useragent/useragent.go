@@ -1,0 +1,15 @@
+// Package useragent keeps its names for the module cloud of release a0081c8.
+//
+// Deprecated: Use internal/base/useragent.
+package useragent
+
+import "github.com/deltaskip/deltaskip/internal/base/useragent"
+
+// Product is [useragent.Product].
+const Product = useragent.Product
+
+// Version is [useragent.Version].
+func Version() string { return useragent.Version() }
+
+// Header is [useragent.Header].
+func Header() string { return useragent.Header() }
