@@ -12,7 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/interval"
+	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
@@ -24,34 +24,18 @@ import (
 // processes together, such as "2s" or "interval 2 seconds". Other engines commit in the gaps. Transactions that wait
 // share the next version, also across processes unless [SharedVersionsProperty] is false. The time is as exact as the
 // clocks of the writers agree.
-const IntervalProperty = "deltaskip.minCommitInterval"
-
-// maxInterval is the longest interval. It is far less than offerLifetime.
-const maxInterval = time.Minute
+const IntervalProperty = property.CommitInterval
 
 // pacedKey is the member of commitInfo that says when a version was sent, in milliseconds since 1970. The interval
 // counts from such versions only, so that another engine can't hold up our writers.
 const pacedKey = "deltaskip.pacedAt"
-
-func parseInterval(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		var seconds float64
-		seconds, err = interval.Parse(text)
-		d = time.Duration(max(-1, min(seconds, 2*maxInterval.Seconds())) * float64(time.Second))
-	}
-	if err != nil || d < 0 || d > maxInterval {
-		return 0, fmt.Errorf("%q is no time of up to a minute: give one such as 2s or 500ms", text)
-	}
-	return d, nil
-}
 
 // intervalOf returns the interval of a table. It is 0 if there is none, or if another engine has set an invalid one.
 func intervalOf(m *action.Metadata) time.Duration {
 	if m == nil || m.Configuration[IntervalProperty] == "" {
 		return 0
 	}
-	d, _ := parseInterval(m.Configuration[IntervalProperty])
+	d, _ := property.ParseCommitInterval(m.Configuration[IntervalProperty])
 	return d
 }
 

@@ -19,7 +19,7 @@ import (
 // that changes something else doesn't have to repair them. A [Committer] makes the same check, but accepts
 // unknown keys that resemble no known one, because the metadata may come from a newer engine.
 func CheckMetadata(m, before *action.Metadata) error {
-	return cmp.Or(checkNewKeys(m, before, property.CheckKey), checkNewValues(m, before))
+	return cmp.Or(checkNewKeys(m, before, property.CheckKey), checkOwnProperties(m, before), checkNewValues(m, before))
 }
 
 // changedProperties returns the keys that are new or have new values, in alphabetical order.
@@ -42,6 +42,11 @@ func checkNewKeys(m, before *action.Metadata, check func(key string) error) erro
 	return nil
 }
 
+// checkOwnProperties refuses new mistakes in the properties of deltaskip, which would silently have no effect.
+func checkOwnProperties(m, before *action.Metadata) error {
+	return checkNewKeys(m, before, func(key string) error { return property.CheckOwn(key, m.Configuration[key]) })
+}
+
 func checkNewValues(m, before *action.Metadata) error {
 	changed := changedProperties(m, before)
 	for _, key := range changed {
@@ -57,8 +62,6 @@ func checkNewValues(m, before *action.Metadata) error {
 		switch value := m.Configuration[key]; {
 		case property.IsConstraint(key):
 			err = checkConstraint(value, table)
-		case key == IntervalProperty:
-			_, err = parseInterval(value)
 		case key == property.StatsColumns:
 			err = checkStatsColumns(value, table)
 		case key == declared.Property:
@@ -132,7 +135,11 @@ func checkOwnMetadata(t *candidate) error {
 		_, known := features[name]
 		return !known
 	})
-	if err == nil && !foreign && !takesOverFiles(t.txn.operation()) {
+	restored := takesOverFiles(t.txn.operation())
+	if err == nil && !restored {
+		err = checkOwnProperties(own, t.txn.Metadata)
+	}
+	if err == nil && !foreign && !restored {
 		err = checkNewKeys(own, t.txn.Metadata, property.CheckSpelling)
 	}
 	if err != nil {

@@ -87,10 +87,10 @@ func (a *attempt) explainRate() {
 		a.tableInterval(), alter("--unset", conflict.IntervalProperty)))
 }
 
-// sets reports whether the user has chosen a property. Delta takes its keys in any letter case.
+// sets reports whether the user has chosen a property. A new table takes its keys in any letter case.
 func (c *Config) sets(property string) bool {
 	for key := range c.Properties {
-		if key == property || strings.HasPrefix(property, "delta.") && strings.EqualFold(key, property) {
+		if strings.EqualFold(key, property) {
 			return true
 		}
 	}

@@ -1,11 +1,12 @@
 // Package property knows the keys of Delta's table properties, and the values that each accepts.
 //
 // The rules are those of Delta on Spark. A key may have any letter case when a table is created, but is stored in one
-// spelling, and readers look only for that spelling. Most values may have any letter case. Keys that don't begin with
-// "delta." belong to the user.
+// spelling, and readers look only for that spelling. Most values may have any letter case. The keys of deltaskip
+// itself (own.go) are spelled by the same rules. All other keys belong to the user.
 package property
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -97,18 +98,29 @@ func atLeast(least int64, bits int) values {
 	}}
 }
 
-// byKey has the known properties by their keys, as spelled and in lower case.
-var byKey = func() map[string]*definition {
+// check returns an error if the property doesn't accept a value.
+func (d *definition) check(value string) error {
+	if _, ok := d.values.parse(value); !ok {
+		return fmt.Errorf("table property %s is %q, but must be %s", d.key, value, d.values.description)
+	}
+	return nil
+}
+
+// These have the properties of Delta and of deltaskip by their keys, as spelled and in lower case.
+var byKey, ownByKey = index(known), index(own)
+
+func index(list []definition) map[string]*definition {
 	m := map[string]*definition{}
-	for i, d := range known {
-		m[d.key], m[strings.ToLower(d.key)] = &known[i], &known[i]
+	for i, d := range list {
+		m[d.key], m[strings.ToLower(d.key)] = &list[i], &list[i]
 	}
 	return m
-}()
+}
 
 // Normalize returns a property as it should be stored. It leaves unknown keys and invalid values as they are.
 func Normalize(key, value string) (string, string) {
-	if d := byKey[strings.ToLower(key)]; d != nil {
+	lower := strings.ToLower(key)
+	if d := cmp.Or(byKey[lower], ownByKey[lower]); d != nil {
 		value, _ = d.values.parse(value)
 		return d.key, value
 	}
@@ -150,25 +162,25 @@ func CheckSpelling(key string) error {
 	if !isUnknown(key) {
 		return nil
 	}
-	if similar := similarKey(strings.ToLower(key)); similar != "" {
-		return fmt.Errorf("table property %s is not known: did you mean %s?", key, similar)
-	}
-	return nil
+	return misspelled(key, similarKey(strings.ToLower(key)))
 }
 
-// similarKey returns the known key that is closest to a key in lower case, or "" if none is close.
+// longestKey is longer than all known keys, and short enough to compare quickly.
+const longestKey = 100
+
+// similarKey returns the known key that is closest to a key in lower case, or "" if none is close. It ignores their
+// first words, because users confuse "delta." and "deltaskip.".
 func similarKey(key string) (similar string) {
-	const longest = 100 // longer than all known keys, and short enough to compare quickly
-	if len(key) > longest {
+	if len(key) > longestKey {
 		return ""
 	}
 	if name, ok := strings.CutPrefix(key, "delta.constraint."); ok {
 		return ConstraintPrefix + name
 	}
-	name := strings.TrimPrefix(key, "delta.")
+	_, name, _ := strings.Cut(key, ".")
 	least := len(name)/3 + 1
-	for _, d := range known {
-		other := strings.ToLower(strings.TrimPrefix(d.key, "delta."))
+	for _, d := range slices.Concat(known, own) {
+		_, other, _ := strings.Cut(strings.ToLower(d.key), ".")
 		distance := edits.Distance([]byte(name), []byte(other))
 		if len(name) > len(other)/2 && strings.Contains(other, name) { // such as logRetention, or changeDataFeed
 			distance = min(distance, 2)
@@ -180,12 +192,10 @@ func similarKey(key string) (similar string) {
 	return similar
 }
 
-// CheckValue returns an error if a known property doesn't accept a value.
+// CheckValue returns an error if a property of Delta doesn't accept a value.
 func CheckValue(key, value string) error {
 	if d := byKey[key]; d != nil && d.key == key {
-		if _, ok := d.values.parse(value); !ok {
-			return fmt.Errorf("table property %s is %q, but must be %s", key, value, d.values.description)
-		}
+		return d.check(value)
 	}
 	return nil
 }

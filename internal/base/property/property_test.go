@@ -37,6 +37,7 @@ func TestKeys(t *testing.T) {
 		"delta.changeDataFeed":       "did you mean delta.enableChangeDataFeed?",
 		"delta.logRetention":         "did you mean delta.logRetentionDuration?",
 		"delta.constraint.positive":  "did you mean delta.constraints.positive?",
+		"delta.autoVacuum":           "did you mean deltaskip.autoVacuum?",
 		"delta.owner":                "keys of your own",
 	} {
 		if err := CheckKey(key); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
@@ -52,6 +53,9 @@ func FuzzNormalize(f *testing.F) {
 		k, v := Normalize(key, value)
 		if again, same := Normalize(k, v); again != k || same != v {
 			t.Errorf("%q=%q became %q=%q, and then %q=%q", key, value, k, v, again, same)
+		}
+		if CheckOwn(key, value) == nil && CheckOwn(k, v) != nil {
+			t.Errorf("the valid property %q=%q became %q=%q", key, value, k, v)
 		}
 		if CheckKey(key) == nil && CheckKey(k) != nil {
 			t.Errorf("the valid key %q became %q", key, k)

@@ -13,7 +13,10 @@ const (
 )
 
 // openPrefixes begin the keys of properties whose names the user chooses.
-var openPrefixes = []string{ConstraintPrefix, FeaturePrefix, "delta.universalformat.config."}
+var openPrefixes = []string{
+	ConstraintPrefix, FeaturePrefix, "delta.universalformat.config.",
+	"deltaskip.kafka.fields.", "deltaskip.kafka.source.", "deltaskip.kafka.unit.",
+}
 
 // known has all other properties whose keys begin with "delta.".
 var known = []definition{

@@ -107,6 +107,7 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 		return err
 	}
 	s.group.Start(head)
+	warnOfProperties(head.Metadata)
 	return s.openDisk(head.Metadata.ID)
 }
 

@@ -1,0 +1,38 @@
+package live
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
+	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// warnOfProperties logs each mistake in the table's properties for deltaskip. Other engines and earlier releases store
+// them without a check. Nothing has failed, so the warnings are not for OnError.
+func warnOfProperties(m *action.Metadata) {
+	for _, key := range slices.Sorted(maps.Keys(m.Configuration)) {
+		err := property.CheckOwn(key, m.Configuration[key])
+		if key == declared.Property {
+			err = checkDeclaredKey(m)
+		}
+		if err != nil {
+			slog.Warn(fmt.Sprint("deltaskip: a property has no effect, so correct or unset it: ", err), "table", m.ID)
+		}
+	}
+}
+
+func checkDeclaredKey(m *action.Metadata) error {
+	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+	if err != nil {
+		return nil // the calls that need the schema report that
+	}
+	if _, err := declared.Parse(table); err != nil {
+		return fmt.Errorf("table property %s: %w", declared.Property, err)
+	}
+	return nil
+}
