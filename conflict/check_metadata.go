@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // Tags in commitInfo that contain the reason why a commit writes metadata, or its effect on row tracking.
@@ -228,8 +229,7 @@ func jsonOf(v any) string {
 	if r := reflect.ValueOf(v); r.Kind() == reflect.Slice && r.Len() == 0 {
 		return "[]" // nil or empty
 	}
-	text, _ := json.Marshal(v) // strings, slices and maps of strings marshal
-	return string(text)
+	return operation.JSON(v)
 }
 
 func membersOf(fields []action.Field) string {

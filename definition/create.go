@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -73,7 +73,4 @@ func parameters(actions []action.Action, o Options) []byte {
 }
 
 // text returns strings, and lists and maps of them, as JSON.
-func text(v any) string {
-	data, _ := json.Marshal(v) // such values always marshal
-	return string(data)
-}
+func text(v any) string { return operation.JSON(v) }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -32,9 +33,16 @@ func SetUserMetadata(info *action.CommitInfo, text string) {
 }
 
 // List returns the value of a parameter that is a list, such as "predicate".
-func List(items ...string) string {
-	text, _ := json.Marshal(append([]string{}, items...)) // strings always marshal
-	return string(text)
+func List(items ...string) string { return JSON(append([]string{}, items...)) }
+
+// JSON returns strings, and lists and maps of them, as JSON that people can read. [json.Marshal] would write the < of a
+// predicate as \u003c, and engines show parameters as they are stored.
+func JSON(v any) string {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(v) // such values always marshal
+	return strings.TrimSuffix(text.String(), "\n")
 }
 
 // PreservesRowIDs says in a commit that every row which it updates or moves keeps its id, if the table has row tracking
@@ -45,10 +53,7 @@ func PreservesRowIDs(info *action.CommitInfo, m *action.Metadata) {
 	}
 }
 
-func object(m map[string]string) []byte {
-	text, _ := json.Marshal(m) // strings always marshal
-	return text
-}
+func object(m map[string]string) []byte { return []byte(JSON(m)) }
 
 // ChangesRows reports whether some actions add or remove a file with dataChange.
 func ChangesRows(actions []action.Action) bool {

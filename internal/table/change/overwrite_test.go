@@ -93,7 +93,7 @@ func TestOverwriteReplacesWhatItIsTold(t *testing.T) {
 		},
 		{
 			"where", deltaskip.OverwriteOptions{Where: "x > ?", Args: []any{1}}, []row{{1, 1, 1}, {7, 1, 7}, {8, 4, 8}},
-			`{"mode":"Overwrite","partitionBy":"[\"k\"]","predicate":"x \u003e 1"}`,
+			`{"mode":"Overwrite","partitionBy":"[\"k\"]","predicate":"x > 1"}`,
 		},
 		{
 			"partitions", deltaskip.OverwriteOptions{Partitions: true}, []row{{3, 2, 3}, {7, 1, 7}, {8, 4, 8}},

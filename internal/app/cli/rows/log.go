@@ -3,6 +3,7 @@ package rows
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"iter"
 	"maps"
 	"slices"
@@ -111,7 +112,7 @@ func briefly(e live.HistoryEntry) briefCommitRow {
 	var details []string
 	for _, name := range briefParameters {
 		if value := e.Parameters[name]; value != "" && value != "[]" && value != "{}" && value != "null" {
-			details = append(details, name+" "+base.OnOneLine(value))
+			details = append(details, name+" "+base.OnOneLine(plainParameter(value)))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Metrics)) {
@@ -122,6 +123,23 @@ func briefly(e live.HistoryEntry) briefCommitRow {
 	return briefCommitRow{
 		e.Version, e.Time.Truncate(time.Second), cmp.Or(e.Operation, "-"), cmp.Or(strings.Join(details, ", "), "-"),
 	}
+}
+
+// plainParameter returns a parameter without the quotes and escapes of JSON, if it is a list or a map of strings.
+func plainParameter(value string) string {
+	var list []string
+	if json.Unmarshal([]byte(value), &list) == nil {
+		return strings.Join(list, "; ")
+	}
+	var members map[string]string
+	if json.Unmarshal([]byte(value), &members) != nil {
+		return value
+	}
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(members)) {
+		pairs = append(pairs, key+"="+members[key])
+	}
+	return strings.Join(pairs, "; ")
 }
 
 // briefMetrics has words for the counts of rows that Spark and delta-rs record.
