@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,7 +20,8 @@ func (a *app) pauseCommand() *cobra.Command {
 		Long: `pause lets another engine run a statement that would conflict with the writers that use deltaskip,
 such as a DELETE by Spark in a table that the Kafka sink upserts into. It commits a version without
 changes, runs the command, and ends with the command's exit code. The writers wait meanwhile, except
-those that the command starts. If pause is killed, they go on after 20 seconds.`,
+those that the command starts. An interrupt is passed on to the command, and the pause lasts until
+the command has ended. If pause is killed, the writers go on after 20 seconds.`,
 		Example: `  deltaskip pause ./customers -- spark-sql -f erase.sql`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
@@ -42,27 +42,35 @@ func (a *app) pause(ctx context.Context, name string, command []string) error {
 		return err
 	}
 	defer t.Close()
-	var ran error
+	a.Changed = "the command was not started"
+	var ended *os.ProcessState
+	var failed error
 	err = t.Pause(ctx, func(ctx context.Context) error {
-		a.Changed = "the pause has ended, and the command was stopped"
 		fmt.Fprintf(a.Stderr, "The writers are paused, since version %d.\n", t.Head().Version)
-		ran = a.runPaused(ctx, command)
+		ended, failed = a.runPaused(ctx, command)
 		return nil
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return t.Explain(err)
+	case ended == nil || !ended.Exited():
+		if ended != nil {
+			a.Changed = fmt.Sprintf("the pause has ended, and the command was stopped (%s)", ended)
+		}
+		return fmt.Errorf("%s: %w", command[0], failed)
+	case ctx.Err() != nil: // the command may have finished its work all the same, so only its exit code can tell
+		fmt.Fprintf(a.Stderr, "The pause was interrupted, and lasted until the command ended with exit code %d.\n",
+			ended.ExitCode())
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](ran); ok && exit.ExitCode() > 0 {
-		return base.ExitStatus(exit.ExitCode())
-	}
-	if ran != nil {
-		return fmt.Errorf("%s: %w", command[0], ran)
+	if !ended.Success() {
+		return base.ExitStatus(ended.ExitCode())
 	}
 	return nil
 }
 
-// runPaused runs a command. After an interrupt it asks the command to stop, and the pause lasts until it has.
-func (a *app) runPaused(ctx context.Context, command []string) error {
+// runPaused runs a command, and returns how it ended; nil if it didn't start. After an interrupt it asks the command to
+// stop, and the pause lasts until it has.
+func (a *app) runPaused(ctx context.Context, command []string) (*os.ProcessState, error) {
 	program := exec.CommandContext(ctx, command[0], command[1:]...)
 	program.Env = append(os.Environ(), pacing.PauseVariable+"="+pacing.PausesIn(ctx))
 	program.Cancel = func() error {
@@ -72,5 +80,6 @@ func (a *app) runPaused(ctx context.Context, command []string) error {
 		return nil
 	}
 	a.Attach(program)
-	return program.Run()
+	err := program.Run()
+	return program.ProcessState, err
 }
