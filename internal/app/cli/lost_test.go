@@ -239,3 +239,21 @@ func TestTableFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLineOfTrinosClient(t *testing.T) {
+	table := raceTable(t, lines(info("UPDATE"), siteAdd("x", "c", 0, 9)), lines(info("WRITE"), siteAdd("y", "d", 0, 9)))
+	message := writeFile(t, "trino.txt",
+		"Query 20260131_120000_00007_abcde failed: Failed to write Delta Lake transaction log entry\n")
+	for flags, want := range map[string]string{
+		"":                   "Conflict with version 4",
+		"--where site='c'":   "Conflict with version 3: ConcurrentAppendException",
+		"--where site='far'": "Conflict with version 4: ConcurrentWriteException",
+		"--lost-to 3":        "Conflict with version 3",
+	} {
+		out, stderr, code := deltaskip(t, append([]string{"check", table, "--error", message}, strings.Fields(flags)...)...)
+		if code != exitConflict {
+			t.Fatalf("%s: exit %d: %s%s", flags, code, out, stderr)
+		}
+		checkSays(t, out, want, "any failure to commit", "--debug")
+	}
+}

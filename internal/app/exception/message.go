@@ -19,6 +19,7 @@ type Message struct {
 	Engine Engine // of the job
 	Table  string // as the message names it
 	Cause  string // the subclass with which Databricks explains the conflict, such as ROW_LEVEL_CHANGES
+	Vague  bool   // the message only says that a commit failed, so the kind is a guess
 
 	// The rest is about the winner.
 	Version     *int64
@@ -149,6 +150,9 @@ func (at mention) read(before, rest span) (m *Message, end int) {
 	sentence := span{rest.text, rest.from, min(rest.to, rest.from+sentenceBytes)}
 	if at.details != nil {
 		at.details(m, before, sentence)
+	}
+	if m.Vague && rest.has("Caused by:") { // the causes that are conflicts have phrases of their own
+		m.Kind = 0
 	}
 	if m.Engine != 0 {
 		return m, at.to

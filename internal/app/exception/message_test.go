@@ -150,6 +150,8 @@ func TestTextsWithoutAConflict(t *testing.T) {
 		"CommitFailedError: Writer features must be specified":                     ErrNoMessage,
 		"except CommitFailedError\nVersion mismatch":                               ErrOutOfAttempts,
 		"deltaskip: t: the table has a commit coordinator":                         ErrOwnError,
+		"Failed to write Delta Lake transaction log entry: Access Denied":          ErrNoMessage,
+		"Failed to write Delta Lake transaction log entry\nCaused by: IOException": ErrNoMessage,
 		"checksum 92D521": ErrNoMessage,
 		"":                ErrNoMessage,
 	} {

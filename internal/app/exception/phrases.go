@@ -81,6 +81,7 @@ var names = []phrase{
 var classes = []phrase{
 	{"CommitFailedError", conflict.ConcurrentAppend, DeltaRS, withoutReason},
 	{"CommitConflict", conflict.ConcurrentAppend, DeltaRS, withoutReason},
+	{"FailedtowriteDeltaLaketransactionlogentry", conflict.ConcurrentWrite, Trino, withoutCause},
 	{"2D521", conflict.ConcurrentWrite, 0, afterSQLState},
 }
 
@@ -136,6 +137,12 @@ func withoutReason(m *Message, _, after span) {
 	if rest := after.folded(); strings.HasPrefix(rest, ":") && rest != ":" {
 		m.Kind = 0
 	}
+}
+
+// withoutCause is for the one line that Trino's clients print about any failure to commit.
+func withoutCause(m *Message, before, after span) {
+	withoutReason(m, before, after)
+	m.Vague = true
 }
 
 func afterSQLState(m *Message, before, _ span) {

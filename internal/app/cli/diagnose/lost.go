@@ -101,7 +101,7 @@ func (c checking) findLoss(ctx context.Context, f *checkFlags) (*loss, error) {
 		f.wheres.sql = []string{l.Partition}
 	case l.unknownReads:
 		f.wheres.sql = []string{"true"}
-	case !l.suspects.Identified && l.dependsOnReads():
+	case !l.suspects.Identified && (l.dependsOnReads() || l.Vague):
 		if err := c.rank(ctx, *f, l); err != nil {
 			return nil, err
 		}
@@ -177,7 +177,7 @@ func (c checking) rank(ctx context.Context, f checkFlags, l *loss) error {
 		case err != nil && suspect.Version == l.winner().Version, ctx.Err() != nil:
 			return cmp.Or(err, ctx.Err())
 		case found == nil: // also after an error: an older version may be cleaned up, or lack a column of the condition
-		case found.Kind == l.Kind, found.Kind == conflict.ConcurrentDeleteRead &&
+		case found.Kind == l.Kind, l.Vague, found.Kind == conflict.ConcurrentDeleteRead &&
 			l.Kind == conflict.ConcurrentDeleteDelete:
 			sameKind = append(sameKind, suspect)
 		case found.Kind == conflict.ConcurrentAppend, found.Kind == conflict.ConcurrentDeleteRead:
@@ -186,8 +186,8 @@ func (c checking) rank(ctx context.Context, f checkFlags, l *loss) error {
 	}
 	// Engines differ in which of two conflicts with one commit they report, so the kind doesn't rule a commit out.
 	fitting := append(sameKind, otherKind...)
-	l.unexplained = len(fitting) == 0
-	if l.unexplained {
+	if len(fitting) == 0 {
+		l.unexplained = !l.Vague // some statements of Trino fail after any commit
 		return nil
 	}
 	l.suspects.Commits = fitting
@@ -224,6 +224,9 @@ func (c checking) against(ctx context.Context, f checkFlags, version int64) (*co
 // so the message overrules it. The one exception: the winner is certain, and the given condition avoids it.
 func (c *checking) reconcile(ctx context.Context, r conflict.Result) (conflict.Result, error) {
 	l := c.loss
+	if l.Vague && r.Conflict != nil {
+		l.Kind = r.Conflict.Kind
+	}
 	if found := r.Conflict; found != nil && found.Kind == l.Kind && found.Winner.Version == l.winner().Version {
 		return r, nil
 	}
@@ -272,6 +275,10 @@ func (l *loss) caveats() (list []string) {
 		list = append(list,
 			fmt.Sprintf("The text reports %d different conflicts. This is the last one that fits the table.",
 				l.messages))
+	}
+	if l.Vague {
+		list = append(list, "Trino prints this line for any failure to commit, so the cause may be no conflict. "+
+			"To be certain, pass the stack trace: the client prints it with --debug, and the web UI shows it.")
 	}
 	if l.suspects.Doubt != "" {
 		list = append(list, l.suspects.Doubt)
