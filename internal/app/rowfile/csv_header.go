@@ -11,6 +11,7 @@ import (
 
 // readHeader finds the delimiter and the names of the columns. A name may be empty.
 func (d *csvDecoder) readHeader(known names) error {
+	d.maxFields = max(d.o.MaxColumns+countLeaves(known.fields)+1, 0) // a limit near the largest int overflows
 	if err := d.skipToHeader(); err != nil {
 		return err
 	}
@@ -34,7 +35,7 @@ func (d *csvDecoder) readHeader(known names) error {
 	if _, err := d.next(); err != nil {
 		return err
 	}
-	if err := d.o.checkColumnCount(len(d.fields), known); err != nil {
+	if err := d.o.checkColumnCount(d.count, known); err != nil {
 		return fmt.Errorf("line %d: %w", d.line, err)
 	}
 	spaced := 0

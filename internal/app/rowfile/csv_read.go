@@ -69,7 +69,7 @@ func (d *csvDecoder) cutter() *cutter {
 
 // decoderOf returns the decoder for the rows of a block.
 func (d *csvDecoder) decoderOf(b *block) *csvDecoder {
-	s := splitter{text: b.text, maxBytes: d.maxBytes, delimiter: d.delimiter, lines: b.lines}
+	s := splitter{text: b.text, maxBytes: d.maxBytes, maxFields: d.maxFields, delimiter: d.delimiter, lines: b.lines}
 	if b.err != nil && b.err != io.EOF {
 		s.in = failing{b.err}
 	}
@@ -159,7 +159,7 @@ func isTotal(text string) bool {
 
 // checkFields returns the rest of a sentence about the line, if its fields don't fit the header.
 func (d *csvDecoder) checkFields() error {
-	switch have, want := len(d.fields), len(d.header); {
+	switch have, want := d.count, len(d.header); {
 	case have < want && d.unended:
 		return fmt.Errorf("has only %d of %d fields, and no line end: the input is cut off", have, want)
 	case have < want:

@@ -25,13 +25,17 @@ type splitter struct {
 	text      string    // read, but not split yet
 	buffer    []byte
 	maxBytes  int
+	maxFields int // more than a header may have; 0 means no limit
 	delimiter byte
 
-	fields  []field // of the current record
-	line    int     // on which the current record begins, from 1
-	lines   int     // number of lines that have been split
-	unended bool    // the current record has no line end
-	lineEnd byte    // the first byte of the last line end; 0 before the first
+	// fields are those of the current record, up to maxFields. A field takes 24 times the memory of its delimiter.
+	fields  []field
+	count   int  // of all its fields
+	dropped bool // a field beyond maxFields has a value
+	line    int  // on which the current record begins, from 1
+	lines   int  // number of lines that have been split
+	unended bool // the current record has no line end
+	lineEnd byte // the first byte of the last line end; 0 before the first
 }
 
 const limitAdvice = "raise the limit with --limit MaxLineBytes=N"
@@ -82,6 +86,8 @@ func (s *splitter) next() (bool, error) {
 func (s *splitter) split() (int, error) {
 	text, delimiter := s.text, s.delimiter
 	s.fields = s.fields[:0]
+	s.count = 0
+	s.dropped = false
 	for i := 0; ; i++ {
 		var f field
 		if f, i = cutField(text, i, delimiter); i < 0 && s.in == nil {
@@ -89,7 +95,12 @@ func (s *splitter) split() (int, error) {
 		} else if i < 0 {
 			return 0, nil
 		}
-		s.fields = append(s.fields, f)
+		if s.count < s.maxFields || s.maxFields == 0 {
+			s.fields = append(s.fields, f)
+		} else if !f.blank() {
+			s.dropped = true
+		}
+		s.count++
 		s.unended = i == len(text)
 		switch {
 		case i+1 >= len(text) && s.in != nil: // the next byte may be a second quote, or the rest of a line end
@@ -105,10 +116,10 @@ func (s *splitter) split() (int, error) {
 			return i + 1, nil
 		case strings.ContainsAny(f.text, "\r\n") && !strings.HasSuffix(f.text, `\`):
 			return 0, fmt.Errorf(`the quote of field %d ends in a later line, and text follows it: add the closing `+
-				`quote if it is missing, and write a quote in a value as ""`, len(s.fields))
+				`quote if it is missing, and write a quote in a value as ""`, s.count)
 		default:
 			return 0, fmt.Errorf(`text follows the closing quote of field %d: write a quote in it as "", not as \"`,
-				len(s.fields))
+				s.count)
 		}
 	}
 }
@@ -226,7 +237,7 @@ func trimSpace(text string) string {
 
 // empty reports whether the current record has only spaces and delimiters.
 func (s *splitter) empty() bool {
-	return !slices.ContainsFunc(s.fields, func(f field) bool { return !f.blank() })
+	return !s.dropped && !slices.ContainsFunc(s.fields, func(f field) bool { return !f.blank() })
 }
 
 // firstLine returns the first line of the remaining text, without its end.
@@ -255,5 +266,5 @@ func (s *splitter) skipLine() error {
 
 // preview returns a splitter of the text that has been read. Using it leaves s as it is.
 func (s *splitter) preview() *splitter {
-	return &splitter{text: s.text, maxBytes: s.maxBytes, delimiter: s.delimiter, lines: s.lines}
+	return &splitter{text: s.text, maxBytes: s.maxBytes, maxFields: s.maxFields, delimiter: s.delimiter, lines: s.lines}
 }
