@@ -128,7 +128,7 @@ func (t *Table) draft(txn *Transaction, operation func(*definition.Draft) error)
 // onNewest calls attempt with a transaction on the newest version, and again after a conflict. If it keeps losing, all
 // commits wait for it, except those with the context that attempt gets.
 func (t *Table) onNewest(ctx context.Context, attempt func(context.Context, *Transaction) error) error {
-	ctx, turns := t.live.Turns.Exclusive(ctx)
+	ctx, turns := t.live.Turns.Exclusive(t.live.Cleanups.Adopt(ctx))
 	policy := retry.Policy{Clock: t.o.Commit.Clock, Random: t.o.Commit.Random, Turns: turns}
 	outrun := 0 // attempts that lost to a change of rows
 	again := func(err error) bool {

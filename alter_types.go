@@ -93,6 +93,7 @@ func (t *Table) AddColumnWith(ctx context.Context, column arrow.Field, sql strin
 func (t *Table) alterRows(
 	ctx context.Context, progress func(done, total int64), operation func(*definition.Draft) (rewrite.Change, error),
 ) (committed Committed, err error) {
+	ctx = t.live.Cleanups.Adopt(ctx)
 	r := &rewrite.Rewrite{
 		Log:       t.log,
 		Source:    t.state.Uncached(),

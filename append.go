@@ -143,6 +143,7 @@ func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, 
 }
 
 func (a *blindAppend) commit(ctx context.Context) (Committed, error) {
+	ctx = a.t.live.Cleanups.Adopt(ctx)
 	err := a.t.live.Do(ctx, func(c *live.Call) error { return a.run(ctx, c) })
 	a.rows.Finish(ctx, err)
 	return a.committed, err

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -36,14 +37,29 @@ type Collector struct {
 
 // collected are the rows of one call.
 type collected struct {
-	ctx       context.Context // only for its values
-	batch     *Txn            // nil if the rows have no number
+	ctx       context.Context
+	batch     *Txn // nil if the rows have no number
 	rows      []arrow.RecordBatch
 	schema    *arrow.Schema // of the first batch; nil if there is none
 	count     int64
 	done      chan struct{} // is closed when there is a result:
 	committed Committed
 	err       error
+}
+
+// answer gives the call its result, unless its caller has left with an earlier one.
+func (one *collected) answer(committed Committed, err error) {
+	select {
+	case <-one.done:
+	default:
+		one.committed = committed
+		one.err = live.WithCause(one.ctx, err)
+		close(one.done)
+	}
+}
+
+func notAppended(ctx context.Context) error {
+	return fmt.Errorf("deltaskip: the rows were not appended: %w", ctx.Err())
 }
 
 // Append appends rows together with those of other callers, and returns when they are committed. Rows that can't be
@@ -54,18 +70,19 @@ type collected struct {
 // and in all programs that write to the table. Numbers increase, and a source sends a batch only after the one before
 // it is acknowledged. If source is empty, the rows have no number.
 //
-// Append doesn't return early if ctx ends, because the outcome would be unknown. [Options].Commit.Budget limits how
-// long a commit takes.
+// If ctx ends while the rows wait for others, they are not appended. Once their file is being written, Append waits for
+// up to a second more. After that the rows are left out, or the outcome is unknown if the commit is being written. To
+// wait for a definite outcome, pass [context.WithoutCancel].
 func (c *Collector) Append(
 	ctx context.Context, source string, batch int64, rows ...arrow.RecordBatch,
 ) (Committed, error) {
-	if err := ctx.Err(); err != nil {
-		return Committed{}, fmt.Errorf("deltaskip: the rows were not appended: %w", err)
+	if ctx.Err() != nil {
+		return Committed{}, notAppended(ctx)
 	}
 	if err := checkBatches(rows); err != nil {
 		return Committed{}, err
 	}
-	own := &collected{ctx: context.WithoutCancel(ctx), rows: rows, done: make(chan struct{})}
+	own := &collected{ctx: ctx, rows: rows, done: make(chan struct{})}
 	if len(rows) > 0 {
 		own.schema = rows[0].Schema()
 	}
@@ -77,8 +94,15 @@ func (c *Collector) Append(
 	}
 	c.setUp.Do(func() { c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit} })
 	c.queue.Join(own) // the queue is never closed
-	<-own.done
-	return own.committed, own.err
+	select {
+	case <-own.done:
+		return own.committed, own.err
+	case <-ctx.Done():
+	}
+	if !c.queue.LeaveBefore(own, own.done) {
+		return own.committed, own.err
+	}
+	return Committed{}, notAppended(ctx)
 }
 
 // newGroup admits rows of one schema. Rows of other schemas follow at once, because they have waited as long.
@@ -97,29 +121,44 @@ func (c *Collector) newGroup() gather.Group[*collected] {
 func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	o := c.Options
 	o.Actions = slices.Clone(o.Actions)
+	var staying []*collected
+	var callers []context.Context
 	var rows []arrow.RecordBatch
 	for _, one := range group {
+		if one.ctx.Err() != nil {
+			one.answer(Committed{}, notAppended(one.ctx))
+			continue
+		}
+		staying = append(staying, one)
+		callers = append(callers, one.ctx)
 		rows = append(rows, one.rows...)
 		if one.batch != nil {
 			o.Actions = append(o.Actions, one.batch)
 		}
 	}
+	if len(staying) == 0 {
+		return gather.Outcome[*collected]{}
+	}
+	tell := func(i int, unknown error) { staying[i].answer(Committed{}, unknown) }
+	ctx, stop := gather.Share(context.Background(), callers, tell)
+	defer stop()
 	var committed Committed
 	var err error
 	panicked := guard.Call(func() error {
-		committed, err = c.Table.AppendWith(group[0].ctx, o, rows...)
+		committed, err = c.Table.AppendWith(ctx, o, rows...)
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit
 		err = fmt.Errorf("deltaskip: committing rows of several callers: %w: %w", ErrOutcomeUnknown, panicked)
 	}
-	if len(group) > 1 && err != nil && !concernsAll(err) {
+	if len(staying) > 1 && err != nil && !errors.Is(err, ErrOutcomeUnknown) && ctx.Err() != nil {
+		return c.commit(group) // without the callers that have left
+	}
+	if len(staying) > 1 && err != nil && !concernsAll(err) {
 		return gather.Outcome[*collected]{Split: true}
 	}
-	for _, one := range group {
-		one.committed = committed
-		one.err = err
-		close(one.done)
+	for _, one := range staying {
+		one.answer(committed, err)
 	}
 	return gather.Outcome[*collected]{}
 }

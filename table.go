@@ -147,11 +147,15 @@ func (t *Table) addJobs() {
 }
 
 // Close waits for commits and for work in the background, and frees all memory. It doesn't close the store.
-// Maintenance that needs more than a minute is dropped, and Options.OnError gets an [ErrUnfinished].
 // Afterwards, commits fail with [ErrClosed], and each query reads the log.
+//
+// Close waits for a minute at most, and then needs a few seconds more, whatever the store does. Calls that still wait
+// for their commit then fail with [ErrClosed], or with [ErrOutcomeUnknown] if it is being written. Maintenance is
+// dropped, and Options.OnError gets an [ErrUnfinished].
 func (t *Table) Close() {
-	t.queue.Close()
+	defer time.AfterFunc(lastWork, t.state.Abort).Stop()
 	t.upkeep.beginClosing()
+	t.queue.Close()
 	t.jobs.compaction.Finish()
 	t.state.Close()
 }

@@ -9,13 +9,14 @@ import (
 
 // failAll answers every member with an error. Unless the unit is idle, the error says that the outcome is unknown.
 func (u *unit) failAll(err error) {
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		err = notCommitted(err)
-	}
+	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	err = u.doubt.explain(err)
 	if u.state != idle {
 		unknown := u.unknownAt(u.tried)
 		unknown.Err = err
 		err = &unknown
+	} else if interrupted {
+		err = notCommitted(err)
 	}
 	for _, m := range slices.Clone(u.members) {
 		m.err = err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 )
 
 // ErrCleanedUp matches the error of a transaction whose read version is so old that commits after it have been cleaned
@@ -138,10 +139,12 @@ func (u *unit) answerFound(ctx context.Context, m *member, found *landedError) {
 func (u *unit) deleteBuried(ctx context.Context, version int64) error {
 	// A file that stays does no harm to the table, and the next clean-up deletes it. But if another table has been
 	// created in the folder since, its commit is needed.
-	ctx = context.WithoutCancel(ctx)
-	if commit, err := u.c.log.Commit(ctx, version); err == nil && Holds(commit, u.id) {
-		_ = u.c.log.Store().Delete(ctx, deltalog.CommitName(version))
-	}
+	log, id := u.c.log, u.id
+	cleanup.Run(ctx, func(ctx context.Context) {
+		if commit, err := log.Commit(ctx, version); err == nil && Holds(commit, id) {
+			_ = log.Store().Delete(ctx, deltalog.CommitName(version))
+		}
+	})
 	return fmt.Errorf("conflict: not committed: others had written version %d, and it was cleaned up: %w",
 		version, ErrCleanedUp)
 }

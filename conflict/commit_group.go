@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 )
 
@@ -40,6 +41,10 @@ type GroupCommitter struct {
 	c     *Committer
 	o     GroupOptions
 	queue gather.Queue[*member]
+
+	life     context.Context // of the units; ends when Shutdown has run out of time
+	abort    context.CancelCauseFunc
+	cleanups *cleanup.Owner
 }
 
 // NewGroupCommitter is like [NewCommitter] for a group committer. The caller must close it.
@@ -61,14 +66,29 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 		c.watch.patient = true
 	}
 	g := &GroupCommitter{c: c, o: o}
+	g.life, g.abort = context.WithCancelCause(context.Background())
+	g.cleanups = cleanup.NewOwner(g.life)
 	g.queue = gather.Queue[*member]{Begin: g.newGroup, Commit: g.commit, Clock: c.o.Clock}
 	return g, nil
 }
 
-// Close waits until every transaction in the queue has its answer and refuses new ones. It is also like
-// [Committer.Close].
+// closeTime is how long Close waits for transactions.
+const closeTime = time.Minute
+
+// Close is [GroupCommitter.Shutdown] with a minute for the transactions in the queue.
 func (g *GroupCommitter) Close() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+	defer cancel()
+	g.Shutdown(ctx)
+}
+
+// Shutdown refuses new transactions, and waits until those in the queue have their answers. If ctx ends first, they
+// fail with [ErrClosed]; the one that is being written has an unknown outcome. The rest is like [Committer.Close],
+// which takes a few seconds at most.
+func (g *GroupCommitter) Shutdown(ctx context.Context) {
+	defer context.AfterFunc(ctx, func() { g.abort(ErrClosed) })()
 	g.queue.Close()
+	g.cleanups.Wait()
 	g.c.Close()
 }
 
@@ -89,8 +109,12 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	select {
 	case <-m.ticket.done:
 	case <-ctx.Done():
-		if err, left := m.ticket.leave(); left {
-			g.queue.Leave(m)
+		err, left := m.ticket.leave()
+		if !left {
+			break
+		}
+		g.queue.Leave(m)
+		if !errors.Is(err, ErrOutcomeUnknown) || !gather.Stay(ctx, err, m.ticket.done) {
 			return Committed{}, err
 		}
 	}
@@ -126,7 +150,7 @@ type ticket struct {
 
 	mu      sync.Mutex
 	left    bool
-	unknown *OutcomeUnknownError // about the write or offer that has the member; nil before the first
+	unknown *OutcomeUnknownError // about the write or offer that has the member; nil if none can take effect
 }
 
 // beginWrite marks the member as about to be written. It returns false if the caller has left.
@@ -140,6 +164,13 @@ func (t *ticket) beginWrite(write OutcomeUnknownError) bool {
 	return true
 }
 
+// endWrite records that no write of the member can take effect any more.
+func (t *ticket) endWrite() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unknown = nil
+}
+
 // deliver passes the answer to the caller, if the caller is still waiting.
 func (t *ticket) deliver() {
 	t.mu.Lock()
@@ -147,8 +178,8 @@ func (t *ticket) deliver() {
 	close(t.done)
 }
 
-// leave ends the caller's wait, unless the answer has arrived. If the member was not being written yet, it never will
-// be.
+// leave ends the caller's wait, unless the answer has arrived. No further version or offer will have the member. It
+// still gets its answer if it is being written.
 func (t *ticket) leave() (err error, left bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -182,8 +213,8 @@ func (g *GroupCommitter) newGroup() gather.Group[*member] {
 	return gather.Group[*member]{Admit: admit, Delay: g.o.MaxDelay}
 }
 
-// commit commits a group. Only the committer's own options limit how long it tries, not a caller's context, because a
-// unit belongs to many callers.
+// commit commits a group. Only the committer limits how long it tries, not a caller's context, because a unit belongs
+// to many callers.
 func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 	id := members[0].candidate.info.TxnID()
 	if len(members) > 1 {
@@ -193,6 +224,6 @@ func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 		}
 	}
 	u := g.c.unit(id, members...)
-	u.commit(context.Background())
+	u.commit(g.cleanups.Adopt(g.life))
 	return gather.Outcome[*member]{Took: u.pacer.WriteTime}
 }

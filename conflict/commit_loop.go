@@ -25,6 +25,7 @@ type unit struct {
 	told    int       // how many members it had when callers were last told its id
 
 	state      writeState
+	doubt      doubtLimit
 	attempts   int    // writes and offers so far; while it is 0, the log has nothing that this unit has sent
 	tried      int64  // the version of the last write
 	lastAnswer error  // of the store, to that write
@@ -56,6 +57,8 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 // is done when none is left.
 func (u *unit) commit(ctx context.Context) {
 	defer u.deleteUnusedVectors(ctx)
+	ctx, release := u.doubt.within(ctx)
+	defer release()
 	defer func() {
 		if err := Recovered(recover()); err != nil {
 			u.failAll(err)
@@ -63,6 +66,10 @@ func (u *unit) commit(ctx context.Context) {
 	}()
 	defer u.c.lookForClaims(ctx, !u.blind() || u.interval() > 0)()
 	defer u.endClaim()
+	if ctx.Err() != nil {
+		u.failAll(ctx.Err())
+		return
+	}
 	if !u.tryOffer(ctx) {
 		u.beforeFirstAttempt(ctx)
 	}
@@ -196,6 +203,7 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	markPaced(t, start.clock)
 	data := encode(t)
 	u.on(send)
+	u.doubt.begin(u.c.answerTime(u.pacer, len(data)))
 	entry, err := logstore.CreateEntry(ctx, u.c.log.Store(), deltalog.CommitName(t.next), data)
 	u.on(eventOf(err))
 	u.lastAnswer = err

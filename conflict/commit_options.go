@@ -20,7 +20,8 @@ type CommitOptions struct {
 	// Budget is how long a transaction keeps trying while it loses races to transactions that don't conflict with it,
 	// or while the store is too busy to write ([logstore.ErrNotWritten]), because it is then only queueing. For a blind
 	// append, Budget also covers other failures of the store. 0 means one minute. Waits for a pause and for
-	// [IntervalProperty] don't count.
+	// [IntervalProperty] don't count. If the store leaves a commit without an answer until the budget is spent, but for
+	// at least five seconds, the outcome is unknown.
 	// If Budget is negative, Retries limits the attempts, whatever they fail by.
 	Budget time.Duration
 	// Retries is how many times in a row a transaction that reads is retried after the store failed; 0 means 3,

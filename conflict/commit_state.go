@@ -82,6 +82,15 @@ func (u *unit) on(e writeEvent) {
 		panic(fmt.Sprintf("event %d cannot occur in write state %d", e, u.state))
 	}
 	u.state = next
+	if next == sending || next == inDoubt {
+		return
+	}
+	u.doubt.end()
+	for _, m := range u.members {
+		if next == idle && m.ticket != nil {
+			m.ticket.endWrite()
+		}
+	}
 }
 
 // eventOf classifies the store's answer to a write.

@@ -128,7 +128,7 @@ func (g *GroupCommitter) AwaitInterval(lead time.Duration) {
 	c := g.c
 	h := c.holdOnNewest(true).lessBy(lead)
 	if h.Held && h.forInterval && !c.collectorAtWork() && !c.rest.HasRivals(c.o.Clock.Now()) {
-		_ = c.o.Clock.Sleep(context.Background(), h.Wait) // the unit asks again
+		_ = c.o.Clock.Sleep(g.life, h.Wait) // the unit asks again
 	}
 }
 
@@ -236,7 +236,7 @@ func (u *unit) sitOut(ctx context.Context, h hold) {
 func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) error) error {
 	ctx, claim := g.c.line.Pause(ctx)
 	defer claim.End()
-	if err := claim.Raise(ctx); err != nil {
+	if err := claim.Raise(g.cleanups.Adopt(ctx)); err != nil {
 		return fmt.Errorf("conflict: not paused: writing to %s: %w", pacing.Dir, err)
 	}
 	for {

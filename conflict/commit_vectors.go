@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 )
 
@@ -64,14 +65,18 @@ func (u *unit) writeVectors(ctx context.Context, files []deletionvector.PackedFi
 // deleteUnusedVectors tries to delete the vectors that this unit wrote and no commit names: those of attempts that are
 // known to have had no effect. If a write may still take effect, the files that it names stay.
 func (u *unit) deleteUnusedVectors(ctx context.Context) {
-	for _, path := range slices.Sorted(maps.Keys(u.vectorsStored)) {
-		if u.state != idle &&
-			slices.ContainsFunc(u.vectorsNamed, func(f deletionvector.PackedFile) bool { return f.Path == path }) {
-			continue
-		}
-		// A file that stays does no harm: nothing refers to it, and VACUUM deletes it.
-		_ = u.c.checker.source().Table.Delete(context.WithoutCancel(ctx), path)
+	unused := slices.DeleteFunc(slices.Collect(maps.Keys(u.vectorsStored)), func(path string) bool {
+		named := func(f deletionvector.PackedFile) bool { return f.Path == path }
+		return u.state != idle && slices.ContainsFunc(u.vectorsNamed, named)
+	})
+	if len(unused) == 0 {
+		return
 	}
+	store := u.c.checker.source().Table
+	cleanup.Run(ctx, func(ctx context.Context) {
+		// A file that stays does no harm: nothing refers to it, and VACUUM deletes it.
+		eachAtOnce(unused, func(path string) { _ = store.Delete(ctx, path) })
+	})
 }
 
 // prefetchVectors reads the deletion vectors that checks by rows will need for some winners, all at once. The checks go

@@ -29,6 +29,8 @@ const (
 	lookForOffersEvery = 3
 	// sweepEvery is after how many versions a writer looks for offers that were left behind.
 	sweepEvery = 100
+	// minOfferTime is the least time that the write of an offer gets.
+	minOfferTime = 2 * time.Second
 )
 
 // An ownOffer is an offer that a transaction of this process waits for.
@@ -255,7 +257,7 @@ func (c *Committer) await(ctx context.Context, o *ownOffer, txnID, table string,
 				elapsed.Round(time.Millisecond), reason)
 		}
 		if err == nil {
-			err = w.step(ctx, run, local, p)
+			err = w.stepInTime(ctx, run, local, p)
 		}
 		if err != nil && temporary(err) && (run == nil || c.sharing.failure(run) == nil) {
 			failure, err = err, c.o.Clock.Sleep(ctx, c.sharing.timeout(2*c.o.Random()))
@@ -285,6 +287,21 @@ func (w *waiter) search(ctx context.Context) (*decision, error) {
 		w.heard = w.c.o.Clock.Now()
 	}
 	return d, err
+}
+
+// stepInTime is like step, but a silent store doesn't make it outlast the budget.
+func (w *waiter) stepInTime(ctx context.Context, run *collectorRun, local collectorRun, p *pacing.Pacer) error {
+	limit := w.c.answerTime(p, len(w.offer.data))
+	if limit == 0 {
+		return w.step(ctx, run, local, p)
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := w.step(limited, run, local, p)
+	if limited.Err() != nil && ctx.Err() == nil {
+		return errNoAnswer
+	}
+	return err
 }
 
 // step waits for about one round trip, or for one round of this process's collector. run is nil if there is none.
@@ -330,7 +347,7 @@ func (w *waiter) step(ctx context.Context, run *collectorRun, local collectorRun
 	return w.poll(ctx)
 }
 
-// store writes the file of the offer. If that fails, the process collects the offer from memory.
+// store writes the file of the offer. If that fails or takes long, the process collects the offer from memory.
 func (w *waiter) store(ctx context.Context) error {
 	w.offer.stored.Store(true)
 	if w.heard.IsZero() { // no collector is known
@@ -340,7 +357,9 @@ func (w *waiter) store(ctx context.Context) error {
 	var checking errgroup.Group
 	known := w.c.tail.newestState()
 	checking.Go(func() error { return w.c.checkNotReplaced(ctx, known) })
-	if err := w.c.log.Store().Put(ctx, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
+	writing, cancel := context.WithTimeout(ctx, max(w.c.sharing.timeout(maxPatience), minOfferTime))
+	defer cancel()
+	if err := w.c.log.Store().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
 		w.c.startCollector(maxSingles)
 	}
 	return checking.Wait()

@@ -245,7 +245,7 @@ func TestACommitIntoTheLogsPastIsTakenBack(t *testing.T) {
 					properties = append(properties, eager)
 				}
 				s := newTimedStore(t, properties...)
-				c := newCommitter(t, s, CommitOptions{})
+				c := newCommitter(t, s, CommitOptions{Budget: 2 * time.Hour})
 				txn := readTxn(t, s.Mem, add("ours"))
 				s.put = func() {
 					cleanUp(t, s)

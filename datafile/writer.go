@@ -8,7 +8,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -17,7 +16,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -324,28 +325,41 @@ func (w *Writer) fail(err error) error {
 	clear(w.open)
 	w.waiting.release()
 	w.brief.Close()
-	Delete(context.WithoutCancel(w.ctx), w.store, w.done...)
+	if written := w.done; len(written) > 0 {
+		cleanup.Run(w.ctx, func(ctx context.Context) { _ = Delete(ctx, w.store, written...) })
+	}
 	w.done = nil
 	return err
 }
 
-// deleteTimeout limits how long deleting the files of a failed write takes.
-const deleteTimeout = 30 * time.Second
+// deletesAtOnce is how many files Delete deletes at a time. So a request that hangs doesn't keep the other files.
+const deletesAtOnce = 16
 
 // Delete deletes data files that were written but not committed. Call it only if a commit is known to have failed:
 // never after an error that matches conflict.ErrOutcomeUnknown.
 func Delete(ctx context.Context, store logstore.Store, adds ...*action.Add) error {
-	ctx, cancel := context.WithTimeout(ctx, deleteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cleanup.Limit)
 	defer cancel()
-	var failed []error
-	for _, a := range adds {
-		name, err := action.FileName(a.Path)
-		if err == nil {
-			err = store.Delete(ctx, name)
-		}
-		if err != nil && !errors.Is(err, logstore.ErrNotFound) {
-			failed = append(failed, err)
-		}
+	failed := make([]error, len(adds))
+	var deleting errgroup.Group
+	deleting.SetLimit(deletesAtOnce)
+	for i, a := range adds {
+		deleting.Go(func() error {
+			failed[i] = guard.Call(func() error { return deleteFile(ctx, store, a) })
+			return nil
+		})
 	}
+	_ = deleting.Wait()
 	return errors.Join(failed...)
+}
+
+func deleteFile(ctx context.Context, store logstore.Store, a *action.Add) error {
+	name, err := action.FileName(a.Path)
+	if err == nil {
+		err = store.Delete(ctx, name)
+	}
+	if errors.Is(err, logstore.ErrNotFound) {
+		return nil
+	}
+	return err
 }

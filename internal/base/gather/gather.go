@@ -5,7 +5,8 @@
 //	            ▲                                      │
 //	            └── the second half, or Outcome.Again ─┘
 //
-// One group is committed at a time. So under load, groups become larger instead of more.
+// One group is committed at a time. So under load, groups become larger instead of more. [Share] lets a caller leave a
+// group that has begun.
 //
 // Invariants:
 //

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
@@ -151,11 +152,17 @@ func (c *Claim) Raise(ctx context.Context) error {
 	err := c.write(ctx, 0)
 	work.Wait()
 
+	requests, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
-	work.Go(func() { c.renew(context.WithoutCancel(ctx), ended) })
+	work.Go(func() { c.renew(requests, ended) })
 	c.stop = func() {
 		close(ended)
-		work.Wait()
+		c.leaveLine()
+		cleanup.Run(ctx, func(ctx context.Context) {
+			defer cancel()
+			defer context.AfterFunc(ctx, cancel)()
+			work.Wait()
+		})
 	}
 	return err
 }
@@ -177,6 +184,7 @@ func (c *Claim) renew(ctx context.Context, ended <-chan struct{}) {
 		case <-time.After(c.lease / renewalsPerLease):
 		}
 		if c.spent() {
+			c.leaveLine()
 			return
 		}
 		_ = c.write(ctx, renewal) // the next one may succeed
@@ -189,18 +197,24 @@ func (c *Claim) spent() bool {
 	return !c.endless && time.Since(c.waited) >= c.limit
 }
 
-func (c *Claim) withdraw(ctx context.Context) {
+// leaveLine lets the other writers of this process go on.
+func (c *Claim) leaveLine() {
 	l := c.line
 	l.mu.Lock()
-	l.own = slices.DeleteFunc(l.own, func(other *Claim) bool { return other == c })
-	close(c.withdrawn)
-	close(l.ended)
-	l.ended = make(chan struct{})
-	l.mu.Unlock()
+	defer l.mu.Unlock()
+	if i := slices.Index(l.own, c); i >= 0 {
+		l.own = slices.Delete(l.own, i, i+1)
+		close(c.withdrawn)
+		close(l.ended)
+		l.ended = make(chan struct{})
+	}
+}
 
+// withdraw deletes the file of the claim.
+func (c *Claim) withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, c.lease)
 	defer cancel()
-	_ = safely(func() error { return l.store.Delete(ctx, c.name) }) // if this fails, the lease runs out
+	_ = safely(func() error { return c.line.store.Delete(ctx, c.name) }) // if this fails, the lease runs out
 }
 
 // enterWindow returns how long a change of the same process waits for the claim, and a channel that ends the wait. If

@@ -65,9 +65,8 @@ func (c *candidate) lose(reason *conflict.Conflict) {
 // If the commit loses, all steps are repeated. If it keeps losing, the batch goes on without the cause (batch_lost.go).
 type batch struct {
 	*Transactor
-	calls  []*call
-	x      *execution
-	commit context.Context
+	calls []*call
+	x     *execution
 
 	// These are of the current attempt.
 	snapshot *snapshot
@@ -78,8 +77,9 @@ type batch struct {
 
 // transactAll commits transactions as one version. A candidate that has yet to get its turn has the answer errWaits.
 // The error is that of the commit as a whole, which is also in the other answers.
-func transactAll(contexts groupContexts, t Target, calls []*call) (answers []answer, err error) {
-	b := &batch{Transactor: calls[0].tx.t.Transactor, calls: calls, commit: contexts.commit}
+func transactAll(ctx context.Context, t Target, calls []*call) (answers []answer, err error) {
+	b := &batch{Transactor: calls[0].tx.t.Transactor, calls: calls}
+	t.group.answersAfter = func(err error) []answer { return b.answers(Result{}, err) }
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
 			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
@@ -91,11 +91,11 @@ func transactAll(contexts groupContexts, t Target, calls []*call) (answers []ans
 		b.x = newExecution(t, calls[0].options)
 		b.x.small = true
 		b.x.firstLoss = firstLoss
-		result, err := b.x.run(contexts.work, b.attempt)
-		if contexts.work.Err() != nil || !b.endedByLosing(err) {
+		result, err := b.x.run(ctx, b.attempt)
+		if ctx.Err() != nil || !b.endedByLosing(err) {
 			return b.answers(result, err), err
 		}
-		left, err := b.dismissCauses(contexts.work, again)
+		left, err := b.dismissCauses(ctx, again)
 		if err != nil {
 			return b.answers(result, err), err
 		}
@@ -323,7 +323,6 @@ func (b *batch) write(ctx context.Context) (err error) {
 	for _, f := range files {
 		own.ReadFiles = append(own.ReadFiles, readFileOf(f))
 	}
-	x.work.commitContext = b.commit
 	return x.commitTransaction(ctx, &own, x.result.RowsDeleted > 0)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -238,16 +239,21 @@ func (x *execution) cleanUp(ctx context.Context) {
 	for _, e := range x.edits {
 		e.releaseRows()
 	}
-	ctx = context.WithoutCancel(ctx)
-	failed := []error{datafile.Delete(ctx, x.store, x.unused...)}
-	for _, name := range x.vectorFiles {
-		if !x.protectedVectors[name] {
-			if err := x.store.Delete(ctx, name); !errors.Is(err, logstore.ErrNotFound) {
+	store, table := x.store, x.table
+	files := slices.Clone(x.unused)
+	vectors := slices.DeleteFunc(slices.Clone(x.vectorFiles), func(name string) bool { return x.protectedVectors[name] })
+	if len(files)+len(vectors) == 0 {
+		return
+	}
+	cleanup.Run(table.Cleanups.Adopt(ctx), func(ctx context.Context) {
+		failed := []error{datafile.Delete(ctx, store, files...)}
+		for _, name := range vectors {
+			if err := store.Delete(ctx, name); !errors.Is(err, logstore.ErrNotFound) {
 				failed = append(failed, err)
 			}
 		}
-	}
-	if err := errors.Join(failed...); err != nil {
-		x.table.Report(fmt.Errorf("change: deleting files that were not committed: %w", err))
-	}
+		if err := errors.Join(failed...); err != nil {
+			table.Report(fmt.Errorf("change: deleting files that were not committed: %w", err))
+		}
+	})
 }

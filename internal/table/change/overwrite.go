@@ -35,6 +35,7 @@ func Overwrite(
 	case o.Where == "" && len(o.Args) > 0:
 		return Result{}, errors.New("change: the overwrite has Args, but no predicate Where")
 	}
+	ctx = t.table.Cleanups.Adopt(ctx)
 	w := &overwrite{o: o}
 	w.rows = load.Load{
 		Batches: batches, Once: true, AddColumns: o.AddColumns, Options: o.Files,

@@ -49,8 +49,7 @@ const (
 //
 // If a caller's context ends while the call waits, nothing is written for it. Once its group has begun, the caller
 // waits for up to a second more, and gets the group's outcome. After that second, the group begins again without the
-// call. A commit that is being written is not interrupted unless the contexts of all its callers have ended, because
-// the outcome would be unknown for all of them.
+// call. If the commit is being written by then, the outcome is unknown to that caller alone: see [gather.Share].
 type Queue struct {
 	target Target
 	calls  gather.Queue[*call]
@@ -66,7 +65,7 @@ func NewQueue(t *live.Table) *Queue {
 	return q
 }
 
-// Close waits until every call has its answer, and refuses new ones.
+// Close waits until every call has its answer, and refuses new ones. When the table's Life ends, the calls fail.
 func (q *Queue) Close() { q.calls.Close() }
 
 // Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and
@@ -121,13 +120,33 @@ type call struct {
 	options     Options         // without Actions; all calls of a group have the same, except for appends
 	actions     []action.Action // numbered batches
 	rows, bytes int64
-	answer      chan answer // has room for the answer
+	done        chan struct{} // is closed when the call has its answer
+	answer      answer
+}
+
+// answered reports whether the call has its answer.
+func (c *call) answered() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// reply answers the call, unless its caller has left with an earlier answer.
+func (c *call) reply(a answer) {
+	if !c.answered() {
+		a.err = live.WithCause(c.ctx, a.err)
+		c.answer = a
+		close(c.done)
+	}
 }
 
 // submit waits for the answer to a request. The error is ErrNotShared if the caller must carry it out alone.
 func (q *Queue) submit(ctx context.Context, r *request) answer {
 	q.target.table.NoteCall()
-	c := &call{request: r, ctx: ctx, options: r.o.Options, actions: r.o.Actions, answer: make(chan answer, 1)}
+	c := &call{request: r, ctx: ctx, options: r.o.Options, actions: r.o.Actions, done: make(chan struct{})}
 	if err := guard.Call(c.measure); err != nil {
 		return answer{err: err}
 	}
@@ -144,32 +163,22 @@ func (q *Queue) submit(ctx context.Context, r *request) answer {
 	for {
 		var impatient <-chan time.Time
 		if r.kind == appendRows { // it can commit at once by itself, however long the groups before it take
-			impatient = time.After(leaveDelay)
+			impatient = time.After(gather.LeaveDelay)
 		}
 		select {
-		case a := <-c.answer:
-			return a
+		case <-c.done:
+			return c.answer
 		case <-impatient:
 			if q.calls.Leave(c) {
 				return answer{err: ErrNotShared}
 			}
 		case <-ctx.Done():
-			return q.leave(c)
+			if q.calls.LeaveBefore(c, c.done) {
+				return c.canceled()
+			}
+			return c.answer
 		}
 	}
-}
-
-// leave returns the answer to a request whose context has ended. If its group has begun, it keeps trying to leave,
-// because a group that is split puts calls back.
-func (q *Queue) leave(c *call) answer {
-	for !q.calls.Leave(c) {
-		select {
-		case a := <-c.answer:
-			return a
-		case <-time.After(leaveDelay):
-		}
-	}
-	return c.canceled()
 }
 
 func (c *call) canceled() answer {
@@ -279,7 +288,7 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	}
 	outcome := gather.Outcome[*call]{Took: time.Since(began)}
 	for _, c := range group {
-		if answers[c].err == errWaits {
+		if answers[c].err == errWaits && !c.answered() {
 			outcome.Again = append(outcome.Again, c)
 		}
 		// Transactions read before they are back. If that is much faster than a commit, waiting for them beats two
@@ -296,25 +305,38 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	outcome.Answer = func() {
 		for _, c := range group {
 			if a := answers[c]; a.err != errWaits {
-				c.answer <- a
+				c.reply(a)
 			}
 		}
 	}
 	return outcome
 }
 
+// A groupRun is what the queue and the change of a group tell each other. Only the queue's goroutine uses it.
+type groupRun struct {
+	began     time.Time
+	preparing time.Duration // from then until the last commit began; 0 if none has
+	// answersAfter returns what the answers would be if the commit that is being written ended with an error.
+	answersAfter func(error) []answer
+}
+
 // answers commits a group, and returns its answers. It returns nil if one of several calls may have made it fail.
+// Callers whose contexts have ended don't wait for the others, and have no entry.
 func (q *Queue) answers(group []*call) map[*call]answer {
 	answers := make(map[*call]answer, len(group))
+	life := q.target.table.Life
 	var calls []*call
 	var callers []context.Context
 	for _, c := range group {
-		if c.ctx.Err() != nil {
-			answers[c] = c.canceled()
-			continue
+		switch {
+		case c.ctx.Err() != nil:
+			c.reply(c.canceled())
+		case life.Err() != nil:
+			answers[c] = answer{err: conflict.ErrClosed}
+		default:
+			calls = append(calls, c)
+			callers = append(callers, c.ctx)
 		}
-		calls = append(calls, c)
-		callers = append(callers, c.ctx)
 	}
 	if len(calls) == 0 {
 		return answers
@@ -323,18 +345,28 @@ func (q *Queue) answers(group []*call) map[*call]answer {
 	if calls[0].request == nil {
 		commitAll = transactAll
 	}
-	contexts, stop := contextsOf(callers)
-	began, target := time.Now(), q.target
-	target.inQueue = true
-	target.committing = func() { q.preparing = time.Since(began) }
-	results, err := commitAll(contexts, target, calls)
-	callerLeft := contexts.work.Err() != nil
-	stop()
-	if err != nil && len(calls) > 1 && !errors.Is(err, conflict.ErrOutcomeUnknown) {
-		if callerLeft {
-			return q.answers(group)
+	target := q.target
+	target.group = &groupRun{began: time.Now()}
+	var inDoubt []answer // the work stays with one write, so the answers don't change
+	ctx, stop := gather.Share(life, callers, func(i int, unknown error) {
+		if inDoubt == nil {
+			inDoubt = target.group.answersAfter(unknown)
 		}
-		if mayBeOneCall(err) {
+		if errors.Is(inDoubt[i].err, conflict.ErrOutcomeUnknown) {
+			calls[i].reply(answer{err: unknown})
+		} else { // the commit has nothing of this call
+			calls[i].reply(calls[i].canceled())
+		}
+	})
+	results, err := commitAll(ctx, target, calls)
+	interrupted := ctx.Err() != nil
+	stop()
+	q.preparing = cmp.Or(target.group.preparing, q.preparing)
+	if err != nil && !errors.Is(err, conflict.ErrOutcomeUnknown) {
+		if interrupted && (len(calls) > 1 || life.Err() != nil) {
+			return q.answers(calls)
+		}
+		if len(calls) > 1 && mayBeOneCall(err) {
 			return nil
 		}
 	}
@@ -345,7 +377,7 @@ func (q *Queue) answers(group []*call) map[*call]answer {
 }
 
 // mergeCalls is [mergeAll] for the calls of a group.
-func mergeCalls(contexts groupContexts, t Target, calls []*call) ([]answer, error) {
+func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) {
 	requests := make([]*request, len(calls))
 	for i, c := range calls {
 		requests[i] = c.request
@@ -353,7 +385,7 @@ func mergeCalls(contexts groupContexts, t Target, calls []*call) ([]answer, erro
 	if firstKeyed(requests) == nil {
 		return slices.Repeat([]answer{{err: ErrNotShared}}, len(calls)), nil
 	}
-	answers, err := mergeAll(contexts, t, requests)
+	answers, err := mergeAll(ctx, t, requests)
 	for i, a := range answers {
 		// An append that fails for whatever reason is left to its caller, because it may have failed only for the
 		// merge.
@@ -362,44 +394,6 @@ func mergeCalls(contexts groupContexts, t Target, calls []*call) ([]answer, erro
 		}
 	}
 	return answers, err
-}
-
-// leaveDelay is how long a group goes on after the context of one of its callers has ended. Most groups are done by
-// then, and beginning again for each caller that leaves would starve the others.
-const leaveDelay = time.Second
-
-// groupContexts are the contexts of a group. They have the values of the first caller's context.
-type groupContexts struct {
-	commit context.Context // ends when the contexts of all callers have ended
-	work   context.Context // for everything before the commit; also ends leaveDelay after the first of them
-}
-
-func contextsOf(callers []context.Context) (_ groupContexts, stop func()) {
-	if len(callers) == 1 {
-		return groupContexts{callers[0], callers[0]}, func() {}
-	}
-	commit, cancelCommit := context.WithCancel(context.WithoutCancel(callers[0]))
-	work, cancelWork := context.WithCancel(commit)
-	var ended atomic.Int64
-	stops := make([]func() bool, len(callers))
-	for i, caller := range callers {
-		stops[i] = context.AfterFunc(caller, func() {
-			switch ended.Add(1) {
-			case 1:
-				_ = retry.Machine.Sleep(work, leaveDelay)
-				cancelWork()
-			case int64(len(callers)):
-				cancelCommit()
-			}
-		})
-	}
-	return groupContexts{commit, work}, func() {
-		for _, stop := range stops {
-			stop()
-		}
-		cancelWork()
-		cancelCommit()
-	}
 }
 
 // ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the

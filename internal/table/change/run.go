@@ -82,6 +82,7 @@ func newExecution(t Target, o Options) *execution {
 
 // run repeats an attempt after conflicts, and then cleans up.
 func (x *execution) run(ctx context.Context, attempt func(context.Context) error) (Result, error) {
+	ctx = x.table.Cleanups.Adopt(ctx)
 	if x.sandbox != nil {
 		if !x.sandbox.changing.TryLock() { // waiting would never end if the running change has made this call
 			return Result{}, errChangeRunning
@@ -95,7 +96,7 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	policy := retry.Policy{
 		Budget: x.o.Budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns, FirstLoss: &x.firstLoss,
 	}
-	if x.inQueue {
+	if x.group != nil {
 		policy.GivesWay = x.givesWay
 	}
 	var err error
@@ -178,10 +179,10 @@ func (x *execution) attempt(ctx context.Context) error {
 // commit commits a transaction, and notes which files have to stay.
 func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error {
 	txn.OwnVersion = x.o.OwnVersion
-	if x.committing != nil {
-		x.committing()
+	if x.group != nil {
+		x.group.preparing = time.Since(x.group.began)
 	}
-	committed, err := x.call.Commit(cmp.Or(x.work.commitContext, ctx), txn)
+	committed, err := x.call.Commit(ctx, txn)
 	if err == nil || errors.Is(err, conflict.ErrOutcomeUnknown) {
 		x.protect(txn.Actions, committed.Written)
 	}

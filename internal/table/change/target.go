@@ -10,10 +10,8 @@ import (
 // A Target is what a change is made to: a table, or the sandbox of a transaction on it.
 type Target struct {
 	table   *live.Table
-	sandbox *Sandbox // nil outside a transaction
-
-	inQueue    bool   // other calls wait for the change
-	committing func() // is called before each commit; may be nil
+	sandbox *Sandbox  // nil outside a transaction
+	group   *groupRun // nil unless the change is that of a group in the queue, where other calls wait for it
 }
 
 // On returns the target for changes that each commit by themselves.

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -186,7 +187,7 @@ func (t *transaction) beginRun(ctx context.Context, first bool) (*Tx, error) {
 	if first && ctx.Err() == nil && t.looksLate() {
 		if known, err := t.begin(ctx, false); err == nil && known.holdsRows() { // an old version refuses nothing
 			tx := t.newTx(&snapshot{View: known, state: t.state})
-			tx.late = &lateLook{ctx: ctx}
+			tx.late = newLateLook(ctx, known)
 			return tx, nil
 		}
 	}
@@ -296,7 +297,7 @@ func (t *transaction) run(tx *Tx) {
 
 // await waits for the answer of a batch. Meanwhile it runs the function whenever a batch gives it a turn.
 func (t *transaction) await(ctx context.Context, c *candidate) answer {
-	waiting := &call{candidate: c, ctx: ctx, options: t.o, actions: t.o.Actions, answer: make(chan answer, 1)}
+	waiting := &call{candidate: c, ctx: ctx, options: t.o, actions: t.o.Actions, done: make(chan struct{})}
 	waiting.rows, waiting.bytes = c.tx.room.taken()
 	waiting.options.Actions = nil
 	if !t.queue.calls.Join(waiting) {
@@ -306,8 +307,8 @@ func (t *transaction) await(ctx context.Context, c *candidate) answer {
 	var again <-chan time.Time
 	for {
 		select {
-		case a := <-waiting.answer:
-			return a
+		case <-waiting.done:
+			return waiting.answer
 		case turn := <-c.turns:
 			t.takeTurn(ctx, turn)
 			continue
@@ -318,7 +319,7 @@ func (t *transaction) await(ctx context.Context, c *candidate) answer {
 		if t.queue.calls.Leave(waiting) {
 			return waiting.canceled()
 		}
-		again = time.After(leaveDelay) // its batch has begun, but may put it back behind other groups
+		again = time.After(gather.LeaveDelay) // its batch has begun, but may put it back behind other groups
 	}
 }
 

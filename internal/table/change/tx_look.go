@@ -2,8 +2,12 @@ package change
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -17,9 +21,16 @@ const slowLook = 5 * time.Millisecond
 // meanwhile fetches its rows from the version that is known. That saves a round trip unless there is a newer version.
 // Nothing returns from the Tx before the look has ended, so the function never sees an old version.
 type lateLook struct {
-	ctx  context.Context // of the transaction: the look must outlast a call whose own context ends
-	once sync.Once
-	err  error // ends the transaction
+	ctx     context.Context // of the transaction
+	known   live.Version    // that the run began on
+	looking *semaphore.Weighted
+
+	done atomic.Bool // not after a look that was cut short by the context of a call: the next call makes it again
+	err  error       // ends the transaction
+}
+
+func newLateLook(ctx context.Context, known *View) *lateLook {
+	return &lateLook{ctx: ctx, known: live.VersionOf(known.Txn), looking: semaphore.NewWeighted(1)}
 }
 
 // crowd is the number of transactions under way above which the processors are the bottleneck.
@@ -36,22 +47,40 @@ func (t *transaction) looksLate() bool {
 // QueryFor returns a query that depends on the transaction's version. Asking for [Tx.Version] instead would make a late
 // look with nothing to fetch.
 func (tx *Tx) QueryFor(ctx context.Context, query func(live.Version) scan.Query) scan.Query {
-	_ = tx.look(ctx, query) // the query reports an error
+	if err := tx.look(ctx, query); err != nil { // the query reports it
+		return query(tx.late.known)
+	}
 	return query(tx.Version())
 }
 
 // look makes the late look, unless there is none or it has been made. Every method calls it before it uses the
 // snapshot. If next isn't nil, the caller goes on with that query.
 func (tx *Tx) look(ctx context.Context, next func(live.Version) scan.Query) error {
-	if tx.late == nil {
+	late := tx.late
+	if late == nil {
 		return nil
 	}
-	tx.late.once.Do(func() {
-		defer tx.noteWait(time.Now())
-		tx.late.err = guard.Call(func() error { return tx.lookAndFetch(ctx, next) })
-	})
-	return tx.late.err
+	if late.done.Load() {
+		return late.err
+	}
+	if err := late.looking.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer late.looking.Release(1)
+	if late.done.Load() {
+		return late.err
+	}
+	defer tx.noteWait(time.Now())
+	err := guard.Call(func() error { return tx.lookAndFetch(ctx, next) })
+	if err == errCallEnded {
+		return ctx.Err()
+	}
+	late.err = err
+	late.done.Store(true)
+	return err
 }
+
+var errCallEnded = errors.New("change: the context of the call has ended")
 
 func (tx *Tx) lookAndFetch(ctx context.Context, next func(live.Version) scan.Query) error {
 	known := tx.snapshot
@@ -64,7 +93,13 @@ func (tx *Tx) lookAndFetch(ctx context.Context, next func(live.Version) scan.Que
 			_ = guard.Call(func() error { return known.fetchFor(ctx, next(live.VersionOf(known.Txn)), &tx.room) })
 		})
 	}
-	v, err := tx.t.begin(tx.late.ctx, true)
+	looking, stopLooking := context.WithCancel(tx.late.ctx)
+	defer stopLooking()
+	defer context.AfterFunc(ctx, stopLooking)()
+	v, err := tx.t.begin(looking, true)
+	if err != nil && ctx.Err() != nil {
+		return errCallEnded
+	}
 	if err != nil {
 		return err
 	}

@@ -112,14 +112,14 @@ type answer struct {
 }
 
 func mergeAlone(ctx context.Context, t Target, r *request) (Result, error) {
-	answers, _ := mergeAll(groupContexts{ctx, ctx}, t, []*request{r})
+	answers, _ := mergeAll(ctx, t, []*request{r})
 	return answers[0].Result, answers[0].err
 }
 
 // mergeAll commits requests as one version, with the result of running them in order. At least one has keys, and those
 // that do have the same key columns and [Options]. A request whose rows don't fit the table fails alone. The error is
 // that of the commit as a whole, which is also in the answers.
-func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []answer, err error) {
+func mergeAll(ctx context.Context, t Target, requests []*request) (answers []answer, err error) {
 	var m *merge
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
@@ -140,11 +140,12 @@ func mergeAll(contexts groupContexts, t Target, requests []*request) (answers []
 		if err := guard.Call(func() error { return m.prepare(requests) }); err != nil {
 			return Work{}, err
 		}
-		w := m.work()
-		w.commitContext = contexts.commit
-		return w, nil
+		return m.work(), nil
 	}
-	result, err := x.run(contexts.work, x.attempt)
+	if t.group != nil {
+		t.group.answersAfter = func(err error) []answer { return m.answers(len(requests), Result{}, err) }
+	}
+	result, err := x.run(ctx, x.attempt)
 	if errors.Is(err, retry.ErrGaveWay) {
 		for _, r := range requests {
 			r.firstLoss = x.firstLoss

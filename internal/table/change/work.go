@@ -51,8 +51,6 @@ type Work struct {
 	findRow    conflict.RowFinder
 	// placer can write new rows in the places of old ones (place.go); nil means that nothing can.
 	placer *merge
-	// commitContext replaces the context of the change while the commit is written; nil means that it doesn't.
-	commitContext context.Context
 }
 
 // A settlement is what an operation knows of its rows beyond the files that it writes.

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -202,22 +203,24 @@ func takeLease(ctx context.Context, store logstore.Store) (release func(), err e
 	if err != nil {
 		return nil, fmt.Errorf("compaction: creating %s: %w", leaseName, err)
 	}
-	done := make(chan struct{})
+	held, end := context.WithCancel(ctx)
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for {
 			select {
-			case <-done:
+			case <-held.Done():
 				return
 			case <-time.After(leaseTime / 3):
-				_ = store.Put(ctx, leaseName, holder) // at worst, another process does the same work
+				_ = store.Put(held, leaseName, holder) // at worst, another process does the same work
 			}
 		}
 	})
 	return func() {
-		close(done)
+		end()
 		renewing.Wait()
-		_ = store.Delete(context.WithoutCancel(ctx), leaseName) // if this fails, the lease runs out
+		cleanup.Run(ctx, func(ctx context.Context) {
+			_ = store.Delete(ctx, leaseName) // if this fails, the lease runs out
+		})
 	}, nil
 }
 

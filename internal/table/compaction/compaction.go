@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
@@ -56,6 +57,7 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 }
 
 func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
+	ctx = c.table.Cleanups.Adopt(ctx)
 	c.result = Result{Version: -1}
 	c.made = map[string]bool{}
 	c.reporting = make(chan struct{}, 1)
@@ -304,7 +306,9 @@ func (c *compactor) discard(ctx context.Context, groups []*group) {
 		g.adds = nil
 	}
 	if len(written) > 0 {
-		c.table.Report(datafile.Delete(context.WithoutCancel(ctx), c.table.Source.Table, written...))
+		cleanup.Run(ctx, func(ctx context.Context) {
+			c.table.Report(datafile.Delete(ctx, c.table.Source.Table, written...))
+		})
 	}
 }
 

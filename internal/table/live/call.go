@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,18 @@ func isNoAnswer(ctx context.Context, err error) bool {
 	}
 	return errors.Is(err, conflict.ErrOutcomeUnknown) || errors.Is(err, conflict.ErrRetriesExhausted) ||
 		errors.Is(err, conflict.ErrClosed) || ctx.Err() != nil && errors.Is(err, ctx.Err())
+}
+
+// WithCause returns the error of a group for one of its callers. If the outcome is unknown because callers have left,
+// the error names the end of this caller's own context.
+func WithCause(ctx context.Context, err error) error {
+	unknown, ok := err.(*conflict.OutcomeUnknownError)
+	if !ok || !errors.Is(unknown.Err, context.Canceled) {
+		return err
+	}
+	own := *unknown
+	own.Err = cmp.Or(ctx.Err(), conflict.ErrClosed)
+	return &own
 }
 
 // UnlessResent returns the error of a change, unless the table has the numbered batches among its actions. A change

@@ -22,11 +22,11 @@ type files struct {
 
 	memory *budget.Account
 
-	gaps atomic.Int64 // how often moved was called with a gap
+	gaps   atomic.Int64 // how often moved was called with a gap
+	closed atomic.Bool  // no index is kept any more, because it would never be freed
 
-	building *semaphore.Weighted // held while an index is built, which takes requests; protects the next fields
+	building *semaphore.Weighted // held while an index is built, which takes requests; protects tooLarge
 	tooLarge int                 // how often the log is still read before the next attempt to keep the files in memory
-	closed   bool                // no index is built any more, because it would never be freed
 }
 
 // retryAfter is how often the log is read before the files are counted again after they had not fit into memory.
@@ -70,10 +70,9 @@ func (f *files) account() {
 	f.memory.Set(bytes)
 }
 
+// close doesn't wait for an index that is being built, because its caller may have more time. That caller drops it.
 func (f *files) close() {
-	_ = f.building.Acquire(context.Background(), 1) // fails only if the context ends
-	defer f.building.Release(1)
-	f.closed = true
+	f.closed.Store(true)
 	if x := f.index.Load(); x != nil {
 		f.drop(x)
 	}
@@ -129,7 +128,7 @@ func (s *State) Index(ctx context.Context) (*fileindex.Index, error) {
 		return nil, err
 	}
 	defer f.building.Release(1)
-	if f.closed {
+	if f.closed.Load() {
 		return nil, nil
 	}
 	old := f.index.Load()
@@ -161,7 +160,7 @@ func (s *State) Index(ctx context.Context) (*fileindex.Index, error) {
 		return nil, err
 	}
 	f.index.Store(x)
-	if f.gaps.Load() != gaps { // the table may have been replaced while its files were being read
+	if f.gaps.Load() != gaps || f.closed.Load() { // the table was closed, or may have been replaced, meanwhile
 		f.drop(x)
 		return nil, nil
 	}

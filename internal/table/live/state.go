@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -54,13 +55,13 @@ type State struct {
 
 	reporter   reporter
 	background background
+	abort      context.CancelFunc // ends table.Life
 }
 
 // New returns the state of the table with a log. Add its jobs, and then call Open. ctx only gives its values to jobs.
 func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s := &State{o: o, log: log, memory: budget.New(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
-	s.background = background{ctx: context.WithoutCancel(ctx), report: s.Report}
 	s.files.memory = s.memory.Files
 	s.files.building = semaphore.NewWeighted(1)
 	s.rows.cache = filecache.New(s.memory.Rows)
@@ -69,6 +70,9 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.rows.store = s.rows.cache.Store(log.Store())
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
+	s.table.Life, s.abort = context.WithCancel(context.WithoutCancel(ctx))
+	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
+	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.table.Cache = s.rows.cache
 	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
 	s.table.Validate = s.Validate
@@ -129,12 +133,16 @@ func (s *State) commitOptions() conflict.GroupOptions {
 	return o
 }
 
-// Close waits for commits and for work in the background, and frees all memory.
+// Abort ends [Table].Life, so that Close and the queues of the table stop waiting.
+func (s *State) Abort() { s.abort() }
+
+// Close waits for commits and for work in the background, until Abort is called. It frees all memory.
 func (s *State) Close() {
 	if s.group != nil {
-		s.group.Close()
+		s.group.Shutdown(s.table.Life)
 	}
 	s.background.close()
+	s.table.Cleanups.Wait()
 	s.reporter.close()
 	s.files.close()
 	s.rows.close()

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -24,6 +25,9 @@ type Table struct {
 	Turns   *pacing.Line     // the table's place among writers of the same rows; nil means that it takes no turns
 	Report  func(error)      // is told of errors that change no result
 	Vectors VectorCosts
+	// Life ends when the table is being closed, and has no more time for calls and for work in the background.
+	Life     context.Context
+	Cleanups *cleanup.Owner // adopt the context of a call that writes files; nil means that callers wait for cleanups
 	// AwaitInterval is [conflict.GroupCommitter.AwaitInterval]; nil means that only commits wait.
 	AwaitInterval func(lead time.Duration)
 	// Validate is [State.Validate]; nil means that only commits compare the numbers of batches.
@@ -55,7 +59,7 @@ type Versions interface {
 
 // NewTable returns a table without caches.
 func NewTable(v Versions, source rows.Source, zone *time.Location, report func(error)) *Table {
-	return &Table{versions: v, Source: source, Zone: zone, Report: report}
+	return &Table{versions: v, Source: source, Zone: zone, Report: report, Life: context.Background()}
 }
 
 // FilesAt is [Versions].FilesAt.

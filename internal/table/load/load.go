@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -87,9 +88,13 @@ func (l *Load) delete(ctx context.Context, adds []*action.Add) {
 	if len(adds) == 0 {
 		return
 	}
-	if err := datafile.Delete(context.WithoutCancel(ctx), l.Source.Table, adds...); err != nil {
-		l.Report(fmt.Errorf("deleting data files that were not committed: %w", err))
-	}
+	store, report := l.Source.Table, l.Report
+	adds = slices.Clone(adds)
+	cleanup.Run(ctx, func(ctx context.Context) {
+		if err := datafile.Delete(ctx, store, adds...); err != nil {
+			report(fmt.Errorf("deleting data files that were not committed: %w", err))
+		}
+	})
 }
 
 // write writes batches to f. It begins new data files whenever a batch adds columns.

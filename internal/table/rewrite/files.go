@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -236,7 +237,12 @@ func (r *Rewrite) deleteAll(ctx context.Context) {
 		all = append(all, adds...)
 	}
 	r.written = map[action.Key][]*action.Add{}
-	if err := datafile.Delete(context.WithoutCancel(ctx), r.Source.Table, all...); err != nil {
-		r.Report(fmt.Errorf("deleting data files that were not committed: %w", err))
+	if len(all) == 0 {
+		return
 	}
+	cleanup.Run(ctx, func(ctx context.Context) {
+		if err := datafile.Delete(ctx, r.Source.Table, all...); err != nil {
+			r.Report(fmt.Errorf("deleting data files that were not committed: %w", err))
+		}
+	})
 }
