@@ -101,7 +101,7 @@ func (c *command) session(ctx context.Context, dir string, call call, accounts [
 	if err := harness.Link(dir, copied); err != nil {
 		return harness.Traffic{}, err
 	}
-	store, err := newRemote(copied, c.away, c.gigabits)
+	store, err := newRemote(copied, c.line)
 	if err != nil {
 		return harness.Traffic{}, err
 	}

@@ -145,7 +145,7 @@ func TestKeysAscendWithTheirNumbers(t *testing.T) {
 
 func TestRemoteIsAStore(t *testing.T) {
 	storetest.TestStore(t, func(t *testing.T) logstore.Store {
-		r, err := newRemote(t.TempDir(), 0, 0)
+		r, err := newRemote(t.TempDir(), distance{})
 		must(t, err)
 		return r
 	})
@@ -154,7 +154,7 @@ func TestRemoteIsAStore(t *testing.T) {
 func TestRemoteCountsAndDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const trip, size, readAhead = 50 * time.Millisecond, 4_000_000, 512 << 10
-		r, err := newRemote(t.TempDir(), trip, 1)
+		r, err := newRemote(t.TempDir(), distance{Away: trip, Gigabits: 1})
 		must(t, err)
 		began := time.Now()
 		must(t, r.Put(t.Context(), "file", make([]byte, size)))

@@ -2,7 +2,7 @@
 //
 //	main.go ─► table.go loads a table of a shape (shapes.go) once, and main.go links or uploads a copy for each job
 //	   │
-//	   ├─► a process for each job: worker.go ─► calls.go ─► deltaskip ─► remote.go, or MinIO
+//	   ├─► a process for each job: worker.go ─► calls.go ─► deltaskip ─► remote.go ─► folder.go, or MinIO
 //	   │                                     └► peers.py ─► delta-rs or Spark ─► MinIO
 //	   └─► count.go counts requests and bytes, in tables of which only one file exists
 package main
@@ -46,8 +46,7 @@ type command struct {
 	tables       *regexp.Regexp
 	sizes        []int64
 	length, warm time.Duration // a negative warm means that of each load
-	away         time.Duration
-	gigabits     float64
+	line         distance
 	minio        bool
 	profile      string
 	fileRows     int64  // of the tables that are only counted
@@ -63,8 +62,10 @@ func main() {
 	flag.Func("rows", "rows of the tables, such as 30e6 or 2e6,30e6 (default 2e6)", c.setSizes)
 	flag.DurationVar(&c.length, "length", 15*time.Second, "length of a round")
 	flag.DurationVar(&c.warm, "warm", -1, "time before the first round; if negative, up to 45 s, as the load needs")
-	flag.DurationVar(&c.away, "away", 50*time.Millisecond, "round trip between the store and its clients")
-	flag.Float64Var(&c.gigabits, "line", 1, "Gbit/s in each direction; 0 means no limit")
+	flag.DurationVar(&c.line.Away, "away", 50*time.Millisecond, "round trip between the store and its clients")
+	flag.Float64Var(&c.line.Gigabits, "line", 1, "Gbit/s in each direction; 0 means no limit")
+	flag.BoolVar(&c.line.Stragglers, "stragglers", false,
+		"of 10,000 requests, 90 take 150 ms longer, nine 600 ms, and one 3 s; not with -minio or -count")
 	flag.BoolVar(&c.minio, "minio", false, "keep the table in MinIO, and let delta-rs and Spark run the feed too")
 	flag.StringVar(&c.profile, "profiles", "", "write a CPU profile of each of deltaskip's processes to this folder")
 	count := flag.Bool("count", false, "only count the requests and bytes of single calls, for any number of rows")
@@ -77,6 +78,9 @@ func main() {
 		}
 		if len(args) != 1 || c.Rounds < 1 || c.length <= 0 || c.fileRows < sampleCalls {
 			return errors.New("usage: loads [options] FOLDER\n-rounds, -length and -file-rows are positive")
+		}
+		if c.line.Stragglers && (c.minio || *count) {
+			return errors.New("-stragglers works with neither -minio nor -count")
 		}
 		if err := c.useFolder(args[0]); err != nil {
 			return err
@@ -139,7 +143,7 @@ func (c *command) jobs() (jobs []job) {
 			for _, l := range loads {
 				j := job{
 					Load: l.name, Shape: s.name, Rows: rows, Folder: filepath.Join(c.scratch, "job"), Python: c.Python,
-					Away: c.away, Gigabits: c.gigabits, Warm: c.warm, Length: c.length, Rounds: c.Rounds,
+					Line: c.line, Warm: c.warm, Length: c.length, Rounds: c.Rounds,
 				}
 				if c.warm < 0 {
 					j.Warm = l.warm
@@ -201,7 +205,7 @@ func (c *command) runJob(ctx context.Context, j job) error {
 	if err := server.Upload(ctx, j.table(), name, func(string) bool { return true }); err != nil {
 		return err
 	}
-	far, err := server.Away(c.away, c.gigabits)
+	far, err := server.Away(c.line.Away, c.line.Gigabits)
 	if err != nil {
 		return err
 	}

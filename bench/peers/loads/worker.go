@@ -26,8 +26,7 @@ type job struct {
 	Folder               string // for the job's files; the table is in its subfolder "table" unless URL is set
 	URL                  string // of the table in MinIO
 	Python               string
-	Away                 time.Duration // round trip to a table in Folder
-	Gigabits             float64       // of the line to it
+	Line                 distance // to a table in Folder
 	Warm, Length         time.Duration
 	Rounds               int
 }
@@ -126,7 +125,7 @@ func (j job) find() (load, shape, error) {
 
 // startOurs opens the table with deltaskip.
 func (j job) startOurs(ctx context.Context, l load, s shape) (*client, error) {
-	store, meter, err := j.store(ctx)
+	store, traffic, err := j.store(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +135,7 @@ func (j job) startOurs(ctx context.Context, l load, s shape) (*client, error) {
 			return l.call(ctx, tables[caller%len(tables)], s, c.next(), c.Rand)
 		},
 		began:   time.Now(),
-		traffic: meter.Traffic,
+		traffic: traffic,
 		peakKiB: func() int64 { return harness.PeakKiB(os.Getpid()) },
 		close: func() {
 			for _, table := range tables {
@@ -160,16 +159,16 @@ func (j job) startOurs(ctx context.Context, l load, s shape) (*client, error) {
 	return program, nil
 }
 
-func (j job) store(ctx context.Context) (minio.Store, *harness.Meter, error) {
+func (j job) store(ctx context.Context) (minio.Store, func() harness.Traffic, error) {
 	if j.URL != "" {
 		store, err := minio.Open(ctx, j.URL)
-		return store, &harness.Meter{}, err
+		return store, new(harness.Meter).Traffic, err
 	}
-	store, err := newRemote(j.table(), j.Away, j.Gigabits)
+	store, err := newRemote(j.table(), j.Line)
 	if err != nil {
 		return nil, nil, err
 	}
-	return store, &store.Meter, nil
+	return store, store.Traffic, nil
 }
 
 const script = "loads/peers.py"

@@ -1,165 +1,101 @@
-// Package bucket simulates an object store that many processes reach, each over a line of its own. It is made for
-// testing/synctest, where its delays take no real time.
+// Package bucket simulates an object store that processes reach, each over a line of its own. It is the simulated store
+// of all tests and benchmarks, and of storetest.Distant. In a bubble of testing/synctest its delays take no real time.
+//
+//	process ── Connection ── Line: round trip, stragglers, bandwidth ──► Bucket: counts ──► memory, or any store
+//
+// A connection makes the requests that module cloud would: one for every 1,000 files of a listing, one to open a file,
+// one for at least 512 KiB of ReadAt, and one for each part of an upload.
 package bucket
 
 import (
 	"context"
-	"fmt"
-	"iter"
-	"maps"
-	"math"
-	"math/rand/v2"
-	"slices"
-	"strings"
 	"sync"
-	"time"
+	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A Bucket holds the files. The zero Bucket is empty.
+// A Bucket holds the files, and counts the requests of all its connections. The zero Bucket is empty, and in memory.
 type Bucket struct {
-	mu            sync.Mutex
-	names         []string // sorted
-	files         map[string]object
-	writes, reads int64
-	written       int64 // bytes
-	versions      int64 // makes ETags
+	setUp sync.Once
+	files logstore.Store
+
+	writes, reads           atomic.Int64
+	bytesWritten, bytesRead atomic.Int64
 }
 
-type object struct {
-	data  []byte
-	entry logstore.Entry
-}
+// Over returns a bucket with the files of a store, which should answer at once.
+func Over(files logstore.Store) *Bucket { return &Bucket{files: files} }
 
-// A Line is one process's way to the bucket. A request takes effect half way.
-type Line struct {
-	Trip time.Duration // the median round trip; each half varies by about a fifth
-	Seed uint64
-}
-
-// Store returns the bucket as a process sees it.
-func (b *Bucket) Store(l Line) logstore.Store {
-	return logstore.FromKV(&connection{Bucket: b, trip: l.Trip, random: rand.New(rand.NewPCG(l.Seed, 0))})
+func (b *Bucket) store() logstore.Store {
+	b.setUp.Do(func() {
+		if b.files == nil {
+			b.files = memstore.New()
+		}
+	})
+	return b.files
 }
 
 // Requests returns how many requests were made at the price of a PUT, which includes listings, and at that of a GET.
 // Deleting is free, as on S3.
-func (b *Bucket) Requests() (writes, reads int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.writes, b.reads
+func (b *Bucket) Requests() (writes, reads int64) { return b.writes.Load(), b.reads.Load() }
+
+// Transferred returns how many bytes were written and read.
+func (b *Bucket) Transferred() (written, read int64) {
+	return b.bytesWritten.Load(), b.bytesRead.Load()
 }
 
-// Bytes returns how many bytes were written, and about how much memory the files take now.
+// Bytes returns how many bytes were written, and how many the files have now.
 func (b *Bucket) Bytes() (written, held int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, o := range b.files {
-		held += int64(cap(o.data))
+	for _, e := range b.entries() {
+		held += e.Size
 	}
-	return b.written, held
+	return b.bytesWritten.Load(), held
 }
 
 // Drop deletes the files for which a function returns true, without a request.
 func (b *Bucket) Drop(unused func(logstore.Entry) bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	maps.DeleteFunc(b.files, func(_ string, o object) bool { return unused(o.entry) })
-	b.names = slices.Sorted(maps.Keys(b.files))
-}
-
-type connection struct {
-	*Bucket
-	trip   time.Duration
-	random *rand.Rand // Bucket.mu protects it
-}
-
-// request runs a function in the bucket, with the delays of the way there and back.
-func (c *connection) request(do func()) {
-	c.mu.Lock()
-	half := func() time.Duration { return time.Duration(float64(c.trip) / 2 * math.Exp(0.2*c.random.NormFloat64())) }
-	there, back := half(), half()
-	c.mu.Unlock()
-	time.Sleep(there)
-	c.mu.Lock()
-	do()
-	c.mu.Unlock()
-	time.Sleep(back)
-}
-
-// pageSize is how many entries one request lists.
-const pageSize = 1000
-
-// Scan implements [logstore.KV].
-func (c *connection) Scan(_ context.Context, prefix, after string) iter.Seq2[logstore.Entry, error] {
-	return func(yield func(logstore.Entry, error) bool) {
-		for {
-			var page []logstore.Entry
-			c.request(func() {
-				c.writes++
-				i, _ := slices.BinarySearch(c.names, max(prefix, after+"\x00"))
-				for ; i < len(c.names) && strings.HasPrefix(c.names[i], prefix) && len(page) < pageSize; i++ {
-					page = append(page, c.files[c.names[i]].entry)
-				}
-			})
-			for _, e := range page {
-				after = e.Name
-				if !yield(e, nil) {
-					return
-				}
-			}
-			if len(page) < pageSize {
-				return
-			}
+	for _, e := range b.entries() {
+		if unused(e) {
+			_ = b.store().Delete(context.Background(), e.Name) // another process may have been faster
 		}
 	}
 }
 
-// Get implements [logstore.KV].
-func (c *connection) Get(_ context.Context, key string) ([]byte, logstore.Entry, error) {
-	var o object
-	var ok bool
-	c.request(func() {
-		c.reads++
-		o, ok = c.files[key]
-	})
-	if !ok {
-		return nil, logstore.Entry{}, logstore.ErrNotFound
+func (b *Bucket) entries() (all []logstore.Entry) {
+	for e, err := range walk(context.Background(), b.store(), func(string) bool { return false }) {
+		if err != nil {
+			panic(err) // the test has chosen a store that can't be walked
+		}
+		all = append(all, e)
 	}
-	return o.data, o.entry, nil
+	return all
 }
 
-// Put implements [logstore.KV].
-func (c *connection) Put(_ context.Context, key string, value []byte, ifAbsent bool) (err error) {
-	c.request(func() {
-		c.writes++
-		i, exists := slices.BinarySearch(c.names, key)
-		if exists && ifAbsent {
-			err = logstore.ErrExists
-			return
-		}
-		if !exists {
-			c.names = slices.Insert(c.names, i, key)
-		}
-		if c.files == nil {
-			c.files = map[string]object{}
-		}
-		c.versions++
-		c.written += int64(len(value))
-		entry := logstore.Entry{Name: key, Size: int64(len(value)), ModTime: time.Now(), ETag: fmt.Sprint(c.versions)}
-		c.files[key] = object{slices.Clone(value), entry}
-	})
-	return err
-}
+// An Op is a kind of request. The values are those of storetest.Op.
+type Op string
 
-// Delete implements [logstore.KV].
-func (c *connection) Delete(_ context.Context, key string) error {
-	c.request(func() {
-		if i, ok := slices.BinarySearch(c.names, key); ok {
-			c.names = slices.Delete(c.names, i, i+1)
-			delete(c.files, key)
-		}
-	})
-	return nil
+// The kinds of requests.
+const (
+	List        Op = "List"
+	Get         Op = "Get"
+	Open        Op = "Open"
+	ReadAt      Op = "ReadAt"
+	PutIfAbsent Op = "PutIfAbsent"
+	Put         Op = "Put"
+	Delete      Op = "Delete"
+)
+
+func (op Op) changes() bool { return op == PutIfAbsent || op == Put || op == Delete }
+
+func (b *Bucket) count(op Op, bytes int64) {
+	switch op {
+	case List, PutIfAbsent, Put:
+		b.writes.Add(1)
+		b.bytesWritten.Add(bytes)
+	case Get, Open, ReadAt:
+		b.reads.Add(1)
+		b.bytesRead.Add(bytes)
+	}
 }

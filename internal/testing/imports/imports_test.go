@@ -20,7 +20,10 @@ var layers = []struct {
 	name     string
 	packages []string
 }{
-	{"base", []string{"internal/base", "action", "schema", "predicate", "logstore"}},
+	{"base", []string{
+		"internal/base", "action", "schema", "predicate", "logstore",
+		"internal/testing/bucket", // for logstore/storetest
+	}},
 	{"parquet", []string{"internal/parquet"}},
 	{"engine", []string{
 		"internal/engine", "colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict",
