@@ -23,9 +23,14 @@ func Plain(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
 	return selection{len: a.Len()}.take(a, mem)
 }
 
-// Take is like [Plain], but returns the values at the given positions. Position -1 gives NULL.
+// Copy is like [Plain], but the result shares no memory with a.
+func Copy(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
+	return selection{len: a.Len(), copies: true}.take(a, mem)
+}
+
+// Take is like [Copy], but returns the values at the given positions. Position -1 gives NULL.
 func Take(a arrow.Array, indexes []int, mem memory.Allocator) (arrow.Array, error) {
-	s := selection{len: len(indexes), indexes: indexes}
+	s := selection{len: len(indexes), indexes: indexes, copies: true}
 	if slices.Contains(indexes, -1) {
 		s.valid = newBitmap(s.len)
 		for i, index := range indexes {
@@ -49,6 +54,7 @@ type selection struct {
 	first   int    // the position of the first value, if indexes is nil; the others follow it
 	indexes []int  // the position of each value; meaningless where the value is NULL
 	valid   []byte // bitmap of the values that are not NULL; nil means all
+	copies  bool   // even values that are plain and consecutive are copied
 }
 
 func newBitmap(n int) []byte { return make([]byte, (n+7)/8) }
@@ -99,7 +105,7 @@ func (s selection) through(index func(i int) int, values arrow.Array) (selection
 			return s, errOffsets
 		}
 	}
-	return selection{len: s.len, indexes: indexes, valid: s.valid}, nil
+	return selection{len: s.len, indexes: indexes, valid: s.valid, copies: s.copies}, nil
 }
 
 func (s selection) take(a arrow.Array, mem memory.Allocator) (_ arrow.Array, err error) {
@@ -126,7 +132,7 @@ func (s selection) take(a arrow.Array, mem memory.Allocator) (_ arrow.Array, err
 	case array.ListLike:
 		return s.withNullsOf(a).lists(a, mem)
 	}
-	if s.indexes == nil && isPlainLeaf(a.DataType()) {
+	if s.indexes == nil && !s.copies && isPlainLeaf(a.DataType()) {
 		same := a
 		if s.len == a.Len() {
 			same.Retain()
@@ -233,7 +239,7 @@ func (s selection) lists(a array.ListLike, mem memory.Allocator) (arrow.Array, e
 		}
 		offsets[i+1] = int32(count)
 	}
-	below := selection{len: int(count), first: int(first)}
+	below := selection{len: int(count), first: int(first), copies: s.copies}
 	if !consecutive {
 		below.indexes = make([]int, 0, count)
 		for i := range s.len {

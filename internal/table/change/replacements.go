@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow/array"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 )
@@ -27,18 +25,15 @@ type replacementBuffer struct {
 	count  int64
 }
 
-// add adds rows. It retains them, so that the caller can release them.
+// add adds rows, which it only borrows.
 func (b *replacementBuffer) add(rows *datafile.Rows) error {
 	b.count += rows.NumRows()
 	if b.writer != nil {
 		return b.writer.WriteRows(rows)
 	}
-	kept := &datafile.Rows{RecordBatch: rows.RecordBatch, IDs: rows.IDs, CommitVersions: rows.CommitVersions}
-	kept.RecordBatch.Retain()
-	for _, a := range []*array.Int64{kept.IDs, kept.CommitVersions} {
-		if a != nil {
-			a.Retain()
-		}
+	kept, err := b.keep(rows)
+	if err != nil {
+		return err
 	}
 	b.rows = append(b.rows, kept)
 	if b.bytes += kept.Bytes(); b.bytes <= maxBufferedByFile {
@@ -53,6 +48,23 @@ func (b *replacementBuffer) add(rows *datafile.Rows) error {
 	releaseRows(b.rows)
 	b.rows, b.bytes = nil, 0
 	return err
+}
+
+// keep returns rows that stay as they are when the call of replace has returned.
+func (b *replacementBuffer) keep(rows *datafile.Rows) (*datafile.Rows, error) {
+	mem := b.x.o.Files.Allocator
+	batch := rows.RecordBatch
+	if b.x.work.givesRows {
+		batch.Retain()
+	} else {
+		var err error
+		if batch, err = copyBatch(batch, nil, mem); err != nil {
+			return nil, err
+		}
+	}
+	return &datafile.Rows{
+		RecordBatch: batch, IDs: copyNumbers(rows.IDs, mem), CommitVersions: copyNumbers(rows.CommitVersions, mem),
+	}, nil
 }
 
 // moveTo hands the replacements over to the edit of their file.

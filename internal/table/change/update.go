@@ -40,7 +40,7 @@ func Updating(
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
 		Find:    u.find,
 
-		keepsRowIDs: true, confirm: confirm,
+		keepsRowIDs: true, givesRows: true, confirm: confirm,
 	}
 }
 
@@ -125,6 +125,25 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 	if err != nil {
 		return nil, err
 	}
+	defer changed.Release()
+	if changed.NumRows() != old.NumRows() {
+		return nil, fmt.Errorf("the function returned %d rows for %d: an update neither adds nor deletes rows",
+			changed.NumRows(), old.NumRows())
+	}
+	return table.Updated(old, changed, u.files.Allocator)
+}
+
+// call calls set when no other goroutine does. It returns a copy of the result, because the next call may fill the same
+// buffers. The caller releases the copy.
+func (u *update) call(ctx context.Context, old arrow.RecordBatch) (arrow.RecordBatch, error) {
+	if err := u.setting.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer u.setting.Release(1)
+	changed, err := u.set(old)
+	if err != nil {
+		return nil, err
+	}
 	if changed == nil {
 		return nil, fmt.Errorf("the function returned no batch for %d rows", old.NumRows())
 	}
@@ -134,18 +153,5 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 	if changed != old { // which its reader releases
 		defer changed.Release()
 	}
-	if changed.NumRows() != old.NumRows() {
-		return nil, fmt.Errorf("the function returned %d rows for %d: an update neither adds nor deletes rows",
-			changed.NumRows(), old.NumRows())
-	}
-	return table.Updated(old, changed, u.files.Allocator)
-}
-
-// call calls set when no other goroutine does.
-func (u *update) call(ctx context.Context, old arrow.RecordBatch) (arrow.RecordBatch, error) {
-	if err := u.setting.Acquire(ctx, 1); err != nil {
-		return nil, err
-	}
-	defer u.setting.Release(1)
-	return u.set(old)
+	return copyBatch(changed, old.Columns(), u.files.Allocator)
 }

@@ -74,22 +74,14 @@ func Copy(batches ...arrow.RecordBatch) ([]*Row, error) {
 	return rows, nil
 }
 
-// copyOf returns the values of one or more arrays in new memory.
+// copyOf returns the values of one or more plain arrays in new memory.
 func copyOf(pieces ...arrow.Array) (arrow.Array, error) {
-	if len(pieces) > 1 {
-		joined, err := array.Concatenate(pieces, Memory)
-		if err != nil {
-			return nil, fmt.Errorf("overlay: %w", err)
-		}
-		datacolumn.CountNulls(joined)
-		return joined, nil
+	joined, err := array.Concatenate(pieces, Memory)
+	if err != nil {
+		return nil, fmt.Errorf("overlay: %w", err)
 	}
-	a := pieces[0]
-	all := make([]int, a.Len())
-	for i := range all {
-		all[i] = i
-	}
-	return take(a, all, a.DataType(), Memory)
+	datacolumn.CountNulls(joined)
+	return joined, nil
 }
 
 // take returns some values of an array, with the names and metadata of the given type.
