@@ -86,7 +86,8 @@ func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 	turnsOn := strings.EqualFold(now, "true")
 	switch d.Field {
 	case propRowTracking:
-		return turnsOn && supports(t.protocol, "rowTracking")
+		losesIDs := t.txn.KeepsRowIDs && len(t.read.removes) > 0
+		return turnsOn && supports(t.protocol, "rowTracking") && !losesIDs
 	case propRowIDColumn, propRowVersionColumn:
 		return theirs.Enabled(propRowTracking)
 	case propColumnMappingMode:

@@ -57,6 +57,10 @@ type Transaction struct {
 	// an upsert that replaces every row with one of its keys. Checks by rows then compare deletion vectors alone,
 	// instead of reading the rows that winners have deleted. Rows that winners add are still compared with Reads.
 	MarksRowsRead bool
+	// KeepsRowIDs says that the writer keeps the ids of the rows that it replaces or moves, if the table has row
+	// tracking. A transaction that removes files then conflicts with a winner that turns row tracking on. Otherwise it
+	// is committed, as in Delta, and these rows get new ids.
+	KeepsRowIDs bool `json:",omitempty"`
 
 	// Actions are the actions to commit, prepared for version ReadVersion+1, without commitInfo. Without any, the reads
 	// are still checked. Set DataChange in each add and remove, unless the transaction only rearranges rows.

@@ -166,7 +166,9 @@ func (c *Call) PassOn() { c.passedOn = true }
 //
 // Two rules of Delta would let a commit pass over versions that were acknowledged before the call. WriteSerializable
 // ignores blind appends, and a transaction without actions ignores all added files. Neither applies to an old version.
+// A third rule would let rows lose their ids right after row tracking is turned on. It applies to no call.
 func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
+	txn.KeepsRowIDs = true
 	if len(txn.Reads) > 0 && txn.Isolation == nil {
 		level := conflict.TableIsolation(txn.Metadata)
 		if !c.current && level.Level != conflict.Serializable {
