@@ -473,7 +473,7 @@ func (b *binder) caseWhen(e *Case) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !ok {
+	if !ok || renamesFields(values, common) {
 		return nil, bindError("DATATYPE_MISMATCH.DATA_DIFF_TYPES", "the branches of %s have different types", e)
 	}
 	out.Typ = common

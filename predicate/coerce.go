@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/schema"
@@ -108,6 +109,26 @@ func widerTypeOf(types []schema.Type) (schema.Type, bool) {
 		}
 	}
 	return out, true
+}
+
+// renamesFields reports whether a cast of some values to their common type would give a field of a struct another name.
+// Such values can be compared. They can't be mixed in one result, in which each field would get the values of another
+// (TypeCoercion.haveSameType).
+func renamesFields(values []Expr, common schema.Type) bool {
+	return slices.ContainsFunc(values, func(e Expr) bool { return namesDiffer(e.Type(), common) })
+}
+
+func namesDiffer(a, b schema.Type) bool {
+	if a.Kind != b.Kind || !a.Kind.Container() {
+		return false
+	}
+	for i, f := range a.Nested.Fields {
+		g := b.Nested.Fields[i]
+		if !strings.EqualFold(f.Name, g.Name) || namesDiffer(f.Type, g.Type) {
+			return true
+		}
+	}
+	return namesDiffer(a.Nested.Key, b.Nested.Key) || namesDiffer(a.Nested.Elem, b.Nested.Elem)
 }
 
 // Collations.

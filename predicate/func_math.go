@@ -530,7 +530,7 @@ func resolveExtreme(args []Expr) ([]schema.Type, schema.Type, error) {
 	isText := func(t schema.Type) bool { return t.Kind == schema.String }
 	isOther := func(t schema.Type) bool { return t.Kind != schema.String && t.Kind != schema.Void }
 	common, ok := widerTypeOf(types)
-	if !ok || slices.ContainsFunc(types, isText) && slices.ContainsFunc(types, isOther) {
+	if !ok || renamesFields(args, common) || slices.ContainsFunc(types, isText) && slices.ContainsFunc(types, isOther) {
 		return nil, schema.Type{}, &BindError{
 			Class: "DATATYPE_MISMATCH.DATA_DIFF_TYPES", Message: "the arguments have different types",
 		}

@@ -126,7 +126,7 @@ func elementOf(function string, list []Expr) (schema.Type, error) {
 		types[i] = e.Type()
 	}
 	t, ok := widerTypeOf(types)
-	if !ok {
+	if !ok || renamesFields(list, t) {
 		return t, bindError("DATATYPE_MISMATCH.DATA_DIFF_TYPES", "the values in %s are of different types", function)
 	}
 	return t, nil
