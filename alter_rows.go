@@ -119,8 +119,17 @@ func (t *Table) checkRows(ctx context.Context, add *Add, violations *rows.Matche
 	}
 }
 
-// backfillFiles is how many files get their row ids in one commit, as in Spark.
-const backfillFiles = 22_000
+// maxReadded is how many files one commit adds again, as when Spark gives them row ids.
+const maxReadded = 22_000
+
+// addAgain makes a transaction add files that the table has. It conflicts with the writers that change these files.
+func addAgain(txn *Transaction, adds []*Add) {
+	for _, a := range adds {
+		a.DataChange = false
+		txn.Actions = append(txn.Actions, a)
+		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{Path: a.Path, DeletionVector: a.Key().DV})
+	}
+}
 
 // prepareRowTracking returns nil unless a transaction turns on row tracking while files may lack row ids. Then it takes
 // the next step, as Spark does: first the table feature makes all writers number their new files, and then the existing
@@ -140,11 +149,7 @@ func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error 
 	step := *txn
 	step.Actions = nil
 	if supported {
-		for _, a := range unnumbered {
-			a.DataChange = false
-			step.Actions = append(step.Actions, a)
-			step.ReadFiles = append(step.ReadFiles, conflict.ReadFile{Path: a.Path, DeletionVector: a.Key().DV})
-		}
+		addAgain(&step, unnumbered)
 		step.CommitInfo = operation.Info("ROW TRACKING BACKFILL", map[string]string{"batchId": "0"}, nil)
 	} else {
 		err = t.draft(&step, func(d *definition.Draft) error {
@@ -157,7 +162,7 @@ func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error 
 	return cmp.Or(err, errBeginAgain)
 }
 
-// filesWithoutRowIDs returns up to backfillFiles files of a version. It fails if any such file can't get ids.
+// filesWithoutRowIDs returns up to maxReadded files of a version. It fails if any such file can't get ids.
 func (t *Table) filesWithoutRowIDs(ctx context.Context, version int64) (adds []*Add, err error) {
 	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
 	if err != nil {
@@ -175,7 +180,7 @@ func (t *Table) filesWithoutRowIDs(ctx context.Context, version int64) (adds []*
 			return nil, fmt.Errorf("%w: the statistics of %s lack the number of rows: compact the table first",
 				ErrInvalidDefinition, a.Path)
 		}
-		if len(adds) < backfillFiles {
+		if len(adds) < maxReadded {
 			adds = append(adds, a)
 		}
 	}

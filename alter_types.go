@@ -9,8 +9,10 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/table/rewrite"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -38,8 +40,11 @@ type TypeOptions struct {
 // uses keeps its type.
 //
 // If [definition.Widens] holds for the types, no file changes. The table gets the property delta.enableTypeWidening,
-// unless that is false, and other engines must support that feature to read the table. Any other change matches
-// [ErrNeedsRewrite].
+// unless that is false, and other engines must support that feature to read the table. A string lifts the length of
+// char(n) or varchar(n), and needs no feature. Any other change matches [ErrNeedsRewrite].
+//
+// When a float becomes a double, bounds in the log that other writers have rounded get their exact digits. In a large
+// table, that takes several commits.
 //
 // In a rewrite, each value must convert back to what it was. Otherwise the error is a [*RowError], and nothing changes.
 // Rows that others commit during the call are converted, too. Readers of changes can't read across another type.
@@ -91,12 +96,13 @@ func (t *Table) AddColumnWith(ctx context.Context, column arrow.Field, sql strin
 
 // alterRows commits an operation on the newest version. If its change has a path, the commit replaces all files.
 func (t *Table) alterRows(
-	ctx context.Context, progress func(done, total int64), operation func(*definition.Draft) (rewrite.Change, error),
+	ctx context.Context, progress func(done, total int64), alter func(*definition.Draft) (rewrite.Change, error),
 ) (committed Committed, err error) {
 	ctx = t.live.Cleanups.Adopt(ctx)
 	r := &rewrite.Rewrite{
 		Log:       t.log,
 		Source:    t.state.Uncached(),
+		Zone:      t.live.Zone,
 		Env:       predicate.Env{Zone: cmp.Or(t.o.Zone, time.UTC), Now: t.state.Now()}, // as for new rows
 		Allocator: t.o.Commit.Memory,
 		Progress:  progress,
@@ -105,7 +111,7 @@ func (t *Table) alterRows(
 	var change rewrite.Change
 	err = t.onNewest(ctx, func(ctx context.Context, txn *Transaction) error {
 		err := t.draft(txn, func(d *definition.Draft) (err error) {
-			change, err = operation(d)
+			change, err = alter(d)
 			return err
 		})
 		if err != nil {
@@ -116,6 +122,8 @@ func (t *Table) alterRows(
 			if err := r.Fill(ctx, txn, change); err != nil {
 				return fmt.Errorf("deltaskip: %w", err)
 			}
+		} else if err := t.prepareDouble(ctx, txn); err != nil {
+			return err
 		}
 		committed = Committed{Version: txn.ReadVersion}
 		if len(txn.Actions) > 0 {
@@ -128,4 +136,29 @@ func (t *Table) alterRows(
 		return Committed{}, err
 	}
 	return committed, nil
+}
+
+// prepareDouble does nothing unless a transaction widens a float. Then it adds those files again whose bounds in the
+// log would be wrong for a double. If they are too many for one commit, it commits some of them first.
+func (t *Table) prepareDouble(ctx context.Context, txn *Transaction) error {
+	column, err := rewrite.WidenedFloat(txn.Metadata, altered(txn))
+	if err != nil || column == nil {
+		return err
+	}
+	adds, err := rewrite.WithDoubleDigits(ctx, t.log, txn.ReadVersion, column, maxReadded)
+	if err != nil {
+		return fmt.Errorf("deltaskip: widening column %s: %w", column, err)
+	}
+	if len(adds) < maxReadded {
+		addAgain(txn, adds)
+		txn.ReadWholeTable = true // a file that another writer adds meanwhile may have such bounds
+		txn.Isolation = &conflict.Isolation{Level: conflict.Serializable, Source: "a float becomes a double"}
+		return nil
+	}
+	step := *txn
+	step.Actions = nil
+	step.CommitInfo = operation.Info("COMPUTE STATS", map[string]string{"predicate": "[]"}, nil)
+	addAgain(&step, adds)
+	_, err = t.Commit(ctx, &step)
+	return cmp.Or(err, errBeginAgain)
 }

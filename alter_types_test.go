@@ -3,13 +3,17 @@ package deltaskip_test
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/schema"
@@ -300,5 +304,167 @@ func TestAddColumnWith(t *testing.T) {
 	s.refuses("empty")(s.AddColumnWith(ctx, longField("x"), " "))
 	if _, err := s.AddColumnWith(ctx, longField("x"), "1.5"); err == nil || s.newest().Version != 5 {
 		t.Errorf("a value that doesn't fit: %v", err)
+	}
+}
+
+// Invariant 1 of package rewrite.
+func TestARewriteMatchesFieldsByName(t *testing.T) {
+	const pair = "struct<a: int, b: bigint>"
+	for _, c := range []struct{ typ, sql, want, refusal string }{
+		{typ: pair, sql: "named_struct('B', b, 'a', a)", want: `{"a":1,"b":2}`},
+		{typ: pair, sql: "struct(b, a)", want: `{"a":1,"b":2}`},
+		{typ: pair, sql: "old", want: `{"a":1,"b":2}`},
+		{typ: pair, sql: "struct(b)", want: `{"b":2}`},
+		{typ: "array<" + pair + ">", sql: "array(old)", want: `[{"a":1,"b":2}]`},
+		{typ: "map<int," + pair + ">", sql: "map(0, old)", want: `[{"key":0,"value":{"a":1,"b":2}}]`},
+		{typ: "struct<s: " + pair + ">", sql: "named_struct('s', old)", want: `{"s":{"a":1,"b":2}}`},
+
+		{typ: pair, sql: "struct(1, 2)", refusal: "no field col1"},
+		{typ: pair, sql: "named_struct('a', 1, 'c', 2)", refusal: "no field c"},
+		{typ: pair, sql: "named_struct('a', 1, 'A', 2)", refusal: "twice"},
+		{typ: pair, sql: "coalesce(old, struct(a, b))", refusal: "different types"},
+		{typ: pair, sql: "CASE WHEN a = 0 THEN struct(a, b) ELSE old END", refusal: "different types"},
+		{typ: "array<" + pair + ">", sql: "array(struct(a, b), old)", refusal: "different types"},
+	} {
+		t.Run(c.sql, func(t *testing.T) {
+			s := stockOf(t, "a int, b int, old struct<b: int, a: int>", deltaskip.Definition{},
+				`{"a":1,"b":2,"old":{"a":1,"b":2}}`)
+			_, err := s.AddColumnWith(t.Context(), sqlColumns(t, "c "+c.typ).Field(0), c.sql)
+			if c.refusal == "" {
+				s.ok(nil, err)
+				s.expect(s.rows(), `{"a":1,"b":2,"c":`+c.want+`,"old":{"a":1,"b":2}}`)
+			} else if !strings.Contains(fmt.Sprint(err), c.refusal) {
+				t.Errorf("%v: %v", err, s.rows())
+			}
+		})
+	}
+}
+
+func TestARewriteReadsPartitionsInTheZoneOfTheirWriters(t *testing.T) {
+	for _, session := range []*time.Location{nil, time.FixedZone("", -5*3600)} {
+		s := stockOf(t, "id int, at timestamp", deltaskip.Definition{PartitionBy: []string{"at"}},
+			`{"id":1,"at":"2020-01-02T03:00:00Z"}`)
+		txn := must(s.Begin(t.Context()))
+		local := s.adds()[0]
+		local.PartitionValues = map[string]*string{"at": new("2020-01-02 05:00:00")}
+		txn.Actions = append(txn.Actions, local)
+		s.ok(s.Commit(t.Context(), txn))
+		o := deltaskip.Options{NoMaintenance: true, Zone: session}
+		o.Commit.PartitionZone = time.FixedZone("", 2*3600)
+		table := must(deltaskip.Open(t.Context(), s.Store(), o))
+		defer table.Close()
+		s.ok(table.AddColumnWith(t.Context(), longField("seconds"), "unix_seconds(at) % 86400"))
+		s.counts("at = TIMESTAMP '2020-01-02 03:00:00Z' AND seconds = 3 * 3600", 1)
+	}
+}
+
+func TestAStringLiftsTheLengthOfItsPartAlone(t *testing.T) {
+	for _, c := range []struct{ typ, column, fits, refused string }{
+		{"varchar(3)", "c", `"long"`, ""},
+		{"char(3)", "c", `"long"`, ""},
+		{"struct<a: char(3), b: varchar(3)>", "c.a", `{"a":"long"}`, `{"b":"long"}`},
+		{"array<varchar(3)>", "c.element", `["long"]`, ""},
+		{"map<char(3), varchar(3)>", "c.key", `[{"key":"long","value":""}]`, `[{"key":"","value":"long"}]`},
+		{"map<char(3), varchar(3)>", "c.value", `[{"key":"","value":"long"}]`, `[{"key":"long","value":""}]`},
+		{"array<struct<a: char(3), b: char(3)>>", "c.element.b", `[{"b":"long"}]`, `[{"a":"long"}]`},
+	} {
+		for _, o := range []deltaskip.TypeOptions{{}, {Rewrite: true}} {
+			t.Run(fmt.Sprint(c.typ, c.column, o.Rewrite), func(t *testing.T) {
+				s := stockOf(t, "id int, c "+c.typ, deltaskip.Definition{}, `{"id":1}`)
+				fits := func(value string) bool {
+					return errorOf(s.Append(t.Context(), s.batch(`{"c":`+value+`}`))) == nil
+				}
+				if fits(c.fits) {
+					t.Fatal("the column has no length")
+				}
+				s.ok(s.ChangeType(t.Context(), c.column, arrow.BinaryTypes.String, o))
+				s.expect(s.protocol(), "1 2 [] []")
+				if s.parquetFiles() != 1 || !fits(c.fits) || c.refused != "" && fits(c.refused) {
+					t.Errorf("%d files: %s", s.parquetFiles(), s.newest().Metadata.SchemaString)
+				}
+			})
+		}
+	}
+
+	s := stockOf(t, "id int, c char(3), v varchar(3)", deltaskip.Definition{PartitionBy: []string{"c"}},
+		`{"c":"a","v":"abc"}`)
+	s.refuses("padding")(s.ChangeType(t.Context(), "c", arrow.BinaryTypes.String, deltaskip.TypeOptions{}))
+	s.ok(s.ChangeType(t.Context(), "c", arrow.BinaryTypes.String, deltaskip.TypeOptions{Rewrite: true}))
+	twice := deltaskip.TypeOptions{Rewrite: true, Using: "v || v"}
+	s.ok(s.ChangeType(t.Context(), "v", arrow.BinaryTypes.String, twice))
+	s.expect(s.rows(), `{"c":"a  ","v":"abcabc"}`)
+}
+
+func TestAChangeOfTypeHasItsEffectOrIsRefused(t *testing.T) {
+	values := map[string]string{
+		"boolean": "true", "tinyint": "1", "smallint": "1", "int": "1", "bigint": "1", "float": "1", "double": "1",
+		"decimal(5,2)": `"1"`, "decimal(30,4)": `"1"`, "string": `"1"`, "char(1)": `"1"`, "varchar(3)": `"1"`,
+		"binary": `"MQ=="`, "date": `"2020-01-02"`, "timestamp": `"2020-01-02T00:00:00Z"`,
+		"timestamp_ntz": `"2020-01-02 00:00:00"`,
+	}
+	places := []struct{ column, typ, value string }{
+		{"c", "%s", "%s"},
+		{"c.a", "struct<a: %s>", `{"a":%s}`},
+		{"c.element", "array<%s>", "[%s]"},
+		{"c.value", "map<int, %s>", `[{"key":1,"value":%s}]`},
+	}
+	types := slices.Sorted(maps.Keys(values))
+	spelled := func(s stock) string { return must(s.Schema()).Field(1).Type.String() }
+	for i, from := range types {
+		for j, to := range types {
+			if strings.Contains(to, "char") { // Arrow has no such type
+				continue
+			}
+			at := places[(i+j)%len(places)]
+			for _, o := range []deltaskip.TypeOptions{{}, {Rewrite: true}} {
+				s := stockOf(t, "id int, c "+fmt.Sprintf(at.typ, from), deltaskip.Definition{},
+					`{"c":`+fmt.Sprintf(at.value, values[from])+`}`)
+				before := s.newest()
+				rows := s.rows()
+				_, err := s.ChangeType(t.Context(), at.column, sqlType(t, to), o)
+				_, isRowError := errors.AsType[*deltaskip.RowError](err)
+				if err != nil {
+					isRefusal := isRowError || errors.Is(err, deltaskip.ErrInvalidDefinition)
+					if !isRefusal || s.newest().Version != before.Version {
+						t.Errorf("%s from %s to %s: %v", at.column, from, to, err)
+					}
+					continue
+				}
+				want := stockOf(t, "id int, c "+fmt.Sprintf(at.typ, to), deltaskip.Definition{})
+				if spelled(s) != spelled(want) || strings.Contains(s.newest().Metadata.SchemaString, "char(") {
+					t.Errorf("%s from %s to %s: %s", at.column, from, to, s.newest().Metadata.SchemaString)
+				}
+				if !strings.Contains(from, "char") {
+					s.ok(s.ChangeType(t.Context(), at.column, sqlType(t, from), deltaskip.TypeOptions{Rewrite: true}))
+					s.expect(s.rows(), rows...)
+				}
+			}
+		}
+	}
+}
+
+func TestIcebergRestrictsWideningWhileItsFeatureIsSupported(t *testing.T) {
+	for _, c := range []struct {
+		from, to string
+		widens   bool
+	}{
+		{"int", "bigint", true}, {"float", "double", true}, {"decimal(5,2)", "decimal(9,2)", true},
+		{"int", "double", false}, {"date", "timestamp_ntz", false}, {"decimal(5,2)", "decimal(9,3)", false},
+		{"bigint", "decimal(20,0)", false},
+	} {
+		s := stockOf(t, "id int, c "+c.from, deltaskip.Definition{Properties: properties{mapping: "name"}})
+		txn := must(s.Begin(t.Context()))
+		txn.Actions = append(txn.Actions, &action.Protocol{
+			MinReaderVersion: 2, MinWriterVersion: 7,
+			WriterFeatures: []string{
+				"appendOnly", "changeDataFeed", "checkConstraints", "columnMapping", "generatedColumns", "invariants",
+				"icebergCompatV2",
+			},
+		})
+		s.ok(s.Commit(t.Context(), txn))
+		_, err := s.ChangeType(t.Context(), "c", sqlType(t, c.to), deltaskip.TypeOptions{})
+		if c.widens && err != nil || !c.widens && !errors.Is(err, deltaskip.ErrNeedsRewrite) {
+			t.Errorf("%s to %s: %v", c.from, c.to, err)
+		}
 	}
 }

@@ -51,13 +51,9 @@ func newBounds(t schema.Type, prefix int) bounds {
 			text:   timestampText(t.Kind),
 		}
 	case schema.Float:
-		return &floats[float32]{
-			values: func(a arrow.Array) []float32 { return a.(*array.Float32).Float32Values() }, size: 32,
-		}
+		return &floats[float32]{values: func(a arrow.Array) []float32 { return a.(*array.Float32).Float32Values() }}
 	case schema.Double:
-		return &floats[float64]{
-			values: func(a arrow.Array) []float64 { return a.(*array.Float64).Float64Values() }, size: 64,
-		}
+		return &floats[float64]{values: func(a arrow.Array) []float64 { return a.(*array.Float64).Float64Values() }}
 	case schema.Decimal:
 		return &decimals{scale: int(t.Scale)}
 	case schema.String:
@@ -166,8 +162,7 @@ func (b *numbers[T]) append(dst []byte, v T, upper bool) ([]byte, bool) {
 // readers take -0.0 for less than 0.0, and would skip the file when they look for zeros. Spark's maxima can be -0.0.
 type floats[T float32 | float64] struct {
 	values     func(arrow.Array) []T
-	size       int // in bits
-	lo, hi     T   // of the numbers; not NaN
+	lo, hi     T // of the numbers; not NaN
 	found, nan bool
 }
 
@@ -201,14 +196,14 @@ func (b *floats[T]) appendLower(dst []byte) ([]byte, bool) {
 	if !b.found && !b.nan {
 		return dst, false
 	}
-	return appendFloat(dst, float64(b.lo), b.size, !b.found), true
+	return appendFloat(dst, float64(b.lo), !b.found), true
 }
 
 func (b *floats[T]) appendUpper(dst []byte) ([]byte, bool) {
 	if !b.found && !b.nan {
 		return dst, false
 	}
-	return appendFloat(dst, float64(b.hi)+0, b.size, b.nan), true // -0.0 + 0 is 0.0
+	return appendFloat(dst, float64(b.hi)+0, b.nan), true // -0.0 + 0 is 0.0
 }
 
 // decimals are the bounds of decimals, as unscaled numbers.

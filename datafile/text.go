@@ -53,14 +53,17 @@ func timestampText(kind schema.Kind) func([]byte, arrow.Timestamp, bool) []byte 
 const year10000 = 253_402_300_800_000
 
 // appendFloat appends a number, or a string for the values that JSON lacks.
-func appendFloat(dst []byte, v float64, size int, nan bool) []byte {
+//
+// Unlike in Spark, a float has the digits of its double. The float 0.1 is 0.10000000149011612, and once its column is
+// widened, the text 0.1 would be no bound of it. The longer text is right for both types.
+func appendFloat(dst []byte, v float64, nan bool) []byte {
 	if nan {
 		v = math.NaN()
 	}
 	if math.IsNaN(v) || math.IsInf(v, 0) {
-		return append(append(append(dst, '"'), javatext.Float(v, size)...), '"')
+		return append(append(append(dst, '"'), javatext.Float(v, 64)...), '"')
 	}
-	return append(dst, javatext.Float(v, size)...)
+	return append(dst, javatext.Float(v, 64)...)
 }
 
 // appendDecimal appends a decimal as Java's BigDecimal.toString does: with an exponent if there would be more than five

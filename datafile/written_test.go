@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +16,10 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/base/javatext"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A writtenFile is a data file that another program wrote, with the table as it was then.
@@ -72,8 +75,8 @@ func writtenFiles(t *testing.T, dir string) (files []writtenFile) {
 }
 
 // TestStatisticsAreThoseOfSpark reads the data files of tables that Spark wrote, and compares the statistics with those
-// that Spark logged. Only maxima of timestamps differ: Spark rounds them down to milliseconds, which hides rows from
-// some readers.
+// that Spark logged. Only two things differ. Spark rounds maxima of timestamps down to milliseconds, which hides rows
+// from some readers. And it gives floats too few digits for the doubles that they may become.
 func TestStatisticsAreThoseOfSpark(t *testing.T) {
 	compared := 0
 	for _, dir := range folders(t, filepath.Join("testdata", "spark-4.1")) {
@@ -93,7 +96,8 @@ func TestStatisticsAreThoseOfSpark(t *testing.T) {
 					continue
 				}
 				want := *f.add
-				if diff := cmp.Diff(parse(t, want.Stats), parse(t, got.Stats), roundedTimes, zeros); diff != "" {
+				sparks := withDoubleDigits(t, f.table, parse(t, want.Stats))
+				if diff := cmp.Diff(sparks, parse(t, got.Stats), roundedTimes, zeros); diff != "" {
 					t.Errorf("%s: Spark's statistics are not ours:\n%s", want.Path, diff)
 				}
 				if got.Size != want.Size || !cmp.Equal(got.PartitionValues, want.PartitionValues) ||
@@ -170,6 +174,23 @@ func parse(t *testing.T, text string) any {
 		t.Fatalf("%s: %v", text, err)
 	}
 	return v
+}
+
+// withDoubleDigits gives the bounds of a table's float columns the digits of their doubles.
+func withDoubleDigits(t *testing.T, table *Table, stats any) any {
+	for _, side := range []string{"minValues", "maxValues"} {
+		bounds, _ := stats.(map[string]any)[side].(map[string]any)
+		for _, f := range table.files {
+			if text, ok := bounds[f.PhysicalName].(json.Number); ok && f.Type.Kind == schema.Float {
+				v, err := strconv.ParseFloat(string(text), 32)
+				if err != nil {
+					t.Fatal(err)
+				}
+				bounds[f.PhysicalName] = json.Number(javatext.Float(v, 64))
+			}
+		}
+	}
+	return stats
 }
 
 var inMaxValues = func(p cmp.Path) bool { return strings.Contains(p.GoString(), `"maxValues"`) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -53,8 +54,9 @@ const (
 	AlwaysRewrite                // even if the type stays, because the values change
 )
 
-// ChangeType gives a column, or a part of one, another type. Neither type is a struct, an array or a map. If the result
-// is not nil, it is the path of the column, and the caller must replace all files in the same commit.
+// ChangeType gives a column, or a part of one, another type. Neither type is a struct, an array or a map. A string
+// has no length, so it lifts that of char(n) or varchar(n). If the result is not nil, it is the path of the column, and
+// the caller must replace all files in the same commit.
 func (d *Draft) ChangeType(column string, to arrow.DataType, when Rewrite) (rewrite []string, err error) {
 	if err := d.checkNoIceberg(); err != nil {
 		return nil, err
@@ -75,7 +77,7 @@ func (d *Draft) ChangeType(column string, to arrow.DataType, when Rewrite) (rewr
 	if err != nil {
 		return nil, err
 	}
-	if *at.typ == wanted && when != AlwaysRewrite {
+	if *at.typ == wanted && !at.hasLength() && when != AlwaysRewrite {
 		d.describe("CHANGE COLUMN", nil)
 		return nil, nil
 	}
@@ -83,6 +85,8 @@ func (d *Draft) ChangeType(column string, to arrow.DataType, when Rewrite) (rewr
 		return nil, err
 	}
 	switch whyNot := d.checkWidening(at, wanted); {
+	case when != AlwaysRewrite && whyNot == nil && *at.typ == wanted: // only the length goes, which no file records
+		at.setType(wanted)
 	case when == AlwaysRewrite, when == MayRewrite && (whyNot != nil || !d.metadata.Enabled(typeWidening)):
 		d.replaceType(at, wanted)
 		rewrite = at.path
@@ -109,6 +113,14 @@ type slot struct {
 
 func (s slot) field() *schema.Field { return s.fields[len(s.fields)-1] }
 func (s slot) fieldPath() []string  { return s.path[:len(s.path)-len(s.steps)] }
+
+// hasLength reports whether the type is declared as char(n) or varchar(n).
+func (s slot) hasLength() bool {
+	if s.length != nil {
+		return *s.length > 0
+	}
+	return s.field().MaxLength() > 0
+}
 
 // slotOf finds the type of a column that is written as in SQL.
 func slotOf(fields []*schema.Field, column string) (at slot, err error) {
@@ -145,13 +157,16 @@ func isPrimitive(t schema.Type) bool {
 // expressions, which might mean something else for another type.
 func (d *Draft) checkRetypable(at slot, to schema.Type, fields []*schema.Field) error {
 	column := sqlName(at.path)
-	switch rules := at.field().Metadata; {
+	isGenerated := func(f *schema.Field) bool {
+		return f.Metadata[generationKey] != nil || f.Metadata[identityKey] != nil
+	}
+	switch {
 	case at.typ.Kind.Container() || to.Kind.Container():
 		return invalid("column %s: %s can't become %s: name one part of a nested type, such as a.b, a.element, "+
 			"a.key or a.value", column, *at.typ, to)
 	case !isPrimitive(*at.typ) || !isPrimitive(to):
 		return invalid("column %s: this library can't change %s to %s: add another column", column, *at.typ, to)
-	case rules[generationKey] != nil || rules[identityKey] != nil:
+	case slices.ContainsFunc(at.fields, isGenerated):
 		return invalid("column %s: the table generates its values", column)
 	}
 	return checkUnused(at.path, fields, d.metadata)
@@ -160,15 +175,46 @@ func (d *Draft) checkRetypable(at slot, to schema.Type, fields []*schema.Field) 
 // checkWidening returns nil if the files can stay as they are.
 func (d *Draft) checkWidening(at slot, to schema.Type) error {
 	_, decided := d.metadata.Configuration[typeWidening]
+	iceberg := icebergFeature(d.txn.Protocol)
 	switch {
+	case at.field().Char > 0 && d.partitionIndex(at.path) >= 0:
+		return invalid("column %s: %w, because partition values would lose the padding of char(%d)",
+			sqlName(at.path), ErrNeedsRewrite, at.field().Char)
+	case *at.typ == to:
+		return nil
 	case !Widens(*at.typ, to):
 		return invalid("column %s: %w, because Delta doesn't widen %s to %s",
 			sqlName(at.path), ErrNeedsRewrite, *at.typ, to)
 	case decided && !d.metadata.Enabled(typeWidening):
 		return invalid("column %s: %w, because table property %s is false",
 			sqlName(at.path), ErrNeedsRewrite, typeWidening)
+	case iceberg != "" && !icebergWidens(*at.typ, to):
+		return invalid("column %s: %w, because the table has the feature %s, and Iceberg doesn't widen %s to %s",
+			sqlName(at.path), ErrNeedsRewrite, iceberg, *at.typ, to)
 	}
 	return nil
+}
+
+// icebergFeature returns a feature for Iceberg that a protocol supports, or "". It restricts type widening even if its
+// property is off (Delta protocol, "Writer Requirements for Type Widening").
+func icebergFeature(p *action.Protocol) string {
+	for _, name := range p.WriterFeatures {
+		if strings.HasPrefix(name, "icebergCompat") {
+			return name
+		}
+	}
+	return ""
+}
+
+// icebergWidens reports whether Iceberg V2 has a widening that Delta has.
+func icebergWidens(from, to schema.Type) bool {
+	switch to.Kind {
+	case schema.Double:
+		return from.Kind == schema.Float
+	case schema.Decimal:
+		return from.Kind == schema.Decimal && from.Scale == to.Scale
+	}
+	return to.Kind != schema.TimestampNTZ
 }
 
 // widen changes a type, and records the change for the readers of older files.
@@ -213,7 +259,7 @@ func (s slot) setTypeChanges(changes []any) {
 }
 
 func (s slot) setType(to schema.Type) {
-	if *s.typ == to {
+	if *s.typ == to && !s.hasLength() {
 		return
 	}
 	*s.typ = to

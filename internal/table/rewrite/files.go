@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/sync/errgroup"
@@ -30,6 +31,7 @@ type Rewrite struct {
 	Log       *deltalog.Log
 	Source    rows.Source           // its Table gets the new files
 	Table     datafile.TableOptions // for the new files
+	Zone      *time.Location        // of the writers of the old files, as in [rows.Options]
 	Env       predicate.Env
 	Allocator memory.Allocator        // nil means memory.DefaultAllocator
 	Progress  func(done, total int64) // is told the rows so far; may be nil
@@ -73,6 +75,7 @@ func (r *Rewrite) Fill(ctx context.Context, txn *conflict.Transaction, change Ch
 	}
 	txn.CommitInfo = operation.Info(txn.CommitInfo.Operation(), txn.CommitInfo.OperationParameters(), metrics)
 	txn.ReadWholeTable = true
+	txn.KeepsRowIDs = true
 	txn.Isolation = &conflict.Isolation{Level: conflict.Serializable, Source: "all rows are written again"}
 	operation.PreservesRowIDs(txn.CommitInfo, txn.Metadata)
 	return nil
@@ -194,7 +197,7 @@ func (r *Rewrite) write(ctx context.Context, j *job, f *action.Add) ([]*action.A
 	w := j.after.NewWriter(ctx, r.Source.Table, datafile.Options{Allocator: mem})
 	defer w.Abort()
 	var first int64
-	read := datafile.ReadOptions{Allocator: mem, Tracking: j.tracksRows}
+	read := datafile.ReadOptions{Allocator: mem, Tracking: j.tracksRows, Zone: r.Zone}
 	for old, err := range j.before.Read(ctx, r.Source, f, read) {
 		if err != nil {
 			return nil, err

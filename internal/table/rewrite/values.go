@@ -10,15 +10,15 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// exactly returns a value as one of another type, or an error if that would lose anything. The fields of structs
-// correspond by position.
+// exactly returns a value as one of another type, or an error if that would lose anything. As in an append, the
+// fields of structs correspond by name, and those that the value lacks are NULL.
 func exactly(v predicate.Value, to schema.Type, env *predicate.Env) (predicate.Value, error) {
 	switch {
 	case v.Null:
 		return predicate.NullOf(to), nil
 	case v.Type.Kind.Container() || to.Kind.Container():
-		if v.Type.Kind != to.Kind || to.Kind == schema.Struct && v.Len() != len(to.Nested.Fields) {
-			return v, fmt.Errorf("%s can't become %s", v.Type, to)
+		if err := checkShape(v, to); err != nil {
+			return v, err
 		}
 		return rebuild(v, to, func(_ string, part predicate.Value, to schema.Type) (predicate.Value, error) {
 			return exactly(part, to, env)
@@ -39,6 +39,25 @@ func exactly(v predicate.Value, to schema.Type, env *predicate.Env) (predicate.V
 			"expression for the new value", v.SQL(), converted.SQL())
 	}
 	return converted, nil
+}
+
+// checkShape returns an error unless each part of a nested value has a place of its own in a type.
+func checkShape(v predicate.Value, to schema.Type) error {
+	if v.Type.Kind != to.Kind {
+		return fmt.Errorf("%s can't become %s", v.Type, to)
+	}
+	if to.Kind != schema.Struct {
+		return nil
+	}
+	for i, f := range v.Type.Nested.Fields {
+		switch name := schema.QuoteName(f.Name); {
+		case indexOf(v.Type.Nested.Fields, f.Name) != i:
+			return fmt.Errorf("%s has the field %s twice", v.Type, name)
+		case indexOf(to.Nested.Fields, f.Name) < 0 && f.Type.Kind != schema.Void:
+			return fmt.Errorf("%s has no field %s: name the fields, as in named_struct('a', 1, 'b', 2)", to, name)
+		}
+	}
+	return nil
 }
 
 func isInteger(t schema.Type) bool { return t.Kind >= schema.Byte && t.Kind <= schema.Long }
@@ -81,8 +100,8 @@ func withPart(v predicate.Value, to schema.Type, path []string, part predicate.V
 	return rebuilt
 }
 
-// rebuild returns a struct, an array or a map of type to, whose parts change makes of those of v. Fields that v lacks
-// are at the end, and are NULL.
+// rebuild returns a struct, an array or a map of type to, whose parts change makes of those of v. Fields correspond by
+// name, and those that v lacks are NULL.
 func rebuild(
 	v predicate.Value, to schema.Type,
 	change func(name string, part predicate.Value, to schema.Type) (predicate.Value, error),
@@ -91,8 +110,8 @@ func rebuild(
 		fields := make([]predicate.Value, len(to.Nested.Fields))
 		for i, f := range to.Nested.Fields {
 			old := predicate.NullOf(f.Type)
-			if i < v.Len() {
-				old = v.At(i)
+			if at := indexOf(v.Type.Nested.Fields, f.Name); at >= 0 {
+				old = v.At(at)
 			}
 			if fields[i], err = change(f.Name, old, f.Type); err != nil {
 				return v, err

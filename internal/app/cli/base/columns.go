@@ -66,8 +66,10 @@ func ColumnAndType(flag, text string) (column string, t arrow.DataType, err erro
 	if err != nil {
 		return "", nil, err
 	}
-	if len(fields) != 1 || !fields[0].Nullable || strings.Contains(strings.ToLower(ddl), "char") {
-		return "", nil, Usagef("%s %q: give one column, and a type without a length or NOT NULL", flag, text)
+	lower := strings.ToLower(ddl)
+	if len(fields) != 1 || !fields[0].Nullable || strings.Contains(lower, "char") || strings.Contains(lower, "collate") {
+		return "", nil, Usagef("%s %q: give one column, and a type without a length, a collation or NOT NULL",
+			flag, text)
 	}
 	return column, fields[0].Type, nil
 }
