@@ -6,11 +6,14 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // ErrInvalidDefinition means that a table can't have the schema, property or constraint that was asked for.
@@ -104,13 +107,31 @@ func (t *Table) alterAndCheck(
 		if err := check(ctx, txn); err != nil {
 			return err
 		}
-		committed, err = t.Commit(ctx, txn)
+		clusteredBy := t.live.ClusterBy()
+		if committed, err = t.Commit(ctx, txn); err == nil {
+			t.warnOfOrder(txn, clusteredBy)
+		}
 		return err
 	})
 	if err != nil {
 		return Committed{}, err
 	}
 	return committed, nil
+}
+
+// warnOfOrder reports if a transaction has made the declared key contradict the clustering columns. clusteredBy are
+// those before it.
+func (t *Table) warnOfOrder(txn *Transaction, clusteredBy [][]string) {
+	check := func(m *action.Metadata, clusterBy [][]string) error {
+		s, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+		if err != nil {
+			return nil // the draft has parsed it
+		}
+		return compaction.CheckOrder(s, clusterBy)
+	}
+	if warning := check(altered(txn), t.live.ClusterBy()); warning != nil && check(txn.Metadata, clusteredBy) == nil {
+		t.live.Report(warning)
+	}
 }
 
 // draft puts an operation into a transaction.

@@ -20,7 +20,8 @@ import (
 // call. After an error, what was committed before it stays; nothing else is left behind, unless the error matches
 // [ErrOutcomeUnknown].
 //
-// Tables that are managed by a catalog are refused, because the catalog compacts them.
+// Files that another program has clustered are left to it, unless Purge is set and they have deleted rows. A table that
+// is managed by a catalog is refused, unless the catalog allows its clients to compact.
 func (t *Table) Compact(ctx context.Context, o CompactOptions) (CompactResult, error) {
 	return compaction.Run(ctx, t.live, o)
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -38,6 +39,8 @@ type Store struct {
 	iceberg bool   // the table is also kept as an Iceberg table
 	staged  stagedFile
 	closed  bool
+
+	compactable atomic.Bool // by the last answer to "load"
 
 	publisher publisher
 	metrics   metricsQueue
@@ -68,9 +71,13 @@ func newStore(c *Client, name Name, storage Folder, t *table, o Options) *Store 
 	}
 	s.view.latest = -1
 	s.learn(t)
+	s.compactable.Store(t.allowsCompaction())
 	s.publisher.begin(s)
 	return s
 }
+
+// AllowsCompaction implements [logstore.CompactionArbiter].
+func (s *Store) AllowsCompaction() bool { return s.compactable.Load() }
 
 // maxEntries limits how many entries of commits are remembered.
 const maxEntries = 1 << 16
@@ -188,6 +195,7 @@ func (s *Store) load(l *loading) {
 		l.err = fmt.Errorf("catalog: asking for the commits of %s: %w", s.name, err)
 		return
 	}
+	s.compactable.Store(t.allowsCompaction())
 	l.view = s.learn(t)
 }
 

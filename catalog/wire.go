@@ -17,6 +17,8 @@ type table struct {
 	Metadata metadata `json:"metadata"`
 	Commits  []commit `json:"commits"`              // accepted and maybe unpublished; sorted by check
 	Latest   *int64   `json:"latest-table-version"` // set by check if the table is catalog-managed
+	// Maintenance has what clients may do beyond checkpoints, checksums and compacting the log. Older servers lack it.
+	Maintenance []string `json:"allowed-maintenance-operations"`
 }
 
 type metadata struct {
@@ -41,6 +43,9 @@ type commit struct {
 func (t *table) managed() bool {
 	return t.Metadata.Properties["delta.feature.catalogManaged"] != ""
 }
+
+// allowsCompaction reports whether clients may write the same rows to other files.
+func (t *table) allowsCompaction() bool { return slices.Contains(t.Maintenance, "DATA_REORGANIZATION") }
 
 // check returns an error if the answer contradicts itself. It sorts the commits, because servers don't agree on the
 // order.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // catalogFeatures are the names, old and new, of the feature that a catalog decides on the table's versions.
@@ -45,7 +46,7 @@ func (c *Committer) checkCatalog(t *candidate) error {
 	case was != is && t.txn.ReadVersion >= 0 && first[*action.Protocol](t.actions) != nil:
 		return fmt.Errorf("conflict: table feature %s: only the catalog may add or drop it: %w",
 			feature, deltalog.ErrCatalogManaged)
-	case t.compacted != nil || t.rearranges():
+	case (t.compacted != nil || t.rearranges()) && !logstore.AllowsCompaction(c.arbiter):
 		return fmt.Errorf("conflict: table feature %s: only the catalog may compact files, or rearrange their rows: %w",
 			feature, deltalog.ErrCatalogManaged)
 	}

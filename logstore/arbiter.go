@@ -22,6 +22,20 @@ type Arbiter interface {
 	Publish(ctx context.Context) (newest int64, err error)
 }
 
+// A CompactionArbiter is an [Arbiter] whose catalog may allow its clients to compact the table. By default, the Delta
+// protocol forbids that.
+type CompactionArbiter interface {
+	Arbiter
+	// AllowsCompaction returns what the catalog said when it was last asked for the table. It sends no request.
+	AllowsCompaction() bool
+}
+
+// AllowsCompaction reports whether s, or a store that it wraps, is a [CompactionArbiter] that allows it.
+func AllowsCompaction(s Store) bool {
+	a, ok := find[CompactionArbiter](s)
+	return ok && a.AllowsCompaction()
+}
+
 // A Wrapper is a Store that changes how another one is reached, but not what it is.
 type Wrapper interface {
 	Store

@@ -76,7 +76,8 @@ type Auto struct {
 	rested   time.Time // the earliest time for heavy work
 
 	backoff, heavyBackoff backoff // the failures of heavy work don't delay the merging of small files
-	toldToCompact         bool
+
+	told map[string]bool // the warnings so far
 }
 
 // A backoff lengthens the pause after each failure in a row.
@@ -93,7 +94,7 @@ func (b *backoff) after(err error) time.Duration {
 }
 
 // NewAuto returns the automatic compaction of a table.
-func NewAuto(t *live.Table) *Auto { return &Auto{table: t} }
+func NewAuto(t *live.Table) *Auto { return &Auto{table: t, told: map[string]bool{}} }
 
 // After compacts if that is due after the commit of a version, and no other process is at it. Calls must not overlap.
 func (a *Auto) After(ctx context.Context, version int64) error {
@@ -112,9 +113,12 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	if err == nil && len(planned.Groups) > 0 {
 		err = a.compact(ctx, c)
 	}
-	if c.needsCompact && !a.toldToCompact {
-		a.toldToCompact = true
-		a.table.Report(errNeedsCompact)
+	a.warnOnce(c.badOrder)
+	if c.needsCompact {
+		a.warnOnce(errNeedsCompact)
+	}
+	if errors.Is(err, deltalog.ErrCatalogManaged) {
+		a.warnOnce(err)
 	}
 	if isHarmless(err) {
 		err = nil
@@ -127,7 +131,15 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	return err
 }
 
-// isHarmless reports whether an error only means that the catalog compacts, or that another writer was faster.
+// warnOnce reports a lasting condition the first time. warning may be nil.
+func (a *Auto) warnOnce(warning error) {
+	if warning != nil && !a.told[warning.Error()] {
+		a.told[warning.Error()] = true
+		a.table.Report(warning)
+	}
+}
+
+// isHarmless reports whether an error only means that the catalog forbids it, or that another writer was faster.
 func isHarmless(err error) bool {
 	return errors.Is(err, deltalog.ErrCatalogManaged) || errors.Is(err, conflict.ErrConflict)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,8 +21,10 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
+	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -53,7 +56,12 @@ func withDefaults(o Options, t *schema.Table) Options {
 
 // Run merges small files. Its result also tells what was committed before an error.
 func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
-	return (&compactor{table: t}).run(ctx, o)
+	c := &compactor{table: t}
+	result, err := c.run(ctx, o)
+	if c.badOrder != nil {
+		t.Report(c.badOrder)
+	}
+	return result, err
 }
 
 func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
@@ -86,6 +94,8 @@ type compactor struct {
 	files     *datafile.Table
 	tracked   bool       // the table has row tracking
 	clusterBy [][]string // the clustering columns by physical names, if rows are sorted by them
+	clustered bool       // the table has clustering columns, whether rows are sorted by them or not
+	badOrder  error      // see CheckOrder
 	result    Result
 	made      map[string]bool // the paths of the files that it has committed
 
@@ -120,7 +130,11 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 	}
 	for round := 1; ; round++ {
 		groups := c.choose(files)
-		if err := c.carryOut(ctx, groups); err != nil {
+		err := c.carryOut(ctx, groups)
+		if !c.tracked && turnsOnRowTracking(err) { // the merged files lack the ids that their rows have got
+			return c.startOver(ctx, o, groups)
+		}
+		if err != nil {
 			return err
 		}
 		again := len(c.sortedBy) > 0 && len(groups) > 0 && !c.automatic && !o.DryRun && c.result.FilesLeft == 0
@@ -134,10 +148,33 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 	}
 }
 
+// turnsOnRowTracking reports whether an error is a conflict with a commit that has turned on row tracking.
+func turnsOnRowTracking(err error) bool {
+	lost, ok := errors.AsType[*conflict.Conflict](err)
+	return ok && slices.ContainsFunc(lost.Metadata, func(d conflict.Difference) bool {
+		return d.Field == property.RowTracking && strings.EqualFold(d.Now, "true")
+	})
+}
+
+// startOver takes the groups that weren't committed out of the result, and compacts the newest version.
+func (c *compactor) startOver(ctx context.Context, o Options, planned []*group) error {
+	c.result.Groups = c.result.Groups[:len(c.result.Groups)-len(planned)]
+	for _, g := range planned {
+		if g.committed {
+			c.result.Groups = append(c.result.Groups, g.Group)
+		}
+	}
+	c.progress = Progress{}
+	if err := c.call.Look(ctx); err != nil {
+		return err
+	}
+	return c.compact(ctx, o)
+}
+
 // choose chooses the groups to merge.
 func (c *compactor) choose(files []*action.Add) []*group {
 	files = slices.DeleteFunc(files, func(f *action.Add) bool {
-		return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.Size)
+		return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.Size) || c.clusteredByOthers(f)
 	})
 	switch {
 	case len(c.sortedBy) > 0:
@@ -186,14 +223,18 @@ func (c *compactor) inOneCommit(groups []*group) int {
 	return len(groups)
 }
 
+var errNotAllowed = fmt.Errorf("%w, which doesn't allow its clients to compact (DATA_REORGANIZATION): unless the "+
+	"catalog compacts the table itself, small files pile up", deltalog.ErrCatalogManaged)
+
 // begin finds the table's files, and refuses tables that can't be compacted.
 func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error) {
 	txn, files, err := c.beginWhere(ctx, o.Where)
 	if err != nil {
 		return nil, err
 	}
-	if errors.Is(deltalog.CheckReadable(txn.Protocol), deltalog.ErrCatalogManaged) {
-		return nil, fmt.Errorf("the catalog compacts this table itself: %w", deltalog.ErrCatalogManaged)
+	managed := errors.Is(deltalog.CheckReadable(txn.Protocol), deltalog.ErrCatalogManaged)
+	if managed && !logstore.AllowsCompaction(c.table.Source.Table) {
+		return nil, errNotAllowed
 	}
 	c.txn = txn
 	if c.schema, err = schema.Parse(txn.Metadata.SchemaString, txn.Metadata.PartitionColumns,
@@ -215,26 +256,9 @@ func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error)
 	if _, err := c.files.NewMover(ctx, c.table.Source.Table, c.o.Files, &action.Add{}).Close(); err != nil {
 		return nil, err // the table's files can't be written
 	}
-	c.tracked = txn.Metadata.Enabled("delta.enableRowTracking")
+	c.tracked = txn.Metadata.Enabled(property.RowTracking)
 	c.chooseOrder(clusterBy)
 	return files, nil
-}
-
-// chooseOrder decides how rows are sorted. A declared key takes precedence over clustering columns.
-func (c *compactor) chooseOrder(clusterBy [][]string) {
-	c.sortedBy, c.clusterBy = nil, nil
-	switch keys := declared.SortedBy(c.schema); {
-	case c.o.KeepOrder:
-	case len(keys) > 0:
-		c.sortedBy = keys
-		c.order = orderName(keys)
-	case !c.automatic:
-		c.clusterBy = clusterBy
-		if _, err := declared.Parse(c.schema); err != nil {
-			c.table.Report(fmt.Errorf("compaction: rows are not sorted by the table's key: set property %s again: %w",
-				declared.Property, err))
-		}
-	}
 }
 
 // beginWhere returns a transaction, and the files of the partitions that a predicate chooses.

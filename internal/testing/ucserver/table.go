@@ -41,6 +41,8 @@ type content struct {
 	stamp      int64 // in-commit timestamp of the latest version
 	accepted   map[int64]commit
 	reported   int64 // newest version that the catalog has forgotten
+
+	maintenance []string // that clients may do
 }
 
 type commit struct {
@@ -90,7 +92,7 @@ func (t *Table) state() map[string]any {
 			"created-time": 0, "updated-time": 0,
 			"columns": t.columns, "partition-columns": t.partitions, "properties": maps.Clone(t.properties),
 		},
-		"commits": commits, "latest-table-version": t.latest,
+		"commits": commits, "latest-table-version": t.latest, "allowed-maintenance-operations": t.maintenance,
 	}
 }
 
@@ -344,6 +346,13 @@ func (t *Table) Properties() map[string]string {
 	t.server.mu.Lock()
 	defer t.server.mu.Unlock()
 	return maps.Clone(t.properties)
+}
+
+// Allow sets the maintenance that clients may do, such as DATA_REORGANIZATION.
+func (t *Table) Allow(operations ...string) {
+	t.server.mu.Lock()
+	defer t.server.mu.Unlock()
+	t.maintenance = operations
 }
 
 // Annotate sets a comment and properties in the catalog alone, as its users can.

@@ -1,0 +1,53 @@
+package compaction
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// chooseOrder decides how rows are sorted. A declared key takes precedence over clustering columns.
+func (c *compactor) chooseOrder(clusterBy [][]string) {
+	c.sortedBy, c.clusterBy = nil, nil
+	c.clustered = len(clusterBy) > 0
+	c.badOrder = CheckOrder(c.schema, clusterBy)
+	switch keys := declared.SortedBy(c.schema); {
+	case c.o.KeepOrder:
+	case len(keys) > 0:
+		c.sortedBy = keys
+		c.order = orderName(keys)
+	case !c.automatic:
+		c.clusterBy = clusterBy
+		if _, err := declared.Parse(c.schema); err != nil {
+			c.badOrder = fmt.Errorf("compaction: rows are not sorted by the table's key: set property %s again: %w",
+				declared.Property, err)
+		}
+	}
+}
+
+// CheckOrder returns a warning if a table's declared key contradicts its clustering columns, which have physical names.
+// They agree if the key begins with these columns.
+func CheckOrder(t *schema.Table, clusterBy [][]string) error {
+	keys := declared.SortedBy(t)
+	leading := keys[:min(len(keys), len(clusterBy))]
+	notLeading := func(path []string) bool {
+		return !slices.ContainsFunc(leading, func(c *schema.Column) bool { return slices.Equal(c.Physical, path) })
+	}
+	if len(keys) == 0 || !slices.ContainsFunc(clusterBy, notLeading) {
+		return nil
+	}
+	return fmt.Errorf("compaction: the table's key (%s=%s) doesn't begin with its clustering columns: deltaskip sorts "+
+		"new files by the key, other engines cluster them again, and lookups by key then read more. Cluster by the "+
+		"key, turn clustering off, or unset the property", declared.Property, t.Configuration[declared.Property])
+}
+
+// clusteredByOthers reports whether a file is left to the program that has clustered it (Delta protocol, "Clustered
+// Table"). Otherwise each program would undo the work of the other. Files of this package name no provider, so any
+// program may cluster them. A purge is about deleted rows, which must go from all files.
+func (c *compactor) clusteredByOthers(f *action.Add) bool {
+	purged := c.o.Purge && deletedRows(f) > 0
+	return c.clustered && f.ClusteringProvider != nil && *f.ClusteringProvider != "" && !purged
+}
