@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -35,6 +36,7 @@ func Create(
 	if store == nil {
 		return Open(ctx, store, o)
 	}
+	store = hedge.Store(store)
 	txn, err := definition.Transaction(s, d)
 	var head *deltalog.Head
 	line := pacing.NewLine(store)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 )
 
@@ -15,4 +16,4 @@ func InMemory(ctx context.Context, s *arrow.Schema, d Definition) (*Table, error
 }
 
 // Store returns the store that holds the table.
-func (t *Table) Store() Store { return t.log.Store() }
+func (t *Table) Store() Store { return hedge.Bare(t.log.Store()) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
@@ -96,6 +97,7 @@ func Open(ctx context.Context, store Store, o Options) (*Table, error) {
 func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*Table, error) {
 	stated := o.Commit.PartitionZone
 	o = o.withDefaults()
+	store = hedge.Store(store)
 	t := &Table{o: o, log: deltalog.Open(store, o.Log), arbiter: logstore.ArbiterOf(store)}
 	t.state = live.New(ctx, t.log, live.Options{
 		Commit:        o.Commit,
@@ -158,6 +160,7 @@ func (t *Table) Close() {
 	t.queue.Close()
 	t.jobs.compaction.Finish()
 	t.state.Close()
+	hedge.Drain(t.log.Store())
 }
 
 // Head returns the newest version that the table knows: its number, schema (Metadata), protocol and the like.

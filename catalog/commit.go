@@ -126,7 +126,7 @@ func unrelated(err error) error {
 // modified returns when a staged file was written. For a store that is a network away, this machine's clock has to do:
 // asking would take a third request for each commit, and readers go by in-commit timestamps.
 func (s *Store) modified(ctx context.Context, file string) time.Time {
-	if _, local := s.storage.(*logstore.Local); local {
+	if logstore.IsLocal(s.storage) {
 		if f, err := s.storage.Open(ctx, path.Join(stagedDir, file)); err == nil {
 			defer f.Close()
 			return f.Entry().ModTime

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -65,6 +66,7 @@ type parquetFile struct {
 // It reads their footers. For a V2 checkpoint it also reads the sidecar actions, and the footers of the sidecars.
 // Canceling ctx also stops the reads of all later calls. The caller closes the result.
 func Open(ctx context.Context, store logstore.Store, names []string, o Options) (_ *Checkpoint, err error) {
+	store = hedge.Store(store)
 	c, err := openTop(ctx, store, names, o)
 	defer func() {
 		if err != nil {
@@ -120,7 +122,7 @@ func openTop(ctx context.Context, store logstore.Store, names []string, o Option
 // names and o are those of [Open].
 func ReadActions(ctx context.Context, store logstore.Store, names []string, o Options) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		c, err := openTop(ctx, store, names, o)
+		c, err := openTop(ctx, hedge.Store(store), names, o)
 		if err != nil {
 			c.Close()
 			yield(nil, err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -102,6 +103,7 @@ type WriteOptions struct {
 // Files follow the table properties delta.parquet.compression.codec and delta.parquet.format.version. Without a valid
 // codec they use Snappy, like Spark's checkpoints.
 func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) (*LastCheckpoint, error) {
+	store = hedge.Store(store)
 	w, err := newWriter(store, s, o)
 	if err != nil {
 		return nil, err

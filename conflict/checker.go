@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -132,11 +133,12 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	if o.Cache == nil {
 		o.Cache = NewWinnerCache(0)
 	}
+	o.guardStores(log)
 	c := &Checker{
 		log: log, o: o, features: setOf(o.Features), listed: &listed{}, sortings: &ownSortings{}, table: o.Table,
 	}
 	if o.Table == "" {
-		c.table = log.Store()
+		c.table = hedge.Bare(log.Store())
 		if !reflect.ValueOf(c.table).Comparable() {
 			c.table = c
 		}

@@ -249,7 +249,7 @@ func (c *Committer) checkWritable(ctx context.Context, t *candidate) error {
 // is free, and nothing else would stop the write. In other stores the check would double the time of a commit, so it is
 // made only after a lost race, or after a minute without a look at the log.
 func (u *unit) checkFolder(ctx context.Context) error {
-	if _, local := u.c.log.Store().(*logstore.Local); !local || u.state != idle {
+	if !logstore.IsLocal(u.c.log.Store()) || u.state != idle {
 		return nil
 	}
 	return u.c.checkNotReplaced(ctx, u.previous())

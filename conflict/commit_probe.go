@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -22,9 +23,10 @@ var probed struct {
 // probeOnce tests whether a store refuses to create a name twice, unless the store has passed that test before.
 // It calls then as [logstore.ProbeThen] does.
 func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
-	comparable := reflect.ValueOf(store).Comparable()
+	bare := hedge.Bare(store) // each log has a guard of its own
+	comparable := reflect.ValueOf(bare).Comparable()
 	probed.mu.Lock()
-	passed := comparable && slices.Contains(probed.stores, store)
+	passed := comparable && slices.Contains(probed.stores, bare)
 	probed.mu.Unlock()
 	if passed {
 		then()
@@ -34,7 +36,7 @@ func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
 	if err == nil && comparable {
 		probed.mu.Lock()
 		defer probed.mu.Unlock()
-		probed.stores = append(probed.stores[max(0, len(probed.stores)-maxProbed+1):], store)
+		probed.stores = append(probed.stores[max(0, len(probed.stores)-maxProbed+1):], bare)
 	}
 	return err
 }

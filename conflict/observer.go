@@ -168,6 +168,11 @@ type Counters struct {
 	Offers, OffersRefused, OfferNanos   atomic.Int64
 	VersionsCollected, OffersCollected  atomic.Int64
 
+	// Requests counts the requests to the store, Repeats those among them that were sent because another was slow or
+	// silent, and Timeouts those that were given up. They stay 0 for a local folder and for a table in memory, and if
+	// an observer of your own passes the events on: combine observers with [Observers].
+	Requests, Repeats, Timeouts atomic.Int64
+
 	kinds [len(kinds)]atomic.Int64
 }
 

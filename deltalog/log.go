@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -45,9 +46,10 @@ type Log struct {
 	arbitrated bool // the store is a [logstore.Arbiter]
 }
 
-// Open returns the log of the table in a store. It doesn't read anything yet.
+// Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
+// progress, and sends stragglers again, so keep it for as long as you use the table.
 func Open(store logstore.Store, o Options) *Log {
-	return &Log{store: store, o: o.withDefaults(), arbitrated: logstore.ArbiterOf(store) != nil}
+	return &Log{store: hedge.Store(store), o: o.withDefaults(), arbitrated: logstore.ArbiterOf(store) != nil}
 }
 
 // Store returns the store that contains the log.

@@ -48,7 +48,13 @@ func ArbiterOf(s Store) Arbiter {
 	return a
 }
 
-// find returns the first of s and the stores that it wraps that implements an optional interface.
+// IsLocal reports whether s is a [Local] folder, or wraps one.
+func IsLocal(s Store) bool {
+	_, ok := find[*Local](s)
+	return ok
+}
+
+// find returns the first of s and the stores that it wraps that has a type or an optional interface.
 func find[T any](s Store) (found T, ok bool) {
 	for s != nil {
 		if found, ok = s.(T); ok {

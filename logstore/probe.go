@@ -16,8 +16,8 @@ var ErrNotExclusive = errors.New(
 // Probe tests whether PutIfAbsent of s works as documented. It creates a file in folder dir and deletes it again. The
 // file's name starts with a dot, so that readers of the log ignore it, and states its purpose.
 //
-// A store that denies the deletion passes, because writers need no permission to delete. The file then stays until a
-// cleanup of the log deletes it.
+// A store that denies the deletion passes, because writers need no permission to delete, and so does one that
+// doesn't answer it. The file then stays until a cleanup of the log deletes it.
 func Probe(ctx context.Context, s Store, dir string) error { return ProbeThen(ctx, s, dir, func() {}) }
 
 // ProbeThen is like [Probe]. If the store passes, ProbeThen calls then while the file is being deleted, which saves a
@@ -31,7 +31,8 @@ func ProbeThen(ctx context.Context, s Store, dir string, then func()) error {
 		then()
 	}
 	left := deleting.Wait()
-	if err == nil && left != nil && !errors.Is(left, ErrNotFound) && !errors.Is(left, ErrDenied) {
+	harmless := errors.Is(left, ErrNotFound) || errors.Is(left, ErrDenied) || errors.Is(left, ErrOutcomeUnknown)
+	if err == nil && left != nil && !harmless {
 		return fmt.Errorf("logstore: removing the probe: %w", left)
 	}
 	return err

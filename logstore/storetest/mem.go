@@ -1,6 +1,9 @@
 package storetest
 
-import "github.com/deltaskip/deltaskip/internal/base/memstore"
+import (
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
+)
 
 // Mem is an in-memory [logstore.Store] and [logstore.Walker]. The zero value is empty and ready to use. For
 // reproducible tests, its clock starts at 2024-01-01 and advances one second with every write. SetModTime changes the
@@ -8,3 +11,5 @@ import "github.com/deltaskip/deltaskip/internal/base/memstore"
 type Mem struct{ memory }
 
 type memory = memstore.Store
+
+func init() { hedge.Exempt(func(*Mem) bool { return true }) }

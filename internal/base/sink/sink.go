@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -94,9 +95,9 @@ func (s *Sink) Commit() error {
 	case s.upload != nil:
 		return s.upload.Commit()
 	case s.absent:
-		return s.store.PutIfAbsent(s.ctx, s.name, s.buffer.Bytes())
+		return s.store.PutIfAbsent(hedge.Frozen(s.ctx), s.name, s.buffer.Bytes())
 	}
-	return s.store.Put(s.ctx, s.name, s.buffer.Bytes())
+	return s.store.Put(hedge.Frozen(s.ctx), s.name, s.buffer.Bytes())
 }
 
 // Discard drops the file, unless it was committed.

@@ -15,7 +15,7 @@ const MaxHeld = 16 << 20
 // while few are decoded. It returns s for a file that is near, large, or outside the table.
 func Hold(ctx context.Context, s logstore.Store, add *action.Add) (logstore.Store, error) {
 	name, outside := action.FileName(add.Path)
-	if _, local := s.(*logstore.Local); local || outside != nil || add.Size > MaxHeld {
+	if logstore.IsLocal(s) || outside != nil || add.Size > MaxHeld {
 		return s, nil
 	}
 	f, err := s.Open(ctx, name)

@@ -3,12 +3,10 @@ package filecache
 import (
 	"context"
 	"io"
-	"path"
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -18,22 +16,11 @@ const (
 	maxVectorFile = 4 << 20
 )
 
-// UniqueName reports whether a file's own name has a UUID. Writers may use other names again for other contents.
-func UniqueName(name string) bool {
-	const length = 36
-	for name = path.Base(name); len(name) >= length; name = name[1:] {
-		if name[8] == '-' && uuid.Validate(name[:length]) == nil {
-			return true
-		}
-	}
-	return false
-}
-
 // maxSize returns up to which size the contents of a file are kept; 0 means never.
 func (c *Cache) maxSize(name string) int64 {
 	most := int64(maxDataFile)
 	switch {
-	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !UniqueName(name):
+	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !filename.Unique(name):
 		return 0
 	case isVectorFile(name):
 		most = maxVectorFile
@@ -45,10 +32,10 @@ func isVectorFile(name string) bool { return strings.HasSuffix(name, ".bin") }
 
 // Store returns a store for data files and deletion vectors that keeps the small files which it opens or writes.
 func (c *Cache) Store(s logstore.Store) logstore.Store {
-	switch creator := s.(type) {
-	case *logstore.Local:
+	if logstore.IsLocal(s) {
 		return s // the operating system keeps them
-	case logstore.Creator:
+	}
+	if creator, ok := s.(logstore.Creator); ok {
 		return streamingStore{store{s, c}, creator}
 	}
 	return store{s, c}

@@ -19,8 +19,11 @@ var (
 // Tails returns a store for reading, which opens a distant data file and reads its end in one request. It keeps the end
 // for the next time, unless c is nil.
 func (c *Cache) Tails(s logstore.Store) logstore.Store {
+	if logstore.IsLocal(s) {
+		return s
+	}
 	switch s := s.(type) {
-	case *logstore.Local, tailStore:
+	case tailStore:
 		return s
 	case store:
 		return tailStore(s)
@@ -33,7 +36,7 @@ func (c *Cache) Tails(s logstore.Store) logstore.Store {
 // Columns is like Tails, but reads data files through the local disk, if there is one. It is for the keys of files and
 // for single rows. A scan of the table would only push these out.
 func (c *Cache) Columns(s logstore.Store) logstore.Store {
-	if _, local := s.(*logstore.Local); !local && c != nil && c.Disk != nil {
+	if !logstore.IsLocal(s) && c != nil && c.Disk != nil {
 		s = c.Disk
 	}
 	return c.Tails(s)

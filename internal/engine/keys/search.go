@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -304,7 +305,7 @@ func (s *Search) mostEagerRows() int64 {
 }
 
 // local reports whether reading a file again takes no round trip.
-func (s *Search) local() bool { _, ok := s.o.Source.Table.(*logstore.Local); return ok }
+func (s *Search) local() bool { return logstore.IsLocal(s.o.Source.Table) }
 
 // searchesBeforeIndex returns how often a file with the given number of rows is searched without an index.
 func (s *Search) searchesBeforeIndex(records int64) int {
@@ -322,7 +323,7 @@ func (s *Search) indexVariant(add *action.Add) (variant string, ok bool) {
 	switch {
 	case s.o.Cache == nil:
 		return "", false
-	case filecache.UniqueName(add.Path):
+	case filename.Unique(add.Path):
 		return s.variant, true
 	}
 	// The name may have been used for other contents.

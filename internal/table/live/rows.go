@@ -35,7 +35,7 @@ const defaultDiskBytes = 10 << 30
 // openDisk opens the folder for the pages of data files, if the table is to have one. Other tables may share the
 // folder, and have files with the same name, size and time.
 func (s *State) openDisk(tableID string) (err error) {
-	if _, local := s.log.Store().(*logstore.Local); local || s.o.CacheDir == "" {
+	if logstore.IsLocal(s.log.Store()) || s.o.CacheDir == "" {
 		return nil
 	}
 	o := diskcache.Options{Table: tableID, Bytes: cmp.Or(s.o.MaxDiskBytes, defaultDiskBytes), DataFiles: true}

@@ -91,7 +91,7 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 	// The test of the store runs meanwhile to save round trips. On a disk it waits, because it would leave a _delta_log
 	// in a folder that is no table.
 	var g errgroup.Group
-	_, onDisk := s.log.Store().(*logstore.Local)
+	onDisk := logstore.IsLocal(s.log.Store())
 	if !onDisk {
 		g.Go(connect)
 	}

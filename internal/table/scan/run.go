@@ -57,7 +57,7 @@ type run struct {
 // start starts the goroutines of a scan. The caller stops them.
 func start(ctx context.Context, p *plan) *run {
 	tasks := max(distantTasks, 2*p.Workers)
-	if _, local := p.version.Source.Table.(*logstore.Local); local {
+	if logstore.IsLocal(p.version.Source.Table) {
 		tasks = 2 * p.Workers
 	}
 	r := &run{

@@ -1,0 +1,255 @@
+package hedge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Do sends a request to a service. Copies of send may run at the same time, and after Do has returned, so they must
+// share nothing that they change.
+func Do[T any](ctx context.Context, s *Sender, r Request, send func(context.Context) (T, error)) (T, error) {
+	c := call[T]{send: func(a *attempt) (T, error) { return send(a) }}
+	return c.do(ctx, s, r)
+}
+
+// A call is a request with all of its copies.
+type call[T any] struct {
+	send func(*attempt) (T, error)
+	// drop frees a result that the caller doesn't get, also one with an error; it may be nil.
+	drop func(T)
+	// lasting means that a result goes on using the context of its copy, and cancels it in the end.
+	lasting bool
+
+	flight
+	sender  *Sender
+	results chan *result[T]
+	open    int   // copies whose results haven't been taken
+	doubt   error // of a copy that may have taken effect
+	failure error // of the last copy that has failed
+}
+
+// A result is what a copy has returned.
+type result[T any] struct {
+	attempt *attempt
+	value   T
+	err     error
+	aborted bool // send has panicked or ended its goroutine
+	panic   any
+}
+
+var (
+	// errTwin is the error of a create that may have met the file of another of its copies.
+	errTwin = fmt.Errorf("the request was sent twice, and the file exists: %w", logstore.ErrOutcomeUnknown)
+	// errLarge ends a copy which has found that the file is large, and that the first copy may well be moving.
+	errLarge = errors.New("the file is large")
+)
+
+func (c *call[T]) do(ctx context.Context, s *Sender, r Request) (value T, err error) {
+	if err := ctx.Err(); err != nil {
+		return value, fmt.Errorf("%s: %w", r, err)
+	}
+	nap := c.start(ctx, s, r)
+	return c.await(ctx, nap)
+}
+
+// start sends the first copy, and returns when to judge it.
+func (c *call[T]) start(ctx context.Context, s *Sender, r Request) time.Duration {
+	c.Request = r
+	c.sender = s
+	c.results = make(chan *result[T], mostCopies)
+	a := c.newAttempt(ctx)
+	a.first = true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	nap := s.begin(&c.flight)
+	c.launch(a)
+	return nap
+}
+
+func (c *call[T]) newAttempt(ctx context.Context) *attempt {
+	a := &attempt{sender: c.sender, sent: time.Now()}
+	a.Context, a.cancel = context.WithCancel(ctx)
+	return a
+}
+
+// launch sends a copy. The caller holds the sender's lock.
+func (c *call[T]) launch(a *attempt) {
+	c.copies = append(c.copies, a)
+	c.lately = 0
+	c.open++
+	c.sender.running++
+	for _, counts := range c.sender.counts {
+		if !c.uncounted || !a.first {
+			counts.Requests.Add(1)
+		}
+		if !a.first {
+			counts.Repeats.Add(1)
+		}
+	}
+	go c.run(a)
+}
+
+// await returns the result of the call, and sends more copies while there is none.
+func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err error) {
+	var winner *attempt
+	defer func() { c.finish(winner) }()
+	timer := time.NewTimer(nap)
+	defer timer.Stop()
+	due := c.began.Add(nap)
+	done := ctx.Done()
+	leaving := false
+	for {
+		select {
+		case r := <-c.results:
+			if ends, err := c.take(r); ends {
+				winner = r.attempt
+				return r.value, err
+			}
+			c.dropResult(r)
+		case <-done:
+			done = nil
+			leaving = true
+			timer.Reset(grace(ctx, time.Since(c.began)))
+		case <-timer.C:
+			runtime.Gosched() // an answer may be waiting for a processor
+			switch {
+			case len(c.results) > 0:
+				timer.Reset(0)
+				continue
+			case leaving:
+				return value, c.abandoned(ctx.Err())
+			}
+			verdict, nap := c.sender.judge(&c.flight, time.Since(due))
+			if verdict == giveUp {
+				return value, c.abandoned(fmt.Errorf("%w for %s", ErrSilent, time.Since(c.began).Round(time.Second)))
+			}
+			if verdict != wait && ctx.Err() == nil {
+				c.sendAgain(ctx, verdict)
+			}
+			due = time.Now().Add(nap)
+			timer.Reset(nap)
+		}
+	}
+}
+
+func (c *call[T]) sendAgain(ctx context.Context, v verdict) {
+	a := c.newAttempt(ctx)
+	a.probe = v == probe
+	a.blind = !c.copies[0].reports()
+	c.sender.mu.Lock()
+	defer c.sender.mu.Unlock()
+	c.launch(a)
+}
+
+// grace returns how long a call waits for its copies after its context has ended. Most stores return at once, and
+// their errors say whether a write was sent. Others answer within a round trip, and then no goroutine is left behind.
+func grace(ctx context.Context, age time.Duration) time.Duration {
+	const least, afterDeadline, longestTrip = 10 * time.Millisecond, 100 * time.Millisecond, time.Second
+	rest := max(longestTrip-age, least)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return min(rest, afterDeadline)
+	}
+	return rest
+}
+
+// abandoned returns the error of a call that ends while a copy is open.
+func (c *call[T]) abandoned(cause error) error {
+	if c.writes() {
+		return fmt.Errorf("%s: %w: %w", c.Request, cause, logstore.ErrOutcomeUnknown)
+	}
+	return fmt.Errorf("%s: %w", c.Request, cause)
+}
+
+// take reports whether a result ends the call, and with which error.
+func (c *call[T]) take(r *result[T]) (ends bool, err error) {
+	c.open--
+	switch {
+	case r.aborted && r.panic != nil:
+		panic(r.panic) // in the caller's goroutine, as without this package
+	case r.aborted:
+		runtime.Goexit()
+	case r.err == nil, len(c.copies) == 1:
+		return true, r.err
+	case r.err == errLarge:
+		return c.open == 0, c.failure
+	case !c.writes():
+		c.failure = r.err
+		return c.open == 0 || isAnswer(r.err), r.err
+	}
+	return c.takeWriteError(r.err)
+}
+
+// takeWriteError is take for a write with several copies. An error speaks only for its own copy.
+func (c *call[T]) takeWriteError(failed error) (ends bool, err error) {
+	if errors.Is(failed, logstore.ErrOutcomeUnknown) && !errors.Is(c.doubt, logstore.ErrNotDurable) {
+		c.doubt = failed
+	}
+	switch {
+	case errors.Is(c.doubt, logstore.ErrNotDurable):
+		return true, c.doubt
+	case c.Kind == Deleting && errors.Is(failed, logstore.ErrNotFound):
+		return true, nil
+	case errors.Is(failed, logstore.ErrExists) && (c.open > 0 || c.doubt != nil):
+		return true, fmt.Errorf("%s: %w", c.Request, errTwin)
+	case c.doubt != nil:
+		return c.open == 0, c.doubt
+	}
+	return c.open == 0, failed
+}
+
+// run sends a copy, and hands its result to the call.
+func (c *call[T]) run(a *attempt) {
+	r := &result[T]{attempt: a, aborted: true}
+	defer c.sender.finished()
+	defer func() {
+		r.panic = recover()
+		a.returned.Store(true)
+		if !c.deliver(r) {
+			c.dropResult(r)
+		}
+	}()
+	r.value, r.err = c.send(a)
+	r.aborted = false
+}
+
+// deliver reports whether the call still takes results.
+func (c *call[T]) deliver(r *result[T]) bool {
+	took := time.Since(r.attempt.sent) - r.attempt.pauses
+	c.sender.mu.Lock()
+	defer c.sender.mu.Unlock()
+	if c.ended {
+		return false
+	}
+	c.sender.learn(&c.flight, r.attempt, took, r.err)
+	c.results <- r // it has room for all copies that the call may send
+	return true
+}
+
+func (c *call[T]) dropResult(r *result[T]) {
+	r.attempt.cancel()
+	if c.drop != nil && !r.aborted {
+		defer func() { _ = recover() }() // no caller is there to get a panic of the store
+		c.drop(r.value)
+	}
+}
+
+// finish ends the call, and cancels its copies. winner is the copy whose result the caller gets, or nil.
+func (c *call[T]) finish(winner *attempt) {
+	c.sender.mu.Lock()
+	c.sender.end(&c.flight)
+	c.sender.mu.Unlock()
+	for _, a := range c.copies {
+		if a != winner || !c.lasting {
+			a.cancel()
+		}
+	}
+	for len(c.results) > 0 {
+		r := <-c.results
+		c.sender.background(func() { c.dropResult(r) }) // dropping may take a request
+	}
+}

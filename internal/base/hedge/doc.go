@@ -1,0 +1,21 @@
+// Package hedge makes every request to a store or service end, and sends stragglers again.
+//
+//	table, committer, readers ──► Store ──► any logstore.Store
+//	                                │
+//	catalogs, parts of uploads ──► Do ──► first copy ──────────────────────────────┐ the first answer counts
+//	                                       ├─ much slower than its kind: a copy ───┤
+//	                                       ├─ silent for seconds: a copy ──────────┘
+//	                                       └─ silent for a minute: ErrSilent
+//
+// Each copy of a request runs in a goroutine of its own, because a store may ignore its context.
+//
+// Source: Dean and Barroso, "The Tail at Scale"; RFC 6298 for the estimate of latency.
+//
+// Invariants:
+//  1. A call ends when its context does, or when it has made no progress for too long, whatever the store does.
+//  2. After a call has returned, no copy touches the caller's buffers or calls its functions.
+//  3. A write that may still take effect is never reported as failed: its error matches [logstore.ErrOutcomeUnknown].
+//  4. A write that replaces or deletes a file is repeated only if the name is never used for other contents.
+//  5. Repeats of stragglers are at most a twentieth of the requests. A store that is slow as a whole gets fewer.
+//  6. A guarded store and its files have the optional interfaces by which callers choose what to do.
+package hedge

@@ -1,0 +1,61 @@
+package hedge
+
+import "time"
+
+const (
+	// instant is the time below which an answer came from memory. It says nothing about the network.
+	instant = time.Millisecond
+	// leastMargin keeps a short delay of the process from making a straggler.
+	leastMargin = 25 * time.Millisecond
+	// leastSamples is how many answers it takes to judge a request.
+	leastSamples = 3
+)
+
+// A latency estimates how long requests have lately taken.
+type latency struct {
+	samples   int // up to leastSamples
+	mean      time.Duration
+	deviation time.Duration
+	fastest   time.Duration // about a round trip without any queue
+	bytes     int64         // the mean size
+}
+
+func (l *latency) known() bool { return l.samples == leastSamples }
+
+func (l *latency) add(took time.Duration, bytes int64) {
+	if l.samples == 0 {
+		*l = latency{samples: 1, mean: took, deviation: took / 2, fastest: took, bytes: bytes}
+		return
+	}
+	// One straggler moves the estimate little. If all requests get slower, each answer raises it by almost half.
+	took = min(took, 2*l.limit(bytes))
+	l.samples = min(l.samples+1, leastSamples)
+	l.deviation += ((took - l.mean).Abs() - l.deviation) / 16
+	l.mean += (took - l.mean) / 16
+	l.fastest = min(took, l.fastest+(took-l.fastest)/256)
+	l.bytes += (bytes - l.bytes) / 16
+}
+
+// limit returns the time after which a request of a size is clearly slower than the others. The margin is at least a
+// round trip, because a repeat takes that long.
+func (l *latency) limit(bytes int64) time.Duration {
+	limit := l.mean + max(4*l.deviation, l.fastest, leastMargin)
+	if usual := max(l.bytes, smallBytes); bytes > usual && l.samples > 0 {
+		return time.Duration(float64(limit) * float64(bytes) / float64(usual))
+	}
+	return limit
+}
+
+const (
+	// smallBytes is the size up to which the time of a request is that of its round trip.
+	smallBytes  = 64 << 10
+	sizeClasses = 8
+)
+
+// sizeClass returns 0 for small requests, and one more for each factor of four.
+func sizeClass(bytes int64) (class int) {
+	for most := int64(smallBytes); bytes > most && class < sizeClasses-1; most *= 4 {
+		class++
+	}
+	return class
+}

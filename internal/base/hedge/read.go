@@ -1,0 +1,149 @@
+package hedge
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"math/bits"
+	"sync"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// ReadAt implements [io.ReaderAt].
+func (f *file) ReadAt(p []byte, offset int64) (int, error) {
+	if f.near {
+		return f.File.ReadAt(p, offset)
+	}
+	return f.readInto(f.ctx, ReadingAhead, p, func(ctx context.Context, p []byte) (int, error) {
+		if prompt, ok := f.File.(PromptFile); ok {
+			return prompt.ReadAheadContext(ctx, p, offset)
+		}
+		return f.File.ReadAt(p, offset)
+	})
+}
+
+// ReadAtContext implements [logstore.ContextReaderAt].
+func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, error) {
+	inner := r.f.File.(logstore.ContextReaderAt)
+	if r.f.near || guarded(ctx) {
+		return inner.ReadAtContext(ctx, p, offset)
+	}
+	return r.f.readInto(ctx, Reading, p, func(ctx context.Context, p []byte) (int, error) {
+		return inner.ReadAtContext(ctx, p, offset)
+	})
+}
+
+func (f *file) readInto(
+	ctx context.Context, kind Kind, p []byte, read func(context.Context, []byte) (int, error),
+) (int, error) {
+	got, err := f.read(ctx, kind, int64(len(p)), func(a *attempt, direct bool) (got filled, err error) {
+		into := p
+		if !direct {
+			got.buffer = newBuffer(len(p))
+			into = *got.buffer
+		}
+		got.n, err = read(a, into)
+		return got, err
+	})
+	got.moveTo(p)
+	return got.n, err
+}
+
+// ReadEarly implements [logstore.EarlyReader].
+func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
+	inner := r.f.File.(logstore.EarlyReader)
+	if r.f.near || guarded(ctx) {
+		return inner.ReadEarly(ctx, offset, n, memory)
+	}
+	var caller gate
+	var p []byte
+	got, err := r.f.read(ctx, Reading, n, func(a *attempt, direct bool) (got filled, err error) {
+		err = inner.ReadEarly(a, offset, n, func() (into []byte, err error) {
+			// Even a copy with a buffer of its own waits for the caller's, so that the caller's limit holds it back.
+			err = context.Canceled
+			ask := func() {
+				into, err = memory()
+				p = into
+			}
+			a.pause(func() { caller.pass(ask) })
+			if err != nil || direct {
+				return into, err
+			}
+			if got.buffer == nil {
+				got.buffer = newBuffer(len(into))
+				got.n = len(into)
+			}
+			return *got.buffer, nil
+		})
+		return got, err
+	})
+	caller.close()
+	got.moveTo(p)
+	return err
+}
+
+// filled is the result of a read.
+type filled struct {
+	buffer *[]byte // nil if the bytes are in the caller's buffer
+	n      int
+}
+
+// moveTo copies the bytes to the caller's buffer, and frees the guard's.
+func (f filled) moveTo(p []byte) {
+	if f.buffer != nil {
+		copy(p, (*f.buffer)[:f.n])
+		freeBuffer(f.buffer)
+	}
+}
+
+// read sends the copies of a read. A direct copy may use the caller's buffer: read waits for it before it returns.
+func (f *file) read(
+	ctx context.Context, kind Kind, bytes int64, send func(a *attempt, direct bool) (filled, error),
+) (filled, error) {
+	r := Request{Kind: kind, Name: f.name, Bytes: bytes, Repeat: f.guard.slow}
+	if err := ctx.Err(); err != nil {
+		return filled{}, fmt.Errorf("%s: %w", r, err)
+	}
+	_, prompt := f.File.(PromptFile)
+	var direct sync.WaitGroup
+	if prompt {
+		direct.Add(1)
+		defer direct.Wait()
+	}
+	c := call[filled]{drop: func(got filled) { got.moveTo(nil) }}
+	c.send = func(a *attempt) (filled, error) {
+		if prompt && a.first {
+			defer direct.Done()
+		}
+		if !f.use() {
+			return filled{}, fmt.Errorf("%s: %w", r, fs.ErrClosed)
+		}
+		defer f.release() // the file is only read: nothing is lost when closing fails
+		return send(a, prompt && a.first)
+	}
+	return c.await(ctx, c.start(ctx, &f.guard.sender, r))
+}
+
+// buffers has a pool for each power of two up to 4 MiB. Rounding up a larger buffer would waste too much.
+var buffers [23]sync.Pool
+
+func poolOf(size int) int { return bits.Len(uint(max(size, 1) - 1)) }
+
+func newBuffer(size int) *[]byte {
+	pool := poolOf(size)
+	if pool >= len(buffers) {
+		return new(make([]byte, size))
+	}
+	if p, ok := buffers[pool].Get().(*[]byte); ok {
+		*p = (*p)[:size]
+		return p
+	}
+	return new(make([]byte, size, 1<<pool))
+}
+
+func freeBuffer(p *[]byte) {
+	if pool := poolOf(cap(*p)); pool < len(buffers) {
+		buffers[pool].Put(p)
+	}
+}

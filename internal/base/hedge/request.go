@@ -1,0 +1,76 @@
+package hedge
+
+import (
+	"errors"
+	"io"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// ErrSilent is the error of a request that was given up. That of a write also matches [logstore.ErrOutcomeUnknown].
+var ErrSilent = errors.New("no answer")
+
+// A Request describes what is sent.
+type Request struct {
+	Kind   Kind
+	Name   string // of the file, for messages
+	Bytes  int64  // sent or received; 0 if unknown
+	Repeat Repeat
+
+	uncounted bool // the call usually takes no request of its own
+}
+
+// A Kind is a set of requests that take about the same time at the same size.
+type Kind uint8
+
+// The kinds. Those from Writing on change a file that others can see.
+const (
+	Calling Kind = iota // a service other than the store
+	Listing
+	Getting
+	Opening
+	Reading
+	ReadingAhead // the store may read more than it was asked for, or answer from what it has read
+	Uploading    // a step that leaves the file invisible
+	Writing
+	Committing
+	Deleting
+	kinds
+)
+
+var verbs = [kinds]string{
+	Calling:      "calling",
+	Listing:      "listing",
+	Getting:      "reading",
+	Opening:      "opening",
+	Reading:      "reading",
+	ReadingAhead: "reading",
+	Uploading:    "uploading",
+	Writing:      "writing",
+	Committing:   "writing",
+	Deleting:     "deleting",
+}
+
+// String returns a phrase such as "reading _delta_log/_last_checkpoint".
+func (r Request) String() string { return verbs[r.Kind] + " " + r.Name }
+
+func (r Request) writes() bool { return r.Kind >= Writing }
+
+// Repeat says when a request may be sent again while it has no answer.
+type Repeat uint8
+
+// The choices, from the most careful one.
+const (
+	Never    Repeat = iota
+	IfSilent        // after seconds, when the alternative is to fail
+	IfSlow          // as soon as it is much slower than its kind
+)
+
+// isAnswer reports whether an error is a statement about the file, and not a failure of the request.
+func isAnswer(err error) bool {
+	if err == nil || err == io.EOF {
+		return true
+	}
+	return errors.Is(err, logstore.ErrNotFound) || errors.Is(err, logstore.ErrExists) ||
+		errors.Is(err, logstore.ErrTooLarge) || errors.Is(err, logstore.ErrDenied)
+}

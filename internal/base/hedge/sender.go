@@ -1,0 +1,280 @@
+package hedge
+
+import (
+	"container/list"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// silence is how long a small request may go without an answer before it is repeated, whatever its kind takes.
+	silence = 5 * time.Second
+	// patience is how long a small request may go without an answer before it is given up.
+	patience = time.Minute
+	// A store that reports no progress may still be moving bytes. Both times above grow by what the transfer would take
+	// at these rates, in bytes a second.
+	slowLine    = 256 << 10
+	slowestLine = 32 << 10
+	// mostSharing is with how many transfers of its own size a request is assumed to share the line at most.
+	mostSharing = 64
+
+	mostSlowCopies = 3 // of a straggler, with the first
+	mostCopies     = 6
+
+	// longestNap is the longest time for which a waiting call isn't judged.
+	longestNap = time.Second
+)
+
+// A Sender knows the open and the recent requests to one store or service. The zero value is ready to use.
+type Sender struct {
+	mu      sync.Mutex
+	classes [kinds][sizeClasses]class
+	small   latency // of small requests of all kinds
+	budget  budget
+	calls   int           // that are open
+	bytes   int64         // of those calls
+	running int           // goroutines, also of calls that have returned
+	idle    chan struct{} // closed when running drops to 0; nil unless somebody waits for that
+	counts  []Counts
+}
+
+// A class is the requests of one kind and about one size.
+type class struct {
+	latency
+	open     list.List // of *flight, oldest first
+	answered int64
+}
+
+// Counts names the counters of one observer.
+type Counts struct{ Requests, Repeats, Timeouts *atomic.Int64 }
+
+// mostCounts keeps a program that makes counters without end from filling the memory. The oldest ones stop counting.
+const mostCounts = 16
+
+func (s *Sender) count(c Counts) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Contains(s.counts, c) {
+		s.counts = append(s.counts[max(len(s.counts)+1-mostCounts, 0):], c)
+	}
+}
+
+// A flight is what the sender knows about an open call. Sender.mu protects the fields that change.
+type flight struct {
+	Request
+	class    *class
+	place    *list.Element
+	began    time.Time
+	answered int64         // class.answered at that time
+	shared   int64         // the most bytes that were seen on their way together with it
+	excused  time.Duration // for which the process itself was late
+	lately   time.Duration // the part of that since the newest copy was sent
+	copies   []*attempt
+	probes   int
+	ended    bool
+}
+
+// begin registers a call, and returns when to judge it first. The caller holds s.mu.
+func (s *Sender) begin(f *flight) time.Duration {
+	f.class = &s.classes[f.Kind][sizeClass(f.Bytes)]
+	f.place = f.class.open.PushBack(f)
+	f.began = time.Now()
+	f.answered = f.class.answered
+	s.calls++
+	s.bytes += f.Bytes
+	f.shared = s.bytes
+	if f.Repeat == IfSlow && f.class.known() {
+		return min(f.class.limit(f.Bytes), longestNap)
+	}
+	return longestNap
+}
+
+// end forgets a call. The caller holds s.mu.
+func (s *Sender) end(f *flight) {
+	f.ended = true
+	f.class.open.Remove(f.place)
+	s.calls--
+	s.bytes -= f.Bytes
+	if s.calls == 0 {
+		s.budget.probes = 0
+	}
+}
+
+// learn notes the result of a copy that its call has waited for. The caller holds s.mu.
+func (s *Sender) learn(f *flight, a *attempt, took time.Duration, err error) {
+	if !isAnswer(err) {
+		if a.Err() == nil && err != errLarge {
+			s.budget.charge()
+		}
+		return
+	}
+	switch {
+	case a.probe:
+		s.budget.probeAnswered(s.calls > 1)
+	case a.first && len(f.copies) > 1:
+		s.budget.inVain()
+	}
+	if took < instant {
+		return
+	}
+	s.budget.earn()
+	f.class.answered++
+	if sizeClass(a.found.Load()) > sizeClass(f.Bytes) {
+		return // it was larger than its class
+	}
+	f.class.add(took, f.Bytes)
+	if f.Bytes <= smallBytes {
+		s.small.add(took, f.Bytes)
+	}
+}
+
+// A verdict is what to do about a call that has no answer.
+type verdict uint8
+
+const (
+	wait verdict = iota
+	repeat
+	probe
+	giveUp
+)
+
+// judge decides about a call, and returns when to ask again. late is how much later than planned it is asked: an
+// overloaded or suspended process must not blame the store.
+func (s *Sender) judge(f *flight, late time.Duration) (verdict, time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	f.excused += late
+	f.lately += late
+	f.shared = max(f.shared, s.bytes)
+	silent, quiet, unseen := f.silence(now)
+	slow := f.class.limit(f.Bytes)
+	usual := max(slow, s.small.limit(0))
+
+	if silent >= max(patience, 4*usual)+transferTime(unseen, slowestLine) {
+		for _, c := range s.counts {
+			c.Timeouts.Add(1)
+		}
+		return giveUp, 0
+	}
+	nap := longestNap
+	if f.Repeat == IfSlow && f.class.known() && len(f.copies) < mostSlowCopies {
+		due := slow << (len(f.copies) - 1)
+		if quiet >= due && f.standsOut(now) && s.budget.spend() {
+			return repeat, min(2*due, longestNap)
+		}
+		nap = min(max(due-quiet, quiet/8, instant), longestNap)
+	}
+	if f.Repeat != Never && len(f.copies) < mostCopies {
+		due := max(silence, 2*usual)<<f.probes + transferTime(unseen, slowLine)
+		if quiet >= due && s.budget.probe(now, silent) {
+			f.probes++
+			return probe, longestNap
+		}
+	}
+	return wait, nap
+}
+
+// silence returns for how long no copy has made progress, and for how long none has been sent either. unseen is how
+// many bytes may be moving although the store doesn't say so.
+func (f *flight) silence(now time.Time) (silent, quiet time.Duration, unseen int64) {
+	silent = now.Sub(f.began)
+	bytes := f.Bytes
+	reports := false
+	for _, a := range f.copies {
+		bytes = max(bytes, a.found.Load())
+		if still, ok := a.still(now); ok {
+			silent = min(silent, still)
+		}
+		reports = reports || a.reports()
+	}
+	if !reports {
+		unseen = max(bytes, min(f.shared, mostSharing*max(bytes, smallBytes)))
+	}
+	quiet = min(silent, now.Sub(f.copies[len(f.copies)-1].sent))
+	return silent - f.excused, quiet - f.lately, unseen
+}
+
+// transferTime returns how long bytes take at a rate, in whole seconds.
+func transferTime(bytes, rate int64) time.Duration {
+	const longest = 1 << 30 // seconds; keeps the sums from overflowing
+	return time.Duration(min(bytes/rate, longest)) * time.Second
+}
+
+// standsOut reports whether a call is slow by itself. If many of its class have waited about as long, and few were
+// answered meanwhile, they stand in one queue, and a repeat would only join it.
+func (f *flight) standsOut(now time.Time) bool {
+	const answersForEach = 10
+	allowed := (f.class.answered - f.answered) / answersForEach
+	peers := f.began.Add(now.Sub(f.began) / 4)
+	for e := f.class.open.Front(); e != nil && allowed >= 0; e = e.Next() {
+		other := e.Value.(*flight)
+		if other.began.After(peers) {
+			break
+		}
+		if other != f && len(other.copies) == 1 {
+			allowed--
+		}
+	}
+	return allowed >= 0
+}
+
+// oldest returns the call that has made no progress for the longest time.
+func (s *Sender) oldest() (r Request, longest time.Duration, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for kind := range s.classes {
+		for size := range s.classes[kind] {
+			for e := s.classes[kind][size].open.Front(); e != nil; e = e.Next() {
+				f := e.Value.(*flight)
+				if silent, _, _ := f.silence(now); !ok || silent > longest {
+					r, longest, ok = f.Request, silent, true
+				}
+			}
+		}
+	}
+	return r, longest, ok
+}
+
+// finished notes the end of a goroutine.
+func (s *Sender) finished() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running--
+	if s.running == 0 && s.idle != nil {
+		close(s.idle)
+		s.idle = nil
+	}
+}
+
+// drain waits until no copy is running, or for as long as a straggler may take.
+func (s *Sender) drain() {
+	s.mu.Lock()
+	if s.running == 0 {
+		s.mu.Unlock()
+		return
+	}
+	if s.idle == nil {
+		s.idle = make(chan struct{})
+	}
+	idle := s.idle
+	s.mu.Unlock()
+	select {
+	case <-idle:
+	case <-time.After(silence):
+	}
+}
+
+// background calls f in a goroutine that drain waits for.
+func (s *Sender) background(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running++
+	go func() {
+		defer s.finished()
+		f()
+	}()
+}

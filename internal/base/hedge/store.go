@@ -1,0 +1,223 @@
+package hedge
+
+import (
+	"context"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Store returns a store whose requests to s always end, and whose stragglers are sent again. It returns s itself if s is
+// guarded already, or is a local folder or in memory. A wrapper around those may wait for anything, so it is guarded.
+//
+// Guards may be stacked, with other wrappers between them. Only the outermost one acts.
+func Store(s logstore.Store) logstore.Store {
+	if _, done := s.(anyGuard); done || s == nil || Needless(s) {
+		return s
+	}
+	g := &guard{inner: s, slow: IfSlow, commits: IfSlow}
+	if logstore.IsLocal(s) {
+		g.slow = IfSilent // a second request would wait for the same disk
+		g.commits = IfSilent
+	}
+	if logstore.ArbiterOf(s) != nil {
+		g.commits = Never // each copy would be a proposal of its own
+	}
+	return g.public()
+}
+
+// Within is like [Store], but also returns s if s wraps a guarded store. It is for functions that get the library's own
+// wrappers as well as the stores of programs.
+func Within(s logstore.Store) logstore.Store {
+	if guardOf(s) != nil {
+		return s
+	}
+	return Store(s)
+}
+
+// Needless reports whether a store never waits for a network.
+func Needless(s logstore.Store) bool {
+	switch s.(type) {
+	case *logstore.Local, *memstore.Store:
+		return true
+	}
+	needless := exempt[reflect.TypeOf(s)]
+	return needless != nil && needless(s)
+}
+
+var exempt = map[reflect.Type]func(logstore.Store) bool{}
+
+// Exempt tells [Needless] about a type that this package can't import. Call it from an init function. A method wouldn't
+// do: a program's wrapper that embeds the type would inherit it.
+func Exempt[S logstore.Store](needless func(S) bool) {
+	exempt[reflect.TypeFor[S]()] = func(s logstore.Store) bool { return needless(s.(S)) }
+}
+
+// Bare undoes [Store].
+func Bare(s logstore.Store) logstore.Store {
+	if g, ok := s.(anyGuard); ok {
+		return g.self().inner
+	}
+	return s
+}
+
+// Count adds the further requests of a guarded store to some counters.
+func Count(s logstore.Store, c Counts) {
+	if g := guardOf(s); g != nil {
+		g.sender.count(c)
+	}
+}
+
+// Waiting describes the open request of a guarded store that has made no progress for the longest time. what is empty
+// if there is none.
+func Waiting(s logstore.Store) (what string, since time.Duration) {
+	if g := guardOf(s); g != nil {
+		if r, since, ok := g.sender.oldest(); ok {
+			return r.String(), since
+		}
+	}
+	return "", 0
+}
+
+// Drain waits until a guarded store has returned from all requests, also from abandoned ones, but at most for five
+// seconds. Only a store that ignores its context keeps it waiting.
+func Drain(s logstore.Store) {
+	if g := guardOf(s); g != nil {
+		g.sender.drain()
+	}
+}
+
+// guardOf returns the outermost guard among s and the stores that it wraps, or nil.
+func guardOf(s logstore.Store) *guard {
+	for {
+		switch w := s.(type) {
+		case anyGuard:
+			return w.self()
+		case logstore.Wrapper:
+			s = w.Unwrap()
+		default:
+			return nil
+		}
+	}
+}
+
+// A guard is a guarded store. It has the optional methods that have an equivalent in every store.
+type guard struct {
+	inner   logstore.Store
+	sender  Sender
+	slow    Repeat // for requests that are safe to repeat
+	commits Repeat
+}
+
+type anyGuard interface{ self() *guard }
+
+func (g *guard) self() *guard { return g }
+
+// These types add the optional methods by which callers decide what to do.
+type (
+	tailOpener struct{ g *guard }
+	creator    struct{ g *guard }
+	walker     struct{ g *guard }
+)
+
+// public returns the guard with those of these methods that its store has.
+func (g *guard) public() logstore.Store {
+	_, tails := g.inner.(logstore.TailOpener)
+	_, creates := g.inner.(logstore.Creator)
+	_, walks := g.inner.(logstore.Walker)
+	t, c, w := tailOpener{g}, creator{g}, walker{g}
+	switch {
+	case tails && creates && walks:
+		return struct {
+			*guard
+			tailOpener
+			creator
+			walker
+		}{g, t, c, w}
+	case tails && creates:
+		return struct {
+			*guard
+			tailOpener
+			creator
+		}{g, t, c}
+	case tails && walks:
+		return struct {
+			*guard
+			tailOpener
+			walker
+		}{g, t, w}
+	case creates && walks:
+		return struct {
+			*guard
+			creator
+			walker
+		}{g, c, w}
+	case tails:
+		return struct {
+			*guard
+			tailOpener
+		}{g, t}
+	case creates:
+		return struct {
+			*guard
+			creator
+		}{g, c}
+	case walks:
+		return struct {
+			*guard
+			walker
+		}{g, w}
+	}
+	return g
+}
+
+// Unwrap implements [logstore.Wrapper].
+func (g *guard) Unwrap() logstore.Store { return g.inner }
+
+// Resolver implements [logstore.Linker].
+func (g *guard) Resolver() func(name string) (string, error) {
+	if l, ok := g.inner.(logstore.Linker); ok {
+		return l.Resolver()
+	}
+	return nil
+}
+
+// Get implements [logstore.Store].
+func (g *guard) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
+	if guarded(ctx) {
+		return g.inner.Get(ctx, name, limit)
+	}
+	type file struct {
+		data  []byte
+		entry logstore.Entry
+	}
+	var sized atomic.Bool
+	c := call[file]{send: func(a *attempt) (f file, err error) {
+		if a.probe && a.blind && limit > largeBytes && !sized.Load() && g.isLarge(a, name) {
+			sized.Store(true)
+			return f, errLarge
+		}
+		f.data, f.entry, err = g.inner.Get(a, name, limit)
+		a.found.Store(int64(len(f.data)))
+		return f, err
+	}}
+	f, err := c.do(ctx, &g.sender, Request{Kind: Getting, Name: name, Repeat: g.slow})
+	return f.data, f.entry, err
+}
+
+// largeBytes is the size from which a transfer on a slow line may take longer than a silence.
+const largeBytes = 1 << 20
+
+// isLarge asks for the size of a file whose Get is silent, and notes it in the copy. A large file gets more time.
+func (g *guard) isLarge(a *attempt, name string) bool {
+	f, err := g.inner.Open(a, name)
+	if err != nil {
+		return false
+	}
+	defer f.Close() // only opened: nothing is lost when closing fails
+	a.found.Store(f.Size())
+	return f.Size() > largeBytes && !logstore.Near(f)
+}
