@@ -155,12 +155,12 @@ func (t *Table) addJobs() {
 // for their commit then fail with [ErrClosed], or with [ErrOutcomeUnknown] if it is being written. Maintenance is
 // dropped, and Options.OnError gets an [ErrUnfinished].
 func (t *Table) Close() {
+	defer hedge.Drain(t.log.Store(), time.Now().Add(lastWork))
 	defer time.AfterFunc(lastWork, t.state.Abort).Stop()
 	t.upkeep.beginClosing()
 	t.queue.Close()
 	t.jobs.compaction.Finish()
 	t.state.Close()
-	hedge.Drain(t.log.Store())
 }
 
 // Head returns the newest version that the table knows: its number, schema (Metadata), protocol and the like.

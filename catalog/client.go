@@ -17,6 +17,7 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
 )
 
@@ -36,8 +37,9 @@ type ClientOptions struct {
 
 // A Client sends requests to the Delta API of a Unity Catalog server. It is safe for concurrent use.
 type Client struct {
-	base string // URL of the Delta API, without a slash at the end
-	o    ClientOptions
+	base   string // URL of the Delta API, without a slash at the end
+	o      ClientOptions
+	sender hedge.Sender
 
 	mu         sync.Mutex
 	negotiated bool
@@ -182,7 +184,7 @@ func (c *Client) token(ctx context.Context) (string, error) {
 	if c.o.Token == nil {
 		return "", nil
 	}
-	token, err := c.o.Token(ctx)
+	token, err := hedge.Do(ctx, &c.sender, hedge.Request{Name: "ClientOptions.Token"}, c.o.Token)
 	if err != nil {
 		return "", fmt.Errorf("%w: no token: %w", errNotSent, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -97,8 +98,14 @@ func (s *Store) stage(ctx context.Context, p *proposal) error {
 	}
 	s.mu.Unlock()
 	err := retryWrite(ctx, func() error {
-		p.commit.File = stagedName(p.commit.Version)
-		err := s.storage.PutIfAbsent(ctx, path.Join(stagedDir, p.commit.File), p.data)
+		// Each copy of a silent request has a name of its own, and only that of the first answer is proposed.
+		version, data := p.commit.Version, bytes.Clone(p.data)
+		r := hedge.Request{Kind: hedge.Uploading, Name: stagedDir, Bytes: int64(len(data)), Repeat: hedge.IfSilent}
+		file, err := hedge.Do(ctx, &s.client.sender, r, func(ctx context.Context) (string, error) {
+			file := stagedName(version)
+			return file, s.storage.PutIfAbsent(ctx, path.Join(stagedDir, file), data)
+		})
+		p.commit.File = file
 		if err == nil || errors.Is(err, logstore.ErrDenied) || errors.Is(err, logstore.ErrGone) {
 			return err
 		}

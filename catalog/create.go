@@ -16,6 +16,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -180,10 +181,11 @@ func (c *Client) writeFirst(
 	for _, a := range actions {
 		data = append(action.Append(data, a), '\n')
 	}
+	guarded := hedge.Store(storage)
 	err = retryWrite(ctx, func() error {
-		err := storage.PutIfAbsent(ctx, deltalog.CommitName(0), data)
+		err := guarded.PutIfAbsent(ctx, deltalog.CommitName(0), data)
 		if errors.Is(err, logstore.ErrExists) { // by a try whose answer was lost
-			if found, _, failed := storage.Get(ctx, deltalog.CommitName(0), int64(len(data))); failed == nil &&
+			if found, _, failed := guarded.Get(ctx, deltalog.CommitName(0), int64(len(data))); failed == nil &&
 				bytes.Equal(found, data) {
 				return nil
 			}

@@ -182,7 +182,7 @@ func (p *publisher) publish(ctx context.Context) error {
 	}
 	present := map[string]logstore.Entry{}
 	if foreign { // their writers have probably published them
-		for e, err := range p.s.storage.List(ctx, deltalog.Dir, deltalog.CommitName(from-1)) {
+		for e, err := range p.s.guarded.List(ctx, deltalog.Dir, deltalog.CommitName(from-1)) {
 			if err != nil {
 				return fmt.Errorf("catalog: publishing %s: %w", p.s.name, err)
 			}
@@ -204,7 +204,7 @@ func (p *publisher) publish(ctx context.Context) error {
 
 // copy publishes one commit. Without an error, its final file is durable and has the right contents.
 func (p *publisher) copy(ctx context.Context, c commit, present map[string]logstore.Entry) error {
-	name, storage := deltalog.CommitName(c.Version), p.s.storage
+	name, storage := deltalog.CommitName(c.Version), p.s.guarded
 	p.mu.Lock()
 	data := p.own[c.Version]
 	p.mu.Unlock()
@@ -242,7 +242,7 @@ func (p *publisher) copy(ctx context.Context, c commit, present map[string]logst
 // compare makes sure that a file which exists already is the accepted commit. Commits of a program that ignores the
 // catalog often have the same size.
 func (p *publisher) compare(ctx context.Context, name string, accepted []byte) error {
-	found, _, err := p.s.storage.Get(ctx, name, math.MaxInt64)
+	found, _, err := p.s.guarded.Get(ctx, name, math.MaxInt64)
 	if err != nil {
 		return err
 	}
@@ -263,7 +263,7 @@ func (p *publisher) stop(err error) error {
 
 // sync makes files durable that another process has published, but perhaps not synced yet.
 func (p *publisher) sync(ctx context.Context) error {
-	if err := logstore.SyncFolder(ctx, p.s.storage, deltalog.Dir); err != nil {
+	if err := logstore.SyncFolder(ctx, p.s.guarded, deltalog.Dir); err != nil {
 		return p.stop(err)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -28,6 +29,7 @@ type Store struct {
 	client  *Client
 	name    Name
 	storage Folder
+	guarded logstore.Store // storage, for the requests that no caller waits for
 	o       Options
 	uuid    string
 
@@ -69,6 +71,7 @@ func newStore(c *Client, name Name, storage Folder, t *table, o Options) *Store 
 	s := &Store{
 		client: c, name: name, storage: storage, o: o, uuid: t.Metadata.UUID, entries: map[int64]logstore.Entry{},
 	}
+	s.guarded = hedge.Store(storage)
 	s.view.latest = -1
 	s.learn(t)
 	s.compactable.Store(t.allowsCompaction())

@@ -6,11 +6,15 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud/internal/locktable"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A Store is the folder of a table in a bucket. It is safe for concurrent use.
 type Store objects.Store
+
+// A local folder by its URL needs no guard against slow requests.
+func init() { hedge.Exempt(func(s *Store) bool { return hedge.Needless(s.Store) }) }
 
 // adopt converts a store that a vendor's package has just opened. The types of this package are no aliases of the
 // vendors' ones, because they were exported from here first, and tools that compare APIs take a move for a break.

@@ -38,6 +38,14 @@ func once(ctx context.Context) context.Context {
 	return policy.WithRetryOptions(ctx, policy.RetryOptions{MaxRetries: -1})
 }
 
+// quickly returns a context whose requests the library repeats without its waits of seconds. Package objects backs off
+// if these tries fail.
+func quickly(ctx context.Context) context.Context {
+	return policy.WithRetryOptions(ctx, policy.RetryOptions{
+		MaxRetries: objects.LibraryTries - 1, RetryDelay: objects.LibraryWait / 2, MaxRetryDelay: objects.LibraryWait,
+	})
+}
+
 func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page, err error) {
 	if q.Deep {
 		return b.listDeep(ctx, q)
@@ -48,7 +56,7 @@ func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page,
 	} else if q.StartAfter != "" {
 		o.StartFrom = &q.StartAfter
 	}
-	out, err := b.container.NewListBlobsHierarchyPager("/", o).NextPage(ctx)
+	out, err := b.container.NewListBlobsHierarchyPager("/", o).NextPage(quickly(ctx))
 	misread := err == nil && !startsThere(out.Segment, q.Prefix, q.StartAfter)
 	if o.StartFrom != nil && (misread || status(err) == http.StatusBadRequest) {
 		return b.List(ctx, objects.Query{Prefix: q.Prefix})
@@ -69,7 +77,7 @@ func (b *backend) listDeep(ctx context.Context, q objects.Query) (page objects.P
 	if q.Token != "" {
 		o.Marker = &q.Token
 	}
-	out, err := b.container.NewListBlobsFlatPager(o).NextPage(ctx)
+	out, err := b.container.NewListBlobsFlatPager(o).NextPage(quickly(ctx))
 	if err != nil {
 		return page, objects.RequestError(status(err), b.explain(err, "l"))
 	}
@@ -116,7 +124,7 @@ func startsThere(listed *container.BlobHierarchyListSegment, prefix, startFrom s
 }
 
 func (b *backend) properties(ctx context.Context, key string) (blob.GetPropertiesResponse, error) {
-	p, err := b.container.NewBlobClient(key).GetProperties(ctx, nil)
+	p, err := b.container.NewBlobClient(key).GetProperties(quickly(ctx), nil)
 	return p, objects.ReadError(status(err), b.explain(err, "r"))
 }
 
@@ -144,7 +152,7 @@ func (b *backend) Read(
 		unchanged := &blob.ModifiedAccessConditions{IfMatch: new(azcore.ETag(etag))}
 		o.AccessConditions = &blob.AccessConditions{ModifiedAccessConditions: unchanged}
 	}
-	r, err := b.container.NewBlobClient(key).DownloadStream(ctx, o)
+	r, err := b.container.NewBlobClient(key).DownloadStream(quickly(ctx), o)
 	if err != nil {
 		return nil, logstore.Entry{}, objects.ReadError(status(err), b.explain(err, "r"))
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
@@ -21,7 +21,9 @@ type parts struct {
 	b      *backend
 	plan   objects.Plan
 	client *blockblob.Client
-	staged atomic.Int64
+
+	mu     sync.Mutex
+	staged int // the highest number so far
 }
 
 func (b *backend) Begin(_ context.Context, plan objects.Plan) (objects.Parts, error) {
@@ -36,13 +38,17 @@ func (p *parts) blockID(number int) string {
 func (p *parts) Send(ctx context.Context, number int, data []byte) error {
 	_, err := p.client.StageBlock(once(ctx), p.blockID(number), streaming.NopCloser(bytes.NewReader(data)), nil)
 	if err == nil {
-		p.staged.Add(1)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.staged = max(p.staged, number)
 	}
 	return objects.PartError(status(err), p.b.explain(err, "w"))
 }
 
 func (p *parts) Finish(ctx context.Context, c objects.Condition) error {
-	ids := make([]string, p.staged.Load())
+	p.mu.Lock() // the second copy of a part may still return
+	ids := make([]string, p.staged)
+	p.mu.Unlock()
 	for i := range ids {
 		ids[i] = p.blockID(i + 1)
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"cloud.google.com/go/storage"
+	"github.com/googleapis/gax-go/v2"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/api/iterator"
 
@@ -16,6 +17,12 @@ import (
 
 // A backend implements [objects.Backend].
 type backend struct{ bucket *storage.BucketHandle }
+
+// newBackend bounds the library's retries, which by default go on until the context ends.
+func newBackend(bucket *storage.BucketHandle) *backend {
+	waits := gax.Backoff{Initial: objects.LibraryWait, Max: objects.LibraryWait}
+	return &backend{bucket.Retryer(storage.WithMaxAttempts(objects.LibraryTries), storage.WithBackoff(waits))}
+}
 
 // pageSize is the most objects that the server lists at once.
 const pageSize = 1000

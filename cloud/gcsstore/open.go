@@ -62,7 +62,7 @@ func New(bucket *storage.BucketHandle, path string) (*Store, error) {
 	if bucket == nil {
 		return nil, errors.New("cloud: gcsstore.New needs a bucket")
 	}
-	return objects.Open(&backend{bucket}, path, nil, nil)
+	return objects.Open(newBackend(bucket), path, nil, nil)
 }
 
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials.
@@ -143,7 +143,7 @@ func (s *settings) open(ctx context.Context, u *url.URL) (*Store, error) {
 		return nil, err
 	}
 	release := func() error { return errors.Join(client.Close(), transport.Close()) }
-	return objects.Open(&backend{client.Bucket(u.Host).UserProject(s.project)}, u.Path, s.keys, release)
+	return objects.Open(newBackend(client.Bucket(u.Host).UserProject(s.project)), u.Path, s.keys, release)
 }
 
 func (s *settings) newClient(ctx context.Context, transport http.RoundTripper) (*storage.Client, error) {

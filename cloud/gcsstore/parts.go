@@ -52,6 +52,7 @@ func (b *backend) Begin(ctx context.Context, plan objects.Plan) (objects.Parts, 
 	// Without a condition, the library would not repeat the request that starts the upload.
 	p.writer = b.bucket.Object(key).Retryer(
 		storage.WithPolicy(storage.RetryAlways), storage.WithErrorFunc(passing),
+		storage.WithMaxAttempts(int(objects.Writes.Tries)),
 		storage.WithBackoff(gax.Backoff{Initial: objects.Writes.First, Max: objects.Writes.Longest}),
 	).NewWriter(ctx)
 	if p.writer.Append {

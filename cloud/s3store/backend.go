@@ -72,6 +72,9 @@ func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
 	if o.RequesterPays {
 		client.APIOptions = append(client.APIOptions, smithyhttp.SetHeaderValue("X-Amz-Request-Payer", "requester"))
 	}
+	if client.Retryer != nil {
+		client.Retryer = quickRetryer{client.Retryer}
+	}
 	b.client = s3.New(client)
 	return b, nil
 }
@@ -103,9 +106,6 @@ func (b *backend) setEncryption(o Options) error {
 	b.kmsKey = &o.KMSKeyID
 	return nil
 }
-
-// once turns off the library's retries.
-func once(o *s3.Options) { o.RetryMaxAttempts = 1 }
 
 // Traits says that Spark overwrites commits, because Delta's default log store for S3 sets no condition.
 func (b *backend) Traits() objects.Traits {

@@ -59,12 +59,17 @@ func (p *parts) Send(ctx context.Context, number int, data []byte) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.sent = append(p.sent, part)
+	same := func(sent types.CompletedPart) bool { return *sent.PartNumber == *part.PartNumber }
+	if !slices.ContainsFunc(p.sent, same) {
+		p.sent = append(p.sent, part)
+	}
 	return nil
 }
 
 func (p *parts) Finish(ctx context.Context, c objects.Condition) error {
+	p.mu.Lock() // the second copy of a part may still return
 	slices.SortFunc(p.sent, func(a, b types.CompletedPart) int { return cmp.Compare(*a.PartNumber, *b.PartNumber) })
+	p.mu.Unlock()
 	_, err := p.b.client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: p.b.bucket, Key: &p.plan.Key, UploadId: p.uploadID, IfNoneMatch: ifNoneMatch(c),
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: p.sent},

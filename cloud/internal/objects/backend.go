@@ -85,8 +85,8 @@ const UploadIDKey = "deltaskipupload"
 
 // Parts is an object that is being written in parts. It appears in the bucket as a whole.
 type Parts interface {
-	// Send writes a part. Numbers start at 1. Unless the store has the trait Streams, calls are concurrent, and
-	// repeated after errors that match [ErrLater].
+	// Send writes a part. Numbers start at 1. Unless the store has the trait Streams, calls are concurrent, also
+	// for one number, and repeated after errors that match [ErrLater].
 	Send(ctx context.Context, number int, data []byte) error
 	// Finish creates the object. Its errors are those of Put. It may be called again unless the error matches
 	// [ErrSpent].

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -30,6 +31,8 @@ type file struct {
 	ranges []extent // cached ranges, newest last
 }
 
+var _ hedge.AheadReader = (*file)(nil)
+
 // An extent is a range of the object that has been read. It is immutable.
 type extent struct {
 	offset int64
@@ -52,6 +55,11 @@ func (f *file) Close() error {
 
 // ReadAt implements [io.ReaderAt].
 func (f *file) ReadAt(p []byte, offset int64) (int, error) {
+	return f.ReadAheadContext(f.ctx, p, offset)
+}
+
+// ReadAheadContext implements [hedge.AheadReader].
+func (f *file) ReadAheadContext(ctx context.Context, p []byte, offset int64) (int, error) {
 	if err := f.ctx.Err(); err != nil {
 		return 0, err
 	}
@@ -66,7 +74,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 		return 0, io.EOF
 	}
 	if !f.copyCached(p[:want], offset) {
-		if err := f.fetch(p[:want], offset); err != nil {
+		if err := f.fetch(ctx, p[:want], offset); err != nil {
 			return 0, err
 		}
 	}
@@ -82,7 +90,7 @@ func (f *file) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, 
 		return 0, err
 	}
 	if offset < 0 || offset+int64(len(p)) > f.entry.Size {
-		return f.ReadAt(p, offset)
+		return f.ReadAheadContext(ctx, p, offset)
 	}
 	if err := f.readUntil(ctx, offset, int64(len(p)), func() ([]byte, error) { return p, nil }); err != nil {
 		return 0, err
@@ -106,7 +114,7 @@ func (f earlyFile) ReadEarly(ctx context.Context, offset, n int64, memory func()
 	return f.readUntil(ctx, offset, n, memory)
 }
 
-// readUntil is like read, but ends when ctx or the file's context is done.
+// readUntil reads a range with a request, which ends when ctx or the file's context is done.
 func (f *file) readUntil(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
 	if err := f.ctx.Err(); err != nil || n == 0 {
 		return err
@@ -117,11 +125,6 @@ func (f *file) readUntil(ctx context.Context, offset, n int64, memory func() ([]
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.ctx, cancel)()
-	return f.read(ctx, offset, n, memory)
-}
-
-// read reads a range with a request.
-func (f *file) read(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
 	buffer := func(logstore.Entry) ([]byte, error) { return memory() }
 	if err := f.folder.readFull(ctx, f.folder.prefix+f.entry.Name, offset, n, f.entry.ETag, buffer); err != nil {
 		return fmt.Errorf("cloud: %s, %d bytes from %d: %w", f.entry.Name, n, offset, err)
@@ -144,13 +147,13 @@ func (f *file) copyCached(p []byte, offset int64) bool {
 
 // fetch fills p and caches the range that it reads, which may be larger than p. Close to the end of the file, the range
 // starts before offset. Such reads belong to the footer, which is read backwards.
-func (f *file) fetch(p []byte, offset int64) error {
+func (f *file) fetch(ctx context.Context, p []byte, offset int64) error {
 	if int64(len(p)) > maxCachedBytes {
-		return f.readInto(p, offset)
+		return f.readInto(ctx, p, offset)
 	}
 	n := min(max(int64(len(p)), readAhead), f.entry.Size)
 	e := extent{offset: min(offset, f.entry.Size-n), data: make([]byte, n)}
-	if err := f.readInto(e.data, e.offset); err != nil {
+	if err := f.readInto(ctx, e.data, e.offset); err != nil {
 		return err
 	}
 	copy(p, e.data[offset-e.offset:])
@@ -164,6 +167,6 @@ func (f *file) fetch(p []byte, offset int64) error {
 	return nil
 }
 
-func (f *file) readInto(p []byte, offset int64) error {
-	return f.read(f.ctx, offset, int64(len(p)), func() ([]byte, error) { return p, nil })
+func (f *file) readInto(ctx context.Context, p []byte, offset int64) error {
+	return f.readUntil(ctx, offset, int64(len(p)), func() ([]byte, error) { return p, nil })
 }

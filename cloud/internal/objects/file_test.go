@@ -10,7 +10,9 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -135,7 +137,8 @@ func TestAnswersThatBreakOff(t *testing.T) {
 	}
 }
 
-// flaky is a backend whose responses each deliver up to 300 bytes, and then break off or stall.
+// flaky is a backend whose responses each deliver up to 300 bytes, and then break off. If stalls is set, the
+// first one stalls instead, and the others are whole.
 type flaky struct {
 	*one
 	stalls bool
@@ -145,9 +148,10 @@ type flaky struct {
 func (f *flaky) Read(
 	ctx context.Context, key string, offset, n int64, etag string,
 ) (io.ReadCloser, logstore.Entry, error) {
+	first := f.asked == 0
 	f.asked += n
 	body, e, err := f.one.Read(ctx, key, offset, n, etag)
-	if n <= 300 {
+	if n <= 300 || f.stalls && !first {
 		return body, e, err
 	}
 	end := iotest.ErrReader(io.ErrUnexpectedEOF)
@@ -166,24 +170,39 @@ func (w waiting) Read([]byte) (int, error) {
 }
 
 func TestRangesContinueWhereTheyBrokeOff(t *testing.T) {
-	for _, stalls := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			o, _ := openOne(t, 2000)
-			b := &flaky{one: o, stalls: stalls}
-			f, err := (&Folder{backend: b, prefix: "t/"}).Open(t.Context(), "x")
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := make([]byte, 1000)
-			if _, err := f.(logstore.ContextReaderAt).ReadAtContext(t.Context(), got, 500); err != nil ||
-				!bytes.Equal(got, o.data[500:1500]) {
-				t.Errorf("stalls %v: %v", stalls, err)
-			}
-			if b.asked != 1000+700+400+100 {
-				t.Errorf("stalls %v: asked for %d bytes", stalls, b.asked)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		o, _ := openOne(t, 2000)
+		b := &flaky{one: o}
+		f, err := (&Folder{backend: b, prefix: "t/"}).Open(t.Context(), "x")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := make([]byte, 1000)
+		_, err = f.(logstore.ContextReaderAt).ReadAtContext(t.Context(), got, 500)
+		if err != nil || !bytes.Equal(got, o.data[500:1500]) {
+			t.Error(err)
+		}
+		if b.asked != 1000+700+400+100 {
+			t.Errorf("asked for %d bytes", b.asked)
+		}
+	})
+}
+
+// The file reports its progress, so a large read is repeated as soon as a small one would be.
+func TestStalledResponseIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, _ := openOne(t, 8<<20)
+		f, err := hedge.Store(&Folder{backend: &flaky{one: o, stalls: true}, prefix: "t/"}).Open(t.Context(), "x")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		began := time.Now()
+		got := make([]byte, len(o.data))
+		if _, err := f.ReadAt(got, 0); err != nil || !bytes.Equal(got, o.data) || time.Since(began) > 6*time.Second {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
 }
 
 func TestEarlyReadsAskForMemoryAfterTheRequest(t *testing.T) {

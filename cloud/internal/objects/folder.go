@@ -5,17 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/naming"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A Folder implements [logstore.Store] for the folder of a table.
 type Folder struct {
 	backend Backend
-	prefix  string // of the keys; empty, or ends with a slash
-	keys    *Keys  // nil unless the credentials come from a catalog
+	prefix  string       // of the keys; empty, or ends with a slash
+	keys    *Keys        // nil unless the credentials come from a catalog
+	parts   hedge.Sender // looks after the requests that uploads send in the background
 }
 
 // NewFolder returns the folder with a path in a bucket. keys is nil unless the backend gets its credentials from them.
@@ -81,7 +83,7 @@ func (f *Folder) put(ctx context.Context, name string, data []byte, c Condition)
 	if c == IfAbsent {
 		w.landed = func(ctx context.Context) (bool, error) { return f.holds(ctx, name, data) }
 	}
-	if isCommit(name) { // invariant 1
+	if naming.MayBeCommit(name) { // invariant 1; sending a write once is always safe
 		err = Contended.While(ctx, ErrBusy, func() error { return f.keys.authorize(ctx, w.send) })
 	} else {
 		err = f.persist(ctx, w)
@@ -90,12 +92,6 @@ func (f *Folder) put(ctx context.Context, name string, data []byte, c Condition)
 		return "", fmt.Errorf("cloud: writing %s: %w", name, err)
 	}
 	return etag, nil
-}
-
-// isCommit reports whether a file may be a commit. In doubt it is one, because sending a write once is always safe.
-func isCommit(name string) bool {
-	version, ok := strings.CutSuffix(path.Base(name), ".json")
-	return ok && strings.Trim(version, "0123456789") == ""
 }
 
 // holds reports whether a file has the given contents.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -15,12 +16,14 @@ import (
 // stopped, whatever its order.
 func (f *Folder) pages(ctx context.Context, q Query) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
+		moved := hedge.Progress(ctx) // many pages may pass without an entry for the caller
 		for {
 			var page Page
 			err := f.again(ctx, Reads, func(ctx context.Context) (err error) {
 				page, err = f.backend.List(ctx, q)
 				return err
 			})
+			moved()
 			if err == nil {
 				err = checkPage(page, q)
 			}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -33,66 +33,42 @@ func (f *Folder) Get(ctx context.Context, name string, limit int64) (data []byte
 }
 
 // readFull reads n bytes of an object starting at offset, or everything from offset on if n is negative. buffer
-// returns the memory for them. readFull repeats the request if the response breaks off or stalls, because the vendors'
-// clients don't. Reading a log of a thousand commits nearly always meets such a failure. If etag is set, the next
-// request only asks for the missing bytes.
+// returns the memory for them. readFull repeats the request if the response breaks off, because the vendors' clients
+// don't. Reading a log of a thousand commits nearly always meets such a failure. If etag is set, the next request only
+// asks for the missing bytes.
 func (f *Folder) readFull(
 	ctx context.Context, key string, offset, n int64, etag string, buffer func(logstore.Entry) ([]byte, error),
 ) error {
 	have := int64(0)
-	patience := firstPatience
+	moved := hedge.Progress(ctx)
 	return f.again(ctx, Reads, func(ctx context.Context) error {
 		if etag == "" {
 			have = 0
 		}
-		defer func() { patience *= 2 }()
-		return unlessStalled(ctx, patience, func(ctx context.Context, onData func()) error {
-			rest := n
-			if n >= 0 {
-				rest -= have
+		rest := n
+		if n >= 0 {
+			rest -= have
+		}
+		body, e, err := f.backend.Read(ctx, key, offset+have, rest, etag)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		moved()
+		dst, err := buffer(e)
+		if err != nil {
+			return err
+		}
+		for have < int64(len(dst)) {
+			got, err := body.Read(dst[have:])
+			have += int64(got)
+			moved()
+			if err != nil && have < int64(len(dst)) {
+				return fmt.Errorf("%w: %w", ErrLater, unexpected(err))
 			}
-			body, e, err := f.backend.Read(ctx, key, offset+have, rest, etag)
-			if err != nil {
-				return err
-			}
-			defer body.Close()
-			onData()
-			dst, err := buffer(e)
-			if err != nil {
-				return err
-			}
-			for have < int64(len(dst)) {
-				got, err := body.Read(dst[have:])
-				have += int64(got)
-				onData()
-				if err != nil && have < int64(len(dst)) {
-					return fmt.Errorf("%w: %w", ErrLater, unexpected(err))
-				}
-			}
-			return nil
-		})
+		}
+		return nil
 	})
-}
-
-// firstPatience is how long a response may send nothing before the request is repeated.
-const firstPatience = 5 * time.Second
-
-var errStalled = fmt.Errorf("%w: the response has stalled", ErrLater)
-
-// unlessStalled calls request, which calls onData when data arrives. If no data arrives for as long as patience, it
-// cancels the request.
-func unlessStalled(
-	ctx context.Context, patience time.Duration, request func(ctx context.Context, onData func()) error,
-) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timer := time.AfterFunc(patience, func() { cancel(errStalled) })
-	defer timer.Stop()
-	err := request(ctx, func() { timer.Reset(patience) })
-	if err != nil && context.Cause(ctx) == errStalled {
-		return errStalled
-	}
-	return err
 }
 
 // unexpected returns the error for a response that ends early.

@@ -8,23 +8,32 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A Schedule says how often a request is sent.
 type Schedule struct {
 	Tries   uint
-	First   time.Duration // about the first wait; each further one is half as long again
+	First   time.Duration // about the first wait
+	Growth  float64       // of each further wait
 	Longest time.Duration // limits each wait
 }
 
 var (
-	// Reads is short, because the vendors' libraries repeat each of these tries themselves.
-	Reads = Schedule{Tries: 5, First: 20 * time.Millisecond, Longest: time.Second}
+	// Reads lasts for about four seconds. It begins fast, because a group of calls waits for its slowest page.
+	Reads = Schedule{Tries: 5, First: 50 * time.Millisecond, Growth: 4, Longest: 5 * time.Second}
 	// Writes lasts for about 17 seconds.
-	Writes = Schedule{Tries: 12, First: 100 * time.Millisecond, Longest: 5 * time.Second}
+	Writes = Schedule{Tries: 12, First: 100 * time.Millisecond, Growth: 1.5, Longest: 5 * time.Second}
 	// Contended is for a request that has to wait for another writer.
-	Contended = Schedule{Tries: 10, First: 50 * time.Millisecond, Longest: time.Second}
+	Contended = Schedule{Tries: 10, First: 50 * time.Millisecond, Growth: 1.5, Longest: time.Second}
+)
+
+// The vendors' libraries make up to LibraryTries of each try of a read, at most LibraryWait apart. They know which
+// failures of a connection or of a signature pass. Their own waits are seconds, and Google's has no end.
+const (
+	LibraryTries = 3
+	LibraryWait  = 50 * time.Millisecond
 )
 
 // While calls request as long as it fails with an error that matches passing.
@@ -35,9 +44,13 @@ func (s Schedule) While(ctx context.Context, passing error, request func() error
 func (s Schedule) repeat(ctx context.Context, passes func(error) bool, request func() error) error {
 	wait := backoff.NewExponentialBackOff()
 	wait.InitialInterval = s.First
+	wait.Multiplier = s.Growth
 	wait.MaxInterval = s.Longest
 	var last error
 	_, err := backoff.Retry(ctx, func() (struct{}, error) {
+		if last != nil {
+			hedge.Refused(ctx)
+		}
 		if last = request(); last != nil && !passes(last) {
 			return struct{}{}, backoff.Permanent(last)
 		}

@@ -4,12 +4,13 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
 )
 
-// idleConnections is how many connections to a server stay open between requests. Reading a checkpoint uses many at
-// once, and each new one costs two or three round trips.
-const idleConnections = 512
+// idleConnections is how many connections to a server stay open between requests. A table reads up to 1,024 pages
+// at once, beside repeats, scans and writes, and each new connection costs two or three round trips.
+const idleConnections = 2048
 
 // ManyConnections makes a transport use a connection for each request that is under way. With HTTP/2, all requests
 // would share the speed of one connection, and unread responses would fill the heap.
@@ -40,7 +41,11 @@ func NewTransport() Transport {
 func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("User-Agent", strings.TrimSpace(useragent.Header()+" "+r.UserAgent()))
-	return t.base.RoundTrip(r)
+	response, err := t.base.RoundTrip(r)
+	if err == nil && passingStatus(response.StatusCode) {
+		hedge.Refused(r.Context())
+	}
+	return response, err
 }
 
 // Close closes the idle connections.

@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -190,16 +192,29 @@ func (u *upload) begin() {
 	u.senders.Go(func() {
 		defer close(u.begun)
 		u.account(0, u.folder.again(u.ctx, Writes, func(ctx context.Context) (err error) {
-			u.parts, err = u.folder.backend.Begin(ctx, plan)
+			u.parts, err = u.requestParts(ctx, plan)
 			plan.Repeated = true
 			return err
 		}))
 	})
 }
 
+// requestParts makes one try to begin the upload.
+func (u *upload) requestParts(ctx context.Context, plan Plan) (Parts, error) {
+	if u.traits.Streams { // the stream needs ctx until its end
+		return u.folder.backend.Begin(ctx, plan)
+	}
+	var sent atomic.Bool
+	r := hedge.Request{Kind: hedge.Uploading, Name: u.name, Repeat: hedge.IfSilent}
+	return hedge.Do(ctx, &u.folder.parts, r, func(ctx context.Context) (Parts, error) {
+		plan := plan
+		plan.Repeated = sent.Swap(true) || plan.Repeated
+		return u.folder.backend.Begin(ctx, plan)
+	})
+}
+
 // send sends a part. previous is closed when the part before it has been sent.
 func (u *upload) send(number int, data []byte, previous <-chan struct{}) error {
-	send := func(ctx context.Context) error { return u.parts.Send(ctx, number, data) }
 	<-u.begun
 	if u.traits.Streams {
 		<-previous
@@ -207,10 +222,18 @@ func (u *upload) send(number int, data []byte, previous <-chan struct{}) error {
 	if err := u.ctx.Err(); err != nil {
 		return err
 	}
+	parts := u.parts
 	if u.traits.Streams {
-		return send(u.ctx)
+		return parts.Send(u.ctx, number, data)
 	}
-	return u.folder.again(u.ctx, Writes, send)
+	// A part isn't repeated just for speed: under some kinds of encryption, a late copy would change its ETag.
+	r := hedge.Request{Kind: hedge.Uploading, Name: u.name, Bytes: int64(len(data)), Repeat: hedge.IfSilent}
+	return u.folder.again(u.ctx, Writes, func(ctx context.Context) error {
+		_, err := hedge.Do(ctx, &u.folder.parts, r, func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, parts.Send(ctx, number, data)
+		})
+		return err
+	})
 }
 
 // account adds to the bytes in flight. An error stops all other parts.

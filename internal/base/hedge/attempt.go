@@ -16,6 +16,8 @@ type attempt struct {
 	probe  bool
 	blind  bool // the first copy reports no progress, and may be moving
 
+	delivered bool // its call has the result; Sender.mu protects this
+
 	moved    atomic.Int64 // 1 + the nanoseconds from sent to the last progress; 0 if none was reported
 	paused   atomic.Bool  // it waits for the caller
 	resumed  atomic.Int64 // like moved, for the end of the last pause

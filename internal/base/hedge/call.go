@@ -82,7 +82,6 @@ func (c *call[T]) launch(a *attempt) {
 	c.copies = append(c.copies, a)
 	c.lately = 0
 	c.open++
-	c.sender.running++
 	for _, counts := range c.sender.counts {
 		if !c.uncounted || !a.first {
 			counts.Requests.Add(1)
@@ -173,8 +172,12 @@ func (c *call[T]) take(r *result[T]) (ends bool, err error) {
 		panic(r.panic) // in the caller's goroutine, as without this package
 	case r.aborted:
 		runtime.Goexit()
-	case r.err == nil, len(c.copies) == 1:
+	case len(c.copies) == 1:
 		return true, r.err
+	case r.err == nil && c.Kind == Committing && c.outlived():
+		return true, fmt.Errorf("%s: %w", c.Request, errTwin)
+	case r.err == nil:
+		return true, nil
 	case r.err == errLarge:
 		return c.open == 0, c.failure
 	case !c.writes():
@@ -182,6 +185,13 @@ func (c *call[T]) take(r *result[T]) (ends bool, err error) {
 		return c.open == 0 || isAnswer(r.err), r.err
 	}
 	return c.takeWriteError(r.err)
+}
+
+// outlived reports whether a call has lasted so long that the log may have been cleaned up meanwhile. One copy of a
+// commit may then have landed before the clean-up, and another one after it. A suspended machine counts only wall time.
+func (c *call[T]) outlived() bool {
+	const longest = 30 * time.Second
+	return max(time.Since(c.began), time.Since(c.began.Round(0))) > longest
 }
 
 // takeWriteError is take for a write with several copies. An error speaks only for its own copy.
@@ -205,11 +215,11 @@ func (c *call[T]) takeWriteError(failed error) (ends bool, err error) {
 // run sends a copy, and hands its result to the call.
 func (c *call[T]) run(a *attempt) {
 	r := &result[T]{attempt: a, aborted: true}
-	defer c.sender.finished()
 	defer func() {
 		r.panic = recover()
 		a.returned.Store(true)
 		if !c.deliver(r) {
+			defer c.sender.orphans.done()
 			c.dropResult(r)
 		}
 	}()
@@ -225,6 +235,7 @@ func (c *call[T]) deliver(r *result[T]) bool {
 	if c.ended {
 		return false
 	}
+	r.attempt.delivered = true
 	c.sender.learn(&c.flight, r.attempt, took, r.err)
 	c.results <- r // it has room for all copies that the call may send
 	return true
@@ -233,8 +244,7 @@ func (c *call[T]) deliver(r *result[T]) bool {
 func (c *call[T]) dropResult(r *result[T]) {
 	r.attempt.cancel()
 	if c.drop != nil && !r.aborted {
-		defer func() { _ = recover() }() // no caller is there to get a panic of the store
-		c.drop(r.value)
+		quietly(func() { c.drop(r.value) })
 	}
 }
 
@@ -242,6 +252,11 @@ func (c *call[T]) dropResult(r *result[T]) {
 func (c *call[T]) finish(winner *attempt) {
 	c.sender.mu.Lock()
 	c.sender.end(&c.flight)
+	for _, a := range c.copies {
+		if !a.delivered {
+			c.sender.orphans.add(a.sent)
+		}
+	}
 	c.sender.mu.Unlock()
 	for _, a := range c.copies {
 		if a != winner || !c.lasting {
@@ -250,6 +265,6 @@ func (c *call[T]) finish(winner *attempt) {
 	}
 	for len(c.results) > 0 {
 		r := <-c.results
-		c.sender.background(func() { c.dropResult(r) }) // dropping may take a request
+		c.sender.orphans.start(func() { c.dropResult(r) }) // dropping may take a request
 	}
 }

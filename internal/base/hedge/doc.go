@@ -5,7 +5,7 @@
 //	catalogs, parts of uploads ──► Do ──► first copy ──────────────────────────────┐ the first answer counts
 //	                                       ├─ much slower than its kind: a copy ───┤
 //	                                       ├─ silent for seconds: a copy ──────────┘
-//	                                       └─ silent for a minute: ErrSilent
+//	                                       └─ silent for 90 seconds: ErrSilent
 //
 // Each copy of a request runs in a goroutine of its own, because a store may ignore its context.
 //

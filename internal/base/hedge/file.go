@@ -7,9 +7,8 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A PromptFile is a distant file of the library's own stores. All of its reads return as soon as their context ends, so
-// they may fill the caller's buffer. Other files read into a buffer of the guard.
-type PromptFile interface {
+// An AheadReader is a file whose plain reads can be canceled one by one, and can report their progress.
+type AheadReader interface {
 	// ReadAheadContext is ReadAt, but also fails once ctx is done.
 	ReadAheadContext(ctx context.Context, p []byte, offset int64) (int, error)
 }

@@ -3,7 +3,6 @@ package hedge
 import (
 	"context"
 	"iter"
-	"sync"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -30,7 +29,7 @@ func (g *guard) List(ctx context.Context, dir, startAfter string) entries {
 // Walk implements [logstore.Walker]. A walk has no order, so it can begin again only before its first entry.
 func (w walker) Walk(ctx context.Context, skip func(dir string) bool) entries {
 	return func(yield func(logstore.Entry, error) bool) {
-		var caller gate
+		caller := newGate()
 		defer caller.close()
 		ask := func(dir string) bool {
 			skipped := true
@@ -41,26 +40,6 @@ func (w walker) Walk(ctx context.Context, skip func(dir string) bool) entries {
 		l.begin = func(ctx context.Context, _ string) entries { return w.g.inner.(logstore.Walker).Walk(ctx, ask) }
 		l.run(ctx, yield)
 	}
-}
-
-// A gate lets copies call a function of the caller, one at a time, and only until the call returns.
-type gate struct {
-	mu     sync.Mutex
-	closed bool
-}
-
-func (g *gate) pass(f func()) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if !g.closed {
-		f()
-	}
-}
-
-func (g *gate) close() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.closed = true
 }
 
 // A listing takes the entries of a store in batches. Each batch is a call.

@@ -16,8 +16,8 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 		return f.File.ReadAt(p, offset)
 	}
 	return f.readInto(f.ctx, ReadingAhead, p, func(ctx context.Context, p []byte) (int, error) {
-		if prompt, ok := f.File.(PromptFile); ok {
-			return prompt.ReadAheadContext(ctx, p, offset)
+		if inner, ok := f.File.(AheadReader); ok {
+			return inner.ReadAheadContext(ctx, p, offset)
 		}
 		return f.File.ReadAt(p, offset)
 	})
@@ -34,16 +34,14 @@ func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) 
 	})
 }
 
+// readInto fills p with the bytes of the first copy that returns.
 func (f *file) readInto(
 	ctx context.Context, kind Kind, p []byte, read func(context.Context, []byte) (int, error),
 ) (int, error) {
-	got, err := f.read(ctx, kind, int64(len(p)), func(a *attempt, direct bool) (got filled, err error) {
-		into := p
-		if !direct {
-			got.buffer = newBuffer(len(p))
-			into = *got.buffer
-		}
-		got.n, err = read(a, into)
+	size := len(p)
+	got, err := f.read(ctx, kind, int64(size), func(a *attempt) (got filled, err error) {
+		got.buffer = newBuffer(size)
+		got.n, err = read(a, *got.buffer)
 		return got, err
 	})
 	got.moveTo(p)
@@ -56,19 +54,19 @@ func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func
 	if r.f.near || guarded(ctx) {
 		return inner.ReadEarly(ctx, offset, n, memory)
 	}
-	var caller gate
+	caller := newGate()
 	var p []byte
-	got, err := r.f.read(ctx, Reading, n, func(a *attempt, direct bool) (got filled, err error) {
+	got, err := r.f.read(ctx, Reading, n, func(a *attempt) (got filled, err error) {
 		err = inner.ReadEarly(a, offset, n, func() (into []byte, err error) {
-			// Even a copy with a buffer of its own waits for the caller's, so that the caller's limit holds it back.
+			// The copy waits for the caller's buffer before it takes its own, so the caller's limit holds it back.
 			err = context.Canceled
 			ask := func() {
 				into, err = memory()
 				p = into
 			}
 			a.pause(func() { caller.pass(ask) })
-			if err != nil || direct {
-				return into, err
+			if err != nil {
+				return nil, err
 			}
 			if got.buffer == nil {
 				got.buffer = newBuffer(len(into))
@@ -85,7 +83,7 @@ func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func
 
 // filled is the result of a read.
 type filled struct {
-	buffer *[]byte // nil if the bytes are in the caller's buffer
+	buffer *[]byte // nil if the copy has failed before it needed one
 	n      int
 }
 
@@ -97,36 +95,22 @@ func (f filled) moveTo(p []byte) {
 	}
 }
 
-// read sends the copies of a read. A direct copy may use the caller's buffer: read waits for it before it returns.
-func (f *file) read(
-	ctx context.Context, kind Kind, bytes int64, send func(a *attempt, direct bool) (filled, error),
-) (filled, error) {
+// read sends the copies of a read. Each has a buffer of its own, because it may outlast the call.
+func (f *file) read(ctx context.Context, kind Kind, bytes int64, send func(*attempt) (filled, error)) (filled, error) {
 	r := Request{Kind: kind, Name: f.name, Bytes: bytes, Repeat: f.guard.slow}
-	if err := ctx.Err(); err != nil {
-		return filled{}, fmt.Errorf("%s: %w", r, err)
-	}
-	_, prompt := f.File.(PromptFile)
-	var direct sync.WaitGroup
-	if prompt {
-		direct.Add(1)
-		defer direct.Wait()
-	}
 	c := call[filled]{drop: func(got filled) { got.moveTo(nil) }}
 	c.send = func(a *attempt) (filled, error) {
-		if prompt && a.first {
-			defer direct.Done()
-		}
 		if !f.use() {
 			return filled{}, fmt.Errorf("%s: %w", r, fs.ErrClosed)
 		}
 		defer f.release() // the file is only read: nothing is lost when closing fails
-		return send(a, prompt && a.first)
+		return send(a)
 	}
-	return c.await(ctx, c.start(ctx, &f.guard.sender, r))
+	return c.do(ctx, &f.guard.sender, r)
 }
 
-// buffers has a pool for each power of two up to 4 MiB. Rounding up a larger buffer would waste too much.
-var buffers [23]sync.Pool
+// buffers has a pool for each power of two up to 16 MiB. Rounding up a larger buffer would waste too much.
+var buffers [25]sync.Pool
 
 func poolOf(size int) int { return bits.Len(uint(max(size, 1) - 1)) }
 

@@ -12,7 +12,7 @@ const (
 	// silence is how long a small request may go without an answer before it is repeated, whatever its kind takes.
 	silence = 5 * time.Second
 	// patience is how long a small request may go without an answer before it is given up.
-	patience = time.Minute
+	patience = 90 * time.Second
 	// A store that reports no progress may still be moving bytes. Both times above grow by what the transfer would take
 	// at these rates, in bytes a second.
 	slowLine    = 256 << 10
@@ -33,10 +33,9 @@ type Sender struct {
 	classes [kinds][sizeClasses]class
 	small   latency // of small requests of all kinds
 	budget  budget
-	calls   int           // that are open
-	bytes   int64         // of those calls
-	running int           // goroutines, also of calls that have returned
-	idle    chan struct{} // closed when running drops to 0; nil unless somebody waits for that
+	calls   int   // that are open
+	bytes   int64 // of those calls
+	orphans orphans
 	counts  []Counts
 }
 
@@ -123,6 +122,9 @@ func (s *Sender) learn(f *flight, a *attempt, took time.Duration, err error) {
 	f.class.answered++
 	if sizeClass(a.found.Load()) > sizeClass(f.Bytes) {
 		return // it was larger than its class
+	}
+	if a.first && f.probes > 0 { // even the probe was slow, so what was learned no longer holds
+		f.class.latency = latency{}
 	}
 	f.class.add(took, f.Bytes)
 	if f.Bytes <= smallBytes {
@@ -237,44 +239,4 @@ func (s *Sender) oldest() (r Request, longest time.Duration, ok bool) {
 		}
 	}
 	return r, longest, ok
-}
-
-// finished notes the end of a goroutine.
-func (s *Sender) finished() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.running--
-	if s.running == 0 && s.idle != nil {
-		close(s.idle)
-		s.idle = nil
-	}
-}
-
-// drain waits until no copy is running, or for as long as a straggler may take.
-func (s *Sender) drain() {
-	s.mu.Lock()
-	if s.running == 0 {
-		s.mu.Unlock()
-		return
-	}
-	if s.idle == nil {
-		s.idle = make(chan struct{})
-	}
-	idle := s.idle
-	s.mu.Unlock()
-	select {
-	case <-idle:
-	case <-time.After(silence):
-	}
-}
-
-// background calls f in a goroutine that drain waits for.
-func (s *Sender) background(f func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.running++
-	go func() {
-		defer s.finished()
-		f()
-	}()
 }

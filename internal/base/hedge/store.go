@@ -82,11 +82,11 @@ func Waiting(s logstore.Store) (what string, since time.Duration) {
 	return "", 0
 }
 
-// Drain waits until a guarded store has returned from all requests, also from abandoned ones, but at most for five
-// seconds. Only a store that ignores its context keeps it waiting.
-func Drain(s logstore.Store) {
+// Drain waits until a guarded store has returned from its abandoned requests, or until a deadline. Only a store that
+// ignores its context keeps it waiting.
+func Drain(s logstore.Store, deadline time.Time) {
 	if g := guardOf(s); g != nil {
-		g.sender.drain()
+		g.sender.orphans.wait(deadline)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -56,10 +55,10 @@ type upload struct {
 	err    error // ends the upload
 	ended  bool  // it is committed or discarded
 
-	// mu is held by the copy that uses inner, which may have been abandoned. An upload isn't safe for concurrent use.
-	mu    sync.Mutex
 	inner logstore.Upload
-	lost  bool // a copy that uses inner was abandoned
+	// lost is nil unless a copy that uses inner was abandoned. An upload isn't safe for concurrent use, so nothing may
+	// touch inner until that copy closes the channel.
+	lost chan struct{}
 }
 
 var errEnded = errors.New("the upload has ended")
@@ -145,15 +144,13 @@ func (u *upload) use(r Request, again func(context.Context) error, first func() 
 			return none, again(a)
 		}
 		defer close(returned)
-		defer u.mu.Unlock()
 		return none, first()
 	}}
-	u.mu.Lock()
 	defer func() {
 		select {
 		case <-returned:
 		default:
-			u.lost = true
+			u.lost = returned
 			u.cancel()
 		}
 	}()
@@ -212,14 +209,12 @@ func (u *upload) end(abort func() error) error {
 	}
 	u.ended = true
 	cleanUp := func() error {
-		u.mu.Lock()
-		defer u.mu.Unlock()
 		defer u.cancel()
 		return abort()
 	}
-	if u.lost {
-		u.guard.sender.background(func() {
-			defer func() { _ = recover() }() // no caller is there to get a panic of the store
+	if u.lost != nil {
+		u.guard.sender.orphans.start(func() {
+			<-u.lost
 			_ = cleanUp()
 		})
 		return fmt.Errorf("deleting the parts of %s: %w", u.name, ErrSilent)
@@ -228,7 +223,7 @@ func (u *upload) end(abort func() error) error {
 }
 
 // usable reports whether the caller's goroutine may call the inner upload.
-func (u *upload) usable() bool { return !u.lost && !u.ended }
+func (u *upload) usable() bool { return u.lost == nil && !u.ended }
 
 // Held returns how many bytes wait in memory.
 func (u *upload) Held() int {

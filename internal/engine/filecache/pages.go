@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 
-	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/base/naming"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -58,7 +58,7 @@ func (s pageStore) Open(ctx context.Context, name string) (logstore.File, error)
 		return f, err
 	}
 	paged := &pagedFile{File: f, ctx: ctx, cache: s.cache, name: name, again: s.again}
-	if !filename.Unique(name) { // the name may have been used for other contents
+	if !naming.Unique(name) { // the name may have been used for other contents
 		e := f.Entry()
 		if e.ETag == "" && e.ModTime.IsZero() {
 			return f, nil

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/base/naming"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -20,7 +20,7 @@ const (
 func (c *Cache) maxSize(name string) int64 {
 	most := int64(maxDataFile)
 	switch {
-	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !filename.Unique(name):
+	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !naming.Unique(name):
 		return 0
 	case isVectorFile(name):
 		most = maxVectorFile

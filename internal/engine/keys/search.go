@@ -15,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/base/naming"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -323,7 +323,7 @@ func (s *Search) indexVariant(add *action.Add) (variant string, ok bool) {
 	switch {
 	case s.o.Cache == nil:
 		return "", false
-	case filename.Unique(add.Path):
+	case naming.Unique(add.Path):
 		return s.variant, true
 	}
 	// The name may have been used for other contents.

@@ -12,6 +12,8 @@ import (
 	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 )
 
 // Options say how messages are read.
@@ -53,6 +55,7 @@ type Event struct {
 // A Decoder reads messages. It is not safe for concurrent use.
 type Decoder struct {
 	Options
+	requests     hedge.Sender // to the registry
 	registered   map[schemaID]*registered
 	values, keys side
 	placeholders placeholders

@@ -11,6 +11,8 @@ import (
 	"github.com/tidwall/gjson"
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 )
 
 // ErrRegistry matches failures of the schema registry. They say nothing about the message: try it again later.
@@ -131,7 +133,7 @@ func (d *Decoder) fetch(ctx context.Context, id schemaID) (sr.Schema, error) {
 }
 
 func (d *Decoder) fetchBy(ctx context.Context, id schemaID) (sr.Schema, error) {
-	found, err := patiently(ctx, func() (sr.Schema, error) {
+	found, err := patiently(ctx, &d.requests, func(ctx context.Context) (sr.Schema, error) {
 		if id.guid == "" {
 			return d.Registry.SchemaByID(ctx, id.number)
 		}
@@ -146,10 +148,11 @@ func (d *Decoder) fetchBy(ctx context.Context, id schemaID) (sr.Schema, error) {
 	return found, err
 }
 
-// patiently repeats a request while the registry throttles it. Its errors match [ErrRegistry].
-func patiently[T any](ctx context.Context, request func() (T, error)) (T, error) {
+// patiently repeats a request while the registry throttles it or is silent. Its errors match [ErrRegistry].
+func patiently[T any](ctx context.Context, s *hedge.Sender, request func(context.Context) (T, error)) (T, error) {
+	r := hedge.Request{Name: "the schema registry", Repeat: hedge.IfSilent}
 	for pause := firstPause; ; pause *= 2 {
-		found, err := request()
+		found, err := hedge.Do(ctx, s, r, request)
 		if err == nil {
 			return found, nil
 		}
@@ -173,7 +176,7 @@ func (d *Decoder) parse(
 			continue
 		}
 		seen[ref] = true
-		other, err := patiently(ctx, func() (sr.SubjectSchema, error) {
+		other, err := patiently(ctx, &d.requests, func(ctx context.Context) (sr.SubjectSchema, error) {
 			return d.Registry.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
 		})
 		if err != nil {

@@ -1,5 +1,5 @@
-// Package filename tells what the name of a table's file promises.
-package filename
+// Package naming tells what the name of a table's file promises.
+package naming
 
 import (
 	"path"

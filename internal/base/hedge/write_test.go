@@ -1,0 +1,127 @@
+package hedge_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// Invariant 3.
+func TestCreateWithTwoCopies(t *testing.T) {
+	refused := storetest.Fail(logstore.ErrNotWritten)
+	lost := storetest.LoseAnswer(logstore.ErrOutcomeUnknown)
+	refusedLater := func(context.Context, func() error) error {
+		time.Sleep(8 * time.Second)
+		return logstore.ErrNotWritten
+	}
+	tests := []struct {
+		name          string
+		file          string
+		taken         bool // by another writer
+		first, second storetest.Fault
+		want          error
+	}{
+		{"the second copy wins", commit, false, after(late), nil, nil},
+		{"a copy wins very late", commit, false, after(late), after(time.Minute), logstore.ErrOutcomeUnknown},
+		{"a commit meets its twin", commit, false, answersAfter(late), nil, logstore.ErrOutcomeUnknown},
+		{"a commit meets another's", commit, true, after(late), nil, logstore.ErrOutcomeUnknown},
+		{"a data file meets its twin", dataFile, false, answersAfter(late), nil, nil},
+		{"a lease meets another's", "lease", true, after(late), nil, logstore.ErrExists},
+		{"the first copy wins after a refusal", commit, false, after(8 * time.Second), refused, nil},
+		{"a refusal doesn't undo a lost answer", commit, false, refusedLater, lost, logstore.ErrOutcomeUnknown},
+		{"both are refused", commit, false, refusedLater, refused, logstore.ErrNotWritten},
+	}
+	for _, tt := range tests {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			if tt.taken {
+				r.must(r.mem.Put(t.Context(), tt.file, []byte("them")))
+			}
+			r.next(tt.first, tt.second, tt.second, tt.second)
+			err := r.PutIfAbsent(t.Context(), tt.file, []byte("ours"))
+			for _, outcome := range []error{nil, logstore.ErrOutcomeUnknown, logstore.ErrExists, logstore.ErrNotWritten} {
+				if errors.Is(err, outcome) != (outcome == tt.want) {
+					t.Errorf("%s: %v, want %v", tt.name, err, tt.want)
+				}
+			}
+		})
+	}
+}
+
+// Invariant 4.
+func TestWritesThatMayUndoOthersAreSentOnce(t *testing.T) {
+	const claim = "_delta_log/_deltaskip/claims/5a7c1f0e-3b1d-4c55-9a52-0d6e8f7b2c11-1.3000ms"
+	for _, name := range []string{"_delta_log/_last_checkpoint", claim, commit, "plain.parquet"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.next(after(late), after(late))
+			for _, err := range []error{r.Put(t.Context(), name, nil), r.Delete(t.Context(), name)} {
+				if !errors.Is(err, logstore.ErrOutcomeUnknown) {
+					t.Errorf("%s: %v", name, err)
+				}
+			}
+			r.wantRepeats(0, 0)
+		})
+	}
+}
+
+// streaming is a store with uploads, which end in a request.
+type streaming struct{ logstore.Store }
+
+func (s streaming) Create(ctx context.Context, name string) (logstore.Upload, error) {
+	return sink.InMemory(ctx, s.Store, name)
+}
+
+func (r *rig) upload(data []byte) error {
+	file, err := sink.Create(r.t.Context(), r.Store, dataFile)
+	r.must(err)
+	defer file.Discard()
+	for piece := range bytes.SplitAfterSeq(data, []byte(".")) {
+		_, _ = file.Write(piece) // Commit returns the error
+	}
+	return file.Commit()
+}
+
+func TestSmallUploadThatStragglesIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.guard(streaming{r.faulty()})
+		r.takes(r.usual)
+		for range 30 {
+			r.must(r.upload([]byte("a. b. c")))
+		}
+		r.must(r.mem.Delete(t.Context(), dataFile))
+		r.next(after(late), after(trip))
+		began := time.Now()
+		r.must(r.upload([]byte("a. b. c")))
+		if took := time.Since(began); took > 4*trip {
+			t.Errorf("it took %s", took)
+		}
+		r.wantFile(dataFile, []byte("a. b. c"))
+	})
+}
+
+// Invariants 1 and 3.
+func TestLargeUploadEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.guard(streaming{r.faulty()})
+		large := bytes.Repeat([]byte("seventeen letters."), 200_000)
+		r.must(r.upload(large))
+		r.wantFile(dataFile, large)
+
+		r.next(after(late))
+		if err := r.upload(large); !errors.Is(err, hedge.ErrSilent) || !errors.Is(err, logstore.ErrOutcomeUnknown) {
+			t.Error(err)
+		}
+		r.wantRepeats(0, 0)
+	})
+}
