@@ -14,11 +14,11 @@ func (o *Options) guardStores(log *deltalog.Log) {
 	if log != nil {
 		countRequests(o.Observer, log.Store())
 	}
-	o.DataFiles = hedge.Within(o.DataFiles)
+	o.DataFiles = hedge.Store(o.DataFiles)
 	countRequests(o.Observer, o.DataFiles)
 	o.Roots = slices.Clone(o.Roots)
 	for i := range o.Roots {
-		o.Roots[i].Store = hedge.Within(o.Roots[i].Store)
+		o.Roots[i].Store = hedge.Store(o.Roots[i].Store)
 		countRequests(o.Observer, o.Roots[i].Store)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -102,7 +103,7 @@ func (t *Table) AddFile(ctx context.Context, store logstore.Store, name string, 
 	if err != nil {
 		return nil, err
 	}
-	data, err := store.Open(ctx, name)
+	data, err := hedge.Store(store).Open(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("datafile: %w", err)
 	}

@@ -55,6 +55,9 @@ func (w *Writer) begin(r *records, g *group) (*partFile, error) {
 	if w.into != nil {
 		values, dir = w.into.PartitionValues, folderOf(w.into)
 	}
+	if prefix := w.t.newPrefix(); prefix != "" { // as in Spark, it takes the place of the partition's folder
+		dir = prefix + "/"
+	}
 	f := &partFile{
 		w: w, number: w.files, key: g.key, values: values, stats: w.t.newStatistics(), bounds: map[*node]bounds{},
 	}

@@ -38,3 +38,20 @@ func TestLongColumnNameWithAShortValueIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestRandomPrefixesSpreadTheFiles(t *testing.T) {
+	properties := map[string]string{"delta.randomizeFilePrefixes": "true", "delta.randomPrefixLength": "3"}
+	table := tableOf(t, "id:int,p:string", []string{"p"}, properties)
+	store, _ := newStore(t)
+	rows := batchOf(t, table.ArrowSchema(), `[{"id": 1, "p": "a"}, {"id": 2, "p": "b"}]`)
+	adds, err := table.Write(t.Context(), store, Options{}, seq(rows))
+	if err != nil || len(adds) != 2 {
+		t.Fatalf("%d files: %v", len(adds), err)
+	}
+	for _, add := range adds {
+		spread := strings.Index(add.Path, "/part-") == 3 && !strings.Contains(add.Path, "=")
+		if !spread || add.PartitionValues["p"] == nil {
+			t.Errorf("%s has the partition values %v", add.Path, add.PartitionValues)
+		}
+	}
+}

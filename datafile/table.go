@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/schema"
@@ -40,6 +41,7 @@ type Table struct {
 	leaves      int             // number of parquet columns in a data file
 	fileTypes   *arrow.Schema   // of data files: physical names and field ids
 	formats     *formats
+	newPrefix   func() string // returns a random folder for a file if the table wants its files spread, or nothing
 	// trackedTypes are fileTypes with the columns for the row ids and commit versions of rows that are moved; nil if
 	// the table has no names for them.
 	trackedTypes *arrow.Schema
@@ -116,6 +118,7 @@ func newTableOf(p *action.Protocol, m *action.Metadata, o TableOptions) (*Table,
 		sortedBy = append(sortedBy, c.Physical)
 	}
 	t.indexed = indexedColumns(s, sortedBy)
+	t.newPrefix = func() string { return deletionvector.PrefixFor(m) }
 	t.tightBounds = slices.Contains(p.WriterFeatures, "deletionVectors")
 	for name := range m.Configuration {
 		if strings.HasPrefix(name, "delta.enableIcebergCompat") && m.Enabled(name) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
@@ -88,6 +89,7 @@ type Writer struct {
 // NewWriter returns a writer for a store that has the table's files. Call Close to get the add actions, or Abort to
 // delete what was written. All work ends with an error once ctx is done.
 func (t *Table) NewWriter(ctx context.Context, store logstore.Store, o Options) *Writer {
+	store = hedge.Store(store)
 	w := &Writer{
 		t: t, ctx: ctx, store: store, o: o.withDefaults(), open: map[string]*partFile{}, closed: t.unwritable != nil,
 		failed: t.unwritable,
@@ -338,6 +340,7 @@ const deletesAtOnce = 16
 // Delete deletes data files that were written but not committed. Call it only if a commit is known to have failed:
 // never after an error that matches conflict.ErrOutcomeUnknown.
 func Delete(ctx context.Context, store logstore.Store, adds ...*action.Add) error {
+	store = hedge.Store(store)
 	ctx, cancel := context.WithTimeout(ctx, cleanup.Limit)
 	defer cancel()
 	failed := make([]error, len(adds))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -49,7 +50,7 @@ func (s Source) Vector(
 		if absolute {
 			return s.open(ctx, path)
 		}
-		return s.Table.Open(ctx, path)
+		return hedge.Store(s.Table).Open(ctx, path)
 	}
 	limits := deletionvector.Limits{MaxVectorBytes: s.MaxVectorBytes, MaxVectorRows: s.MaxVectorRows}
 	return deletionvector.Load(ctx, d, numRecords, limits, open)
@@ -59,7 +60,7 @@ func (s Source) Vector(
 func (s Source) open(ctx context.Context, uri string) (logstore.File, error) {
 	name, outside := action.FileName(uri)
 	if outside == nil {
-		return s.Table.Open(ctx, name)
+		return hedge.Store(s.Table).Open(ctx, name)
 	}
 	path := oneScheme(action.CanonicalPath(uri))
 	for _, root := range s.Roots {
@@ -67,7 +68,7 @@ func (s Source) open(ctx context.Context, uri string) (logstore.File, error) {
 		// The rest of the path has no ".." elements, because the path is canonical. So the file is inside the folder.
 		if name, ok := strings.CutPrefix(path, folder); ok && logstore.CheckName(name) == nil &&
 			strings.IndexByte(name, 0) < 0 {
-			return root.Store.Open(ctx, name)
+			return hedge.Store(root.Store).Open(ctx, name)
 		}
 	}
 	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the folder that it is in", outside)

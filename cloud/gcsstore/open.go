@@ -57,7 +57,7 @@ func Open(ctx context.Context, table string, o Options) (*Store, error) {
 }
 
 // New returns the folder with a path in a bucket. All requests use the settings of the bucket and its client, except
-// that deltaskip decides which writes are repeated.
+// that deltaskip decides which requests are repeated, and how often.
 func New(bucket *storage.BucketHandle, path string) (*Store, error) {
 	if bucket == nil {
 		return nil, errors.New("cloud: gcsstore.New needs a bucket")

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -74,6 +75,9 @@ func New(s logstore.Store, dir string, o Options) (*Store, error) {
 		listed: map[string]listed{},
 	}, nil
 }
+
+// The cache adds only a local disk to the store below.
+func init() { hedge.Exempt(func(s *Store) bool { return hedge.Needless(s.Store) }) }
 
 // Close closes the folder, but not the store below. If the store is deleting old files from the folder, Close waits.
 func (s *Store) Close() error { return s.folder.close() }

@@ -10,12 +10,12 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Store returns a store whose requests to s always end, and whose stragglers are sent again. It returns s itself if s is
-// guarded already, or is a local folder or in memory. A wrapper around those may wait for anything, so it is guarded.
+// Store returns a store whose requests to s always end, and whose stragglers are sent again. It returns s itself if s
+// is guarded already, a local folder or in memory. A wrapper around those may wait for anything, so it is guarded.
 //
 // Guards may be stacked, with other wrappers between them. Only the outermost one acts.
 func Store(s logstore.Store) logstore.Store {
-	if _, done := s.(anyGuard); done || s == nil || Needless(s) {
+	if Needless(s) {
 		return s
 	}
 	g := &guard{inner: s, slow: IfSlow, commits: IfSlow}
@@ -29,29 +29,28 @@ func Store(s logstore.Store) logstore.Store {
 	return g.public()
 }
 
-// Within is like [Store], but also returns s if s wraps a guarded store. It is for functions that get the library's own
-// wrappers as well as the stores of programs.
-func Within(s logstore.Store) logstore.Store {
-	if guardOf(s) != nil {
-		return s
-	}
-	return Store(s)
-}
-
-// Needless reports whether a store never waits for a network.
+// Needless reports whether a store is guarded already, or never waits for a network.
 func Needless(s logstore.Store) bool {
-	switch s.(type) {
-	case *logstore.Local, *memstore.Store:
+	switch s := s.(type) {
+	case nil, anyGuard, *logstore.Local, *memstore.Store:
 		return true
+	case Front:
+		return Needless(s.Behind())
 	}
 	needless := exempt[reflect.TypeOf(s)]
 	return needless != nil && needless(s)
 }
 
+// A Front is an unexported store of the library that waits for nothing but the store behind it.
+type Front interface {
+	// Behind returns nil if there is no such store.
+	Behind() logstore.Store
+}
+
 var exempt = map[reflect.Type]func(logstore.Store) bool{}
 
-// Exempt tells [Needless] about a type that this package can't import. Call it from an init function. A method wouldn't
-// do: a program's wrapper that embeds the type would inherit it.
+// Exempt tells [Needless] about an exported type of the library. Call it from an init function. A method wouldn't do:
+// a program's wrapper that embeds the type would inherit it.
 func Exempt[S logstore.Store](needless func(S) bool) {
 	exempt[reflect.TypeFor[S]()] = func(s logstore.Store) bool { return needless(s.(S)) }
 }

@@ -47,7 +47,8 @@ func TestCreateWithTwoCopies(t *testing.T) {
 			}
 			r.next(tt.first, tt.second, tt.second, tt.second)
 			err := r.PutIfAbsent(t.Context(), tt.file, []byte("ours"))
-			for _, outcome := range []error{nil, logstore.ErrOutcomeUnknown, logstore.ErrExists, logstore.ErrNotWritten} {
+			outcomes := []error{nil, logstore.ErrOutcomeUnknown, logstore.ErrExists, logstore.ErrNotWritten}
+			for _, outcome := range outcomes {
 				if errors.Is(err, outcome) != (outcome == tt.want) {
 					t.Errorf("%s: %v, want %v", tt.name, err, tt.want)
 				}

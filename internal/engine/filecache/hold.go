@@ -41,6 +41,9 @@ type holding struct {
 	data  []byte
 }
 
+// Behind implements hedge.Front.
+func (s holding) Behind() logstore.Store { return s.Store }
+
 // Open implements [logstore.Store].
 func (s holding) Open(ctx context.Context, name string) (logstore.File, error) {
 	if name == s.name {

@@ -51,6 +51,9 @@ type pageStore struct {
 	again bool
 }
 
+// Behind implements hedge.Front.
+func (s pageStore) Behind() logstore.Store { return s.Store }
+
 // Open implements [logstore.Store].
 func (s pageStore) Open(ctx context.Context, name string) (logstore.File, error) {
 	f, err := s.Store.Open(ctx, name)

@@ -49,6 +49,9 @@ type store struct {
 // Unwrap implements [logstore.Wrapper].
 func (s store) Unwrap() logstore.Store { return s.Store }
 
+// Behind implements hedge.Front.
+func (s store) Behind() logstore.Store { return s.Store }
+
 // Open implements [logstore.Store].
 func (s store) Open(ctx context.Context, name string) (logstore.File, error) {
 	most := s.cache.maxSize(name)

@@ -53,6 +53,9 @@ type tail struct {
 	data  []byte
 }
 
+// Behind implements hedge.Front.
+func (s tailStore) Behind() logstore.Store { return s.Store }
+
 // Open implements [logstore.Store].
 func (s tailStore) Open(ctx context.Context, name string) (logstore.File, error) {
 	if s.cache == nil {

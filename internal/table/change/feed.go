@@ -181,6 +181,9 @@ func folder(s logstore.Store) logstore.Store {
 // inFolder writes files to the folder of change data. Writers of data files need no other method.
 type inFolder struct{ logstore.Store }
 
+// Behind implements hedge.Front.
+func (s inFolder) Behind() logstore.Store { return s.Store }
+
 // Put implements [logstore.Store].
 func (s inFolder) Put(ctx context.Context, name string, data []byte) error {
 	return s.Store.Put(ctx, changeData+name, data)

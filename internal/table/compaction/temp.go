@@ -79,6 +79,9 @@ func newTempStore(folder string) (*tempStore, error) {
 	return &tempStore{file: file, files: map[string]*spilledFile{}}, nil
 }
 
+// Behind implements hedge.Front.
+func (*tempStore) Behind() logstore.Store { return nil }
+
 // Create implements [logstore.Creator].
 func (s *tempStore) Create(_ context.Context, name string) (logstore.Upload, error) {
 	return &spilledFile{store: s, entry: logstore.Entry{Name: name}}, nil
