@@ -21,6 +21,8 @@ const (
 	// holder, whose machine may be busy starting Spark.
 	claimLease, PauseLease = 3 * time.Second, 20 * time.Second
 	renewalsPerLease       = 4
+	// leastRenewalGap keeps a claim within the limit of Google Cloud Storage, which is one write a second to a name.
+	leastRenewalGap = 1100 * time.Millisecond
 
 	// A writer that is first in line and still loses has a rival that doesn't look for claims, such as Spark. It must
 	// not hold up the writers that do. So it gives up its claim after maxFirst, or after attemptsAsFirst attempts if
@@ -177,17 +179,23 @@ func (c *Claim) write(ctx context.Context, renewal int) error {
 // renew keeps the claim alive until it ends or has used up its time, and then withdraws it.
 func (c *Claim) renew(ctx context.Context, ended <-chan struct{}) {
 	defer c.withdraw(ctx)
+	gap := max(c.lease/renewalsPerLease, leastRenewalGap)
+	due := time.Now().Add(gap)
 	for renewal := 1; ; renewal++ {
 		select {
 		case <-ended:
 			return
-		case <-time.After(c.lease / renewalsPerLease):
+		case <-time.After(time.Until(due)):
 		}
 		if c.spent() {
 			c.leaveLine()
 			return
 		}
-		_ = c.write(ctx, renewal) // the next one may succeed
+		due = time.Now().Add(gap)
+		// If a renewal is silent, the next one must still come before the lease of a pause ends.
+		limited, cancel := context.WithTimeout(ctx, 2*gap)
+		_ = c.write(limited, renewal) // the next one may succeed
+		cancel()
 	}
 }
 

@@ -280,3 +280,37 @@ func TestChangesWaitInLineWithAClaimOfTheirProcess(t *testing.T) {
 		}
 	})
 }
+
+func TestRenewalsAreASecondApartAndOutlastASilentOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		var writes []time.Time
+		l := NewLine(storetest.Faulty(memstore.New(), func(c storetest.Call) storetest.Fault {
+			if c.Op != storetest.Put {
+				return nil
+			}
+			writes = append(writes, time.Now())
+			if len(writes) == 3 {
+				return storetest.Delay(nil)
+			}
+			return nil
+		}))
+		_, pause := l.Pause(ctx)
+		for _, c := range []*Claim{pause, l.ForCommit()} {
+			writes = nil
+			if err := c.Raise(ctx); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * c.lease)
+			c.End()
+			for i := 1; i < len(writes); i++ {
+				if gap := writes[i].Sub(writes[i-1]); gap <= time.Second {
+					t.Errorf("write %d comes after %s", i, gap)
+				}
+			}
+			if gap := writes[3].Sub(writes[1]); c == pause && gap >= PauseLease {
+				t.Errorf("the pause was not renewed for %s", gap)
+			}
+		}
+	})
+}
