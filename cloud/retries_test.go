@@ -209,3 +209,18 @@ func TestLargeFileOfAnotherWriter(t *testing.T) {
 		})
 	}
 }
+
+// Invariant 3.
+func TestReadsOfABusyServerEnd(t *testing.T) {
+	eachVendor(t, func(t *testing.T, s *server) {
+		var requests atomic.Int64
+		store := s.open(t, planned(t, s.start(t), func(*http.Request) fault {
+			requests.Add(1)
+			return throttled
+		}))
+		_, _, err := store.Get(t.Context(), "x", 1)
+		if n := requests.Load(); err == nil || n < 5 || n > 15 {
+			t.Errorf("%d requests: %v", n, err)
+		}
+	})
+}
