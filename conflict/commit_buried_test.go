@@ -1,7 +1,6 @@
 package conflict
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -76,11 +75,12 @@ func TestAVersionThatWasWrittenTwiceSaysNothingOfTheFirstCommit(t *testing.T) {
 		s := newTimedStore(t)
 		txn := readTxn(t, s.Mem, add("ours"), `{"commitInfo":{"txnId":"ours"}}`)
 		store := storetest.Faulty(s, storetest.OnCall(storetest.PutIfAbsent, 1, storetest.LoseAnswer(errNetwork)))
-		c := newCommitter(t, store, CommitOptions{Options: Options{Observer: afterAttempt(func() {
+		s.landed = func() {
 			s.others(t, 4)
 			time.Sleep(time.Hour)
 			s.cleanUp(t, time.Minute)
-		})}})
+		}
+		c := newCommitter(t, unguarded{store}, CommitOptions{})
 		_, err := c.Commit(t.Context(), txn)
 		var unknown *OutcomeUnknownError
 		if !errors.As(err, &unknown) || !s.has(t, "ours") {
@@ -93,13 +93,4 @@ func TestAVersionThatWasWrittenTwiceSaysNothingOfTheFirstCommit(t *testing.T) {
 			t.Errorf("%s, %v", fate, err)
 		}
 	})
-}
-
-// afterAttempt is an observer that holds up the committer after each write of a commit.
-type afterAttempt func()
-
-func (f afterAttempt) Observe(_ context.Context, e Event) {
-	if _, ok := e.(Attempted); ok {
-		f()
-	}
 }

@@ -69,6 +69,12 @@ func (s *timedStore) Get(ctx context.Context, name string, limit int64) ([]byte,
 	return s.Mem.Get(ctx, name, limit)
 }
 
+// unguarded is a store whose slow requests are never repeated, as if the whole process stood still meanwhile.
+type unguarded struct{ logstore.Store }
+
+// Behind implements hedge.Front.
+func (unguarded) Behind() logstore.Store { return nil }
+
 // others has other writers commit n versions after the newest one.
 func (s *timedStore) others(t *testing.T, n int) {
 	t.Helper()
@@ -245,7 +251,7 @@ func TestACommitIntoTheLogsPastIsTakenBack(t *testing.T) {
 					properties = append(properties, eager)
 				}
 				s := newTimedStore(t, properties...)
-				c := newCommitter(t, s, CommitOptions{Budget: 2 * time.Hour})
+				c := newCommitter(t, unguarded{s}, CommitOptions{Budget: 2 * time.Hour})
 				txn := readTxn(t, s.Mem, add("ours"))
 				s.put = func() {
 					cleanUp(t, s)
@@ -275,7 +281,7 @@ func TestAnOpenCommitThatIsCleanedUpStaysUnknown(t *testing.T) {
 			time.Sleep(time.Hour)
 			s.cleanUp(t, time.Minute)
 		}
-		got, err := newCommitter(t, store, CommitOptions{}).Commit(t.Context(), txn)
+		got, err := newCommitter(t, unguarded{store}, CommitOptions{}).Commit(t.Context(), txn)
 		var unknown *OutcomeUnknownError
 		if !errors.As(err, &unknown) || unknown.Version != 1 {
 			t.Errorf("%+v, %v", got, err)
