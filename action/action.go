@@ -18,7 +18,7 @@ type Action interface {
 // A Field is a member of a JSON object, kept as JSON text.
 type Field struct {
 	Name  string
-	Value []byte // valid JSON on one line
+	Value []byte // valid JSON; it is written without its line breaks
 }
 
 // Rest holds the members of an action that this package does not know, so that they can be written back.
@@ -201,7 +201,7 @@ type CheckpointMetadata struct {
 // Unknown is an action for which this package has no type. The protocol guarantees that clients may ignore it.
 type Unknown struct {
 	Key  string
-	Text []byte // valid JSON on one line
+	Text []byte // as [Field.Value]
 	Rest
 }
 

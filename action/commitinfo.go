@@ -28,9 +28,11 @@ func (c *CommitInfo) Get(name string) []byte {
 	return nil
 }
 
-// Set replaces or appends a member. The value must be JSON on one line, and c keeps the slice. A nil value removes the
-// member.
+// Set replaces or appends a member. The value must be JSON, and c keeps the slice. A nil value removes the member.
 func (c *CommitInfo) Set(name string, value []byte) {
+	if trimmed := bytes.Trim(value, " \t\r\n"); len(trimmed) > 0 { // the accessors expect no white space
+		value = trimmed
+	}
 	i := c.index(name)
 	switch {
 	case i < 0 && value != nil:
@@ -43,7 +45,9 @@ func (c *CommitInfo) Set(name string, value []byte) {
 }
 
 // SetString is like [CommitInfo.Set], for a string.
-func (c *CommitInfo) SetString(name, value string) { c.Set(name, jsonscan.Quote(nil, value)) }
+func (c *CommitInfo) SetString(name, value string) {
+	c.Set(name, jsonscan.Quote(make([]byte, 0, len(value)+len(`""`)), value))
+}
 
 // SetInt is like [CommitInfo.Set], for an integer.
 func (c *CommitInfo) SetInt(name string, value int64) { c.Set(name, strconv.AppendInt(nil, value, 10)) }

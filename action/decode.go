@@ -102,17 +102,19 @@ func corrupt(err error) error {
 }
 
 // oneLine copies a valid JSON value without its line breaks. In valid JSON, line breaks are only white space.
-func oneLine(value []byte) []byte {
+func oneLine(value []byte) []byte { return appendOneLine(make([]byte, 0, len(value)), value) }
+
+// appendOneLine is like oneLine, but appends to dst.
+func appendOneLine(dst, value []byte) []byte {
 	if bytes.IndexByte(value, '\n') < 0 && bytes.IndexByte(value, '\r') < 0 {
-		return bytes.Clone(value)
+		return append(dst, value...)
 	}
-	line := make([]byte, 0, len(value))
 	for _, c := range value {
 		if c != '\n' && c != '\r' {
-			line = append(line, c)
+			dst = append(dst, c)
 		}
 	}
-	return line
+	return dst
 }
 
 // A decoder reads the members of JSON objects whose syntax was checked before. It keeps the first error.

@@ -9,7 +9,7 @@ import (
 )
 
 // Append appends a to dst as one line of a commit file, without the line break, and returns the extended buffer.
-// Strings that the caller set in a must be valid UTF-8.
+// Strings that the caller set in a must be valid UTF-8. See [Validate] for what else may be wrong with a.
 func Append(dst []byte, a Action) []byte {
 	e := encoder{dst: append(dst, '{'), first: true}
 	r := a.rest()
@@ -51,7 +51,7 @@ func (e *encoder) object(name string, members func()) {
 func (e *encoder) fields(fields []Field) {
 	for _, f := range fields {
 		e.name(f.Name)
-		e.dst = append(e.dst, f.Value...)
+		e.dst = appendOneLine(e.dst, f.Value)
 	}
 }
 
