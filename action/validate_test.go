@@ -24,7 +24,7 @@ func TestValidateFindsWhatReadersCannotParse(t *testing.T) {
 		"a line break in a string":   infoWith("a", "\"x\ny\""),
 		"too deep within the line":   infoWith("a", deep),
 		"a known member, wrong type": &Add{Path: "f", Rest: member("size", `"1"`)},
-		"a second action":            &Add{Path: "f", Rest: Rest{Siblings: []Field{{"remove", []byte(`{"path":"f"}`)}}}},
+		"a second action":            &Add{Path: "f", Rest: Rest{Siblings: member("remove", `{"path":"f"}`).Fields}},
 		"an empty vector":            &Add{Path: "f", DeletionVector: &DeletionVector{}},
 		"a member of the format":     &Metadata{Format: Format{Fields: []Field{{"a", []byte("{")}}}},
 		"an empty unknown action":    &Unknown{Key: "later"},
@@ -77,7 +77,8 @@ func FuzzValidate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name, value string) {
 		rest := Rest{Fields: []Field{{name, []byte(value)}}}
 		for _, a := range []Action{
-			&CommitInfo{rest}, &Add{Path: name, Stats: value}, &Remove{Rest: rest}, &Unknown{Key: name, Text: []byte(value)},
+			&CommitInfo{rest}, &Add{Path: name, Stats: value}, &Remove{Rest: rest},
+			&Unknown{Key: name, Text: []byte(value)},
 		} {
 			line := Append(nil, a)
 			if _, err := Parse(line); Validate(a) == nil && (err != nil || bytes.Contains(line, []byte("\n"))) {

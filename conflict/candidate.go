@@ -29,14 +29,16 @@ type candidate struct {
 	// protocol is the protocol that will be in force: as read, as adopted from a winner, or the transaction's own.
 	protocol *action.Protocol
 	metadata *action.Metadata // likewise
-	mark     int64            // row tracking's high-water mark that the transaction has seen; -1 if there is none
+	rowIDs
+	passed ruledState // the state that has last passed the rules
 
-	skipsAppends bool // the winners leave out commits that only add files, see maySkipAppends
-	newID        bool // the committer has just made up the transaction id
+	skipsAppends bool  // the winners leave out commits that only add files, see maySkipAppends
+	newID        bool  // the committer has just made up the transaction id
+	now          int64 // the writer's clock when the transaction was admitted, in milliseconds; 0 in a Checker
 
 	ids    []string // transaction ids that identify a winner as this transaction's own commit
 	appIDs []string // application ids that count as read
-	// batches are the numbers of the transaction's own batches, by application id. They are only set for a committer
+	// batches are the numbers of the transaction's own batches, by application id. They are only set for a writer
 	// that commits each batch once.
 	batches map[string]int64
 
@@ -45,6 +47,8 @@ type candidate struct {
 	vectors map[dataFile]*deletionvector.Vector
 	packed  []deletionvector.PackedFile
 	stale   bool
+	// inherited has more rows that these files lack: those of the last winner that marked them. See deleted.
+	inherited map[dataFile]*deletionvector.Vector
 	// unwritten has vectors that winners name and the store lacks, by unique id. Only members of a shared version do
 	// that.
 	unwritten map[string]*deletionvector.Vector
@@ -63,9 +67,10 @@ type readState struct {
 	files      map[dataFile]*ReadFile
 	inferred   bool // files has all files that the reads may match, see inferReadFiles
 	// The file actions of the transaction. Rebasing renumbers actions, but only a backfill loses some.
-	adds    map[dataFile]*action.Add
-	removes map[dataFile]*action.Remove
-	split   map[dataFile]bool // data files that the transaction itself spells as several logFiles
+	adds     map[dataFile]*action.Add
+	removes  map[dataFile]*action.Remove
+	split    map[dataFile]bool      // data files that the transaction itself spells as several logFiles
+	absolute map[string][]*ReadFile // read files with absolute paths, by the last element of the path
 }
 
 const noMark = -1
@@ -85,19 +90,15 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		known:    c.features,
 		blind:    blind,
 		next:     txn.ReadVersion + 1,
-		info:     &action.CommitInfo{},
+		info:     cloneInfo(txn.CommitInfo),
 		actions:  slices.Clip(txn.Actions),
 		protocol: txn.Protocol,
 		metadata: txn.Metadata,
-		mark:     noMark,
+		rowIDs:   rowIDs{mark: noMark},
 		appIDs:   txn.ReadAppIDs,
 	}
 	if t.compacted, err = newOwnCompaction(txn); err != nil {
 		return nil, err
-	}
-	if txn.CommitInfo != nil {
-		*t.info = *txn.CommitInfo
-		t.info.Fields = slices.Clone(txn.CommitInfo.Fields)
 	}
 	if txn.ReadTimestamp != nil {
 		t.since = *txn.ReadTimestamp
@@ -114,6 +115,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 	}
 	for i := range txn.ReadFiles {
 		put(&t.read.files, known(txn.ReadFiles[i].Path), &txn.ReadFiles[i])
+		t.read.noteAbsolute(&txn.ReadFiles[i])
 	}
 	for _, a := range txn.Actions {
 		if r, ok := a.(*action.Remove); ok {
@@ -149,14 +151,34 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 // clone returns a copy that can be rebased without changing t. t must not be a compaction.
 func (t *candidate) clone() *candidate {
 	c := *t
-	c.info = new(*t.info)
-	c.info.Fields = slices.Clone(t.info.Fields)
+	c.info = cloneInfo(t.info)
+	c.records = maps.Clone(t.records)
+	c.inherited = maps.Clone(t.inherited)
 	c.actions = slices.Clip(t.actions)
 	c.vectors = maps.Clone(t.vectors)
 	c.read.files = maps.Clone(t.read.files)
 	c.read.adds = maps.Clone(t.read.adds)
 	c.read.removes = maps.Clone(t.read.removes)
 	return &c
+}
+
+// cloneInfo returns a copy in which members can be set. The copy of nil is empty.
+func cloneInfo(info *action.CommitInfo) *action.CommitInfo {
+	if info == nil {
+		return &action.CommitInfo{}
+	}
+	clone := *info
+	clone.Fields = slices.Clone(info.Fields)
+	return &clone
+}
+
+// deleted returns the rows that a file lacks after the commit, or nil unless rebasing has made its vector. The union
+// takes far longer than the check of a winner, so it is left until it is needed.
+func (t *candidate) deleted(file dataFile) *deletionvector.Vector {
+	if theirs := t.inherited[file]; theirs != nil {
+		return theirs.Union(t.vectors[file])
+	}
+	return t.vectors[file]
 }
 
 // probe returns the reads, bound to the metadata that applies to the next winner's files: the metadata that was read,
@@ -182,6 +204,16 @@ func (t *candidate) rewrite(edit func(action.Action) action.Action) {
 		}
 	}
 	t.actions = kept
+}
+
+// rewriteAdds is like rewrite, for adds. edit must not return nil.
+func (t *candidate) rewriteAdds(edit func(*action.Add) *action.Add) {
+	t.rewrite(func(a action.Action) action.Action {
+		if add, ok := a.(*action.Add); ok {
+			return edit(add)
+		}
+		return a
+	})
 }
 
 // put sets an entry of a map that may be nil.

@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -191,7 +192,7 @@ func tableDifferences(was, now *action.Metadata) []Difference {
 	add("id", was.ID, now.ID)
 	add("name", textOf(was.TableName), textOf(now.TableName))
 	add("description", textOf(was.Description), textOf(now.Description))
-	add("format", jsonOf(was.Format), jsonOf(now.Format))
+	add("format", formatOf(was.Format), formatOf(now.Format))
 	add("schemaString", was.SchemaString, now.SchemaString)
 	add("partitionColumns", jsonOf(was.PartitionColumns), jsonOf(now.PartitionColumns))
 	add("createdTime", numberOf(was.CreatedTime), numberOf(now.CreatedTime))
@@ -224,6 +225,18 @@ func numberOf(n *int64) string {
 		return ""
 	}
 	return strconv.FormatInt(*n, 10)
+}
+
+// formatOf returns the same text for formats that mean the same. Programs leave out what is the default.
+func formatOf(f action.Format) string {
+	f.Provider = cmp.Or(f.Provider, "parquet")
+	if f.Options == nil {
+		f.Options = map[string]string{}
+	}
+	if len(f.Fields) == 0 {
+		f.Fields = nil
+	}
+	return jsonOf(f)
 }
 
 func jsonOf(v any) string {

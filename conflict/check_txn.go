@@ -14,7 +14,7 @@ import (
 
 // checkTxn looks for an application id that the loser read and the winner updated. The version numbers don't matter,
 // because the protocol defines no order for them. An id that the loser only writes is no conflict, as in Delta, unless
-// a [Committer] counts it as read. Then the winner's numbers tell whether the loser's batches are committed already.
+// ownBatches counts it as read. Then the winner's numbers tell whether the loser's batches are committed already.
 func checkTxn(c *candidate, w *winner) error {
 	if len(w.Txns) == 0 {
 		return nil
@@ -54,13 +54,13 @@ func (t *candidate) committedBatch(there map[string]*action.Txn) (batch *action.
 
 // checkBatches looks for a batch that the table already had when it was read. A restarted source delivers such a batch
 // again, and its rows would be in the table twice. Batches of later versions are left to checkTxn.
-func (c *Committer) checkBatches(ctx context.Context, t *candidate) error {
-	if t.txn.ReadVersion < 0 {
-		return nil
+func (t *candidate) checkBatches(ctx context.Context, w writer) error {
+	if len(t.batches) == 0 || t.txn.ReadVersion < 0 {
+		return t.checkPredecessors(nil)
 	}
 	there := map[string]*action.Txn{}
 	for app := range t.batches {
-		last, err := c.batchAt(ctx, t.txn, app)
+		last, err := w.batchAt(ctx, t.txn, app)
 		if err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (c *Committer) checkBatches(ctx context.Context, t *candidate) error {
 	if batch == nil {
 		return t.checkPredecessors(there)
 	}
-	f := t.batchCommitted(batch, c.commitOf(ctx, batch, t.txn.ReadVersion))
+	f := t.batchCommitted(batch, w.commitOf(ctx, batch, t.txn.ReadVersion))
 	if !all {
 		f.Reason = ApplicationAdvanced
 	}

@@ -97,9 +97,11 @@ type Checker struct {
 	features map[string]bool
 	partial  bool // as CommitOptions.PartialCompaction
 	strict   bool // a qualified name must be a column of the table, unless Transaction.Env allows others
-	listed   *listed
-	sortings *ownSortings
-	table    any // identifies the table in the cache
+	// ignoresWrittenAppIDs is CommitOptions.IgnoreWrittenAppIDs.
+	ignoresWrittenAppIDs bool
+	listed               *listed
+	sortings             *ownSortings
+	table                any // identifies the table in the cache
 }
 
 // NewChecker returns a checker of transactions on the table with the given log.
@@ -479,7 +481,7 @@ func (c *Checker) checks(txn *Transaction) *Checker {
 var (
 	beforeFiles = []func(*candidate, *winner) error{
 		checkOperation, checkProtocol, checkMetadata, checkAddedFeatures, checkDomains, rebaseDomains, checkTxn,
-		rebaseBackfill, rebaseRowIDs, rebaseRowVersions, rebaseTypeWidening,
+		rebaseBackfill, rebaseRowIDs, rebaseTypeWidening, matchAbsoluteReads,
 	}
 	afterFiles = []func(*candidate, *winner) error{rebaseTimestamp}
 )
@@ -492,7 +494,7 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 	}
 	c = c.checks(t.txn)
 	if t.skipsAppends {
-		t.advanceTo(w.Version)
+		t.next = w.Version
 	}
 	if w.Version > t.next {
 		return fmt.Errorf("conflict: version %d is missing from the log: the next winner is version %d",
@@ -553,6 +555,10 @@ func (t *candidate) result(err error) Result {
 		r.Outcome, r.Conflict = Conflicting, conflict
 		return r
 	}
+	if landed, ok := errors.AsType[*landedError](err); ok {
+		r.Outcome, r.Version, r.Err = AlreadyCommitted, landed.commit.Version, err
+		return r
+	}
 	if err == nil {
 		err = t.pack()
 	}
@@ -564,7 +570,7 @@ func (t *candidate) result(err error) Result {
 		return r
 	}
 	r.Outcome, r.Version = Clear, t.next
-	r.Actions = slices.Concat([]action.Action{t.info}, t.actions)
+	r.Actions = t.commit()
 	r.Files = t.packed
 	return r
 }

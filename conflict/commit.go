@@ -41,6 +41,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 		return nil, err
 	}
 	checker.partial = o.PartialCompaction
+	checker.ignoresWrittenAppIDs = o.IgnoreWrittenAppIDs
 	arbiter := logstore.ArbiterOf(log.Store())
 	if !o.SkipProbe && arbiter == nil {
 		if err := probeOnce(ctx, log.Store(), func() {}); err != nil {

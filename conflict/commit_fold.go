@@ -97,11 +97,13 @@ func foldMembers(id string, members []*member) (*candidate, error) {
 	t.info, t.actions = &action.CommitInfo{}, nil
 	t.ids, t.appIDs = []string{id}, nil
 	var all []*candidate
+	records := map[string]int64{}
 	for _, m := range members {
 		all = append(all, m.candidate)
 		t.appIDs = append(t.appIDs, m.candidate.appIDs...)
 		t.mark = max(t.mark, m.candidate.mark)
 		t.ids = append(t.ids, m.candidate.ids[0])
+		maps.Copy(records, m.candidate.records)
 		for _, a := range m.candidate.actions {
 			if d, ok := a.(*action.DomainMetadata); !ok || d.Domain != rowTrackingDomain {
 				t.actions = append(t.actions, a)
@@ -110,13 +112,8 @@ func foldMembers(id string, members []*member) (*candidate, error) {
 	}
 	describeGroup(t.info, t.ids[1:], all)
 	t.info.SetString("txnId", id)
-	// Each member was given row ids as if it were alone. Files that had numRecords then still have it, so numbering
-	// them again works.
-	after, err := t.assignRowIDs(t.mark)
-	if after != noMark {
-		t.setMark(after)
-	}
-	return &t, err
+	t.records = records
+	return &t, t.countRows()
 }
 
 // describeGroup writes the commitInfo of several transactions: the fields on which all agree, the sums of their

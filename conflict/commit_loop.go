@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -269,11 +268,7 @@ func (c *Committer) wrote(t *candidate, data []byte) *deltalog.Commit {
 
 // encode returns the content of a commit file.
 func encode(t *candidate) []byte {
-	data := append(action.Append(nil, t.info), '\n')
-	for _, a := range t.actions {
-		data = append(action.Append(data, a), '\n')
-	}
-	return data
+	return encodeActions(t.commit())
 }
 
 // nextOf returns the version to commit the members as: the first version that some member has not been checked against.

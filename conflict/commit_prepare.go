@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"time"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -36,83 +33,41 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	if err != nil {
 		return nil, err
 	}
-	txn, err = c.checker.respell(ctx, txn, refuseAbsent)
+	t, err := c.checker.admit(ctx, txn, c)
 	if err != nil {
-		return nil, err
-	}
-	t, err := c.checker.newCandidate(txn)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.checkCatalog(t); err != nil {
-		return nil, err
-	}
-	if err := c.checkSharing(t); err != nil {
-		return nil, err
-	}
-	if err := c.checker.checkRearrangement(ctx, txn); err != nil {
-		return nil, err
-	}
-	if rearrangementOf(txn) != nil { // the counts of the log don't contradict it
-		t.isolation = txn.level().For(txn.Actions, txn.operation())
-	}
-	if err := c.lookUpMark(ctx, t); err != nil {
-		return nil, err
-	}
-	c.describe(t)
-	t.ids = []string{t.info.TxnID()}
-	t.appIDs, t.batches = slices.Clone(t.appIDs), map[string]int64{}
-	for _, a := range t.actions {
-		if a, ok := a.(*action.Txn); ok && (!c.o.IgnoreWrittenAppIDs || a.After != nil) {
-			t.appIDs = append(t.appIDs, a.AppID)
-			t.batches[a.AppID] = a.Version
-		}
-	}
-	if err := t.number(); err != nil {
-		return nil, err
-	}
-	if err := c.stamp(ctx, t); err != nil {
-		return nil, err
-	}
-	if err := t.checkInvariants(); err != nil {
-		return nil, err
-	}
-	if err := c.checker.checkRules(t); err != nil {
-		return nil, err
-	}
-	if err := c.checkBatches(ctx, t); err != nil {
 		return nil, err
 	}
 	return &member{run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp}, nil
 }
 
-// lookUpMark reads the high-water mark of row ids from the log, if the caller filled in the transaction and left the
-// mark out. New files would otherwise get the ids of existing rows.
-func (c *Committer) lookUpMark(ctx context.Context, t *candidate) error {
-	txn := t.txn
-	if txn.head != nil || txn.RowIDHighWaterMark != nil || txn.ReadVersion < 0 || !t.tracksRows() {
-		return nil
+// markAt reads the high-water mark of row ids from the log, if the caller filled in the transaction and left the mark
+// out. New files would otherwise get the ids of existing rows.
+func (c *Committer) markAt(ctx context.Context, txn *Transaction) (*int64, error) {
+	if txn.RowIDHighWaterMark != nil || txn.hasFilledMark() {
+		return txn.RowIDHighWaterMark, nil
 	}
 	state, err := c.stateAt(ctx, txn.tableID(), txn.ReadVersion)
 	if err != nil {
-		return fmt.Errorf("conflict: not committed: looking up the row ids of version %d: %w", txn.ReadVersion, err)
+		return nil, fmt.Errorf("conflict: not committed: looking up the row ids of version %d: %w",
+			txn.ReadVersion, err)
 	}
-	complete := *txn
-	if domain := state.Domains[rowTrackingDomain]; domain != nil {
-		if t.mark, err = readMark(domain); err != nil {
-			return fmt.Errorf("conflict: version %d: %w", txn.ReadVersion, err)
-		}
-		complete.RowIDHighWaterMark = new(t.mark)
-	}
-	t.txn = &complete
-	return nil
+	var read Transaction
+	err = read.readHead(state)
+	return read.RowIDHighWaterMark, err
 }
 
-// describe adds to commitInfo what every commit contains.
-func (c *Committer) describe(t *candidate) {
+// describe refuses what the committer's store can't take, and adds to commitInfo what every commit contains.
+func (c *Committer) describe(t *candidate) error {
+	if err := c.checkCatalog(t); err != nil {
+		return err
+	}
+	if err := c.checkSharing(t); err != nil {
+		return err
+	}
+	t.now = c.o.Clock.Now().UnixMilli()
 	info := t.info
 	if info.Timestamp() == nil {
-		info.SetInt("timestamp", c.o.Clock.Now().UnixMilli())
+		info.SetInt("timestamp", t.now)
 	}
 	if info.Operation() == "" {
 		info.SetString("operation", "WRITE")
@@ -132,44 +87,22 @@ func (c *Committer) describe(t *candidate) {
 		info.SetString("txnId", c.o.NewID())
 		t.newID = true
 	}
-}
-
-// number assigns row ids and row commit versions to the files that need them, as writers do before their first attempt.
-func (t *candidate) number() error {
-	before := t.mark
-	after, err := t.assignRowIDs(before)
-	if err == nil && after != noMark && after != before {
-		t.setMark(after)
-	}
-	t.assignRowVersions(math.MinInt64, t.next) // keeps the versions that the caller gave
-	return err
-}
-
-// stamp sets the in-commit timestamp if the commit needs one. It is later than that of the version that was read.
-func (c *Committer) stamp(ctx context.Context, t *candidate) error {
-	if !t.hasTimestamps() {
-		return nil
-	}
-	stamp := c.o.Clock.Now().UnixMilli()
-	if own := t.info.InCommitTimestamp(); own != nil {
-		stamp = *own
-	}
-	read := t.txn.ReadTimestamp
-	if read == nil && t.txn.Metadata.Enabled(propInCommitTimestamps) {
-		commit, err := c.log.Commit(ctx, t.txn.ReadVersion)
-		switch {
-		case err == nil:
-			read = ptr(commit.Timestamp())
-		case !errors.Is(err, logstore.ErrNotFound): // cleaned up, so its timestamp is long past
-			return fmt.Errorf("conflict: reading the in-commit timestamp of version %d: %w", t.txn.ReadVersion, err)
-		}
-	}
-	if read != nil {
-		stamp = max(stamp, *read+1)
-	}
-	t.info.SetInt("inCommitTimestamp", stamp)
-	t.recordEnablement(t.txn.Metadata, t.next, stamp)
 	return nil
+}
+
+// timestampAt reads the in-commit timestamp from the log, if the transaction lacks it.
+func (c *Committer) timestampAt(ctx context.Context, txn *Transaction) (*int64, error) {
+	if txn.ReadTimestamp != nil || !txn.Metadata.Enabled(propInCommitTimestamps) {
+		return txn.ReadTimestamp, nil
+	}
+	commit, err := c.log.Commit(ctx, txn.ReadVersion)
+	switch {
+	case errors.Is(err, logstore.ErrNotFound): // cleaned up, so its timestamp is long past
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("conflict: reading the in-commit timestamp of version %d: %w", txn.ReadVersion, err)
+	}
+	return ptr(commit.Timestamp()), nil
 }
 
 // longAgo is the age of a version from which the commits after it have probably been cleaned up.

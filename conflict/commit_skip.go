@@ -24,24 +24,19 @@ func (t *candidate) rebaseOnto(s *deltalog.Head) error {
 		return nil
 	}
 	t.counts.Winners += s.Version + 1 - t.next
-	t.advanceTo(s.Version + 1)
+	t.next = s.Version + 1
 	t.since = *s.Timestamp()
-	mark := t.mark
 	if d := s.Domains[rowTrackingDomain]; d != nil {
-		var err error
-		if mark, err = readMark(d); err != nil {
+		mark, err := readMark(d)
+		if err != nil {
 			return err
 		}
+		t.mark = max(t.mark, mark)
 	}
-	if err := t.followMark(mark); err != nil {
+	if err := t.number(); err != nil { // a winner may have enabled row tracking
 		return err
 	}
 	return t.followTimestamp(s.Version, t.since)
-}
-
-func (t *candidate) advanceTo(version int64) {
-	t.assignRowVersions(t.next, version)
-	t.next = version
 }
 
 // skipAppends rebases blind appends onto the newest state. commits are those on the way that do more than add files.

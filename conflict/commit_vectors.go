@@ -14,16 +14,19 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 )
 
-// pack serializes the vectors that rebasing made, and refers to them in the actions. It does nothing if they haven't
-// changed.
+// pack makes the candidate ready to be written. It serializes the vectors that rebasing made, unless they haven't
+// changed, and refers to them in the actions.
 func (t *candidate) pack() error {
+	if err := t.countRows(); err != nil {
+		return err
+	}
 	if !t.stale {
 		return nil
 	}
 	paths := slices.Sorted(maps.Keys(t.vectors))
 	vectors := make([]*deletionvector.Vector, len(paths))
 	for i, path := range paths {
-		vectors[i] = t.vectors[path]
+		vectors[i] = t.deleted(path)
 	}
 	files, descriptors, err :=
 		deletionvector.Pack(vectors, deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(t.metadata)})

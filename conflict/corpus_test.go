@@ -208,6 +208,10 @@ func TestEngineOnConflictCorpus(t *testing.T) {
 		table := filepath.Join(filepath.Dir(name), "table")
 		t.Run(filepath.Base(filepath.Dir(name)), func(t *testing.T) {
 			log, txn := open(t, table, name)
+			if slices.ContainsFunc(txn.Actions, func(a action.Action) bool { return a.Name() == "txn" }) {
+				sameAsCommitter(t, log, txn, winnersIn(t, table, txn.ReadVersion))
+				return
+			}
 			winners := winnersIn(t, table, txn.ReadVersion)
 			files := func(_ context.Context, name string) (conflict.File, error) {
 				return os.Open(filepath.Join(table, name))
@@ -238,6 +242,26 @@ func TestEngineOnConflictCorpus(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// sameAsCommitter compares an Engine with a Committer. Unlike Delta and a Checker, both count the application ids that
+// a transaction writes as read.
+func sameAsCommitter(t *testing.T, log *deltalog.Log, txn *conflict.Transaction, winners []*conflict.Winner) {
+	got, err := conflict.Engine{PartitionsOnly: true}.Check(t.Context(), txn, winners...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	committer, err := conflict.NewCommitter(t.Context(), log, conflict.CommitOptions{SkipProbe: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer committer.Close()
+	committed, err := committer.Commit(t.Context(), txn)
+	want, _ := errors.AsType[*conflict.Conflict](err)
+	if got.Version != committed.Version || want != nil && got.Conflict.Reason != want.Reason {
+		t.Errorf("%s as version %d: %v; a Committer: version %d, %v",
+			got.Outcome, got.Version, got.Conflict, committed.Version, err)
 	}
 }
 

@@ -13,10 +13,13 @@
 //		Reads: []conflict.Read{{SQL: "id < 500"}}, Actions: actions,
 //	}, winner)
 //	switch {
+//	case errors.Is(err, conflict.ErrAlreadyCommitted): // the winner is this transaction: done
 //	case err != nil: // no answer: a misspelt column or a missing winner, for example
 //	case result.Outcome == conflict.Clear: // write result.Commit() as result.Version, unless that exists
 //	default: // result.Conflict says why: read the table again and redo the work
 //	}
+//
+// If that version exists by then, pass only its commit to [Result.Resume].
 //
 // To ask the same question with other values, prepare the read once. Goroutines can share it, and the winners too.
 //
@@ -50,10 +53,13 @@
 //	            Committer: put W+1 if absent; if it exists, check the new winners and try again. It remembers the
 //	            newest commits (tail), its own and others': transactions begin there, and are checked without a request
 //
-// Start reading at [Engine.Check]. Each check of a winner has its own file (check_*.go), and so does each rebasing
-// step (rebase_*.go). They run in the order of Delta's own checker, which is the reference: mode [Off] gives the same
-// answers. Mode [Stats] conflicts less often, where statistics prove that the transaction missed nothing. The type
-// rowCheck (rowcheck*.go) reads the files themselves to rule out more conflicts.
+// Start reading at [Engine.Check]. Like the committers, it begins with admit (admit.go), which has the guards against
+// mistakes of the caller. Each check of a winner has its own file (check_*.go), and so does each rebasing step
+// (rebase_*.go).
+//
+// The checks run in the order of Delta's own checker, which is the reference: mode [Off] gives the same answers. Mode
+// [Stats] conflicts less often, where statistics prove that the transaction missed nothing. The type rowCheck
+// (rowcheck*.go) reads the files themselves to rule out more conflicts.
 //
 // The commit loop (commit_loop.go) is a state machine. Its states are what a transaction knows about the effect of its
 // writes, and commit_state.go has the table of transitions:
@@ -98,8 +104,9 @@
 //     that names it took effect or still can.
 //  8. Row-level checks (mode Exact, Options.RowLevel, RemovedRows, Compaction) decide by the contents of the files as
 //     of the winner being checked. Nothing read from a data file is kept from one winner to the next.
-//  9. A Committer writes nothing that breaks the rules of the table: its protocol, delta.appendOnly, the form of
-//     partition values, and each batch (txn) only once. The rules are in rules*.go.
+//  9. A Committer writes nothing that breaks the rules of the table, and an Engine clears nothing that does. The rules
+//     (rules*.go) cover the protocol, delta.appendOnly, partition values, row ids, a log that readers can parse, and
+//     each batch (txn) only once.
 //  10. A version is written only if the log is known to have ended before it within the last minute, and to have the
 //     version right before it (tail_end.go). A commit that may nevertheless lie in the log's past is acknowledged only
 //     after the log has been listed again (commit_buried.go).

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -32,7 +30,7 @@ type Engine struct {
 	// as by a [Checker]: a read that can't be parsed or bound may match any file, and is no error.
 	ForeignReads bool
 
-	// These are as in [Options].
+	// These are as in [Options]. Checks set profiler labels only if Table is set.
 	Table         string
 	Features      []string
 	PartitionZone *time.Location
@@ -44,45 +42,35 @@ type Engine struct {
 // its Reads or Actions.
 //
 // If the outcome is [Clear], write Result.Files, and then create version Result.Version with [Result.Commit] unless it
-// exists. If it does exist, call Check again with that commit as one more winner. The answer says nothing about any
-// other version. Without winners, the result has the commit for the first attempt.
+// exists. If it does exist, pass that commit to [Result.Resume]. The answer says nothing about any other version.
+// Without winners, the result has the commit for the first attempt.
+//
+// A winner may be the transaction's own commit, if the answer to a write got lost. The outcome is then
+// [AlreadyCommitted], with an error that matches [ErrAlreadyCommitted]. The txnId in CommitInfo identifies the commit.
+// Without one, a winner that seems to be the transaction's own commit is an error that matches [ErrOutcomeUnknown].
 //
 // A file's bounds for a column count if its statistics have numRecords, and the column's minimum, maximum and null
 // count. Set txn.ReadFiles if you know them. Otherwise every file that a winner removes counts as read, unless the
 // partition values or statistics in its remove rule that out.
 //
-// An error means that the outcome is undetermined. Unless ctx has ended, repeating the call doesn't help: a read can't
-// be parsed or bound, a winner is missing, or the transaction is invalid.
+// Any other error means that the outcome is undetermined. Unless ctx has ended, repeating the call doesn't help: a read
+// can't be parsed or bound, a winner is missing or incomplete, or the transaction is invalid.
 //
-// The actions get what the protocol leaves to the committer: row ids and an in-commit timestamp. Other rules of the
-// table, such as its constraints, are up to the caller. Paths must be spelled as in the log.
+// The actions get row ids and an in-commit timestamp, and must follow the same rules as those of a [Committer]. Where a
+// Committer would look something up in the log, the error says which field to set. Rules about the values in rows, such
+// as constraints, are up to the caller. Paths must be spelled as in the log.
 func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, error) {
-	var start time.Time
-	if e.Observer != nil {
-		start = time.Now()
-	}
 	c := e.checker()
+	start := c.startTime()
 	t, err := c.begin(ctx, txn, winners)
+	if conflict, ok := errors.AsType[*Conflict](err); ok { // with a batch of the read version
+		return Result{Outcome: Conflicting, Conflict: conflict}, nil
+	}
 	if err != nil {
-		return Result{Err: err}, err
+		return undetermined(err)
 	}
-	for _, w := range winners {
-		if err = ctx.Err(); err != nil {
-			break
-		}
-		if err = c.against(ctx, t, w.parsed); err != nil {
-			break
-		}
-	}
-	if len(txn.Actions) == 0 && !txn.knowsMark() {
-		t.actions = nil // rebasing repeats the mark of row ids, and would reset one that it doesn't know
-	}
-	result := t.result(err)
-	if e.Observer != nil {
-		r := run{candidate: t}
-		c.observe(ctx, r.checked(result, txn.ReadVersion+1, 0, time.Since(start)))
-	}
-	return result, result.Err
+	p := &progress{checker: c, candidate: t}
+	return p.follow(ctx, start, winners)
 }
 
 // goMemory makes the buffers of [Winner] values, which only the garbage collector frees.
@@ -115,8 +103,7 @@ func (e Engine) checker() *Checker {
 	return c
 }
 
-// begin does everything that comes before the first winner. Mistakes of the caller are found here, so that they don't
-// depend on what the winners contain.
+// begin does everything that comes before the first winner.
 func (c *Checker) begin(ctx context.Context, txn *Transaction, winners []*Winner) (_ *candidate, err error) {
 	defer recoverTo(&err)
 	switch {
@@ -129,11 +116,11 @@ func (c *Checker) begin(ctx context.Context, txn *Transaction, winners []*Winner
 	case len(txn.Actions) == 0 && !txn.readsSomething() && len(txn.ReadAppIDs)+len(txn.ReadDomains) == 0:
 		return nil, invalid("it has neither Reads nor Actions, so there is nothing to check")
 	}
-	t, err := c.newCandidate(txn)
-	if err != nil {
+	if err := checkSequence(txn.ReadVersion, winners); err != nil {
 		return nil, err
 	}
-	if err := checkSequence(txn.ReadVersion, winners); err != nil {
+	t, err := c.admitOrAsk(ctx, txn, caller{hasWinners: len(winners) > 0})
+	if err != nil {
 		return nil, err
 	}
 	if c.strict && len(txn.Reads) > 0 && txn.ReadVersion >= 0 {
@@ -141,16 +128,28 @@ func (c *Checker) begin(ctx context.Context, txn *Transaction, winners []*Winner
 			return nil, err
 		}
 	}
-	if err := checkClaimOfNoChange(txn); err != nil {
-		return nil, err
-	}
-	if err := t.completeActions(); err != nil {
-		return nil, err
-	}
-	return t, t.completeTimestamp(winners)
+	return t, nil
 }
 
-// checkSequence returns an error unless the winners are the versions right after the one that was read.
+// admitOrAsk is [Checker.admit], unless the transaction has no actions. It then only asks about its reads, and the
+// rules for writers don't apply.
+func (c *Checker) admitOrAsk(ctx context.Context, txn *Transaction, w writer) (*candidate, error) {
+	if len(txn.Actions) > 0 {
+		return c.admit(ctx, txn, w)
+	}
+	t, err := c.newCandidate(txn)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkCommitInfo(t.info); err != nil { // the caller may still write the commit
+		return nil, err
+	}
+	t.now = time.Now().UnixMilli()
+	t.mayLackMark = !txn.knowsMark()
+	return t, t.stamp(ctx, w)
+}
+
+// checkSequence returns an error unless the winners are the versions right after a given one.
 func checkSequence(read int64, winners []*Winner) error {
 	for i, w := range winners {
 		want := read + 1 + int64(i)
@@ -159,7 +158,7 @@ func checkSequence(read int64, winners []*Winner) error {
 		}
 		if w.Version() != want {
 			return fmt.Errorf("conflict: winner %d is version %d, but must be version %d: "+
-				"pass the commits after the read version, %d, in order and without a gap", i, w.Version(), want, read)
+				"pass the commits after version %d, in order and without a gap", i, w.Version(), want, read)
 		}
 	}
 	return nil
@@ -183,79 +182,4 @@ func (p *probe) mistake() error {
 		return fmt.Errorf("conflict: the reads can't be compared with the table: %w", p.failure)
 	}
 	return nil
-}
-
-// completeActions does what a [Committer] does before its first attempt. A Committer looks up in the log what the
-// transaction leaves out. Here the caller has to know it.
-func (t *candidate) completeActions() error {
-	txn := t.txn
-	if len(txn.Actions) == 0 {
-		return nil
-	}
-	if txn.ReadVersion >= 0 && t.tracksRows() && !txn.knowsMark() {
-		return invalid("the table tracks rows: set RowIDHighWaterMark to the mark in its domain %s, or to -1 if it "+
-			"has none", rowTrackingDomain)
-	}
-	if err := t.number(); err != nil {
-		return err
-	}
-	return t.followPredecessors()
-}
-
-// knowsMark reports whether RowIDHighWaterMark describes the read version. nil only does if ReadFrom found no mark in
-// that very version.
-func (t *Transaction) knowsMark() bool {
-	return t.RowIDHighWaterMark != nil || t.head != nil && t.head.Version == t.ReadVersion
-}
-
-// completeTimestamp gives the commit the time of the clock if the table has in-commit timestamps, or if a winner
-// enables them. A commit without actions needs one, too.
-func (t *candidate) completeTimestamp(winners []*Winner) error {
-	txn := t.txn
-	enables := func(w *Winner) bool {
-		return w.parsed.Metadata.Enabled(propInCommitTimestamps) || catalogFeatureOf(w.parsed.Protocol) != ""
-	}
-	if t.info.InCommitTimestamp() == nil && (t.hasTimestamps() || slices.ContainsFunc(winners, enables)) {
-		if len(winners) == 0 && txn.ReadTimestamp == nil && txn.Metadata.Enabled(propInCommitTimestamps) {
-			return invalid("the table has in-commit timestamps: set ReadTimestamp to that of version %d",
-				txn.ReadVersion)
-		}
-		if t.info.Timestamp() == nil {
-			t.info.SetInt("timestamp", time.Now().UnixMilli())
-		}
-	}
-	return t.followTimestamp(txn.ReadVersion, t.since)
-}
-
-// checkClaimOfNoChange is [Checker.checkRearrangement] without a log, which would tell what the files contained. So the
-// commitInfo has to show that dataChange is false on purpose.
-func checkClaimOfNoChange(txn *Transaction) error {
-	r := rearrangementOf(txn)
-	if r == nil {
-		return nil
-	}
-	onPurpose := slices.Contains(upkeepOperations, r.operation) ||
-		txn.CommitInfo != nil && txn.CommitInfo.IsolationLevel() == SnapshotIsolation.String()
-	switch {
-	case !onPurpose:
-		return r.refuse("CommitInfo names no operation that only rearranges rows, such as OPTIMIZE")
-	case len(r.removes) == 0: // the files may be in the table already
-		return nil
-	}
-	return r.compareRows(r.removedFiles())
-}
-
-// followPredecessors upholds [action.Txn].After: the application's last batch must be as expected at the read version,
-// and no winner may advance it.
-func (t *candidate) followPredecessors() error {
-	for _, a := range t.actions {
-		if own, ok := a.(*action.Txn); ok && own.After != nil {
-			if t.txn.Txns == nil && t.txn.ReadVersion >= 0 {
-				return invalid("the batch of application %q has After: set Txns to the batches of version %d",
-					own.AppID, t.txn.ReadVersion)
-			}
-			t.appIDs = append(slices.Clip(t.appIDs), own.AppID)
-		}
-	}
-	return t.checkPredecessors(t.txn.Txns)
 }

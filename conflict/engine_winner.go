@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -17,8 +18,8 @@ type Winner struct{ parsed *winner }
 
 // ParseWinner parses the contents of the commit file of a version. It copies them.
 //
-// It fails for a file without actions, and for one that ends in the middle of an action. The format has no end marker,
-// so the caller must make sure that no whole lines are missing.
+// It fails for a file without actions, for a checkpoint or a checksum file, and for a file that ends in the middle of
+// an action. The format has no end marker, so the caller must make sure that no whole lines are missing.
 func ParseWinner(version int64, commit []byte) (*Winner, error) {
 	data := bytes.Join([][]byte{commit, make([]byte, readAheadBytes)}, nil) // Join doesn't clear its memory first
 	return parseWinner(version, data[:len(commit)])
@@ -50,11 +51,13 @@ func parseWinner(version int64, data []byte) (_ *Winner, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("conflict: %w", err)
 	}
-	if !hasKnownAction(commit) {
-		return nil, fmt.Errorf("conflict: version %d: %w", version, errNoActions)
+	if err := checkIsCommit(commit, data); err != nil {
+		return nil, fmt.Errorf("conflict: version %d: %w", version, err)
 	}
-	if commit.Info != nil && commit.Info.Timestamp() != nil { // the nearest thing to the time of the file
-		commit.Entry.ModTime = time.UnixMilli(*commit.Info.Timestamp())
+	if commit.Info != nil {
+		if t := commit.Info.Timestamp(); t != nil && !inOtherUnit(*t) { // the nearest thing to the time of the file
+			commit.Entry.ModTime = time.UnixMilli(*t)
+		}
 	}
 	w := newWinner(commit)
 	w.collected = true
@@ -65,9 +68,60 @@ func parseWinner(version int64, data []byte) (_ *Winner, err error) {
 // service's error message in JSON.
 var errNoActions = errors.New("the commit has no action of the Delta protocol: pass the whole file")
 
+// checkIsCommit refuses data that is not the commit of its version. Other files of the log have names that begin with
+// the same number, and contain actions, too.
+func checkIsCommit(c *deltalog.Commit, data []byte) error {
+	const pass = "pass the file %s"
+	switch {
+	case isCheckpoint(data):
+		return fmt.Errorf("the data is a checkpoint, and no commit: "+pass, c.Entry.Name)
+	case c.Protocol != nil && slices.ContainsFunc(c.Protocol.Siblings, isChecksumMember):
+		return fmt.Errorf("the data is a checksum file, and no commit: "+pass, c.Entry.Name)
+	case !hasKnownAction(c):
+		return errNoActions
+	case c.Info == nil || c.Version == 0: // some writers create a table with readVersion 0
+		return nil
+	}
+	if read := c.Info.ReadVersion(); read != nil && *read >= c.Version {
+		return fmt.Errorf("the commit has read version %d, so it is a later one: "+pass, *read, c.Entry.Name)
+	}
+	return nil
+}
+
+// isCheckpoint reports whether data has the action that every V2 checkpoint has, and that no commit may have.
+func isCheckpoint(data []byte) bool {
+	for {
+		i := bytes.Index(data, []byte(`Metadata"`)) // a capital letter is rare, so the search is fast
+		if i < 0 {
+			return false
+		}
+		start := bytes.LastIndexByte(data[:i], '\n') + 1
+		line, rest, _ := bytes.Cut(data[start:], []byte("\n"))
+		if bytes.Contains(line, []byte(`"checkpointMetadata"`)) {
+			a, _ := action.Parse(line) // the commit was parsed before
+			if _, ok := a.(*action.CheckpointMetadata); ok {
+				return true
+			}
+		}
+		data = rest
+	}
+}
+
+// isChecksumMember reports whether a member is one that a checksum file has beside the table's protocol.
+func isChecksumMember(f action.Field) bool { return f.Name == "tableSizeBytes" || f.Name == "numFiles" }
+
 func hasKnownAction(c *deltalog.Commit) bool {
 	return c.Info != nil || c.Protocol != nil || c.Metadata != nil ||
 		c.NumAdds()+len(c.Removes)+len(c.CDC)+len(c.Txns)+len(c.Domains) > 0
+}
+
+// mayBeIncomplete reports whether a winner comes from the caller, who may have passed only some of its actions, and
+// whether the commit depends on the others.
+func (t *candidate) mayBeIncomplete(w *winner) bool { return w.collected && len(t.txn.Actions) > 0 }
+
+func incomplete(w *winner, why string) error {
+	return fmt.Errorf("conflict: version %d is incomplete: %s: pass all actions as they are in the log, such as "+
+		"Result.Actions", w.Version, why)
 }
 
 // Version returns the version of the commit, or -1 for an empty Winner.

@@ -108,6 +108,9 @@ var ErrConflict = errors.New("conflict with a concurrent transaction")
 // ErrAlreadyCommitted matches the [Conflict] of a transaction whose batch (txn) the table already has, or a later batch
 // of the same application: skip it and continue with the next one. If the transaction has batches of several
 // applications, the table has all of them. A [Committer] returns it unless CommitOptions.IgnoreWrittenAppIDs is set.
+//
+// It also matches the error of an [Engine] that finds the transaction's own commit among the winners. That error is no
+// conflict, see [AlreadyCommitted].
 var ErrAlreadyCommitted = errors.New("the table already has this batch")
 
 // A WinnerInfo describes a commit that got in first, as far as its commitInfo does.

@@ -114,12 +114,20 @@ func setOf(names []string) map[string]bool {
 
 // missingFrom returns the features of p that are not in names, in alphabetical order.
 func missingFrom(names map[string]bool, p *action.Protocol) []string {
+	if p == nil {
+		return nil
+	}
 	var missing []string
-	for name := range supported(p) {
-		if !names[name] {
-			missing = append(missing, name)
+	for _, list := range [][]string{p.ReaderFeatures, p.WriterFeatures, legacyFeatures} {
+		for _, name := range list {
+			if !names[name] && supports(p, name) {
+				missing = append(missing, name)
+			}
 		}
 	}
 	slices.Sort(missing)
-	return missing
+	return slices.Compact(missing)
 }
+
+// legacyFeatures are the features that a protocol may imply by its versions.
+var legacyFeatures = slices.DeleteFunc(KnownFeatures(), func(name string) bool { return features[name].writer == 0 })

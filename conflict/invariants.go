@@ -6,6 +6,9 @@ import "github.com/deltaskip/deltaskip/action"
 // or removed twice. No file may be both added and removed with the same deletion vector. All actions must agree whether
 // data changes.
 func (t *candidate) checkInvariants() error {
+	if t.hasPassed() {
+		return nil
+	}
 	added, removed := map[string]string{}, map[string]string{} // deletion vector by path
 	var data, noData string                                    // a path of each kind, for the message
 	note := func(path string, dataChange bool) {

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"path"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -35,3 +36,28 @@ func logFileOf(path string) logFile { return logFile(action.ReplayPath(path)) }
 
 // sameLogFile reports whether replay treats two paths as the same file.
 func sameLogFile(a, b string) bool { return a == b || logFileOf(a) == logFileOf(b) }
+
+// noteAbsolute remembers a read file if its path is absolute.
+func (r *readState) noteAbsolute(f *ReadFile) {
+	if strings.HasPrefix(f.Path, "/") || strings.Contains(f.Path, ":/") {
+		name := path.Base(string(dataFileOf(f.Path)))
+		put(&r.absolute, name, append(r.absolute[name], f))
+	}
+}
+
+// matchAbsoluteReads counts a file that the winner removes as read if a read file's absolute path ends with its path.
+// Programs open files by their absolute paths, and may list those. The log has paths below the table's folder.
+func matchAbsoluteReads(t *candidate, w *winner) error {
+	if t.read.absolute == nil {
+		return nil
+	}
+	for _, r := range w.Removes {
+		file := string(dataFileOf(r.Path))
+		for _, read := range t.read.absolute[path.Base(file)] {
+			if strings.HasSuffix(string(dataFileOf(read.Path)), "/"+file) {
+				t.countAsRead(&ReadFile{Path: r.Path, PartitionValues: read.PartitionValues})
+			}
+		}
+	}
+	return nil
+}

@@ -29,11 +29,12 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 	for _, a := range t.Actions {
 		switch a := a.(type) {
 		case *action.Remove:
-			if !hasOneSpelling(a.Path) {
+			if a != nil && !hasOneSpelling(a.Path) {
 				wanted[dataFileOf(a.Path)] = true
 			}
 		case *action.Add:
-			if !a.DataChange && !hasOneSpelling(a.Path) { // may be an existing file, with other statistics or row ids
+			// It may be an existing file, with other statistics or row ids.
+			if a != nil && !a.DataChange && !hasOneSpelling(a.Path) {
 				wanted[dataFileOf(a.Path)] = true
 			}
 		}
@@ -42,6 +43,9 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 		return t, nil
 	}
 	live, err := c.live(ctx, t.ReadVersion, wanted)
+	if errors.Is(err, errNoLog) {
+		return t, checkRemovedPaths(t.Actions)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("conflict: looking up how the log spells the files of version %d: %w",
 			t.ReadVersion, err)
@@ -69,6 +73,19 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 		}
 	}
 	return &respelled, nil
+}
+
+// checkRemovedPaths is what remains of respell without a log. A path that is no URI is likely the file's name in the
+// store, which is not how the log spells it.
+func checkRemovedPaths(actions []action.Action) error {
+	for _, a := range actions {
+		if r, ok := a.(*action.Remove); ok && r.Path != "" {
+			if err := checkURI(r, r.Path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // respellIfPossible is like respell, for callers that only ask a question about the log. The log may no longer have the
@@ -150,7 +167,15 @@ func hasOneSpelling(path string) bool {
 	if _, rest, ok := strings.Cut(path, "://"); ok {
 		path = rest
 	}
-	return strings.Trim(path, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.=/") == ""
+	return !strings.ContainsFunc(path, mayBeEscaped)
+}
+
+func mayBeEscaped(r rune) bool {
+	switch {
+	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
+		return false
+	}
+	return r != '-' && r != '_' && r != '.' && r != '=' && r != '/'
 }
 
 // tookEffect reports whether a winner's removes took their files out of the table. Removes don't take effect if their

@@ -2,11 +2,9 @@ package conflict
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
@@ -45,6 +43,9 @@ func rebaseBackfill(t *candidate, w *winner) error {
 	filled := w.isBackfill()
 	if t.unbackfill && filled {
 		return t.conflict(w, ConcurrentWrite, BackfillRunning)
+	}
+	if err := t.number(); err != nil { // before the actions get ids of the winner
+		return err
 	}
 	if !t.unbackfill && !t.backfill && !filled {
 		return nil
@@ -122,103 +123,6 @@ func withIDsOf(theirs map[logFile]*action.Add, a action.Action) action.Action {
 		}
 	}
 	return a
-}
-
-// rebaseRowIDs gives the loser's new files row ids after the winner's. An id at or below the mark that the loser read
-// was copied from an earlier version of the file, and stays.
-func rebaseRowIDs(t *candidate, w *winner) error {
-	mark := t.mark
-	for _, d := range w.Domains {
-		if d.Domain != rowTrackingDomain || d.Removed {
-			continue
-		}
-		m, err := readMark(d)
-		if err != nil {
-			return fmt.Errorf("conflict: version %d: %w", w.Version, err)
-		}
-		mark = m
-	}
-	return t.followMark(mark)
-}
-
-// followMark gives the loser's new files row ids after a high-water mark.
-func (t *candidate) followMark(mark int64) error {
-	after, err := t.assignRowIDs(mark)
-	if err == nil && t.tracksRows() {
-		t.setMark(after) // also noMark if no file has ids yet, as in Delta
-	}
-	return err
-}
-
-// tracksRows reports whether files must have row ids.
-func (t *candidate) tracksRows() bool {
-	return supports(t.protocol, "rowTracking") && !t.metadata.Enabled(propRowTrackingSuspended)
-}
-
-// assignRowIDs assigns ids after mark to the files that have none, or have theirs from this transaction. It returns the
-// mark after these ids, or noMark if the table has no row ids. The next winner is compared with mark.
-func (t *candidate) assignRowIDs(mark int64) (after int64, err error) {
-	if !t.tracksRows() {
-		return noMark, nil
-	}
-	seen := t.mark
-	t.mark = mark
-	t.rewrite(func(a action.Action) action.Action {
-		add, ok := a.(*action.Add)
-		if !ok || err != nil || add.BaseRowID != nil && *add.BaseRowID <= seen {
-			return a
-		}
-		records, ok := colstats.Statistics(add.Stats).NumRecords()
-		switch {
-		case !ok:
-			err = &TransactionError{
-				Path: add.Path, Reason: "row tracking needs numRecords in the file's statistics to give row ids",
-			}
-			return a
-		case records > math.MaxInt64-1-mark:
-			err = &TransactionError{Path: add.Path, Reason: "the table runs out of row ids"}
-			return a
-		}
-		numbered := *add
-		numbered.BaseRowID = ptr(mark + 1)
-		mark += records
-		return &numbered
-	})
-	return mark, err
-}
-
-// setMark sets the loser's own high-water mark. Its action comes first, where readers find it soonest.
-func (t *candidate) setMark(mark int64) {
-	t.rewrite(func(a action.Action) action.Action {
-		if d, ok := a.(*action.DomainMetadata); ok && d.Domain == rowTrackingDomain {
-			return nil
-		}
-		return a
-	})
-	t.actions = append([]action.Action{markAction(mark)}, t.actions...)
-}
-
-// rebaseRowVersions updates the commit version of rows that have none of their own. It becomes the version that the
-// loser will be committed as.
-func rebaseRowVersions(t *candidate, w *winner) error {
-	t.assignRowVersions(w.Version, w.Version+1)
-	return nil
-}
-
-// assignRowVersions replaces default row commit versions that are missing or equal to was by now.
-func (t *candidate) assignRowVersions(was, now int64) {
-	if !t.tracksRows() {
-		return
-	}
-	t.rewrite(func(a action.Action) action.Action {
-		add, ok := a.(*action.Add)
-		if !ok || add.DefaultRowCommitVersion != nil && *add.DefaultRowCommitVersion != was {
-			return a
-		}
-		moved := *add
-		moved.DefaultRowCommitVersion = ptr(now)
-		return &moved
-	})
 }
 
 // readMark reads the high-water mark from row tracking's domain.

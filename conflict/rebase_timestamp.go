@@ -1,16 +1,58 @@
 package conflict
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
 )
 
+// stamp sets the in-commit timestamp if the commit needs one. It is the time of the writer's clock, and later than that
+// of the version that was read. commitInfo.timestamp is no substitute: it may be from the start of a long job.
+func (t *candidate) stamp(ctx context.Context, w writer) error {
+	if !t.hasTimestamps() {
+		return nil
+	}
+	stamp := t.now
+	if own := t.info.InCommitTimestamp(); own != nil {
+		if inOtherUnit(*own) {
+			return wrongUnit("inCommitTimestamp", *own)
+		}
+		stamp = *own
+	}
+	if given := t.txn.ReadTimestamp; given != nil && inOtherUnit(*given) && !t.txn.hasFilledTimestamp() {
+		return wrongUnit("ReadTimestamp", *given)
+	}
+	read, err := w.timestampAt(ctx, t.txn)
+	if err != nil {
+		return err
+	}
+	if read != nil {
+		stamp = max(stamp, *read+1)
+	}
+	t.setTimestamp(t.next, stamp)
+	return nil
+}
+
+// inOtherUnit reports whether a time is more likely in seconds, microseconds or nanoseconds than in milliseconds. As
+// milliseconds, it would be in early 1970 or after the year 5000. All later commits would have to follow such a year.
+func inOtherUnit(millis int64) bool { return millis >= 1e9 && millis < 1e10 || millis >= 1e14 }
+
+func wrongUnit(field string, value int64) error {
+	return &TransactionError{Feature: "inCommitTimestamp",
+		Reason: fmt.Sprintf("%s is %d, but must be in milliseconds since 1970: use Time.UnixMilli", field, value)}
+}
+
 // rebaseTimestamp makes the loser's in-commit timestamp later than the winner's, if the table has in-commit timestamps.
 // They may have been enabled before, by the winner, or by the loser itself. Source: Delta protocol, "In-Commit
 // Timestamps".
 func rebaseTimestamp(t *candidate, w *winner) error {
+	if t.mayBeIncomplete(w) && t.tableMetadata().Enabled(propInCommitTimestamps) &&
+		(w.Info == nil || w.Info.InCommitTimestamp() == nil) {
+		return incomplete(w, "it has no in-commit timestamp")
+	}
 	return t.followTimestamp(w.Version, w.Timestamp())
 }
 
@@ -22,6 +64,9 @@ func (t *candidate) followTimestamp(version, before int64) error {
 	own := t.info.InCommitTimestamp()
 	if own == nil { // prepared before the table had in-commit timestamps
 		own = t.info.Timestamp()
+		if t.now != 0 && (own == nil || inOtherUnit(*own)) {
+			own = &t.now
+		}
 	}
 	if own == nil && len(t.txn.Actions) == 0 { // the caller only asks about its reads
 		return nil
@@ -29,11 +74,18 @@ func (t *candidate) followTimestamp(version, before int64) error {
 	if own == nil {
 		return invalid("the table has in-commit timestamps and commitInfo has no timestamp")
 	}
-	stamp := max(*own, before+1)
-	t.info.SetInt("inCommitTimestamp", stamp)
-	prior := t.txn.Metadata // the winner didn't change it, or the loser's own metadata would conflict
-	t.recordEnablement(prior, version+1, stamp)
+	t.setTimestamp(version+1, max(*own, before+1))
 	return nil
+}
+
+// setTimestamp sets the in-commit timestamp for a commit as the given version.
+func (t *candidate) setTimestamp(version, stamp int64) {
+	if t.now != 0 && t.info.Timestamp() == nil {
+		t.info.SetInt("timestamp", t.now)
+	}
+	t.info.SetInt("inCommitTimestamp", stamp)
+	prior := t.txn.Metadata // no winner changed it, or the loser's own metadata would conflict
+	t.recordEnablement(prior, version, stamp)
 }
 
 // recordEnablement updates the loser's own metadata, which records since when the table has in-commit timestamps. That

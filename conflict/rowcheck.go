@@ -38,9 +38,11 @@ type rowCheck struct {
 	allAdds     bool           // all adds are settled, whatever settledAdds has
 
 	// Input of rebase.
-	edits map[dataFile]edit  // by file of the loser
-	moved bool               // the winner only moved rows, and all of its files are settled
-	kept  []*compactionGroup // the groups that remain if the loser is a compaction; nil means all
+	edits map[dataFile]edit // by file of the loser
+	// inherited has more rows that the files of edits lack, see candidate.inherited.
+	inherited map[dataFile]*deletionvector.Vector
+	moved     bool               // the winner only moved rows, and all of its files are settled
+	kept      []*compactionGroup // the groups that remain if the loser is a compaction; nil means all
 }
 
 // A changedFile is a data file that the winner added, removed or both. A file is unclear unless replay and the loser
@@ -237,8 +239,8 @@ func (r *rowCheck) vector(ctx context.Context, d *action.DeletionVector) (*delet
 
 // ownVector returns the rows that a file lacks after the loser's commit, which adds the file.
 func (r *rowCheck) ownVector(ctx context.Context, path dataFile) (*deletionvector.Vector, error) {
-	if v, ok := r.t.vectors[path]; ok {
-		return v, nil
+	if _, ok := r.t.vectors[path]; ok {
+		return r.t.deleted(path), nil
 	}
 	return r.vector(ctx, r.t.read.adds[path].DeletionVector)
 }
@@ -328,7 +330,9 @@ func (r *rowCheck) edit() {
 				return nil
 			}
 			b := *a
-			b.Stats = colstats.Widen(a.Stats)
+			if t.inherited[path] == nil { // otherwise an earlier merge has widened them
+				b.Stats = colstats.Widen(a.Stats)
+			}
 			if e.theirs != nil {
 				b.BaseRowID, b.DefaultRowCommitVersion = e.theirs.BaseRowID, e.theirs.DefaultRowCommitVersion
 			}
@@ -339,6 +343,7 @@ func (r *rowCheck) edit() {
 	})
 	for _, path := range slices.Sorted(maps.Keys(r.edits)) {
 		e := r.edits[path]
+		put(&t.inherited, path, r.inherited[path])
 		if e.deleted == nil {
 			delete(t.vectors, path)
 			continue

@@ -49,7 +49,7 @@ func (r *rowCheck) mergeMarks(ctx context.Context, removed []*changedFile) error
 			}
 			continue
 		}
-		union, err := r.merge(ctx, f)
+		own, theirs, err := r.merge(ctx, f)
 		if err != nil {
 			if err := r.unsettled(ctx, f, err); err != nil {
 				return err
@@ -61,7 +61,8 @@ func (r *rowCheck) mergeMarks(ctx context.Context, removed []*changedFile) error
 		}
 		if f.clash == nil {
 			f.settled = true
-			r.edits[f.path] = edit{theirs: f.add, deleted: union}
+			r.edits[f.path] = edit{theirs: f.add, deleted: own}
+			put(&r.inherited, f.path, theirs)
 		}
 	}
 	return nil
@@ -86,32 +87,68 @@ func (r *rowCheck) unmergeable(f *changedFile) error {
 	return nil
 }
 
-// merge returns the rows that either side has marked. If the marks conflict, it sets f.clash.
-func (r *rowCheck) merge(ctx context.Context, f *changedFile) (union *deletionvector.Vector, err error) {
-	base, err := r.vector(ctx, f.remove.DeletionVector)
+// merge returns the rows that only the loser marks, and all rows that the file lacks after the winner. If the marks
+// conflict, it sets f.clash.
+func (r *rowCheck) merge(ctx context.Context, f *changedFile) (own, theirs *deletionvector.Vector, err error) {
+	marked, err := r.markedRows(ctx, f)
 	if err != nil {
+		return nil, nil, err
+	}
+	own = r.t.vectors[f.path]
+	if r.t.inherited[f.path] == nil { // the first merge: the loser's vector includes that which it replaces
+		mine, err := r.ownVector(ctx, f.path)
+		if err != nil {
+			return nil, nil, err
+		}
+		if own, err = growth(marked.before, mine, false); err != nil {
+			return nil, nil, err
+		}
+	}
+	switch {
+	case marked.added.Intersects(own):
+		f.clash = r.sameRows(f, deletionvector.OverlapOf(marked.added, own, nil))
+	case marked.added.Cardinality() > 0 && !r.marksAllItReads():
+		f.clash, err = r.takenRow(ctx, f.remove, r.readRow(ctx, f.add, marked.before, marked.added))
+	}
+	return own, marked.after, err
+}
+
+// markedRows are the deleted rows of a file that a winner marked: before and after the winner, and the difference.
+type markedRows struct{ before, after, added *deletionvector.Vector }
+
+// markedRows reads the vectors of a file that the winner marked. They never change, so a [Winner] keeps them for all
+// transactions. Other winners don't, because their cache has a budget.
+func (r *rowCheck) markedRows(ctx context.Context, f *changedFile) (_ *markedRows, err error) {
+	if known, ok := r.w.marks.Load(f.path); ok {
+		return known.(*markedRows), nil
+	}
+	// mergeMarks has checked that both sides remove the file with the same vector.
+	m := &markedRows{before: r.t.inherited[f.path]}
+	if m.before == nil {
+		if m.before, err = r.vector(ctx, f.remove.DeletionVector); err != nil {
+			return nil, err
+		}
+	}
+	if m.after, err = r.vector(ctx, f.add.DeletionVector); err != nil {
 		return nil, err
 	}
-	theirs, err := r.vector(ctx, f.add.DeletionVector)
-	if err != nil {
+	if m.added, err = growth(m.before, m.after, true); err != nil {
 		return nil, err
 	}
-	mine, err := r.ownVector(ctx, f.path)
-	if err != nil {
-		return nil, err
+	if r.w.collected {
+		r.w.marks.Store(f.path, m)
 	}
-	union, overlap, err := deletionvector.Merge(theirs, mine, base)
-	if err != nil { // a vector restored rows: the union would delete them again
-		return nil, err
+	return m, nil
+}
+
+// growth returns the rows that one side has added to a vector. It fails if that side has restored rows, because the
+// union would delete them again.
+func growth(before, after *deletionvector.Vector, ofWinner bool) (*deletionvector.Vector, error) {
+	added := after.AndNot(before)
+	if restored := before.Cardinality() + added.Cardinality() - after.Cardinality(); restored > 0 {
+		return nil, &deletionvector.ShrunkError{Winner: ofWinner, Count: restored}
 	}
-	if overlap.Count > 0 {
-		f.clash = r.sameRows(f, overlap)
-		return nil, nil
-	}
-	if newlyDeleted := theirs.AndNot(base); newlyDeleted.Cardinality() > 0 && !r.marksAllItReads() {
-		f.clash, err = r.takenRow(ctx, f.remove, r.readRow(ctx, f.add, base, newlyDeleted))
-	}
-	return union, err
+	return added, nil
 }
 
 // sameRows returns the conflict over rows that both sides deleted.
@@ -127,8 +164,9 @@ func (r *rowCheck) marksAllItReads() bool {
 	if r.t.txn.MarksRowsRead {
 		return true
 	}
-	if operation := r.t.txn.operation(); operation != "DELETE" && operation != "UPDATE" {
-		return false // a MERGE acts on rows that it doesn't mark
+	operation := r.t.txn.operation()
+	if !r.t.txn.SparkStatement || operation != "DELETE" && operation != "UPDATE" {
+		return false // a MERGE acts on rows that it doesn't mark, and so may a program's own DELETE
 	}
 	return len(r.t.txn.Reads) == 1 && r.checkReadsComplete() == nil
 }

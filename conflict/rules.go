@@ -9,30 +9,52 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
-// checkRules rejects a commit that breaks the rules of the table that it would be written to. A [Committer] calls it
-// before the first attempt and again before each later one, because rebasing changes the actions and may have adopted
-// another protocol and other metadata. Delta validates a transaction at the same point, when it prepares the commit.
-// Delta's conflict checker doesn't validate it, and so neither does [Checker.Check].
+// checkRules rejects a commit that breaks the rules of the table that it would be written to. It is called before the
+// first attempt and again before each later one, because rebasing changes the actions and may have adopted another
+// protocol and other metadata. Delta validates a transaction at the same point, when it prepares the commit. Delta's
+// conflict checker doesn't validate it, and so neither does [Checker.Check].
 func (c *Checker) checkRules(t *candidate) error {
+	if t.hasPassed() {
+		return nil
+	}
+	if err := t.checkInvariants(); err != nil {
+		return err
+	}
 	for _, check := range []func(*candidate) error{
 		checkHonoured, checkOwnProtocol, checkOwnMetadata, checkStoredProperties, checkManifest, c.checkMetadataNeeds,
-		checkActionNeeds, checkAppendOnly, checkVectors, checkCounts, c.checkPartitionValues,
+		checkSchema, checkActionNeeds, checkAppendOnly, checkVectors, checkCounts, c.checkPartitionValues,
 	} {
 		if err := check(t); err != nil {
 			return err
 		}
 	}
+	t.passed = ruledState{t.protocol, t.metadata, t.actions}
 	return nil
+}
+
+// A ruledState is the part of a candidate that the rules look at and that rebasing may change. Rebasing replaces these
+// values and never modifies them, so their addresses identify them.
+type ruledState struct {
+	protocol *action.Protocol
+	metadata *action.Metadata
+	actions  []action.Action
+}
+
+// hasPassed reports whether the candidate has passed the rules in its present state. Most winners don't change it.
+func (t *candidate) hasPassed() bool {
+	p := t.passed
+	return p.protocol == t.protocol && p.metadata == t.metadata &&
+		len(p.actions) == len(t.actions) && len(p.actions) > 0 && &p.actions[0] == &t.actions[0]
 }
 
 // redirections are the table properties that contain a table's new location. Each has the name of the feature that it
 // needs.
-var redirections = []string{"redirectReaderWriter-preview", "redirectWriterOnly-preview"}
+var redirections = []string{"delta.redirectReaderWriter-preview", "delta.redirectWriterOnly-preview"}
 
 // checkHonoured rejects tables whose requirements for writers exceed what the library and its caller honour. The
 // requirements may exist before the commit, or come with the commit's own protocol.
 func checkHonoured(t *candidate) error {
-	for _, p := range []*action.Protocol{t.txn.Protocol, t.protocol} {
+	for _, p := range slices.Compact([]*action.Protocol{t.txn.Protocol, t.protocol}) {
 		if p == nil {
 			continue
 		}
@@ -49,12 +71,11 @@ func checkHonoured(t *candidate) error {
 					unknown[0])}
 		}
 	}
-	for _, name := range redirections {
-		property := "delta." + name
+	for _, property := range redirections {
 		if m := t.tableMetadata(); m != nil && m.Configuration[property] != "" &&
 			m.Configuration[property] == t.metadata.Configuration[property] {
 			return &TransactionError{
-				Feature: name,
+				Feature: strings.TrimPrefix(property, "delta."),
 				Reason: fmt.Sprintf("the table is redirected to another one (table property %s): write to that one",
 					property),
 			}

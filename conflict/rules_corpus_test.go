@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -24,6 +25,7 @@ var refusedFolders = map[string]string{
 	"golden/delta-rs-err":                                   "made by hand to be in error: catalogOwned",
 	"golden/delta-spark/dbr_8_0_non_generated_columns":      "a generation expression that no writer has to honour",
 	"golden/delta-spark/identity_test_written_by_version_5": "an identity column that no writer has to honour",
+	"golden/kernel-rs-packed/timestamp-partitioned-table":   "a colon in the first element of a relative path",
 	"golden/kernel-rs/crc-full":                             "an in-commit timestamp that readers have to ignore",
 }
 
@@ -96,7 +98,7 @@ func judge(t *testing.T, checker *Checker, log string) (commits, adds int, refus
 			return commits, adds, refused
 		}
 		commits++
-		if err := checker.checkRules(c); err != nil {
+		if err := cmp.Or(checkReadable(c), checker.checkRules(c)); err != nil {
 			refused = append(refused, fmt.Errorf("%s: %w", filepath.Base(name), err))
 		}
 		read = Transaction{ReadVersion: c.next, Protocol: c.protocol, Metadata: c.metadata}

@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -116,7 +117,11 @@ func (c *Checker) checkRearrangement(ctx context.Context, t *Transaction) error 
 	case r.declared():
 		return r.compareRows(r.removedFiles())
 	}
-	live, err := c.touchedFiles(ctx, t.ReadVersion, r)
+	touched := func(file dataFile) bool { return r.adds[file] != nil || r.removes[file] != nil }
+	live, err := c.filesAt(ctx, t.ReadVersion, touched)
+	if errors.Is(err, errNoLog) {
+		return r.checkWithoutLog(t.CommitInfo)
+	}
 	if err != nil {
 		return fmt.Errorf("conflict: not committed: looking up the files of version %d, as dataChange is false: %w",
 			t.ReadVersion, err)
@@ -124,8 +129,24 @@ func (c *Checker) checkRearrangement(ctx context.Context, t *Transaction) error 
 	return r.compareRows(live)
 }
 
-// touchedFiles returns the files of a version that a rearrangement adds again or removes.
-func (c *Checker) touchedFiles(ctx context.Context, version int64, r *rearrangement) (map[dataFile]*action.Add, error) {
+// checkWithoutLog tests the claim without knowing what the files contained. So the commitInfo has to show that
+// dataChange is false on purpose.
+func (r *rearrangement) checkWithoutLog(info *action.CommitInfo) error {
+	onPurpose := slices.Contains(upkeepOperations, r.operation) ||
+		info != nil && info.IsolationLevel() == SnapshotIsolation.String()
+	switch {
+	case !onPurpose:
+		return r.refuse("CommitInfo names no operation that only rearranges rows, such as OPTIMIZE")
+	case len(r.removes) == 0: // the files may be in the table already
+		return nil
+	}
+	return r.compareRows(r.removedFiles())
+}
+
+// filesAt returns the wanted files of a version.
+func (c *Checker) filesAt(
+	ctx context.Context, version int64, wanted func(dataFile) bool,
+) (map[dataFile]*action.Add, error) {
 	live := map[dataFile]*action.Add{}
 	if version < 0 {
 		return live, nil
@@ -139,7 +160,7 @@ func (c *Checker) touchedFiles(ctx context.Context, version int64, r *rearrangem
 		if err != nil {
 			return nil, err
 		}
-		if file := dataFileOf(add.Path); r.adds[file] != nil || r.removes[file] != nil {
+		if file := dataFileOf(add.Path); wanted(file) {
 			live[file] = add
 		}
 	}

@@ -155,7 +155,7 @@ func checkStoredProperties(t *candidate) error {
 	if slices.ContainsFunc(t.actions, removesData) {
 		use = property.Removing
 	}
-	if t.metadata == nil {
+	if t.metadata == nil || len(t.metadata.Configuration) == 0 {
 		return nil
 	}
 	if err := property.CheckFor(use, t.metadata.Configuration); err != nil {

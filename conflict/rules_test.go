@@ -327,7 +327,7 @@ func TestABatchThatTheTableHasIsAConflict(t *testing.T) {
 		t.Errorf("the next batch: %v", err)
 	}
 	asDelta := newCommitter(t, store, CommitOptions{IgnoreWrittenAppIDs: true})
-	if _, err := asDelta.Commit(t.Context(), readTxn(t, store, batch("s", 5), add("as Delta does"))); err != nil {
+	if _, err := asDelta.Commit(t.Context(), readTxn(t, store, batch("s", 5), add("as-Delta-does"))); err != nil {
 		t.Errorf("IgnoreWrittenAppIDs: %v", err)
 	}
 }

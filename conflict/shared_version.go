@@ -140,7 +140,7 @@ func (v *sharedVersion) add(ctx context.Context, p *pendingOffer) (err error) {
 		if err := p.checker.against(ctx, t, w); err != nil {
 			return err
 		}
-		t.advanceTo(version) // all members are committed as the same version
+		t.next = version // all members are committed as the same version
 	}
 	if err := t.pack(); err != nil {
 		return err
@@ -211,7 +211,7 @@ func (v *sharedVersion) compose(t *candidate) {
 			path := dataFileOf(a.Path)
 			v.added[path] = len(v.actions)
 			v.actions = append(v.actions, a)
-			if merged := t.vectors[path]; merged != nil {
+			if merged := t.deleted(path); merged != nil {
 				v.vectors[path] = merged
 				v.unwritten[a.DeletionVector.UniqueID()] = merged
 			}
@@ -246,7 +246,8 @@ func (v *sharedVersion) fold(ctx context.Context, c *Committer, head *deltalog.H
 	if err := t.pack(); err != nil {
 		return err
 	}
-	return cmp.Or(c.stamp(ctx, t), t.checkInvariants(), c.checker.checkRules(t))
+	t.now = c.o.Clock.Now().UnixMilli()
+	return cmp.Or(t.stamp(ctx, c), c.checker.checkRules(t))
 }
 
 // describe returns the commitInfo of the version.

@@ -19,7 +19,7 @@ import (
 type Transaction struct {
 	// ReadVersion is the version that was read, or -1 if there was no table. A program that appends repeatedly may
 	// reuse one Transaction filled in by ReadFrom and set only ReadVersion, to the version of its last commit. A
-	// [Committer] then looks up the rest; a [Checker] and an [Engine] don't.
+	// [Committer] then looks up the rest, an [Engine] asks for what it needs, and a [Checker] does neither.
 	ReadVersion int64
 	Protocol    *action.Protocol // in force at ReadVersion; nil when there was no table
 	Metadata    *action.Metadata // in force at ReadVersion; nil when there was no table
@@ -33,9 +33,12 @@ type Transaction struct {
 	// it has seen the end of the log within the last minute.
 	ReadTimestamp *int64
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
+	// filledMark and filledTimestamp show whether the caller has changed these fields since.
+	filledMark, filledTimestamp filledValue
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
-	// Actions contain a txn, a [Committer] reads them from the log.
+	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only
+	// with winners.
 	Txns map[string]*action.Txn
 
 	// What the transaction read. One that read nothing and only adds files is a blind append.
@@ -61,6 +64,9 @@ type Transaction struct {
 	// tracking. A transaction that removes files then conflicts with a winner that turns row tracking on. Otherwise it
 	// is committed, as in Delta, and these rows get new ids.
 	KeepsRowIDs bool `json:",omitempty"`
+	// SparkStatement is set if the transaction describes a statement that Spark has run. Its DELETE and UPDATE mark
+	// every row that their condition matches. For any other transaction, the name of the operation proves nothing.
+	SparkStatement bool `json:",omitempty"`
 
 	// Actions are the actions to commit, prepared for version ReadVersion+1, without commitInfo. Without any, the reads
 	// are still checked. Set DataChange in each add and remove, unless the transaction only rearranges rows.
@@ -228,6 +234,9 @@ func (t *Transaction) validate() error {
 				return invalid("metadata domain %q is set twice", a.Domain)
 			}
 			domains[a.Domain] = true
+		case *action.CDC, *action.Unknown:
+		default: // a struct that embeds an action would be written, but no check would see it
+			return invalid("action %d is a %T: pass the action that it embeds", i, a)
 		}
 	}
 	if protocols > 1 || metadata > 1 {
@@ -292,7 +301,8 @@ func checkPath(a action.Action, path string) error {
 // A Result is the outcome of a check. Its zero value is undetermined.
 type Result struct {
 	Outcome Outcome
-	// Version is the version to commit as, one past the last winner; zero on conflict.
+	// Version is the version to commit as, one past the last winner; zero on conflict. If the outcome is
+	// AlreadyCommitted, it is the version of the transaction's commit.
 	Version int64
 	// Actions are the rebased actions, commitInfo first; nil on conflict.
 	Actions []action.Action
@@ -300,8 +310,10 @@ type Result struct {
 	Files []deletionvector.PackedFile
 	// Conflict describes the conflict; nil unless Outcome is Conflicting.
 	Conflict *Conflict
-	Err      error // why the outcome is undetermined; nil unless Outcome is Undetermined
+	Err      error // the error that the check returned
 	Counts   Counts
+
+	progress *progress // nil unless the result can be resumed
 }
 
 // An Outcome is what a check found. Callers must treat the zero Outcome, Undetermined, as a conflict.
@@ -312,6 +324,9 @@ const (
 	Undetermined Outcome = iota // the check did not finish
 	Clear                       // the transaction may commit as Result.Version with Result.Actions
 	Conflicting                 // see Result.Conflict
+	// AlreadyCommitted means that the winner Result.Version is the transaction's own commit: neither write it again nor
+	// redo the work. It comes with an error that matches [ErrAlreadyCommitted], and not [ErrConflict].
+	AlreadyCommitted
 )
 
 func (o Outcome) String() string {
@@ -320,6 +335,8 @@ func (o Outcome) String() string {
 		return "clear"
 	case Conflicting:
 		return "conflicting"
+	case AlreadyCommitted:
+		return "already committed"
 	}
 	return "undetermined"
 }
@@ -372,5 +389,6 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 		}
 		t.RowIDHighWaterMark = &mark
 	}
+	t.filledMark, t.filledTimestamp = filledWith(t.RowIDHighWaterMark), filledWith(t.ReadTimestamp)
 	return nil
 }

@@ -28,6 +28,8 @@ type winner struct {
 	removed     lazy[*removedFiles]
 	added       lazy[*addedFiles]
 	changesData lazy[bool]
+	rowIDs      lazy[usedRowIDs] // see checkMarkless
+	marks       sync.Map         // *markedRows by dataFile, see rowCheck.markedRows
 
 	mu         sync.Mutex
 	refs       int
@@ -195,3 +197,5 @@ type landedError struct {
 func (e *landedError) Error() string {
 	return fmt.Sprintf("conflict: transaction %s is committed as version %d", e.id, e.commit.Version)
 }
+
+func (e *landedError) Is(target error) bool { return target == ErrAlreadyCommitted }

@@ -152,7 +152,9 @@ func conjunctsOf(parameter string) []string {
 
 // transaction reconstructs the transaction behind a commit, as it was before its conflict check.
 func transaction(c *deltalog.Commit, r Reads, env predicate.Env) (*conflict.Transaction, error) {
-	txn := &conflict.Transaction{Env: env, CommitInfo: &action.CommitInfo{}, ReadFiles: []conflict.ReadFile{}}
+	txn := &conflict.Transaction{
+		Env: env, CommitInfo: &action.CommitInfo{}, ReadFiles: []conflict.ReadFile{}, SparkStatement: true,
+	}
 	if c.Info != nil {
 		txn.CommitInfo.SetString("operation", c.Info.Operation())
 	}

@@ -71,6 +71,7 @@ func Parse(data []byte) (*conflict.Transaction, error) {
 		ReadWholeTable: f.ReadWholeTable,
 		ReadAppIDs:     f.ReadAppIDs,
 		ReadDomains:    f.ReadDomains,
+		SparkStatement: true,
 	}
 	for _, sql := range f.ReadPredicates {
 		txn.Reads = append(txn.Reads, conflict.Read{SQL: sql})

@@ -31,7 +31,9 @@ func runWhere(
 		default:
 			read, err = v.parse(where.SQL, o.Args)
 		}
-		return work(read), err
+		w := work(read)
+		w.marksRowsRead = true // it deletes or replaces every row that the predicate matches
+		return w, err
 	})
 }
 

@@ -1,0 +1,79 @@
+package conflict
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+// A writer is the party that will write a commit: a [Committer], or the caller of an [Engine]. Both follow the rules of
+// [Checker.admit]. They differ in how they learn what a transaction leaves out about its read version: a Committer
+// reads the log, and an Engine returns an error that names the missing field.
+type writer interface {
+	// describe sets t.now, and may complete commitInfo. It refuses a transaction that this writer can't commit.
+	describe(t *candidate) error
+	// markAt returns the high-water mark of row ids, or nil if there is none.
+	markAt(ctx context.Context, txn *Transaction) (*int64, error)
+	// timestampAt returns the in-commit timestamp, or nil if the commit doesn't have to follow it.
+	timestampAt(ctx context.Context, txn *Transaction) (*int64, error)
+	// batchAt returns the last batch of an application, or nil.
+	batchAt(ctx context.Context, txn *Transaction, app string) (*action.Txn, error)
+	// commitOf returns the newest commit up to a version that wrote a batch, or nil if it isn't found.
+	commitOf(ctx context.Context, batch *action.Txn, version int64) *deltalog.Commit
+}
+
+// admit prepares a transaction for its first attempt. Every transaction that may be written comes through here, so a
+// guard that is added here holds for the committers and for an Engine. Mistakes of the caller are found before the
+// first winner, so that they don't depend on what the winners contain.
+func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candidate, error) {
+	txn, err := c.respell(ctx, txn, refuseAbsent)
+	if err != nil {
+		return nil, err
+	}
+	t, err := c.newCandidate(txn)
+	if err != nil {
+		return nil, err
+	}
+	if rearrangementOf(txn) != nil { // checkRearrangement tests the claim
+		t.isolation = txn.level().For(txn.Actions, txn.operation())
+	}
+	if err := checkReadable(t); err != nil {
+		return nil, err
+	}
+	if err := w.describe(t); err != nil {
+		return nil, err
+	}
+	if id := t.info.TxnID(); id != "" {
+		t.ids = []string{id}
+	}
+	t.ownBatches(c.ignoresWrittenAppIDs)
+	if err := c.checkRearrangement(ctx, txn); err != nil {
+		return nil, err
+	}
+	if err := c.admitRowIDs(ctx, t, w); err != nil {
+		return nil, err
+	}
+	if err := t.stamp(ctx, w); err != nil {
+		return nil, err
+	}
+	if err := c.checkRules(t); err != nil {
+		return nil, err
+	}
+	if err := c.checkMarkedFiles(ctx, t); err != nil {
+		return nil, err
+	}
+	return t, t.checkBatches(ctx, w)
+}
+
+// ownBatches makes the application ids that the transaction writes count as read, so that two runs of one source can't
+// both commit. If onlyConditional is set, that holds only for batches with [action.Txn].After.
+func (t *candidate) ownBatches(onlyConditional bool) {
+	for _, a := range t.actions {
+		if a, ok := a.(*action.Txn); ok && (!onlyConditional || a.After != nil) {
+			t.appIDs = append(slices.Clip(t.appIDs), a.AppID)
+			put(&t.batches, a.AppID, a.Version)
+		}
+	}
+}
