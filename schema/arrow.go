@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/goccy/go-json"
@@ -45,8 +46,18 @@ func TypeFromArrow(t arrow.DataType) (Type, error) {
 	return converted, nil
 }
 
+// leastFold returns the least of the characters that [strings.EqualFold] takes for r.
+func leastFold(r rune) rune {
+	least := r
+	for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+		least = min(least, other)
+	}
+	return least
+}
+
 func fromArrowFields(from []arrow.Field, path []string) ([]*Field, error) {
 	fields := make([]*Field, len(from))
+	seen := make(map[string]string, len(from)) // names, by their folded forms
 	for i, a := range from {
 		path := append(path[:len(path):len(path)], a.Name)
 		fail := func(format string, args ...any) ([]*Field, error) {
@@ -55,9 +66,11 @@ func fromArrowFields(from []arrow.Field, path []string) ([]*Field, error) {
 		if a.Name == "" {
 			return fail("it has no name")
 		}
-		if j := slices.IndexFunc(fields[:i], func(f *Field) bool { return strings.EqualFold(f.Name, a.Name) }); j >= 0 {
-			return fail("%s has the same name in another letter case: rename one of them", fields[j].Name)
+		folded := strings.Map(leastFold, a.Name)
+		if other, twice := seen[folded]; twice {
+			return fail("%s has the same name in another letter case: rename one of them", other)
 		}
+		seen[folded] = a.Name
 		t, err := fromArrowType(a.Type, path)
 		if err != nil {
 			return nil, err

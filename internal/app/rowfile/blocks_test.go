@@ -207,9 +207,9 @@ func testNullsEndABatch(t *testing.T) {
 	}
 	s := schemaOf(t, "i int, n struct<"+strings.Join(fields, ",")+">")
 	for header, line := range map[string]string{"i,n\n": "1,\n", "": `{"i":1}` + "\n"} {
-		r, batches := pipes(t, Options{}, nil, header+strings.Repeat(line, 5000)), 0
+		r, batches := pipes(t, Options{}, nil, header+strings.Repeat(line, 6000)), 0
 		err := each(r.Rows(t.Context(), s), func(arrow.RecordBatch) error { batches++; return nil })
-		if err != nil || batches != 2 || r.Count() != 5000 {
+		if err != nil || batches != 2 || r.Count() != 6000 {
 			t.Errorf("%q: %d rows in %d batches, %v", line, r.Count(), batches, err)
 		}
 	}

@@ -78,7 +78,8 @@ func (s *Allocator) shrink(most int) {
 	for len(s.free) > 0 && (s.closed || s.bytes > most) {
 		s.Allocator.Free(s.free[0])
 		s.bytes -= len(s.free[0])
-		s.free = slices.Delete(s.free, 0, 1)
+		s.free[0] = nil
+		s.free = s.free[1:] // a batch may have thousands of buffers, so the others must not be moved
 	}
 }
 

@@ -36,6 +36,7 @@ type Builder struct {
 
 	depth int      // of the value that is being read
 	work  int      // values since the last check of the size
+	moved int64    // bytes that nesting has moved in the current variant
 	added int      // columns and fields that were inferred
 	undo  []func() // takes back what the current row has inferred
 }
@@ -75,6 +76,7 @@ func (p *Builder) Schema() *arrow.Schema {
 // releases the result.
 func (p *Builder) Flush(mem memory.Allocator) arrow.RecordBatch {
 	p.settle()
+	p.Root.padFields()
 	columns := p.Root.typed()
 	for _, c := range p.computed {
 		if c.absent && p.Root.Len > 0 {

@@ -2,7 +2,9 @@ package rowbuild
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -18,6 +20,9 @@ import (
 
 // A Column collects the values of a column, or of a field, an element, a key or a value below it. Unlike Arrow's
 // builders, it can take values back, and gain fields.
+//
+// A field of a struct may be shorter than the struct, and then the rest is NULL. So a line of JSON costs time only for
+// the keys that it has. Only AddLine leaves fields short.
 type Column struct {
 	Field       arrow.Field // for a struct, a list or a map, the children have the current type
 	Type        schema.Type // Kind is Void while a new column has only had NULL
@@ -30,12 +35,16 @@ type Column struct {
 	key         string      // the name as JSON usually has it: "name":
 
 	Len      int
-	nulls    []int32 // ascending positions
+	nulls    []span  // ascending
 	Data     []byte  // a boolean takes a byte
 	Offsets  []int32 // n+1 positions in data or in the children, for text, lists and maps
 	Children []*Column
 	byName   map[string]int // positions of the children of a struct, by their names in lower case
+	required []*Column      // the children of a struct that refuse NULL
 }
+
+// A span has the positions from from up to, but not including, to.
+type span struct{ from, to int32 }
 
 // MaxLineBytes is the largest limit for the text of a row. Arrow's offsets have 32 bits.
 const MaxLineBytes = 256 << 20
@@ -109,19 +118,64 @@ func (c *Column) add(child *Column) {
 	child.key = string(jsonscan.Quote(nil, child.Field.Name)) + ":"
 	c.byName[strings.ToLower(child.Field.Name)] = len(c.Children)
 	c.Children = append(c.Children, child)
+	if child.Required {
+		c.required = append(c.required, child)
+	}
 }
 
 func (c *Column) appendNull() {
-	c.nulls = append(c.nulls, int32(c.Len))
-	c.Len++
-	if c.Offsets != nil {
-		c.Offsets = append(c.Offsets, c.Offsets[c.Len-1])
+	c.padTo(c.Len + 1)
+	if c.Type.Kind == schema.Struct {
+		c.padFields()
+	}
+}
+
+// padTo appends NULLs until the column has n values. It leaves the fields of a struct short.
+func (c *Column) padTo(n int) {
+	more := n - c.Len
+	if more <= 0 {
 		return
 	}
-	c.Data = append(c.Data, make([]byte, c.Width)...)
-	for _, child := range c.Children {
-		child.appendNull()
+	if last := len(c.nulls) - 1; last >= 0 && int(c.nulls[last].to) == c.Len {
+		c.nulls[last].to = int32(n)
+	} else {
+		c.nulls = append(c.nulls, span{int32(c.Len), int32(n)})
 	}
+	switch {
+	case c.Offsets != nil:
+		end := c.Offsets[c.Len]
+		c.Offsets = slices.Grow(c.Offsets, more)[:n+1]
+		for i := range c.Offsets[c.Len+1:] {
+			c.Offsets[c.Len+1+i] = end
+		}
+	case c.Type.Kind == schema.Variant:
+		for _, child := range c.Children {
+			child.padTo(n)
+		}
+	default:
+		c.Data = append(c.Data, make([]byte, more*c.Width)...)
+	}
+	c.Len = n
+}
+
+// padFields makes the fields of all structs at and below c as long as their structs.
+func (c *Column) padFields() {
+	for _, child := range c.Children {
+		if c.Type.Kind == schema.Struct {
+			child.padTo(c.Len)
+		}
+		child.padFields()
+	}
+}
+
+// nullsBefore returns the number of spans of NULLs that begin before position i.
+func (c *Column) nullsBefore(i int) int {
+	return sort.Search(len(c.nulls), func(k int) bool { return int(c.nulls[k].from) >= i })
+}
+
+func (c *Column) isNull(i int) bool {
+	k := c.nullsBefore(i + 1)
+	return k > 0 && i < int(c.nulls[k-1].to)
 }
 
 // appendBits appends the low bytes of v to a column whose values have at most 8 bytes.
@@ -169,8 +223,12 @@ func (c *Column) EndAt(end int) {
 
 // Truncate keeps the first n values, and drops the parts of an unfinished one.
 func (c *Column) Truncate(n int) {
-	kept, _ := slices.BinarySearch(c.nulls, int32(n))
-	c.Len, c.nulls = n, c.nulls[:kept]
+	n = min(n, c.Len)
+	c.Len = n
+	c.nulls = c.nulls[:c.nullsBefore(n)]
+	if last := len(c.nulls) - 1; last >= 0 {
+		c.nulls[last].to = min(c.nulls[last].to, int32(n))
+	}
 	if c.Offsets == nil {
 		c.Data = c.Data[:n*c.Width]
 	} else {
@@ -185,11 +243,19 @@ func (c *Column) Truncate(n int) {
 	}
 }
 
-// Size returns the bytes that the values take.
-func (c *Column) Size() int {
-	size := len(c.Data) + 4*(len(c.Offsets)+len(c.nulls))
+// Size returns the bytes that the values take, once all fields are padded.
+func (c *Column) Size() int { return int(min(c.sizeWith(0), math.MaxInt)) }
+
+// sizeWith is like Size, for a column that is padded to at least n values.
+func (c *Column) sizeWith(n int) int64 {
+	n = max(n, c.Len)
+	size := int64(len(c.Data)) + int64(n-c.Len)*int64(c.Width) + int64(n/8) + 8*int64(len(c.nulls))
+	if c.Offsets != nil {
+		size += 4 * int64(n+1)
+		n = 0 // a NULL has no elements
+	}
 	for _, child := range c.Children {
-		size += child.Size()
+		size += child.sizeWith(n)
 	}
 	return size
 }
@@ -247,12 +313,14 @@ func (c *Column) newData(t arrow.DataType, mem memory.Allocator) arrow.ArrayData
 		buffers = append(buffers, allocate(len(from)))
 		copy(buffers[len(buffers)-1].Bytes(), from)
 	}
+	nulls := 0
 	if len(c.nulls) > 0 {
 		buffers[0] = allocate((c.Len + 7) / 8)
 		valid := buffers[0].Bytes()
 		bitutil.SetBitsTo(valid, 0, int64(c.Len), true)
-		for _, i := range c.nulls {
-			bitutil.ClearBit(valid, int(i))
+		for _, s := range c.nulls {
+			bitutil.SetBitsTo(valid, int64(s.from), int64(s.to-s.from), false)
+			nulls += int(s.to - s.from)
 		}
 	}
 	if c.Offsets != nil {
@@ -282,7 +350,7 @@ func (c *Column) newData(t arrow.DataType, mem memory.Allocator) arrow.ArrayData
 			defer below[0].Release()
 		}
 	}
-	return array.NewData(t, c.Len, buffers, below, len(c.nulls), 0)
+	return array.NewData(t, c.Len, buffers, below, nulls, 0)
 }
 
 // AppendMissing appends NULL if the column takes it.
@@ -308,7 +376,7 @@ func (c *Column) identity(i int) (id []byte) {
 	}
 	for i := from; i < to; i++ {
 		for _, child := range c.Children {
-			if _, null := slices.BinarySearch(child.nulls, int32(i)); null {
+			if child.isNull(i) {
 				id = append(id, 0)
 			} else {
 				part := child.identity(i)

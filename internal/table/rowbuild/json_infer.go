@@ -19,16 +19,12 @@ import (
 // An inferred type must not change a value. A bigint that a table declares reads "007" as 7. A bigint that
 // an earlier line has suggested refuses it.
 
-// openColumn returns a column without a type that has n NULLs.
-func openColumn(name string, n int) *Column {
-	c := &Column{
+// openColumn returns a column without a type and without values.
+func openColumn(name string) *Column {
+	return &Column{
 		Field: arrow.Field{Name: name, Nullable: true}, Type: schema.Type{Kind: schema.Void},
 		open: true, inferred: true,
 	}
-	for range n {
-		c.appendNull()
-	}
-	return c
 }
 
 // addField adds a field to a struct column.
@@ -44,14 +40,14 @@ func (p *Builder) addField(c *Column, name string) *Fault {
 			return Faultf("%v", err)
 		}
 	}
-	c.add(openColumn(name, c.Len))
+	c.add(openColumn(name))
 	p.added++
 	p.undo = append(p.undo, func() {
 		c.Children = c.Children[:len(c.Children)-1]
 		delete(c.byName, strings.ToLower(name))
 		p.added--
 	})
-	return p.checkSize(c.Len)
+	return nil
 }
 
 // maxNewDepth limits the objects and arrays around a new value, including its row. A data file has at most 64 levels,
@@ -91,10 +87,10 @@ func (p *Builder) infer(c *Column, s []byte, i int) *Fault {
 	}
 	c.setType(t)
 	if t.Kind == schema.Array {
-		c.Children = []*Column{openColumn("element", 0)}
+		c.Children = []*Column{openColumn("element")}
 	}
 	p.undo = append(p.undo, func() { c.setType(schema.Type{Kind: schema.Void}) })
-	return nil
+	return p.checkSize(c.Len) // the NULLs before the value take memory from here on
 }
 
 func numberType(s []byte, i int) schema.Type {
@@ -204,7 +200,7 @@ func (c *Column) settle() {
 	hasType := func(c *Column) bool { return c.Type.Kind != schema.Void }
 	if c.Type.Kind == schema.Struct && len(c.Children) == 0 { // Parquet has no struct without fields
 		c.setType(schema.Type{Kind: schema.Map})
-		c.Children = []*Column{openColumn("key", 0), openColumn("value", 0)}
+		c.Children = []*Column{openColumn("key"), openColumn("value")}
 		c.Children[0].Field.Nullable, c.Children[0].Required = false, true
 	}
 	unknown := !slices.ContainsFunc(c.Children, hasType)

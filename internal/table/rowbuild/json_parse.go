@@ -19,7 +19,7 @@ func (p *Builder) AddLine(s []byte) *Fault {
 	case s[i] != '{':
 		return syntaxFault(s, i)
 	}
-	return p.tryRow(func() *Fault { return p.AppendJSON(p.Root, s) })
+	return p.tryRow(func() *Fault { return p.appendJSON(p.Root, s) })
 }
 
 func notJSON(why string) *Fault {
@@ -36,6 +36,15 @@ func syntaxFault(s []byte, i int) *Fault {
 
 // AppendJSON appends a text that is one JSON value.
 func (p *Builder) AppendJSON(c *Column, s []byte) *Fault {
+	f := p.appendJSON(c, s)
+	if f == nil {
+		c.padFields()
+	}
+	return f
+}
+
+// appendJSON is like AppendJSON, but leaves the fields that objects lack short.
+func (p *Builder) appendJSON(c *Column, s []byte) *Fault {
 	p.depth = 0
 	i, f := p.value(c, s, jsonscan.Space(s, 0))
 	if f != nil {
@@ -82,6 +91,9 @@ func (p *Builder) value(c *Column, s []byte, i int) (int, *Fault) {
 		return i, syntaxFault(s, ^end)
 	}
 	switch text, kind := s[i:end], c.Type.Kind; {
+	case first == 'n' && !c.Required:
+		c.padTo(c.Len + 1)
+		return end, nil
 	case first == 'n':
 		return end, c.AppendMissing()
 	case first == '{':
@@ -192,7 +204,7 @@ func (p *Builder) each(s []byte, i int, item func(i int) (int, *Fault)) (_ int, 
 
 // object appends an object to a struct column.
 func (p *Builder) object(c *Column, s []byte, i int) (int, *Fault) {
-	next, found := 0, 0 // keys mostly come in the order of the fields
+	next := 0 // keys mostly come in the order of the fields
 	i, f := p.each(s, i, func(i int) (_ int, f *Fault) {
 		if next < len(c.Children) && strings.HasPrefix(View(s[i:]), c.Children[next].key) {
 			i += len(c.Children[next].key)
@@ -214,11 +226,11 @@ func (p *Builder) object(c *Column, s []byte, i int) (int, *Fault) {
 			}
 		}
 		child := c.Children[next]
-		next = next + 1
-		found = found + 1
+		next++
 		if child.Len > c.Len {
 			return i, Faultf("the object has the key twice, perhaps in different letter cases").In(child.Field.Name)
 		}
+		child.padTo(c.Len)
 		if i, f = p.value(child, s, jsonscan.Space(s, i)); f != nil {
 			f.In(child.Field.Name)
 		}
@@ -227,8 +239,8 @@ func (p *Builder) object(c *Column, s []byte, i int) (int, *Fault) {
 	if f == nil && c == p.Root {
 		f = p.leaveOutComputed()
 	}
-	for k := 0; f == nil && found < len(c.Children) && k < len(c.Children); k++ {
-		if child := c.Children[k]; child.Len == c.Len {
+	for _, child := range c.required {
+		if f == nil && child.Len <= c.Len {
 			f = child.AppendMissing().In(child.Field.Name)
 		}
 	}
@@ -269,13 +281,13 @@ func appendLower(dst, text []byte) []byte {
 // leaveOutComputed notes which computed columns the current row lacks. All rows of a batch must agree on that.
 func (p *Builder) leaveOutComputed() *Fault {
 	for i, c := range p.computed {
-		absent := c.Len == p.Root.Len
+		absent := c.Len <= p.Root.Len
 		if p.Root.Len > 0 && absent != c.absent {
 			return &Fault{Full: true}
 		}
 		p.computed[i].absent = absent
 		if absent {
-			c.appendNull()
+			c.padTo(p.Root.Len + 1)
 		}
 	}
 	return nil
@@ -338,6 +350,7 @@ func (c *Column) CheckDistinct(from int) *Fault {
 	if c.Len-from < 2 {
 		return nil
 	}
+	c.padFields()
 	seen := map[string]bool{}
 	for i := from; i < c.Len; i++ {
 		key := View(c.identity(i))

@@ -15,6 +15,7 @@ import (
 // variant appends any JSON value to a variant column. As in Spark, null is a value there.
 func (p *Builder) variant(c *Column, s []byte, i int) (int, *Fault) {
 	var b variant.Builder
+	p.moved = 0
 	i, f := p.variantValue(&b, s, i)
 	if f != nil {
 		return i, f
@@ -31,7 +32,8 @@ func (p *Builder) variant(c *Column, s []byte, i int) (int, *Fault) {
 
 func (p *Builder) variantValue(b *variant.Builder, s []byte, i int) (end int, f *Fault) {
 	var err error
-	switch first, start := jsonscan.At(s, i), b.Offset(); first {
+	first, start := jsonscan.At(s, i), b.Offset()
+	switch first {
 	case '{':
 		var fields []variant.FieldEntry
 		if end, f = p.each(s, i, func(i int) (int, *Fault) {
@@ -72,7 +74,22 @@ func (p *Builder) variantValue(b *variant.Builder, s []byte, i int) (end int, f 
 	if err != nil {
 		f = Faultf("%v", err)
 	}
+	if f == nil && (first == '{' || first == '[') {
+		f = p.checkMoved(b.Offset() - start)
+	}
 	return end, f
+}
+
+// checkMoved bounds the time for a variant. Arrow moves the contents of each object and array to put a header before
+// them, so the time is the product of size and depth.
+func (p *Builder) checkMoved(bytes int) *Fault {
+	const levels = 64 // a value of the largest size may have about so many
+	p.moved += int64(bytes)
+	limit := levels * int64(max(p.Options.MaxLineBytes, 16<<20))
+	if p.moved > limit && p.Options.MaxLineBytes > 0 { // structs have no limit
+		return Faultf("the variant is too large for its depth: nest it less, or raise the limit MaxLineBytes")
+	}
+	return nil
 }
 
 // appendVariantNumber chooses the type as Spark's parse_json does: an integer, a decimal, or else a double.
