@@ -30,7 +30,7 @@ func (d *arrowDecoder) open() (_ ipcReader, done func(), _ error) {
 	mem := boundedAllocator{d.o.Allocator, d.o.MaxBatchBytes}
 	options := []ipc.Option{ipc.WithAllocator(mem), ipc.WithBodySizeLimit(d.o.MaxBatchBytes)}
 	if !d.isFile {
-		stream, err := checkStream(mustGoOn{d.Reader})
+		stream, err := checkStream(mustGoOn{d.Reader}, d.o.MaxBatchBytes)
 		if err != nil {
 			return nil, nil, d.explain(err)
 		}
@@ -42,11 +42,14 @@ func (d *arrowDecoder) open() (_ ipcReader, done func(), _ error) {
 	}
 	var r *ipc.FileReader
 	err := leaf.Guard(func() (err error) {
-		if err = checkFile(d.whole); err == nil {
+		if err = checkFile(d.whole, d.o.MaxBatchBytes); err == nil {
 			r, err = ipc.NewFileReader(d.whole, options...)
 		}
 		return err
 	})
+	if large, ok := errors.AsType[largeBatchError](err); ok {
+		return nil, nil, large
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("it is cut off or damaged: %w", err)
 	}
@@ -72,9 +75,9 @@ func (d *arrowDecoder) explain(err error) error {
 		return errors.New("the Arrow stream has no end marker: it is cut off, or its writer was not closed")
 	case errors.Is(err, errBatch):
 		return errBatch
-	case strings.Contains(text, "body length") && strings.Contains(text, "exceeds limit"): // it has no type
-		return fmt.Errorf("a record batch is larger than the limit MaxBatchBytes, %d: write smaller batches",
-			d.o.MaxBatchBytes)
+	case errors.As(err, new(largeBatchError)),
+		strings.Contains(text, "body length") && strings.Contains(text, "exceeds limit"): // it has no type
+		return largeBatchError(d.o.MaxBatchBytes)
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package rowfile
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -17,6 +18,7 @@ const (
 	schemaFields                              = 1
 	fieldType, fieldDictionary, fieldChildren = 2, 4, 5
 	dictionaryID, dictionaryBatch             = 0, 1
+	batchBuffers, batchCompression            = 2, 3
 	batchViewBuffers                          = 4
 )
 
@@ -131,8 +133,9 @@ func (f *flatBuffer) fields(table, member, depth int, views *viewCounts) (total 
 	return total
 }
 
-// batch checks the counts of a message with a record batch or a dictionary.
-func (f *flatBuffer) batch(message int, views *viewCounts) {
+// batch checks the counts of a message with a record batch or a dictionary. It returns where in the message's body the
+// compressed buffers begin.
+func (f *flatBuffer) batch(message int, views *viewCounts) (compressed []int64) {
 	f.vector(message, messageMetadata)
 	batch, needed := f.member(message, messageHeader), views.batch
 	if kind := f.byte(message, messageKind); kind == dictionaryMessage {
@@ -147,4 +150,14 @@ func (f *flatBuffer) batch(message int, views *viewCounts) {
 	for k := range n {
 		f.require(binary.LittleEndian.Uint64(f.data[at+8*k:]) <= uint64(len(f.data)/bufferSize))
 	}
+	if f.member(batch, batchCompression) == 0 {
+		return nil
+	}
+	at, n = f.vector(batch, batchBuffers)
+	for buffer := range slices.Chunk(f.data[at:at+n*bufferSize], bufferSize) {
+		if length := binary.LittleEndian.Uint64(buffer[8:]); length > 0 {
+			compressed = append(compressed, int64(binary.LittleEndian.Uint64(buffer)))
+		}
+	}
+	return compressed
 }

@@ -24,15 +24,16 @@ var (
 
 // A checkedStream passes on the messages of a stream, each after a check. It doesn't read ahead of its caller.
 type checkedStream struct {
-	from  io.Reader
-	views *viewCounts  // nil before the schema
-	head  bytes.Buffer // what is left of the current message up to its body
-	body  int64        // bytes that are left of its body
+	from     io.Reader
+	maxBytes int64        // of a batch
+	views    *viewCounts  // nil before the schema
+	head     bytes.Buffer // what is left of the current message up to its body, or all of it if it is compressed
+	body     int64        // bytes of its body that follow head
 }
 
 // checkStream checks the first message of a stream, and returns a reader of the whole stream.
-func checkStream(r io.Reader) (io.Reader, error) {
-	s := &checkedStream{from: r}
+func checkStream(r io.Reader, maxBytes int64) (io.Reader, error) {
+	s := &checkedStream{from: r, maxBytes: maxBytes}
 	return s, s.next()
 }
 
@@ -73,18 +74,52 @@ func (s *checkedStream) next() error {
 	} else if _, err := io.CopyN(&s.head, s.from, int64(size)); err != nil {
 		return err
 	}
-	return inspect(s.head.Bytes()[8:], damaged, func(f *flatBuffer, message int) {
+	var compressed []int64
+	err := inspect(s.head.Bytes()[8:], damaged, func(f *flatBuffer, message int) {
 		s.body = f.int64(message, messageBodyLength)
 		if s.views == nil {
 			s.views = f.schema(f.member(message, messageHeader))
 		} else {
-			f.batch(message, s.views)
+			compressed = f.batch(message, s.views)
 		}
 	})
+	if err != nil || compressed == nil || s.body > s.maxBytes { // Arrow's reader refuses such a body
+		return err
+	}
+	start := s.head.Len()
+	if _, err := io.CopyN(&s.head, s.from, s.body); err != nil {
+		return err
+	}
+	s.body = 0
+	return checkUnpacked(bytes.NewReader(s.head.Bytes()[start:]), compressed, s.maxBytes)
+}
+
+// checkUnpacked refuses a body whose compressed buffers are too large together. Each begins with its unpacked size, or
+// with -1 if it is stored as it is.
+func checkUnpacked(body io.ReaderAt, buffers []int64, maxBytes int64) error {
+	left := maxBytes
+	for _, at := range buffers {
+		var size [8]byte
+		if _, err := body.ReadAt(size[:], at); err != nil {
+			return errBatch
+		}
+		left -= max(int64(binary.LittleEndian.Uint64(size[:])), 0)
+		if left < 0 {
+			return largeBatchError(maxBytes)
+		}
+	}
+	return nil
+}
+
+// A largeBatchError has the limit that a batch exceeds.
+type largeBatchError int64
+
+func (e largeBatchError) Error() string {
+	return fmt.Sprintf("a record batch is larger than the limit MaxBatchBytes, %d: write smaller batches", int64(e))
 }
 
 // checkFile checks the footer of a file, which its length and ARROW1 follow, and the messages that the footer lists.
-func checkFile(file *io.SectionReader) error {
+func checkFile(file *io.SectionReader, maxBytes int64) error {
 	end := make([]byte, 10)
 	if _, err := file.ReadAt(end, file.Size()-10); err != nil || string(end[4:]) != "ARROW1" {
 		return errors.New("it doesn't end with ARROW1")
@@ -119,14 +154,20 @@ func checkFile(file *io.SectionReader) error {
 				return errBatch
 			}
 			head := make([]byte, size)
-			if _, err := file.ReadAt(head, int64(binary.LittleEndian.Uint64(block))); err != nil {
+			start := int64(binary.LittleEndian.Uint64(block))
+			if _, err := file.ReadAt(head, start); err != nil {
 				return fmt.Errorf("%w: %w", errBatch, err)
 			}
 			head = bytes.TrimPrefix(head, []byte(arrowStreamMagic))[4:] // files before Arrow 0.15 only have the length
-			if err := inspect(head, errBatch, func(f *flatBuffer, message int) {
+			var compressed []int64
+			err := inspect(head, errBatch, func(f *flatBuffer, message int) {
 				f.require(f.byte(message, messageKind) == kind)
-				f.batch(message, views)
-			}); err != nil {
+				compressed = f.batch(message, views)
+			})
+			if err == nil {
+				err = checkUnpacked(io.NewSectionReader(file, start+size, file.Size()), compressed, maxBytes)
+			}
+			if err != nil {
 				return err
 			}
 		}

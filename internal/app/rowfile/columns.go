@@ -15,6 +15,16 @@ type columns struct {
 	list  []*column
 	found map[string]*column   // by key
 	json  *records.JSONBuilder // has seen all sources of JSON lines; nil before the first
+	bytes int64                // about the memory that the rows so far will take, or less
+}
+
+// count adds to the memory of the rows, and refuses too much. Columns that will be left out can't be told apart yet.
+func (c *columns) count(bytes int64) error {
+	if c.o.IgnoreExtra {
+		return nil
+	}
+	c.bytes += bytes
+	return c.o.checkUpsertBytes(c.bytes)
 }
 
 // A column has a type, or the evidence for one.

@@ -212,7 +212,7 @@ func (d *csvDecoder) describe(c *columns) error {
 		rows := d.decoderOf(b)
 		err := rows.see(own)
 		return part{settle: func() error {
-			if err != nil {
+			if err := cmp.Or(err, c.count(rows.seenBytes)); err != nil {
 				return err
 			}
 			if !addGuesses(guesses, own) {
@@ -232,12 +232,17 @@ func (d *csvDecoder) see(guesses []*guess) error {
 		}
 		allValid := d.delimiter < utf8.RuneSelf && utf8.ValidString(before[:len(before)-len(d.text)])
 		for i, g := range guesses {
-			if text, null := d.value(d.fields[i]); g != nil && !null {
+			if g == nil {
+				continue
+			}
+			text, null := d.value(d.fields[i])
+			if !null {
 				if !allValid && !utf8.ValidString(text) {
 					return fmt.Errorf("line %d: %.60q is not UTF-8: %s", d.line, text, encodingAdvice)
 				}
 				g.see(text, d)
 			}
+			d.seenBytes += g.sizeOf(text)
 		}
 	}
 }
@@ -255,6 +260,20 @@ func (g *guess) see(text string, d *csvDecoder) {
 	if g.counts[freeText] == enoughText {
 		g.isText.Store(true)
 	}
+}
+
+// sizeOf returns about how much memory a value takes, going by the values so far.
+func (g *guess) sizeOf(text string) int64 {
+	const offset, number, day = 4, 8, 4
+	switch {
+	case g.counts[freeText]+g.counts[code] > 0 || g.isText.Load():
+		return offset + int64(len(text))
+	case g.counts[boolean] == g.values:
+		return 0
+	case g.counts[date] > 0:
+		return day
+	}
+	return number
 }
 
 // count counts a value, and reports whether it is the first of its kind.

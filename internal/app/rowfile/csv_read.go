@@ -34,6 +34,7 @@ type csvDecoder struct {
 	notes     []note // the first of each text
 	totals    int    // number of rows that look like totals
 	lastTotal int    // line of the last row if it is one of them, or else 0; -1 before the first row
+	seenBytes int64  // about the memory of the values whose types were guessed
 }
 
 // A note is the rest of a sentence about a line.

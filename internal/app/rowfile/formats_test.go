@@ -175,7 +175,7 @@ func testPipesStream(t *testing.T) {
 func TestSeveralSources(t *testing.T) {
 	s, _, files := containers(t)
 	r := pipes(t, Options{}, nil, files["Parquet"], "DAY,Id,amount,name\n2026-05-06,7,1,x\n", cleanRows)
-	batch, err := r.Whole(t.Context(), s, 1<<20)
+	batch, err := r.Whole(t.Context(), s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +189,8 @@ func TestSeveralSources(t *testing.T) {
 		"the limit MaxBatchBytes, 8":     pipes(t, Options{MaxBatchBytes: 8}, nil, files["Arrow stream"]),
 		"--add-columns, or skip it with": pipes(t, Options{}, nil, `{"other":1}`),
 	} {
-		if _, err := r.Whole(t.Context(), s, 100); err == nil || !strings.Contains(err.Error(), want) {
+		r.o.MaxUpsertBytes = 100
+		if _, err := r.Whole(t.Context(), s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
@@ -262,7 +263,8 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			found = s
 		}
-		if batch, err := r.Whole(t.Context(), found, 1<<20); err == nil {
+		r.o.MaxUpsertBytes = 1 << 20
+		if batch, err := r.Whole(t.Context(), found); err == nil {
 			batch.Release()
 		}
 	})

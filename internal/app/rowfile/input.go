@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"math"
 	"os"
 
 	"github.com/klauspost/compress/gzip"
@@ -34,9 +34,9 @@ type Source struct {
 // An input is a source that a [Reader] reads.
 type input struct {
 	Source
-	o    *Options
-	copy *os.File // temporary file with the bytes of a pipe; nil until it is needed
-	rows int64    // yielded by the last stream
+	o     *Options
+	spool *spool // has the bytes of a pipe; nil until it is needed
+	rows  int64  // yielded by the last stream
 }
 
 // content has the bytes of an input.
@@ -50,15 +50,19 @@ const headBytes = 512
 
 // read opens the input, and calls use with its decoder. If keep is set, the input can be read again.
 func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) error {
+	outer := ctx
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	c, done, err := in.open(ctx, keep)
+	if !keep { // otherwise a later pass may read the rest of a pipe
+		outer = ctx
+	}
+	packed, done, err := in.open(outer, keep)
 	if err != nil {
 		return err
 	}
 	defer done()
-	pass := reading{ctx, stop, c.whole == nil}
-	c, unpacked, err := c.unpack()
+	pass := reading{ctx, stop, packed.whole == nil && in.spool == nil}
+	c, unpacked, err := packed.unpack()
 	if err != nil {
 		return err
 	}
@@ -78,12 +82,18 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	}
 	needsWhole := format == Parquet || format == Arrow && begins(head, arrowFileMagic) // their index is at the end
 	if needsWhole && c.whole == nil {
-		unpackedCopy := &input{o: in.o}
-		defer unpackedCopy.dropCopy()
-		if err := unpackedCopy.makeCopy(c); err != nil {
+		copied, progress := in.spool, in.o.Progress
+		if copied == nil || c.Reader != packed.Reader {
+			if copied, err = newSpool(io.NopCloser(c)); err != nil {
+				return err
+			}
+			defer copied.close()
+			progress = func(int) {} // copying reports it
+		}
+		if err := copied.copyAll(); err != nil {
 			return err
 		}
-		if c, err = fileContent(ctx, unpackedCopy.copy, func(int) {}); err != nil {
+		if c, err = fileContent(ctx, copied.file, progress); err != nil {
 			return err
 		}
 	}
@@ -115,9 +125,9 @@ func cutOff(err error) error {
 
 // open returns the bytes of the input. The caller calls done.
 func (in *input) open(ctx context.Context, keep bool) (c content, done func(), err error) {
-	if in.copy != nil {
-		c, err = fileContent(ctx, in.copy, in.o.Progress)
-		return c, func() {}, err
+	if in.spool != nil {
+		at := &watched{ctx: ctx, ReaderAt: in.spool, progress: in.o.Progress}
+		return content{Reader: bufio.NewReader(io.NewSectionReader(at, 0, math.MaxInt64))}, func() {}, nil
 	}
 	source, err := in.Open(ctx)
 	if err != nil {
@@ -130,12 +140,11 @@ func (in *input) open(ctx context.Context, keep bool) (c content, done func(), e
 		}
 		return c, done, err
 	}
-	pipe := &watched{ctx: ctx, Reader: source, progress: in.o.Progress}
 	if !keep {
+		pipe := &watched{ctx: ctx, Reader: source, progress: in.o.Progress}
 		return content{Reader: bufio.NewReaderSize(pipe, chunkBytes)}, done, nil
 	}
-	defer done()
-	if err := in.makeCopy(pipe); err != nil {
+	if in.spool, err = newSpool(source); err != nil {
 		return c, nil, err
 	}
 	return in.open(ctx, keep)
@@ -149,25 +158,6 @@ func fileContent(ctx context.Context, f *os.File, progress func(int)) (content, 
 	at := &watched{ctx: ctx, ReaderAt: f, progress: progress}
 	whole := io.NewSectionReader(at, 0, info.Size())
 	return content{bufio.NewReader(whole), whole}, nil
-}
-
-func (in *input) makeCopy(from io.Reader) (err error) {
-	if in.copy, err = os.CreateTemp("", "deltaskip-"); err == nil {
-		_ = os.Remove(in.copy.Name()) // then a process that is killed leaves nothing; Windows refuses it
-		_, err = io.Copy(in.copy, from)
-	}
-	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Op != "read" {
-		return fmt.Errorf("copying it to a temporary file: %w; set TMPDIR to a folder with enough space", err)
-	}
-	return cutOff(err)
-}
-
-func (in *input) dropCopy() {
-	if in.copy != nil {
-		_ = in.copy.Close() // its contents are no longer needed
-		_ = os.Remove(in.copy.Name())
-		in.copy = nil
-	}
 }
 
 // unpack decompresses gzip and zstd. The caller calls done.

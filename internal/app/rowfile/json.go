@@ -185,8 +185,9 @@ func (d *jsonDecoder) describe(c *columns) error {
 		return err
 	}
 	keys := &keyCounter{counts: map[string]*int{}}
-	if err := b.Infer(io.TeeReader(d.in, keys)); err != nil {
-		return lineError(err)
+	sizes := &sizeWatcher{builder: b, columns: c}
+	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {
+		return cmp.Or(sizes.err, lineError(err))
 	}
 	keys.countLine(keys.rest)
 	for _, name := range keys.names {
@@ -196,6 +197,26 @@ func (d *jsonDecoder) describe(c *columns) error {
 		c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true}).inJSON = true
 	}
 	return nil
+}
+
+// A sizeWatcher counts how much a builder has grown whenever it reads more text. The builder drops its rows now and
+// then, so the count misses some.
+type sizeWatcher struct {
+	builder *records.JSONBuilder
+	columns *columns
+	last    int   // size of the builder
+	err     error // the rows are too large
+}
+
+// Write implements [io.Writer].
+func (w *sizeWatcher) Write(p []byte) (int, error) {
+	size := w.builder.Size()
+	if size < w.last {
+		w.last = 0
+	}
+	w.err = w.columns.count(int64(size - w.last))
+	w.last = size
+	return len(p), w.err
 }
 
 // A keyCounter counts the keys of the objects in the JSON lines that are written to it. A schema can't show which keys

@@ -33,6 +33,9 @@ type Options struct {
 	MaxBatchBytes int64 // of a record batch in Arrow's formats; 0 means 1 GiB
 	MaxColumns    int   // columns and fields that the input may have beyond those of the schema; 0 means 4,096
 	Parquet       leaf.Limits
+	// MaxUpsertBytes limits the memory of all rows, for [Reader.Whole]; 0 means no limit. [Reader.Columns] also stops
+	// at it, so that it doesn't read a long input only for Whole to refuse it.
+	MaxUpsertBytes int64
 
 	Allocator memory.Allocator // nil means memory.DefaultAllocator
 	Progress  func(bytes int)  // is called as the sources are read; nil means never
@@ -71,13 +74,13 @@ func NewReader(sources []Source, o Options) *Reader {
 	return r
 }
 
-// Keep makes it possible to read the rows again. From now on, pipes are copied to temporary files.
+// Keep makes it possible to read the rows again. From now on, pipes are copied to temporary files as they are read.
 func (r *Reader) Keep() { r.keep = true }
 
-// Close deletes the temporary files.
+// Close closes the pipes, and deletes the temporary files.
 func (r *Reader) Close() {
 	for _, in := range r.inputs {
-		in.dropCopy()
+		in.spool.close()
 	}
 }
 
@@ -94,8 +97,11 @@ type decoder interface {
 func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schema, error) {
 	r.Keep()
 	c := &columns{known: namesOf(known), found: map[string]*column{}, o: &r.o}
-	for _, in := range r.inputs {
+	for i, in := range r.inputs {
 		err := in.read(ctx, true, func(d decoder) error { return d.describe(c) })
+		if err == nil && in.spool != nil && i < len(r.inputs)-1 { // the writer of this pipe may write the next one, too
+			err = in.spool.copyAll()
+		}
 		if err == nil {
 			err = r.o.checkColumnCount(len(c.list), c.known)
 		}

@@ -1,8 +1,10 @@
 package rowfile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -12,24 +14,18 @@ import (
 )
 
 // Whole is like [Reader.Rows], but returns all rows as one batch, for an upsert. All sources must have the same
-// columns, in any order. It fails if the rows take more than maxBytes. The caller releases the result.
-func (r *Reader) Whole(ctx context.Context, s *arrow.Schema, maxBytes int64) (arrow.RecordBatch, error) {
+// columns, in any order. It fails if the rows exceed MaxUpsertBytes. The caller releases the result.
+//
+// A refusal must not cost the memory that the limit is there to save. So rows beyond a quarter of the limit are only
+// counted at first, and are read again if they fit. Whole implies Keep.
+func (r *Reader) Whole(ctx context.Context, s *arrow.Schema) (arrow.RecordBatch, error) {
+	r.Keep()
 	w := &whole{r: r}
-	defer func() {
-		for _, parts := range w.parts {
-			datacolumn.Release(parts)
-		}
-	}()
-	err := each(r.Rows(ctx, s), func(batch arrow.RecordBatch) error {
-		if err := leaf.Guard(func() error { return w.add(batch) }); err != nil {
-			return fmt.Errorf("%s: %w", r.Place(r.Before()), err)
-		}
-		if w.bytes > maxBytes {
-			return fmt.Errorf("the rows take more memory than the limit MaxUpsertBytes, %d: split the input, or raise "+
-				"it with --limit", maxBytes)
-		}
-		return nil
-	})
+	defer w.drop()
+	kept, err := w.read(ctx, s, cmp.Or(r.o.MaxUpsertBytes, math.MaxInt64)/4)
+	if err == nil && !kept {
+		_, err = w.read(ctx, s, math.MaxInt64)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +47,37 @@ type whole struct {
 	fields []arrow.Field
 	parts  [][]arrow.Array // by column
 	bytes  int64
+}
+
+// read reads all rows, and reports whether it has kept them. It keeps none if they take more than keepBytes.
+func (w *whole) read(ctx context.Context, s *arrow.Schema, keepBytes int64) (kept bool, err error) {
+	w.bytes = 0
+	err = each(w.r.Rows(ctx, s), func(batch arrow.RecordBatch) error {
+		if err := leaf.Guard(func() error { return w.add(batch) }); err != nil {
+			return fmt.Errorf("%s: %w", w.r.Place(w.r.Before()), err)
+		}
+		if w.bytes > keepBytes {
+			w.drop()
+		}
+		return w.r.o.checkUpsertBytes(w.bytes)
+	})
+	return w.bytes <= keepBytes, err
+}
+
+func (o *Options) checkUpsertBytes(bytes int64) error {
+	if o.MaxUpsertBytes > 0 && bytes > o.MaxUpsertBytes {
+		return fmt.Errorf("the rows take more memory than the limit MaxUpsertBytes, %d: split the input, or raise "+
+			"it with --limit", o.MaxUpsertBytes)
+	}
+	return nil
+}
+
+// drop releases the arrays so far.
+func (w *whole) drop() {
+	for i, parts := range w.parts {
+		datacolumn.Release(parts)
+		w.parts[i] = nil
+	}
 }
 
 func (w *whole) add(batch arrow.RecordBatch) error {

@@ -50,6 +50,7 @@ memory, up to the limit MaxUpsertBytes.`,
 			}
 			f.decided = cmd.Flags().Changed("partial")
 			f.SameKeys = f.o.Partial
+			f.MaxUpsertBytes = cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes)
 			f.o.AddColumns = f.addColumns
 			f.o.UserMetadata = f.userMetadata
 			return a.runLoad(cmd, args, &f.loadFlags, f.upsert)
@@ -81,7 +82,7 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 		return err
 	}
 	l.input.begin("read")
-	batch, err := l.input.Whole(ctx, l.columns, cmp.Or(l.Limits.MaxUpsertBytes, defaultUpsertBytes))
+	batch, err := l.input.Whole(ctx, l.columns)
 	if err != nil {
 		return err
 	}
