@@ -41,7 +41,8 @@ func TestMistakesInOwnPropertiesAreRefused(t *testing.T) {
 	}
 	for name, set := range ways {
 		for key, value := range map[string]string{
-			"deltaskip.key": "id", "delta.keys": "id", "deltaskip.autoVacuum": "yes", "deltaskip.minCommitInterval": "2",
+			"deltaskip.key": "id", "delta.keys": "id", "deltaskip.autoVacuum": "yes",
+			"deltaskip.minCommitInterval": "2",
 		} {
 			if err := set(map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), key) {
 				t.Errorf("%s with %s=%s: %v", name, key, value, err)

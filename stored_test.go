@@ -188,7 +188,8 @@ func TestKeysAndClaimsOfAnEarlierRelease(t *testing.T) {
 
 		changed := tenantRowOf(2000)
 		changed.Balance = 5
-		if _, err := deltaskip.UpsertRows(ctx, table, []tenantRow{changed, tenantRowOf(8)}, "tenant", "id"); err != nil {
+		rows := []tenantRow{changed, tenantRowOf(8)}
+		if _, err := deltaskip.UpsertRows(ctx, table, rows, "tenant", "id"); err != nil {
 			t.Fatal(err)
 		}
 		if waited := time.Since(began); waited < 20*time.Second || waited > time.Minute {
@@ -201,8 +202,8 @@ func TestKeysAndClaimsOfAnEarlierRelease(t *testing.T) {
 			t.Fatal(err)
 		}
 		checkKeyed(t, table, map[int][]int64{7: {-7}, 8: {8}, 2000: {5}, 4499: {4499}})
-		if rows := len(contents(t, store)); rows != 4501 {
-			t.Errorf("%d rows", rows)
+		if n := len(contents(t, store)); n != 4501 {
+			t.Errorf("%d rows", n)
 		}
 	})
 }

@@ -250,7 +250,8 @@ func TestTheLineOfTrinosClient(t *testing.T) {
 		"--where site='far'": "Conflict with version 4: ConcurrentWriteException",
 		"--lost-to 3":        "Conflict with version 3",
 	} {
-		out, stderr, code := deltaskip(t, append([]string{"check", table, "--error", message}, strings.Fields(flags)...)...)
+		args := append([]string{"check", table, "--error", message}, strings.Fields(flags)...)
+		out, stderr, code := deltaskip(t, args...)
 		if code != exitConflict {
 			t.Fatalf("%s: exit %d: %s%s", flags, code, out, stderr)
 		}

@@ -29,7 +29,8 @@ func TestALineTouchesOnlyItsOwnColumns(t *testing.T) {
 // Lines that leave out keys give the batch that they give with null, also between lines that are refused.
 func TestMissingKeysAreNulls(t *testing.T) {
 	row, err := schema.ParseType(
-		"struct<n long, s string, v variant, o struct<b boolean, p struct<s string>>, l array<struct<n int, s string>>>")
+		"struct<n long, s string, v variant, o struct<b boolean, p struct<s string>>, " +
+			"l array<struct<n int, s string>>>")
 	if err != nil {
 		t.Fatal(err)
 	}
