@@ -54,7 +54,7 @@ type Checked struct {
 	From, To int64 // versions of the winners; To < From if there are none
 	Outcome  Outcome
 	Conflict *Conflict // if Outcome is Conflicting
-	Err      error     // if Outcome is Undetermined
+	Err      error     // if Outcome is Undetermined or AlreadyCommitted
 	Counts   Counts
 	Reading  time.Duration // time spent waiting for winners to be read and decoded
 	Duration time.Duration

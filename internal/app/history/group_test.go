@@ -40,7 +40,8 @@ func TestGroupedAppendsAreHealthy(t *testing.T) {
 				for batch := range int64(10) {
 					txn := &conflict.Transaction{Actions: []action.Action{
 						&action.Add{
-							Path: fmt.Sprint(p, source, batch), PartitionValues: map[string]*string{}, DataChange: true,
+							Path:            fmt.Sprintf("%d-%d-%d", p, source, batch),
+							PartitionValues: map[string]*string{}, DataChange: true,
 						},
 						&action.Txn{AppID: fmt.Sprint("source-", p, source), Version: batch + 1},
 					}}

@@ -50,14 +50,13 @@ var bugs = []bug{
 	{
 		name: "a row that the winner marked may be one that the loser read (the write-skew rule)", mode: "merged marks",
 		file: "conflict/rowcheck_merge.go",
-		old:  "newlyDeleted.Cardinality() > 0 &&", new: "newlyDeleted.Cardinality() < 0 &&",
+		old:  "marked.added.Cardinality() > 0 &&", new: "marked.added.Cardinality() < 0 &&",
 	},
 	{
 		name: "rows that were gone before count as marked by both (the base subtraction)", mode: "merged marks",
-		file: "deletionvector/merge.go",
-		old: "	if winner.common(current) != base.Cardinality() {\n		return nil, OverlapOf(winner, current, " +
-			"base), nil",
-		new: "	if winner.common(current) != 0 {\n		return nil, OverlapOf(winner, current, nil), nil",
+		file: "conflict/rowcheck_merge.go",
+		old:  "case marked.added.Intersects(own):",
+		new:  "case marked.added.Intersects(own) || marked.before.Cardinality() > 0:",
 	},
 	{
 		name: "a compaction's source is taken for untouched before (the base subtraction)", mode: "rearranged",
@@ -66,15 +65,13 @@ var bugs = []bug{
 	},
 	{
 		name: "a winner's vector need not have grown (the grown-only rule)", mode: "merged marks",
-		file: "deletionvector/merge.go",
-		old:  "	if n := base.Cardinality() - base.common(winner); n != 0 {",
-		new:  "	if n := base.Cardinality() - base.common(winner); false {",
+		file: "conflict/rowcheck_merge.go",
+		old:  "restored > 0 {", new: "restored > 0 && !ofWinner {",
 	},
 	{
 		name: "a loser's vector need not have grown (the grown-only rule)", mode: "merged marks",
-		file: "deletionvector/merge.go",
-		old:  "	if n := base.Cardinality() - base.common(current); n != 0 {",
-		new:  "	if n := base.Cardinality() - base.common(current); false {",
+		file: "conflict/rowcheck_merge.go",
+		old:  "restored > 0 {", new: "restored > 0 && ofWinner {",
 	},
 	{
 		name: "rows clear a file that both sides write again (check 9 under RemovedRows)", mode: "removed rows",
@@ -84,11 +81,11 @@ var bugs = []bug{
 	{
 		name: "a compacted file may be added again (the known-path rule under Rearranged)", mode: "rearranged",
 		file: "conflict/rowcheck_compaction.go",
-		old:  "		if t.read.adds[path] != nil { //", new: "		if false { //",
+		old:  "		if t.read.adds[f.path] != nil { //", new: "		if false { //",
 	},
 	{
 		name: "a commit that only adds files can rearrange rows", mode: "rearranged", file: "conflict/explain.go",
-		old: "	if w.NumAdds() == 0 || len(w.Removes) == 0 ||", new: "	if w.NumAdds() == 0 ||",
+		old: "w.NumAdds() > 0 && len(w.Removes) > 0 &&", new: "w.NumAdds() > 0 &&",
 	},
 	{
 		name: "shared: members are not checked against each other", file: "conflict/shared_version.go",
