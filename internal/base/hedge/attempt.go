@@ -16,6 +16,7 @@ type attempt struct {
 	probe  bool
 	blind  bool // the first copy reports no progress, and may be moving
 
+	instant   bool // the store has answered without a round trip
 	delivered bool // its call has the result; Sender.mu protects this
 
 	moved    atomic.Int64 // 1 + the nanoseconds from sent to the last progress; 0 if none was reported

@@ -223,7 +223,9 @@ func (c *call[T]) run(a *attempt) {
 			c.dropResult(r)
 		}
 	}()
+	began := time.Now()
 	r.value, r.err = c.send(a)
+	a.instant = time.Since(began)-a.pauses < instant
 	r.aborted = false
 }
 

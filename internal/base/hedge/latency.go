@@ -46,6 +46,16 @@ func (l *latency) limit(bytes int64) time.Duration {
 	return limit
 }
 
+// A distance tells whether at least a quarter of the recent answers took a round trip. Otherwise the store is in
+// memory, and its slow answers are the delays of a busy process.
+type distance int
+
+const mostDistance = 64
+
+func (d *distance) addInstant() { *d = max(*d-1, -mostDistance) }
+func (d *distance) addTrip()    { *d = min(*d+3, mostDistance) }
+func (d *distance) far() bool   { return *d > 0 }
+
 const (
 	// smallBytes is the size up to which the time of a request is that of its round trip.
 	smallBytes  = 64 << 10

@@ -29,14 +29,15 @@ const (
 
 // A Sender knows the open and the recent requests to one store or service. The zero value is ready to use.
 type Sender struct {
-	mu      sync.Mutex
-	classes [kinds][sizeClasses]class
-	small   latency // of small requests of all kinds
-	budget  budget
-	calls   int   // that are open
-	bytes   int64 // of those calls
-	orphans orphans
-	counts  []Counts
+	mu       sync.Mutex
+	classes  [kinds][sizeClasses]class
+	small    latency // of small requests of all kinds
+	distance distance
+	budget   budget
+	calls    int   // that are open
+	bytes    int64 // of those calls
+	orphans  orphans
+	counts   []Counts
 }
 
 // A class is the requests of one kind and about one size.
@@ -84,10 +85,22 @@ func (s *Sender) begin(f *flight) time.Duration {
 	s.calls++
 	s.bytes += f.Bytes
 	f.shared = s.bytes
-	if f.Repeat == IfSlow && f.class.known() {
-		return min(f.class.limit(f.Bytes), longestNap)
+	if slow, ok := s.straggles(f); ok {
+		return min(slow, longestNap)
 	}
 	return longestNap
+}
+
+// straggles returns after which time a call is a straggler. ok is false if it can't be one.
+func (s *Sender) straggles(f *flight) (after time.Duration, ok bool) {
+	const kindsDiffer = 4 // a write may take several times as long as a read
+	switch {
+	case f.Repeat != IfSlow, !s.distance.far():
+		return 0, false
+	case f.class.known():
+		return f.class.limit(f.Bytes), true
+	}
+	return kindsDiffer * s.small.limit(f.Bytes), s.small.known()
 }
 
 // end forgets a call. The caller holds s.mu.
@@ -115,9 +128,16 @@ func (s *Sender) learn(f *flight, a *attempt, took time.Duration, err error) {
 	case a.first && len(f.copies) > 1:
 		s.budget.inVain()
 	}
-	if took < instant {
+	if f.uncounted {
 		return
 	}
+	if a.instant {
+		if f.Kind != ReadingAhead { // distant files, too, answer most of those at once
+			s.distance.addInstant()
+		}
+		return
+	}
+	s.distance.addTrip()
 	s.budget.earn()
 	f.class.answered++
 	if sizeClass(a.found.Load()) > sizeClass(f.Bytes) {
@@ -152,8 +172,7 @@ func (s *Sender) judge(f *flight, late time.Duration) (verdict, time.Duration) {
 	f.lately += late
 	f.shared = max(f.shared, s.bytes)
 	silent, quiet, unseen := f.silence(now)
-	slow := f.class.limit(f.Bytes)
-	usual := max(slow, s.small.limit(0))
+	usual := max(f.class.limit(f.Bytes), s.small.limit(0))
 
 	if silent >= max(patience, 4*usual)+transferTime(unseen, slowestLine) {
 		for _, c := range s.counts {
@@ -162,7 +181,7 @@ func (s *Sender) judge(f *flight, late time.Duration) (verdict, time.Duration) {
 		return giveUp, 0
 	}
 	nap := longestNap
-	if f.Repeat == IfSlow && f.class.known() && len(f.copies) < mostSlowCopies {
+	if slow, ok := s.straggles(f); ok && len(f.copies) < mostSlowCopies {
 		due := slow << (len(f.copies) - 1)
 		if quiet >= due && f.standsOut(now) && s.budget.spend() {
 			return repeat, min(2*due, longestNap)

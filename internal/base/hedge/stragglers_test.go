@@ -127,6 +127,33 @@ func TestThrottlingStopsRepeats(t *testing.T) {
 	})
 }
 
+func TestStoreInMemoryGetsNoRepeatsForSpeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		for range 100 {
+			r.next(after(5 * time.Millisecond)) // the process is busy
+			r.read(1)
+			r.read(9)
+		}
+		r.next(after(time.Second))
+		r.read(1)
+		r.wantRepeats(0, 0)
+	})
+}
+
+func TestFirstRequestOfItsKindIsJudgedByOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.warmUp()
+		r.next(after(3*time.Second), after(trip))
+		began := time.Now()
+		r.must(r.PutIfAbsent(t.Context(), commit, nil))
+		if took := time.Since(began); took > 10*trip {
+			t.Errorf("it took %s", took)
+		}
+	})
+}
+
 func TestLocalFolderGetsNoRepeatsForSpeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

@@ -12,7 +12,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -248,6 +250,22 @@ func TestRegistry(t *testing.T) {
 			t.Errorf("%q: %s, want %s", c.m.Value, got, c.want)
 		}
 	}
+}
+
+func TestSilentRegistryIsAskedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int64
+		d := fakeRegistry{"/schemas/ids/1": func() (int, any) {
+			if asked.Add(1) == 1 {
+				<-t.Context().Done()
+			}
+			return http.StatusOK, sr.Schema{Schema: recordOf(`"int"`)}
+		}}.decoder(Options{})
+		e, err := d.Decode(t.Context(), &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x06")})
+		if err != nil || string(e.Row) != `{"v":3}` {
+			t.Errorf("%s, %v", e.Row, err)
+		}
+	})
 }
 
 func TestEvents(t *testing.T) {
