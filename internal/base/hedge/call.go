@@ -24,6 +24,8 @@ type call[T any] struct {
 	drop func(T)
 	// lasting means that a result goes on using the context of its copy, and cancels it in the end.
 	lasting bool
+	// deaf means that send has no way to pass a context on, so the copies need none of their own.
+	deaf bool
 
 	flight
 	sender  *Sender
@@ -33,9 +35,9 @@ type call[T any] struct {
 	failure error // of the last copy that has failed
 }
 
-// A result is what a copy has returned.
+// A result is a copy with what it has returned.
 type result[T any] struct {
-	attempt *attempt
+	attempt attempt
 	value   T
 	err     error
 	aborted bool // send has panicked or ended its goroutine
@@ -62,23 +64,30 @@ func (c *call[T]) start(ctx context.Context, s *Sender, r Request) time.Duration
 	c.Request = r
 	c.sender = s
 	c.results = make(chan *result[T], mostCopies)
-	a := c.newAttempt(ctx)
-	a.first = true
+	first := c.newCopy(ctx)
+	first.attempt.first = true
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nap := s.begin(&c.flight)
-	c.launch(a)
+	c.launch(first)
 	return nap
 }
 
-func (c *call[T]) newAttempt(ctx context.Context) *attempt {
-	a := &attempt{sender: c.sender, sent: time.Now()}
-	a.Context, a.cancel = context.WithCancel(ctx)
-	return a
+func (c *call[T]) newCopy(ctx context.Context) *result[T] {
+	r := &result[T]{aborted: true}
+	a := &r.attempt
+	a.sender = c.sender
+	a.sent = time.Now()
+	a.Context, a.cancel = ctx, func() {}
+	if !c.deaf {
+		a.Context, a.cancel = context.WithCancel(ctx)
+	}
+	return r
 }
 
 // launch sends a copy. The caller holds the sender's lock.
-func (c *call[T]) launch(a *attempt) {
+func (c *call[T]) launch(r *result[T]) {
+	a := &r.attempt
 	c.copies = append(c.copies, a)
 	c.lately = 0
 	c.open++
@@ -90,7 +99,7 @@ func (c *call[T]) launch(a *attempt) {
 			counts.Repeats.Add(1)
 		}
 	}
-	go c.run(a)
+	go c.run(r)
 }
 
 // await returns the result of the call, and sends more copies while there is none.
@@ -106,7 +115,7 @@ func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err er
 		select {
 		case r := <-c.results:
 			if ends, err := c.take(r); ends {
-				winner = r.attempt
+				winner = &r.attempt
 				return r.value, err
 			}
 			c.dropResult(r)
@@ -137,12 +146,12 @@ func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err er
 }
 
 func (c *call[T]) sendAgain(ctx context.Context, v verdict) {
-	a := c.newAttempt(ctx)
-	a.probe = v == probe
-	a.blind = !c.copies[0].reports()
+	r := c.newCopy(ctx)
+	r.attempt.probe = v == probe
+	r.attempt.blind = !c.copies[0].reports()
 	c.sender.mu.Lock()
 	defer c.sender.mu.Unlock()
-	c.launch(a)
+	c.launch(r)
 }
 
 // grace returns how long a call waits for its copies after its context has ended. Most stores return at once, and
@@ -213,8 +222,8 @@ func (c *call[T]) takeWriteError(failed error) (ends bool, err error) {
 }
 
 // run sends a copy, and hands its result to the call.
-func (c *call[T]) run(a *attempt) {
-	r := &result[T]{attempt: a, aborted: true}
+func (c *call[T]) run(r *result[T]) {
+	a := &r.attempt
 	defer func() {
 		r.panic = recover()
 		a.returned.Store(true)
@@ -238,7 +247,7 @@ func (c *call[T]) deliver(r *result[T]) bool {
 		return false
 	}
 	r.attempt.delivered = true
-	c.sender.learn(&c.flight, r.attempt, took, r.err)
+	c.sender.learn(&c.flight, &r.attempt, took, r.err)
 	c.results <- r // it has room for all copies that the call may send
 	return true
 }

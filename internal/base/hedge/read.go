@@ -15,12 +15,21 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	if f.near {
 		return f.File.ReadAt(p, offset)
 	}
-	return f.readInto(f.ctx, ReadingAhead, p, func(ctx context.Context, p []byte) (int, error) {
-		if inner, ok := f.File.(AheadReader); ok {
-			return inner.ReadAheadContext(ctx, p, offset)
+	size := len(p)
+	inner, cancelable := f.File.(AheadReader)
+	c := f.reading(func(a *attempt) (got filled, err error) {
+		got.buffer = newBuffer(size)
+		if cancelable {
+			got.n, err = inner.ReadAheadContext(a, *got.buffer, offset)
+		} else {
+			got.n, err = f.File.ReadAt(*got.buffer, offset)
 		}
-		return f.File.ReadAt(p, offset)
+		return got, err
 	})
+	c.deaf = !cancelable
+	got, err := c.do(f.ctx, &f.guard.sender, f.request(ReadingAhead, int64(size)))
+	got.moveTo(p)
+	return got.n, err
 }
 
 // ReadAtContext implements [logstore.ContextReaderAt].
@@ -29,21 +38,13 @@ func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) 
 	if r.f.near || guarded(ctx) {
 		return inner.ReadAtContext(ctx, p, offset)
 	}
-	return r.f.readInto(ctx, Reading, p, func(ctx context.Context, p []byte) (int, error) {
-		return inner.ReadAtContext(ctx, p, offset)
-	})
-}
-
-// readInto fills p with the bytes of the first copy that returns.
-func (f *file) readInto(
-	ctx context.Context, kind Kind, p []byte, read func(context.Context, []byte) (int, error),
-) (int, error) {
 	size := len(p)
-	got, err := f.read(ctx, kind, int64(size), func(a *attempt) (got filled, err error) {
+	c := r.f.reading(func(a *attempt) (got filled, err error) {
 		got.buffer = newBuffer(size)
-		got.n, err = read(a, *got.buffer)
+		got.n, err = inner.ReadAtContext(a, *got.buffer, offset)
 		return got, err
 	})
+	got, err := c.do(ctx, &r.f.guard.sender, r.f.request(Reading, int64(size)))
 	got.moveTo(p)
 	return got.n, err
 }
@@ -56,7 +57,7 @@ func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func
 	}
 	caller := newGate()
 	var p []byte
-	got, err := r.f.read(ctx, Reading, n, func(a *attempt) (got filled, err error) {
+	c := r.f.reading(func(a *attempt) (got filled, err error) {
 		err = inner.ReadEarly(a, offset, n, func() (into []byte, err error) {
 			// The copy waits for the caller's buffer before it takes its own, so the caller's limit holds it back.
 			err = context.Canceled
@@ -76,6 +77,7 @@ func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func
 		})
 		return got, err
 	})
+	got, err := c.do(ctx, &r.f.guard.sender, r.f.request(Reading, n))
 	caller.close()
 	got.moveTo(p)
 	return err
@@ -95,18 +97,21 @@ func (f filled) moveTo(p []byte) {
 	}
 }
 
-// read sends the copies of a read. Each has a buffer of its own, because it may outlast the call.
-func (f *file) read(ctx context.Context, kind Kind, bytes int64, send func(*attempt) (filled, error)) (filled, error) {
-	r := Request{Kind: kind, Name: f.name, Bytes: bytes, Repeat: f.guard.slow}
-	c := call[filled]{drop: func(got filled) { got.moveTo(nil) }}
+func (f *file) request(kind Kind, bytes int64) Request {
+	return Request{Kind: kind, Name: f.name, Bytes: bytes, Repeat: f.guard.slow}
+}
+
+// reading returns the call of a read. Each copy needs a buffer of its own, because it may outlast the call.
+func (f *file) reading(send func(*attempt) (filled, error)) *call[filled] {
+	c := &call[filled]{drop: func(got filled) { got.moveTo(nil) }}
 	c.send = func(a *attempt) (filled, error) {
 		if !f.use() {
-			return filled{}, fmt.Errorf("%s: %w", r, fs.ErrClosed)
+			return filled{}, fmt.Errorf("reading %s: %w", f.name, fs.ErrClosed)
 		}
 		defer f.release() // the file is only read: nothing is lost when closing fails
 		return send(a)
 	}
-	return c.do(ctx, &f.guard.sender, r)
+	return c
 }
 
 // buffers has a pool for each power of two up to 16 MiB. Rounding up a larger buffer would waste too much.

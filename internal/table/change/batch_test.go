@@ -358,12 +358,12 @@ func TestCanceledTransactionLeavesTheQueueAfterItsBatch(t *testing.T) {
 			}
 			switch vectors.Add(1) {
 			case 1: // of the first upsert; meanwhile all transactions join the queue
-				time.Sleep(5 * time.Second)
+				time.Sleep(4 * time.Second)
 			case 2: // of the batch
 				cancel()
 				upsert(8)
-			case 3: // of the second upsert
-				time.Sleep(time.Hour)
+			default: // of the second upsert, and their repeats
+				time.Sleep(70 * time.Second)
 			}
 			return nil
 		}))

@@ -81,7 +81,7 @@ func TestCleanUpWhileAnAnswerIsLate(t *testing.T) {
 // A crowd is a table with shared versions, and the processes that write to it.
 type crowd struct {
 	*run
-	late sync.WaitGroup // writes that the store makes after it has answered
+	late sync.WaitGroup // requests, and the writes that the store makes after it has answered
 	// spoilers is how many more versions with several members a foreign writer takes away at the last moment.
 	spoilers atomic.Int64
 
@@ -332,7 +332,9 @@ func (p *process) fault(call storetest.Call) storetest.Fault {
 			return errReset
 		}
 	}
+	p.late.Add(1) // the process may abandon the request
 	return func(ctx context.Context, do func() error) error {
+		defer p.late.Done()
 		time.Sleep(there)
 		defer time.Sleep(back)
 		return fault(ctx, do)
