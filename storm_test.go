@@ -62,6 +62,7 @@ func (s storm) open(ctx context.Context, b *bucket.Bucket, o deltaskip.Options) 
 		conflict.SharedVersionsProperty: "true",
 	}
 	maps.Copy(properties, s.properties)
+	maps.DeleteFunc(properties, func(_, value string) bool { return value == "" }) // leaves a property unset
 	first := must(deltaskip.Create(ctx, b.Store(bucket.Line{}), idAndValue,
 		definition.Options{Properties: properties}, o))
 	defer first.Close()
