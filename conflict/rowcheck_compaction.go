@@ -111,9 +111,7 @@ var (
 )
 
 // marksRows reports whether the transaction may write deletion vectors.
-func (t *candidate) marksRows() bool {
-	return supports(t.protocol, "deletionVectors") && t.metadata.Enabled(propDeletionVectors)
-}
+func (t *candidate) marksRows() bool { return allowsMarks(t.protocol, t.metadata) }
 
 // marksOf returns the deleted rows of a source, f, before and after the side that didn't compact it.
 func (r *rowCheck) marksOf(
@@ -174,24 +172,26 @@ func (r *rowCheck) taken(
 	return moved, err
 }
 
+// A sourcePlace is the position of a source in its group.
+type sourcePlace struct {
+	g      *compactionGroup
+	source int
+}
+
 // followCompaction lets a loser that changed rows commit after a winner that compacted their files. The rows that the
 // loser deleted from a source are deleted from the file that contains the source's rows now.
 func (r *rowCheck) followCompaction(ctx context.Context, removed []*changedFile) error {
-	record, err := CompactionOf(r.w.Info)
-	if err != nil || len(record) == 0 && !hasSortings(r.w.Info) {
+	record, err := r.w.compactionRecord()
+	if err != nil || len(record.files) == 0 && !hasSortings(r.w.Info) {
 		for _, f := range removed {
 			f.note = errors.Join(errNoRecord, err).Error()
 		}
 		return nil
 	}
-	type place struct {
-		g      *compactionGroup
-		source int
-	}
-	places := map[dataFile]place{}
-	for _, g := range append(groupsOf(record), r.c.sortings.of(r.w)...) {
+	places := map[dataFile]sourcePlace{}
+	for _, g := range append(record.groupsWith(removed), r.c.sortings.of(r.w)...) {
 		for i, s := range g.Sources {
-			places[dataFileOf(s.Path)] = place{g, i}
+			places[dataFileOf(s.Path)] = sourcePlace{g, i}
 		}
 	}
 	edits, clash := map[dataFile]edit{}, false

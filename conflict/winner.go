@@ -15,13 +15,13 @@ import (
 
 // A winner is a commit that got in before the loser. It is shared, and freed when its last reference is released.
 //
-// A check costs what is new in it. So the winner keeps whatever follows from the commit alone, from the first check that
-// needs it: parsed adds, an index of its files (winner_index.go), decoded statistics (winner_batches.go), and its
+// A check costs what is new in it. So the winner keeps whatever follows from the commit alone, from the first check
+// that needs it: parsed adds, an index of its files (winner_index.go), decoded statistics (winner_batches.go), and its
 // distinct partitions (winner_partitions.go).
 type winner struct {
 	*deltalog.Commit
 	operation string            // from commitInfo; empty if there is none
-	grown     func(bytes int64) // called with the size of what the winner keeps from then on; nil if that is not tracked
+	grown     func(bytes int64) // called with each growth of kept; nil if the size is not tracked
 	collected bool              // the garbage collector frees the batches, and no cache limits them
 	kept      atomic.Int64      // estimated bytes that the winner keeps in addition to the commit
 
@@ -30,12 +30,14 @@ type winner struct {
 	changesData lazy[bool]
 	rowIDs      lazy[usedRowIDs] // see checkMarkless
 	marks       sync.Map         // *markedRows by dataFile, see rowCheck.markedRows
+	compaction  lazy[*compactionRecord]
 
 	mu         sync.Mutex
 	refs       int
 	adds       map[int]*action.Add // those that were parsed, by their position in the commit
 	decoded    map[decodedKey]*decodedFiles
 	partitions map[string]*lazy[[]*action.Add] // by the names of the columns that tell them apart
+	harmless   map[predicateKey]bool           // partition predicates that raise no error for any add
 }
 
 func newWinner(c *deltalog.Commit) *winner {

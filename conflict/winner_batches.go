@@ -48,8 +48,8 @@ type decodedKey struct {
 	side fileSide
 }
 
-// decodedFiles are a winner's adds or removes as batches of one layout. Each batch is decoded when a check first reaches
-// it, so a check that finds a conflict leaves the later statistics alone. The batches are valid as long as the winner.
+// decodedFiles are a winner's adds or removes as batches of one layout. Each batch is decoded when a check first
+// reaches it, so a check that finds a conflict leaves the later statistics alone. Batches live as long as the winner.
 type decodedFiles struct {
 	w      *winner
 	side   fileSide

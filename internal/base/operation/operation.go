@@ -15,7 +15,7 @@ func Info(name string, parameters map[string]string, metrics map[string]int64) *
 	info := &action.CommitInfo{}
 	info.SetString("operation", name)
 	if parameters != nil {
-		info.Set("operationParameters", object(parameters))
+		SetParameters(info, parameters)
 	}
 	texts := make(map[string]string, len(metrics))
 	for name, n := range metrics {
@@ -23,6 +23,11 @@ func Info(name string, parameters map[string]string, metrics map[string]int64) *
 	}
 	info.Set("operationMetrics", object(texts))
 	return info
+}
+
+// SetParameters sets the operationParameters of a commit.
+func SetParameters(info *action.CommitInfo, parameters map[string]string) {
+	info.Set("operationParameters", object(parameters))
 }
 
 // SetUserMetadata adds a user's text to a commit, unless it is empty.

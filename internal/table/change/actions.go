@@ -5,11 +5,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/marks"
 )
 
 // actions returns the actions that carry out what was written, and counts the new files and rows.
@@ -18,11 +19,11 @@ func (x *execution) actions(files []File) (actions []action.Action) {
 	inserted := x.work.loaded.rows + x.inserted.rows + x.rest.rows
 	for _, f := range files {
 		e := x.edits[f.Key()]
-		if e.outcome != fileUntouched {
-			actions = append(actions, f.Remove())
-		}
 		if e.outcome == fileMarked {
-			actions = append(actions, withVector(f, e))
+			remove, add := marks.Actions(f.Add, e.descriptor, e.records, time.Now().UnixMilli())
+			actions = append(actions, remove, add)
+		} else if e.outcome != fileUntouched {
+			actions = append(actions, f.Remove())
 		}
 		added, inserted = append(added, e.copies...), inserted+int64(len(e.placed))
 	}
@@ -59,17 +60,6 @@ func (x *execution) withGiven(own []action.Action) ([]action.Action, error) {
 		return nil, errGivenFiles
 	}
 	return append(own, given...), nil
-}
-
-// withVector returns the action that adds the file again with its new deletion vector. Everything else stays as it is.
-func withVector(f File, e *fileEdit) *action.Add {
-	a := *f.Add
-	a.DeletionVector, a.DataChange = e.descriptor, true
-	if _, ok := colstats.Statistics(a.Stats).NumRecords(); !ok { // readers of deletion vectors rely on it
-		a.Stats = fmt.Sprintf(`{"numRecords":%d}`, e.records)
-	}
-	a.Stats = colstats.Widen(a.Stats)
-	return &a
 }
 
 // countEdits counts what the coming commit does to the files that were searched.
