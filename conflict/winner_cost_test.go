@@ -72,6 +72,7 @@ func (r largeRace) build(t testing.TB, files int) ([]byte, *Transaction) {
 	txn := race{table: dayTable, loser: []string{remove("f"), onDay(0, add("n"))}}.transaction(t)
 	txn.Reads, txn.ReadFiles = []Read{{SQL: r.read}}, nil
 	txn.ByRows = r.byRows
+	txn.Isolation = &Isolation{Level: WriteSerializable}
 	return commit, txn
 }
 
@@ -152,7 +153,10 @@ func TestOneFileAmongManyStillConflicts(t *testing.T) {
 
 // BenchmarkKnownWinner checks a transaction against a large winner that an earlier check has seen.
 func BenchmarkKnownWinner(b *testing.B) {
-	for _, r := range largeRaces() {
+	adds := func(i int) string { return addedOnDay(i) }
+	for _, r := range append(largeRaces(),
+		largeRace{name: "function-of-distinct-partitions", read: "abs(shard) < 0", lines: adds, want: "clear"},
+	) {
 		b.Run("check="+r.name, func(b *testing.B) {
 			commit, txn := r.build(b, 100_000)
 			w := mustParseWinner(b, 2, string(commit))

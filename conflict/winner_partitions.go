@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
@@ -22,16 +23,10 @@ func (p *probe) partitionError(w *winner) error {
 	if err != nil {
 		return err
 	}
-	var evaluated map[string]bool // many reads have the same partition predicate
 	for _, partition := range partitions {
 		if partition == nil || !predicate.MayRaise(partition.Root) {
 			continue
 		}
-		text := partition.Root.String()
-		if evaluated[text] {
-			continue
-		}
-		put(&evaluated, text, true)
 		if err := w.errorOf(partition); err != nil {
 			return err
 		}
@@ -39,8 +34,40 @@ func (p *probe) partitionError(w *winner) error {
 	return nil
 }
 
-// errorOf returns the first error that a partition predicate raises for one of the added files.
+// A predicateKey identifies a bound predicate. Binding has replaced the clock by constants.
+type predicateKey struct {
+	table *schema.Table
+	zone  *time.Location
+	text  string
+}
+
+// maxHarmless limits the predicates that a winner remembers.
+const maxHarmless = 256
+
+// errorOf returns the first error that a partition predicate raises for one of the added files. It remembers the
+// predicates that raise none, because many reads and many checks have the same.
 func (w *winner) errorOf(partition *predicate.Predicate) error {
+	key := predicateKey{partition.Table, partition.Env.Zone, partition.Root.String()}
+	w.mu.Lock()
+	harmless := w.harmless[key]
+	w.mu.Unlock()
+	if harmless {
+		return nil
+	}
+	if err := w.evaluate(partition); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.harmless) == maxHarmless {
+		clear(w.harmless)
+	}
+	put(&w.harmless, key, true)
+	return nil
+}
+
+// evaluate evaluates a partition predicate for each of its distinct inputs, and returns the first error.
+func (w *winner) evaluate(partition *predicate.Predicate) error {
 	var names []string
 	for _, c := range partition.Columns() {
 		names = append(names, c.Physical[0])
