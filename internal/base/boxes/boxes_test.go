@@ -1,0 +1,155 @@
+package boxes
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+var anyNumber = rapid.OneOf(rapid.Int64(), rapid.Int64Range(-20, 20),
+	rapid.SampledFrom([]int64{math.MinInt64, math.MinInt64 + 1, math.MaxInt64 - 1, math.MaxInt64}))
+
+func TestSearchCountsSmallerNumbers(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		n := rapid.SampledFrom([]int{1, 2, 10, fewNumbers, 400}).Draw(t, "rows")
+		numbers := rapid.SliceOfN(anyNumber, n, n).Draw(t, "numbers")
+		var b Builder
+		for _, v := range numbers {
+			b.AddNumber(v)
+		}
+		c := b.Column()
+		for row, v := range numbers {
+			if got := c.Number(c.Code(int32(row))); got != v {
+				t.Fatalf("row %d has %d, want %d", row, got, v)
+			}
+		}
+		distinct := slices.Compact(slices.Sorted(slices.Values(numbers)))
+		for _, v := range rapid.SliceOf(anyNumber).Draw(t, "wanted") {
+			want, found := slices.BinarySearch(distinct, v)
+			if c.below(v) != int32(want) || c.upTo(v) != int32(want)+oneIf(found) {
+				t.Fatalf("%d: %d are below and %d up to it, want %d and %t", v, c.below(v), c.upTo(v), want, found)
+			}
+		}
+	})
+}
+
+func TestTextsAreSortedAndKeepTheirRows(t *testing.T) {
+	parts := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "\x00", "\xff", "a long prefix"}), 0, 4)
+	text := rapid.Map(parts, func(parts []string) string { return strings.Join(parts, "") })
+	rapid.Check(t, func(t *rapid.T) {
+		n := rapid.SampledFrom([]int{0, 1, fewTexts, 400}).Draw(t, "rows")
+		texts := rapid.SliceOfN(rapid.Ptr(text, true), n, n).Draw(t, "texts")
+		var rows, set Builder
+		var want []string
+		for _, text := range texts {
+			if text == nil {
+				rows.AddNull()
+				continue
+			}
+			rows.AddText(*text)
+			set.AddText(*text)
+			want = append(want, *text)
+		}
+		want = slices.Compact(slices.Sorted(slices.Values(want)))
+		c := rows.Column()
+		if got := set.Set().texts; !slices.Equal(got, want) || !slices.Equal(c.texts, want) {
+			t.Fatalf("%q and %q, want %q", got, c.texts, want)
+		}
+		for row, text := range texts {
+			if code := c.Code(int32(row)); (code == Null) != (text == nil) || text != nil && c.Text(code) != *text {
+				t.Fatalf("row %d has code %d", row, code)
+			}
+		}
+	})
+}
+
+// TestIndexFindsWhatTryingEveryPointFinds uses few values, so that each point of a file's box can be tried.
+func TestIndexFindsWhatTryingEveryPointFinds(t *testing.T) {
+	const axes, most = 2, 12
+	kinds := []Term{
+		{Lower: true, Upper: true}, {Lower: true}, {Upper: true},
+		{Lower: true, Strict: true}, {Upper: true, Strict: true},
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		terms := rapid.SliceOfN(rapid.SampledFrom(kinds), 1, 4).Draw(t, "terms")
+		rows := rapid.IntRange(1, 40).Draw(t, "rows")
+		values := make([][]int64, len(terms)) // -1 is NULL
+		for i := range terms {
+			values[i] = rapid.SliceOfN(rapid.Int64Range(-1, most), rows, rows).Draw(t, "values")
+			values[i][0] = max(values[i][0], 0)
+			var b Builder
+			for _, v := range values[i] {
+				if v < 0 {
+					b.AddNull()
+				} else {
+					b.AddNumber(v)
+				}
+			}
+			terms[i].Values, terms[i].Axis = b.Column(), rapid.IntRange(0, axes-1).Draw(t, "axis")
+		}
+		holds := func(row, axis int, x int64) bool {
+			for i, term := range terms {
+				v := values[i][row]
+				if term.Axis == axis && (v < 0 || term.Lower && x < v || term.Upper && x > v || term.Strict && x == v) {
+					return false
+				}
+			}
+			return true
+		}
+		index := NewIndex(terms)
+		for range 20 {
+			var lo, hi [axes]int64
+			for axis := range axes {
+				lo[axis] = rapid.Int64Range(-1, most+1).Draw(t, "lo")
+				hi[axis] = lo[axis] + rapid.Int64Range(0, 5).Draw(t, "width")
+			}
+			var want, got []int32
+			for row := range rows {
+				var met [axes]bool
+				for axis := range axes {
+					for x := lo[axis]; x <= hi[axis]; x++ {
+						met[axis] = met[axis] || holds(row, axis, x)
+					}
+				}
+				if met[0] && met[1] {
+					want = append(want, int32(row))
+				}
+			}
+			var ranges []Range
+			for _, term := range terms {
+				ranges = append(ranges, term.Numbers(lo[term.Axis], hi[term.Axis]))
+			}
+			index.Each(ranges, func(row int32) { got = append(got, row) })
+			if slices.Sort(got); !slices.Equal(got, want) || index.Any(ranges) != (len(want) > 0) {
+				t.Fatalf("%v … %v: rows %v, any %t, want %v", lo, hi, got, index.Any(ranges), want)
+			}
+		}
+	})
+}
+
+func TestKeysKeepTheOrder(t *testing.T) {
+	ascending := []float64{math.Inf(-1), -1, -math.SmallestNonzeroFloat64, 0, 1, math.Inf(1), math.NaN()}
+	for i, f := range ascending {
+		if i > 0 && FloatKey(ascending[i-1]) >= FloatKey(f) || cmp.Compare(FloatOf(FloatKey(f)), f) != 0 {
+			t.Errorf("%v has the key %d", f, FloatKey(f))
+		}
+	}
+	if key := FloatKey(math.Copysign(0, -1)); key != FloatKey(0) {
+		t.Errorf("-0 has the key %d", key)
+	}
+	before := ""
+	for _, high := range []int64{math.MinInt64, -1, 0, 1} {
+		for _, low := range []uint64{0, 1, math.MaxUint64} {
+			bytes := WideKey(high, low)
+			key := string(bytes[:])
+			if h, l := WideOf(key); key <= before || h != high || l != low {
+				t.Errorf("%d, %d has the key %x", high, low, key)
+			}
+			before = key
+		}
+	}
+}

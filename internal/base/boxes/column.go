@@ -1,0 +1,239 @@
+package boxes
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// Null is the code of a row without a value.
+const Null = -1
+
+// A Column has a value or NULL for each row. Its values are all numbers, or all texts.
+type Column struct {
+	numbers []int64  // distinct and ascending
+	texts   []string // likewise
+	codes   []int32  // by row; nil if row i has code i
+
+	// The numbers are divided into buckets of equal width, so that a search among evenly spread numbers takes a step
+	// or two. starts has the position of each bucket's first number.
+	starts []int32
+	shift  uint  // the width of a bucket is 1<<shift
+	step   int32 // the first step of a binary search in the fullest bucket
+}
+
+// A Builder collects the rows of a column. The zero value is ready to use.
+type Builder struct {
+	numbers []int64
+	texts   []string
+	nulls   []int32 // the rows that are NULL, ascending
+	// Expected is the number of rows to make room for.
+	Expected int
+}
+
+// AddNumber adds a row.
+func (b *Builder) AddNumber(v int64) {
+	if b.numbers == nil {
+		b.numbers = make([]int64, 0, b.Expected)
+	}
+	b.numbers = append(b.numbers, v)
+}
+
+// AddText adds a row. The text must stay unchanged until the column is made, which copies it.
+func (b *Builder) AddText(v string) {
+	if b.texts == nil {
+		b.texts = make([]string, 0, b.Expected)
+	}
+	b.texts = append(b.texts, v)
+}
+
+// AddNull adds a row without a value.
+func (b *Builder) AddNull() { b.nulls = append(b.nulls, int32(b.rows())) }
+
+func (b *Builder) rows() int { return len(b.numbers) + len(b.texts) + len(b.nulls) }
+
+// Set returns a column with one row for each distinct value, in ascending order. It takes less time and memory than
+// Column. The builder must not be used afterwards.
+func (b *Builder) Set() *Column {
+	sortNumbers(b.numbers)
+	sortTexts(b.texts, nil, 0)
+	return newColumn(b.numbers, b.texts)
+}
+
+// Column returns a column with the rows that were added. The builder must not be used afterwards.
+func (b *Builder) Column() *Column {
+	codes := make([]int32, b.rows())
+	rows := make([]int32, 0, len(codes)) // of the values
+	nulls := b.nulls
+	for row := range int32(len(codes)) {
+		if len(nulls) > 0 && nulls[0] == row {
+			codes[row], nulls = Null, nulls[1:]
+		} else {
+			rows = append(rows, row)
+		}
+	}
+	sortTexts(b.texts, rows, 0)
+	code := int32(0)
+	for i, text := range b.texts {
+		if i > 0 && text != b.texts[i-1] {
+			code++
+		}
+		codes[rows[i]] = code
+	}
+	sorted := slices.Clone(b.numbers)
+	sortNumbers(sorted)
+	c := newColumn(sorted, b.texts)
+	for i, v := range b.numbers {
+		codes[rows[i]] = c.below(v)
+	}
+	c.codes = codes
+	return c
+}
+
+// newColumn returns the column for sorted values, without codes. It keeps both slices.
+func newColumn(numbers []int64, texts []string) *Column {
+	c := &Column{numbers: slices.Compact(numbers), texts: slices.Compact(texts)}
+	copyTexts(c.texts)
+	if len(c.numbers) > 0 {
+		c.divide()
+	}
+	return c
+}
+
+// copyTexts replaces the texts by copies, in one allocation.
+func copyTexts(texts []string) {
+	size := 0
+	for _, text := range texts {
+		size += len(text)
+	}
+	var all strings.Builder
+	all.Grow(size)
+	for i, text := range texts {
+		all.WriteString(text)
+		texts[i] = all.String()[all.Len()-len(text):]
+	}
+}
+
+// maxBucketBits keeps the table of buckets within the processor's cache.
+const maxBucketBits = 16
+
+// divide makes the buckets.
+func (c *Column) divide() {
+	least := uint64(c.numbers[0])
+	width := uint64(c.numbers[len(c.numbers)-1]) - least
+	bucketBits := min(bits.Len(uint(len(c.numbers)))+1, maxBucketBits)
+	c.shift = uint(max(0, bits.Len64(width)-bucketBits))
+	c.starts = make([]int32, width>>c.shift+1)
+	for _, v := range c.numbers {
+		c.starts[(uint64(v)-least)>>c.shift]++
+	}
+	c.step = 1 << (bits.Len32(uint32(slices.Max(c.starts))) - 1)
+	start := int32(0)
+	for i, size := range c.starts {
+		c.starts[i] = start
+		start += size
+	}
+}
+
+// below returns how many numbers of the column are less than v. The column must have a number. No branch depends on v,
+// so the processor overlaps the searches for consecutive files.
+func (c *Column) below(v int64) int32 {
+	numbers := c.numbers
+	bucket := (uint64(max(v, numbers[0])) - uint64(numbers[0])) >> (c.shift & 63)
+	at := c.starts[min(bucket, uint64(len(c.starts)-1))]
+	for step := c.step; step > 0; step >>= 1 {
+		next := min(at+step, int32(len(numbers)))
+		at += (next - at) & -oneIf(numbers[next-1] < v)
+	}
+	return at
+}
+
+// upTo returns how many numbers of the column are at most v.
+func (c *Column) upTo(v int64) int32 {
+	if v == math.MaxInt64 {
+		return int32(len(c.numbers))
+	}
+	return c.below(v + 1)
+}
+
+func oneIf(b bool) int32 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// Len returns the number of distinct values. Their codes are 0 … Len()-1.
+func (c *Column) Len() int { return len(c.numbers) + len(c.texts) }
+
+// Rows returns the number of rows.
+func (c *Column) Rows() int {
+	if c.codes == nil {
+		return c.Len()
+	}
+	return len(c.codes)
+}
+
+// Code returns the code of a row's value, or [Null].
+func (c *Column) Code(row int32) int32 {
+	if c.codes == nil {
+		return row
+	}
+	return c.codes[row]
+}
+
+// Number returns the number that has a code.
+func (c *Column) Number(code int32) int64 { return c.numbers[code] }
+
+// Text returns the text that has a code.
+func (c *Column) Text(code int32) string { return c.texts[code] }
+
+// Replace returns a column with the same rows and other values. The value with code i becomes row i of with.
+func (c *Column) Replace(with *Column) *Column {
+	replaced := *with
+	replaced.codes = make([]int32, c.Rows())
+	for row := range replaced.codes {
+		code := c.Code(int32(row))
+		if code != Null {
+			code = with.Code(code)
+		}
+		replaced.codes[row] = code
+	}
+	return &replaced
+}
+
+// Hash writes the values and the rows to a digest.
+func (c *Column) Hash(d *xxhash.Digest) {
+	var word [8]byte
+	write := func(v int64) {
+		binary.LittleEndian.PutUint64(word[:], uint64(v))
+		_, _ = d.Write(word[:]) // never fails
+	}
+	write(int64(c.Len()))
+	for _, v := range c.numbers {
+		write(v)
+	}
+	for _, text := range c.texts {
+		write(int64(len(text)))
+		_, _ = d.WriteString(text)
+	}
+	for _, code := range c.codes {
+		write(int64(code))
+	}
+}
+
+// compare compares a value of c with a value of d, which must be of the same kind. adjacent means that no value lies
+// between them.
+func (c *Column) compare(code int32, d *Column, other int32) (order int, adjacent bool) {
+	if len(c.texts) > 0 {
+		a, b := c.texts[code], d.texts[other]
+		return strings.Compare(a, b), len(b) == len(a)+1 && b[len(a)] == 0 && b[:len(a)] == a
+	}
+	a, b := c.numbers[code], d.numbers[other]
+	return cmp.Compare(a, b), a+1 == b
+}
