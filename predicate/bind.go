@@ -171,6 +171,8 @@ func (b *binder) node(e Expr) (Expr, error) {
 		return b.caseWhen(e)
 	case *Call:
 		return b.call(e)
+	case *Batch:
+		return b.batch(e)
 	}
 	return nil, bindError("INTERNAL_ERROR", "nodes of type %T cannot be bound", e)
 }

@@ -8,6 +8,9 @@
 //	                                             │
 //	                     schema.Table: names, types     Lookup: the functions
 //
+// Many alternatives of one shape become a [Batch], whose constants are columns. [Statement.WithBatch] makes one from
+// Arrow arrays. [BindAll] and [Gather] find them among reads that are given one by one.
+//
 // Invariants:
 //  1. Trees are immutable; binding creates a new tree. Bound trees can be shared without locks.
 //  2. In a bound tree, both sides of a [Compare] and all members of an [In] have the same type. Columns, literals and
@@ -17,5 +20,5 @@
 //  4. A constant that raises an error is a [BindError], as in Spark's optimizer. Inside CASE, the constant stays in the
 //     tree and raises an [EvalError] only for the rows that reach it.
 //  5. Binding simplifies the predicate, but the result is TRUE for exactly the same rows as the original text.
-//  6. The String method of a parsed or built node returns text that parses to the same tree.
+//  6. The String method of a parsed or built node returns text that parses to the same tree, except for a [Batch].
 package predicate

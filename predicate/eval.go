@@ -37,9 +37,11 @@ func Eval(e Expr, env *Env, row Row) (Value, error) {
 		return evalJunction(e.Args, env, row, 0)
 	case *Or:
 		if e.keys != nil {
-			return e.keys.eval(env, row)
+			return e.keys.batch.eval(env, row)
 		}
 		return evalJunction(e.Args, env, row, 1)
+	case *Batch:
+		return e.eval(env, row)
 	case *Not:
 		v, err := Eval(e.X, env, row)
 		if err != nil || v.Null {

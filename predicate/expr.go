@@ -214,6 +214,10 @@ func WithChildren(e Expr, children []Expr) Expr {
 		return &Arith{Op: e.Op, L: children[0], R: children[1], Try: e.Try, Typ: e.Typ}
 	case *Cast:
 		return &Cast{X: children[0], To: e.To, Try: e.Try}
+	case *Batch:
+		out := *e
+		out.operands = children
+		return &out
 	case *Call:
 		return &Call{Name: e.Name, Args: children, Fn: e.Fn, Typ: e.Typ}
 	case *Case:

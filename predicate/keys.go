@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 )
 
 // Programs write long lists of keys in several ways: id IN (…), id = 1 OR id = 2 …, (a = 1 AND b = 2) OR …, and
@@ -18,68 +20,53 @@ type Keys struct {
 	Columns []*Column
 	// NullSafe is set if the comparisons are <=>, so that the Or is never NULL. Otherwise they are =.
 	NullSafe bool
-	rows     [][]Value // in lexicographic order; none is NULL
+	batch    *Batch // no value is NULL
 }
 
 // Keys returns the alternatives in sorted form, or nil if binding has not sorted them.
 func (e *Or) Keys() *Keys { return e.keys }
 
+// Batch returns the keys as a bound batch, which has the same result as the Or for every row.
+func (k *Keys) Batch() *Batch { return k.batch }
+
 // In returns the condition that column i has a value that some key has for it. It is TRUE if the Or is TRUE.
 func (k *Keys) In(i int) Expr {
-	list := make([]Expr, len(k.rows))
-	for j, row := range k.rows {
-		list[j] = &Literal{Value: row[i]}
+	t := k.batch.terms[i]
+	list := make([]Expr, t.values.Len())
+	for code := range list {
+		list[code] = &Literal{Value: t.value(int32(code))}
 	}
 	return &In{X: k.Columns[i], List: list}
 }
 
 // Any reports whether some key is within a range in each column. place returns a negative number if v is below the
 // range of the column, a positive number if it is above, and otherwise 0.
-func (k *Keys) Any(place func(column int, v Value) int) bool { return anyWithin(k.rows, 0, place) }
-
-// anyWithin searches keys that are equal in all earlier columns, and so are sorted by this one.
-func anyWithin(rows [][]Value, column int, place func(int, Value) int) bool {
-	if column == len(rows[0]) {
-		return true
+func (k *Keys) Any(place func(column int, v Value) int) bool {
+	ranges := make([]boxes.Range, len(k.Columns))
+	for i, t := range k.batch.terms {
+		first := sort.Search(t.values.Len(), func(code int) bool { return place(i, t.value(int32(code))) >= 0 })
+		end := sort.Search(t.values.Len(), func(code int) bool { return place(i, t.value(int32(code))) > 0 })
+		ranges[i] = boxes.Range{First: int32(first), End: int32(end)}
 	}
-	rows = rows[sort.Search(len(rows), func(i int) bool { return place(column, rows[i][column]) >= 0 }):]
-	for len(rows) > 0 && place(column, rows[0][column]) == 0 {
-		differs := func(i int) bool { return rows[i][column].Compare(rows[0][column]) != 0 }
-		n := 1
-		if len(rows) > 1 && !differs(1) {
-			n = sort.Search(len(rows), differs)
-		}
-		if anyWithin(rows[:n], column+1, place) {
-			return true
-		}
-		rows = rows[n:]
-	}
-	return false
+	return k.batch.index.Any(ranges)
 }
 
-// eval has the result of the Or, including NULL.
-func (k *Keys) eval(env *Env, row Row) (Value, error) {
-	values := make([]Value, len(k.Columns))
-	for i, c := range k.Columns {
-		var err error
-		if values[i], err = Eval(c, env, row); err != nil {
-			return Value{}, err
+// sortKeys returns keys that have the same columns and the same operator in sorted form.
+func sortKeys(keys []key) *Keys {
+	first := keys[0]
+	var operands []Expr
+	var terms []term
+	for i, c := range first.columns {
+		values := boxes.Builder{Expected: len(keys)}
+		for _, k := range keys {
+			addValue(&values, &k.values[i])
 		}
+		operands = append(operands, c)
+		terms = append(terms, term{op: first.op, typ: c.Type(), values: values.Column()})
 	}
-	null := slices.ContainsFunc(values, isNullValue)
-	if null && k.NullSafe {
-		return BoolOf(false), nil
-	}
-	found := k.Any(func(i int, v Value) int {
-		if values[i].Null {
-			return 0 // the comparison is NULL, so the other columns decide between NULL and FALSE
-		}
-		return v.Compare(values[i])
-	})
-	if found && null {
-		return NullOf(booleanType), nil
-	}
-	return BoolOf(found), nil
+	batch := newBatch(operands, terms)
+	batch.makeIndex()
+	return &Keys{Columns: first.columns, NullSafe: first.op == NullSafe, batch: batch}
 }
 
 // A key is an expression that compares different columns with constants, by one operator.
@@ -171,11 +158,10 @@ func (b *binder) anyOf(args []Expr) Expr {
 		case first.op != EQ && first.op != NullSafe:
 			return nil
 		}
-		or := &Or{keys: &Keys{Columns: keys[0].columns, NullSafe: keys[0].op == NullSafe}}
+		or := &Or{keys: sortKeys(keys)}
 		for _, k := range keys {
-			or.Args, or.keys.rows = append(or.Args, k.expr), append(or.keys.rows, k.values)
+			or.Args = append(or.Args, k.expr)
 		}
-		slices.SortFunc(or.keys.rows, func(a, b []Value) int { return slices.CompareFunc(a, b, Value.Compare) })
 		return or
 	})...)
 }

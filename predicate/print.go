@@ -91,6 +91,8 @@ func (p printer) text(e Expr) string {
 		return p.cases(e)
 	case *Call:
 		return p.call(e)
+	case *Batch:
+		return p.batch(e)
 	case *Opaque:
 		return e.SQL
 	}

@@ -1,0 +1,296 @@
+package predicate
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// A gatherer sorts reads by their shape. It takes comparisons only if the constant needs no cast that could change or
+// refuse it. So the rows of a batch mean exactly what their reads would mean after binding.
+type gatherer struct {
+	table *schema.Table
+	env   Env
+	bound bool // the reads are bound
+
+	shapes  []*shape
+	byKey   map[string]*shape
+	columns []namedColumn
+
+	// These describe the current read.
+	conjuncts   []Expr
+	comparisons []comparison
+	terms       []readTerm
+	others      []Expr
+	key         []byte
+}
+
+// A shape is a conjunction without the constants of its comparisons. It has a row for each read, or for each member of
+// a read's IN list.
+type shape struct {
+	columns []*Column
+	ops     []CompareOp
+	values  []boxes.Builder
+	others  []Expr  // the other conjuncts, which are the same in all reads
+	reads   []int32 // by row
+}
+
+// A readTerm compares a column with a constant, or with each member of a list.
+type readTerm struct {
+	column int // in gatherer.columns
+	op     CompareOp
+	value  Expr
+	list   []Expr
+}
+
+// A namedColumn is a name with its column, which is nil unless it has an order and is compared as it is stored.
+type namedColumn struct {
+	name   []string
+	column *Column
+}
+
+// addAll adds the reads that aren't nil, unless they are too few for a batch.
+func (g *gatherer) addAll(reads []Expr) {
+	rows := 0
+	for _, e := range reads {
+		rows += mostRows(e)
+	}
+	if rows <= fewRows {
+		return
+	}
+	g.byKey = map[string]*shape{}
+	for i, e := range reads {
+		if e != nil && g.split(e) {
+			g.add(int32(i))
+		}
+	}
+}
+
+// mostRows returns the number of rows that a read may have in a shape.
+func mostRows(e Expr) int {
+	rows := 1
+	switch e := e.(type) {
+	case nil:
+		return 0
+	case *In:
+		return len(e.List)
+	case *And:
+		for _, a := range e.Args {
+			rows = max(rows, mostRows(a))
+		}
+	}
+	return rows
+}
+
+// split divides a read into terms and other conjuncts. It returns false if there is no term.
+func (g *gatherer) split(read Expr) bool {
+	g.conjuncts = appendConjuncts(g.conjuncts[:0], read)
+	g.terms = g.terms[:0]
+	g.others = g.others[:0]
+	longest := mostRows(read)
+	for _, e := range g.conjuncts {
+		if in, ok := e.(*In); ok && longest > 1 && len(in.List) == longest && g.addList(in) {
+			longest = 0 // a second list would multiply the rows
+		} else if !g.addComparisons(e) {
+			g.others = append(g.others, e)
+		}
+	}
+	return len(g.terms) > 0 && !slices.ContainsFunc(g.others, isSummarized)
+}
+
+// isSummarized reports whether the text of e may leave something out.
+func isSummarized(e Expr) bool {
+	switch e.(type) {
+	case *Opaque, *Batch:
+		return true
+	}
+	return anyChild(e, isSummarized)
+}
+
+func (g *gatherer) addList(in *In) bool {
+	column := g.column(in.X)
+	if column < 0 {
+		return false
+	}
+	t := g.columns[column].column.Type()
+	var v Value
+	for _, member := range in.List {
+		if !setExactly(&v, member, t) {
+			return false
+		}
+	}
+	g.terms = append(g.terms, readTerm{column: column, op: EQ, list: in.List})
+	return true
+}
+
+func (g *gatherer) addComparisons(e Expr) bool {
+	g.comparisons = appendComparisons(g.comparisons[:0], e)
+	before := len(g.terms)
+	var v Value
+	for _, c := range g.comparisons {
+		column := g.column(c.x)
+		if column < 0 || !setExactly(&v, c.value, g.columns[column].column.Type()) {
+			g.terms = g.terms[:before]
+			return false
+		}
+		g.terms = append(g.terms, readTerm{column: column, op: c.op, value: c.value})
+	}
+	return len(g.terms) > before
+}
+
+// column returns the position of an expression in g.columns, or -1 unless it is a column that terms can have.
+func (g *gatherer) column(e Expr) int {
+	named, ok := e.(*Column)
+	if !ok {
+		return -1
+	}
+	name := named.Name
+	if g.bound {
+		name = named.Col.Path
+	}
+	i := slices.IndexFunc(g.columns, func(c namedColumn) bool { return slices.Equal(c.name, name) })
+	if i < 0 {
+		i = len(g.columns)
+		g.columns = append(g.columns, namedColumn{name, g.resolve(named)})
+	}
+	if g.columns[i].column == nil {
+		return -1
+	}
+	return i
+}
+
+func (g *gatherer) resolve(c *Column) *Column {
+	if !g.bound {
+		e, _ := BindValue(c, g.table, g.env) // binding the read reports an error
+		c, _ = e.(*Column)                   // not for a char column, which is padded
+	}
+	if c == nil || !Comparable(c.Type()) {
+		return nil
+	}
+	return c
+}
+
+// Exactly returns the value of type t that a constant stands for beside a column of that type. It returns false for
+// other expressions, for NULL, and where only Spark's rules of coercion can tell.
+func Exactly(e Expr, t schema.Type) (v Value, ok bool) {
+	ok = setExactly(&v, e, t)
+	return v, ok
+}
+
+// setExactly is [Exactly] without copying the value.
+func setExactly(v *Value, e Expr, t schema.Type) bool {
+	literal, ok := e.(*Literal)
+	if !ok || literal.Value.Null {
+		return false
+	}
+	*v = literal.Value
+	switch {
+	case integral(v.Type.Kind) && integral(t.Kind): // Spark compares them as the wider type, which keeps all values
+		v.Type = t
+		return fitsBits(v.I, integralBits(t.Kind))
+	case v.Type == stringType && t.Kind == schema.Date: // 'today' is an error here
+		var err error
+		*v, err = CastValue(*v, t, &Env{})
+		return err == nil
+	}
+	return v.Type == t
+}
+
+// add adds the rows of the current read to its shape.
+func (g *gatherer) add(read int32) {
+	s := g.shape()
+	rows := 1
+	for _, t := range g.terms {
+		rows = max(rows, len(t.list))
+	}
+	var v Value
+	for i, t := range g.terms {
+		typ := s.columns[i].Type()
+		s.values[i].Expected = rows
+		if t.list == nil {
+			setExactly(&v, t.value, typ)
+		}
+		for row := range rows {
+			if t.list != nil {
+				setExactly(&v, t.list[row], typ)
+			}
+			addValue(&s.values[i], &v)
+		}
+	}
+	s.reads = slices.Grow(s.reads, rows)
+	for range rows {
+		s.reads = append(s.reads, read)
+	}
+}
+
+// shape returns the shape of the current read.
+func (g *gatherer) shape() *shape {
+	key := binary.AppendUvarint(g.key[:0], uint64(len(g.terms)))
+	for _, t := range g.terms {
+		key = append(binary.AppendUvarint(key, uint64(t.column)), byte(t.op))
+	}
+	for _, e := range g.others {
+		text := e.String()
+		key = append(binary.AppendUvarint(key, uint64(len(text))), text...)
+	}
+	g.key = key
+	if s := g.byKey[string(key)]; s != nil {
+		return s
+	}
+	s := &shape{values: make([]boxes.Builder, len(g.terms)), others: slices.Clone(g.others)}
+	for _, t := range g.terms {
+		s.columns = append(s.columns, g.columns[t.column].column)
+		s.ops = append(s.ops, t.op)
+	}
+	g.shapes = append(g.shapes, s)
+	g.byKey[string(key)] = s
+	return s
+}
+
+// group returns the group for a shape, or false if its reads are better left as they are. remainder has the other
+// conjuncts if they had to be bound.
+func (g *gatherer) group(s *shape) (_ Group, remainder *Filter, ok bool) {
+	if len(s.reads) <= fewRows {
+		return Group{}, nil, false
+	}
+	conjuncts := s.others
+	if !g.bound && len(conjuncts) > 0 {
+		if remainder = BindFilter(AllOf(conjuncts...), g.table, g.env); remainder.Err != nil {
+			return Group{}, nil, false
+		}
+		conjuncts = Conjuncts(remainder.Whole.Root)
+	}
+	if slices.ContainsFunc(conjuncts, s.dependsOn) {
+		return Group{}, nil, false
+	}
+	var operands []Expr
+	var terms []term
+	for i, c := range s.columns {
+		operands = append(operands, c)
+		terms = append(terms, term{op: s.ops[i], typ: c.Type(), values: s.values[i].Column()})
+	}
+	rows := newBatch(operands, terms)
+	rows.makeIndex()
+	group := Group{First: int(s.reads[0]), Rows: rows, PartitionRows: rows.ofPartition(), Reads: s.reads}
+	if group.PartitionRows != nil && group.PartitionRows != rows {
+		conjuncts = append(conjuncts, group.PartitionRows)
+	}
+	root := AllOf(append(conjuncts, rows)...)
+	if rows.index.Empty() {
+		root = Lit(false)
+	}
+	group.Predicate = &Predicate{Root: root, Table: g.table, Env: g.env}
+	return group, remainder, true
+}
+
+// dependsOn reports whether another conjunct must be seen together with the constants of a shape. If it has one of the
+// same columns, that proves more. If it may fail for a partition, the constants decide whether Spark evaluates it.
+func (s *shape) dependsOn(conjunct Expr) bool {
+	columns := mentioned(conjunct)
+	fallible := MayRaise(conjunct) && slices.ContainsFunc(columns, func(c *schema.Column) bool { return c.Partition })
+	return slices.ContainsFunc(s.columns, func(c *Column) bool {
+		return slices.Contains(columns, c.Col) || fallible && c.Col.Partition
+	})
+}
