@@ -52,7 +52,7 @@ func shortRange(rng *rand.Rand, c *schema.Column) string {
 	return fmt.Sprintf("`%s` = %s", c.Path[0], nth(c, from).SQL())
 }
 
-// anyCondition draws a condition that need not be a guard.
+// anyCondition draws a condition that need not be a range.
 func anyCondition(rng *rand.Rand, c *schema.Column) string {
 	name, value := "`"+c.Path[0]+"`", nth(c, rng.IntN(ordinals)).SQL()
 	conditions := []string{
@@ -90,7 +90,7 @@ func nearbyFile(rng *rand.Rand, columns []*schema.Column) (testFile, []fileFacts
 }
 
 // TestLongORs compares programs of many alternatives with the rows of files, with the reference, and with programs of
-// one alternative each, which are neither merged nor indexed. Invariants 1, 3 and 5.
+// one alternative each, which are neither merged nor gathered. Invariants 1, 3 and 5.
 func TestLongORs(t *testing.T) {
 	names := []string{"p", "ps", "by", "sh", "l", "d", "f", "e", "s", "dt", "ts", "bo"}
 	indexed, merged := 0, 0
@@ -102,7 +102,7 @@ func TestLongORs(t *testing.T) {
 		}
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		conjuncts := rapid.IntRange(1, 3).Draw(t, "conjuncts")
-		sqls := make([]string, rapid.SampledFrom([]int{manyAlternatives, 100, 140}).Draw(t, "alternatives"))
+		sqls := make([]string, rapid.SampledFrom([]int{manyAlternatives, 100, 180}).Draw(t, "alternatives"))
 		for i := range sqls {
 			sqls[i] = shortRange(rng, columns[0])
 			if rng.IntN(100) == 0 {
@@ -126,10 +126,11 @@ func TestLongORs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.index != nil }) {
+		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.kind == planBatch }) {
 			indexed++
 		}
-		if len(together) > 1 && p.nodes[p.may].kind == planStep {
+		isLong := func(n planNode) bool { return n.kind == planStep && n.test.edges.len() > 16 }
+		if slices.ContainsFunc(p.nodes, isLong) {
 			merged++
 		}
 
@@ -173,7 +174,7 @@ func TestLongORs(t *testing.T) {
 		}
 	})
 	if indexed == 0 || merged == 0 {
-		t.Errorf("%d programs had an index, and %d were merged into a step: want some of both", indexed, merged)
+		t.Errorf("%d programs had a batch, and %d were merged into a step: want some of both", indexed, merged)
 	}
 }
 

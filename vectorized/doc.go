@@ -3,6 +3,7 @@
 //	reads ──► P_i AND D_i ──► nodes ──► plan: AND / OR over leaves, one bit per file
 //	                                      │      step    a column's range meets a set of values   kernels
 //	                                      │      pair    two columns' ranges                      kernels
+//	                                      │      batch   columns' ranges meet a row of values     search
 //	                                      │      scalar  anything else                            file by file
 //	colstats.Batch ── chunks of 4096 ─────┴──► Result{Partition, May}, verdicts ──► First, Scan
 //
@@ -25,7 +26,7 @@
 //   - Memory bandwidth limits a range over batches, so wider vectors and prefetching gain nothing. Lower bounds, upper
 //     bounds and their bitmaps are handled in one pass.
 //   - Strings are compared by their first eight bytes, as numbers. Only equal heads need the strings.
-//   - Long ORs search for the alternatives that a file may match, instead of trying each (alternatives.go).
+//   - Many alternatives of one shape are a [predicate.Batch]: one node, which searches its values (batch.go).
 //   - If at most an eighth of a batch can match, its sketch lists these files, and no codes are read.
 //
 // Invariants:

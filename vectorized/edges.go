@@ -201,9 +201,6 @@ type edges interface {
 	// calling less is faster.
 	between(dst []uint64, lower, upper bound, lo, hi, edge int) bool
 	crosses(dst []uint64, lower, upper bound, lo, hi int, start bool)
-	// rank sets dst[i] to the number of edges that are at most the bound of file lo+i, at least for the files in need.
-	// There are up to 64 files.
-	rank(dst []int32, need uint64, b bound, lo, hi int)
 	// Number of files whose bound is less than the edge; files are in the order of the bound.
 	place(files []uint16, fences []byte, b bound, edge int) int
 	number(dst []uint64, b bound, lo, hi int)
@@ -241,10 +238,6 @@ func (e numberEdges[T]) crosses(dst []uint64, lower, upper bound, lo, hi int, st
 	crosses(dst, values[T](lower, lo, hi), values[T](upper, lo, hi), e, start)
 }
 
-func (e numberEdges[T]) rank(dst []int32, _ uint64, b bound, lo, hi int) {
-	rank(dst, values[T](b, lo, hi), e)
-}
-
 func (e numberEdges[T]) place(files []uint16, fences []byte, b bound, edge int) int {
 	return place(files, fences, arrow.GetValues[T](b.Data(), 1), func(v T) bool { return v < e[edge] })
 }
@@ -271,11 +264,6 @@ func (e decimalEdges) crosses(dst []uint64, lower, upper bound, lo, hi int, star
 	crossesFunc(dst, hi-lo, len(e), start,
 		func(i, edge int) bool { return lowers[i].Less(e[edge]) },
 		func(i, edge int) bool { return uppers[i].Less(e[edge]) })
-}
-
-func (e decimalEdges) rank(dst []int32, need uint64, b bound, lo, hi int) {
-	bounds := values[decimal128.Num](b, lo, hi)
-	rankFunc(dst, need, len(e), func(i, edge int) bool { return bounds[i].Less(e[edge]) })
 }
 
 func (e decimalEdges) place(files []uint16, fences []byte, b bound, edge int) int {
@@ -336,11 +324,6 @@ func (e stringEdges) crosses(dst []uint64, lower, upper bound, lo, hi int, start
 		func(i, edge int) bool { return string(hiData[hiOffsets[i]:hiOffsets[i+1]]) < e[edge].text })
 }
 
-func (e stringEdges) rank(dst []int32, need uint64, b bound, lo, hi int) {
-	offsets, data := texts(b, lo, hi)
-	rankFunc(dst, need, len(e), func(i, edge int) bool { return string(data[offsets[i]:offsets[i+1]]) < e[edge].text })
-}
-
 func (e stringEdges) place(files []uint16, _ []byte, b bound, edge int) int {
 	offsets, data := texts(b, 0, b.Len())
 	return sort.Search(len(files), func(i int) bool {
@@ -369,9 +352,6 @@ func (boolEdges) less(dst, _ []uint64, b bound, lo, hi, _ int) {
 
 // crosses is never called, because it is for more edges than booleans have.
 func (boolEdges) crosses(dst []uint64, _, _ bound, _, _ int, _ bool) { fill(dst, true) }
-
-// rank is never called, because a guard has at least two edges.
-func (boolEdges) rank([]int32, uint64, bound, int, int) {}
 
 // place is never called, because booleans have no sketches.
 func (boolEdges) place([]uint16, []byte, bound, int) int { return 0 }

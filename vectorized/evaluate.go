@@ -112,8 +112,8 @@ func (ev *evaluator) tri(n *node) tri {
 		return ev.compare(n, e.Op)
 	case *predicate.In:
 		return ev.in(n)
-	case keyLookup:
-		return ev.lookUp(n, e.Keys())
+	case *predicate.Batch:
+		return ev.batch(n, e)
 	}
 	s := ev.span(n)
 	return s.tri()
@@ -126,7 +126,8 @@ func (ev *evaluator) span(n *node) span {
 		return ev.columns[n.column]
 	case *predicate.Literal:
 		return n.point
-	case *predicate.And, *predicate.Or, *predicate.Not, *predicate.IsNull, *predicate.Compare, *predicate.In, keyLookup:
+	case *predicate.And, *predicate.Or, *predicate.Not, *predicate.IsNull, *predicate.Compare, *predicate.In,
+		*predicate.Batch:
 		return ev.tri(n).span()
 	case *predicate.Case:
 		return ev.choose(n)

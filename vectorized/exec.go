@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -43,7 +44,9 @@ type run struct {
 	memo      map[string]bool // results by scalar node and partition values
 	key       []byte
 
-	firstCandidate, endCandidate [64]int32 // temporary memory of lookUp, for one word of files
+	// Temporary memory of a search in a batch of values, for one word of files.
+	ranges         []boxes.Range // by file, and then by term
+	lowers, uppers [64]int64
 }
 
 // A register has the results of a plan node for the current chunk.
@@ -183,9 +186,6 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 	}
 	switch n.kind {
 	case planAnd, planOr:
-		if n.index != nil {
-			r.lookUp(n, bits, todo)
-		}
 		r.connect(n, bits, todo, g.left[:len(need)])
 	default:
 		keep := todo
@@ -253,6 +253,8 @@ func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
 			n.test.setBits(bits[from:to], keep[from:to], r.spare[:], r.columns[n.column], g.cuts, lo, hi)
 		case planPair:
 			r.pair(n, bits[from:to], keep[from:to], lo, hi)
+		case planBatch:
+			r.search(n, bits[from:to], todo[from:to], lo)
 		default:
 			r.scalar(n, bits[from:to], todo[from:to], lo)
 		}
@@ -394,14 +396,15 @@ func (r *run) partitions(dst, files []uint64) error {
 	}
 	// Evaluate the full predicate, because AND, OR and CASE may skip the part that failed.
 	for file := r.lo; file < r.hi; file++ {
-		for i, read := range r.p.reads {
+		for _, read := range r.p.reads {
 			if read.exact == nil || !r.exact(read.exact, file) {
 				continue
 			}
 			_, err := read.exact.Eval((*partitionRow)(r))
 			var failed *predicate.EvalError
 			if errors.As(err, &failed) {
-				return fmt.Errorf("vectorized: partition predicate %s of read %d: %w", read.exact.Root, i, failed)
+				return fmt.Errorf("vectorized: partition predicate %s of read %d: %w",
+					read.exact.Root, read.first, failed)
 			}
 		}
 	}
@@ -449,12 +452,7 @@ func (r *run) pair(n *planNode, dst, need []uint64, lo, hi int) {
 	if bounded {
 		n.pair.setBits(dst, r.spare[:], a, b, lo, hi)
 	}
-	word := func(bitmap []uint64, w int) uint64 {
-		if bitmap == nil {
-			return 0
-		}
-		return bitmap[lo/64+w]
-	}
+	word := func(bitmap []uint64, w int) uint64 { return wordOf(bitmap, lo+w*64) }
 	for w := range dst {
 		both := word(aBounded, w) & word(bBounded, w)
 		if !bounded {

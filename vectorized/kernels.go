@@ -212,15 +212,6 @@ func rank[T cmp.Ordered](dst []int32, values, edges []T) {
 	}
 }
 
-// rankFunc is like rank, for those of up to 64 files that are in need. below reports whether the value of a file is
-// less than an edge.
-func rankFunc(dst []int32, need uint64, edges int, below func(i, edge int) bool) {
-	for ; need != 0; need &= need - 1 {
-		i := bits.TrailingZeros64(need)
-		dst[i] = int32(passed(edges, func(edge int) bool { return below(i, edge) }))
-	}
-}
-
 // crossesFunc is like crosses, for n files of any type. lowerBelow and upperBelow report whether the lower or upper
 // bound of a file is less than an edge.
 func crossesFunc(dst []uint64, n, edges int, start bool, lowerBelow, upperBelow func(i, edge int) bool) {

@@ -20,14 +20,12 @@ import (
 type planNode struct {
 	kind planKind
 	args []int32 // of planAnd and planOr, cheapest first
-	// index finds the arguments of a long planOr that may hold for a file; nil for most nodes.
-	index *index
 
 	column int // of planStep
 	ask    ask
 	test   test
 
-	expr *node // of planScalar and planPair
+	expr *node // of planScalar, planPair and planBatch
 	bit  tri
 	pair pairTest
 	// memo is the number in the cache of a planScalar over partition columns, from 1; 0 means that results are not
@@ -47,6 +45,7 @@ const (
 	planOr
 	planStep   // an ask, evaluated by kernels
 	planPair   // a comparison of two columns, by kernels
+	planBatch  // a search in a batch of values whose operands are columns, by kernels
 	planScalar // any other expression, evaluated file by file
 )
 
@@ -57,6 +56,7 @@ type compiler struct {
 	mu      sync.Mutex // held while compiling, once Compile has returned
 	table   *schema.Table
 	reads   []compiledRead
+	given   *predicate.Alternatives
 	columns []*schema.Column
 	index   map[*schema.Column]int
 	envs    []*predicate.Env
@@ -102,7 +102,9 @@ func (c *compiler) place(key string, make func() planNode) int32 {
 
 // all returns the AND of plan nodes, and any returns their OR.
 func (c *compiler) all(args ...int32) int32 { return c.connect(planAnd, always, never, args) }
-func (c *compiler) any(args ...int32) int32 { return c.connect(planOr, never, always, c.shorten(args)) }
+func (c *compiler) any(args ...int32) int32 {
+	return c.connect(planOr, never, always, c.mergeAlternatives(args))
+}
 
 func (c *compiler) connect(kind planKind, neutral, decisive int32, args []int32) int32 {
 	args = slices.DeleteFunc(slices.Clone(args), func(a int32) bool { return a == neutral })
@@ -163,9 +165,14 @@ func (c *compiler) planAnew(n *node, bit tri, given *premise) int32 {
 	case *predicate.And:
 		return c.conjunction(n, bit, canTrue, canFalse, given)
 	case *predicate.Or:
+		if bit == canTrue {
+			if id, ok := c.planGathered(n, given); ok {
+				return id
+			}
+		}
 		return c.conjunction(n, bit, canFalse, canTrue, given)
-	case keyLookup:
-		return c.planKeys(n, e.Keys(), bit, given)
+	case *predicate.Batch:
+		return c.planBatch(n, bit)
 	case *predicate.IsNull:
 		if x := n.args[0]; x.typ().Kind == schema.Boolean {
 			switch bit {
@@ -352,7 +359,7 @@ func (c *compiler) substitute(n *node, column int, e predicate.Expr) *node {
 	if _, ok := n.expr.(*predicate.Column); ok && n.column == column {
 		return c.node(e, n.env)
 	}
-	if _, keys := n.expr.(keyLookup); keys || !slices.Contains(n.columns, column) || n.opaque {
+	if _, batch := n.expr.(*predicate.Batch); batch || !slices.Contains(n.columns, column) || n.opaque {
 		return n
 	}
 	args := make([]*node, len(n.args))
@@ -460,6 +467,7 @@ func (c *compiler) stepOf(n *node) *step {
 		s = c.mergeAll(n.args, canTrue, tri.and)
 	case *predicate.Or:
 		s = c.mergeAll(n.args, canFalse, tri.or)
+	case *predicate.Batch: // its values are searched where they are
 	default:
 		s = cmp.Or(c.listStep(n), c.comparisonStep(n))
 		if s == nil {
@@ -596,8 +604,8 @@ func (c *compiler) node(e predicate.Expr, env *predicate.Env) *node {
 			n.columns = append(n.columns, c.number(col))
 		}
 		detail = fmt.Sprintf("%p", e)
-	case keyLookup:
-		detail = fmt.Sprintf("%p", e.Or)
+	case *predicate.Batch:
+		detail = fmt.Sprintf("%p", e.Index())
 	case *predicate.Compare:
 		detail = e.Op.String()
 	case *predicate.In:
@@ -717,8 +725,9 @@ func appendValue(key []byte, v *predicate.Value) []byte {
 	return append(binary.AppendUvarint(key, uint64(len(v.S))), v.S...)
 }
 
-// A compiledRead has the two halves of a read, see [predicate.Predicate.Split].
+// A compiledRead has the two halves of a read, or of a group of reads, see [predicate.Predicate.Split].
 type compiledRead struct {
+	predicate.Group
 	partition, data half
 	exact           *predicate.Predicate // partition half, or nil
 }
@@ -730,12 +739,12 @@ type half struct {
 	plan int32
 }
 
-// add compiles a read. A nil read reads the whole table.
-func (c *compiler) add(read *predicate.Predicate) {
-	var r compiledRead
+// add compiles a read, or a group of reads.
+func (c *compiler) add(g predicate.Group) {
+	r := compiledRead{Group: g}
 	var data *predicate.Predicate
-	if read != nil {
-		r.exact, data = read.Split()
+	if g.Predicate != nil {
+		r.exact, data = g.Predicate.Split()
 	}
 	r.partition, r.data = c.half(r.exact), c.half(data)
 	c.reads = append(c.reads, r)
@@ -761,6 +770,40 @@ func (c *compiler) whole(halves []half) *node {
 		return c.literal(true)
 	}
 	return c.join(&predicate.And{}, args)
+}
+
+// rowsOf returns the node of the batch that tells the reads of a group apart, or nil if they can't differ.
+func (c *compiler) rowsOf(g predicate.Group, of scope) *node {
+	rows := g.Rows
+	if of == partitionHalves {
+		rows = g.PartitionRows
+	}
+	if rows == nil {
+		return nil
+	}
+	return c.node(rows, &g.Predicate.Env)
+}
+
+// appendMembers appends each read of a group as an expression of its own. A batch proves the verdict All only if one
+// row covers a file, but the steps of the reads also prove it if several adjacent ones do.
+func (c *compiler) appendMembers(dst []*node, g predicate.Group, of scope) []*node {
+	for _, i := range slices.Compact(slices.Clone(g.Reads)) {
+		p := c.given.Read(int(i)).Whole
+		if p == nil { // too large to be bound by itself. Leaving it out only proves less
+			dst = append(dst, c.literal(false))
+			continue
+		}
+		halves := make([]half, 2)
+		partition, data := p.Split()
+		if partition != nil {
+			halves[0].expr = c.node(partition.Root, &p.Env)
+		}
+		if data != nil && of == wholeReads {
+			halves[1].expr = c.node(data.Root, &p.Env)
+		}
+		dst = append(dst, c.whole(halves))
+	}
+	return dst
 }
 
 func (c *compiler) literal(b bool) *node {
@@ -791,7 +834,7 @@ const (
 // program returns the program for the reads, or for their partition halves only. The compiler can be used again
 // afterwards.
 func (c *compiler) program(o Options, of scope) *Program {
-	p := &Program{options: o, layout: &colstats.Layout{Table: c.table}, width: len(c.columns)}
+	p := &Program{options: o, layout: &colstats.Layout{Table: c.table}}
 	var partition, may []int32
 	var whole []*node // each read as a single expression
 	for _, r := range c.reads {
@@ -799,7 +842,10 @@ func (c *compiler) program(o Options, of scope) *Program {
 		if of == partitionHalves {
 			halves[1] = half{plan: always}
 		}
-		planned := read{partition: halves[0].plan, data: halves[1].plan, exact: r.exact}
+		planned := read{
+			first: r.First, members: r.Reads, rows: c.rowsOf(r.Group, of),
+			partition: halves[0].plan, data: halves[1].plan, exact: r.exact,
+		}
 		for _, h := range halves {
 			if h.expr != nil {
 				planned.columns = union(planned.columns, h.expr.columns)
@@ -808,8 +854,10 @@ func (c *compiler) program(o Options, of scope) *Program {
 		p.reads = append(p.reads, planned)
 		partition = append(partition, planned.partition)
 		may = append(may, c.all(planned.partition, planned.data)) // each read by itself (invariant 5)
-		if o.Verdicts {
+		if o.Verdicts && r.Rows == nil {
 			whole = append(whole, c.whole(halves))
+		} else if o.Verdicts {
+			whole = c.appendMembers(whole, r.Group, of)
 		}
 	}
 	p.partition = c.any(partition...)
@@ -820,6 +868,7 @@ func (c *compiler) program(o Options, of scope) *Program {
 		p.partial = c.any(c.plan(n, canFalse, nil), c.plan(n, canNull, nil))
 	}
 	demands := c.demands(p)
+	p.width = len(c.columns)
 	for i, d := range demands {
 		if d.Column != nil {
 			usable, _ := d.Column.BoundsUsable()
@@ -873,7 +922,7 @@ func (c *compiler) demands(p *Program) []colstats.Demand {
 		switch n.kind {
 		case planStep:
 			demand(n.column, n.test.bounds)
-		case planPair, planScalar:
+		case planPair, planBatch, planScalar:
 			for _, i := range n.expr.columns {
 				demand(i, slices.Contains(n.expr.ranged, i))
 			}

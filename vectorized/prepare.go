@@ -51,7 +51,7 @@ func forStatistics(e predicate.Expr) predicate.Expr {
 		}
 	case *predicate.Or:
 		if e.Keys() != nil {
-			return keyLookup{e}
+			return e.Keys().Batch()
 		}
 	}
 	return e
@@ -60,9 +60,6 @@ func forStatistics(e predicate.Expr) predicate.Expr {
 // arguments returns the children of an expression that become nodes. These are all children except the constants of an
 // IN list.
 func arguments(e predicate.Expr) []predicate.Expr {
-	if lookup, ok := e.(keyLookup); ok {
-		return lookup.columns()
-	}
 	in, ok := e.(*predicate.In)
 	if !ok {
 		return e.Children()

@@ -10,15 +10,18 @@ import (
 // CompileSQL parses predicates in Spark SQL, binds them to a table, and compiles them like [Compile]. The time
 // zone and the clock count as unknown, which is safe. To name them, call [predicate.Bind] and Compile.
 func CompileSQL(table *schema.Table, reads []string, o Options) (*Program, error) {
-	bound := make([]*predicate.Predicate, len(reads))
+	parsed := make([]predicate.Expr, len(reads))
 	for i, sql := range reads {
-		e, err := predicate.Parse(sql, predicate.ParseOptions{})
-		if err == nil {
-			bound[i], err = predicate.Bind(e, table, predicate.Env{})
-		}
-		if err != nil {
+		var err error
+		if parsed[i], err = predicate.Parse(sql, predicate.ParseOptions{}); err != nil {
 			return nil, fmt.Errorf("vectorized: read %d: %w", i, err)
 		}
 	}
-	return Compile(bound, o)
+	bound := predicate.BindAll(parsed, table, predicate.Env{})
+	for i := 0; bound.Err != nil && i < len(reads); i++ {
+		if err := bound.Read(i).Err; err != nil {
+			return nil, fmt.Errorf("vectorized: read %d: %w", i, err)
+		}
+	}
+	return CompileAll(bound, o)
 }

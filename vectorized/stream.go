@@ -119,7 +119,8 @@ func (p *Program) first(b *colstats.Batch, zones uint64) (f firstOf, err error) 
 			if err != nil {
 				return f, fmt.Errorf("vectorized: the path of file %d of a batch: %w", file, err)
 			}
-			f.hit = &Hit{Index: int64(file), Path: path, Read: r.firstRead(file)}
+			f.hit = &Hit{Index: int64(file), Path: path}
+			f.hit.Read, _ = r.firstRead(file)
 			return f, nil
 		}
 		f.stats.Add(count(r.hi-r.lo, partition[:len(files)], may[:len(files)]))
@@ -127,14 +128,25 @@ func (p *Program) first(b *colstats.Batch, zones uint64) (f firstOf, err error) 
 	return f, nil
 }
 
-// firstRead returns the first read that may match a file. It returns -1 if there is none.
-func (r *run) firstRead(file int) int {
-	for i, read := range r.p.reads {
-		if r.reference(read.partition, file) && r.reference(read.data, file) {
-			return i
+// firstRead returns the first read that may match a file, and the part of the program that has it. It returns -1 if
+// there is none.
+func (r *run) firstRead(file int) (first int, in *read) {
+	first = -1
+	for i := range r.p.reads {
+		read := &r.p.reads[i]
+		if first >= 0 && read.first > first {
+			break
 		}
+		if !r.reference(read.partition, file) || !r.reference(read.data, file) {
+			continue
+		}
+		r.eachMember(read, file, func(member int) {
+			if first < 0 || member < first {
+				first, in = member, read
+			}
+		})
 	}
-	return -1
+	return first, in
 }
 
 // Scan evaluates all batches in parallel and calls fn for each of them in log order, on the caller's goroutine. base is

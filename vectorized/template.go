@@ -46,8 +46,9 @@ func NewTemplates(table *schema.Table) *Templates {
 }
 
 // Compile returns a program that keeps the same files as binding the read without an alias and calling [Compile]. The
-// read is as parsed or built. The result is nil if the read has another form, if a constant needs a cast that may
-// change its value, or if Options.Verdicts is set. The caller must then bind the read, which also finds its errors.
+// read is as parsed or built. The result is nil if the read has another form or a long list, if a constant needs a cast
+// that may change its value, or if Options.Verdicts is set. The caller must then bind the read, which also finds its
+// errors.
 func (t *Templates) Compile(read predicate.Expr, o Options) *Program {
 	comparisons, ok := appendComparisons(make([]comparison, 0, maxComparisons), read)
 	if !ok || o.Verdicts {
@@ -108,7 +109,7 @@ func appendComparisons(dst []comparison, e predicate.Expr) (_ []comparison, ok b
 		dst = append(dst, comparison{column: column, op: e.Op, constant: e.R})
 	case *predicate.In:
 		column, isColumn := e.X.(*predicate.Column)
-		ok = isColumn && len(e.List) > 0
+		ok = isColumn && len(e.List) > 0 && len(e.List) <= maxCuts/2 // a longer list becomes a batch
 		dst = append(dst, comparison{column: column, list: e.List})
 	case *predicate.Call:
 		if e.Name == "between" && len(e.Args) == 3 {
@@ -136,7 +137,7 @@ func stepOfComparisons(column int, d domain, comparisons []comparison, leaf int)
 			list = c.list
 			continue
 		}
-		if v, ok := d.exactly(c.constant); !ok || !allowed.restrict(d, c.op, v) {
+		if v, ok := predicate.Exactly(c.constant, d.t); !ok || !allowed.restrict(d, c.op, v) {
 			return nil
 		}
 	}
@@ -149,33 +150,12 @@ func stepOfComparisons(column int, d domain, comparisons []comparison, leaf int)
 	values := make([]predicate.Value, len(list))
 	for i, member := range list {
 		var ok bool
-		if values[i], ok = d.exactly(member); !ok {
+		if values[i], ok = predicate.Exactly(member, d.t); !ok {
 			return nil
 		}
 	}
 	slices.SortFunc(values, predicate.Value.Compare)
 	return stepOfList(column, d, slices.CompactFunc(values, sameOrder))
-}
-
-// exactly returns the value of the domain that a literal stands for in a comparison with a column. It returns false for
-// other expressions, for NULL, and where only Spark's rules of coercion can tell.
-func (d domain) exactly(e predicate.Expr) (predicate.Value, bool) {
-	literal, ok := e.(*predicate.Literal)
-	if !ok || literal.Value.Null {
-		return predicate.Value{}, false
-	}
-	v := literal.Value
-	switch {
-	case v.Type == d.t:
-		return v, true
-	case isIntegral(v.Type) && isIntegral(d.t): // Spark compares them as the wider type, which keeps all values
-		v.Type = d.t
-		return v, d.least.I <= v.I && v.I <= d.most.I
-	case v.Type == schema.Type{Kind: schema.String} && d.t.Kind == schema.Date: // 'today' is an error here
-		day, err := predicate.CastValue(v, d.t, &predicate.Env{})
-		return day, err == nil
-	}
-	return v, false
 }
 
 // template returns the template for some columns, or nil if they have none.

@@ -20,21 +20,49 @@ type Unusable struct {
 func (p *Program) Unusable() []Unusable { return p.unusable() }
 
 // unusable plans each conjunct of the reads separately. It shares what the compiler has planned for the program.
-func (c *compiler) unusable(reads []*predicate.Predicate) (list []Unusable) {
+func (c *compiler) unusable() (list []Unusable) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for i, r := range reads {
-		if r == nil {
+	if c.table == nil {
+		return nil
+	}
+	j := judge{compiler: c, gathered: c.table.StatisticsColumns()}
+	for _, g := range c.given.Groups {
+		if g.Rows == nil {
+			list = j.appendUnusable(list, g.First, g.Predicate)
 			continue
 		}
-		j := judge{compiler: c, gathered: r.Table.StatisticsColumns()}
-		for _, conjunct := range r.Asked() {
-			if reason := j.reason(conjunct); reason != "" {
-				list = append(list, Unusable{i, conjunct.SQL, reason})
-			}
+		if j.allUsable(g) { // saves binding its reads
+			continue
+		}
+		for _, read := range slices.Compact(slices.Clone(g.Reads)) {
+			list = j.appendUnusable(list, int(read), c.given.Read(int(read)).Whole)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Unusable) int { return a.Read - b.Read })
+	return list
+}
+
+func (j *judge) appendUnusable(list []Unusable, read int, p *predicate.Predicate) []Unusable {
+	if p == nil {
+		return list
+	}
+	for _, conjunct := range p.Asked() {
+		if reason := j.reason(conjunct); reason != "" {
+			list = append(list, Unusable{read, conjunct.SQL, reason})
 		}
 	}
 	return list
+}
+
+// allUsable reports whether all conjuncts of a group's reads help to skip files.
+func (j *judge) allUsable(g predicate.Group) bool {
+	for _, column := range predicate.ColumnsOf(g.Rows) {
+		if ok, _ := j.usable(column); !ok {
+			return false
+		}
+	}
+	return len(j.appendUnusable(nil, g.First, g.Predicate)) == 0
 }
 
 const notGathered = "the table does not ask its writers for statistics of this column " +
@@ -125,6 +153,8 @@ func (j *judge) tells(id int32, doubt string) bool {
 		return true
 	case planStep:
 		return n.test.bounds && usable(n.column) || !n.test.bounds && doubt == ""
+	case planBatch: // like an AND of its comparisons
+		return slices.ContainsFunc(n.expr.columns, usable)
 	case planPair, planScalar:
 		if n.expr.opaque {
 			return false

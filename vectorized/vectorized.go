@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -71,8 +70,11 @@ type Program struct {
 	partitionOnly func() *Program   // computed when first called; nil in a program from a template
 }
 
-// A read has the parts of the program for one read.
+// A read has the parts of the program for one read, or for a group of reads of one shape.
 type read struct {
+	first           int                  // number of the read, or of the group's first read
+	members         []int32              // of a group: the read of each row; otherwise nil
+	rows            *node                // of a group: its batch; nil if all members have the same result
 	partition, data int32                // plan nodes for the two halves
 	columns         []int                // numbers of the columns of both halves, as far as the layout has them
 	exact           *predicate.Predicate // partition half, or nil
@@ -82,21 +84,25 @@ type read struct {
 // the same table. A nil read reads the whole table. An error proves nothing.
 func Compile(reads []*predicate.Predicate, o Options) (p *Program, err error) {
 	defer recoverTo(&err)
-	if len(reads) == 0 {
+	return CompileAll(predicate.Gather(reads), o)
+}
+
+// CompileAll is like [Compile], for the result of [predicate.BindAll]. That is faster for many reads.
+func CompileAll(reads *predicate.Alternatives, o Options) (p *Program, err error) {
+	defer recoverTo(&err)
+	if reads.Len() == 0 {
 		return nil, ErrNoReads
 	}
+	if reads.Err != nil {
+		return nil, fmt.Errorf("vectorized: %w", reads.Err)
+	}
 	c := newCompiler()
-	for i, r := range reads {
-		if r != nil && c.table == nil {
-			c.table = r.Table
-		} else if r != nil && c.table != r.Table {
-			return nil, fmt.Errorf("vectorized: read %d is bound to another table", i)
-		}
-		c.add(r)
+	c.table, c.given = reads.Table, reads
+	for _, g := range reads.Groups {
+		c.add(g)
 	}
 	p = c.program(o, wholeReads)
-	reads = slices.Clone(reads)
-	p.unusable = sync.OnceValue(func() []Unusable { return c.unusable(reads) })
+	p.unusable = sync.OnceValue(c.unusable)
 	p.partitionOnly = sync.OnceValue(func() *Program {
 		only := c.partitions(o)
 		only.unusable, only.partitionOnly = p.unusable, func() *Program { return only }
@@ -113,7 +119,7 @@ func (c *compiler) partitions(o Options) (p *Program) {
 	defer func() {
 		if recover() != nil {
 			whole := newCompiler()
-			whole.add(nil)
+			whole.add(predicate.Group{})
 			p = whole.program(o, partitionHalves)
 		}
 	}()
@@ -129,7 +135,12 @@ func (p *Program) MatchesAll() bool { return p.may == always }
 
 // Unfiltered returns the first read that every file may match, whatever its statistics, or -1 if there is none.
 func (p *Program) Unfiltered() int {
-	return slices.IndexFunc(p.reads, func(r read) bool { return r.partition == always && r.data == always })
+	for _, r := range p.reads {
+		if r.partition == always && r.data == always {
+			return r.first
+		}
+	}
+	return -1
 }
 
 // PartitionOnly returns a program that checks only the partition predicates of the reads, like Delta without data
@@ -211,8 +222,14 @@ func (p *Program) EvalEach(dst [][]uint64, b *colstats.Batch, s *Scratch) (err e
 	r := &s.run
 	words := (r.n + 63) / 64
 	s.partition = grow(s.partition, words)
-	for i := range p.reads {
-		dst[i] = grow(dst[i], words)
+	for _, read := range p.reads {
+		dst[read.first] = grow(dst[read.first], words)
+		for i, member := range read.members {
+			if i == 0 || member != read.members[i-1] {
+				dst[member] = grow(dst[member], words)
+				clear(dst[member])
+			}
+		}
 	}
 	for files, ok := r.next(chunkFiles); ok; files, ok = r.next(chunkFiles) {
 		partition := window(s.partition, r.lo, r.hi)
@@ -220,9 +237,11 @@ func (p *Program) EvalEach(dst [][]uint64, b *colstats.Batch, s *Scratch) (err e
 		if err := r.partitions(partition, files); err != nil {
 			return err
 		}
-		for i, read := range p.reads {
+		for i := range p.reads {
+			read := &p.reads[i]
 			r.answer(partition, read.partition, files)
-			r.answer(window(dst[i], r.lo, r.hi), read.data, partition)
+			r.answer(window(dst[read.first], r.lo, r.hi), read.data, partition)
+			r.distribute(dst, read)
 		}
 	}
 	return nil

@@ -34,12 +34,12 @@ func (p *Program) Why(b *colstats.Batch, file int) (reason Reason, ok bool, err 
 	if err := r.start(p, b); err != nil {
 		return Reason{}, true, err
 	}
-	read := r.firstRead(file)
+	read, in := r.firstRead(file)
 	if read < 0 {
 		return Reason{}, false, nil
 	}
-	reason.Read, reason.Ranges = read, slices.Grow(reason.Ranges, len(p.reads[read].columns))
-	for _, i := range p.reads[read].columns {
+	reason.Read, reason.Ranges = read, slices.Grow(reason.Ranges, len(in.columns))
+	for _, i := range in.columns {
 		s := spanOf(r.columns[i], file)
 		reason.Ranges = append(reason.Ranges, Range{
 			Column: r.columns[i].Column,
