@@ -261,7 +261,7 @@ func TestPreparedReadsFollowTheMetadata(t *testing.T) {
 	for _, read := range []Read{mustPrepare(t, before, "a < ?").With(5), mustPrepare(t, before, "a + 1 < 5").With()} {
 		for _, tt := range []struct{ name, table, want string }{
 			{"as prepared", mappedTable("id", "other"), "clear"},
-			{"the columns have swapped names", mappedTable("other", "id"), "STATISTICS_MISSING"},
+			{"the columns have swapped names", mappedTable("other", "id"), ErrStaleRead.Error()},
 			{"another column has changed", mappedTable("id", "third"), "clear"},
 			{"the column is gone", table(), ErrStaleRead.Error()},
 			{"it has another type", strings.ReplaceAll(mappedTable("id", "other"), "long", "string"),

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -16,6 +18,8 @@ import (
 // ErrStaleRead matches the error about a [PreparedRead] that uses a column which the table has since dropped, renamed
 // or given another type. Prepare the read again.
 var ErrStaleRead = errors.New("the read was prepared for another schema")
+
+var errNotPrepared = errors.New("the read was not made by conflict.Prepare")
 
 // A PreparedRead is a read predicate that is parsed once, and used with other values for each transaction. It is safe
 // for concurrent use.
@@ -121,10 +125,33 @@ func (p *PreparedRead) With(values ...any) Read {
 
 func (p *PreparedRead) expression(values []any) (_ predicate.Expr, err error) {
 	if p == nil || p.statement == nil {
-		return nil, errors.New("the read was not made by conflict.Prepare")
+		return nil, errNotPrepared
 	}
 	defer recoverTo(&err) // a value's own methods may panic
 	return p.statement.With(values, p.table)
+}
+
+// WithBatch returns one read for all rows of the batches: it covers a file if [PreparedRead.With] would for some row.
+// Column i has the values of the i-th ?. They are copied, so the caller may reuse or release the batches at once.
+//
+// A predicate that compares columns with its parameters, joined by AND and OR, is compiled once for any number of rows.
+// Any other costs as much as a read for each row.
+//
+// If a column is missing or has no SQL type with an order, the check of the transaction reports it.
+func (p *PreparedRead) WithBatch(batches ...arrow.RecordBatch) Read {
+	if p == nil || p.statement == nil {
+		return Read{err: errNotPrepared}
+	}
+	e, err := withBatch(p.statement, batches)
+	if err != nil {
+		return Read{SQL: p.String(), err: err}
+	}
+	return Read{Expr: e, prepared: p}
+}
+
+func withBatch(s *predicate.Statement, batches []arrow.RecordBatch) (_ predicate.Expr, err error) {
+	defer recoverTo(&err) // Arrow panics for a batch that is damaged or was released
+	return s.WithBatch(batches...)
 }
 
 // String returns the predicate's text.
@@ -149,6 +176,10 @@ func (p *PreparedRead) checkTable(table *schema.Table) error {
 		if !now.Type.Equal(was.Type) {
 			return fmt.Errorf("%w: column %s was a %s and is now a %s: prepare the read again",
 				ErrStaleRead, was, was.Type, now.Type)
+		}
+		if !slices.Equal(now.Physical, was.Physical) {
+			return fmt.Errorf("%w: the name %s now belongs to another column: prepare the read again",
+				ErrStaleRead, was)
 		}
 	}
 	return nil

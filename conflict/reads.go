@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,9 +18,10 @@ import (
 // probe is safe for concurrent use. It computes only what a check turns out to need.
 //
 //	Read ─ parse ─┬─ a template, or the program of a prepared read ──► stats, without binding
-//	              └─ BindFilter ─┬─ whole ──────────────────────────► stats: P_i AND D_i; also rows in mode Exact
-//	                             └─ conjunct by conjunct ─┬─ off: P_i, only for mode Off and if statistics fail
-//	                                                      └─ the conjuncts that exclude no file, for messages
+//	              └─ BindAll ─┬─ reads of one shape, as a batch ────► stats: P_i AND D_i
+//	                          ├─ other reads, as wholes ────────────► the same; all reads for rows in mode Exact
+//	                          └─ conjunct by conjunct ─┬─ off: P_i, only for mode Off and if statistics fail
+//	                                                   └─ the conjuncts that exclude no file, for messages
 type probe struct {
 	checker *Checker
 	txn     *Transaction
@@ -34,7 +36,7 @@ type probe struct {
 	stats   *question
 	failure error
 
-	bindings  lazy[[]*predicate.Filter]
+	bindings  lazy[*predicate.Alternatives]
 	halves    lazy[[]*predicate.Predicate]
 	partition lazy[*question]
 	rows      lazy[*rows.Matcher]
@@ -130,7 +132,7 @@ func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
 	if err != nil {
 		return nil, err
 	}
-	parsed := p.onlyRead[:0]
+	parsed := slices.Grow(p.onlyRead[:0], len(p.txn.Reads))
 	for _, r := range p.txn.Reads {
 		parsed = append(parsed, r.parse(s.table))
 	}
@@ -155,25 +157,68 @@ func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
 
 // bindAndCompile is compile for any reads.
 func (p *probe) bindAndCompile() (*question, error) {
-	bound, err := p.bound()
-	if err != nil || p.checker.o.Mode == Off {
+	all, err := p.alternatives()
+	if err != nil {
 		return nil, err
 	}
-	return p.checker.newQuestion(bound)
+	if all.Err != nil || slices.ContainsFunc(p.parsed, func(r parsedRead) bool { return r.err != nil }) {
+		_, err := p.bound() // the first error, of either kind
+		return nil, err
+	}
+	if p.checker.o.Mode == Off {
+		return nil, nil
+	}
+	program, err := vectorized.CompileAll(all, vectorized.Options{Workers: p.checker.o.Workers})
+	if err != nil {
+		return nil, err
+	}
+	return new(p.checker.questionOf(program)), nil
 }
 
-// filters returns the bound reads. A read with a syntax error has no conjuncts. The list is empty if the table is
-// unknown, or if binding panics.
-func (p *probe) filters() ([]*predicate.Filter, error) {
-	return p.bindings.get(func() ([]*predicate.Filter, error) {
+// alternatives returns the bound reads, with TRUE in place of one that can't be parsed. There are none if the table is
+// unknown.
+func (p *probe) alternatives() (*predicate.Alternatives, error) {
+	return p.bindings.get(func() (*predicate.Alternatives, error) {
 		env := p.txn.env()
 		env.Joined = p.joined()
-		filters := make([]*predicate.Filter, len(p.parsed))
+		reads := make([]predicate.Expr, len(p.parsed))
 		for i, r := range p.parsed {
-			filters[i] = r.bind(p.table, env)
+			if reads[i] = r.expr; r.err != nil {
+				reads[i] = predicate.Lit(true)
+			}
 		}
-		return filters, nil
+		return predicate.BindAll(reads, p.table, env), nil
 	})
+}
+
+// filters returns each read, bound by itself. A read with a syntax error has no conjuncts. The list is empty if the
+// table is unknown, or if binding panics.
+func (p *probe) filters() (filters []*predicate.Filter, err error) {
+	if _, err := p.alternatives(); err != nil {
+		return nil, err
+	}
+	for i := range p.parsed {
+		filters = append(filters, p.filter(i))
+	}
+	return filters, nil
+}
+
+// filter returns a read, bound by itself. It has no conjuncts if nothing could be bound.
+func (p *probe) filter(read int) (f *predicate.Filter) {
+	all, err := p.alternatives()
+	switch {
+	case err != nil || read >= len(p.parsed):
+		return &predicate.Filter{}
+	case p.parsed[read].err != nil:
+		return &predicate.Filter{Err: p.parsed[read].err}
+	}
+	defer func() {
+		if err != nil {
+			f = &predicate.Filter{Err: err}
+		}
+	}()
+	defer recoverTo(&err)
+	return all.Read(read)
 }
 
 // joined reports whether a qualified name that the table lacks is a column of another table, rather than a mistake.
@@ -195,18 +240,26 @@ func (p *probe) bound() ([]*predicate.Predicate, error) {
 // text returns the SQL of a read, for messages.
 func (p *probe) text(read int) string { return p.txn.Reads[read].String() }
 
-// partitions returns the P_i; a nil P_i keeps every file.
+// partitions returns the P_i that may raise an error, and possibly others. The P_i of reads of one shape count as one.
 func (p *probe) partitions() ([]*predicate.Predicate, error) {
 	return p.halves.get(func() ([]*predicate.Predicate, error) {
-		filters, err := p.filters()
-		list := make([]*predicate.Predicate, len(filters))
-		for i, f := range filters {
-			if p.partitioned {
-				list[i] = p.txn.partitionPart(f)
-			}
+		all, err := p.alternatives()
+		if err != nil {
+			return nil, err
 		}
-		return list, err
+		return p.partitionParts(all.Remainders()), nil
 	})
+}
+
+// partitionParts returns the partition predicate of each filter; a nil one keeps every file.
+func (p *probe) partitionParts(filters []*predicate.Filter) []*predicate.Predicate {
+	list := make([]*predicate.Predicate, len(filters))
+	for i, f := range filters {
+		if p.partitioned {
+			list[i] = p.txn.partitionPart(f)
+		}
+	}
+	return list
 }
 
 // off returns the question for the P_i alone, which is Delta's answer. It is nil if they cannot be asked for; then
@@ -214,11 +267,11 @@ func (p *probe) partitions() ([]*predicate.Predicate, error) {
 // Delta doesn't combine the conjuncts of a read as Spark's optimizer does.
 func (p *probe) off() *question {
 	q, _ := p.partition.get(func() (*question, error) {
-		partitions, err := p.partitions()
+		filters, err := p.filters()
 		if err != nil {
 			return nil, err
 		}
-		return p.checker.newQuestion(partitions)
+		return p.checker.newQuestion(p.partitionParts(filters))
 	})
 	return q
 }
@@ -243,12 +296,15 @@ func (p *probe) matcher() (*rows.Matcher, error) {
 // that of its transaction.
 const clockSlack = time.Hour
 
+// maxMillis is a time in the year 5138. A greater ReadTimestamp is in another unit than milliseconds, and says nothing.
+const maxMillis = 1e14
+
 // env returns the environment in which the reads were evaluated, as far as it is known. If the caller doesn't specify
 // when the query ran, it ran at some time between the version that it read and now, so current_date() may be yesterday.
 func (t *Transaction) env() predicate.Env {
 	env := t.Env
 	env.Joined = true
-	if env.Now.IsZero() && t.ReadTimestamp != nil {
+	if env.Now.IsZero() && t.ReadTimestamp != nil && *t.ReadTimestamp < maxMillis {
 		began := *t.ReadTimestamp
 		if t.CommitInfo != nil && t.CommitInfo.Timestamp() != nil { // of a recorded transaction, by another clock
 			began = min(began, *t.CommitInfo.Timestamp())

@@ -57,6 +57,9 @@ func (p *probe) useless(read int) (conjunct string, ok bool) {
 	if p.templates != nil && slices.ContainsFunc(predicate.Conjuncts(p.parsed[read].expr), hasTemplate) {
 		return "", false
 	}
+	if p.isUsableGroup(read) {
+		return "", false
+	}
 	usable := p.usable(read)
 	if slices.ContainsFunc(usable, func(asked *predicate.Predicate) bool {
 		_, constant := asked.Root.(*predicate.Literal)
@@ -72,12 +75,13 @@ func (p *probe) useless(read int) (conjunct string, ok bool) {
 	return conjunct, true
 }
 
-// filter returns a bound read. It has no conjuncts if nothing could be bound.
-func (p *probe) filter(read int) *predicate.Filter {
-	if filters, _ := p.filters(); read < len(filters) {
-		return filters[read]
-	}
-	return &predicate.Filter{}
+// isUsableGroup reports whether a read is in a batch, and all its conjuncts can exclude files. That saves binding the
+// read, which may have a long list.
+func (p *probe) isUsableGroup(read int) bool {
+	all, err := p.alternatives()
+	has := func(g predicate.Group) bool { return slices.Contains(g.Reads, int32(read)) }
+	return err == nil && slices.ContainsFunc(all.Groups, has) &&
+		!slices.ContainsFunc(p.unusable(), func(u Unusable) bool { return u.Read == read })
 }
 
 // usable returns the conjuncts of a read that can exclude files.

@@ -15,7 +15,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
-	internalkeys "github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -55,11 +54,6 @@ func TestReadKeys(t *testing.T) {
 	nulls.AppendNulls(2)
 	onlyNulls := nulls.NewArray()
 	nulls.Release()
-	var even, spread []int64
-	for i := range int64(1500) {
-		even = append(even, 2*i)
-		spread = append(spread, i+i/300*1000) // five runs
-	}
 	for _, tt := range []struct {
 		name    string
 		columns []string
@@ -71,11 +65,8 @@ func TestReadKeys(t *testing.T) {
 		{"NULL is equal to nothing", []string{"k"}, batchOf(t, mem, strings_), "k IN ('a', 'b')"},
 		{"only NULL keys", []string{"k"}, batchOf(t, mem, onlyNulls), "FALSE"},
 		{"no keys at all", []string{"k"}, batchOf(t, mem, int64s(mem)), "FALSE"},
-		{"several columns, each for itself", []string{"k", "l"}, batchOf(t, mem, int64s(mem, 1, 2), int64s(mem, 7, 7)),
-			"(k IN (1L, 2L)) AND (l IN (7L))"},
-		{"many keys in few runs", []string{"k"}, batchOf(t, mem, int64s(mem, spread...)),
-			"((k >= 0L) AND (k <= 299L)) OR ((k >= 1300L) AND (k <= 1599L)) OR ((k >= 2600L) AND (k <= 2899L)) OR " +
-				"((k >= 3900L) AND (k <= 4199L)) OR ((k >= 5200L) AND (k <= 5499L))"},
+		{"several columns", []string{"k", "l"}, batchOf(t, mem, int64s(mem, 1, 2), int64s(mem, 7, 8)),
+			"(k = 1L AND l = 7L) OR (k = 2L AND l = 8L)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := ReadKeys(tt.columns, tt.batch)
@@ -87,23 +78,19 @@ func TestReadKeys(t *testing.T) {
 			}
 		})
 	}
-	got, err := ReadKeys([]string{"k"}, batchOf(t, mem, int64s(mem, even...)))
-	if err != nil || strings.Count(got.String(), ">=") != 64 {
-		t.Errorf("many runs: %d ranges, %v", strings.Count(got.String(), ">="), err)
-	}
 }
 
 // strip removes the parentheses, which printing may add freely.
 func strip(s string) string { return strings.NewReplacer("(", "", ")", "").Replace(s) }
 
-func TestReadKeysRefusesWhatItCannotWrite(t *testing.T) {
+func TestReadKeysRefusesWhatItCannotCompare(t *testing.T) {
 	mem := arrowtest.Allocator(t)
-	b := array.NewBinaryBuilder(mem, arrow.BinaryTypes.Binary)
-	b.Append([]byte{1})
-	binary := b.NewArray()
+	b := array.NewListBuilder(mem, arrow.PrimitiveTypes.Int64)
+	b.Append(true)
+	lists := b.NewArray()
 	b.Release()
-	if _, err := ReadKeys([]string{"k"}, batchOf(t, mem, binary)); !errors.Is(err, ErrKeyType) ||
-		!strings.Contains(err.Error(), "binary") {
+	if _, err := ReadKeys([]string{"k"}, batchOf(t, mem, lists)); !errors.Is(err, ErrKeyType) ||
+		!strings.Contains(err.Error(), "list") {
 		t.Errorf("%v", err)
 	}
 	for _, columns := range [][]string{nil, {"k", "l"}, {"k + 1"}, {"k k"}} {
@@ -264,6 +251,20 @@ var keyTexts = map[string]func(n int) string{
 	"control":       func(n int) string { return fmt.Sprint(n/2) + strings.Repeat("\x01", n%2) },
 }
 
+// valuesOfKeys returns the keys of a batch with one column. A read of a single key spells it out.
+func valuesOfKeys(t *testing.T, batch arrow.RecordBatch) (values []predicate.Value) {
+	for row := range batch.NumRows() {
+		one := batch.NewSlice(row, row+1)
+		read, err := ReadKeys([]string{"k"}, one)
+		one.Release()
+		if err != nil {
+			t.Fatal(err)
+		}
+		values = append(values, read.Expr.(*predicate.In).List[0].(*predicate.Literal).Value)
+	}
+	return values
+}
+
 // TestReadKeysOfAnotherType compares many keys of each type with columns of each type. A row must be read if its column
 // is equal to some key by Spark's rules.
 func TestReadKeysOfAnotherType(t *testing.T) {
@@ -312,11 +313,8 @@ func TestReadKeysOfAnotherType(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		values, err := internalkeys.AppendValues(nil, batch.Column(0))
+		values := valuesOfKeys(t, batch)
 		batch.Release()
-		if err != nil {
-			t.Fatal(err)
-		}
 		for _, column := range []string{
 			"byte", "short", "integer", "long", "float", "double", "decimal(10,1)", "decimal(38,0)", "string",
 			"char(6)", "date", "timestamp", "timestamp_ntz", "boolean",

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -441,6 +442,10 @@ func TestReadsAreOfferedExactlyOrNotAtAll(t *testing.T) {
 	keys := func(predicate.Expr) predicate.Expr {
 		return predicate.OneOf(id, predicate.Lit(int64(1)), predicate.Lit(int64(1)<<40))
 	}
+	batchOfKeys := func(n int) predicate.Expr {
+		mem := arrowtest.Allocator(t)
+		return mustReadKeys(t, batchOf(t, mem, numbersOf(mem, n, func(i int64) int64 { return 7 * i })), "id").Expr
+	}
 	for _, tt := range []struct {
 		read predicate.Expr
 		want string // empty if it can't be offered
@@ -448,6 +453,8 @@ func TestReadsAreOfferedExactlyOrNotAtAll(t *testing.T) {
 		{predicate.Ge(id, predicate.Lit(int64(5))), "id >= 5"},
 		{predicate.ByOperand(id, "id = 2", keys), "1099511627776"}, // its text says something else
 		{predicate.ByOperand(id, "id = 2", func(predicate.Expr) predicate.Expr { return nil }), ""},
+		{batchOfKeys(maxOfferedRows), "0L, 7L, 14L"},
+		{batchOfKeys(maxOfferedRows + 1), ""},
 	} {
 		if got, err := c.sqlOf(Read{Expr: tt.read}, txn); (err != nil) != (tt.want == "") ||
 			!strings.Contains(got, tt.want) {

@@ -180,3 +180,12 @@ func eachBox(b box, columns []*extents, visit func(from, to int64)) {
 		from = to
 	}
 }
+
+// countable reports whether values of a kind are whole numbers in Value.I.
+func countable(k schema.Kind) bool {
+	switch k {
+	case schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Date, schema.Timestamp, schema.TimestampNTZ:
+		return true
+	}
+	return false
+}

@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
-	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -31,7 +30,7 @@ import (
 const (
 	maxCallRows   = 10_000
 	maxCallBytes  = 8 << 20
-	maxGroupRows  = keys.MaxListed
+	maxGroupRows  = 50_000
 	maxGroupBytes = 64 << 20
 	// Each predicate of a batch is evaluated for each row that the batch changes.
 	maxGroupPredicates = 1000

@@ -1,0 +1,62 @@
+package keys
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+type valuesByColumn map[*schema.Column]predicate.Value
+
+func (r valuesByColumn) Value(c *schema.Column) predicate.Value { return r[c] }
+
+func TestPredicateOfManyKeysIsExact(t *testing.T) {
+	table, err := schema.Parse(
+		`{"type":"struct","fields":[{"name":"id?","type":"long"},{"name":"code","type":"char(6)"}]}`, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, _ := table.Lookup("id?")
+	code, _ := table.Lookup("code")
+	mem := arrowtest.Allocator(t)
+	const n = 2 * maxListed
+	set := NewSet([]*schema.Column{id, code}, n)
+	var added []arrow.Array
+	for first := int64(0); first < n; first += maxListed {
+		ids, codes := array.NewInt64Builder(mem), array.NewStringBuilder(mem)
+		for i := first; i < first+maxListed; i++ {
+			ids.Append(i)
+			codes.Append(fmt.Sprint(i))
+		}
+		values := []arrow.Array{ids.NewArray(), codes.NewArray()}
+		ids.Release()
+		codes.Release()
+		set.Add(values)
+		added = append(added, values...)
+	}
+	e := set.Predicate()
+	for _, a := range added {
+		a.Release()
+	}
+	bound, err := predicate.Bind(e, table, predicate.Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range int64(n) {
+		for other, want := range []bool{true, false} {
+			row := valuesByColumn{
+				id:   predicate.IntOf(schema.Long, i),
+				code: predicate.StringOf(fmt.Sprint(i+int64(other), " ")),
+			}
+			if got, err := bound.Eval(row); err != nil || got != predicate.BoolOf(want) {
+				t.Fatalf("%v: %v, %v", row, got, err)
+			}
+		}
+	}
+}
