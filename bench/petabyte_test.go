@@ -19,11 +19,11 @@ import (
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// BenchmarkPetabyte evaluates 1, 10 and 1,000 alternatives on a checkpoint of ten million files, which add up to more
+// BenchmarkPetabyte evaluates up to 100,000 alternatives on a checkpoint of ten million files, which add up to more
 // than a petabyte. The first run makes the log in the user's cache folder, or in $DELTASKIP_BENCH_DIR. With -short, the
 // log has 200,000 files.
 //
-// An operation opens the snapshot, reads its statistics and evaluates them. The reads are compiled before.
+// An operation opens the snapshot, compiles the reads from their text, and reads and evaluates the statistics.
 //
 //	first=start, middle, never   OR_i(p = i AND id BETWEEN …): the time to the first survivor, or to the proof of none
 //	count=ranges                 OR_i(id BETWEEN …): the time to count the survivors
@@ -36,7 +36,7 @@ func BenchmarkPetabyte(b *testing.B) {
 			if !testing.Short() && known.Bytes < 1e15 {
 				b.Fatalf("the files add up to %d bytes, less than a petabyte", known.Bytes)
 			}
-			for _, n := range []int{1, 10, 1000} {
+			for _, n := range []int{1, 10, 1000, 100_000} {
 				for _, c := range known.cases(n) {
 					useFirstCPU()
 					b.Run(fmt.Sprintf("alternatives=%d/%s", n, c.name), func(b *testing.B) { c.run(b, dir) })
@@ -74,14 +74,17 @@ func (a answers) cases(n int) []petabyteCase {
 		return fmt.Sprintf("id BETWEEN %d AND %d", least, least+workload.RowsPerFile-1)
 	}
 	// The alternatives ask for scattered partitions, because adjacent ones would merge into a single range.
+	// After a thousand, they ask the same partitions again, for the ids of the next file.
+	const asked = 1000
 	partition := func(i int) int64 { return oldPartitions + int64(i)*7/4 }
 	// Each of misses asks its partition for ids of the next alternative's partition, so it matches no file. An engine
 	// that mixed up the halves of alternatives would find files.
 	var misses, ranges []string
 	for i := range n {
-		ids := idsOf(partition(i+1) * a.Files / partitions * workload.RowsPerFile)
+		file := partition(i%asked+1)*a.Files/partitions + int64(i/asked)
+		ids := idsOf(file * workload.RowsPerFile)
 		ranges = append(ranges, ids)
-		misses = append(misses, fmt.Sprintf("p = %d AND %s", partition(i), ids))
+		misses = append(misses, fmt.Sprintf("p = %d AND %s", partition(i%asked), ids))
 	}
 	first := func(name string, f knownFile) petabyteCase {
 		hit := fmt.Sprintf("p = %d AND %s", f.Partition, idsOf(f.LeastID))
@@ -107,18 +110,10 @@ func (a answers) cases(n int) []petabyteCase {
 
 func (c petabyteCase) run(b *testing.B, dir string) {
 	log := openLog(b, dir, 0)
-	table, err := snapshotOf(b, log).Table()
-	if err != nil {
-		b.Fatal(err)
-	}
-	program, err := vectorized.CompileSQL(table, c.reads, vectorized.Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
 	debug.FreeOSMemory() // what earlier cases left
 	var peak memoryPeak
 	for b.Loop() {
-		got, err := c.answer(b.Context(), log, program, &peak)
+		got, err := c.answer(b.Context(), log, &peak)
 		if err != nil || got != c.want {
 			b.Fatalf("got %+v, want %+v (error: %v) from the log in %s", got, c.want, err, dir)
 		}
@@ -130,15 +125,21 @@ func (c petabyteCase) run(b *testing.B, dir string) {
 	b.ReportMetric(float64(peak)/(1<<20), "peak-MiB")
 }
 
-// answer opens the newest snapshot, and evaluates the program on its files.
-func (c petabyteCase) answer(
-	ctx context.Context, log *deltalog.Log, program *vectorized.Program, peak *memoryPeak,
-) (r petabyteResult, err error) {
+// answer opens the newest snapshot, and evaluates the reads on its files.
+func (c petabyteCase) answer(ctx context.Context, log *deltalog.Log, peak *memoryPeak) (r petabyteResult, err error) {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
 		return r, err
 	}
 	defer s.Close()
+	table, err := s.Table()
+	if err != nil {
+		return r, err
+	}
+	program, err := vectorized.CompileSQL(table, c.reads, vectorized.Options{})
+	if err != nil {
+		return r, err
+	}
 	batches := peak.watch(s.Batches(ctx, program.Layout(), deltalog.BatchOptions{Prune: program.Prune()}))
 	var stats vectorized.Stats
 	var hit *vectorized.Hit
