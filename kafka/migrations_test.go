@@ -47,7 +47,7 @@ func TestChangesOfTypes(t *testing.T) {
 		warning, stopped  string
 	}{
 		{name: "real to double", from: field("v", "float"), to: field("v", "double"),
-			old: "0.5", new: "0.1234567890123", column: "double", converted: "0.5"},
+			old: "0.1", new: "0.1234567890123", column: "double", converted: "0.10000000149011612"},
 		{name: "a larger scale", from: decimalField("v", 12, 2), to: decimalField("v", 12, 4),
 			old: `"B88="`, new: `"B88="`, column: "decimal(14,4)", converted: "19.99"},
 		{name: "a smaller scale", from: decimalField("v", 12, 2), to: decimalField("v", 10, 1),
