@@ -86,6 +86,7 @@ func (x *Index) addColumns(ctx context.Context, st *stored, layout *colstats.Lay
 				x.mu.Lock()
 				defer x.mu.Unlock()
 				x.fail(err)
+				return x.err // an earlier failure has cut the read short
 			}
 			return err
 		}

@@ -41,7 +41,7 @@ func (x *Index) Find(
 		}
 		if f != nil {
 			defer f.release()
-			return f.matches()
+			return f.matches(ctx)
 		}
 		if err := x.prepare(ctx, version, program.Layout()); err != nil {
 			return nil, err
@@ -215,10 +215,10 @@ func (f *found) release() {
 }
 
 // matches reads the adds of the selected files.
-func (f *found) matches() ([]Match, error) {
+func (f *found) matches(ctx context.Context) ([]Match, error) {
 	var lines []match
 	for _, s := range f.old {
-		files, err := f.stored.files(s)
+		files, err := f.stored.files(ctx, s)
 		if err != nil {
 			return nil, err
 		}

@@ -183,6 +183,7 @@ func (x *Index) fail(err error) {
 	x.err = err
 	x.drop()
 	if x.stored != nil {
+		x.stored.cancel()
 		x.stored.release()
 	}
 	x.stored = nil

@@ -1,6 +1,7 @@
 package fileindex
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
 )
 
 // stored is the checkpoint with most files of a table. Some of them may have been removed since.
@@ -79,7 +81,7 @@ type selection struct {
 const neighbors = 512
 
 // files returns the selected files. It reads those that were never selected before.
-func (s *stored) files(sel *selection) ([]storedFile, error) {
+func (s *stored) files(ctx context.Context, sel *selection) ([]storedFile, error) {
 	files := make([]storedFile, len(sel.rows))
 	missing := 0
 	s.mu.Lock()
@@ -99,7 +101,7 @@ func (s *stored) files(sel *selection) ([]storedFile, error) {
 			rows = appendAround(rows, row, max(1, neighbors/missing), sel.batch.Len())
 		}
 	}
-	read, err := s.readRows(sel, rows)
+	read, err := s.awaitRows(ctx, sel, rows)
 	if err != nil {
 		return nil, err
 	}
@@ -123,6 +125,32 @@ func appendAround(rows []int, row, run, n int) []int {
 		rows = append(rows, from)
 	}
 	return rows
+}
+
+// awaitRows is like readRows, but returns when ctx ends. The checkpoint is read with the context of the index, so the
+// read goes on until it has its answer, or the index is closed.
+func (s *stored) awaitRows(ctx context.Context, sel *selection, rows []int) ([]storedFile, error) {
+	var files []storedFile
+	done := make(chan error, 1)
+	s.refs.Add(1)
+	sel.batch.Retain()
+	go func() {
+		done <- guard.Call(func() (err error) {
+			defer s.release()
+			defer sel.batch.Release()
+			files, err = s.readRows(sel, rows)
+			return err
+		})
+	}()
+	select {
+	case err := <-done:
+		if err != nil {
+			return nil, cmp.Or(s.x.Err(), err)
+		}
+		return files, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // readRows reads some adds of a batch, and keeps them.
