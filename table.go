@@ -115,7 +115,8 @@ func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*
 	t.changes = change.NewTransactor(t.queue, t.state)
 	t.addJobs()
 	if err := t.state.Open(ctx, head); err != nil {
-		t.Close()
+		t.state.Abort() // no work has begun, and requests that were abandoned must not hold the caller
+		t.state.Close()
 		return nil, fmt.Errorf("deltaskip: %w", err)
 	}
 	return t, nil

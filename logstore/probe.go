@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 )
 
 // ErrNotExclusive reports that a store let one name be created twice. Two commits could then take the same version.
@@ -25,13 +26,20 @@ func Probe(ctx context.Context, s Store, dir string) error { return ProbeThen(ct
 func ProbeThen(ctx context.Context, s Store, dir string, then func()) error {
 	name := fmt.Sprintf("%s/.probe-of-put-if-absent-%016x.tmp", dir, rand.Uint64())
 	err := probe(ctx, s, name)
-	var deleting errgroup.Group
-	deleting.Go(func() error { return s.Delete(context.WithoutCancel(ctx), name) })
+	deleted := make(chan error, 1)
+	var deleting sync.WaitGroup
+	deleting.Go(func() { cleanup.Run(ctx, func(ctx context.Context) { deleted <- s.Delete(ctx, name) }) })
 	if err == nil {
 		then()
 	}
-	left := deleting.Wait()
-	harmless := errors.Is(left, ErrNotFound) || errors.Is(left, ErrDenied) || errors.Is(left, ErrOutcomeUnknown)
+	deleting.Wait()
+	var left error
+	select {
+	case left = <-deleted:
+	default: // the deletion goes on in the background
+	}
+	harmless := errors.Is(left, ErrNotFound) || errors.Is(left, ErrDenied) || errors.Is(left, ErrOutcomeUnknown) ||
+		errors.Is(left, context.Canceled) || errors.Is(left, context.DeadlineExceeded)
 	if err == nil && left != nil && !harmless {
 		return fmt.Errorf("logstore: removing the probe: %w", left)
 	}
