@@ -17,6 +17,7 @@ import (
 // commit commits a batch with its offsets, and then its dead letters.
 func (a *attempt) commit(ctx context.Context, b *batch) error {
 	began := time.Now()
+	defer a.watchCommit()()
 	if b.dead > 0 {
 		// A misfit may fit a column that has just been added.
 		if err := a.refreshColumns(ctx); err != nil {

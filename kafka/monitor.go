@@ -41,6 +41,9 @@ type monitor struct {
 
 	mu          sync.Mutex
 	nextOffsets map[int32]int64 // for each partition that the sink owns, the first offset that the table lacks
+	// behindSince is since when the sink has had work to do, and has committed nothing. It is zero if there is no lag.
+	behindSince time.Time
+	stalled     bool // that has lasted too long
 }
 
 // name returns the name of a metric with labels such as a="b".
@@ -88,6 +91,7 @@ func (m *monitor) setNextOffset(partition int32, offset int64) {
 // so that alerts see it grow.
 func (m *monitor) forgetWork() {
 	m.failing.Store(false)
+	m.noteProgress(false)
 	if m.stopped.Load() {
 		return
 	}
@@ -103,17 +107,57 @@ func (m *monitor) forgetWork() {
 func (m *monitor) measureLag(ends map[int32]kadm.ListedOffset) map[int32]int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	var measured, behind bool
 	for partition, next := range m.nextOffsets {
 		if end, ok := ends[partition]; ok && end.Err == nil {
 			m.metrics.GetOrCreateGauge(m.lagOf(partition), nil).Set(float64(max(end.Offset-next, 0)))
+			measured = true
+			behind = behind || end.Offset > next
 		}
 	}
+	switch {
+	case behind && m.behindSince.IsZero():
+		m.behindSince = time.Now()
+	case measured && !behind:
+		m.behindSince = time.Time{}
+		m.stalled = false
+	}
 	return maps.Clone(m.nextOffsets)
+}
+
+// noteProgress begins to count the time without progress again. Unless the sink has work, that is left to measureLag.
+func (m *monitor) noteProgress(hasWork bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.behindSince = time.Time{}
+	m.stalled = false
+	if hasWork {
+		m.behindSince = time.Now()
+	}
+}
+
+// checkProgress reports whether the sink has just become stalled: it has had work for longer than patience, and has
+// committed nothing.
+func (m *monitor) checkProgress(patience time.Duration) (hasStalled bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stalled || m.behindSince.IsZero() || time.Since(m.behindSince) < patience {
+		return false
+	}
+	m.stalled = true
+	return true
+}
+
+func (m *monitor) isStalled() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.stalled
 }
 
 // committed records a batch whose commit began at the given time.
 func (m *monitor) committed(b *batch, began time.Time) {
 	m.failing.Store(false)
+	m.noteProgress(false)
 	for partition, last := range b.last {
 		m.setNextOffset(partition, last+1)
 	}

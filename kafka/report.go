@@ -24,6 +24,7 @@ func (m *member) report(ctx context.Context, group *kgo.Client) {
 	offsets := map[string]map[int32]kgo.EpochOffset{}
 	for topic, s := range m.allSinks() {
 		next := s.monitor.measureLag(ends[topic])
+		s.reportStall()
 		if len(next) == 0 || ends[topic] == nil { // a sink that has stopped also remembers partitions that it has lost
 			continue
 		}

@@ -51,6 +51,8 @@ func (f *Fleet) serveReadiness(w http.ResponseWriter, _ *http.Request) {
 			faults = append(faults, "stopped: "+topic)
 		} else if s.monitor.failing.Load() {
 			faults = append(faults, "failing: "+topic)
+		} else if s.monitor.isStalled() {
+			faults = append(faults, "stalled: "+topic)
 		}
 	}
 	inGroup := f.health.inGroup.Load()

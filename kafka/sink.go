@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip"
@@ -16,6 +17,7 @@ import (
 type Sink struct {
 	fleet   *Fleet
 	monitor *monitor
+	watch   atomic.Pointer[watch] // nil until the sink has its stores
 
 	// Only one attempt runs at a time, so these need no lock.
 	config           Config           // without stores until the fleet's Configure has succeeded
@@ -67,6 +69,7 @@ func (s *Sink) open(ctx context.Context) error {
 			return err
 		}
 	}
+	s.guardStores()
 	if s.config.DeadLetters == nil || s.letters != nil {
 		return nil
 	}
