@@ -2,6 +2,7 @@ package hedge
 
 import (
 	"context"
+	"io"
 	"reflect"
 	"sync/atomic"
 	"time"
@@ -175,6 +176,14 @@ func (g *guard) public() logstore.Store {
 
 // Unwrap implements [logstore.Wrapper].
 func (g *guard) Unwrap() logstore.Store { return g.inner }
+
+// Close closes the store behind the guard, if that is an [io.Closer].
+func (g *guard) Close() error {
+	if c, ok := g.inner.(io.Closer); ok {
+		return c.Close()
+	}
+	return nil
+}
 
 // Resolver implements [logstore.Linker].
 func (g *guard) Resolver() func(name string) (string, error) {

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"runtime/pprof"
 	"runtime/trace"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -41,21 +42,25 @@ type App struct {
 	Limits                          Limits
 	cpuProfile, memProfile, traceTo string
 	stop                            []func() error
+
+	finished chan struct{}  // is closed by Finish
+	noticing sync.WaitGroup // the goroutines of noticeWaits
 }
 
 // NewApp returns the state of one run. It reads the answers to questions from terminal. If that is nil, it asks no
 // questions.
 func NewApp(open OpenStore, byName OpenInCatalog, terminal io.Reader, stdout, stderr io.Writer) *App {
 	a := &App{
-		Stdout: &VisibleWriter{Writer: stdout},
-		Stderr: &VisibleWriter{Writer: stderr},
-		Raw:    stdout,
-		rawErr: stderr,
+		Stdout:   &VisibleWriter{Writer: stdout},
+		Stderr:   &VisibleWriter{Writer: stderr},
+		Raw:      stdout,
+		rawErr:   stderr,
+		finished: make(chan struct{}),
 	}
 	if terminal != nil {
 		a.Answers = bufio.NewReader(terminal)
 	}
-	a.open = a.withCache(a.withCatalogs(open, byName))
+	a.open = a.withNotice(a.withCache(a.withCatalogs(open, byName)))
 	return a
 }
 
@@ -160,6 +165,8 @@ func (a *App) startProfiles() error {
 
 // Finish closes what the command has opened, and returns the error that it ends with.
 func (a *App) Finish(err error) error {
+	close(a.finished)
+	a.noticing.Wait()
 	answered := err == nil || errors.Is(err, ErrConflict)
 	var errs []error
 	for _, stop := range a.stop {
