@@ -15,8 +15,8 @@ import (
 // effect, which is why the unit then answers that the outcome is unknown.
 
 const (
-	// minAnswerTime is the time that a write gets even if the budget is almost spent. Cutting off a write that is merely
-	// slow would turn a definite outcome into an unknown one.
+	// minAnswerTime is the time that a write gets even if the budget is almost spent. Cutting off a write that is
+	// merely slow would turn a definite outcome into an unknown one.
 	minAnswerTime = 5 * time.Second
 	// slowestUpload adds time for a large write. It is in bytes a second.
 	slowestUpload = 64 << 10

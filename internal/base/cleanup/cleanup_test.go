@@ -20,7 +20,7 @@ func TestCallerWaitsOnlyBriefly(t *testing.T) {
 		{"the owner takes over slow work", true, never, 9 * time.Second, patience, 9 * time.Second},
 		{"the owner takes over after the deadline", true, 0, 9 * time.Second, grace, 9 * time.Second},
 		{"work that hangs is given up", true, never, never, patience, Limit},
-		{"work without an owner ends with the call", false, time.Second, never, time.Second + grace, time.Second + grace},
+		{"unowned work ends with the call", false, time.Second, never, time.Second + grace, time.Second + grace},
 		{"the grace period is given once", true, -grace, time.Second, 0, time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -36,7 +36,7 @@ func TestCallerWaitsOnlyBriefly(t *testing.T) {
 				waited := time.Since(began)
 				owner.Wait()
 				if ended := time.Since(began); waited != c.waits || ended != c.ends {
-					t.Errorf("the caller waited %v and the work took %v, want %v and %v", waited, ended, c.waits, c.ends)
+					t.Errorf("waited %v for work that took %v, want %v and %v", waited, ended, c.waits, c.ends)
 				}
 			})
 		})

@@ -241,7 +241,8 @@ func (x *execution) cleanUp(ctx context.Context) {
 	}
 	store, table := x.store, x.table
 	files := slices.Clone(x.unused)
-	vectors := slices.DeleteFunc(slices.Clone(x.vectorFiles), func(name string) bool { return x.protectedVectors[name] })
+	named := func(name string) bool { return x.protectedVectors[name] }
+	vectors := slices.DeleteFunc(slices.Clone(x.vectorFiles), named)
 	if len(files)+len(vectors) == 0 {
 		return
 	}

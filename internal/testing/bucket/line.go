@@ -15,8 +15,9 @@ import (
 type Line struct {
 	Trip   time.Duration // the median round trip
 	Timing Timing
-	// Stragglers makes one request in a hundred slow, each by itself: of 10,000, 90 take 150 ms longer, nine 600 ms, and
-	// one 3 s. The shares are an assumption. Amazon and Google tell programs to expect such requests, but not how many.
+	// Stragglers makes one request in a hundred slow, each by itself: of 10,000, 90 take 150 ms longer, nine 600 ms,
+	// and one 3 s. The shares are an assumption. Amazon and Google tell programs to expect such requests, but not how
+	// many.
 	Stragglers bool
 	Seed       uint64
 	// Silence chooses the requests that get no answer; nil means none. It is called by many goroutines.
@@ -42,8 +43,8 @@ const (
 	Varying Timing = iota
 	// Even is like Varying, but both halves always take the same time.
 	Even
-	// Exact requests take one Trip, so that a test can count them by the clock. A file is read when the request is sent,
-	// and all else takes effect when it is answered. A request that is canceled ends at once, and has no effect.
+	// Exact requests take one Trip, so that a test can count them by the clock. A file is read when the request is
+	// sent, and all else takes effect when it is answered. A request that is canceled ends at once, and has no effect.
 	Exact
 )
 

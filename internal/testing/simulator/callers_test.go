@@ -23,7 +23,8 @@ import (
 )
 
 // TestCallersOfOneProcess lets many goroutines of a few processes run random transactions on a few rows. Then it
-// replays them on a map, by their versions and positions. Each must have seen what the map has at its place.
+// replays them on a map, by their versions and positions. Each must have seen what the map has at its place. In two
+// runs of three, some requests straggle, and some get no answer. No call may fail for that.
 func TestCallersOfOneProcess(t *testing.T) {
 	var members, reruns int
 	for i := range uint64(cmp.Or(*runsFlag, allcases.Share(2, 16))) {
@@ -359,7 +360,12 @@ func (r *callersRun) play() {
 	r.lastID, r.acknowledged = keys, 1
 	var all sync.WaitGroup
 	for p := range uint64(2) {
-		table := r.open(bucket.Line{Trip: 10 * time.Millisecond, Seed: r.seed + p})
+		line := bucket.Line{Trip: 10 * time.Millisecond, Seed: r.seed + p}
+		if r.seed%3 != 0 {
+			line.Stragglers = true
+			line.Silence = silence(line.Seed)
+		}
+		table := r.open(line)
 		for g := range uint64(callers) {
 			d := ledgerDice{rand.New(rand.NewPCG(r.seed, p*callers+g)), keys, r.newID}
 			all.Go(func() {
@@ -377,8 +383,33 @@ func (r *callersRun) play() {
 		})
 	}
 	all.Wait()
+	time.Sleep(longestDelay) // late requests must change nothing
 	if !r.t.Failed() {
 		r.replay(near, first)
+	}
+}
+
+// longestDelay is the time after which all requests that were held back have taken effect.
+const longestDelay = 30 * time.Second
+
+// silence leaves one request in a hundred without an answer. It may take effect at once, much later, or never.
+func silence(seed uint64) func(bucket.Op) bucket.Silence {
+	var mu sync.Mutex
+	d := newDice(seed, 21)
+	return func(bucket.Op) bucket.Silence {
+		mu.Lock()
+		defer mu.Unlock()
+		switch d.IntN(300) {
+		case 0:
+			return bucket.Silence{Swallowed: true}
+		case 1:
+			return bucket.Silence{AnswerLost: true}
+		case 2:
+			due := make(chan struct{})
+			time.AfterFunc(time.Duration(d.Int64N(int64(longestDelay/2))), func() { close(due) })
+			return bucket.Silence{Until: due}
+		}
+		return bucket.Silence{}
 	}
 }
 

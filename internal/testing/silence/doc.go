@@ -1,0 +1,12 @@
+// Package silence drives every public call on a store that leaves requests without an answer. The tests here use the
+// simulated bucket in a bubble of testing/synctest. Those of module cloud use servers behind a proxy.
+//
+//	Calls × Kinds of silence × each request of the call ──► Play ──► compare with a run that had no silence
+//
+// A run opens a table, lets another process commit, and makes the call. Then it checks:
+//
+//  1. The call ends in time: by its deadline, or by itself if a single request is silent.
+//  2. A call that succeeds has the answer and the effect of the undisturbed run. One that fails has no effect, and one
+//     with an unknown outcome has the effect that Resolve reports. A request that lands later doesn't change that.
+//  3. The next call works, and Close returns in its stated time.
+package silence
