@@ -82,11 +82,14 @@ func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
 	return &ls, nil
 }
 
-// withoutGaps repeats a listing up to three times if commits are missing. A listing may miss a commit that is written
+// listings is how often the log is listed if it changes meanwhile.
+const listings = 3
+
+// withoutGaps repeats a listing if commits are missing. A listing may miss a commit that is written
 // during the listing, and still contain a later one.
 func withoutGaps[T any](list func() (T, error)) (got T, err error) {
 	var gap *GapError
-	for range 3 {
+	for range listings {
 		if got, err = list(); !errors.As(err, &gap) {
 			break
 		}
@@ -207,9 +210,24 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 		ways = append(ways, way)
 	}
 	if ways == nil {
-		return nil, &GapError{Version: target, Missing: missing}
+		return nil, ls.explainGap(target, missing)
 	}
 	return ways, nil
+}
+
+// explainGap returns the error for a version that can't be built. A clean-up spares a checkpoint that was written late,
+// such as a classic one beside a V2 checkpoint, and deletes the commits around it. So if a newer checkpoint exists and
+// the log has no commit from before the gap, the version has expired, and the log isn't damaged.
+func (ls *listing) explainGap(version int64, missing []Range) error {
+	if len(between(ls.commits, 0, missing[0].First)) == 0 {
+		for _, set := range slices.Backward(ls.checkpoints) {
+			if set.version > version {
+				newest, _ := ls.newest()
+				return &VersionError{Version: version, Oldest: set.version, Newest: newest}
+			}
+		}
+	}
+	return &GapError{Version: version, Missing: missing}
 }
 
 // between returns the files of versions first to last.

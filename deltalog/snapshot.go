@@ -82,9 +82,23 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	return s, err
 }
 
-// nearest builds the state of a version, or of the newest version if it is nil. It tries the ways to it until one
-// works. The hint must not be newer than the version.
+// nearest builds the state of a version, or of the newest version if it is nil. The hint must not be newer than the
+// version. If a clean-up deletes a file after the listing, the next listing shows another way, or that the version has
+// expired.
 func nearest[T any](
+	ctx context.Context, l *Log, version *int64, h hint, build func(context.Context, *segment) (T, error),
+) (state T, err error) {
+	for range listings {
+		if state, err = nearestListed(ctx, l, version, h, build); !errors.Is(err, logstore.ErrNotFound) {
+			break
+		}
+		h = hint{}
+	}
+	return state, err
+}
+
+// nearestListed lists the log, and tries the ways to a version until one works.
+func nearestListed[T any](
 	ctx context.Context, l *Log, version *int64, h hint, build func(context.Context, *segment) (T, error),
 ) (state T, err error) {
 	if h.version > 0 {

@@ -154,7 +154,10 @@ func (l *Log) atInCommitTime(ctx context.Context, commits []CommitFile, t time.T
 		if failed != nil {
 			return 0
 		}
-		info, err := l.info(ctx, commits[i])
+		info, _, err := l.infoAndEntry(ctx, commits[i])
+		if errors.Is(err, logstore.ErrNotFound) { // cleaned up since the listing, so older than all that are left
+			return math.MinInt64
+		}
 		if err == nil && (info == nil || info.InCommitTimestamp() == nil) {
 			err = corrupt(commits[i].Entry.Name, 0,
 				errors.New("no in-commit timestamp, though the table has them enabled"))

@@ -41,7 +41,9 @@ func (p *planner) parts(ctx context.Context, steps iter.Seq2[deltalog.Step, erro
 		next := p.first
 		for step, err := range steps {
 			if gap, ok := errors.AsType[*deltalog.GapError](err); ok && gap.CleanedUp {
-				err = &Error{Version: gap.Missing[0].First, Err: gone(err)}
+				// The gap isn't wrapped, because it matches deltalog.ErrCorrupt.
+				cause := fmt.Errorf("the log was cleaned up, and lacks version %s", gap.Missing[0])
+				err = &Error{Version: gap.Missing[0].First, Err: gone(cause)}
 			} else if errors.Is(err, deltalog.ErrReplaced) {
 				err = &Error{Version: next, Err: gone(err)}
 			}
