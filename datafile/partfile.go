@@ -8,10 +8,10 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 )
@@ -74,7 +74,7 @@ func (w *Writer) begin(r *records, g *group) (*partFile, error) {
 		}
 	}
 	w.files++
-	f.name = dir + fmt.Sprintf("part-%05d-%s.parquet", f.number, uuid.NewString())
+	f.name = filename.New(w.t.id, dir, f.number)
 	if f.upload.sink, err = sink.Create(w.ctx, w.store, f.name); err != nil {
 		return nil, fmt.Errorf("datafile: %w", err)
 	}

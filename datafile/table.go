@@ -21,6 +21,7 @@ import (
 // A Table is what writers of data files need to know about a table at one version. It is immutable and safe for
 // concurrent use.
 type Table struct {
+	id     string // of the Delta table; the names of new files prove it
 	schema *schema.Table
 	zone   *time.Location // of the table's writers; nil if it is unknown
 	rules  *rules         // nil for rows that the table has already
@@ -113,6 +114,7 @@ func newTableOf(p *action.Protocol, m *action.Metadata, o TableOptions) (*Table,
 		return nil, err
 	}
 	t := &Table{schema: s, zone: o.Zone, keys: declared.SortedBy(s), stringPrefix: stringPrefix(m.Configuration)}
+	t.id = m.ID
 	sortedBy := slices.Clone(o.ClusterBy)
 	for _, c := range t.keys {
 		sortedBy = append(sortedBy, c.Physical)
