@@ -22,6 +22,7 @@ type Committer struct {
 	rest    pacing.Rest
 	tail    tail
 	sharing sharing
+	hazards hazards
 	arbiter logstore.Arbiter // nil if the store itself decides who gets a version
 	watch   *watch           // nil if no other writer overwrites commits in this store
 }
@@ -59,6 +60,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 // moved is called as CommitOptions.Moved describes.
 func (c *Committer) moved(commit *deltalog.Commit) {
 	c.noticePause(commit)
+	c.hazards.see(commit)
 	if c.watch != nil {
 		c.watch.see(commit)
 	}

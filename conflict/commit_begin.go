@@ -61,6 +61,7 @@ func (c *Committer) Refresh(ctx context.Context) error {
 // Start tells the committer of a version that the caller has read. If it is newer than what the committer knows,
 // transactions begin there, and CommitOptions.Moved is called with the commits after it.
 func (c *Committer) Start(newest *deltalog.Head) {
+	c.hazards.begin(newest)
 	c.tail.resumeAt(newest)
 	c.recordEndAt(newest)
 }
@@ -101,7 +102,10 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 	case len(files) > maxFollowed:
 		return false, nil
 	}
-	if err := c.follow(ctx, state.Metadata.ID, state.Version+1, state.Version+int64(len(files))); err != nil {
+	switch err := c.follow(ctx, state.Metadata.ID, state.Version+1, state.Version+int64(len(files))); {
+	case errors.Is(err, logstore.ErrNotFound): // cleaned up since the listing
+		return false, nil
+	case err != nil:
 		return false, fmt.Errorf("conflict: reading the newest version: %w", err)
 	}
 	c.tail.recordEnd(logEnd{state.Metadata.ID, state.Version + int64(len(files)), start})

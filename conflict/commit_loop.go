@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -39,6 +40,8 @@ type unit struct {
 	// failed.
 	vectorsStored map[string]bool
 	vectorsNamed  []deletionvector.PackedFile // those that the last write names
+
+	notices []*notice.Notice // by which vacuums spare the members' files
 }
 
 func (c *Committer) unit(id string, members ...*member) *unit {
@@ -56,6 +59,7 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 // is done when none is left.
 func (u *unit) commit(ctx context.Context) {
 	defer u.deleteUnusedVectors(ctx)
+	defer u.withdrawNotices(ctx)
 	ctx, release := u.doubt.within(ctx)
 	defer release()
 	defer func() {
@@ -74,7 +78,7 @@ func (u *unit) commit(ctx context.Context) {
 	}
 	u.pacer.StartRacing()
 	for len(u.members) > 0 {
-		if !u.tryOffer(ctx) && !u.awaitTurn(ctx) {
+		if !u.tryOffer(ctx) && !u.awaitTurn(ctx) && u.confirmFiles(ctx) {
 			u.attempt(ctx)
 		}
 	}

@@ -45,6 +45,10 @@ type CommitOptions struct {
 	// winners left alone. A group is an added file with its sources, as recorded by [RecordCompaction]. Metrics in
 	// commitInfo stay as the caller gave them.
 	PartialCompaction bool
+	// ConfirmFiles makes sure that a transaction's files exist if a vacuum may have deleted them: after a pause, after
+	// a VACUUM in the log, for a restore, and if they are half as old as the table's retention. That takes a request
+	// for each file. If one is missing, the error matches [ErrFilesGone]. An open table always does this.
+	ConfirmFiles bool
 	// Moved is called with every commit that moves the committer's view of the log on, its own and those of other
 	// writers, so that a program can keep the table's files in memory. It is called in version order, once for each
 	// commit, and by one goroutine at a time. A nil commit means that the next one may not follow on the last: the

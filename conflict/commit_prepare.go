@@ -20,6 +20,10 @@ type member struct {
 	// readVersionGone is the error for a transaction that was tried before, if the log has the commits after its read
 	// version but no longer that version. It is only looked for in these commits.
 	readVersionGone error
+	// existed is a moment after which a vacuum would have had to run to delete one of the transaction's files.
+	// confirmed says that the committer has looked for the files then.
+	existed   moment
+	confirmed bool
 }
 
 // prepare prepares a transaction for its first attempt.
@@ -37,7 +41,9 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	if err != nil {
 		return nil, err
 	}
-	return &member{run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp}, nil
+	return &member{
+		run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp, existed: writtenAt(t),
+	}, nil
 }
 
 // markAt reads the high-water mark of row ids from the log, if the caller filled in the transaction and left the mark

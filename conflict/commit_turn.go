@@ -149,6 +149,8 @@ func (c *Committer) noticePause(commit *deltalog.Commit) {
 	switch {
 	case commit == nil:
 		c.line.MissedVersions()
+	case pacing.AnnouncesPause(commit.Info):
+		c.line.PauseAnnounced()
 	case commit.Info != nil && commit.Info.Get(pacing.AnnouncementKey) != nil:
 		c.line.Suspect()
 	}

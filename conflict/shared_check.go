@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
 const (
@@ -95,9 +96,9 @@ func (c *Committer) commitsUpTo(ctx context.Context, head *deltalog.Head, from i
 // the transaction can adopt them depends on what its writer supports.
 var errRedefined = errors.New("the table's protocol or metadata has changed")
 
-// errVacuumed is the reason for refusing an offer that is older than a VACUUM. Other engines can be told to keep
-// nothing, whatever the table's retention is. That seems safe while no writer runs, but a dead one may have left an
-// offer.
+// errVacuumed is the reason for refusing an offer that is older than a VACUUM, or than a pause, in which one may have
+// run unlogged. Other engines can be told to keep nothing, whatever the table's retention is. That seems safe while no
+// writer runs, but a dead or waiting one may have left an offer.
 var errVacuumed = errors.New("a VACUUM may have deleted its files")
 
 // check checks an offer against the commits that lead to head, and rebases it. Any error is a reason to refuse it.
@@ -120,7 +121,7 @@ func (k *collector) check(
 		if commit.Protocol != nil || commit.Metadata != nil {
 			return errRedefined
 		}
-		if commit.Info != nil && strings.HasPrefix(commit.Info.Operation(), "VACUUM") {
+		if isVacuum(commit) || pacing.AnnouncesPause(commit.Info) {
 			return errVacuumed
 		}
 		w, err := p.checker.keep(ctx, newWinner(commit))

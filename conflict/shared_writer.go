@@ -112,6 +112,9 @@ func (u *unit) newOffer(ctx context.Context) *ownOffer {
 	if !u.mayOffer() || !u.mayWrite(newest.Version+1) || slices.ContainsFunc(u.members, readAnother) {
 		return nil
 	}
+	if slices.ContainsFunc(u.members, u.c.inDanger) { // a collector looks for no files
+		return nil
+	}
 	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: u.attempts > 0}
 	u.offer = o // before fold, which tells callers what to resolve if they leave
 	t, err := u.fold()

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -71,6 +72,9 @@ type Transaction struct {
 	// Actions are the actions to commit, prepared for version ReadVersion+1, without commitInfo. Without any, the reads
 	// are still checked. Set DataChange in each add and remove, unless the transaction only rearranges rows.
 	Actions []action.Action
+	// WrittenSince is when the writer began to write the files of Actions, for CommitOptions.ConfirmFiles. Set it if
+	// deletion vectors or change data were written before the version was read. Data files have their own times.
+	WrittenSince time.Time `json:"-"`
 	// Sortings tell where the rows went if the transaction is a compaction that changed their order.
 	Sortings []Sorting `json:"-"`
 	// CommitInfo describes the transaction; nil means an empty one. If isBlindAppend is false on a transaction that

@@ -1,6 +1,7 @@
 package pacing
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -137,6 +138,11 @@ func Announcement(ctx context.Context) *action.CommitInfo {
 	return info
 }
 
+// AnnouncesPause reports whether the commitInfo of a version, which may be nil, announces a pause.
+func AnnouncesPause(info *action.CommitInfo) bool {
+	return info != nil && bytes.HasPrefix(info.Get(AnnouncementKey), []byte(`"`+path.Base(pausePrefix)))
+}
+
 // Raised reports whether Raise was called, and End wasn't. The claim may have used up its time since.
 func (c *Claim) Raised() bool { return c.stop != nil }
 
@@ -211,6 +217,9 @@ func (c *Claim) leaveLine() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.own, c); i >= 0 {
+		if l.knowsPause() {
+			l.pauseEnded = time.Now()
+		}
 		l.own = slices.Delete(l.own, i, i+1)
 		close(c.withdrawn)
 		close(l.ended)

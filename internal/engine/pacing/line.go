@@ -67,6 +67,8 @@ type Line struct {
 	yields   bool          // the next change waits for the claims that a busy writer's look has found
 	// A look is overdue while it has answered fewer suspicions than there are.
 	suspicions, answered int
+	announced            bool      // the log has announced a pause since the last look
+	pauseEnded           time.Time // when this writer learned that the last pause was over
 }
 
 // A sighting is a claim of another writer. Its lease outlasts the calls that wait: if each call began to count again,
@@ -102,6 +104,28 @@ func (l *Line) Suspect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.suspicions++
+}
+
+// PauseAnnounced is like [Line.Suspect] after a commit that announces a pause.
+func (l *Line) PauseAnnounced() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspicions++
+	l.announced = true
+}
+
+// PausedSince reports whether a pause may have been in effect after a time.
+func (l *Line) PausedSince(t time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.answered < l.suspicions || l.knowsPause() || l.pauseEnded.After(t)
+}
+
+// knowsPause reports whether there is a pause, as far as the writer has looked.
+func (l *Line) knowsPause() bool {
+	isPause := func(s *sighting) bool { return !s.expired && strings.HasPrefix(s.Name, pausePrefix) }
+	isOwnPause := func(c *Claim) bool { return strings.HasPrefix(c.name, pausePrefix) }
+	return l.announced || slices.ContainsFunc(l.others, isPause) || slices.ContainsFunc(l.own, isOwnPause)
 }
 
 // MissedVersions records that the writer has skipped versions, which may have announced a pause. A writer that has
@@ -192,6 +216,10 @@ func leaseOf(name string) time.Duration {
 // waits, so clocks need not agree. If the listing has failed, the known claims stay until their leases end.
 func (l *Line) note(entries []logstore.Entry, listed bool) (expired []string) {
 	now := l.lookedAt
+	if l.knowsPause() { // if it goes on, a later look moves the time
+		l.pauseEnded = now
+	}
+	l.announced = l.announced && l.answered < l.suspicions
 	if listed {
 		known := map[string]*sighting{}
 		for _, s := range l.others {
