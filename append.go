@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/load"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
 // Create opens the table in a store, and creates it before if there is none. If several programs create it at the same
@@ -44,8 +45,19 @@ func Create(
 		var looking sync.WaitGroup
 		looking.Go(func() { line.Look(ctx) }) // an existing table may be paused
 		creation := conflict.CommitOptions{SkipProbe: o.Commit.SkipProbe, Engine: o.Commit.Engine}
-		head, _, err = conflict.CreateTable(ctx, deltalog.Open(store, o.Log), txn, creation)
+		log := deltalog.Open(store, o.Log)
+		searching, stop := context.WithCancel(ctx)
+		defer stop()
+		var other string
+		looking.Go(func() { other, _ = maintenance.FirstFile(searching, log) }) // only a warning depends on it
+		var created bool
+		if head, created, err = conflict.CreateTable(ctx, log, txn, creation); !created {
+			stop()
+		}
 		looking.Wait()
+		if created && err == nil {
+			warnOfOtherFile(o, head, other)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("deltaskip: creating the table: %w", err)

@@ -24,6 +24,7 @@ func (t *Table) Delete(ctx context.Context, where string) (ChangeResult, error) 
 // While other deletes, updates or transactions of the Table are under way, a small delete shares a version with them,
 // as in [Table.TransactWith]. The history calls that version a MERGE. ChangeOptions.OwnVersion prevents this.
 func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (ChangeResult, error) {
+	defer t.beginCall().End()
 	return t.changes.Delete(ctx, where, o)
 }
 
@@ -49,5 +50,6 @@ func (t *Table) Update(
 func (t *Table) UpdateWith(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o ChangeOptions,
 ) (ChangeResult, error) {
+	defer t.beginCall().End()
 	return t.changes.Update(ctx, where, set, o)
 }

@@ -2,12 +2,14 @@ package deltaskip
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -20,11 +22,13 @@ const (
 )
 
 // UnusedFiles finds the files in the table's folder that no version needs any more, as VACUUM does. Delete them with
-// [maintenance.Unused.Delete]. The files of transactions that are being committed, or whose outcome is unknown, are not
-// among them.
+// [maintenance.Unused.Delete]. The files that calls of this table are reading or writing are not among them, nor are
+// those of commits whose outcome is unknown.
 func (t *Table) UnusedFiles(ctx context.Context) (*maintenance.Unused, error) {
-	o := maintenance.FilesOptions{Now: t.state.Now(), InUse: t.state.Pending.InUse}
-	return maintenance.FindUnused(ctx, t.log, o)
+	s := t.state
+	return maintenance.FindUnused(ctx, t.log, maintenance.FilesOptions{
+		Now: s.Now(), InUse: s.Pending.InUse, Reading: s.Readers.Oldest, Writing: s.Readers.Writing,
+	})
 }
 
 // deleteExpired deletes what the table's properties allow, if it is time for that.
@@ -47,8 +51,10 @@ func (t *Table) tidy(ctx context.Context) error {
 	if now.Before(u.tidyAt) {
 		return nil
 	}
-	o := maintenance.TidyOptions{Now: now, InUse: t.state.Pending.InUse, Reading: t.state.Readers.Oldest}
-	done, err := maintenance.Tidy(ctx, u.log, o)
+	s := t.state
+	done, err := maintenance.Tidy(ctx, u.log, maintenance.TidyOptions{
+		Now: now, InUse: s.Pending.InUse, Reading: s.Readers.Oldest, Writing: s.Readers.Writing, Logger: t.o.logger(),
+	})
 	if err != nil {
 		u.tidyAt = now.Add(tidyPause)
 		return err
@@ -73,7 +79,11 @@ func (t *Table) cleanLog(ctx context.Context) error {
 	if committed := head.Entry.ModTime; committed.Before(now) {
 		now = committed
 	}
-	_, err = maintenance.CleanLog(ctx, u.log, maintenance.LogOptions{Now: now})
+	o := maintenance.LogOptions{Now: now}
+	if version, ok := t.state.Readers.Oldest(); ok {
+		o.Keep = &version
+	}
+	_, err = maintenance.CleanLog(ctx, u.log, o)
 	return err
 }
 
@@ -88,8 +98,11 @@ func (t *Table) beginReading(q Query) *live.Reading {
 	return t.state.Readers.Begin(t.Head().Version)
 }
 
+// beginCall keeps this process from deleting what a change reads and writes before it reaches the table's queue.
+func (t *Table) beginCall() *live.Reading { return t.state.Readers.BeginCall(t.Head().Version) }
+
 // checkRetained refuses to bring back files of a version that a writer may be about to delete. That the files exist
-// now proves nothing, because the writer may have looked at the log already.
+// now proves nothing, because writers of earlier releases post no notice of what they are deleting.
 func (t *Table) checkRetained(ctx context.Context, m *action.Metadata, version int64) error {
 	if !m.Enabled(property.AutoVacuum) {
 		return nil
@@ -98,11 +111,13 @@ func (t *Table) checkRetained(ctx context.Context, m *action.Metadata, version i
 	if err != nil {
 		return err
 	}
-	next, err := t.log.Commit(ctx, version+1)
-	if err != nil {
+	var replaced time.Time // zero if the commit has expired
+	switch next, err := t.log.Commit(ctx, version+1); {
+	case err == nil:
+		replaced = time.UnixMilli(min(next.Timestamp(), next.Entry.ModTime.UnixMilli()))
+	case !errors.Is(err, logstore.ErrNotFound):
 		return err
 	}
-	replaced := time.UnixMilli(min(next.Timestamp(), next.Entry.ModTime.UnixMilli()))
 	if t.state.Now().Add(restoreTime).Before(replaced.Add(kept)) {
 		return nil
 	}

@@ -1,9 +1,10 @@
 package deltaskip
 
 import (
-	"log/slog"
 	"time"
 
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/table/upkeep"
 )
 
@@ -26,7 +27,7 @@ func (t *Table) mentionLarge(last upkeep.Last) {
 	o, m := &t.upkeep.outlook, t.Head().Metadata
 	if last.Large() && !o.mentionedLarge {
 		o.mentionedLarge = true
-		slog.Warn("deltaskip: "+last.Notice(m), "table", m.ID)
+		t.o.logger().Warn("deltaskip: "+last.Notice(m), "table", m.ID)
 	}
 }
 
@@ -48,6 +49,16 @@ func (t *Table) lookAhead() {
 	}
 	if f := sample.Forecast(t.Head().Metadata); f.Alarming() {
 		o.warned = true
-		slog.Warn("deltaskip: "+f.String(), "table", t.Head().Metadata.ID, "advice", f.Advice)
+		t.o.logger().Warn("deltaskip: "+f.String(), "table", t.Head().Metadata.ID, "advice", f.Advice)
 	}
+}
+
+// warnOfOtherFile warns if a new table's folder has a file of something else. name is empty if it has none.
+func warnOfOtherFile(o Options, created *deltalog.Head, name string) {
+	if name == "" || filename.IsOf(created.Metadata.ID, name) { // another process may be writing already
+		return
+	}
+	o.logger().Warn("deltaskip: the table was created in a folder that has other files. The automatic vacuum leaves "+
+		"them alone, but VACUUM of any engine and `deltaskip clean --files` would delete them: move them, or give "+
+		"the table a folder of its own", "table", created.Metadata.ID, "file", name)
 }

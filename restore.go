@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
@@ -45,14 +46,16 @@ type RestoreResult struct {
 	DefinitionChanged           bool  // the schema, the properties or the clustering columns are different
 }
 
-// ErrFilesGone means that a vacuum has deleted files of the version to restore.
-var ErrFilesGone = errors.New("files of the version no longer exist")
+// ErrFilesGone means that a vacuum has deleted files that a commit would name: those of a version to restore, or those
+// that a call wrote before a pause or a long wait. Nothing was committed.
+var ErrFilesGone = conflict.ErrFilesGone
 
 // Restore makes the table what it was at an earlier version, by a new commit: its rows, schema, properties and
 // clustering columns. No data is copied, and the versions in between stay in the log. The protocol isn't lowered, and
 // the batch numbers of sources stay as they are. If a vacuum has deleted a data file or a deletion vector of that
-// version, the error matches [ErrFilesGone]. Don't run a vacuum during the call. With the table property
-// deltaskip.autoVacuum, a version is refused with that error from ten minutes before its files expire.
+// version, or is deleting one, the error matches [ErrFilesGone]. Don't run another engine's VACUUM during the call.
+// With the table property deltaskip.autoVacuum, a version is refused with that error from ten minutes before its files
+// expire.
 //
 // A restore conflicts with every other commit. If it keeps losing, the writers that use this library wait for it.
 //
@@ -61,6 +64,7 @@ func (t *Table) Restore(ctx context.Context, o RestoreOptions) (RestoreResult, e
 	if (o.Version == nil) == o.Time.IsZero() {
 		return RestoreResult{}, errors.New("deltaskip: Restore needs either a version or a time")
 	}
+	defer t.beginReading(Query{Version: o.Version, Time: o.Time}).End()
 	then, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, Time: o.Time, LowMemory: true})
 	if err != nil {
 		return RestoreResult{}, fmt.Errorf("deltaskip: the version to restore: %w", err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
@@ -67,7 +68,13 @@ type Options struct {
 	// changes are lost. OnError may call the table, and calls of it may overlap. The table waits for each call, but at
 	// most for a second.
 	OnError func(error)
+
+	// Logger is told what the automatic vacuum has deleted, and gets warnings about the table's folder and its cost;
+	// nil means [slog.Default].
+	Logger *slog.Logger
 }
+
+func (o Options) logger() *slog.Logger { return cmp.Or(o.Logger, slog.Default()) }
 
 // A Table is a Delta table that is open. It is safe for concurrent use. Close it when you are done.
 type Table struct {

@@ -18,5 +18,6 @@
 //  3. A time that can't be right deletes nothing: a commit that is older than one before it, or from the future.
 //  4. Tables that are managed by a catalog, and tables with unknown features, are refused.
 //  5. No data file or deletion vector is deleted that a version needs which was the newest within
-//     delta.deletedFileRetentionDuration.
+//     delta.deletedFileRetentionDuration, or that is being committed. garbage.go has the one rule for that.
+//  6. Tidy deletes only files that the log has removed, or that were provably written for the table.
 package maintenance

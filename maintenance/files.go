@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -24,7 +21,37 @@ type FilesOptions struct {
 	// kept, however old they are. It is called when files are searched, and again before they are deleted; nil means
 	// that there are none.
 	InUse func() []action.Action
-	Now   time.Time // zero means the current time
+	// Reading returns the oldest version that the caller is reading, or false if there is none. No file of that version
+	// or a later one is deleted, even if it has expired. It is called like InUse; nil means that nothing is being read.
+	Reading func() (version int64, ok bool)
+	// Writing returns since when the caller has been writing files that it has yet to commit, or false if it has none.
+	// The search leaves out all files from that time on; nil means that nothing is being written.
+	Writing func() (since time.Time, ok bool)
+	Now     time.Time // zero means the current time
+}
+
+func (o *FilesOptions) reading() (version int64, ok bool) {
+	if o.Reading == nil {
+		return 0, false
+	}
+	return o.Reading()
+}
+
+// keeping returns the oldest version to keep, given the oldest one that hasn't expired.
+func (o *FilesOptions) keeping(retained int64) int64 {
+	if version, ok := o.reading(); ok {
+		return min(version, retained)
+	}
+	return retained
+}
+
+// mayBeWriting reports whether a file may be one that the caller has yet to commit.
+func (o *FilesOptions) mayBeWriting(e logstore.Entry) bool {
+	if o.Writing == nil {
+		return false
+	}
+	since, ok := o.Writing()
+	return ok && e.ModTime.After(since.Add(-clockSlack))
 }
 
 // Unused lists files in the table's folder that no version needs any more.
@@ -33,13 +60,16 @@ type Unused struct {
 	Files   []logstore.Entry // by name
 	Bytes   int64            // of all files
 
+	// Foreign has the names of those Files that may belong to something else: no recent version has removed them, and
+	// this library hasn't written them for this table. VACUUM deletes them all the same. See [Unused.SpareForeign].
+	Foreign []string
+
 	// Waiting counts the data files that were removed from the table, and have to stay for some time. At WaitUntil,
 	// FindUnused finds them all, unless more are removed.
 	Waiting   int
 	WaitUntil time.Time // zero if there are none
 
-	log   *deltalog.Log
-	inUse func() []action.Action
+	garbage *garbage
 }
 
 // FindUnused finds the files that VACUUM would delete: those of commits that failed, those that crashed writers left
@@ -54,139 +84,87 @@ type Unused struct {
 //
 // It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
-	store, ok := log.Store().(logstore.Walker)
-	if !ok {
+	if _, ok := log.Store().(logstore.Walker); !ok {
 		return nil, errors.New("maintenance: this store can't list the files in subfolders")
 	}
-	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{})
+	head, err := log.Head(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("maintenance: %w", err)
 	}
-	defer s.Close() // only read: nothing is lost when closing fails
-	if err := checkCleanable(s.Protocol, s.Metadata); err != nil {
+	if err := checkCleanable(head.Protocol, head.Metadata); err != nil {
 		return nil, err
 	}
-	kept, err := property.FilesKept(s.Metadata.Configuration)
+	u, err := search(ctx, log, head, clock(o.Now), o)
 	if err != nil {
-		return nil, fmt.Errorf("maintenance: %w", err)
-	}
-	kept = max(kept, minAge)
-	cutoff := clock(o.Now).Add(-kept)
-	abandoned := clock(o.Now).Add(-day)
-	used := newFilesInUse(log.Store())
-	var removed *fileNames
-	var last time.Time
-	if err = errors.Join(used.addInUse(o.InUse), used.addLog(ctx, log.Store())); err == nil {
-		removed, last, err = used.addSince(ctx, log, s, cutoff)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("maintenance: finding the files in use: %w", err)
-	}
-	u := &Unused{Version: s.Version, log: log, inUse: o.InUse}
-	folder := tableFolder{partitions: partitionPrefixes(s)}
-	for e, err := range store.Walk(ctx, folder.skip) {
-		if err != nil {
-			return nil, fmt.Errorf("maintenance: listing the table's files: %w", err)
-		}
-		if removed.has(e.Name) {
-			u.Waiting++
-			u.WaitUntil = last.Add(kept)
-		}
-		expired := e.ModTime.Before(cutoff) && !folder.isHidden(e.Name) ||
-			e.ModTime.Before(abandoned) && incomplete.MatchString(path.Base(e.Name))
-		if expired && !used.has(e.Name) {
-			u.Files = append(u.Files, e)
-		}
-	}
-	u.Files = slices.DeleteFunc(u.Files, func(e logstore.Entry) bool { return folder.isInOtherTable(e.Name) })
-	slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
-	for _, e := range u.Files {
-		u.Bytes += e.Size
+		return nil, fmt.Errorf("maintenance: finding unused files: %w", err)
 	}
 	return u, nil
 }
 
-// Delete deletes the files, except for those that have been committed since they were found, or are about to be. It
-// returns how many it has deleted, and their size. After an error, find the files again.
-func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
-	used := newFilesInUse(u.log.Store())
-	if err := used.addInUse(u.inUse); err != nil { // first, because a transaction ends after its commit is in the log
-		return 0, 0, fmt.Errorf("maintenance: finding the files in use: %w", err)
+// search searches the table's folder for the files that have expired at a time.
+func search(
+	ctx context.Context, log *deltalog.Log, head *deltalog.Head, now time.Time, o FilesOptions,
+) (*Unused, error) {
+	kept, err := filesKept(head.Metadata)
+	if err != nil {
+		return nil, err
 	}
-	commits, err := u.log.Since(ctx, u.Version)
-	for _, c := range commits {
-		if err == nil {
-			err = used.addCommit(ctx, u.log, c.Version)
+	versions := &logCleaner{store: log.Store(), now: now, cutoff: now.Add(-kept)}
+	retained, err := versions.newestAtCutoff(ctx, head.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	g, err := newGarbage(ctx, log, head, versions.cutoff, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.keepVersion(ctx, max(o.keeping(retained), 0)); err != nil {
+		return nil, err
+	}
+	u := &Unused{Version: head.Version, garbage: g}
+	for e, err := range log.Store().(logstore.Walker).Walk(ctx, g.folder.skip) {
+		if err != nil {
+			return nil, fmt.Errorf("listing the table's files: %w", err)
+		}
+		if g.waiting.has(e.Name) {
+			u.Waiting++
+			u.WaitUntil = g.lastRemoved.Add(kept)
+		}
+		abandoned := incomplete.MatchString(path.Base(e.Name)) && e.ModTime.Before(now.Add(-day))
+		if g.has(e) || abandoned {
+			u.Files = append(u.Files, e)
 		}
 	}
-	if err != nil {
-		return 0, 0, fmt.Errorf("maintenance: looking for newer commits: %w", err)
+	if slices.ContainsFunc(u.Files, func(e logstore.Entry) bool { return strings.HasPrefix(e.Name, changeDataDir) }) {
+		if err := g.keepChangeData(ctx); err != nil {
+			return nil, err
+		}
 	}
-	unused := slices.DeleteFunc(slices.Clone(u.Files), func(e logstore.Entry) bool { return used.has(e.Name) })
-	files, bytes, err = deleteAll(ctx, u.log.Store(), unused)
+	slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
+	u.spare(func(e logstore.Entry) bool {
+		return g.needed.has(e.Name) || g.folder.isInOtherTable(e.Name) || o.mayBeWriting(e) && !g.removed.has(e.Name)
+	})
+	return u, nil
+}
+
+// spare takes some files off the list.
+func (u *Unused) spare(chosen func(logstore.Entry) bool) {
+	u.Files = slices.DeleteFunc(u.Files, chosen)
+	u.Bytes = sizeOf(u.Files)
+	u.Foreign = namesOf(slices.DeleteFunc(slices.Clone(u.Files), u.garbage.isOwn))
+}
+
+// SpareForeign takes the Foreign files off the list. Call it unless a person has seen their names.
+func (u *Unused) SpareForeign() {
+	u.spare(func(e logstore.Entry) bool { return !u.garbage.isOwn(e) })
+}
+
+// Delete deletes the files, except for those that have been committed since they were found, are about to be, or are
+// being read. It returns how many it has deleted, and their size. After an error, find the files again.
+func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
+	files, bytes, err = u.garbage.delete(ctx, u.Files)
 	if err != nil {
 		err = fmt.Errorf("maintenance: deleting unused files: %w", err)
 	}
 	return files, bytes, err
-}
-
-// incomplete matches the names that the stores of this library give to files while they write them.
-var incomplete = regexp.MustCompile(`^\.(.+\.[0-9a-f]{16}|(part|doctor)-.+)\.tmp$`)
-
-// A tableFolder says which files in a table's folder belong to its data.
-type tableFolder struct {
-	partitions []string // how the names of partitions' folders begin
-	others     []string // folders of other tables, with a slash at the end
-}
-
-// partitionPrefixes returns how the names of partitions' folders may begin.
-func partitionPrefixes(s *deltalog.Snapshot) (prefixes []string) {
-	for _, column := range s.Metadata.PartitionColumns {
-		prefixes = append(prefixes, column+"=")
-	}
-	if table, err := s.Table(); err == nil {
-		for _, name := range s.Metadata.PartitionColumns {
-			if c, err := table.Lookup(name); err == nil {
-				prefixes = append(prefixes, c.Physical[0]+"=")
-			}
-		}
-	}
-	return prefixes
-}
-
-// skip reports whether a folder has no data of the table. It also notes other tables.
-func (f *tableFolder) skip(dir string) bool {
-	if other, ok := strings.CutSuffix(dir, "/"+deltalog.Dir); ok {
-		f.others = append(f.others, other+"/")
-	}
-	return f.isHidden(dir)
-}
-
-func (f *tableFolder) isInOtherTable(name string) bool {
-	return slices.ContainsFunc(f.others, func(dir string) bool { return strings.HasPrefix(name, dir) })
-}
-
-// isHidden reports whether a name isn't one of the table's data.
-func (f *tableFolder) isHidden(name string) bool {
-	if name == "metadata" || strings.HasPrefix(name, "metadata/") { // Iceberg's metadata of the same table (UniForm)
-		return true
-	}
-	for element := range strings.SplitSeq(name, "/") {
-		if element[0] != '_' && element[0] != '.' || element == "_change_data" {
-			continue
-		}
-		if !f.isPartition(element) {
-			return true
-		}
-	}
-	return false
-}
-
-// isPartition reports whether a folder is that of a partition. Writers escape some characters in the column's name.
-func (f *tableFolder) isPartition(folder string) bool {
-	column, _, ok := strings.Cut(folder, "=")
-	if unescaped, err := url.PathUnescape(column); ok && err == nil && slices.Contains(f.partitions, unescaped+"=") {
-		return true
-	}
-	return slices.ContainsFunc(f.partitions, func(prefix string) bool { return strings.HasPrefix(folder, prefix) })
 }

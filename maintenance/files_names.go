@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -150,16 +149,7 @@ func (n *fileNames) addInUse(actions func() []action.Action) (err error) {
 	return err
 }
 
-// addCommit adds the files that a commit adds to the table.
-func (n *fileNames) addCommit(ctx context.Context, log *deltalog.Log, version int64) error {
-	c, err := log.Commit(ctx, version)
-	if err != nil {
-		return err
-	}
-	return n.addAdded(c)
-}
-
-// addAdded is like addCommit, for a commit that has been read.
+// addAdded adds the files that a commit adds to the table.
 func (n *fileNames) addAdded(c *deltalog.Commit) error {
 	for a, err := range c.Adds() {
 		if err == nil {
@@ -175,50 +165,6 @@ func (n *fileNames) addAdded(c *deltalog.Commit) error {
 		}
 	}
 	return nil
-}
-
-// addSince adds the files of all versions since a time, given the newest one: those that are in the table now, those
-// that were in it then, and those that were removed since. A file that was added and removed since is too young to be
-// deleted, or has a tombstone. It returns the data files that were removed since, and when the last of them was.
-func (n *fileNames) addSince(
-	ctx context.Context, log *deltalog.Log, newest *deltalog.Snapshot, since time.Time,
-) (removed *fileNames, last time.Time, err error) {
-	if removed, last, err = n.addRecent(ctx, newest, since); err != nil {
-		return nil, last, err
-	}
-	then, err := versionAt(ctx, log, since)
-	if err != nil {
-		return nil, last, err
-	}
-	defer then.Close() // only read: nothing is lost when closing fails
-	return removed, last, n.addFiles(ctx, then)
-}
-
-// addRecent is the part of addSince that the newest version can answer: its files, and those of its tombstones.
-func (n *fileNames) addRecent(
-	ctx context.Context, newest *deltalog.Snapshot, since time.Time,
-) (removed *fileNames, last time.Time, err error) {
-	if err := n.addFiles(ctx, newest); err != nil {
-		return nil, last, err
-	}
-	removed = newFileNames()
-	for r, err := range newest.Removes(ctx) {
-		if err != nil {
-			return nil, last, err
-		}
-		if r.DeletionTimestamp != nil && *r.DeletionTimestamp < since.UnixMilli() {
-			continue
-		}
-		// Otherwise only its deletion vector was replaced.
-		if r.DeletionTimestamp != nil && (!n.has(r.Path) || removed.has(r.Path)) {
-			removed.addPath(r.Path)
-			last = time.UnixMilli(max(last.UnixMilli(), *r.DeletionTimestamp))
-		}
-		if err := n.addAction(r); err != nil {
-			return nil, last, err
-		}
-	}
-	return removed, last, nil
 }
 
 // addCheckpoint adds the files of a checkpoint's version.
@@ -254,19 +200,4 @@ func (n *fileNames) addFiles(ctx context.Context, s *deltalog.Snapshot) error {
 		}
 	}
 	return nil
-}
-
-// versionAt returns the version that was the newest at a time, or the oldest one that the log still has.
-func versionAt(ctx context.Context, log *deltalog.Log, at time.Time) (*deltalog.Snapshot, error) {
-	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Time: at})
-	var early *deltalog.TimeError
-	if !errors.As(err, &early) {
-		return s, err
-	}
-	first := int64(0)
-	s, err = log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &first})
-	if gone := (*deltalog.VersionError)(nil); errors.As(err, &gone) {
-		s, err = log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &gone.Oldest})
-	}
-	return s, err
 }

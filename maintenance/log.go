@@ -34,6 +34,8 @@ const (
 type LogOptions struct {
 	DryRun bool      // only count the files
 	Now    time.Time // zero means the current time
+	// Keep is a version that the caller is reading. It stays with all later ones, even if it has expired.
+	Keep *int64
 }
 
 // A CleanedLog describes a clean-up.
@@ -67,6 +69,9 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	}
 	now := clock(o.Now)
 	c := &logCleaner{store: log.Store(), o: o, now: now, done: done, upTo: math.MaxInt64}
+	if o.Keep != nil {
+		c.upTo = *o.Keep
+	}
 	c.cutoff = now.Add(-kept).UTC().Truncate(day)
 	if latest := now.Add(-minAge); c.cutoff.After(latest) {
 		c.cutoff = latest
@@ -106,7 +111,9 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 		return errors.Join(err, invalid)
 	}
 	if err == nil && c.done.Oldest > 0 && !c.o.DryRun {
-		err = ensureClassic(ctx, log, c.done.Oldest)
+		if err = ensureClassic(ctx, log, c.done.Oldest); isCleanedUp(err) { // another process is further
+			return nil
+		}
 	}
 	if err == nil && c.done.Oldest > 0 {
 		// Protected checkpoints go last. Without them, readers would need a feature that the commits before them use.
@@ -123,6 +130,13 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 		err = c.deleteSidecars(ctx, c.done.Oldest)
 	}
 	return err
+}
+
+// isCleanedUp reports whether an error means that a file of the log has expired while it was about to be read.
+func isCleanedUp(err error) bool {
+	_, expired := errors.AsType[*deltalog.VersionError](err)
+	gap, isGap := errors.AsType[*deltalog.GapError](err)
+	return expired || isGap && gap.CleanedUp || errors.Is(err, logstore.ErrNotFound)
 }
 
 // protectedBefore returns the version up to which a clean-up has to delete everything at once, or nothing: Delta wrote
@@ -275,15 +289,15 @@ func (c *logCleaner) delete(ctx context.Context, files []logstore.Entry) error {
 		}
 		return ctx.Err()
 	}
-	n, bytes, err := deleteAll(ctx, c.store, files)
-	c.done.Files += n
-	c.done.Bytes += bytes
+	deleted, err := deleteAll(ctx, c.store, files)
+	c.done.Files += int64(len(deleted))
+	c.done.Bytes += sizeOf(deleted)
 	return err
 }
 
-// deleteAll deletes files, roughly in the given order, until there is an error. It returns how many it has deleted, and
-// their size. A file that is gone is no error, but doesn't count.
-func deleteAll(ctx context.Context, store logstore.Store, files []logstore.Entry) (n, bytes int64, err error) {
+// deleteAll deletes files, roughly in the given order, until there is an error. It returns those that it has deleted.
+// A file that is gone is no error, but doesn't count.
+func deleteAll(ctx context.Context, store logstore.Store, files []logstore.Entry) (deleted []logstore.Entry, err error) {
 	gone := make([]bool, len(files))
 	g, deleting := errgroup.WithContext(ctx)
 	g.SetLimit(deletions)
@@ -305,10 +319,10 @@ func deleteAll(ctx context.Context, store logstore.Store, files []logstore.Entry
 	}
 	for i, e := range files {
 		if gone[i] {
-			n, bytes = n+1, bytes+e.Size
+			deleted = append(deleted, e)
 		}
 	}
-	return n, bytes, err
+	return deleted, err
 }
 
 // A listed is the parsed name of a file in a listing, or the error that ends it.

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
+	"log/slog"
 	"strconv"
 	"time"
 
@@ -27,17 +26,20 @@ const (
 
 // TidyOptions control [Tidy]. The zero value works.
 type TidyOptions struct {
-	InUse func() []action.Action // as in [FilesOptions]
-	// Reading returns the oldest version that the caller is reading, or false if there is none. No file of that version
-	// or a later one is deleted, even if it has expired. nil means that nothing is being read.
+	// These are as in [FilesOptions].
+	InUse   func() []action.Action
 	Reading func() (version int64, ok bool)
-	Now     time.Time // zero means the current time
+	Writing func() (since time.Time, ok bool)
+	Now     time.Time
+
+	Logger *slog.Logger // is told what was deleted; may be nil
 }
 
 // Tidied describes a call of [Tidy].
 type Tidied struct {
 	Files, Bytes int64         // deleted, from the log and from the data
 	Wait         time.Duration // until the next round
+	Log          CleanedLog    // the part that was deleted from the log
 }
 
 // Tidy deletes what has expired in a table with the property deltaskip.autoVacuum. Writers call it after their commits.
@@ -47,8 +49,8 @@ type Tidied struct {
 //     delta.deletedFileRetentionDuration, or within the last hour. It finds them in the commits that removed them.
 //   - Among the versions before these, it keeps a checkpoint for each hour or round, and no checksum files.
 //   - It cleans the log as [CleanLog] does, but doesn't wait for the end of a day.
-//   - Once a day, if the store is a [logstore.Walker], it deletes the files of [FindUnused] that are over a week old.
-//     Only this step deletes files that were never committed.
+//   - Once a day, if the store is a [logstore.Walker], it deletes the files of [FindUnused] that are over a week old,
+//     except for the foreign ones. Only this step deletes files that were never committed.
 //
 // Like VACUUM, it knows nothing of shallow clones of the table. After an error or a crash, the next round goes on.
 func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error) {
@@ -61,29 +63,35 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 		return nil, err
 	}
 	err = r.run(ctx)
-	done := &Tidied{Files: r.deleted.Files, Bytes: r.deleted.Bytes, Wait: r.wait}
-	if err != nil && !errors.Is(err, errPostponed) {
+	done := &Tidied{Files: r.dataFiles + r.cleaned.Files, Bytes: r.dataBytes + r.cleaned.Bytes}
+	done.Wait, done.Log = r.wait, r.cleaned
+	if o.Logger != nil && r.cleaned.Files > 0 {
+		o.Logger.Info("deltaskip: deleted expired files of the log ("+property.AutoVacuum+")",
+			"table", head.Metadata.ID, "files", r.cleaned.Files, "bytes", r.cleaned.Bytes)
+	}
+	// A change of the table, or a clean-up by another process, is no failure. It leaves the rest to the next round.
+	if err != nil && !errors.Is(err, errOutdated) && !isCleanedUp(err) {
 		return done, fmt.Errorf("maintenance: deleting expired files: %w", err)
 	}
 	return done, nil
 }
-
-// errPostponed ends a round whose premises no longer hold. It is no failure.
-var errPostponed = errors.New("left to the next round")
 
 // A round is one call of Tidy.
 type round struct {
 	log   *deltalog.Log
 	store logstore.Store
 	head  *deltalog.Head
-	o     TidyOptions
+
+	caller FilesOptions
+	logger *slog.Logger
 
 	now                   time.Time
 	logCutoff, fileCutoff time.Time // the versions that were the newest at these times are the oldest to keep
 	wait                  time.Duration
-	deleted               CleanedLog
+	cleaned               CleanedLog
+	dataFiles, dataBytes  int64 // deleted
 
-	oldest int64 // the version at fileCutoff; -1 if the log doesn't reach back that far
+	oldest int64 // the oldest version whose files are kept; -1 if the log doesn't reach back to fileCutoff
 	tidied int64 // the version of the mark
 }
 
@@ -95,7 +103,7 @@ func newRound(log *deltalog.Log, head *deltalog.Head, o TidyOptions) (*round, er
 		return nil, fmt.Errorf("maintenance: table property %s is not true: use FindUnused", property.AutoVacuum)
 	}
 	logKept, invalidLog := property.LogKept(head.Metadata.Configuration)
-	filesKept, invalidFiles := property.FilesKept(head.Metadata.Configuration)
+	kept, invalidFiles := filesKept(head.Metadata)
 	if err := errors.Join(invalidLog, invalidFiles); err != nil {
 		return nil, fmt.Errorf("maintenance: %w", err)
 	}
@@ -104,8 +112,9 @@ func newRound(log *deltalog.Log, head *deltalog.Head, o TidyOptions) (*round, er
 		now = committed
 	}
 	return &round{
-		log: log, store: log.Store(), head: head, o: o, now: now, wait: upkeep.TidyEvery(logKept, filesKept),
-		logCutoff: now.Add(-max(logKept, minAge)), fileCutoff: now.Add(-max(filesKept, minAge)),
+		log: log, store: log.Store(), head: head, now: now, wait: upkeep.TidyEvery(logKept, kept),
+		caller: FilesOptions{InUse: o.InUse, Reading: o.Reading, Writing: o.Writing, Now: o.Now}, logger: o.Logger,
+		logCutoff: now.Add(-max(logKept, minAge)), fileCutoff: now.Add(-kept),
 	}, nil
 }
 
@@ -126,15 +135,13 @@ func (r *round) run(ctx context.Context) error {
 	if r.oldest, err = files.newestAtCutoff(ctx, r.head.Metadata); err != nil {
 		return err
 	}
+	r.oldest = r.caller.keeping(r.oldest)
 	if err := r.deleteExpired(ctx, files); err != nil {
 		return err
 	}
 	if cleansLog(r.head.Metadata) {
 		log := r.cleaner(r.logCutoff)
-		log.upTo = r.tidied // later commits name files that have yet to be deleted
-		if version, ok := r.reading(); ok {
-			log.upTo = min(log.upTo, version)
-		}
+		log.upTo = r.caller.keeping(r.tidied) // later commits name files that have yet to be deleted
 		if err := log.clean(ctx, r.log, r.head); err != nil {
 			return err
 		}
@@ -146,7 +153,7 @@ func (r *round) run(ctx context.Context) error {
 }
 
 func (r *round) cleaner(cutoff time.Time) *logCleaner {
-	return &logCleaner{store: r.store, now: r.now, cutoff: cutoff, done: &r.deleted, upTo: r.head.Version}
+	return &logCleaner{store: r.store, now: r.now, cutoff: cutoff, done: &r.cleaned, upTo: r.head.Version}
 }
 
 // readMark sets r.tidied, and returns the time of the last round. A mark that makes no sense counts as missing.
@@ -172,29 +179,10 @@ func (r *round) mark(ctx context.Context, version int64) error {
 	return r.store.Put(ctx, markName, strconv.AppendInt(nil, version, 10))
 }
 
-// reading returns the oldest version that the caller is reading, or false if there is none.
-func (r *round) reading() (version int64, ok bool) {
-	if r.o.Reading == nil {
-		return 0, false
-	}
-	return r.o.Reading()
-}
-
-// checkReaders postpones the round while the caller reads a version that has expired.
-func (r *round) checkReaders() error {
-	if version, ok := r.reading(); ok && version < r.oldest {
-		return errPostponed
-	}
-	return nil
-}
-
 // deleteExpired deletes what only the versions before the last expired checkpoint need.
 func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
 	if r.oldest <= r.tidied {
 		return nil
-	}
-	if err := r.checkReaders(); err != nil {
-		return err
 	}
 	s, err := listSpan(ctx, files, r.oldest)
 	if err != nil {
@@ -212,57 +200,40 @@ func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
 			return err
 		}
 	}
-	return r.mark(ctx, v.base)
+	if err := r.mark(ctx, v.base); err != nil {
+		return err
+	}
+	return r.markForSpark(ctx)
 }
 
-// deleteStrays searches the folder for what the log doesn't lead to: the files of writers that failed, and those whose
-// commits another engine has cleaned up.
+// markForSpark tells Spark's VACUUM LITE up to which version removed files have been deleted. It refuses a table whose
+// log has been cleaned beyond that version.
+func (r *round) markForSpark(ctx context.Context) error {
+	const (
+		name     = deltalog.Dir + "/_last_vacuum_info"
+		checksum = deltalog.Dir + "/._last_vacuum_info.crc"
+		format   = `{"latestCommitVersionOutsideOfRetentionWindow":%d}` + "\n"
+	)
+	_ = r.store.Delete(ctx, checksum) // Hadoop keeps one in a local folder, and would refuse the new content
+	return r.store.Put(ctx, name, fmt.Appendf(nil, format, r.tidied))
+}
+
+// deleteStrays searches the folder for the table's own files that the commits don't lead to: those of writers that
+// failed, and those whose commits another engine has cleaned up.
 func (r *round) deleteStrays(ctx context.Context) error {
-	u, err := FindUnused(ctx, r.log, FilesOptions{InUse: r.o.InUse, Now: r.now})
+	u, err := search(ctx, r.log, r.head, r.now, r.caller)
 	if err != nil {
 		return err
 	}
-	if err := r.checkReaders(); err != nil {
-		return err
-	}
-	u.Files = slices.DeleteFunc(u.Files, func(e logstore.Entry) bool { return r.now.Sub(e.ModTime) < strayAge })
-	if len(u.Files) == 0 {
-		return nil
-	}
-	if _, err := r.commitsSince(ctx, r.head.Version, nil); err != nil {
-		return err
-	}
-	files, bytes, err := u.Delete(ctx)
-	r.deleted.Files += files
-	r.deleted.Bytes += bytes
-	return err
+	u.SpareForeign()
+	u.spare(func(e logstore.Entry) bool { return r.now.Sub(e.ModTime) < strayAge })
+	u.garbage.logger = r.logger
+	return r.deleteData(ctx, u.garbage, u.Files)
 }
 
-// commitsSince adds the files of the commits after a version to a set, unless that is nil, and returns the newest
-// version. It postpones the round if the table's properties or protocol have changed: its owner may now want to keep
-// more. A new schema is no reason, because each commit to a table with an identity column has one.
-func (r *round) commitsSince(ctx context.Context, version int64, used *fileNames) (newest int64, _ error) {
-	if err := r.log.CheckNotReplaced(ctx, r.head); err != nil {
-		return 0, err
-	}
-	files, err := r.log.Since(ctx, version)
-	if err != nil {
-		return 0, err
-	}
-	for c, err := range r.commits(ctx, files) {
-		if err != nil {
-			return 0, err
-		}
-		changed := c.Metadata != nil && !maps.Equal(c.Metadata.Configuration, r.head.Metadata.Configuration)
-		if changed || c.Protocol != nil {
-			return 0, errPostponed
-		}
-		if used == nil {
-			continue
-		}
-		if err := used.addAdded(c); err != nil {
-			return 0, err
-		}
-	}
-	return version + int64(len(files)), nil
+func (r *round) deleteData(ctx context.Context, g *garbage, files []logstore.Entry) error {
+	n, bytes, err := g.delete(ctx, files)
+	r.dataFiles += n
+	r.dataBytes += bytes
+	return err
 }

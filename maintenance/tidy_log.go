@@ -22,7 +22,10 @@ type spanCheckpoint struct {
 	version int64
 	names   []string
 	entry   logstore.Entry // of the last name
-	commits int            // how many of the span's commits come before its version
+	// at is the time of its version's commit, or its own if the commit is gone. The checkpoint may be much younger than
+	// the commit: a clean-up adds a classic one to an old V2 one.
+	at      time.Time
+	commits int // how many of the span's commits come before its version
 }
 
 // listSpan lists the log from where a cleaner begins up to a version.
@@ -38,21 +41,31 @@ func listSpan(ctx context.Context, c *logCleaner, last int64) (*span, error) {
 			return &s, nil
 		case f.kind == commitFile:
 			s.commits = append(s.commits, deltalog.CommitFile{Version: f.version, Entry: e})
+			for i := len(s.checkpoints) - 1; i >= 0 && s.checkpoints[i].version == f.version; i-- {
+				s.checkpoints[i].at = e.ModTime
+			}
 		case f.kind == otherFile:
 			s.checksums = append(s.checksums, deltalog.CommitFile{Version: f.version, Entry: e})
 		default:
 			if names := sets.add(e.Name, f.logFile); names != nil { // listed before the commit of its version
-				s.checkpoints = append(s.checkpoints, spanCheckpoint{f.version, slices.Clone(names), e, len(s.commits)})
+				s.checkpoints = append(s.checkpoints, spanCheckpoint{
+					version: f.version, names: slices.Clone(names), entry: e, at: e.ModTime, commits: len(s.commits),
+				})
 			}
 		}
 	}
 	return &s, nil
 }
 
-// between returns the commits after one version, up to another.
-func (s *span) between(after, last int64) []deltalog.CommitFile {
-	outside := func(c deltalog.CommitFile) bool { return c.Version <= after || c.Version > last }
-	return slices.DeleteFunc(slices.Clone(s.commits), outside)
+// firstOfRun returns the first version from which the span has all commits up to a version.
+func (s *span) firstOfRun(last int64) int64 {
+	first := last + 1
+	for _, c := range slices.Backward(s.commits) {
+		if c.Version == first-1 {
+			first--
+		}
+	}
+	return first
 }
 
 // leadsTo reports whether the log has all commits from one checkpoint to before a later one.
@@ -101,8 +114,7 @@ func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) er
 func (r *round) canReplace(kept, next spanCheckpoint) bool {
 	// A clean-up by another process relies on a checkpoint at its cutoff, and deletes the ones before it. The margin
 	// keeps the two from deleting each other's.
-	farFromExpiry := kept.entry.ModTime.After(r.logCutoff.Add(minAge))
-	written := next.entry.ModTime
+	farFromExpiry := kept.at.After(r.logCutoff.Add(minAge))
 	return farFromExpiry && len(next.names) == 1 && kept.version < next.version && kept.leadsTo(next) &&
-		written.Before(r.fileCutoff) && written.Sub(kept.entry.ModTime) < time.Hour
+		next.entry.ModTime.Before(r.fileCutoff) && next.at.Sub(kept.at) < time.Hour
 }

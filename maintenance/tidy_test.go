@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -180,10 +181,13 @@ func TestTidyKeepsAFileOfVectorsWhileOneIsInUse(t *testing.T) {
 	table.expect(false, "f1", vectors)
 }
 
+// Invariant 6.
 func TestTidyLeavesWhatIsNotItsOwn(t *testing.T) {
 	table := newTidyTable(t, nil)
 	others := []string{"sub/a", "sub/_delta_log/00000000000000000000.json", "_private/a", "source/a", "rewritten"}
-	for _, name := range append(others, "uncommitted", "pending", "p=a b/x") {
+	others = append(others, "export.csv", filename.New("another table", "", 0))
+	uncommitted := filename.New("t", "p=1/", 0)
+	for _, name := range append(others, uncommitted, "backup/"+uncommitted, "pending", "p=a b/x") {
 		table.put(name)
 	}
 	var adds, removes []action.Action
@@ -201,16 +205,17 @@ func TestTidyLeavesWhatIsNotItsOwn(t *testing.T) {
 		t.Errorf("%+v", done)
 	}
 	table.expect(true, others...)
-	table.expect(true, "uncommitted", "pending")
+	table.expect(true, uncommitted, "pending")
 	table.expect(false, "p=a b/x")
 
 	table.step(6 * day)
 	table.tidy(maintenance.TidyOptions{})
-	table.expect(true, "uncommitted")
+	table.expect(true, uncommitted)
 	table.step(day)
 	table.tidy(maintenance.TidyOptions{})
-	table.expect(false, "uncommitted")
-	table.expect(true, "sub/a", "_private/a")
+	table.expect(false, uncommitted)
+	table.expect(true, slices.DeleteFunc(others, func(name string) bool { return name == "rewritten" })...)
+	table.expect(true, "backup/"+uncommitted)
 }
 
 // Invariant 5.
@@ -258,6 +263,9 @@ func TestTidyThinsOldCheckpoints(t *testing.T) {
 			table.put(name(1))
 			table.store.SetModTime(name(1), start.Add(20*time.Minute))
 		}, []int{1, 2, 5, 6}},
+		{"one that was written late has the time of its version", nil, func(table *testTable) {
+			table.store.SetModTime(name(1), table.now.Add(tidyFiles))
+		}, []int{1, 4, 6}},
 		{"none goes that bridges a gap", nil, func(table *testTable) {
 			_ = table.store.Delete(t.Context(), deltalog.CommitName(2))
 		}, []int{1, 3, 6}},
@@ -281,6 +289,32 @@ func TestTidyThinsOldCheckpoints(t *testing.T) {
 			table.check(3)
 		})
 	}
+}
+
+func TestTidyTellsSparkHowFarItIs(t *testing.T) {
+	table := newTidyTable(t, nil)
+	table.step(0, table.remove("f0"))
+	table.expire()
+	table.tidy(maintenance.TidyOptions{})
+	text, _, err := table.store.Get(t.Context(), deltalog.Dir+"/_last_vacuum_info", 100)
+	if string(text) != `{"latestCommitVersionOutsideOfRetentionWindow":1}`+"\n" {
+		t.Errorf("%s, %v", text, err)
+	}
+}
+
+// The tombstone of a restored file has expired, because its writer's clock is wrong.
+//
+// Invariant 5.
+func TestTidyKeepsARestoredFileWithoutATombstone(t *testing.T) {
+	table := newTidyTable(t, nil)
+	removal := table.remove("f0")
+	table.step(0, removal)
+	table.expire()
+	table.step(0, addOf("f0", nil))
+	table.step(time.Minute, removal)
+	table.writeCheckpoint()
+	table.tidy(maintenance.TidyOptions{})
+	table.expect(true, "f0")
 }
 
 func TestTidyRunsOnceForAllWriters(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -22,6 +23,9 @@ type Call struct {
 	looked   bool             // the call has looked at the log, so every version that it begins on now is current
 	current  bool
 	passedOn bool
+
+	reading *Reading  // keeps this process from deleting what the call needs; nil if the caller sees to that
+	began   time.Time // no file of the call is older; zero before the work has begun
 }
 
 // Do runs the work of a call, and makes sure that its answer is about the table as it is.
@@ -34,7 +38,8 @@ type Call struct {
 // So work runs at most twice, and only after it has committed nothing. A call that commits costs no extra request.
 func (t *Table) Do(ctx context.Context, work func(*Call) error) error {
 	t.NoteCall()
-	c := &Call{table: t}
+	c := &Call{table: t, reading: t.readers.BeginCall(NoVersion)}
+	defer c.reading.End()
 	err := work(c)
 	if c.metadata == nil || c.current || c.passedOn || isNoAnswer(ctx, err) {
 		return err
@@ -56,7 +61,8 @@ func isNoAnswer(ctx context.Context, err error) bool {
 		return true // a lost race. Numbered batches, in contrast, are refused by the numbers that the version has
 	}
 	return errors.Is(err, conflict.ErrOutcomeUnknown) || errors.Is(err, conflict.ErrRetriesExhausted) ||
-		errors.Is(err, conflict.ErrClosed) || ctx.Err() != nil && errors.Is(err, ctx.Err())
+		errors.Is(err, conflict.ErrFilesGone) || errors.Is(err, conflict.ErrClosed) ||
+		ctx.Err() != nil && errors.Is(err, ctx.Err())
 }
 
 // WithCause returns the error of a group for one of its callers. If the outcome is unknown because callers have left,
@@ -126,6 +132,12 @@ func (c *Call) BeginChange(ctx context.Context, reads ...conflict.Read) (*confli
 
 // BeginAt records that the work is about a version that the table has just named as its newest.
 func (c *Call) BeginAt(version int64, m *action.Metadata) {
+	if c.began.IsZero() {
+		c.began = time.Now()
+		if c.reading != nil {
+			c.reading.Advance(version)
+		}
+	}
 	c.version = version
 	c.metadata = m
 	c.current = c.looked
@@ -177,6 +189,7 @@ func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.
 			txn.Isolation = &level
 		}
 	}
+	txn.WrittenSince = c.began // an attempt may use files of the attempts before it
 	committed, err := c.table.versions.Commit(ctx, txn)
 	if err == nil {
 		c.current = true

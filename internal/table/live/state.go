@@ -41,7 +41,7 @@ type State struct {
 	table   *Table
 	group   *conflict.GroupCommitter // also knows where the table is
 	Pending Pending
-	Readers Readers
+	Readers *Readers
 	Lookups lookup.Queue // used by package scan
 
 	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
@@ -73,6 +73,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table.Life, s.abort = context.WithCancel(context.WithoutCancel(ctx))
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
+	s.Readers = &s.table.readers
 	s.table.Cache = s.rows.cache
 	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
 	s.table.Validate = s.Validate
@@ -119,6 +120,7 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 func (s *State) commitOptions() conflict.GroupOptions {
 	o := s.o.Commit
 	o.Moved = s.moved
+	o.ConfirmFiles = true
 	o.Observer = observer{s}
 	if s.o.Commit.Observer != nil {
 		o.Observer = conflict.Observers(observer{s}, s.o.Commit.Observer)

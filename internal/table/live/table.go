@@ -34,6 +34,7 @@ type Table struct {
 	Validate func(context.Context, *conflict.Transaction) error
 
 	versions Versions
+	readers  Readers
 	watched  watched
 	stored   atomic.Pointer[Stored]
 }

@@ -1,0 +1,95 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// FirstFile returns the name of a file that VACUUM would delete at some time if the log's table didn't have it. Call it
+// before you create a table. The name is empty if there is no such file, or if the store is no [logstore.Walker].
+func FirstFile(ctx context.Context, log *deltalog.Log) (string, error) {
+	store, ok := log.Store().(logstore.Walker)
+	if !ok {
+		return "", nil
+	}
+	var folder tableFolder
+	for e, err := range store.Walk(ctx, folder.isHidden) {
+		switch {
+		case errors.Is(err, logstore.ErrNotFound):
+			return "", nil
+		case err != nil:
+			return "", err
+		case !folder.isHidden(e.Name):
+			return e.Name, nil
+		}
+	}
+	return "", nil
+}
+
+// incomplete matches the names that the stores of this library give to files while they write them.
+var incomplete = regexp.MustCompile(`^\.(.+\.[0-9a-f]{16}|(part|doctor)-.+)\.tmp$`)
+
+// A tableFolder says which files in a table's folder belong to its data.
+type tableFolder struct {
+	partitions []string // how the names of partitions' folders begin
+	others     []string // folders of other tables, with a slash at the end
+}
+
+// partitionPrefixes returns how the names of partitions' folders may begin.
+func partitionPrefixes(s *deltalog.Snapshot) (prefixes []string) {
+	for _, column := range s.Metadata.PartitionColumns {
+		prefixes = append(prefixes, column+"=")
+	}
+	if table, err := s.Table(); err == nil {
+		for _, name := range s.Metadata.PartitionColumns {
+			if c, err := table.Lookup(name); err == nil {
+				prefixes = append(prefixes, c.Physical[0]+"=")
+			}
+		}
+	}
+	return prefixes
+}
+
+// skip reports whether a folder has no data of the table. It also notes other tables.
+func (f *tableFolder) skip(dir string) bool {
+	if other, ok := strings.CutSuffix(dir, "/"+deltalog.Dir); ok {
+		f.others = append(f.others, other+"/")
+	}
+	return f.isHidden(dir)
+}
+
+func (f *tableFolder) isInOtherTable(name string) bool {
+	return slices.ContainsFunc(f.others, func(dir string) bool { return strings.HasPrefix(name, dir) })
+}
+
+// isHidden reports whether a name isn't one of the table's data.
+func (f *tableFolder) isHidden(name string) bool {
+	if name == "metadata" || strings.HasPrefix(name, "metadata/") { // Iceberg's metadata of the same table (UniForm)
+		return true
+	}
+	for element := range strings.SplitSeq(name, "/") {
+		if element[0] != '_' && element[0] != '.' || element == "_change_data" {
+			continue
+		}
+		if !f.isPartition(element) {
+			return true
+		}
+	}
+	return false
+}
+
+// isPartition reports whether a folder is that of a partition. Writers escape some characters in the column's name.
+func (f *tableFolder) isPartition(folder string) bool {
+	column, _, ok := strings.Cut(folder, "=")
+	if unescaped, err := url.PathUnescape(column); ok && err == nil && slices.Contains(f.partitions, unescaped+"=") {
+		return true
+	}
+	return slices.ContainsFunc(f.partitions, func(prefix string) bool { return strings.HasPrefix(folder, prefix) })
+}
