@@ -46,3 +46,50 @@ func TestCheckpointAndClean(t *testing.T) {
 		t.Errorf("the table has changed from %s to %s", before, after)
 	}
 }
+
+func TestCleanWarnsOfForeignFiles(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(eventsTable)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "export.csv"), nil, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	makeOld(t, dir)
+	out, _, _ := deltaskip(t, "clean", dir, "--files", "--dry-run", "--json")
+	if !strings.Contains(out, `"foreign":["export.csv"]`) {
+		t.Errorf("the dry run: %s", out)
+	}
+	_, stderr, code := deltaskip(t, "clean", dir, "--files")
+	if code != exitDone || !strings.Contains(stderr, "1 file may not belong") || !strings.Contains(stderr, "export.csv") {
+		t.Errorf("exit %d: %s", code, stderr)
+	}
+}
+
+func TestCommandsRunTheAutomaticVacuum(t *testing.T) {
+	dir, rows := filepath.Join(t.TempDir(), "table"), filepath.Join(t.TempDir(), "rows.jsonl")
+	if err := os.WriteFile(rows, []byte(`{"id":1}`), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	run := func(args ...string) string {
+		t.Helper()
+		out, stderr, code := deltaskip(t, args...)
+		if code != exitDone {
+			t.Fatalf("%v: exit %d: %s", args, code, stderr)
+		}
+		return out + stderr
+	}
+	run("append", dir, rows, "--create")
+	run("alter", dir, "--set", "deltaskip.autoVacuum=true", "--set", "delta.checkpointInterval=1")
+	data, _ := filepath.Glob(filepath.Join(dir, "*.parquet"))
+	removal := `{"remove":{"path":"` + filepath.Base(data[0]) + `","deletionTimestamp":1,"dataChange":true}}`
+	commit := filepath.Join(dir, "_delta_log", "00000000000000000003.json")
+	if err := os.WriteFile(commit, []byte(removal), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	run("checkpoint", dir)
+	makeOld(t, dir)
+	if out := run("append", dir, rows); !strings.Contains(out, "Also deleted 1 unused data file") {
+		t.Error(out)
+	}
+}

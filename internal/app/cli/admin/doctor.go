@@ -30,6 +30,7 @@ check names the permission or setting that is missing, and makes the exit code 1
 
 If the folder has a table, doctor then reads up to 500 of its newest commits. It prints the files,
 bytes, requests and dollars after a month of that load, and the properties that would lower them.
+It also warns of commits that a slow job has written into the cleaned log, where nobody reads them.
 
 Run it with the URL and the credentials that your writers will use. The folder needs no table yet.
 doctor takes a minute at most, and uploads up to 18 MiB. It changes no file of the table, and
@@ -47,14 +48,13 @@ deletes its own files, whose names begin with .doctor-.`,
 			var out DoctorJSON
 			deadline := time.Now().Add(doctor.Time)
 			for found := range doctor.Run(cmd.Context(), store) {
-				out.Checks = append(out.Checks, found)
-				if found.Status == doctor.Failed {
-					out.Failed++
+				if err := a.addFinding(&out, found); err != nil {
+					return err
 				}
-				if !a.WantsJSON() {
-					if err := a.printFinding(found); err != nil {
-						return err
-					}
+			}
+			if found, ok := doctor.Buried(cmd.Context(), log, deadline); ok {
+				if err := a.addFinding(&out, found); err != nil {
+					return err
 				}
 			}
 			month, found := doctor.Forecast(cmd.Context(), log, deadline)
@@ -70,6 +70,18 @@ deletes its own files, whose names begin with .doctor-.`,
 			return err
 		},
 	}
+}
+
+// addFinding adds a finding to the answer, and prints it at once unless the answer is JSON.
+func (a *app) addFinding(out *DoctorJSON, found doctor.Finding) error {
+	out.Checks = append(out.Checks, found)
+	if found.Status == doctor.Failed {
+		out.Failed++
+	}
+	if a.WantsJSON() {
+		return nil
+	}
+	return a.printFinding(found)
 }
 
 func (a *app) printForecast(found doctor.Finding, month *upkeep.Forecast) error {

@@ -71,6 +71,8 @@ type dataJSON struct {
 	Files int64    `json:"files"`
 	Bytes int64    `json:"bytes"`
 	Names []string `json:"names,omitempty"`
+	// Foreign are those of the names that may belong to something else than the table.
+	Foreign []string `json:"foreign,omitempty"`
 
 	Waiting   int        `json:"waiting,omitempty"`   // files that were removed from the table, and stay for some time
 	WaitUntil *time.Time `json:"waitUntil,omitempty"` // when clean can delete them
@@ -95,7 +97,8 @@ needs a checkpoint of that age for this: see deltaskip checkpoint.
 With --files it also deletes data files that the table no longer needs, as VACUUM does: files that
 were removed from the table, and files that were never committed, once they are older than
 delta.deletedFileRetentionDuration (a week if it isn't set). Older versions of the table then can't
-be queried any more. It names these files. On a terminal it asks first, unless you add --yes.`,
+be queried any more. It names these files, and first warns of those that may belong to something
+else. On a terminal it asks first, unless you add --yes.`,
 		Example: `  deltaskip clean ./events --files --dry-run
   deltaskip clean ./events`,
 		Args: base.OneTable,
@@ -119,6 +122,9 @@ be queried any more. It names these files. On a terminal it asks first, unless y
 			}
 			return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
 				printCleanedLog(w, &out.Log, out.verb())
+				if f.DryRun {
+					out.Data.printForeign(w)
+				}
 				if f.files {
 					out.Data.print(w, out.verb())
 				}
@@ -141,8 +147,11 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 		}
 		out.Data = newDataJSON(unused)
 	}
+	if !f.DryRun && !a.WantsJSON() { // otherwise the answer has the warning
+		a.Notes(out.Data.printForeign)
+	}
 	if len(unused.Files) > 0 && !f.DryRun && !f.Yes && a.Answers != nil {
-		a.Notes(func(w *bufio.Writer) { out.Data.printNames(w, shownNames) })
+		a.Notes(func(w *bufio.Writer) { printNames(w, out.Data.Names, shownNames) })
 		question := fmt.Sprintf("Delete %s, %s? This can't be undone.",
 			base.Count(out.Data.Files, "unused file"), megabytes(out.Data.Bytes))
 		if err := a.Confirm(ctx, question); err != nil {
@@ -164,7 +173,7 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 }
 
 func newDataJSON(unused *maintenance.Unused) dataJSON {
-	out := dataJSON{Files: int64(len(unused.Files)), Bytes: unused.Bytes}
+	out := dataJSON{Files: int64(len(unused.Files)), Bytes: unused.Bytes, Foreign: unused.Foreign}
 	for _, e := range unused.Files {
 		out.Names = append(out.Names, e.Name)
 	}
@@ -196,17 +205,28 @@ func printCleanedLog(w *bufio.Writer, l *base.LogJSON, verb string) {
 // shownNames is how many files the question names.
 const shownNames = 20
 
-func (d *dataJSON) printNames(w *bufio.Writer, limit int) {
-	for _, name := range d.Names[:min(len(d.Names), limit)] {
+func printNames(w *bufio.Writer, names []string, limit int) {
+	for _, name := range names[:min(len(names), limit)] {
 		fmt.Fprintln(w, base.OnOneLine(name))
 	}
-	if more := len(d.Names) - limit; more > 0 {
+	if more := len(names) - limit; more > 0 {
 		fmt.Fprintf(w, "and %d more, which --dry-run lists\n", more)
 	}
 }
 
+func (d *dataJSON) printForeign(w *bufio.Writer) {
+	if len(d.Foreign) == 0 {
+		return
+	}
+	base.Wrap(w, 0, 0, fmt.Sprintf("Warning: %s not belong to this table. No recent version had them, and deltaskip "+
+		"hasn't written them for it. Like VACUUM, clean --files deletes them:",
+		base.Count(len(d.Foreign), "file may", "files may")))
+	printNames(w, d.Foreign, shownNames)
+	fmt.Fprintln(w)
+}
+
 func (d *dataJSON) print(w *bufio.Writer, verb string) {
-	d.printNames(w, len(d.Names))
+	printNames(w, d.Names, len(d.Names))
 	fmt.Fprintf(w, "data: %s %s, %s\n", verb, base.Count(d.Files, "file"), megabytes(d.Bytes))
 	if n := int64(len(d.Names)) - d.Files; n > 0 {
 		fmt.Fprintf(w, "%s, because other writers have committed them meanwhile\n",

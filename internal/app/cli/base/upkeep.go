@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/table/upkeep"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -16,11 +17,19 @@ import (
 type UpkeepJSON struct {
 	Checkpoint *int64   `json:"checkpoint,omitempty"` // the version that got one
 	CleanedLog *LogJSON `json:"cleanedLog,omitempty"` // nil if no file was deleted
+	// Vacuumed counts the data files that deltaskip.autoVacuum has deleted; nil if there are none.
+	Vacuumed *VacuumJSON `json:"vacuumed,omitempty"`
 }
 
-// Upkeep writes a checkpoint and cleans the log, as every writer does if one of its versions is due for that. The
-// commits are done, so an error is only a warning. For a table in a catalog, the library writes the checkpoint once the
-// commit is published, and the catalog cleans the log.
+// VacuumJSON counts deleted data files.
+type VacuumJSON struct {
+	Files int64 `json:"files"`
+	Bytes int64 `json:"bytes"`
+}
+
+// Upkeep writes a checkpoint and deletes expired files, as every writer does if one of its versions is due for that.
+// The commits are done, so an error is only a warning. For a table in a catalog, the library writes the checkpoint once
+// the commit is published, and the catalog cleans the log.
 func (a *App) Upkeep(ctx context.Context, t *Writable, first, last int64) (done UpkeepJSON) {
 	for last >= first && !maintenance.Due(t.Head().Metadata, last) {
 		last--
@@ -40,10 +49,29 @@ func (a *App) Upkeep(ctx context.Context, t *Writable, first, last int64) (done 
 	if !written.Existed {
 		done.Checkpoint = &last
 	}
-	if done.CleanedLog, err = t.cleanLog(ctx); err != nil {
+	if t.Head().Metadata.Enabled(property.AutoVacuum) {
+		if err := t.tidy(ctx, &done); err != nil {
+			a.warn(fmt.Errorf("the change is committed, but the automatic vacuum failed: %w", err))
+		}
+	} else if done.CleanedLog, err = t.cleanLog(ctx); err != nil {
 		a.warn(fmt.Errorf("the change is committed, but cleaning the log failed: %w", err))
 	}
 	return done
+}
+
+// tidy does a round of the automatic vacuum if one is due, and notes what it has deleted, also after an error.
+func (t *Writable) tidy(ctx context.Context, done *UpkeepJSON) error {
+	tidied, err := maintenance.Tidy(ctx, t.Log, maintenance.TidyOptions{})
+	if tidied == nil {
+		return err
+	}
+	if tidied.Log.Files > 0 {
+		done.CleanedLog = new(LogJSON(tidied.Log))
+	}
+	if files := tidied.Files - tidied.Log.Files; files > 0 {
+		done.Vacuumed = &VacuumJSON{Files: files, Bytes: tidied.Bytes - tidied.Log.Bytes}
+	}
+	return err
 }
 
 // Checkpoint is [maintenance.Checkpoint] with a progress bar. It announces a large checkpoint, also without a terminal.
@@ -86,11 +114,18 @@ func (u *UpkeepJSON) Print(w *bufio.Writer) {
 	if u.Checkpoint != nil {
 		fmt.Fprintf(w, "Also wrote a checkpoint of version %d.\n", *u.Checkpoint)
 	}
-	if l := u.CleanedLog; l != nil {
-		Wrap(w, 0, 0,
-			fmt.Sprintf("Also deleted %s of the log (delta.logRetentionDuration). It now begins at version %d.",
-				Count(l.Files, "expired file"), l.Oldest))
+	if v := u.Vacuumed; v != nil {
+		fmt.Fprintf(w, "Also deleted %s (%s).\n", Count(v.Files, "unused data file"), property.AutoVacuum)
 	}
+	l := u.CleanedLog
+	if l == nil {
+		return
+	}
+	text := fmt.Sprintf("Also deleted %s of the log (delta.logRetentionDuration).", Count(l.Files, "expired file"))
+	if l.Oldest > 0 { // otherwise only spare files went
+		text += fmt.Sprintf(" It now begins at version %d.", l.Oldest)
+	}
+	Wrap(w, 0, 0, text)
 }
 
 type LogJSON struct {
