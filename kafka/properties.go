@@ -26,7 +26,10 @@ const (
 	// thousand files at a time. With the default interval, a reader of changes may be away for three days.
 	keptCommits = 3 * 24 * time.Hour / DefaultInterval
 
-	leastRetention     = 2 * time.Hour
+	// leastLogRetention outlasts the jobs of other engines. Spark commits without looking at the log first. If the
+	// version after the one that it read has been cleaned up, it writes there, reports success, and loses its rows.
+	leastLogRetention  = 24 * time.Hour
+	leastFileRetention = 2 * time.Hour
 	deltaLogRetention  = 30 * 24 * time.Hour
 	deltaFileRetention = 7 * 24 * time.Hour
 )
@@ -104,7 +107,19 @@ func (c *Config) retention() (log, files time.Duration) {
 	if c.upserts() || c.KeyFromMessage { // commits replace deletion vectors, and compaction keeps rewriting files
 		files /= 3
 	}
-	return max(log, leastRetention), max(files, leastRetention)
+	return max(log, leastLogRetention), max(files, leastFileRetention)
+}
+
+// longLogWarning returns a warning if the sink chooses the retention of a new table, and even the shortest one leaves
+// more commits in the log than other engines list quickly. Otherwise it returns "".
+func (c *Config) longLogWarning() string {
+	commits := leastLogRetention / max(c.Interval, time.Millisecond)
+	if c.sets(logRetention) || c.sets(fileRetention) || commits <= keptCommits {
+		return ""
+	}
+	return fmt.Sprintf("with --interval %s, the table's log will have up to %d commits, which makes Spark and "+
+		"delta-rs slow to open it. It is kept for a day, because a job of Spark that outlasts the log loses its rows. "+
+		"Raise --interval, or if no job takes that long, shorten %s", c.Interval, int64(commits), logRetention)
 }
 
 // hours spells a duration as an interval of whole hours, rounded up.

@@ -26,6 +26,7 @@ func (s *Sink) tableOptions(cacheBytes int64) deltaskip.Options {
 		CacheDir:      s.config.CacheDir,
 		MaxDiskBytes:  s.config.DiskBytes,
 		NoMaintenance: s.isProbing, // closing the table would wait for it, before the first message
+		Logger:        s.config.Logger,
 		OnError:       func(err error) { s.config.Logger.Warn("work in the background failed", "err", err) },
 	}
 	// After this time, a failure shows in the log and at /readyz, and another attempt begins.
@@ -63,6 +64,9 @@ func (s *Sink) createTable(ctx context.Context, columns *arrow.Schema) (*deltask
 	if key := declaredKey(s.config.Keys, fields); key != "" && !s.config.sets(keysProperty) {
 		d.Properties[keysProperty] = key
 	}
+	if warning := s.config.longLogWarning(); warning != "" {
+		s.config.Logger.Warn(warning)
+	}
 	schema := arrow.NewSchema(append(fields, own...), nil)
 	return deltaskip.Create(ctx, s.config.Table, schema, d, s.tableOptions(s.config.CacheBytes))
 }
@@ -84,7 +88,7 @@ func (s *Sink) openTables() []*deltaskip.Table {
 	return slices.DeleteFunc(tables, func(table *deltaskip.Table) bool { return table == nil })
 }
 
-// cleanUp deletes unused files from time to time, like VACUUM, in tables that ask for it. It returns when ctx is done.
+// cleanUp deletes their own unused files from time to time in tables that ask for it. It returns when ctx is done.
 func (s *Sink) cleanUp(ctx context.Context) {
 	for sleep(ctx, time.Until(s.nextCleanUp)) {
 		for _, table := range s.openTables() {
@@ -108,6 +112,7 @@ func (s *Sink) deleteUnusedFiles(ctx context.Context, table *deltaskip.Table) er
 	if err != nil {
 		return err
 	}
+	unused.SpareForeign()
 	s.config.Logger.Info("deleting unused files", "files", len(unused.Files), "bytes", unused.Bytes)
 	_, _, err = unused.Delete(ctx)
 	return err
