@@ -149,9 +149,25 @@ var bugsOfBatches = []bug{
 	},
 }
 
+// bugsOfVacuums are found by TestVacuums.
+var bugsOfVacuums = []bug{
+	{
+		name: "vacuum: a pause endangers no file", file: "conflict/commit_files.go",
+		old: " || pause && tellsTimes(t.txn)", new: " || pause && false",
+	},
+	{
+		name: "vacuum: commits since the search are ignored", file: "maintenance/garbage.go",
+		old: "posted.Contested[e.Name] || g.needed.has(e.Name)", new: "posted.Contested[e.Name]",
+	},
+	{
+		name: "vacuum: every file in the folder is the table's", file: "maintenance/garbage.go",
+		old: "if g.removed.has(e.Name) ||", new: "if true ||",
+	},
+}
+
 // Planting the bugs takes minutes, so it is done seldom. This test notices at once that the source has changed.
 func TestBugsMatchTheSource(t *testing.T) {
-	for _, b := range slices.Concat(bugs, bugsOfBatches) {
+	for _, b := range slices.Concat(bugs, bugsOfBatches, bugsOfVacuums) {
 		text, err := os.ReadFile(filepath.Join("../../..", filepath.FromSlash(b.file)))
 		if n := strings.Count(string(text), b.old); err != nil || n != 1 {
 			t.Errorf("%s: the text to replace stands %d times in %s: %v", b.name, n, b.file, err)
@@ -170,7 +186,7 @@ func TestPlantedBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, b := range slices.Concat(bugs, bugsOfBatches) {
+	for _, b := range slices.Concat(bugs, bugsOfBatches, bugsOfVacuums) {
 		t.Run(b.name, func(t *testing.T) {
 			path := filepath.Join(root, filepath.FromSlash(b.file))
 			text, err := os.ReadFile(path)
@@ -196,6 +212,8 @@ func TestPlantedBugs(t *testing.T) {
 			test, found := "TestSimulator/"+b.mode+"$", "without transactions"
 			if slices.Contains(bugsOfBatches, b) {
 				test, found = "TestCallersOfOneProcess", "anomaly:"
+			} else if slices.Contains(bugsOfVacuums, b) {
+				test, found = "TestVacuums$", "anomaly:"
 			} else if b.mode == "" {
 				test, found = "TestSharedVersions", "anomaly:"
 			}
