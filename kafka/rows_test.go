@@ -21,6 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/kafka"
 	"github.com/deltaskip/deltaskip/kafka/internal/feed"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -168,7 +170,7 @@ func TestUpsertIntoAppendOnlyTableEndsTheSink(t *testing.T) {
 	r.start().fails(nil, "the table refuses the messages")
 }
 
-// All files are a month old. One of them is in no version.
+// All files are a month old. Two of them are in no version, and one of these isn't the table's.
 func TestCleanUpDeletesUnusedFiles(t *testing.T) {
 	r, dir := newRig(t, 1), t.TempDir()
 	store := must(logstore.CreateLocal(dir))
@@ -179,14 +181,18 @@ func TestCleanUpDeletesUnusedFiles(t *testing.T) {
 	s := r.start()
 	s.shows(`messages_total{outcome="written"} 1`)
 	s.stop()
-	unused, old := filepath.Join(dir, "unused.parquet"), time.Now().AddDate(0, -1, 0)
+	id := must(deltalog.Open(store, deltalog.Options{}).Head(t.Context())).Metadata.ID
+	unused, foreign := filepath.Join(dir, filename.New(id, "", 0)), filepath.Join(dir, "export.parquet")
 	check(os.WriteFile(unused, nil, 0o666))
+	check(os.WriteFile(foreign, nil, 0o666))
+	old := time.Now().AddDate(0, -1, 0)
 	for _, name := range must(filepath.Glob(filepath.Join(dir, "*.parquet"))) {
 		check(os.Chtimes(name, old, old))
 	}
 	s = r.start((*kafka.Sink).CleanUpAtOnce)
 	eventually(t, "the unused file is gone", func() bool { _, err := os.Stat(unused); return err != nil })
 	s.stop()
+	must(os.Stat(foreign))
 	expect(t, rowsOf(t, store), `{"id":1}`)
 }
 
