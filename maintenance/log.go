@@ -297,7 +297,9 @@ func (c *logCleaner) delete(ctx context.Context, files []logstore.Entry) error {
 
 // deleteAll deletes files, roughly in the given order, until there is an error. It returns those that it has deleted.
 // A file that is gone is no error, but doesn't count.
-func deleteAll(ctx context.Context, store logstore.Store, files []logstore.Entry) (deleted []logstore.Entry, err error) {
+func deleteAll(
+	ctx context.Context, store logstore.Store, files []logstore.Entry,
+) (deleted []logstore.Entry, err error) {
 	gone := make([]bool, len(files))
 	g, deleting := errgroup.WithContext(ctx)
 	g.SetLimit(deletions)

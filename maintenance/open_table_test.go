@@ -113,7 +113,8 @@ func (s shop) vacuum() {
 // files returns the names of the files outside the log.
 func (s shop) files() map[string]bool {
 	names := map[string]bool{}
-	for e := range s.Store().(logstore.Walker).Walk(s.t.Context(), func(dir string) bool { return dir == deltalog.Dir }) {
+	isLog := func(dir string) bool { return dir == deltalog.Dir }
+	for e := range s.Store().(logstore.Walker).Walk(s.t.Context(), isLog) {
 		names[e.Name] = true
 	}
 	return names
@@ -380,7 +381,8 @@ func TestReadersOfTheProcessKeepTheirFiles(t *testing.T) {
 		},
 		"transaction": func(s shop, use func(batches) error) error {
 			ctx := context.Background()
-			return errorOf(s.Transact(ctx, func(tx *deltaskip.Tx) error { return use(tx.Scan(ctx, deltaskip.Query{})) }))
+			scan := func(tx *deltaskip.Tx) error { return use(tx.Scan(ctx, deltaskip.Query{})) }
+			return errorOf(s.Transact(ctx, scan))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -474,7 +476,8 @@ func TestTableAmongOtherFiles(t *testing.T) {
 		if left[stray] || len(left) != len(theirs)+1 || !strings.Contains(logged.String(), stray) {
 			t.Errorf("the folder has %v, and the log says: %s", left, &logged)
 		}
-		if foreign := must(s.UnusedFiles(t.Context())).Foreign; !slices.Equal(foreign, slices.Sorted(maps.Keys(theirs))) {
+		foreign := must(s.UnusedFiles(t.Context())).Foreign
+		if !slices.Equal(foreign, slices.Sorted(maps.Keys(theirs))) {
 			t.Errorf("foreign files: %q", foreign)
 		}
 	})
@@ -512,7 +515,8 @@ func TestExpiredVersionsAreNotCalledCorrupt(t *testing.T) {
 // The log is cleaned between the listing of the missed commits and the reading of the first.
 func TestIdleTableBesideACleanUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		writer := newShop(t, autoVacuum, "true", "delta.checkpointInterval", "1", "delta.logRetentionDuration", "1 hour")
+		writer := newShop(t, autoVacuum, "true", "delta.checkpointInterval", "1",
+			"delta.logRetentionDuration", "1 hour")
 		missed := deltalog.CommitName(writer.Head().Version + 1)
 		idle := writer.process(deltaskip.Options{}, func(c storetest.Call) storetest.Fault {
 			if c.Name == missed {

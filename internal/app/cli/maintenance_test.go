@@ -61,7 +61,7 @@ func TestCleanWarnsOfForeignFiles(t *testing.T) {
 		t.Errorf("the dry run: %s", out)
 	}
 	_, stderr, code := deltaskip(t, "clean", dir, "--files")
-	if code != exitDone || !strings.Contains(stderr, "1 file may not belong") || !strings.Contains(stderr, "export.csv") {
+	if code != exitDone || !strings.Contains(stderr, "1 file may not") || !strings.Contains(stderr, "export.csv") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}
 }

@@ -104,7 +104,8 @@ func (p *depot) open() *deltaskip.Table {
 		}
 		return nil
 	})
-	o := deltaskip.Options{Logger: slog.New(slog.DiscardHandler), OnError: func(err error) { p.note("background", err) }}
+	o := deltaskip.Options{Logger: slog.New(slog.DiscardHandler)}
+	o.OnError = func(err error) { p.note("background", err) }
 	table, err := deltaskip.Open(p.ctx, slowStore{store, p}, o)
 	if err != nil {
 		panic(err)
@@ -385,7 +386,9 @@ func TestVacuums(t *testing.T) {
 func TestVacuumsFindAPlantedBug(t *testing.T) {
 	allcases.SkipIfShort(t)
 	const runs = 200
-	losesNotices := func(c storetest.Call) bool { return c.Op == storetest.Put && strings.HasPrefix(c.Name, notice.Dir) }
+	losesNotices := func(c storetest.Call) bool {
+		return c.Op == storetest.Put && strings.HasPrefix(c.Name, notice.Dir)
+	}
 	for seed := range uint64(runs) {
 		if err := playDepot(t, seed, losesNotices, map[string]int{}); err != nil {
 			t.Logf("seed %d: %v", seed, err)
