@@ -3,107 +3,58 @@ package main
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"maps"
+	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 )
 
-// A committer changes the rows of a table. Goroutines can share it.
-type committer struct {
-	table   table
-	engine  conflict.Engine
-	inRange *conflict.PreparedRead
-}
-
-func newCommitter(t table, engine conflict.Engine) (*committer, error) {
-	s, err := t.snapshot()
-	if err != nil {
-		return nil, err
-	}
-	inRange, err := conflict.Prepare(s.metadata, "id BETWEEN ? AND ?")
-	if err != nil {
-		return nil, err
-	}
-	return &committer{table: t, engine: engine, inRange: inRange}, nil
-}
-
-// countVisits adds one visit to each id from first to last. After a conflict it does the work again, on a new snapshot.
-func (c *committer) countVisits(ctx context.Context, s snapshot, first, last int64) (aborts int64, err error) {
-	for ; ; aborts++ {
-		txn, err := c.rewrite(s, first, last)
-		if err != nil {
-			return aborts, err
-		}
-		if err := c.commit(ctx, txn); !errors.Is(err, conflict.ErrConflict) {
-			return aborts, err
-		}
-		if s, err = c.table.snapshot(); err != nil {
-			return aborts, err
-		}
-	}
-}
-
-// rewrite replaces the files that may have ids from first to last by one with the new rows, and returns the
-// transaction.
-func (c *committer) rewrite(s snapshot, first, last int64) (*conflict.Transaction, error) {
-	txn := &conflict.Transaction{
-		ReadVersion: s.version,
-		Protocol:    s.protocol,
-		Metadata:    s.metadata,
-		Reads:       []conflict.Read{c.inRange.With(first, last)},
-		ReadFiles:   []conflict.ReadFile{}, // not nil, which would mean that they are unknown
-	}
-	now := time.Now().UnixMilli()
-	visits := map[int64]int64{}
-	for _, file := range s.files {
-		if !mayHaveIDs(file, first, last) {
-			continue
-		}
-		old, err := c.table.readRows(file)
-		if err != nil {
-			return nil, err
-		}
-		maps.Copy(visits, old)
-		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{Path: file.Path})
-		txn.Actions = append(txn.Actions, file.Removal(&now, true))
-	}
-	for id := first; id <= last; id++ {
-		visits[id]++
-	}
-	file, err := c.table.writeRows(visits)
-	if err != nil {
-		return nil, err
-	}
-	txn.Actions = append(txn.Actions, file)
-	return txn, nil
-}
+const (
+	maxAttempts = 50
+	firstWait   = time.Millisecond // for a local folder; an object store needs a hundred times as much
+	doublings   = 5                // of the wait, at most
+)
 
 // commit writes a transaction as the next free version, unless it conflicts with a commit that got in first.
+//
+// A write that fails may have taken effect all the same. So the loop doesn't ask why it failed: it passes the engine
+// whatever the log has from that version on, and the engine recognizes the transaction's own commit by its id.
 func (c *committer) commit(ctx context.Context, txn *conflict.Transaction) error {
-	var winners []*conflict.Winner
-	for {
-		result, err := c.engine.Check(ctx, txn, winners...)
+	result, err := c.engine.Check(ctx, txn)
+	for attempt := 0; result.Outcome == conflict.Clear; attempt++ {
+		failure := c.table.write(result) // creates result.Version, unless it exists
+		if failure == nil {
+			return nil
+		}
+		var winners []*conflict.Winner
+		if err = backOff(ctx, attempt); err == nil {
+			winners, err = c.table.commitsFrom(result.Version)
+		}
 		if err != nil {
-			return err
+			return errors.Join(conflict.ErrOutcomeUnknown, failure, err)
 		}
-		if result.Outcome != conflict.Clear {
-			return result.Conflict
-		}
-		// With Engine.Open, result.Files would have to be written first.
-		err = c.table.createCommit(result.Version, result.Commit())
-		if !errors.Is(err, fs.ErrExist) {
-			return err
-		}
-		data, err := c.table.readCommit(result.Version)
-		if err != nil {
-			return err
-		}
-		winner, err := conflict.ParseWinner(result.Version, data)
-		if err != nil {
-			return err
-		}
-		winners = append(winners, winner)
+		result, err = result.Resume(ctx, winners...)
+	}
+	switch result.Outcome {
+	case conflict.AlreadyCommitted: // the answer to a write got lost
+		return nil
+	case conflict.Conflicting:
+		return result.Conflict
+	}
+	return err
+}
+
+// backOff waits for a random time, which grows with the attempts, so that losers don't collide again.
+func backOff(ctx context.Context, attempt int) error {
+	if attempt+1 >= maxAttempts {
+		return fmt.Errorf("gave up after %d attempts", maxAttempts)
+	}
+	limit := firstWait << min(attempt, doublings)
+	select {
+	case <-time.After(rand.N(limit)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

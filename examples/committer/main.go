@@ -1,8 +1,9 @@
-// Command committer is a small Delta writer that links only deltaskip's engine. It has its own Parquet files (rows.go),
-// its own log (table.go) and its own commit loop (commit.go). docs/engine.md explains it.
+// Command committer is a small Delta writer that links only deltaskip's engine. It writes its own Parquet files
+// (rows.go) and its own commits (table.go), and has its own MERGE (merge.go) and its own commit loop (commit.go).
+// docs/engine.md explains it.
 //
-// Eight committers update their own rows of a clustered table, all at once. They race twice: first the conflict check
-// compares partition values alone, as Delta on Spark does, and then it compares statistics, too.
+// Eight committers update their own rows of one file in a clustered table, all at once. They race twice: first the
+// conflict check compares partition values alone, as Delta on Spark does, and then it compares statistics, too.
 //
 //	go run ./examples/committer
 package main
@@ -15,64 +16,64 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/deltaskip/deltaskip/conflict"
 )
 
 const (
+	writerName = "example-committer/1"
+
 	committers = 8
 	rounds     = 10
-	rowsEach   = 100
+	idsEach    = 100 // that belong to a committer
+	idsAtOnce  = 50  // that it updates in a round
 )
 
 func main() {
 	for _, partitionsOnly := range []bool{true, false} {
-		if err := report(context.Background(), conflict.Engine{PartitionsOnly: partitionsOnly}); err != nil {
+		if err := report(context.Background(), partitionsOnly); err != nil {
 			log.Fatal(err)
 		}
 	}
 }
 
 // report runs the race on a new table, and prints how it went.
-func report(ctx context.Context, engine conflict.Engine) error {
+func report(ctx context.Context, partitionsOnly bool) error {
 	dir, err := os.MkdirTemp("", "committer")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	aborts, err := race(ctx, table{dir}, engine, rowsEach)
+	t, err := createTable(ctx, dir, idsFrom(0, committers*idsEach))
+	if err != nil {
+		return err
+	}
+	defer t.close()
+	aborts, err := race(ctx, t, partitionsOnly, idsEach)
 	if err != nil {
 		return err
 	}
 	check := "with the engine:"
-	if engine.PartitionsOnly {
+	if partitionsOnly {
 		check = "partition values alone:"
 	}
 	fmt.Printf("%-23s %d commits, %d aborts\n", check, committers*rounds, aborts)
 	return nil
 }
 
-// race creates a table, and lets each committer update its rows once in each round. The first ids of two neighbors are
-// distance apart.
-func race(ctx context.Context, t table, engine conflict.Engine, distance int64) (aborts int64, err error) {
-	if err := t.create(); err != nil {
-		return 0, err
-	}
-	c, err := newCommitter(t, engine)
+// race lets each committer update some of its rows in each round, and moves on by one id for the next. The first ids of
+// two neighbors are distance apart.
+func race(ctx context.Context, t *table, partitionsOnly bool, distance int64) (aborts int64, err error) {
+	c, err := newCommitter(t, partitionsOnly)
 	if err != nil {
 		return 0, err
 	}
 	var total atomic.Int64
-	for range rounds {
-		start, err := t.snapshot() // all begin at one version, so all but one of them lose
-		if err != nil {
-			return 0, err
-		}
+	for round := range int64(rounds) {
+		version := round * committers // all begin at one version, so all but one of them lose
 		var group errgroup.Group
 		for i := range int64(committers) {
 			group.Go(func() error {
-				aborts, err := c.countVisits(ctx, start, i*distance, i*distance+rowsEach-1)
-				total.Add(aborts)
+				aborts, err := c.countVisits(ctx, &version, idsFrom(i*distance+round, idsAtOnce))
+				total.Add(int64(aborts))
 				return err
 			})
 		}
@@ -81,4 +82,13 @@ func race(ctx context.Context, t table, engine conflict.Engine, distance int64) 
 		}
 	}
 	return total.Load(), nil
+}
+
+// idsFrom returns n consecutive ids.
+func idsFrom(first int64, n int) []int64 {
+	ids := make([]int64, n)
+	for i := range ids {
+		ids[i] = first + int64(i)
+	}
+	return ids
 }

@@ -1,30 +1,62 @@
 package main
 
 import (
+	"errors"
+	"io/fs"
 	"maps"
+	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/logstore"
 )
+
+var errSilent = errors.New("no answer")
+
+// unreliable returns a link that loses requests and answers. Some lost answers look as if the version was taken,
+// because a client has repeated its request.
+func unreliable() func(old, new string) error {
+	var calls, created atomic.Int64
+	return func(old, new string) error {
+		if calls.Add(1)%5 == 0 {
+			return errSilent
+		}
+		if err := os.Link(old, new); err != nil {
+			return err
+		}
+		return []error{nil, errSilent, fs.ErrExist}[created.Add(1)%3]
+	}
+}
+
+func newTable(t *testing.T) *table {
+	table, err := createTable(t.Context(), t.TempDir(), idsFrom(0, committers*idsEach))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { table.close() })
+	return table
+}
 
 func TestRace(t *testing.T) {
 	for _, tt := range []struct {
-		name        string
-		engine      conflict.Engine
-		distance    int64
-		leastAborts int64 // 0 means none
+		name           string
+		partitionsOnly bool
+		link           func(old, new string) error
+		distance       int64
+		leastAborts    int64 // 0 means none
 	}{
-		{"partition values alone", conflict.Engine{PartitionsOnly: true}, rowsEach, rounds * (committers - 1)},
-		{"the engine", conflict.Engine{}, rowsEach, 0},
-		{"the engine, and neighbors share a row", conflict.Engine{}, rowsEach - 1, rounds},
+		{"partition values alone", true, os.Link, idsEach, rounds * (committers - 1)},
+		{"the engine", false, os.Link, idsEach, 0},
+		{"the engine, and answers get lost", false, unreliable(), idsEach, 0},
+		{"neighbors share a row, and answers get lost", false, unreliable(), idsAtOnce - 1, rounds},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			table := table{t.TempDir()}
-			aborts, err := race(t.Context(), table, tt.engine, tt.distance)
+			table := newTable(t)
+			table.link = tt.link
+			aborts, err := race(t.Context(), table, tt.partitionsOnly, tt.distance)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -32,9 +64,12 @@ func TestRace(t *testing.T) {
 				t.Errorf("%d aborts, want %d or more, and none if that is 0", aborts, tt.leastAborts)
 			}
 			want := map[int64]int64{}
-			for i := range int64(committers) {
-				for row := range int64(rowsEach) {
-					want[i*tt.distance+row] += rounds
+			for id := range int64(committers * idsEach) {
+				want[id] = 0
+			}
+			for i := range int64(committers * rounds) {
+				for _, id := range idsFrom(i%committers*tt.distance+i/committers, idsAtOnce) {
+					want[id]++
 				}
 			}
 			if got := visitsIn(t, table); !maps.Equal(got, want) {
@@ -44,14 +79,26 @@ func TestRace(t *testing.T) {
 	}
 }
 
-// visitsIn returns the rows of a table. It replays the log with the library, not with the example's code.
-func visitsIn(t *testing.T, table table) map[int64]int64 {
-	store, err := logstore.OpenLocal(table.dir)
+func TestGivesUpWithoutAnswers(t *testing.T) {
+	table := newTable(t)
+	attempts := 0
+	table.link = func(string, string) error {
+		attempts++
+		return errSilent
+	}
+	c, err := newCommitter(table, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer store.Close()
-	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	_, err = c.countVisits(t.Context(), nil, idsFrom(0, 1))
+	if !errors.Is(err, conflict.ErrOutcomeUnknown) || !errors.Is(err, errSilent) || attempts != maxAttempts {
+		t.Errorf("after %d attempts: %v", attempts, err)
+	}
+}
+
+// visitsIn returns the rows of a table.
+func visitsIn(t *testing.T, table *table) map[int64]int64 {
+	s, err := table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,15 +108,15 @@ func visitsIn(t *testing.T, table table) map[int64]int64 {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows, err := table.readRows(add)
+		rows, err := table.readRows(t.Context(), add)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for id, count := range rows {
-			if _, twice := visits[id]; twice {
-				t.Errorf("two files have id %d", id)
+		for _, r := range rows {
+			if _, twice := visits[r.id]; twice {
+				t.Errorf("two rows have id %d", r.id)
 			}
-			visits[id] = count
+			visits[r.id] = r.visits
 		}
 	}
 	return visits

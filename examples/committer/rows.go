@@ -2,13 +2,12 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	parquetschema "github.com/apache/arrow-go/v18/parquet/schema"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
 // parquetSchema returns a new schema for each file, because a writer changes its nodes.
@@ -29,7 +29,7 @@ func parquetSchema() *parquetschema.GroupNode {
 }
 
 // writeRows writes the visits of some ids as a Parquet file. The statistics in its add are all that the engine needs.
-func (t table) writeRows(visits map[int64]int64) (*action.Add, error) {
+func (t *table) writeRows(visits map[int64]int64) (*action.Add, error) {
 	ids := slices.Sorted(maps.Keys(visits))
 	counts := make([]int64, len(ids))
 	for i, id := range ids {
@@ -47,7 +47,7 @@ func (t table) writeRows(visits map[int64]int64) (*action.Add, error) {
 		Stats: fmt.Sprintf(`{"numRecords":%d,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`,
 			len(ids), ids[0], ids[len(ids)-1]),
 	}
-	return add, os.WriteFile(filepath.Join(t.dir, add.Path), data, 0o666)
+	return add, os.WriteFile(t.path(add.Path), data, 0o666)
 }
 
 func encodeColumns(columns ...[]int64) ([]byte, error) {
@@ -70,10 +70,16 @@ func encodeColumns(columns ...[]int64) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// readRows returns the visits by id in a file that writeRows wrote.
-func (t table) readRows(add *action.Add) (map[int64]int64, error) {
+// A row has the visits of one id.
+type row struct {
+	position   int64 // in its file
+	id, visits int64
+}
+
+// readRows returns the rows of a file that writeRows wrote, except for the deleted ones.
+func (t *table) readRows(ctx context.Context, add *action.Add) (rows []row, err error) {
 	const memoryMapped = false
-	reader, err := file.OpenParquetFile(filepath.Join(t.dir, add.Path), memoryMapped)
+	reader, err := file.OpenParquetFile(t.path(add.Path), memoryMapped)
 	if err != nil {
 		return nil, err
 	}
@@ -90,17 +96,17 @@ func (t table) readRows(add *action.Add) (map[int64]int64, error) {
 			return nil, err
 		}
 	}
-	visits := map[int64]int64{}
-	for i, id := range ids {
-		visits[id] = counts[i]
+	open := func(ctx context.Context, name string, _ bool) (deletionvector.File, error) {
+		return t.store.Open(ctx, name)
 	}
-	return visits, nil
-}
-
-// mayHaveIDs reports whether a file may have an id from first to last. A file without statistics may.
-func mayHaveIDs(add *action.Add, first, last int64) bool {
-	var stats struct{ MinValues, MaxValues struct{ ID *int64 } }
-	err := json.Unmarshal([]byte(add.Stats), &stats)
-	least, most := stats.MinValues.ID, stats.MaxValues.ID
-	return err != nil || least == nil || most == nil || *least <= last && first <= *most
+	deleted, err := deletionvector.Load(ctx, add.DeletionVector, reader.NumRows(), deletionvector.Limits{}, open)
+	if err != nil {
+		return nil, err
+	}
+	for position := range reader.NumRows() {
+		if !deleted.Contains(position) {
+			rows = append(rows, row{position: position, id: ids[position], visits: counts[position]})
+		}
+	}
+	return rows, nil
 }

@@ -1,94 +1,125 @@
 package main
 
 import (
-	"bytes"
+	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A table is a Delta table in a local folder. To stay short, it has no checkpoints and doesn't sync its files.
-type table struct{ dir string }
+// A table is a Delta table in a local folder. To stay short, it writes no checkpoints, doesn't sync its files, and
+// leaves those of lost attempts to VACUUM.
+type table struct {
+	dir      string
+	store    *logstore.Local // only for reading
+	log      *deltalog.Log
+	metadata *action.Metadata
+	link     func(old, new string) error // os.Link, unless a test makes it fail
+}
 
 const schema = `{"type":"struct","fields":[` +
 	`{"name":"id","type":"long","nullable":true,"metadata":{}},` +
 	`{"name":"visits","type":"long","nullable":true,"metadata":{}}]}`
 
-// create writes version 0: a table without partitions that is clustered by id.
-func (t table) create() error {
-	if err := os.MkdirAll(filepath.Dir(t.commitPath(0)), 0o777); err != nil {
+// createTable writes version 0: a table without partitions that is clustered by id. One file has the ids, without
+// visits.
+func createTable(ctx context.Context, dir string, ids []int64) (*table, error) {
+	if err := os.MkdirAll(filepath.Join(dir, "_delta_log"), 0o777); err != nil {
+		return nil, err
+	}
+	t := &table{dir: dir, link: os.Link}
+	t.metadata = &action.Metadata{
+		ID: rand.Text(), Format: action.Format{Provider: "parquet"}, SchemaString: schema,
+		Configuration: map[string]string{"delta.enableDeletionVectors": "true"},
+	}
+	protocol := &action.Protocol{
+		MinReaderVersion: 3, ReaderFeatures: []string{"deletionVectors"},
+		MinWriterVersion: 7, WriterFeatures: []string{"deletionVectors", "clustering", "domainMetadata"},
+	}
+	clustering := &action.DomainMetadata{Domain: "delta.clustering", Configuration: `{"clusteringColumns":[["id"]]}`}
+	visits := map[int64]int64{}
+	for _, id := range ids {
+		visits[id] = 0
+	}
+	file, err := t.writeRows(visits)
+	if err != nil {
+		return nil, err
+	}
+	txn := &conflict.Transaction{ReadVersion: -1, Actions: []action.Action{protocol, t.metadata, clustering, file}}
+	txn.Describe("CREATE TABLE AS SELECT", writerName)
+	result, err := conflict.Check(ctx, txn)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.write(result); err != nil {
+		return nil, err
+	}
+	if t.store, err = logstore.OpenLocal(dir); err != nil {
+		return nil, err
+	}
+	t.log = deltalog.Open(t.store, deltalog.Options{})
+	return t, nil
+}
+
+func (t *table) close() error { return t.store.Close() }
+
+func (t *table) path(name string) string { return filepath.Join(t.dir, filepath.FromSlash(name)) }
+
+// open is Engine.Open.
+func (t *table) open(_ context.Context, name string) (conflict.File, error) {
+	return os.Open(t.path(name))
+}
+
+// write writes the files of a clear result, and then its commit. It fails if the version exists. A hard link makes the
+// whole commit appear at once.
+func (t *table) write(r conflict.Result) error {
+	if err := t.writeVectors(r.Files); err != nil {
 		return err
 	}
-	features := []string{"clustering", "domainMetadata"}
-	var commit []byte
-	for _, a := range []action.Action{
-		&action.Protocol{MinReaderVersion: 1, MinWriterVersion: 7, WriterFeatures: features},
-		&action.Metadata{ID: rand.Text(), Format: action.Format{Provider: "parquet"}, SchemaString: schema},
-		&action.DomainMetadata{Domain: "delta.clustering", Configuration: `{"clusteringColumns":[["id"]]}`},
-	} {
-		commit = append(action.Append(commit, a), '\n')
-	}
-	return t.createCommit(0, commit)
-}
-
-func (t table) commitPath(version int64) string {
-	return filepath.Join(t.dir, "_delta_log", fmt.Sprintf("%020d.json", version))
-}
-
-func (t table) readCommit(version int64) ([]byte, error) { return os.ReadFile(t.commitPath(version)) }
-
-// createCommit writes a version, or fails with [fs.ErrExist]. A hard link makes the whole file appear at once.
-func (t table) createCommit(version int64, commit []byte) error {
-	temporary := filepath.Join(t.dir, "_"+rand.Text())
+	temporary := t.path("_" + rand.Text())
 	defer os.Remove(temporary)
-	if err := os.WriteFile(temporary, commit, 0o666); err != nil {
+	if err := os.WriteFile(temporary, r.Commit(), 0o666); err != nil {
 		return err
 	}
-	return os.Link(temporary, t.commitPath(version))
+	return t.link(temporary, t.path(deltalog.CommitName(r.Version)))
 }
 
-// A snapshot is the state of a table at one version.
-type snapshot struct {
-	version  int64
-	protocol *action.Protocol
-	metadata *action.Metadata
-	files    map[string]*action.Add // by path
+// writeVectors writes files of deletion vectors. It leaves those of an earlier attempt alone, because that attempt may
+// be committed, and have readers.
+func (t *table) writeVectors(files []deletionvector.PackedFile) error {
+	for _, f := range files {
+		if info, err := os.Stat(t.path(f.Path)); err == nil && info.Size() == int64(len(f.Data)) {
+			continue
+		}
+		if err := os.WriteFile(t.path(f.Path), f.Data, 0o666); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// snapshot replays the log up to its newest version.
-func (t table) snapshot() (snapshot, error) {
-	s := snapshot{version: -1, files: map[string]*action.Add{}}
-	for ; ; s.version++ {
-		commit, err := t.readCommit(s.version + 1)
+// commitsFrom returns the commits from a version on.
+func (t *table) commitsFrom(version int64) (winners []*conflict.Winner, err error) {
+	for ; ; version++ {
+		data, err := os.ReadFile(t.path(deltalog.CommitName(version)))
 		if errors.Is(err, fs.ErrNotExist) {
-			return s, nil
+			return winners, nil
 		}
 		if err != nil {
-			return snapshot{}, err
+			return nil, err
 		}
-		for a, err := range action.All(bytes.NewReader(commit), 0) {
-			if err != nil {
-				return snapshot{}, err
-			}
-			s.apply(a)
+		winner, err := conflict.ParseWinner(version, data)
+		if err != nil {
+			return nil, err
 		}
-	}
-}
-
-func (s *snapshot) apply(a action.Action) {
-	switch a := a.(type) {
-	case *action.Protocol:
-		s.protocol = a
-	case *action.Metadata:
-		s.metadata = a
-	case *action.Add:
-		s.files[a.Path] = a
-	case *action.Remove:
-		delete(s.files, a.Path)
+		winners = append(winners, winner)
 	}
 }
