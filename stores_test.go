@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -54,6 +55,9 @@ func TestCountersShowRequestsAndRepeats(t *testing.T) {
 		defer table.Close()
 		if table.Store() != deltaskip.Store(store) {
 			t.Errorf("the table's store is a %T", table.Store())
+		}
+		if log := deltalog.Open(store, deltalog.Options{}); log.Store() != deltaskip.Store(store) {
+			t.Errorf("the log's store is a %T", log.Store())
 		}
 		calls, requests := store.Calls(), counters.Requests.Load()
 		must(deltaskip.AppendRows(ctx, table, []row{{1}}))

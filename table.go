@@ -163,7 +163,7 @@ func (t *Table) addJobs() {
 // for their commit then fail with [ErrClosed], or with [ErrOutcomeUnknown] if it is being written. Maintenance is
 // dropped, and Options.OnError gets an [ErrUnfinished].
 func (t *Table) Close() {
-	defer hedge.Drain(t.log.Store(), time.Now().Add(lastWork))
+	defer hedge.Drain(t.log.Guarded(), time.Now().Add(lastWork))
 	defer time.AfterFunc(lastWork, t.state.Abort).Stop()
 	t.upkeep.beginClosing()
 	t.queue.Close()

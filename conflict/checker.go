@@ -140,7 +140,7 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 		log: log, o: o, features: setOf(o.Features), listed: &listed{}, sortings: &ownSortings{}, table: o.Table,
 	}
 	if o.Table == "" {
-		c.table = hedge.Bare(log.Store())
+		c.table = hedge.Bare(log.Guarded())
 		if !reflect.ValueOf(c.table).Comparable() {
 			c.table = c
 		}
@@ -585,7 +585,7 @@ func (c *Checker) observe(ctx context.Context, e Event) {
 func (c *Checker) source() rows.Source {
 	files := c.o.DataFiles
 	if files == nil {
-		files = c.log.Store()
+		files = c.log.Guarded()
 	}
 	return rows.Source{Table: files, Roots: c.o.Roots, Limits: c.o.Limits}
 }

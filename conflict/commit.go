@@ -43,13 +43,13 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	}
 	checker.partial = o.PartialCompaction
 	checker.ignoresWrittenAppIDs = o.IgnoreWrittenAppIDs
-	arbiter := logstore.ArbiterOf(log.Store())
+	arbiter := logstore.ArbiterOf(log.Guarded())
 	if !o.SkipProbe && arbiter == nil {
-		if err := probeOnce(ctx, log.Store(), func() {}); err != nil {
+		if err := probeOnce(ctx, log.Guarded(), func() {}); err != nil {
 			return nil, fmt.Errorf("conflict: this store cannot be committed to: %w", err)
 		}
 	}
-	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, line: pacing.LineFor(ctx, log.Store())}
+	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, line: pacing.LineFor(ctx, log.Guarded())}
 	com.tail = tail{
 		moved: com.moved, maxBytes: min(maxRemembered, checker.o.Cache.budget/2), delivering: semaphore.NewWeighted(1),
 	}

@@ -142,7 +142,7 @@ func (u *unit) deleteBuried(ctx context.Context, version int64) error {
 	log, id := u.c.log, u.id
 	cleanup.Run(ctx, func(ctx context.Context) {
 		if commit, err := log.Commit(ctx, version); err == nil && Holds(commit, id) {
-			_ = log.Store().Delete(ctx, deltalog.CommitName(version))
+			_ = log.Guarded().Delete(ctx, deltalog.CommitName(version))
 		}
 	})
 	return fmt.Errorf("conflict: not committed: others had written version %d, and it was cleaned up: %w",

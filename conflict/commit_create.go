@@ -21,7 +21,7 @@ import (
 func CreateTable(
 	ctx context.Context, log *deltalog.Log, txn *Transaction, o CommitOptions,
 ) (newest *deltalog.Head, created bool, err error) {
-	trusted := o.SkipProbe || logstore.ArbiterOf(log.Store()) != nil
+	trusted := o.SkipProbe || logstore.ArbiterOf(log.Guarded()) != nil
 	o.SkipProbe = true
 	c, err := NewCommitter(ctx, log, o)
 	if err != nil {
@@ -40,7 +40,7 @@ func CreateTable(
 	}
 	if trusted {
 		create()
-	} else if failed := probeOnce(ctx, log.Store(), create); failed != nil && !created {
+	} else if failed := probeOnce(ctx, log.Guarded(), create); failed != nil && !created {
 		reading.Wait()
 		if err == nil || errors.Is(err, deltalog.ErrNoTable) {
 			err = fmt.Errorf("conflict: this store cannot be committed to: %w", failed)

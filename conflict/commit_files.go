@@ -219,7 +219,7 @@ func (u *unit) lookFor(ctx context.Context, files []string) error {
 		const advice = "write the rows again, or restore a later version"
 		return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, fate, name, advice)
 	}
-	store := u.c.log.Store()
+	store := u.c.log.Guarded()
 	if u.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog
 		posted, err := notice.Post(ctx, store, notice.Keep, files)
 		if err != nil {

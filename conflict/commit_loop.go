@@ -207,7 +207,7 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	data := encode(t)
 	u.on(send)
 	u.doubt.begin(u.c.answerTime(u.pacer, len(data)))
-	entry, err := logstore.CreateEntry(ctx, u.c.log.Store(), deltalog.CommitName(t.next), data)
+	entry, err := logstore.CreateEntry(ctx, u.c.log.Guarded(), deltalog.CommitName(t.next), data)
 	u.on(eventOf(err))
 	u.lastAnswer = err
 	took := u.c.o.Clock.Now().Sub(start.clock)
@@ -252,7 +252,7 @@ func (c *Committer) checkWritable(ctx context.Context, t *candidate) error {
 // is free, and nothing else would stop the write. In other stores the check would double the time of a commit, so it is
 // made only after a lost race, or after a minute without a look at the log.
 func (u *unit) checkFolder(ctx context.Context) error {
-	if !logstore.IsLocal(u.c.log.Store()) || u.state != idle {
+	if !logstore.IsLocal(u.c.log.Guarded()) || u.state != idle {
 		return nil
 	}
 	return u.c.checkNotReplaced(ctx, u.previous())

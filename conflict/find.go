@@ -108,7 +108,7 @@ func extent(ctx context.Context, log *deltalog.Log, from int64) (*Search, error)
 // extend adds commits that the store has but doesn't list yet: some stores list new names with a delay.
 func (s *Search) extend(ctx context.Context, log *deltalog.Log, to *int64) error {
 	for to == nil || s.To < *to {
-		f, err := log.Store().Open(ctx, deltalog.CommitName(s.To+1))
+		f, err := log.Guarded().Open(ctx, deltalog.CommitName(s.To+1))
 		if errors.Is(err, logstore.ErrNotFound) {
 			return nil
 		}

@@ -92,7 +92,7 @@ type ownCommit struct {
 
 // newWatch returns nil if no other writer overwrites commits in the store.
 func newWatch(c *Committer) *watch {
-	if c.o.Spark == TrustSpark || !logstore.SparkOverwrites(c.log.Store()) {
+	if c.o.Spark == TrustSpark || !logstore.SparkOverwrites(c.log.Guarded()) {
 		return nil
 	}
 	w := &watch{
@@ -242,7 +242,8 @@ func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownComm
 	g, reading := errgroup.WithContext(ctx)
 	g.SetLimit(comparedAtOnce)
 	var failed error
-	for e, err := range w.c.log.Store().List(ctx, deltalog.Dir, fmt.Sprintf("%s/%020d", deltalog.Dir, own[0].version)) {
+	after := fmt.Sprintf("%s/%020d", deltalog.Dir, own[0].version)
+	for e, err := range w.c.log.Guarded().List(ctx, deltalog.Dir, after) {
 		failed = err
 		if err != nil || e.Name > last || reading.Err() != nil {
 			break

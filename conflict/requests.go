@@ -12,7 +12,7 @@ import (
 // [Counters] count all of them. log may be nil.
 func (o *Options) guardStores(log *deltalog.Log) {
 	if log != nil {
-		countRequests(o.Observer, log.Store())
+		countRequests(o.Observer, log.Guarded())
 	}
 	o.DataFiles = hedge.Store(o.DataFiles)
 	countRequests(o.Observer, o.DataFiles)

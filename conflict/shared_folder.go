@@ -21,7 +21,7 @@ func (k *collector) startListing(ctx context.Context) {
 	var listing sync.WaitGroup
 	listing.Go(func() {
 		defer recoverTo(new(error))
-		for e, err := range k.c.log.Store().List(ctx, offersDir, after) {
+		for e, err := range k.c.log.Guarded().List(ctx, offersDir, after) {
 			if err != nil || len(entries) == maxOffersListed {
 				return
 			}
@@ -67,7 +67,7 @@ func (k *collector) readOffers(ctx context.Context, entries []logstore.Entry) {
 	fresh, stale := k.sortOut(entries)
 	k.delete(ctx, stale)
 	eachAtOnce(fresh, func(p *pendingOffer) {
-		data, entry, err := k.c.log.Store().Get(ctx, p.path(), maxOfferBytes)
+		data, entry, err := k.c.log.Guarded().Get(ctx, p.path(), maxOfferBytes)
 		if errors.Is(err, logstore.ErrTooLarge) {
 			p.refuse(offerTooLarge(entry.Size))
 		} else if err == nil { // otherwise it has been deleted, or the next round reads it
@@ -166,7 +166,7 @@ func (k *collector) dropDecided(ctx context.Context) {
 // waits has its offer in memory. A file that stays is deleted by a later collector.
 func (k *collector) delete(ctx context.Context, names []string) {
 	if len(names) > 0 {
-		k.background.Go(func() { eachAtOnce(names, func(name string) { _ = k.c.log.Store().Delete(ctx, name) }) })
+		k.background.Go(func() { eachAtOnce(names, func(name string) { _ = k.c.log.Guarded().Delete(ctx, name) }) })
 	}
 }
 

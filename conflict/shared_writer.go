@@ -362,7 +362,7 @@ func (w *waiter) store(ctx context.Context) error {
 	checking.Go(func() error { return w.c.checkNotReplaced(ctx, known) })
 	writing, cancel := context.WithTimeout(ctx, max(w.c.sharing.timeout(maxPatience), minOfferTime))
 	defer cancel()
-	if err := w.c.log.Store().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
+	if err := w.c.log.Guarded().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
 		w.c.startCollector(maxSingles)
 	}
 	return checking.Wait()

@@ -125,7 +125,7 @@ func (s *sparkDetector) look(ctx context.Context, version, n int64) error {
 	var reading errgroup.Group
 	for v := max(version-n, 0); v < version; v++ {
 		reading.Go(func() error {
-			data, entry, err := s.c.log.Store().Get(ctx, deltalog.CommitName(v), wholeCommit)
+			data, entry, err := s.c.log.Guarded().Get(ctx, deltalog.CommitName(v), wholeCommit)
 			if errors.Is(err, logstore.ErrNotFound) || errors.Is(err, logstore.ErrTooLarge) {
 				return nil
 			}

@@ -54,7 +54,7 @@ func (c *Checker) list(
 // unlisted returns a commit that exists according to the store but is missing from its listing, if the commit can be
 // opened. Network file systems list folders as they were some seconds ago.
 func (c *Checker) unlisted(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
-	f, err := c.log.Store().Open(ctx, deltalog.CommitName(version))
+	f, err := c.log.Guarded().Open(ctx, deltalog.CommitName(version))
 	if errors.Is(err, logstore.ErrNotFound) {
 		return nil, nil
 	}

@@ -41,7 +41,8 @@ func (o Options) withDefaults() Options {
 
 // A Log is the log of one table. It holds no state of the table, and is safe for concurrent use.
 type Log struct {
-	store      logstore.Store
+	given      logstore.Store
+	store      logstore.Store // given, with a guard against slow requests
 	o          Options
 	arbitrated bool // the store is a [logstore.Arbiter]
 }
@@ -49,11 +50,15 @@ type Log struct {
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
 // progress, and sends stragglers again, so keep it for as long as you use the table.
 func Open(store logstore.Store, o Options) *Log {
-	return &Log{store: hedge.Store(store), o: o.withDefaults(), arbitrated: logstore.ArbiterOf(store) != nil}
+	arbitrated := logstore.ArbiterOf(store) != nil
+	return &Log{given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated}
 }
 
-// Store returns the store that contains the log.
-func (l *Log) Store() logstore.Store { return l.store }
+// Store returns the store that contains the log, as it was passed to [Open].
+func (l *Log) Store() logstore.Store { return l.given }
+
+// Guarded returns the store as the log uses it: its requests always end, and its stragglers are sent again.
+func (l *Log) Guarded() logstore.Store { return l.store }
 
 // A CommitFile is a commit in a listing.
 type CommitFile struct {

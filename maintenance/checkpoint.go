@@ -60,7 +60,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 		return nil, fmt.Errorf("maintenance: %w", err)
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
-	arbiter := logstore.ArbiterOf(log.Store())
+	arbiter := logstore.ArbiterOf(log.Guarded())
 	if err := checkSupported(s.Protocol, s.Metadata); err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 		return nil, err
 	}
 	done := &Written{Version: s.Version}
-	if done.Existed, err = hasCheckpoint(ctx, log.Store(), s.Version); err != nil || done.Existed {
+	if done.Existed, err = hasCheckpoint(ctx, log.Guarded(), s.Version); err != nil || done.Existed {
 		return done, err
 	}
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
@@ -83,7 +83,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	if kept, err := property.FilesKept(s.Metadata.Configuration); err == nil {
 		form.TombstonesSince = clock(o.Now).Add(-kept)
 	}
-	last, err := writeIfAbsent(ctx, log.Store(), s, form)
+	last, err := writeIfAbsent(ctx, log.Guarded(), s, form)
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
 		return done, nil
@@ -111,7 +111,7 @@ func writeIfAbsent(
 // ensureClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
 // Once the first commits are gone, they need the classic one to find the protocol, and so to fail with a clear error.
 func ensureClassic(ctx context.Context, log *deltalog.Log, version int64) error {
-	for e, err := range log.Store().List(ctx, deltalog.Dir, fmt.Sprintf("%s/%020d", deltalog.Dir, version)) {
+	for e, err := range log.Guarded().List(ctx, deltalog.Dir, fmt.Sprintf("%s/%020d", deltalog.Dir, version)) {
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func ensureClassic(ctx context.Context, log *deltalog.Log, version int64) error 
 	if checkSupported(s.Protocol, s.Metadata) != nil {
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
-	if _, err = writeIfAbsent(ctx, log.Store(), s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
+	if _, err = writeIfAbsent(ctx, log.Guarded(), s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
 		return nil
 	}
 	return err

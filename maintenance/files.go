@@ -84,7 +84,7 @@ type Unused struct {
 //
 // It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
-	if _, ok := log.Store().(logstore.Walker); !ok {
+	if _, ok := log.Guarded().(logstore.Walker); !ok {
 		return nil, errors.New("maintenance: this store can't list the files in subfolders")
 	}
 	head, err := log.Head(ctx)
@@ -109,7 +109,7 @@ func search(
 	if err != nil {
 		return nil, err
 	}
-	versions := &logCleaner{store: log.Store(), now: now, cutoff: now.Add(-kept)}
+	versions := &logCleaner{store: log.Guarded(), now: now, cutoff: now.Add(-kept)}
 	retained, err := versions.newestAtCutoff(ctx, head.Metadata)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func search(
 		return nil, err
 	}
 	u := &Unused{Version: head.Version, garbage: g}
-	for e, err := range log.Store().(logstore.Walker).Walk(ctx, g.folder.skip) {
+	for e, err := range log.Guarded().(logstore.Walker).Walk(ctx, g.folder.skip) {
 		if err != nil {
 			return nil, fmt.Errorf("listing the table's files: %w", err)
 		}

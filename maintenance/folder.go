@@ -15,7 +15,7 @@ import (
 // FirstFile returns the name of a file that VACUUM would delete at some time if the log's table didn't have it. Call it
 // before you create a table. The name is empty if there is no such file, or if the store is no [logstore.Walker].
 func FirstFile(ctx context.Context, log *deltalog.Log) (string, error) {
-	store, ok := log.Store().(logstore.Walker)
+	store, ok := log.Guarded().(logstore.Walker)
 	if !ok {
 		return "", nil
 	}

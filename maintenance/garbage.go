@@ -95,9 +95,9 @@ func newGarbage(
 	}
 	opened := latest(clock(o.Now).Add(time.Since(began)), head.Entry.ModTime)
 	g := &garbage{
-		log: log, store: log.Store(), head: head, caller: o, oldest: head.Version,
+		log: log, store: log.Guarded(), head: head, caller: o, oldest: head.Version,
 		cutoff: cutoff, horizon: opened.Add(tombstoneSlack - tombstonesKept),
-		needed: newFilesInUse(log.Store()), removed: newFileNames(), waiting: newFileNames(),
+		needed: newFilesInUse(log.Guarded()), removed: newFileNames(), waiting: newFileNames(),
 		folder: tableFolder{partitions: partitionPrefixes(newest)},
 	}
 	if err := g.needed.addFiles(ctx, newest); err != nil {

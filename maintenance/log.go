@@ -68,7 +68,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 		return nil, fmt.Errorf("maintenance: %w", err)
 	}
 	now := clock(o.Now)
-	c := &logCleaner{store: log.Store(), o: o, now: now, done: done, upTo: math.MaxInt64}
+	c := &logCleaner{store: log.Guarded(), o: o, now: now, done: done, upTo: math.MaxInt64}
 	if o.Keep != nil {
 		c.upTo = *o.Keep
 	}

@@ -112,7 +112,7 @@ func newRound(log *deltalog.Log, head *deltalog.Head, o TidyOptions) (*round, er
 		now = committed
 	}
 	return &round{
-		log: log, store: log.Store(), head: head, now: now, wait: upkeep.TidyEvery(logKept, kept),
+		log: log, store: log.Guarded(), head: head, now: now, wait: upkeep.TidyEvery(logKept, kept),
 		caller: FilesOptions{InUse: o.InUse, Reading: o.Reading, Writing: o.Writing, Now: o.Now}, logger: o.Logger,
 		logCutoff: now.Add(-max(logKept, minAge)), fileCutoff: now.Add(-kept),
 	}, nil

@@ -23,7 +23,7 @@ func Buried(ctx context.Context, log *deltalog.Log, deadline time.Time) (Finding
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var buried []string
-	for _, c := range suspects(ctx, log.Store()) {
+	for _, c := range suspects(ctx, log.Guarded()) {
 		if place, err := log.Locate(ctx, c.Version); err == nil && place == deltalog.Buried {
 			buried = append(buried, fmt.Sprintf("version %d, written %s", c.Version,
 				c.Entry.ModTime.UTC().Format("2006-01-02 15:04:05 UTC")))

@@ -100,7 +100,7 @@ func forkOf(ctx context.Context, table, branch *deltalog.Log, o Options) (int64,
 	}
 	firstMissing := false // both logs may begin with a checkpoint
 	same := func(ctx context.Context, version int64) (bool, error) {
-		equal, err := sameFile(ctx, table.Store(), branch.Store(), deltalog.CommitName(version))
+		equal, err := sameFile(ctx, table.Guarded(), branch.Guarded(), deltalog.CommitName(version))
 		if version == first && errors.Is(err, logstore.ErrNotFound) {
 			firstMissing = true
 			return true, nil

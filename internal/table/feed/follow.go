@@ -36,7 +36,7 @@ type follower struct {
 // follow yields the commits of a query, and waits for those that don't exist yet.
 func follow(ctx context.Context, log *deltalog.Log, b bounds, poll time.Duration) iter.Seq2[deltalog.Step, error] {
 	return func(yield func(deltalog.Step, error) bool) {
-		f := &follower{store: log.Store(), poll: poll, next: b.first, last: b.newest.Entry, missed: true}
+		f := &follower{store: log.Guarded(), poll: poll, next: b.first, last: b.newest.Entry, missed: true}
 		wait := func(waits int) error { return f.wait(ctx, waits) }
 		for step, err := range log.WalkTable(ctx, b.newest, b.first, b.last, wait) {
 			if err == nil {

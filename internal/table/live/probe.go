@@ -27,7 +27,7 @@ func (s *State) testStore(ctx context.Context) error {
 	if s.untested.Load() == nil {
 		return nil
 	}
-	if err := logstore.Probe(ctx, s.log.Store(), deltalog.Dir); err != nil {
+	if err := logstore.Probe(ctx, s.log.Guarded(), deltalog.Dir); err != nil {
 		return fmt.Errorf("deltaskip: this store cannot be committed to: %w", err)
 	}
 	s.untested.Store(nil)

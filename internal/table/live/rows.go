@@ -35,11 +35,11 @@ const defaultDiskBytes = 10 << 30
 // openDisk opens the folder for the pages of data files, if the table is to have one. Other tables may share the
 // folder, and have files with the same name, size and time.
 func (s *State) openDisk(tableID string) (err error) {
-	if logstore.IsLocal(s.log.Store()) || s.o.CacheDir == "" {
+	if logstore.IsLocal(s.log.Guarded()) || s.o.CacheDir == "" {
 		return nil
 	}
 	o := diskcache.Options{Table: tableID, Bytes: cmp.Or(s.o.MaxDiskBytes, defaultDiskBytes), DataFiles: true}
-	if s.rows.disk, err = diskcache.New(s.log.Store(), s.o.CacheDir, o); err != nil {
+	if s.rows.disk, err = diskcache.New(s.log.Guarded(), s.o.CacheDir, o); err != nil {
 		return fmt.Errorf("Options.CacheDir: %w", err)
 	}
 	s.rows.cache.Disk = s.rows.disk
@@ -88,7 +88,7 @@ func (s *State) source(store logstore.Store) rows.Source {
 }
 
 // Uncached returns a source that opens files in the store itself. The cache would hide that a vacuum has deleted one.
-func (s *State) Uncached() rows.Source { return s.source(s.log.Store()) }
+func (s *State) Uncached() rows.Source { return s.source(s.log.Guarded()) }
 
 // SourceForAppends returns the source whose store gets appended files. A program that only appends never reads them
 // again, so they bypass the cache.

@@ -67,7 +67,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
 	s.looks.refresh = func(ctx context.Context) error { return s.group.Refresh(ctx) }
-	s.rows.store = s.rows.cache.Store(log.Store())
+	s.rows.store = s.rows.cache.Store(log.Guarded())
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
 	s.table.Life, s.abort = context.WithCancel(context.WithoutCancel(ctx))
@@ -77,7 +77,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table.Cache = s.rows.cache
 	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
 	s.table.Validate = s.Validate
-	s.table.Turns = pacing.LineFor(ctx, log.Store())
+	s.table.Turns = pacing.LineFor(ctx, log.Guarded())
 	return s
 }
 
@@ -92,7 +92,7 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 	// The test of the store runs meanwhile to save round trips. On a disk it waits, because it would leave a _delta_log
 	// in a folder that is no table.
 	var g errgroup.Group
-	onDisk := logstore.IsLocal(s.log.Store())
+	onDisk := logstore.IsLocal(s.log.Guarded())
 	if !onDisk {
 		g.Go(connect)
 	}

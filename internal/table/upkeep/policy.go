@@ -78,7 +78,7 @@ type Last struct {
 // ReadLast reads _last_checkpoint. After an error a checkpoint seems due, and writing it reports what is wrong.
 func ReadLast(ctx context.Context, log *deltalog.Log) Last {
 	const limit = 16 << 20
-	text, entry, err := log.Store().Get(ctx, deltalog.Dir+"/_last_checkpoint", limit)
+	text, entry, err := log.Guarded().Get(ctx, deltalog.Dir+"/_last_checkpoint", limit)
 	if err != nil {
 		return Last{}
 	}
