@@ -57,7 +57,8 @@ func (b *budget) probeAnswered(othersWait bool) {
 	}
 }
 
-// inVain notes that the first copy of a repeated request has won. The store may be slow as a whole.
+// inVain notes that a repeat has become a straggler itself, and lost to the first copy.
+// The store may be slow as a whole.
 func (b *budget) inVain() {
 	b.saved /= 2
 	b.probes = 0

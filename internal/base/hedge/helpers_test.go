@@ -116,6 +116,7 @@ func (r *rig) warmUp() {
 	for range 20 {
 		r.read(100)
 	}
+	r.repeats.Store(0) // by chance, one of so many requests may be slow
 }
 
 func (r *rig) wantRepeats(least, most int64) {

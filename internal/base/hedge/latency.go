@@ -9,6 +9,8 @@ const (
 	leastMargin = 25 * time.Millisecond
 	// leastSamples is how many answers it takes to judge a request.
 	leastSamples = 3
+	// leastMemory is over how many answers the estimate is averaged at least.
+	leastMemory = 16
 )
 
 // A latency estimates how long requests have lately taken.
@@ -22,24 +24,29 @@ type latency struct {
 
 func (l *latency) known() bool { return l.samples == leastSamples }
 
-func (l *latency) add(took time.Duration, bytes int64) {
+// add learns from an answer. peers is how many requests were open at some time together with this one.
+//
+// The answers to a burst arrive sorted by their latency. An estimate that followed the last few would run ahead of the
+// stragglers, and never find one. So it averages over several bursts, as RFC 7323 does in its appendix G.
+func (l *latency) add(took time.Duration, bytes, peers int64) {
 	if l.samples == 0 {
 		*l = latency{samples: 1, mean: took, deviation: took / 2, fastest: took, bytes: bytes}
 		return
 	}
-	// One straggler moves the estimate little. If all requests get slower, each answer raises it by almost half.
+	// One straggler moves the estimate little. If all requests get slower, each round raises it by almost half.
 	took = min(took, 2*l.limit(bytes))
 	l.samples = min(l.samples+1, leastSamples)
-	l.deviation += ((took - l.mean).Abs() - l.deviation) / 16
-	l.mean += (took - l.mean) / 16
+	memory := max(leastMemory, 2*peers)
+	l.deviation += ((took - l.mean).Abs() - l.deviation) / time.Duration(memory)
+	l.mean += (took - l.mean) / time.Duration(memory)
 	l.fastest = min(took, l.fastest+(took-l.fastest)/256)
-	l.bytes += (bytes - l.bytes) / 16
+	l.bytes += (bytes - l.bytes) / leastMemory
 }
 
-// limit returns the time after which a request of a size is clearly slower than the others. The margin is at least a
-// round trip, because a repeat takes that long.
+// limit returns the time after which a request of a size is clearly slower than the others. The margin is at least half a
+// round trip, because a request that is less late will probably be answered before its repeat.
 func (l *latency) limit(bytes int64) time.Duration {
-	limit := l.mean + max(4*l.deviation, l.fastest, leastMargin)
+	limit := l.mean + max(3*l.deviation, l.fastest/2, leastMargin)
 	if usual := max(l.bytes, smallBytes); bytes > usual && l.samples > 0 {
 		return time.Duration(float64(limit) * float64(bytes) / float64(usual))
 	}

@@ -45,6 +45,7 @@ type class struct {
 	latency
 	open     list.List // of *flight, oldest first
 	answered int64
+	newest   time.Duration // how long the newest answer took
 }
 
 // Counts names the counters of one observer.
@@ -125,7 +126,7 @@ func (s *Sender) learn(f *flight, a *attempt, took time.Duration, err error) {
 	switch {
 	case a.probe:
 		s.budget.probeAnswered(s.calls > 1)
-	case a.first && len(f.copies) > 1:
+	case a.first && len(f.copies) > 1 && time.Since(f.copies[1].sent) > f.class.limit(f.Bytes):
 		s.budget.inVain()
 	}
 	if f.uncounted {
@@ -140,15 +141,17 @@ func (s *Sender) learn(f *flight, a *attempt, took time.Duration, err error) {
 	s.distance.addTrip()
 	s.budget.earn()
 	f.class.answered++
+	f.class.newest = took
 	if sizeClass(a.found.Load()) > sizeClass(f.Bytes) {
 		return // it was larger than its class
 	}
 	if a.first && f.probes > 0 { // even the probe was slow, so what was learned no longer holds
 		f.class.latency = latency{}
 	}
-	f.class.add(took, f.Bytes)
+	peers := f.class.answered - f.answered + int64(f.class.open.Len())
+	f.class.add(took, f.Bytes, peers)
 	if f.Bytes <= smallBytes {
-		s.small.add(took, f.Bytes)
+		s.small.add(took, f.Bytes, peers)
 	}
 }
 
@@ -183,10 +186,15 @@ func (s *Sender) judge(f *flight, late time.Duration) (verdict, time.Duration) {
 	nap := longestNap
 	if slow, ok := s.straggles(f); ok && len(f.copies) < mostSlowCopies {
 		due := slow << (len(f.copies) - 1)
-		if quiet >= due && f.standsOut(now) && s.budget.spend() {
+		switch {
+		case quiet < due:
+			nap = due - quiet
+		case f.standsOut(now) && s.budget.spend():
 			return repeat, min(2*due, longestNap)
+		default:
+			nap = quiet / 16
 		}
-		nap = min(max(due-quiet, quiet/8, instant), longestNap)
+		nap = min(max(nap, instant), longestNap)
 	}
 	if f.Repeat != Never && len(f.copies) < mostCopies {
 		due := max(silence, 2*usual)<<f.probes + transferTime(unseen, slowLine)
@@ -225,11 +233,17 @@ func transferTime(bytes, rate int64) time.Duration {
 }
 
 // standsOut reports whether a call is slow by itself. If many of its class have waited about as long, and few were
-// answered meanwhile, they stand in one queue, and a repeat would only join it.
+// answered meanwhile, they stand in one queue, and a repeat would only join it. So does a call whose peers are still
+// being answered after about as long a wait.
 func (f *flight) standsOut(now time.Time) bool {
 	const answersForEach = 10
-	allowed := (f.class.answered - f.answered) / answersForEach
-	peers := f.began.Add(now.Sub(f.began) / 4)
+	age := now.Sub(f.began)
+	answers := f.class.answered - f.answered
+	if answers > 0 && (age-f.class.newest).Abs() < age/16 {
+		return false
+	}
+	allowed := answers / answersForEach
+	peers := f.began.Add(age / 4)
 	for e := f.class.open.Front(); e != nil && allowed >= 0; e = e.Next() {
 		other := e.Value.(*flight)
 		if other.began.After(peers) {

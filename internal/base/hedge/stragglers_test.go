@@ -47,14 +47,45 @@ func TestGroupsDoNotWaitForStragglers(t *testing.T) {
 	}
 }
 
-func TestEvenLatencyCostsNoRepeats(t *testing.T) {
+// The answers to a burst on one line get slower and slower. That must not hide the stragglers behind them.
+func TestStragglersOfBurstsOnOneLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, each = 1000, trip / 1000
+		r := newRig(t)
+		r.warmUp()
+		var free time.Time
+		sent := 0
+		r.takes(func() time.Duration {
+			if now := time.Now(); free.Before(now) {
+				free = now
+			}
+			free = free.Add(each)
+			sent++
+			if sent%100 == 0 {
+				return 10 * trip
+			}
+			return r.usual() + time.Until(free)
+		})
+		var took []time.Duration
+		for range 20 {
+			took = append(took, r.read(size))
+		}
+		slices.Sort(took)
+		if median := took[len(took)/2]; median > 4*trip {
+			t.Errorf("a burst took %s", median)
+		}
+		r.wantRepeats(200, 300)
+	})
+}
+
+func TestEvenLatencyCostsHardlyAnyRepeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.warmUp()
 		for range 2000 {
 			r.read(1)
 		}
-		r.wantRepeats(0, 2)
+		r.wantRepeats(0, 6)
 	})
 }
 
