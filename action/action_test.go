@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -311,4 +312,21 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("not the same twice:\n%s\n%s", once, twice)
 		}
 	})
+}
+
+func TestEntriesOfAMapAllocateLittle(t *testing.T) {
+	const entries = 10_000
+	line := []byte(`{"add":{"path":"a","tags":{"first":null`)
+	for i := range entries {
+		line = fmt.Appendf(line, `,"tag %d":""`, i)
+	}
+	line = append(line, "}}}"...)
+	allocations := testing.AllocsPerRun(1, func() {
+		if a, err := Parse(line); err != nil || len(a.(*Add).Tags) != entries+1 {
+			t.Fatal(err)
+		}
+	})
+	if allocations > 1.1*entries { // one for each key
+		t.Errorf("%.0f allocations", allocations)
+	}
 }

@@ -252,18 +252,22 @@ func (d *decoder) stringMap(to *map[string]*string) {
 		d.fail("not an object")
 		return
 	}
-	m := map[string]*string{}
-	path := d.path
+	// A line has room for millions of entries. Counting them costs far less than growing the map.
+	n := 0
+	_, _ = jsonscan.Object(d.text, d.at, func([]byte, int, int) error { n++; return nil }) // the next call fails, too
+	m, values := make(map[string]*string, n), make([]string, n)
 	_, err := jsonscan.Object(d.text, d.at, func(key []byte, from, end int) error {
 		if d.null(from) {
 			m[string(key)] = nil
 			return nil
 		}
 		d.at, d.end = from, end
-		d.path = path + "." + string(key)
-		var s *string
-		d.optionalString(&s)
-		m[string(key)] = s
+		d.string(&values[0])
+		if bad, ok := d.err.(*CorruptError); ok {
+			bad.Field += "." + string(key)
+		}
+		m[string(key)] = &values[0]
+		values = values[1:]
 		return d.err
 	})
 	if d.err == nil && err != nil {
