@@ -360,8 +360,11 @@ func exactDecimal(text string, t *arrow.Decimal128Type) (decimal128.Num, bool) {
 	if small, err := strconv.ParseInt(whole+fraction, 10, 64); err == nil && shift == 0 { // the usual form
 		return decimal128.FromI64(small), decimal128.FromI64(small).FitsInPrecision(t.Precision)
 	}
+	if len(mantissa) > 1000 { // SetString takes quadratic time
+		return decimal128.Num{}, false
+	}
 	v, ok := new(big.Int).SetString(whole+fraction, 10)
-	if !ok || len(mantissa) > 1000 {
+	if !ok {
 		return decimal128.Num{}, false
 	}
 	ten := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(shift, -shift))), nil)

@@ -43,7 +43,16 @@ func (e *SyntaxError) Error() string {
 		return r
 	}, string(before)+string(after))
 	return fmt.Sprintf("predicate: syntax error at line %d, column %d: %s\n  %s\n  %s^",
-		number, column, e.Message, shown, strings.Repeat(" ", len(before)))
+		number, column, shortened(e.Message), shown, strings.Repeat(" ", len(before)))
+}
+
+// shortened drops the middle of a long message. Messages quote a token, which may have megabytes.
+func shortened(message string) string {
+	const kept = 250 // bytes at each end
+	if len(message) <= 2*kept {
+		return message
+	}
+	return strings.ToValidUTF8(message[:kept]+"…"+message[len(message)-kept:], "")
 }
 
 type tokenKind uint8

@@ -412,3 +412,16 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlySignificantDigitsCount(t *testing.T) {
+	zeros, nines := strings.Repeat("0", 1000), strings.Repeat("9", 38)
+	for _, sign := range []string{"", "-"} {
+		if _, err := Parse(sign+zeros+nines, ParseOptions{}); err != nil {
+			t.Error(err)
+		}
+		_, err := Parse(sign+nines+zeros, ParseOptions{})
+		if ErrorClass(err) != "DECIMAL_PRECISION_EXCEEDS_MAX_PRECISION" || len(err.Error()) > 1000 {
+			t.Error(err)
+		}
+	}
+}

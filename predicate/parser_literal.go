@@ -98,8 +98,11 @@ func decimalLiteral(text string) (Value, bool) {
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	scale += len(fraction)
+	if len(strings.TrimLeft(whole+fraction, "+-0")) > maxPrecision { // SetString takes quadratic time
+		return Value{}, false
+	}
 	unscaled, ok := new(big.Int).SetString(whole+fraction, 10)
-	if !ok || unscaled.BitLen() > 256 {
+	if !ok {
 		return Value{}, false
 	}
 	if scale < 0 {

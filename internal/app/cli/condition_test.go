@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 
@@ -132,4 +133,40 @@ func FuzzParseCondition(f *testing.F) {
 			t.Errorf("%q was read as %q: %v", text, c.Text, err)
 		}
 	})
+}
+
+// TestLongConditions: megabytes of bad SQL get a short error in memory of their own order, and a long statement is
+// still taken apart.
+func TestLongConditions(t *testing.T) {
+	table, err := schema.Parse(strings.ReplaceAll(sitesSchema, `\"`, `"`), []string{"site"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	long := func(part string) string { return strings.Repeat(part, 2<<20/len(part)) }
+	for _, tt := range []struct{ text, says string }{
+		{long("(") + "id = 1", "nests more than"},
+		{"id" + long("+1") + " = 1", "nests more than"},
+		{"DELETE FROM t WHERE id" + long("+id") + " = 1", "nests more than"},
+		{"id = " + long("1"), "has more than 38 digits"},
+		{"id " + long("x"), "expected the end"},
+		{long("WHERE ") + "id = 1", "expected the end"},
+		{long("(id#1 = 1) OR "), "syntax error"},
+		{long("/* "), "not closed"},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := base.ParseCondition(tt.text, table, predicate.Env{})
+		runtime.ReadMemStats(&after)
+		if err == nil || !strings.Contains(err.Error(), tt.says) || len(err.Error()) > 1000 {
+			t.Errorf("%.30s: %.2000v", tt.text, err)
+		}
+		if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 64*uint64(len(tt.text)) {
+			t.Errorf("%.30s: allocated %d bytes", tt.text, bytes)
+		}
+	}
+	condition := `site = 'it\'s ) ` + long("x") + "'"
+	c, err := base.ParseCondition("/* ( */ DELETE -- (\nFROM `a`` WHERE` WHERE "+condition, table, predicate.Env{})
+	if err != nil || c.Text != condition || c.Alias != "a` WHERE" {
+		t.Errorf("a long DELETE: %v", err)
+	}
 }

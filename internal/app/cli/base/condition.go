@@ -33,9 +33,18 @@ func (c *Condition) Env(env predicate.Env) predicate.Env {
 	return env
 }
 
+// maxPastedBytes is the longest text that is tried in other forms than SQL, and that gets advice on its dates and
+// quotes. Those take regular expressions, which need seconds for megabytes.
+const maxPastedBytes = 1 << 20
+
 // ParseCondition reads a predicate in the forms that people have: in SQL, with or without the statement around it, as
 // Spark prints it (site#438 = 'a'), or as the partition that an error names (site=berlin).
 func ParseCondition(text string, table *schema.Table, env predicate.Env) (*Condition, error) {
+	return parseCondition(text, table, env, false)
+}
+
+// parseCondition is like ParseCondition. If the text is a part of a statement, it can't be another one.
+func parseCondition(text string, table *schema.Table, env predicate.Env, inStatement bool) (*Condition, error) {
 	text = strings.TrimRight(strings.TrimSpace(text), "; \t\r\n")
 	if e := ParsePartition(text, table, env); e != nil {
 		return &Condition{Text: e.String(), Expr: e}, nil
@@ -44,8 +53,18 @@ func ParseCondition(text string, table *schema.Table, env predicate.Env) (*Condi
 	if err == nil {
 		return &Condition{Text: text, Expr: e}, nil
 	}
-	if s, err := parseStatement(text); s != nil || err != nil {
-		return s.read(table, env, err)
+	if len(text) > predicate.DefaultMaxLength {
+		return nil, err
+	}
+	switch s, bad := parseStatement(text); {
+	case bad != nil:
+		return nil, bad
+	case s != nil && !inStatement:
+		return s.read(table, env)
+	case s != nil && s.operation != "":
+		return nil, fmt.Errorf("there is a %s after WHERE: give one statement, or only its condition", s.operation)
+	case len(text) > maxPastedBytes:
+		return nil, err
 	}
 	if history.Printed(text) {
 		if e, err = history.ParsePrinted(text, table, env); err != nil {
@@ -77,17 +96,11 @@ var straightQuotes = strings.NewReplacer(
 )
 
 // read returns the condition of a statement.
-func (s *statement) read(table *schema.Table, env predicate.Env, err error) (*Condition, error) {
-	if err != nil {
-		return nil, err
-	}
-	c := &Condition{Text: "true", Expr: predicate.Lit(true), Whole: true}
+func (s *statement) read(table *schema.Table, env predicate.Env) (c *Condition, err error) {
+	c = &Condition{Text: "true", Expr: predicate.Lit(true), Whole: true}
 	if s.condition != "" {
-		if c, err = ParseCondition(s.condition, table, env); err != nil {
+		if c, err = parseCondition(s.condition, table, env, true); err != nil {
 			return nil, err
-		}
-		if c.Operation != "" {
-			return nil, fmt.Errorf("there is a %s after WHERE: give one statement, or only its condition", c.Operation)
 		}
 	}
 	if filter, err := predicate.Parse(s.filter, predicate.ParseOptions{}); err == nil { // only remedies use it
@@ -208,7 +221,7 @@ var partitionPart = regexp.MustCompile("^\\s*`?([^=<>!`]+?)`?\\s*=\\s*([^=<>!'\"
 // site=berlin/day=2026-01-31. It returns nil for everything else, and for text that means the same, or something else,
 // in SQL.
 func ParsePartition(text string, table *schema.Table, env predicate.Env) predicate.Expr {
-	if len(table.PartitionColumns) == 0 || !strings.Contains(text, "=") {
+	if len(table.PartitionColumns) == 0 || len(text) > maxPastedBytes || !strings.Contains(text, "=") {
 		return nil
 	}
 	inner, bracketed := strings.CutPrefix(text, "[")

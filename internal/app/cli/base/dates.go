@@ -25,6 +25,9 @@ func withDates(err error, text string) error {
 // sqlDates returns the first date of a text as SQL wants it, in quotes. There are two if day and month can't be told
 // apart. There are none if the text has no dates, or has them in the right form.
 func sqlDates(text string) (forms []string) {
+	if len(text) > maxPastedBytes {
+		return nil
+	}
 	add := func(year, month, day string) {
 		y, _ := strconv.Atoi(year)
 		m, _ := strconv.Atoi(month)

@@ -2,8 +2,9 @@ package base
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // A statement is what a whole SQL statement says about its reads of the target table.
@@ -15,29 +16,62 @@ type statement struct {
 	filter    string // the ON condition of a MERGE that reads the whole table nevertheless
 }
 
-// wordPattern matches what a statement is made of, as far as finding its clauses needs it: comments, quoted texts and
-// names, words, and single characters.
-var wordPattern = regexp.MustCompile(`(?s)--[^\r\n]*|/\*.*?\*/|'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|` +
-	"`(?:[^`]|``)*`" + `|[\pL_][\pL\pN_]*|\S`)
-
-// A word is a part of a statement outside all parentheses.
-type word struct{ start, end int }
+// A word is a part of a statement outside all parentheses. A statement has at most 16 MiB.
+type word struct{ start, end int32 }
 
 // words splits a statement. It leaves out comments, and everything in parentheses.
 func words(sql string) (list []word) {
 	depth := 0
-	for _, at := range wordPattern.FindAllStringIndex(sql, -1) {
-		switch text := sql[at[0]:at[1]]; {
-		case strings.HasPrefix(text, "--"), strings.HasPrefix(text, "/*"):
+	for start, end := 0, 0; start < len(sql); start = end {
+		end = start + wordLength(sql[start:])
+		switch text := sql[start:end]; {
+		case strings.HasPrefix(text, "--"), strings.HasPrefix(text, "/*"), strings.TrimSpace(text) == "":
 		case text == "(":
 			depth++
 		case text == ")":
 			depth--
 		case depth == 0:
-			list = append(list, word{at[0], at[1]})
+			list = append(list, word{int32(start), int32(end)})
 		}
 	}
 	return list
+}
+
+// wordLength returns the length of the comment, quoted text, name or single character with which a text begins. A
+// comment or a quote that is not closed takes the rest. A regular expression would need seconds for megabytes.
+func wordLength(text string) int {
+	first, n := utf8.DecodeRuneInString(text)
+	switch {
+	case strings.HasPrefix(text, "--"):
+		n = strings.IndexAny(text, "\r\n")
+	case strings.HasPrefix(text, "/*"):
+		_, rest, _ := strings.Cut(text[len("/*"):], "*/")
+		n = len(text) - len(rest)
+	case first == '\'' || first == '"' || first == '`':
+		n = quotedLength(text)
+	case first == '_' || unicode.IsLetter(first):
+		n = strings.IndexFunc(text, endsName)
+	}
+	if n < 0 {
+		return len(text)
+	}
+	return n
+}
+
+func endsName(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r) }
+
+// quotedLength returns the length of the string or the name in back quotes with which a text begins.
+func quotedLength(text string) int {
+	quote := text[0]
+	for i := 1; i < len(text); i++ {
+		switch {
+		case quote == '`' && strings.HasPrefix(text[i:], "``"), quote != '`' && text[i] == '\\':
+			i++
+		case text[i] == quote:
+			return i + 1
+		}
+	}
+	return len(text)
 }
 
 // A clauses finds the clauses of a statement by their keywords.
@@ -68,7 +102,7 @@ next:
 func (c *clauses) between(i, j int) string {
 	end := len(c.sql)
 	if j >= 0 {
-		end = c.words[j].start
+		end = int(c.words[j].start)
 	}
 	return strings.TrimSpace(c.sql[c.words[i].end:end])
 }
