@@ -76,7 +76,6 @@ func (p *Builder) Schema() *arrow.Schema {
 // releases the result.
 func (p *Builder) Flush(mem memory.Allocator) arrow.RecordBatch {
 	p.settle()
-	p.Root.padFields()
 	columns := p.Root.typed()
 	for _, c := range p.computed {
 		if c.absent && p.Root.Len > 0 {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -99,5 +100,32 @@ func TestAVariantMayBeLargeOrDeep(t *testing.T) {
 	}
 	if deep, large := p.AddLine(line(990, 1000)), p.AddLine(line(10, 2<<20)); deep != nil || large != nil {
 		t.Errorf("deep: %v; large: %v", deep, large)
+	}
+}
+
+func TestColumnsWithoutValuesShareTheirBuffers(t *testing.T) {
+	const columns, rows = 1000, 1000
+	var fields []*schema.Field
+	for i := range columns {
+		kind := []schema.Kind{schema.Long, schema.String, schema.Boolean, schema.Date}[i%4]
+		fields = append(fields, &schema.Field{Name: fmt.Sprint("k", i), Type: schema.Type{Kind: kind}, Nullable: true})
+	}
+	p := NewBuilder(fields, Options{})
+	for range rows {
+		if f := p.AddLine([]byte(`{"k0":1}`)); f != nil {
+			t.Fatal(f.Reason)
+		}
+	}
+	mem := memory.NewCheckedAllocator(memory.NewGoAllocator())
+	defer mem.AssertSize(t, 0)
+	batch := p.Flush(mem)
+	defer batch.Release()
+	if bytes := mem.CurrentAlloc(); bytes > 32*rows {
+		t.Errorf("the batch takes %d bytes", bytes)
+	}
+	for i, a := range batch.Columns()[1:] {
+		if a.Len() != rows || a.NullN() != rows || a.IsValid(rows-1) {
+			t.Errorf("column %d has %d values, and %d are NULL", i+1, a.Len(), a.NullN())
+		}
 	}
 }

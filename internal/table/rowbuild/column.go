@@ -292,20 +292,62 @@ func newBatch(columns []*Column, n int, mem memory.Allocator) arrow.RecordBatch 
 	fields := arrowFields(columns)
 	arrays := make([]arrow.Array, len(columns))
 	defer datacolumn.Release(arrays)
+	shared := &zeros{mem: mem, bySize: map[int]*memory.Buffer{}}
+	defer shared.release()
 	for i, c := range columns {
-		data := c.newData(fields[i].Type, mem)
+		data := c.newData(fields[i].Type, n, shared)
 		arrays[i] = array.MakeFromData(data)
 		data.Release()
 	}
 	return array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, int64(n))
 }
 
-// newData copies the values into Arrow's buffers. The caller releases the result.
-func (c *Column) newData(t arrow.DataType, mem memory.Allocator) arrow.ArrayData {
+// zeros has the buffers that the columns without values share. In a batch of sparse lines, most columns have none.
+type zeros struct {
+	mem    memory.Allocator
+	bySize map[int]*memory.Buffer
+}
+
+// buffer lends a buffer of zeros.
+func (z *zeros) buffer(size int) *memory.Buffer {
+	b := z.bySize[size]
+	if b == nil {
+		b = memory.NewResizableBuffer(z.mem)
+		b.Resize(size)
+		clear(b.Bytes())
+		z.bySize[size] = b
+	}
+	return b
+}
+
+func (z *zeros) release() {
+	for _, b := range z.bySize {
+		b.Release()
+	}
+}
+
+// nullData returns n NULLs for a column without children. The caller releases the result.
+func (c *Column) nullData(t arrow.DataType, n int, z *zeros) arrow.ArrayData {
+	bits := z.buffer((n + 7) / 8)
+	switch {
+	case c.Offsets != nil:
+		return array.NewData(t, n, []*memory.Buffer{bits, z.buffer(4 * (n + 1)), z.buffer(0)}, nil, n, 0)
+	case c.Type.Kind == schema.Boolean:
+		return array.NewData(t, n, []*memory.Buffer{bits, bits}, nil, n, 0)
+	}
+	return array.NewData(t, n, []*memory.Buffer{bits, z.buffer(n * c.Width)}, nil, n, 0)
+}
+
+// newData pads the column to at least n values, and copies them into Arrow's buffers. The caller releases the result.
+func (c *Column) newData(t arrow.DataType, n int, z *zeros) arrow.ArrayData {
+	if c.Len == 0 && n > 0 && c.Children == nil && c.Type.Kind != schema.Struct {
+		return c.nullData(t, n, z)
+	}
+	c.padTo(n)
 	buffers := []*memory.Buffer{nil}
 	defer func() { memory.ReleaseBuffers(buffers) }()
 	allocate := func(size int) *memory.Buffer {
-		b := memory.NewResizableBuffer(mem)
+		b := memory.NewResizableBuffer(z.mem)
 		b.Resize(size)
 		return b
 	}
@@ -341,8 +383,12 @@ func (c *Column) newData(t arrow.DataType, mem memory.Allocator) arrow.ArrayData
 			nested = m.Elem().(arrow.NestedType)
 		}
 		fields := nested.Fields()
+		least := c.Len
+		if c.Offsets != nil { // the elements of lists are never short
+			least = 0
+		}
 		for i, child := range c.typed() {
-			below = append(below, child.newData(fields[i].Type, mem))
+			below = append(below, child.newData(fields[i].Type, least, z))
 			defer below[i].Release()
 		}
 		if c.Type.Kind == schema.Map {
