@@ -60,6 +60,7 @@ type parser struct {
 	prevEnd  int   // end of the last consumed token
 	depth    int
 	maxDepth int
+	operands int // so far; each is at least one node of the tree
 	params   *parameters
 	lexical  error // first error of the lexer; no tokens follow it
 }
@@ -512,6 +513,12 @@ func isQuery(t token) bool { return t.is("SELECT") || t.is("WITH") }
 
 func (p *parser) primary() (Expr, error) {
 	tok := p.tok
+	if !tok.is("(") {
+		p.operands++
+	}
+	if p.operands > maxNodes { // Bind would refuse the tree, which takes a hundred times the memory of its text
+		return nil, p.fail("EXPRESSION_TOO_LARGE", tok.start, "the expression has more than %d nodes", maxNodes)
+	}
 	switch tok.kind {
 	case tokenString:
 		return p.stringLiteral(), nil

@@ -135,8 +135,8 @@ func FuzzParseCondition(f *testing.F) {
 	})
 }
 
-// TestLongConditions: megabytes of bad SQL get a short error in memory of their own order, and a long statement is
-// still taken apart.
+// TestLongConditions: megabytes of bad SQL get a short error in bounded memory, and a long statement is taken
+// apart.
 func TestLongConditions(t *testing.T) {
 	table, err := schema.Parse(strings.ReplaceAll(sitesSchema, `\"`, `"`), []string{"site"}, nil)
 	if err != nil {
@@ -147,6 +147,7 @@ func TestLongConditions(t *testing.T) {
 		{long("(") + "id = 1", "nests more than"},
 		{"id" + long("+1") + " = 1", "nests more than"},
 		{"DELETE FROM t WHERE id" + long("+id") + " = 1", "nests more than"},
+		{"id IN (" + long("1,") + "1)", "nodes"},
 		{"id = " + long("1"), "has more than 38 digits"},
 		{"id " + long("x"), "expected the end"},
 		{long("WHERE ") + "id = 1", "expected the end"},
@@ -160,7 +161,7 @@ func TestLongConditions(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), tt.says) || len(err.Error()) > 1000 {
 			t.Errorf("%.30s: %.2000v", tt.text, err)
 		}
-		if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 64*uint64(len(tt.text)) {
+		if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 200*uint64(len(tt.text)) {
 			t.Errorf("%.30s: allocated %d bytes", tt.text, bytes)
 		}
 	}
