@@ -54,12 +54,22 @@ func TestFilesBehindLinksStay(t *testing.T) {
 	must(err)
 	defer store.Close()
 	later := maintenance.FilesOptions{Now: time.Now().Add(30 * day)}
-	u, err := maintenance.FindUnused(t.Context(), deltalog.Open(store, deltalog.Options{}), later)
-	must(err)
-	if len(u.Files) != 1 || u.Files[0].Name != "archive/unused" {
-		t.Errorf("unused: %v", u.Files)
+	for _, s := range []logstore.Store{store, walkingWrapper{store, store}} {
+		u, err := maintenance.FindUnused(t.Context(), deltalog.Open(s, deltalog.Options{}), later)
+		must(err)
+		if len(u.Files) != 1 || u.Files[0].Name != "archive/unused" {
+			t.Errorf("unused in a %T: %v", s, u.Files)
+		}
 	}
 }
+
+// A walkingWrapper passes on only what a VACUUM asks for, and knows nothing of links.
+type walkingWrapper struct {
+	logstore.Store
+	logstore.Walker
+}
+
+func (w walkingWrapper) Unwrap() logstore.Store { return w.Store }
 
 func TestEscapedPartitionsAndTemporaryFilesAreFound(t *testing.T) {
 	table := newTable(t, nil)

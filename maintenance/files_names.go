@@ -30,9 +30,7 @@ func newFileNames() *fileNames {
 // newFilesInUse returns a set that also gets the targets of symbolic links. A walk finds only these targets.
 func newFilesInUse(store logstore.Store) *fileNames {
 	n := newFileNames()
-	if linker, ok := store.(logstore.Linker); ok {
-		n.resolve = linker.Resolver()
-	}
+	n.resolve = logstore.ResolverOf(store)
 	return n
 }
 

@@ -86,12 +86,7 @@ func (s *Store) Close() error { return s.folder.close() }
 func (s *Store) Unwrap() logstore.Store { return s.Store }
 
 // Resolver implements [logstore.Linker].
-func (s *Store) Resolver() func(name string) (string, error) {
-	if l, ok := s.Store.(logstore.Linker); ok {
-		return l.Resolver()
-	}
-	return nil
-}
+func (s *Store) Resolver() func(name string) (string, error) { return logstore.ResolverOf(s.Store) }
 
 // Walk implements [logstore.Walker].
 func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[logstore.Entry, error] {

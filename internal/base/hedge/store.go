@@ -186,12 +186,7 @@ func (g *guard) Close() error {
 }
 
 // Resolver implements [logstore.Linker].
-func (g *guard) Resolver() func(name string) (string, error) {
-	if l, ok := g.inner.(logstore.Linker); ok {
-		return l.Resolver()
-	}
-	return nil
-}
+func (g *guard) Resolver() func(name string) (string, error) { return logstore.ResolverOf(g.inner) }
 
 // Get implements [logstore.Store].
 func (g *guard) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
