@@ -93,7 +93,7 @@ func nearbyFile(rng *rand.Rand, columns []*schema.Column) (testFile, []fileFacts
 // one alternative each, which are neither merged nor gathered. Invariants 1, 3 and 5.
 func TestLongORs(t *testing.T) {
 	names := []string{"p", "ps", "by", "sh", "l", "d", "f", "e", "s", "dt", "ts", "bo"}
-	indexed, merged := 0, 0
+	searched, indexed, merged := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		picked := rapid.SliceOfNDistinct(rapid.SampledFrom(names), 3, 3, rapid.ID).Draw(t, "columns")
 		var columns []*schema.Column
@@ -127,6 +127,9 @@ func TestLongORs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.kind == planBatch }) {
+			searched++
+		}
+		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.guards != nil }) {
 			indexed++
 		}
 		isLong := func(n planNode) bool { return n.kind == planStep && n.test.edges.len() > 16 }
@@ -173,8 +176,9 @@ func TestLongORs(t *testing.T) {
 			}
 		}
 	})
-	if indexed == 0 || merged == 0 {
-		t.Errorf("%d programs had a batch, and %d were merged into a step: want some of both", indexed, merged)
+	if searched == 0 || indexed == 0 || merged == 0 {
+		t.Errorf("%d programs had a batch, %d an index, and %d a merged step: want some of each",
+			searched, indexed, merged)
 	}
 }
 
@@ -186,6 +190,8 @@ func TestLongORsAreSearched(t *testing.T) {
 		"partitions and ranges": "p = %[1]d AND l BETWEEN %[1]d0 AND %[1]d5",
 		"partitions and limits": "p = %[1]d AND l < %[1]d5",
 		"ranges and limits":     "p >= 0 AND l BETWEEN %[1]d0 AND %[1]d5 AND i > -%[1]d",
+		"partitions and LIKE":   "p = %[1]d AND s LIKE 'x%[1]d%%'",
+		"ranges and exceptions": "l BETWEEN %[1]d0 AND %[1]d5 AND i <> %[1]d",
 	} {
 		t.Run(name, func(t *testing.T) {
 			var sqls []string

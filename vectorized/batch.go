@@ -41,7 +41,7 @@ func (c *compiler) planBatch(n *node, bit tri) int32 {
 func (r *run) search(n *planNode, dst, todo []uint64, lo int) {
 	index := n.expr.expr.(*predicate.Batch).Index()
 	terms := len(index.Terms)
-	r.ranges = slices.Grow(r.ranges[:0], 64*terms)[:64*terms]
+	r.makeRanges(terms)
 	for w, files := range todo {
 		first := lo + w*64
 		left := files
@@ -66,6 +66,9 @@ func (r *run) search(n *planNode, dst, todo []uint64, lo int) {
 		dst[w] = dst[w]&^files | yes
 	}
 }
+
+// makeRanges makes room for the ranges of one word of files.
+func (r *run) makeRanges(terms int) { r.ranges = slices.Grow(r.ranges[:0], 64*terms)[:64*terms] }
 
 // wordOf returns the word of a bitmap that has a file. For a nil bitmap, no bits are set.
 func wordOf(bitmap []uint64, file int) uint64 {

@@ -186,6 +186,9 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 	}
 	switch n.kind {
 	case planAnd, planOr:
+		if n.guards != nil {
+			r.lookUp(n, bits, todo)
+		}
 		r.connect(n, bits, todo, g.left[:len(need)])
 	default:
 		keep := todo

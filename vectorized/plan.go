@@ -20,6 +20,8 @@ import (
 type planNode struct {
 	kind planKind
 	args []int32 // of planAnd and planOr, cheapest first
+	// guards finds the arguments of a long planOr that may hold for a file; nil for most nodes.
+	guards *guardIndex
 
 	column int // of planStep
 	ask    ask
@@ -103,7 +105,7 @@ func (c *compiler) place(key string, make func() planNode) int32 {
 // all returns the AND of plan nodes, and any returns their OR.
 func (c *compiler) all(args ...int32) int32 { return c.connect(planAnd, always, never, args) }
 func (c *compiler) any(args ...int32) int32 {
-	return c.connect(planOr, never, always, c.mergeAlternatives(args))
+	return c.connect(planOr, never, always, c.indexAlternatives(c.mergeAlternatives(args)))
 }
 
 func (c *compiler) connect(kind planKind, neutral, decisive int32, args []int32) int32 {

@@ -118,7 +118,7 @@ func (x *Index) Any(ranges []Range) bool {
 	if x.orders == nil {
 		return true
 	}
-	candidates := x.candidates(ranges)
+	candidates := x.Candidates(ranges)
 	if len(ranges) == 1 {
 		return len(candidates) > 0
 	}
@@ -139,7 +139,7 @@ func (x *Index) Each(ranges []Range, f func(row int32)) {
 			f(row)
 		}
 	default:
-		for _, row := range x.candidates(ranges) {
+		for _, row := range x.Candidates(ranges) {
 			if x.within(ranges, row) {
 				f(row)
 			}
@@ -147,8 +147,9 @@ func (x *Index) Each(ranges []Range, f func(row int32)) {
 	}
 }
 
-// candidates returns a short list that has all rows within the ranges. No range may be empty.
-func (x *Index) candidates(ranges []Range) []int32 {
+// Candidates returns a short list that has all rows within the ranges. No range may be empty, and x must
+// have several terms or a column with codes.
+func (x *Index) Candidates(ranges []Range) []int32 {
 	shortest := x.orders[0].rows
 	for i, r := range ranges {
 		o := &x.orders[i]
