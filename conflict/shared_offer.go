@@ -220,11 +220,9 @@ func (t *candidate) offeredFrom() int64 {
 	return t.txn.ReadVersion + 1
 }
 
-// maxOfferedRows limits the rows of a batch of values that an offer spells out. The collector has to parse them.
-const maxOfferedRows = 1000
-
 // sqlOf returns a read as text. The text of an expression is meant for people, and may say less than the expression, or
-// something else. So it is used only if binding it gives the very same expression.
+// something else. So it is used only if binding it gives the very same expression. The text for a large batch of values
+// may cover more rows. That can only cause a refusal, after which the writer checks the transaction itself.
 func (c *Committer) sqlOf(read Read, txn *Transaction) (string, error) {
 	if read.Expr == nil {
 		return read.SQL, nil
@@ -234,7 +232,7 @@ func (c *Committer) sqlOf(read Read, txn *Transaction) (string, error) {
 		return "", err
 	}
 	env := txn.env()
-	read.Expr = predicate.WrittenOut(read.Expr, maxOfferedRows)
+	read.Expr = predicate.Covering(read.Expr, table, env)
 	want := read.bind(table, env)
 	if want.Err != nil {
 		return "", want.Err

@@ -436,7 +436,7 @@ func TestAStormIsReportedOnce(t *testing.T) {
 	})
 }
 
-func TestReadsAreOfferedExactlyOrNotAtAll(t *testing.T) {
+func TestOffersCoverTheirReads(t *testing.T) {
 	id, store := predicate.Col("id"), newTable(t)
 	c, txn := newCommitter(t, store, CommitOptions{}), readTxn(t, store)
 	keys := func(predicate.Expr) predicate.Expr {
@@ -453,8 +453,10 @@ func TestReadsAreOfferedExactlyOrNotAtAll(t *testing.T) {
 		{predicate.Ge(id, predicate.Lit(int64(5))), "id >= 5"},
 		{predicate.ByOperand(id, "id = 2", keys), "1099511627776"}, // its text says something else
 		{predicate.ByOperand(id, "id = 2", func(predicate.Expr) predicate.Expr { return nil }), ""},
-		{batchOfKeys(maxOfferedRows), "0L, 7L, 14L"},
-		{batchOfKeys(maxOfferedRows + 1), ""},
+		{batchOfKeys(100), "0L, 7L, 14L"},
+		{batchOfKeys(5000), "0L, 7L, 14L"},
+		{batchOfKeys(100_001), "id <= 700000L"},
+		{predicate.Negate(batchOfKeys(5000)), ""}, // a wider batch would make this read narrower
 	} {
 		if got, err := c.sqlOf(Read{Expr: tt.read}, txn); (err != nil) != (tt.want == "") ||
 			!strings.Contains(got, tt.want) {

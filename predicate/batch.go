@@ -2,7 +2,6 @@ package predicate
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
@@ -108,45 +107,6 @@ func (e *Batch) eval(env *Env, row Row) (Value, error) {
 		return NullOf(booleanType), nil
 	}
 	return BoolOf(found), nil
-}
-
-// WrittenOut returns a filter in which each [Batch] of at most maxRows rows is replaced by ordinary nodes, so that the
-// text of the filter has their values. e must not be bound.
-func WrittenOut(e Expr, maxRows int) Expr {
-	switch e := e.(type) {
-	case *Batch:
-		if e.rows() <= maxRows {
-			return e.writtenOut()
-		}
-	case *And, *Or:
-		args := slices.Clone(e.Children())
-		for i, a := range args {
-			args[i] = WrittenOut(a, maxRows)
-		}
-		return WithChildren(e, args)
-	}
-	return e
-}
-
-// writtenOut returns the OR of the rows without a NULL.
-func (e *Batch) writtenOut() Expr {
-	var list, rows []Expr
-	for row := range int32(e.rows()) {
-		if slices.ContainsFunc(e.terms, func(t term) bool { return t.values.Code(row) == boxes.Null }) {
-			continue
-		}
-		comparisons := make([]Expr, len(e.terms))
-		for i, t := range e.terms {
-			value := &Literal{Value: t.value(t.values.Code(row))}
-			comparisons[i] = &Compare{Op: t.op, L: e.operands[i], R: value}
-			list = append(list, value)
-		}
-		rows = append(rows, AllOf(comparisons...))
-	}
-	if len(e.terms) == 1 && e.terms[0].op == EQ && len(list) > 0 {
-		return &In{X: e.operands[0], List: list}
-	}
-	return AnyOf(rows...)
 }
 
 // Package boxes knows numbers and texts. These functions map the values of all ordered types to them, and back.

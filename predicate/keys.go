@@ -30,14 +30,7 @@ func (e *Or) Keys() *Keys { return e.keys }
 func (k *Keys) Batch() *Batch { return k.batch }
 
 // In returns the condition that column i has a value that some key has for it. It is TRUE if the Or is TRUE.
-func (k *Keys) In(i int) Expr {
-	t := k.batch.terms[i]
-	list := make([]Expr, t.values.Len())
-	for code := range list {
-		list[code] = &Literal{Value: t.value(int32(code))}
-	}
-	return &In{X: k.Columns[i], List: list}
-}
+func (k *Keys) In(i int) Expr { return k.batch.terms[i].list(k.Columns[i]) }
 
 // Any reports whether some key is within a range in each column. place returns a negative number if v is below the
 // range of the column, a positive number if it is above, and otherwise 0.

@@ -133,7 +133,10 @@ func (o *overColumns) someRow(e Expr) (_ Expr, ok bool) {
 			}
 		}
 	}
-	return AllOf(append(fixed, WrittenOut(newBatch(batch.operands, batch.terms), fewRows))...), true
+	if batch.rows() <= fewRows {
+		return AllOf(append(fixed, batch.writtenOut())...), true
+	}
+	return AllOf(append(fixed, newBatch(batch.operands, batch.terms))...), true
 }
 
 // addTerm adds a comparison to a batch. It returns false unless one side is a parameter, and the other has none.
