@@ -170,6 +170,7 @@ func (a *blindAppend) run(ctx context.Context, c *live.Call) error {
 		if err := c.Look(ctx); err != nil { // rows that an old definition refuses can't be read again
 			return err
 		}
+		c.BeginWriting()
 		if err := a.rows.WriteFor(ctx, a.t.definition()); err != nil { // it may take hours, so Begin comes later
 			return fmt.Errorf("deltaskip: %w", err)
 		}

@@ -85,6 +85,7 @@ func (t *Table) submit(ctx context.Context, txn *Transaction, use func(*Transact
 		newest.Actions = txn.Actions
 		newest.CommitInfo = txn.CommitInfo
 		newest.OwnVersion = txn.OwnVersion
+		newest.WrittenSince = txn.WrittenSince
 		return use(newest)
 	})
 }

@@ -6,18 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -25,80 +21,32 @@ import (
 // once they are older than its retention. Another engine can also be told to keep nothing, which people do during a
 // pause. So the files of a transaction are in danger if
 //
-//   - they are half as old as the table's retention, or a restore brings them back;
+//   - they have reached the age that [safeAge] gives, or a restore brings them back;
 //   - a pause was in effect after they were written, if the transaction tells when that was;
 //   - a VACUUM was logged after that, the retention was changed, or the committer has skipped the commits that would
 //     tell.
 //
 // With CommitOptions.ConfirmFiles, the committer then looks for each file before it writes the commit. Package notice
-// covers the time from there to the commit. Any other transaction costs no request.
+// covers the time from there to the commit. Other engines post no notice, but may log the start of a VACUUM: see
+// [sweep]. Any other transaction costs no request.
 
 // ErrFilesGone matches the error of a transaction whose files a vacuum has deleted, or is deleting. Nothing was
 // committed.
 var ErrFilesGone = errors.New("files of the version no longer exist")
 
-// confirmedAtOnce is how many files are looked for at the same time.
-const confirmedAtOnce = 32
-
-// A moment is a point in the table's life. Times alone would miss events that are close together.
-type moment struct {
-	at      time.Time
-	version int64 // the newest one then
-}
-
-// after reports whether a moment is later than another by either measure.
-func (m moment) after(o moment) bool { return m.version > o.version || m.at.After(o.at) }
-
-// hazards records the last signs in the log that uncommitted files may have been deleted.
-type hazards struct {
-	mu        sync.Mutex
-	last      moment // of all signs but pauses
-	pause     moment
-	retention string // of files, as the table property says
-}
-
-// begin records the version with which the committer begins. It knows nothing about earlier ones.
-func (h *hazards) begin(newest *deltalog.Head) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.last.version = max(h.last.version, newest.Version)
-	h.retention = newest.Metadata.Configuration[property.FileRetention]
-}
-
-// see is called with each commit that the committer writes or reads, and with nil after a gap.
-func (h *hazards) see(c *deltalog.Commit) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	switch {
-	case c == nil:
-		// Gaps are common in a busy table, and no vacuum beside so many commits deletes files of the last minute.
-		if at := time.Now().Add(-time.Minute); at.After(h.last.at) {
-			h.last.at = at
-		}
-	case c.Metadata != nil && c.Metadata.Configuration[property.FileRetention] != h.retention:
-		h.retention = c.Metadata.Configuration[property.FileRetention]
-		h.last = moment{time.Now(), c.Version}
-	case isVacuum(c):
-		h.last = moment{time.Now(), c.Version}
-	case pacing.AnnouncesPause(c.Info):
-		h.pause = moment{time.Now(), c.Version}
-	}
-}
-
-// since reports which signs the log has had after a moment.
-func (h *hazards) since(m moment) (vacuum, pause bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.last.after(m), h.pause.after(m)
-}
-
-func isVacuum(c *deltalog.Commit) bool {
-	return c.Info != nil && strings.HasPrefix(c.Info.Operation(), "VACUUM")
-}
+const (
+	// confirmedAtOnce is how many files are looked for at the same time.
+	confirmedAtOnce = 32
+	// leastSafeAge spares the usual commit these requests in a table that keeps nothing.
+	leastSafeAge = time.Minute
+)
 
 // writtenAt returns a moment at which none of a transaction's new files had been written, as far as that is known.
 func writtenAt(t *candidate) moment {
 	txn := t.txn
+	if txn.operation() == "RESTORE" { // its files may have any age
+		return moment{version: txn.ReadVersion}
+	}
 	m := moment{time.Now(), txn.ReadVersion}
 	consider := func(at time.Time) {
 		if !at.IsZero() && at.Before(m.at) {
@@ -110,11 +58,17 @@ func writtenAt(t *candidate) moment {
 		consider(txn.head.NewestAt)
 	}
 	for path, add := range t.read.adds {
-		if t.read.removes[path] == nil && isDated(add) {
+		if t.isNew(path) && isDated(add) {
 			consider(time.UnixMilli(add.ModificationTime))
 		}
 	}
 	return m
+}
+
+// isNew reports whether a data file that the transaction adds is absent from the version that it read. A winner that
+// removes any other is a conflict.
+func (t *candidate) isNew(file dataFile) bool {
+	return t.read.removes[file] == nil && t.read.files[file] == nil
 }
 
 // isDated reports whether an add has a time. Some writers put in a small number instead.
@@ -145,7 +99,7 @@ func newFiles(t *candidate) []string {
 		case *action.CDC:
 			put(a.Path)
 		case *action.Add:
-			if t.read.removes[dataFileOf(a.Path)] == nil {
+			if t.isNew(dataFileOf(a.Path)) {
 				put(a.Path)
 			}
 			if a.DeletionVector == nil {
@@ -166,17 +120,26 @@ func (c *Committer) inDanger(m *member) bool {
 		first[*action.CDC](t.actions) == nil {
 		return false
 	}
-	safe := notice.Valid
-	if !m.confirmed {
-		kept, _ := property.FilesKept(t.metadata.Configuration) // 0 if it is invalid
-		safe = max(safe, kept/2)
-	}
+	c.tail.deliver() // the member may have been checked against commits that another goroutine has only just read
 	// The wall clock goes on while the machine is suspended.
 	age := max(time.Now().Round(0).Sub(m.existed.at), c.o.Clock.Now().Sub(m.existed.at))
-	restores := !m.confirmed && t.txn.operation() == "RESTORE"
+	_, swept := c.hazards.sweeping(m.written)
 	vacuum, pause := c.hazards.since(m.existed)
+	vacuum = vacuum || !m.confirmed && c.hazards.skippedFor(t.txn)
 	pause = pause || c.line.PausedSince(m.existed.at)
-	return restores || age >= safe || vacuum || pause && tellsTimes(t.txn)
+	return age >= safeAge(m) || swept || vacuum || pause && tellsTimes(t.txn)
+}
+
+// safeAge returns for how long a member's files are taken to exist: half of the table's retention, which other engines
+// heed however short it is. They can also be told to keep only an hour, and may log nothing. So if the age of the files
+// is known, half an hour is the most, which is also how long a notice holds.
+func safeAge(m *member) time.Duration {
+	kept, _ := property.FilesKept(m.candidate.metadata.Configuration) // 0 if it is invalid
+	safe := max(kept/2, leastSafeAge)
+	if safe > notice.Valid && (m.confirmed || tellsTimes(m.candidate.txn)) {
+		return notice.Valid
+	}
+	return safe
 }
 
 // tellsTimes reports whether a transaction says of any new file that it was written, and when. One that doesn't may be
@@ -196,7 +159,7 @@ func (u *unit) confirmFiles(ctx context.Context) bool {
 			continue
 		}
 		now := moment{time.Now(), m.candidate.next - 1}
-		switch err := u.lookFor(ctx, newFiles(m.candidate)); {
+		switch err := u.lookFor(ctx, m); {
 		case errors.Is(err, ErrFilesGone):
 			m.err = err
 			u.answer(ctx, m)
@@ -213,14 +176,22 @@ func (u *unit) confirmFiles(ctx context.Context) bool {
 	return len(u.members) > 0
 }
 
-// lookFor returns nil if some files exist, and no vacuum of this library will delete them for a while.
-func (u *unit) lookFor(ctx context.Context, files []string) error {
+// lookFor returns nil if a member's files exist, and no vacuum that is known will delete them for a while.
+func (u *unit) lookFor(ctx context.Context, m *member) error {
+	files := newFiles(m.candidate)
+	if len(files) == 0 {
+		return nil
+	}
+	if version, ok := u.c.hazards.sweeping(m.written); ok {
+		return fmt.Errorf("conflict: not committed: %w: the VACUUM that began in version %d may be deleting them: "+
+			"repeat the work", ErrFilesGone, version)
+	}
 	gone := func(name, fate string) error {
 		const advice = "write the rows again, or restore a later version"
 		return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, fate, name, advice)
 	}
 	store := u.c.log.Guarded()
-	if u.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog
+	if u.c.arbiter == nil { // this library vacuums no table in a catalog
 		posted, err := notice.Post(ctx, store, notice.Keep, files)
 		if err != nil {
 			return err

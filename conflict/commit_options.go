@@ -46,8 +46,9 @@ type CommitOptions struct {
 	// commitInfo stay as the caller gave them.
 	PartialCompaction bool
 	// ConfirmFiles makes sure that a transaction's files exist if a vacuum may have deleted them: after a pause, after
-	// a VACUUM in the log, for a restore, and if they are half as old as the table's retention. That takes a request
-	// for each file. If one is missing, the error matches [ErrFilesGone]. An open table always does this.
+	// a VACUUM in the log, for a restore, and if they are half an hour old, or half as old as the table's retention.
+	// That takes a request for each file. If one is missing, or a VACUUM is deleting it, the error matches
+	// [ErrFilesGone]. An open table always does this.
 	ConfirmFiles bool
 	// Moved is called with every commit that moves the committer's view of the log on, its own and those of other
 	// writers, so that a program can keep the table's files in memory. It is called in version order, once for each

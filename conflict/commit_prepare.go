@@ -20,6 +20,8 @@ type member struct {
 	// readVersionGone is the error for a transaction that was tried before, if the log has the commits after its read
 	// version but no longer that version. It is only looked for in these commits.
 	readVersionGone error
+	// written is a time at which none of the transaction's files had been written.
+	written time.Time
 	// existed is a moment after which a vacuum would have had to run to delete one of the transaction's files.
 	// confirmed says that the committer has looked for the files then.
 	existed   moment
@@ -41,8 +43,10 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	if err != nil {
 		return nil, err
 	}
+	written := writtenAt(t)
 	return &member{
-		run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp, existed: writtenAt(t),
+		run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp,
+		written: written.at, existed: written,
 	}, nil
 }
 

@@ -129,6 +129,16 @@ func (s shop) deleteAllBut(kept map[string]bool) {
 	}
 }
 
+// logVacuum commits the START or the END of another engine's VACUUM.
+func (s shop) logVacuum(step string, kept time.Duration) {
+	txn := must(s.Begin(context.Background()))
+	txn.CommitInfo = &action.CommitInfo{}
+	txn.CommitInfo.SetInt("timestamp", time.Now().UnixMilli())
+	txn.CommitInfo.SetString("operation", "VACUUM "+step)
+	txn.CommitInfo.Set("operationParameters", fmt.Appendf(nil, `{"specifiedRetentionMillis":%d}`, kept.Milliseconds()))
+	must(s.Commit(context.Background(), txn))
+}
+
 // expect reads a query without caches.
 func (s shop) expect(q deltaskip.Query, want ...int64) {
 	s.t.Helper()
@@ -255,10 +265,7 @@ func TestOwnFilesAfterAVacuum(t *testing.T) {
 		},
 		"another engine has logged it": func(admin shop, committed map[string]bool) {
 			admin.deleteAllBut(committed)
-			txn := must(admin.Begin(context.Background()))
-			txn.CommitInfo = &action.CommitInfo{}
-			txn.CommitInfo.SetString("operation", "VACUUM END")
-			must(admin.Commit(context.Background(), txn))
+			admin.logVacuum("END", 0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -314,6 +321,7 @@ func TestUsualCommitLooksForNoFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		service.add(4)
+		time.Sleep(time.Second)
 		looks.Store(0)
 		for range 3 {
 			must(deltaskip.UpsertRows(t.Context(), service.Table, items(2), "id"))

@@ -118,7 +118,7 @@ func (l *Line) PauseAnnounced() {
 func (l *Line) PausedSince(t time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.answered < l.suspicions || l.knowsPause() || l.pauseEnded.After(t)
+	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t)
 }
 
 // knowsPause reports whether there is a pause, as far as the writer has looked.

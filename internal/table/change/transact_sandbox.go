@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -44,8 +45,10 @@ type Sandbox struct {
 }
 
 func newSandbox(x *execution) *Sandbox {
+	txn := *x.view.Txn
+	txn.WrittenSince = time.Now() // the function may run long before the call that commits its files begins
 	return &Sandbox{
-		txn: *x.view.Txn, x: x, readFiles: []conflict.ReadFile{},
+		txn: txn, x: x, readFiles: []conflict.ReadFile{},
 		written: map[string]*action.Add{}, isRead: map[any]bool{}, hasNewRows: map[string]bool{},
 		removed: map[string]*action.Remove{}, added: map[string]*action.Add{},
 	}

@@ -132,15 +132,21 @@ func (c *Call) BeginChange(ctx context.Context, reads ...conflict.Read) (*confli
 
 // BeginAt records that the work is about a version that the table has just named as its newest.
 func (c *Call) BeginAt(version int64, m *action.Metadata) {
-	if c.began.IsZero() {
-		c.began = time.Now()
-		if c.reading != nil {
-			c.reading.Advance(version)
-		}
+	c.BeginWriting()
+	if c.metadata == nil && c.reading != nil {
+		c.reading.Advance(version)
 	}
 	c.version = version
 	c.metadata = m
 	c.current = c.looked
+}
+
+// BeginWriting records that the work may write files from here on. Work calls it if it writes some before it begins on
+// a version.
+func (c *Call) BeginWriting() {
+	if c.began.IsZero() {
+		c.began = time.Now()
+	}
 }
 
 // Look looks for new commits. Work that can't be run twice calls it before it begins.
@@ -189,7 +195,9 @@ func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.
 			txn.Isolation = &level
 		}
 	}
-	txn.WrittenSince = c.began // an attempt may use files of the attempts before it
+	if txn.WrittenSince.IsZero() || c.began.Before(txn.WrittenSince) {
+		txn.WrittenSince = c.began // an attempt may use files of the attempts before it
+	}
 	committed, err := c.table.versions.Commit(ctx, txn)
 	if err == nil {
 		c.current = true
