@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -229,8 +230,19 @@ func (g *garbage) has(e logstore.Entry) bool {
 	return e.ModTime.Before(g.cutoff) && !g.folder.isHidden(e.Name)
 }
 
-// vectorFile matches the base names of files of deletion vectors.
-var vectorFile = regexp.MustCompile(`^deletion_vector_[0-9a-f-]{36}\.bin$`)
+// These match the names that Delta's writers give to files of deletion vectors and of change data.
+var (
+	vectorFile     = regexp.MustCompile(`^(?:([0-9A-Za-z]+)/)?deletion_vector_[0-9a-f-]{36}\.bin$`)
+	changeDataFile = regexp.MustCompile(`^` + changeDataDir + `(.+/)?(cdc|part)-\d+-[0-9a-f-]{36}[^/]*\.parquet$`)
+)
+
+// isVectorFile reports whether a name is that of a file of deletion vectors, in the table's folder or under a random
+// prefix. A copy in another folder is somebody's backup.
+func isVectorFile(m *action.Metadata, name string) bool {
+	const usualPrefix = 2
+	match := vectorFile.FindStringSubmatch(name)
+	return match != nil && len(match[1]) <= max(usualPrefix, len(deletionvector.PrefixFor(m)))
+}
 
 // isOwn reports whether a file provably belongs to the table: its log has removed the file, or the file was written for
 // it. Anybody may name a Parquet file as Delta's writers do, so a data file needs the proof in its name. The other
@@ -240,8 +252,8 @@ func (g *garbage) isOwn(e logstore.Entry) bool {
 	if g.removed.has(e.Name) || filename.IsOf(m.ID, strings.TrimPrefix(e.Name, changeDataDir)) {
 		return true
 	}
-	base := path.Base(e.Name)
-	ofDelta := strings.HasPrefix(e.Name, changeDataDir) || vectorFile.MatchString(base) || incomplete.MatchString(base)
+	ofDelta := changeDataFile.MatchString(e.Name) || isVectorFile(m, e.Name) ||
+		incomplete.MatchString(path.Base(e.Name))
 	return ofDelta && m.CreatedTime != nil && e.ModTime.UnixMilli() >= *m.CreatedTime
 }
 
