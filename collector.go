@@ -35,10 +35,13 @@ type Collector struct {
 	queue gather.Queue[*collected]
 }
 
+// lastCommit is how long rows may still take after their caller's deadline.
+const lastCommit = time.Second
+
 // collected are the rows of one call.
 type collected struct {
-	ctx       context.Context
-	batch     *Txn // nil if the rows have no number
+	ctx       context.Context // ends only lastCommit after the caller's deadline
+	batch     *Txn            // nil if the rows have no number
 	rows      []arrow.RecordBatch
 	schema    *arrow.Schema // of the first batch; nil if there is none
 	count     int64
@@ -70,9 +73,9 @@ func notAppended(ctx context.Context) error {
 // and in all programs that write to the table. Numbers increase, and a source sends a batch only after the one before
 // it is acknowledged. If source is empty, the rows have no number.
 //
-// If ctx ends while the rows wait for others, they are not appended. Once their file is being written, Append waits for
-// up to a second more. After that the rows are left out, or the outcome is unknown if the commit is being written. To
-// wait for a definite outcome, pass [context.WithoutCancel].
+// Canceling ctx doesn't withdraw the rows, and Append still waits for their outcome. At the deadline of ctx, the rows
+// stop waiting for others, and get a second or two to be committed. If that isn't enough, they are left out, or the
+// outcome is unknown if the commit is being written.
 func (c *Collector) Append(
 	ctx context.Context, source string, batch int64, rows ...arrow.RecordBatch,
 ) (Committed, error) {
@@ -82,7 +85,7 @@ func (c *Collector) Append(
 	if err := checkBatches(rows); err != nil {
 		return Committed{}, err
 	}
-	own := &collected{ctx: ctx, rows: rows, done: make(chan struct{})}
+	own := &collected{ctx: context.WithoutCancel(ctx), rows: rows, done: make(chan struct{})}
 	if len(rows) > 0 {
 		own.schema = rows[0].Schema()
 	}
@@ -93,16 +96,25 @@ func (c *Collector) Append(
 		own.batch = &Txn{AppID: source, Version: batch, LastUpdated: new(time.Now().UnixMilli())}
 	}
 	c.setUp.Do(func() { c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit} })
+	deadline, limited := ctx.Deadline()
+	if limited {
+		var cancel context.CancelFunc
+		own.ctx, cancel = context.WithDeadline(own.ctx, deadline.Add(lastCommit))
+		defer cancel()
+	}
 	c.queue.Join(own) // the queue is never closed
+	if limited {
+		defer time.AfterFunc(time.Until(deadline), func() { c.queue.Hurry(own) }).Stop()
+	}
 	select {
 	case <-own.done:
 		return own.committed, own.err
-	case <-ctx.Done():
+	case <-own.ctx.Done():
 	}
 	if !c.queue.LeaveBefore(own, own.done) {
 		return own.committed, own.err
 	}
-	return Committed{}, notAppended(ctx)
+	return Committed{}, notAppended(own.ctx)
 }
 
 // newGroup admits rows of one schema. Rows of other schemas follow at once, because they have waited as long.

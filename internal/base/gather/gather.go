@@ -38,6 +38,7 @@ type Queue[T comparable] struct {
 	since   time.Time     // when the oldest call arrived
 	wake    chan struct{} // receives something when a call joins or the queue is closed
 	idle    chan struct{} // closed when the serving goroutine ends; nil if there is none
+	hurried bool          // the next group waits for no further calls
 	closed  bool
 
 	returning returning // only the serving goroutine uses it
@@ -98,6 +99,16 @@ func (q *Queue[T]) Leave(call T) bool {
 		}
 	}
 	return false
+}
+
+// Hurry ends the delay of the next group, unless the call's own group has begun.
+func (q *Queue[T]) Hurry(call T) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if slices.Contains(q.waiting, call) || slices.Contains(q.members, call) || slices.Contains(q.leftOut, call) {
+		q.hurried = true
+		q.signal()
+	}
 }
 
 // Close refuses new calls, and waits until the others have their answers.
@@ -190,6 +201,7 @@ func (q *Queue[T]) nextGroup() []T {
 	q.waiting = append(q.leftOut, q.waiting...)
 	q.members = nil
 	q.leftOut = nil
+	q.hurried = false
 	return group
 }
 
@@ -253,7 +265,7 @@ func (q *Queue[T]) admit(g Group[T], enough int) (arrived int, complete bool) {
 	}
 	q.waiting = nil
 	arrived = len(q.members) + len(q.leftOut)
-	return arrived, complete || q.closed || enough > 0 && arrived >= enough
+	return arrived, complete || q.hurried || q.closed || enough > 0 && arrived >= enough
 }
 
 // Callers that got their answers together come back together: at once, or after they have read or written their next

@@ -235,6 +235,20 @@ func TestRefusedCallIsNotInDoubtAboutItsGroup(t *testing.T) {
 	})
 }
 
+// A program may pass the context that a signal cancels, or a deadline that comes before MaxDelay.
+func TestCollectorKeepsRowsWhoseContextEnds(t *testing.T) {
+	inService(t, deltaskip.Options{}, func(t *testing.T, s *service) {
+		add := inserts["collector"]
+		s.collector.MaxDelay = time.Minute
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(trip, cancel)
+		if err := errors.Join(add(ctx, s, rows(0, 1)), s.start(add, rows(0, 2), trip)()); err != nil {
+			t.Error(err)
+		}
+		s.expect(1, 2)
+	})
+}
+
 func TestBudgetEndsASilentCommit(t *testing.T) {
 	var o deltaskip.Options
 	o.Commit.Budget = 10 * time.Second
