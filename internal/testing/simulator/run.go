@@ -31,6 +31,8 @@ type Config struct {
 	Skip map[int64]bool // transactions to leave out, by their number from 1; used to find the shortest run that fails
 	// Store is the table's store. nil means a new one in memory, where data files are only written when they are read.
 	Store logstore.Store
+	// Slow adds stragglers and silence to the faults. The run then needs a bubble of testing/synctest.
+	Slow bool
 }
 
 // A Mode is a named set of options for the checks.
@@ -167,6 +169,9 @@ func play(ctx context.Context, c Config) (*run, error) {
 	each := 2 + d.IntN(maxEach-1)
 	for i := range actors {
 		actors[i] = &actor{stage: r.stage, number: i, faulty: r.faulty, d: newDice(c.Seed, 3, uint64(i)), seed: c.Seed}
+		if c.Slow && r.faulty {
+			actors[i].line = &line{delays: map[string]delay{}}
+		}
 	}
 	cache := conflict.NewWinnerCache(0)
 	defer cache.Close()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -46,16 +47,19 @@ func TestSimulator(t *testing.T) {
 			var total, calm Report
 			start := time.Now()
 			for i := range runs {
-				c := Config{Seed: *seedFlag + uint64(i), Mode: mode}
-				r, err := Run(t.Context(), c)
-				total.Add(r)
-				if !r.Faults {
-					calm.Add(r)
-				}
-				if err != nil {
-					t.Fatalf("go test ./internal/testing/simulator -run TestSimulator -mode %s -seed %d -runs 1\n%v",
-						mode.Name, c.Seed, shortest(t.Context(), c, err))
-				}
+				synctest.Test(t, func(t *testing.T) {
+					c := Config{Seed: *seedFlag + uint64(i), Mode: mode, Slow: true}
+					r, err := Run(t.Context(), c)
+					total.Add(r)
+					if !r.Faults {
+						calm.Add(r)
+					}
+					if err != nil {
+						t.Fatalf(
+							"go test ./internal/testing/simulator -run TestSimulator -mode %s -seed %d -runs 1\n%v",
+							mode.Name, c.Seed, shortest(t.Context(), c, err))
+					}
+				})
 			}
 			t.Logf("%s, %.1f ms each", summary(runs, total, calm),
 				float64(time.Since(start).Microseconds())/1000/float64(runs))

@@ -30,7 +30,8 @@ type actor struct {
 	stage  *stage
 	number int
 	faulty bool
-	d      dice // for the faults of its calls
+	d      dice  // for the faults of its calls
+	line   *line // nil unless requests may straggle or be silent
 
 	resume func() (struct{}, bool)
 	yield  func(struct{}) bool
@@ -100,7 +101,10 @@ var (
 // store returns the store as the actor sees it. It pauses where the log is listed or written. If the actor is faulty,
 // calls may fail.
 func (a *actor) store(s logstore.Store) logstore.Store {
-	return storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
+	if a.line != nil {
+		s = a.line.to(s)
+	}
+	return stepped{storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
 		inLog := path.Dir(c.Name) == deltalog.Dir
 		switch {
 		case c.Op == storetest.List:
@@ -112,18 +116,31 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		case c.Op == storetest.PutIfAbsent && inLog:
 			a.pause()
 			if a.faulty {
-				return a.write()
+				return a.write(c.Name)
 			}
 		case !a.faulty:
 		// The checker's goroutines read commits and data files in any order. So whether a call fails may only depend on
 		// its name and on the progress of the transaction. After the first listing, and when a transaction is committed
 		// again, a commit may already be in the winners' cache.
 		case inLog && (a.cached || a.epoch > 1):
-		case a.hash(string(c.Op), lasting(c.Name))%16 == 0:
-			return storetest.Fail(errDown)
+		default:
+			return a.fileFault(c)
 		}
 		return nil
-	})
+	})}
+}
+
+// fileFault returns the fault for a call that may come in any order.
+func (a *actor) fileFault(c storetest.Call) storetest.Fault {
+	switch a.hash(string(c.Op), lasting(c.Name)) % 16 {
+	case 0:
+		return storetest.Fail(errDown)
+	case 1:
+		return a.line.delayed(c.Name, delay{copies: 1, wait: stragglerWait})
+	case 2:
+		return a.line.delayed(c.Name, delay{copies: 1, wait: silentWait})
+	}
+	return nil
 }
 
 // lasting returns a name for a file that is the same when a run is repeated. Committers give random names to merged
@@ -155,7 +172,7 @@ func (a *actor) hash(parts ...string) uint64 {
 }
 
 // write draws the fault for the creation of a commit.
-func (a *actor) write() storetest.Fault {
+func (a *actor) write(name string) storetest.Fault {
 	switch a.d.IntN(16) {
 	case 0:
 		return storetest.Fail(errReset)
@@ -185,6 +202,24 @@ func (a *actor) write() storetest.Fault {
 			}
 			return do()
 		}
+	case 7, 8, 9:
+		if a.line != nil {
+			return a.slowWrite(name)
+		}
 	}
 	return nil
+}
+
+// slowWrite draws the fault for a commit that straggles or gets no answer.
+func (a *actor) slowWrite(name string) storetest.Fault {
+	slow := a.line.delayed(name, delay{copies: pick(a.d, 1, 2, allCopies), wait: pick(a.d, stragglerWait, silentWait)})
+	return func(ctx context.Context, do func() error) error {
+		switch a.d.IntN(3) { // otherwise the copies without an answer have no effect
+		case 0: // one takes effect at once
+			_ = do()
+		case 1: // one takes effect when the dice say so
+			a.stage.late = append(a.stage.late, func() { _ = do() })
+		}
+		return slow(ctx, do)
+	}
 }
