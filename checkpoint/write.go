@@ -119,7 +119,8 @@ func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) 
 	if o.IfAbsent && hintsAt(ctx, store) > s.Version {
 		return &w.last, nil
 	}
-	if err := store.Put(ctx, lastCheckpointName, w.last.Append(nil)); err != nil {
+	// A late copy may bring back an older hint, as a slow writer may. Readers list the log from there.
+	if err := store.Put(hedge.Harmless(ctx), lastCheckpointName, w.last.Append(nil)); err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
 	return &w.last, nil
@@ -279,7 +280,7 @@ func (w *writer) writeV2(ctx context.Context) error {
 	w.last.V2Path = name
 	w.last.V2Bytes = int64(len(data))
 	w.last.V2ModificationTime = w.o.Now.UnixMilli()
-	return w.store.Put(ctx, logDir+"/"+name, data)
+	return w.store.Put(hedge.Harmless(ctx), logDir+"/"+name, data) // the name is unique
 }
 
 // writeSidecars writes the adds and removes that no reused sidecar has.

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -289,7 +290,8 @@ func (c *logCleaner) delete(ctx context.Context, files []logstore.Entry) error {
 		}
 		return ctx.Err()
 	}
-	deleted, err := deleteAll(ctx, c.store, files)
+	// A late copy deletes a file that has expired, as the clean-up of another process may.
+	deleted, err := deleteAll(hedge.Harmless(ctx), c.store, files)
 	c.done.Files += int64(len(deleted))
 	c.done.Bytes += sizeOf(deleted)
 	return err

@@ -277,13 +277,29 @@ func (u *upload) commit(c Condition) error {
 	}
 	err := logstore.ErrExists
 	if !taken {
-		finish := func(ctx context.Context) error { return u.parts.Finish(ctx, c) }
+		finish := func(ctx context.Context) error { return u.finish(ctx, c) }
 		err = u.folder.persist(u.ctx, write{condition: c, send: finish, landed: u.parts.Landed})
 	}
 	if err != nil {
 		return fmt.Errorf("cloud: writing %s: %w", u.name, err)
 	}
 	return nil
+}
+
+// These limit a try to join the parts. The server may go on after that, and the next try finds out.
+const (
+	finishPatience  = time.Minute
+	patiencePerPart = 100 * time.Millisecond
+)
+
+// finish makes one try to create the object.
+func (u *upload) finish(ctx context.Context, c Condition) error {
+	if u.traits.Streams { // the end of a stream has bytes to send, and can't be repeated
+		return u.parts.Finish(ctx, c)
+	}
+	ctx, cancel := context.WithTimeout(ctx, finishPatience+time.Duration(u.flushed)*patiencePerPart)
+	defer cancel()
+	return u.parts.Finish(ctx, c)
 }
 
 // exists reports whether the file is known to exist.

@@ -116,3 +116,34 @@ func TestUploadsKeepTheirLimit(t *testing.T) {
 		})
 	}
 }
+
+// silentEnd is a backend that doesn't answer the first request to join the parts.
+type silentEnd struct {
+	slowParts
+	finishes int
+}
+
+func (s *silentEnd) Begin(context.Context, Plan) (Parts, error) { return s, nil }
+func (s *silentEnd) Landed(context.Context) (bool, error)       { return false, logstore.ErrNotFound }
+
+func (s *silentEnd) Finish(ctx context.Context, c Condition) error {
+	s.finishes++
+	if s.finishes == 1 {
+		<-ctx.Done()
+	}
+	return WriteError(0, c, ctx.Err())
+}
+
+func TestSilentEndOfAnUploadIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &silentEnd{}
+		u, err := (&Folder{backend: b}).Create(t.Context(), "x")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = u.Write(make([]byte, PartBytes+1)) // Commit returns the error
+		if err := u.Commit(); err != nil || b.finishes != 2 {
+			t.Errorf("after %d tries: %v", b.finishes, err)
+		}
+	})
+}

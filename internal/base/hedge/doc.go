@@ -15,7 +15,8 @@
 //  1. A call ends when its context does, or when it has made no progress for too long, whatever the store does.
 //  2. After a call has returned, no copy touches the caller's buffers or calls its functions.
 //  3. A write that may still take effect is never reported as failed: its error matches [logstore.ErrOutcomeUnknown].
-//  4. A write that replaces or deletes a file is repeated only if the name is never used for other contents.
+//  4. A write that replaces or deletes a file is repeated only if the name is never used for other contents, or if
+//     the caller says that it is [Harmless].
 //  5. Repeats of stragglers are at most a twentieth of the requests. A store that is slow as a whole gets fewer.
 //  6. A guarded store and its files have the optional interfaces by which callers choose what to do.
 package hedge

@@ -117,8 +117,12 @@ func (s *Sender) end(f *flight) {
 
 // learn notes the result of a copy that its call has waited for. The caller holds s.mu.
 func (s *Sender) learn(f *flight, a *attempt, took time.Duration, err error) {
+	if err == errLarge { // other large files need a probe, too, before they are given up
+		s.budget.probeAnswered(s.calls > 1)
+		return
+	}
 	if !isAnswer(err) {
-		if a.Err() == nil && err != errLarge {
+		if a.Err() == nil {
 			s.budget.charge()
 		}
 		return

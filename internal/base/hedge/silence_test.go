@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -192,6 +193,28 @@ func TestLargeTransfersAreNotCut(t *testing.T) {
 		defer f.Close()
 		_, err = f.ReadAt(large, 0)
 		r.must(err)
+	})
+}
+
+func TestManyLargeReadsAreNotCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.must(r.mem.Put(t.Context(), commit, make([]byte, 2<<20)))
+		r.setPlan(func(c storetest.Call) storetest.Fault {
+			if c.Op == storetest.Open {
+				return after(trip)
+			}
+			return after(2 * time.Minute)
+		})
+		var all sync.WaitGroup
+		for range 16 {
+			all.Go(func() {
+				if _, _, err := r.Get(t.Context(), commit, 1<<30); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
 	})
 }
 

@@ -12,6 +12,9 @@ const (
 	// uploadBuffer is how much of a file is passed to the store at a time. A smaller file is still in memory at its
 	// commit, which can therefore be repeated.
 	uploadBuffer = 1 << 20
+	// firstPart is how much is collected at first for a store that uploads in parts. Such a store would keep that much
+	// in memory, too.
+	firstPart = 5 << 20
 	// mostUnsent is how much of an upload a store is assumed to hold while a Write waits for it.
 	mostUnsent = 64 << 20
 )
@@ -99,7 +102,11 @@ func (u *upload) Write(p []byte) (written int, err error) {
 		if err := u.failure(); err != nil {
 			return written, err
 		}
-		n := min(len(p)-written, uploadBuffer-len(u.buffer))
+		size := u.bufferSize()
+		n := min(len(p)-written, size-len(u.buffer))
+		if needed := len(u.buffer) + n; needed > cap(u.buffer) { // append would copy a large buffer many times
+			u.buffer = append(make([]byte, 0, min(2*needed, size)), u.buffer...)
+		}
 		u.buffer = append(u.buffer, p[written:written+n]...)
 		written += n
 		if written == len(p) {
@@ -107,6 +114,14 @@ func (u *upload) Write(p []byte) (written int, err error) {
 		}
 		u.flush()
 	}
+}
+
+// bufferSize returns the size at which the buffer is full.
+func (u *upload) bufferSize() int {
+	if _, parts := u.inner.(logstore.PartUpload); parts && u.sent == 0 {
+		return firstPart
+	}
+	return uploadBuffer
 }
 
 func (u *upload) failure() error {
@@ -131,8 +146,8 @@ func (u *upload) flush() {
 		return err
 	})
 	u.buffer = data[:0]
-	if u.err != nil {
-		u.buffer = nil // the store may still be reading it
+	if u.err != nil || len(data) > uploadBuffer { // after an error, the store may still be reading it
+		u.buffer = nil
 	}
 }
 
@@ -162,7 +177,7 @@ func (u *upload) use(r Request, again func(context.Context) error, first func() 
 func (u *upload) Commit() error {
 	data := u.buffer
 	put := func(ctx context.Context) error { return u.guard.inner.Put(ctx, u.name, data) }
-	return u.commit(u.guard.replacing(Writing, u.name, len(data)), put, u.inner.Commit)
+	return u.commit(u.guard.replacing(u.ctx, Writing, u.name, len(data)), put, u.inner.Commit)
 }
 
 // CommitIfAbsent implements [logstore.AbsentUpload].
@@ -182,7 +197,7 @@ func (u *upload) commit(r Request, put func(context.Context) error, commit func(
 	}
 	if u.sent > 0 {
 		r.Repeat = Never
-		r.Bytes += u.sent // the store may have collected all of it
+		r.Bytes += u.unsent()
 	}
 	data := u.buffer
 	return u.use(r, put, func() error {
@@ -191,6 +206,16 @@ func (u *upload) commit(r Request, put func(context.Context) error, commit func(
 		}
 		return commit()
 	})
+}
+
+// unsent returns how much of what it has got the store may still have to send. Parts that the server has count little:
+// they are at most joined or copied there.
+func (u *upload) unsent() int64 {
+	const serverIsFaster = 64 // times the slowest line
+	if inner, ok := u.inner.(logstore.PartUpload); ok {
+		return min(u.sent, int64(inner.Held())+u.sent/serverIsFaster)
+	}
+	return u.sent
 }
 
 // Discard implements [logstore.Upload].
@@ -228,9 +253,9 @@ func (u *upload) usable() bool { return u.lost == nil && !u.ended }
 // Held returns how many bytes wait in memory.
 func (u *upload) Held() int {
 	if inner, ok := u.inner.(interface{ Held() int }); ok && u.usable() {
-		return len(u.buffer) + inner.Held()
+		return cap(u.buffer) + inner.Held()
 	}
-	return len(u.buffer)
+	return cap(u.buffer)
 }
 
 // Limit implements [logstore.PartUpload].

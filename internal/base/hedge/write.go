@@ -24,6 +24,14 @@ func freeze(ctx context.Context, data []byte) []byte {
 	return bytes.Clone(data)
 }
 
+type harmlessKey struct{}
+
+// Harmless returns a context for writes and deletions that do no harm if they take effect again later. They are
+// repeated if they are silent.
+func Harmless(ctx context.Context) context.Context {
+	return context.WithValue(ctx, harmlessKey{}, true)
+}
+
 // writtenOnce reports whether a name is that of a data file, a sidecar or deletion vectors, which never get other
 // contents. A late copy of a write then undoes nothing. At worst it brings back a file that no commit names.
 func writtenOnce(name string) bool {
@@ -32,11 +40,13 @@ func writtenOnce(name string) bool {
 }
 
 // replacing returns the request that replaces or deletes a file.
-func (g *guard) replacing(kind Kind, name string, bytes int) Request {
+func (g *guard) replacing(ctx context.Context, kind Kind, name string, bytes int) Request {
 	r := Request{Kind: kind, Name: name, Bytes: int64(bytes)}
 	switch {
 	case writtenOnce(name):
 		r.Repeat = g.slow
+	case ctx.Value(harmlessKey{}) != nil:
+		r.Repeat = IfSilent
 	case kind == Deleting && path.Ext(name) == ".tmp": // it has a random name, as that of logstore.Probe
 		r.Repeat = IfSilent
 	}
@@ -70,7 +80,7 @@ func (g *guard) Put(ctx context.Context, name string, data []byte) error {
 		return g.inner.Put(ctx, name, data)
 	}
 	data = freeze(ctx, data)
-	return g.act(ctx, g.replacing(Writing, name, len(data)), func(a *attempt) error {
+	return g.act(ctx, g.replacing(ctx, Writing, name, len(data)), func(a *attempt) error {
 		return g.inner.Put(a, name, data)
 	})
 }
@@ -80,7 +90,7 @@ func (g *guard) Delete(ctx context.Context, name string) error {
 	if guarded(ctx) {
 		return g.inner.Delete(ctx, name)
 	}
-	return g.act(ctx, g.replacing(Deleting, name, 0), func(a *attempt) error { return g.inner.Delete(a, name) })
+	return g.act(ctx, g.replacing(ctx, Deleting, name, 0), func(a *attempt) error { return g.inner.Delete(a, name) })
 }
 
 // PutIfAbsent implements [logstore.Store].

@@ -74,6 +74,17 @@ func TestWritesThatMayUndoOthersAreSentOnce(t *testing.T) {
 	}
 }
 
+func TestHarmlessWritesAreRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		ctx := hedge.Harmless(t.Context())
+		r.next(after(late), nil, after(late))
+		r.must(r.Put(ctx, "hint", nil))
+		r.must(r.Delete(ctx, "hint"))
+		r.wantRepeats(2, 2)
+	})
+}
+
 // streaming is a store with uploads, which end in a request.
 type streaming struct{ logstore.Store }
 
@@ -124,5 +135,39 @@ func TestLargeUploadEnds(t *testing.T) {
 			t.Error(err)
 		}
 		r.wantRepeats(0, 0)
+	})
+}
+
+// inParts is a store whose uploads say that they hold a megabyte.
+type inParts struct{ streaming }
+
+type partUpload struct{ logstore.Upload }
+
+func (s inParts) Create(ctx context.Context, name string) (logstore.Upload, error) {
+	u, err := s.streaming.Create(ctx, name)
+	return partUpload{u}, err
+}
+
+func (partUpload) Held() int      { return 1 << 20 }
+func (partUpload) Limit(int64)    {}
+func (partUpload) Unconditional() {}
+func (partUpload) Abort() error   { return nil }
+
+func TestSilentEndOfAnUploadInParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.guard(inParts{streaming{r.faulty()}})
+		onePart := bytes.Repeat([]byte("seventeen letters."), 200_000)
+		r.next(after(late))
+		r.must(r.upload(onePart))
+		r.wantFile(dataFile, onePart)
+
+		// The parts that have been sent give the last request little more time.
+		began := time.Now()
+		r.next(after(late))
+		err := r.upload(bytes.Repeat(onePart, 4))
+		if took := time.Since(began); !errors.Is(err, hedge.ErrSilent) || took > 3*time.Minute {
+			t.Errorf("after %s: %v", took, err)
+		}
 	})
 }

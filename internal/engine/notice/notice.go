@@ -27,6 +27,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -66,6 +67,7 @@ func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) 
 	for _, file := range files {
 		text = append(strconv.AppendQuote(text, file), '\n')
 	}
+	ctx = hedge.Harmless(ctx) // no name is used twice, and a notice that comes back expires
 	err := store.Put(ctx, n.name, text)
 	if err == nil {
 		err = n.readOthers(ctx, kind, files)
@@ -126,5 +128,5 @@ func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error
 
 // Withdraw withdraws the notice, even if ctx has ended. If that fails, the notice expires.
 func (n *Notice) Withdraw(ctx context.Context) {
-	cleanup.Run(ctx, func(ctx context.Context) { _ = n.store.Delete(ctx, n.name) })
+	cleanup.Run(ctx, func(ctx context.Context) { _ = n.store.Delete(hedge.Harmless(ctx), n.name) })
 }

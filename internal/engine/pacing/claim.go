@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
@@ -175,8 +176,9 @@ func (c *Claim) Raise(ctx context.Context) error {
 	return err
 }
 
+// write writes the file of the claim. A copy that arrives after the withdrawal only delays others for one lease.
 func (c *Claim) write(ctx context.Context, renewal int) error {
-	ctx, cancel := context.WithTimeout(ctx, c.lease)
+	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
 	content := fmt.Appendf(nil, `{"format":1,"renewal":%d}`, renewal)
 	return safely(func() error { return c.line.store.Put(ctx, c.name, content) })
@@ -229,7 +231,7 @@ func (c *Claim) leaveLine() {
 
 // withdraw deletes the file of the claim.
 func (c *Claim) withdraw(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, c.lease)
+	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
 	_ = safely(func() error { return c.line.store.Delete(ctx, c.name) }) // if this fails, the lease runs out
 }

@@ -186,7 +186,17 @@ func (l *Line) Look(ctx context.Context) {
 	l.looking = nil
 	l.mu.Unlock()
 
-	for _, name := range expired { // if its writer lives, the next renewal brings it back
+	if len(expired) > 0 {
+		l.deleteExpired(ctx, expired)
+	}
+}
+
+// deleteExpired deletes the claims of others. If a claim's writer lives, the next renewal brings the claim back.
+// Commits wait meanwhile, so the deletions get little time: this writer ignores the claims even if they stay.
+func (l *Line) deleteExpired(ctx context.Context, names []string) {
+	ctx, cancel := context.WithTimeout(ctx, claimLease)
+	defer cancel()
+	for _, name := range names {
 		_ = safely(func() error { return l.store.Delete(ctx, name) })
 	}
 }

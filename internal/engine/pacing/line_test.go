@@ -314,3 +314,20 @@ func TestRenewalsAreASecondApartAndOutlastASilentOne(t *testing.T) {
 		}
 	})
 }
+
+func TestSilentDeletionOfAClaimDoesNotHoldALook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		files := memstore.New()
+		if err := files.Put(t.Context(), Dir+"/dead.3000ms", nil); err != nil {
+			t.Fatal(err)
+		}
+		l := NewLine(storetest.Faulty(files, storetest.OnCall(storetest.Delete, 1, storetest.Delay(nil))))
+		l.Look(t.Context())
+		time.Sleep(claimLease)
+		began := time.Now()
+		l.Look(t.Context())
+		if took := time.Since(began); took != claimLease {
+			t.Errorf("the look took %v", took)
+		}
+	})
+}

@@ -30,7 +30,6 @@ type Call struct {
 	opens   bool // it begins without an open table
 	creates bool // it begins without any file
 	closes  bool
-	mayFail bool // it has requests that can't be sent twice
 }
 
 type (
@@ -63,11 +62,6 @@ func (c Call) with(property, value string) Call {
 func (c Call) withLargeCheckpoint() Call {
 	c.Name += " with a large checkpoint"
 	c.largeCheckpoint = true
-	return c
-}
-
-func (c Call) failing() Call {
-	c.mayFail = true
 	return c
 }
 
@@ -136,7 +130,7 @@ var lifeCalls = []Call{
 			return nil
 		})
 		return ran, err
-	}).failing(),
+	}),
 }
 
 var rowCalls = []Call{
@@ -309,6 +303,11 @@ func onLog(name string, do func(context.Context, *deltalog.Log) error) Call {
 	}}
 }
 
+func checkpoint(ctx context.Context, log *deltalog.Log) error {
+	_, err := maintenance.Checkpoint(ctx, log, maintenance.CheckpointOptions{})
+	return err
+}
+
 var engineCalls = []Call{
 	onLog("Committer", func(ctx context.Context, log *deltalog.Log) error {
 		c, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{})
@@ -324,12 +323,10 @@ var engineCalls = []Call{
 		_, err = c.Commit(ctx, txn)
 		return err
 	}),
-	onLog("Checkpoint", func(ctx context.Context, log *deltalog.Log) error {
-		_, err := maintenance.Checkpoint(ctx, log, maintenance.CheckpointOptions{})
-		return err
-	}).failing(),
+	onLog("Checkpoint", checkpoint),
+	onLog("Checkpoint", checkpoint).with("delta.checkpointPolicy", "v2"),
 	onLog("CleanLog", func(ctx context.Context, log *deltalog.Log) error {
 		_, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{Now: time.Now().AddDate(1, 0, 0)})
 		return err
-	}).failing(),
+	}),
 }

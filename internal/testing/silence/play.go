@@ -90,7 +90,7 @@ func (s Stage) Play(ctx context.Context, c Call, want Outcome) (err error) {
 	if failure == nil && answer != want.Answer {
 		return fmt.Errorf("the answer is %s, want %s", answer, want.Answer)
 	}
-	if failure != nil && r.Deadline == 0 && !c.mayFail {
+	if failure != nil && r.Deadline == 0 {
 		return fmt.Errorf("one silent request has failed the call: %w", failure)
 	}
 	r.Settle()
