@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
 var errSilent = errors.New("no answer")
@@ -36,6 +37,7 @@ func newTable(t *testing.T) *table {
 	if err != nil {
 		t.Fatal(err)
 	}
+	table.memory = arrowtest.Allocator(t)
 	t.Cleanup(func() { table.close() })
 	return table
 }

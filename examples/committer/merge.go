@@ -59,7 +59,7 @@ func (c *committer) merge(ctx context.Context, version *int64, ids []int64) (*co
 	if err := txn.ReadFrom(snapshot); err != nil {
 		return nil, err
 	}
-	keys := batchOf(ids)
+	keys := batchOf(c.table.memory, ids)
 	defer keys.Release()
 	files, err := txn.SelectFiles(ctx, snapshot, c.byID.WithBatch(keys))
 	if err != nil {
@@ -107,9 +107,9 @@ func (c *committer) replaceRows(
 }
 
 // batchOf returns a batch with one column. The caller releases it.
-func batchOf(ids []int64) arrow.RecordBatch {
+func batchOf(mem memory.Allocator, ids []int64) arrow.RecordBatch {
 	fields := []arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}
-	b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(fields, nil))
+	b := array.NewRecordBuilder(mem, arrow.NewSchema(fields, nil))
 	defer b.Release()
 	b.Field(0).(*array.Int64Builder).AppendValues(ids, nil)
 	return b.NewRecordBatch()

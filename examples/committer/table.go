@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -23,6 +25,7 @@ type table struct {
 	log      *deltalog.Log
 	metadata *action.Metadata
 	link     func(old, new string) error // os.Link, unless a test makes it fail
+	memory   memory.Allocator
 }
 
 const schema = `{"type":"struct","fields":[` +
@@ -35,7 +38,7 @@ func createTable(ctx context.Context, dir string, ids []int64) (*table, error) {
 	if err := os.MkdirAll(filepath.Join(dir, "_delta_log"), 0o777); err != nil {
 		return nil, err
 	}
-	t := &table{dir: dir, link: os.Link}
+	t := &table{dir: dir, link: os.Link, memory: memory.DefaultAllocator}
 	t.metadata = &action.Metadata{
 		ID: rand.Text(), Format: action.Format{Provider: "parquet"}, SchemaString: schema,
 		Configuration: map[string]string{"delta.enableDeletionVectors": "true"},

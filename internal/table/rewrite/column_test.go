@@ -24,7 +24,6 @@ func listsOf(t *testing.T, element string) (*action.Metadata, *datafile.Table) {
 	return m, table
 }
 
-// Invariant 1.
 func TestAValueThatDoesNotFitNamesItsRowAndLeavesNoBuffer(t *testing.T) {
 	mem := arrowtest.Allocator(t)
 	metadata, before := listsOf(t, "long")

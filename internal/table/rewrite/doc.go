@@ -4,6 +4,8 @@
 //
 //	files of the old definition ── read ──► column.apply ──► the gate of the new definition ──► new files
 //
+// The tests of the root package uphold the invariants (alter_types_test.go).
+//
 // Invariants:
 //
 //  1. A value is converted only if it converts back to what it was. Any other value refuses the whole change.
