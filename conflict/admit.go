@@ -37,7 +37,7 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 		return nil, err
 	}
 	if rearrangementOf(txn) != nil { // checkRearrangement tests the claim
-		t.isolation = txn.level().For(txn.Actions, txn.operation())
+		t.isolation = txn.level().For(txn.Actions, t.operation)
 	}
 	if err := checkReadable(t); err != nil {
 		return nil, err

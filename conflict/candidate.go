@@ -15,6 +15,7 @@ type candidate struct {
 	txn                  *Transaction
 	table                string          // for messages
 	known                map[string]bool // table features that the writer honours
+	operation            string          // from the transaction's commitInfo
 	isolation            Isolation
 	blind                bool
 	changesMetadata      bool
@@ -85,17 +86,18 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		return nil, err
 	}
 	t := &candidate{
-		txn:      txn,
-		table:    c.o.Table,
-		known:    c.features,
-		blind:    blind,
-		next:     txn.ReadVersion + 1,
-		info:     cloneInfo(txn.CommitInfo),
-		actions:  slices.Clip(txn.Actions),
-		protocol: txn.Protocol,
-		metadata: txn.Metadata,
-		rowIDs:   rowIDs{mark: noMark},
-		appIDs:   txn.ReadAppIDs,
+		txn:       txn,
+		table:     c.o.Table,
+		known:     c.features,
+		operation: txn.operation(),
+		blind:     blind,
+		next:      txn.ReadVersion + 1,
+		info:      cloneInfo(txn.CommitInfo),
+		actions:   slices.Clip(txn.Actions),
+		protocol:  txn.Protocol,
+		metadata:  txn.Metadata,
+		rowIDs:    rowIDs{mark: noMark},
+		appIDs:    txn.ReadAppIDs,
 	}
 	if t.compacted, err = newOwnCompaction(txn); err != nil {
 		return nil, err
@@ -133,8 +135,8 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 	if m := first[*action.Metadata](t.actions); m != nil {
 		t.metadata, t.changesMetadata = m, true
 	}
-	t.backfill = txn.operation() == backfillOperation && onlyReadds(txn.Actions)
-	t.unbackfill = txn.operation() == unbackfillOperation && onlyReadds(txn.Actions)
+	t.backfill = t.operation == backfillOperation && onlyReadds(txn.Actions)
+	t.unbackfill = t.operation == unbackfillOperation && onlyReadds(txn.Actions)
 	if txn.Metadata != nil {
 		t.read.partitions = partitionColumns(txn.Metadata)
 	}

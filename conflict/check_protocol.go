@@ -43,7 +43,7 @@ func checkProtocol(t *candidate, w *winner) error {
 // the tables, except for those that always exist.
 func (t *candidate) tableCreated(w *winner) error {
 	kind := ProtocolChanged
-	if takesOverFiles(t.txn.operation()) {
+	if takesOverFiles(t.operation) {
 		kind = ConcurrentWrite
 	}
 	f := t.conflict(w, kind, TableCreated)

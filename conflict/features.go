@@ -81,7 +81,16 @@ func supports(p *action.Protocol, name string) bool {
 	if slices.Contains(p.WriterFeatures, name) || slices.Contains(p.ReaderFeatures, name) {
 		return true
 	}
-	f := features[name]
+	for _, f := range legacyFeatures { // checks ask often, and this is faster than a lookup in features
+		if f.name == name {
+			return f.impliedBy(p)
+		}
+	}
+	return false
+}
+
+// impliedBy reports whether the versions of a protocol imply the feature.
+func (f feature) impliedBy(p *action.Protocol) bool {
 	byReader := f.reader == 0 || p.MinReaderVersion < listingReader && p.MinReaderVersion >= f.reader
 	byWriter := f.writer != 0 && p.MinWriterVersion < listingWriter && p.MinWriterVersion >= f.writer
 	return byReader && byWriter
@@ -118,16 +127,34 @@ func missingFrom(names map[string]bool, p *action.Protocol) []string {
 		return nil
 	}
 	var missing []string
-	for _, list := range [][]string{p.ReaderFeatures, p.WriterFeatures, legacyFeatures} {
+	for _, list := range [][]string{p.ReaderFeatures, p.WriterFeatures} {
 		for _, name := range list {
-			if !names[name] && supports(p, name) {
+			if !names[name] {
 				missing = append(missing, name)
 			}
+		}
+	}
+	for _, f := range legacyFeatures {
+		if f.impliedBy(p) && !names[f.name] {
+			missing = append(missing, f.name)
 		}
 	}
 	slices.Sort(missing)
 	return slices.Compact(missing)
 }
 
+// A namedFeature is an entry of features.
+type namedFeature struct {
+	name string
+	feature
+}
+
 // legacyFeatures are the features that a protocol may imply by its versions.
-var legacyFeatures = slices.DeleteFunc(KnownFeatures(), func(name string) bool { return features[name].writer == 0 })
+var legacyFeatures = func() (legacy []namedFeature) {
+	for _, name := range KnownFeatures() {
+		if f := features[name]; f.writer != 0 {
+			legacy = append(legacy, namedFeature{name, f})
+		}
+	}
+	return legacy
+}()

@@ -9,41 +9,45 @@ func (t *candidate) checkInvariants() error {
 	if t.hasPassed() {
 		return nil
 	}
-	added, removed := map[string]string{}, map[string]string{} // deletion vector by path
-	var data, noData string                                    // a path of each kind, for the message
-	note := func(path string, dataChange bool) {
+	type fileActions struct {
+		add    *action.Add
+		remove *action.Remove
+	}
+	files := map[string]fileActions{}
+	var data, noData string // a path of each kind, for the message
+	for _, a := range t.actions {
+		var path string
+		var dataChange bool
+		switch a := a.(type) {
+		case *action.Add:
+			path, dataChange = a.Path, a.DataChange
+		case *action.Remove:
+			path, dataChange = a.Path, a.DataChange
+		default:
+			continue
+		}
+		canonical := action.CanonicalPath(path)
+		f := files[canonical]
+		switch a := a.(type) {
+		case *action.Add:
+			if f.add != nil {
+				return &TransactionError{Path: path, Reason: "the file is added twice"}
+			}
+			f.add = a
+		case *action.Remove:
+			if f.remove != nil {
+				return &TransactionError{Path: path, Reason: "the file is removed twice"}
+			}
+			f.remove = a
+		}
+		if f.add != nil && f.remove != nil && f.add.Key().DV == f.remove.Key().DV {
+			return &TransactionError{Path: path, Reason: "the file is added and removed with the same deletion vector"}
+		}
+		files[canonical] = f
 		if dataChange {
 			data = path
 		} else {
 			noData = path
-		}
-	}
-	for _, a := range t.actions {
-		switch a := a.(type) {
-		case *action.Add:
-			path, dv := action.CanonicalPath(a.Path), a.Key().DV
-			if _, twice := added[path]; twice {
-				return &TransactionError{Path: a.Path, Reason: "the file is added twice"}
-			}
-			if r, ok := removed[path]; ok && r == dv {
-				return &TransactionError{
-					Path: a.Path, Reason: "the file is added and removed with the same deletion vector",
-				}
-			}
-			added[path] = dv
-			note(a.Path, a.DataChange)
-		case *action.Remove:
-			path, dv := action.CanonicalPath(a.Path), a.Key().DV
-			if _, twice := removed[path]; twice {
-				return &TransactionError{Path: a.Path, Reason: "the file is removed twice"}
-			}
-			if r, ok := added[path]; ok && r == dv {
-				return &TransactionError{
-					Path: a.Path, Reason: "the file is added and removed with the same deletion vector",
-				}
-			}
-			removed[path] = dv
-			note(a.Path, a.DataChange)
 		}
 	}
 	if data != "" && noData != "" {

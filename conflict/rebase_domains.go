@@ -13,7 +13,7 @@ const clusteringDomain = "delta.clustering"
 // that clustering, and neither sets nor removes one. The columns of the clustering may not exist in the new table.
 // Other domains survive a replacement, as in Delta.
 func rebaseDomains(t *candidate, w *winner) error {
-	if !replacesTable(t.txn.operation()) {
+	if !replacesTable(t.operation) {
 		return nil
 	}
 	for _, d := range w.Domains {

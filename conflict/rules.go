@@ -155,7 +155,7 @@ func checkAppendOnly(t *candidate) error {
 // checkVectors allows new deletion vectors only if the table property enables them. Files may keep the vectors that
 // they already have, and restored files may bring theirs back.
 func checkVectors(t *candidate) error {
-	if t.metadata.Enabled(propDeletionVectors) || takesOverFiles(t.txn.operation()) {
+	if t.metadata.Enabled(propDeletionVectors) || takesOverFiles(t.operation) {
 		return nil
 	}
 	for _, a := range t.actions {

@@ -135,7 +135,7 @@ func checkOwnMetadata(t *candidate) error {
 		_, known := features[name]
 		return !known
 	})
-	restored := takesOverFiles(t.txn.operation())
+	restored := takesOverFiles(t.operation)
 	if err == nil && !restored {
 		err = checkOwnProperties(own, t.txn.Metadata)
 	}

@@ -122,8 +122,9 @@ func (p *partitioning) names() string {
 	return strings.Join(names, ", ")
 }
 
-// checkTypes checks that the partition values of the given files can be read as values of their columns.
-func (p *partitioning) checkTypes(adds []*action.Add, o colstats.Options) error {
+// checkTypes checks that the partition values of the given files can be read as values of their columns. The
+// builder keeps a pointer to the layout, so p is a copy: tables without such columns then allocate nothing.
+func (p partitioning) checkTypes(adds []*action.Add, o colstats.Options) error {
 	b := colstats.NewBuilder(&p.layout, o)
 	defer b.Close()
 	for _, add := range adds {

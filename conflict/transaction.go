@@ -202,7 +202,7 @@ func (t *Transaction) validate() error {
 				"that you read", t.ReadVersion)
 	}
 	var protocols, metadata int
-	apps, domains := map[string]bool{}, map[string]bool{}
+	var apps, domains map[string]bool
 	for i, a := range t.Actions {
 		if isNil(a) {
 			return invalid("action %d is nil", i)
@@ -232,12 +232,12 @@ func (t *Transaction) validate() error {
 			if apps[a.AppID] {
 				return invalid("application id %q is updated twice", a.AppID)
 			}
-			apps[a.AppID] = true
+			put(&apps, a.AppID, true)
 		case *action.DomainMetadata:
 			if domains[a.Domain] {
 				return invalid("metadata domain %q is set twice", a.Domain)
 			}
-			domains[a.Domain] = true
+			put(&domains, a.Domain, true)
 		case *action.CDC, *action.Unknown:
 		default: // a struct that embeds an action would be written, but no check would see it
 			return invalid("action %d is a %T: pass the action that it embeds", i, a)
