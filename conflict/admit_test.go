@@ -112,6 +112,9 @@ func TestBothWritersRefuseTheSameMistakes(t *testing.T) {
 		{"a schema that is no JSON", plain, []string{metadataLine("id long")}, nil, "metaData: schema"},
 		{"a vector without its remove", trackedTable, []string{add("f", stats(10), idsFrom(10, 0), inlineVector)}, nil,
 			"in the table twice"},
+		{"a file that loses its vector", trackedTable, []string{add("f", stats(10), idsFrom(10, 0))},
+			func(txn *Transaction) { txn.ReadFiles = []ReadFile{{Path: "f", DeletionVector: "uab@1"}} },
+			"in the table twice"},
 		{"a vector without the old rows", trackedTable, []string{
 			`{"commitInfo":{"operation":"DELETE"}}`, remove("f", idsFrom(10, 0), twoRows),
 			add("f", stats(10), inlineVector),
@@ -229,11 +232,32 @@ func TestEngineRefusesIncompleteWinners(t *testing.T) {
 		{trackedTable, add("f", stats(10), idsFrom(10, 0)), "clear"},
 		{trackedTable, add("empty", stats(0), idsFrom(20, 1)), "clear"},
 		{stampedTable, add("w"), "no in-commit timestamp"},
+		{[]string{stampedTable[0], basicProtocol, stampedTable[2]}, add("w"), "clear"}, // only the property is set
 	} {
 		txn := newTwoWriters(t, tt.table...).begin(add("n", stats(1)))
 		got := outcomeOf(Check(t.Context(), txn, mustParseWinner(t, 1, tt.winner)))
 		if !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %s, want %s", tt.winner, got, tt.want)
+		}
+	}
+}
+
+func TestRowIDsThatAWinnerMayHaveGivenAreSkipped(t *testing.T) {
+	w := newTwoWriters(t, listing("", "rowTracking domainMetadata"), table(), mark(19))
+	winner := mustParseWinner(t, 1, add("v", stats(5)), add("w", stats(2)))
+	r, err := Check(t.Context(), w.begin(add("n", stats(1))), winner)
+	if got := string(r.Commit()); !strings.Contains(got, idsFrom(27, 2)) || !strings.Contains(got, mark(27)) {
+		t.Errorf("%s, %v", got, err)
+	}
+}
+
+func TestEngineRemovesFilesWithAColonAsDeltaRsSpellsThem(t *testing.T) {
+	for path, want := range map[string]string{
+		"time=03:06:40/f": "clear", "my%20file:1.parquet": "clear", "s3://[::1]/t/f": "clear", "my file:1": "no URI",
+	} {
+		txn := race{loser: []string{remove(path)}}.transaction(t)
+		if got := outcomeOf(Check(t.Context(), txn)); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", path, got, want)
 		}
 	}
 }

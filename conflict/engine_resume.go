@@ -76,13 +76,26 @@ func (p *progress) follow(ctx context.Context, start time.Time, winners []*Winne
 
 func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error) {
 	defer recoverTo(&err)
-	for _, w := range winners {
+	t := p.candidate
+	for i, w := range winners {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := p.checker.against(ctx, p.candidate, w.parsed); err != nil {
-			return p.candidate.doubtOwnership(w.parsed, err)
+		err := p.checker.against(ctx, t, w.parsed)
+		if err == nil {
+			continue
 		}
+		// An earlier check may have cleared this winner, such as by a file that can't be opened now. Then the
+		// transaction's own commit may follow it, and the work must not be redone.
+		for _, later := range winners[i:] {
+			if id, own := heldBy(later.parsed.Commit, t.ids); own {
+				return t.ownCommit(later.parsed, id)
+			}
+		}
+		if errors.Is(err, ErrConflict) && len(t.read.removes) > 0 { // a change conflicts with itself
+			return cmp.Or(t.checkNotOwn(w.parsed), err)
+		}
+		return err
 	}
 	return nil
 }
@@ -96,20 +109,18 @@ func (p *progress) checkCommit() (err error) {
 	return p.checker.checkRules(p.candidate)
 }
 
-// doubtOwnership returns the error that ended a check, unless the winner's id and its files disagree on whether it is
-// the transaction's own commit. Skipping the work could then lose it, and redoing it could apply it twice.
-func (t *candidate) doubtOwnership(w *winner, err error) error {
-	if errors.Is(err, ErrConflict) && len(t.read.removes) > 0 { // a change conflicts with itself
-		return cmp.Or(t.checkNotOwn(w), err)
-	}
-	if _, landed := errors.AsType[*landedError](err); !landed {
-		return err
-	}
+// ownCommit returns the error that ends the check at a winner with the transaction's id. If the winner lacks the
+// transaction's files, the id was used twice, and skipping the work would lose it.
+func (t *candidate) ownCommit(w *winner, id string) error {
+	const reused = "version %d has the same txnId, %s, but doesn't %s %s: give each transaction its own id"
 	if path := t.newFile(); path != "" && !addsPath(w, path) {
-		return invalid("version %d has the same txnId, %s, but doesn't add %s: give each transaction its own id",
-			w.Version, t.ids[0], path)
+		return invalid(reused, w.Version, id, "add", path)
 	}
-	return err
+	// A check by rows may have followed a compaction to other files.
+	if r := first[*action.Remove](t.actions); r != nil && !t.txn.ByRows && w.removeOf(dataFileOf(r.Path)) == nil {
+		return invalid(reused, w.Version, id, "remove", r.Path)
+	}
+	return &landedError{w.Commit, id}
 }
 
 // checkNotOwn returns an error if the transaction has no id, and a winner has its files. That is no proof: two writers

@@ -154,6 +154,7 @@ func TestEngineKnowsItsOwnCommit(t *testing.T) {
 		{"a delete", []string{id, remove("f")}, nil, ErrAlreadyCommitted},
 		{"an update without an id", []string{remove("f"), add("n")}, nil, ErrOutcomeUnknown},
 		{"an id that is not unique", []string{id, add("n")}, []string{id, add("other")}, ErrTransaction},
+		{"the id of another delete", []string{id, remove("f")}, []string{id, remove("other")}, ErrTransaction},
 	} {
 		txn := race{loser: tt.lines}.transaction(t)
 		attempt := cleared(Check(t.Context(), txn))
@@ -175,5 +176,32 @@ func TestEngineKnowsItsOwnCommit(t *testing.T) {
 	_, err := attempt.Resume(t.Context(), mustParseWinner(t, 2, string(attempt.Commit())))
 	if !errors.Is(err, ErrOutcomeUnknown) {
 		t.Errorf("an append without an id: %v", err)
+	}
+}
+
+// Invariant 6.
+func TestOwnCommitCountsAfterAWinnerThatCannotBeClearedAgain(t *testing.T) {
+	r := newRowTable(t)
+	f := r.file("f", 0, 1, 2)
+	var outage error
+	engine := Engine{Open: func(ctx context.Context, name string) (File, error) {
+		data, _, err := r.store.Get(ctx, name, 1<<20)
+		return bytes.NewReader(data), errors.Join(err, outage)
+	}}
+	txn := r.txn("UPDATE", []string{"id = 0"}, marking(f, r.without(f, 0))...)
+	txn.Describe("UPDATE", "test")
+	other, err := NewWinner(2, marking(f, r.without(f, 1))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	attempt := mustBeClear(t)(engine.Check(t.Context(), txn, other))
+	own := mustParseWinner(t, 3, string(attempt.Commit()))
+
+	outage = errors.New("the store is down")
+	if got, _ := engine.Check(t.Context(), txn, other); got.Outcome != Conflicting {
+		t.Fatalf("without its own commit: %s", got.Outcome)
+	}
+	if got, err := engine.Check(t.Context(), txn, other, own); got.Outcome != AlreadyCommitted || got.Version != 3 {
+		t.Errorf("%s as version %d, %v", got.Outcome, got.Version, err)
 	}
 }

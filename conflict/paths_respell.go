@@ -25,17 +25,17 @@ const (
 // with another spelling would add the file a second time. Paths that can be spelled in only one way cost nothing. For
 // others, respell lists the files of the read version. absent decides about the remove of a file that isn't among them.
 func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFiles) (*Transaction, error) {
-	wanted := map[dataFile]bool{}
+	var wanted map[dataFile]bool
 	for _, a := range t.Actions {
 		switch a := a.(type) {
 		case *action.Remove:
 			if a != nil && !hasOneSpelling(a.Path) {
-				wanted[dataFileOf(a.Path)] = true
+				put(&wanted, dataFileOf(a.Path), true)
 			}
 		case *action.Add:
 			// It may be an existing file, with other statistics or row ids.
 			if a != nil && !a.DataChange && !hasOneSpelling(a.Path) {
-				wanted[dataFileOf(a.Path)] = true
+				put(&wanted, dataFileOf(a.Path), true)
 			}
 		}
 	}
@@ -76,13 +76,15 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 }
 
 // checkRemovedPaths is what remains of respell without a log. A path that is no URI is likely the file's name in the
-// store, which is not how the log spells it.
+// store, which is not how the log spells it. A colon before the first slash is no such sign: delta-rs writes that.
 func checkRemovedPaths(actions []action.Action) error {
 	for _, a := range actions {
-		if r, ok := a.(*action.Remove); ok && r.Path != "" {
-			if err := checkURI(r, r.Path); err != nil {
-				return err
-			}
+		r, ok := a.(*action.Remove)
+		if !ok || action.CheckURI("./"+r.Path) == nil {
+			continue
+		}
+		if err := checkURI(r, r.Path); err != nil {
+			return err
 		}
 	}
 	return nil

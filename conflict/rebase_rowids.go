@@ -157,12 +157,13 @@ func rebaseRowIDs(t *candidate, w *winner) error {
 	if found || !t.mayBeIncomplete(w) {
 		return nil
 	}
-	return t.checkMarkless(w)
+	return t.followMarkless(w)
 }
 
-// checkMarkless refuses a winner that has no mark, although it must have given row ids. The loser would
-// give them again.
-func (t *candidate) checkMarkless(w *winner) error {
+// followMarkless refuses a winner that has no mark, although it must have given row ids. The loser would give them
+// again. If the table only supports row tracking, files may lack ids, and so the winner may be complete. The loser then
+// skips the ids that the winner may have given: a gap does no harm.
+func (t *candidate) followMarkless(w *winner) error {
 	used, err := w.rowIDs.get(w.usedRowIDs)
 	switch {
 	case err != nil:
@@ -173,13 +174,15 @@ func (t *candidate) checkMarkless(w *winner) error {
 	case used.lacking != "" && t.txn.Metadata.Enabled(propRowTracking):
 		return incomplete(w, "its file "+used.lacking+" has no row ids")
 	}
+	t.mark = max(t.mark, t.mark+used.lackingRows) // if the sum overflows, the winner can't have given that many ids
 	return nil
 }
 
 // usedRowIDs describes the row ids of a winner's adds.
 type usedRowIDs struct {
-	highest int64  // at least; -1 if there is none
-	lacking string // the path of a file without ids; empty if there is none
+	highest     int64  // at least; -1 if there is none
+	lacking     string // the path of a file without ids; empty if there is none
+	lackingRows int64  // the rows of all such files, as far as statistics show them
 }
 
 func (w *winner) usedRowIDs() (usedRowIDs, error) {
@@ -192,6 +195,9 @@ func (w *winner) usedRowIDs() (usedRowIDs, error) {
 		switch {
 		case a.BaseRowID == nil:
 			used.lacking = a.Path
+			if known {
+				used.lackingRows += records
+			}
 		case !known || records > 0:
 			used.highest = max(used.highest, *a.BaseRowID, *a.BaseRowID+records-1)
 		}

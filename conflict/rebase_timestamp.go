@@ -49,8 +49,9 @@ func wrongUnit(field string, value int64) error {
 // They may have been enabled before, by the winner, or by the loser itself. Source: Delta protocol, "In-Commit
 // Timestamps".
 func rebaseTimestamp(t *candidate, w *winner) error {
-	if t.mayBeIncomplete(w) && t.tableMetadata().Enabled(propInCommitTimestamps) &&
-		(w.Info == nil || w.Info.InCommitTimestamp() == nil) {
+	// Writers may ignore the property in a table that lacks the feature.
+	required := t.tableMetadata().Enabled(propInCommitTimestamps) && supports(t.protocol, "inCommitTimestamp")
+	if required && t.mayBeIncomplete(w) && (w.Info == nil || w.Info.InCommitTimestamp() == nil) {
 		return incomplete(w, "it has no in-commit timestamp")
 	}
 	return t.followTimestamp(w.Version, w.Timestamp())

@@ -29,22 +29,28 @@ func (c *Checker) liveAdds(
 	return live, nil
 }
 
-// checkMarkedFiles checks the adds that have a deletion vector. A file with another vector is another file to readers.
-// Without the remove of the old one, the table would have its rows twice.
+// checkMarkedFiles checks the adds that change a file's deletion vector. A file with another vector is another file to
+// readers. Without the remove of the old one, the table would have its rows twice.
 func (c *Checker) checkMarkedFiles(ctx context.Context, t *candidate) error {
-	if takesOverFiles(t.txn.operation()) {
+	if takesOverFiles(t.operation) {
 		return nil
 	}
 	var unknown map[dataFile]bool
 	var refusal error
 	for _, a := range t.txn.Actions {
 		add, ok := a.(*action.Add)
-		if !ok || add.DeletionVector == nil {
+		if !ok || add.DeletionVector == nil && len(t.read.files) == 0 {
 			continue
 		}
 		file := dataFileOf(add.Path)
 		removed, read := t.read.removes[file], t.read.files[file]
 		switch {
+		case add.DeletionVector == nil:
+			if removed == nil && read != nil && read.DeletionVector != "" {
+				return &TransactionError{Path: add.Path, Action: add.Name(), Feature: "deletionVectors",
+					Reason: "the file was read with a deletion vector, and is added again without one, so its rows " +
+						"would be in the table twice: copy the vector from its old add"}
+			}
 		case removed != nil:
 			if err := t.checkReplacement(removed, add); err != nil {
 				return err
@@ -83,7 +89,7 @@ func (t *candidate) checkReplacement(removed *action.Remove, add *action.Add) er
 	if !sameLogFile(removed.Path, add.Path) {
 		return fail(fmt.Sprintf("its remove spells the path as %q: spell both as the log does", removed.Path))
 	}
-	deletes := slices.Contains(rowOperations, strings.ToUpper(t.txn.operation()))
+	deletes := slices.Contains(rowOperations, strings.ToUpper(t.operation))
 	if deletes && deletedRows(add.DeletionVector) < deletedRows(removed.DeletionVector) {
 		return fail("the new deletion vector has fewer rows than the old one, so deleted rows would come back: " +
 			"write the union of both")
@@ -123,7 +129,7 @@ func (t *candidate) checkGivenRowIDs() error {
 	if t.mark < noMark {
 		return invalid("RowIDHighWaterMark is %d, and must be at least -1", t.mark)
 	}
-	if takesOverFiles(t.txn.operation()) {
+	if takesOverFiles(t.operation) {
 		return nil
 	}
 	var removedAt map[int64]*action.Remove // by base row id

@@ -28,7 +28,7 @@ type winner struct {
 	removed     lazy[*removedFiles]
 	added       lazy[*addedFiles]
 	changesData lazy[bool]
-	rowIDs      lazy[usedRowIDs] // see checkMarkless
+	rowIDs      lazy[usedRowIDs] // see followMarkless
 	marks       sync.Map         // *markedRows by dataFile, see rowCheck.markedRows
 	compaction  lazy[*compactionRecord]
 
