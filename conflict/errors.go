@@ -354,8 +354,9 @@ func (c *Conflict) Hint() string {
 	hint := hints[c.Reason]
 	if c.Marked && (c.Reason == RangesOverlap || c.Reason == UnpartitionedTable || c.Reason == PartitionsOverlap) {
 		hint = "The file is not new: the winner only deleted rows of it by a deletion vector. With Options.RowLevel " +
-			"(--row-level), transactions that delete different rows of one file can both commit. Or try the " +
-			"operation again."
+			"(--row-level), transactions that delete different rows of one file can both commit. One that only " +
+			"read the file needs Transaction.ByRows (--mode exact --removed-rows). An Engine needs Open for both. Or " +
+			"try the operation again."
 	}
 	if c.Repeats {
 		hint = "This transaction writes the same metadata that it read. Leave the metadata out of the commit."

@@ -16,8 +16,8 @@ var ErrKeyType = keys.ErrType
 
 // ReadKeys returns the read of a MERGE whose condition compares columns of the table with columns of its source for
 // equality. The condition t.k = s.k restricts nothing by itself, but the keys in the source do. columns are the table's
-// columns, as spelled in SQL. The i-th column of each batch contains the values that columns[i] is compared with. The
-// keys are copied, so the caller may reuse or release the batches at once.
+// columns, as spelled in SQL. The i-th column of each batch contains the values that columns[i] is compared with,
+// whatever its name is. The keys are copied, so the caller may reuse or release the batches at once.
 //
 // The read covers exactly the rows that have one of the keys, for any number of keys and columns. It is the same as
 // [PreparedRead.WithBatch] for `a = ? AND b = ?`. Keys of another type than their column are compared as in Spark. A

@@ -35,6 +35,12 @@ func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, rea
 		t.ReadFiles = appendRead(t.ReadFiles, files)
 	}
 	t.Reads = append(t.Reads, read)
+	if t.selected == nil {
+		t.selected = make(map[string]string, len(files))
+	}
+	for _, f := range files {
+		t.selected[f.Path] = f.DeletionVector.UniqueID()
+	}
 	return files, nil
 }
 

@@ -15,7 +15,8 @@ import (
 // transaction's own commit by that id. name is the operation, such as "DELETE", "MERGE", "OPTIMIZE" or "WRITE". writer
 // names your program, as in "loader/1.2".
 //
-// Call it once for each transaction, when its reads and actions are complete. Other members of CommitInfo stay.
+// Call it once for each transaction, when its reads and actions are complete. Don't call it again for another attempt:
+// with a new id, the check can't recognize an attempt whose answer got lost. Other members of CommitInfo stay.
 func (t *Transaction) Describe(name, writer string) {
 	blind, _ := t.blindAppend() // an error means that it isn't
 	info := &action.CommitInfo{}

@@ -12,7 +12,8 @@ import (
 )
 
 // MarkRows returns the actions that delete rows of a file by a deletion vector. rows are positions in the data file,
-// counted from 0, whatever is deleted already. Call it once for each file, with its add as of txn.ReadVersion.
+// counted from 0, whatever is deleted already. Call it once for each file, with the add that
+// [Transaction.SelectFiles] returned. An add of another version than txn.ReadVersion would duplicate the file's rows.
 //
 // The actions are the file's remove, and its add with the new vector, wide bounds and the same row ids. If no row is
 // left, there is only the remove. If all the rows were deleted before, there is no action.
@@ -62,6 +63,10 @@ func checkMarks(txn *Transaction, file *action.Add, rows *deletionvector.Vector)
 	}
 	if !allowsMarks(txn.Protocol, txn.Metadata) {
 		return refuse("the table has no deletion vectors enabled (%s): rewrite the file instead", propDeletionVectors)
+	}
+	if vector, ok := txn.selected[file.Path]; ok && vector != file.DeletionVector.UniqueID() {
+		return refuse("the file has another deletion vector in version %d, so its rows would be in the table twice: "+
+			"pass the add that SelectFiles returned", txn.ReadVersion)
 	}
 	numRecords, ok := colstats.Statistics(file.Stats).NumRecords()
 	if !ok {

@@ -102,6 +102,67 @@ func TestSelectFilesRefuses(t *testing.T) {
 	}
 }
 
+// The old actions would remove a file that the table no longer has, and add its rows a second time.
+func TestSelectedFilesStayWithTheirVersion(t *testing.T) {
+	r := newRowTable(t)
+	s, txn := r.snapshotOf(r.file("f", 1, 2))
+	if _, err := txn.SelectFiles(t.Context(), s, Read{SQL: "id = 1"}); err != nil {
+		t.Fatal(err)
+	}
+	r.put(deltalog.CommitName(1), []byte(remove("f")))
+	next, err := s.Next(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer next.Close()
+	if err := txn.ReadFrom(s); err != nil {
+		t.Errorf("the same version: %v", err)
+	}
+	if err := txn.ReadFrom(next); !errors.Is(err, ErrTransaction) || txn.ReadVersion != 0 {
+		t.Errorf("the next version: %v, at version %d", err, txn.ReadVersion)
+	}
+	txn.Reads, txn.ReadFiles = nil, nil
+	if err := txn.ReadFrom(next); err != nil || txn.ReadVersion != 1 {
+		t.Errorf("without the reads: %v, at version %d", err, txn.ReadVersion)
+	}
+}
+
+func TestMarkRowsRefusesTheAddOfAnotherVersion(t *testing.T) {
+	r := newRowTable(t)
+	whole := r.file("f", 10, 11, 12, 13)
+	older, current := r.without(whole, 0), r.without(whole, 0, 1)
+	s, txn := r.snapshotOf(current)
+	if _, err := txn.SelectFiles(t.Context(), s, Read{SQL: "id = 13"}); err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[*action.Add]error{whole: ErrTransaction, older: ErrTransaction, current: nil} {
+		if _, _, err := r.opening().MarkRows(t.Context(), txn, file, deletionvector.Of(3)); !errors.Is(err, want) {
+			t.Errorf("with the vector %q: %v, want %v", file.Key().DV, err, want)
+		}
+	}
+}
+
+// A MERGE inserts a key within the bounds of a file, in which the winner deletes another row.
+func TestHintForAMarkedFileThatWasOnlyRead(t *testing.T) {
+	r := newRowTable(t)
+	file := r.file("f", 10, 12, 14)
+	s, txn := r.snapshotOf(file)
+	if _, err := txn.SelectFiles(t.Context(), s, Read{SQL: "id = 11"}); err != nil {
+		t.Fatal(err)
+	}
+	txn.MarksRowsRead, txn.Actions = true, []action.Action{r.file("new", 11)}
+	txn.Describe("MERGE", "loader/1")
+	winner := mustParseWinner(t, 1, text([]action.Action{gone(file), r.without(file, 0)}))
+	result, err := r.opening().Check(t.Context(), txn, winner)
+	if result.Outcome != Conflicting || !strings.Contains(result.Conflict.Hint(), "ByRows") {
+		t.Fatal(result.Conflict, err)
+	}
+	txn.ByRows = true
+	if got := outcomeOf(r.opening().Check(t.Context(), txn, winner)); got != "clear" {
+		t.Errorf("with ByRows: %s", got)
+	}
+}
+
 func TestMarkRows(t *testing.T) {
 	r := newRowTable(t)
 	whole := r.file("f", 10, 11, 12, 13)

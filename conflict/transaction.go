@@ -36,6 +36,9 @@ type Transaction struct {
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
 	// filledMark and filledTimestamp show whether the caller has changed these fields since.
 	filledMark, filledTimestamp filledValue
+	// selected has the id of the deletion vector of each file that SelectFiles returned, by path. It is nil before the
+	// first call.
+	selected map[string]string
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only
@@ -63,7 +66,7 @@ type Transaction struct {
 	MarksRowsRead bool
 	// KeepsRowIDs says that the writer keeps the ids of the rows that it replaces or moves, if the table has row
 	// tracking. A transaction that removes files then conflicts with a winner that turns row tracking on. Otherwise it
-	// is committed, as in Delta, and these rows get new ids.
+	// is committed, as in Delta, and these rows get new ids. The writer keeps ids by storing them in its data files.
 	KeepsRowIDs bool `json:",omitempty"`
 	// SparkStatement is set if the transaction describes a statement that Spark has run. Its DELETE and UPDATE mark
 	// every row that their condition matches. For any other transaction, the name of the operation proves nothing.
@@ -374,7 +377,19 @@ func (c Counts) since(before Counts) Counts {
 
 // ReadFrom takes from a snapshot what a transaction needs to know about the version that it read: the version, the
 // protocol, the metadata, the timestamp, the batches of applications, and the high-water mark of row ids.
-func (t *Transaction) ReadFrom(s *deltalog.Snapshot) error { return t.readHead(s.Head()) }
+//
+// It rebases nothing. After a conflict, redo the work with a new Transaction: the old actions may remove files that the
+// table no longer has, and no check would see the commits in between.
+func (t *Transaction) ReadFrom(s *deltalog.Snapshot) error {
+	if s.Version != t.ReadVersion {
+		if t.selected != nil && len(t.Reads) > 0 {
+			return invalid("its files were selected from version %d: to redo the work on version %d, begin a new "+
+				"Transaction", t.ReadVersion, s.Version)
+		}
+		t.selected = nil
+	}
+	return t.readHead(s.Head())
+}
 
 func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.ReadVersion = h.Version
