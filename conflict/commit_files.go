@@ -187,7 +187,7 @@ func (u *unit) lookFor(ctx context.Context, m *member) error {
 			"repeat the work", ErrFilesGone, version)
 	}
 	gone := func(name, fate string) error {
-		const advice = "write the rows again, or restore a later version"
+		const advice = "write the rows again, or, if this is a restore, choose a later version"
 		return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, fate, name, advice)
 	}
 	store := u.c.log.Guarded()
