@@ -143,6 +143,15 @@ func (r *mirrorRig) warned(texts ...string) {
 	}
 }
 
+func TestShortIntervalIsWarnedOf(t *testing.T) {
+	r := newMirror(t, 1)
+	r.change("c", `{"id":1}`)
+	r.drain()
+	if !r.log.has("8640000 commits") {
+		t.Error("the sink hasn't said how long the log will get")
+	}
+}
+
 type logLines struct {
 	mu    sync.Mutex
 	lines []string
@@ -166,8 +175,12 @@ func (l *logLines) warnings() (texts []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, line := range l.lines {
+		text := gjson.Get(line, "msg").Str
+		if strings.HasPrefix(text, "with --interval") { // all tests have a short one
+			continue
+		}
 		if gjson.Get(line, "level").Str == "WARN" && !gjson.Get(line, "err").Exists() {
-			texts = append(texts, gjson.Get(line, "msg").Str)
+			texts = append(texts, text)
 		}
 	}
 	return texts

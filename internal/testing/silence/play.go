@@ -173,7 +173,7 @@ func (r *run) close() error {
 	table := r.table
 	r.table = nil
 	if table != nil && r.within(closing, table.Close) {
-		return fmt.Errorf("Close has not returned in %v", closing)
+		return fmt.Errorf("the table has not closed in %v", closing)
 	}
 	return nil
 }
