@@ -122,7 +122,7 @@ func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err er
 		case <-done:
 			done = nil
 			leaving = true
-			timer.Reset(grace(ctx, time.Since(c.began)))
+			timer.Reset(c.grace(ctx))
 		case <-timer.C:
 			runtime.Gosched() // an answer may be waiting for a processor
 			switch {
@@ -156,9 +156,17 @@ func (c *call[T]) sendAgain(ctx context.Context, v verdict) {
 
 // grace returns how long a call waits for its copies after its context has ended. Most stores return at once, and
 // their errors say whether a write was sent. Others answer within a round trip, and then no goroutine is left behind.
-func grace(ctx context.Context, age time.Duration) time.Duration {
+//
+// Readers cancel what they no longer need, and their callers wait meanwhile. So a read isn't awaited once it straggles.
+func (c *call[T]) grace(ctx context.Context) time.Duration {
 	const least, afterDeadline, longestTrip = 10 * time.Millisecond, 100 * time.Millisecond, time.Second
-	rest := max(longestTrip-age, least)
+	trip := longestTrip
+	c.sender.mu.Lock()
+	if slow, ok := c.sender.straggles(&c.flight); ok && !c.writes() {
+		trip = min(trip, slow)
+	}
+	c.sender.mu.Unlock()
+	rest := max(trip-time.Since(c.began), least)
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return min(rest, afterDeadline)
 	}

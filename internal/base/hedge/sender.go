@@ -180,6 +180,9 @@ func (s *Sender) judge(f *flight, late time.Duration) (verdict, time.Duration) {
 	f.shared = max(f.shared, s.bytes)
 	silent, quiet, unseen := f.silence(now)
 	usual := max(f.class.limit(f.Bytes), s.small.limit(0))
+	if f.class.answered > f.answered { // it may stand in a long queue that is being served
+		usual = max(usual, f.class.newest)
+	}
 
 	if silent >= max(patience, 4*usual)+transferTime(unseen, slowestLine) {
 		for _, c := range s.counts {
