@@ -183,7 +183,8 @@ func (p *probe) alternatives() (*predicate.Alternatives, error) {
 		env.Joined = p.joined()
 		reads := make([]predicate.Expr, len(p.parsed))
 		for i, r := range p.parsed {
-			if reads[i] = r.expr; r.err != nil {
+			reads[i] = r.expr
+			if r.err != nil {
 				reads[i] = predicate.Lit(true)
 			}
 		}

@@ -64,10 +64,11 @@ func (e *Batch) NullSafe(i int) bool { return e.terms[i].op == NullSafe }
 // Range returns the values for which comparison i of a bound batch holds for some left side from lo to hi. With lo and
 // hi exchanged, it returns those for which it holds for all. Neither may be NULL.
 func (e *Batch) Range(i int, lo, hi Value) boxes.Range {
-	if t := &e.index.Terms[i]; !hasTextKey(lo.Type) {
+	t := &e.index.Terms[i]
+	if !hasTextKey(lo.Type) {
 		return t.Numbers(numberKey(lo), numberKey(hi))
 	}
-	return e.index.Terms[i].Texts(textKey(lo), textKey(hi))
+	return t.Texts(textKey(lo), textKey(hi))
 }
 
 func (e *Batch) rows() int { return e.terms[0].values.Rows() }

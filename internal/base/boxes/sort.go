@@ -101,7 +101,8 @@ func commonPrefix(texts []string, depth int) int {
 		for n < len(prefix) && n < len(text) && prefix[n] == text[n] {
 			n++
 		}
-		if prefix = prefix[:n]; n == 0 {
+		prefix = prefix[:n]
+		if n == 0 {
 			break
 		}
 	}

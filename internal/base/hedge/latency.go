@@ -43,8 +43,8 @@ func (l *latency) add(took time.Duration, bytes, peers int64) {
 	l.bytes += (bytes - l.bytes) / leastMemory
 }
 
-// limit returns the time after which a request of a size is clearly slower than the others. The margin is at least half a
-// round trip, because a request that is less late will probably be answered before its repeat.
+// limit returns the time after which a request of a size is clearly slower than the others. The margin is at least half
+// a round trip, because a request that is less late will probably be answered before its repeat.
 func (l *latency) limit(bytes int64) time.Duration {
 	limit := l.mean + max(3*l.deviation, l.fastest/2, leastMargin)
 	if usual := max(l.bytes, smallBytes); bytes > usual && l.samples > 0 {

@@ -63,7 +63,8 @@ func (s Stage) Rehearse(ctx context.Context, c Call) (o Outcome, err error) {
 	}
 	r.Settle()
 	r.Trouble.count(false)
-	if o.After, _, err = stateOf(ctx, r.Healthy); c.creates {
+	o.After, _, err = stateOf(ctx, r.Healthy)
+	if c.creates {
 		o.Before = o.After // the next call creates the table if this one hasn't
 	}
 	if err == nil && (o.Before != o.After) != c.changes {
