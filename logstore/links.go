@@ -25,9 +25,10 @@ func ResolverOf(s Store) func(name string) (string, error) {
 }
 
 // Resolver implements [Linker]. It also follows links that leave the table, because they may lead back, and other
-// engines follow them. It opens no files.
+// engines follow them. It opens only folders.
 func (l *Local) Resolver() func(name string) (string, error) {
 	folders := map[string]string{}
+	listed := spellings{}
 	folder := func(dir string) (real string, err error) {
 		real, ok := folders[dir]
 		if !ok {
@@ -67,9 +68,17 @@ func (l *Local) Resolver() func(name string) (string, error) {
 		if err != nil {
 			return "", l.wrap(name, err)
 		}
-		if below, err := filepath.Rel(root, file); err == nil && filepath.IsLocal(below) {
-			return filepath.ToSlash(below), nil
+		below, err := filepath.Rel(root, file)
+		if err != nil || !filepath.IsLocal(below) {
+			return "", nil
 		}
-		return "", nil
+		dir, err := listed.of(root, filepath.Dir(below))
+		if errors.Is(err, fs.ErrNotExist) {
+			return "", nil
+		}
+		if err != nil {
+			return "", l.wrap(name, err)
+		}
+		return filepath.ToSlash(filepath.Join(dir, filepath.Base(below))), nil
 	}
 }
