@@ -2,8 +2,6 @@ package deltaskip
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -39,11 +37,8 @@ func TestOnErrorHearsOfOverwrittenCommits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	temp := filepath.Join(dir, "late")
-	if err := os.WriteFile(temp, []byte(text), 0o666); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(temp, filepath.Join(dir, filepath.FromSlash(deltalog.CommitName(2)))); err != nil {
+	// Put renames, too. Unlike os.Rename, it works on Windows while the table is reading the commit.
+	if err := store.Put(t.Context(), deltalog.CommitName(2), []byte(text)); err != nil {
 		t.Fatal(err)
 	}
 	table.Close()

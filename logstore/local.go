@@ -92,7 +92,7 @@ func (l *Local) Close() error {
 // within calls do with the location of a file: in the root, or in a folder of l.follow that a link in the root leads
 // to.
 func within[T any](l *Local, name string, do func(root *os.Root, name string) (T, error)) (T, error) {
-	got, err := do(l.root, name)
+	got, err := pastDeletion(func() (T, error) { return do(l.root, name) })
 	if err == nil || !errors.Is(err, l.escapes) {
 		return got, err
 	}
@@ -128,7 +128,8 @@ func (l *Local) List(ctx context.Context, dir, startAfter string) iter.Seq2[Entr
 				yield(Entry{}, l.wrap(dir, err))
 				return
 			}
-			info, err := folder.Lstat(base) // one system call; a path from the root would take three
+			// One system call; a path from the root would take three.
+			info, err := pastDeletion(func() (fs.FileInfo, error) { return folder.Lstat(base) })
 			if err == nil && info.Mode()&fs.ModeSymlink != 0 {
 				info, err = within(l, name, (*os.Root).Stat) // follows links: the entry describes the target
 			}
@@ -403,7 +404,8 @@ func (l *Local) Delete(ctx context.Context, name string) error {
 	if err := errors.Join(CheckName(name), ctx.Err()); err != nil {
 		return l.wrap(name, err)
 	}
-	if err := l.root.Remove(name); err != nil {
+	_, err := pastDeletion(func() (any, error) { return nil, l.root.Remove(name) })
+	if err != nil {
 		return l.wrap(name, err)
 	}
 	return nil
