@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"runtime"
 	"strconv"
 	"strings"
 	"unicode"
@@ -150,14 +151,21 @@ func folder(column string, value *string, t schema.Type) (string, error) {
 }
 
 // escapeName escapes the characters that Hive and Spark don't write in names of partition folders.
-func escapeName(text string) string {
+func escapeName(text string) string { return escapeNameOn(runtime.GOOS, text) }
+
+// escapeNameOn is escapeName on a given system. Windows refuses three more characters, and drops a space or a dot at
+// the end of a name. Readers take partition values from the log, so the spelling of a folder doesn't affect them.
+func escapeNameOn(system, text string) string {
 	var b strings.Builder
 	for i := 0; i < len(text); i++ {
-		if c := text[i]; c > 0 && c < ' ' || c == 0x7f || strings.IndexByte("\"#%'*/:=?\\{[]^", c) >= 0 {
+		c := text[i]
+		always := c > 0 && c < ' ' || c == 0x7f || strings.IndexByte("\"#%'*/:=?\\{[]^", c) >= 0
+		onWindows := c == '<' || c == '>' || c == '|' || i == len(text)-1 && (c == ' ' || c == '.')
+		if always || onWindows && system == "windows" {
 			fmt.Fprintf(&b, "%%%02X", c)
 			continue
 		}
-		b.WriteByte(text[i])
+		b.WriteByte(c)
 	}
 	return b.String()
 }
