@@ -34,7 +34,6 @@ type week struct {
 	retention string
 	kept      time.Duration // how long the log is kept according to retention
 	end       time.Time
-	late      sync.WaitGroup // writes that the store still makes, although their callers have been answered
 
 	mu      sync.Mutex
 	d       dice
@@ -111,6 +110,9 @@ func (w *week) Put(ctx context.Context, name string, data []byte) error {
 	return err
 }
 
+// longestHang limits the delay of a write on its way to the store, and that of its answer.
+const longestHang = 3 * time.Hour
+
 // distant is the store as a committer sees it: requests take time, and some fail.
 func (w *week) distant() logstore.Store {
 	return storetest.Faulty(counting{w}, func(c storetest.Call) storetest.Fault {
@@ -130,17 +132,17 @@ func (w *week) distant() logstore.Store {
 			return storetest.Retry()
 		case 3: // the program or the network hangs for a while
 			return func(_ context.Context, do func() error) error {
-				time.Sleep(w.some(3 * time.Hour))
+				time.Sleep(w.some(longestHang))
 				err := do()
-				time.Sleep(w.some(3 * time.Hour))
+				time.Sleep(w.some(longestHang))
 				return err
 			}
 		}
 		return func(_ context.Context, do func() error) error {
-			w.late.Go(func() {
-				time.Sleep(w.some(3 * time.Hour))
+			go func() {
+				time.Sleep(w.some(longestHang))
 				_ = do()
-			})
+			}()
 			return errReset
 		}
 	})
@@ -392,7 +394,7 @@ func (w *week) play(length time.Duration) {
 	for _, g := range groups {
 		g.Close()
 	}
-	w.late.Wait()
+	time.Sleep(3 * longestHang) // writes go on after their callers have been answered, or have given them up
 	w.verify()
 }
 
