@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,9 +31,34 @@ const (
 // A folder holds segments. A segment is a file with up to 512 consecutive blocks of a distant file. Its time of change
 // shows when it was last used.
 type folder struct {
-	root      *os.Root
+	path      string // absolute
+	root      atomic.Pointer[os.Root]
 	limit     int64      // bytes
 	shrinking sync.Mutex // held while a shrink runs
+
+	opening sync.Mutex // held while root is replaced; protects closed
+	closed  bool
+}
+
+// open creates the folder if it is missing, and opens it in place of old, unless another goroutine has done so.
+func (f *folder) open(old *os.Root) error {
+	f.opening.Lock()
+	defer f.opening.Unlock()
+	if f.closed || f.root.Load() != old {
+		return nil
+	}
+	if err := os.MkdirAll(f.path, 0o700); err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(f.path)
+	if err != nil {
+		return err
+	}
+	f.root.Store(root)
+	if old != nil {
+		old.Close() // its users miss blocks that are gone anyway
+	}
+	return nil
 }
 
 func checksum(block []byte) uint64 { return max(1, xxhash.Sum64(block)) }
@@ -93,14 +119,15 @@ func (f *folder) loadWith(open *segment, key string, block int64, dst []byte) (f
 func (f *folder) loadSegment(open *segment, key string, block int64, dst []byte) []uint64 {
 	if name := segmentName(key, block); open.name != name {
 		open.close()
-		file, err := f.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag spares os four system calls
+		// The flag spares os four system calls.
+		file, err := f.root.Load().OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if err != nil {
 			return nil
 		}
 		*open = segment{name, file}
 		if info, err := file.Stat(); err == nil && time.Since(info.ModTime()) > touchAfter {
 			now := time.Now()
-			_ = f.root.Chtimes(name, now, now)
+			_ = f.root.Load().Chtimes(name, now, now)
 		}
 	}
 	sums := make([]uint64, (len(dst)+blockBytes-1)/blockBytes)
@@ -136,7 +163,7 @@ func (f *folder) save(key string, block int64, data []byte) {
 
 // saveSegment stores blocks of one segment. A block that is half written counts as missing.
 func (f *folder) saveSegment(key string, block int64, data []byte) error {
-	file, err := f.root.OpenFile(segmentName(key, block), os.O_CREATE|os.O_WRONLY, 0o600)
+	file, err := f.root.Load().OpenFile(segmentName(key, block), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -158,13 +185,13 @@ func (f *folder) saveSegment(key string, block int64, data []byte) error {
 func (f *folder) saveEntry(key string, e logstore.Entry) {
 	if text, err := json.Marshal(e); err == nil {
 		data := append(binary.LittleEndian.AppendUint64(nil, checksum(text)), text...)
-		f.withRoom(len(data), func() { _ = f.root.WriteFile(key+"-entry"+extension, data, 0o600) })
+		f.withRoom(len(data), func() { _ = f.root.Load().WriteFile(key+"-entry"+extension, data, 0o600) })
 	}
 }
 
 // loadEntry returns what saveEntry has stored.
 func (f *folder) loadEntry(key string) (e logstore.Entry, ok bool) {
-	data, err := f.root.ReadFile(key + "-entry" + extension)
+	data, err := f.root.Load().ReadFile(key + "-entry" + extension)
 	if err != nil || len(data) < sumBytes || binary.LittleEndian.Uint64(data) != checksum(data[sumBytes:]) {
 		return e, false
 	}

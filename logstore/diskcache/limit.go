@@ -35,7 +35,11 @@ const (
 // it saves nothing: callers neither wait for the disk nor overfill it.
 func (f *folder) withRoom(bytes int, write func()) {
 	due := min(max(f.limit/shrinkShare/leastBytes, 1), maxDue)
+	root := f.root.Load()
 	before, after, err := f.tally(bytes, due)
+	if errors.Is(err, fs.ErrNotExist) && f.open(root) == nil { // the folder was deleted
+		before, after, err = f.tally(bytes, due)
+	}
 	if err != nil {
 		return
 	}
@@ -53,7 +57,7 @@ func (f *folder) withRoom(bytes int, write func()) {
 // tally counts bytes that are about to be saved. If the size of the folder is unknown, it also counts what makes a
 // shrink due.
 func (f *folder) tally(bytes int, due int64) (before, after int64, err error) {
-	file, err := f.root.OpenFile(tallyName, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	file, err := f.root.Load().OpenFile(tallyName, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -74,13 +78,16 @@ func (f *folder) tally(bytes int, due int64) (before, after int64, err error) {
 func (f *folder) close() error {
 	f.shrinking.Lock()
 	defer f.shrinking.Unlock()
-	return f.root.Close()
+	f.opening.Lock()
+	defer f.opening.Unlock()
+	f.closed = true
+	return f.root.Load().Close()
 }
 
 // shrink deletes the segments that were not used for the longest time, until there is room for new ones. Other files in
 // the folder stay.
 func (f *folder) shrink() {
-	entries, err := fs.ReadDir(f.root.FS(), ".")
+	entries, err := fs.ReadDir(f.root.Load().FS(), ".")
 	if err != nil {
 		return
 	}
@@ -99,11 +106,11 @@ func (f *folder) shrink() {
 		if total <= f.limit-f.limit/shrinkShare*2 {
 			break
 		}
-		if err := f.root.Remove(info.Name()); err == nil || errors.Is(err, fs.ErrNotExist) { // by another shrink
+		if err := f.root.Load().Remove(info.Name()); err == nil || errors.Is(err, fs.ErrNotExist) { // by another shrink
 			total -= countedBytes(info)
 		}
 	}
-	_ = f.root.WriteFile(tallyName, []byte{0}, 0o600) // if this fails, the next save shrinks again
+	_ = f.root.Load().WriteFile(tallyName, []byte{0}, 0o600) // if this fails, the next save shrinks again
 }
 
 func countedBytes(segment fs.FileInfo) int64 { return max(segment.Size(), leastBytes) }

@@ -87,9 +87,9 @@ func TestReadingRenewsASegment(t *testing.T) {
 	f.save("file", 0, []byte("data"))
 	name := segmentName("file", 0)
 	used := time.Now().Add(-5 * time.Minute)
-	check(t, f.root.Chtimes(name, used, used))
+	check(t, f.root.Load().Chtimes(name, used, used))
 	f.load("file", 0, make([]byte, 4))
-	if renewed := must(f.root.Stat(name)).ModTime(); renewed.Sub(used) < time.Minute {
+	if renewed := must(f.root.Load().Stat(name)).ModTime(); renewed.Sub(used) < time.Minute {
 		t.Errorf("used at %v, and then at %v", used, renewed)
 	}
 }
@@ -134,7 +134,7 @@ func TestProcessesThatEndBeforeTheirShrinkDoNotFillTheFolder(t *testing.T) {
 		f := must(New(nil, dir, Options{Bytes: files * leastBytes})).folder
 		f.shrinking.Lock() // no shrink of this process ends
 		f.save(fmt.Sprint("file", i), 0, []byte("data"))
-		check(t, f.root.Close())
+		check(t, f.root.Load().Close())
 	}
 	if n := len(segmentsIn(dir)); n == 0 || n > files {
 		t.Errorf("%d segments", n)

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"path"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,7 +33,7 @@ type Options struct {
 }
 
 // A Store reads a distant table, and keeps parts of its log on a local disk. It is safe for concurrent use, also by
-// several processes with the same folder. The folder can be deleted at any time.
+// several processes with the same folder. The folder can be deleted at any time, and is then made again.
 type Store struct {
 	logstore.Store
 	folder *folder
@@ -63,17 +63,18 @@ func New(s logstore.Store, dir string, o Options) (*Store, error) {
 	if o.Bytes == 0 {
 		o.Bytes = DefaultBytes
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("diskcache: %w", err)
-	}
-	root, err := os.OpenRoot(dir)
+	absolute, err := filepath.Abs(dir) // the program may change its directory before the folder is made again
 	if err != nil {
 		return nil, fmt.Errorf("diskcache: %w", err)
 	}
-	return &Store{
-		Store: s, folder: &folder{root: root, limit: o.Bytes}, table: o.Table, data: o.DataFiles,
-		listed: map[string]listed{},
-	}, nil
+	if dir == "" {
+		return nil, errors.New("diskcache: the folder has no name")
+	}
+	f := &folder{path: absolute, limit: o.Bytes}
+	if err := f.open(nil); err != nil {
+		return nil, fmt.Errorf("diskcache: %w", err)
+	}
+	return &Store{Store: s, folder: f, table: o.Table, data: o.DataFiles, listed: map[string]listed{}}, nil
 }
 
 // The cache adds only a local disk to the store below.

@@ -2,7 +2,9 @@ package live
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"reflect"
 	"sync"
@@ -39,7 +41,13 @@ func (s *State) openDisk(tableID string) (err error) {
 		return nil
 	}
 	o := diskcache.Options{Table: tableID, Bytes: cmp.Or(s.o.MaxDiskBytes, defaultDiskBytes), DataFiles: true}
-	if s.rows.disk, err = diskcache.New(s.log.Guarded(), s.o.CacheDir, o); err != nil {
+	s.rows.disk, err = diskcache.New(s.log.Guarded(), s.o.CacheDir, o)
+	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
+		slog.Warn("deltaskip: Options.CacheDir can't be used, so the table makes more requests. Choose a folder "+
+			"that the program may write to", "error", err)
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("Options.CacheDir: %w", err)
 	}
 	s.rows.cache.Disk = s.rows.disk
