@@ -97,7 +97,7 @@ func (w *Writer) decodeGroup(r *fileReader, group int, all span, emit func(*Rows
 func (r *fileReader) through(stored *leaf.StoredGroup) *fileReader {
 	held := *r
 	held.parquet = r.parquet.Through(stored)
-	held.fetched = true
+	held.cursor = nil
 	return &held
 }
 

@@ -206,7 +206,7 @@ func (f *foreignFile) findColumns() error {
 
 // readGroup checks the rows of row group g, the first of which has the given position in the file.
 func (f *foreignFile) readGroup(ctx context.Context, g int, first int64) error {
-	o := datacolumn.GroupOptions{Allocator: f.o.Allocator, AheadBytes: aheadBytes(f.data)}
+	o := datacolumn.GroupOptions{Allocator: f.o.Allocator}
 	group, err := f.parquet.OpenGroup(ctx, g, f.columns, o)
 	if err != nil {
 		return err

@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -73,7 +72,7 @@ func (r *Rows) Bytes() (n int64) {
 }
 
 // readRows is the number of rows that are read at once, unless they are large.
-const readRows = 8192
+const readRows = datacolumn.BatchRows
 
 // Read reads the rows of a data file as the table has them now: its batches have the schema of [Table.ArrowSchema], or
 // the chosen columns. This holds for files of any age, and of any writer. Columns that the file lacks are NULL. A value
@@ -111,7 +110,7 @@ func (t *Table) read(
 	if err := leaf.Guard(func() error { return r.open(source.Limits) }); err != nil {
 		return err
 	}
-	defer func() { r.sparse.Close() }()
+	defer func() { r.cursor.Close() }()
 	var first int64
 	for g := range r.parquet.RowGroups() {
 		end := first + r.parquet.GroupRows(g)
@@ -138,9 +137,9 @@ type fileReader struct {
 	constants    []arrow.Array
 	ids, commits *tracked // nil unless asked for, or if the file has none
 
-	selected *rows.Selection    // the wanted rows; nil means those of o.Among that aren't deleted
-	fetched  bool               // the caller has read ahead
-	sparse   *datacolumn.Sparse // nil unless o.Among has few rows
+	selected *rows.Selection // the wanted rows; nil means those of o.Among that aren't deleted
+	// cursor is nil unless o.Among has few rows. Callers that read more have reserved memory for the whole file.
+	cursor *datacolumn.Cursor
 
 	group   *datacolumn.Group // nil until the current row group has a wanted row
 	noIndex bool              // the file's page index is wrong
@@ -166,9 +165,12 @@ func (r *fileReader) open(l rows.Limits) (err error) {
 	if err := r.prepare(); err != nil {
 		return err
 	}
-	if r.o.Among != nil && r.o.Among.Cardinality() <= r.parquet.Rows/datacolumn.SparseShare {
-		r.sparse, err = r.parquet.Sparse(r.ctx, r.columns, datacolumn.RunsOf(r.o.Among))
+	if r.o.Among == nil || r.o.Among.Cardinality() > datacolumn.MaxSparse(r.parquet.Rows) {
+		return nil
 	}
+	wanted := r.parquet.GroupsOf(datacolumn.RunsOf(r.o.Among))
+	plans, err := r.parquet.Plan(r.ctx, r.columns, wanted, true)
+	r.cursor = datacolumn.NewCursor(plans)
 	return err
 }
 
@@ -291,6 +293,7 @@ func (r *fileReader) readGroup(g int, all span, emit func(*Rows) bool) error {
 		if err != nil || batch == nil {
 			return err
 		}
+		r.cursor.Detach()
 		more := emit(batch)
 		batch.Release()
 		if !more {
@@ -303,21 +306,21 @@ func (r *fileReader) readGroup(g int, all span, emit func(*Rows) bool) error {
 // readSpans reads the spans of the next batch, from row at on. It returns none if no other row of the row group is
 // wanted.
 func (r *fileReader) readSpans(g int, all span, at int64) (spans []span, err error) {
-	for total := 0; total < readRows; {
+	for r.group == nil || r.group.Room() > 0 {
 		next := r.next(at, all.to)
 		if next.empty() {
 			break
 		}
 		if r.group == nil {
-			if r.group, err = r.openGroup(g, all); err != nil {
+			if r.group, err = r.openGroup(g); err != nil {
 				return nil, err
 			}
 		}
-		n, err := r.group.Read(next.from-all.from, int(next.to-next.from))
+		n, err := r.group.Read(next.from-all.from, min(int(next.to-next.from), r.group.Room()))
 		if err != nil {
 			return nil, err
 		}
-		at, total = next.from+int64(n), total+n
+		at = next.from + int64(n)
 		spans = append(spans, span{next.from, at})
 		if at < next.to { // the rows are large
 			break
@@ -327,30 +330,14 @@ func (r *fileReader) readSpans(g int, all span, at int64) (spans []span, err err
 }
 
 // openGroup begins to read the wanted rows of row group g.
-func (r *fileReader) openGroup(g int, all span) (*datacolumn.Group, error) {
+func (r *fileReader) openGroup(g int) (*datacolumn.Group, error) {
 	skips := r.o.Among != nil || r.selected != nil && r.selected.Count() < r.selected.Len
 	o := datacolumn.GroupOptions{Allocator: r.o.Allocator, UseIndex: skips && !r.noIndex}
 	o.Codes = o.UseIndex
-	switch held, err := r.sparse.Group(r.ctx, g); {
-	case err != nil:
-		return nil, err
-	case held != nil:
-		return held.OpenGroup(r.ctx, g, r.columns, o)
-	}
-	// If most pages have no wanted row, each page is requested when it is needed.
-	dense := r.o.Among == nil || (r.o.Among.Rank(all.to)-r.o.Among.Rank(all.from))*readRows >= all.to-all.from
-	if dense && !r.fetched {
-		o.AheadBytes = aheadBytes(r.file.Data)
+	if r.cursor != nil {
+		return r.cursor.OpenGroup(r.ctx, g, r.columns, o)
 	}
 	return r.parquet.OpenGroup(r.ctx, g, r.columns, o)
-}
-
-// aheadBytes returns how much of a row group is read ahead if all rows are wanted.
-func aheadBytes(data rows.Data) int64 {
-	if file, ok := data.(logstore.File); !ok || logstore.Near(file) {
-		return 0
-	}
-	return 64 << 20
 }
 
 // rows returns the wanted rows of the spans that were read.

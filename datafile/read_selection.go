@@ -9,6 +9,7 @@ import (
 	"iter"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -34,11 +35,17 @@ func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (
 // Close frees the partition values.
 func (r *Reader) Close() { r.r.release() }
 
+// Columns returns what Read decodes of the file that [rows.Search.File] returns.
+func (r *Reader) Columns() []*datacolumn.Column { return r.r.columns }
+
 // Extents returns the bytes that Read needs for some rows.
 func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err error) {
 	err = leaf.Guard(func() error {
-		pages, err := r.r.parquet.PagesOf(selected.Group, r.r.columns, selected.Rows)
-		extents = pages.Ranges
+		wanted := datacolumn.GroupRuns{Number: selected.Group, Runs: datacolumn.RowSet(selected.Rows).Runs()}
+		plans, err := r.r.parquet.Plan(context.Background(), r.r.columns, []datacolumn.GroupRuns{wanted}, false)
+		if err == nil {
+			extents = plans[0].Ranges()
+		}
 		return err
 	})
 	if err != nil {
@@ -54,7 +61,6 @@ func (r *Reader) Read(ctx context.Context, selected *rows.Selection, fetched io.
 		own := r.r
 		own.ctx, own.selected = ctx, selected
 		if fetched != nil {
-			own.fetched = true
 			own.parquet = own.parquet.Through(fetched)
 		}
 		all := span{selected.First, selected.First + selected.Len}

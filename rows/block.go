@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A block holds the values of consecutive rows of a row group, by column. It reads the row group from front to back.
@@ -29,17 +28,14 @@ func (s *scan) dataColumns() []*datacolumn.Column {
 	return columns
 }
 
-func (s *scan) groupOptions() datacolumn.GroupOptions {
-	o := datacolumn.GroupOptions{Allocator: s.o.Allocator}
-	if file, ok := s.file.Data.(logstore.File); ok && !logstore.Near(file) {
-		o.AheadBytes = 16 << 20
-	}
-	return o
-}
-
 // newBlock prepares to read row group g, whose first row in the file is start.
 func (s *scan) newBlock(ctx context.Context, g int, start int64, o datacolumn.GroupOptions) (*block, error) {
-	group, err := s.parquet.OpenGroup(ctx, g, s.dataColumns(), o)
+	o.Allocator = s.o.Allocator
+	open := s.parquet.OpenGroup
+	if s.cursor != nil {
+		open = s.cursor.OpenGroup
+	}
+	group, err := open(ctx, g, s.dataColumns(), o)
 	if err != nil {
 		return nil, err
 	}

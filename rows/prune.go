@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -43,12 +44,73 @@ func summarise(min, max []byte, nullCount, rows int64) summary {
 	return sum
 }
 
-// prune returns the ranges of row group g that some read may match. The row group consists of the given rows. It checks
-// the statistics in the footer first, then the page index.
-func (s *scan) prune(g int, rows rowRange) ([]wantedRange, error) {
-	s.indexes = nil
-	// nil for columns that are not read, or that don't have a single value per row.
-	chunks := make([]*leaf.Chunk, len(s.columns))
+// A wantedGroup is a row group in which some read may match.
+type wantedGroup struct {
+	rowRange
+	number int
+	ranges []wantedRange
+	// chunks is parallel to scan.columns. It has nil for columns without statistics, and is nil if none are used.
+	chunks  []*leaf.Chunk
+	indexes map[*leaf.Node][]leaf.Page // the page indexes that have chosen the ranges
+}
+
+// selectRows returns the rows of the file that some read may match. It checks the statistics in the footer first. Then
+// it gets the page indexes of the remaining row groups in one round trip, and checks these.
+func (s *scan) selectRows(ctx context.Context) ([]*wantedGroup, error) {
+	var groups []*wantedGroup
+	var chunks []*leaf.Chunk
+	var rows rowRange
+	for number := range s.parquet.RowGroups() {
+		rows = rowRange{rows.end, rows.end + s.parquet.GroupRows(number)}
+		if !s.anyWanted(rows) {
+			continue
+		}
+		g := &wantedGroup{rowRange: rows, number: number}
+		if err := s.pruneGroup(g); err != nil {
+			return nil, err
+		}
+		if len(g.ranges) > 0 {
+			groups = append(groups, g)
+			chunks = append(chunks, g.chunks...)
+		}
+	}
+	chunks = slices.DeleteFunc(chunks, func(c *leaf.Chunk) bool { return c == nil })
+	indexes, err := s.parquet.PagesOfAll(ctx, chunks, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range groups {
+		pages := make([][]leaf.Page, len(g.chunks))
+		for i, c := range g.chunks {
+			if c != nil {
+				pages[i], indexes = indexes[0], indexes[1:]
+			}
+		}
+		if err := s.prunePages(g, pages); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(groups, func(g *wantedGroup) bool { return len(g.ranges) == 0 }), nil
+}
+
+// unpruned returns some rows as a range that every read may match.
+func (s *scan) unpruned(rows rowRange) []wantedRange {
+	all := wantedRange{rowRange: rows}
+	for read := range s.reads {
+		all.reads = append(all.reads, read)
+	}
+	return []wantedRange{all}
+}
+
+// pruneGroup sets the chunks of a row group, and its ranges according to the footer.
+func (s *scan) pruneGroup(g *wantedGroup) (err error) {
+	everyRow := len(s.reads) == 1 && s.reads[0] == nil
+	short := s.values && g.end-g.first <= blockRows // reading them takes no longer than judging their statistics
+	if everyRow || short {
+		g.ranges = s.unpruned(g.rowRange)
+		return nil
+	}
+	g.chunks = make([]*leaf.Chunk, len(s.columns))
 	sums := make([][]summary, len(s.columns))
 	for i := range s.columns {
 		c := &s.columns[i]
@@ -56,21 +118,19 @@ func (s *scan) prune(g int, rows rowRange) ([]wantedRange, error) {
 		if !c.ordered || c.node == nil {
 			continue
 		}
-		found, err := s.parquet.Chunks(g, c.node)
+		found, err := s.parquet.Chunks(g.number, c.node)
 		if err != nil {
-			return nil, fmt.Errorf("column %s: %w", c, err)
+			return fmt.Errorf("column %s: %w", c, err)
 		}
-		chunks[i] = &found[0]
+		g.chunks[i] = &found[0]
 		sums[i][0] = summarise(found[0].Min, found[0].Max, found[0].Nulls, found[0].Entries)
 	}
-	if s.likely && !slices.ContainsFunc(chunks, func(c *leaf.Chunk) bool { return c == nil || !c.Paged() }) {
-		return s.prunePages(rows, []wantedRange{{rowRange: rows}}, chunks)
+	if s.likely && !slices.ContainsFunc(g.chunks, func(c *leaf.Chunk) bool { return c == nil || !c.Paged() }) {
+		g.ranges = s.unpruned(g.rowRange)
+		return nil
 	}
-	wanted, err := s.judge([]rowRange{rows}, sums)
-	if err != nil || len(wanted) == 0 {
-		return wanted, err
-	}
-	return s.prunePages(rows, wanted, chunks)
+	g.ranges, err = s.judge([]rowRange{g.rowRange}, sums)
+	return err
 }
 
 // unread returns what is known about a column without statistics. Partition values are handled separately.
@@ -81,20 +141,12 @@ func (c *columnSource) unread() summary {
 	return summary{nulls: someNull}
 }
 
-// prunePages splits a row group at the page boundaries of all columns and checks each range. According to the footer,
-// wanted may match. Columns have different page boundaries, so each range lies within one page of every column.
-func (s *scan) prunePages(rows rowRange, wanted []wantedRange, chunks []*leaf.Chunk) ([]wantedRange, error) {
-	pages := make([][]leaf.Page, len(chunks))
-	cuts := []int64{0, rows.end - rows.first}
-	for i, c := range chunks {
-		if c == nil {
-			continue
-		}
-		var err error
-		if pages[i], err = s.parquet.Pages(c); err != nil {
-			return nil, err
-		}
-		for _, p := range pages[i] {
+// prunePages splits a row group at the page boundaries of all columns and checks each range. Columns have different
+// page boundaries, so each range lies within one page of every column. pages is parallel to the chunks.
+func (s *scan) prunePages(g *wantedGroup, pages [][]leaf.Page) (err error) {
+	cuts := []int64{0, g.end - g.first}
+	for _, column := range pages {
+		for _, p := range column {
 			cuts = append(cuts, p.First)
 		}
 	}
@@ -102,17 +154,17 @@ func (s *scan) prunePages(rows rowRange, wanted []wantedRange, chunks []*leaf.Ch
 	cuts = slices.Compact(cuts)
 	n := len(cuts) - 1
 	if n == 1 || n > colstats.MaxBatchLen {
-		return wanted, nil
+		return nil
 	}
 	ranges := make([]rowRange, n)
 	for j := range ranges {
-		ranges[j] = rowRange{rows.first + cuts[j], rows.first + cuts[j+1]}
+		ranges[j] = rowRange{g.first + cuts[j], g.first + cuts[j+1]}
 	}
-	sums := make([][]summary, len(chunks))
-	s.indexes = map[*leaf.Node][]leaf.Page{}
-	for i, c := range chunks {
+	sums := make([][]summary, len(pages))
+	g.indexes = map[*leaf.Node][]leaf.Page{}
+	for i, c := range g.chunks {
 		if c != nil {
-			s.indexes[c.Node] = pages[i]
+			g.indexes[c.Node] = pages[i]
 		}
 		page := 0
 		for _, cut := range cuts[:n] {
@@ -127,7 +179,8 @@ func (s *scan) prunePages(rows rowRange, wanted []wantedRange, chunks []*leaf.Ch
 			sums[i] = append(sums[i], sum)
 		}
 	}
-	return s.judge(ranges, sums)
+	g.ranges, err = s.judge(ranges, sums)
+	return err
 }
 
 // judge finds the ranges that each read may match, and merges adjacent ranges that have the same reads. sums has the

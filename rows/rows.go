@@ -133,17 +133,9 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 		if err := s.open(); err != nil {
 			return err
 		}
-		var first int64
-		for g := range s.parquet.RowGroups() {
-			group := rowRange{first, first + s.parquet.GroupRows(g)}
-			wanted, err := s.prune(g, group)
-			if err != nil || len(wanted) > 0 {
-				may = err == nil
-				return err
-			}
-			first = group.end
-		}
-		return nil
+		groups, err := s.selectRows(context.Background()) // the file has its own context
+		may = len(groups) > 0
+		return err
 	})
 	if err != nil {
 		return false, fmt.Errorf("rows: %w", err)
@@ -159,11 +151,11 @@ type scan struct {
 	*Matcher
 	file     *File
 	parquet  *datacolumn.File
-	likely   bool                       // the row group has probably passed the same statistics in the log
-	columns  []columnSource             // parallel to Matcher.columns
-	indexes  map[*leaf.Node][]leaf.Page // the page indexes that the latest call of prune has used
-	may      [][]uint64                 // by read: which files or rows of the latest evaluation may match
-	*buffers                            // nil after putBuffers
+	likely   bool               // the row group has probably passed the same statistics in the log
+	columns  []columnSource     // parallel to Matcher.columns
+	cursor   *datacolumn.Cursor // nil if the caller fetches the pages
+	may      [][]uint64         // by read: which files or rows of the latest evaluation may match
+	*buffers                    // nil after putBuffers
 }
 
 // buffers are reused from file to file, because most files take less time to search than new memory takes to fill.
@@ -202,18 +194,65 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit visitor) error {
 	}
 	s := m.newScan(f)
 	defer s.release()
-	if err := leaf.Guard(s.open); err != nil {
-		return err
-	}
-	var first int64
-	for g := range s.parquet.RowGroups() {
-		rows := rowRange{first, first + s.parquet.GroupRows(g)}
-		if err := s.group(ctx, g, rows, visit); err != nil {
+	var groups []*wantedGroup
+	var plans []*datacolumn.Plan
+	err := leaf.Guard(func() (err error) {
+		if err := s.open(); err != nil {
 			return err
 		}
-		first = rows.end
+		if groups, err = s.selectRows(ctx); err != nil {
+			return err
+		}
+		plans, err = s.plan(ctx, groups)
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	return nil
+	s.cursor = datacolumn.NewCursor(plans)
+	defer s.cursor.Close()
+	for i, g := range groups {
+		if err := s.visitGroup(ctx, g, plans[i].Few, visit); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// plan plans reading the ranges of some row groups.
+func (s *scan) plan(ctx context.Context, groups []*wantedGroup) ([]*datacolumn.Plan, error) {
+	wanted := make([]datacolumn.GroupRuns, len(groups))
+	var candidates int64
+	for i, g := range groups {
+		wanted[i].Number = g.number
+		for rows := range s.blocks(g.ranges) {
+			wanted[i].Runs.Add(rows.first-g.first, rows.end-g.first)
+		}
+		candidates += wanted[i].Runs.Count()
+	}
+	return s.parquet.ForSearch().Plan(ctx, s.dataColumns(), wanted, s.parquet.ShortRange(candidates))
+}
+
+// blocks divides ranges into the rows that are evaluated at once, each with its reads.
+func (s *scan) blocks(ranges []wantedRange) iter.Seq2[rowRange, []int] {
+	return func(yield func(rowRange, []int) bool) {
+		for _, r := range ranges {
+			for at := r.first; at < r.end; at += blockRows {
+				rows := rowRange{at, min(at+blockRows, r.end)}
+				if !s.anyWanted(rows) {
+					continue
+				}
+				if among := s.file.Among; among != nil {
+					first, _ := among.Select(among.Rank(rows.first))
+					last, _ := among.Select(among.Rank(rows.end) - 1)
+					rows = rowRange{first, last + 1}
+				}
+				if !yield(rows, r.reads) {
+					return
+				}
+			}
+		}
+	}
 }
 
 func (s *scan) open() (err error) {
@@ -247,69 +286,46 @@ type rowRange struct{ first, end int64 }
 // blockRows is the number of rows to evaluate at once.
 const blockRows = 4096
 
-// group scans one row group, which consists of the given rows of the file.
-func (s *scan) group(ctx context.Context, g int, rows rowRange, visit visitor) error {
-	if !s.anyWanted(rows) {
-		return ctx.Err()
+// visitGroup visits the ranges of a row group. It only jumps to their pages if these are few, and that saves reading.
+// Otherwise it also compares the pages before them with the index.
+func (s *scan) visitGroup(ctx context.Context, g *wantedGroup, few bool, visit visitor) error {
+	o := datacolumn.GroupOptions{Expected: g.indexes}
+	if few && !(s.parquet.Near() && s.parquet.Small()) {
+		o = datacolumn.GroupOptions{UseIndex: true}
 	}
-	var wanted []wantedRange
-	err := leaf.Guard(func() (err error) {
-		// Reading a few rows takes no longer than judging their statistics.
-		if s.values && rows.end-rows.first <= blockRows {
-			wanted, s.indexes = []wantedRange{{rowRange: rows}}, nil
-			return nil
-		}
-		wanted, err = s.prune(g, rows)
-		return err
-	})
-	if err != nil || len(wanted) == 0 {
-		return errors.Join(err, ctx.Err())
-	}
-	done, err := s.visitRanges(ctx, g, rows.first, wanted, visit)
+	done, err := s.visitRanges(ctx, g, o, visit)
 	if !errors.Is(err, leaf.ErrIndex) {
 		return err
 	}
 	// The pages up to done were as their indexes say. After that, the indexes prove nothing.
-	s.indexes = nil
-	rest := wantedRange{rowRange: rowRange{done, rows.end}}
-	for read := range s.reads {
-		rest.reads = append(rest.reads, read)
-	}
-	_, err = s.visitRanges(ctx, g, rows.first, []wantedRange{rest}, visit)
+	g.ranges = s.unpruned(rowRange{done, g.end})
+	_, err = s.visitRanges(ctx, g, datacolumn.GroupOptions{}, visit)
 	return err
 }
 
-// visitRanges visits some rows of row group g, whose first row in the file is start. It returns the end of the last
-// block that it has visited without an error, or else start.
+// visitRanges returns the end of the last block that it has visited without an error, or else the start of the row
+// group.
 func (s *scan) visitRanges(
-	ctx context.Context, g int, start int64, wanted []wantedRange, visit visitor,
+	ctx context.Context, g *wantedGroup, o datacolumn.GroupOptions, visit visitor,
 ) (done int64, err error) {
-	o := s.groupOptions()
-	o.Expected = s.indexes
 	var block *block
 	err = leaf.Guard(func() (err error) {
-		block, err = s.newBlock(ctx, g, start, o)
+		block, err = s.newBlock(ctx, g.number, g.first, o)
 		return err
 	})
 	if err != nil {
-		return start, err
+		return g.first, err
 	}
 	defer block.close()
-	done = start
-	for _, p := range wanted {
-		for at := p.first; at < p.end; at += blockRows {
-			if err := ctx.Err(); err != nil {
-				return done, err
-			}
-			some := rowRange{at, min(at+blockRows, p.end)}
-			if !s.anyWanted(some) {
-				continue
-			}
-			if err := visit(s, block, some, p.reads); err != nil {
-				return done, err
-			}
-			done = some.end
+	done = g.first
+	for rows, reads := range s.blocks(g.ranges) {
+		if err := ctx.Err(); err != nil {
+			return done, err
 		}
+		if err := visit(s, block, rows, reads); err != nil {
+			return done, err
+		}
+		done = rows.end
 	}
 	return done, nil
 }
@@ -384,6 +400,7 @@ func (s *scan) block(b *block, rows rowRange, reads []int, emit func(Hit) bool) 
 					continue
 				}
 				hit.Unsure = match == maybe
+				s.cursor.Detach()
 				if !emit(hit) {
 					return errStopped
 				}

@@ -58,6 +58,9 @@ func (m *Matcher) Search(f *File) (*Search, error) {
 // File returns the file that is searched, and its footer.
 func (x *Search) File() (*File, *datacolumn.File) { return x.s.file, x.s.parquet }
 
+// Columns returns what Filter decodes of that file.
+func (x *Search) Columns() []*datacolumn.Column { return x.s.dataColumns() }
+
 // Close frees the partition values.
 func (x *Search) Close() { x.s.release() }
 
@@ -68,28 +71,19 @@ func (x *Search) open() (err error) {
 	}
 	x.Groups = s.parquet.RowGroups()
 	s.likely = x.Groups == 1
-	var rows rowRange
-	for g := range x.Groups {
-		rows = rowRange{rows.end, rows.end + s.parquet.GroupRows(g)}
-		if !s.anyWanted(rows) {
-			continue
-		}
-		ranges := []wantedRange{{rowRange: rows}}
-		if s.reads[0] != nil {
-			if ranges, err = s.prune(g, rows); err != nil {
-				return err
-			}
-		}
-		if len(ranges) == 0 {
-			continue
-		}
+	groups, err := s.selectRows(context.Background()) // the file has its own context
+	if err != nil {
+		return err
+	}
+	for _, g := range groups {
+		rows := g.rowRange
 		set, skipped := datacolumn.RowSet(s.wanted(rows)), rows.first
-		for _, r := range append(ranges, wantedRange{rowRange: rowRange{rows.end, rows.end}}) {
+		for _, r := range append(g.ranges, wantedRange{rowRange: rowRange{rows.end, rows.end}}) {
 			set.Clear(skipped-rows.first, r.first-rows.first)
 			skipped = r.end
 		}
 		if set.Next(0) >= 0 {
-			x.Candidates = append(x.Candidates, &Selection{g, rows.first, rows.end - rows.first, set})
+			x.Candidates = append(x.Candidates, &Selection{g.number, rows.first, rows.end - rows.first, set})
 		}
 	}
 	return nil
@@ -97,15 +91,16 @@ func (x *Search) open() (err error) {
 
 // Pages returns the bytes that Filter reads for some rows, and how many pages it reads and skips.
 func (x *Search) Pages(rows *Selection) (extents []Extent, read, skipped int64, err error) {
-	var p datacolumn.Pages
+	var plans []*datacolumn.Plan
 	err = leaf.Guard(func() (err error) {
-		p, err = x.s.parquet.PagesOf(rows.Group, x.s.dataColumns(), rows.Rows)
+		wanted := datacolumn.GroupRuns{Number: rows.Group, Runs: datacolumn.RowSet(rows.Rows).Runs()}
+		plans, err = x.s.parquet.Plan(context.Background(), x.Columns(), []datacolumn.GroupRuns{wanted}, false)
 		return err
 	})
 	if err != nil {
 		return nil, 0, 0, fmt.Errorf("rows: %w", err)
 	}
-	return p.Ranges, p.Needed, p.Skipped, nil
+	return plans[0].Ranges(), plans[0].Needed, plans[0].Skipped, nil
 }
 
 // An UnsureError reports a row for which this engine can't evaluate the predicate.
@@ -129,9 +124,9 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 	if s.reads[0] == nil {
 		return nil
 	}
-	o := s.groupOptions()
+	o := datacolumn.GroupOptions{Allocator: s.o.Allocator}
 	if fetched != nil {
-		s.parquet, o.AheadBytes = s.parquet.Through(fetched), 0
+		s.parquet = s.parquet.Through(fetched)
 	}
 	err := leaf.Guard(func() error {
 		indexed := o

@@ -39,6 +39,7 @@ func openColumns(f *File, table *schema.Table, columns []*schema.Column, o Optio
 		s.release()
 		return nil, err
 	}
+	s.parquet = s.parquet.ForSearch()
 	return s, nil
 }
 
@@ -56,7 +57,7 @@ func values(
 		end := first + s.parquet.GroupRows(g)
 		var b *block
 		err := leaf.Guard(func() (err error) {
-			b, err = s.newBlock(ctx, g, first, s.groupOptions())
+			b, err = s.newBlock(ctx, g, first, datacolumn.GroupOptions{})
 			return err
 		})
 		if err != nil {

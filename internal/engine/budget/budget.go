@@ -1,11 +1,3 @@
-// Package budget divides one limit of memory among the caches of an open table.
-//
-//	Commits   a fixed quarter: recent commits, and their decoded statistics
-//	Files     the table's files and their statistics: at most half, unless the caller sets a limit for them
-//	Rows      what the others leave: indexes of keys, deletion vectors, small data files
-//
-// The package only counts. It never calls a cache, so no order of locks has to be kept. A cache finds out that another
-// one has grown by asking [Account.Over] when it is next used, and then shrinks.
 package budget
 
 import (
@@ -15,6 +7,10 @@ import (
 
 // Default is the limit of a table whose caller sets none, in bytes.
 const Default = 512 << 20
+
+// LeastWork is the memory for calls under any limit. With less, they would mostly wait for round trips.
+// Tests lower it.
+var LeastWork int64 = 16 << 20
 
 // A Table is the budget of one open table.
 type Table struct {
@@ -26,17 +22,19 @@ type Table struct {
 // New returns a budget of total bytes, of which the files may take fileBytes. If fileBytes is 0, they may take half. If
 // total is 0, it is [Default] plus whatever the files may take beyond half of that. Negative numbers mean no memory.
 func New(total, fileBytes int64) *Table {
-	commits := max(total, 0) / 4
+	quarter := max(total, 0) / 4
 	if total == 0 {
-		commits = Default / 4
+		quarter = Default / 4
 		total = Default + min(max(fileBytes, Default/2)-Default/2, math.MaxInt64-Default)
 	}
-	rest := max(total-commits, 0)
+	rest := max(total-quarter, 0)
 	if fileBytes == 0 {
 		fileBytes = total / 2
 	}
 	files := &Account{most: min(max(fileBytes, 0), rest)}
-	return &Table{Commits: commits, Files: files, Rows: &Account{most: rest, yieldsTo: files}}
+	rows := &Account{most: rest, yieldsTo: files, forWork: quarter}
+	rows.work = &Work{least: max(quarter, LeastWork), most: max(2*quarter, LeastWork), caches: rows}
+	return &Table{Commits: quarter, Files: files, Rows: rows}
 }
 
 // An Account counts the bytes of one cache. It is safe for concurrent use. A nil Account has no limit, and counts
@@ -45,6 +43,17 @@ type Account struct {
 	most     int64
 	yieldsTo *Account // its bytes count against most, too; may be nil
 	used     atomic.Int64
+
+	work    *Work // may be nil
+	forWork int64 // how much of its limit the cache gives up while calls need it
+}
+
+// Work returns the memory of the calls that share the limit with the cache, or nil.
+func (a *Account) Work() *Work {
+	if a == nil {
+		return nil
+	}
+	return a.work
 }
 
 // Limit returns how many bytes the cache may hold now.
@@ -64,7 +73,13 @@ func (a *Account) Used() int64 {
 }
 
 // Over reports whether the cache has to shrink.
-func (a *Account) Over() bool { return a.Used() > a.Limit() }
+func (a *Account) Over() bool {
+	limit := a.Limit()
+	if work := a.Work(); work != nil {
+		limit -= min(work.Used(), a.forWork, limit)
+	}
+	return a.Used() > limit
+}
 
 // Reserve adds bytes if they fit, and reports whether they did.
 func (a *Account) Reserve(bytes int64) bool {

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -20,8 +22,9 @@ type File struct {
 	zone  *time.Location
 
 	calendar *oldCalendar // nil until it is needed
-	// located has chunks that [Sparse] has parsed and located already, by row group; may be nil.
-	located map[int][]*leaf.Chunk
+
+	work       *budget.Work // of the open table; may be nil
+	aheadBytes int64        // how much of a row group is requested before it is needed; 0 if reads take no round trip
 }
 
 // Open reads the footer of a data file. zone is the session time zone of the table's writers, or nil if it is unknown.
@@ -32,22 +35,40 @@ func Open(data io.ReaderAt, size int64, limits leaf.Limits, table *schema.Table,
 	if err != nil {
 		return nil, err
 	}
-	return newFile(parquet, table, zone), nil
+	f := &File{File: parquet}
+	if budgeted, ok := data.(interface{ Work() *budget.Work }); ok {
+		f.work = budgeted.Work()
+	}
+	if stored, ok := data.(logstore.File); ok && !logstore.Near(stored) {
+		f.aheadBytes = min(f.work.Share(), roundTripBytes)
+	}
+	return f.Reopen(table, zone), nil
 }
 
-func newFile(parquet *leaf.File, table *schema.Table, zone *time.Location) *File {
-	return &File{File: parquet, ByID: table != nil && table.MappingMode() == "id", table: table, zone: zone}
-}
+// roundTripBytes is about what a store sends within a round trip. Reading further ahead gains nothing.
+const roundTripBytes = 64 << 20
 
 // Reopen is like [Open] for a file whose footer has been read.
 func (f *File) Reopen(table *schema.Table, zone *time.Location) *File {
-	return newFile(f.File, table, zone)
+	byID := table != nil && table.MappingMode() == "id"
+	return &File{File: f.File, ByID: byID, table: table, zone: zone, work: f.work, aheadBytes: f.aheadBytes}
 }
 
-// Through returns the same file, but reads it through r, which must return the same bytes.
+// Near reports whether reads take no round trip.
+func (f *File) Near() bool { return f.aheadBytes == 0 }
+
+// ForSearch returns the same file, but reads less ahead: a search has few columns, and many files at once.
+func (f *File) ForSearch() *File {
+	narrow := *f
+	narrow.aheadBytes /= 4
+	return &narrow
+}
+
+// Through returns the same file, but reads it through r, which has the needed pages in memory.
 func (f *File) Through(r io.ReaderAt) *File {
 	through := *f
 	through.File = f.File.Through(r)
+	through.aheadBytes = 0
 	return &through
 }
 

@@ -12,8 +12,7 @@ import (
 
 // GroupOptions control how a row group is read.
 type GroupOptions struct {
-	Allocator  memory.Allocator
-	AheadBytes int64 // how much of the row group is requested before it is needed
+	Allocator memory.Allocator
 	// UseIndex finds pages by the page index, which is faster if most of them are skipped. Reading then fails with
 	// [leaf.ErrIndex] if the index is wrong.
 	UseIndex bool
@@ -22,7 +21,15 @@ type GroupOptions struct {
 	// Codes reads columns that are [File.Coded] as codes, which is faster if many rows are left out. Reading then fails
 	// with [leaf.ErrIndex] if the footer is wrong.
 	Codes bool
+
+	planned []*leaf.Chunk // need not be parsed and located again
 }
+
+// BatchRows is the number of rows that are decoded at once, unless they are large.
+const BatchRows = 8192
+
+// batchBytes returns the size at which a batch ends early. Each array has a fixed cost, so wide tables get more.
+func batchBytes(leaves int) int64 { return max(1<<20, int64(leaves)*(128<<10)) }
 
 // A Group reads columns of one row group, from front to back.
 type Group struct {
@@ -32,8 +39,10 @@ type Group struct {
 	stop    func() // stops reading ahead
 	next    int64  // the next row of the readers, counted in the row group
 
-	pending     [][]leafBlock // by reader: the rows that were read since the last call of Arrays
-	pendingRows int
+	pending      [][]leafBlock // by reader: the rows that were read since the last call of Arrays
+	pendingRows  int
+	pendingBytes int64 // of the values; codes count as the longest value of their dictionary
+	rowBytes     int64 // of a decoded row: at first by the footer, and then by the last call of Arrays
 }
 
 // OpenGroup prepares reading columns of row group g. Columns may be nil. The caller closes the result.
@@ -41,7 +50,7 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 	leaves := leavesOf(columns)
 	chunks := make([]leaf.Chunk, len(leaves))
 	for i, l := range leaves {
-		chunk, err := f.chunk(g, i, l.node, o.UseIndex)
+		chunk, err := f.chunk(g, i, l.node, o)
 		if err != nil {
 			return nil, ColumnError(l.name, err)
 		}
@@ -51,7 +60,7 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 			chunks[i].Node = l.decodeAs
 		}
 	}
-	files, stop, err := f.ReadAhead(ctx, chunks, o.AheadBytes)
+	files, stop, err := f.ReadAhead(ctx, chunks, f.aheadBytes)
 	if err != nil {
 		stop()
 		return nil, err
@@ -64,20 +73,22 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 		r.coded = o.Codes && c.Coded() &&
 			slices.ContainsFunc(columns, func(c *Column) bool { return c.isLeaf(leaves[i]) })
 		group.readers = append(group.readers, r)
+		usual, _ := c.RowBytes(f.GroupRows(g))
+		group.rowBytes += usual
 	}
 	return group, nil
 }
 
 // chunk returns the chunk of a leaf in row group g. The leaf is at position i among those that are read.
-func (f *File) chunk(g, i int, node *leaf.Node, locate bool) (*leaf.Chunk, error) {
-	if known := f.located[g]; locate && i < len(known) && known[i].Node == node {
-		return known[i], nil
+func (f *File) chunk(g, i int, node *leaf.Node, o GroupOptions) (*leaf.Chunk, error) {
+	if i < len(o.planned) && o.planned[i].Node == node {
+		return o.planned[i], nil
 	}
 	found, err := f.Chunks(g, node)
 	if err != nil {
 		return nil, err
 	}
-	if locate {
+	if o.UseIndex {
 		err = f.File.Locate(&found[0])
 	}
 	return &found[0], err
@@ -112,11 +123,23 @@ func (g *Group) dropPending() {
 		g.pending[i] = blocks[:0]
 	}
 	g.pendingRows = 0
+	g.pendingBytes = 0
+}
+
+// Room returns how many more rows fit into the batch that the next call of Arrays returns. The first row always fits.
+func (g *Group) Room() int {
+	most := batchBytes(len(g.readers))
+	if g.pendingBytes >= most {
+		return 0
+	}
+	rows := min(max(most/max(g.rowBytes, 1), 1), BatchRows)
+	return max(int(rows)-g.pendingRows, 0)
 }
 
 // Read reads n rows for the next call of Arrays, or fewer if they are large, and returns their number. from is the
 // first row, counted in the row group. It must not precede the rows of an earlier call.
 func (g *Group) Read(from int64, n int) (int, error) {
+	var codedBytes int64 // of a row
 	for _, r := range g.readers {
 		if r.coded {
 			_, longest, err := r.column.Dictionary()
@@ -124,6 +147,7 @@ func (g *Group) Read(from int64, n int) (int, error) {
 				return 0, ColumnError(r.name, err)
 			}
 			n = min(n, max(1, maxAheadBytes/max(1, longest)))
+			codedBytes += int64(longest)
 			continue
 		}
 		err := r.skip(g.next, from)
@@ -147,9 +171,13 @@ func (g *Group) Read(from int64, n int) (int, error) {
 			return 0, ColumnError(r.name, err)
 		}
 		g.pending[i] = append(g.pending[i], b)
+		if b.values != nil {
+			g.pendingBytes += SizeOf(b.values)
+		}
 	}
 	g.next = from + int64(n)
 	g.pendingRows += n
+	g.pendingBytes += int64(n) * codedBytes
 	return n, nil
 }
 
@@ -158,6 +186,7 @@ func (g *Group) Read(from int64, n int) (int, error) {
 // caller releases the arrays.
 func (g *Group) Arrays(kept []int) (_ []arrow.Array, err error) {
 	defer g.dropPending()
+	g.rowBytes = g.pendingBytes / int64(max(g.pendingRows, 1))
 	blocks := make(map[*leafColumn]*leafBlock, len(g.readers))
 	for i, r := range g.readers {
 		var joined leafBlock

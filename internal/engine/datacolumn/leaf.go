@@ -44,7 +44,7 @@ func (f *File) newLeafColumn(c *Column) *leafColumn {
 }
 
 // maxAheadBytes limits the values that a leafReader holds, unless a single row has more.
-const maxAheadBytes = 8 << 20
+const maxAheadBytes = 2 << 20
 
 // A leafReader reads a leaf in blocks of whole rows, in the order of its row group.
 type leafReader struct {

@@ -2,8 +2,7 @@ package datacolumn
 
 import (
 	"math/bits"
-
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
+	"slices"
 )
 
 // A RowSet is a bitmap of rows, LSB first.
@@ -32,11 +31,22 @@ func (s RowSet) Count() (n int64) {
 // Truncate removes all rows but the first n.
 func (s RowSet) Truncate(n int64) {
 	for i := range s {
+		if n == 0 {
+			clear(s[i:])
+			return
+		}
 		for int64(bits.OnesCount64(s[i])) > n {
 			s[i] &^= 1 << (bits.Len64(s[i]) - 1)
 		}
 		n -= int64(bits.OnesCount64(s[i]))
 	}
+}
+
+// Skip removes the first n rows.
+func (s RowSet) Skip(n int64) {
+	first := slices.Clone(s)
+	first.Truncate(n)
+	s.Remove(0, first)
 }
 
 // Next returns the first row from at on, or -1 if there is none.
@@ -96,37 +106,4 @@ func (s RowSet) FirstRun() (from, to int64) {
 		to = int64(64*word + bits.Len64(w))
 	}
 	return from, to
-}
-
-// Pages are the pages that hold some rows of some columns. A column chunk without a page index counts as one page.
-type Pages struct {
-	Ranges          []ahead.Range // of the file
-	Needed, Skipped int64
-}
-
-// PagesOf finds what a [Group] with UseIndex reads for some rows of row group g. Columns may be nil.
-func (f *File) PagesOf(g int, columns []*Column, rows RowSet) (p Pages, err error) {
-	for _, l := range leavesOf(columns) {
-		found, err := f.Chunks(g, l.node)
-		if err == nil {
-			err = f.File.Locate(&found[0])
-		}
-		if err != nil {
-			return p, ColumnError(l.name, err)
-		}
-		chunk, needed := &found[0], p.Needed
-		for at := rows.Next(0); at >= 0; at = rows.Next(chunk.PageEnd(at + 1)) {
-			to := at + 1
-			if end := chunk.PageEnd(to); rows.Next(end-1) == end-1 { // the last row of a list may need the next page
-				to = end
-			}
-			p.Ranges = chunk.Ranges(p.Ranges, at, to)
-			p.Needed++
-			if !chunk.Located() {
-				break
-			}
-		}
-		p.Skipped += int64(chunk.Pages()) - (p.Needed - needed)
-	}
-	return p, nil
 }

@@ -8,12 +8,14 @@ import (
 	"cmp"
 	"container/list"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A class is a kind of entries. Each has its own order of use, so that short-lived entries don't push out others.
@@ -51,8 +53,9 @@ type Cache struct {
 	// Outgrown is called whenever an index isn't built for lack of room; may be nil. Set it before the first use.
 	Outgrown func()
 
-	memory         *budget.Account
-	work, requests *semaphore.Weighted // see workBytes and maxRequests
+	memory       *budget.Account
+	requests     *semaphore.Weighted // see maxRequests
+	unidentified atomic.Int64        // numbers the opened files of which the store tells no time and no ETag
 
 	mu       sync.Mutex
 	entries  map[string]map[key]*entry // by file
@@ -61,7 +64,8 @@ type Cache struct {
 	flights  map[flightKey]*flight
 	replaced replacedFiles
 	variants map[string]bool // see FirstUse
-	recent   [1024]uint64    // hashes of pages that were wanted; see pagedFile.Wants
+	searched []*schema.Column
+	recent   [1024]uint64 // hashes of pages that were wanted; see file.Wants
 }
 
 // A key tells apart the entries of one file.
@@ -89,12 +93,19 @@ type entry struct {
 func New(memory *budget.Account) *Cache {
 	return &Cache{
 		memory:   memory,
-		work:     semaphore.NewWeighted(workBytes),
 		requests: semaphore.NewWeighted(maxRequests),
 		entries:  map[string]map[key]*entry{},
 		flights:  map[flightKey]*flight{},
 		variants: map[string]bool{},
 	}
+}
+
+// Work returns the memory for the table's calls. It is nil for a nil Cache.
+func (c *Cache) Work() *budget.Work {
+	if c == nil {
+		return nil
+	}
+	return c.memory.Work()
 }
 
 // FirstUse reports whether this is its first call for a variant of indexes.
@@ -104,6 +115,20 @@ func (c *Cache) FirstUse(variant string) bool {
 	first := !c.variants[variant]
 	c.variants[variant] = true
 	return first
+}
+
+// NoteSearch notes the key columns of a search.
+func (c *Cache) NoteSearch(columns []*schema.Column) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.searched = columns
+}
+
+// SearchedBy returns the key columns of the last search, if there was one.
+func (c *Cache) SearchedBy() []*schema.Column {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.searched
 }
 
 // Index returns an index of a file, or nil. variant distinguishes the indexes of one file, and isn't empty.

@@ -7,43 +7,45 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/base/naming"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // The largest files whose contents are kept.
 const (
-	maxDataFile   = 1 << 20
+	maxDataFile   = leaf.SmallKeptFile
 	maxVectorFile = 4 << 20
 )
 
 // maxSize returns up to which size the contents of a file are kept; 0 means never.
-func (c *Cache) maxSize(name string) int64 {
+func (s store) maxSize(name string) int64 {
 	most := int64(maxDataFile)
 	switch {
+	case s.local: // the operating system keeps them
+		return 0
 	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !naming.Unique(name):
 		return 0
 	case isVectorFile(name):
 		most = maxVectorFile
 	}
-	return min(most, c.memory.Limit()/contentShare/2)
+	return min(most, s.cache.memory.Limit()/contentShare/2)
 }
 
 func isVectorFile(name string) bool { return strings.HasSuffix(name, ".bin") }
 
-// Store returns a store for data files and deletion vectors that keeps the small files which it opens or writes.
+// Store returns the store through which a table reads and writes data files and deletion vectors.
 func (c *Cache) Store(s logstore.Store) logstore.Store {
-	if logstore.IsLocal(s) {
-		return s // the operating system keeps them
-	}
+	cached := store{Store: s, cache: c, local: logstore.IsLocal(s)}
 	if creator, ok := s.(logstore.Creator); ok {
-		return streamingStore{store{s, c}, creator}
+		return streamingStore{cached, creator}
 	}
-	return store{s, c}
+	return cached
 }
 
 type store struct {
 	logstore.Store
 	cache *Cache
+	local bool
 }
 
 // Unwrap implements [logstore.Wrapper].
@@ -54,14 +56,23 @@ func (s store) Behind() logstore.Store { return s.Store }
 
 // Open implements [logstore.Store].
 func (s store) Open(ctx context.Context, name string) (logstore.File, error) {
-	most := s.cache.maxSize(name)
+	switch {
+	case strings.HasPrefix(name, "_delta_log/"):
+		return s.Store.Open(ctx, name)
+	case isVectorFile(name):
+		return s.openVectors(ctx, name)
+	}
+	return s.openData(ctx, name)
+}
+
+// openVectors opens a file of deletion vectors, and keeps it if it is small.
+func (s store) openVectors(ctx context.Context, name string) (logstore.File, error) {
+	most := s.maxSize(name)
 	if most == 0 {
 		return s.Store.Open(ctx, name)
 	}
-	if isVectorFile(name) {
-		if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && e.Size > most {
-			return logstore.Reopen(ctx, s.Store, e) // the caller reads only its own vector
-		}
+	if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && e.Size > most {
+		return logstore.Reopen(ctx, s.Store, e) // the caller reads only its own vector
 	}
 	// One file has the deletion vectors of many data files, which are searched at the same time. So it is loaded once.
 	var large logstore.File
@@ -71,9 +82,7 @@ func (s store) Open(ctx context.Context, name string) (logstore.File, error) {
 			return nil, 0, err
 		}
 		if f.Size() > most {
-			if isVectorFile(name) {
-				s.cache.put(name, entryKey, f.Entry(), 0)
-			}
+			s.cache.put(name, entryKey, f.Entry(), 0)
 			large = f
 			return nil, 0, nil
 		}
@@ -97,18 +106,12 @@ func fileOf(ctx context.Context, name string, data []byte) logstore.File {
 	return logstore.NewFile(ctx, logstore.Entry{Name: name, Size: int64(len(data))}, data)
 }
 
-// open opens a file. If it can, it asks in the same request for the end of a data file, and for the contents of a file
-// of deletion vectors, most of which are small.
+// open opens a file. If it can, it asks for up to most bytes in the same request.
 func (s store) open(ctx context.Context, name string, most int64) (logstore.File, []byte, error) {
-	opener, ok := s.Store.(logstore.TailOpener)
-	if ok && isVectorFile(name) {
+	if opener, ok := s.Store.(logstore.TailOpener); ok {
 		return opener.OpenTail(ctx, name, most)
 	}
-	open := s.Store.Open
-	if ok && most >= tailBytes {
-		open = tailStore(s).open
-	}
-	f, err := open(ctx, name)
+	f, err := s.Store.Open(ctx, name)
 	return f, nil, err
 }
 
@@ -124,7 +127,7 @@ func (s store) PutIfAbsent(ctx context.Context, name string, data []byte) error 
 
 // keep keeps a file unless writing it failed, and returns the error of writing it.
 func (s store) keep(name string, data []byte, err error) error {
-	if err == nil && len(data) > 0 && int64(len(data)) <= s.cache.maxSize(name) {
+	if err == nil && len(data) > 0 && int64(len(data)) <= s.maxSize(name) {
 		s.cache.put(name, contentsKey, slices.Clone(data), len(data))
 	}
 	return err
@@ -145,10 +148,10 @@ type streamingStore struct {
 // Create implements [logstore.Creator].
 func (s streamingStore) Create(ctx context.Context, name string) (logstore.Upload, error) {
 	u, err := s.creator.Create(ctx, name)
-	if err != nil {
-		return nil, err
+	if err != nil || s.local {
+		return u, err
 	}
-	return &upload{Upload: u, store: s.store, name: name, room: s.cache.maxSize(name)}, nil
+	return &upload{Upload: u, store: s.store, name: name, room: s.maxSize(name)}, nil
 }
 
 // An upload keeps a copy of a file for as long as the file is small.

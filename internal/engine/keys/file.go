@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -20,7 +19,6 @@ import (
 type keyFile struct {
 	*Search
 	file      *datacolumn.File
-	near      bool
 	mem       memory.Allocator
 	columns   []*datacolumn.Column // parallel to the set's columns; nil for partition columns
 	constants []arrow.Array        // likewise: partition values, as arrays of length 1; nil for other columns
@@ -28,8 +26,7 @@ type keyFile struct {
 
 // withKeys reads the footer of a file, and calls use.
 func (s *Search) withKeys(f *rows.File, use func(*keyFile) error) error {
-	stored, isStored := f.Data.(logstore.File)
-	p := &keyFile{Search: s, near: !isStored || logstore.Near(stored)}
+	p := &keyFile{Search: s}
 	p.mem = cmp.Or[memory.Allocator](s.o.Rows.Allocator, memory.DefaultAllocator)
 	if isCollected(p.mem) {
 		warm := warmMemory.Get().(*recycle.Allocator)
@@ -42,6 +39,10 @@ func (s *Search) withKeys(f *rows.File, use func(*keyFile) error) error {
 		limits := leaf.Limits{MaxFooterBytes: l.MaxFooterBytes, MaxPageBytes: l.MaxPageBytes, MaxRows: l.MaxRows}
 		if p.file, err = datacolumn.Open(f.Data, f.Data.Size(), limits, s.o.Schema, s.o.Rows.Zone); err != nil {
 			return err
+		}
+		p.file = p.file.ForSearch()
+		if !p.file.Small() { // keys are worth a place on the local disk, even if they are many
+			p.file.File = p.file.File.Through(p.file.PageReader())
 		}
 		if !p.findColumns(f.PartitionValues) {
 			return errWholeFile // a scan reports what is wrong
@@ -99,42 +100,19 @@ const smallGroupRows = 256 << 10
 // hasSmallGroups reports whether reading one row group after the other would mostly be waiting.
 func (p *keyFile) hasSmallGroups() bool {
 	groups := int64(p.file.RowGroups())
-	return !p.near && groups > 1 && p.file.Rows/groups <= smallGroupRows
+	return !p.file.Near() && groups > 1 && p.file.Rows/groups <= smallGroupRows
 }
 
 // A visitor gets the keys of consecutive rows, which begin with row first of the file. It doesn't keep them.
 type visitor func(first int64, values []arrow.Array)
 
-// each visits all rows in order.
-func (p *keyFile) each(ctx context.Context, visit visitor) error {
-	all := datacolumn.Runs{{To: p.file.Rows}}
-	if p.hasSmallGroups() {
-		return p.eachOf(ctx, all, visit)
-	}
-	for _, g := range p.file.GroupsOf(all) {
-		if err := p.eachIn(ctx, nil, g, visit); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// eachOf visits some rows in order. It requests many pages at once.
-func (p *keyFile) eachOf(ctx context.Context, among datacolumn.Runs, visit visitor) error {
-	sparse, err := p.file.Sparse(ctx, p.columns, among)
-	if err != nil {
-		return err
-	}
-	defer sparse.Close()
-	for _, g := range sparse.Groups {
-		held, err := sparse.Group(ctx, g.Number)
-		if err != nil {
-			return err
-		}
-		if held == nil && p.file.Keeps() {
-			return errWholeFile // the caller has reserved no memory for a stream
-		}
-		if err := p.eachIn(ctx, held, g, visit); err != nil {
+// each visits the rows of some plans in order.
+func (p *keyFile) each(ctx context.Context, plans []*datacolumn.Plan, reuse leaf.Reuse, visit visitor) error {
+	cursor := datacolumn.NewCursor(plans)
+	cursor.Reuse = reuse
+	defer cursor.Close()
+	for _, g := range plans {
+		if err := p.eachIn(ctx, cursor, g, visit); err != nil {
 			return err
 		}
 	}
@@ -144,13 +122,10 @@ func (p *keyFile) eachOf(ctx context.Context, among datacolumn.Runs, visit visit
 // blockRows limits the keys that are decoded at once.
 const blockRows = 4096
 
-// eachIn visits the runs of one row group. held has their pages; if it is nil, the row group is read as a stream.
-func (p *keyFile) eachIn(ctx context.Context, held *datacolumn.File, g datacolumn.SparseGroup, visit visitor) error {
-	o := datacolumn.GroupOptions{Allocator: p.mem, UseIndex: held != nil}
-	if held == nil && !p.near {
-		o.AheadBytes = wholeFileBytes
-	}
-	group, err := cmp.Or(held, p.file).OpenGroup(ctx, g.Number, p.columns, o)
+// eachIn visits the runs of one row group.
+func (p *keyFile) eachIn(ctx context.Context, cursor *datacolumn.Cursor, g *datacolumn.Plan, visit visitor) error {
+	skips := g.Few || g.Runs.Count() < p.file.GroupRows(g.Number)
+	group, err := cursor.OpenGroup(ctx, g.Number, p.columns, datacolumn.GroupOptions{Allocator: p.mem, UseIndex: skips})
 	if err != nil {
 		return err
 	}

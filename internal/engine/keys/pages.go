@@ -26,13 +26,13 @@ var errWholeFile = errors.New("keys: the pages of the file don't help")
 func (s *Search) searchPages(
 	ctx context.Context, add *action.Add, among *deletionvector.Vector, manyToo bool,
 ) (matches []Match, err error) {
-	f, closeFile, err := s.open(ctx, s.paged, add)
+	f, closeFile, err := s.open(ctx, add)
 	if err != nil {
 		return nil, err
 	}
 	defer closeFile() // only read: nothing is lost when closing fails
 	err = s.withKeys(f, func(p *keyFile) (err error) {
-		most := p.file.Rows / datacolumn.SparseShare
+		most := datacolumn.MaxSparse(p.file.Rows)
 		if manyToo && p.hasSmallGroups() {
 			most = p.file.Rows
 		}
@@ -48,11 +48,16 @@ func (s *Search) searchPages(
 		if err != nil {
 			return err
 		}
-		if among == nil && p.expectsRows(add) {
-			p.file.Preload(ctx, runs, maxEarlyBytes)
+		plans, err := p.plan(ctx, runs, among == nil && p.expectsRows(add))
+		if err != nil {
+			return err
+		}
+		reuse := leaf.Perhaps
+		if s.o.ReadsRows { // the rows have the keys too, and a transaction goes on to replace them
+			reuse = leaf.Soon
 		}
 		var hashes []uint64
-		return p.eachOf(ctx, runs, func(first int64, values []arrow.Array) {
+		return p.each(ctx, plans, reuse, func(first int64, values []arrow.Array) {
 			hashes = s.set.match(values, allRows[:(values[0].Len()+63)/64], hashes, func(i int, key int32) {
 				matches = append(matches, Match{first + int64(i), key})
 			})
@@ -64,18 +69,31 @@ func (s *Search) searchPages(
 	return matches, err
 }
 
-// These limit the rows that are requested before it is known that they have a key.
-const (
-	maxEarlyKeys  = 4
-	maxEarlyBytes = 192 << 10
-)
+// plan plans reading the keys of some rows. With wholeRows, it includes the other columns if their pages are small.
+func (p *keyFile) plan(ctx context.Context, runs datacolumn.Runs, wholeRows bool) ([]*datacolumn.Plan, error) {
+	wanted := p.file.GroupsOf(runs)
+	if wholeRows {
+		plans, err := p.file.Plan(ctx, slices.Concat(p.columns, p.file.AllLeaves()), wanted, true)
+		var bytes int64
+		for _, plan := range plans {
+			bytes += plan.Bytes
+		}
+		if err == nil && bytes <= datacolumn.EarlyBytes { // an error is left to the reader of the column
+			return plans, nil
+		}
+	}
+	return p.file.Plan(ctx, p.columns, wanted, true)
+}
+
+// maxEarlyKeys limits the keys whose rows are requested before it is known that the file has them.
+const maxEarlyKeys = 4
 
 // expectsRows reports whether the other columns of the candidates are worth requesting together with their keys, which
 // saves a round trip. If a key is within the bounds of a large file, the file usually has it. Small files lie above the
 // large ones, and usually don't.
 func (p *keyFile) expectsRows(add *action.Add) bool {
 	whole := p.o.ReadsAllColumns && len(p.file.Leaves) <= maxEarlyLeaves
-	return whole && !p.near && p.file.Keeps() && p.set.Len() <= maxEarlyKeys && add.Size >= largeFileBytes
+	return whole && !p.file.Near() && p.file.Keeps() && p.set.Len() <= maxEarlyKeys && add.Size >= largeFileBytes
 }
 
 // allRows is a bitmap of a whole block.
@@ -231,7 +249,7 @@ func (p *keyFile) readPageBounds(ctx context.Context, groups []*rowGroup) error 
 	}
 	var others []*leaf.Chunk
 	for _, g := range missing {
-		if p.o.ReadsRows && !p.near && len(p.file.Leaves) <= maxEarlyLeaves {
+		if p.o.ReadsRows && !p.file.Near() && len(p.file.Leaves) <= maxEarlyLeaves {
 			all, _ := p.file.Chunks(g.number, p.file.Leaves...) // an error is left to the reader of the column
 			for i := range all {
 				others = append(others, &all[i])

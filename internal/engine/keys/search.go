@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/naming"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -65,8 +65,6 @@ type Search struct {
 	variant string // distinguishes the indexes of a file that are for other columns or types
 
 	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
-	// whole opens files whose keys are all read, and paged those of which a few pages are.
-	whole, paged rows.Source
 	// partitions and stored are the columns of the set that have bounds. A point has them in this order.
 	partitions, stored []int
 	points             []point // sorted; nil if the keys have no bounds in data files
@@ -79,20 +77,15 @@ type Search struct {
 // NewSearch prepares a search for the keys of a complete set.
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
-	s.whole, s.paged = o.Source, o.Source
-	s.paged.Table = o.Cache.Pages(o.Source.Table)
-	if o.ReadsRows { // the rows have the keys too, and a transaction goes on to replace them
-		s.paged.Table = o.Cache.PagesWantedAgain(o.Source.Table)
-	}
-	if o.Cache != nil && o.Cache.Disk != nil {
-		s.whole.Table = o.Cache.Columns(o.Source.Table)
-	}
 	s.partitions, s.stored = boundedColumns(set.columns)
 	if len(s.stored) > 0 { // now, because the arrays of the set are only borrowed
 		s.points = set.points(slices.Concat(s.partitions, s.stored))
 	}
 	for _, c := range set.columns {
 		s.variant += fmt.Sprintf(" %q %d %s %d", c.Physical, c.Field.ID, c.Type, c.Field.Char)
+	}
+	if o.Cache != nil {
+		o.Cache.NoteSearch(set.columns)
 	}
 	s.eagerRows.Store(s.mostEagerRows())
 	s.pruning = sync.OnceValues(s.compile)
@@ -154,7 +147,7 @@ const pagedRows = 8192
 // Few reports whether some rows are so few that reading their pages is cheaper than reading the file. nil means all.
 func Few(add *action.Add, among *deletionvector.Vector) bool {
 	records, _ := colstats.Statistics(add.Stats).NumRecords()
-	return among != nil && among.Cardinality() <= records/datacolumn.SparseShare
+	return among != nil && among.Cardinality() <= datacolumn.MaxSparse(records)
 }
 
 // All is like Live, but ignores the file's deletion vector.
@@ -172,7 +165,7 @@ func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
 //  3. The cache has room for an index, which is built from all keys of the file.
 //  4. The keys that may match are read, however many they are.
 //
-// Any number of calls may run at once: the cache limits their memory.
+// Any number of calls may run at once: the table's budget limits their memory.
 func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, err error) {
 	records, known := colstats.Statistics(add.Stats).NumRecords()
 	paged := !known || records > pagedRows
@@ -183,9 +176,7 @@ func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, er
 		}
 	}
 	if x == nil {
-		if err := s.readingWhole(ctx, add, func() { x = s.indexOf(ctx, add) }); err != nil {
-			return nil, err
-		}
+		x = s.indexOf(ctx, add)
 	}
 	var among *deletionvector.Vector
 	if x != nil {
@@ -200,32 +191,17 @@ func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, er
 			return matches, err
 		}
 	}
-	waited := s.readingWhole(ctx, add, func() { matches, err = s.scanFile(ctx, add, among) })
-	return matches, cmp.Or(waited, err)
-}
-
-// wholeFileBytes is about the most memory that reading the keys of a file takes.
-const wholeFileBytes = 16 << 20
-
-// readingWhole calls read when there is memory for reading all keys of a file.
-func (s *Search) readingWhole(ctx context.Context, add *action.Add, read func()) error {
-	release, err := s.o.Cache.Reserve(ctx, min(add.Size, wholeFileBytes))
-	if err != nil {
-		return err
-	}
-	defer release()
-	read()
-	return nil
+	return s.scanFile(ctx, add, among)
 }
 
 // open opens a file with all of its rows, including deleted ones.
-func (s *Search) open(ctx context.Context, source rows.Source, add *action.Add) (*rows.File, func() error, error) {
-	return source.Open(ctx, &action.Add{Path: add.Path, PartitionValues: add.PartitionValues})
+func (s *Search) open(ctx context.Context, add *action.Add) (*rows.File, func() error, error) {
+	return s.o.Source.Open(ctx, &action.Add{Path: add.Path, PartitionValues: add.PartitionValues})
 }
 
 // scanFile opens a file for scan. among restricts the rows, unless it is nil.
 func (s *Search) scanFile(ctx context.Context, add *action.Add, among *deletionvector.Vector) ([]Match, error) {
-	f, closeFile, err := s.open(ctx, s.whole, add)
+	f, closeFile, err := s.open(ctx, add)
 	if err != nil {
 		return nil, err
 	}
@@ -242,7 +218,8 @@ func (s *Search) scan(ctx context.Context, f *rows.File) (matches []Match, err e
 	}
 	// In a distant file, comparing the keys after the filter would take another round trip.
 	if stored, _ := f.Data.(logstore.File); f.Among == nil && s.few() && logstore.Near(stored) {
-		if f.Among = filter(ctx, matcher, f); f.Among != nil && f.Among.Cardinality() == 0 {
+		f.Among = s.filter(ctx, matcher, f)
+		if f.Among != nil && f.Among.Cardinality() == 0 {
 			return nil, nil
 		}
 	}
@@ -263,7 +240,13 @@ func (s *Search) few() bool { return s.set.Len() <= maxKeyGroups }
 
 // filter returns the rows that match. For most files it reads only dictionaries. After an error it returns nil, which
 // stands for all rows.
-func filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionvector.Vector {
+func (s *Search) filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionvector.Vector {
+	const columnBytes = 4 << 20 // a dictionary and a page, before and after decoding
+	lease, err := s.o.Cache.Work().Reserve(ctx, budget.Scan, min(f.Data.Size(), columnBytes))
+	if err != nil {
+		return nil
+	}
+	defer lease.Release()
 	search, err := matcher.Search(f)
 	if err != nil {
 		return nil
@@ -351,7 +334,7 @@ func (s *Search) indexOf(ctx context.Context, add *action.Add) *Index {
 	}
 	after := s.searchesBeforeIndex(records)
 	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), after, func() any {
-		f, closeFile, err := s.open(ctx, s.whole, add)
+		f, closeFile, err := s.open(ctx, add)
 		if err != nil {
 			return nil
 		}
@@ -370,9 +353,14 @@ func (s *Search) readIndex(ctx context.Context, f *rows.File, records int64) (x 
 		if p.file.Rows != records {
 			return errWholeFile
 		}
+		all := p.file.GroupsOf(datacolumn.Runs{{To: records}})
+		plans, err := p.file.Plan(ctx, p.columns, all, p.hasSmallGroups())
+		if err != nil {
+			return err
+		}
 		x = newIndex(int(records))
 		var digests []digest
-		return p.each(ctx, func(_ int64, values []arrow.Array) {
+		return p.each(ctx, plans, leaf.Never, func(_ int64, values []arrow.Array) {
 			digests = s.set.appendDigests(digests[:0], values)
 			x.add(digests)
 		})

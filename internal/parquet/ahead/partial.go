@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // A Partial is a file of which some ranges stay in memory. It is safe for concurrent use.
@@ -35,6 +37,23 @@ func (p *Partial) Load(ctx context.Context, r Range) error {
 		return nil
 	}
 	return p.LoadInto(ctx, r.Offset, make([]byte, r.Bytes))
+}
+
+// LoadInParts is like LoadInto, with several requests at once if data is long.
+func (p *Partial) LoadInParts(ctx context.Context, offset int64, data []byte) error {
+	if len(data) <= RequestBytes {
+		return p.LoadInto(ctx, offset, data)
+	}
+	requests, ctx := errgroup.WithContext(ctx)
+	for from := 0; from < len(data); from += RequestBytes {
+		part := data[from:min(from+RequestBytes, len(data))]
+		requests.Go(func() error { return readFull(ctx, p.file, part, offset+int64(from)) })
+	}
+	if err := requests.Wait(); err != nil {
+		return err
+	}
+	p.Keep(offset, data)
+	return nil
 }
 
 // LoadInto fills data with the bytes at an offset, and keeps it.

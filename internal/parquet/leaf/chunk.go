@@ -14,6 +14,8 @@ type Chunk struct {
 	Entries int64 // equals the rows of the group for a flat leaf
 
 	Offset, Bytes int64 // position in the file
+	uncompressed  int64 // size of all pages; only for estimates
+	dictionary    int64 // size of the dictionary in the file; only for estimates
 	codec         Codec
 	indexed       int64 // number of data pages that use the dictionary; -1 if unknown
 	unindexed     int64 // number of other data pages, if indexed is known
@@ -26,7 +28,6 @@ type Chunk struct {
 	offsetIndex, columnIndex section
 	pages                    []location // nil unless the chunk is located
 	expected                 []location // see Expect
-	listed                   bool       // a PageList has the dictionary
 	trust                    rowTrust   // that of the file
 }
 
@@ -86,6 +87,8 @@ func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
 					w.intField(t, &codecID)
 				case 5:
 					w.intField(t, &c.Entries)
+				case 6:
+					w.intField(t, &c.uncompressed)
 				case 7:
 					w.intField(t, &c.Bytes)
 				case 9:
@@ -119,6 +122,7 @@ func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
 	// Without a dictionary, some writers repeat the data's offset or write 0.
 	if dictOffset > 0 && dictOffset < dataOffset {
 		c.Offset = dictOffset
+		c.dictionary = min(dataOffset-dictOffset, c.Bytes)
 	}
 	rows := f.groups[group].rows
 	switch {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
@@ -57,7 +58,7 @@ type File struct {
 	r        io.ReaderAt
 	keeper   Keeper               // nil unless r was one
 	ready    map[int64]*readyPage // by offset; see Hold
-	indexes  *allIndexes
+	located  *sync.Map            // the []location that LocateAll has loaded, by the offset of their index
 	lim      Limits
 	footer   []byte // the Thrift struct
 	schema   []byte // its list of schema elements
@@ -80,7 +81,7 @@ func Open(r io.ReaderAt, size int64, lim Limits) (*File, error) { return OpenLik
 
 // OpenLike is like Open. If the file has the same schema as like, which may be nil, both share their nodes.
 func OpenLike(like *File, r io.ReaderAt, size int64, lim Limits) (*File, error) {
-	f := &File{r: r, lim: lim.withDefaults(), indexes: new(allIndexes)}
+	f := &File{r: r, lim: lim.withDefaults(), located: new(sync.Map)}
 	if k, ok := r.(Keeper); ok {
 		return openKept(k, f, size)
 	}
@@ -105,6 +106,9 @@ func (f *File) open(like *File, size int64) error {
 func (f *File) Through(r io.ReaderAt) *File {
 	through := *f
 	through.r = r
+	if held, ok := r.(*Held); ok {
+		through.ready = held.ready
+	}
 	return &through
 }
 

@@ -6,13 +6,16 @@ import (
 	"io"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
 // A PageList names pages of a file, which are to be read at once.
 type PageList struct {
-	pages []listedPage
-	Bytes int64 // in the file
+	pages        []listedPage
+	Bytes        int64 // in the file
+	Decompressed int64 // an estimate
 }
 
 type listedPage struct {
@@ -20,39 +23,83 @@ type listedPage struct {
 	codec Codec
 }
 
-// Add adds the pages of a located chunk that have the rows from from to to, and its dictionary if they need it.
-func (l *PageList) Add(c *Chunk, from, to int64) {
-	first := c.pageOf(from)
-	if dictionary := c.dictionaryFor(first); dictionary.Bytes > 0 && !c.listed {
-		c.listed = true
-		l.add(listedPage{dictionary, c.codec})
-	}
-	for _, p := range c.pages[first : c.pageOf(to-1)+1] {
-		l.add(listedPage{p.at, c.codec})
+// AddDictionary adds the dictionary of a located chunk, if the pages from a row on need it.
+func (l *PageList) AddDictionary(c *Chunk, from int64) {
+	if dictionary := c.dictionaryFor(c.pageOf(from)); dictionary.Bytes > 0 {
+		l.add(c, dictionary)
 	}
 }
 
-func (l *PageList) add(p listedPage) {
-	l.pages = append(l.pages, p)
-	l.Bytes += p.at.Bytes
+// Add adds the data pages of a located chunk that have the rows from from to to, and returns their number.
+func (l *PageList) Add(c *Chunk, from, to int64) int {
+	pages := c.pages[c.pageOf(from) : c.pageOf(to-1)+1]
+	for _, p := range pages {
+		l.add(c, p.at)
+	}
+	return len(pages)
+}
+
+func (l *PageList) add(c *Chunk, at ahead.Range) {
+	l.pages = append(l.pages, listedPage{at, c.codec})
+	l.Bytes += at.Bytes
+	l.Decompressed += c.decompressed(at.Bytes)
 }
 
 // Join adds the pages of another list.
 func (l *PageList) Join(other PageList) {
 	l.pages = append(l.pages, other.pages...)
 	l.Bytes += other.Bytes
+	l.Decompressed += other.Decompressed
 }
 
-// expansion is how many times larger pages are when they are decompressed, roughly.
-const expansion = 3
+// Reuse says whether pages will be read again, and so whether a [Keeper] gets them.
+type Reuse int
 
-// Hold reads and decompresses pages, all at once. It returns the same file, whose columns find these pages in memory
-// until the caller has closed them, and calls release. They read other pages as usual.
-func (f *File) Hold(ctx context.Context, l PageList) (held *File, release func(), err error) {
-	unreserve, err := f.Keeper().Reserve(ctx, expansion*l.Bytes)
-	if err != nil {
-		return nil, nil, err
+// The kinds of reuse.
+const (
+	Perhaps Reuse = iota // the keeper decides
+	Soon
+	Never
+)
+
+// A Held is a reader of a file that has some pages in memory: pass it to [File.Through]. It reads other pages from the
+// file.
+type Held struct {
+	*ahead.Partial
+	ready   map[int64]*readyPage // by offset
+	buffers []*[]byte
+}
+
+// Release frees the pages, after their columns have been closed. It does nothing on a nil Held.
+func (h *Held) Release() {
+	if h == nil {
+		return
 	}
+	for _, b := range h.buffers {
+		freeBuffer(b)
+	}
+	*h = Held{}
+}
+
+// HoldRanges reads ranges of the file, all at once. It is for many pages, which stay compressed, and aren't kept.
+func (f *File) HoldRanges(ctx context.Context, ranges []ahead.Range) (*Held, error) {
+	held := &Held{Partial: ahead.NewPartial(f.r)}
+	requests, ctx := errgroup.WithContext(ctx)
+	requests.SetLimit(ahead.Requests)
+	for _, r := range ranges {
+		buffer := newBuffer(r.Bytes)
+		held.buffers = append(held.buffers, buffer)
+		requests.Go(func() error { return held.LoadInParts(ctx, r.Offset, (*buffer)[:r.Bytes]) })
+	}
+	if err := requests.Wait(); err != nil {
+		held.Release()
+		return nil, err
+	}
+	return held, nil
+}
+
+// Hold reads and decompresses pages, all at once, unless they are kept.
+func (f *File) Hold(ctx context.Context, l PageList, reuse Reuse) (*Held, error) {
 	pieces := make([]piece, len(l.pages))
 	for i, p := range l.pages {
 		decode := func(raw []byte) (any, int64, error) {
@@ -61,26 +108,20 @@ func (f *File) Hold(ctx context.Context, l PageList) (held *File, release func()
 		}
 		pieces[i] = piece{kind: PagePart, at: p.at, decode: decode}
 	}
-	release = func() {
-		for _, p := range pieces {
-			if page, ok := p.value.(*readyPage); ok && page.buffer != nil {
-				freeBuffer(page.buffer)
-			}
-		}
-		unreserve()
+	if err := f.load(ctx, pieces, pieceGap, reuse); err != nil {
+		return nil, err
 	}
-	if err := f.load(ctx, pieces); err != nil {
-		release()
-		return nil, nil, err
-	}
-	held = f.Through(f.r)
-	held.ready = make(map[int64]*readyPage, len(pieces))
+	held := &Held{Partial: ahead.NewPartial(f.PageReader()), ready: make(map[int64]*readyPage, len(pieces))}
 	for _, p := range pieces {
-		if page := p.value.(*readyPage); page.header.body != nil {
+		page := p.value.(*readyPage)
+		if page.header.body != nil {
 			held.ready[p.at.Offset] = page
 		}
+		if page.buffer != nil {
+			held.buffers = append(held.buffers, page.buffer)
+		}
 	}
-	return held, release, nil
+	return held, nil
 }
 
 // A readyPage has been read, checked and decompressed.
@@ -152,10 +193,15 @@ func (f *File) PagesOfAll(ctx context.Context, chunks, others []*Chunk) ([][]Pag
 func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int) (bounds [][]byte, err error) {
 	var pieces []piece
 	var owners []int
+	groups := map[int]bool{}
 	for i, c := range chunks {
 		if !f.canLocate(c) {
 			continue
 		}
+		if i >= withBounds && (c.Located() || f.Recall(c)) {
+			continue
+		}
+		groups[c.Group] = true
 		locate := func(raw []byte) (any, int64, error) {
 			pages := f.parseLocations(c, raw)
 			return pages, int64(cap(pages)) * locationBytes, nil
@@ -168,7 +214,11 @@ func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int)
 			owners = append(owners, i)
 		}
 	}
-	if err := f.load(ctx, pieces); err != nil {
+	gap := int64(pieceGap)
+	if len(groups) > max(1, len(f.groups)/2) {
+		gap = indexGap
+	}
+	if err := f.load(ctx, pieces, gap, Soon); err != nil {
 		return nil, err
 	}
 	bounds = make([][]byte, len(chunks))
@@ -176,6 +226,7 @@ func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int)
 		switch c := chunks[owners[i]]; value := p.value.(type) {
 		case []location:
 			c.pages = f.fitting(c, value)
+			f.located.Store(p.at.Offset, p.value) // the keeper may have no room
 		case []byte:
 			bounds[owners[i]] = value
 		}

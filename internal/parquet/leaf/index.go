@@ -3,7 +3,6 @@ package leaf
 import (
 	"slices"
 	"sort"
-	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
@@ -70,10 +69,19 @@ func (f *File) describe(c *Chunk, located []location, columnIndex []byte) []Page
 // are. It does nothing if the file has no index or an invalid one, or for a repeated leaf from an unknown writer. An
 // error means that reading failed.
 func (f *File) Locate(c *Chunk) (err error) {
-	if c.pages == nil {
+	if c.pages == nil && !f.Recall(c) {
 		c.pages, err = f.locations(c)
 	}
 	return err
+}
+
+// Recall is like Locate if [File.LocateAll] has loaded the chunk's index. Otherwise it returns false.
+func (f *File) Recall(c *Chunk) bool {
+	known, ok := f.located.Load(c.offsetIndex.offset)
+	if ok && f.canLocate(c) {
+		c.pages = f.fitting(c, known.([]location))
+	}
+	return ok
 }
 
 // locations reads the offset index of a chunk. It returns nil unless the pages follow each other without gaps up to the
@@ -81,9 +89,6 @@ func (f *File) Locate(c *Chunk) (err error) {
 func (f *File) locations(c *Chunk) ([]location, error) {
 	if !f.canLocate(c) {
 		return nil, nil
-	}
-	if kept, ok := f.Keeper().Kept(Part{locationsPart, c.offsetIndex.offset}).([]location); ok {
-		return f.fitting(c, kept), nil
 	}
 	b, err := f.readSection(c.offsetIndex)
 	if err != nil {
@@ -217,43 +222,10 @@ func (f *File) hasSection(s section) bool {
 	return s.bytes > 0 && s.bytes <= int64(f.lim.MaxFooterBytes) && s.offset >= 4 && s.bytes <= f.dataEnd-s.offset
 }
 
-// allIndexes has the page indexes of a whole file, once a reader has asked for several. A reader of all row groups
-// would otherwise make a request for each index of each column, one after the other.
-type allIndexes struct {
-	requests atomic.Int32 // for single indexes
-	partial  atomic.Pointer[ahead.Partial]
-}
-
-const (
-	singleIndexes = 2 // enough to find a value in one column chunk
-	maxAllIndexes = 8 << 20
-)
-
-// readSection returns the bytes of an index. The caller must not change them.
+// readSection returns the bytes of an index.
 func (f *File) readSection(s section) ([]byte, error) {
 	b := make([]byte, s.bytes)
-	if h, ok := f.r.(holder); ok {
-		if held, _ := h.View(s.offset, len(b)); held != nil {
-			return append(b[:0], held...), nil
-		}
-	}
-	if f.keeper == nil && f.indexes.requests.Add(1) == singleIndexes+1 {
-		if all := f.IndexRange(); all.Bytes <= maxAllIndexes {
-			data, err := f.read(all.Offset, all.Bytes)
-			if err != nil {
-				return nil, err
-			}
-			partial := ahead.NewPartial(nil)
-			partial.Keep(all.Offset, data)
-			f.indexes.partial.Store(partial)
-		}
-	}
-	if partial := f.indexes.partial.Load(); partial != nil {
-		if held, _ := partial.View(s.offset, len(b)); held != nil {
-			return held, nil
-		}
-	}
-	return b, readAt(f.r, b, s.offset)
+	return b, readAt(f.PageReader(), b, s.offset)
 }
 
 // offsetIndex parses parquet.thrift's OffsetIndex, which lists the first row of each page. It returns nil unless the

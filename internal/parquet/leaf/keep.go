@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"math/bits"
 	"slices"
 	"sync"
@@ -23,8 +24,9 @@ type Keeper interface {
 	Keep(ctx context.Context, p Part, decode func() (any, int64, error)) (any, error)
 	// Wants reports whether a page that isn't kept is worth keeping. If not, the caller decodes it for itself.
 	Wants(p Part) bool
-	// Reserve waits until the caller may use that much memory for pages.
-	Reserve(ctx context.Context, bytes int64) (release func(), err error)
+	// PageReader returns the reader for parts that may be wanted again. It reads nothing ahead, and may keep the bytes
+	// on a local disk.
+	PageReader() io.ReaderAt
 }
 
 // A NearReader is a reader of a file of which some parts are in memory, or on a local disk.
@@ -49,7 +51,7 @@ const (
 )
 
 // keepsNothing stands in for the Keeper of a file that has none.
-type keepsNothing struct{}
+type keepsNothing struct{ file io.ReaderAt }
 
 func (keepsNothing) Kept(Part) any { return nil }
 
@@ -60,15 +62,18 @@ func (keepsNothing) Keep(_ context.Context, _ Part, decode func() (any, int64, e
 
 func (keepsNothing) Wants(Part) bool { return false }
 
-func (keepsNothing) Reserve(context.Context, int64) (func(), error) { return func() {}, nil }
+func (k keepsNothing) PageReader() io.ReaderAt { return k.file }
 
 // Keeper returns the keeper of the file. It is never nil.
 func (f *File) Keeper() Keeper {
 	if f.keeper == nil {
-		return keepsNothing{}
+		return keepsNothing{f.r}
 	}
 	return f.keeper
 }
+
+// PageReader is that of the file's [Keeper].
+func (f *File) PageReader() io.ReaderAt { return f.Keeper().PageReader() }
 
 // Keeps reports whether the file was opened with a [Keeper].
 func (f *File) Keeps() bool { return f.keeper != nil }
@@ -78,10 +83,12 @@ func openKept(k Keeper, unread *File, size int64) (*File, error) {
 	// Open has no context. The keeper then waits with the context of its file.
 	value, err := k.Keep(context.Background(), Part{Kind: footerPart}, func() (any, int64, error) {
 		f := *unread
+		f.r = k.PageReader()
 		if err := f.open(nil, size); err != nil {
 			return nil, 0, err
 		}
 		f.r = nil
+		f.located = nil
 		const nodeBytes = 256
 		return &f, int64(len(f.footer) + 4*len(f.columns) + nodeBytes*len(f.Leaves)), nil
 	})
@@ -97,6 +104,7 @@ func openKept(k Keeper, unread *File, size int64) (*File, error) {
 	}
 	f := kept.Through(unread.r)
 	f.keeper = k
+	f.located = unread.located
 	return f, nil
 }
 
@@ -113,6 +121,8 @@ const (
 	// pieceGap is how many unneeded bytes may lie between two pieces that share a request. It is small, because pieces
 	// are: a larger gap would mostly add unneeded bytes.
 	pieceGap = 4 << 10
+	// indexGap replaces pieceGap for the page indexes of most row groups of a file.
+	indexGap = 128 << 10
 	// From manyPieces on, a call of load is bound by the number of its requests, each of which takes as much processor
 	// time as 100 KB. Pieces then share a request as long as they are at least 1/denseShare of its bytes.
 	manyPieces = 512
@@ -122,13 +132,13 @@ const (
 )
 
 // load sets the values of pieces. It requests all that aren't kept at once, and decodes them in parallel.
-func (f *File) load(ctx context.Context, pieces []piece) error {
+func (f *File) load(ctx context.Context, pieces []piece, gap int64, reuse Reuse) error {
 	var missing []*piece
 	for i := range pieces {
 		p := &pieces[i]
 		part := Part{p.kind, p.at.Offset}
 		if p.value = f.Keeper().Kept(part); p.value == nil {
-			p.private = p.kind == PagePart && !f.Keeper().Wants(part)
+			p.private = reuse == Never || reuse == Perhaps && !f.Keeper().Wants(part)
 			missing = append(missing, p)
 		}
 	}
@@ -138,7 +148,7 @@ func (f *File) load(ctx context.Context, pieces []piece) error {
 	var err error
 	many := len(missing) >= manyPieces
 	for len(missing) > 0 && err == nil && ctx.Err() == nil {
-		n, whole := neighbors(missing, many)
+		n, whole := neighbors(missing, gap, many)
 		some := missing[:n]
 		missing = missing[n:]
 		// A goroutine only pays off for a request.
@@ -151,14 +161,14 @@ func (f *File) load(ctx context.Context, pieces []piece) error {
 }
 
 // neighbors returns how many of some sorted pieces share the first request, and its range.
-func neighbors(pieces []*piece, many bool) (n int, whole ahead.Range) {
+func neighbors(pieces []*piece, gap int64, many bool) (n int, whole ahead.Range) {
 	whole = pieces[0].at
 	wanted := whole.Bytes
 	for n = 1; n < len(pieces); n++ {
 		at := pieces[n].at
 		bytes := at.Offset + at.Bytes - whole.Offset
 		wanted += at.Bytes
-		adjacent := at.Offset <= whole.Offset+whole.Bytes+pieceGap
+		adjacent := at.Offset <= whole.Offset+whole.Bytes+gap
 		dense := many && bytes <= denseShare*wanted
 		if !adjacent && !dense || bytes > ahead.RequestBytes {
 			break
@@ -198,7 +208,7 @@ var errDistant = errors.New("the bytes are not near")
 
 // loadNear loads pieces without a request, or returns errDistant.
 func (f *File) loadNear(ctx context.Context, pieces []*piece, whole ahead.Range) error {
-	near, ok := f.r.(NearReader)
+	near, ok := f.PageReader().(NearReader)
 	if !ok {
 		return errDistant
 	}
@@ -216,7 +226,7 @@ func (f *File) loadDistant(ctx context.Context, pieces []*piece, whole ahead.Ran
 	buffer := newBuffer(whole.Bytes)
 	defer freeBuffer(buffer)
 	raw := (*buffer)[:whole.Bytes]
-	read := sync.OnceValues(func() ([]byte, error) { return raw, readAt(f.r, raw, whole.Offset) })
+	read := sync.OnceValues(func() ([]byte, error) { return raw, readAt(f.PageReader(), raw, whole.Offset) })
 	return f.decode(ctx, pieces, whole, read)
 }
 

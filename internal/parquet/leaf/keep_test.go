@@ -25,7 +25,7 @@ func TestWhichPiecesShareARequest(t *testing.T) {
 		for i := range int64(20) {
 			pieces = append(pieces, &piece{at: ahead.Range{Offset: 4 + i*tt.every*pageBytes, Bytes: pageBytes}})
 		}
-		n, whole := neighbors(pieces, tt.many)
+		n, whole := neighbors(pieces, pieceGap, tt.many)
 		last := pieces[n-1].at
 		if n != tt.want || whole.Offset != 4 || whole.Offset+whole.Bytes != last.Offset+last.Bytes {
 			t.Errorf("%s: %d pieces share the request %v, want %d", tt.name, n, whole, tt.want)

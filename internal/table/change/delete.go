@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // Delete deletes the rows for which a predicate is TRUE.
@@ -66,25 +67,24 @@ func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks
 	if err != nil {
 		return Marks{}, err
 	}
-	data, closeFile, err := v.Source.Open(ctx, f.Add)
-	if err != nil {
-		return Marks{}, fmt.Errorf("change: %w", err)
-	}
-	defer closeFile() // only read: nothing is lost when closing fails
 	var marks Marks
 	var found []int64
-	for hit, err := range c.matcher.All(ctx, data) {
-		if err != nil {
-			return Marks{}, fmt.Errorf("change: searching %s: %w", f.Path, err)
-		}
+	err = v.eachHit(ctx, c, filePart{Add: f.Add}, func(hit rows.Hit) error {
 		if hit.Unsure {
-			return Marks{}, &UnsureError{
-				Path: f.Path, Row: hit.Row, Predicate: where.String(), Reason: c.bound.WhyUnknown(),
-			}
+			return &UnsureError{Path: f.Path, Row: hit.Row, Predicate: where.String(), Reason: c.bound.WhyUnknown()}
 		}
-		if found = append(found, hit.Row); len(found) == maxFound {
-			marks.Rows, found = marks.Rows.Union(deletionvector.Of(found...)), found[:0]
+		found = append(found, hit.Row)
+		if len(found) == maxFound {
+			marks.Rows = marks.Rows.Union(deletionvector.Of(found...))
+			found = found[:0]
 		}
+		return nil
+	})
+	if unsure, ok := errors.AsType[*UnsureError](err); ok {
+		return Marks{}, unsure
+	}
+	if err != nil {
+		return Marks{}, fmt.Errorf("change: searching %s: %w", f.Path, err)
 	}
 	marks.Rows = marks.Rows.Union(deletionvector.Of(found...))
 	return marks, nil

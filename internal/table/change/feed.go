@@ -117,11 +117,7 @@ func (w *feedWriter) copy(ctx context.Context, sources []feedSource) error {
 	}
 	return eachFile(ctx, w.o.Workers, sources, size, func(ctx context.Context, s feedSource) error {
 		o := datafile.ReadOptions{Allocator: w.o.Files.Allocator, Among: s.rows, Zone: w.view.Zone}
-		source := w.view.Source
-		if s.few() {
-			source = w.view.byPages()
-		}
-		for rows, err := range w.view.Files.Read(ctx, source, s.file, o) {
+		for rows, err := range w.view.Files.Read(ctx, w.view.Source, s.file, o) {
 			if err == nil {
 				err = w.write(ctx, rows.RecordBatch, s.changeType)
 			}

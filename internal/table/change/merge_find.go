@@ -74,7 +74,7 @@ func (m *merge) readOldRows(
 			o.Columns = append(o.Columns, name)
 		}
 	}
-	for rows, err := range v.Files.Read(ctx, v.byPages(), f.Add, o) {
+	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
 		if err != nil {
 			return fmt.Errorf("change: %w", err)
 		}

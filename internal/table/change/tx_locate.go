@@ -43,12 +43,7 @@ func (v *View) locate(s *overlay.Selector) (*locator, error) {
 			return nil, err
 		}
 	}
-	set := keys.NewSet(columns, s.Len())
-	set.Add(values)
-	search := keys.NewSearch(set, keys.SearchOptions{
-		TableID: v.Txn.Metadata.ID, Schema: v.Schema, Source: v.Source, Cache: v.table.Cache,
-		Rows: rows.Options{Zone: v.Zone, Limits: v.Source.Limits},
-	})
+	search := v.searchFor(columns, values)
 	return &locator{view: v, read: conflict.Read{Expr: search.Predicate}, search: search}, nil
 }
 
@@ -67,39 +62,24 @@ type filePart struct {
 func (p filePart) has(row int64) bool { return p.among == nil || p.among.Contains(row) }
 
 // positions calls found for the rows of a part that the locator finds, until it returns an error.
-func (l *locator) positions(ctx context.Context, part filePart, found func(row int64) error) error {
-	if l.search != nil {
-		matches, err := l.search.Live(ctx, part.Add)
-		for i := 0; err == nil && i < len(matches); i++ {
-			if part.has(matches[i].Row) {
-				err = found(matches[i].Row)
-			}
-		}
-		return err
-	}
-	c, err := l.view.compile(l.read)
-	if err != nil {
-		return err
-	}
-	data, closeFile, err := l.view.Source.Open(ctx, part.Add)
-	if err != nil {
-		return err
-	}
-	defer closeFile() // only read: nothing is lost when closing fails
-	data.Among = part.among
-	for hit, err := range c.matcher.All(ctx, data) {
-		// The row may be one that the transaction has deleted. A sandbox knows, and reports it if not.
-		if _, raised := errors.AsType[*predicate.EvalError](err); raised || err == nil && hit.Unsure {
-			return errNeedsFiles
-		}
-		if err == nil {
-			err = found(hit.Row)
-		}
-		if err != nil {
+func (l *locator) positions(ctx context.Context, part filePart, found func(row int64) error) (err error) {
+	c := &compiledRead{keys: l.search}
+	if l.search == nil {
+		if c, err = l.view.compile(l.read); err != nil {
 			return err
 		}
 	}
-	return nil
+	// A row that can't be decided may be one that the transaction has deleted. A sandbox knows, and reports it if not.
+	err = l.view.eachHit(ctx, c, part, func(hit rows.Hit) error {
+		if hit.Unsure {
+			return errNeedsFiles
+		}
+		return found(hit.Row)
+	})
+	if _, raised := errors.AsType[*predicate.EvalError](err); raised {
+		return errNeedsFiles
+	}
+	return err
 }
 
 // fetch returns the rows of some parts that the locator finds, with their places and ids.
@@ -140,11 +120,7 @@ func (l *locator) fetchPart(ctx context.Context, part filePart, room *room) (all
 	o := datafile.ReadOptions{
 		Among: deletionvector.Of(positions...), Positions: true, Tracking: v.tracksRows(), Zone: v.Zone,
 	}
-	source := v.Source
-	if keys.Few(part.Add, o.Among) {
-		source = v.byPages()
-	}
-	for batch, err := range v.Files.Read(ctx, source, part.Add, o) {
+	for batch, err := range v.Files.Read(ctx, v.Source, part.Add, o) {
 		if err == nil {
 			err = room.take(0, batch.Bytes())
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
@@ -224,11 +225,13 @@ func (v *View) bindQuery(q scan.Query) (b boundQuery, err error) {
 		}
 	}
 	if q.Keys != nil {
-		b.wholeRows = q.Limit == 0 && b.columns.NumFields() >= len(v.Schema.Fields)
 		b.filter = b.chosen
-		b.chosen, err = v.selectKeys(q.Keys)
+		if b.chosen, err = v.selectKeys(q.Keys); err != nil {
+			return b, err
+		}
 	}
-	return b, err
+	b.wholeRows = b.chosen.Columns != nil && q.Limit == 0 && b.columns.NumFields() >= len(v.Schema.Fields)
+	return b, nil
 }
 
 // columnsNamed returns the schema of a query's result.
@@ -260,6 +263,11 @@ func (v *View) selectWhere(sql string, args []any) (*overlay.Selector, error) {
 	}
 	if predicate.ReadsClock(read.Expr) || !bound.Deterministic() {
 		return nil, errNeedsFiles
+	}
+	// With a further condition, the keys would count more rows as read, and cause needless conflicts.
+	listed := keys.ListedBy(bound, v.table.Cache)
+	if listed != nil && listed.Exact && listed.Values[0].Len() <= maxTxRows {
+		return overlay.ByKeys(listed.Columns, listed.Values)
 	}
 	return overlay.ByPredicate(read.Expr, bound), nil
 }

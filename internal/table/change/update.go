@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
 )
 
 // Update changes the rows for which a predicate is TRUE. set gets batches of these rows, in the table's schema, and
@@ -76,11 +77,14 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 	if err != nil || !marks.All && marks.Rows.Cardinality() == 0 {
 		return marks, err
 	}
-	source, err := u.reading.enter(ctx, v.Source, f)
-	if err != nil {
-		return marks, fmt.Errorf("change: reading %s: %w", f.Path, err)
+	source := v.Source
+	// A file that is marked isn't read again, so a few rows only need their pages.
+	if !keys.Few(f.Add, marks.Rows) || !v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
+		if source, err = u.reading.enter(ctx, source, f); err != nil {
+			return marks, fmt.Errorf("change: reading %s: %w", f.Path, err)
+		}
+		defer u.reading.leave()
 	}
-	defer u.reading.leave()
 	read := datafile.ReadOptions{
 		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,
 	}

@@ -67,14 +67,6 @@ func (v *View) at(txn *conflict.Transaction) *View {
 	}
 }
 
-// byPages returns the source for reading some rows of a file. Until the reading has ended, the caller must not wait for
-// code of the program: see [filecache.Cache.Reserve].
-func (v *View) byPages() rows.Source {
-	source := v.Source
-	source.Table = v.table.Cache.Pages(source.Table)
-	return source
-}
-
 // ErrAppendOnly is returned for a change that would delete or replace rows of a table with delta.appendOnly.
 var ErrAppendOnly = errors.New(
 	"change: the table is append-only: to delete or change rows, set table property delta.appendOnly to false first")
@@ -123,32 +115,4 @@ func shortened(sql string) string {
 		return short + "…"
 	}
 	return sql
-}
-
-// A compiledRead is a read that is ready to search files.
-type compiledRead struct {
-	read    conflict.Read
-	bound   *predicate.Predicate
-	matcher *rows.Matcher
-}
-
-// compile compiles a read once for all files.
-func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, c := range v.compiled {
-		if c.read == read {
-			return c, nil
-		}
-	}
-	c := &compiledRead{read: read}
-	if c.bound, err = v.Bind(read); err != nil {
-		return nil, err
-	}
-	c.matcher, err = rows.Compile([]*predicate.Predicate{c.bound}, rows.Options{Zone: v.Zone, Limits: v.Source.Limits})
-	if err != nil {
-		return nil, fmt.Errorf("change: %w", err)
-	}
-	v.compiled = append(v.compiled, c)
-	return c, nil
 }

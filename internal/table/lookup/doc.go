@@ -1,13 +1,13 @@
-// Package lookup reads a few rows by their keys, for one caller or for many at once.
+// Package lookup reads a few rows by their keys, for many callers at once.
 //
 // Less than half of the time of a single lookup goes into its pages. The rest is the same for any number of keys:
 // choosing files, opening them, and setting up their columns. So when many lookups are under way, those that wait
 // together become one:
 //
-//	Call ──► Queue ──► a group: one set of keys ──► search of each file ──► Read ──► each Call gets slices
+//	Call ──► Queue ──► a group: one set of keys ──► search of each file ──► read ──► each Call gets slices
 //
-// Package scan makes the calls. A lookup that runs alone uses only [Reader]. For a group, read [Queue.Do], and then
-// group.run. A few groups run at once, each in a lane, and the next group grows while it waits for a free lane.
+// Package scan makes the calls. Read [Queue.Do], and then group.run. A few groups run at once, each in a lane, and the
+// next group grows while it waits for a free lane.
 //
 // The calls of a group wait for its slowest file. A request that hangs delays them until the store gives up on it.
 // Other calls go on, because such a group loses its lane.

@@ -16,10 +16,8 @@ import (
 )
 
 const (
-	// groupBytes and groupRows limit the rows of a group, which wait in memory for their callers. The bytes are those
-	// in the files.
-	groupBytes = 4 << 20
-	groupRows  = 16 * groupKeys
+	// groupRows limits the rows of a group, which wait in memory for their callers.
+	groupRows = 16 * groupKeys
 	// filesAtOnce limits the files that a group searches and reads at once.
 	filesAtOnce = 64
 )
@@ -89,11 +87,10 @@ func (g *group) lookIn(ctx context.Context, add *action.Add) error {
 	if err != nil || len(matches) == 0 {
 		return err
 	}
-	n := int64(len(matches))
-	if g.rows.Add(n) > groupRows || g.bytes.Add(BytesOf(add, n)) > groupBytes {
+	if g.rows.Add(int64(len(matches))) > groupRows {
 		return errTooMany
 	}
-	batches, err := g.calls[0].Reader.Read(ctx, add, matches)
+	batches, err := g.read(ctx, add, matches)
 	if err != nil {
 		return err
 	}

@@ -7,16 +7,15 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// A Reader reads rows of data files from pages that all callers share.
+// A Reader says how the rows of a call are read.
 type Reader struct {
 	Table   *datafile.Table
-	Source  rows.Source // see [filecache.Cache.Pages]
+	Source  rows.Source
 	Options datafile.ReadOptions
 }
 
@@ -29,21 +28,23 @@ type Placed struct {
 
 var errCount = errors.New("lookup: the file has other rows than were found in it")
 
-// Read returns the rows that a search has found in a file, in their order. It reads them all before it returns, because
-// the pages count against the memory of all callers, and a program may take its time with a batch. The caller releases
-// the batches.
-func (r *Reader) Read(ctx context.Context, add *action.Add, matches []keys.Match) ([]Placed, error) {
+// read returns the rows that a search has found in a file, in their order.
+func (g *group) read(ctx context.Context, add *action.Add, matches []keys.Match) ([]Placed, error) {
+	r := &g.calls[0].Reader
 	o := r.Options
 	o.Among = keys.Positions(matches)
 	whole := *add
-	whole.DeletionVector = nil // the search has left out deleted rows
+	whole.DeletionVector = nil                                // the search has left out deleted rows
+	most := g.calls[0].Search.Cache.Work().Share() / minLanes // decoded bytes
 	var found []Placed
 	for some, err := range r.Table.Read(ctx, r.Source, &whole, o) {
 		if err == nil && some.NumRows() > int64(len(matches)) {
 			err = errCount
 		}
+		if err == nil && g.bytes.Add(some.Bytes()) > most {
+			err = errTooMany
+		}
 		if err != nil {
-			Release(found)
 			return nil, err
 		}
 		some.RecordBatch.Retain()
@@ -52,24 +53,7 @@ func (r *Reader) Read(ctx context.Context, add *action.Add, matches []keys.Match
 		matches = matches[n:]
 	}
 	if len(matches) > 0 {
-		Release(found)
 		return nil, errCount
 	}
 	return found, nil
-}
-
-// Release releases batches.
-func Release(batches []Placed) {
-	for _, batch := range batches {
-		batch.Release()
-	}
-}
-
-// BytesOf estimates the bytes that some of a file's rows take in it. If the log doesn't tell, they take all.
-func BytesOf(add *action.Add, rows int64) int64 {
-	records, _ := colstats.Statistics(add.Stats).NumRecords()
-	if records <= 0 {
-		return add.Size
-	}
-	return add.Size / records * rows
 }

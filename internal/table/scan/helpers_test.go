@@ -20,6 +20,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -114,6 +115,17 @@ func sharedTable(t testing.TB) logstore.Store {
 func open(t testing.TB, store logstore.Store) *deltaskip.Table {
 	t.Helper()
 	table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{Zone: time.UTC})
+	must(t, err)
+	t.Cleanup(table.Close)
+	return table
+}
+
+// openWithShare opens a table whose scans read ahead by the given bytes, so that small row groups count as large ones.
+func openWithShare(t testing.TB, store logstore.Store, share int64) *deltaskip.Table {
+	t.Helper()
+	defer func(old int64) { budget.LeastWork = old }(budget.LeastWork)
+	budget.LeastWork = 0
+	table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{Zone: time.UTC, MaxCacheBytes: 8 * share})
 	must(t, err)
 	t.Cleanup(table.Close)
 	return table

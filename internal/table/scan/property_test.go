@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/table/scan"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -86,6 +85,9 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 	} else if testing.Short() {
 		cases = 18
 	}
+	for _, share := range []int64{200_000, 2000} {
+		tables = append(tables, openWithShare(t, store, share), openWithShare(t, &farStore{Store: store}, share))
+	}
 	for seed := range uint64(cases) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		q := deltaskip.Query{Workers: random.IntN(4), Ordered: random.IntN(4) == 0, Columns: []string{"id"}}
@@ -125,8 +127,7 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Log(e)
-			scan.SetAheadBytes(t, []int64{128 << 20, 400_000, 4000}[seed%3])
-			compare(t, tables[seed%2], q, all, want)
+			compare(t, tables[int(seed)%len(tables)], q, all, want)
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
@@ -48,8 +49,8 @@ type Version struct {
 	Source rows.Source
 	Env    predicate.Env
 	Zone   *time.Location   // of the table's writers, as in [rows.Options]; nil means Env.Zone
-	Cache  *filecache.Cache // of an open table; nil means that nothing is kept
-	// TellsPlaces makes the batches of a lookup [lookup.Placed], as far as its rows are a small part of their files.
+	Cache  *filecache.Cache // of an open table, and in front of Source; nil means that the scan has its own
+	// TellsPlaces makes the batches [lookup.Placed].
 	TellsPlaces bool
 	// Crowded makes a lookup in a version from [Shared] wait for others, however few are under way.
 	Crowded bool
@@ -71,11 +72,12 @@ type plan struct {
 	files   []File           // set by findFiles; nil while a group of lookups does the work
 	arrays  *leaf.Allocators // replaces Query.Allocator; reuseMemory lets it reuse buffers during the run
 
-	matcher  *rows.Matcher // of Query.Where; the same pointer as everyRow if the query has none
+	matcher  *rows.Matcher // of Query.Where; the same pointer as everyRow if no row needs it
 	everyRow *rows.Matcher // for files in which all rows match
-	keys     *keys.Search  // nil without Query.Keys
+	keys     *keys.Search  // nil unless Query.Keys or Query.Where lists keys
 
-	call *lookup.Call // nil unless the query shares the work of other lookups
+	mayShare bool         // the query could share the work of other lookups
+	call     *lookup.Call // nil unless it does
 }
 
 // newPlan checks a query, and finds its files, unless it leaves that to a group of lookups.
@@ -83,14 +85,18 @@ func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan,
 	if q.Limit < 0 || q.Workers < 0 {
 		return nil, fmt.Errorf("a negative Limit (%d) or Workers (%d): use 0 for the default", q.Limit, q.Workers)
 	}
-	if onlyCounts || !mayShare(q) { // a group of lookups reads the rows
+	if onlyCounts || q.Ordered || q.Allocator != nil { // a group of lookups would ignore these
 		v.lookups = nil
 	}
 	q.Workers = cmp.Or(q.Workers, runtime.GOMAXPROCS(0))
 	mem := cmp.Or[memory.Allocator](q.Allocator, memory.DefaultAllocator)
 	arrays := &leaf.Allocators{Allocator: mem, Reused: mem}
 	q.Allocator = arrays
-	v.Zone, v.Source.Table = cmp.Or(v.Zone, v.Env.Zone), v.Cache.Tails(v.Source.Table)
+	v.Zone = cmp.Or(v.Zone, v.Env.Zone)
+	if v.Cache == nil {
+		v.Cache = filecache.New(budget.New(0, 0).Rows)
+		v.Source.Table = v.Cache.Store(v.Source.Table)
+	}
 	p = &plan{Query: q, version: v, arrays: arrays}
 	if v.stored == nil {
 		v.stored = live.NewStored
@@ -108,11 +114,11 @@ func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan,
 		p.Columns = []string{}
 		p.schema = arrow.NewSchema(nil, nil)
 	}
-	if p.where, err = p.compile(table); err != nil {
+	if err := p.compile(table); err != nil {
 		return nil, fmt.Errorf("the predicate %.500q: %w", q.Where, err)
 	}
 	if q.Keys != nil {
-		if err := p.searchKeys(table); err != nil {
+		if err := p.searchGivenKeys(table); err != nil {
 			return nil, fmt.Errorf("the keys: %w", err)
 		}
 		p.where = predicate.AllOf(p.where, p.keys.Predicate)
@@ -161,40 +167,51 @@ var everyRowProgram = sync.OnceValues(func() (*vectorized.Program, error) {
 	return vectorized.Compile([]*predicate.Predicate{nil}, vectorized.Options{Workers: 1})
 })
 
-// compile makes the matchers, and returns the parsed predicate.
-func (p *plan) compile(table *schema.Table) (where predicate.Expr, err error) {
+// compile prepares the selectors of Query.Where.
+func (p *plan) compile(table *schema.Table) (err error) {
 	o := p.rowOptions()
 	if o.Program, err = everyRowProgram(); err != nil {
-		return nil, err
+		return err
 	}
 	if p.everyRow, err = rows.Compile([]*predicate.Predicate{nil}, o); err != nil {
-		return nil, err
+		return err
 	}
+	p.matcher = p.everyRow
+	p.where = predicate.Lit(true)
 	if p.Where == "" && len(p.Args) == 0 {
-		p.matcher = p.everyRow
-		return predicate.Lit(true), nil
+		return nil
 	}
-	if where, err = predicate.ParseWith(p.Where, p.Args, table); err != nil {
-		return nil, err
+	if p.where, err = predicate.ParseWith(p.Where, p.Args, table); err != nil {
+		return err
 	}
-	if err := predicate.CheckQuotes(where, table); err != nil {
-		return nil, err
+	if err := predicate.CheckQuotes(p.where, table); err != nil {
+		return err
 	}
-	bound, err := predicate.Bind(where, table, p.version.Env)
+	bound, err := predicate.Bind(p.where, table, p.version.Env)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	reads := []*predicate.Predicate{bound}
-	if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
-		return nil, err
+	var listed *keys.List
+	if p.Keys == nil {
+		listed = keys.ListedBy(bound, p.version.Cache)
 	}
-	p.matcher, err = rows.Compile(reads, o)
-	return where, err
+	if listed == nil || !listed.Exact {
+		reads := []*predicate.Predicate{bound}
+		if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
+			return err
+		}
+		if p.matcher, err = rows.Compile(reads, o); err != nil {
+			return err
+		}
+	}
+	if listed == nil {
+		return nil
+	}
+	return p.searchKeys(table, listed.Columns, listed.Values)
 }
 
-// searchKeys prepares the search for Query.Keys. The search doesn't refer to the batch. If many lookups or transactions
-// are under way, it also sets p.call, and the query joins a group of lookups.
-func (p *plan) searchKeys(table *schema.Table) (err error) {
+// searchGivenKeys prepares the search for Query.Keys.
+func (p *plan) searchGivenKeys(table *schema.Table) error {
 	if p.Keys.NumCols() == 0 {
 		return errors.New("the batch has no columns")
 	}
@@ -212,7 +229,13 @@ func (p *plan) searchKeys(table *schema.Table) (err error) {
 		}
 		columns, values = append(columns, c), append(values, converted)
 	}
-	set := keys.NewSet(columns, int(p.Keys.NumRows()))
+	return p.searchKeys(table, columns, values)
+}
+
+// searchKeys prepares a search, which doesn't refer to the values. If many lookups or transactions are under way, it
+// also sets p.call, and the query joins a group of lookups.
+func (p *plan) searchKeys(table *schema.Table, columns []*schema.Column, values []arrow.Array) (err error) {
+	set := keys.NewSet(columns, values[0].Len())
 	set.Add(values)
 	v := p.version
 	o := keys.SearchOptions{
@@ -220,7 +243,8 @@ func (p *plan) searchKeys(table *schema.Table) (err error) {
 		IndexLate: true, ReadsRows: true, ReadsAllColumns: p.schema.NumFields() >= len(table.Fields),
 	}
 	p.keys = keys.NewSearch(set, o)
-	if v.lookups != nil && (v.Crowded || v.lookups.Crowded()) {
+	p.mayShare = v.lookups != nil && p.matcher == p.everyRow && values[0].Len() <= lookup.MaxKeys
+	if p.mayShare && (v.Crowded || v.lookups.Crowded()) {
 		p.call, err = p.newCall(columns, values, o)
 	}
 	return err

@@ -16,7 +16,12 @@ import (
 // A Tally counts what a scan kept and what it skipped at one level.
 type Tally struct{ Kept, Skipped int64 }
 
-// Stats tell what a scan has skipped so far. Each level counts only within what the level above it has kept.
+func (t *Tally) add(kept, skipped int64) {
+	t.Kept += kept
+	t.Skipped += skipped
+}
+
+// Stats tell what a scan has read so far, and why. Each level counts only within what the level above it has kept.
 type Stats struct {
 	// Files are skipped by their statistics in the log, or by the index of keys. Files.Skipped is -1 if the log would
 	// have to be read to count them, as for earlier versions.
@@ -24,6 +29,14 @@ type Stats struct {
 	RowGroups Tally // skipped by the footer, the page index and deletion vectors
 	Pages     Tally // of the predicate's columns, skipped by the page index
 	Rows      Tally // Kept rows match. The others were deleted, skipped with their pages, or evaluated
+
+	// Bytes is the size in the files of the pages that were filtered or decoded, whether or not a cache had them. It
+	// lacks footers, page indexes, and the search for keys.
+	Bytes int64
+	// ByKeys is set if rows were selected by keys: those of Query.Keys, or those that the predicate lists.
+	ByKeys bool
+	// Shared is set if one search has answered this lookup and others. Only files and kept rows are counted then.
+	Shared bool
 }
 
 func (s Stats) String() string {
@@ -72,7 +85,7 @@ func (r *Reader) Schema() *arrow.Schema { return r.run.schema }
 // Version returns the number of the version that is read.
 func (r *Reader) Version() int64 { return r.run.version.Number }
 
-// Stats returns what has been skipped so far. It is complete when Next has returned false.
+// Stats returns what has been read and skipped so far. It is complete when Next has returned false.
 func (r *Reader) Stats() Stats { return r.run.count(func(*Stats) {}) }
 
 // Next moves on to the next batch, which has at least one row. It returns false at the end and after an error: see Err.
@@ -184,7 +197,7 @@ func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 
 // matchesIn returns the number of rows of a file that match, if the log has it. Otherwise it returns 0.
 func (p *plan) matchesIn(f File) (n int64, known bool) {
-	if !f.AllMatch || p.keys != nil {
+	if !f.AllMatch || p.Keys != nil {
 		return 0, false
 	}
 	n, known = colstats.Statistics(f.Stats).NumRecords()

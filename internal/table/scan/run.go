@@ -11,27 +11,22 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/internal/engine/keys"
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
-	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 const (
 	// distantTasks is how many files of a distant store are opened at once, and how many row groups are under way.
 	distantTasks = 64
+	// lookupTasks replaces it for the row groups of keys, each of which takes a few small requests.
+	lookupTasks = 512
+	// growth is the factor by which a scan with a limit reads more after each step that has found too little.
+	growth = 4
 	// reusedBytes is how much memory of released batches is kept for each worker. New memory costs more than decoding.
 	reusedBytes = 8 << 20
 )
-
-// aheadBytes limits the pages that wait in memory. A store sends about as much within one round trip. Tests lower it.
-var aheadBytes int64 = 128 << 20
 
 // A run carries out a plan.
 type run struct {
@@ -41,12 +36,10 @@ type run struct {
 	cancel context.CancelCauseFunc
 
 	batches chan arrow.RecordBatch // closed when all goroutines have ended
-	tasks   *semaphore.Weighted    // row groups that are under way
-	turns   *semaphore.Weighted    // those of them that compute
-	memory  *semaphore.Weighted    // bytes that they may read ahead
-	window  *ahead.Window          // requests these bytes, and holds them
-	// withheld is the part of tasks that a scan with a limit doesn't use yet, because one row group may be enough.
-	withheld atomic.Int64
+	taken   chan struct{}          // has an element after the reader has taken a batch
+	sent    atomic.Int64           // rows
+	turns   *semaphore.Weighted    // of the row groups that compute
+	work    *budget.Work
 
 	atEnd func() // see AtEnd; may be nil
 
@@ -56,40 +49,27 @@ type run struct {
 
 // start starts the goroutines of a scan. The caller stops them.
 func start(ctx context.Context, p *plan) *run {
-	tasks := max(distantTasks, 2*p.Workers)
-	if logstore.IsLocal(p.version.Source.Table) {
-		tasks = 2 * p.Workers
-	}
 	r := &run{
-		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, p.Workers),
-		tasks: semaphore.NewWeighted(int64(tasks)), turns: semaphore.NewWeighted(int64(p.Workers)),
-		memory: semaphore.NewWeighted(aheadBytes),
+		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, 1), taken: make(chan struct{}, 1),
+		turns: semaphore.NewWeighted(int64(p.Workers)), work: p.version.Cache.Work(),
 	}
+	r.stats.ByKeys = p.keys != nil
 	r.stats.Files.Skipped = -1
 	if p.call == nil {
 		r.countSkippedFiles(int64(len(p.files)))
 	}
-	endReuse := p.reuseMemory()
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
-	r.window = ahead.NewWindow(r.ctx, aheadBytes) // memory admits no more, so the window never waits
-	if p.Limit > 0 && r.tasks.TryAcquire(int64(tasks-1)) {
-		r.withheld.Store(int64(tasks - 1))
-		tasks = p.filesForLimit(tasks)
-	}
 	go func() {
 		defer close(r.batches)
-		defer endReuse()
-		defer r.window.Close()
-		r.carryOut(tasks)
+		r.carryOut()
 	}()
 	return r
 }
 
-// carryOut sends all rows to the reader. opens is the number of files that are opened at once. If a group of lookups
-// has sent the rows, the plan has no files, and dispatch does nothing.
-func (r *run) carryOut(opens int) {
-	if lookups := r.version.lookups; lookups != nil {
-		defer lookups.Count()()
+// carryOut sends all rows to the reader. If a group of lookups has sent them, the plan has no files.
+func (r *run) carryOut() {
+	if r.mayShare {
+		defer r.version.lookups.Count()()
 	}
 	if r.call != nil {
 		if err := leaf.Guard(r.lookUpTogether); err != nil {
@@ -97,8 +77,52 @@ func (r *run) carryOut(opens int) {
 			return
 		}
 	}
-	r.dispatch(opens)
+	if len(r.files) > 0 {
+		r.readFiles()
+	}
 }
+
+// readFiles reads the files of the plan. A scan with a limit begins with one file, which may be enough.
+func (r *run) readFiles() {
+	reused := r.reuseMemory()
+	defer reused.end()
+	d := newDispatcher(r)
+	defer d.close()
+	d.memory.BeforeWait = reused.giveUp
+	step := len(r.files)
+	if r.Limit > 0 && r.keys == nil {
+		step = 1
+	}
+	for files := r.files; len(files) > 0 && !r.over(); step *= growth {
+		step = min(step, len(files))
+		for f, err := range r.openAll(files[:step]) {
+			if err != nil {
+				r.cancel(err)
+				return
+			}
+			d.add(f)
+			if r.over() {
+				return
+			}
+		}
+		d.finish()
+		files = files[step:]
+	}
+}
+
+// tasks returns how many files or row groups may be under way, given the number for a distant store.
+func (r *run) tasks(distant int) int {
+	if logstore.IsLocal(r.version.Source.Table) {
+		return 2 * r.Workers
+	}
+	return max(distant, 2*r.Workers)
+}
+
+// missing returns how many more rows a scan with a limit needs.
+func (r *run) missing() int64 { return max(r.Limit-r.sent.Load(), 0) }
+
+// over reports whether no more rows are needed.
+func (r *run) over() bool { return r.ctx.Err() != nil || r.Limit > 0 && r.missing() == 0 }
 
 // countSkippedFiles counts all files of the version as skipped, except for the given number.
 func (r *run) countSkippedFiles(except int64) {
@@ -113,35 +137,45 @@ var warmMemory = sync.Pool{New: func() any {
 	return &recycle.Allocator{Allocator: memory.NewGoAllocator(), MaxFreeBytes: runtime.GOMAXPROCS(0) * reusedBytes}
 }}
 
-// reuseMemory lets batches use the memory of released ones, until end is called.
-func (p *plan) reuseMemory() (end func()) {
-	if _, collected := p.arrays.Allocator.(*memory.GoAllocator); collected {
-		warm := warmMemory.Get().(*recycle.Allocator)
-		p.arrays.Reused = warm
-		return func() { warmMemory.Put(warm) }
-	}
-	own := &recycle.Allocator{Allocator: p.arrays.Allocator, MaxFreeBytes: p.Workers * reusedBytes}
-	p.arrays.Reused = own
-	return own.Close
+// reusedMemory lets batches use the memory of released ones.
+type reusedMemory struct {
+	free *recycle.Allocator
+	warm bool // it goes back to warmMemory
 }
 
-// filesForLimit returns how many of the first files have enough rows, going by their statistics, or most if more are
-// needed.
-func (p *plan) filesForLimit(most int) int {
-	missing := p.Limit
-	for i, f := range p.files[:min(most, len(p.files))] {
-		if n, known := p.matchesIn(f); known {
-			if missing -= n; missing <= 0 {
-				return i + 1
-			}
-		}
+func (p *plan) reuseMemory() *reusedMemory {
+	m := &reusedMemory{}
+	_, m.warm = p.arrays.Allocator.(*memory.GoAllocator)
+	if m.warm {
+		m.free = warmMemory.Get().(*recycle.Allocator)
+	} else {
+		m.free = &recycle.Allocator{Allocator: p.arrays.Allocator, MaxFreeBytes: p.Workers * reusedBytes}
 	}
-	return most
+	p.arrays.Reused = m.free
+	return m
+}
+
+// giveUp keeps no more free buffers. The budget doesn't count them, so a scan that waits for it must have none.
+func (m *reusedMemory) giveUp() {
+	m.free.Close()
+	m.warm = false
+}
+
+func (m *reusedMemory) end() {
+	if m.warm {
+		warmMemory.Put(m.free)
+	} else {
+		m.free.Close()
+	}
 }
 
 // next returns the next batch, which the caller releases. It returns nil at the end.
 func (r *run) next() (arrow.RecordBatch, error) {
 	batch := <-r.batches
+	select {
+	case r.taken <- struct{}{}:
+	default:
+	}
 	if r.ctx.Err() == nil {
 		return batch, nil
 	}
@@ -162,15 +196,30 @@ func (r *run) stop() {
 	}
 }
 
-// send passes a batch to the reader.
-func (r *run) send(batch arrow.RecordBatch) error {
+// send passes a batch to the reader, unless ctx ends first.
+func (r *run) send(ctx context.Context, batch arrow.RecordBatch) error {
+	if err := ctx.Err(); err != nil { // in an ordered scan, rows before these may not have been sent
+		return err
+	}
 	batch.Retain()
 	select {
 	case r.batches <- batch:
+		r.sent.Add(batch.NumRows())
 		return nil
-	case <-r.ctx.Done():
+	case <-ctx.Done():
 		batch.Release()
-		return r.ctx.Err()
+		return ctx.Err()
+	}
+}
+
+// awaitReader returns when the reader has taken all batches, or the scan has ended.
+func (r *run) awaitReader() {
+	for len(r.batches) > 0 {
+		select {
+		case <-r.taken:
+		case <-r.ctx.Done():
+			return
+		}
 	}
 }
 
@@ -180,156 +229,4 @@ func (r *run) count(change func(*Stats)) Stats {
 	defer r.mu.Unlock()
 	change(&r.stats)
 	return r.stats
-}
-
-// dispatch opens several files at once, and starts their row groups in order. So an earlier row group never waits for
-// the memory of a later one.
-func (r *run) dispatch(opens int) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	previous := make(chan struct{})
-	close(previous)
-	for f, err := range ordered.Map(r.ctx, opens, ordered.Items(r.files), r.open, (*openFile).release) {
-		if err != nil {
-			r.cancel(err)
-			return
-		}
-		if len(f.found) > 0 && r.Ordered {
-			<-previous
-		}
-		for _, batch := range f.found {
-			_ = r.send(r.toSend(batch)) // fails only if the run has ended, and then so does the loop
-		}
-		for _, g := range f.groups {
-			if r.tasks.Acquire(r.ctx, 1) != nil || r.memory.Acquire(r.ctx, g.reserved) != nil {
-				break
-			}
-			done := make(chan struct{})
-			g.previous, previous = previous, done
-			f.refs.Add(1)
-			running.Go(func() {
-				defer close(done)
-				defer f.release()
-				err := leaf.Guard(g.read) // filters and decodes the row group
-				r.finish(g, err)
-			})
-		}
-		f.release()
-	}
-}
-
-// finish frees the place of a row group.
-func (r *run) finish(g *group, err error) {
-	if err != nil {
-		r.cancel(fmt.Errorf("reading %s: %w", g.file.Path, err))
-	}
-	r.memory.Release(g.reserved)
-	r.tasks.Release(1)
-	for range 3 { // the number of row groups that are under way grows fourfold with each round trip
-		if r.withheld.Add(-1) >= 0 {
-			r.tasks.Release(1)
-		}
-	}
-}
-
-// An openFile is a data file with the row groups in which rows may match.
-type openFile struct {
-	File
-	data   rows.Data
-	near   bool // reads take no round trip, so nothing is requested ahead
-	search *rows.Search
-	reader func() (*datafile.Reader, error) // opens it at the first call
-	groups []*group
-	found  []lookup.Placed // the rows of a lookup, which has no groups
-
-	refs    atomic.Int64
-	closers []func()
-}
-
-func (f *openFile) release() {
-	if f.refs.Add(-1) == 0 {
-		for _, end := range f.closers {
-			end()
-		}
-	}
-}
-
-// open opens a file. The caller releases the result. The file is read after the call, so it gets the run's context.
-func (r *run) open(_ context.Context, file File) (*openFile, error) {
-	f := &openFile{File: file}
-	f.refs.Store(1)
-	if err := leaf.Guard(func() error { return r.findGroups(f) }); err != nil {
-		f.release()
-		return nil, fmt.Errorf("reading %s: %w", f.Path, err)
-	}
-	return f, nil
-}
-
-// findGroups reads the deletion vector, the footer and the page index of a file, and sets f.groups. With Query.Keys it
-// first searches the file for them. If they have few rows, it reads these into f.found instead.
-func (r *run) findGroups(f *openFile) error {
-	if err := r.ctx.Err(); err != nil {
-		return err
-	}
-	var among *deletionvector.Vector
-	if r.keys != nil {
-		matches, err := r.keys.Live(r.ctx, f.Add)
-		if err != nil {
-			return err
-		}
-		among = keys.Positions(matches)
-		if len(matches) == 0 {
-			r.count(func(s *Stats) {
-				if s.Files.Skipped >= 0 {
-					s.Files.Skipped++
-				}
-			})
-			return nil
-		}
-		if r.isLookup(f.File, among) {
-			return r.lookUp(f, matches)
-		}
-	}
-	file, closeFile, err := r.version.Source.Open(r.ctx, f.Add)
-	if err != nil {
-		return err
-	}
-	f.closers = append(f.closers, func() { _ = closeFile() }) // only read: nothing is lost when closing fails
-	stored, _ := file.Data.(logstore.File)
-	f.data = file.Data
-	f.near = logstore.Near(stored)
-	file.Among = among
-	matcher := r.matcher
-	if f.AllMatch {
-		matcher = r.everyRow
-	}
-	if f.search, err = matcher.Search(file); err != nil {
-		return err
-	}
-	f.closers = append(f.closers, f.search.Close)
-	kept := len(f.search.Candidates)
-	r.count(func(s *Stats) {
-		s.Files.Kept++
-		s.RowGroups.Kept += int64(kept)
-		s.RowGroups.Skipped += int64(f.search.Groups - kept)
-	})
-	if kept == 0 {
-		return nil
-	}
-	o := datafile.ReadOptions{Allocator: r.Allocator, Columns: r.Columns, Zone: r.version.Zone}
-	f.reader = sync.OnceValues(func() (*datafile.Reader, error) {
-		reader, err := r.table.NewReader(f.search, f.Add, o)
-		if err == nil {
-			f.closers = append(f.closers, reader.Close)
-		}
-		return reader, err
-	})
-	for _, selected := range f.search.Candidates {
-		g := &group{run: r, file: f, rows: selected, filters: matcher != r.everyRow}
-		if err := g.plan(); err != nil {
-			return err
-		}
-		f.groups = append(f.groups, g)
-	}
-	return nil
 }

@@ -30,6 +30,10 @@ func TestStatsTellWhatEachLevelSkipped(t *testing.T) {
 		Files: scan.Tally{Kept: 1, Skipped: 2}, RowGroups: scan.Tally{Kept: 1, Skipped: 2},
 		Pages: scan.Tally{Kept: 2, Skipped: 48}, Rows: scan.Tally{Kept: 100, Skipped: 4900},
 	}
+	want.Bytes = r.Stats().Bytes
+	if want.Bytes < 1000 || want.Bytes > 40_000 {
+		t.Errorf("%d bytes for two pages of each column", want.Bytes)
+	}
 	if len(found) != 100 || r.Stats() != want || r.Version() != 1 {
 		t.Errorf("%d rows of version %d; %v", len(found), r.Version(), r.Stats())
 	}
@@ -218,10 +222,10 @@ func TestAStoreThatTakesNoWritesRefusesCommits(t *testing.T) {
 // Invariant 3.
 func TestAScanWaitsForASlowCaller(t *testing.T) {
 	store := sharedTable(t)
-	scan.SetAheadBytes(t, 400_000)
 	synctest.Test(t, func(t *testing.T) {
 		mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
-		r, err := open(t, &farStore{Store: store}).Reader(t.Context(), deltaskip.Query{Workers: 1, Allocator: mem})
+		table := openWithShare(t, &farStore{Store: store}, 200_000)
+		r, err := table.Reader(t.Context(), deltaskip.Query{Workers: 1, Allocator: mem})
 		must(t, err)
 		defer r.Release()
 		synctest.Wait()

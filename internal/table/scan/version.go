@@ -16,7 +16,7 @@ func At(s *live.State, v live.Version) Version {
 		Metadata: v.Metadata,
 		Env:      v.Env,
 		Zone:     s.Table().Zone,
-		Source:   s.Uncached(), // the scan puts the cache in front of it
+		Source:   s.Table().Source,
 		Cache:    s.Table().Cache,
 		stored:   s.Stored,
 		Files: func(ctx context.Context, where predicate.Expr) ([]File, error) {

@@ -20,13 +20,13 @@ func TestACallerCanLeaveWhileAnotherReadsTheFooter(t *testing.T) {
 		cache := New(budget.New(0, 0).Rows)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		f, err := cache.Pages(inner).Open(ctx, nameOf(1))
+		f, err := cache.Store(inner).Open(ctx, nameOf(1))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
 		// The request of another caller hangs until the test ends.
-		footer := f.(*pagedFile).key(leaf.Part{Kind: "footer"})
+		footer := f.(*file).key(leaf.Part{Kind: "footer"})
 		go cache.load(t.Context(), nameOf(1), footer, func() (any, int64, error) {
 			<-t.Context().Done()
 			return nil, 0, t.Context().Err()

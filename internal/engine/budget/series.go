@@ -1,0 +1,72 @@
+package budget
+
+import "context"
+
+// A Series reserves memory for the files or row groups of one call. The call needs one lease to make progress. Further
+// leases only make it faster, so they get what is spare, and never stand in the queue. One goroutine uses a Series, and
+// any goroutine may release its leases.
+type Series struct {
+	// BeforeWait is called before the series waits for other calls; may be nil.
+	BeforeWait func()
+
+	work    *Work
+	bytes   int64         // of its leases; work.mu protects it
+	changed chan struct{} // has an element after a lease has changed
+}
+
+// Series returns a series without leases. If w is nil, the series has a default budget to itself.
+func (w *Work) Series() *Series {
+	if w == nil {
+		w = New(0, 0).Rows.Work()
+	}
+	return &Series{work: w, changed: make(chan struct{}, 1)}
+}
+
+// Spare returns how much a series gets if the table is idle. The last share is left for the next call.
+func (w *Work) Spare() int64 { return 3 * w.Share() }
+
+// Next is like [Work.Reserve]. Unless memory is spare, it first waits for the earlier leases of the series.
+func (s *Series) Next(ctx context.Context, kind Kind, bytes int64) (*Lease, error) {
+	if err := ctx.Err(); err != nil || bytes <= 0 {
+		return nil, err
+	}
+	l := &Lease{work: s.work, kind: kind, bytes: bytes, series: s}
+	for {
+		granted, alone := s.trySpare(l)
+		if granted || alone && s.work.enter(l) {
+			return l, nil
+		}
+		if alone {
+			if s.BeforeWait != nil {
+				s.BeforeWait()
+			}
+			return s.work.await(ctx, l)
+		}
+		select {
+		case <-s.changed:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// trySpare grants a lease if memory is spare. Otherwise it reports whether the series has no other lease.
+func (s *Series) trySpare(l *Lease) (granted, alone bool) {
+	w := s.work
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	inShare := max(w.used[l.kind], s.bytes)+l.bytes <= w.Share() // the kind lacks the leases that are detached
+	spare := l.kind != Opened && w.Used()+l.bytes <= w.limit()-w.Share()
+	if len(w.waiting[l.kind]) > 0 || !inShare && !spare {
+		return false, s.bytes == 0
+	}
+	w.count(l, l.bytes)
+	return true, false
+}
+
+func (s *Series) wake() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}

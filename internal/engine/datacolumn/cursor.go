@@ -1,0 +1,100 @@
+package datacolumn
+
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+)
+
+// A Cursor carries out the plans of one file in order, within the table's budget. Row groups with few pages share a
+// round trip.
+type Cursor struct {
+	Reuse leaf.Reuse // of the pages
+
+	plans []*Plan // from the current one on
+	ready int     // the number of these that lease and held are for
+	lease *budget.Lease
+	held  *leaf.Held // nil for a stream
+}
+
+// NewCursor returns a cursor before the first plan. The caller closes it.
+func NewCursor(plans []*Plan) *Cursor { return &Cursor{plans: plans} }
+
+// OpenGroup is like [File.OpenGroup] for the row group of a plan. Row groups must be opened in ascending order, each
+// after the one before has been closed.
+func (c *Cursor) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupOptions) (*Group, error) {
+	for c.plans[0].Number < g {
+		c.plans = c.plans[1:]
+		c.ready--
+	}
+	if c.ready <= 0 {
+		if err := c.fetch(ctx); err != nil {
+			return nil, err
+		}
+	}
+	p := c.plans[0]
+	file := p.file
+	if c.held != nil && o.UseIndex {
+		file = file.Through(c.held)
+	}
+	if o.UseIndex {
+		o.planned = p.chunks
+	}
+	return file.OpenGroup(ctx, g, columns, o)
+}
+
+// fetch reserves memory for the current plan. If its pages are few, it fetches them, and those of the next plans.
+func (c *Cursor) fetch(ctx context.Context) (err error) {
+	c.Close()
+	first := c.plans[0]
+	work := first.file.work
+	pages := first.pages
+	bytes := first.Memory()
+	n := 1
+	for _, next := range c.plans[1:] {
+		if !first.Few || !next.Few || bytes+next.PageMemory() > work.Share()/2 {
+			break
+		}
+		pages.Join(next.pages)
+		bytes += next.PageMemory()
+		n++
+	}
+	if c.lease, err = work.Reserve(ctx, first.Kind(), bytes); err != nil {
+		return err
+	}
+	if first.Few {
+		if c.held, err = first.file.Hold(ctx, pages, c.Reuse); err != nil {
+			return err
+		}
+	}
+	c.ready = n
+	return nil
+}
+
+// Detach must be called before rows are passed to code that may call the table: see [budget.Lease.Detach]. It does
+// nothing on a nil Cursor.
+func (c *Cursor) Detach() {
+	if c != nil {
+		c.lease.Detach()
+	}
+}
+
+// Close frees the pages. It does nothing on a nil Cursor.
+func (c *Cursor) Close() {
+	if c != nil {
+		c.held.Release()
+		c.lease.Release()
+		c.held = nil
+		c.ready = 0
+	}
+}
+
+// AllLeaves returns columns that stand for all leaves of the file in a plan. They can't be decoded.
+func (f *File) AllLeaves() []*Column {
+	columns := make([]*Column, len(f.Leaves))
+	for i, node := range f.Leaves {
+		columns[i] = &Column{leaf: &leafColumn{name: node.Name, node: node}}
+	}
+	return columns
+}

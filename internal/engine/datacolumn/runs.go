@@ -1,0 +1,76 @@
+package datacolumn
+
+import (
+	"math/bits"
+
+	"github.com/deltaskip/deltaskip/deletionvector"
+)
+
+// A Run is a range of rows. It includes From and excludes To.
+type Run struct{ From, To int64 }
+
+// Runs are ranges of rows in ascending order.
+type Runs []Run
+
+// Add adds rows that follow all others. It also adds a short gap before them, because readers don't skip that.
+func (r *Runs) Add(from, to int64) {
+	if last := len(*r) - 1; last >= 0 && from-(*r)[last].To < gapRows {
+		(*r)[last].To = to
+	} else if from < to {
+		*r = append(*r, Run{from, to})
+	}
+}
+
+// RunsOf returns the runs that cover some rows.
+func RunsOf(rows *deletionvector.Vector) (runs Runs) {
+	for row := range rows.All() {
+		runs.Add(row, row+1)
+	}
+	return runs
+}
+
+// Runs returns the runs that cover the set.
+func (s RowSet) Runs() (runs Runs) {
+	for word, w := range s {
+		if w != 0 { // the gaps within a word are short
+			runs.Add(int64(64*word+bits.TrailingZeros64(w)), int64(64*word+bits.Len64(w)))
+		}
+	}
+	return runs
+}
+
+// Count returns the number of rows.
+func (r Runs) Count() (n int64) {
+	for _, run := range r {
+		n += run.To - run.From
+	}
+	return n
+}
+
+// GroupRuns are the wanted rows of a row group.
+type GroupRuns struct {
+	Number int
+	First  int64 // position of its first row in the file
+	Runs   Runs  // counted in the row group
+}
+
+// GroupsOf divides rows of the file among its row groups. It ignores rows that the file lacks.
+func (f *File) GroupsOf(wanted Runs) (groups []GroupRuns) {
+	var first int64
+	for g := 0; g < f.RowGroups() && len(wanted) > 0; g++ {
+		end := first + f.GroupRows(g)
+		group := GroupRuns{Number: g, First: first}
+		for len(wanted) > 0 && wanted[0].From < end {
+			group.Runs.Add(max(wanted[0].From, first)-first, min(wanted[0].To, end)-first)
+			if wanted[0].To > end { // it goes on in the next row group
+				break
+			}
+			wanted = wanted[1:]
+		}
+		if len(group.Runs) > 0 {
+			groups = append(groups, group)
+		}
+		first = end
+	}
+	return groups
+}

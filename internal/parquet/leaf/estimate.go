@@ -1,0 +1,38 @@
+package leaf
+
+// This file estimates from the footer how much memory reading takes. A wrong footer changes no answer.
+
+const (
+	// maxExpansion keeps the estimates of a damaged footer from overflowing.
+	maxExpansion = 1 << 16
+	// usualPageBytes is the size at which most writers end a page.
+	usualPageBytes = 1 << 20
+)
+
+// decompressed returns the size of some bytes of the chunk after decompression.
+func (c *Chunk) decompressed(bytes int64) int64 {
+	expansion := float64(c.uncompressed) / float64(max(c.Bytes, 1))
+	return int64(float64(bytes) * min(max(expansion, 1), maxExpansion))
+}
+
+// ColumnBytes returns the memory of a [Column] that reads the chunk from the file, one page at a time.
+func (c *Chunk) ColumnBytes() int64 {
+	data := c.decompressed(c.Bytes - c.dictionary)
+	page := min(data, usualPageBytes)
+	if pages := c.indexed + c.unindexed; pages > 0 {
+		page = data / pages
+	}
+	return min(c.Bytes, max(readAhead, page)) + page + c.decompressed(c.dictionary)
+}
+
+// RowBytes returns the usual and the largest size of a decoded row, given the rows of the row group. They differ
+// because the footer doesn't tell how long the values of a dictionary are.
+func (c *Chunk) RowBytes(rows int64) (usual, most int64) {
+	const offsetBytes = 4
+	slots := c.Entries * int64(min(max(c.Node.fixedWidth(), offsetBytes), usualPageBytes))
+	usual = max(slots, c.decompressed(c.Bytes)) / max(rows, 1)
+	if c.Node.Physical == ByteArray {
+		return usual, usual + c.decompressed(c.dictionary)
+	}
+	return usual, usual
+}

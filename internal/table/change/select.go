@@ -1,0 +1,95 @@
+package change
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// A compiledRead is a read that is ready to search files. It has one of the two selectors, or both.
+type compiledRead struct {
+	read    conflict.Read
+	bound   *predicate.Predicate // nil if the read was given as keys
+	keys    *keys.Search         // nil unless the read lists keys
+	matcher *rows.Matcher        // nil if the keys decide
+}
+
+// compile compiles a read once for all files.
+func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, c := range v.compiled {
+		if c.read == read {
+			return c, nil
+		}
+	}
+	c := &compiledRead{read: read}
+	if c.bound, err = v.Bind(read); err != nil {
+		return nil, err
+	}
+	listed := keys.ListedBy(c.bound, v.table.Cache)
+	if listed != nil {
+		c.keys = v.searchFor(listed.Columns, listed.Values)
+	}
+	if listed == nil || !listed.Exact {
+		if c.matcher, err = rows.Compile([]*predicate.Predicate{c.bound}, v.rowOptions()); err != nil {
+			return nil, fmt.Errorf("change: %w", err)
+		}
+	}
+	v.compiled = append(v.compiled, c)
+	return c, nil
+}
+
+func (v *View) rowOptions() rows.Options { return rows.Options{Zone: v.Zone, Limits: v.Source.Limits} }
+
+// searchFor prepares a search for keys.
+func (v *View) searchFor(columns []*schema.Column, values []arrow.Array) *keys.Search {
+	set := keys.NewSet(columns, values[0].Len())
+	set.Add(values)
+	return keys.NewSearch(set, keys.SearchOptions{
+		TableID: v.Txn.Metadata.ID, Schema: v.Schema, Source: v.Source, Cache: v.table.Cache, Rows: v.rowOptions(),
+	})
+}
+
+// eachHit calls found for the rows of a part that match a read, until it returns an error.
+func (v *View) eachHit(ctx context.Context, c *compiledRead, part filePart, found func(rows.Hit) error) error {
+	if c.keys != nil {
+		matches, err := c.keys.Live(ctx, part.Add)
+		matches = slices.DeleteFunc(matches, func(m keys.Match) bool { return !part.has(m.Row) })
+		if err != nil || len(matches) == 0 {
+			return err
+		}
+		part.among = keys.Positions(matches)
+	}
+	if c.matcher == nil {
+		for row := range part.among.All() {
+			if err := found(rows.Hit{Row: row}); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	data, closeFile, err := v.Source.Open(ctx, part.Add)
+	if err != nil {
+		return err
+	}
+	defer closeFile() // only read: nothing is lost when closing fails
+	data.Among = part.among
+	for hit, err := range c.matcher.All(ctx, data) {
+		if err == nil {
+			err = found(hit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,180 @@
+package scan
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// An openFile is a data file with the rows that its selectors have chosen.
+type openFile struct {
+	File
+	candidates []*rows.Selection
+	filters    bool // some candidates may not match
+	sparse     bool // they are a small part of the file
+
+	// These are only set if there are candidates.
+	search  *rows.Search
+	reader  *datafile.Reader
+	parquet *datacolumn.File
+
+	early   *budget.Lease // until it is the file's turn
+	refs    atomic.Int64
+	closers []func()
+}
+
+func (f *openFile) release() {
+	if f.refs.Add(-1) == 0 {
+		f.early.Release()
+		for _, end := range f.closers {
+			end()
+		}
+	}
+}
+
+// openAll opens files in order, and several at once as far as memory is spare. The caller releases them.
+func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
+	reserved := func(ctx context.Context) iter.Seq2[*openFile, error] {
+		return func(yield func(*openFile, error) bool) {
+			memory := r.work.Series()
+			for _, file := range files {
+				lease, err := memory.Next(ctx, budget.Opened, r.openBytes(file))
+				if !yield(&openFile{File: file, early: lease}, err) {
+					return
+				}
+			}
+		}
+	}
+	return func(yield func(*openFile, error) bool) {
+		atOnce := min(len(files), r.tasks(distantTasks))
+		for f, err := range ordered.Map(r.ctx, atOnce, reserved, r.open, (*openFile).release) {
+			if err == nil {
+				f.early.Release()
+			}
+			if !yield(f, err) {
+				return
+			}
+		}
+	}
+}
+
+// openBytes estimates the memory of an open file: its end, and a bitmap of its rows. A search for keys reserves for
+// itself, and closes most files at once.
+func (r *run) openBytes(f File) int64 {
+	if r.keys != nil {
+		return 0
+	}
+	records, _ := colstats.Statistics(f.Stats).NumRecords()
+	return min(f.Size, filecache.TailBytes) + min(max(records, 0)/8, r.work.Share())
+}
+
+// open opens a file. It is read after the call, so it gets the run's context.
+func (r *run) open(_ context.Context, f *openFile) (*openFile, error) {
+	f.refs.Store(1)
+	if err := leaf.Guard(func() error { return r.selectRows(f) }); err != nil {
+		f.release()
+		return nil, fmt.Errorf("reading %s: %w", f.Path, err)
+	}
+	return f, nil
+}
+
+// selectRows finds the candidates of a file: by the keys, and then by what statistics say about the predicate.
+func (r *run) selectRows(f *openFile) error {
+	if err := r.ctx.Err(); err != nil {
+		return err
+	}
+	if r.keys == nil || f.AllMatch && r.Keys == nil {
+		return r.selectAmong(f, f.Add, nil)
+	}
+	matches, err := r.keys.Live(r.ctx, f.Add)
+	if err != nil {
+		return err
+	}
+	if len(matches) == 0 {
+		r.count(func(s *Stats) {
+			if s.Files.Skipped >= 0 {
+				s.Files.Skipped++
+			}
+		})
+		return nil
+	}
+	whole := *f.Add
+	whole.DeletionVector = nil // the search has left out deleted rows
+	return r.selectAmong(f, &whole, keys.Positions(matches))
+}
+
+// selectAmong finds the candidates among some rows; nil means all.
+func (r *run) selectAmong(f *openFile, add *action.Add, among *deletionvector.Vector) error {
+	file, closeFile, err := r.version.Source.Open(r.ctx, add)
+	if err != nil {
+		return err
+	}
+	f.closers = append(f.closers, func() { _ = closeFile() }) // only read: nothing is lost when closing fails
+	file.Among = among
+	matcher := r.matcher
+	if f.AllMatch {
+		matcher = r.everyRow
+	}
+	if f.search, err = matcher.Search(file); err != nil {
+		return err
+	}
+	f.closers = append(f.closers, f.search.Close)
+	f.candidates = f.search.Candidates
+	f.filters = matcher != r.everyRow
+	r.count(func(s *Stats) {
+		s.Files.Kept++
+		s.RowGroups.Kept += int64(len(f.candidates))
+		s.RowGroups.Skipped += int64(f.search.Groups - len(f.candidates))
+	})
+	if len(f.candidates) == 0 {
+		return nil
+	}
+	return r.prepare(f)
+}
+
+// prepare finds the columns of the result. It also gets their page indexes, so that no row group takes a round trip
+// for its plan.
+func (r *run) prepare(f *openFile) (err error) {
+	o := datafile.ReadOptions{
+		Allocator: r.Allocator, Columns: r.Columns, Zone: r.version.Zone, Positions: r.version.TellsPlaces,
+	}
+	if f.reader, err = r.table.NewReader(f.search, f.Add, o); err != nil {
+		return err
+	}
+	f.closers = append(f.closers, f.reader.Close)
+	_, f.parquet = f.search.File()
+	var count int64
+	for _, selected := range f.candidates {
+		count += selected.Count()
+	}
+	f.sparse = f.parquet.ShortRange(count)
+	if f.parquet.Near() {
+		return nil
+	}
+	var partial []int
+	for _, selected := range f.candidates {
+		if f.filters || f.sparse || selected.Count() < selected.Len {
+			partial = append(partial, selected.Group)
+		}
+	}
+	return f.parquet.LoadIndexes(r.ctx, f.allColumns(), partial)
+}
+
+// allColumns returns the columns of the predicate and of the result.
+func (f *openFile) allColumns() []*datacolumn.Column {
+	return slices.Concat(f.search.Columns(), f.reader.Columns())
+}
