@@ -68,7 +68,7 @@ type CompactProgress = params.CompactProgress
 //	Schema() *arrow.Schema
 //	Retain(), Release()
 //	Version() int64                  the version that it reads
-//	Stats() ScanStats                what it has skipped so far
+//	Stats() ScanStats                what it has read and skipped so far
 type Reader = scan.Reader
 
 // ScanStats tell what a scan has skipped so far. Each level has the counts Kept and Skipped, within what the level

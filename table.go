@@ -35,9 +35,10 @@ type Options struct {
 	// read, only ever use Commit.PartitionZone.
 	Zone *time.Location
 
-	// MaxCacheBytes limits the memory for everything that the table keeps between calls: recent commits, its files, and
-	// the keys and deletion vectors of these. With less, calls make more requests, and give the same answers. 0 means
-	// 512 MiB, plus what MaxFileBytes has beyond 256 MiB. A negative number means as little as possible.
+	// MaxCacheBytes limits the memory of the open table. It covers what the table keeps between calls, such as recent
+	// commits, its files and their keys, and what scans, lookups, changes and automatic compaction read. With less,
+	// calls wait or make more requests, and give the same answers. 0 means 512 MiB, plus what MaxFileBytes has beyond
+	// 256 MiB. A negative number means as little as possible.
 	MaxCacheBytes int64
 
 	// MaxFileBytes limits the part of MaxCacheBytes for the files of the table, which BeginWhere uses; 0 means half.
@@ -48,7 +49,7 @@ type Options struct {
 	// CacheDir is a folder on a local disk for the pages of data files that changes and lookups by key have read. It is
 	// created if it is missing, and only its owner may read its files. It survives a restart, and tables and processes
 	// may share it. If it is damaged, full or deleted, calls make more requests, and give the same answers. Empty means
-	// no disk. A table in a local folder ignores it.
+	// no disk. A folder that can't be made is a warning. A table in a local folder ignores it.
 	CacheDir string
 
 	// MaxDiskBytes is about how much CacheDir may hold, for all tables that use it; 0 means 10 GiB. Each file in it

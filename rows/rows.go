@@ -212,7 +212,7 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit visitor) error {
 	s.cursor = datacolumn.NewCursor(plans)
 	defer s.cursor.Close()
 	for i, g := range groups {
-		if err := s.visitGroup(ctx, g, plans[i].Few, visit); err != nil {
+		if err := s.visitGroup(ctx, g, plans[i], visit); err != nil {
 			return err
 		}
 	}
@@ -286,11 +286,12 @@ type rowRange struct{ first, end int64 }
 // blockRows is the number of rows to evaluate at once.
 const blockRows = 4096
 
-// visitGroup visits the ranges of a row group. It only jumps to their pages if these are few, and that saves reading.
+// visitGroup visits the ranges of a row group. It only jumps to their pages if that saves much reading.
 // Otherwise it also compares the pages before them with the index.
-func (s *scan) visitGroup(ctx context.Context, g *wantedGroup, few bool, visit visitor) error {
+func (s *scan) visitGroup(ctx context.Context, g *wantedGroup, plan *datacolumn.Plan, visit visitor) error {
 	o := datacolumn.GroupOptions{Expected: g.indexes}
-	if few && !(s.parquet.Near() && s.parquet.Small()) {
+	cheap := s.parquet.Small() && (s.parquet.Near() || !plan.Few)
+	if !cheap && (plan.Few || plan.Skipped > plan.Needed) {
 		o = datacolumn.GroupOptions{UseIndex: true}
 	}
 	done, err := s.visitRanges(ctx, g, o, visit)

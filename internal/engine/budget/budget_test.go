@@ -6,7 +6,6 @@ import (
 )
 
 func TestShares(t *testing.T) {
-	const mib = 1 << 20
 	for _, tt := range []struct {
 		name                 string
 		total, fileBytes     int64

@@ -29,7 +29,7 @@ func (c *Cursor) OpenGroup(ctx context.Context, g int, columns []*Column, o Grou
 		c.ready--
 	}
 	if c.ready <= 0 {
-		if err := c.fetch(ctx); err != nil {
+		if err := c.fetch(ctx, o.UseIndex); err != nil {
 			return nil, err
 		}
 	}
@@ -44,8 +44,9 @@ func (c *Cursor) OpenGroup(ctx context.Context, g int, columns []*Column, o Grou
 	return file.OpenGroup(ctx, g, columns, o)
 }
 
-// fetch reserves memory for the current plan. If its pages are few, it fetches them, and those of the next plans.
-func (c *Cursor) fetch(ctx context.Context) (err error) {
+// fetch reserves memory for the current plan, and fetches its pages if the reader jumps to them. Few pages come
+// together with those of the next plans.
+func (c *Cursor) fetch(ctx context.Context, jumps bool) (err error) {
 	c.Close()
 	first := c.plans[0]
 	work := first.file.work
@@ -63,10 +64,14 @@ func (c *Cursor) fetch(ctx context.Context) (err error) {
 	if c.lease, err = work.Reserve(ctx, first.Kind(), bytes); err != nil {
 		return err
 	}
-	if first.Few {
-		if c.held, err = first.file.Hold(ctx, pages, c.Reuse); err != nil {
-			return err
-		}
+	switch {
+	case first.Few:
+		c.held, err = first.file.Hold(ctx, pages, c.Reuse)
+	case jumps && !first.file.Small():
+		c.held, err = first.Fetch(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	c.ready = n
 	return nil

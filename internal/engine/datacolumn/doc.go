@@ -7,4 +7,37 @@
 //
 // In the stored form, an array has the type that [ArrowField] gives. Everything below a NULL is NULL, and a NULL list
 // has no elements.
+//
+// # Reading a file
+//
+// Scans, lookups, changes, checks and compactions open a data file through one store, that of package filecache, and
+// get a [File]. They read it in three steps.
+//
+// Select. A selector turns a question into [Runs] of rows. Package keys does that for keys, by a binary search in the
+// bounds of pages or by an index in memory. Package rows does it for predicates, with the kernels that also judge
+// files. A predicate that lists the table's keys goes to the first, so the spelling doesn't decide the cost. Footers
+// and page indexes are read once for all callers, and an index only for a column and a row group that need it.
+//
+// Fetch. [File.Plan] finds the pages of these rows, and their memory. It decides how they arrive by their number,
+// not by who asks. Few pages are requested one by one, and kept decompressed for other readers. More are requested as
+// long ranges, and are not kept, so a scan doesn't push out the pages of lookups. A row group that is too large for
+// that, or is in a local file, is read while it is decoded. A [Cursor] carries out the plans of a file in order. A scan
+// carries them out in parallel. Both first reserve the memory: see package budget.
+//
+// Decode. A [Group] makes batches of about a megabyte, however well the rows were compressed. It checks each page
+// against the index that led to it. If the index is wrong, the caller selects and reads again without it.
+//
+// These alternatives were rejected:
+//
+//   - One selector, with keys as a long IN. Compiling a predicate and building its statistics costs about as much as a
+//     whole lookup, and an upsert needs to know which key each row has.
+//   - Keys for equality on any column. A status or a tenant has a large part of the rows. An index of it would take
+//     memory, and neither dictionaries nor a limit could end the search early.
+//   - All pages through the cache. A scan would decompress a row group before its first batch, and lose the
+//     processor's cache.
+//   - Blocks of a fixed size, as in a storage engine. Pages have from 4 KB to 1 MB, so any size wastes either requests
+//     or bytes, and each reader would decompress them again.
+//   - A limit for each call. It bounds nothing in a service, where the number of calls is the problem.
+//   - Waiting in the allocator. A decoder would wait with half a batch, and all of them for each other.
+//   - Exceeding the budget for a scan that waits behind paused ones. With slow consumers, every scan would do so.
 package datacolumn

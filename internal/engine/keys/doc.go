@@ -7,4 +7,5 @@
 //	                          └─► Search ── Index of a file, in memory ──► the same rows, without reading
 //
 // [Convert] converts keys exactly to the type of their column. A key that the column can't hold equals no row.
+// [ListedBy] goes the other way, from a predicate to the keys that it spells out.
 package keys

@@ -154,7 +154,7 @@ func (v *View) partsOnlyIn(ctx context.Context, own, other []File) (parts []file
 			marked = append(marked, &filePart{Add: f.Add})
 		}
 	}
-	err = eachFile(ctx, 0, marked, func(*filePart) int64 { return 0 }, func(ctx context.Context, p *filePart) error {
+	err = eachFile(ctx, maxPagedFiles, marked, func(ctx context.Context, p *filePart) error {
 		here, err := v.Source.Vector(ctx, p.DeletionVector, -1)
 		if err != nil {
 			return err

@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -123,7 +124,7 @@ func (x *execution) countRecords(ctx context.Context, f File, deleted *deletionv
 }
 
 // rewritingBytes returns about how much memory it takes to download a file, and to upload its copy.
-func rewritingBytes(f File) int64 { return min(f.Size, maxOpenBytes) * 4 }
+func rewritingBytes(f File) int64 { return min(f.Size, math.MaxInt32) * 4 }
 
 // rewrite writes the files with the rows of a file that aren't deleted, and with the rows that are placed in it.
 // replacements may be nil unless marks has changed columns.

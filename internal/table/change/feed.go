@@ -48,7 +48,7 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 		return err
 	}
 	feed := &feedWriter{
-		view: x.view, o: x.o, files: table.NewWriter(ctx, folder(x.store), x.o.Files),
+		x: x, files: table.NewWriter(ctx, folder(x.store), x.o.Files),
 		writing: semaphore.NewWeighted(1),
 	}
 	defer feed.files.Abort()
@@ -91,8 +91,7 @@ func (x *execution) changeDataOfFiles(ctx context.Context, files []File, feed *f
 
 // A feedWriter writes change data files. It is safe for concurrent use.
 type feedWriter struct {
-	view    *View
-	o       Options
+	x       *execution
 	files   *datafile.Writer
 	writing *semaphore.Weighted // guards files
 }
@@ -111,13 +110,13 @@ func (s feedSource) few() bool { return keys.Few(s.file, s.rows) }
 func (w *feedWriter) copy(ctx context.Context, sources []feedSource) error {
 	size := func(s feedSource) int64 {
 		if s.few() {
-			return 0 // the cache limits the memory for their pages
+			return 0 // reading reserves the memory for their pages
 		}
 		return s.file.Size
 	}
-	return eachFile(ctx, w.o.Workers, sources, size, func(ctx context.Context, s feedSource) error {
-		o := datafile.ReadOptions{Allocator: w.o.Files.Allocator, Among: s.rows, Zone: w.view.Zone}
-		for rows, err := range w.view.Files.Read(ctx, w.view.Source, s.file, o) {
+	return eachInBudget(ctx, w.x, sources, size, func(ctx context.Context, s feedSource) error {
+		o := datafile.ReadOptions{Allocator: w.x.o.Files.Allocator, Among: s.rows, Zone: w.x.view.Zone}
+		for rows, err := range w.x.view.Files.Read(ctx, w.x.view.Source, s.file, o) {
 			if err == nil {
 				err = w.write(ctx, rows.RecordBatch, s.changeType)
 			}
@@ -135,7 +134,7 @@ func (w *feedWriter) write(ctx context.Context, rows arrow.RecordBatch, changeTy
 		return err
 	}
 	defer w.writing.Release(1)
-	batch := withType(rows, changeType, w.o.Files.Allocator)
+	batch := withType(rows, changeType, w.x.o.Files.Allocator)
 	defer batch.Release()
 	return w.files.Write(batch)
 }

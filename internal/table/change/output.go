@@ -126,8 +126,7 @@ func (x *execution) writeVectors(ctx context.Context, files []File) error {
 	for _, f := range packed {
 		x.vectorFiles = append(x.vectorFiles, f.Path)
 	}
-	size := func(f deletionvector.PackedFile) int64 { return int64(len(f.Data)) }
-	err = eachFile(ctx, 0, packed, size, func(ctx context.Context, f deletionvector.PackedFile) error {
+	err = eachFile(ctx, maxOpenFiles, packed, func(ctx context.Context, f deletionvector.PackedFile) error {
 		if err := sink.Put(ctx, x.store, f.Path, f.Data); err != nil {
 			return fmt.Errorf("change: writing deletion vectors to %s: %w", f.Path, err)
 		}

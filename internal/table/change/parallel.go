@@ -8,43 +8,62 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// Reading a small file is mostly waiting for the store, and reading a large one takes memory and a processor. So by
-// default the files that are read at once are limited by their sizes. A file of which only a few pages are read counts
-// as size 0, and more of these are open, because a group of calls may have a key in each file of the table.
+// Reading a small file is mostly waiting for the store, so many are read at once. If only the pages of keys are read,
+// it is even more, because a group of calls may have a key in each file of the table.
 const (
 	maxOpenFiles  = 64
 	maxPagedFiles = 512
-	maxOpenBytes  = 256 << 20
 )
 
-// eachFile calls f for several files at once, and stops at the first error. workers is as in [Options].
-func eachFile[T any](
-	ctx context.Context, workers int, files []T, size func(T) int64, f func(context.Context, T) error,
+// eachFile calls f for several files at once, and stops at the first error. f reserves its own memory.
+func eachFile[T any](ctx context.Context, atOnce int, files []T, f func(context.Context, T) error) error {
+	nothing := func(context.Context, T) (*budget.Lease, error) { return nil, nil }
+	return eachReserved(ctx, atOnce, files, nothing, f)
+}
+
+// eachInBudget is like eachFile for work that holds whole files. size estimates its memory; 0 means only some pages.
+func eachInBudget[T any](
+	ctx context.Context, x *execution, files []T, size func(T) int64, f func(context.Context, T) error,
+) error {
+	work := x.table.Cache.Work()
+	memory := work.Series()
+	workers := max(x.o.Workers, 0)
+	// Large files are read as streams, so an idle table has room for one on each processor.
+	heaviest := work.Spare() / int64(cmp.Or(workers, runtime.GOMAXPROCS(0)))
+	reserve := func(ctx context.Context, file T) (*budget.Lease, error) {
+		bytes := size(file)
+		if bytes != 0 {
+			bytes = min(max(bytes, work.Spare()/maxOpenFiles), heaviest)
+		}
+		lease, err := memory.Next(ctx, budget.Rewrite, bytes)
+		if x.work.callsProgram || x.o.Progress != nil {
+			lease.Detach()
+		}
+		return lease, err
+	}
+	return eachReserved(ctx, cmp.Or(workers, maxPagedFiles), files, reserve, f)
+}
+
+func eachReserved[T any](
+	ctx context.Context, atOnce int, files []T,
+	reserve func(context.Context, T) (*budget.Lease, error), f func(context.Context, T) error,
 ) error {
 	g, working := errgroup.WithContext(ctx)
-	heaviest := int64(maxOpenBytes / runtime.GOMAXPROCS(0))
-	if workers > 0 {
-		heaviest = 0
-	} else {
-		workers = maxPagedFiles
-	}
-	g.SetLimit(workers)
-	open := semaphore.NewWeighted(maxOpenBytes)
+	g.SetLimit(atOnce)
 	for _, file := range files {
-		weight := size(file)
-		if weight != 0 {
-			weight = min(max(weight, maxOpenBytes/maxOpenFiles), heaviest)
-		}
-		if open.Acquire(working, weight) != nil {
+		lease, err := reserve(working, file)
+		if err != nil || working.Err() != nil { // reserving only fails with the context
+			lease.Release()
 			break
 		}
 		g.Go(func() error {
-			defer open.Release(weight)
+			defer lease.Release()
 			return guard.Call(func() error { return f(working, file) })
 		})
 	}
@@ -52,6 +71,22 @@ func eachFile[T any](
 		return err
 	}
 	return ctx.Err()
+}
+
+// editingBytes estimates the memory of editFile beyond what its search reserves.
+func (x *execution) editingBytes(f File) int64 {
+	const little = 1
+	switch {
+	case !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") && !x.postpones(f):
+		return rewritingBytes(f)
+	case x.table.Cache == nil: // the search has no budget
+		return f.Size
+	case x.work.findRow != nil:
+		return 0
+	case x.work.callsProgram && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
+		return f.Size
+	}
+	return little
 }
 
 // decoders limits the files of which whole rows are decoded at once. That takes many times their size in memory.

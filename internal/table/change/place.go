@@ -135,7 +135,7 @@ func (m *merge) inPartition(f File, name string, list []newRow) bool {
 // rewritePostponed rewrites the files that place has returned.
 func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile, progress *progress) error {
 	weight := func(f postponedFile) int64 { return rewritingBytes(f.File) }
-	return eachFile(ctx, x.o.Workers, files, weight, func(ctx context.Context, f postponedFile) error {
+	return eachInBudget(ctx, x, files, weight, func(ctx context.Context, f postponedFile) error {
 		if err := x.rewrite(ctx, f.File, f.edit, Marks{}, nil); err != nil {
 			return fmt.Errorf("change: %s: %w", f.Path, err)
 		}

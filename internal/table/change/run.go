@@ -372,16 +372,7 @@ func (x *execution) search(ctx context.Context, files []File, progress *progress
 		x.result.FilesSearched += int(searched.Load())
 	}()
 	progress.report(nil)
-	weight := func(f File) int64 {
-		switch {
-		case !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") && !x.postpones(f):
-			return rewritingBytes(f)
-		case x.work.findRow != nil && x.table.Cache != nil:
-			return 0 // the cache limits the memory of searches by keys
-		}
-		return f.Size
-	}
-	return eachFile(ctx, x.o.Workers, left, weight, func(ctx context.Context, f File) error {
+	return eachInBudget(ctx, x, left, x.editingBytes, func(ctx context.Context, f File) error {
 		e, err := x.editFile(ctx, f)
 		if err != nil {
 			return err

@@ -48,6 +48,12 @@ func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
 	return c, nil
 }
 
+// listsKeys reports whether a read is searched by keys.
+func (v *View) listsKeys(read conflict.Read) bool {
+	c, err := v.compile(read)
+	return err == nil && c.keys != nil
+}
+
 func (v *View) rowOptions() rows.Options { return rows.Options{Zone: v.Zone, Limits: v.Source.Limits} }
 
 // searchFor prepares a search for keys.

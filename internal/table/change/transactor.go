@@ -24,7 +24,6 @@ import (
 const (
 	maxTxRows         = 5000 // keys and predicates that it reads, rows that it fetches, and rows that it writes
 	maxCallPredicates = 100
-	maxHeldBytes      = 64 << 20 // of all transactions of a table
 )
 
 // maxVersionsBehind is how far a transaction's version may be behind when it enters the queue. Finding the files of an
@@ -46,7 +45,8 @@ type Transactor struct {
 
 // NewTransactor returns the transactor of a table, which commits through the table's queue.
 func NewTransactor(q *Queue, s *live.State) *Transactor {
-	return &Transactor{queue: q, state: s, room: room{maxBytes: maxHeldBytes}, comparing: room{maxBytes: maxGroupBytes}}
+	work := s.Table().Cache.Work()
+	return &Transactor{queue: q, state: s, room: tableRoom(work), comparing: tableRoom(work)}
 }
 
 // Transact calls f with a transaction on the newest version, and commits its writes. It is like the function

@@ -85,8 +85,11 @@ func (l *locator) positions(ctx context.Context, part filePart, found func(row i
 // fetch returns the rows of some parts that the locator finds, with their places and ids.
 func (l *locator) fetch(ctx context.Context, parts []filePart, room *room) (all []*overlay.Row, err error) {
 	var mu sync.Mutex
-	size := func(part filePart) int64 { return l.weight(part.Add) }
-	err = eachFile(ctx, 0, parts, size, func(ctx context.Context, part filePart) error {
+	atOnce := maxOpenFiles
+	if l.search != nil {
+		atOnce = maxPagedFiles
+	}
+	err = eachFile(ctx, atOnce, parts, func(ctx context.Context, part filePart) error {
 		some, err := l.fetchPart(ctx, part, room)
 		if err != nil {
 			return fmt.Errorf("change: searching %s: %w", part.Path, err)
@@ -97,14 +100,6 @@ func (l *locator) fetch(ctx context.Context, parts []filePart, room *room) (all 
 		return nil
 	})
 	return all, err
-}
-
-// weight returns about how much memory it takes to search a file.
-func (l *locator) weight(file *action.Add) int64 {
-	if l.search != nil {
-		return 0 // the cache limits the memory of searches by keys
-	}
-	return file.Size
 }
 
 func (l *locator) fetchPart(ctx context.Context, part filePart, room *room) (all []*overlay.Row, err error) {

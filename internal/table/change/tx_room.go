@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
 // A room limits what is kept in memory. It is safe for concurrent use.
@@ -15,7 +16,12 @@ type room struct {
 
 	mu          sync.Mutex
 	rows, bytes int64
+	lease       *budget.Lease // has the bytes; may be nil
 }
+
+// tableRoom returns a room that is a share of the table's budget. Transactions never wait for it, because their
+// functions may wait for each other: those that find no room move to files.
+func tableRoom(work *budget.Work) room { return room{maxBytes: work.Share(), lease: work.Charge(0)} }
 
 // groupRoom returns the room for the rows that a batch reads for its members.
 func groupRoom() *room { return &room{maxRows: maxGroupRows, maxBytes: maxGroupBytes} }
@@ -34,6 +40,7 @@ func (r *room) take(rows, bytes int64) error {
 	}
 	r.rows += rows
 	r.bytes += bytes
+	r.lease.Resize(r.bytes)
 	return nil
 }
 

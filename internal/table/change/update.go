@@ -41,7 +41,7 @@ func Updating(
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
 		Find:    u.find,
 
-		keepsRowIDs: true, givesRows: true, confirm: confirm,
+		keepsRowIDs: true, givesRows: true, callsProgram: true, confirm: confirm,
 	}
 }
 

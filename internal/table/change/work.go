@@ -36,6 +36,7 @@ type Work struct {
 	// The rest is set by this package's own operations.
 
 	keepsRowIDs   bool // rows that take the place of others have their ids
+	callsProgram  bool // Find runs a function of the program, which may call the table
 	givesRows     bool // Find never changes the buffers that it passes to replace, so they need no copy
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
 	fixedReads    bool // the reads compare columns with constants, so their meaning never changes

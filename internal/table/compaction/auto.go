@@ -42,7 +42,7 @@ const (
 	heavyShare = 8
 	// besidePause is the least time between two looks at the small files during heavy work.
 	besidePause = 500 * time.Millisecond
-	// autoMemory is for sorting. The program has its own work to do.
+	// autoMemory is the most that sorting gets of the budget. The program has its own work to do.
 	autoMemory = 160 << 20
 
 	// leaseName is a file that exists while a process compacts. It only saves work: of two compactions of one file, the
@@ -152,7 +152,16 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 	}
 	defer release()
 	workers := min(max(runtime.GOMAXPROCS(0)/2, 1), 4) // each takes memory and time from the program's own work
-	_, err = c.run(ctx, Options{Workers: workers, MemoryBytes: autoMemory})
+	return c.runInBudget(ctx, workers, autoMemory)
+}
+
+// runInBudget compacts with memory of the table's budget. It doesn't wait for it: a busy table needs compaction most.
+func (c *compactor) runInBudget(ctx context.Context, workers int, bytes int64) error {
+	work := c.table.Cache.Work()
+	bytes = min(bytes, work.Spare())
+	lease := work.Charge(bytes)
+	defer lease.Release()
+	_, err := c.run(ctx, Options{Workers: workers, MemoryBytes: bytes})
 	return err
 }
 
@@ -194,7 +203,7 @@ func (c *compactor) repeatUntil(ctx context.Context, done <-chan struct{}) error
 		planned, err := c.run(ctx, Options{DryRun: true})
 		pause = max(besidePause, lookShare*time.Since(began))
 		if err == nil && len(planned.Groups) > 0 {
-			_, err = c.run(ctx, Options{Workers: 1, MemoryBytes: autoMemory / 4})
+			err = c.runInBudget(ctx, 1, autoMemory/4)
 		}
 		if err != nil && !isHarmless(err) {
 			return err
