@@ -127,10 +127,12 @@ func (l *lister) regions(e predicate.Expr) (all []region) {
 			all = append(all, l.regions(arg)...)
 		}
 	case *predicate.And:
-		all = l.regions(e.Args[0])
-		for _, arg := range e.Args[1:] {
-			all = l.both(all, l.regions(arg))
+		return l.allOf(e.Args)
+	case *predicate.Not:
+		if null, ok := e.X.(*predicate.IsNull); ok && l.position(null.X) >= 0 { // TRUE for every key of a list
+			return []region{make(region, len(l.columns))}
 		}
+		return l.unknown()
 	default:
 		return l.unknown()
 	}
@@ -143,7 +145,24 @@ func (l *lister) unknown() []region {
 	return []region{make(region, len(l.columns))}
 }
 
-// both returns the regions of an AND.
+// allOf returns the regions of an AND. It begins with a condition that lists whole keys, which the others can't
+// multiply.
+func (l *lister) allOf(conditions []predicate.Expr) []region {
+	parts := make([][]region, len(conditions))
+	for i, e := range conditions {
+		parts[i] = l.regions(e)
+		if !slices.ContainsFunc(parts[i], region.isWide) {
+			parts[0], parts[i] = parts[i], parts[0]
+		}
+	}
+	all := parts[0]
+	for _, part := range parts[1:] {
+		all = l.both(all, part)
+	}
+	return all
+}
+
+// both intersects two lists. If that is too much work, it leaves out the second.
 func (l *lister) both(left, right []region) (all []region) {
 	if len(left) > 1 && len(right) > 1 {
 		if len(left) > (maxCombined-l.combined)/len(right) {

@@ -75,7 +75,7 @@ func drawCondition(t *rapid.T, depth int) string {
 	if rapid.Bool().Draw(t, "list") {
 		return fmt.Sprintf("%s IN (%s, %s)", column, constant(), constant())
 	}
-	return column + pick(" = ", " <=> ", " <= ", " >= ", " < ", " <> ") + constant()
+	return column + pick(" = ", " <=> ", " <= ", " >= ", " < ", " <> ", " IS NOT NULL OR c = ") + constant()
 }
 
 func TestListedKeysAgreeWithTheEvaluator(t *testing.T) {
