@@ -106,7 +106,7 @@ func (u *unit) attempt(ctx context.Context) {
 		return
 	}
 	willCollect := u.markCollecting(t)
-	commit, err := u.write(ctx, t, len(u.members))
+	commit, err := u.write(ctx, t, u.calls())
 	switch {
 	case err == nil:
 		u.pacer.Won()
@@ -127,6 +127,14 @@ func (u *unit) attempt(ctx context.Context) {
 	default:
 		u.failAll(err)
 	}
+}
+
+// calls returns how many calls of the program the members stand for.
+func (u *unit) calls() (n int) {
+	for _, m := range u.members {
+		n += max(m.candidate.txn.Members, 1)
+	}
+	return n
 }
 
 // findWinners finds out whose commit has the version after a write that was refused or got no answer. It looks for

@@ -289,7 +289,7 @@ func (k *collector) write(ctx context.Context, v *sharedVersion) error {
 		k.startListing(ctx)
 	}
 	k.background.Go(c.lookForClaims(ctx, true))
-	_, err := u.write(ctx, t, max(len(v.members), 1))
+	_, err := u.write(ctx, t, max(v.calls(), 1))
 	if errors.Is(err, logstore.ErrExists) ||
 		errors.Is(err, logstore.ErrOutcomeUnknown) && !errors.Is(err, logstore.ErrNotDurable) {
 		failure := k.catchUp(ctx)

@@ -54,6 +54,18 @@ type sharedVersion struct {
 	bytes   int
 }
 
+// calls is like [unit.calls]. An offer of another process counts as one.
+func (v *sharedVersion) calls() (n int) {
+	for _, p := range v.members {
+		if p.own != nil {
+			n += p.own.calls
+		} else {
+			n++
+		}
+	}
+	return n
+}
+
 // assemble returns the version after head, or nil if no offer needs one. The oldest offer comes first, so none waits
 // forever.
 func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*sharedVersion, error) {

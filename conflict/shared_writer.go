@@ -37,6 +37,7 @@ const (
 type ownOffer struct {
 	offerName
 	data   []byte
+	calls  int         // see [unit.calls]
 	raced  bool        // the transaction has lost races, so other writers are at work
 	stored atomic.Bool // the store may have the file
 }
@@ -126,6 +127,7 @@ func (u *unit) newOffer(ctx context.Context) *ownOffer {
 		f, err = u.c.offerOf(t)
 	}
 	if f != nil {
+		o.calls = u.calls()
 		o.data, err = f.encode()
 	}
 	if err != nil { // too large, for example. Other errors occur again when the members are written

@@ -89,6 +89,9 @@ type Transaction struct {
 	// OwnVersion gives the transaction a version that has no other. By default, it may share one: with blind appends of
 	// a [GroupCommitter], and with transactions of other processes if the table has [SharedVersionsProperty].
 	OwnVersion bool `json:",omitempty"`
+	// Members is how many calls the program has joined in this transaction; 0 means one. It is only counted, in
+	// [Attempted].
+	Members int `json:"-"`
 	// Env is the environment in which the read predicates were evaluated: the session's time zone and clock, and the
 	// name by which the predicates refer to the table. Names with any other qualifier are columns of other tables, as
 	// in the condition of a MERGE, and restrict nothing.

@@ -12,15 +12,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 )
-
-// DefaultBudget is the default of [Policy].Budget.
-const DefaultBudget = 5 * time.Minute
 
 const (
 	firstWait   = 20 * time.Millisecond
@@ -29,20 +25,14 @@ const (
 
 // A Policy says how long work is repeated. The zero value works.
 type Policy struct {
-	// Budget counts from the first lost attempt; 0 means five minutes. If it is negative, nothing is repeated.
-	Budget time.Duration
+	Budget *Budget        // nil means a new one with the default limit
 	Clock  Clock          // nil means Machine
 	Random func() float64 // returns at least 0 and less than 1; nil means math/rand/v2
 	Turns  Turns          // nil means that the work neither claims a turn nor yields to others
-	// FirstLoss carries the start of the budget from one call of Do to the next; may be nil. It is zero before a loss.
-	FirstLoss *time.Time
-	// GivesWay is set for work that holds up other work. If its turn has not helped, it ends with ErrGaveWay instead of
-	// backing off. It does so at once if GivesWay reports that a turn won't help against a repeated loss.
-	GivesWay func(loss error) bool
+	// GivesWay is set for work that holds up other work. It is asked after each loss but the first, and again if a turn
+	// has not helped. If it returns true, Do returns the loss.
+	GivesWay func(loss error, hadTurn bool) bool
 }
-
-// ErrGaveWay says that work which keeps losing has stopped before its budget was spent, so that other work can go on.
-var ErrGaveWay = errors.New("gave way to other work")
 
 // Turns keeps writers from starving each other. Package pacing implements it.
 type Turns interface {
@@ -52,18 +42,16 @@ type Turns interface {
 
 // A Turn is the place of some work among the writers.
 type Turn interface {
-	// Lost asks others to wait, and waits for those that asked earlier. attempt is how long the last attempt took. If
-	// the result is false, the caller backs off before the next.
-	Lost(ctx context.Context, attempt time.Duration) (atOnce bool)
-	// Paused reports whether a pause has held the writer since the last call. The budget then begins anew.
-	Paused() bool
+	// Lost asks others to wait, and waits for those that asked earlier, as long as the budget lasts. attempt is how
+	// long the last attempt took. If the result is false, the caller backs off before the next.
+	Lost(ctx context.Context, attempt time.Duration, b *Budget) (atOnce bool)
 	End()
 }
 
 // Do calls attempt until it succeeds, fails with an error that is not repeatable, or the budget is spent.
 func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(error) bool) error {
 	clock := cmp.Or(p.Clock, Machine)
-	budget := cmp.Or(p.Budget, DefaultBudget)
+	budget := cmp.Or(p.Budget, &Budget{Clock: clock})
 	waits := Waits{First: firstWait, Longest: longestWait, Clock: clock, Random: p.Random}
 	var turn Turn
 	if p.Turns != nil {
@@ -72,31 +60,29 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 	if turn != nil {
 		defer turn.End()
 	}
-	firstLoss := cmp.Or(p.FirstLoss, new(time.Time))
+	givesWay := func(loss error, hadTurn bool) bool {
+		return p.GivesWay != nil && ctx.Err() == nil && p.GivesWay(loss, hadTurn)
+	}
 	for lost := 1; ; lost++ {
-		began := time.Now()
+		began := clock.Now()
 		err := attempt()
 		if err == nil || !repeatable(err) {
 			return err
 		}
-		if turn != nil && turn.Paused() || lost == 1 && firstLoss.IsZero() {
-			*firstLoss = clock.Now()
-		}
-		if spent := clock.Now().Sub(*firstLoss); budget < 0 || spent >= budget {
-			if lost > 1 {
-				err = fmt.Errorf("gave up after %d attempts in %s: %w", lost, spent.Round(time.Millisecond), err)
-			}
+		budget.Lose()
+		switch {
+		case lost == 1 && budget.Spent():
 			return err
-		}
-		if lost > 1 && p.GivesWay != nil && p.GivesWay(err) && ctx.Err() == nil {
-			return fmt.Errorf("%w: %w", ErrGaveWay, err)
-		}
-		// After the first loss there is no wait: the winner is done, and most tables have no other.
-		if lost > 1 && (turn == nil || !turn.Lost(ctx, time.Since(began))) {
-			if p.GivesWay != nil && turn != nil && ctx.Err() == nil {
-				return fmt.Errorf("%w: %w", ErrGaveWay, err)
-			}
-			_ = waits.Sleep(ctx, lost) // fails only if ctx ends
+		case lost == 1: // no wait: the winner is done, and most tables have no other
+		case budget.Spent():
+			return budget.GiveUp(lost, err)
+		case givesWay(err, false):
+			return err
+		case turn != nil && turn.Lost(ctx, clock.Now().Sub(began), budget):
+		case turn != nil && givesWay(err, true):
+			return err
+		default:
+			_ = clock.Sleep(ctx, min(waits.After(lost), max(budget.Left(), 0))) // fails only if ctx ends
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("not committed: %w, after a conflict: %w", ctx.Err(), err)

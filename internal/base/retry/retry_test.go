@@ -28,7 +28,7 @@ func TestWorkThatAlwaysLosesEnds(t *testing.T) {
 			t.Errorf("%d attempts", attempts)
 		}
 		attempts = 0
-		if err := (Policy{Budget: -1}).Do(t.Context(), lose, isLost); err != errLost || attempts != 1 {
+		if err := (Policy{Budget: &Budget{Limit: -1}}).Do(t.Context(), lose, isLost); err != errLost || attempts != 1 {
 			t.Errorf("without a budget: %v after %d attempts", err, attempts)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -66,30 +66,24 @@ func TestDefinitionsAreComparedByValue(t *testing.T) {
 	}
 }
 
-// A pausedTurn reports one pause.
-type pausedTurn struct{ paused bool }
-
-func (p *pausedTurn) Begin(context.Context) Turn               { return p }
-func (p *pausedTurn) Lost(context.Context, time.Duration) bool { return true }
-func (p *pausedTurn) End()                                     {}
-
-func (p *pausedTurn) Paused() bool {
-	defer func() { p.paused = false }()
-	return p.paused
-}
-
 func TestTheBudgetGoesOnFromAnEarlierLossUnlessThereWasAPause(t *testing.T) {
 	for paused, want := range map[bool]int{false: 3, true: 11} {
 		synctest.Test(t, func(t *testing.T) {
-			firstLoss := time.Now().Add(-7 * time.Second)
-			p := Policy{Budget: 10 * time.Second, FirstLoss: &firstLoss, Turns: &pausedTurn{paused}}
+			p := Policy{Budget: &Budget{Limit: 10 * time.Second}}
+			p.Budget.Lose()
+			time.Sleep(7 * time.Second)
+			if paused {
+				ends := time.Now().Add(time.Second)
+				p.Budget.SincePause = func() time.Duration { return max(time.Since(ends), 0) }
+			}
+			p.Random = func() float64 { return 0 }
 			var attempts int
 			err := p.Do(t.Context(), func() error {
 				attempts++
 				time.Sleep(time.Second)
 				return errors.New("lost")
 			}, func(error) bool { return true })
-			if spent := time.Since(firstLoss); err == nil || attempts != want || spent != p.Budget {
+			if spent := p.Budget.Used(); err == nil || attempts != want || spent != p.Budget.Limit {
 				t.Errorf("paused %t: %d attempts, %s after the first loss: %v", paused, attempts, spent, err)
 			}
 		})

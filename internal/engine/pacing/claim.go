@@ -49,7 +49,6 @@ type Claim struct {
 	endless   bool
 	exclusive bool // it also holds the other commits of this process
 	losses    int  // since it last waited for another claim
-	pauses    int  // Line.pauses when Paused was last asked
 	stop      func()
 	withdrawn chan struct{} // is made when the claim is raised
 
@@ -65,7 +64,7 @@ func (l *Line) newClaim(prefix string, lease time.Duration) *Claim {
 	l.made++
 	name := fmt.Sprintf("%s%020d-%s-%d.%dms", prefix, time.Now().UnixMicro(), l.id, l.made, lease.Milliseconds())
 	return &Claim{
-		line: l, name: name, rank: name, lease: lease, onRows: prefix == rowsPrefix, pauses: l.pauses, limit: maxFirst,
+		line: l, name: name, rank: name, lease: lease, onRows: prefix == rowsPrefix, limit: maxFirst,
 	}
 }
 
@@ -265,25 +264,15 @@ func (c *Claim) End() {
 // Begin implements [retry.Turns].
 func (c *Claim) Begin(context.Context) retry.Turn { return c }
 
-// Paused implements [retry.Turn].
-func (c *Claim) Paused() bool {
-	c.line.mu.Lock()
-	defer c.line.mu.Unlock()
-	before := c.pauses
-	c.pauses = c.line.pauses
-	return c.pauses != before
-}
-
 // Lost implements [retry.Turn].
-func (c *Claim) Lost(ctx context.Context, attempt time.Duration) (atOnce bool) {
+func (c *Claim) Lost(ctx context.Context, attempt time.Duration, b *retry.Budget) (atOnce bool) {
 	if c.losses++; c.onRows && c.losses > maxLosses {
 		c.End()
 		return false
 	}
 	c.line.mu.Lock()
-	if !c.onRows {
-		c.limit = max(c.limit, attemptsAsFirst*attempt)
-	} else if c.losses > 1 && c.window == 0 { // the line alone hasn't helped
+	c.limit = max(c.limit, attemptsAsFirst*attempt)
+	if c.onRows && c.losses > 1 && c.window == 0 { // the line alone hasn't helped
 		c.window = max(attemptsPerWindow*attempt, minWindow)
 	}
 	c.line.mu.Unlock()
@@ -297,6 +286,6 @@ func (c *Claim) Lost(ctx context.Context, attempt time.Duration) (atOnce bool) {
 	default:
 		c.line.Look(ctx) // a writer that began earlier may have made its claim later
 	}
-	c.line.await(ctx, c.name, c.Waited)
+	c.line.await(ctx, c.name, b, c.Waited)
 	return c.losses <= maxLosses
 }

@@ -63,7 +63,6 @@ type Line struct {
 	lookedAt time.Time     // when the last look ended
 	trip     time.Duration // of the last look
 	commits  int           // since the last look began
-	pauses   int           // how often a writer was told to wait for a pause
 	yields   bool          // the next change waits for the claims that a busy writer's look has found
 	// A look is overdue while it has answered fewer suspicions than there are.
 	suspicions, answered int
@@ -119,6 +118,16 @@ func (l *Line) PausedSince(t time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t)
+}
+
+// SincePause returns how long ago the last known pause was in effect.
+func (l *Line) SincePause() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.knowsPause() {
+		return 0
+	}
+	return time.Since(l.pauseEnded)
 }
 
 // knowsPause reports whether there is a pause, as far as the writer has looked.
@@ -333,9 +342,6 @@ func (l *Line) hold(rank string, inherits bool) (h Hold) {
 	if h.Ahead == 0 {
 		return h
 	}
-	if h.Paused {
-		l.pauses++
-	}
 	// Each claim takes a few round trips, so only the next in line looks often, and less so if nothing happens.
 	const tripsPerClaim, patience = 2, 8
 	period := time.Duration(h.Ahead-1) * tripsPerClaim * l.trip
@@ -347,8 +353,8 @@ func (l *Line) hold(rank string, inherits bool) (h Hold) {
 }
 
 // await waits until no claim comes before a name, or until ctx ends. It calls waited after each wait.
-func (l *Line) await(ctx context.Context, rank string, waited func()) {
-	for ctx.Err() == nil {
+func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited func()) {
+	for ctx.Err() == nil && !b.Spent() {
 		l.mu.Lock()
 		h := l.hold(rank, true)
 		l.mu.Unlock()
@@ -377,7 +383,7 @@ func (l *Line) Begin(ctx context.Context) retry.Turn {
 	}
 	l.mu.Unlock()
 	if last != "" {
-		l.await(ctx, last+"\x00", func() {})
+		l.await(ctx, last+"\x00", &retry.Budget{}, func() {})
 	}
 	l.yieldToOwn(ctx)
 	l.mu.Lock()
@@ -394,7 +400,7 @@ func (l *Line) yieldToOwn(ctx context.Context) {
 	if first == nil || claimIn(ctx, l) != nil {
 		return
 	}
-	l.await(ctx, first.name, func() {})
+	l.await(ctx, first.name, &retry.Budget{}, func() {})
 	left, withdrawn := first.enterWindow()
 	select {
 	case <-withdrawn:
@@ -425,9 +431,6 @@ func (l *Line) Admit(ctx context.Context) error {
 			rank = c.name
 		}
 		held := slices.ContainsFunc(l.own, func(c *Claim) bool { return c.exclusive && c.name < rank })
-		if slices.ContainsFunc(l.own, func(c *Claim) bool { return c.endless && c.name < rank }) {
-			l.pauses++
-		}
 		ended := l.ended
 		l.mu.Unlock()
 		if !held {

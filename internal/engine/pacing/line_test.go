@@ -192,7 +192,7 @@ func TestAPauseDoesNotSpendTheBudgetOfAChange(t *testing.T) {
 				holder = l
 			}
 			attempts := 0
-			err := retry.Policy{Turns: l}.Do(ctx, func() error {
+			err := retry.Policy{Turns: l, Budget: &retry.Budget{SincePause: l.SincePause}}.Do(ctx, func() error {
 				switch attempts++; attempts {
 				case 1:
 					return errLost
@@ -205,7 +205,7 @@ func TestAPauseDoesNotSpendTheBudgetOfAChange(t *testing.T) {
 					}()
 					admitted := l.Admit(ctx)
 					l.Look(ctx)
-					l.await(ctx, afterLog, func() {})
+					l.await(ctx, afterLog, &retry.Budget{}, func() {})
 					return cmp.Or(raised, admitted, errLost)
 				}
 				return nil
@@ -258,7 +258,7 @@ func TestChangesWaitInLineWithAClaimOfTheirProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, store := t.Context(), memstore.New()
 		earlier := NewLine(store).Begin(ctx)
-		earlier.Lost(ctx, time.Millisecond)
+		earlier.Lost(ctx, time.Millisecond, &retry.Budget{})
 		time.Sleep(time.Millisecond)
 		l := NewLine(store)
 		var work sync.WaitGroup
@@ -266,7 +266,7 @@ func TestChangesWaitInLineWithAClaimOfTheirProcess(t *testing.T) {
 		work.Go(func() {
 			later := l.Begin(ctx)
 			defer later.End()
-			later.Lost(ctx, time.Millisecond)
+			later.Lost(ctx, time.Millisecond, &retry.Budget{})
 		})
 		synctest.Wait()
 		var ended atomic.Bool

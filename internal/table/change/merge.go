@@ -138,7 +138,7 @@ func (m *merge) findKeyColumns(r *request) error {
 	return nil
 }
 
-// errAlone splits a group. It never reaches a caller.
+// errAlone says that requests can't be merged. The queue splits their group, as for any error that one call causes.
 var errAlone = errors.New("change: a call needs a version of its own")
 
 // addColumns adds the columns that a request brings.
@@ -281,6 +281,7 @@ func (m *merge) work() Work {
 		if one.refused != nil {
 			continue
 		}
+		w.members++
 		w.Actions = append(append(w.Actions, one.o.Actions...), m.growth...) // only a sole member adds columns
 		if one.kind != deleteKeys {
 			w.Operation, w.Metrics = "MERGE", m.metrics
@@ -428,7 +429,7 @@ func rowMetrics(r *Result, source int64) map[string]int64 {
 // answers returns the answers to n requests, given the result of the whole merge. m may be nil or incomplete after an
 // error.
 func (m *merge) answers(n int, result Result, err error) []answer {
-	answers := slices.Repeat([]answer{{result, err}}, n)
+	answers := slices.Repeat([]answer{{Result: result, err: err}}, n)
 	if m == nil {
 		return answers
 	}
@@ -436,7 +437,7 @@ func (m *merge) answers(n int, result Result, err error) []answer {
 	for i, one := range m.members {
 		a := &answers[i]
 		if one.refused != nil {
-			*a = answer{Result{Attempts: result.Attempts}, one.refused}
+			*a = answer{Result: Result{Attempts: result.Attempts}, err: one.refused}
 		} else if err == nil {
 			counts := m.outcome.counts[i]
 			a.RowsDeleted = counts.deleted

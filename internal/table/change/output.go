@@ -52,19 +52,23 @@ func (x *execution) insertedFiles() []*action.Add {
 	return slices.Concat(x.work.loaded.files, x.inserted.files, x.rest.files)
 }
 
-// writeInserted calls Work.Insert, unless an earlier attempt has.
+// writeInserted calls Work.Insert, unless an earlier attempt has, or the rows wait for their places.
 func (x *execution) writeInserted(ctx context.Context) (err error) {
-	if x.work.Insert != nil && !x.inserted.written {
+	if x.work.Insert != nil && !x.inserted.written && !x.placing {
 		x.inserted, err = x.insert(ctx, func(write batchSink) error { return x.work.Insert(ctx, x.view, write) })
 	}
 	return err
 }
 
-// writeRest calls Work.Rest.
+// writeRest calls Work.Rest, or writes the new rows that got no place.
 func (x *execution) writeRest(ctx context.Context, files []File) (err error) {
-	if x.work.Rest != nil {
+	rest := x.work.Rest
+	if x.placing {
+		rest = x.work.placer.writeRest
+	}
+	if rest != nil {
 		x.discard(x.rest.files)
-		x.rest, err = x.insert(ctx, func(write batchSink) error { return x.work.Rest(ctx, x.view, files, write) })
+		x.rest, err = x.insert(ctx, func(write batchSink) error { return rest(ctx, x.view, files, write) })
 	}
 	return err
 }

@@ -34,12 +34,12 @@ func (m *merge) mayPlace() bool {
 func (x *execution) choosePlacing(files []File) {
 	large := func(f File) bool { return datafile.MayPatch(f.Add) }
 	if x.work.placer != nil && !x.inserted.written && slices.ContainsFunc(files, large) {
-		x.work.Insert, x.work.Rest = nil, x.work.placer.writeRest
+		x.placing = true
 	}
 }
 
 // places reports whether new rows may be placed. They can't if Insert writes them all.
-func (x *execution) places() bool { return x.work.placer != nil && x.work.Insert == nil }
+func (x *execution) places() bool { return x.placing || x.work.placer != nil && x.work.Insert == nil }
 
 // postpones reports whether a file is rewritten only after the search.
 func (x *execution) postpones(f File) bool { return x.places() && datafile.MayPatch(f.Add) }

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,14 +17,10 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/live"
-	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // Larger calls gain little from sharing a version, and would hold up the small ones. They don't enter the queue.
@@ -32,7 +29,7 @@ const (
 	maxCallBytes  = 8 << 20
 	maxGroupRows  = 50_000
 	maxGroupBytes = 64 << 20
-	// Each predicate of a batch is evaluated for each row that the batch changes.
+	// Each predicate of a bundle is evaluated for each row that the bundle changes.
 	maxGroupPredicates = 1000
 )
 
@@ -50,9 +47,10 @@ const (
 // waits for up to a second more, and gets the group's outcome. After that second, the group begins again without the
 // call. If the commit is being written by then, the outcome is unknown to that caller alone: see [gather.Share].
 type Queue struct {
-	target Target
-	calls  gather.Queue[*call]
-	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
+	target  Target
+	calls   gather.Queue[*call]
+	keyed   atomic.Int64 // upserts and deletes by keys that wait or are being committed
+	closing sync.Once
 
 	preparing time.Duration // how long the last group took until its commit; only the queue's goroutine uses it
 }
@@ -60,12 +58,16 @@ type Queue struct {
 // NewQueue returns a queue of changes to a table. The caller must close it.
 func NewQueue(t *live.Table) *Queue {
 	q := &Queue{target: On(t)}
+	q.target.reservations = &reservations{closed: make(chan struct{})}
 	q.calls = gather.Queue[*call]{Begin: q.newGroup, Commit: q.commit}
 	return q
 }
 
 // Close waits until every call has its answer, and refuses new ones. When the table's Life ends, the calls fail.
-func (q *Queue) Close() { q.calls.Close() }
+func (q *Queue) Close() {
+	q.calls.Close()
+	q.closing.Do(func() { close(q.target.reservations.closed) })
+}
 
 // Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and
 // mergeAll. A call that can't share a version runs mergeAlone in its own goroutine.
@@ -88,13 +90,19 @@ func (q *Queue) DeleteKeys(ctx context.Context, keys arrow.RecordBatch, o Option
 }
 
 func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
-	a := q.submit(ctx, r)
-	if a.err == ErrNotShared {
-		a.Result, a.err = mergeAlone(ctx, q.target, r)
+	budget := q.target.newBudget(r.o.Options)
+	a := q.submit(ctx, r, budget)
+	if a.verdict != final {
+		a.Result, a.err = mergeAlone(ctx, q.target.within(budget), r)
 	}
-	a.Attempts += len(r.conflicts)
-	a.Conflicts = slices.Concat(r.conflicts, a.Conflicts)
-	return a.Result, q.target.unlessResent(ctx, r.o.Actions, a.err)
+	return afterConflicts(r.conflicts, a.Result), q.target.unlessResent(ctx, r.o.Actions, a.err)
+}
+
+// afterConflicts adds the attempts that a call has lost in the queue to its result.
+func afterConflicts(earlier []*conflict.Conflict, r Result) Result {
+	r.Attempts += len(earlier)
+	r.Conflicts = slices.Concat(earlier, r.Conflicts)
+	return r
 }
 
 // ErrNotShared is returned by [Queue.Append] if the rows could not share a version with a change. Nothing was written.
@@ -107,91 +115,37 @@ func (q *Queue) Append(ctx context.Context, batch arrow.RecordBatch, actions ...
 	if err := datafile.CheckBatch(batch); err != nil {
 		return Result{}, fmt.Errorf("change: %w", err)
 	}
-	a := q.submit(ctx, &request{kind: appendRows, o: UpsertOptions{Actions: actions}, batch: batch})
+	r := &request{kind: appendRows, o: UpsertOptions{Actions: actions}, batch: batch}
+	a := q.submit(ctx, r, &retry.Budget{})
+	if a.verdict != final {
+		return Result{}, ErrNotShared
+	}
 	return a.Result, a.err
 }
 
-// A call is a request or a transaction whose caller waits for the answer.
-type call struct {
-	request     *request // nil for a transaction
-	*candidate           // nil for a request
-	ctx         context.Context
-	options     Options         // without Actions; all calls of a group have the same, except for appends
-	actions     []action.Action // numbered batches
-	rows, bytes int64
-	done        chan struct{} // is closed when the call has its answer
-	answer      answer
-}
-
-// answered reports whether the call has its answer.
-func (c *call) answered() bool {
-	select {
-	case <-c.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// reply answers the call, unless its caller has left with an earlier answer.
-func (c *call) reply(a answer) {
-	if !c.answered() {
-		a.err = live.WithCause(c.ctx, a.err)
-		c.answer = a
-		close(c.done)
-	}
-}
-
-// submit waits for the answer to a request. The error is ErrNotShared if the caller must carry it out alone.
-func (q *Queue) submit(ctx context.Context, r *request) answer {
-	q.target.table.NoteCall()
-	c := &call{request: r, ctx: ctx, options: r.o.Options, actions: r.o.Actions, done: make(chan struct{})}
-	if err := guard.Call(c.measure); err != nil {
+// submit waits for the answer to a request. Unless that is final, the caller must carry out the request alone.
+func (q *Queue) submit(ctx context.Context, r *request, budget *retry.Budget) answer {
+	c := q.newCall(ctx, r.o.Options, r.o.Actions, budget)
+	c.request = r
+	err := guard.Call(func() error {
+		c.rows = r.batch.NumRows()
+		c.bytes = (&datafile.Rows{RecordBatch: r.batch}).Bytes()
+		return nil
+	})
+	if err != nil {
 		return answer{err: err}
 	}
+	if c.rows > maxCallRows || c.bytes > maxCallBytes || !mayShare(c.options, c.actions) {
+		return goOn
+	}
 	r.small = true
-	if r.kind != appendRows {
+	if !c.isAppend() {
 		q.keyed.Add(1)
 		defer q.keyed.Add(-1)
 	} else if q.keyed.Load() == 0 {
-		return answer{err: ErrNotShared}
+		return goOn
 	}
-	if !q.calls.Join(c) {
-		return answer{err: conflict.ErrClosed}
-	}
-	for {
-		var impatient <-chan time.Time
-		if r.kind == appendRows { // it can commit at once by itself, however long the groups before it take
-			impatient = time.After(gather.LeaveDelay)
-		}
-		select {
-		case <-c.done:
-			return c.answer
-		case <-impatient:
-			if q.calls.Leave(c) {
-				return answer{err: ErrNotShared}
-			}
-		case <-ctx.Done():
-			if q.calls.LeaveBefore(c, c.done) {
-				return c.canceled()
-			}
-			return c.answer
-		}
-	}
-}
-
-func (c *call) canceled() answer {
-	return answer{err: fmt.Errorf("change: not committed: %w", c.ctx.Err())}
-}
-
-// measure returns ErrNotShared if a request can't be in a group.
-func (c *call) measure() error {
-	c.rows = c.request.batch.NumRows()
-	c.bytes = (&datafile.Rows{RecordBatch: c.request.batch}).Bytes()
-	if c.rows > maxCallRows || c.bytes > maxCallBytes || !mayShare(c.options, c.actions) {
-		return ErrNotShared
-	}
-	return nil
+	return q.await(c)
 }
 
 // mayShare reports whether options and actions let a call share a version.
@@ -205,9 +159,8 @@ func mayShare(o Options, actions []action.Action) bool {
 		(o.Files.Allocator == nil || reflect.ValueOf(o.Files.Allocator).Comparable())
 }
 
-// A group describes the calls that will share a version: requests, which become a merge, or transactions, which become
-// a batch.
-type group struct {
+// An admission chooses the calls of a group: requests, which become a merge, or transactions, which become a bundle.
+type admission struct {
 	first       *call
 	model       *call // the first call that isn't an append
 	rows, bytes int64
@@ -226,11 +179,11 @@ func (q *Queue) newGroup() gather.Group[*call] {
 	if await := q.target.table.AwaitInterval; await != nil {
 		await(2 * q.preparing) // being late would waste a part of each interval
 	}
-	g := &group{apps: map[string]bool{}}
+	g := &admission{apps: map[string]bool{}}
 	return gather.Group[*call]{Admit: g.admit}
 }
 
-func (g *group) admit(c *call) (joins, complete bool) {
+func (g *admission) admit(c *call) (joins, complete bool) {
 	g.first = cmp.Or(g.first, c)
 	repeats := slices.ContainsFunc(c.actions, func(a action.Action) bool { return g.apps[a.(*action.Txn).AppID] })
 	for _, a := range c.actions { // also of calls that are skipped, so that skipping changes no order of batches
@@ -244,22 +197,17 @@ func (g *group) admit(c *call) (joins, complete bool) {
 	}
 	g.rows += c.rows
 	g.bytes += c.bytes
-	if c.candidate != nil {
-		g.predicates += c.tx.reads.Predicates()
-	}
+	g.predicates += c.predicates
 	g.full = c != g.first && (g.rows > maxGroupRows || g.bytes > maxGroupBytes || g.predicates > maxGroupPredicates)
 	return !g.full, g.full
 }
 
 // fits reports whether a call has the keys and the options of the group.
-func (g *group) fits(c *call) bool {
-	if c != g.first && c.candidate != nil && (c.needsLongTurn() || g.first.needsLongTurn()) {
-		return false
-	}
+func (g *admission) fits(c *call) bool {
 	if c.options.UserMetadata != g.first.options.UserMetadata {
 		return false
 	}
-	if c.request != nil && c.request.kind == appendRows {
+	if c.isAppend() {
 		return true
 	}
 	g.model = cmp.Or(g.model, c)
@@ -276,139 +224,4 @@ func sameOptions(a, b Options) bool {
 	}
 	a.Files.Allocator, b.Files.Allocator = nil, nil // their state may be changing
 	return reflect.DeepEqual(a, b)
-}
-
-// commit commits a group.
-func (q *Queue) commit(group []*call) gather.Outcome[*call] {
-	began := time.Now()
-	answers := q.answers(group)
-	if answers == nil {
-		return gather.Outcome[*call]{Split: true}
-	}
-	outcome := gather.Outcome[*call]{Took: time.Since(began)}
-	for _, c := range group {
-		if answers[c].err == errWaits && !c.answered() {
-			outcome.Again = append(outcome.Again, c)
-		}
-		// Transactions read before they are back. If that is much faster than a commit, waiting for them beats two
-		// groups that wait for each other.
-		if c.candidate != nil && c.preparing < outcome.Took/2 {
-			outcome.Away = max(outcome.Away, c.preparing)
-		}
-	}
-	// In a crowd, some transactions are always arriving. If a group waited for all, nobody would compute during its
-	// commit. That is worth it only if they are back soon, as Away says.
-	if first := group[0]; first.candidate != nil && outcome.Away == 0 && first.tx.t.crowded() {
-		outcome.Took = 0
-	}
-	outcome.Answer = func() {
-		for _, c := range group {
-			if a := answers[c]; a.err != errWaits {
-				c.reply(a)
-			}
-		}
-	}
-	return outcome
-}
-
-// A groupRun is what the queue and the change of a group tell each other. Only the queue's goroutine uses it.
-type groupRun struct {
-	began     time.Time
-	preparing time.Duration // from then until the last commit began; 0 if none has
-	// answersAfter returns what the answers would be if the commit that is being written ended with an error.
-	answersAfter func(error) []answer
-}
-
-// answers commits a group, and returns its answers. It returns nil if one of several calls may have made it fail.
-// Callers whose contexts have ended don't wait for the others, and have no entry.
-func (q *Queue) answers(group []*call) map[*call]answer {
-	answers := make(map[*call]answer, len(group))
-	life := q.target.table.Life
-	var calls []*call
-	var callers []context.Context
-	for _, c := range group {
-		switch {
-		case c.ctx.Err() != nil:
-			c.reply(c.canceled())
-		case life.Err() != nil:
-			answers[c] = answer{err: conflict.ErrClosed}
-		default:
-			calls = append(calls, c)
-			callers = append(callers, c.ctx)
-		}
-	}
-	if len(calls) == 0 {
-		return answers
-	}
-	commitAll := mergeCalls
-	if calls[0].request == nil {
-		commitAll = transactAll
-	}
-	target := q.target
-	target.group = &groupRun{began: time.Now()}
-	var inDoubt []answer // the work stays with one write, so the answers don't change
-	ctx, stop := gather.Share(life, callers, func(i int, unknown error) {
-		if inDoubt == nil {
-			inDoubt = target.group.answersAfter(unknown)
-		}
-		if errors.Is(inDoubt[i].err, conflict.ErrOutcomeUnknown) {
-			calls[i].reply(answer{err: unknown})
-		} else { // the commit has nothing of this call
-			calls[i].reply(calls[i].canceled())
-		}
-	})
-	results, err := commitAll(ctx, target, calls)
-	interrupted := ctx.Err() != nil
-	stop()
-	q.preparing = cmp.Or(target.group.preparing, q.preparing)
-	if err != nil && !errors.Is(err, conflict.ErrOutcomeUnknown) {
-		if interrupted && (len(calls) > 1 || life.Err() != nil) {
-			return q.answers(calls)
-		}
-		if len(calls) > 1 && mayBeOneCall(err) {
-			return nil
-		}
-	}
-	for i, a := range results {
-		answers[calls[i]] = a
-	}
-	return answers
-}
-
-// mergeCalls is [mergeAll] for the calls of a group.
-func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) {
-	requests := make([]*request, len(calls))
-	for i, c := range calls {
-		requests[i] = c.request
-	}
-	if firstKeyed(requests) == nil {
-		return slices.Repeat([]answer{{err: ErrNotShared}}, len(calls)), nil
-	}
-	answers, err := mergeAll(ctx, t, requests)
-	for i, a := range answers {
-		// An append that fails for whatever reason is left to its caller, because it may have failed only for the
-		// merge.
-		if requests[i].kind == appendRows && a.err != nil && !errors.Is(a.err, conflict.ErrOutcomeUnknown) {
-			answers[i] = answer{err: ErrNotShared}
-		}
-	}
-	return answers, err
-}
-
-// ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the
-// table has already, a file with their keys that can't be read, or a rival for their keys that takes no turns.
-var ofOneCall = []error{
-	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
-	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
-	deletionvector.ErrCorrupt, retry.ErrGaveWay,
-}
-
-// mayBeOneCall reports whether the other calls of a group may succeed without the one that caused an error. That isn't
-// so if the store fails, or if their budget is spent.
-func mayBeOneCall(err error) bool {
-	_, badRow := errors.AsType[*datafile.RowError](err)
-	_, panicked := errors.AsType[*conflict.PanicError](err)
-	_, tooLarge := errors.AsType[*predicate.BindError](err) // each predicate was bound before, but not their union
-	return badRow || panicked || tooLarge ||
-		slices.ContainsFunc(ofOneCall, func(e error) bool { return errors.Is(err, e) })
 }

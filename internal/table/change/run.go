@@ -52,16 +52,16 @@ type execution struct {
 	work       Work
 	view       *View    // of the current attempt; nil if planning failed
 	boundReads []string // the reads as they were bound for the view
+	placing    bool     // the rows of Insert wait for the search: see place.go
 	settled    settlement
 	decoding   decoders // of files that are rewritten
 	output
 
 	result    Result
+	lastReads []conflict.Read // of the last commit
 	began     time.Time
-	firstLoss time.Time     // the budget counts from here, also if that was in an earlier execution
 	searching time.Duration // the time that searching files took
 	small     bool          // doing the work twice costs less than a round trip
-	longTurn  bool          // each attempt waits for a slow function
 	once      bool          // the work can't be done again after an error, so it must begin on the newest version
 }
 
@@ -74,6 +74,9 @@ func execute(ctx context.Context, t Target, o Options, plan func(*View) (Work, e
 
 func newExecution(t Target, o Options) *execution {
 	clock := cmp.Or[retry.Clock](o.Clock, retry.Machine)
+	if t.budget == nil {
+		t.budget = t.newBudget(o)
+	}
 	return &execution{
 		Target: t, store: t.table.Source.Table, o: o, clock: clock, began: clock.Now(),
 		decoding: newDecoders(o.Workers),
@@ -93,11 +96,17 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 		return x.result, err
 	}
 	defer x.cleanUp(ctx)
-	policy := retry.Policy{
-		Budget: x.o.Budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns, FirstLoss: &x.firstLoss,
-	}
+	policy := retry.Policy{Budget: x.budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns}
 	if x.group != nil {
-		policy.GivesWay = x.givesWay
+		policy.GivesWay = x.group.givesWay
+	}
+	var attempts int
+	next := func() error {
+		attempts++
+		if attempts == 2 { // later attempts have a claim, for which the calls that they would wait for may be waiting
+			defer x.reserveReads(ctx)()
+		}
+		return attempt(ctx)
 	}
 	var err error
 	answer := x.table.Do(ctx, func(c *live.Call) error {
@@ -110,7 +119,7 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 		if err != nil { // this is the second run, and the first may have stopped anywhere
 			x.view = nil
 		}
-		err = policy.Do(ctx, func() error { return attempt(ctx) }, x.noteConflict)
+		err = policy.Do(ctx, next, x.noteConflict)
 		if err == errAlone {
 			c.PassOn()
 		}
@@ -132,19 +141,18 @@ func (x *execution) noteConflict(err error) bool {
 	return true
 }
 
-// givesWay reports whether a group has held up the queue for long, and should not wait for a claim to work: appends
-// ignore claims on rows, and long turns take too long.
-func (x *execution) givesWay(loss error) bool {
-	c, _ := errors.AsType[*conflict.Conflict](loss)
-	return time.Since(x.began) >= turnTimeout && (c.Winner.BlindAppend || x.longTurn)
-}
-
-// budgetLeft returns the Budget for going on with a change that has lost, in another execution.
-func budgetLeft(o Options, firstLoss time.Time) time.Duration {
-	if firstLoss.IsZero() {
-		return o.Budget
+// reserveReads reserves the rows that a slow change has read, if it commits alone and has lost. If that isn't possible,
+// the change goes on without a reservation.
+func (x *execution) reserveReads(ctx context.Context) (release func()) {
+	took := x.clock.Now().Sub(x.began)
+	if x.group != nil || x.reservations == nil || x.view == nil || took < rerunTimeout {
+		return func() {}
 	}
-	return max(cmp.Or(o.Budget, retry.DefaultBudget)-time.Since(firstLoss), time.Nanosecond)
+	r := x.reservations.ask(footprintOfReads(x.view, x.lastReads))
+	if r.await(ctx, x.budget) == nil {
+		r.limitTo(took)
+	}
+	return r.release
 }
 
 // attempt does what is left to do, and commits it. It takes two round trips if the search needs none: one for all
@@ -179,6 +187,8 @@ func (x *execution) attempt(ctx context.Context) error {
 // commit commits a transaction, and notes which files have to stay.
 func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error {
 	txn.OwnVersion = x.o.OwnVersion
+	txn.Members = x.work.members
+	x.lastReads = txn.Reads
 	if x.group != nil {
 		x.group.preparing = time.Since(x.group.began)
 	}
@@ -283,6 +293,7 @@ func (x *execution) look(ctx context.Context) error {
 // planFor plans the work for a definition of the table. What was written for another one is of no use.
 func (x *execution) planFor(txn *conflict.Transaction) error {
 	x.discardAll()
+	x.placing = false
 	x.definition, x.view = live.DefinitionOf(txn), nil
 	v, err := newView(x.Target, txn)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -12,10 +13,28 @@ type Target struct {
 	table   *live.Table
 	sandbox *Sandbox  // nil outside a transaction
 	group   *groupRun // nil unless the change is that of a group in the queue, where other calls wait for it
+
+	reservations *reservations // of the table's queue; nil if there is no queue
+	budget       *retry.Budget // of the call or the group; nil means that the change begins its own
 }
 
 // On returns the target for changes that each commit by themselves.
 func On(t *live.Table) Target { return Target{table: t} }
+
+// newBudget returns the budget of a call that begins.
+func (t Target) newBudget(o Options) *retry.Budget {
+	b := &retry.Budget{Limit: o.Budget, Clock: o.Clock}
+	if t.table.Turns != nil {
+		b.SincePause = t.table.Turns.SincePause
+	}
+	return b
+}
+
+// within returns the target for a call that has a budget already.
+func (t Target) within(b *retry.Budget) Target {
+	t.budget = b
+	return t
+}
 
 // unlessResent is [live.Table.UnlessResent]. Within a transaction, that is left to the transaction as a whole.
 func (t Target) unlessResent(ctx context.Context, actions []action.Action, err error) error {

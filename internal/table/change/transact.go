@@ -7,7 +7,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -58,7 +57,7 @@ func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbo
 // commit commits the net effect of the changes.
 func (s *Sandbox) commit(ctx context.Context) error {
 	x, txn := s.x, s.txn
-	x.work = Work{keepsRowIDs: true, changeData: s.changeData}
+	x.work = Work{keepsRowIDs: true, changeData: s.changeData}.asTransaction(txn.Metadata, len(s.removed) > 0)
 	if err := x.writeChangeData(ctx, nil); err != nil {
 		return err
 	}
@@ -71,20 +70,12 @@ func (s *Sandbox) commit(ctx context.Context) error {
 		return nil
 	}
 	txn.Reads, txn.ReadFiles = s.reads, s.readFiles
-	return x.commitTransaction(ctx, &txn, len(s.removed) > 0)
+	return x.commitTransaction(ctx, &txn)
 }
 
 // commitTransaction describes and commits the net effect of transactions.
-func (x *execution) commitTransaction(ctx context.Context, txn *conflict.Transaction, removes bool) error {
+func (x *execution) commitTransaction(ctx context.Context, txn *conflict.Transaction) error {
 	txn.Isolation = new(serializable)
-	if !removes {
-		partitionBy := operation.List(txn.Metadata.PartitionColumns...)
-		x.work.Operation, x.work.allMetrics = "WRITE", writeMetrics
-		x.work.Parameters = map[string]string{"mode": "Append", "partitionBy": partitionBy}
-	} else {
-		x.work.Operation = "MERGE"
-		x.work.Metrics = func(r *Result) map[string]int64 { return rowMetrics(r, r.RowsInserted) }
-	}
 	txn.CommitInfo = x.describe(txn)
 	return x.commit(ctx, txn)
 }

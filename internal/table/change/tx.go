@@ -17,7 +17,7 @@ type Tx struct {
 	t        *transaction
 	snapshot *snapshot        // nil if the run began in a sandbox
 	late     *lateLook        // may still replace the snapshot; nil if the run began after a look at the log
-	below    *overlay.Overlay // the writes of earlier members of a batch; nil unless the run is a turn
+	below    *overlay.Overlay // the writes of earlier members of a bundle; nil unless this is a rerun
 	moving   func()           // is called before the Tx moves to a sandbox; may be nil
 	room     room
 	waited   atomic.Int64 // nanoseconds spent on reading stored rows
@@ -32,6 +32,7 @@ type Tx struct {
 
 	refusal error         // what the function returned
 	took    time.Duration // of the function
+	moved   bool          // rows that it has read are at other places by now
 }
 
 // Version returns the version that the transaction reads.
@@ -84,6 +85,14 @@ func (tx *Tx) writes() bool {
 	return tx.refusal == nil && len(removed)+len(added) > 0
 }
 
+// noteMove records that the places of the rows that the run has read are out of date.
+func (tx *Tx) noteMove() {
+	tx.moved = true
+	for i := range tx.own.Edits {
+		tx.own.Edits[i].Moved = true
+	}
+}
+
 // toSandbox moves the transaction to a sandbox, unless it is there already. After an error it is still in memory.
 func (tx *Tx) toSandbox(ctx context.Context) (*Sandbox, error) {
 	tx.mu.Lock()
@@ -93,12 +102,12 @@ func (tx *Tx) toSandbox(ctx context.Context) (*Sandbox, error) {
 		return nil, errTransactionOver
 	case tx.sandbox != nil:
 		return tx.sandbox, nil
-	case tx.t.onlyInMemory:
+	case tx.t.statement != nil:
 		return nil, errNeedsFiles
 	case tx.moving != nil:
 		tx.moving()
 	}
-	x := newExecution(tx.t.queue.target, tx.t.o)
+	x := newExecution(tx.t.target(), tx.t.o)
 	x.discardAll()
 	x.view = tx.snapshot.View
 	s := newSandbox(x)

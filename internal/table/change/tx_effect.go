@@ -55,18 +55,23 @@ func workOf(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Sele
 	return w, nil
 }
 
-// locateRemoved prepares finding the stored rows that edits remove. If a lookup hasn't told the place of one, the keys
-// of its edit are searched again. Each edit removes all rows with its keys.
+// locateRemoved prepares finding the stored rows that edits remove. If a lookup hasn't told the place of one, or the
+// row has moved, the keys or the predicate of its edit are searched again. Each edit removes all rows that they choose.
 func (e *effect) locateRemoved(ctx context.Context, edits []overlay.Edit) error {
 	var searched overlay.Selection
 	for _, edit := range edits {
-		if slices.ContainsFunc(edit.Old, func(r *overlay.Row) bool { return r.Stored() && r.Path == "" }) {
-			searched.Add(edit.Removes)
+		var unplaced bool
+		for _, r := range edit.Old {
+			switch {
+			case !r.Stored():
+			case r.Path == "" || edit.Moved:
+				unplaced = true
+			default:
+				e.places[r.Path] = append(e.places[r.Path], r.Position)
+			}
 		}
-	}
-	for _, r := range e.removed {
-		if r.Path != "" {
-			e.places[r.Path] = append(e.places[r.Path], r.Position)
+		if unplaced {
+			searched.Add(edit.Removes)
 		}
 	}
 	for _, s := range searched {

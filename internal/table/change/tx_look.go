@@ -41,7 +41,7 @@ func (s *Transactor) crowded() bool { return s.active.Load() > crowd }
 // looksLate reports whether the first run should begin before the look. If a commit lands during the look, the rows
 // are fetched twice. Most pages are then in the cache, but a crowd can't spare the processors.
 func (t *transaction) looksLate() bool {
-	return !t.onlyInMemory && !t.crowded() && time.Duration(t.lookTook.Load()) >= slowLook
+	return t.statement == nil && !t.crowded() && time.Duration(t.lookTook.Load()) >= slowLook
 }
 
 // QueryFor returns a query that depends on the transaction's version. Asking for [Tx.Version] instead would make a late

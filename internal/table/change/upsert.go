@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 )
@@ -50,9 +48,7 @@ type request struct {
 	batch arrow.RecordBatch
 	small bool // it fits a group of a [Queue], so it looks at the log beside its work instead of before it
 
-	// These are set when its group gives way, and the request goes on in a smaller group or alone.
-	firstLoss time.Time
-	conflicts []*conflict.Conflict
+	conflicts []*conflict.Conflict // of the groups that it was in, and that gave way
 }
 
 type requestKind int
@@ -105,12 +101,6 @@ func deleteRequest(keys arrow.RecordBatch, o Options) (*request, error) {
 	return newRequest(deleteKeys, UpsertOptions{Keys: names, InsertNullKeys: true, Options: o}, keys)
 }
 
-// An answer is what a caller gets for its request.
-type answer struct {
-	Result
-	err error
-}
-
 func mergeAlone(ctx context.Context, t Target, r *request) (Result, error) {
 	answers, _ := mergeAll(ctx, t, []*request{r})
 	return answers[0].Result, answers[0].err
@@ -131,9 +121,6 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	first := firstKeyed(requests)
 	x := newExecution(t, first.o.Options)
 	x.small = first.small
-	// The budget is that of the request with the fewest losses, so no request fails for the losses of another.
-	newest := slices.MinFunc(requests, func(a, b *request) int { return len(a.conflicts) - len(b.conflicts) })
-	x.firstLoss = newest.firstLoss
 	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
 		m.release()
 		m = &merge{view: v}
@@ -146,15 +133,6 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 		t.group.answersAfter = func(err error) []answer { return m.answers(len(requests), Result{}, err) }
 	}
 	result, err := x.run(ctx, x.attempt)
-	if errors.Is(err, retry.ErrGaveWay) {
-		for _, r := range requests {
-			r.firstLoss = x.firstLoss
-			r.conflicts = append(r.conflicts, result.Conflicts...)
-		}
-		if len(requests) == 1 { // its caller goes on with it
-			return []answer{{err: ErrNotShared}}, nil
-		}
-	}
 	return m.answers(len(requests), result, err), err
 }
 

@@ -35,6 +35,7 @@ type Work struct {
 
 	// The rest is set by this package's own operations.
 
+	members       int  // the calls that it carries out; 0 means one
 	keepsRowIDs   bool // rows that take the place of others have their ids
 	callsProgram  bool // Find runs a function of the program, which may call the table
 	givesRows     bool // Find never changes the buffers that it passes to replace, so they need no copy

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -203,6 +204,19 @@ func (s *State) Resolve(ctx context.Context, e *conflict.OutcomeUnknownError) (c
 
 // Report reports an error that no call returns, unless it is nil.
 func (s *State) Report(err error) { s.reporter.report(err) }
+
+// ObserveConflict tells the program's observer of a conflict that was found without the committer. from is the first
+// version that the loser had not seen.
+func (s *State) ObserveConflict(ctx context.Context, from int64, c *conflict.Conflict) {
+	o := s.o.Commit.Observer
+	if o == nil {
+		return
+	}
+	s.Report(guard.Call(func() error {
+		o.Observe(ctx, conflict.Checked{From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c})
+		return nil
+	}))
+}
 
 // Now returns the time by the committer's clock.
 func (s *State) Now() time.Time {

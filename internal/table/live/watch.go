@@ -8,7 +8,10 @@ import (
 )
 
 // watched are the goroutines whose calls on a table are noticed. Go tells a goroutine's number only in a stack trace,
-// which takes microseconds. So nothing is looked up while no goroutine is watched, and only a message depends on it.
+// which takes microseconds. So nothing is looked up while no goroutine is watched, and no commit depends on it.
+//
+// Nothing else tells a call within a transaction's function from that of a rival. The function gets no context that
+// could be marked, and its own may be the one that all goroutines use. Timing would blame a function on a hot row.
 type watched struct {
 	count  atomic.Int64
 	called sync.Map // by goroutine: an *atomic.Bool
@@ -26,14 +29,17 @@ func (t *Table) WatchCalls() (stop func() (called bool)) {
 	}
 }
 
-// NoteCall notes that this goroutine makes a call to change the table. [Table.Do] calls it.
-func (t *Table) NoteCall() {
+// NoteCall notes that this goroutine makes a call to change the table, and reports whether the goroutine is watched.
+// [Table.Do] calls it.
+func (t *Table) NoteCall() (isWatched bool) {
 	if t.watched.count.Load() == 0 {
-		return
+		return false
 	}
-	if called, ok := t.watched.called.Load(goroutineID()); ok {
+	called, isWatched := t.watched.called.Load(goroutineID())
+	if isWatched {
 		called.(*atomic.Bool).Store(true)
 	}
+	return isWatched
 }
 
 // goroutineID returns the beginning of a stack trace, such as "goroutine 17".

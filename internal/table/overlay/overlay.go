@@ -7,6 +7,7 @@ type Edit struct {
 	Removes *Selector // nil if the write only adds rows
 	Old     []*Row    // all rows that Removes chose, as the writer saw them
 	New     []*Row
+	Moved   bool // stored rows of Old may no longer be at their places
 }
 
 // An Overlay is a sequence of edits on top of rows that don't change. The zero Overlay is empty. It is not safe for

@@ -2,6 +2,7 @@ package overlay
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -35,6 +36,14 @@ type Row struct {
 
 // Stored reports whether the row is in the version of the table.
 func (r *Row) Stored() bool { return r.Origin == r }
+
+// Equal reports whether two rows have the same values and the same id. In doubt, they don't.
+func (r *Row) Equal(other *Row) bool {
+	sameID := r.ID == other.ID || r.ID != nil && other.ID != nil && *r.ID == *other.ID
+	return sameID && slices.EqualFunc(r.block.columns, other.block.columns, func(a, b arrow.Array) bool {
+		return arrow.TypeEqual(a.DataType(), b.DataType()) && datacolumn.SameValue(a, r.index, b, other.index)
+	})
+}
 
 // A block has the values of some rows.
 type block struct {

@@ -207,6 +207,22 @@ func (s Selection) Covers(other Selection) bool {
 	return !slices.ContainsFunc(other, func(one *Selector) bool { return one.Without(s).Len() > 0 })
 }
 
+// Overlaps reports whether two selections have a key or a predicate in common.
+func (s Selection) Overlaps(other Selection) bool {
+	return slices.ContainsFunc(s, func(one *Selector) bool {
+		same := other.family(one.family)
+		return same != nil && slices.ContainsFunc(one.terms, func(t *term) bool { return same.has[t.text] })
+	})
+}
+
+// MayChoose reports whether the selection may choose one of some rows.
+func (s Selection) MayChoose(rows []*Row) bool {
+	return slices.ContainsFunc(rows, func(r *Row) bool {
+		match, err := s.matches(r)
+		return match || err != nil
+	})
+}
+
 // Predicates returns the number of predicates.
 func (s Selection) Predicates() int {
 	if predicates := s.family(""); predicates != nil {

@@ -117,35 +117,39 @@ var bugs = []bug{
 	},
 }
 
-// bugsOfBatches are found by TestCallersOfOneProcess.
-var bugsOfBatches = []bug{
+// bugsOfBundles are found by TestCallersOfOneProcess.
+var bugsOfBundles = []bug{
 	{
-		name: "batch: members are not checked against each other", file: "internal/table/change/batch.go",
-		old: "if !c.stale && b.writes.Touches(", new: "if false && b.writes.Touches(",
+		name: "bundle: a row that was updated counts as moved", file: "internal/table/change/bundle_check.go",
+		old: "slices.IndexFunc(come, r.Equal)", new: "max(slices.IndexFunc(come, r.Equal), 0)",
 	},
 	{
-		name: "batch: rows that others added are ignored", file: "internal/table/change/batch_check.go",
+		name: "bundle: members are not checked against each other", file: "internal/table/change/bundle.go",
+		old: "if t.now == valid && b.writes.Touches(", new: "if false && b.writes.Touches(",
+	},
+	{
+		name: "bundle: rows that others added are ignored", file: "internal/table/change/bundle_check.go",
 		old: "return d.firstOf(&d.come, conflict.ConcurrentAppend, reads)", new: "return nil",
 	},
 	{
-		name: "batch: rows that others deleted are ignored", file: "internal/table/change/batch_check.go",
+		name: "bundle: rows that others deleted are ignored", file: "internal/table/change/bundle_check.go",
 		old: "conflict.ConcurrentDeleteRead, reads); c != nil {", new: "conflict.ConcurrentDeleteRead, reads); false {",
 	},
 	{
-		name: "batch: a turn is used again after a lost commit", file: "internal/table/change/batch.go",
-		old: "c.checked = tx, false, nil", new: "c.checked = tx, false, b.snapshot.Txn",
+		name: "bundle: a rerun is used again after a lost commit", file: "internal/table/change/bundle.go",
+		old: "t.lose(ctx, rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion))", new: "t.now = valid",
 	},
 	{
-		name: "batch: the commit has only the reads of writes", file: "internal/table/change/batch.go",
+		name: "bundle: the commit has only the reads of writes", file: "internal/table/change/bundle.go",
 		old: "workOf(ctx, x.view, b.writes, b.reads)", new: "workOf(ctx, x.view, b.writes, b.writes.Removes)",
 	},
 	{
-		name: "batch: every row that was read counts as marked", file: "internal/table/change/tx_effect.go",
+		name: "bundle: every row that was read counts as marked", file: "internal/table/change/tx_effect.go",
 		old: "marksRowsRead: o.Removes.Covers(reads),", new: "marksRowsRead: true,",
 	},
 	{
-		name: "batch: a function's writes count although it refused", file: "internal/table/change/batch.go",
-		old: "	if c.tx.refusal == nil {\n		b.writes.Apply", new: "	if true {\n		b.writes.Apply",
+		name: "bundle: a function's writes count although it refused", file: "internal/table/change/bundle.go",
+		old: "	if c.t.tx.refusal == nil {\n		b.writes.Apply", new: "	if true {\n		b.writes.Apply",
 	},
 }
 
@@ -167,7 +171,7 @@ var bugsOfVacuums = []bug{
 
 // Planting the bugs takes minutes, so it is done seldom. This test notices at once that the source has changed.
 func TestBugsMatchTheSource(t *testing.T) {
-	for _, b := range slices.Concat(bugs, bugsOfBatches, bugsOfVacuums) {
+	for _, b := range slices.Concat(bugs, bugsOfBundles, bugsOfVacuums) {
 		text, err := os.ReadFile(filepath.Join("../../..", filepath.FromSlash(b.file)))
 		if n := strings.Count(string(text), b.old); err != nil || n != 1 {
 			t.Errorf("%s: the text to replace stands %d times in %s: %v", b.name, n, b.file, err)
@@ -186,7 +190,7 @@ func TestPlantedBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, b := range slices.Concat(bugs, bugsOfBatches, bugsOfVacuums) {
+	for _, b := range slices.Concat(bugs, bugsOfBundles, bugsOfVacuums) {
 		t.Run(b.name, func(t *testing.T) {
 			path := filepath.Join(root, filepath.FromSlash(b.file))
 			text, err := os.ReadFile(path)
@@ -210,7 +214,7 @@ func TestPlantedBugs(t *testing.T) {
 				t.Fatal(err)
 			}
 			test, found := "TestSimulator/"+b.mode+"$", "without transactions"
-			if slices.Contains(bugsOfBatches, b) {
+			if slices.Contains(bugsOfBundles, b) {
 				test, found = "TestCallersOfOneProcess", "anomaly:"
 			} else if slices.Contains(bugsOfVacuums, b) {
 				test, found = "TestVacuums$", "anomaly:"

@@ -11,8 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
-// A difference has the rows that some reads choose in only one of two versions. A row is the same if it has the same
-// place in the same file. So rows that a compaction has moved count as different, which only costs another run.
+// A difference has the rows that some reads choose in only one of two versions, going by their places in files. So a
+// row that has moved to another file is both gone and come.
 type difference struct {
 	to         int64
 	gone, come overlay.Overlay    // the rows are the new rows of these
@@ -26,14 +26,17 @@ type readSet struct {
 	rows   []*overlay.Row    // these rows
 }
 
-// readsOf returns the reads of some candidates. The rows of one that isn't stale have not moved since they were
-// fetched. For a stale one, a difference may miss rows, so it proves nothing.
-func readsOf(candidates ...*candidate) *readSet {
+// readsOf returns the reads of some transactions. The rows of a valid one are where they were fetched, unless it has
+// noted a move. For a stale one, a difference may miss rows, so it proves nothing.
+func readsOf(transactions []*transaction) *readSet {
 	reads := &readSet{}
-	for _, c := range candidates {
-		reads.all.Add(c.tx.reads...)
-		for _, s := range c.tx.reads {
-			placed, rows := c.tx.snapshot.cache.Placed(s)
+	for _, t := range transactions {
+		reads.all.Add(t.tx.reads...)
+		if t.tx.moved {
+			continue
+		}
+		for _, s := range t.tx.reads {
+			placed, rows := t.tx.snapshot.cache.Placed(s)
 			reads.placed.Add(placed)
 			reads.rows = append(reads.rows, rows...)
 		}
@@ -41,20 +44,35 @@ func readsOf(candidates ...*candidate) *readSet {
 	return reads
 }
 
-// changedFor returns for each candidate why its reads have other rows in a view than in an older version, or nil if
-// they have the same. All comparisons of a table share one room.
-func (s *Transactor) changedFor(
-	ctx context.Context, old *conflict.Transaction, v *View, candidates ...*candidate,
-) []*conflict.Conflict {
+// checkUpTo brings valid transactions up to the version of a view, or finds them stale. All have been checked up to the
+// same version.
+func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transaction) error {
+	d, free := s.compare(ctx, same[0].checked, v, same)
+	defer free()
+	if ctx.Err() != nil {
+		return notCommitted(ctx)
+	}
+	for _, t := range same {
+		switch reason := d.conflictWith(t.tx.reads); {
+		case reason == nil:
+		case d.onlyMoves(t.tx.reads):
+			t.tx.noteMove()
+		default:
+			t.lose(ctx, reason)
+		}
+		t.checked = v.Txn
+	}
+	return nil
+}
+
+// compare compares an older version with that of a view, for the reads of some transactions. All comparisons of a table
+// share one room, so the caller frees the difference.
+func (s *Transactor) compare(
+	ctx context.Context, old *conflict.Transaction, v *View, transactions []*transaction,
+) (_ *difference, free func()) {
 	room := groupRoom()
 	room.within = &s.comparing
-	defer room.free()
-	d := v.since(ctx, old, readsOf(candidates...), room)
-	reasons := make([]*conflict.Conflict, len(candidates))
-	for i, c := range candidates {
-		reasons[i] = d.conflictWith(c.tx.reads)
-	}
-	return reasons
+	return v.since(ctx, old, readsOf(transactions), room), room.free
 }
 
 // since compares an older version with that of the view.
@@ -192,6 +210,50 @@ func (d *difference) firstOf(rows *overlay.Overlay, kind conflict.Kind, reads ov
 		c.Path, c.Rows = found[0].Path, fmt.Sprint("row ", found[0].Position)
 	}
 	return c
+}
+
+// maxMovedRows limits the rows that onlyMoves pairs. It may have to compare each with each.
+const maxMovedRows = 1000
+
+// onlyMoves reports whether each row of some reads that has gone has come again, with the same values, and no other row
+// has come. Compactions do that, and so do changes of other rows in a table without deletion vectors.
+func (d *difference) onlyMoves(reads overlay.Selection) bool {
+	gone, knowsGone := distinctRows(&d.gone, reads)
+	come, knowsCome := distinctRows(&d.come, reads)
+	if d.doubt != nil || !knowsGone || !knowsCome || len(gone) != len(come) || len(gone) > maxMovedRows {
+		return false
+	}
+	for _, r := range gone {
+		i := slices.IndexFunc(come, r.Equal)
+		if i < 0 {
+			return false
+		}
+		come = slices.Delete(come, i, i+1)
+	}
+	return true
+}
+
+// distinctRows returns the rows that some reads choose in one side of a difference. A side has a row once for each
+// selector that has found it.
+func distinctRows(side *overlay.Overlay, reads overlay.Selection) (rows []*overlay.Row, known bool) {
+	type place struct {
+		path     string
+		position int64
+	}
+	seen := map[place]bool{}
+	for _, s := range reads {
+		_, chosen, err := side.NetOf(s)
+		if err != nil {
+			return nil, false
+		}
+		for _, r := range chosen {
+			if p := (place{r.Path, r.Position}); !seen[p] {
+				seen[p] = true
+				rows = append(rows, r)
+			}
+		}
+	}
+	return rows, true
 }
 
 // serializable is the level of all transactions. Under WriteSerializable, the rows of a blind append would be phantoms.

@@ -1,0 +1,143 @@
+package change
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/table/live"
+)
+
+// A call is one stay of a request or a transaction in the queue. Once it is answered, its caller goes on, and the queue
+// changes nothing that the call points to.
+type call struct {
+	request *request     // nil for a transaction
+	t       *transaction // nil for a request
+
+	ctx         context.Context
+	budget      *retry.Budget
+	options     Options         // without Actions; all calls of a group have the same, except for appends
+	actions     []action.Action // numbered batches
+	rows, bytes int64
+	predicates  int
+	preparing   time.Duration // how long the caller has worked before it joined
+	nested      bool          // a transaction's function makes the call, and may have reserved its rows
+
+	reservation *reservation // its own; may be nil
+	heldBy      *reservation // of another call; nil unless the call has to wait for it
+
+	reruns chan *rerun   // has room for one; nil for a request
+	done   chan struct{} // is closed when the call has its answer
+	answer answer
+}
+
+// An answer is the outcome of one step of a call.
+type answer struct {
+	verdict verdict
+	Result
+	err error
+}
+
+// A verdict says where a call goes on. Unless it is final, nothing was committed for the call.
+type verdict uint8
+
+const (
+	final        verdict = iota // the program gets the result and the error
+	backToCaller                // a transaction takes its next step, and a request is carried out alone
+	held                        // the caller waits for a reservation, and then joins the queue again
+	nextGroup                   // the call goes to the end of the queue; its caller isn't told
+	sameGroup                   // its group begins again at once; its caller isn't told
+)
+
+// goOn is the answer of a step after which the caller takes another.
+var goOn = answer{verdict: backToCaller}
+
+// newCall must be called by the caller's goroutine.
+func (q *Queue) newCall(ctx context.Context, o Options, actions []action.Action, budget *retry.Budget) *call {
+	o.Actions = nil
+	return &call{ctx: ctx, budget: budget, options: o, actions: actions, nested: q.target.table.NoteCall()}
+}
+
+func (c *call) isAppend() bool { return c.request != nil && c.request.kind == appendRows }
+
+// answered reports whether the call has its answer.
+func (c *call) answered() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// reply answers the call, unless its caller has left with an earlier answer.
+func (c *call) reply(a answer) {
+	if !c.answered() {
+		a.err = live.WithCause(c.ctx, a.err)
+		c.answer = a
+		close(c.done)
+	}
+}
+
+func (c *call) canceled() answer { return answer{err: notCommitted(c.ctx)} }
+
+func notCommitted(ctx context.Context) error {
+	return fmt.Errorf("change: not committed: %w", ctx.Err())
+}
+
+// await returns the queue's answer to a call, and releases the call's reservation. The verdict is held only if the call
+// has spent its budget while it was held back.
+func (q *Queue) await(c *call) answer {
+	defer func() { c.reservation.release() }()
+	for {
+		a := q.stay(c)
+		if a.verdict != held {
+			return a
+		}
+		if err := q.target.reservations.wait(c.ctx, c.heldBy.released, c.budget); err != nil {
+			return answer{err: err}
+		}
+		if c.budget.Spent() {
+			return a
+		}
+		c = new(*c) // its old group may still be at work
+		c.heldBy = nil
+	}
+}
+
+// stay joins the queue, and waits until the call is answered or can leave. Meanwhile it carries out reruns.
+func (q *Queue) stay(c *call) answer {
+	c.done = make(chan struct{})
+	if !q.calls.Join(c) {
+		return answer{err: conflict.ErrClosed}
+	}
+	ended := c.ctx.Done()
+	var leave <-chan time.Time
+	if c.isAppend() { // it can commit at once by itself, however long the groups before it take
+		leave = time.After(gather.LeaveDelay)
+	}
+	for {
+		select {
+		case <-c.done:
+			return c.answer
+		case r := <-c.reruns:
+			c.t.runAgain(c.ctx, r)
+			continue
+		case <-ended:
+			ended = nil
+		case <-leave:
+		}
+		switch {
+		case !q.calls.Leave(c):
+			leave = time.After(gather.LeaveDelay) // its group has begun, but may put it back behind other groups
+		case c.ctx.Err() != nil:
+			return c.canceled()
+		default:
+			return goOn
+		}
+	}
+}

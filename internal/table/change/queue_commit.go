@@ -1,0 +1,221 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/predicate"
+)
+
+// commit commits a group.
+func (q *Queue) commit(group []*call) gather.Outcome[*call] {
+	defer q.target.reservations.beginGroup()()
+	began := time.Now()
+	answers, split := q.answers(group)
+	if split {
+		return gather.Outcome[*call]{Split: true}
+	}
+	outcome := gather.Outcome[*call]{Took: time.Since(began)}
+	for _, c := range group {
+		if answers[c].verdict == nextGroup {
+			outcome.Again = append(outcome.Again, c)
+		}
+		// Transactions read before they are back. If that is much faster than a commit, waiting for them beats two
+		// groups that wait for each other.
+		if c.preparing < outcome.Took/2 {
+			outcome.Away = max(outcome.Away, c.preparing)
+		}
+	}
+	// In a crowd, some transactions are always arriving. If a group waited for all, nobody would compute during its
+	// commit. That is worth it only if they are back soon, as Away says.
+	if first := group[0]; first.t != nil && outcome.Away == 0 && first.t.crowded() {
+		outcome.Took = 0
+	}
+	outcome.Answer = func() {
+		for _, c := range group {
+			if a, waits := answers[c]; waits && a.verdict != nextGroup {
+				c.reply(a)
+			}
+		}
+	}
+	return outcome
+}
+
+// A groupRun is what the queue and the change of a group tell each other. Only the queue's goroutine uses it.
+type groupRun struct {
+	began     time.Time
+	preparing time.Duration // from then until the last commit began; 0 if none has
+	again     bool          // the group has begun before, with more calls
+	gaveWay   bool          // it has stopped losing before its budget was spent
+	// answersAfter returns what the answers would be if the commit that is being written ended with an error.
+	answersAfter func(error) []answer
+}
+
+// patience is for how long a group holds up the queue while it loses to appends, which ignore claims on rows.
+const patience = time.Second
+
+// givesWay implements [retry.Policy].GivesWay.
+func (g *groupRun) givesWay(loss error, hadTurn bool) bool {
+	c, _ := errors.AsType[*conflict.Conflict](loss)
+	g.gaveWay = hadTurn || c.Winner.BlindAppend && time.Since(g.began) >= patience
+	return g.gaveWay
+}
+
+// answers commits a group, and returns the answers of the callers that still wait. If one of several calls may have
+// made it fail, it returns split instead.
+func (q *Queue) answers(calls []*call) (answers map[*call]answer, split bool) {
+	for again := false; ; again = true {
+		calls = q.sortOut(calls)
+		if len(calls) == 0 {
+			return nil, false
+		}
+		results, split := q.carryOut(calls, &groupRun{began: time.Now(), again: again})
+		if split {
+			return nil, true
+		}
+		beginsAgain := slices.ContainsFunc(results, func(a answer) bool { return a.verdict == sameGroup })
+		answers = make(map[*call]answer, len(calls))
+		for i, c := range calls {
+			switch a := results[i]; {
+			case c.answered(), a.verdict == sameGroup:
+			case beginsAgain: // without this call
+				c.reply(a)
+			default:
+				answers[c] = a
+			}
+		}
+		if !beginsAgain {
+			return answers, false
+		}
+	}
+}
+
+// sortOut returns the calls that a group begins with, and answers the others.
+func (q *Queue) sortOut(calls []*call) (left []*call) {
+	for _, c := range calls {
+		// An append has no time to wait, and numbered batches have to stay in order.
+		mayWait := c.request != nil && !c.isAppend() && len(c.actions) == 0
+		switch {
+		case c.answered():
+		case c.ctx.Err() != nil:
+			c.reply(c.canceled())
+		case q.target.table.Life.Err() != nil:
+			c.reply(answer{err: conflict.ErrClosed})
+		case mayWait && q.target.reservations.holdBack(c, c.request.writePrint):
+			c.reply(answer{verdict: held})
+		default:
+			left = append(left, c)
+		}
+	}
+	return left
+}
+
+// carryOut commits some calls as one version. Its results are like those of answers.
+func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split bool) {
+	commitAll := mergeCalls
+	if calls[0].t != nil {
+		commitAll = transactAll
+	}
+	target := q.target.within(budgetOf(calls))
+	target.group = run
+	ctx, stop := q.share(calls, run)
+	answers, err := commitAll(ctx, target, calls)
+	interrupted := ctx.Err() != nil
+	stop()
+	q.preparing = cmp.Or(run.preparing, q.preparing)
+	switch {
+	case err == nil, errors.Is(err, conflict.ErrOutcomeUnknown):
+	case interrupted && (len(calls) > 1 || q.target.table.Life.Err() != nil):
+		return slices.Repeat([]answer{{verdict: sameGroup}}, len(calls)), false
+	case len(calls) > 1 && (run.gaveWay || mayBeOneCall(err)):
+		return nil, true
+	}
+	return answers, false
+}
+
+// budgetOf returns the budget of a group. It is a copy of the one that is least used, so no call fails for the losses
+// of another.
+func budgetOf(calls []*call) *retry.Budget {
+	best := calls[0]
+	for _, c := range calls {
+		if best.isAppend() || !c.isAppend() && c.budget.Used() < best.budget.Used() {
+			best = c
+		}
+	}
+	return new(*best.budget)
+}
+
+// share returns the context for the work of a group. It answers the callers that leave during the commit.
+func (q *Queue) share(calls []*call, run *groupRun) (_ context.Context, stop func()) {
+	callers := make([]context.Context, len(calls))
+	for i, c := range calls {
+		callers[i] = c.ctx
+	}
+	var inDoubt []answer // the work stays with one write, so the answers don't change
+	return gather.Share(q.target.table.Life, callers, func(i int, unknown error) {
+		if inDoubt == nil {
+			inDoubt = run.answersAfter(unknown)
+		}
+		if errors.Is(inDoubt[i].err, conflict.ErrOutcomeUnknown) {
+			calls[i].reply(answer{err: unknown})
+		} else { // the commit has nothing of this call
+			calls[i].reply(calls[i].canceled())
+		}
+	})
+}
+
+// mergeCalls is [mergeAll] for the calls of a group.
+func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) {
+	requests := make([]*request, len(calls))
+	for i, c := range calls {
+		requests[i] = c.request
+	}
+	if firstKeyed(requests) == nil {
+		return slices.Repeat([]answer{goOn}, len(calls)), nil
+	}
+	answers, err := mergeAll(ctx, t, requests)
+	if t.group.gaveWay { // the requests go on in smaller groups, and at last alone
+		for i, c := range calls {
+			c.budget.LoseWith(t.budget)
+			c.request.conflicts = append(c.request.conflicts, answers[i].Conflicts...)
+		}
+		return slices.Repeat([]answer{goOn}, len(calls)), err
+	}
+	for i, a := range answers {
+		// An append that fails for whatever reason is left to its caller, because it may have failed only for the
+		// merge.
+		if requests[i].kind == appendRows && a.err != nil && !errors.Is(a.err, conflict.ErrOutcomeUnknown) {
+			answers[i] = goOn
+		}
+	}
+	return answers, err
+}
+
+// ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the
+// table has already, or a file with their keys that can't be read.
+var ofOneCall = []error{
+	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
+	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
+	deletionvector.ErrCorrupt,
+}
+
+// mayBeOneCall reports whether the other calls of a group may succeed without the one that caused an error. That isn't
+// so if the store fails, or if their budget is spent.
+func mayBeOneCall(err error) bool {
+	_, badRow := errors.AsType[*datafile.RowError](err)
+	_, panicked := errors.AsType[*conflict.PanicError](err)
+	_, tooLarge := errors.AsType[*predicate.BindError](err) // each predicate was bound before, but not their union
+	return badRow || panicked || tooLarge ||
+		slices.ContainsFunc(ofOneCall, func(e error) bool { return errors.Is(err, e) })
+}

@@ -1,0 +1,172 @@
+package change
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+)
+
+// reservations let slow functions commit on rows that other calls of the process keep changing. They are advice: every
+// run is checked as if there were none.
+//
+//   - A reservation is granted when no earlier one is in dispute with it. Its function then runs outside the queue.
+//   - The queue holds back the calls that would change what a granted reservation reads. All others pass.
+//   - A call that is held back gets a reservation for its writes, right behind the one that it waits for. So it waits
+//     for one run, however many slow functions are in line.
+//
+// No wait is circular. A call with a granted reservation waits only for earlier ones that are granted, and a function
+// that takes much longer than before loses its reservation.
+type reservations struct {
+	closed chan struct{} // is closed with the queue
+
+	mu    sync.Mutex
+	line  []*reservation
+	group chan struct{} // is closed when the newest group of the queue has ended; nil before the first
+}
+
+// A reservation is the place of one call in the line.
+type reservation struct {
+	*footprint
+	all      *reservations
+	released chan struct{}
+	granted  bool        // all.mu guards it
+	expiry   *time.Timer // nil until the function runs
+}
+
+// A reservation lasts for leastReservation, and for reservedRuns runs as long as the last.
+const (
+	leastReservation = time.Second
+	reservedRuns     = 2
+)
+
+// ask puts a reservation at the end of the line. The caller releases it.
+func (s *reservations) ask(f *footprint) *reservation {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.insert(len(s.line), f)
+}
+
+func (s *reservations) insert(at int, f *footprint) *reservation {
+	r := &reservation{footprint: f, all: s, released: make(chan struct{})}
+	s.line = slices.Insert(s.line, at, r)
+	return r
+}
+
+// await waits until the reservation is granted, and the queue is no longer changing its rows. It returns early, without
+// an error, if the budget is spent.
+func (r *reservation) await(ctx context.Context, b *retry.Budget) error {
+	for {
+		obstacle, granted := r.tryGrant()
+		if err := r.all.wait(ctx, obstacle, b); err != nil || granted || b.Spent() {
+			return err
+		}
+	}
+}
+
+// tryGrant returns what the reservation has to wait for. Once it is granted, that is the group which may have begun
+// without knowing of it.
+func (r *reservation) tryGrant() (obstacle <-chan struct{}, granted bool) {
+	s := r.all
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, earlier := range slices.Backward(s.line[:slices.Index(s.line, r)]) {
+		if earlier.disturbs(r.footprint) || r.disturbs(earlier.footprint) {
+			return earlier.released, false
+		}
+	}
+	r.granted = true
+	return s.group, true
+}
+
+// wait waits until a channel is closed, or the budget is spent. A nil channel counts as closed.
+func (s *reservations) wait(ctx context.Context, obstacle <-chan struct{}, b *retry.Budget) error {
+	for obstacle != nil && !b.Spent() {
+		var due <-chan time.Time
+		if b.Running() {
+			due = time.After(max(b.Left(), time.Millisecond)) // a pause may put it off
+		}
+		select {
+		case <-obstacle:
+			return nil
+		case <-s.closed:
+			return conflict.ErrClosed
+		case <-ctx.Done():
+			return notCommitted(ctx)
+		case <-due:
+		}
+	}
+	return nil
+}
+
+// limitTo ends the reservation if the function takes much longer than its last run. It may be waiting for a call that
+// is held back.
+func (r *reservation) limitTo(lastRun time.Duration) {
+	r.expiry = time.AfterFunc(leastReservation+reservedRuns*lastRun, r.leaveLine)
+}
+
+// keep undoes limitTo when the function has returned, and reports whether that was in time.
+func (r *reservation) keep() bool { return r.expiry.Stop() }
+
+// release ends a reservation, which may be nil.
+func (r *reservation) release() {
+	if r == nil {
+		return
+	}
+	if r.expiry != nil {
+		r.expiry.Stop()
+	}
+	r.leaveLine()
+}
+
+func (r *reservation) leaveLine() {
+	s := r.all
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.Index(s.line, r); i >= 0 {
+		s.line = slices.Delete(s.line, i, i+1)
+		close(r.released)
+	}
+}
+
+// beginGroup records that the queue works on a group, until end is called.
+func (s *reservations) beginGroup() (end func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ended := make(chan struct{})
+	s.group = ended
+	return func() { close(ended) }
+}
+
+// holdBack reports whether a call has to wait for a reservation, and sets c.heldBy if so. It asks for the call's writes
+// only if some rows are reserved.
+func (s *reservations) holdBack(c *call, writes func(*View) *footprint) bool {
+	if c.nested {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var f *footprint
+	for i, r := range s.line {
+		if !r.granted {
+			continue
+		}
+		if r == c.reservation {
+			break
+		}
+		if f == nil {
+			f = writes(r.view)
+		}
+		if f.disturbs(r.footprint) {
+			c.heldBy = r
+			if c.reservation == nil {
+				c.reservation = s.insert(i+1, f)
+			}
+			return true
+		}
+	}
+	return false
+}
