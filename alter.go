@@ -10,7 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/schema"
@@ -150,7 +150,8 @@ func (t *Table) draft(txn *Transaction, operation func(*definition.Draft) error)
 // commits wait for it, except those with the context that attempt gets.
 func (t *Table) onNewest(ctx context.Context, attempt func(context.Context, *Transaction) error) error {
 	ctx, turns := t.live.Turns.Exclusive(t.live.Cleanups.Adopt(ctx))
-	policy := retry.Policy{Clock: t.o.Commit.Clock, Random: t.o.Commit.Random, Turns: turns}
+	budget := &retry.Budget{Clock: t.o.Commit.Clock, SincePause: t.live.Turns.SincePause}
+	policy := retry.Policy{Budget: budget, Clock: t.o.Commit.Clock, Random: t.o.Commit.Random, Turns: turns}
 	outrun := 0 // attempts that lost to a change of rows
 	again := func(err error) bool {
 		if !errors.Is(err, conflict.MetadataChanged) && !errors.Is(err, conflict.ProtocolChanged) {
@@ -187,7 +188,7 @@ const announceAfter = 4
 func (t *Table) announceClaim(ctx context.Context) {
 	if txn, err := t.Begin(ctx); err == nil {
 		txn.OwnVersion = true
-		txn.CommitInfo = pacing.Announcement(ctx)
+		txn.CommitInfo = claims.Announcement(ctx)
 		_, _ = t.Commit(ctx, txn)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/load"
@@ -40,7 +40,7 @@ func Create(
 	store = hedge.Store(store)
 	txn, err := definition.Transaction(s, d)
 	var head *deltalog.Head
-	line := pacing.NewLine(store)
+	line := claims.NewLine(store, o.Commit.Clock)
 	if err == nil {
 		var looking sync.WaitGroup
 		looking.Go(func() { line.Look(ctx) }) // an existing table may be paused

@@ -16,7 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -195,7 +195,7 @@ func TestKeysAndClaimsOfAnEarlierRelease(t *testing.T) {
 		if waited := time.Since(began); waited < 20*time.Second || waited > time.Minute {
 			t.Errorf("the upsert waited for %s, and the pause had a lease of 20 s", waited)
 		}
-		for e, err := range store.List(ctx, pacing.Dir, "") {
+		for e, err := range store.List(ctx, claims.Dir, "") {
 			t.Errorf("the claim %s is left, %v", e.Name, err)
 		}
 		if _, err := table.Compact(ctx, deltaskip.CompactOptions{Purge: true}); err != nil {

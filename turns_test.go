@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -246,10 +246,10 @@ func TestAPauseEndsWithItsHolder(t *testing.T) {
 			must(holder.Commit(ctx, must(holder.Begin(ctx)))) // the holder itself may commit
 			paused := c.version()
 			dead.Store(true)
-			if time.Sleep(pacing.PauseLease / 2); c.version() != paused {
+			if time.Sleep(claims.PauseLease / 2); c.version() != paused {
 				t.Error("the writers didn't wait")
 			}
-			if time.Sleep(pacing.PauseLease); c.version() == paused {
+			if time.Sleep(claims.PauseLease); c.version() == paused {
 				t.Error("the writers still wait")
 			}
 			return nil

@@ -165,6 +165,6 @@ func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*a
 			t.ReadVersion, err)
 	}
 	defer s.Close()
-	c.tail.jumpTo(s.Head())
+	c.jumpTo(s.Head())
 	return s.Txns[app], nil
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -18,13 +19,16 @@ type Committer struct {
 	log     *deltalog.Log
 	checker *Checker
 	o       CommitOptions
-	line    *pacing.Line
+	line    *claims.Line
 	rest    pacing.Rest
 	tail    tail
 	sharing sharing
 	hazards hazards
 	arbiter logstore.Arbiter // nil if the store itself decides who gets a version
 	watch   *watch           // nil if no other writer overwrites commits in this store
+	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
+	// program, which may wait for anything.
+	telling *semaphore.Weighted
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -49,24 +53,11 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 			return nil, fmt.Errorf("conflict: this store cannot be committed to: %w", err)
 		}
 	}
-	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, line: pacing.LineFor(ctx, log.Guarded())}
-	com.tail = tail{
-		moved: com.moved, maxBytes: min(maxRemembered, checker.o.Cache.budget/2), delivering: semaphore.NewWeighted(1),
-	}
+	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
+	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
+	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
 	com.watch = newWatch(com)
 	return com, nil
-}
-
-// moved is called as CommitOptions.Moved describes.
-func (c *Committer) moved(commit *deltalog.Commit) {
-	c.noticePause(commit)
-	c.hazards.see(commit)
-	if c.watch != nil {
-		c.watch.see(commit)
-	}
-	if c.o.Moved != nil {
-		c.o.Moved(commit)
-	}
 }
 
 // Close stops collecting offers, waits for work in the background,

@@ -37,8 +37,8 @@ func notCommitted(err error) error { return fmt.Errorf("conflict: not committed:
 // succeed answers a member that was committed. It completes c with the unit's counts.
 func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
 	c.Attempts = u.attempts
-	c.Passed = u.pacer.Passed(c.Version)
-	c.Slept = u.pacer.Slept()
+	c.Passed = u.pacer.passed(c.Version)
+	c.Slept = u.pacer.slept
 	c.Counts = m.candidate.counts
 	c.Shared = u.offer != nil
 	m.committed, m.err = c, nil
@@ -50,7 +50,7 @@ func (u *unit) answer(ctx context.Context, m *member) {
 	u.members = slices.DeleteFunc(slices.Clone(u.members), func(o *member) bool { return o == m })
 	u.c.checker.observe(ctx, Finished{
 		TxnID: m.candidate.info.TxnID(), Version: m.committed.Version, Err: m.err, Attempts: u.attempts,
-		Passed: m.committed.Passed, Duration: u.pacer.Elapsed(), Slept: u.pacer.Slept(),
+		Passed: m.committed.Passed, Duration: u.pacer.elapsed(), Slept: u.pacer.slept,
 	})
 	if m.ticket != nil {
 		m.ticket.deliver()

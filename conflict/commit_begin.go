@@ -53,7 +53,7 @@ func (c *Committer) Refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("conflict: reading the newest version: %w", err)
 	}
-	c.tail.jumpTo(newest)
+	c.jumpTo(newest)
 	c.recordEndAt(newest)
 	return nil
 }
@@ -124,7 +124,7 @@ func (c *Committer) follow(ctx context.Context, table string, from, to int64) er
 		if err != nil {
 			return err
 		}
-		c.tail.add(commit, table)
+		c.advance(commit, table)
 		if commit.Metadata != nil {
 			table = commit.Metadata.ID
 		}
@@ -143,7 +143,7 @@ func (c *Committer) atReadVersion(ctx context.Context, txn *Transaction) (*Trans
 	if txn.head == nil || txn.ReadVersion < 0 {
 		return txn, nil
 	}
-	c.tail.jumpTo(txn.head)
+	c.jumpTo(txn.head)
 	if txn.ReadVersion == txn.head.Version {
 		return txn, nil
 	}
@@ -180,7 +180,7 @@ func (c *Committer) stateAt(ctx context.Context, table string, version int64) (*
 		return nil, err
 	}
 	defer s.Close()
-	c.tail.jumpTo(s.Head())
+	c.jumpTo(s.Head())
 	return s.Head(), nil
 }
 

@@ -46,7 +46,7 @@ func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error
 			return place, nil
 		}
 		if temporary(err) {
-			err = u.pause(ctx, err)
+			err = u.backOff(ctx, err)
 		}
 		if ctx.Err() != nil {
 			return deltalog.Unclear, ctx.Err()

@@ -231,7 +231,7 @@ func (u *unit) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*winner, e
 	return func(yield func(*winner, error) bool) {
 		for w, err := range winners {
 			if err == nil {
-				u.c.tail.add(w.Commit, u.table)
+				u.c.advance(w.Commit, u.table)
 				u.c.hazards.seeOperation(w.Commit) // the tail ignores a commit that it has skipped
 			}
 			if !yield(w, err) {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
 // The pacer compares the time with the budget between two attempts. That isn't enough while the store is silent: each
@@ -26,11 +25,11 @@ var errNoAnswer = errors.New("the store has not answered within CommitOptions.Bu
 
 // answerTime returns how long to wait for the outcome of a write of some bytes. It returns 0 if there is no limit,
 // because there is no budget, or because the budget doesn't run in real time.
-func (c *Committer) answerTime(p *pacing.Pacer, bytes int) time.Duration {
+func (c *Committer) answerTime(p *pacer, bytes int) time.Duration {
 	if c.o.Budget < 0 || c.o.Clock != retry.Machine {
 		return 0
 	}
-	return max(c.o.Budget-p.Elapsed(), minAnswerTime+time.Duration(bytes/slowestUpload)*time.Second)
+	return max(c.o.Budget-p.elapsed(), minAnswerTime+time.Duration(bytes/slowestUpload)*time.Second)
 }
 
 // A doubtLimit ends the context of a unit that has been in doubt about a write for too long. The zero value has no

@@ -120,7 +120,7 @@ func (c *Committer) inDanger(m *member) bool {
 		first[*action.CDC](t.actions) == nil {
 		return false
 	}
-	c.tail.deliver() // the member may have been checked against commits that another goroutine has only just read
+	c.tellMoves() // the member may have been checked against commits that another goroutine has only just read
 	// The wall clock goes on while the machine is suspended.
 	age := max(time.Now().Round(0).Sub(m.existed.at), c.o.Clock.Now().Sub(m.existed.at))
 	_, swept := c.hazards.sweeping(m.written)

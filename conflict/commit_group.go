@@ -38,9 +38,10 @@ var ErrClosed = errors.New("conflict: the committer is closed")
 // transaction is removed from the queue. If the transaction is being written at that moment, its outcome is unknown to
 // the caller.
 type GroupCommitter struct {
-	c     *Committer
-	o     GroupOptions
-	queue gather.Queue[*member]
+	c       *Committer
+	o       GroupOptions
+	queue   gather.Queue[*member]
+	absence gather.Absence
 
 	life     context.Context // of the units; ends when Shutdown has run out of time
 	abort    context.CancelCauseFunc
@@ -103,6 +104,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 		return Committed{}, err
 	}
 	m.ticket = &ticket{ctx: ctx, done: make(chan struct{}), bytes: len(encode(m.candidate))}
+	g.absence.Called(g.c.o.Clock.Now())
 	if !g.queue.Join(m) { // another goroutine goes on with commit
 		return Committed{}, ErrClosed
 	}
@@ -225,5 +227,6 @@ func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 	}
 	u := g.c.unit(id, members...)
 	u.commit(g.cleanups.Adopt(g.life))
-	return gather.Outcome[*member]{Took: u.pacer.WriteTime}
+	took := u.pacer.WriteTime
+	return gather.Outcome[*member]{Took: took, Away: g.absence.Answered(len(members), took, g.c.o.Clock.Now())}
 }

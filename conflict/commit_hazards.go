@@ -9,7 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 )
 
 // A moment is a point in the table's life. Times alone would miss events that are close together.
@@ -84,7 +84,7 @@ func (h *hazards) see(c *deltalog.Commit) {
 // seeOperation records a VACUUM or a pause. Commits may come in any order, and more than once: a transaction from
 // before a gap reads those that the committer has skipped.
 func (h *hazards) seeOperation(c *deltalog.Commit) {
-	vacuum, pause := isVacuum(c), pacing.AnnouncesPause(c.Info)
+	vacuum, pause := isVacuum(c), claims.AnnouncesPause(c.Info)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {

@@ -7,17 +7,17 @@ import (
 
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A unit is what becomes one commit: a single transaction, or several that are folded into one. One goroutine runs it.
-// Its own fields are what it needs to commit exactly once. The pacer decides how long it waits and when it gives up.
+// Its own fields are what it needs to commit exactly once. Package pacing decides when it waits and gives up.
 type unit struct {
 	c     *Committer
-	pacer *pacing.Pacer
-	claim *pacing.Claim // nil unless the unit has asked others to wait
+	pacer *pacer
+	claim *claims.Claim // nil unless the unit has asked others to wait
 
 	id      string    // the commit's transaction id
 	table   string    // id of the table that the members read
@@ -29,6 +29,7 @@ type unit struct {
 	attempts   int    // writes and offers so far; while it is 0, the log has nothing that this unit has sent
 	tried      int64  // the version of the last write
 	lastAnswer error  // of the store, to that write
+	setback    error  // why the unit last had to look for winners
 	end        logEnd // the latest observation that a write relied on, or will rely on
 	// places are the places of the unit's own commits that were looked up in the log.
 	places map[int64]deltalog.Place
@@ -47,7 +48,7 @@ type unit struct {
 func (c *Committer) unit(id string, members ...*member) *unit {
 	return &unit{
 		c:             c,
-		pacer:         pacing.NewPacer(c.o.pacing(), &c.rest, nextOf(members)),
+		pacer:         newPacer(&c.o, nextOf(members)),
 		id:            id,
 		table:         members[0].candidate.txn.tableID(),
 		members:       members,
@@ -73,15 +74,54 @@ func (u *unit) commit(ctx context.Context) {
 		u.failAll(ctx.Err())
 		return
 	}
-	if !u.tryOffer(ctx) {
-		u.beforeFirstAttempt(ctx)
-	}
-	u.pacer.StartRacing()
-	for len(u.members) > 0 {
-		if !u.tryOffer(ctx) && !u.awaitTurn(ctx) && u.confirmFiles(ctx) {
-			u.attempt(ctx)
+	for next := firstCheck; len(u.members) > 0; {
+		if u.prefersOffer() && u.tryOffer(ctx) {
+			next = nextAttempt
+		} else {
+			next = u.race(ctx, next)
 		}
 	}
+}
+
+// A raceStep is what a unit does next, unless it offers its members instead.
+type raceStep uint8
+
+const (
+	firstCheck   raceStep = iota
+	nextAttempt           // wait for the turn, and write
+	readWinners           // find out whose commit has the version, and check the members up to the end of the log
+	checkWinners          // the same, if the log has just been read
+	makeRoom              // back off, and check the commits that arrive meanwhile, so that the next version is free
+)
+
+// race takes a step towards a version of the unit's own, and returns the next.
+func (u *unit) race(ctx context.Context, step raceStep) raceStep {
+	switch step {
+	case firstCheck:
+		u.beforeFirstAttempt(ctx)
+		u.pacer.firstAttempt = u.c.o.Clock.Now()
+	case nextAttempt:
+		if !u.awaitTurn(ctx) && u.confirmFiles(ctx) {
+			return u.attempt(ctx)
+		}
+	case readWinners:
+		return u.afterWinners(ctx, u.catchUp(ctx))
+	case checkWinners:
+		return u.afterWinners(ctx, u.checkKnown(ctx))
+	case makeRoom:
+		u.reportStorm(ctx)
+		u.retryReading(ctx, u.waitAndCatchUp(ctx, u.setback))
+	}
+	return nextAttempt
+}
+
+// afterWinners returns the step after a check against the winners. If that has failed, repeating it is wait enough.
+func (u *unit) afterWinners(ctx context.Context, failure error) raceStep {
+	if failure == nil {
+		return makeRoom
+	}
+	u.retryReading(ctx, failure)
+	return nextAttempt
 }
 
 // beforeFirstAttempt checks the members against the known commits, and against the log if its end isn't known.
@@ -96,20 +136,20 @@ func (u *unit) beforeFirstAttempt(ctx context.Context) {
 	}
 }
 
-// attempt writes the next version. If that fails, it prepares the members for another attempt.
-func (u *unit) attempt(ctx context.Context) {
+// attempt writes the next version. It returns the step for the members that are left.
+func (u *unit) attempt(ctx context.Context) raceStep {
 	t, err := u.fold()
 	if err != nil {
 		u.failAll(err)
 	}
 	if len(u.members) == 0 {
-		return
+		return nextAttempt
 	}
 	willCollect := u.markCollecting(t)
 	commit, err := u.write(ctx, t, u.calls())
 	switch {
 	case err == nil:
-		u.pacer.Won()
+		u.pacer.won(&u.c.rest)
 		if willCollect {
 			u.c.startCollector(0)
 		} else {
@@ -121,12 +161,17 @@ func (u *unit) attempt(ctx context.Context) {
 	case errors.Is(err, logstore.ErrNotDurable): // reading the log doesn't show whether the commit will stay there
 		u.failAll(err)
 	case errors.Is(err, logstore.ErrOutcomeUnknown), errors.Is(err, logstore.ErrExists):
-		u.findWinners(ctx, err)
+		u.setback = err
+		if u.readWithoutChecking(ctx) {
+			return checkWinners
+		}
+		return readWinners
 	case errors.Is(err, logstore.ErrNotWritten):
 		u.retryReading(ctx, u.waitAndCatchUp(ctx, err))
 	default:
 		u.failAll(err)
 	}
+	return nextAttempt
 }
 
 // calls returns how many calls of the program the members stand for.
@@ -135,25 +180,6 @@ func (u *unit) calls() (n int) {
 		n += max(m.candidate.txn.Members, 1)
 	}
 	return n
-}
-
-// findWinners finds out whose commit has the version after a write that was refused or got no answer. It looks for
-// conflicts before the wait. It checks the commits that arrive during the wait after it, so that the version is free
-// when it is tried.
-func (u *unit) findWinners(ctx context.Context, answer error) {
-	catchUp := u.catchUp
-	if u.readWithoutChecking(ctx) {
-		catchUp = u.checkKnown
-	}
-	if u.tryOffer(ctx) {
-		return
-	}
-	if failure := catchUp(ctx); failure != nil {
-		u.retryReading(ctx, failure)
-	} else if len(u.members) > 0 && !u.tryOffer(ctx) {
-		u.reportStorm(ctx)
-		u.retryReading(ctx, u.waitAndCatchUp(ctx, answer))
-	}
 }
 
 // fold returns the transaction to write: the only member, or all members folded into one. Members whose callers have
@@ -274,7 +300,7 @@ func (c *Committer) wrote(t *candidate, data []byte) *deltalog.Commit {
 	if err != nil {
 		return nil
 	}
-	c.tail.add(commit, t.txn.tableID())
+	c.advance(commit, t.txn.tableID())
 	return commit
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
 // CommitOptions configure how transactions are committed. The zero CommitOptions is valid.
@@ -63,7 +62,8 @@ type CommitOptions struct {
 	NewID  func() string  // makes transaction ids; nil means random UUIDs
 }
 
-// A Clock provides the time to a committer.
+// A Clock provides the time to a committer. Budgets and the leases of other writers' claims run by it, so its time must
+// pass during Sleep. Several goroutines may use it at once.
 type Clock interface {
 	Now() time.Time
 	// Sleep returns after d, or returns ctx.Err() if ctx ends earlier.
@@ -97,11 +97,4 @@ func (o CommitOptions) withDefaults() (CommitOptions, error) {
 		o.NewID = uuid.NewString
 	}
 	return o, nil
-}
-
-// pacing returns the options that decide on waits.
-func (o *CommitOptions) pacing() pacing.Options {
-	return pacing.Options{
-		Budget: o.Budget, Retries: o.Retries, MinWait: o.MinWait, MaxWait: o.MaxWait, Clock: o.Clock, Random: o.Random,
-	}
 }

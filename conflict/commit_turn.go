@@ -13,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
@@ -52,14 +52,14 @@ func markPaced(t *candidate, now time.Time) {
 // pacedLookBack is how many versions of other engines are searched for the last of ours.
 const pacedLookBack = 64
 
-// intervalLeft returns how long a version has to wait for the table's interval. A writer has read all versions before
+// intervalEnds returns until when a version waits for the table's interval. A writer has read all versions before
 // the one that it writes, so it needs no request for this.
-func (c *Committer) intervalLeft(table string, next int64, length time.Duration) time.Duration {
+func (c *Committer) intervalEnds(table string, next int64, length time.Duration) time.Time {
 	for v := next - 1; length > 0 && v >= max(next-pacedLookBack, 0); v-- {
 		commit := c.tail.commit(v)
 		if commit == nil { // the committer began here, and can't tell who wrote the version
 			if state := c.tail.at(table, v); state != nil && state.Timestamp() != nil {
-				return c.rest.After(v, time.UnixMilli(*state.Timestamp()), c.o.Clock.Now(), length)
+				return c.rest.IntervalEnds(v, time.UnixMilli(*state.Timestamp()), c.o.Clock.Now(), length)
 			}
 			break
 		}
@@ -67,36 +67,40 @@ func (c *Committer) intervalLeft(table string, next int64, length time.Duration)
 			continue
 		}
 		if millis, err := strconv.ParseInt(string(commit.Info.Get(pacedKey)), 10, 64); err == nil {
-			return c.rest.After(v, time.UnixMilli(millis), c.o.Clock.Now(), length)
+			return c.rest.IntervalEnds(v, time.UnixMilli(millis), c.o.Clock.Now(), length)
 		}
 	}
-	return 0
+	return time.Time{}
 }
 
-// A hold is what a version has to wait for.
+// A hold is a step of package pacing, with the length of its wait.
 type hold struct {
-	pacing.Hold
-	forInterval bool // Wait is the rest of the interval, and not the time until the next look at the claims
+	pacing.Step
+	length time.Duration
 }
 
-// excused reports whether the table has asked for the wait, so that it doesn't count against a budget.
-func (h hold) excused() bool { return h.forInterval || h.Paused }
+func holdAt(f pacing.Facts, now time.Time) hold {
+	step := pacing.Next(f, now)
+	return hold{step, max(step.Until.Sub(now), 0)}
+}
+
+func (h hold) waits() bool { return h.Act == pacing.Wait }
 
 // lessBy returns the hold on work that begins some time before the version is written.
 func (h hold) lessBy(lead time.Duration) hold {
-	if h.forInterval {
-		h.Wait -= lead
-		h.Held = h.Wait > 0
+	switch {
+	case h.For != pacing.ForInterval:
+	case h.length <= lead:
+		return hold{}
+	default:
+		h.length -= lead
 	}
 	return h
 }
 
-// holdOn returns the hold on a version. ownTransaction is as for [pacing.Line.ForVersion].
-func (c *Committer) holdOn(table string, next int64, length time.Duration, ownTransaction bool) hold {
-	if left := c.intervalLeft(table, next, length); left > 0 {
-		return hold{Hold: pacing.Hold{Held: true, Wait: left}, forInterval: true}
-	}
-	return hold{Hold: c.line.ForVersion(ownTransaction)}
+// factsOf returns what every writer of a version has to heed. ownTransaction is as for [claims.Line.ForVersion].
+func (c *Committer) factsOf(table string, next int64, interval time.Duration, ownTransaction bool) pacing.Facts {
+	return pacing.Facts{IntervalEnds: c.intervalEnds(table, next, interval), Claims: c.line.ForVersion(ownTransaction)}
 }
 
 // holdOnNewest returns the hold on the version after the newest that is known.
@@ -105,7 +109,8 @@ func (c *Committer) holdOnNewest(ownTransaction bool) hold {
 	if head == nil {
 		return hold{}
 	}
-	return c.holdOn(head.Metadata.ID, head.Version+1, intervalOf(head.Metadata), ownTransaction)
+	f := c.factsOf(head.Metadata.ID, head.Version+1, intervalOf(head.Metadata), ownTransaction)
+	return holdAt(f, c.o.Clock.Now())
 }
 
 // maxSitting is the longest wait before a writer asks again whether it is still wanted.
@@ -114,8 +119,8 @@ const maxSitting = time.Second
 // sitOut waits for some or all of a hold, and returns how long that took.
 func (c *Committer) sitOut(ctx context.Context, h hold) (time.Duration, error) {
 	began := c.o.Clock.Now()
-	err := c.o.Clock.Sleep(ctx, min(h.Wait, maxSitting))
-	if err == nil && !h.forInterval {
+	err := c.o.Clock.Sleep(ctx, min(h.length, maxSitting))
+	if err == nil && h.For != pacing.ForInterval {
 		c.line.Look(ctx)
 	}
 	return c.o.Clock.Now().Sub(began), err
@@ -127,20 +132,13 @@ func (c *Committer) sitOut(ctx context.Context, h hold) (time.Duration, error) {
 func (g *GroupCommitter) AwaitInterval(lead time.Duration) {
 	c := g.c
 	h := c.holdOnNewest(true).lessBy(lead)
-	if h.Held && h.forInterval && !c.collectorAtWork() && !c.rest.HasRivals(c.o.Clock.Now()) {
-		_ = c.o.Clock.Sleep(g.life, h.Wait) // the unit asks again
+	if h.For == pacing.ForInterval && !c.collectorAtWork() && !c.rest.HasRivals(c.o.Clock.Now()) {
+		_ = c.o.Clock.Sleep(g.life, h.length) // the unit asks again
 	}
 }
 
-// takesTurns reports whether the committer makes claims, and looks for them unasked. Leases run in real time, so one
-// with a clock of its own does neither.
-func (c *Committer) takesTurns() bool { return c.o.Clock == retry.Machine }
-
-// lookForClaims is [pacing.Line.Committing]. Any committer with rivals or long runs may be in the way.
+// lookForClaims is [claims.Line.Committing]. Any committer with rivals or long runs may be in the way.
 func (c *Committer) lookForClaims(ctx context.Context, inTheWay bool) (wait func()) {
-	if !c.takesTurns() {
-		return func() {}
-	}
 	return c.line.Committing(ctx, inTheWay || c.rest.EndsLongRun() || c.rest.HasRivals(c.o.Clock.Now()))
 }
 
@@ -149,9 +147,9 @@ func (c *Committer) noticePause(commit *deltalog.Commit) {
 	switch {
 	case commit == nil:
 		c.line.MissedVersions()
-	case pacing.AnnouncesPause(commit.Info):
+	case claims.AnnouncesPause(commit.Info):
 		c.line.PauseAnnounced()
-	case commit.Info != nil && commit.Info.Get(pacing.AnnouncementKey) != nil:
+	case commit.Info != nil && commit.Info.Get(claims.AnnouncementKey) != nil:
 		c.line.Suspect()
 	}
 }
@@ -162,15 +160,14 @@ func (u *unit) awaitTurn(ctx context.Context) bool {
 	if u.state != idle { // the version that is in doubt is written again first
 		return false
 	}
-	h := u.c.holdOn(u.table, nextOf(u.members), u.interval(), true)
-	switch {
-	case u.needsClaim():
+	switch h := holdAt(u.facts(), u.c.o.Clock.Now()); h.Act {
+	case pacing.Claim:
 		u.claim = u.c.line.ForCommit()
 		_ = u.claim.Raise(ctx) // without it, the unit races on
-	case !h.Held, h.Ahead > 0 && !h.excused() && u.pacer.Spent():
-		return false
-	default:
+	case pacing.Wait:
 		u.sitOut(ctx, h)
+	default:
+		return false
 	}
 	if len(u.members) > 0 {
 		u.retryReading(ctx, u.checkKnown(ctx))
@@ -181,14 +178,19 @@ func (u *unit) awaitTurn(ctx context.Context) bool {
 	return true
 }
 
-// needsClaim reports whether chance is unlikely to give the unit a version soon. A collector is faster than any
-// transaction that has to check each of its versions. With an interval, each lost race costs that interval.
-func (u *unit) needsClaim() bool {
-	races := u.pacer.Races()
-	if races == 0 || u.claim != nil || !u.c.takesTurns() || u.c.line.HasClaimOnLog() {
-		return false
+// facts returns what the unit knows before an attempt.
+func (u *unit) facts() pacing.Facts {
+	f := u.c.factsOf(u.table, nextOf(u.members), u.interval(), true)
+	f.Attempts = u.pacer.Attempts
+	if u.pacer.Races() > 0 {
+		f.Rivals = pacing.Rivals{
+			MayClaim:  u.claim == nil && !u.c.line.HasClaimOnLog(),
+			MayOffer:  u.mayOffer(),
+			Collector: u.c.collectorAtWork(),
+			Paced:     u.interval() > 0,
+		}
 	}
-	return u.pacer.IsOverdue() || !u.mayOffer() && (u.c.collectorAtWork() || races > 1 && u.interval() > 0)
+	return f
 }
 
 func (u *unit) endClaim() {
@@ -202,9 +204,10 @@ func (u *unit) endClaim() {
 func (u *unit) sitOut(ctx context.Context, h hold) {
 	const nextInLine = 2
 	began := u.c.o.Clock.Now()
-	wait := min(h.Wait, maxSitting)
-	u.c.checker.observe(ctx, Waited{TxnID: u.id, Attempt: u.attempts + 1, Duration: wait, Paused: h.Paused})
-	if err := u.pacer.Sleep(ctx, wait); err != nil || ctx.Err() != nil {
+	paused := h.For == pacing.ForPause
+	wait := min(h.length, maxSitting)
+	u.c.checker.observe(ctx, Waited{TxnID: u.id, Attempt: u.attempts + 1, Duration: wait, Paused: paused})
+	if err := u.pacer.sleep(ctx, wait); err != nil || ctx.Err() != nil {
 		u.failAll(cmp.Or(err, ctx.Err()))
 		return
 	}
@@ -213,17 +216,17 @@ func (u *unit) sitOut(ctx context.Context, h hold) {
 		return
 	}
 	var looking sync.WaitGroup
-	if !h.forInterval {
+	if h.For != pacing.ForInterval {
 		looking.Go(func() { u.c.line.Look(ctx) })
 	}
-	if h.Ahead > 0 && h.Ahead <= nextInLine && !h.Paused {
+	if h.Ahead > 0 && h.Ahead <= nextInLine && !paused {
 		u.retryReading(ctx, u.catchUp(ctx))
 	}
 	looking.Wait()
-	if u.claim != nil && (h.Ahead > 0 || h.forInterval && u.pacer.Races() < pacing.LookEvery) {
+	if u.claim != nil && (h.Ahead > 0 || h.For == pacing.ForInterval && u.pacer.Races() < pacing.LookEvery) {
 		u.claim.Waited()
 	}
-	if h.excused() {
+	if h.Excused() {
 		u.pacer.Excuse(u.c.o.Clock.Now().Sub(began))
 	}
 }
@@ -239,7 +242,7 @@ func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) e
 	ctx, claim := g.c.line.Pause(ctx)
 	defer claim.End()
 	if err := claim.Raise(g.cleanups.Adopt(ctx)); err != nil {
-		return fmt.Errorf("conflict: not paused: writing to %s: %w", pacing.Dir, err)
+		return fmt.Errorf("conflict: not paused: writing to %s: %w", claims.Dir, err)
 	}
 	for {
 		switch err := g.announcePause(ctx); {
@@ -257,7 +260,7 @@ func (g *GroupCommitter) announcePause(ctx context.Context) error {
 		return err
 	}
 	txn.OwnVersion = true
-	txn.CommitInfo = pacing.Announcement(ctx)
+	txn.CommitInfo = claims.Announcement(ctx)
 	_, err = g.Commit(ctx, txn)
 	return err
 }

@@ -13,12 +13,14 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// The unit's pacer decides how long it waits. The functions here carry out the waits, and read the log after them.
+// Package pacing decides how long a unit waits. These functions carry out the waits, and read the log after them.
 
 // rest waits if the committer has made many commits in a row.
 func (u *unit) rest(ctx context.Context) {
-	if d := u.pacer.RestWait(); d > 0 {
-		u.letOthersWrite(ctx, d)
+	now := u.c.o.Clock.Now()
+	rest := min(u.c.rest.Begin(now), u.c.o.MaxWait)
+	if h := holdAt(pacing.Facts{RestEnds: now.Add(rest)}, now); h.waits() {
+		u.letOthersWrite(ctx, h.length)
 	}
 }
 
@@ -33,12 +35,12 @@ func (u *unit) letOthersWrite(ctx context.Context, d time.Duration) {
 
 // waitAndCatchUp waits, and then checks the new winners. cause is the reason for another attempt.
 func (u *unit) waitAndCatchUp(ctx context.Context, cause error) error {
-	slept := u.pacer.Slept()
-	if gaveUp := u.pause(ctx, cause); gaveUp != nil {
+	slept := u.pacer.slept
+	if gaveUp := u.backOff(ctx, cause); gaveUp != nil {
 		u.failAll(gaveUp)
 		return nil
 	}
-	if u.pacer.Slept() == slept { // the members were checked against all winners a moment ago
+	if u.pacer.slept == slept { // the members were checked against all winners a moment ago
 		return nil
 	}
 	return u.catchUp(ctx)
@@ -78,31 +80,38 @@ func temporary(err error) bool {
 	return errors.As(err, &gap) || !errors.Is(err, deltalog.ErrCorrupt) && !errors.As(err, &broken)
 }
 
-// pause waits before the next attempt. If there must not be one, it returns the reason.
-func (u *unit) pause(ctx context.Context, cause error) error {
+// backOff waits before the next attempt. If there must not be one, it returns the reason.
+func (u *unit) backOff(ctx context.Context, cause error) error {
 	next := nextOf(u.members)
 	busy := errors.Is(cause, logstore.ErrNotWritten)
-	var step pacing.Step
-	if errors.Is(cause, logstore.ErrExists) && next > u.tried {
-		step = u.pacer.AfterLostRace()
-	} else {
-		step = u.pacer.AfterFailure(busy, u.blind())
-	}
+	now := u.c.o.Clock.Now()
+	setback := pacing.Failure
 	switch {
-	case step.GiveUp:
+	case errors.Is(cause, logstore.ErrExists) && next > u.tried:
+		setback = pacing.LostRace
+		u.c.rest.Lost(now)
+	case busy:
+		setback = pacing.StoreBusy
+	case u.blind():
+		setback = pacing.FailureOfAppend
+	}
+	u.pacer.Note(setback, u.c.o.Random())
+	defer u.pacer.BackedOff()
+	switch h := holdAt(pacing.Facts{Attempts: u.pacer.Attempts}, now); h.Act {
+	case pacing.GiveUp:
 		if busy && u.state != idle { // ErrNotWritten is true of the last attempt, but not of an earlier one
 			cause = fmt.Errorf("the last attempt: %v", cause)
 		}
-		return &RetriesExhaustedError{Attempts: u.attempts, Elapsed: u.pacer.Elapsed(), Version: next, Err: cause}
-	case step.AtOnce:
-		return ctx.Err()
+		return &RetriesExhaustedError{Attempts: u.attempts, Elapsed: u.pacer.elapsed(), Version: next, Err: cause}
+	case pacing.Wait:
+		return u.sleep(ctx, h.length)
 	}
-	return u.sleep(ctx, step.Wait)
+	return ctx.Err()
 }
 
 func (u *unit) sleep(ctx context.Context, d time.Duration) error {
 	u.c.checker.observe(ctx, Waited{TxnID: u.id, Attempt: u.attempts + 1, Duration: d})
-	return u.pacer.Sleep(ctx, d)
+	return u.pacer.sleep(ctx, d)
 }
 
 func (u *unit) blind() bool {

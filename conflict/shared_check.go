@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 )
 
 const (
@@ -121,7 +121,7 @@ func (k *collector) check(
 		if commit.Protocol != nil || commit.Metadata != nil {
 			return errRedefined
 		}
-		if isVacuum(commit) || pacing.AnnouncesPause(commit.Info) {
+		if isVacuum(commit) || claims.AnnouncesPause(commit.Info) {
 			return errVacuumed
 		}
 		w, err := p.checker.keep(ctx, newWinner(commit))

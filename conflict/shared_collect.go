@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -154,7 +155,7 @@ func (k *collector) endRound() {
 // round takes in new offers, and writes a version if any offer can be decided.
 func (k *collector) round(ctx context.Context) error {
 	c := k.c
-	if h := k.hold().lessBy(prepareTrips * c.sharing.trip()); h.Held {
+	if h := k.hold().lessBy(prepareTrips * c.sharing.trip()); h.waits() {
 		return k.sitOut(ctx, h)
 	}
 	if k.listing == nil {
@@ -171,8 +172,8 @@ func (k *collector) round(ctx context.Context) error {
 			return err
 		}
 	}
-	if h := k.hold(); h.forInterval { // the offers are read, so the collector is as fast as any writer
-		if err := c.o.Clock.Sleep(ctx, h.Wait); err != nil {
+	if h := k.hold(); h.For == pacing.ForInterval { // the offers are read, so the collector is as fast as any writer
+		if err := c.o.Clock.Sleep(ctx, h.length); err != nil {
 			return err
 		}
 	}
@@ -195,7 +196,7 @@ func (k *collector) round(ctx context.Context) error {
 		return k.waitForOffers(ctx)
 	case !recent(began.clock, c.now().clock) || !recent(began.machine, time.Now()):
 		return nil // the process has stalled, and offers may have expired
-	case k.hold().Held: // by a version that this round has read
+	case k.hold().waits(): // by a version that this round has read
 		return nil
 	}
 	return k.write(ctx, v)

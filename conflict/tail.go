@@ -1,12 +1,9 @@
 package conflict
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -32,11 +29,7 @@ const unusedShare = 8
 // callers add only commits that are known to be in force, and call forget when they find that the log has changed under
 // them.
 type tail struct {
-	moved    func(*deltalog.Commit) // CommitOptions.Moved; may be nil
-	maxBytes int64                  // limits wholeBytes, and reducedBytes
-	// delivering is held while moved is called, so that commits arrive in order. It is no mutex because moved is the
-	// caller's code, which may wait for anything.
-	delivering *semaphore.Weighted
+	maxBytes int64 // limits wholeBytes, and reducedBytes
 
 	mu            sync.Mutex
 	table         string // id of the table that all versions belong to
@@ -55,7 +48,7 @@ type tail struct {
 	latest   *deltalog.Head
 	latestAt time.Time
 
-	undelivered []*deltalog.Commit // for moved; nil entries are gaps
+	moves []*deltalog.Commit // that the committer has yet to tell; nil entries are gaps
 }
 
 // A tailVersion is a version that a committer wrote or read.
@@ -85,16 +78,18 @@ func (t *tail) newest() int64 { return t.first + int64(len(t.versions)) - 1 }
 // are notified of a gap.
 func (t *tail) jumpTo(s *deltalog.Head) {
 	t.mu.Lock()
-	defer t.unlockAndDeliver()
+	defer t.mu.Unlock()
+	defer t.noteLatest()
 	if t.begin(s) {
-		t.undelivered = append(t.undelivered, nil)
+		t.moves = append(t.moves, nil)
 	}
 }
 
 // resumeAt is like jumpTo for a version that the followers have read themselves, so that they see no gap.
 func (t *tail) resumeAt(s *deltalog.Head) {
 	t.mu.Lock()
-	defer t.unlockAndDeliver()
+	defer t.mu.Unlock()
+	defer t.noteLatest()
 	t.begin(s)
 }
 
@@ -156,7 +151,8 @@ func (t *tail) complete(s *deltalog.Head) {
 // setSize fills in the size of a known version.
 func (t *tail) setSize(s *deltalog.Head) {
 	t.mu.Lock()
-	defer t.unlockAndDeliver()
+	defer t.mu.Unlock()
+	defer t.noteLatest()
 	if known := t.stateOf(s.Version); known != nil && t.table == s.Metadata.ID && !t.differs(s) {
 		t.replace(withSize(known, s.Size))
 	}
@@ -206,7 +202,8 @@ func (t *tail) forget() {
 // table is the id that the table had before the commit.
 func (t *tail) add(c *deltalog.Commit, table string) {
 	t.mu.Lock()
-	defer t.unlockAndDeliver()
+	defer t.mu.Unlock()
+	defer t.noteLatest()
 	k := tailVersion{commit: c, onlyAdds: onlyAdds(c)}
 	n := len(t.versions)
 	if c.Version == 0 && c.Metadata != nil { // there was no table before
@@ -233,41 +230,28 @@ func (t *tail) add(c *deltalog.Commit, table string) {
 		}
 	} else {
 		t.restart(k, c.Version, table)
-		t.undelivered = append(t.undelivered, nil)
+		t.moves = append(t.moves, nil)
 	}
 	t.wholeBytes += wholeSize(c)
 	t.reduce()
-	t.undelivered = append(t.undelivered, c)
+	t.moves = append(t.moves, c)
 }
 
-// deliver returns when moved has been called with all commits so far.
-func (t *tail) deliver() {
+// takeMoves returns the commits and gaps since its last call.
+func (t *tail) takeMoves() []*deltalog.Commit {
 	t.mu.Lock()
-	t.unlockAndDeliver()
+	defer t.mu.Unlock()
+	moves := t.moves
+	t.moves = nil
+	return moves
 }
 
-// unlockAndDeliver ends a change of the tail. When it returns, moved has been called with all commits so far, by this
-// goroutine or by another one.
-func (t *tail) unlockAndDeliver() {
+// noteLatest ends a change of the tail. The caller holds mu.
+func (t *tail) noteLatest() {
 	// A transaction that began long ago may have made an empty tail start over. That must not move latest back.
 	if s := t.stateOf(t.newest()); s != nil &&
 		(t.latest == nil || s.Version >= t.latest.Version || !t.movedAt.Before(t.latestAt)) {
 		t.latest, t.latestAt = s, t.movedAt
-	}
-	if t.moved == nil {
-		t.undelivered = nil
-		t.mu.Unlock()
-		return
-	}
-	t.mu.Unlock()
-	_ = t.delivering.Acquire(context.Background(), 1) // fails only if the context ends
-	defer t.delivering.Release(1)
-	t.mu.Lock()
-	commits := t.undelivered
-	t.undelivered = nil
-	t.mu.Unlock()
-	for _, c := range commits {
-		t.moved(c)
 	}
 }
 

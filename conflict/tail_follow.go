@@ -46,7 +46,7 @@ func (c *Committer) readOn(ctx context.Context, names int) (found int, err error
 	}
 	table := state.Metadata.ID
 	for ; found < names && errs[found] == nil; found++ {
-		c.tail.add(commits[found], table)
+		c.advance(commits[found], table)
 		if m := commits[found].Metadata; m != nil {
 			table = m.ID
 		}

@@ -135,6 +135,39 @@ func TestRoundTripsOfManyAppenders(t *testing.T) {
 	})
 }
 
+// So do callers that work for a while between two appends, and begin at different times.
+func TestRoundTripsOfAppendersThatWork(t *testing.T) {
+	for _, work := range []time.Duration{time.Millisecond, 7 * time.Millisecond, 10 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			store := storetest.Distant(newTimedStore(t))
+			g := newGroup(t, store, GroupOptions{})
+			defer g.Close()
+			begin(t, g)
+			trips, sent := store.Trips(func() {
+				var callers sync.WaitGroup
+				for i := range 64 {
+					time.Sleep(time.Microsecond)
+					callers.Go(func() {
+						for j := range 10 {
+							time.Sleep(work)
+							txn := begin(t, g)
+							txn.Actions = parse(t, add(fmt.Sprint(i, "-", j)))
+							if _, err := g.Commit(t.Context(), txn); err != nil {
+								t.Error(err)
+							}
+						}
+					})
+				}
+				callers.Wait()
+			})
+			t.Logf("%s of work: %d round trips and %d requests", work, trips, len(sent))
+			if trips > 14 {
+				t.Errorf("with %s of work, 640 appends took %d round trips", work, trips)
+			}
+		})
+	}
+}
+
 // A store is tested once, however many committers are opened on it.
 func TestAStoreIsProbedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -29,22 +29,30 @@ type Policy struct {
 	Clock  Clock          // nil means Machine
 	Random func() float64 // returns at least 0 and less than 1; nil means math/rand/v2
 	Turns  Turns          // nil means that the work neither claims a turn nor yields to others
+	// IsForeign decides [Loss].Foreign; nil means that this is never known.
+	IsForeign func(loss error) bool
 	// GivesWay is set for work that holds up other work. It is asked after each loss but the first, and again if a turn
 	// has not helped. If it returns true, Do returns the loss.
 	GivesWay func(loss error, hadTurn bool) bool
 }
 
-// Turns keeps writers from starving each other. Package pacing implements it.
+// A Loss describes an attempt that has lost.
+type Loss struct {
+	Took    time.Duration
+	Foreign bool // the winner is another process, so it is no use to hold up the writers of this one
+}
+
+// Turns keeps writers from starving each other. Package claims implements it.
 type Turns interface {
 	// Begin waits for the writers that have asked for a turn. The result may be nil.
-	Begin(ctx context.Context) Turn
+	Begin(ctx context.Context, b *Budget) Turn
 }
 
 // A Turn is the place of some work among the writers.
 type Turn interface {
-	// Lost asks others to wait, and waits for those that asked earlier, as long as the budget lasts. attempt is how
-	// long the last attempt took. If the result is false, the caller backs off before the next.
-	Lost(ctx context.Context, attempt time.Duration, b *Budget) (atOnce bool)
+	// Lost asks others to wait, and waits for those that asked earlier, as long as the budget lasts. If the result
+	// is false, the caller backs off before the next.
+	Lost(ctx context.Context, loss Loss, b *Budget) (atOnce bool)
 	End()
 }
 
@@ -55,7 +63,7 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 	waits := Waits{First: firstWait, Longest: longestWait, Clock: clock, Random: p.Random}
 	var turn Turn
 	if p.Turns != nil {
-		turn = p.Turns.Begin(ctx)
+		turn = p.Turns.Begin(ctx, budget)
 	}
 	if turn != nil {
 		defer turn.End()
@@ -70,6 +78,7 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 			return err
 		}
 		budget.Lose()
+		loss := Loss{Took: clock.Now().Sub(began), Foreign: p.IsForeign != nil && p.IsForeign(err)}
 		switch {
 		case lost == 1 && budget.Spent():
 			return err
@@ -78,7 +87,7 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 			return budget.GiveUp(lost, err)
 		case givesWay(err, false):
 			return err
-		case turn != nil && turn.Lost(ctx, clock.Now().Sub(began), budget):
+		case turn != nil && turn.Lost(ctx, loss, budget):
 		case turn != nil && givesWay(err, true):
 			return err
 		default:

@@ -1,28 +1,44 @@
-// Package pacing decides whose turn it is: when a writer may write a version, and when it gives up.
+// Package pacing decides when a writer writes, waits, asks others to wait, or gives up. This comment also explains the
+// waiting of the library as a whole.
+//
+// # The rule
+//
+// A call waits only for what it depends on, and every wait ends with the call's context. No wait makes a commit right:
+// the log and the conflict checks do that alone. So any wait may be cut short, and any claim may be lost.
+//
+// # Where a call waits
+//
+//	for                           where                  for how long
+//	the group before its own      gather.Queue           one commit, and half a second for a rerun in it
+//	rows that a slow call needs   change.reservations    one run of that call, and only if it changes these rows
+//	its turn, after conflicts     retry.Policy           while earlier claims stand, within its retry.Budget
+//	its version                   conflict's unit        as [Next] says, within the committer's budget
+//
+// The first two are within a process, where the rows of all calls are known. The others are among processes, which meet
+// only in the store. Compactions take a lease instead, and do nothing while another process has it.
+//
+// # Among processes
 //
 // Writers race, and the last winner usually wins again, because it knows the newest version first. It never notices the
-// losers, because a lost attempt leaves nothing in the log. So a writer that needs others to wait leaves a claim: a
-// small file that it renews. There is one rule: a writer waits for the claims whose names come before its own.
+// losers, because a lost attempt leaves nothing in the log. So a loser first backs off at random, which is free. If it
+// keeps losing, it leaves a claim in the store, and others wait for the claims before their own. A pause is a claim
+// that comes before all others. Other engines make no claims, so writers also wait unasked: they rest after a run of
+// commits, and keep the table's interval between versions. Pauses and intervals count against no budget.
 //
-//	name in _delta_log/_deltaskip/claims      made by                                      holds
-//	0-1-pause-v1-TIME-ID.LEASE                a pause                                      all versions
-//	0-2-log-v1-TIME-ID.LEASE                  a commit that keeps losing races, a restore  all versions
-//	TIME-ID.LEASE                             a change that keeps losing conflicts         changes that begin
+// [Next] is a function from these [Facts] and the time to a [Step]. This package reads no clock and no store, draws no
+// random number, and starts no goroutine. [Attempts], [Rest] and [Tenure] only remember what they are told. Package
+// claims keeps the files, and package conflict carries out the steps. So a simulator can play it all by its own clock.
 //
-// TIME is in microseconds, with 20 digits. LEASE is a duration such as 3000ms: a claim whose file hasn't changed for so
-// long is that of a writer that died. The content only makes each renewal differ. Any other name with a lease counts by
-// its place in the order, so later releases can add kinds, and the first release honors all of these in its changes.
+// # Rejected alternatives
 //
-// Within a process, changes wait for a claim on rows only for a few of its attempts at a time.
+// A lock in the store would cost two round trips for each commit, and Spark wouldn't take it. A strict queue of claims
+// leaves the log idle between any two turns, so claims of about the same age race. Backoff that grows with lost races
+// delays most the writers that have waited longest.
 //
-// Busy writers list the claims now and then, while they work. A pause, or a restore that still loses, is also announced
-// by a version, which each writer has to read before it can write the next. Other engines make no claims, so writers
-// also rest unasked: after a run of commits, and for the table's least time between versions.
+// Locking rows as they are read would need a search for deadlocks, and would let a hot row change once in a version. A
+// rerun on the writes of the group lets it change hundreds of times. Rerunning slow functions there, too, makes the
+// whole queue wait for each. So only slow functions reserve rows, all at once, and by what their last run has read.
 //
-//	Line    one for each committer      the claims of others
-//	Claim   one for each wait           a claim of this process
-//	Rest    one for each committer      the unasked waits
-//	Pacer   one for each transaction    waits after lost races and failures of the store; the budget
-//
-// Nothing here affects what is committed. Claims are advice, and errors of the store only make them void.
+// Claims don't name rows. Each writer would have to read each claim instead of listing them, and older releases would
+// still wait for all. So a change that keeps losing to another process holds up all changes of that process for a turn.
 package pacing

@@ -13,20 +13,20 @@ const (
 	// turnShare times the duration of an attempt. This gives two committers turns of about 20 commits, and thirty
 	// committers turns of hardly more than minRun.
 	turnShare = 200
-	// turnPause is how long a committer leaves the log alone after a turn, as a multiple of the duration of an attempt.
-	// In that time, others finish their wait, read the log and write.
-	turnPause = raceWaits + 3
+	// restAttempts is how long a committer leaves the log alone after a turn, as a multiple of the duration of an
+	// attempt. In that time, others finish their wait, read the log and write.
+	restAttempts = raceWaits + 3
 )
 
 // A Rest keeps committers from starving each other. The last winner already knows the newest version, while all others
-// have to read it first. Without a pause it would win one race after another, and never notice the committers that
+// have to read it first. Without a rest it would win one race after another, and never notice the committers that
 // lose. So after some commits it leaves the log alone for a moment. Time that it spends on other work counts towards
-// this pause.
+// this rest.
 //
-// A pause may leave the log idle, so turns are long if there are few committers. The longer a committer had to wait for
+// A rest may leave the log idle, so turns are long if there are few committers. The longer a committer had to wait for
 // its turn, the more others there are, and the shorter its turn is. A committer that has noticed no others, and leaves
 // the log free for most of the time, makes runs that are twice as long. Others have a chance in each of its gaps, and
-// its pauses then delay less than one call in a hundred.
+// its rests then delay less than one call in a hundred.
 //
 // The zero Rest is ready for use. It is safe for concurrent use.
 type Rest struct {
@@ -42,30 +42,30 @@ type Rest struct {
 	pacedFrom    time.Time
 }
 
-// begin returns how long the next transaction is to wait before its first attempt.
-func (r *Rest) begin(now time.Time) time.Duration {
+// Begin returns how long the next transaction is to wait before its first attempt.
+func (r *Rest) Begin(now time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	length := min(max(int(turnShare*r.attempt/max(r.waited, 1)), minRun), maxRun)
-	pause, since := turnPause*r.attempt, now.Sub(r.ended)
+	rest, since := restAttempts*r.attempt, now.Sub(r.ended)
 	if length == maxRun && r.free > time.Duration(r.commits)*r.attempt {
 		length = 2 * maxRun
 	}
 	switch {
-	case since >= pause, since < 0: // since < 0: the clock was set back
+	case since >= rest, since < 0: // since < 0: the clock was set back
 		r.commits = 0
 	case r.commits >= length:
 		r.commits = 0
-		return pause - since
+		return rest - since
 	default:
 		r.free += since
 	}
 	return 0
 }
 
-// end records that a transaction was committed. attempt is the duration of the successful attempt. waited is how long
+// End records that a transaction was committed. attempt is the duration of the successful attempt. waited is how long
 // the transaction waited for it after losing races; 0 if it lost none.
-func (r *Rest) end(now time.Time, attempt, waited time.Duration) {
+func (r *Rest) End(now time.Time, attempt, waited time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if waited > 0 {
@@ -89,8 +89,8 @@ func (r *Rest) InARow() int {
 // rivalsStay is for how long after a lost race a committer assumes that it has rivals.
 const rivalsStay = 15 * time.Second
 
-// lost records a lost race.
-func (r *Rest) lost(now time.Time) {
+// Lost records a lost race.
+func (r *Rest) Lost(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lostAt = now
@@ -106,9 +106,9 @@ func (r *Rest) HasRivals(now time.Time) bool {
 	return now.Sub(r.lostAt) < rivalsStay
 }
 
-// After returns how much is left of an interval that began when a version was written. written is by the clock of the
+// IntervalEnds returns the end of an interval that began when a version was written. written is by the clock of the
 // version's writer. If that clock is ahead, the interval begins when this committer first asks.
-func (r *Rest) After(version int64, written, now time.Time, interval time.Duration) time.Duration {
+func (r *Rest) IntervalEnds(version int64, written, now time.Time, interval time.Duration) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pacedFrom.IsZero() || r.pacedVersion != version {
@@ -117,5 +117,5 @@ func (r *Rest) After(version int64, written, now time.Time, interval time.Durati
 	if r.pacedFrom.After(now) {
 		r.pacedFrom = now
 	}
-	return max(interval-now.Sub(r.pacedFrom), 0)
+	return r.pacedFrom.Add(interval)
 }

@@ -96,7 +96,9 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 		return x.result, err
 	}
 	defer x.cleanUp(ctx)
-	policy := retry.Policy{Budget: x.budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns}
+	policy := retry.Policy{
+		Budget: x.budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns, IsForeign: x.table.IsForeign,
+	}
 	if x.group != nil {
 		policy.GivesWay = x.group.givesWay
 	}

@@ -13,15 +13,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 const (
@@ -44,12 +41,6 @@ const (
 	besidePause = 500 * time.Millisecond
 	// autoMemory is the most that sorting gets of the budget. The program has its own work to do.
 	autoMemory = 160 << 20
-
-	// leaseName is a file that exists while a process compacts. It only saves work: of two compactions of one file, the
-	// log lets one commit. Its holder writes it again three times in a leaseTime, so an older file is that of a process
-	// that has died.
-	leaseName = "_delta_log/_deltaskip/compacting"
-	leaseTime = 30 * time.Second
 )
 
 // Automatic reports whether a table asks for automatic compaction, by the property delta.autoOptimize.autoCompact.
@@ -146,7 +137,7 @@ func isHarmless(err error) bool {
 
 // compact compacts if it gets the lease.
 func (a *Auto) compact(ctx context.Context, c *compactor) error {
-	release, err := takeLease(ctx, a.table.Source.Table)
+	release, err := claims.LeaseCompaction(ctx, a.table.Source.Table)
 	if release == nil {
 		return err
 	}
@@ -209,40 +200,6 @@ func (c *compactor) repeatUntil(ctx context.Context, done <-chan struct{}) error
 			return err
 		}
 	}
-}
-
-// takeLease takes the lease, and renews it until release is called. release is nil if another process holds the lease.
-func takeLease(ctx context.Context, store logstore.Store) (release func(), err error) {
-	holder := []byte(uuid.NewString()) // by it, the store recognizes its own retry
-	if err = store.PutIfAbsent(ctx, leaseName, holder); errors.Is(err, logstore.ErrExists) {
-		_, lease, unreadable := store.Get(ctx, leaseName, 1<<10)
-		if unreadable != nil || time.Since(lease.ModTime).Abs() < leaseTime { // this machine's clock may be behind
-			return nil, nil
-		}
-		err = store.Put(ctx, leaseName, holder)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("compaction: creating %s: %w", leaseName, err)
-	}
-	held, end := context.WithCancel(ctx)
-	var renewing sync.WaitGroup
-	renewing.Go(func() {
-		for {
-			select {
-			case <-held.Done():
-				return
-			case <-time.After(leaseTime / 3):
-				_ = store.Put(held, leaseName, holder) // at worst, another process does the same work
-			}
-		}
-	})
-	return func() {
-		end()
-		renewing.Wait()
-		cleanup.Run(ctx, func(ctx context.Context) {
-			_ = store.Delete(ctx, leaseName) // if this fails, the lease runs out
-		})
-	}, nil
 }
 
 // planAutomatic chooses the files to merge, as described at [Auto].

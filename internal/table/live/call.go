@@ -201,6 +201,7 @@ func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.
 	committed, err := c.table.versions.Commit(ctx, txn)
 	if err == nil {
 		c.current = true
+		c.table.own.add(committed.Version)
 	}
 	return committed, err
 }

@@ -17,9 +17,9 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -78,7 +78,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table.Cache = s.rows.cache
 	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
 	s.table.Validate = s.Validate
-	s.table.Turns = pacing.LineFor(ctx, log.Guarded())
+	s.table.Turns = claims.LineFor(ctx, log.Guarded(), o.Commit.Clock)
 	return s
 }
 

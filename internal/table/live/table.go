@@ -11,8 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -22,7 +22,7 @@ type Table struct {
 	Source  rows.Source
 	Zone    *time.Location   // of the table's writers, as in [rows.Options]
 	Cache   *filecache.Cache // indexes of keys; nil means that none are kept
-	Turns   *pacing.Line     // the table's place among writers of the same rows; nil means that it takes no turns
+	Turns   *claims.Line     // the table's place among writers of the same rows; nil means that it takes no turns
 	Report  func(error)      // is told of errors that change no result
 	Vectors VectorCosts
 	// Life ends when the table is being closed, and has no more time for calls and for work in the background.
@@ -36,6 +36,7 @@ type Table struct {
 	versions Versions
 	readers  Readers
 	watched  watched
+	own      ownVersions
 	stored   atomic.Pointer[Stored]
 }
 

@@ -28,6 +28,8 @@
 //  4. For every conflict, an oracle that knows the rows decides whether it was needless. It was, if the transaction
 //     would have changed the rows of the newest version in the same way, and its actions could have been applied there.
 //     If a conflict names rows, they must really conflict.
+//  5. In runs with claims and pauses (turns.go), no writer passes a pause that it has read, and every writer ends,
+//     although some holders die.
 //
 // The simulator itself has two invariants. A seed and a mode determine a run completely, whatever the checker's
 // goroutines do. And no expected result is computed by the code under test, except for deletion vectors and the JSON of

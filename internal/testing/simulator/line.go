@@ -2,10 +2,12 @@ package simulator
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -46,6 +48,9 @@ type delay struct {
 // to returns a store at the end of the line, with a guard at its beginning.
 func (l *line) to(s logstore.Store) logstore.Store {
 	return hedge.Store(storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
+		if strings.HasPrefix(c.Name, claims.Dir) { // turns.go times these
+			return nil
+		}
 		wait := l.next(c.Name)
 		return func(ctx context.Context, do func() error) error {
 			select {

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -33,6 +34,8 @@ type Config struct {
 	Store logstore.Store
 	// Slow adds stragglers and silence to the faults. The run then needs a bubble of testing/synctest.
 	Slow bool
+	// Turns makes commits so slow that writers make claims, and adds pauses. The run then needs a bubble, too.
+	Turns bool
 }
 
 // A Mode is a named set of options for the checks.
@@ -65,6 +68,8 @@ type Report struct {
 	Conflicts    int
 	Unknown      int // transactions whose writers never learned the outcome
 	Failed       int // because of the store, or because the writer gave up
+	// Claims and Pauses count those that were made, Deaths those that were left behind, and Held the waits for a pause.
+	Claims, Pauses, Deaths, Held int
 	// Needless counts conflicts of transactions that a perfect oracle, which knows the rows, would have let commit with
 	// the same file actions. Redoable counts conflicts where the transaction would change the rows in the same way, but
 	// would have to rewrite their files.
@@ -83,6 +88,10 @@ func (r *Report) Add(o Report) {
 	r.Conflicts += o.Conflicts
 	r.Unknown += o.Unknown
 	r.Failed += o.Failed
+	r.Claims += o.Claims
+	r.Pauses += o.Pauses
+	r.Deaths += o.Deaths
+	r.Held += o.Held
 	r.Needless += o.Needless
 	r.Redoable += o.Redoable
 	r.Blameless += o.Blameless
@@ -151,7 +160,7 @@ func play(ctx context.Context, c Config) (*run, error) {
 	r := &run{
 		Config: c, works: map[string]*work{}, acks: map[string]int64{},
 		open:   map[string][]*conflict.OutcomeUnknownError{},
-		stage:  &stage{d: newDice(c.Seed, 1), now: time.UnixMilli(1_700_000_000_000)},
+		stage:  &stage{d: newDice(c.Seed, 1)},
 		level:  pick(d, conflict.Serializable, conflict.WriteSerializable),
 		faulty: d.once(3), keeps: newDice(c.Seed, 6).once(2),
 		world: &world{
@@ -161,6 +170,9 @@ func play(ctx context.Context, c Config) (*run, error) {
 	r.report.Why, r.report.Faults = map[string]int{}, r.faulty
 	if c.Store == nil {
 		r.world.store = &storetest.Mem{}
+	}
+	if c.Turns {
+		r.stage.turns = &turns{run: r, files: map[string]claimFile{}}
 	}
 	if err := r.create(ctx, newDice(c.Seed, 2)); err != nil {
 		return r, err
@@ -296,7 +308,10 @@ func (r *run) transaction(ctx context.Context, a *actor, number int64, cache *co
 		a.cancel = cancel
 		return committer.Commit(ctx, w.txn)
 	}
+	a.read = at.number
+	ctx, endPause := r.stage.turns.mayPause(ctx, a, w, newDice(r.Seed, 8, uint64(number)))
 	done, err := commit()
+	endPause(done, err)
 	var open *conflict.OutcomeUnknownError
 	for err != nil && errors.As(err, &open) {
 		r.open[w.name] = append(r.open[w.name], open)
@@ -338,9 +353,14 @@ func (r *run) committer(
 		o.Retries = pick(d, -1, 0, 50)
 	}
 	a.cached = false
+	if r.Turns {
+		o.Budget = time.Hour // the waits of all actors add up on one clock
+		o.Observer = r.stage.turns
+	}
+	log := deltalog.Open(a.store(lazyStore{r.world.store, r.world}), deltalog.Options{Workers: 1})
+	a.claims = claims.NewLine(log.Guarded(), a)
 	var err error
-	a.committer, err = conflict.NewCommitter(ctx,
-		deltalog.Open(a.store(lazyStore{r.world.store, r.world}), deltalog.Options{Workers: 1}), o)
+	a.committer, err = conflict.NewCommitter(a.claims.Offer(ctx), log, o)
 	return a.committer, err
 }
 

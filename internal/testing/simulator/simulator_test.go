@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -49,6 +50,7 @@ func TestSimulator(t *testing.T) {
 			for i := range runs {
 				synctest.Test(t, func(t *testing.T) {
 					c := Config{Seed: *seedFlag + uint64(i), Mode: mode, Slow: true}
+					c.Turns = c.Seed%4 == 1
 					r, err := Run(t.Context(), c)
 					total.Add(r)
 					if !r.Faults {
@@ -135,6 +137,31 @@ func TestRunsRepeat(t *testing.T) {
 		if histories[0] != histories[1] {
 			t.Errorf("seed %d, mode %s: two runs differ:\n%s\n%s", seed, mode.Name, histories[0], histories[1])
 		}
+	}
+}
+
+// TestTurns checks that runs have claims, pauses and dead holders, and that a seed determines these, too.
+func TestTurns(t *testing.T) {
+	var total Report
+	for seed := range uint64(cmp.Or(*runsFlag, 24)) {
+		var histories [2]string
+		for i := range histories {
+			synctest.Test(t, func(t *testing.T) {
+				r, err := play(t.Context(), Config{Seed: seed, Mode: Modes[1], Turns: true})
+				if err != nil {
+					t.Fatalf("seed %d: %v", seed, err)
+				}
+				histories[i] = r.history()
+				total.Add(r.report)
+			})
+		}
+		if histories[0] != histories[1] {
+			t.Errorf("seed %d: two runs differ:\n%s\n%s", seed, histories[0], histories[1])
+		}
+	}
+	t.Logf("%d claims, %d pauses, %d deaths, %d waits", total.Claims, total.Pauses, total.Deaths, total.Held)
+	if total.Claims <= total.Pauses || total.Deaths == 0 || total.Held == 0 {
+		t.Error("the runs lack one of these")
 	}
 }
 

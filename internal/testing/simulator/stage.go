@@ -9,10 +9,12 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -20,9 +22,10 @@ import (
 // A stage schedules the writers. One writer runs until it pauses, and then the dice choose the next one. Nothing else
 // affects the order in which they reach the log, so a seed determines it.
 type stage struct {
-	d    dice
-	now  time.Time
-	late []func() // writes that the store will still make, although their callers have been answered
+	d      dice
+	passed atomic.Int64 // nanoseconds since the beginning
+	turns  *turns       // nil unless the run has claims and pauses
+	late   []func()     // writes that the store will still make, although their callers have been answered
 }
 
 // An actor is a writer on the stage.
@@ -42,6 +45,8 @@ type actor struct {
 	seed   uint64
 
 	committer *conflict.Committer
+	claims    *claims.Line          // of the committer
+	read      int64                 // the version that its transaction has read
 	cache     *conflict.WinnerCache // of the committer alone; nil if writers share one
 	begun     *conflict.Transaction // the first that the committer began
 	name      string                // of the transaction that is being committed
@@ -67,6 +72,7 @@ func (s *stage) play(actors []*actor, body func(a *actor)) {
 		defer stop()
 	}
 	for len(active)+len(s.late) > 0 {
+		s.turns.settle()
 		if n := s.d.IntN(len(active) + len(s.late)); n < len(active) {
 			if _, more := active[n].resume(); !more {
 				active = slices.Delete(active, n, n+1)
@@ -83,12 +89,14 @@ func (s *stage) play(actors []*actor, body func(a *actor)) {
 // pause lets others run. It must be called from the actor's own goroutine.
 func (a *actor) pause() { a.yield(struct{}{}) }
 
-// Now and Sleep make an actor a [conflict.Clock]. Only sleeping advances this clock.
-func (a *actor) Now() time.Time { return a.stage.now }
+// Now and Sleep make an actor a [conflict.Clock]. Only sleeping and slow commits advance this clock.
+func (a *actor) Now() time.Time { return beginning.Add(time.Duration(a.stage.passed.Load())) }
+
+var beginning = time.UnixMilli(1_700_000_000_000)
 
 // Sleep implements [conflict.Clock].
 func (a *actor) Sleep(ctx context.Context, d time.Duration) error {
-	a.stage.now = a.stage.now.Add(d)
+	a.stage.passed.Add(int64(d))
 	a.pause()
 	return ctx.Err()
 }
@@ -107,6 +115,8 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 	return stepped{storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
 		inLog := path.Dir(c.Name) == deltalog.Dir
 		switch {
+		case strings.HasPrefix(c.Name, claims.Dir):
+			return a.stage.turns.request(a, c)
 		case c.Op == storetest.List:
 			a.epoch++
 			a.pause()
@@ -114,6 +124,7 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 				return storetest.Fail(errDown)
 			}
 		case c.Op == storetest.PutIfAbsent && inLog:
+			a.stage.turns.beforeCommit(a, c.Name)
 			a.pause()
 			if a.faulty {
 				return a.write(c.Name)

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 )
 
 func (a *app) pauseCommand() *cobra.Command {
@@ -72,7 +72,7 @@ func (a *app) pause(ctx context.Context, name string, command []string) error {
 // stop, and the pause lasts until it has.
 func (a *app) runPaused(ctx context.Context, command []string) (*os.ProcessState, error) {
 	program := exec.CommandContext(ctx, command[0], command[1:]...)
-	program.Env = append(os.Environ(), pacing.PauseVariable+"="+pacing.PausesIn(ctx))
+	program.Env = append(os.Environ(), claims.PauseVariable+"="+claims.PausesIn(ctx))
 	program.Cancel = func() error {
 		if program.Process.Signal(syscall.SIGTERM) != nil { // Windows has no signals
 			return program.Process.Kill()

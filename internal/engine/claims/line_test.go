@@ -1,4 +1,4 @@
-package pacing
+package claims
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -43,9 +44,9 @@ func TestWorkThatAlwaysLosesGivesUpItsClaim(t *testing.T) {
 	for _, exclusive := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			store := memstore.New()
-			ctx, turns := t.Context(), retry.Turns(NewLine(store))
+			ctx, turns := t.Context(), retry.Turns(NewLine(store, nil))
 			if exclusive {
-				ctx, turns = NewLine(store).Exclusive(ctx)
+				ctx, turns = NewLine(store, nil).Exclusive(ctx)
 			}
 			began, attempts := time.Now(), 0
 			var claimedUntil time.Duration
@@ -56,7 +57,8 @@ func TestWorkThatAlwaysLosesGivesUpItsClaim(t *testing.T) {
 				}
 				return errLost
 			}, isLost)
-			if !errors.Is(err, errLost) || attempts > 1000 || claimedUntil == 0 || claimedUntil > maxFirst+claimLease {
+			const longest = pacing.MaxFirst + claimLease
+			if !errors.Is(err, errLost) || attempts > 1000 || claimedUntil == 0 || claimedUntil > longest {
 				t.Errorf("%v after %d attempts, with a claim for %v", err, attempts, claimedUntil)
 			}
 		})
@@ -94,7 +96,7 @@ func TestClaimsOfDeadWritersDelayShortCallsOnce(t *testing.T) {
 					return storetest.Fail(errors.ErrUnsupported)
 				}
 				return nil
-			}))
+			}), nil)
 			done := 0
 			for done < 100 && time.Since(began) < 2*maxLease {
 				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -103,7 +105,7 @@ func TestClaimsOfDeadWritersDelayShortCallsOnce(t *testing.T) {
 				}
 				cancel()
 			}
-			if waited := time.Since(began); waited < tt.want || waited > tt.want+2*maxPoll {
+			if waited := time.Since(began); waited < tt.want || waited > tt.want+2*pacing.MaxPoll {
 				t.Errorf("%s: %d calls took %v, want %v", name, done, waited, tt.want)
 			}
 		})
@@ -113,12 +115,12 @@ func TestClaimsOfDeadWritersDelayShortCallsOnce(t *testing.T) {
 func TestANewWriterDoesNotWaitForAnAbandonedPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
-		_, pause := NewLine(store).Pause(t.Context())
+		_, pause := NewLine(store, nil).Pause(t.Context())
 		if err := pause.write(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []bool{true, false} {
-			l := NewLine(store)
+			l := NewLine(store, nil)
 			if l.Look(t.Context()); l.ForVersion(true).Paused != want || len(claimsIn(t, store)) > 0 != want {
 				t.Errorf("%+v, %v", l.ForVersion(true), claimsIn(t, store))
 			}
@@ -132,13 +134,13 @@ func TestClaimsGoByKindAndThenByAge(t *testing.T) {
 		ctx, store := t.Context(), memstore.New()
 		var claims []*Claim
 		for _, newClaim := range []func(*Line) *Claim{
-			func(l *Line) *Claim { return l.Begin(ctx).(*Claim) },
+			func(l *Line) *Claim { return l.Begin(ctx, &retry.Budget{}).(*Claim) },
 			(*Line).ForCommit,
 			(*Line).ForCommit,
 			func(l *Line) *Claim { _, pause := l.Pause(ctx); return pause },
 		} {
-			time.Sleep(overdue + time.Millisecond)
-			c := newClaim(NewLine(store))
+			time.Sleep(pacing.Overdue + time.Millisecond)
+			c := newClaim(NewLine(store, nil))
 			if err := c.Raise(ctx); err != nil {
 				t.Fatal(err)
 			}
@@ -152,9 +154,9 @@ func TestClaimsGoByKindAndThenByAge(t *testing.T) {
 				t.Errorf("claim %d: %+v", i, h)
 			}
 		}
-		child := NewLine(store)
+		child := NewLine(store, nil)
 		child.inherited = []string{claims[3].name}
-		if child.Look(ctx); child.ForVersion(true).Held || !child.ForVersion(false).Held {
+		if child.Look(ctx); child.ForVersion(true).Ahead > 0 || !child.ForVersion(false).Paused {
 			t.Error("the command of a pause commits its own transactions, and collects no others")
 		}
 	})
@@ -165,7 +167,7 @@ func TestACommandInheritsAllPausesAroundIt(t *testing.T) {
 		a, b := memstore.New(), memstore.New()
 		t.Setenv(PauseVariable, "")
 		for _, store := range []logstore.Store{a, b, a} { // each is the command of the one before
-			ctx, pause := NewLine(store).Pause(t.Context())
+			ctx, pause := NewLine(store, nil).Pause(t.Context())
 			if err := pause.Raise(ctx); err != nil {
 				t.Fatal(err)
 			}
@@ -174,8 +176,8 @@ func TestACommandInheritsAllPausesAroundIt(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		for i, store := range []logstore.Store{a, b} {
-			command := NewLine(store)
-			if command.Look(t.Context()); command.ForVersion(true).Held {
+			command := NewLine(store, nil)
+			if command.Look(t.Context()); command.ForVersion(true).Ahead > 0 {
 				t.Errorf("table %d: the command waits for its own pause", i)
 			}
 		}
@@ -187,7 +189,7 @@ func TestAPauseDoesNotSpendTheBudgetOfAChange(t *testing.T) {
 	for _, ownPause := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, store := t.Context(), memstore.New()
-			l, holder := NewLine(store), NewLine(store)
+			l, holder := NewLine(store, nil), NewLine(store, nil)
 			if ownPause {
 				holder = l
 			}
@@ -234,19 +236,19 @@ func FuzzNamesOfClaims(f *testing.F) {
 // The work makes a change of its own in each attempt, so that change can't wait for the end of the claim.
 func TestChangesWaitForAClaimOfTheirProcessForOneWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, l := t.Context(), NewLine(memstore.New())
+		ctx, l := t.Context(), NewLine(memstore.New(), nil)
 		const attempt = time.Second
 		var waits []time.Duration
 		err := retry.Policy{Turns: l}.Do(ctx, func() error {
 			time.Sleep(attempt)
 			began := time.Now()
-			l.Begin(ctx)
+			l.Begin(ctx, &retry.Budget{})
 			if waits = append(waits, time.Since(began)); len(waits) < 8 {
 				return errLost
 			}
 			return nil
 		}, isLost)
-		const window = attemptsPerWindow * attempt
+		const window = pacing.AttemptsPerWindow * attempt
 		if err != nil || !slices.Equal(waits, []time.Duration{0, 0, 0, window, 0, 0, 0, window}) {
 			t.Errorf("%v, and the changes have waited for %v", err, waits)
 		}
@@ -257,16 +259,16 @@ func TestChangesWaitForAClaimOfTheirProcessForOneWindow(t *testing.T) {
 func TestChangesWaitInLineWithAClaimOfTheirProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, store := t.Context(), memstore.New()
-		earlier := NewLine(store).Begin(ctx)
-		earlier.Lost(ctx, time.Millisecond, &retry.Budget{})
+		earlier := NewLine(store, nil).Begin(ctx, &retry.Budget{})
+		earlier.Lost(ctx, retry.Loss{Took: time.Millisecond}, &retry.Budget{})
 		time.Sleep(time.Millisecond)
-		l := NewLine(store)
+		l := NewLine(store, nil)
 		var work sync.WaitGroup
 		defer work.Wait()
 		work.Go(func() {
-			later := l.Begin(ctx)
+			later := l.Begin(ctx, &retry.Budget{})
 			defer later.End()
-			later.Lost(ctx, time.Millisecond, &retry.Budget{})
+			later.Lost(ctx, retry.Loss{Took: time.Millisecond}, &retry.Budget{})
 		})
 		synctest.Wait()
 		var ended atomic.Bool
@@ -294,7 +296,7 @@ func TestRenewalsAreASecondApartAndOutlastASilentOne(t *testing.T) {
 				return storetest.Delay(nil)
 			}
 			return nil
-		}))
+		}), nil)
 		_, pause := l.Pause(ctx)
 		for _, c := range []*Claim{pause, l.ForCommit()} {
 			writes = nil
@@ -321,7 +323,7 @@ func TestSilentDeletionOfAClaimDoesNotHoldALook(t *testing.T) {
 		if err := files.Put(t.Context(), Dir+"/dead.3000ms", nil); err != nil {
 			t.Fatal(err)
 		}
-		l := NewLine(storetest.Faulty(files, storetest.OnCall(storetest.Delete, 1, storetest.Delay(nil))))
+		l := NewLine(storetest.Faulty(files, storetest.OnCall(storetest.Delete, 1, storetest.Delay(nil))), nil)
 		l.Look(t.Context())
 		time.Sleep(claimLease)
 		began := time.Now()

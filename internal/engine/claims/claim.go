@@ -1,4 +1,4 @@
-package pacing
+package claims
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
 const (
@@ -25,18 +26,6 @@ const (
 	renewalsPerLease       = 4
 	// leastRenewalGap keeps a claim within the limit of Google Cloud Storage, which is one write a second to a name.
 	leastRenewalGap = 1100 * time.Millisecond
-
-	// A writer that is first in line and still loses has a rival that doesn't look for claims, such as Spark. It must
-	// not hold up the writers that do. So it gives up its claim after maxFirst, or after attemptsAsFirst attempts if
-	// these take longer. A change of rows gives it up after maxLosses at the latest.
-	maxFirst        = 30 * time.Second
-	attemptsAsFirst = 3
-	maxLosses       = 3 * LookEvery
-
-	// Changes of the same process wait for a claim on rows for a window. It has time for the attempt that they have
-	// spoiled, for a whole one after that, and for the requests in between.
-	attemptsPerWindow = 3
-	minWindow         = 250 * time.Millisecond
 )
 
 // A Claim asks other writers to wait, from [Claim.Raise] to [Claim.End]. One goroutine uses it.
@@ -45,27 +34,21 @@ type Claim struct {
 	name      string
 	rank      string // its writer waits for the claims before this name
 	lease     time.Duration
-	onRows    bool
-	endless   bool
 	exclusive bool // it also holds the other commits of this process
-	losses    int  // since it last waited for another claim
 	stop      func()
 	withdrawn chan struct{} // is made when the claim is raised
 
 	// Line.mu protects these.
-	raised, waited time.Time
-	window         time.Duration // 0 while it holds no changes of its own process
-	windowEnds     time.Time
-	limit          time.Duration // for how long it may be first
+	raised time.Time
+	tenure pacing.Tenure
 }
 
 // newClaim returns a claim that isn't raised. Its place in line is that of this moment. The caller holds mu.
 func (l *Line) newClaim(prefix string, lease time.Duration) *Claim {
 	l.made++
-	name := fmt.Sprintf("%s%020d-%s-%d.%dms", prefix, time.Now().UnixMicro(), l.id, l.made, lease.Milliseconds())
-	return &Claim{
-		line: l, name: name, rank: name, lease: lease, onRows: prefix == rowsPrefix, limit: maxFirst,
-	}
+	name := fmt.Sprintf("%s%020d-%s-%d.%dms", prefix, l.clock.Now().UnixMicro(), l.id, l.made, lease.Milliseconds())
+	tenure := pacing.Tenure{OnRows: prefix == rowsPrefix, Endless: prefix == pausePrefix}
+	return &Claim{line: l, name: name, rank: name, lease: lease, tenure: tenure}
 }
 
 // ForCommit returns a claim for a transaction that has lost races. It waits only for claims that are much older, and
@@ -74,7 +57,7 @@ func (l *Line) ForCommit() *Claim {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.newClaim(logPrefix, claimLease)
-	c.rank = fmt.Sprintf("%s%020d", logPrefix, time.Now().Add(-overdue).UnixMicro())
+	c.rank = fmt.Sprintf("%s%020d", logPrefix, l.clock.Now().Add(-pacing.Overdue).UnixMicro())
 	return c
 }
 
@@ -110,7 +93,7 @@ func (l *Line) Pause(ctx context.Context) (context.Context, *Claim) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.newClaim(pausePrefix, PauseLease)
-	c.exclusive, c.endless = true, true
+	c.exclusive = true
 	if outer := claimIn(ctx, l); slices.Contains(l.own, outer) {
 		return outer.within(ctx), c
 	}
@@ -120,7 +103,7 @@ func (l *Line) Pause(ctx context.Context) (context.Context, *Claim) {
 // PausesIn returns [PauseVariable] for a command that runs in the pause of a context, and in those of this process.
 func PausesIn(ctx context.Context) string {
 	names := inheritedPauses()
-	if c := claimIn(ctx, nil); c != nil && c.endless {
+	if c := claimIn(ctx, nil); c != nil && c.tenure.Endless {
 		names = append(names, c.name)
 	}
 	return strings.Join(names, " ")
@@ -150,7 +133,8 @@ func (c *Claim) Raised() bool { return c.stop != nil }
 func (c *Claim) Raise(ctx context.Context) error {
 	l := c.line
 	l.mu.Lock()
-	c.raised, c.waited = time.Now(), time.Now()
+	c.raised = l.clock.Now()
+	c.tenure.Raised(c.raised)
 	c.withdrawn = make(chan struct{})
 	l.own = append(l.own, c)
 	l.mu.Unlock()
@@ -183,7 +167,8 @@ func (c *Claim) write(ctx context.Context, renewal int) error {
 	return safely(func() error { return c.line.store.Put(ctx, c.name, content) })
 }
 
-// renew keeps the claim alive until it ends or has used up its time, and then withdraws it.
+// renew keeps the claim alive until it ends or has used up its time, and then withdraws it. Renewals show that
+// the process lives, so they go by the machine's clock.
 func (c *Claim) renew(ctx context.Context, ended <-chan struct{}) {
 	defer c.withdraw(ctx)
 	gap := max(c.lease/renewalsPerLease, leastRenewalGap)
@@ -209,7 +194,7 @@ func (c *Claim) renew(ctx context.Context, ended <-chan struct{}) {
 func (c *Claim) spent() bool {
 	c.line.mu.Lock()
 	defer c.line.mu.Unlock()
-	return !c.endless && time.Since(c.waited) >= c.limit
+	return c.tenure.Over(c.line.clock.Now())
 }
 
 // leaveLine lets the other writers of this process go on.
@@ -235,22 +220,18 @@ func (c *Claim) withdraw(ctx context.Context) {
 	_ = safely(func() error { return c.line.store.Delete(ctx, c.name) }) // if this fails, the lease runs out
 }
 
-// enterWindow returns how long a change of the same process waits for the claim, and a channel that ends the wait. If
-// a window hasn't helped, changes go on for as long before the next one begins.
+// enterWindow returns how long a change of the same process waits for the claim, and a channel that ends the wait.
 func (c *Claim) enterWindow() (left time.Duration, withdrawn <-chan struct{}) {
 	c.line.mu.Lock()
 	defer c.line.mu.Unlock()
-	if now := time.Now(); c.window > 0 && now.After(c.windowEnds.Add(c.window)) {
-		c.windowEnds = now.Add(c.window)
-	}
-	return time.Until(c.windowEnds), c.withdrawn
+	return c.tenure.EnterWindow(c.line.clock.Now()), c.withdrawn
 }
 
 // Waited records that the writer has waited for its turn, which doesn't count as time in which it was first.
 func (c *Claim) Waited() {
 	c.line.mu.Lock()
 	defer c.line.mu.Unlock()
-	c.waited, c.losses = time.Now(), 0
+	c.tenure.Waited(c.line.clock.Now())
 }
 
 // End withdraws the claim, if it is raised.
@@ -262,21 +243,17 @@ func (c *Claim) End() {
 }
 
 // Begin implements [retry.Turns].
-func (c *Claim) Begin(context.Context) retry.Turn { return c }
+func (c *Claim) Begin(context.Context, *retry.Budget) retry.Turn { return c }
 
 // Lost implements [retry.Turn].
-func (c *Claim) Lost(ctx context.Context, attempt time.Duration, b *retry.Budget) (atOnce bool) {
-	if c.losses++; c.onRows && c.losses > maxLosses {
+func (c *Claim) Lost(ctx context.Context, loss retry.Loss, b *retry.Budget) (atOnce bool) {
+	c.line.mu.Lock()
+	c.tenure.Lost(loss)
+	c.line.mu.Unlock()
+	switch { // only this goroutine counts the losses
+	case c.tenure.OnRows && c.tenure.Hopeless():
 		c.End()
 		return false
-	}
-	c.line.mu.Lock()
-	c.limit = max(c.limit, attemptsAsFirst*attempt)
-	if c.onRows && c.losses > 1 && c.window == 0 { // the line alone hasn't helped
-		c.window = max(attemptsPerWindow*attempt, minWindow)
-	}
-	c.line.mu.Unlock()
-	switch {
 	case !c.Raised():
 		if c.Raise(ctx) != nil {
 			return false
@@ -287,5 +264,5 @@ func (c *Claim) Lost(ctx context.Context, attempt time.Duration, b *retry.Budget
 		c.line.Look(ctx) // a writer that began earlier may have made its claim later
 	}
 	c.line.await(ctx, c.name, b, c.Waited)
-	return c.losses <= maxLosses
+	return !c.tenure.Hopeless()
 }

@@ -1,0 +1,59 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+const (
+	// leaseName is a file that exists while a process compacts. It only saves work: of two compactions of one file, the
+	// log lets one commit. Its holder writes it again three times in a leaseTime, so an older file is that of a process
+	// that has died.
+	leaseName = "_delta_log/_deltaskip/compacting"
+	leaseTime = 30 * time.Second
+)
+
+// LeaseCompaction takes the lease, and renews it until release is called. release is nil if another process
+// holds the lease.
+func LeaseCompaction(ctx context.Context, store logstore.Store) (release func(), err error) {
+	holder := []byte(uuid.NewString()) // by it, the store recognizes its own retry
+	if err = store.PutIfAbsent(ctx, leaseName, holder); errors.Is(err, logstore.ErrExists) {
+		_, file, unreadable := store.Get(ctx, leaseName, 1<<10)
+		facts := pacing.Facts{Lease: &pacing.Lease{Renewed: file.ModTime, Length: leaseTime}}
+		if unreadable != nil || pacing.Next(facts, time.Now()).Act != pacing.Claim {
+			return nil, nil
+		}
+		err = store.Put(ctx, leaseName, holder)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("compaction: creating %s: %w", leaseName, err)
+	}
+	held, end := context.WithCancel(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for {
+			select {
+			case <-held.Done():
+				return
+			case <-time.After(leaseTime / 3):
+				_ = store.Put(held, leaseName, holder) // at worst, another process does the same work
+			}
+		}
+	})
+	return func() {
+		end()
+		renewing.Wait()
+		cleanup.Run(ctx, func(ctx context.Context) {
+			_ = store.Delete(ctx, leaseName) // if this fails, the lease runs out
+		})
+	}, nil
+}

@@ -1,0 +1,218 @@
+package claims
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Dir has the claims. Readers of the log ignore its subfolders.
+const Dir = "_delta_log/_deltaskip/claims"
+
+// These begin the names of claims, in their order.
+const (
+	pausePrefix = Dir + "/0-1-pause-v1-"
+	logPrefix   = Dir + "/0-2-log-v1-"
+	afterLog    = Dir + "/0-3" // the rank of a writer without a claim on the log
+	rowsPrefix  = Dir + "/"
+	afterAll    = Dir + "/\xff"
+)
+
+// PauseVariable is the environment variable by which the command of a pause knows that the pause is its own.
+// It has the names of claims with spaces between them, because such a command may be a pause itself.
+const PauseVariable = "DELTASKIP_PAUSE"
+
+const (
+	// maxLease is the longest time for which a dead writer delays others.
+	maxLease = 30 * time.Second
+	// abandoned is the age at which a claim is dropped at first sight. It allows for clocks that disagree.
+	abandoned = 10 * time.Minute
+	// maxClaims limits how many claims are read.
+	maxClaims = 1000
+)
+
+// A Line is what one writer knows of a table's claims. It is safe for concurrent use.
+type Line struct {
+	store     logstore.Store
+	clock     retry.Clock
+	id        string   // is in the names of this writer's claims
+	inherited []string // the pauses that this process runs in, of any table
+
+	mu       sync.Mutex
+	others   []*sighting   // of the last look, in order
+	own      []*Claim      // that are raised
+	ended    chan struct{} // closed and replaced when one of them ends
+	made     int           // claims so far
+	looking  chan struct{} // closed when the look that is under way ends; nil if there is none
+	lookedAt time.Time     // when the last look ended
+	trip     time.Duration // of the last look
+	commits  int           // since the last look began
+	yields   bool          // the next change waits for the claims that a busy writer's look has found
+	// A look is overdue while it has answered fewer suspicions than there are.
+	suspicions, answered int
+	announced            bool      // the log has announced a pause since the last look
+	pauseEnded           time.Time // when this writer learned that the last pause was over, by the machine's clock
+}
+
+// A sighting is a claim of another writer. Its lease outlasts the calls that wait: if each call began to count again,
+// calls whose deadlines are shorter than the lease of a dead writer would all fail.
+type sighting struct {
+	logstore.Entry
+	first, renewed time.Time // when this writer first saw the claim, and its present content
+	expired        bool
+}
+
+// NewLine returns the line of one writer of the table in a store. A nil clock means the machine's.
+func NewLine(store logstore.Store, clock retry.Clock) *Line {
+	return &Line{
+		store: store, clock: cmp.Or(clock, retry.Machine), id: uuid.NewString(),
+		inherited: inheritedPauses(), ended: make(chan struct{}),
+	}
+}
+
+type lineKey struct{}
+
+// Offer returns a context in which a new committer takes this line, instead of making its own.
+func (l *Line) Offer(ctx context.Context) context.Context {
+	return context.WithValue(ctx, lineKey{}, l)
+}
+
+// LineFor returns the line that a context offers, or a new one for a store.
+func LineFor(ctx context.Context, store logstore.Store, clock retry.Clock) *Line {
+	if l, ok := ctx.Value(lineKey{}).(*Line); ok {
+		return l
+	}
+	return NewLine(store, clock)
+}
+
+// Suspect records that there may be a new claim, so that the writer looks before its next version.
+func (l *Line) Suspect() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspicions++
+}
+
+// PauseAnnounced is like [Line.Suspect] after a commit that announces a pause.
+func (l *Line) PauseAnnounced() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspicions++
+	l.announced = true
+}
+
+// PausedSince reports whether a pause may have been in effect after a time.
+func (l *Line) PausedSince(t time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t)
+}
+
+// SincePause returns how long ago the last known pause was in effect.
+func (l *Line) SincePause() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.knowsPause() {
+		return 0
+	}
+	return time.Since(l.pauseEnded)
+}
+
+// knowsPause reports whether there is a pause, as far as the writer has looked.
+func (l *Line) knowsPause() bool {
+	isPause := func(s *sighting) bool { return !s.expired && strings.HasPrefix(s.Name, pausePrefix) }
+	isOwnPause := func(c *Claim) bool { return strings.HasPrefix(c.name, pausePrefix) }
+	return l.announced || slices.ContainsFunc(l.others, isPause) || slices.ContainsFunc(l.own, isOwnPause)
+}
+
+// MissedVersions records that the writer has skipped versions, which may have announced a pause. A writer that has
+// never looked is only beginning to read the log, and saves the request.
+func (l *Line) MissedVersions() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.lookedAt.IsZero() {
+		l.suspicions++
+	}
+}
+
+// ForVersion returns the claims before a version. If it has a transaction of this process, the process goes by the
+// first of its claims: transactions that were queued before the claim's own must get out of its way.
+func (l *Line) ForVersion(ownTransaction bool) pacing.Claims {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !ownTransaction {
+		return l.before(afterLog, false)
+	}
+	return l.before(l.rank(), true)
+}
+
+// HasClaimOnLog reports whether this process has asked others not to write versions.
+func (l *Line) HasClaimOnLog() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rank() < afterLog || l.inheritedRank() < afterLog
+}
+
+func (l *Line) rank() string {
+	rank := afterLog
+	for _, c := range l.own {
+		rank = min(rank, c.rank)
+	}
+	return rank
+}
+
+// inheritedRank returns the first pause that the process runs in, or a name after those of all claims.
+func (l *Line) inheritedRank() string {
+	for _, s := range l.others {
+		if !s.expired && slices.Contains(l.inherited, s.Name) {
+			return s.Name
+		}
+	}
+	return afterAll
+}
+
+// before returns the claims before a name. inherits says that the pause of the process lets it go first.
+func (l *Line) before(rank string, inherits bool) pacing.Claims {
+	known := pacing.Claims{Suspected: l.answered < l.suspicions, LookedAt: l.lookedAt, Trip: l.trip}
+	if inherits {
+		rank = min(rank, l.inheritedRank())
+	}
+	count := func(name string, since time.Time) {
+		if name >= rank {
+			return
+		}
+		known.Ahead++
+		known.Paused = known.Paused || strings.HasPrefix(name, pausePrefix)
+		if known.Ahead == 1 || since.Before(known.Since) {
+			known.Since = since
+		}
+	}
+	for _, s := range l.others {
+		if !s.expired {
+			count(s.Name, s.first)
+		}
+	}
+	for _, c := range l.own {
+		count(c.name, c.raised)
+	}
+	return known
+}
+
+// safely makes a request, and turns a panic of the store into an error.
+func safely(request func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("the store has panicked: %v", v)
+		}
+	}()
+	return request()
+}

@@ -1,0 +1,142 @@
+package claims
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Committing records that a commit begins, and looks for claims beside it if that is due. inTheWay says that others
+// may be losing to it. The caller calls the result, which waits for the look.
+func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.commits++
+	if !inTheWay || l.commits < pacing.LookEvery {
+		return func() {}
+	}
+	l.commits = 0
+	var looking sync.WaitGroup
+	looking.Go(func() {
+		l.Look(ctx)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.yields = true
+	})
+	return looking.Wait
+}
+
+// Look lists the claims, or waits for the listing that is under way. It deletes the claims that have expired.
+func (l *Line) Look(ctx context.Context) {
+	l.mu.Lock()
+	running, suspicions := l.looking, l.suspicions
+	if running != nil {
+		l.mu.Unlock()
+		select {
+		case <-running:
+		case <-ctx.Done():
+		}
+		return
+	}
+	l.looking = make(chan struct{})
+	l.commits = 0
+	l.mu.Unlock()
+
+	began := l.clock.Now()
+	entries, err := l.list(ctx)
+	var expired []string
+	l.mu.Lock()
+	if ctx.Err() == nil { // otherwise the listing was cut short, and proves nothing
+		l.lookedAt = l.clock.Now()
+		l.trip = l.lookedAt.Sub(began)
+		l.answered = suspicions
+		expired = l.note(entries, err == nil)
+	}
+	close(l.looking)
+	l.looking = nil
+	l.mu.Unlock()
+
+	if len(expired) > 0 {
+		l.deleteExpired(ctx, expired)
+	}
+}
+
+// deleteExpired deletes the claims of others. If a claim's writer lives, the next renewal brings the claim back.
+// Commits wait meanwhile, so the deletions get little time: this writer ignores the claims even if they stay.
+func (l *Line) deleteExpired(ctx context.Context, names []string) {
+	ctx, cancel := context.WithTimeout(ctx, claimLease)
+	defer cancel()
+	for _, name := range names {
+		_ = safely(func() error { return l.store.Delete(ctx, name) })
+	}
+}
+
+func (l *Line) list(ctx context.Context) (claims []logstore.Entry, err error) {
+	err = safely(func() error {
+		for e, err := range l.store.List(ctx, Dir, "") {
+			if err != nil || len(claims) == maxClaims {
+				return err
+			}
+			if leaseOf(e.Name) > 0 && !strings.Contains(e.Name, l.id) {
+				claims = append(claims, e)
+			}
+		}
+		return nil
+	})
+	return claims, err
+}
+
+// leaseOf returns the length of a claim's lease, or 0 if the name is not that of a claim.
+func leaseOf(name string) time.Duration {
+	length, _ := time.ParseDuration(strings.TrimPrefix(path.Ext(name), "."))
+	return max(min(length, maxLease), 0)
+}
+
+// note takes in a listing, and returns the claims that have just expired. A lease runs by the clock of the writer that
+// waits, so clocks need not agree. If the listing has failed, the known claims stay until their leases end.
+func (l *Line) note(entries []logstore.Entry, listed bool) (expired []string) {
+	now := l.lookedAt
+	if l.knowsPause() { // if it goes on, a later look moves the time
+		l.pauseEnded = time.Now()
+	}
+	l.announced = l.announced && l.answered < l.suspicions
+	if listed {
+		known := map[string]*sighting{}
+		for _, s := range l.others {
+			known[s.Name] = s
+		}
+		l.others = nil
+		for _, e := range entries {
+			s := cmp.Or(known[e.Name], &sighting{first: now})
+			if s.Name == "" || !s.ModTime.Equal(e.ModTime) || s.ETag != e.ETag || s.Size != e.Size {
+				s.Entry, s.renewed, s.expired = e, now, false
+			}
+			l.others = append(l.others, s)
+		}
+	}
+	for _, s := range l.others {
+		lease := pacing.Lease{Renewed: s.renewed, Length: leaseOf(s.Name)}
+		if !s.expired && (isAbandoned(s.Entry, time.Now()) || lease.Lapsed(now)) {
+			s.expired = true
+			expired = append(expired, s.Name)
+		}
+	}
+	return expired
+}
+
+var timeInName = regexp.MustCompile(`\d{20}`)
+
+// isAbandoned reports whether a claim is old by the clocks of both the store and its writer. A program that runs for a
+// second would never see the end of a lease.
+func isAbandoned(e logstore.Entry, now time.Time) bool {
+	micros, _ := strconv.ParseInt(timeInName.FindString(e.Name), 10, 64) // 0 is old
+	return !e.ModTime.IsZero() && now.Sub(e.ModTime) > abandoned && now.Sub(time.UnixMicro(micros)) > abandoned
+}

@@ -1,0 +1,107 @@
+package claims
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+)
+
+// await waits until no claim comes before a name, ctx ends, or the budget is spent. It calls waited after each wait.
+func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited func()) {
+	for ctx.Err() == nil && !b.Spent() {
+		l.mu.Lock()
+		known := l.before(rank, true)
+		l.mu.Unlock()
+		now := l.clock.Now()
+		step := pacing.Next(pacing.Facts{Claims: known}, now)
+		if step.Act != pacing.Wait {
+			return
+		}
+		if l.clock.Sleep(ctx, step.Until.Sub(now)) == nil {
+			l.Look(ctx)
+		}
+		if step.Ahead > 0 {
+			waited()
+		}
+	}
+}
+
+// Begin implements [retry.Turns] for a change of rows. If the writer has just looked for claims, it waits for those
+// that it found. Otherwise it goes on, so that a turn has a few commits. It also yields to its own process.
+func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	var last string
+	if l.yields && len(l.others) > 0 && claimIn(ctx, l) == nil {
+		last = l.others[len(l.others)-1].Name
+	}
+	l.mu.Unlock()
+	if last != "" {
+		l.await(ctx, last+"\x00", b, func() {})
+	}
+	l.yieldToOwn(ctx, b)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.yields = l.yields && ctx.Err() != nil
+	return l.newClaim(rowsPrefix, claimLease)
+}
+
+// yieldToOwn waits for the first claim on rows of this process. While that claim is in line, so is the whole process:
+// it looks so often that Committing never does. After that, a change waits only for the claim's window, because the
+// claim may be losing to another engine, or its work may be waiting for this very change.
+func (l *Line) yieldToOwn(ctx context.Context, b *retry.Budget) {
+	first := l.firstOnRows()
+	if first == nil || claimIn(ctx, l) != nil {
+		return
+	}
+	l.await(ctx, first.name, b, func() {})
+	left, withdrawn := first.enterWindow()
+	if b.Running() {
+		left = min(left, b.Left())
+	}
+	select {
+	case <-withdrawn:
+	case <-time.After(left):
+	case <-ctx.Done():
+	}
+}
+
+// firstOnRows returns the first of the raised claims on rows of this process, or nil.
+func (l *Line) firstOnRows() (first *Claim) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.own {
+		if c.tenure.OnRows && (first == nil || c.name < first.name) {
+			first = c
+		}
+	}
+	return first
+}
+
+// Admit waits while this process has an exclusive claim that comes before the one in ctx. Commits wait here before they
+// are queued, because the claim's own commit needs the same queue.
+func (l *Line) Admit(ctx context.Context) error {
+	for {
+		l.mu.Lock()
+		rank := afterLog
+		if c := claimIn(ctx, l); slices.Contains(l.own, c) {
+			rank = c.name
+		}
+		held := slices.ContainsFunc(l.own, func(c *Claim) bool { return c.exclusive && c.name < rank })
+		ended := l.ended
+		l.mu.Unlock()
+		if !held {
+			return nil
+		}
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

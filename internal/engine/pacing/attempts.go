@@ -1,0 +1,111 @@
+package pacing
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+)
+
+const (
+	// raceWaits is the ceiling of the wait after a lost race, as a multiple of the duration of an attempt.
+	raceWaits = 3
+	// minRaceWait is the lower bound of that ceiling: local stores refuse a write faster than they perform one.
+	minRaceWait = 2 * time.Millisecond
+	// firstFailureWait is the ceiling of the wait after the first failure of the store.
+	firstFailureWait = 20 * time.Millisecond
+)
+
+// Options are the fields of conflict.CommitOptions with the same names, after their defaults were filled in.
+type Options struct {
+	Budget           time.Duration
+	Retries          int
+	MinWait, MaxWait time.Duration
+}
+
+// A Setback is the reason for another attempt.
+type Setback uint8
+
+// The number of retries limits failures, and the budget limits the rest.
+const (
+	LostRace        Setback = iota + 1
+	StoreBusy               // the store has only put off a write
+	Failure                 // of the store
+	FailureOfAppend         // the same, for a blind append
+)
+
+// Attempts is the history of one transaction, or of one group.
+type Attempts struct {
+	Options
+	Began     time.Time     // waits that are excused move it on
+	WriteTime time.Duration // of the last attempt to write
+	ListTime  time.Duration // of the last listing of winners
+
+	setback  Setback // that the transaction has yet to back off from; 0 if there is none
+	luck     float64 // the share of the longest backoff that it waits
+	races    int     // number of lost races
+	failures int     // consecutive failures of the store; without a budget, lost races count too
+	backoffs int     // waits in a row because the store failed; each may be twice as long as the last
+}
+
+// Note records a setback. random is at least 0 and less than 1.
+func (a *Attempts) Note(s Setback, random float64) {
+	a.setback = s
+	a.luck = random
+	a.failures++
+	a.backoffs++
+	if s == LostRace {
+		a.races++
+		a.backoffs = 0
+	}
+	if (s == LostRace || s == StoreBusy) && a.Budget > 0 { // the transaction is only queueing
+		a.failures = 0
+	}
+}
+
+// BackedOff records that the step after the last setback was taken.
+func (a *Attempts) BackedOff() { a.setback = 0 }
+
+// ResetBackoff records that the store has answered, so that the wait after its next failure is short again.
+func (a *Attempts) ResetBackoff() { a.backoffs = 0 }
+
+// Excuse takes a wait that the table has asked for out of the transaction's budget.
+func (a *Attempts) Excuse(d time.Duration) { a.Began = a.Began.Add(d) }
+
+// Races returns the number of lost races.
+func (a *Attempts) Races() int { return a.races }
+
+// Duration returns how long an attempt takes.
+func (a *Attempts) Duration() time.Duration { return a.WriteTime + a.ListTime }
+
+func (a *Attempts) spent(now time.Time) bool { return a.Budget > 0 && now.Sub(a.Began) >= a.Budget }
+
+func (a *Attempts) goesByBudget() bool { return a.Budget > 0 && a.setback != Failure }
+
+// exhausted reports whether the last setback was one too many.
+func (a *Attempts) exhausted(now time.Time) bool {
+	switch {
+	case a.setback == 0:
+		return false
+	case a.goesByBudget():
+		return a.spent(now)
+	}
+	return a.failures > a.Retries
+}
+
+// backsOff reports whether a wait is due. After the first lost race, the next version was free a moment ago. After
+// more, there are rivals that need room.
+func (a *Attempts) backsOff() bool { return a.setback != 0 && (a.setback != LostRace || a.races > 1) }
+
+// backoff returns the length of that wait. It doesn't grow with lost races, which show that the store works.
+func (a *Attempts) backoff(now time.Time) time.Duration {
+	ceiling := retry.Backoff(a.backoffs, cmp.Or(a.MinWait, firstFailureWait), a.MaxWait)
+	if a.setback == LostRace {
+		ceiling = min(max(raceWaits*a.Duration(), cmp.Or(a.MinWait, minRaceWait)), a.MaxWait)
+	}
+	wait := time.Duration(a.luck * float64(ceiling))
+	if a.goesByBudget() {
+		wait = min(wait, a.Budget-now.Sub(a.Began))
+	}
+	return wait
+}
