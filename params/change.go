@@ -16,7 +16,7 @@ type Options struct {
 	// take effect only once.
 	Actions []action.Action
 	// Budget is for how long conflicts are answered by new attempts, counted from the first conflict; 0 means five
-	// minutes. If it is negative, the first conflict is returned.
+	// minutes. It begins again after a pause. If it is negative, the first conflict is returned.
 	Budget time.Duration
 	// Workers is the number of files that are searched at once; 0 means up to 64 small files, or GOMAXPROCS large ones.
 	Workers int

@@ -77,7 +77,7 @@ func (b *bundle) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.snapshot = &snapshot{View: x.view, state: b.state, ofBatch: true}
+	b.snapshot = &snapshot{View: x.view, state: b.state, ofBundle: true}
 	if err := b.check(ctx); err != nil {
 		return err
 	}
@@ -306,13 +306,13 @@ func (b *bundle) answers(result Result, err error) []answer {
 		position, takesEffect := positions[c]
 		switch {
 		case !c.t.now.inQueue():
-			a.verdict = backToCaller
+			a.route = backToCaller
 		case c.heldBy != nil:
-			a.verdict = held
+			a.route = held
 		case c.t.now == stale && err == nil: // there was no time for its rerun
-			a.verdict = nextGroup
+			a.route = nextGroup
 		case unknown && !takesEffect: // its error may be about rows that were never committed
-			a.verdict = nextGroup
+			a.route = nextGroup
 		case err != nil:
 			a.err = err
 		case !takesEffect:

@@ -49,7 +49,7 @@ func (b *bundle) sendBackCauses(ctx context.Context) ([]answer, error) {
 	answers := slices.Repeat([]answer{goOn}, len(b.calls))
 	for i, c := range b.calls {
 		if c.t.now.inQueue() {
-			answers[i].verdict = sameGroup
+			answers[i].route = sameGroup
 		}
 	}
 	return answers, nil

@@ -222,7 +222,7 @@ func TestSlowFunctionNeitherStarvesNorStopsTheOthers(t *testing.T) {
 	})
 }
 
-// The turns of these functions take so long that each batch leaves most of them waiting.
+// The reruns of these functions take so long that each bundle leaves most of them waiting.
 func TestBacklogOfTransactionsLetsUpsertsPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistantTable(t, ways["vectors"], 10)
@@ -279,7 +279,7 @@ func TestErrorAboutUncommittedRowsIsNotReturned(t *testing.T) {
 			}))
 			errs := make([]error, 3)
 			together(t, 3, func(i int64) error {
-				if i == 0 { // keeps the queue busy, so that the others are in one batch
+				if i == 0 { // keeps the queue busy, so that the others are in one bundle
 					_, errs[i] = d.Upsert(t.Context(), batchOf(row{9, 9, 9}), "id")
 					return errs[i]
 				}
@@ -337,8 +337,8 @@ func TestCallOnTheTableWithinItsTransactionIsExplained(t *testing.T) {
 	}
 }
 
-// The batch has no time for the turn of the last transaction, whose caller gives up while the batch commits.
-func TestCanceledTransactionLeavesTheQueueAfterItsBatch(t *testing.T) {
+// The bundle has no time for the rerun of the last transaction, whose caller gives up while the bundle commits.
+func TestCanceledTransactionLeavesTheQueueAfterItsBundle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistantTable(t, ways["vectors"], 10)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -359,7 +359,7 @@ func TestCanceledTransactionLeavesTheQueueAfterItsBatch(t *testing.T) {
 			switch vectors.Add(1) {
 			case 1: // of the first upsert; meanwhile all transactions join the queue
 				time.Sleep(4 * time.Second)
-			case 2: // of the batch
+			case 2: // of the bundle
 				cancel()
 				upsert(8)
 			default: // of the second upsert, and their repeats
@@ -393,7 +393,7 @@ func TestCanceledTransactionLeavesTheQueueAfterItsBatch(t *testing.T) {
 	})
 }
 
-// A batch joins the predicates of its members, and a predicate has a limited size.
+// A bundle joins the predicates of its members, and a predicate has a limited size.
 func TestLongPredicatesShareNoVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistantTable(t, ways["vectors"], 10)

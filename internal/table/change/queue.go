@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,10 +46,9 @@ const (
 // waits for up to a second more, and gets the group's outcome. After that second, the group begins again without the
 // call. If the commit is being written by then, the outcome is unknown to that caller alone: see [gather.Share].
 type Queue struct {
-	target  Target
-	calls   gather.Queue[*call]
-	keyed   atomic.Int64 // upserts and deletes by keys that wait or are being committed
-	closing sync.Once
+	target Target
+	calls  gather.Queue[*call]
+	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
 
 	preparing time.Duration // how long the last group took until its commit; only the queue's goroutine uses it
 }
@@ -65,8 +63,8 @@ func NewQueue(t *live.Table) *Queue {
 
 // Close waits until every call has its answer, and refuses new ones. When the table's Life ends, the calls fail.
 func (q *Queue) Close() {
+	q.target.reservations.close(q.target.table.Life)
 	q.calls.Close()
-	q.closing.Do(func() { close(q.target.reservations.closed) })
 }
 
 // Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and
@@ -92,7 +90,7 @@ func (q *Queue) DeleteKeys(ctx context.Context, keys arrow.RecordBatch, o Option
 func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
 	budget := q.target.newBudget(r.o.Options)
 	a := q.submit(ctx, r, budget)
-	if a.verdict != final {
+	if a.route != final {
 		a.Result, a.err = mergeAlone(ctx, q.target.within(budget), r)
 	}
 	return afterConflicts(r.conflicts, a.Result), q.target.unlessResent(ctx, r.o.Actions, a.err)
@@ -117,7 +115,7 @@ func (q *Queue) Append(ctx context.Context, batch arrow.RecordBatch, actions ...
 	}
 	r := &request{kind: appendRows, o: UpsertOptions{Actions: actions}, batch: batch}
 	a := q.submit(ctx, r, &retry.Budget{})
-	if a.verdict != final {
+	if a.route != final {
 		return Result{}, ErrNotShared
 	}
 	return a.Result, a.err

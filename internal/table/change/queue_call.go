@@ -37,24 +37,24 @@ type call struct {
 
 // An answer is the outcome of one step of a call.
 type answer struct {
-	verdict verdict
+	route route
 	Result
 	err error
 }
 
-// A verdict says where a call goes on. Unless it is final, nothing was committed for the call.
-type verdict uint8
+// A route says where a call goes on. Unless it is final, nothing was committed for the call.
+type route uint8
 
 const (
-	final        verdict = iota // the program gets the result and the error
-	backToCaller                // a transaction takes its next step, and a request is carried out alone
-	held                        // the caller waits for a reservation, and then joins the queue again
-	nextGroup                   // the call goes to the end of the queue; its caller isn't told
-	sameGroup                   // its group begins again at once; its caller isn't told
+	final        route = iota // the program gets the result and the error
+	backToCaller              // a transaction takes its next step, and a request is carried out alone
+	held                      // the caller waits for a reservation, and then joins the queue again
+	nextGroup                 // the call goes to the end of the queue; its caller isn't told
+	sameGroup                 // its group begins again at once; its caller isn't told
 )
 
 // goOn is the answer of a step after which the caller takes another.
-var goOn = answer{verdict: backToCaller}
+var goOn = answer{route: backToCaller}
 
 // newCall must be called by the caller's goroutine.
 func (q *Queue) newCall(ctx context.Context, o Options, actions []action.Action, budget *retry.Budget) *call {
@@ -89,17 +89,18 @@ func notCommitted(ctx context.Context) error {
 	return fmt.Errorf("change: not committed: %w", ctx.Err())
 }
 
-// await returns the queue's answer to a call, and releases the call's reservation. The verdict is held only if the call
+// await returns the queue's answer to a call, and releases the call's reservation. The route is held only if the call
 // has spent its budget while it was held back.
 func (q *Queue) await(c *call) answer {
 	defer func() { c.reservation.release() }()
 	for {
 		a := q.stay(c)
-		if a.verdict != held {
+		if a.route != held {
 			return a
 		}
-		if err := q.target.reservations.wait(c.ctx, c.heldBy.released, c.budget); err != nil {
-			return answer{err: err}
+		_ = q.target.reservations.wait(c.ctx, c.heldBy.released, c.budget) // a queue that closes waits for the call
+		if c.ctx.Err() != nil {
+			return c.canceled()
 		}
 		if c.budget.Spent() {
 			return a

@@ -28,7 +28,7 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	}
 	outcome := gather.Outcome[*call]{Took: time.Since(began)}
 	for _, c := range group {
-		if answers[c].verdict == nextGroup {
+		if answers[c].route == nextGroup {
 			outcome.Again = append(outcome.Again, c)
 		}
 		// Transactions read before they are back. If that is much faster than a commit, waiting for them beats two
@@ -44,7 +44,7 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	}
 	outcome.Answer = func() {
 		for _, c := range group {
-			if a, waits := answers[c]; waits && a.verdict != nextGroup {
+			if a, waits := answers[c]; waits && a.route != nextGroup {
 				c.reply(a)
 			}
 		}
@@ -84,11 +84,11 @@ func (q *Queue) answers(calls []*call) (answers map[*call]answer, split bool) {
 		if split {
 			return nil, true
 		}
-		beginsAgain := slices.ContainsFunc(results, func(a answer) bool { return a.verdict == sameGroup })
+		beginsAgain := slices.ContainsFunc(results, func(a answer) bool { return a.route == sameGroup })
 		answers = make(map[*call]answer, len(calls))
 		for i, c := range calls {
 			switch a := results[i]; {
-			case c.answered(), a.verdict == sameGroup:
+			case c.answered(), a.route == sameGroup:
 			case beginsAgain: // without this call
 				c.reply(a)
 			default:
@@ -113,7 +113,7 @@ func (q *Queue) sortOut(calls []*call) (left []*call) {
 		case q.target.table.Life.Err() != nil:
 			c.reply(answer{err: conflict.ErrClosed})
 		case mayWait && q.target.reservations.holdBack(c, c.request.writePrint):
-			c.reply(answer{verdict: held})
+			c.reply(answer{route: held})
 		default:
 			left = append(left, c)
 		}
@@ -137,7 +137,7 @@ func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split 
 	switch {
 	case err == nil, errors.Is(err, conflict.ErrOutcomeUnknown):
 	case interrupted && (len(calls) > 1 || q.target.table.Life.Err() != nil):
-		return slices.Repeat([]answer{{verdict: sameGroup}}, len(calls)), false
+		return slices.Repeat([]answer{{route: sameGroup}}, len(calls)), false
 	case len(calls) > 1 && (run.gaveWay || mayBeOneCall(err)):
 		return nil, true
 	}

@@ -23,9 +23,10 @@ import (
 type reservations struct {
 	closed chan struct{} // is closed with the queue
 
-	mu    sync.Mutex
-	line  []*reservation
-	group chan struct{} // is closed when the newest group of the queue has ended; nil before the first
+	mu       sync.Mutex
+	isClosed bool
+	line     []*reservation
+	group    chan struct{} // is closed when the newest group of the queue has ended; nil before the first
 }
 
 // A reservation is the place of one call in the line.
@@ -34,6 +35,7 @@ type reservation struct {
 	all      *reservations
 	released chan struct{}
 	granted  bool        // all.mu guards it
+	heldBack bool        // its call was in the queue, and comes back
 	expiry   *time.Timer // nil until the function runs
 }
 
@@ -132,6 +134,23 @@ func (r *reservation) leaveLine() {
 	}
 }
 
+// close ends all waits. It returns when the calls that were held back have their answers, or when life ends.
+func (s *reservations) close(life context.Context) {
+	s.mu.Lock()
+	if !s.isClosed {
+		s.isClosed = true
+		close(s.closed)
+	}
+	waiting := slices.DeleteFunc(slices.Clone(s.line), func(r *reservation) bool { return !r.heldBack })
+	s.mu.Unlock()
+	for _, r := range waiting {
+		select {
+		case <-r.released:
+		case <-life.Done():
+		}
+	}
+}
+
 // beginGroup records that the queue works on a group, until end is called.
 func (s *reservations) beginGroup() (end func()) {
 	s.mu.Lock()
@@ -144,11 +163,11 @@ func (s *reservations) beginGroup() (end func()) {
 // holdBack reports whether a call has to wait for a reservation, and sets c.heldBy if so. It asks for the call's writes
 // only if some rows are reserved.
 func (s *reservations) holdBack(c *call, writes func(*View) *footprint) bool {
-	if c.nested {
-		return false
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if c.nested || s.isClosed {
+		return false
+	}
 	var f *footprint
 	for i, r := range s.line {
 		if !r.granted {
@@ -164,6 +183,7 @@ func (s *reservations) holdBack(c *call, writes func(*View) *footprint) bool {
 			c.heldBy = r
 			if c.reservation == nil {
 				c.reservation = s.insert(i+1, f)
+				c.reservation.heldBack = true
 			}
 			return true
 		}

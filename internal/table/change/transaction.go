@@ -60,7 +60,7 @@ func (t *transaction) carryOut(ctx context.Context) (Result, error) {
 		t.on(outgrew)
 	}
 	a := goOn
-	for a.verdict != final {
+	for a.route != final {
 		switch t.now {
 		case running:
 			a = t.runOnNewest(ctx)
@@ -137,7 +137,7 @@ func (t *transaction) awaitBundle(ctx context.Context) answer {
 	c.predicates = t.tx.reads.Predicates()
 	c.rows, c.bytes = t.tx.room.taken()
 	a := t.queue.await(c)
-	if a.verdict == held { // until its budget was spent
+	if a.route == held { // until its budget was spent
 		return t.giveUp()
 	}
 	return a

@@ -251,7 +251,7 @@ func (v *View) columnsNamed(names []string) (*arrow.Schema, error) {
 	return arrow.NewSchema(fields, nil), nil
 }
 
-// selectWhere returns the selector of a predicate. A batch evaluates it again later, so it must always mean the same.
+// selectWhere returns the selector of a predicate. A bundle evaluates it again later, so it must always mean the same.
 func (v *View) selectWhere(sql string, args []any) (*overlay.Selector, error) {
 	read, err := v.parse(sql, args)
 	if err != nil {

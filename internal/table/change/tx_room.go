@@ -23,7 +23,7 @@ type room struct {
 // functions may wait for each other: those that find no room move to files.
 func tableRoom(work *budget.Work) room { return room{maxBytes: work.Share(), lease: work.Charge(0)} }
 
-// groupRoom returns the room for the rows that a batch reads for its members.
+// groupRoom returns the room for the rows that a bundle reads for its members.
 func groupRoom() *room { return &room{maxRows: maxGroupRows, maxBytes: maxGroupBytes} }
 
 // take returns errNeedsFiles unless there is room.

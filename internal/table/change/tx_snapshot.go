@@ -18,8 +18,8 @@ type snapshot struct {
 	state *live.State
 	cache overlay.Cache
 
-	crowded bool // so many transactions are under way that the processors are the bottleneck
-	ofBatch bool // a whole batch waits for its lookups, so these don't wait for other lookups
+	crowded  bool // so many transactions are under way that the processors are the bottleneck
+	ofBundle bool // a whole bundle waits for its lookups, so these don't wait for other lookups
 }
 
 // holdsRows reports whether transactions can keep rows of the table in memory, and write them later.
@@ -30,7 +30,7 @@ func (v *View) holdsRows() bool {
 
 // scanned returns the version for ordinary scans.
 func (s *snapshot) scanned() scan.Version {
-	if s.ofBatch {
+	if s.ofBundle {
 		return scan.At(s.state, live.VersionOf(s.Txn))
 	}
 	v := scan.Shared(s.state, live.VersionOf(s.Txn))

@@ -171,6 +171,29 @@ func TestWaitsForReservedRowsEndInTime(t *testing.T) {
 	})
 }
 
+func TestCloseCommitsACallThatIsHeldBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const run = 20 * time.Second
+		d := newDistantTable(t, ways["vectors"], 10)
+		together(t, 5, func(i int64) (err error) {
+			switch i {
+			case 0:
+				time.Sleep(2*run + 5*time.Second)
+				_, err = d.Upsert(t.Context(), batchOf(row{0, 0, 100}), "id")
+			case 1:
+				time.Sleep(2*run + 10*time.Second)
+				d.Close()
+			default: // the last of them has reserved the row when the table is closed
+				_ = d.addWith(deltaskip.ChangeOptions{}, 0, run)
+			}
+			return err
+		})
+		if x := contents(t, d.store, create(t, d.store, ways["vectors"]))[0].x; x != 100 {
+			t.Errorf("x is %d", x)
+		}
+	})
+}
+
 // The function waits for an upsert of its reserved row, which another goroutine makes.
 func TestReservationOfAStuckFunctionExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,7 +1,7 @@
 // Package overlay keeps the changes of small transactions in memory, on top of one version of a table. It reads no
 // file. Package change fetches the stored rows, and commits the net effect.
 //
-//	stored rows of a Selector ──► Overlay of the batch ──► Overlay of one transaction ──► the rows that it sees
+//	stored rows of a Selector ──► Overlay of the bundle ──► Overlay of one transaction ──► the rows that it sees
 //	        (Cache)                   View                       View
 //
 // An [Edit] removes all rows of a [Selector], and adds new ones. It has the values of both. So whether an edit matters

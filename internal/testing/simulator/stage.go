@@ -113,6 +113,7 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		s = a.line.to(s)
 	}
 	return stepped{storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
+		a.stage.turns.letBegin()
 		inLog := path.Dir(c.Name) == deltalog.Dir
 		switch {
 		case strings.HasPrefix(c.Name, claims.Dir):

@@ -166,9 +166,9 @@ func wide(text string, spoil func(records int64) int64) string {
 	return string(out)
 }
 
-// claims checks the statistics of an add action. live are the rows that aren't deleted. records is the number of all
-// rows in the file.
-func claims(text string, live []row, records int) error {
+// checkStats checks the statistics of an add action. live are the rows that aren't deleted. records is the number of
+// all rows in the file.
+func checkStats(text string, live []row, records int) error {
 	if text == "" {
 		return nil
 	}

@@ -36,6 +36,7 @@ type pause struct {
 const (
 	commitTime = 700 * time.Millisecond // so a writer that loses three races is overdue
 	pauseSteps = 20                     // for which the holder of a pause lets others run
+	farSteps   = 10                     // that every second writer needs for a commit, so that it keeps losing
 	diesOnceIn = 3
 	// Committers list the claims in other goroutines. A listing takes lookTime of the bubble, so it happens when the
 	// actor has paused, and is over before the next one runs.
@@ -46,6 +47,13 @@ const (
 func (t *turns) settle() {
 	if t != nil {
 		time.Sleep(2 * lookTime)
+	}
+}
+
+// letBegin lets a listing begin that the actor has just started, before the actor's own request.
+func (t *turns) letBegin() {
+	if t != nil {
+		time.Sleep(time.Nanosecond)
 	}
 }
 
@@ -85,6 +93,9 @@ func (t *turns) beforeCommit(a *actor, name string) {
 		t.run.wrong = fmt.Errorf("%s writes %s during the pause of version %d", a.name, name, p.version)
 	}
 	a.stage.passed.Add(int64(commitTime))
+	for range a.number % 2 * farSteps {
+		a.pause()
+	}
 }
 
 // mayPause lets some transactions announce a pause. It returns the context for the commit. end holds the pause for a

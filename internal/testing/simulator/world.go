@@ -324,7 +324,7 @@ func (f *file) check(partitioned bool) error {
 			return fmt.Errorf("partition values %v, and the file is in %s", f.add.PartitionValues, f.partition)
 		}
 	}
-	return claims(f.add.Stats, f.live(), len(f.rows))
+	return checkStats(f.add.Stats, f.live(), len(f.rows))
 }
 
 // partitionValues returns the partition values of a file, as in the log.
