@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
@@ -63,6 +64,28 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 		t.checked = v.Txn
 	}
 	return nil
+}
+
+// A committedBundle is what a bundle has changed.
+type committedBundle struct {
+	version    int64
+	definition retry.Definition
+	writes     *overlay.Overlay
+}
+
+// overtake finds the slow transactions that have lost to the bundle while they waited behind it. They get no rerun, so
+// the queue would read their rows only to send them back. b may be nil.
+func (b *committedBundle) overtake(ctx context.Context, calls []*call) {
+	if b == nil {
+		return
+	}
+	for _, c := range calls {
+		t := c.t
+		missed := c.slow && t.now == valid && t.checked.ReadVersion < b.version
+		if missed && t.tx.snapshot.definition.Same(b.definition) && b.writes.Touches(t.tx.reads...) {
+			t.lose(ctx, rowConflict(conflict.ConcurrentWrite, b.version))
+		}
+	}
 }
 
 // compare compares an older version with that of a view, for the reads of some transactions. All comparisons of a table

@@ -50,7 +50,8 @@ type Queue struct {
 	calls  gather.Queue[*call]
 	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
 
-	preparing time.Duration // how long the last group took until its commit; only the queue's goroutine uses it
+	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
+	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
 }
 
 // NewQueue returns a queue of changes to a table. The caller must close it.
@@ -197,7 +198,7 @@ func (g *admission) admit(c *call) (joins, complete bool) {
 	g.bytes += c.bytes
 	g.predicates += c.predicates
 	g.full = c != g.first && (g.rows > maxGroupRows || g.bytes > maxGroupBytes || g.predicates > maxGroupPredicates)
-	return !g.full, g.full
+	return !g.full, g.full || c == g.first && c.slow // it did not come with the callers of the last group
 }
 
 // fits reports whether a call has the keys and the options of the group.

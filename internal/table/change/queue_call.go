@@ -25,6 +25,7 @@ type call struct {
 	rows, bytes int64
 	predicates  int
 	preparing   time.Duration // how long the caller has worked before it joined
+	slow        bool          // its function is slow, so its caller is not back soon
 	nested      bool          // a transaction's function makes the call, and may have reserved its rows
 
 	reservation *reservation // its own; may be nil

@@ -42,6 +42,9 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	if first := group[0]; first.t != nil && outcome.Away == 0 && first.t.crowded() {
 		outcome.Took = 0
 	}
+	if !slices.ContainsFunc(group, func(c *call) bool { return !c.slow }) {
+		outcome.Took = 0
+	}
 	outcome.Answer = func() {
 		for _, c := range group {
 			if a, waits := answers[c]; waits && a.route != nextGroup {

@@ -133,6 +133,7 @@ func (t *transaction) awaitBundle(ctx context.Context) answer {
 	c.t = t
 	c.reruns = make(chan *rerun, 1)
 	c.reservation = t.reservation
+	c.slow = t.isSlow()
 	c.preparing = t.preparing
 	c.predicates = t.tx.reads.Predicates()
 	c.rows, c.bytes = t.tx.room.taken()

@@ -29,6 +29,7 @@ func longestBeside(t *testing.T, n int64, slow, call func() error) (longest time
 	together(t, n+1, func(i int64) error {
 		if i < n {
 			defer done.Add(1)
+			time.Sleep(time.Duration(i) * time.Microsecond)
 			return slow()
 		}
 		for ; done.Load() < n; time.Sleep(330 * time.Millisecond) {
@@ -60,7 +61,10 @@ func TestSlowFunctionsLetWritersOfOtherRowsPass(t *testing.T) {
 			}
 			together(t, 1, func(int64) error { return upsert() }) // fills the caches
 			alone := longestBeside(t, 1, func() error { return thinkFor(5 * time.Second)(0) }, upsert)
-			slow := func() error { return d.addWith(deltaskip.ChangeOptions{}, 0, 2*time.Second) }
+			var functions atomic.Int64
+			slow := func() error { // no two end at the same moment, so the bundles are always the same
+				return d.addWith(deltaskip.ChangeOptions{}, 0, 2*time.Second+time.Duration(functions.Add(1)))
+			}
 			beside := longestBeside(t, 12, slow, upsert)
 			t.Logf("%s: %s alone, and %s beside the functions", name, alone, beside)
 			if beside > 2*alone || d.x(0) != 12 {
