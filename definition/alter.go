@@ -123,13 +123,7 @@ func (d *Draft) setCluster(columns [][]string) {
 // logicalNames returns columns in SQL, given their physical paths.
 func logicalNames(t *schema.Table, physical [][]string) (names []string) {
 	for _, path := range physical {
-		path, fields := slices.Clone(path), t.Fields
-		for depth, name := range path {
-			if i := slices.IndexFunc(fields, func(f *schema.Field) bool { return f.PhysicalName == name }); i >= 0 {
-				path[depth], fields = fields[i].Name, fieldsWithin(fields[i].Type)
-			}
-		}
-		names = append(names, sqlName(path))
+		names = append(names, sqlName(clusterby.Logical(t, path)))
 	}
 	return names
 }

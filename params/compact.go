@@ -15,8 +15,7 @@ type CompactOptions struct {
 	// default is 64 MiB, and files have between half and one and a half times the size.
 	TargetBytes int64
 	// KeepOrder leaves the rows in their order although the table has clustering columns or a declared key, by which
-	// they are sorted otherwise. Then transactions that delete some of the rows meanwhile don't conflict. Choose it for
-	// clustered tables whose newest rows change all the time.
+	// they are sorted otherwise. That is faster, and needs no temporary files.
 	KeepOrder bool
 	// Purge also writes files again that only lack few rows, so that no file of the newest version has deleted rows any
 	// more.
@@ -24,10 +23,9 @@ type CompactOptions struct {
 	// MemoryBytes limits the rows that are sorted at once; 0 means 1 GiB, or 384 MiB for a table with a declared key.
 	// Rows that don't need sorting take less.
 	MemoryBytes int64
-	// TempDir is the folder for rows that are sorted by a declared key; empty means that of the system. Rows go there
-	// if they exceed a quarter of a worker's share of MemoryBytes. It needs room for about twice their size in the
-	// table. Some of that is freed only seconds after the call, because writers may still ask where their rows went. A
-	// process that is killed leaves nothing there.
+	// TempDir is the folder for sorts that don't fit into MemoryBytes; empty means that of the system. It needs room
+	// for about twice the size that the rows have in the table. Some of that is freed only seconds after the call,
+	// because writers may still ask where their rows went. A process that is killed leaves nothing there.
 	TempDir string
 	// CommitBytes is the size of merged files after which they are committed, before the next ones are made; 0 means 4
 	// GiB. Files that are sorted together are committed together.

@@ -92,15 +92,15 @@ type compactor struct {
 	txn       *conflict.Transaction // as it began
 	schema    *schema.Table
 	files     *datafile.Table
-	tracked   bool       // the table has row tracking
-	clusterBy [][]string // the clustering columns by physical names, if rows are sorted by them
-	clustered bool       // the table has clustering columns, whether rows are sorted by them or not
-	badOrder  error      // see CheckOrder
+	tracked   bool  // the table has row tracking
+	clustered bool  // the table has clustering columns, whether rows are sorted by them or not
+	badOrder  error // see CheckOrder
 	result    Result
 	made      map[string]bool // the paths of the files that it has committed
 
-	// For a table with a declared key:
+	// If rows are sorted:
 	sortedBy  []*schema.Column
+	byKey     bool         // these columns are the declared key, and not the clustering columns
 	order     string       // see orderName
 	trailRoom atomic.Int64 // see trail
 
@@ -137,7 +137,7 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 		if err != nil {
 			return err
 		}
-		again := len(c.sortedBy) > 0 && len(groups) > 0 && !c.automatic && !o.DryRun && c.result.FilesLeft == 0
+		again := c.byKey && len(groups) > 0 && !c.automatic && !o.DryRun && c.result.FilesLeft == 0
 		if !again || round == maxRounds {
 			return nil
 		}
@@ -177,7 +177,7 @@ func (c *compactor) choose(files []*action.Add) []*group {
 		return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.Size) || c.clusteredByOthers(f)
 	})
 	switch {
-	case len(c.sortedBy) > 0:
+	case c.byKey:
 		return c.planSorted(files)
 	case c.automatic:
 		return c.planAutomatic(files)

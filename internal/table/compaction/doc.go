@@ -6,12 +6,11 @@
 // Programs call it as github.com/deltaskip/deltaskip.Table.Compact.
 //
 // A merged file has the rows of its sources one after the other, and the commit says so. Then transactions that delete
-// rows of the sources at the same time don't conflict: the rows are deleted from the merged file. A table with
-// clustering columns gets its rows sorted instead (cluster.go), and that doesn't hold.
+// rows of the sources at the same time don't conflict: the rows are deleted from the merged file.
 //
-// For a table with a declared key, read:
+// A table with a declared key or clustering columns gets its rows sorted instead:
 //
-//	plan_sorted.go  which files are sorted together: large files, and a few recent ones above them
+//	plan_sorted.go  which files are sorted together by a declared key: large files, and a few recent ones above them
 //	plan_disk.go    how automatic compaction keeps these groups within the temporary folder
 //	sort.go         the external sort, with sort_runs.go, key.go and radix.go
 //	sort_output.go  where one new file ends and the next begins
@@ -31,7 +30,7 @@
 //  2. A row keeps its row id and its commit version in a table with row tracking.
 //  3. After an error, the files that were written for it are deleted, unless they may be in the table.
 //  4. A file that claims to be sorted by the declared key is, whatever its sources claimed.
-//  5. The memory for sorting by a declared key doesn't grow with the number of rows.
-//  6. In a table with deletion vectors, rows that others mark during a sort by the key don't make it start again.
+//  5. The memory for sorting doesn't grow with the number of rows.
+//  6. In a table with deletion vectors, rows that others mark during a sort don't make it start again.
 //  7. Automatic compaction plans no group whose temporary files exceed a fixed size, by its estimate.
 package compaction

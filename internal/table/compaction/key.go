@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -14,17 +15,42 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
+// A keyColumn is a column by which rows are sorted.
+type keyColumn struct {
+	values  arrow.Array
+	parents []*array.Struct // of a nested column. Its value is arbitrary where one of them is NULL
+}
+
+func (c keyColumn) isNull(row int) bool {
+	for _, parent := range c.parents {
+		if parent.IsNull(row) {
+			return true
+		}
+	}
+	return c.values.IsNull(row)
+}
+
+// hasOrder reports whether appendKey knows a type.
+func hasOrder(t schema.Type) bool {
+	switch t.Kind {
+	case schema.Boolean, schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Float, schema.Double,
+		schema.Decimal, schema.String, schema.Binary, schema.Date, schema.Timestamp, schema.TimestampNTZ:
+		return true
+	}
+	return false
+}
+
 // appendKey appends the normalized key of a row: bytes that are in the order of the rows, ascending and with NULL
 // first. All integers take eight bytes, so that widening a column changes no key.
-func appendKey(dst []byte, columns []arrow.Array, row int) []byte {
+func appendKey(dst []byte, columns []keyColumn, row int) []byte {
 	for i, column := range columns {
-		if column.IsNull(row) {
+		if column.isNull(row) {
 			dst = append(dst, 0)
 			continue
 		}
 		dst = append(dst, 1)
 		last := i == len(columns)-1
-		switch a := column.(type) {
+		switch a := column.values.(type) {
 		case *array.String:
 			dst = appendText(dst, a.Value(row), last)
 		case *array.Binary:
@@ -37,6 +63,10 @@ func appendKey(dst []byte, columns []arrow.Array, row int) []byte {
 			dst = appendInteger(dst, int64(a.Value(row)))
 		case *array.Int8:
 			dst = appendInteger(dst, int64(a.Value(row)))
+		case *array.Float64:
+			dst = appendFloat(dst, a.Value(row))
+		case *array.Float32:
+			dst = appendFloat(dst, float64(a.Value(row)))
 		case *array.Date32:
 			dst = appendInteger(dst, int64(a.Value(row)))
 		case *array.Timestamp:
@@ -49,7 +79,7 @@ func appendKey(dst []byte, columns []arrow.Array, row int) []byte {
 				dst[len(dst)-1] = 2
 			}
 		default:
-			panic(fmt.Sprintf("a key of the type %s", column.DataType())) // package declared allows none
+			panic(fmt.Sprintf("a key of the type %s", column.values.DataType())) // chooseOrder allows none
 		}
 	}
 	return dst
@@ -57,6 +87,18 @@ func appendKey(dst []byte, columns []arrow.Array, row int) []byte {
 
 func appendInteger(dst []byte, v int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(v)^1<<63)
+}
+
+// appendFloat appends a number in Spark's order, in which NaN is the largest, and the two zeros are equal.
+func appendFloat(dst []byte, v float64) []byte {
+	magnitude := int64(math.Float64bits(math.Abs(v)))
+	switch {
+	case math.IsNaN(v):
+		return appendInteger(dst, math.MaxInt64)
+	case v < 0:
+		return appendInteger(dst, -magnitude)
+	}
+	return appendInteger(dst, magnitude)
 }
 
 // appendText appends a string. Unless it is the last column, it ends with two zeros, and its own zeros are escaped.
@@ -75,10 +117,10 @@ type keyList struct {
 }
 
 // reset replaces the keys by those of some columns.
-func (k *keyList) reset(columns []arrow.Array) {
+func (k *keyList) reset(columns []keyColumn) {
 	k.data = k.data[:0]
 	k.offsets = append(k.offsets[:0], 0)
-	for row := range columns[0].Len() {
+	for row := range columns[0].values.Len() {
 		k.data = appendKey(k.data, columns, row)
 		k.offsets = append(k.offsets, len(k.data))
 	}

@@ -24,6 +24,8 @@ func TestKeysHaveTheOrderOfTheirValues(t *testing.T) {
 		arrow.PrimitiveTypes.Int16:           `-32768, -1, 0, 256`,
 		arrow.PrimitiveTypes.Int32:           `-2147483648, -1, 0, 256`,
 		arrow.PrimitiveTypes.Int64:           `-9000000000000, -1, 0, 9000000000000`,
+		arrow.PrimitiveTypes.Float32:         `"-Inf", -2.5, -1e-40, 0, 1e-40, 3, "+Inf", "NaN"`,
+		arrow.PrimitiveTypes.Float64:         `"-Inf", -1e300, -5e-324, 0, 5e-324, 0.1, "+Inf", "NaN"`,
 		arrow.FixedWidthTypes.Date32:         `"1969-12-31", "1970-01-01", "2026-01-01"`,
 		arrow.FixedWidthTypes.Timestamp_us:   `"1969-12-31T00:00:00Z", "2026-01-01T00:00:00Z"`,
 		&arrow.Decimal128Type{Precision: 38}: `"-1e30", "-2", "-1", "0", "1e19", "1e30"`,
@@ -37,9 +39,9 @@ func TestKeysHaveTheOrderOfTheirValues(t *testing.T) {
 		var previous []byte
 		for first := range values.Len() {
 			for second := range values.Len() {
-				key := appendKey(nil, []arrow.Array{
-					array.NewSlice(values, int64(first), int64(first+1)),
-					array.NewSlice(values, int64(second), int64(second+1)),
+				key := appendKey(nil, []keyColumn{
+					{values: array.NewSlice(values, int64(first), int64(first+1))},
+					{values: array.NewSlice(values, int64(second), int64(second+1))},
 				}, 0)
 				if bytes.Compare(previous, key) >= 0 {
 					t.Errorf("%s: (%s, %s) has the key %x, after %x",

@@ -21,27 +21,16 @@ import (
 // noLimit lifts a limit of a writer.
 const noLimit = math.MaxInt64
 
-// merge writes the rows of a group's files to new ones.
+// merge writes the rows of a group's files to a new one, in their order.
 func (c *compactor) merge(ctx context.Context, g *group) (err error) {
-	o := c.o.Files
-	o.FileBytes, o.MemoryBytes = noLimit, noLimit // one file, written row group by row group
-	if len(c.clusterBy) > 0 {
-		o.FileBytes = c.o.TargetBytes
-	}
-	w := c.files.NewMover(ctx, c.table.Source.Table, o, g.sources[0])
+	w := c.files.NewMover(ctx, c.table.Source.Table, c.writeOptions(), g.sources[0])
 	defer w.Abort()
-	write, finish := w.WriteRows, func() error { return nil }
-	if len(c.clusterBy) > 0 {
-		s := c.newClusterer(ctx, w)
-		defer s.release()
-		write, finish = s.write, s.flush
-	}
 	record := &conflict.CompactedFile{}
 	for f, err := range c.download(ctx, g.sources) {
 		if err != nil {
 			return err
 		}
-		live, err := c.copy(ctx, f, w, write)
+		live, err := c.copy(ctx, f, w)
 		if err != nil {
 			return err
 		}
@@ -56,16 +45,13 @@ func (c *compactor) merge(ctx context.Context, g *group) (err error) {
 		}
 		c.reportRead(f.Add)
 	}
-	if err := finish(); err != nil {
-		return err
-	}
 	if g.adds, err = w.Close(); err != nil {
 		return err
 	}
 	for _, a := range g.adds {
 		a.DataChange = false
 	}
-	if record != nil && len(c.clusterBy) == 0 && len(g.adds) == 1 {
+	if record != nil && len(g.adds) == 1 {
 		record.Path = g.adds[0].Path
 		g.record = record
 	}
@@ -76,7 +62,7 @@ func (c *compactor) merge(ctx context.Context, g *group) (err error) {
 type input struct {
 	*action.Add
 	source  rows.Source
-	deleted *deletionvector.Vector // only for a table with a declared key
+	deleted *deletionvector.Vector // only if rows are sorted
 }
 
 // vectorOf reads the deletion vector of a file.
@@ -114,13 +100,10 @@ func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2
 	return ordered.Map(ctx, int(2*filecache.MaxHeld/largest), ordered.Items(files), hold, nil)
 }
 
-// copy passes the rows of a file on, and returns how many there are. If they need no sorting and no row ids,
-// they go straight to w.
-func (c *compactor) copy(
-	ctx context.Context, f input, w *datafile.Writer, write func(*datafile.Rows) error,
-) (n int64, err error) {
+// copy writes the rows of a file, and returns how many there are.
+func (c *compactor) copy(ctx context.Context, f input, w *datafile.Writer) (n int64, err error) {
 	o := c.readOptions()
-	if len(c.clusterBy) == 0 && !c.tracked {
+	if !c.tracked {
 		return w.CopyRows(f.source, f.Add, o)
 	}
 	for rows, err := range c.files.Read(ctx, f.source, f.Add, o) {
@@ -130,7 +113,7 @@ func (c *compactor) copy(
 		if c.tracked && (rows.IDs == nil || rows.CommitVersions == nil) {
 			return n, fmt.Errorf("%s: %w", f.Path, errNoIDs)
 		}
-		if err := write(rows); err != nil {
+		if err := w.WriteRows(rows); err != nil {
 			return n, err
 		}
 		n += rows.NumRows()
@@ -140,6 +123,14 @@ func (c *compactor) copy(
 
 func (c *compactor) readOptions() datafile.ReadOptions {
 	return datafile.ReadOptions{Allocator: c.o.Files.Allocator, Stored: true, Tracking: c.tracked, Zone: c.table.Zone}
+}
+
+// writeOptions returns the options of a writer that makes one file, row group by row group.
+func (c *compactor) writeOptions() datafile.Options {
+	o := c.o.Files
+	o.FileBytes = noLimit
+	o.MemoryBytes = noLimit
+	return o
 }
 
 var errNoIDs = errors.New("the table has row tracking, and the file has no row ids, so its rows can't keep them")

@@ -3,29 +3,48 @@ package compaction
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // chooseOrder decides how rows are sorted. A declared key takes precedence over clustering columns.
 func (c *compactor) chooseOrder(clusterBy [][]string) {
-	c.sortedBy, c.clusterBy = nil, nil
+	c.sortedBy = nil
+	c.byKey = false
 	c.clustered = len(clusterBy) > 0
 	c.badOrder = CheckOrder(c.schema, clusterBy)
 	switch keys := declared.SortedBy(c.schema); {
 	case c.o.KeepOrder:
 	case len(keys) > 0:
 		c.sortedBy = keys
+		c.byKey = true
 		c.order = orderName(keys)
 	case !c.automatic:
-		c.clusterBy = clusterBy
+		c.sortedBy, c.badOrder = clusteringColumns(c.schema, clusterBy)
+		// If these columns become the key, the files have to be written again, because a key needs small pages.
+		c.order = "clustered-" + orderName(c.sortedBy)
 		if _, err := declared.Parse(c.schema); err != nil {
 			c.badOrder = fmt.Errorf("compaction: rows are not sorted by the table's key: set property %s again: %w",
 				declared.Property, err)
 		}
 	}
+}
+
+// clusteringColumns returns the columns with the given physical names.
+func clusteringColumns(t *schema.Table, clusterBy [][]string) (columns []*schema.Column, _ error) {
+	for _, physical := range clusterBy {
+		column, err := t.Lookup(clusterby.Logical(t, physical)...)
+		if err != nil || column.Partition || !hasOrder(column.Type) {
+			return nil, fmt.Errorf("compaction: rows are not sorted, because data files have no column %s with an "+
+				"order: set the clustering columns again", strings.Join(physical, "."))
+		}
+		columns = append(columns, column)
+	}
+	return columns, nil
 }
 
 // CheckOrder returns a warning if a table's declared key contradicts its clustering columns, which have physical names.

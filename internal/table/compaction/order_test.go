@@ -1,7 +1,11 @@
 package compaction_test
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -92,5 +96,56 @@ func TestAKeyThatContradictsTheClusteringIsReported(t *testing.T) {
 			must(quiet.Compact(t.Context(), deltaskip.CompactOptions{}))
 			expect("by Compact")
 		})
+	}
+}
+
+// A clustered table is sorted as a whole, although its rows take many times the memory. Invariants 5 and 6.
+func TestClusteredRowsSpillToDisk(t *testing.T) {
+	type position struct{ Latitude float64 }
+	type reading struct {
+		ID int64
+		At *position
+	}
+	ctx := t.Context()
+	table := must(deltaskip.CreateFor[reading](ctx, &storetest.Mem{}, deltaskip.Definition{
+		ClusterBy:  []string{"at.latitude", "id"},
+		Properties: map[string]string{"delta.enableDeletionVectors": "true", "delta.columnMapping.mode": "name"},
+	}, deltaskip.Options{}))
+	defer table.Close()
+	random := rand.New(rand.NewPCG(1, 2))
+	want := make([]reading, 20_000)
+	for i := range want {
+		want[i].ID = int64(i)
+		if i%10 > 0 {
+			want[i].At = &position{random.NormFloat64()}
+		}
+	}
+	for some := range slices.Chunk(want, 1000) {
+		must(deltaskip.AppendRows(ctx, table, some))
+	}
+
+	o := deltaskip.CompactOptions{MemoryBytes: 256 << 10, TempDir: filepath.Join(t.TempDir(), "missing")}
+	if _, err := table.Compact(ctx, o); err == nil || !strings.Contains(err.Error(), "missing") {
+		t.Fatalf("without a temporary folder: %v", err)
+	}
+	o.TempDir = t.TempDir()
+	o.Progress = func(p deltaskip.CompactProgress) {
+		if p.FilesDone == p.Files {
+			must(table.Delete(ctx, "id < 5"))
+		}
+	}
+	if result := must(table.Compact(ctx, o)); result.FilesRemoved != 20 || result.FilesAdded != 1 {
+		t.Fatalf("got %+v", result)
+	}
+
+	latitude := func(r reading) float64 { return cmp.Or(r.At, &position{-100}).Latitude } // NULL is first
+	want = want[5:]
+	slices.SortStableFunc(want, func(a, b reading) int { return cmp.Compare(latitude(a), latitude(b)) })
+	var got []reading
+	for r, err := range deltaskip.ScanRows[reading](ctx, table, deltaskip.Query{Ordered: true}) {
+		got = append(got, must(r, err))
+	}
+	if !slices.EqualFunc(got, want, func(a, b reading) bool { return a.ID == b.ID && latitude(a) == latitude(b) }) {
+		t.Errorf("got %d rows, and want %d in the order of their latitudes", len(got), len(want))
 	}
 }

@@ -22,7 +22,7 @@ type group struct {
 	record *conflict.CompactedFile // where the rows went; nil if they changed their order
 	rows   int64
 
-	// For a table with a declared key:
+	// If rows are sorted:
 	regions   []region // of the large files among the sources
 	moves     *moves   // nil until the group is sorted
 	committed bool
@@ -66,8 +66,8 @@ func (c *compactor) plan(files []*action.Add) (groups []*group) {
 func (c *compactor) split(files []*action.Add) (groups []*group) {
 	slices.SortFunc(files, byAge)
 	most := c.o.TargetBytes
-	if len(c.clusterBy) > 0 { // sorted together, rows are spread over several files, each with a range of its own
-		most = max(most, c.o.MemoryBytes/int64(c.o.Workers)/unpacked)
+	if len(c.sortedBy) > 0 { // sorted together, rows are spread over several files, each with a range of its own
+		most = max(most, c.o.CommitBytes/int64(c.o.Workers))
 	}
 	var sources []*action.Add
 	var live int64
@@ -93,9 +93,6 @@ func (c *compactor) split(files []*action.Add) (groups []*group) {
 func byAge(a, b *action.Add) int {
 	return cmp.Or(cmp.Compare(a.ModificationTime, b.ModificationTime), cmp.Compare(a.Path, b.Path))
 }
-
-// unpacked is how many times larger rows are in memory than in a file, roughly.
-const unpacked = 4
 
 // worthPurging reports whether a file is written again without its deleted rows, whatever its size. A
 // compaction doesn't purge its own files, because writers would never let it end.

@@ -172,6 +172,7 @@ func TestRunsTooLargeToMergeAskForCompact(t *testing.T) {
 func TestPartitionsShareTheDisk(t *testing.T) {
 	m := newModel()
 	m.sortedBy = append(m.sortedBy, nil)
+	m.byKey = true
 	var groups []*group
 	for range 10 {
 		groups = append(groups, newGroup(m.add(m.newKeys(stepBytes/keyBytes))))

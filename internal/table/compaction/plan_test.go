@@ -33,10 +33,10 @@ func TestPlan(t *testing.T) {
 			"40+50+60+30"},
 		{"sorted, and no fewer files after it", []*action.Add{file(70, 9, 0), file(60, 9, 0)}, true, ""},
 	} {
-		c := &compactor{o: Options{TargetBytes: 100, MemoryBytes: 1 << 20, Workers: 1}}
+		c := &compactor{o: Options{TargetBytes: 100, CommitBytes: 1 << 20, Workers: 1}}
 		c.o.Purge = strings.HasSuffix(tt.name, "purged")
 		if tt.sorted {
-			c.clusterBy = [][]string{{"id"}}
+			c.sortedBy = append(c.sortedBy, nil)
 		}
 		for i, f := range tt.files {
 			f.ModificationTime = int64(i)

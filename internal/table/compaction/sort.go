@@ -9,15 +9,16 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// A sorter writes the rows of a group in the order of the table's key. It is an external merge sort:
+// A sorter writes the rows of a group in the order of a key: the declared one, or the clustering columns. It is an
+// external merge sort:
 //
 //	unsorted files ── the rows that fit into memory ── sort ──► runs, on the local disk if large ─┐
 //	                                                                                              ├─ merge ─► output
@@ -90,7 +91,7 @@ const (
 // errUnsorted means that a file with a sortedTag isn't sorted.
 var errUnsorted = errors.New("the rows of a sorted file are not in the order of the key")
 
-// sort is like merge for a table with a declared key. It takes about the given memory.
+// sort is like merge, but sorts the rows. It takes about the given memory.
 func (c *compactor) sort(ctx context.Context, g *group, memory int64) error {
 	s := &sorter{compactor: c, ctx: ctx, mem: c.o.Files.Allocator, g: g, memory: memory, pending: g.sources}
 	runs, others := chooseRuns(c.filesOf(g), memory)
@@ -177,7 +178,7 @@ func (s *sorter) makeRuns(files []*action.Add) error {
 			s.add(b, 0, b.len())
 			bytes += b.bytes() + sortBytes*int64(b.len())
 			for _, column := range s.keyColumns(b.batch) {
-				bytes += datacolumn.SizeOf(column)
+				bytes += datacolumn.SizeOf(column.values)
 			}
 			if bytes < min(s.memory/2, maxBufferBytes) {
 				continue
@@ -242,10 +243,17 @@ func (s *sorter) read(source rows.Source, add *action.Add) iter.Seq2[batch, erro
 }
 
 // keyColumns returns the columns by which rows are sorted.
-func (s *sorter) keyColumns(b batch) []arrow.Array {
-	columns := make([]arrow.Array, len(s.sortedBy))
+func (s *sorter) keyColumns(b batch) []keyColumn {
+	columns := make([]keyColumn, len(s.sortedBy))
 	for i, c := range s.sortedBy {
-		columns[i] = b.columns[b.schema.FieldIndices(c.Field.Name)[0]]
+		column := keyColumn{values: b.columns[b.schema.FieldIndices(c.Path[0])[0]]}
+		for _, name := range c.Path[1:] {
+			parent := column.values.(*array.Struct)
+			field, _ := parent.DataType().(*arrow.StructType).FieldIdx(name)
+			column.parents = append(column.parents, parent)
+			column.values = parent.Field(field)
+		}
+		columns[i] = column
 	}
 	return columns
 }
@@ -277,12 +285,4 @@ func (s *sorter) sortBuffer(pass func(*sortedRows) error) error {
 	}
 	s.pieces = s.pieces[:0]
 	return nil
-}
-
-// writeOptions returns the options of a writer that makes one file.
-func (s *sorter) writeOptions() datafile.Options {
-	o := s.o.Files
-	o.FileBytes = noLimit
-	o.MemoryBytes = noLimit
-	return o
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/compress"
 
@@ -166,9 +165,9 @@ const maxOpenRuns = 192
 type cursor struct {
 	next func() (stageBatch, error, bool)
 	stageBatch
-	keys []arrow.Array // of the batch; nil at the end of the run
-	at   int           // its first row that isn't merged yet
-	last []byte        // its last key
+	keys []keyColumn // of the batch; nil at the end of the run
+	at   int         // its first row that isn't merged yet
+	last []byte      // its last key
 }
 
 // advance reads the next batch.

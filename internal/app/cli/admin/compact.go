@@ -48,8 +48,8 @@ func (a *app) compactCommand() *cobra.Command {
 		Short:   "Merge small files into larger ones",
 		Long: `compact merges the small files of each partition, as OPTIMIZE does. It leaves out deleted rows, and
 sorts the others by the table's declared key or clustering columns, if it has any. No row changes.
-The old files stay until deltaskip clean --files, or VACUUM, deletes them. Sorting a large table by
-its key needs room in the temporary folder (TMPDIR).
+The old files stay until deltaskip clean --files, or VACUUM, deletes them. Sorting a large table
+needs room in the temporary folder (TMPDIR).
 
 Other programs can read and write the table meanwhile. If they change some of the small files, these
 are left to the next time.
