@@ -19,10 +19,7 @@ func ExampleTable_Upsert() {
 		{Name: "customer_id", Type: arrow.PrimitiveTypes.Int64},
 		{Name: "status", Type: arrow.BinaryTypes.String, Nullable: true},
 	}, nil)
-	// With deletion vectors, only the changed rows are written.
-	d := deltaskip.Definition{
-		ClusterBy: []string{"customer_id"}, Properties: map[string]string{"delta.enableDeletionVectors": "true"},
-	}
+	d := deltaskip.Definition{Keys: []string{"customer_id"}}
 	table, err := deltaskip.InMemory(ctx, customers, d)
 	if err != nil {
 		log.Fatal(err)

@@ -11,9 +11,10 @@ import (
 
 // A Definition describes a new table. [definition.Options] has the details.
 //
+//	Keys        []string           columns by which rows are looked up and changed
 //	PartitionBy []string           columns by whose values files are put in folders
 //	ClusterBy   []string           columns by which Compact sorts rows, up to four
-//	Properties  map[string]string  such as "delta.enableDeletionVectors": "true"
+//	Properties  map[string]string  such as "delta.enableChangeDataFeed": "true"
 //	Features    []string           table features, beside those that columns and properties need
 //	Name, Description string
 type Definition = definition.Options

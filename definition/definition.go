@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -35,6 +36,11 @@ type Options struct {
 	Features    []string
 	Name        string
 	Description string
+	// Keys has the columns by which rows are looked up, upserted and deleted. The table then declares them as its key
+	// (property deltaskip.keys), and gets deletion vectors and automatic compaction, unless Properties turn them off.
+	// So a change costs about what it changes, however large the table gets. Some readers lack deletion vectors, such
+	// as to_pandas of delta-rs. The key is no constraint: an append may repeat it.
+	Keys []string
 }
 
 // ErrInvalid matches errors about a definition that no table can have.
@@ -144,7 +150,26 @@ func configure(m *action.Metadata, o Options) (wanted []string, err error) {
 		return nil, invalid("property %s: this library doesn't write symlink manifests", property.SymlinkManifest)
 	}
 	nameTrackingColumns(m)
-	return wanted, nil
+	return wanted, declareKey(m, o.Keys)
+}
+
+// declareKey adds the properties of a table that changes by key, unless the caller has set them.
+func declareKey(m *action.Metadata, keys []string) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	if slices.Contains(keys, "") {
+		return invalid("a column of the key has no name")
+	}
+	if _, twice := m.Configuration[declared.Property]; twice {
+		return invalid("the key is given twice: leave out property %s", declared.Property)
+	}
+	for name, value := range declared.Properties(declared.Format(keys...)) {
+		if _, chosen := m.Configuration[name]; !chosen {
+			m.Configuration[name] = value
+		}
+	}
+	return nil
 }
 
 // nameTrackingColumns chooses the columns in which writers that move rows keep the ids of row tracking. The names are

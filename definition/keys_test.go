@@ -2,11 +2,13 @@ package definition
 
 import (
 	"errors"
+	"maps"
 	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 )
 
@@ -64,6 +66,38 @@ func TestAColumnOfTheKeyGetsNoTypeThatKeysCannotHave(t *testing.T) {
 		_, err := d.ChangeType("a", tt.to, NeverRewrite)
 		if refused := errors.Is(err, ErrInvalid); refused != tt.refused || !refused && err != nil {
 			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
+
+func TestKeysSetThePropertiesThatTheCallerHasNot(t *testing.T) {
+	s := arrow.NewSchema([]arrow.Field{{Name: "a.b", Type: arrow.PrimitiveTypes.Int64}}, nil)
+	keys := []string{"a.b"}
+	for vectors, properties := range map[string]map[string]string{
+		"true":  nil,
+		"false": {"DELTA.enabledeletionvectors": "false"},
+	} {
+		actions, err := New(s, Options{Keys: keys, Properties: properties})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := map[string]string{
+			declared.Property: "`a.b`", "delta.enableDeletionVectors": vectors, "delta.autoOptimize.autoCompact": "true",
+		}
+		if got := actions[1].(*action.Metadata).Configuration; !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		if p := actions[0].(*action.Protocol); (p.MinReaderVersion == 3) != (vectors == "true") {
+			t.Errorf("deletion vectors are %s, and the protocol is %+v", vectors, p)
+		}
+	}
+	for _, o := range []Options{
+		{Keys: []string{"gone"}},
+		{Keys: []string{""}},
+		{Keys: keys, Properties: map[string]string{declared.Property: "other"}},
+	} {
+		if _, err := New(s, o); !errors.Is(err, ErrInvalid) {
+			t.Errorf("%+v: %v", o, err)
 		}
 	}
 }

@@ -178,6 +178,20 @@ func TestDeclaringAKey(t *testing.T) {
 	s.run("alter t --unset deltaskip.keys --json", exitDone, `"changed":false`)
 }
 
+func TestKeyedTables(t *testing.T) {
+	s := newSandbox(t, people)
+	s.run("append t a.csv --keyed-by id", exitUsage, "add --create")
+	s.run("upsert t a.csv --key id --create --keyed-by id", exitDone, "deletionVectors")
+	s.run("append u a.csv --create --declare-key id", exitDone)
+	s.run("snapshot u --json", exitDone, `"minReaderVersion":1`)
+	s.run("alter u --keyed-by ''", exitUsage, "needs the columns")
+	s.run("alter u --keyed-by id --yes", exitDone, "altered")
+	for _, table := range []string{"t", "u"} {
+		s.run("snapshot --json "+table, exitDone, `"deltaskip.keys":"id"`, `"delta.enableDeletionVectors":"true"`,
+			`"delta.autoOptimize.autoCompact":"true"`)
+	}
+}
+
 func TestBlanksAfterCommasAreNoPartOfNames(t *testing.T) {
 	s := newSandbox(t, people)
 	s.run("upsert t b.jsonl --key 'id, name' --create --cluster-by 'name, id'", exitDone, "inserted 2 rows")

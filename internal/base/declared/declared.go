@@ -16,6 +16,15 @@ import (
 // Property has the logical names of the key's columns as in SQL, with commas between them: "id", or "tenant,id".
 const Property = "deltaskip.keys"
 
+// Properties returns all properties of a table that changes by key. key is the value of [Property].
+func Properties(key string) map[string]string {
+	return map[string]string{
+		Property:                         key,
+		"delta.enableDeletionVectors":    "true",
+		"delta.autoOptimize.autoCompact": "true",
+	}
+}
+
 // Parse returns the columns of a table's key, in the declared order. It returns none if the table declares no key.
 func Parse(t *schema.Table) ([]*schema.Column, error) {
 	list := t.Configuration[Property]

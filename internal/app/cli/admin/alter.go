@@ -103,7 +103,14 @@ var alterations = []alteration{
 		func(ctx context.Context, t *altered, values []string) (live.Committed, error) {
 			return t.ClusterBy(ctx, slices.DeleteFunc(values, func(v string) bool { return v == "" })...)
 		}},
-	{"declare-key", "keep the table ready for finding rows by these `NAMES`; '' declares no key", false,
+	{"keyed-by", "make changes by these `NAMES` cheap, with deletion vectors and compaction", false,
+		func(ctx context.Context, t *altered, values []string) (live.Committed, error) {
+			if strings.TrimSpace(values[0]) == "" {
+				return live.Committed{}, base.Usagef("--keyed-by needs the columns that identify a row")
+			}
+			return t.SetProperties(ctx, declared.Properties(values[0]))
+		}},
+	{"declare-key", "only declare these `NAMES` as the key, which all readers support; '' declares none", false,
 		func(ctx context.Context, t *altered, values []string) (live.Committed, error) {
 			if values[0] == "" {
 				return t.UnsetProperties(ctx, declared.Property)

@@ -48,14 +48,16 @@ func (f *loadFlags) addTo(cmd *cobra.Command) {
 		"with --create: partition by these `NAMES`")
 	flags.Var(base.NameList{Names: &f.definition.ClusterBy, AsSQL: true}, "cluster-by",
 		"with --create: cluster by these `NAMES`")
+	flags.Var(base.NameList{Names: &f.definition.Keys}, "keyed-by",
+		"with --create: make changes by these `NAMES` cheap, with deletion vectors and compaction")
 	flags.Var(base.NameList{Names: &f.key, AsSQL: true}, "declare-key",
-		"with --create: keep the table ready for finding rows by these `NAMES`")
+		"with --create: only declare these `NAMES` as the key, which all readers support")
 	flags.StringArrayVar(&f.properties, "property", nil, "with --create: set a table property, `KEY=VALUE`")
 }
 
 // check checks the flags, and returns the columns of --schema.
 func (f *loadFlags) check(a *app, cmd *cobra.Command) (columns []arrow.Field, err error) {
-	for _, name := range []string{"partition-by", "cluster-by", "declare-key", "property"} {
+	for _, name := range []string{"partition-by", "cluster-by", "keyed-by", "declare-key", "property"} {
 		if !f.create && cmd.Flags().Changed(name) {
 			return nil, base.Usagef("--%s describes a new table: add --create, or use deltaskip alter", name)
 		}

@@ -37,6 +37,7 @@ func (a *app) upsertCommand() *cobra.Command {
 others, in one commit. Upserts of other keys never conflict with it. The rows of the input stay in
 memory, up to the limit MaxUpsertBytes.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
+  deltaskip upsert ./customers --key id --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
   deltaskip upsert ./customers --key id --partial new-addresses.parquet`,
 		RunE: func(cmd *cobra.Command, args []string) error {
