@@ -75,7 +75,7 @@ func checkCostOfKeys[K any](t *testing.T, id arrow.Field, stored, asked func(n i
 					files[r.Name] = true
 				}
 			}
-			if _, bytes := dataReads(sent); len(files) != 1 || bytes > 160<<10 {
+			if _, bytes := reads(sent); len(files) != 1 || bytes > 160<<10 {
 				t.Errorf("row %d takes %d bytes of %d files", n, bytes, len(files))
 			}
 		}

@@ -124,8 +124,8 @@ func checkBalance(t testing.TB, table *deltaskip.Table, n int, want int64) {
 	}
 }
 
-// dataReads returns the number of requests for bytes of data files, and these bytes.
-func dataReads(sent []storetest.Request) (requests, bytes int) {
+// reads returns the number of requests for bytes of data files, and these bytes.
+func reads(sent []storetest.Request) (requests, bytes int) {
 	for _, r := range sent {
 		if strings.HasSuffix(r.Name, ".parquet") && (r.Op == storetest.ReadAt || r.Op == storetest.Open) {
 			requests++
@@ -175,7 +175,7 @@ func TestOldRowsCostTheirOwnPages(t *testing.T) {
 				}
 				change(20_000)
 				trips, sent := store.Trips(func() { change(30_000) })
-				if _, bytes := dataReads(sent); bytes > keys*bytesOfARow || trips > 4 {
+				if _, bytes := reads(sent); bytes > keys*bytesOfARow || trips > 4 {
 					t.Errorf("%d bytes in %d round trips", bytes, trips)
 				}
 				checkBalance(t, table, 30_000, -1)
@@ -256,7 +256,7 @@ func TestRowsWithListsCostTheirOwnPages(t *testing.T) {
 			{name: "scan", call: scan, row: 30_000, trips: 2},
 		} {
 			trips, sent := store.Trips(func() { tt.call(tt.row) })
-			requests, bytes := dataReads(sent)
+			requests, bytes := reads(sent)
 			if trips > tt.trips || requests > leaves || bytes > sectionBytes {
 				t.Errorf("%s: %d round trips, %d requests, %d bytes", tt.name, trips, requests, bytes)
 			}
@@ -265,7 +265,7 @@ func TestRowsWithListsCostTheirOwnPages(t *testing.T) {
 			lookUp(50_001)
 		}
 		_, sent := store.Trips(func() { lookUp(50_002) })
-		if requests, _ := dataReads(sent); requests > 0 {
+		if requests, _ := reads(sent); requests > 0 {
 			t.Errorf("%d requests for pages that were read before", requests)
 		}
 	})
@@ -277,7 +277,7 @@ func TestANewProcessFindsAKeyWithFewBytes(t *testing.T) {
 		store := storetest.Distant(stored)
 		table := openQuiet(t, store, deltaskip.Options{})
 		_, sent := store.Trips(func() { checkBalance(t, table, 77_777, 77_777) })
-		if requests, bytes := dataReads(sent); requests == 0 || requests > 6 || bytes > 256<<10 {
+		if requests, bytes := reads(sent); requests == 0 || requests > 6 || bytes > 256<<10 {
 			t.Errorf("%d bytes in %d requests", bytes, requests)
 		}
 	})
@@ -306,7 +306,7 @@ func TestALookupInALargeFileGetsTheKeyAndTheRowTogether(t *testing.T) {
 		table := openQuiet(t, store, deltaskip.Options{})
 		checkBalance(t, table, 0, 0)
 		trips, sent := store.Trips(func() { checkBalance(t, table, 9000, 9000) })
-		if requests, _ := dataReads(sent); trips != 1 || requests > 3 {
+		if requests, _ := reads(sent); trips != 1 || requests > 3 {
 			t.Errorf("a lookup takes %d round trips: %v", trips, sent)
 		}
 		_, sent = store.Trips(func() {
@@ -315,7 +315,7 @@ func TestALookupInALargeFileGetsTheKeyAndTheRowTogether(t *testing.T) {
 				t.Errorf("found %v and %v", found, err)
 			}
 		})
-		if requests, _ := dataReads(sent); requests != 2 {
+		if requests, _ := reads(sent); requests != 2 {
 			t.Errorf("a lookup of one column makes the requests %v", sent)
 		}
 	})
@@ -354,7 +354,7 @@ func TestLookupsThatWaitTogetherShareRequests(t *testing.T) {
 		ofLog := slices.DeleteFunc(slices.Clone(sent), func(r storetest.Request) bool {
 			return strings.HasSuffix(r.Name, ".parquet")
 		})
-		if requests, _ := dataReads(sent); requests > 3 || len(ofLog) > 4 {
+		if requests, _ := reads(sent); requests > 3 || len(ofLog) > 4 {
 			t.Errorf("%d requests for pages, and for the log %v", requests, ofLog)
 		}
 	})
@@ -404,7 +404,7 @@ func TestTheDiskSavesRequestsAndChangesNoAnswer(t *testing.T) {
 					checkBalance(t, table, n, int64(n))
 				}
 			})
-			requests, _ = dataReads(sent)
+			requests, _ = reads(sent)
 		})
 		return requests
 	}
@@ -453,7 +453,7 @@ func TestTablesThatShareADiskShareNoPages(t *testing.T) {
 			table := openQuiet(t, store, o)
 			id = table.Head().Metadata.ID
 			_, sent := store.Trips(func() { checkBalance(t, table, 77_777, 77_777) })
-			requests, _ = dataReads(sent)
+			requests, _ = reads(sent)
 		})
 		return requests
 	}

@@ -1,8 +1,11 @@
 package deltaskip
 
 import (
+	"strings"
+	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/table/upkeep"
@@ -50,6 +53,29 @@ func (t *Table) lookAhead() {
 	if f := sample.Forecast(t.Head().Metadata); f.Alarming() {
 		o.warned = true
 		t.o.logger().Warn("deltaskip: "+f.String(), "table", t.Head().Metadata.ID, "advice", f.Advice)
+	}
+}
+
+// rewrites is the state of the warning about changes that rewrite whole files.
+type rewrites struct {
+	mu      sync.Mutex
+	changes upkeep.Changes
+	warned  bool
+}
+
+// warnOfRewrites counts a committed change, and says once if the changes so far were wasteful.
+func (t *Table) warnOfRewrites(txn *conflict.Transaction) {
+	r, m := &t.rewrites, txn.Metadata
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.warned || upkeep.HasVectors(m) {
+		return
+	}
+	r.changes.Count(txn.CommitInfo)
+	if r.changes.Wasteful(m) {
+		r.warned = true
+		advice := strings.Join(r.changes.Remedies(m), ". Also ")
+		t.o.logger().Warn("deltaskip: for cheaper changes of this table, "+advice, "table", m.ID)
 	}
 }
 

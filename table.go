@@ -87,9 +87,10 @@ type Table struct {
 	queue   *change.Queue      // upserts and deletes by keys enter here
 	changes *change.Transactor // transactions, and deletes and updates by predicate; they go on to queue
 
-	jobs   struct{ checksums, maintenance, compaction *live.Job } // nil for those that are off
-	sums   checksums
-	upkeep upkeepState
+	jobs     struct{ checksums, maintenance, compaction *live.Job } // nil for those that are off
+	sums     checksums
+	upkeep   upkeepState
+	rewrites rewrites
 }
 
 // Open opens the table in a store. The error matches [ErrNoTable] if there is none. A store that takes
@@ -119,6 +120,8 @@ func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*
 	})
 	t.upkeep.init(store, o.Log, stated)
 	t.live = t.state.Table()
+	t.live.Reads = hedge.Reads(store)
+	t.live.Changed = t.warnOfRewrites
 	t.queue = change.NewQueue(t.live)
 	t.changes = change.NewTransactor(t.queue, t.state)
 	t.addJobs()

@@ -91,6 +91,9 @@ func (c *call[T]) launch(r *result[T]) {
 	c.copies = append(c.copies, a)
 	c.lately = 0
 	c.open++
+	if c.reads() {
+		c.sender.reads.Add(1)
+	}
 	for _, counts := range c.sender.counts {
 		if !c.uncounted || !a.first {
 			counts.Requests.Add(1)

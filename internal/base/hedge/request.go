@@ -56,6 +56,9 @@ func (r Request) String() string { return verbs[r.Kind] + " " + r.Name }
 
 func (r Request) writes() bool { return r.Kind >= Writing }
 
+// reads reports whether the request is a GET or a HEAD.
+func (r Request) reads() bool { return r.Kind >= Getting && r.Kind <= ReadingAhead && !r.uncounted }
+
 // Repeat says when a request may be sent again while it has no answer.
 type Repeat uint8
 

@@ -38,6 +38,8 @@ type Sender struct {
 	bytes    int64 // of those calls
 	orphans  orphans
 	counts   []Counts
+
+	reads atomic.Int64 // see Reads
 }
 
 // A class is the requests of one kind and about one size.

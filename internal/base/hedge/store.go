@@ -71,6 +71,15 @@ func Count(s logstore.Store, c Counts) {
 	}
 }
 
+// Reads returns the counter of a store's requests that read files, or nil if the store isn't guarded.
+// The caller may reset it.
+func Reads(s logstore.Store) *atomic.Int64 {
+	if g := guardOf(s); g != nil {
+		return &g.sender.reads
+	}
+	return nil
+}
+
 // Waiting describes the open request of a guarded store that has made no progress for the longest time. what is empty
 // if there is none.
 func Waiting(s logstore.Store) (what string, since time.Duration) {

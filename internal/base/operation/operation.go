@@ -21,8 +21,17 @@ func Info(name string, parameters map[string]string, metrics map[string]int64) *
 	for name, n := range metrics {
 		texts[name] = strconv.FormatInt(n, 10)
 	}
-	info.Set("operationMetrics", object(texts))
+	SetMetrics(info, texts)
 	return info
+}
+
+// ReadsMetric is a metric that Spark lacks: the read requests that the writer has sent to a distant store since its
+// last change of rows.
+const ReadsMetric = "numReadRequests"
+
+// SetMetrics sets the operationMetrics of a commit.
+func SetMetrics(info *action.CommitInfo, metrics map[string]string) {
+	info.Set("operationMetrics", object(metrics))
 }
 
 // SetParameters sets the operationParameters of a commit.

@@ -198,7 +198,7 @@ func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.
 	if txn.WrittenSince.IsZero() || c.began.Before(txn.WrittenSince) {
 		txn.WrittenSince = c.began // an attempt may use files of the attempts before it
 	}
-	committed, err := c.table.versions.Commit(ctx, txn)
+	committed, err := c.table.commitCounting(ctx, txn)
 	if err == nil {
 		c.current = true
 		c.table.own.add(committed.Version)

@@ -32,6 +32,10 @@ type Table struct {
 	AwaitInterval func(lead time.Duration)
 	// Validate is [State.Validate]; nil means that only commits compare the numbers of batches.
 	Validate func(context.Context, *conflict.Transaction) error
+	// Reads counts the read requests that no commit has reported; nil means that they aren't counted.
+	Reads *atomic.Int64
+	// Changed is told of each change of rows that a call has committed; it may be nil.
+	Changed func(*conflict.Transaction)
 
 	versions Versions
 	readers  Readers

@@ -43,7 +43,7 @@ const (
 )
 
 // A Forecast is the state of a table after a month of the same load. It is within a factor of two for steady loads of
-// this library's writers. It counts no readers. The names of its fields are part of the command's JSON.
+// this library's writers. It counts no process that only reads. The names of its fields are part of the command's JSON.
 type Forecast struct {
 	Commits int64   `json:"commits"` // in the sample
 	Seconds float64 `json:"seconds"` // that they took
@@ -59,6 +59,9 @@ type Forecast struct {
 	Reads          int64   `json:"reads"`
 	RequestDollars float64 `json:"requestDollars"`
 	StorageDollars float64 `json:"storageDollars"` // for keeping all this for another month
+	// ReadsMissing means that Reads lacks the requests by which changes found their rows. Only this library reports
+	// them, and only on a distant store.
+	ReadsMissing bool `json:"readsMissing,omitempty"`
 
 	Advice []string `json:"advice,omitempty"`
 }
@@ -73,6 +76,7 @@ type model struct {
 	logKept, tombstonesKept  float64
 	unusedKept               float64
 	round                    float64 // between two rounds of deleting
+	rowReads                 float64 // the reads in a second that changes report, beyond those for the log
 }
 
 // Forecast applies the load to a table with the given properties.
@@ -99,9 +103,11 @@ func (s *Sample) Forecast(m *action.Metadata) *Forecast {
 		UnusedBytes:     whole(l.unusedRate() * l.unusedKept),
 		DataFiles:       whole(l.filesAt(month)),
 		DataBytes:       whole(l.bytesAt(month)),
+		ReadsMissing:    s.changes.uncounted,
 	}
 	writes, reads := l.requests(checksums)
-	f.Writes, f.Reads = whole(writes*month), whole(reads*month)
+	l.rowReads = max(l.rate(s.changes.reads)-reads, 0)
+	f.Writes, f.Reads = whole(writes*month), whole((reads+l.rowReads)*month)
 	f.RequestDollars = float64(f.Writes)*WritePrice + float64(f.Reads)*ReadPrice
 	f.StorageDollars = (float64(f.LogBytes) + float64(f.UnusedBytes) + float64(f.DataBytes)) * storagePrice
 	f.Advice = l.advise(f)
@@ -122,10 +128,9 @@ func (s *Sample) model(m *action.Metadata) *model {
 	log, invalidLog := property.LogKept(m.Configuration)
 	files, invalidFiles := property.FilesKept(m.Configuration)
 	valid := invalidLog == nil && invalidFiles == nil
-	compacts := strings.ToLower(m.Configuration["delta.autoOptimize.autoCompact"])
 	l := &model{
 		Sample: s, m: m, seconds: s.time.Seconds(),
-		compacts: compacts != "" && compacts != "false",
+		compacts: compacts(m),
 		tidies:   valid && m.Enabled(property.AutoVacuum),
 		cleans:   valid && !strings.EqualFold(m.Configuration[property.LogCleanup], "false"),
 	}
@@ -149,6 +154,12 @@ func (s *Sample) model(m *action.Metadata) *model {
 	return l
 }
 
+// compacts reports whether a table has automatic compaction.
+func compacts(m *action.Metadata) bool {
+	value := strings.ToLower(m.Configuration["delta.autoOptimize.autoCompact"])
+	return value != "" && value != "false"
+}
+
 // rate returns how much of a sum there is each second.
 func (l *model) rate(sum float64) float64 { return sum / l.seconds }
 
@@ -156,11 +167,11 @@ func (l *model) rowBytes() float64 { return l.largestBytes / max(l.largestRows, 
 
 // bytesAt returns the size of the table's data files, some time from now.
 func (l *model) bytesAt(t float64) float64 {
-	rows := l.insertedRows
+	rows := l.grownRows
 	if l.compacts {
 		rows -= l.markedRows
 	}
-	return float64(l.size.Bytes) + max(l.rate(rows*l.rowBytes()-l.deletedBytes), 0)*t
+	return float64(l.size.Bytes) + max(l.rate(rows*l.rowBytes()+l.grownBytes), 0)*t
 }
 
 func (l *model) filesAt(t float64) float64 {
@@ -240,13 +251,18 @@ func (l *model) requests(checksums float64) (writes, reads float64) {
 	return writes, reads
 }
 
-// String describes the forecast in two sentences.
+// String describes the forecast.
 func (f *Forecast) String() string {
-	took := time.Duration(f.Seconds * float64(time.Second)).Round(time.Second)
-	return fmt.Sprintf("at the rate of its last %d commits (%v), the table will have %s files and %s in its log, "+
+	took := time.Duration(f.Seconds * float64(time.Second)).Round(time.Second / 10)
+	text := fmt.Sprintf("at the rate of its last %d commits (%v), the table will have %s files and %s in its log, "+
 		"%s of unused files and %s of data after a month. Its writers will make %s requests, for $%.2f at S3's "+
 		"prices, and storage will cost $%.2f a month", f.Commits, took, number(f.LogFiles), size(f.LogBytes),
 		size(f.UnusedBytes), size(f.DataBytes), number(f.Writes+f.Reads), f.RequestDollars, f.StorageDollars)
+	if f.ReadsMissing {
+		text += fmt.Sprintf(". That leaves out the reads by which changes find their rows, because these commits "+
+			"don't report them: up to one for each changed key, at $%.2f a million", 1e6*ReadPrice)
+	}
+	return text
 }
 
 func number(n int64) string { return scaled(n, "", " thousand", " million", " billion") }

@@ -61,6 +61,11 @@ func TestAdviceHelps(t *testing.T) {
 			delete(m.Configuration, key)
 		}
 	}
+	interval, err := time.ParseDuration(m.Configuration["deltaskip.minCommitInterval"])
+	if err != nil || m.Configuration["delta.logRetentionDuration"] != "24 hours" {
+		t.Fatalf("want fewer commits, and a log that outlasts long jobs: %q", before.Advice)
+	}
+	sample.commits = float64(sample.time / interval)
 	after := sample.Forecast(m)
 	if !before.Alarming() || after.Alarming() || after.LogFiles > manyLogFiles || after.UnusedBytes > 1.1*manyBytes {
 		t.Errorf("before: %v\n%q\nafter: %v", before, before.Advice, after)

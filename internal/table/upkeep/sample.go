@@ -49,7 +49,10 @@ type Sample struct {
 	otherFiles, otherBytes       float64 // new deletion vectors and change data
 	insertedRows, markedRows     float64 // without those that compaction moves
 	insertedFiles, insertedBytes float64
-	deletedBytes                 float64 // of the removed files whose rows are gone
+	changes                      Changes
+
+	// The table has grown by these rows and these bytes. Either may be negative.
+	grownRows, grownBytes float64
 
 	// The largest new file tells the size of a row once small files have been merged.
 	largestBytes, largestRows float64
@@ -80,21 +83,53 @@ func Measure(ctx context.Context, log *deltalog.Log, head *deltalog.Head) (*Samp
 			return nil, err
 		}
 		if later != nil {
-			s.time += time.UnixMilli(later.Timestamp()).Sub(time.UnixMilli(c.Timestamp()))
+			s.time += timeBetween(c, later)
 			if err := s.count(later); err != nil {
 				return nil, err
 			}
 		}
 		later = c
 	}
-	if s.commits < leastCommits || s.time < leastTime {
+	if s.commits < leastCommits {
 		return nil, ErrTooFew
+	}
+	if err := s.extendTime(ctx, log, later); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
 
+// extendTime takes the rate of a busy table from more versions than the sample has, until they span leastTime. oldest
+// is the commit before the sample.
+func (s *Sample) extendTime(ctx context.Context, log *deltalog.Log, oldest *deltalog.Commit) error {
+	versions, span := int64(s.commits), s.time
+	for span < leastTime {
+		if oldest.Version <= 1 {
+			return ErrTooFew
+		}
+		earlier, err := log.Commit(ctx, max(oldest.Version-versions, 1))
+		if errors.Is(err, logstore.ErrNotFound) {
+			return ErrTooFew
+		}
+		if err != nil {
+			return err
+		}
+		versions += oldest.Version - earlier.Version
+		span += timeBetween(earlier, oldest)
+		oldest = earlier
+	}
+	s.time = time.Duration(float64(span) * (s.commits / float64(versions)))
+	return nil
+}
+
+func timeBetween(earlier, later *deltalog.Commit) time.Duration {
+	return time.UnixMilli(later.Timestamp()).Sub(time.UnixMilli(earlier.Timestamp()))
+}
+
 func (s *Sample) count(c *deltalog.Commit) error {
+	before := *s
 	s.commits++
+	s.changes.Count(c.Info)
 	s.commitBytes += float64(c.Entry.Size)
 	s.countWriters(c)
 	for _, changes := range c.CDC {
@@ -122,6 +157,7 @@ func (s *Sample) count(c *deltalog.Commit) error {
 		}
 	}
 	s.otherFiles += float64(len(vectorFiles))
+	var goneBytes float64
 	for _, r := range removed {
 		s.removedFiles++
 		if r.Size == nil {
@@ -129,10 +165,28 @@ func (s *Sample) count(c *deltalog.Commit) error {
 		}
 		s.removedBytes += float64(*r.Size)
 		if r.DataChange {
-			s.deletedBytes += float64(*r.Size)
+			goneBytes += float64(*r.Size)
 		}
 	}
+	s.countGrowth(&before, c, goneBytes)
 	return nil
+}
+
+// countGrowth counts what the last commit has added to the table, given the sample without it and the size of the files
+// that it has removed as a change of data. The new files of a rewrite are mostly old rows. Their size differs a little
+// from that of the old files, which a month would turn into gigabytes, so the commit's counts of rows come first.
+func (s *Sample) countGrowth(before *Sample, c *deltalog.Commit, goneBytes float64) {
+	var own Changes
+	own.Count(c.Info)
+	switch {
+	case goneBytes == 0:
+		s.grownRows += s.insertedRows - before.insertedRows
+	case own.updated+own.deleted > 0 && c.Info.Operation() != "WRITE": // an overwrite doesn't count its new rows
+		s.grownRows += own.inserted - own.deleted
+		s.grownRows += s.markedRows - before.markedRows // they take space until they are compacted
+	default:
+		s.grownBytes += s.insertedBytes - before.insertedBytes - goneBytes
+	}
 }
 
 // countAdd counts an add. before is the remove of the same data file in its commit, or nil.

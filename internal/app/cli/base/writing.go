@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -191,6 +192,7 @@ func (a *App) OpenWriting(ctx context.Context, name string, w Writing) (*Writabl
 	}
 	// The command does the upkeep itself, so that it can report it.
 	o := live.Options{Zone: zone, NoMaintenance: w.DryRun || !InCatalog(name), Log: a.logOptions(), OnError: a.warn}
+	o.Logger = slog.New(warningHandler{a.warn})
 	if a.cacheRows {
 		o.CacheDir = filepath.Join(a.CacheDir, "rows") // a folder has one limit
 	}
