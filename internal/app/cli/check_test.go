@@ -92,6 +92,13 @@ func TestCheckExplains(t *testing.T) {
 		deltaskip(t, "check", table, "--read-version", "1", "--where", "id = 9000", "--mode", "stats", "--verbose")
 	checkSays(t, out, "No conflict: the transaction can commit as version 5.",
 		"mode off, Serializable: conflict with version 2", "mode stats, WriteSerializable: no conflict")
+	for where, proven := range map[string]bool{"id = 9000": true, "id < 100": false} {
+		out, _, code = deltaskip(t, "check", table, "--read-version", "1", "--where", where)
+		_, rest, _ := strings.Cut(out, "\n")
+		if code != exitConflict || strings.HasPrefix(rest, "Statistics prove that there is no conflict") != proven {
+			t.Errorf("%s: exit %d, %s", where, code, out)
+		}
+	}
 	broken := writeFile(t, "broken.json",
 		`{"readVersion":1,"readPredicates":["id < 5 5"],"operation":"DELETE","actions":[{"remove":{"path":"mine",`+
 			`"dataChange":true}}]}`)

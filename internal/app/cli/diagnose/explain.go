@@ -194,6 +194,11 @@ func (c *checking) print(
 			}
 			base.Wrap(w, 0, 2, answer)
 		})
+		if c.statisticsClear() {
+			coloured(w, text.FgGreen, func() { w.WriteString("Statistics prove that there is no conflict") })
+			fmt.Fprintln(w, ": Delta's check compares only partition values.")
+			fmt.Fprintln(w, "  A writer that commits with deltaskip would succeed (--mode stats).")
+		}
 		found := *r.Conflict
 		if c.loss != nil && c.loss.unknownReads {
 			found.Predicate = "" // the job's own is unknown
@@ -231,6 +236,14 @@ func (c *checking) print(
 		fmt.Fprintln(w, "No commits since then.")
 	}
 	c.printTotal(w)
+}
+
+// statisticsClear reports whether the check was Delta's, and mode stats finds no conflict at the same level.
+func (c *checking) statisticsClear() bool {
+	return c.options.Mode == conflict.Off && slices.ContainsFunc(c.whatIf, func(other whatIf) bool {
+		withStatistics := history.Question{Mode: conflict.Stats, Level: c.facts.Isolation.Level}
+		return other.question == withStatistics && other.verdict.Outcome == conflict.Clear
+	})
 }
 
 // printWhatIf prints the answers in other modes and at other levels: all of them, or those that differ.
