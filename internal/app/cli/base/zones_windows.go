@@ -1,0 +1,3 @@
+package base
+
+import _ "time/tzdata" // Windows has no database of zones that Go can read
