@@ -115,6 +115,9 @@ type racedStore struct {
 	rivals sync.Map // by name of the commit
 }
 
+// Behind keeps the library from repeating a write, which would overtake a slow rival.
+func (*racedStore) Behind() deltaskip.Store { return nil }
+
 func (s *racedStore) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	if rival, ok := s.rivals.LoadAndDelete(name); ok {
 		rival.(func())()

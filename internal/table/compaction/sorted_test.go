@@ -289,6 +289,9 @@ type racing struct {
 	beforeCommit func()
 }
 
+// Behind keeps the library from repeating a write while the function runs.
+func (*racing) Behind() logstore.Store { return nil }
+
 func (s *racing) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	if strings.HasSuffix(name, ".json") && s.beforeCommit != nil { // checkpoints are written in the background
 		s.beforeCommit()
