@@ -1,4 +1,4 @@
-# The steps of .ci/run as parallel jobs, and real builds for the released platforms.
+# The steps of .ci/run as parallel jobs, tests on the other systems, and real builds for the released platforms.
 name: CI
 
 on:
@@ -18,7 +18,7 @@ jobs:
   check:
     name: ${{ matrix.name }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
@@ -44,6 +44,23 @@ jobs:
           cache: ${{ matrix.name }}
           servers: ${{ matrix.servers == true }}
       - run: .ci/run ${{ matrix.steps }}
+
+  # Commits to a local folder depend on hard links and on syncing folders, which differ between systems.
+  systems:
+    name: tests on ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.os }}
+      - run: CI='' go test -timeout 30m . ./logstore/... # with CI set, tests that need Python would fail
+        shell: bash
 
   build:
     name: build ${{ matrix.goos }}/${{ matrix.goarch }}

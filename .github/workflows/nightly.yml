@@ -25,7 +25,7 @@ jobs:
         env:
           FUZZ_TIME: 2m
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: failing-inputs
           path: "**/testdata/fuzz"
@@ -39,6 +39,16 @@ jobs:
         with:
           cache: planted
       - run: .ci/run planted
+
+  ratios:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          cache: ratios
+      - run: .ci/run ratios
 
   storms:
     runs-on: ubuntu-24.04

@@ -30,7 +30,7 @@ jobs:
         run: .ci/run listing && test -z "$(git status --porcelain .ci/api)"
         env:
           RELEASE: ${{ github.ref_name }}
-      - uses: goreleaser/goreleaser-action@v6
+      - uses: goreleaser/goreleaser-action@v7
         with:
           version: "~> v2"
           args: release --clean

@@ -14,12 +14,15 @@ runs:
       with:
         go-version-file: tools/go.mod
         cache: false # its key is the same for all jobs, so only the first job would be cached
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: |
           ~/.cache/go-build
+          ~/Library/Caches/go-build
+          ~/AppData/Local/go-build
           ~/go/pkg/mod
         key: go-${{ inputs.cache }}-${{ hashFiles('**/go.mod') }}
+        restore-keys: go-${{ inputs.cache }}-
     - if: inputs.servers == 'true'
       uses: actions/setup-python@v6
       with:
@@ -34,4 +37,4 @@ runs:
       with:
         node-version: "20"
     - if: inputs.servers == 'true'
-      uses: mamba-org/setup-micromamba@v2
+      uses: mamba-org/setup-micromamba@v3

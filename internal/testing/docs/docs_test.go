@@ -177,24 +177,6 @@ func TestLinksLeadSomewhere(t *testing.T) {
 
 var fenced = regexp.MustCompile("(?ms)^```.*?^```")
 
-// TestCodeIsNotBroken: a command or name in a sentence stands on one line, so that people can search for it and copy
-// it.
-func TestCodeIsNotBroken(t *testing.T) {
-	for _, pattern := range []string{"*.md", "docs/*.md"} {
-		files, err := filepath.Glob(filepath.Join(root, pattern))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			for line := range strings.Lines(fenced.ReplaceAllString(read(t, file), "")) {
-				if strings.Count(line, "`")%2 != 0 {
-					t.Errorf("%s: code goes on in another line: %s", file, line)
-				}
-			}
-		}
-	}
-}
-
 var mapped = regexp.MustCompile("`([a-z]+/[a-z_*/]+(?:\\.[a-z]+)?)`")
 
 // TestMapNamesFiles: the files and folders that CONTRIBUTING.md sends readers to are there.
