@@ -25,6 +25,7 @@ type load struct {
 	properties map[string]string // beside those of all tables
 	disk       bool              // the table has an empty folder as Options.CacheDir
 	feed       bool              // each key counts as an operation, and other programs take part
+	only       string            // the only shape on which it runs; empty means any
 	warm       time.Duration     // before the first round
 }
 
@@ -32,12 +33,13 @@ var (
 	changeData = map[string]string{"delta.enableChangeDataFeed": "true"}
 	shared     = map[string]string{conflict.SharedVersionsProperty: "true"}
 
-	loads = []load{
+	loads = append([]load{
 		{name: "upsert-1", call: upsert, callers: 1, keys: 1},
 		{name: "upsert-1000", call: upsert, callers: 1000, keys: 1, warm: 10 * time.Second},
 		{name: "changes-1000", call: upsert, callers: 1000, keys: 1, properties: changeData, disk: true, warm: filling},
 		{name: "feed", call: upsert, callers: 1, keys: 5000, feed: true, disk: true, warm: filling},
 		{name: "lookup-1", call: lookup, callers: 1, keys: 1},
+		{name: "lookup-200", call: lookup, callers: 200, keys: 1, warm: 5 * time.Second},
 		{name: "lookup-1000", call: lookup, callers: 1000, keys: 1, disk: true, warm: filling},
 		{name: "transfer-1", call: transfer, callers: 1, keys: 2},
 		{name: "transfer-64", call: transfer, callers: 64, keys: 2, warm: 10 * time.Second},
@@ -47,7 +49,7 @@ var (
 			name: "transfer-8x16", call: transfer, callers: 8 * 16, keys: 2, writers: 8, properties: shared,
 			warm: 10 * time.Second,
 		},
-	}
+	}, ycsbLoads()...)
 )
 
 // filling is the time for filling the local disk.
@@ -136,6 +138,9 @@ func indexOfKey(keys, rows arrow.RecordBatch, row int) int {
 	return -1
 }
 
+// With zipfExponent, the first of a million accounts gets 7 % of the calls, and the first thousand get 54 %.
+const zipfExponent = 1.01
+
 // A chooser draws the accounts of one caller. The same seed gives the same calls to all programs.
 type chooser struct {
 	*rand.Rand
@@ -153,8 +158,7 @@ func newChooser(l load, s shape, rows int64, seed int) chooser {
 	c.keys = min(l.keys, int(among/4)) // drawing nearly all accounts of a small table would take long
 	c.rank = func() int64 { return c.Int64N(among) }
 	if s.skewed {
-		const exponent = 1.01 // of a million accounts, the first gets 7 % of the calls, and the first thousand 54 %
-		zipf := rand.NewZipf(c.Rand, exponent, 1, uint64(among-1))
+		zipf := rand.NewZipf(c.Rand, zipfExponent, 1, uint64(among-1))
 		c.rank = func() int64 { return int64(zipf.Uint64()) }
 	}
 	return c

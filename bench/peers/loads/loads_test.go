@@ -64,7 +64,7 @@ func TestLoadsKeepTheirTablesIntact(t *testing.T) {
 	}
 	c, _ := small(t, "", "uuid")
 	jobs := c.jobs()
-	c.Steps = regexp.MustCompile("transfer-1$")
+	c.Steps = regexp.MustCompile("transfer-1$|ycsb")
 	c.tables = regexp.MustCompile("")
 	for _, j := range c.jobs() {
 		if j.Shape != "uuid" && j.Shape != "spark" { // the latter needs Spark

@@ -141,6 +141,9 @@ func (c *command) jobs() (jobs []job) {
 	for _, rows := range c.sizes {
 		for _, s := range shapes {
 			for _, l := range loads {
+				if l.only != "" && l.only != s.name {
+					continue
+				}
 				j := job{
 					Load: l.name, Shape: s.name, Rows: rows, Folder: filepath.Join(c.scratch, "job"), Python: c.Python,
 					Line: c.line, Warm: c.warm, Length: c.length, Rounds: c.Rounds,

@@ -39,6 +39,7 @@ var (
 		{name: "dated", keys: []column{day, uuid}, others: usual, partition: []string{"day"}},
 		{name: "any-day", keys: []column{uuid}, others: append([]column{day}, usual...), partition: []string{"day"}},
 		{name: "spark", keys: []column{uuid}, others: usual, bySpark: true},
+		{name: ycsbShape, keys: []column{uuid}, others: append([]column{balance}, ycsbFields...), skewed: true},
 	}
 )
 

@@ -242,7 +242,8 @@ func keepOnly(dir string, files []*deltaskip.Add) error {
 func audit(ctx context.Context, location string, rows int64) error {
 	return withTable(ctx, location, func(table *deltaskip.Table) error {
 		var found, total int64
-		for batch, err := range table.Scan(ctx, deltaskip.Query{Columns: []string{balance.Name}}) {
+		accounts := deltaskip.Query{Columns: []string{balance.Name}, Where: "balance IS NOT NULL"} // see inserted
+		for batch, err := range table.Scan(ctx, accounts) {
 			if err != nil {
 				return err
 			}

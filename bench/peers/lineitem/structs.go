@@ -1,10 +1,8 @@
-// Command structs writes TPC-H's table lineitem from Go structs, with deltaskip and with parquet-go. See ../README.md.
 package main
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,7 +11,6 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/deltaskip/deltaskip"
@@ -42,30 +39,27 @@ type item struct {
 	Comment      string       `delta:"l_comment" parquet:"l_comment"`
 }
 
-func main() {
-	rounds := flag.Int("rounds", 3, "how often each program runs")
-	codec := flag.String("codec", "zstd", "zstd or snappy, for both programs")
-	harness.Main(func(_ context.Context, args []string) error {
-		if len(args) != 1 || *codec != "zstd" && *codec != "snappy" {
-			return errors.New("usage: structs [options] FOLDER/rows.arrow, which ../lineitem generates")
-		}
-		items, err := load(args[0])
-		if err != nil {
-			return err
-		}
-		all := []*harness.Contestant{
-			contestant("deltaskip", ours, *codec, items),
-			contestant("parquet-go", theirs, *codec, items),
-		}
-		if err := (harness.Race{Rounds: *rounds}).Run(all); err != nil {
-			return err
-		}
-		for _, p := range all {
-			fmt.Printf("%-10s %d rows %6.3f s %5.2f times ours %6.1f MiB written\n",
-				p.Name, len(items), p.Seconds(), p.Seconds()/all[0].Seconds(), float64(p.Results[0].Written)/(1<<20))
-		}
-		return nil
-	})
+// compareStructs writes the rows from Go structs, with deltaskip and with parquet-go.
+func (c *comparison) compareStructs() error {
+	if c.codec != "zstd" && c.codec != "snappy" {
+		return errors.New("the step structs needs -codec zstd or snappy")
+	}
+	items, err := loadItems(filepath.Join(c.data, "rows.arrow"))
+	if err != nil {
+		return err
+	}
+	all := []*harness.Contestant{
+		contestant("deltaskip", appendItems, c.codec, items),
+		contestant("parquet-go", writeWithParquetGo, c.codec, items),
+	}
+	if err := (harness.Race{Rounds: c.Rounds}).Run(all); err != nil {
+		return err
+	}
+	for _, p := range all {
+		fmt.Printf("%-25s %-14s %7.3f s %6.2f times ours %6.1f MiB written\n",
+			"structs", p.Name, p.Seconds(), p.Seconds()/all[0].Seconds(), float64(p.Results[0].Written)/(1<<20))
+	}
+	return nil
 }
 
 // contestant returns a contestant that writes the items to a new folder, in this process.
@@ -81,26 +75,20 @@ func contestant(name string, write func(string, string, []item) error, codec str
 		err = write(dir, codec, items)
 		r := harness.Result{Seconds: time.Since(began).Seconds()}
 		if err == nil && first {
-			r.Written, err = check(dir, items)
+			r.Written, err = checkItems(dir, items)
 		}
 		return r, err
 	}}
 }
 
-func load(path string) (items []item, err error) {
-	f, err := os.Open(path)
+func loadItems(path string) (items []item, err error) {
+	loaded, err := load(path)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	r, err := ipc.NewFileReader(f)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
 	batches := func(yield func(arrow.RecordBatch, error) bool) {
-		for i := range r.NumRecords() {
-			if !yield(r.RecordBatch(i)) {
+		for _, batch := range loaded {
+			if !yield(batch, nil) {
 				return
 			}
 		}
@@ -114,8 +102,8 @@ func load(path string) (items []item, err error) {
 	return items, nil
 }
 
-// ours creates a table and commits the rows.
-func ours(dir, codec string, items []item) error {
+// appendItems creates a table and commits the rows.
+func appendItems(dir, codec string, items []item) error {
 	store, err := logstore.CreateLocal(dir)
 	if err != nil {
 		return err
@@ -132,8 +120,8 @@ func ours(dir, codec string, items []item) error {
 	return err
 }
 
-// theirs writes one Parquet file, without a log.
-func theirs(dir, codec string, items []item) error {
+// writeWithParquetGo writes one Parquet file, without a log.
+func writeWithParquetGo(dir, codec string, items []item) error {
 	f, err := os.Create(filepath.Join(dir, "items.parquet"))
 	if err != nil {
 		return err
@@ -147,8 +135,8 @@ func theirs(dir, codec string, items []item) error {
 	return errors.Join(err, w.Close(), f.Sync(), f.Close())
 }
 
-// check lets parquet-go read the files in a folder, compares their rows, and returns their size.
-func check(dir string, want []item) (bytes int64, err error) {
+// checkItems lets parquet-go read the files in a folder, compares their rows, and returns their size.
+func checkItems(dir string, want []item) (bytes int64, err error) {
 	paths, _ := filepath.Glob(filepath.Join(dir, "*.parquet"))
 	var files [][]item
 	for _, path := range paths {

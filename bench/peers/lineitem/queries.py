@@ -1,7 +1,7 @@
 """Runs a query of delta-rs, Polars or DuckDB with each parameter, and prints how long each took.
 
-peers.py PROGRAM STEP ENDPOINT TABLE PARAMETER...    TABLE is a folder, which is in the bucket if there is an ENDPOINT
-peers.py write DATA TABLE
+queries.py PROGRAM STEP ENDPOINT TABLE PARAMETER...  TABLE is a folder, which is in the bucket if there is an ENDPOINT
+queries.py write DATA TABLE
 """
 
 import json
