@@ -9,6 +9,7 @@ import (
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/huff0"
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
@@ -44,6 +45,7 @@ func checkCodec(c leaf.Codec, level int) error {
 // channel, which crashes programs that use testing/synctest.
 type compressor struct {
 	streams map[streamKey]stream
+	huffman huff0.Scratch
 }
 
 type streamKey struct {

@@ -81,7 +81,8 @@ func (p *page) rawBytes() int { return p.plainBytes(p.column) + (len(p.def)+len(
 type scratch struct {
 	indexes          []uint32
 	distinct         []int
-	body, compressed []byte // before and after compression
+	body, compressed []byte    // before and after compression
+	scattered        scattered // the end of body
 	compressor
 }
 
@@ -125,6 +126,10 @@ func (p *page) encode(o *Options) {
 		body = p.appendEncoded(body, c.Encoding, c)
 	}
 	s.body = body
+	s.scattered = scattered{}
+	if p.encoding == leaf.EncodingPlain {
+		s.scattered = scatteredIn(p.numbers, c)
+	}
 	if o.PagesV2 {
 		p.encoded, p.err = p.encodeV2(s, repBytes, levelBytes)
 	} else {
@@ -214,7 +219,9 @@ func (s *scratch) seal(kind leaf.PageKind, c *leafColumn, keep int, describe fun
 	stored := s.body
 	if c.Codec != leaf.CodecUncompressed && len(s.body) > keep {
 		stored = append(s.compressed[:0], s.body[:keep]...)
-		if stored, err = s.compress(stored, s.body[keep:], c.Codec, c.level()); err != nil {
+		if s.scattered.count > 0 && c.Codec == leaf.CodecZstd && c.Level == nil {
+			stored = s.appendFrame(stored, s.body[keep:], s.scattered)
+		} else if stored, err = s.compress(stored, s.body[keep:], c.Codec, c.level()); err != nil {
 			return encoded{}, fmt.Errorf("compressing column %s: %w", c.path, err)
 		}
 		s.compressed = stored
@@ -290,6 +297,7 @@ func (k *chunk) complete(s *scratch, o *Options) (err error) {
 	if k.indexed {
 		d.complete(c)
 		s.body = d.appendPlain(s.body[:0], c)
+		s.scattered = scatteredIn(d.numbers, c)
 		k.dictionaryPage, err = s.seal(leaf.DictionaryPage, c, 0, func(t *thrift) {
 			t.begin(7)
 			t.i32(1, d.count())

@@ -44,6 +44,10 @@ func TestOtherProgramsReadRandomFilesBack(t *testing.T) {
 			c.Codec, c.Bloom.FalsePositives = oneOf(g, codecs...), oneOf(g, 0, 0.01)
 		}
 		want[seed] = g.batch(fields, 300)
+		if seed < 2 { // frames of zstd that this package writes itself
+			fields, want[seed] = scatteredColumns(g, 30_000)
+			o = Options{Column: Column{Codec: leaf.CodecZstd, Dictionary: NoDictionary}, PagesV2: seed == 1}
+		}
 		data, _ := encode(t, fields, o, want[seed])
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(seed, ".parquet")), data, 0o666); err != nil {
 			t.Fatal(err)

@@ -9,9 +9,10 @@ import (
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/deltaskip/deltaskip/internal/parquet/snappy"
 )
 
 func codecOf(id int64) (Codec, error) {
@@ -47,11 +48,7 @@ func (c Codec) decompress(dst, src []byte) error {
 		copy(dst, src)
 		return nil
 	case CodecSnappy:
-		n, err := snappy.DecodedLen(src)
-		if err == nil && n == len(dst) { // otherwise, Decode would allocate what the block claims
-			_, err = snappy.Decode(dst, src)
-		}
-		return decompressed(n, dst, err)
+		return decompressed(len(dst), dst, snappy.Decode(dst, src))
 	case CodecZstd:
 		if errZstd != nil {
 			return errZstd

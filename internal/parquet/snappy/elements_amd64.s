@@ -1,0 +1,124 @@
+//go:build !purego
+
+#include "go_asm.h"
+#include "textflag.h"
+
+// OFFSETBYTES sets R8 to the size of a copy's offset, given its tag in AX. It sets the zero flag for a literal.
+#define OFFSETBYTES \
+	ANDNL R13, AX, R8; \
+	SHRXL R8, R14, R8; \
+	TESTL $3, AX
+
+// ELEMENT decodes a usual element. AX holds its tag, and SI points after the tag.
+//
+// R12 becomes the copy offset, DX the source, and BX the number of bytes after the tag: those of a literal, or 1, 2 or
+// 4 of an offset. The next tag depends on this number, and everything else on the next tag. So it is computed, which is
+// faster than a table lookup.
+#define ELEMENT \
+	MOVL    (SI), R12; \
+	ANDL    tagTable_mask(R11)(AX*4), R12; \
+	ADDL    tagTable_offset(R11)(AX*4), R12; \
+	MOVL    tagTable_usual(R11)(AX*4), CX; \
+	MOVQ    DI, DX; \
+	SUBQ    R12, DX; \
+	CMPQ    DX, R15; \
+	JLT     done; \
+	CMPL    CX, R12; \
+	JHI     unusual; \
+	LEAL    4(AX), BX; \
+	SHRL    $2, BX; \
+	OFFSETBYTES; \
+	CMOVLNE R8, BX; \
+	CMOVQEQ SI, DX; \
+	MOVBLZX (SI)(BX*1), AX; \
+	LEAQ    1(SI)(BX*1), SI; \
+	VMOVDQU (DX), Y0; \
+	VMOVDQU Y0, (DI); \
+	ADDQ    CX, DI
+
+// func elements(dst, src []byte, tags *tagTable, d, s int) (dNext, sNext int)
+//
+// An element is a tag, followed by the bytes of a literal or by the offset of a copy. The kind of the next element is
+// unpredictable, and a mispredicted branch costs more than an element. So literals and copies take the same path.
+TEXT ·elements(SB), NOSPLIT, $0-88
+	MOVQ dst_base+0(FP), DI
+	MOVQ dst_len+8(FP), R9
+	MOVQ src_base+24(FP), SI
+	MOVQ src_len+32(FP), R10
+	LEAQ -176(DI)(R9*1), R9   // the last position with room for three usual elements, and 80 bytes for another
+	LEAQ -168(SI)(R10*1), R10 // the same in src: 69 bytes for another element and the next tag
+	MOVQ DI, R15
+	ADDQ d+56(FP), DI
+	ADDQ s+64(FP), SI
+	MOVQ tags+48(FP), R11
+	MOVL $3, R13
+	MOVL $4, R14
+
+tag:
+	MOVBLZX (SI), AX
+	INCQ    SI
+
+	PCALIGN $32
+
+next:
+	CMPQ SI, R10
+	JGT  done
+	CMPQ DI, R9
+	JGT  done
+	ELEMENT
+	ELEMENT
+	ELEMENT
+	ELEMENT
+	JMP  next
+
+unusual:
+	MOVBLZX tagTable_length(R11)(AX*1), CX
+	CMPL    CX, $64
+	JGT     done // a rare kind of element
+	OFFSETBYTES
+	CMOVLEQ CX, R8
+	CMOVQEQ SI, DX
+	CMPL    CX, R12
+	JHI     repeat
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU Y0, (DI)
+	VMOVDQU Y1, 32(DI)
+	ADDQ    CX, DI
+	ADDQ    R8, SI
+	JMP     tag
+
+repeat:
+	// Source and destination overlap, so the bytes from DX to DI are repeated.
+	TESTL R12, R12
+	JZ    done
+	ADDQ  R8, SI
+	ADDQ  DI, CX
+
+double:
+	CMPL R12, $8
+	JCC  eight
+	MOVQ (DX), AX
+	MOVQ AX, (DI)
+	ADDQ R12, DI
+	ADDL R12, R12
+	JMP  double
+
+eight:
+	MOVQ (DX), AX
+	MOVQ AX, (DI)
+	ADDQ $8, DX
+	ADDQ $8, DI
+	CMPQ DI, CX
+	JLT  eight
+	MOVQ CX, DI
+	JMP  tag
+
+done:
+	SUBQ R15, DI
+	DECQ SI
+	SUBQ src_base+24(FP), SI
+	MOVQ DI, dNext+72(FP)
+	MOVQ SI, sNext+80(FP)
+	VZEROUPPER
+	RET
