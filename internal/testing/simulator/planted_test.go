@@ -105,7 +105,7 @@ var bugs = []bug{
 	},
 	{
 		name: "shared: a collector skips a winner", file: "conflict/shared_check.go",
-		old: "err = p.checker.against(ctx, p.candidate, w)", new: "p.candidate.advanceTo(w.Version + 1)",
+		old: "err = p.checker.against(ctx, p.candidate, w)", new: "p.candidate.next = w.Version + 1",
 	},
 	{
 		name: "shared: an insert shares a version with a delete", file: "conflict/shared_version.go",
