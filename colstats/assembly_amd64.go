@@ -38,8 +38,8 @@ func compare64(a, b *int64) (less, greater uint64)
 //go:noescape
 func matchShape(s []byte, root *separator, marks *int32) (shape, end int, ascii bool)
 
-// passSeparator does one step of [matchShape] for a set of texts of a group: it moves each past a separator and its
+// passSeparator does one step of [matchShape] for a set of texts of a convoy: it moves each past a separator and its
 // scalar. It returns the texts that don't match, which stay where they are.
 //
 //go:noescape
-func passSeparator(all *group, p *separator, texts uint64) (others uint64, ascii bool)
+func passSeparator(all *convoy, p *separator, texts uint64) (others uint64, ascii bool)

@@ -16,6 +16,6 @@ func matchShape(s []byte, root *separator, marks *int32) (shape, end int, ascii 
 
 func compare64(a, b *int64) (less, greater uint64) { panic("colstats: no assembly") }
 
-func passSeparator(all *group, p *separator, texts uint64) (others uint64, ascii bool) {
+func passSeparator(all *convoy, p *separator, texts uint64) (others uint64, ascii bool) {
 	panic("colstats: no assembly")
 }

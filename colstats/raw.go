@@ -166,7 +166,7 @@ func (b *Batch) addTexts(raw *Raw, rest []bool, n int, o Options) error {
 	r.grow(n)
 	r.own = bitmap(n)
 	rows := make([]int, 0, n)
-	var texts group
+	var texts convoy
 	for row := range raw.Len {
 		if IsSet(raw.HasStruct, row) {
 			continue
@@ -205,7 +205,7 @@ func (r *reader) readRaw(raw *Raw, demands []RawDemand, wanted []bool) error {
 	}
 	r.grow(raw.Len)
 	records := counts(raw.NumRecords)
-	var texts group
+	var texts convoy
 	for row := range raw.Len {
 		r.begin(row)
 		switch {

@@ -186,15 +186,15 @@ unknown:
 	TZCNTQ     R10, R11; \
 	JCS        done; \
 	BLSRQ      R10, R10; \
-	MOVQ       group_at(R9)(R11*8), SI; \
-	CMPQ       SI, group_end(R9)(R11*8); \
+	MOVQ       convoy_at(R9)(R11*8), SI; \
+	CMPQ       SI, convoy_end(R9)(R11*8); \
 	JHI        OTHER; \
 	PREFETCHT0 128(SI); \
 	COMPARE; \
 	JNZ        OTHER; \
 	LEAQ       (SI)(BX*1), DI
 
-// func passSeparator(all *group, p *separator, texts uint64) (others uint64, ascii bool)
+// func passSeparator(all *convoy, p *separator, texts uint64) (others uint64, ascii bool)
 //
 // There is a loop for each kind of scalar. R12 collects the texts that don't match.
 TEXT ·passSeparator(SB), NOSPLIT, $0-33
@@ -212,7 +212,7 @@ TEXT ·passSeparator(SB), NOSPLIT, $0-33
 
 separators:
 	NEXT(otherSeparator)
-	MOVQ DI, group_at(R9)(R11*8)
+	MOVQ DI, convoy_at(R9)(R11*8)
 	JMP  separators
 
 otherSeparator:
@@ -223,7 +223,7 @@ otherSeparator:
 
 passedNumber:
 	ADDQ CX, DI
-	MOVQ DI, group_at(R9)(R11*8)
+	MOVQ DI, convoy_at(R9)(R11*8)
 
 numbers:
 	NEXT(otherNumber)
@@ -237,7 +237,7 @@ otherNumber:
 
 passedString:
 	ADDQ CX, DI
-	MOVQ DI, group_at(R9)(R11*8)
+	MOVQ DI, convoy_at(R9)(R11*8)
 
 strings:
 	NEXT(otherString)
@@ -246,7 +246,7 @@ characters:
 	CHARACTERS
 	JCC  passedString
 	ADDQ $32, DI
-	CMPQ DI, group_end(R9)(R11*8)
+	CMPQ DI, convoy_end(R9)(R11*8)
 	JLS  characters
 
 otherString:

@@ -112,7 +112,7 @@ func TestEveryChangedByteIsNoticed(t *testing.T) {
 	}
 }
 
-// factsOfTexts reads statistics one after another, by themselves and as strings of an action, and then in groups.
+// factsOfTexts reads statistics one after another, by themselves and as strings of an action, and then in convoys.
 // behind follows each of them in memory.
 func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, compare bool) (all [][]string) {
 	defer func(was bool) { shaped = was }(shaped)
@@ -133,7 +133,7 @@ func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, c
 		text := texts[(row-2*len(texts))/fewTexts]
 		return []byte(text + behind)[:len(text)], nil
 	}
-	var g group
+	var g convoy
 	for row := 2 * len(texts); row < raw.Len; row++ {
 		r.begin(row)
 		if err := r.statisticsOf(raw, row, &g); err != nil {
@@ -200,12 +200,12 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 		r.begin(i)
 		r.statisticsText(text)
 	}
-	var g group
-	for i := range groupTexts {
+	var g convoy
+	for i := range convoyTexts {
 		g.texts = append(g.texts, slices.Grow([]byte(texts[i%2]), overread))
 	}
 	if r.compare(&g); ^g.familiar != 0 {
-		t.Errorf("familiar in a group: %064b", g.familiar)
+		t.Errorf("familiar in a convoy: %064b", g.familiar)
 	}
 	if len(r.plainShapes.values) != len(texts) {
 		t.Errorf("%d shapes of %d kinds of texts", len(r.plainShapes.values), len(texts))

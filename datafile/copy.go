@@ -164,7 +164,7 @@ func (w *Writer) copyGroup(
 ) (err error) {
 	f := w.open[""]
 	if f == nil {
-		if f, err = w.begin(&records{}, &group{}); err != nil {
+		if f, err = w.begin(&records{}, &partitionRows{}); err != nil {
 			return err
 		}
 	}

@@ -8,15 +8,15 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/shortkey"
 )
 
-// A group has the rows of a batch that belong to one partition.
-type group struct {
+// partitionRows has the rows of a batch that belong to one partition.
+type partitionRows struct {
 	key      string
 	from, to int   // the rows, if no others lie between them
 	rows     []int // all rows, in ascending order, if there are others between them
 }
 
 // len returns the number of rows.
-func (g *group) len() int {
+func (g *partitionRows) len() int {
 	if g.rows != nil {
 		return len(g.rows)
 	}
@@ -24,7 +24,7 @@ func (g *group) len() int {
 }
 
 // groups splits rows by partition, in the order in which the partitions appear.
-func (r *records) groups() []*group {
+func (r *records) groups() []*partitionRows {
 	if r.len == 0 {
 		return nil
 	}
@@ -33,13 +33,13 @@ func (r *records) groups() []*group {
 		prefix = "tracked"
 	}
 	if len(r.partitions) == 0 {
-		return []*group{{key: prefix, to: r.len}}
+		return []*partitionRows{{key: prefix, to: r.len}}
 	}
 	owners, n := make([]uint32, r.len), 1 // the number of each row's group
 	for _, a := range r.partitions {
 		n = split(owners, a)
 	}
-	groups := make([]*group, n)
+	groups := make([]*partitionRows, n)
 	for owner, rows := range rowsByOwner(owners, n) {
 		key := []byte(prefix)
 		from := rows[0]
@@ -50,7 +50,7 @@ func (r *records) groups() []*group {
 		if len(rows) == to-from {
 			rows = nil
 		}
-		groups[owner] = &group{string(key), from, to, rows}
+		groups[owner] = &partitionRows{string(key), from, to, rows}
 	}
 	return groups
 }

@@ -69,7 +69,7 @@ func TestRowsAreGroupedByTheirPartitionValues(t *testing.T) {
 			}
 			want[numbers[key]] = append(want[numbers[key]], row)
 		}
-		same := func(g *group, rows []int) bool {
+		same := func(g *partitionRows, rows []int) bool {
 			return g.from == rows[0] &&
 				(slices.Equal(g.rows, rows) || g.rows == nil && slices.Equal(appendRange(nil, g.from, g.to), rows))
 		}

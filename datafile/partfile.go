@@ -47,7 +47,7 @@ func (u *upload) Write(p []byte) (int, error) {
 }
 
 // begin begins the file of a group's partition.
-func (w *Writer) begin(r *records, g *group) (*partFile, error) {
+func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	values, dir, err := w.t.partition(r, g.from)
 	if err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ type waiting struct {
 // waitingRows are the rows of one batch and one partition.
 type waitingRows struct {
 	records *records
-	group   *group
+	group   *partitionRows
 }
 
 func (w *waiting) has(key string) bool {
@@ -31,7 +31,7 @@ func (w *waiting) has(key string) bool {
 	return ok
 }
 
-func (w *waiting) add(r *records, g *group) {
+func (w *waiting) add(r *records, g *partitionRows) {
 	if !w.has(g.key) {
 		if w.index == nil {
 			w.index = map[string]int{}
@@ -57,7 +57,7 @@ func (w *Writer) hasRoom() bool {
 }
 
 // wait keeps a copy of the rows of some groups. If the memory doesn't suffice for that, it writes all rows.
-func (w *Writer) wait(r *records, groups []*group) error {
+func (w *Writer) wait(r *records, groups []*partitionRows) error {
 	count := 0
 	for _, g := range groups {
 		count += g.len()
@@ -76,7 +76,7 @@ func (w *Writer) wait(r *records, groups []*group) error {
 		if g.rows == nil {
 			rows = appendRange(rows, g.from, g.to)
 		}
-		*g = group{key: g.key, from: from, to: len(rows)}
+		*g = partitionRows{key: g.key, from: from, to: len(rows)}
 	}
 	copied, err := r.take(rows, w.o.Allocator)
 	if err != nil {

@@ -168,7 +168,7 @@ func (w *Writer) write(rows *Rows) error {
 	if r.tracked, err = w.t.tracking(rows, w.o.Allocator); err != nil {
 		return err
 	}
-	var later []*group
+	var later []*partitionRows
 	for _, g := range r.groups() {
 		if w.open[g.key] == nil && (!w.hasRoom() || w.waiting.has(g.key)) {
 			later = append(later, g)
@@ -188,7 +188,7 @@ func (w *Writer) write(rows *Rows) error {
 }
 
 // append writes the rows of a group to the file of their partition. It begins the file if none is open.
-func (w *Writer) append(r *records, g *group) (err error) {
+func (w *Writer) append(r *records, g *partitionRows) (err error) {
 	f := w.open[g.key]
 	if f == nil {
 		if f, err = w.begin(r, g); err != nil {

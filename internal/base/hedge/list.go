@@ -10,9 +10,9 @@ import (
 const (
 	// pageEntries is how many entries object stores list in one request.
 	pageEntries = 1000
-	// batchEntries is how many entries are taken from a listing at a time. It divides a page, so a caller that stops
+	// portionEntries is how many entries are taken from a listing at a time. It divides a page, so a caller that stops
 	// early doesn't pay for the next one.
-	batchEntries = 100
+	portionEntries = 100
 )
 
 type entries = iter.Seq2[logstore.Entry, error]
@@ -42,7 +42,7 @@ func (w walker) Walk(ctx context.Context, skip func(dir string) bool) entries {
 	}
 }
 
-// A listing takes the entries of a store in batches. Each batch is a call.
+// A listing takes the entries of a store in portions. Each portion is a call.
 type listing struct {
 	guard   *guard
 	name    string
@@ -51,7 +51,7 @@ type listing struct {
 
 	last   string
 	taken  int     // entries from cursor
-	cursor *cursor // nil before the first batch, while a copy uses it, and after the end
+	cursor *cursor // nil before the first portion, while a copy uses it, and after the end
 }
 
 // A cursor is a listing of the store that has been begun.
@@ -68,8 +68,8 @@ func (c *cursor) close() {
 	}
 }
 
-// A batch is the next entries. cursor is nil if they are the last ones.
-type batch struct {
+// A portion is the next entries. cursor is nil if they are the last ones.
+type portion struct {
 	entries []logstore.Entry
 	cursor  *cursor
 }
@@ -113,8 +113,8 @@ func (l *listing) next(ctx context.Context) ([]logstore.Entry, error) {
 	if l.resumes || old == nil {
 		r.Repeat = l.guard.slow
 	}
-	c := call[batch]{lasting: true, drop: func(b batch) { b.cursor.close() }}
-	c.send = func(a *attempt) (batch, error) {
+	c := call[portion]{lasting: true, drop: func(b portion) { b.cursor.close() }}
+	c.send = func(a *attempt) (portion, error) {
 		if a.first && old != nil {
 			return old.resume(a)
 		}
@@ -131,16 +131,16 @@ func (l *listing) next(ctx context.Context) ([]logstore.Entry, error) {
 	return b.entries, err
 }
 
-// resume takes a batch for a later copy than the one that has begun the listing.
-func (c *cursor) resume(a *attempt) (batch, error) {
+// resume takes a portion for a later copy than the one that has begun the listing.
+func (c *cursor) resume(a *attempt) (portion, error) {
 	defer a.cancel()
 	defer context.AfterFunc(a, c.origin.cancel)()
 	c.origin.heir.Store(a)
 	return c.take(a)
 }
 
-func (c *cursor) take(a *attempt) (b batch, err error) {
-	for len(b.entries) < batchEntries {
+func (c *cursor) take(a *attempt) (b portion, err error) {
+	for len(b.entries) < portionEntries {
 		e, err, ok := c.next()
 		if !ok || err != nil {
 			c.close()

@@ -333,3 +333,29 @@ func TestSilentDeletionOfAClaimDoesNotHoldALook(t *testing.T) {
 		}
 	})
 }
+
+// Processes of earlier releases read these files.
+func TestFormatOfClaims(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, store := t.Context(), memstore.New()
+		l := NewLine(store, nil)
+		l.id = "id"
+		_, pause := l.Pause(ctx)
+		for _, c := range []*Claim{pause, l.ForCommit(), l.Begin(ctx, &retry.Budget{}).(*Claim)} {
+			if err := c.Raise(ctx); err != nil {
+				t.Fatal(err)
+			}
+			defer c.End()
+		}
+		for _, name := range []string{
+			"0-1-pause-v1-00000946684800000000-id-1.20000ms",
+			"0-2-log-v1-00000946684800000000-id-2.3000ms",
+			"00000946684800000000-id-3.3000ms",
+		} {
+			content, _, err := store.Get(ctx, "_delta_log/_deltaskip/claims/"+name, 100)
+			if err != nil || string(content) != `{"format":1,"renewal":0}` {
+				t.Errorf("%s has %q: %v", name, content, err)
+			}
+		}
+	})
+}

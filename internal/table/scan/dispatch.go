@@ -19,9 +19,9 @@ type dispatcher struct {
 	ctx       context.Context
 	interrupt context.CancelFunc
 
-	added    int         // row groups so far
-	queue    []*group    // not yet started, or interrupted
-	ended    chan *group // has room for all that run
+	added    int        // row groups so far
+	queue    []*task    // not yet started, or interrupted
+	ended    chan *task // has room for all that run
 	running  int
 	width    int           // how many may run now
 	previous chan struct{} // closed when the last one that was started has ended
@@ -32,7 +32,7 @@ func newDispatcher(r *run) *dispatcher {
 	if r.keys != nil {
 		width = r.tasks(lookupTasks)
 	}
-	d := &dispatcher{run: r, memory: r.work.Series(), ended: make(chan *group, width), width: width}
+	d := &dispatcher{run: r, memory: r.work.Series(), ended: make(chan *task, width), width: width}
 	if r.Limit > 0 {
 		d.width = 1
 	}
@@ -47,7 +47,7 @@ func (d *dispatcher) add(f *openFile) {
 	defer f.release()
 	for _, selected := range f.candidates {
 		f.refs.Add(1)
-		d.queue = append(d.queue, &group{run: d.run, file: f, number: d.added, rows: selected, filters: f.filters})
+		d.queue = append(d.queue, &task{run: d.run, file: f, number: d.added, rows: selected, filters: f.filters})
 		d.added++
 	}
 	for len(d.queue) > 0 && !d.run.over() {
@@ -124,7 +124,7 @@ func (d *dispatcher) collectAll() {
 // gradually, because the reader is likely to pause again.
 func (d *dispatcher) resume() {
 	d.collectAll()
-	slices.SortFunc(d.queue, func(a, b *group) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(d.queue, func(a, b *task) int { return cmp.Compare(a.number, b.number) })
 	d.memory.BeforeWait()
 	d.run.awaitReader()
 	d.width = 1

@@ -16,7 +16,7 @@
 //	run.go       start       starts the goroutine of the scan; Open returns here
 //	file.go      selectRows  opens a file, and finds its candidates
 //	dispatch.go  step        starts the row groups in order, each when there is memory for it
-//	group.go     group.read  fetches, filters and decodes one row group, and sends its batches
+//	task.go      task.read   fetches, filters and decodes one row group, and sends its batches
 //	reader.go    Next        receives them in the program's goroutine
 //
 // If many lookups are under way, newPlan finds no files, and lookUpTogether passes the keys to package lookup. That

@@ -29,8 +29,8 @@ const (
 	leastPatience = 20 * time.Millisecond
 )
 
-// A group is the work on one row group. It has nothing to do with the groups of calls in package lookup.
-type group struct {
+// A task is the work on one row group.
+type task struct {
 	run     *run
 	file    *openFile
 	number  int             // in the order of the scan
@@ -49,22 +49,22 @@ type group struct {
 }
 
 // reserve plans the row group, and waits for its memory.
-func (g *group) reserve(memory *budget.Series) (err error) {
-	columns := g.file.allColumns()
-	if !g.filters {
-		g.matched()
-		columns = g.file.reader.Columns()
+func (t *task) reserve(memory *budget.Series) (err error) {
+	columns := t.file.allColumns()
+	if !t.filters {
+		t.matched()
+		columns = t.file.reader.Columns()
 	}
-	if g.whole, err = g.plan(columns, g.rows); err != nil {
+	if t.whole, err = t.plan(columns, t.rows); err != nil {
 		return err
 	}
-	g.lease, err = memory.Next(g.ctx, g.whole.Kind(), g.whole.Memory())
+	t.lease, err = memory.Next(t.ctx, t.whole.Kind(), t.whole.Memory())
 	return err
 }
 
-func (g *group) plan(columns []*datacolumn.Column, selected *rows.Selection) (*datacolumn.Plan, error) {
+func (t *task) plan(columns []*datacolumn.Column, selected *rows.Selection) (*datacolumn.Plan, error) {
 	wanted := datacolumn.GroupRuns{Number: selected.Group, Runs: datacolumn.RowSet(selected.Rows).Runs()}
-	plans, err := g.file.parquet.Plan(g.ctx, columns, []datacolumn.GroupRuns{wanted}, g.file.sparse)
+	plans, err := t.file.parquet.Plan(t.ctx, columns, []datacolumn.GroupRuns{wanted}, t.file.sparse)
 	if err != nil {
 		return nil, err
 	}
@@ -72,178 +72,178 @@ func (g *group) plan(columns []*datacolumn.Column, selected *rows.Selection) (*d
 }
 
 // matched notes that all rows match, and drops those that can't be needed.
-func (g *group) matched() {
-	g.filters = false
-	if !g.counted {
-		g.counted = true
-		matches := g.rows.Count()
-		g.run.count(func(s *Stats) { s.Rows.add(matches, g.rows.Len-matches) })
+func (t *task) matched() {
+	t.filters = false
+	if !t.counted {
+		t.counted = true
+		matches := t.rows.Count()
+		t.run.count(func(s *Stats) { s.Rows.add(matches, t.rows.Len-matches) })
 	}
-	if g.run.Limit > 0 {
-		datacolumn.RowSet(g.rows.Rows).Truncate(g.run.missing())
+	if t.run.Limit > 0 {
+		datacolumn.RowSet(t.rows.Rows).Truncate(t.run.missing())
 	}
 }
 
 // carryOut reads the row group, and frees its memory.
-func (g *group) carryOut() {
-	err := leaf.Guard(g.read)
-	g.held.Release()
-	g.lease.Release()
+func (t *task) carryOut() {
+	err := leaf.Guard(t.read)
+	t.held.Release()
+	t.lease.Release()
 	if err != nil {
-		g.fail(err)
+		t.fail(err)
 		return
 	}
-	g.file.release()
-	*g = group{} // the dispatcher may collect it much later
+	t.file.release()
+	*t = task{} // the dispatcher may collect it much later
 }
 
 // fail ends the scan, unless the row group was interrupted. A real error then occurs again.
-func (g *group) fail(err error) {
-	if g.ctx.Err() == nil {
-		g.run.cancel(fmt.Errorf("reading %s: %w", g.file.Path, err))
+func (t *task) fail(err error) {
+	if t.ctx.Err() == nil {
+		t.run.cancel(fmt.Errorf("reading %s: %w", t.file.Path, err))
 	}
-	<-g.ctx.Done() // if another goroutine is ending the run, that may take a moment
+	<-t.ctx.Done() // if another goroutine is ending the run, that may take a moment
 }
 
 // read sends the rows that match to the reader.
-func (g *group) read() error {
-	g.spent = 0
-	if err := g.fetchMatches(); err != nil {
+func (t *task) read() error {
+	t.spent = 0
+	if err := t.fetchMatches(); err != nil {
 		return err
 	}
-	if g.run.Ordered {
-		<-g.previous
+	if t.run.Ordered {
+		<-t.previous
 	}
-	if g.rows.Count() == 0 {
+	if t.rows.Count() == 0 {
 		return nil
 	}
-	return g.compute(g.decode)
+	return t.compute(t.decode)
 }
 
 // fetchMatches finds the rows that match, and fetches their pages.
-func (g *group) fetchMatches() error {
-	if !g.filters {
-		return g.fetch(g.whole)
+func (t *task) fetchMatches() error {
+	if !t.filters {
+		return t.fetch(t.whole)
 	}
-	first, err := g.plan(g.file.search.Columns(), g.rows)
+	first, err := t.plan(t.file.search.Columns(), t.rows)
 	if err != nil {
 		return err
 	}
-	together := g.fetchesTogether(first)
+	together := t.fetchesTogether(first)
 	if together {
-		err = g.filter(g.whole, g.rows)
+		err = t.filter(t.whole, t.rows)
 	} else {
-		first, err = g.filterUpToLimit(first)
+		first, err = t.filterUpToLimit(first)
 	}
 	if err != nil {
 		return err
 	}
-	g.run.count(func(s *Stats) { s.Pages.add(first.Needed, first.Skipped) })
-	g.matched()
+	t.run.count(func(s *Stats) { s.Pages.add(first.Needed, first.Skipped) })
+	t.matched()
 	if together {
 		return nil
 	}
-	if g.rows.Count() == 0 {
-		g.held.Release()
-		g.lease.Release()
+	if t.rows.Count() == 0 {
+		t.held.Release()
+		t.lease.Release()
 		return nil
 	}
-	if g.whole, err = g.plan(g.file.reader.Columns(), g.rows); err != nil {
+	if t.whole, err = t.plan(t.file.reader.Columns(), t.rows); err != nil {
 		return err
 	}
-	g.lease.Resize(g.whole.Memory())
-	return g.fetch(g.whole)
+	t.lease.Resize(t.whole.Memory())
+	return t.fetch(t.whole)
 }
 
 // fetchesTogether reports whether the pages of the result are fetched together with those of the filter. That saves a
 // round trip, and wastes the pages without a match.
-func (g *group) fetchesTogether(filter *datacolumn.Plan) bool {
+func (t *task) fetchesTogether(filter *datacolumn.Plan) bool {
 	switch {
-	case g.file.parquet.Near() || g.whole.Streams():
+	case t.file.parquet.Near() || t.whole.Streams():
 		return false
-	case g.run.Limit > 0:
-		return g.whole.Bytes <= datacolumn.EarlyBytes
-	case g.whole.Few: // such queries come in numbers, so their bytes add up
-		return g.whole.Bytes <= max(datacolumn.EarlyBytes, 3*filter.Bytes)
+	case t.run.Limit > 0:
+		return t.whole.Bytes <= datacolumn.EarlyBytes
+	case t.whole.Few: // such queries come in numbers, so their bytes add up
+		return t.whole.Bytes <= max(datacolumn.EarlyBytes, 3*filter.Bytes)
 	}
-	return filter.Bytes == 0 || g.whole.Bytes <= max(smallBytes, 3*filter.Bytes)
+	return filter.Bytes == 0 || t.whole.Bytes <= max(smallBytes, 3*filter.Bytes)
 }
 
 // filterUpToLimit filters the candidates, given their plan, and returns the plan that it has used. The first row group
 // of a scan with a limit tries its first candidates, and then more, while that is much cheaper than trying all.
-func (g *group) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
-	limit := g.run.Limit
-	if limit == 0 || g.number > 0 {
-		return all, g.filter(all, g.rows)
+func (t *task) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
+	limit := t.run.Limit
+	if limit == 0 || t.number > 0 {
+		return all, t.filter(all, t.rows)
 	}
-	for n := max(limit, firstRows); n < g.rows.Count(); n *= growth * growth {
-		some := *g.rows
+	for n := max(limit, firstRows); n < t.rows.Count(); n *= growth * growth {
+		some := *t.rows
 		some.Rows = slices.Clone(some.Rows)
 		datacolumn.RowSet(some.Rows).Truncate(n)
-		part, err := g.plan(g.file.search.Columns(), &some)
+		part, err := t.plan(t.file.search.Columns(), &some)
 		if err != nil {
 			return nil, err
 		}
 		if part.Bytes > all.Bytes/growth {
 			break
 		}
-		if err := g.filter(part, &some); err != nil {
+		if err := t.filter(part, &some); err != nil {
 			return nil, err
 		}
 		if some.Count() >= limit {
-			g.rows = &some
+			t.rows = &some
 			return part, nil
 		}
 	}
-	return all, g.filter(all, g.rows)
+	return all, t.filter(all, t.rows)
 }
 
 // filter fetches the pages of a plan, and removes the rows that don't match. It never leaves them half filtered for an
 // interruption.
-func (g *group) filter(plan *datacolumn.Plan, selected *rows.Selection) error {
-	if err := g.fetch(plan); err != nil {
+func (t *task) filter(plan *datacolumn.Plan, selected *rows.Selection) error {
+	if err := t.fetch(plan); err != nil {
 		return err
 	}
-	return g.compute(func(data io.ReaderAt) error { return g.file.search.Filter(g.run.ctx, selected, data) })
+	return t.compute(func(data io.ReaderAt) error { return t.file.search.Filter(t.run.ctx, selected, data) })
 }
 
 // fetch replaces the pages that are held.
-func (g *group) fetch(plan *datacolumn.Plan) (err error) {
-	g.run.count(func(s *Stats) { s.Bytes += plan.Bytes })
-	g.held.Release()
+func (t *task) fetch(plan *datacolumn.Plan) (err error) {
+	t.run.count(func(s *Stats) { s.Bytes += plan.Bytes })
+	t.held.Release()
 	began := time.Now()
-	g.held, err = plan.Fetch(g.ctx)
-	g.spent += time.Since(began)
+	t.held, err = plan.Fetch(t.ctx)
+	t.spent += time.Since(began)
 	return err
 }
 
 // compute calls f when it is the row group's turn.
-func (g *group) compute(f func(data io.ReaderAt) error) error {
-	if err := g.run.turns.Acquire(g.ctx, 1); err != nil {
+func (t *task) compute(f func(data io.ReaderAt) error) error {
+	if err := t.run.turns.Acquire(t.ctx, 1); err != nil {
 		return err
 	}
-	defer g.run.turns.Release(1)
-	if g.held == nil {
+	defer t.run.turns.Release(1)
+	if t.held == nil {
 		return f(nil)
 	}
-	return f(g.held)
+	return f(t.held)
 }
 
-// decode sends the rows. After an error, g.rows has those that it hasn't sent.
-func (g *group) decode(data io.ReaderAt) error {
+// decode sends the rows. After an error, t.rows has those that it hasn't sent.
+func (t *task) decode(data io.ReaderAt) error {
 	began := time.Now()
-	pageBytes := g.whole.PageMemory()
+	pageBytes := t.whole.PageMemory()
 	var sent int64
-	for some, err := range g.file.reader.Read(g.ctx, g.rows, data) {
+	for some, err := range t.file.reader.Read(t.ctx, t.rows, data) {
 		if sent == 0 {
-			g.spent += time.Since(began)
+			t.spent += time.Since(began)
 		}
 		if err == nil {
-			g.lease.Resize(pageBytes + some.Bytes())
-			err = g.send(g.batchOf(some))
+			t.lease.Resize(pageBytes + some.Bytes())
+			err = t.send(t.batchOf(some))
 		}
 		if err != nil {
-			datacolumn.RowSet(g.rows.Rows).Skip(sent)
+			datacolumn.RowSet(t.rows.Rows).Skip(sent)
 			return err
 		}
 		sent += some.NumRows()
@@ -252,11 +252,11 @@ func (g *group) decode(data io.ReaderAt) error {
 }
 
 // batchOf returns some rows as the reader gets them.
-func (g *group) batchOf(some *datafile.Rows) arrow.RecordBatch {
+func (t *task) batchOf(some *datafile.Rows) arrow.RecordBatch {
 	if some.Positions == nil {
 		return some.RecordBatch
 	}
-	placed := lookup.Placed{RecordBatch: some.RecordBatch, Path: g.file.Path}
+	placed := lookup.Placed{RecordBatch: some.RecordBatch, Path: t.file.Path}
 	for _, row := range some.Positions.Int64Values() {
 		placed.Matches = append(placed.Matches, keys.Match{Row: row})
 	}
@@ -265,21 +265,21 @@ func (g *group) batchOf(some *datafile.Rows) arrow.RecordBatch {
 
 // send passes a batch to the reader. A reader that doesn't take it may be waiting for memory in another call, so send
 // interrupts the scan if memory is wanted. It first waits as long as getting here again would take.
-func (g *group) send(batch arrow.RecordBatch) error {
+func (t *task) send(batch arrow.RecordBatch) error {
 	sent := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Add(1)
-	patience := time.AfterFunc(max(g.spent, leastPatience), func() {
+	patience := time.AfterFunc(max(t.spent, leastPatience), func() {
 		defer watching.Done()
 		select {
 		case <-sent:
-		case <-g.run.work.Wanted(budget.Lookup):
-			g.interrupt()
-		case <-g.run.work.Wanted(budget.Scan):
-			g.interrupt()
+		case <-t.run.work.Wanted(budget.Lookup):
+			t.interrupt()
+		case <-t.run.work.Wanted(budget.Scan):
+			t.interrupt()
 		}
 	})
-	err := g.run.send(g.ctx, batch)
+	err := t.run.send(t.ctx, batch)
 	if !patience.Stop() {
 		close(sent)
 		watching.Wait()

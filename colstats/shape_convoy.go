@@ -8,26 +8,26 @@ import (
 )
 
 const (
-	groupTexts = 64 // at most: sets of texts are the bits of a word
-	fewTexts   = 4  // fewer are compared faster one by one
+	convoyTexts = 64 // at most: sets of texts are the bits of a word
+	fewTexts    = 4  // fewer are compared faster one by one
 )
 
-// A group holds the statistics of consecutive rows, which are compared with [shapes] side by side: all texts with one
+// A convoy holds the statistics of consecutive rows, which are compared with [shapes] side by side: all texts with one
 // separator, then all with the next. Within a text, each separator has to wait for the end of the previous scalar.
 // Between texts, nothing waits.
-type group struct {
+type convoy struct {
 	first int // row of texts[0]
 	texts [][]byte
 
-	at, end  [groupTexts]uintptr       // addresses in texts: of the next separator, and of the end
-	marks    [][groupTexts]uintptr     // where the marked separators end
-	values   [groupTexts][]shapedValue // of the shapes of the familiar texts
-	familiar uint64                    // texts that have a known shape
-	notASCII uint64                    // texts that may have other bytes, which haven't been checked
+	at, end  [convoyTexts]uintptr       // addresses in texts: of the next separator, and of the end
+	marks    [][convoyTexts]uintptr     // where the marked separators end
+	values   [convoyTexts][]shapedValue // of the shapes of the familiar texts
+	familiar uint64                     // texts that have a known shape
+	notASCII uint64                     // texts that may have other bytes, which haven't been checked
 }
 
 // statisticsOf parses the text of a row of raw into the current row. Rows must ascend.
-func (r *reader) statisticsOf(raw *Raw, row int, g *group) error {
+func (r *reader) statisticsOf(raw *Raw, row int, g *convoy) error {
 	if row >= g.first+len(g.texts) {
 		if err := g.collect(raw, row); err != nil {
 			return err
@@ -47,22 +47,22 @@ func (r *reader) statisticsOf(raw *Raw, row int, g *group) error {
 	return nil
 }
 
-// collect fills the group with the text of a row, and the buffered texts after it.
-func (g *group) collect(raw *Raw, row int) error {
+// collect fills the convoy with the text of a row, and the buffered texts after it.
+func (g *convoy) collect(raw *Raw, row int) error {
 	g.first, g.texts = row, g.texts[:0]
 	for {
 		text, err := raw.StatsText(row)
 		g.texts = append(g.texts, text)
 		row++
-		if err != nil || len(g.texts) == groupTexts || row == raw.Len || IsSet(raw.HasStruct, row) ||
+		if err != nil || len(g.texts) == convoyTexts || row == raw.Len || IsSet(raw.HasStruct, row) ||
 			raw.StatsBuffered == nil || !raw.StatsBuffered(row) {
 			return err
 		}
 	}
 }
 
-// compare finds the familiar texts of a group.
-func (r *reader) compare(g *group) {
+// compare finds the familiar texts of a convoy.
+func (r *reader) compare(g *convoy) {
 	k := &r.plainShapes
 	g.familiar, g.notASCII = 0, 0
 	if len(k.separators) == 0 {
@@ -81,7 +81,7 @@ func (r *reader) compare(g *group) {
 }
 
 // follow compares texts with the shapes from a separator on. They have passed the given number of marks.
-func (g *group) follow(k *shapes, at, marks int, texts uint64) {
+func (g *convoy) follow(k *shapes, at, marks int, texts uint64) {
 	for ; bits.OnesCount64(texts) >= fewTexts; at++ {
 		p := &k.separators[at]
 		if p.before&marked != 0 {
