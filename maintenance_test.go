@@ -1,13 +1,22 @@
 package deltaskip
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	parquetfile "github.com/apache/arrow-go/v18/parquet/file"
+
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -155,4 +164,94 @@ func TestFilesOfCommitsThatBeganSinceAreKept(t *testing.T) {
 		t.Errorf("%d files are deleted during the commit, %v", n, err)
 	}
 	table.state.Pending.End(txn, nil)
+}
+
+// The time zone of a program's predicates isn't that of the partition values, which other programs may have written.
+func TestTheZoneOfPredicatesIsNotThatOfPartitionValues(t *testing.T) {
+	store := &storetest.Mem{}
+	columns := arrow.NewSchema([]arrow.Field{
+		{Name: "id", Type: arrow.PrimitiveTypes.Int64},
+		{Name: "hour", Type: arrow.FixedWidthTypes.Timestamp_us},
+	}, nil)
+	d := definition.Options{
+		PartitionBy: []string{"hour"}, Properties: map[string]string{"delta.checkpoint.writeStatsAsStruct": "true"},
+	}
+	table, err := Create(t.Context(), store, columns, d, Options{Zone: time.FixedZone("", 5*3600)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	noon := "2026-01-31 12:00:00" // in UTC
+	for i := range 10 {
+		add := file(i)
+		add.Path, add.PartitionValues = fmt.Sprintf("%d.parquet", i), map[string]*string{"hour": &noon}
+		if _, err := appendFile(t.Context(), table, add); err != nil {
+			t.Fatal(err)
+		}
+	}
+	table.Close()
+	if got := fmt.Sprint(checkpoints(t, store)); got != "[10]" {
+		t.Fatalf("checkpoints of versions %s", got)
+	}
+	text, _, err := store.Get(t.Context(), deltalog.Dir+"/00000000000000000010.checkpoint.parquet", 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkpoint, err := parquetfile.NewParquetReader(bytes.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer checkpoint.Close()
+	parsed := "add.partitionValues_parsed.hour"
+	if checkpoint.MetaData().Schema.ColumnIndexByName(parsed) >= 0 {
+		t.Errorf("the checkpoint has %s, although the zone of the partition values is unknown", parsed)
+	}
+}
+
+// Invariant 5.
+func TestErrorsInTheBackgroundAreLoggedByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		defer slog.SetDefault(slog.Default())
+		slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
+		table := open(t, storetest.Faulty(newStore(t), func(c storetest.Call) storetest.Fault {
+			if strings.HasSuffix(c.Name, ".crc") {
+				return storetest.Fail(logstore.ErrDenied)
+			}
+			return nil
+		}), Options{})
+		mustAppend(t, table, 0)
+		table.Close()
+		if text := logged.String(); !strings.Contains(text, "checksum file of version 1") ||
+			!strings.Contains(text, "denied") {
+			t.Errorf("logged %q", text)
+		}
+	})
+}
+
+// A caller that waits while another one reads the table's files leaves when its context ends.
+func TestTheWaitForFilesEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate, stalls := make(chan struct{}), false
+		table := open(t, storetest.Faulty(newStore(t), func(storetest.Call) storetest.Fault {
+			if stalls {
+				return storetest.Delay(gate)
+			}
+			return nil
+		}), Options{})
+		stalls = true
+		var first sync.WaitGroup
+		first.Go(func() {
+			if _, _, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"}); err != nil {
+				t.Error(err)
+			}
+		})
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, _, err := table.BeginWhere(ctx, conflict.Read{SQL: "true"}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%v", err)
+		}
+		close(gate)
+		first.Wait()
+	})
 }

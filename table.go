@@ -8,9 +8,12 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
@@ -196,4 +199,28 @@ func (t *Table) Snapshot(ctx context.Context) (*deltalog.Snapshot, error) {
 func (t *Table) definition() retry.Definition {
 	head := t.Head()
 	return retry.Definition{Protocol: head.Protocol, Metadata: head.Metadata}
+}
+
+// InMemory creates a table that touches no disk and no network, for tests of your program. It behaves like any other
+// table. To play a second writer, pass its [Table.Store] to [Open].
+func InMemory(ctx context.Context, s *arrow.Schema, d Definition) (*Table, error) {
+	return Create(ctx, memstore.New(), s, d, Options{})
+}
+
+// Store returns the store that holds the table.
+func (t *Table) Store() Store { return hedge.Bare(t.log.Store()) }
+
+// Pause holds all writers of the table that use this library while work runs. Use it for a statement of another engine
+// that conflicts with them, such as a DELETE by Spark beside upserts.
+//
+//	err := table.Pause(ctx, func(ctx context.Context) error { return runSparkJob(ctx) })
+//
+// Pause commits a version without changes, by which the writers are held before work begins. They wait as long as their
+// contexts allow, and this doesn't count against their budgets. If this process dies, they go on after 20 seconds.
+//
+// The writers of this process wait, too. So work must not wait for one, but it may call [Table.Commit],
+// [Table.Restore] and the calls that alter the table with its own context. A pause is no lock: nothing but speed
+// depends on it, and earlier releases ignore it.
+func (t *Table) Pause(ctx context.Context, work func(context.Context) error) error {
+	return t.state.Pause(ctx, work)
 }

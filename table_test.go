@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,12 +17,14 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"go.uber.org/goleak"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/table/fileindex"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -467,4 +471,17 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	if _, err := appendFile(t.Context(), table, file(1)); !errors.Is(err, conflict.ErrClosed) {
 		t.Errorf("%v", err)
 	}
+}
+
+func removeLog(t testing.TB, dir string) {
+	t.Helper()
+	if err := os.RemoveAll(filepath.Join(dir, "_delta_log")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestMain fails when the tests leave a goroutine behind.
+func TestMain(m *testing.M) {
+	allcases.ShortByDefault()
+	goleak.VerifyTestMain(m)
 }

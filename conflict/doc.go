@@ -35,10 +35,9 @@
 // A [Checker] runs the same checks on winners that it reads from a store. A [Committer] also writes the commit and
 // retries, and a [GroupCommitter] does that for many goroutines. Unlike Check, they use statistics only if Options.Mode
 // says so.
-//
-// # How it works
-//
-// The rest is for maintainers.
+package conflict
+
+// How the package works, for maintainers:
 //
 //	            Transaction: read at R, wants to be R+1 (the loser)
 //	                 │
@@ -118,4 +117,3 @@
 //  13. An offer is input: one that is damaged, too large or of an unknown format is refused, and affects no other.
 //  14. Streams and readers of changes get every row from a shared version that they would have got from its members
 //     one by one (shared_kind.go).
-package conflict

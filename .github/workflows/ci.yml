@@ -59,7 +59,8 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           cache: ${{ matrix.os }}
-      - run: CI='' go test -timeout 30m . ./logstore/... # with CI set, tests that need Python would fail
+      # With CI set, tests that need Python would fail.
+      - run: CI='' go test -timeout 30m . ./internal/testing/table ./logstore/...
         shell: bash
 
   build:

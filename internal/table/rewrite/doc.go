@@ -4,7 +4,7 @@
 //
 //	files of the old definition ── read ──► column.apply ──► the gate of the new definition ──► new files
 //
-// The tests of the root package uphold the invariants (alter_types_test.go).
+// The tests in internal/testing/table uphold the invariants (alter_types_test.go).
 //
 // Invariants:
 //
