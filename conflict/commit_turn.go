@@ -154,6 +154,14 @@ func (c *Committer) noticePause(commit *deltalog.Commit) {
 	}
 }
 
+// noticeSkippedPause is for a winner, which may be older than the tail. Its pause may be long over, so it is only a
+// reason to look.
+func (c *Committer) noticeSkippedPause(commit *deltalog.Commit) {
+	if claims.AnnouncesPause(commit.Info) && c.tail.commit(commit.Version) == nil {
+		c.line.Suspect()
+	}
+}
+
 // awaitTurn makes a claim if the unit needs one, or waits for some of its hold. It reports whether it did either. Then
 // time has passed, so the members are checked against the log again if its end is in doubt.
 func (u *unit) awaitTurn(ctx context.Context) bool {

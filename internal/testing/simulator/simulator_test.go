@@ -165,6 +165,16 @@ func TestTurns(t *testing.T) {
 	}
 }
 
+// In this run, a committer begins after the announcement of a pause, and then gets a transaction from before it.
+func TestPauseThatIsOlderThanTheTail(t *testing.T) {
+	rearranged := Modes[slices.IndexFunc(Modes, func(m Mode) bool { return m.Name == "rearranged" })]
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := Run(t.Context(), Config{Seed: 2193, Mode: rearranged, Turns: true}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // TestTransactionsAskForRows compares runs in which the checker compares rows for all transactions with runs in which
 // each transaction asks for it.
 func TestTransactionsAskForRows(t *testing.T) {
