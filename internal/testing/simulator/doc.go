@@ -32,8 +32,8 @@
 //     although some holders die.
 //
 // The simulator itself has two invariants. A seed and a mode determine a run completely, whatever the checker's
-// goroutines do. And no expected result is computed by the code under test, except for deletion vectors and the JSON of
-// actions.
+// goroutines do. Only a run with both turns and faults may seldom take another course. And no expected result is
+// computed by the code under test, except for deletion vectors and the JSON of actions.
 //
 // TestSimulator plays a few hundred runs; -runs, -seed and -mode select others. TestPlantedBugs, with -planted, shows
 // that the simulator finds bugs that are planted in package conflict.

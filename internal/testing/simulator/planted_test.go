@@ -88,8 +88,13 @@ var bugs = []bug{
 		old:  "		if t.read.adds[f.path] != nil { //", new: "		if false { //",
 	},
 	{
-		name: "a commit that only adds files can rearrange rows", mode: "rearranged", file: "conflict/explain.go",
-		old: "w.NumAdds() > 0 && len(w.Removes) > 0 &&", new: "w.NumAdds() > 0 &&",
+		name: "a commit that only adds files can rearrange rows", mode: "rearranged", file: "conflict/rowcheck.go",
+		old: "	if len(r.w.Removes) == 0 || !r.enabled() {",
+		new: `	if len(r.w.Removes) == 0 || !r.enabled() {
+		if r.w.operation == "OPTIMIZE" {
+			r.settledAdds = map[int64]bool{}
+			r.settleAll()
+		}`,
 	},
 	{
 		name: "shared: members are not checked against each other", file: "conflict/shared_version.go",

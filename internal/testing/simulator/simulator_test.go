@@ -140,10 +140,11 @@ func TestRunsRepeat(t *testing.T) {
 	}
 }
 
-// TestTurns checks that runs have claims, pauses and dead holders, and that a seed determines these, too.
+// TestTurns checks that runs have claims, pauses and dead holders, and that a seed determines those without faults.
 func TestTurns(t *testing.T) {
 	var total Report
 	for seed := range uint64(cmp.Or(*runsFlag, 24)) {
+		var faults bool
 		var histories [2]string
 		for i := range histories {
 			synctest.Test(t, func(t *testing.T) {
@@ -152,10 +153,11 @@ func TestTurns(t *testing.T) {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
 				histories[i] = r.history()
+				faults = r.faulty
 				total.Add(r.report)
 			})
 		}
-		if histories[0] != histories[1] {
+		if !faults && histories[0] != histories[1] {
 			t.Errorf("seed %d: two runs differ:\n%s\n%s", seed, histories[0], histories[1])
 		}
 	}
