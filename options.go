@@ -80,7 +80,7 @@ type OverwriteOptions = params.OverwriteOptions
 //	KeepOrder    bool    don't sort by the declared key or the clustering columns
 //	Purge        bool    also rewrite every file that has deleted rows
 //	MemoryBytes  int64   for sorting; 0 means 1 GiB, or 384 MiB with a key
-//	TempDir      string  for rows that are sorted by a key, beyond a part of that memory
+//	TempDir      string  for sorts that don't fit into that memory
 //	CommitBytes  int64   commit after this many bytes of new files; 0 means 4 GiB
 //	Workers      int     files that are made at once
 //	DryRun       bool    only find what would be done

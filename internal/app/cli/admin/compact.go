@@ -51,8 +51,8 @@ sorts the others by the table's declared key or clustering columns, if it has an
 The old files stay until deltaskip clean --files, or VACUUM, deletes them. Sorting a large table
 needs room in the temporary folder (TMPDIR).
 
-Other programs can read and write the table meanwhile. If they change some of the small files, these
-are left to the next time.
+Other programs can read and write the table meanwhile. Files that they rewrite are left to the next
+time.
 
 It shows what it will do, and asks first. Scripts add --yes.`,
 		Example: `  deltaskip compact ./events --dry-run

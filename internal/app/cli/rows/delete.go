@@ -54,7 +54,8 @@ again. Scripts add --yes.
 
 Older versions of the table still have the rows, and the commit has the predicate. To erase personal
 data, add --hide-predicate. Then run deltaskip compact --purge and, once
-delta.deletedFileRetentionDuration has passed, deltaskip clean --files.`,
+delta.deletedFileRetentionDuration has passed, deltaskip clean --files. The log can keep a value
+as the bound of a file: docs/operating.md has all steps.`,
 		Example: `  deltaskip delete ./events --where "customer_id = 4711" --dry-run
   deltaskip delete ./events --where "day < DATE '2026-01-01'" --yes`,
 		Args: base.OneTable,
