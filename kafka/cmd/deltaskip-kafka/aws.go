@@ -4,14 +4,21 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	msk "github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
-// awsConfig is loaded only if the brokers need it. Its credentials are cached, and renewed before they expire.
-var awsConfig = sync.OnceValues(func() (aws.Config, error) { return config.LoadDefaultConfig(context.Background()) })
+// renewalLead is how long before their end keys are renewed. MSK refuses keys that are about to expire.
+const renewalLead = 5 * time.Minute
+
+// awsConfig is loaded only if the brokers need it. Its credentials are cached.
+var awsConfig = sync.OnceValues(func() (aws.Config, error) {
+	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalLead }
+	return config.LoadDefaultConfig(context.Background(), config.WithCredentialsCacheOptions(renewEarly))
+})
 
 // awsKeys returns the keys that Amazon's own programs would use: from the environment, a profile or a role.
 func awsKeys(ctx context.Context) (msk.Auth, error) {

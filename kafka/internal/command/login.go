@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -120,7 +121,7 @@ func (s *loginSettings) clientCredentials(client *http.Client) tokenSource {
 		ClientSecret: s.saslPassword,
 		Scopes:       s.oauthScopes,
 	}
-	source := grant.TokenSource(context.WithValue(context.Background(), oauth2.HTTPClient, client))
+	source := oauth2.ReuseTokenSource(nil, expiringTokens{grant: grant, client: client})
 	return func(context.Context) (string, error) {
 		token, err := source.Token()
 		if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may repeat the request
@@ -132,6 +133,23 @@ func (s *loginSettings) clientCredentials(client *http.Client) tokenSource {
 		}
 		return token.AccessToken, nil
 	}
+}
+
+// assumedTokenLife is for a token whose issuer doesn't say when it expires. It would otherwise be kept for ever.
+const assumedTokenLife = time.Minute
+
+// expiringTokens asks for a new token in each call, and makes sure that it has an end.
+type expiringTokens struct {
+	grant  clientcredentials.Config
+	client *http.Client
+}
+
+func (t expiringTokens) Token() (*oauth2.Token, error) {
+	token, err := t.grant.Token(context.WithValue(context.Background(), oauth2.HTTPClient, t.client))
+	if err == nil && token.Expiry.IsZero() {
+		token.Expiry = time.Now().Add(assumedTokenLife)
+	}
+	return token, err
 }
 
 // tokenInFile reads a file each time, so that another program can renew its token.

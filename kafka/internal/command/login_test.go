@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -175,4 +177,30 @@ func TestRackAndInstanceReachTheBrokers(t *testing.T) {
 	if rack.Load() != "a" || instance.Load() != "one" {
 		t.Errorf("the rack is %v, and the instance %v", rack.Load(), instance.Load())
 	}
+}
+
+// A terseIssuer leaves out expires_in.
+type terseIssuer struct{ tokens int }
+
+func (i *terseIssuer) RoundTrip(*http.Request) (*http.Response, error) {
+	i.tokens++
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	io.WriteString(w, `{"access_token":"token","token_type":"bearer"}`)
+	return w.Result(), nil
+}
+
+func TestTokenWithoutAnEndIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		issuer := &terseIssuer{}
+		tokens := (&loginSettings{oauthURL: "http://127.0.0.1"}).clientCredentials(&http.Client{Transport: issuer})
+		for range 4 {
+			_, err := tokens(t.Context())
+			check(t, err)
+			time.Sleep(assumedTokenLife / 2)
+		}
+		if issuer.tokens != 2 {
+			t.Errorf("four logins took %d tokens", issuer.tokens)
+		}
+	})
 }

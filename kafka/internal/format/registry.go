@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"strings"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -124,25 +126,58 @@ func (d *Decoder) fetch(ctx context.Context, id schemaID) (sr.Schema, error) {
 	if int32(id.number) < 0 {
 		return sr.Schema{}, errNoSchema // no registry has such ids, so asking would look like its failure
 	}
-	found, err := d.fetchBy(sr.WithParams(ctx, sr.Subject(id.topic+id.side)), id)
+	found, err := d.fetchQualified(ctx, id, sr.Subject(id.topic+id.side))
 	if err == errNoSchema {
 		// Producers may name subjects after their records. Then only the default context can be searched.
-		return d.fetchBy(ctx, id)
+		return d.fetchQualified(ctx, id, sr.Param{})
 	}
 	return found, err
 }
 
-func (d *Decoder) fetchBy(ctx context.Context, id schemaID) (sr.Schema, error) {
-	found, err := patiently(ctx, &d.requests, func(ctx context.Context) (sr.Schema, error) {
-		if id.guid == "" {
-			return d.Registry.SchemaByID(ctx, id.number)
+// fetchQualified returns a schema whose references name their contexts. If the answer doesn't show the context, the
+// registry is asked to add it.
+func (d *Decoder) fetchQualified(ctx context.Context, id schemaID, subject sr.Param) (sr.Schema, error) {
+	found, err := d.fetchBy(sr.WithParams(ctx, subject), id)
+	if err == nil && len(found.References) > 0 && contextOf(found.Subject) == "" {
+		withContexts := sr.RawParams(url.Values{"referenceFormat": {"qualified"}})
+		found, err = d.fetchBy(sr.WithParams(ctx, subject, withContexts), id)
+	}
+	return qualified(found.Schema, found.Subject), err
+}
+
+// contextOf returns the prefix of a subject that names its context, such as ":.eu:". It is empty if there is none.
+func contextOf(subject string) string {
+	rest, isQualified := strings.CutPrefix(subject, ":.")
+	if !isQualified {
+		return ""
+	}
+	name, _, _ := strings.Cut(rest, ":")
+	return ":." + name + ":"
+}
+
+// qualified puts the bare references of a schema into the context of its subject. The registry would look for them in
+// the default context first, where the same name may stand for another schema.
+func qualified(s sr.Schema, subject string) sr.Schema {
+	for i, ref := range s.References {
+		if contextOf(ref.Subject) == "" {
+			s.References[i].Subject = contextOf(subject) + ref.Subject
 		}
-		found, err := d.Registry.SchemaByGUID(ctx, id.guid)
-		return found.Schema, err
+	}
+	return s
+}
+
+func (d *Decoder) fetchBy(ctx context.Context, id schemaID) (sr.SubjectSchema, error) {
+	found, err := patiently(ctx, &d.requests, func(ctx context.Context) (sr.SubjectSchema, error) {
+		if id.guid != "" {
+			return d.Registry.SchemaByGUID(ctx, id.guid)
+		}
+		var found sr.SubjectSchema // SchemaByID would drop the subject
+		err := d.Registry.Do(ctx, http.MethodGet, fmt.Sprint("/schemas/ids/", id.number), nil, &found)
+		return found, err
 	})
 	if answer, ok := errors.AsType[*sr.ResponseError](err); ok {
 		if answer.ErrorCode == sr.ErrSchemaNotFound.Code || answer.ErrorCode == sr.ErrSubjectNotFound.Code {
-			return sr.Schema{}, errNoSchema
+			return sr.SubjectSchema{}, errNoSchema
 		}
 	}
 	return found, err
@@ -182,7 +217,7 @@ func (d *Decoder) parse(
 		if err != nil {
 			return nil, err
 		}
-		if _, err := d.parse(ctx, other.Schema, names, seen); err != nil {
+		if _, err := d.parse(ctx, qualified(other.Schema, ref.Subject), names, seen); err != nil {
 			return nil, err
 		}
 	}

@@ -149,3 +149,28 @@ func TestRegistryIsSpared(t *testing.T) {
 		}
 	})
 }
+
+// Both contexts have the subjects outer and inner. Registries differ in how they show the context of a schema.
+func TestReferencesAreOfTheirSchemasContext(t *testing.T) {
+	referring := func(schema, subject string) sr.Schema {
+		return sr.Schema{Schema: schema, References: []sr.SchemaReference{{Subject: subject, Version: 1}}}
+	}
+	row := recordOf(`"O"`)
+	outer := referring(`{"type":"record","name":"O","fields":[{"name":"e","type":"E"}]}`, "inner")
+	d := fakeRegistry{
+		"/schemas/ids/1": sr.SubjectSchema{Subject: ":.eu:t-value", Schema: referring(row, "outer")},
+		"/schemas/ids/2": referring(row, "outer"),
+		"/schemas/ids/2?referenceFormat=qualified&subject=t-value": referring(row, ":.eu:outer"),
+
+		"/subjects/outer/versions/1":      outer,
+		"/subjects/:.eu:outer/versions/1": outer,
+		"/subjects/inner/versions/1":      sr.Schema{Schema: `{"type":"enum","name":"E","symbols":["debit"]}`},
+		"/subjects/:.eu:inner/versions/1": sr.Schema{Schema: `{"type":"enum","name":"E","symbols":["credit"]}`},
+	}.decoder(Options{})
+	for _, id := range []byte{1, 2} {
+		e, err := d.Decode(t.Context(), &kgo.Record{Topic: "t", Value: []byte{0, 0, 0, 0, id, 0}})
+		if string(e.Row) != `{"v":{"e":"credit"}}` {
+			t.Errorf("schema %d: %s, %v", id, e.Row, err)
+		}
+	}
+}
