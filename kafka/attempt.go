@@ -30,6 +30,7 @@ type attempt struct {
 	columns []arrow.Field  // the table's columns at that version
 	fields  fieldsNote
 	source  sourceNote
+	drift   driftNote
 
 	lastCommit backgroundCommit
 
@@ -65,6 +66,9 @@ func (a *attempt) run(stop context.Context) error {
 	if err != nil {
 		return a.finish(ctx, err)
 	}
+	lent := a.lentBytes()
+	a.fleet.batches.lent.Add(lent)
+	defer a.fleet.batches.lent.Add(-lent)
 	if err := b.replayLetters(stop); err != nil {
 		return a.finish(ctx, err)
 	}
@@ -108,6 +112,7 @@ func (a *attempt) begin(ctx context.Context, t topic) (*builder, map[int32]kgo.O
 			b.lagging[partition] = true
 		}
 		offsets[partition] = kgo.NoResetOffset().At(next).WithEpoch(a.epochBefore(t, partition, next))
+		b.marks[partition].nextOffset = next
 		a.monitor.setNextOffset(partition, next)
 	}
 	if len(b.lagging) == 0 {
@@ -135,7 +140,7 @@ func (a *attempt) consume(ctx, stop context.Context, messages *subscription, b *
 			committed = a.lastCommit.done
 		} else if err := a.lastCommit.wait(); err != nil {
 			return err
-		} else if !b.batch.isEmpty() || len(b.held.queues) > 0 {
+		} else if !b.batch.isEmpty() || len(b.held.queues) > 0 || b.awaitsRepair() {
 			due = time.After(time.Until(b.due))
 		}
 
@@ -158,17 +163,14 @@ func (a *attempt) consume(ctx, stop context.Context, messages *subscription, b *
 // addAll adds the messages that have arrived to the batch.
 func (a *attempt) addAll(ctx context.Context, messages *subscription, b *builder) error {
 	arrived, fetchErr := messages.take()
+	b.arrivals = arrivals{messages: arrived}
+	defer func() { b.arrivals = arrivals{} }()
 	for _, ofPartition := range arrived {
 		for _, m := range ofPartition {
 			if err := b.add(ctx, m); err != nil {
 				return err
 			}
-			bytes := int64(b.batch.bytes)
-			a.lastCommit.setFilling(bytes)
-			if !a.fleet.batches.wantsBack(bytes) {
-				continue
-			}
-			if err := b.flush(ctx); err != nil {
+			if err := b.shareMemory(ctx); err != nil {
 				return err
 			}
 		}

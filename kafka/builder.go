@@ -33,6 +33,8 @@ type batch struct {
 	keys    map[uint64]int32 // the partitions of the rows that change events write, by the hashes of their keys
 	removal string           // a predicate for rows to delete. A batch that has one has no rows
 
+	deadKeys []uint64 // the hashes of the letters' message keys
+
 	bytes   int       // an estimate of its memory
 	dead    int       // messages that became dead letters
 	skipped int       // messages that ask for no change
@@ -73,12 +75,19 @@ type builder struct {
 	held        held
 	recalled    *recall // nil unless events have arrived late
 	replaying   bool    // the messages are dead letters, or follow them
+	check       check
+	arrivals    arrivals
 
-	hasSeenUnchanged, hasSeenOtherKey, hasSeenSeveral bool
+	// While an event is being added, these are the mark of its partition, and that mark as it was before.
+	moving  *mark
+	unmoved mark
 
-	batch *batch
-	rows  *records.JSONBuilder // has the rows of batch
-	due   time.Time            // when batch is committed even if it isn't full
+	hasSeenUnchanged, hasSeenKey, hasSeenOtherKey, hasSeenSeveral bool
+
+	batch     *batch
+	rows      *records.JSONBuilder // has the rows of batch
+	fullBytes int64                // the size at which batch is full
+	due       time.Time            // when batch is committed even if it isn't full
 }
 
 func (a *attempt) newBuilder(t topic) (*builder, error) {
@@ -110,6 +119,7 @@ func (a *attempt) newBuilder(t topic) (*builder, error) {
 		columns = a.columns
 		b.properties = a.head.Metadata.Configuration
 	}
+	b.fullBytes = a.fullBatchBytes()
 	if b.addsColumns {
 		b.due = time.Now().Add(a.config.Interval) // more messages give better types
 	}
@@ -132,7 +142,7 @@ func (a *attempt) newBuilder(t topic) (*builder, error) {
 		return nil, err
 	}
 	b.rows = rows
-	return b, nil
+	return b, b.beginCheck(columns)
 }
 
 func (c *Config) jsonOptions() records.JSONOptions {
@@ -158,6 +168,7 @@ func (b *builder) checkColumnName(name string) error {
 // addMessage adds a message to the batch, and starts the commit of the batch if it is full. After errWait, the batch
 // is as it was.
 func (b *builder) addMessage(ctx context.Context, m *kgo.Record) error {
+	b.noticeGap(m)
 	if !m.Attrs.IsControl() { // the marker of a transaction only moves the offset
 		err := b.addRow(ctx, m)
 		if bad, ok := err.(misfit); ok {
@@ -184,7 +195,7 @@ func (b *builder) addMessage(ctx context.Context, m *kgo.Record) error {
 }
 
 func (b *builder) isFull(batch *batch) bool {
-	return int64(batch.bytes) >= b.config.BatchBytes || batch.removal != ""
+	return int64(batch.bytes) >= b.fullBytes || batch.removal != ""
 }
 
 func (b *builder) flushIfFull(ctx context.Context) error {
@@ -202,9 +213,15 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
 	if reason := b.refused[positionOf(m)]; reason != nil {
 		return misfit{reason}
 	}
+	b.moving = b.marks[m.Partition]
+	b.unmoved = *b.moving
+	defer func() { b.moving = nil }()
 	e, err := b.decode(ctx, m)
 	if err == nil {
 		err = b.follow(ctx, e)
+	}
+	if err == errWait {
+		*b.moving = b.unmoved
 	}
 	if err == errSkip {
 		b.batch.skipped++
@@ -220,6 +237,7 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
 	if err := b.addValues(ctx, e.Row, x); err != nil {
 		return err
 	}
+	b.claim(e)
 	if e.Op == "u" && e.OldKey != nil { // no delete event will come for the old key
 		x.Deleted = true
 		x.key = hashKey(e.OldKey)
@@ -273,6 +291,10 @@ func (b *builder) addLetter(ctx context.Context, m *kgo.Record, reason error) er
 	if b.batch.dead == 0 { // once for each batch
 		b.config.Logger.Warn(ErrMisfit.Error(), "partition", m.Partition, "offset", m.Offset, "reason", reason)
 	}
+	if err := b.followLetter(ctx, m); err != nil {
+		return err
+	}
+	b.batch.deadKeys = append(b.batch.deadKeys, hashKey(m.Key))
 	line := letterLine(m, reason)
 	b.batch.letters[m.Partition] = append(b.batch.letters[m.Partition], line...)
 	b.batch.bytes += len(line)
@@ -310,6 +332,9 @@ func (b *builder) flush(ctx context.Context) error {
 	}
 	if b.table != nil {
 		b.decoder.Settle()
+		if err := b.checkBatch(ctx, full); err != nil {
+			return err
+		}
 		b.storeMarks(full)
 		b.lastCommit.start(func() error { return b.commit(ctx, full) })
 		return nil

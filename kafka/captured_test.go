@@ -18,10 +18,11 @@ import (
 	"github.com/deltaskip/deltaskip/records"
 )
 
-// The files in testdata/debezium were captured from PostgreSQL 15, through Debezium 3.7.1 and the JsonConverter of
-// Kafka Connect 4.4. Large values were cut short, and parts of the envelope were left out. Each line begins with its
-// kind:
+// The files in testdata/debezium were captured from PostgreSQL 15 and MySQL 8.4, through Debezium 3.7.1 and the
+// JsonConverter of Kafka Connect 4.4. Large values were cut short, and parts of the envelope were left out. Each line
+// begins with its kind:
 //
+//	about         what was done to the source
 //	key, columns  the fields that the following messages declare for their key and their row
 //	message       a message without its schemas
 //	row           a row of the database at the end

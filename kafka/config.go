@@ -46,6 +46,8 @@ var infinities = map[string]format.Infinity{
 // or of the network cause a rebalance.
 const DefaultSessionTimeout = 30 * time.Second
 
+const defaultBatchBytes = 32 << 20
+
 // Config configures a sink. Client, Topic, Group and Table are required.
 type Config struct {
 	Client []kgo.Opt // how to reach the brokers: kgo.SeedBrokers, TLS and SASL
@@ -102,6 +104,8 @@ type Config struct {
 	// TruncateTimes drops digits below a microsecond. Otherwise a message that has some doesn't fit.
 	TruncateTimes bool
 
+	// A table with an interval between its versions gets larger batches, within CacheBytes and twice BatchBytes,
+	// unless BatchBytes is below its default.
 	Interval   time.Duration // the shortest time between commits, unless a batch is full; 0 means 5 seconds
 	BatchBytes int64         // the size of a full batch, with its rows as JSON; 0 means 32 MiB
 	CacheBytes int64         // the memory for the table's files and keys; 0 means 256 MiB
@@ -123,7 +127,7 @@ func (c *Config) Complete() error {
 	c.Placeholder = cmp.Or(c.Placeholder, "__debezium_unavailable_value")
 	c.DateColumn = cmp.Or(c.DateColumn, "date")
 	c.Interval = cmp.Or(c.Interval, DefaultInterval)
-	c.BatchBytes = cmp.Or(c.BatchBytes, 32<<20)
+	c.BatchBytes = cmp.Or(c.BatchBytes, defaultBatchBytes)
 	c.CacheBytes = cmp.Or(c.CacheBytes, 256<<20)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 

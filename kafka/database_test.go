@@ -170,7 +170,7 @@ func (l *logLines) has(text string) bool {
 	return slices.ContainsFunc(l.lines, func(line string) bool { return strings.Contains(line, text) })
 }
 
-// warnings returns the warnings about the source. Those about failures and rivals depend on timing.
+// warnings returns the warnings about the source. Those about failures, rivals and long waits depend on timing.
 func (l *logLines) warnings() (texts []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -179,7 +179,8 @@ func (l *logLines) warnings() (texts []string) {
 		if strings.HasPrefix(text, "with --interval") { // all tests have a short one
 			continue
 		}
-		if gjson.Get(line, "level").Str == "WARN" && !gjson.Get(line, "err").Exists() {
+		dependsOnTiming := gjson.Get(line, "err").Exists() || gjson.Get(line, "for").Exists()
+		if gjson.Get(line, "level").Str == "WARN" && !dependsOnTiming {
 			texts = append(texts, text)
 		}
 	}

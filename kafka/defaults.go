@@ -38,7 +38,7 @@ func (b *builder) addFields(ctx context.Context, e *event) error {
 	if indexOf(b.columns, f.Name) >= 0 { // a struct has new fields
 		return missing[:1]
 	}
-	b.warnOfDefault(f)
+	b.warnOfDefault(e, f)
 	if known.Fill == "" {
 		return missing[:1]
 	}
@@ -54,12 +54,17 @@ func (b *builder) addFields(ctx context.Context, e *event) error {
 }
 
 // warnOfDefault warns unless the declaration of a new column shows what old rows have in it.
-func (b *builder) warnOfDefault(f format.Field) {
+func (b *builder) warnOfDefault(e *event, f format.Field) {
 	// PostgreSQL's connector declares no defaults for these types.
 	hidesDefault := arrow.IsNested(f.Type.ID()) || f.Type.ID() == arrow.BINARY ||
 		strings.HasSuffix(f.Meaning, "VariableScaleDecimal")
+	// MySQL's declares none that is an expression. The old row of an update or a delete shows that to the check.
+	if e.Source.IsMySQL() {
+		hasValue := gjson.GetBytes(e.Row, gjson.Escape(f.Name)).Type != gjson.Null
+		hidesDefault = hasValue && (e.Op == "c" || !b.isCheckable(e))
+	}
 	switch {
-	case f.DefaultIsComputed(), f.Default == "" && (f.Required || hidesDefault):
+	case f.Default != "" && !f.DefaultIsCertain(e.Source), f.Default == "" && (f.Required || hidesDefault):
 		b.warnf(unknownValues, f.Name)
 	case f.DefaultIsBlank:
 		b.warnf("old rows get the default %s in the new column %q. Debezium also declares this default for a function "+

@@ -30,4 +30,6 @@
 //  5. No goroutine is left after [Sink.Run].
 //  6. A table that fails, hangs or stops doesn't keep the others from their messages.
 //  7. Where events show that a mirror may differ from its database, the sink follows, stops or warns.
+//  8. Drift is noted only on proof, before the event that proves it is committed. It lasts until the table has no row
+//     from before a later snapshot or truncation.
 package kafka

@@ -29,6 +29,7 @@ type extra struct {
 	SourceTime  *time.Time
 	key         uint64 // its hash
 	isNew       bool   // the source had no row with this key
+	resent      bool   // the row may lose against the one that the table has
 
 	// These control an upsert, and are not stored.
 	Deleted   bool
@@ -144,6 +145,7 @@ func (a *attempt) extraOf(e *event) (extra, error) {
 	m := e.message
 	x := extra{position: positionOf(m), Op: e.Op, Position: e.position.String(), key: e.key, Deleted: e.Delete}
 	x.isNew = e.isNew
+	x.resent = e.resent
 	x.Unchanged = slices.DeleteFunc(e.Unchanged, func(name string) bool { return indexOf(a.columns, name) < 0 })
 	if a.config.KafkaColumns {
 		x.Time = timeOf(m)

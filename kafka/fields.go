@@ -2,10 +2,10 @@ package kafka
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/kafka/internal/format"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -24,10 +24,13 @@ type sourceField struct {
 	Meaning  string `json:"meaning,omitempty"` // the logical type
 	Required bool   `json:"required,omitempty"`
 	Fill     string `json:"fill,omitempty"` // the value of rows that are older than the column, as JSON
+
+	Parameters map[string]string `json:"parameters,omitempty"` // the notes of earlier releases lack them
 }
 
 func sameField(a, b sourceField) bool {
-	return a.Name == b.Name && a.Type == b.Type && a.Meaning == b.Meaning
+	return a.Name == b.Name && a.Type == b.Type && a.Meaning == b.Meaning && a.Required == b.Required &&
+		maps.Equal(a.Parameters, b.Parameters)
 }
 
 // fieldNamed finds a field as Delta finds a column, without regard to case.
@@ -41,13 +44,14 @@ func fieldNamed(fields []sourceField, name string) (sourceField, bool) {
 }
 
 // sourceFields returns the fields that an event declares. Those that are known keep the value for older rows.
-func (b *builder) sourceFields(declared *format.Schema) []sourceField {
+func (b *builder) sourceFields(e *event) []sourceField {
 	var fields []sourceField
-	for _, f := range declared.Fields {
+	for _, f := range e.Schema.Fields {
 		field := sourceField{Name: f.Name, Type: typeOf(f.Field).String(), Meaning: f.Meaning, Required: f.Required}
+		field.Parameters = f.Parameters
 		if known, ok := fieldNamed(b.fields.Fields, f.Name); ok {
 			field.Fill = known.Fill
-		} else if !f.DefaultIsComputed() {
+		} else if f.DefaultIsCertain(e.Source) {
 			field.Fill = f.Default
 		}
 		fields = append(fields, field)
@@ -67,17 +71,17 @@ func (b *builder) followFields(ctx context.Context, e *event) error {
 	if e.Schema == nil || b.checked[e.Schema] {
 		return nil
 	}
-	isOld := e.Debezium && e.own.surelyBefore(b.fields.Since)
+	isOld := e.Debezium && (e.own.surelyBefore(b.fields.Since) || e.resent && b.fields.Fields != nil)
 	if isOld && e.Schema == b.outdated.schema {
 		return b.update(e)
 	}
-	fields := b.sourceFields(e.Schema)
+	fields := b.sourceFields(e)
 	isNews := e.Debezium && b.table != nil && !slices.EqualFunc(fields, b.fields.Fields, sameField)
 	if isNews && isOld && !b.hasKeys() { // a log of changes keeps each event as it was
 		return b.addFields(ctx, e)
 	}
 	if isNews && isOld {
-		b.outdated = b.compareOutdated(e.Schema, fields)
+		b.outdated = b.compareOutdated(e, fields)
 		return b.update(e)
 	}
 
@@ -179,14 +183,20 @@ func (b *builder) warnOfCase(fields []sourceField) {
 
 // recordFields warns of the changes that the table doesn't follow, and notes the new fields.
 func (b *builder) recordFields(ctx context.Context, e *event, fields []sourceField) error {
-	note := fieldsNote{Since: e.own, Fields: fields}
+	if len(b.check.claims) > 0 { // if these events were read again, they would be outdated, and prove nothing
+		if err := b.flush(ctx); err != nil {
+			return err
+		}
+	}
+	clear(b.check.total)
+	note := fieldsNote{Since: stampOf(e), Fields: fields}
 	if b.hasKeys() {
-		note.Dropped = b.warnOfDrops(fields)
+		note.Dropped = b.warnOfDrops(e, fields)
 		b.warnOfCase(fields)
-		b.warnOfOrder(e, fields)
 		b.warnOfMissing(fields)
 	}
-	if err := b.record(ctx, notes{Fields: note, Source: b.source}); err != nil {
+	b.warnOfChanges(e, b.fields.Fields, fields)
+	if err := b.record(ctx, notes{Fields: note, Source: b.source, Drift: b.drift}); err != nil {
 		return err
 	}
 	b.outdated = outdated{}
@@ -195,7 +205,7 @@ func (b *builder) recordFields(ctx context.Context, e *event, fields []sourceFie
 }
 
 // warnOfDrops warns of columns that the source has dropped, or has added again. It returns the dropped ones.
-func (b *builder) warnOfDrops(fields []sourceField) (dropped []string) {
+func (b *builder) warnOfDrops(e *event, fields []sourceField) (dropped []string) {
 	for _, name := range b.fields.Dropped {
 		_, isBack := fieldNamed(fields, name)
 		switch {
@@ -212,29 +222,14 @@ func (b *builder) warnOfDrops(fields []sourceField) (dropped []string) {
 			continue
 		}
 		dropped = append(dropped, f.Name)
+		if e.mayBeOld() {
+			b.warnf("an event that may have been sent again lacks the column %q, so it is NULL in that row. "+
+				"If the source still has the column, take a new snapshot", f.Name)
+			continue
+		}
 		b.warnf("the events lack the column %q, so it is NULL in each row that changes. If the source has renamed it, "+
 			"take a new snapshot. If the source has dropped it, run: %s",
 			f.Name, b.afterMapping(alter("--drop-column", schema.QuoteName(f.Name))))
 	}
 	return dropped
-}
-
-// warnOfOrder warns if a column has changed its place. Only MySQL and MariaDB can move a column, or insert one.
-func (b *builder) warnOfOrder(e *event, fields []sourceField) {
-	if e.Source == nil || slices.Contains([]string{"", "mysql", "mariadb"}, e.Source.Connector) {
-		return
-	}
-	renames := findRenames(b.fields.Fields, fields)
-	place := 0
-	for _, f := range b.fields.Fields {
-		_, stays := fieldNamed(fields, f.Name)
-		switch {
-		case stays && !strings.EqualFold(fields[min(place, len(fields)-1)].Name, f.Name):
-			b.warnf("the column %q has another place in the source. If columns were renamed, or dropped and added "+
-				"again, old rows have the wrong values: take a new snapshot", f.Name)
-			return
-		case stays || slices.ContainsFunc(renames, func(r rename) bool { return r.from == f.Name }):
-			place++
-		}
-	}
 }

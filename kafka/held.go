@@ -80,7 +80,10 @@ func (b *builder) tick(ctx context.Context) error {
 		if err := b.release(ctx, isLate && !b.othersLag(-1)); err != nil {
 			return err
 		}
-		b.due = time.Now().Add(b.config.Interval)
+	}
+	b.due = time.Now().Add(b.config.Interval)
+	if err := b.endDriftIfRepaired(ctx); err != nil {
+		return err
 	}
 	return b.flush(ctx)
 }

@@ -54,6 +54,9 @@ func TestRandomHistories(t *testing.T) {
 				want = append(want, h.text(id, row, fmt.Sprintf("%q", row.v)))
 			}
 			expect(t, rowsOf(t, h.table, "id", "v", "n", "flag"), want...)
+			if h.log.has("has drifted") {
+				t.Error("an equal table has drift")
+			}
 		})
 	}
 }

@@ -32,6 +32,7 @@ func (b *builder) takeKey(ctx context.Context, m *kgo.Record) error {
 			return err
 		}
 		if len(b.topic.ends) > 1 {
+			b.distrustBacklog()
 			b.warnOnce("the key of the messages has changed. If a partition lags, its older events may replace the " +
 				"wrong rows: take a new snapshot with --prune-by-snapshot")
 		}
@@ -43,6 +44,27 @@ func (b *builder) takeKey(ctx context.Context, m *kgo.Record) error {
 	b.config.Keys = names
 	b.decoder.Keys = names
 	b.recalled = nil
+	return nil
+}
+
+// refuseLostKey stops at a change of a source table that has lost its primary key. Its rows may now agree in the old
+// key, and would replace each other.
+func (b *builder) refuseLostKey(ctx context.Context, e *event) error {
+	if len(e.message.Key) > 0 {
+		b.hasSeenKey = true
+		return nil
+	}
+	isChange := e.Debezium && !e.Tombstone && slices.Contains([]string{"", "r", "c", "u", "d"}, e.Op)
+	switch {
+	case !isChange || e.Source == nil || !b.hasKeys():
+	case b.config.KeyFromMessage && (b.table != nil || b.config.upserts()):
+		return b.stop(ctx, e, "the message has no key, so the source table has no primary key any more. If some "+
+			"columns are still unique, name them in --key in place of --key-from-message, and start again. "+
+			"Otherwise, write a log of changes to a new table")
+	case b.hasSeenKey:
+		b.warnOnce("the messages have lost their key, so the source table has no primary key any more. " +
+			"Rows that agree in --key replace each other: make sure that those columns stay unique")
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -24,7 +25,8 @@ const unlimited = 1 << 52
 // No table ever waits for memory, so one whose store hangs can't stop the others. Instead, while the pool is full, each
 // table commits its batch as soon as it has a small share. These shares add up to one more batch.
 type batchPool struct {
-	limit   int64 // bytes
+	limit   int64        // bytes
+	lent    atomic.Int64 // more bytes, which the caches of tables don't need
 	used    atomic.Int64
 	tables  atomic.Int64  // that have a running attempt
 	commits chan struct{} // has an element for each commit that has its turn
@@ -37,7 +39,56 @@ func newBatchPool(batchBytes int64) *batchPool {
 // wantsBack reports whether a batch of this size has to be committed now.
 func (p *batchPool) wantsBack(bytes int64) bool {
 	const sharesPerTable = 4 // two batches, which together have half of what the table would get of the limit
-	return p.used.Load() >= p.limit && bytes >= p.limit/(sharesPerTable*max(p.tables.Load(), 1))
+	limit := p.limit + p.lent.Load()
+	return p.used.Load() >= limit && bytes >= limit/(sharesPerTable*max(p.tables.Load(), 1))
+}
+
+// A table with an interval between its versions would take one batch in that time, however long the backlog is. Its
+// commits mostly wait, so little is gained by filling a second batch meanwhile. One batch may take all the memory,
+// unless the user has asked for smaller batches than the default.
+
+// spareCacheBytes returns the part of its cache that a table doesn't get, because appends look up no keys.
+func (c *Config) spareCacheBytes() int64 {
+	if c.upserts() || c.KeyFromMessage || c.BatchBytes < defaultBatchBytes {
+		return 0
+	}
+	return min(c.CacheBytes/2, unlimited)
+}
+
+// lentBytes returns what the attempt adds to the pool.
+func (a *attempt) lentBytes() int64 {
+	if a.tableInterval() == 0 {
+		return 0
+	}
+	return a.config.spareCacheBytes()
+}
+
+// fullBatchBytes returns the size at which a batch is committed before its time.
+func (a *attempt) fullBatchBytes() int64 {
+	if a.tableInterval() == 0 || a.config.BatchBytes < defaultBatchBytes {
+		return a.config.BatchBytes
+	}
+	return a.fleet.batches.limit + a.lentBytes()
+}
+
+// shareMemory counts the batch in the pool, and gives memory back if the pool is full. It waits for the running commit
+// first, which may be enough. Otherwise a small batch would use up the table's next version.
+func (b *builder) shareMemory(ctx context.Context) error {
+	bytes := int64(b.batch.bytes)
+	b.lastCommit.setFilling(bytes)
+	if !b.fleet.batches.wantsBack(bytes) {
+		return nil
+	}
+	if err := b.lastCommit.wait(); err != nil {
+		return err
+	}
+	if b.fleet.batches.wantsBack(bytes) {
+		return b.flush(ctx)
+	}
+	if next := time.Now().Add(b.tableInterval()); next.After(b.due) {
+		b.due = next
+	}
+	return nil
 }
 
 // A backgroundCommit is the commit that an attempt has started last. It also counts the attempt's batches in the pool.

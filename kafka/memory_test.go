@@ -7,6 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 func TestSingleTableGetsAllOfTheCache(t *testing.T) {
@@ -77,6 +81,51 @@ func TestHangingCommitsLetOthersGoOn(t *testing.T) {
 		synctest.Wait()
 		if len(pool.commits) > 0 {
 			t.Errorf("%d turns haven't ended", len(pool.commits))
+		}
+	})
+}
+
+func attemptWithInterval(interval string, c Config) *attempt {
+	metadata := &action.Metadata{Configuration: map[string]string{conflict.IntervalProperty: interval}}
+	s := &Sink{config: c, fleet: &Fleet{batches: newBatchPool(c.BatchBytes)}}
+	return &attempt{Sink: s, head: &deltalog.Head{Metadata: metadata}}
+}
+
+// Invariant 4.
+func TestRationedVersionsGetLargerBatches(t *testing.T) {
+	for _, c := range []struct {
+		name, interval    string
+		keys              []string
+		batchMiB, wantMiB int64
+	}{
+		{name: "no interval", batchMiB: 32, wantMiB: 32},
+		{name: "upserts", interval: "2s", keys: []string{"id"}, batchMiB: 32, wantMiB: 64},
+		{name: "appends", interval: "2s", batchMiB: 32, wantMiB: 192},
+		{name: "the user wants small ones", interval: "2s", batchMiB: 4, wantMiB: 4},
+	} {
+		a := attemptWithInterval(c.interval, Config{Keys: c.keys, BatchBytes: c.batchMiB << 20, CacheBytes: 256 << 20})
+		batchMiB := a.fullBatchBytes() >> 20
+		cacheMiB := a.mainOptions().MaxCacheBytes >> 20
+		if batchMiB != c.wantMiB || batchMiB+cacheMiB > 256+2*c.batchMiB {
+			t.Errorf("%s: the batch has %d MiB, and the cache %d", c.name, batchMiB, cacheMiB)
+		}
+	}
+}
+
+func TestBatchGoesOnFillingAfterALargeCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &builder{attempt: attemptWithInterval("2s", Config{BatchBytes: defaultBatchBytes}), batch: newBatch()}
+		b.lastCommit.pool = b.fleet.batches
+		b.lastCommit.setFilling(b.fullBatchBytes())
+		b.lastCommit.start(func() error {
+			time.Sleep(time.Minute)
+			return nil
+		})
+		b.batch.last[0] = 1
+		b.batch.bytes = defaultBatchBytes
+		err := b.shareMemory(t.Context())
+		if err != nil || b.lastCommit.running() || b.batch.isEmpty() || time.Until(b.due) != 2*time.Second {
+			t.Errorf("%v: the batch has %d bytes, and is due in %s", err, b.batch.bytes, time.Until(b.due))
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -20,6 +21,7 @@ import (
 //	fields.go     has the source changed its columns?  (types.go: their types, defaults.go: the values of old rows)
 //	snapshots.go  does the event begin or end a snapshot, or truncate the table?
 //	moves.go      has the row changed its key?
+//	check.go      does the table have the row that the event has changed?  (drift.go: what follows if it doesn't)
 //
 // notes.go keeps what must outlast the process, reread.go finds the rest in the topic, and replay.go applies dead
 // letters again.
@@ -31,10 +33,13 @@ type mirror struct {
 	hasPositions bool // rows have the positions of their last events
 	textDates    bool // the column for Config.DateFrom is a string
 
-	deletes    recentDeletes
-	hasStarted bool // an attempt has begun
-	replayed   map[int32]bool
-	warnings   sync.Map // the texts that were logged
+	deletes      recentDeletes
+	trustedSince time.Time // messages from before this time are not checked, because they may lack their predecessors
+	assigned     time.Time // when the sink got its partitions
+	hasStarted   bool      // an attempt has begun
+	replayed     map[int32]bool
+	shownDrift   string   // the last warning of drift; empty if there is none
+	warnings     sync.Map // the texts that were logged
 }
 
 // warnOnce logs a warning, unless the sink has done so before.
@@ -64,7 +69,13 @@ type event struct {
 	isNew    bool  // it is an insert, and all earlier events have arrived, so the table should lack its key
 	resent   bool  // the connector has sent it before
 	wentBack bool  // its partition has had a later commit, so it may be a repetition that went unnoticed
+
+	isFirstTime bool // it is a change that the connector has surely not sent before
+	isOutdated  bool // the source has changed its columns since
 }
+
+// mayBeOld reports whether the source may have changed its columns again in events that the sink has had.
+func (e *event) mayBeOld() bool { return (e.resent || e.wentBack) && !e.isFirstTime && e.Op != "r" }
 
 // errSkip means that a message changes nothing.
 var errSkip = errors.New("the message changes nothing")
@@ -80,13 +91,16 @@ func (b *builder) decode(ctx context.Context, m *kgo.Record) (*event, error) {
 	if errors.Is(err, format.ErrRegistry) {
 		return nil, errorAt(m, err)
 	}
+	e := &event{Event: decoded, message: m}
+	if err := b.refuseLostKey(ctx, e); err != nil {
+		return nil, err
+	}
 	if err != nil {
 		return nil, misfit{err}
 	}
 	if decoded.Row == nil {
 		return nil, errSkip
 	}
-	e := &event{Event: decoded, message: m}
 	if e.Debezium || b.mirror.hasPositions {
 		e.identify()
 	}
@@ -201,6 +215,9 @@ func (b *builder) followSource(ctx context.Context, e *event) error {
 func (b *builder) stop(ctx context.Context, e *event, format string, args ...any) error {
 	if err := b.flush(ctx); err != nil {
 		return err
+	}
+	if e.mayBeOld() {
+		format += ". This event may be an old one that was sent again, so look at the source before you run a command"
 	}
 	return fatalf("%w: %w", ErrMisfit, errorAt(e.message, fmt.Errorf(format, args...)))
 }

@@ -19,6 +19,8 @@ const (
 	delayMetric    = "deltaskip_kafka_delay_seconds"
 	lagMetric      = "deltaskip_kafka_lag"
 	stoppedMetric  = "deltaskip_kafka_stopped"
+	driftMetric    = "deltaskip_kafka_drift"
+	checkedMetric  = "deltaskip_kafka_checked_total"
 )
 
 var helpTexts = map[string]string{
@@ -28,6 +30,8 @@ var helpTexts = map[string]string{
 	delayMetric:    "Age of a batch's oldest message at its commit.",
 	lagMetric:      "Offsets that the table lacks, by partition.",
 	stoppedMetric:  "1 for a table that has stopped, and needs a person's decision.",
+	driftMetric:    "1 for a mirror that differs from its source, until a snapshot has repaired it.",
+	checkedMetric:  "Events that were compared with the rows of the table.",
 }
 
 var bucketSeconds = []float64{.025, .05, .1, .25, .5, .75, 1, 2.5, 5, 15, 60, 300}
@@ -78,6 +82,18 @@ func (m *monitor) stop() {
 	m.metrics.GetOrCreateGauge(m.name(stoppedMetric), nil).Set(1)
 }
 
+func (m *monitor) setDrift(hasDrifted bool) {
+	value := 0.0
+	if hasDrifted {
+		value = 1
+	}
+	m.metrics.GetOrCreateGauge(m.name(driftMetric), nil).Set(value)
+}
+
+func (m *monitor) checked(events int) {
+	m.metrics.GetOrCreateCounter(m.name(checkedMetric)).Add(events)
+}
+
 func (m *monitor) setNextOffset(partition int32, offset int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -97,6 +113,7 @@ func (m *monitor) forgetWork() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.metrics.UnregisterMetric(m.name(driftMetric)) // the next owner reports it
 	for partition := range m.nextOffsets {
 		m.metrics.UnregisterMetric(m.lagOf(partition))
 	}

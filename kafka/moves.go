@@ -10,9 +10,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/tidwall/gjson"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/kafka/internal/format"
 	"github.com/deltaskip/deltaskip/records"
 )
 
@@ -21,6 +23,7 @@ import (
 //
 // Such a delete never shares a batch with an earlier event of its row. So the last version that has the row has its
 // last values. The two events may be in different partitions, and then the insert waits for the delete: see held.go.
+// None of this is needed if the insert is known to have all values.
 
 // versionsToSearch bounds the search for a row that another process has deleted.
 const versionsToSearch = 20
@@ -74,7 +77,7 @@ func (b *builder) rememberDelete(ctx context.Context, e *event) error {
 		return nil
 	}
 	d := deletion{position: e.position, trace: e.trace, message: positionOf(e.message)}
-	if e.NewKey != nil {
+	if e.NewKey != nil && !b.movesWholeRow(ctx, e) {
 		if _, changed := b.batch.keys[e.key]; changed {
 			if err := b.flush(ctx); err != nil {
 				return err
@@ -89,6 +92,35 @@ func (b *builder) rememberDelete(ctx context.Context, e *event) error {
 	}
 	b.mirror.deletes.add(e.key, d)
 	return nil
+}
+
+// arrivals are the messages of one poll.
+type arrivals struct {
+	messages [][]*kgo.Record
+	whole    map[uint64]bool // by [hashMove], whether an insert has all values; nil until it is needed
+}
+
+// movesWholeRow reports whether the insert that belongs to a delete surely lacks no value.
+func (b *builder) movesWholeRow(ctx context.Context, deletion *event) bool {
+	if deletion.Source.IsMySQL() {
+		return true
+	}
+	if deletion.own.Log == "" {
+		return false // two moves between the same keys would look alike
+	}
+	if b.arrivals.whole == nil {
+		b.arrivals.whole = map[uint64]bool{}
+		decoder := b.newSilentDecoder()
+		for _, m := range slices.Concat(b.arrivals.messages...) {
+			if !format.HasOldKey(m) {
+				continue
+			}
+			if e, err := peek(ctx, decoder, m); err == nil {
+				b.arrivals.whole[hashMove(e.OldKey, e.Key, e.own)] = len(e.Unchanged) == 0
+			}
+		}
+	}
+	return b.arrivals.whole[hashMove(deletion.Key, deletion.NewKey, deletion.own)]
 }
 
 // movedRow returns the row that an insert has moved, or nil if the table has it under its new key already. It returns

@@ -13,13 +13,14 @@ import (
 )
 
 // notes has what the sink has learned about the source. It changes only with the source's columns, snapshots and
-// truncations.
+// truncations, and with drift.
 //
 // Notes are a numbered file in the table's folder, and a txn action has the number. They are no properties of the
 // table, because those belong to its owner, and a change of them fails the running transactions of all other engines.
 type notes struct {
 	Fields fieldsNote `json:"fields"`
 	Source sourceNote `json:"source"`
+	Drift  driftNote  `json:"drift,omitzero"`
 }
 
 const maxNotesBytes = 64 << 20
@@ -46,9 +47,17 @@ func (s *Sink) notesFolder() string {
 // readNotes reads the notes that belong to the attempt's progress.
 func (a *attempt) readNotes(ctx context.Context) error {
 	n, err := a.loadNotes(ctx)
+	if err == nil {
+		a.takeNotes(n)
+	}
+	return err
+}
+
+func (a *attempt) takeNotes(n notes) {
 	a.fields = n.Fields
 	a.source = n.Source
-	return err
+	a.drift = n.Drift
+	a.showDrift()
 }
 
 func (a *attempt) loadNotes(ctx context.Context) (notes, error) {
@@ -110,7 +119,7 @@ func (b *builder) recordSource(ctx context.Context, note sourceNote) error {
 	if note == b.source {
 		return nil
 	}
-	return b.record(ctx, notes{Fields: b.fields, Source: note})
+	return b.record(ctx, notes{Fields: b.fields, Source: note, Drift: b.drift})
 }
 
 // recordTries is how often notes may lose against the commits of other instances before the attempt ends.
@@ -143,8 +152,7 @@ func (b *builder) record(ctx context.Context, n notes) error {
 	if err != nil {
 		return err
 	}
-	b.fields = n.Fields
-	b.source = n.Source
+	b.takeNotes(n)
 	if last >= 0 {
 		deleteNumbered(ctx, b.config.Table, b.notesFolder(), last)
 	}

@@ -15,11 +15,17 @@ import (
 // A position is the source's time, and then the place in its log. Neither can be trusted alone, because clocks differ,
 // and a log begins again after a failover. So within a partition, positions never fall: an event with a smaller one
 // gets the time of the event before it. The exception is an event that time and log both show to be a repetition.
+//
+// MySQL's time may be the start of a statement, which can then wait for later ones. So its log decides. Clocks only
+// tell whether two places are in the same log: see stamp.Sent.
 
 // A stamp is a position.
 type stamp struct {
 	Micros int64  `json:"micros"`
 	Log    string `json:"log,omitempty"`
+	// Sent is when the connector first sent an event of MySQL, and 0 for other sources. Whatever precedes the event in
+	// its log has happened by then, and whatever is in a later log is sent after that.
+	Sent int64 `json:"sent,omitempty"`
 }
 
 // endOfLog sorts after every place in a log.
@@ -41,6 +47,9 @@ func stampOf(e *event) stamp {
 	if e.Source.Micros > 0 && e.Source.Micros <= lastMicros {
 		s.Micros = e.Source.Micros
 	}
+	if e.Source.IsMySQL() && s.Log != "" {
+		s.Sent = min(max(e.Sent, 0), lastMicros)
+	}
 	return s
 }
 
@@ -61,7 +70,23 @@ func (s stamp) surelyBefore(other stamp) bool {
 	if s.Log == "" || other.Log == "" {
 		return s.Micros < other.Micros
 	}
-	return s.Micros <= other.Micros && s.Log < other.Log
+	isSameLog := s.Micros <= other.Micros || s.Sent > 0 && s.Sent <= other.Sent
+	return isSameLog && s.Log < other.Log
+}
+
+// A step is the place of a change in the order in which the connector sends them.
+type step struct {
+	commit  int64
+	log     string
+	ordinal int64
+}
+
+func (s step) before(other step) bool {
+	return cmp.Or(
+		cmp.Compare(s.commit, other.commit),
+		strings.Compare(s.log, other.log),
+		cmp.Compare(s.ordinal, other.ordinal),
+	) < 0
 }
 
 // A trace has what it takes to order two events of one key, whichever partitions they are in.
@@ -87,18 +112,21 @@ func (t trace) earliest() int64 { return min(t.own.Micros, t.written) }
 type mark struct {
 	position stamp // the largest that an event has got
 	furthest int64 // the largest commit that an event has had
+	latest   int64 // the largest time that a change has had
+	newest   step  // of the last change that was surely sent for the first time; zero if the attempt has had none
 
 	// These are of the last event that was no repetition.
 	own    stamp
 	commit int64 // 0 if it had none
 
 	// These are of the last message.
-	offset    int64
-	isDelete  bool  // and no tombstone
-	deletedAt stamp // zero if an earlier attempt has had the delete
-	key       uint64
-	snapshot  string // its place in a snapshot
-	streams   bool   // it, or a message before it, was no part of a snapshot
+	nextOffset int64 // follows it, even if it was no event
+	offset     int64
+	isDelete   bool  // and no tombstone
+	deletedAt  stamp // zero if its tombstone is to be skipped, as after an earlier attempt's delete
+	key        uint64
+	snapshot   string // its place in a snapshot
+	streams    bool   // it, or a message before it, was no part of a snapshot
 }
 
 // repeats reports whether the partition has had an event before.
@@ -110,9 +138,15 @@ func (k *mark) repeats(e *event, commit int64) bool {
 		return false
 	}
 	if commit < k.commit {
-		return e.own.Micros <= k.own.Micros
+		return e.own.Micros <= k.latest
 	}
 	return e.own.Micros == k.own.Micros && e.own.Log < k.own.Log
+}
+
+// isFirstTime reports whether the partition has surely not had a change yet. That is more than the opposite of repeats.
+func (k *mark) isFirstTime(own stamp, at step) bool {
+	followsNewest := k.newest != step{} && k.newest.before(at)
+	return at.commit > 0 && (followsNewest || at.commit > k.furthest || own.Micros > k.latest)
 }
 
 // advance moves the mark to an event that is no repetition, and reports whether the event is ahead of all before it.
@@ -120,6 +154,9 @@ func (k *mark) advance(own stamp) bool {
 	isAhead := k.position.before(own)
 	if isAhead {
 		k.position = own
+	}
+	if own.Sent > 0 && k.position.Log == endOfLog { // the next microsecond is as good, and keeps the place in the log
+		k.position = stamp{Micros: k.position.Micros + 1}
 	}
 	// With the very position of the event before it, a row would be overwritten if that one is sent again.
 	k.position.Log = max(k.position.Log, own.Log)
@@ -134,6 +171,16 @@ func (b *builder) place(e *event) error {
 	if e.Source != nil && e.Source.Snapshot == "" && e.Op != "r" && !b.source.Several {
 		commit = e.Source.Commit
 	}
+	at := step{commit: commit, log: e.own.Log, ordinal: e.Ordinal}
+	if k.isFirstTime(e.own, at) && !b.replaying {
+		e.isFirstTime = true
+		k.newest = at
+	}
+	if commit > 0 && (!e.isFirstTime || b.source.Snapshot.mayInclude(e)) {
+		// The change may have been sent before, as an event or in a snapshot, and as early as at its own time.
+		e.own.Sent = min(e.own.Sent, e.own.Micros)
+		e.trace.own = e.own
+	}
 	followsDelete := e.Tombstone && k.isDelete && k.offset == e.message.Offset-1
 	switch {
 	case followsDelete && k.deletedAt == stamp{}:
@@ -142,7 +189,7 @@ func (b *builder) place(e *event) error {
 		e.own = k.deletedAt
 		e.position = k.deletedAt
 		e.resent = true
-	case k.repeats(e, commit) && !b.replaying:
+	case !e.isFirstTime && k.repeats(e, commit) && !b.replaying:
 		e.resent = true
 	default:
 		if e.Tombstone && k.position != (stamp{}) && b.fields.Since.Log != "" {
@@ -156,6 +203,9 @@ func (b *builder) place(e *event) error {
 		e.wentBack = commit < k.furthest
 		k.commit = commit
 		k.furthest = max(k.furthest, commit)
+		if commit > 0 {
+			k.latest = max(k.latest, e.own.Micros)
+		}
 	}
 	k.offset = e.message.Offset
 	k.isDelete = e.Delete && !e.Tombstone
@@ -171,9 +221,10 @@ func (b *builder) place(e *event) error {
 // isUndone reports whether an event is from before a truncation, or before a snapshot that has removed rows.
 //
 // A transaction that was open when the snapshot began has earlier places in the log, and may have an earlier time,
-// although the snapshot lacks it. So an event that the connector has sent after the snapshot still takes effect.
+// although the snapshot lacks it. So an event that the connector has sent after the snapshot still takes effect. In
+// MySQL, a transaction gets its places when it commits, so this can't happen.
 func (b *builder) isUndone(e *event) bool {
-	if e.own.surelyBefore(b.source.Floor) {
+	if e.own.surelyBefore(b.source.Floor) || e.own.Sent > 0 && e.own.surelyBefore(b.source.Pruned) {
 		return true
 	}
 	isPlacedAfter := !e.position.before(b.source.Pruned) && (!b.replaying || b.followsPruning(e))
@@ -204,7 +255,11 @@ func (b *builder) checkPartition(e *event) {
 	b.hasSeenUnchanged = b.hasSeenUnchanged || len(e.Unchanged) > 0
 	knowsOthers := !b.othersWrite() && !b.lacksMarks && !b.topic.mayLackTombstones(e.message.Timestamp)
 	isExact := b.mirror.hasPositions && knowsOthers && !b.hasSeenUnchanged
-	if isExact || b.replaying || !b.hasMovedOn(e.message) {
+	if b.replaying || !b.hasMovedOn(e.message) {
+		return
+	}
+	b.distrustBacklog()
+	if isExact {
 		return
 	}
 	if !b.mirror.hasPositions {
@@ -242,6 +297,7 @@ func (a *attempt) readMarks() map[int32]*mark {
 		if micros := a.progress.of(a.timeApp(partition)); micros > 0 {
 			k.position = stamp{Micros: micros, Log: endOfLog}
 			k.own = stamp{Micros: micros}
+			k.latest = micros
 		}
 		fence := a.fenceOf(a.progress, partition)
 		k.offset = a.progress.of(a.offsetApp(partition))
@@ -258,6 +314,9 @@ func (a *attempt) readMarks() map[int32]*mark {
 // storeMarks lets the commit of a batch store the marks of its partitions. No commit may be running.
 func (b *builder) storeMarks(full *batch) {
 	for partition, k := range b.marks {
+		if k == b.moving {
+			k = &b.unmoved // the batch lacks the event that is being added
+		}
 		last, hasMessages := full.last[partition]
 		if !hasMessages && !b.replaying || k.position == (stamp{}) {
 			continue
@@ -265,12 +324,11 @@ func (b *builder) storeMarks(full *batch) {
 		if app := b.timeApp(partition); k.position.Micros > b.progress.of(app) {
 			full.txns[app] = k.position.Micros
 		}
-		largest := max(b.progress.of(b.commitApp(partition)), 0)
-		if k.commit > largest {
-			full.txns[b.commitApp(partition)] = k.commit
+		if k.furthest > max(b.progress.of(b.commitApp(partition)), 0) {
+			full.txns[b.commitApp(partition)] = k.furthest
 		}
 		fence := (b.fenceOf(b.progress, partition)/fenceStep + 1) * fenceStep
-		if k.commit < largest {
+		if k.commit < k.furthest {
 			fence |= wentBackFlag
 		}
 		if k.isDelete && hasMessages && k.offset == last {

@@ -3,8 +3,10 @@ package kafka
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/tidwall/gjson"
 
 	"github.com/deltaskip/deltaskip/kafka/internal/format"
 )
@@ -15,13 +17,16 @@ type outdated struct {
 	schema  *format.Schema
 	renames []rename
 	dropped []string          // fields that the table lacks
-	texts   []string          // fields that have become strings
+	texts   map[string]int    // fields that have become strings, with their scales if they are decimals
 	fills   map[string]string // values of the fields that the events lack
 	err     error
 }
 
-func (b *builder) compareOutdated(declared *format.Schema, fields []sourceField) outdated {
-	o := outdated{schema: declared, fills: map[string]string{}}
+func (b *builder) compareOutdated(e *event, fields []sourceField) outdated {
+	o := outdated{schema: e.Schema, texts: map[string]int{}, fills: map[string]string{}}
+	if !e.resent {
+		b.warnOfChanges(e, fields, b.fields.Fields)
+	}
 	for _, r := range findRenames(fields, b.fields.Fields) {
 		if indexOf(b.columns, r.from) < 0 && indexOf(b.columns, r.to) >= 0 {
 			o.renames = append(o.renames, r)
@@ -39,7 +44,8 @@ func (b *builder) compareOutdated(declared *format.Schema, fields []sourceField)
 		case changesUnit(f.Meaning, newest.Meaning):
 			o.err = misfit{columnError(f.Name, "the event is from before the source changed the column's unit")}
 		case b.columns[i].Type.ID() == arrow.STRING:
-			o.texts = append(o.texts, f.Name)
+			o.texts[f.Name] = numberIn(newest.Parameters[format.ScaleParameter])
+		case leaf{column: typeOf(b.columns[i]), declared: parseType(f.Type)}.mixesBooleans():
 		case !holds(typeOf(b.columns[i]), parseType(f.Type)):
 			b.warnf("older events have the type %s for the column %q, and the source may have converted their "+
 				"values in another way than the sink: take a new snapshot", f.Type, f.Name)
@@ -51,8 +57,12 @@ func (b *builder) compareOutdated(declared *format.Schema, fields []sourceField)
 		switch {
 		case isThere || isRenamed || indexOf(b.columns, f.Name) < 0:
 		case f.Fill != "":
-			o.fills[f.Name] = f.Fill
-		case f.Required:
+			column := b.columns[indexOf(b.columns, f.Name)].Type
+			o.fills[f.Name] = format.FitBoolean(f.Fill, column)
+			if column.ID() == arrow.STRING {
+				o.texts[f.Name] = numberIn(f.Parameters[format.ScaleParameter])
+			}
+		case f.Required && !e.resent:
 			b.warnf(unknownValues, f.Name)
 		}
 	}
@@ -62,10 +72,13 @@ func (b *builder) compareOutdated(declared *format.Schema, fields []sourceField)
 // update gives the row of an outdated event the newest fields.
 func (b *builder) update(e *event) error {
 	o := &b.outdated
-	if e.Delete {
+	e.isOutdated = true
+	if e.Delete && len(o.texts) == 0 {
 		return nil
 	}
-	if o.err != nil || len(o.renames)+len(o.dropped)+len(o.texts)+len(o.fills) == 0 {
+	if e.Delete {
+		b.marks[e.message.Partition].deletedAt = stamp{} // skip its tombstone, whose key may have the old type too
+	} else if o.err != nil || len(o.renames)+len(o.dropped)+len(o.texts)+len(o.fills) == 0 {
 		return o.err
 	}
 	return editRow(e, func(row jsonRow) error {
@@ -79,14 +92,26 @@ func (b *builder) update(e *event) error {
 		for _, name := range o.dropped {
 			delete(row, name)
 		}
-		for _, name := range o.texts {
-			if value := row[name]; len(value) > 0 && value[0] != '"' && string(value) != "null" {
-				row[name], _ = json.Marshal(string(value)) // a string can't fail
-			}
-		}
 		for name, value := range o.fills {
 			row[name] = json.RawMessage(value)
 		}
+		for name, scale := range o.texts {
+			row[name] = asText(row[name], scale)
+		}
 		return nil
 	})
+}
+
+// asText returns a value as a string with at least scale digits after the point. NULL stays as it is.
+func asText(value json.RawMessage, scale int) json.RawMessage {
+	v := gjson.ParseBytes(value)
+	text := v.Raw
+	switch v.Type {
+	case gjson.Null:
+		return value
+	case gjson.String:
+		text = v.Str
+	}
+	_, fraction, _ := strings.Cut(text, ".")
+	return gjson.AppendJSONString(nil, text+trailingZeros(len(fraction), scale))
 }

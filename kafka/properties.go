@@ -15,7 +15,7 @@ const DefaultInterval = 5 * time.Second
 
 // versionInterval is the least time between two versions of a new table. A sink with a backlog commits each batch as
 // soon as it is full, and so do several instances together. Spark, which checks each version that it lost to, would
-// then never get its turn. A default batch holds 10,000 events a second for this long if each takes up to 1,600 bytes.
+// then never get its turn. memory.go says how a backlog gets through all the same.
 const versionInterval = 2 * time.Second
 
 const (
@@ -67,6 +67,9 @@ func (c *Config) tableProperties() map[string]string {
 // tableInterval returns the least time between the table's versions. It is 0 for a value in Delta's own spelling, which
 // only a person who knows of the interval can have set.
 func (a *attempt) tableInterval() time.Duration {
+	if a.head == nil {
+		return 0
+	}
 	least, _ := time.ParseDuration(a.head.Metadata.Configuration[conflict.IntervalProperty])
 	return least
 }
@@ -81,7 +84,7 @@ func (a *attempt) checkInterval() {
 
 // explainRate says once what limits a sink whose batches are full.
 func (a *attempt) explainRate() {
-	if a.head == nil || a.tableInterval() == 0 || a.hasExplainedRate {
+	if a.tableInterval() == 0 || a.hasExplainedRate {
 		return
 	}
 	a.hasExplainedRate = true

@@ -67,7 +67,7 @@ func (b *builder) mayPrecedeForgotten(e *event) bool {
 	r := &b.mirror.deletes
 	// An early time alone is no sign of a repetition. Changes during a snapshot have one, and so do slow ones in MySQL.
 	mayRepeat := e.resent || e.wentBack && e.own.Log != "" && e.Op != "r" && e.own.Micros < e.position.Micros
-	if mayRepeat && e.own.Micros <= r.forgotten[e.message.Partition] {
+	if mayRepeat && !e.isFirstTime && e.own.Micros <= r.forgotten[e.message.Partition] {
 		return true
 	}
 	return e.own.Micros <= r.lastForgotten && b.hasMovedOn(e.message)

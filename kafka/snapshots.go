@@ -1,13 +1,18 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/kafka/internal/format"
 )
 
 // A snapshotNote describes a snapshot, in which the connector sends every row of the source.
@@ -16,6 +21,34 @@ type snapshotNote struct {
 	Sent     int64 `json:"sent,omitempty"`     // when the connector sent one of them, in microseconds
 	Prunes   bool  `json:"prunes,omitempty"`   // when it is complete, older rows are to be removed
 	Complete bool  `json:"complete,omitempty"` // the sink has seen its last row
+}
+
+// mayInclude reports whether the rows of the snapshot may show a change already. After a blocking snapshot, the
+// connector goes on where it had stopped, so it sends such changes too.
+func (s snapshotNote) mayInclude(e *event) bool {
+	began := max(s.Start.Micros, s.Sent)
+	if s.Start.Sent > 0 {
+		began = max(began, s.Start.Micros+time.Second.Microseconds()-1) // MySQL's snapshots have whole seconds
+	}
+	return e.own.Micros <= began
+}
+
+// logOfRow is the place in the log that a row's position has, in SQL.
+var logOfRow = fmt.Sprintf("substring(%s, %d)", positionColumn, len(stamp{Micros: 1}.String())+1)
+
+// earlierInLog returns a predicate for the rows that precede an event of MySQL in its log, whatever their times are.
+func earlierInLog(s stamp) string {
+	until := stamp{Micros: max(s.Micros, s.Sent), Log: endOfLog}
+	return fmt.Sprintf("%s <= %s AND %s < %s",
+		positionColumn, stringLiteral(until.String()), logOfRow, stringLiteral(s.Log))
+}
+
+// olderRows returns a predicate for the rows from before the snapshot.
+func (s snapshotNote) olderRows() string {
+	if s.Start.Sent == 0 {
+		return olderThan("<", s.Start)
+	}
+	return earlierInLog(s.Start) + " OR " + olderThan("<", s.Start)
 }
 
 // olderThan returns a predicate for the rows whose positions compare with a stamp by an operator, or that have none.
@@ -51,45 +84,59 @@ func (b *builder) truncate(ctx context.Context, e *event) error {
 	if err := b.commitNow(ctx); err != nil {
 		return err
 	}
+	floor := stampOf(e) // with the time at which it was sent now: the connector may have lost events the first time
 	removal := "true"
 	switch {
 	case !hasOnePartition:
 		// Other partitions may be ahead, and the position of the partition may be, too. Only the source's own is exact.
-		removal = olderThan("<=", e.own)
-		if err := b.checkTruncation(ctx, e); err != nil {
+		removal, err = b.truncatedRows(ctx, e, floor)
+		if err != nil {
 			return err
 		}
 	case b.mirror.hasPositions:
 		removal = olderThan("<=", e.position)
 	}
-	if err := b.raiseFloor(ctx, e.own); err != nil {
+	if err := b.raiseFloor(ctx, floor); err != nil {
 		return err
+	}
+	if e.isFirstTime && b.drift.precedes(sentAt(e)) {
+		if err := b.recordDrift(ctx, driftNote{}); err != nil {
+			return err
+		}
 	}
 	b.config.Logger.Info("the source table was truncated", "position", e.own.String())
 	b.batch.removal = removal
 	return errSkip
 }
 
-// checkTruncation warns if positions may not tell the rows before a TRUNCATE from those after it.
-func (b *builder) checkTruncation(ctx context.Context, e *event) error {
+// truncatedRows returns a predicate for the rows before a TRUNCATE in a topic with several partitions. It warns if
+// positions may not tell them from later rows.
+func (b *builder) truncatedRows(ctx context.Context, e *event, at stamp) (string, error) {
 	// A row may have no position, one without its place in the log, or one whose time and place disagree on the order.
-	// MySQL's time is the start of a statement, and a TRUNCATE may then wait for later ones.
-	logStart := len(e.own.String()) - len(e.own.Log) + 1
-	doubtful := fmt.Sprintf("%s IS NULL OR %[1]s = ? OR %[1]s > ? AND substring(%[1]s, %d) < ?",
-		positionColumn, logStart)
-	sameTime := stamp{Micros: e.own.Micros, Log: endOfLog}
-	unplaced, err := b.table.Count(ctx, deltaskip.Where(doubtful, sameTime.String(), e.own.String(), e.own.Log))
-	if unplaced > 0 || e.own.Micros < e.position.Micros {
+	removal := olderThan("<=", at)
+	sameTime := stamp{Micros: at.Micros, Log: endOfLog}
+	doubtful := fmt.Sprintf("%s IS NULL OR %[1]s = %s OR %[1]s > %[3]s AND %s < %s", positionColumn,
+		stringLiteral(sameTime.String()), stringLiteral(at.String()), logOfRow, stringLiteral(at.Log))
+	isInDoubt := at.Micros < e.position.Micros
+	if at.Sent > 0 {
+		// A row with an earlier time and a later place is of a statement that has waited, or else of an earlier log.
+		earlierLog := stamp{Micros: at.Micros - clockSlack.Microseconds()}
+		doubtful = fmt.Sprintf("(%s OR %s) AND NOT coalesce(%s, false)", doubtful, removal, earlierInLog(at))
+		removal = earlierInLog(at) + " OR " + olderThan("<", earlierLog)
+		isInDoubt = e.isFirstTime && at.Log < e.position.Log
+	}
+	unplaced, err := b.table.Count(ctx, deltaskip.Where(doubtful))
+	if unplaced > 0 || isInDoubt {
 		b.config.Logger.Warn("the source table was truncated, and some rows have no exact positions to tell whether " +
 			"they came before that: take a new snapshot with --prune-by-snapshot")
 	}
-	return err
+	return removal, err
 }
 
 // raiseFloor makes all instances skip the events before a position.
 func (b *builder) raiseFloor(ctx context.Context, floor stamp) error {
 	note := b.source
-	if note.Floor.before(floor) {
+	if note.Floor.before(floor) || note.Floor.surelyBefore(floor) {
 		note.Floor = floor
 	}
 	return b.recordSource(ctx, note)
@@ -116,7 +163,8 @@ func (b *builder) followSnapshot(ctx context.Context, e *event) error {
 
 	k.streams = true
 	note := b.source
-	if !note.Snapshot.Prunes || note.Snapshot.Complete || e.own.before(note.Snapshot.Start) {
+	isAwaited := note.Snapshot.Prunes || b.drift.precedes(note.Snapshot.sentAt())
+	if !isAwaited || note.Snapshot.Complete || e.own.before(note.Snapshot.Start) {
 		return nil
 	}
 	if !isFirst(previous) || len(b.topic.ends) > 1 {
@@ -128,6 +176,26 @@ func (b *builder) followSnapshot(ctx context.Context, e *event) error {
 	return b.recordSource(ctx, note)
 }
 
+// followLetter follows a row of a snapshot that doesn't fit, since it may be the first or the last one.
+func (b *builder) followLetter(ctx context.Context, m *kgo.Record) error {
+	if b.table == nil || b.config.Format != Debezium || !b.hasKeys() {
+		return nil
+	}
+	decoded, err := b.decoder.Decode(ctx, m)
+	if errors.Is(err, format.ErrRegistry) {
+		return err
+	}
+	if decoded.Op != "r" {
+		return nil
+	}
+	e := &event{Event: decoded, message: m}
+	e.identify()
+	return b.followSnapshot(ctx, e)
+}
+
+// sentAt returns the time of the snapshot by the connector's clock, if that is known.
+func (s snapshotNote) sentAt() int64 { return cmp.Or(s.Sent, s.Start.Micros) }
+
 func isFirst(marker string) bool { return strings.HasPrefix(marker, "first") }
 func isLast(marker string) bool  { return strings.HasPrefix(marker, "last") }
 
@@ -137,7 +205,9 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	marker := e.Source.Snapshot
 	note := b.source
 	s := &note.Snapshot
-	isOther := s.Start == stamp{} || e.own.Log != s.Start.Log || e.own.Log == "" && isFirst(marker)
+	// The snapshots of an idle database share their place in the log. But no row is sent before the first one.
+	beginsAgain := isFirst(marker) && (e.own.Log == "" || s.Sent > 0 && e.Sent > s.Sent)
+	isOther := s.Start == stamp{} || e.own.Log != s.Start.Log || beginsAgain
 	// A sink that joins a snapshot in its middle may find its first rows in the table, without positions.
 	prunes := b.config.PruneBySnapshot && !note.Several && (isFirst(marker) || isOther && isLast(marker))
 	switch {
@@ -154,7 +224,7 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 		s.Start = e.own
 	}
 	s.Prunes = s.Prunes || prunes
-	s.Complete = s.Complete || b.config.PruneBySnapshot && isLast(marker)
+	s.Complete = s.Complete || isLast(marker)
 	if b.config.PruneBySnapshot && isLast(marker) && !s.Prunes {
 		b.warnOnce("the first row of the snapshot hasn't arrived. If it never does, the table keeps the rows that " +
 			"the snapshot lacks: take another one")
@@ -238,9 +308,13 @@ func (b *builder) prune(ctx context.Context, s snapshotNote) error {
 			"changes seem older than it: synchronize the clocks of the database and the connector, and take another")
 		return nil
 	}
-	b.batch.removal = olderThan("<", s.Start)
+	b.batch.removal = s.olderRows()
 	if len(kept) > 0 {
-		b.batch.removal += fmt.Sprintf(" AND %s NOT IN (%s)", positionColumn, strings.Join(kept, ", "))
+		compared := positionColumn
+		if s.Start.Sent > 0 {
+			compared = logOfRow
+		}
+		b.batch.removal += fmt.Sprintf(" AND %s NOT IN (%s)", compared, strings.Join(kept, ", "))
 	}
 	if err := b.commitNow(ctx); err != nil {
 		return err
@@ -254,6 +328,7 @@ const maxKept = 10_000
 
 // positionsAfter returns the positions, in SQL, that are before a snapshot although their events followed it. Only a
 // partition without rows of the snapshot has such events. The note of the pruning keeps more from being committed.
+// For MySQL, it returns only their places in the log.
 func (b *builder) positionsAfter(ctx context.Context, s snapshotNote) ([]string, error) {
 	if len(b.topic.ends) == 1 || s.Sent == 0 {
 		return nil, nil
@@ -280,7 +355,11 @@ func (b *builder) positionsAfter(ctx context.Context, s snapshotNote) ([]string,
 			if !k.position.before(s.Start) || len(positions) > maxKept {
 				break
 			}
-			if e.Sent > s.Sent {
+			switch {
+			case e.Sent <= s.Sent:
+			case s.Start.Sent > 0:
+				positions = append(positions, stringLiteral(k.position.Log), stringLiteral(e.own.Log))
+			default:
 				afterRestart := stamp{Micros: k.position.Micros, Log: endOfLog} // see readMarks
 				positions = append(positions, stringLiteral(k.position.String()), stringLiteral(afterRestart.String()))
 			}

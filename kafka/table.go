@@ -34,9 +34,16 @@ func (s *Sink) tableOptions(cacheBytes int64) deltaskip.Options {
 	return o
 }
 
+// mainOptions returns the options of the table for the messages.
+func (s *Sink) mainOptions() deltaskip.Options {
+	o := s.tableOptions(s.config.CacheBytes)
+	o.MaxCacheBytes -= s.config.spareCacheBytes()
+	return o
+}
+
 // openTable opens the table. If there is none, it creates one if columns is not nil, and otherwise leaves s.table nil.
 func (s *Sink) openTable(ctx context.Context, columns *arrow.Schema) error {
-	table, err := deltaskip.Open(ctx, s.config.Table, s.tableOptions(s.config.CacheBytes))
+	table, err := deltaskip.Open(ctx, s.config.Table, s.mainOptions())
 	if errors.Is(err, deltaskip.ErrNoTable) {
 		if columns == nil {
 			return nil
@@ -68,7 +75,7 @@ func (s *Sink) createTable(ctx context.Context, columns *arrow.Schema) (*deltask
 		s.config.Logger.Warn(warning)
 	}
 	schema := arrow.NewSchema(append(fields, own...), nil)
-	return deltaskip.Create(ctx, s.config.Table, schema, d, s.tableOptions(s.config.CacheBytes))
+	return deltaskip.Create(ctx, s.config.Table, schema, d, s.mainOptions())
 }
 
 // openLetters opens or creates the table of dead letters.

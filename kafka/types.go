@@ -24,6 +24,7 @@ type leaf struct {
 	column   schema.Type // in the table
 	declared schema.Type // by the event
 	earlier  schema.Type // by the events before it; invalid if that is unknown
+	scale    int         // of a decimal that is declared as text, because Delta has no such type
 }
 
 // followTypes compares the types that an event declares with the table's. If it changes one, it ends the attempt.
@@ -50,19 +51,19 @@ func (b *builder) followTypes(ctx context.Context, e *event) error {
 				continue // a new field, or another shape, which no value fits
 			}
 			l := leaf{path: path, column: column, declared: declared[path], earlier: before[path]}
+			l.scale = numberIn(f.Parameters[format.ScaleParameter])
 			if err := b.followType(ctx, e, l); err != nil {
 				return err
 			}
-		}
-		if earlier.Type == typeOf(f.Field).String() && mayRespell(earlier.Meaning, f.Meaning) {
-			b.warnf("the source has changed the type of the column %q to %s. If that has rounded or respelled old "+
-				"values, take a new snapshot", f.Name, f.Meaning)
 		}
 	}
 	return nil
 }
 
 func (b *builder) followType(ctx context.Context, e *event, l leaf) error {
+	if e.Source.IsMySQL() && l.mixesBooleans() {
+		return b.followBoolean(ctx, l)
+	}
 	isKnown := l.earlier.Kind != schema.Invalid
 	hasChanged := isKnown && l.earlier != l.declared
 	if hasChanged && holds(l.column, l.declared) && mayRound(l.earlier, l.declared) {
@@ -83,9 +84,9 @@ func (b *builder) followType(ctx context.Context, e *event, l leaf) error {
 		if hasChanged && mayRound(l.earlier, l.declared) {
 			b.warnRounded(l)
 		}
-		return b.changeType(ctx, l.path, wider)
+		return b.changeType(ctx, l.path, wider, "")
 	case becomesText && b.config.NewFields == Add:
-		return b.changeType(ctx, l.path, l.declared)
+		return b.changeToText(ctx, l)
 	case widens:
 		b.warnf("the source has the type %s for the column %s, and the table has %s, which may not hold its values: "+
 			"set --new-fields add, or run: %s", l.declared, l.path, l.column, typeCommand(l.path, wider))
@@ -101,13 +102,51 @@ func (b *builder) followType(ctx context.Context, e *event, l leaf) error {
 	return nil
 }
 
+// mixesBooleans reports whether either the column or the field is a boolean, and the other is an integer.
+func (l leaf) mixesBooleans() bool {
+	return l.column.Kind == schema.Boolean && wholeDigits[l.declared.Kind] > 0 ||
+		l.declared.Kind == schema.Boolean && wholeDigits[l.column.Kind] > 0
+}
+
+// followBoolean follows MySQL's BOOLEAN, which is declared now as a boolean, and now as a number. Only a number holds
+// all of its values. If the column stays as it is, the decoder converts them.
+func (b *builder) followBoolean(ctx context.Context, l leaf) error {
+	if l.column.Kind == schema.Boolean && b.config.NewFields == Add {
+		return b.changeType(ctx, l.path, l.declared, fmt.Sprintf("CAST(%s AS %s)", l.path, l.declared))
+	}
+	if l.declared.Kind == schema.Boolean && l.earlier.Kind != schema.Boolean {
+		b.warnf("the events have booleans for the column %s, which are stored as 0 and 1. If the source has other "+
+			"numbers in it, take a new snapshot", l.path)
+	}
+	return nil
+}
+
+// changeToText spells the numbers of a column as the events will. Otherwise a key wouldn't find its row.
+func (b *builder) changeToText(ctx context.Context, l leaf) error {
+	using := ""
+	if zeros := trailingZeros(int(l.column.Scale), l.scale); zeros != "" {
+		using = fmt.Sprintf("concat(CAST(%s AS string), '%s')", l.path, zeros)
+	}
+	return b.changeType(ctx, l.path, l.declared, using)
+}
+
+// trailingZeros returns what the text of a number lacks for a larger scale.
+func trailingZeros(from, to int) string {
+	zeros := strings.Repeat("0", max(min(to, format.MaxScale)-from, 0))
+	if from == 0 && zeros != "" {
+		return "." + zeros
+	}
+	return zeros
+}
+
 func (b *builder) warnRounded(l leaf) {
 	b.warnf("the source has changed the type of the column %s from %s to %s. If that has rounded old values, "+
 		"take a new snapshot", l.path, l.earlier, l.declared)
 }
 
-// changeType changes the type of a column, by a rewrite if Delta can't widen it, and ends the attempt.
-func (b *builder) changeType(ctx context.Context, path string, to schema.Type) error {
+// changeType changes the type of a column, by a rewrite if Delta can't widen it, and ends the attempt. using
+// may be an expression for the rewritten values.
+func (b *builder) changeType(ctx context.Context, path string, to schema.Type, using string) error {
 	if err := b.commitNow(ctx); err != nil {
 		return err
 	}
@@ -116,12 +155,17 @@ func (b *builder) changeType(ctx context.Context, path string, to schema.Type) e
 		return err
 	}
 	b.config.Logger.Info("changing the type of a column", "column", path, "type", to.String())
-	_, err = b.table.ChangeType(ctx, path, columns.Field(0).Type, deltaskip.TypeOptions{})
+	o := deltaskip.TypeOptions{Rewrite: using != "", Using: using}
+	_, err = b.table.ChangeType(ctx, path, columns.Field(0).Type, o)
 	if errors.Is(err, deltaskip.ErrNeedsRewrite) {
 		b.config.Logger.Info("writing all rows again")
 		_, err = b.table.ChangeType(ctx, path, columns.Field(0).Type, deltaskip.TypeOptions{Rewrite: true})
 	}
-	return b.afterAltering(ctx, err, typeCommand(path, to, "--rewrite"))
+	flags := []string{"--rewrite"}
+	if using != "" {
+		flags = append(flags, "--using", using)
+	}
+	return b.afterAltering(ctx, err, typeCommand(path, to, flags...))
 }
 
 // nanosPerUnit has the units of the logical types that are stored as numbers, by the ends of their names.
@@ -213,13 +257,7 @@ func mayRound(from, to schema.Type) bool {
 	if isExact(from) && isExact(to) {
 		return to.Scale < from.Scale
 	}
-	return !holds(to, from) && to.Kind != schema.String
-}
-
-// mayRespell is like mayRound, for logical types that are stored alike, such as text and jsonb.
-func mayRespell(from, to string) bool {
-	getsDigits := from == "io.debezium.time.Timestamp" && to == "io.debezium.time.MicroTimestamp"
-	return from != to && to != "" && !getsDigits
+	return !holds(to, from) && to.Kind != schema.String && from.Kind != schema.Boolean
 }
 
 // wholeDigits has the digits that Delta requires of a decimal that takes the place of an integer type.

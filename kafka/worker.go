@@ -54,6 +54,7 @@ func (w *worker) replace(ctx context.Context, old *worker, s *Sink, stopped func
 // work makes attempts until ctx is done, or until it returns a fatal error.
 func (s *Sink) work(ctx context.Context, partitions []int32) error {
 	s.monitor.noteProgress(true) // the lag is unknown until the table is open
+	s.mirror.assigned = time.Now()
 	refused := refusals{}
 	for pause := minPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
 		a := &attempt{Sink: s, partitions: partitions, refused: refused}

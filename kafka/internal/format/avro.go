@@ -146,11 +146,11 @@ func avroType(n *avro.SchemaNode) *dataType {
 	_, isKnown := logicals[t.Name]
 	switch {
 	case !hasValidLogicalType(n):
-	case n.LogicalType == "decimal" && n.Precision == connectPrecision && t.Parameters[scaleParameter] != nil:
+	case n.LogicalType == "decimal" && n.Precision == connectPrecision && t.Parameters[ScaleParameter] != nil:
 		t.Name = n.LogicalType // its parameters have the real precision, if there is one
 	case n.LogicalType == "decimal":
 		t.Name = n.LogicalType
-		t.Parameters = map[string]any{scaleParameter: n.Scale, precisionParameter: n.Precision}
+		t.Parameters = map[string]any{ScaleParameter: n.Scale, PrecisionParameter: n.Precision}
 	case !isKnown:
 		t.Name = n.LogicalType
 	}

@@ -53,19 +53,36 @@ func (d *Decoder) change(m *kgo.Record, value gjson.Result, t *dataType) (Event,
 	d.doubts.aboutSource(source)
 	t = cmp.Or(t.field("after"), t.field("before"))
 	d.doubts.aboutType(t, e.Source)
+	d.adapt(t)
+	if e.Source.IsMySQL() {
+		e.Ordinal = source.Get("row").Int()
+	}
+	e.before = before
+	e.after = after
+	e.rowType = t
+	whole, err := d.operation(m, e)
+	if err != nil {
+		return e, err
+	}
+	return whole, nil
+}
+
+// operation completes the event of an envelope with its row and its keys.
+func (d *Decoder) operation(m *kgo.Record, e Event) (Event, error) {
+	t := e.rowType
 	switch e.Op {
 	case "r", "c":
 		e.OldKey = d.keyInHeader(m, oldKeyHeader, t)
-		return d.withRow(e, after, t)
+		return d.withRow(e, e.after, t)
 	case "u":
-		return d.update(e, before, after, t)
+		return d.update(e, e.before, e.after, t)
 	case "d":
 		e.Delete = len(d.Keys) > 0
 		e.NewKey = d.keyInHeader(m, newKeyHeader, t)
-		if e.Delete && d.hasBlankKey(before) {
+		if e.Delete && d.hasBlankKey(&e) {
 			d.doubts.tell(blankKeyWarning)
 		}
-		return d.withRow(e, before, t)
+		return d.withRow(e, e.before, t)
 	case "t":
 		e.Row = []byte("{}")
 		return e, nil
@@ -82,7 +99,7 @@ func (d *Decoder) update(e Event, before, after gjson.Result, t *dataType) (Even
 	old, _ := d.appendKey(nil, before, t)
 	switch {
 	case old == nil || bytes.Equal(old, e.Key):
-	case d.hasBlankKey(before):
+	case d.hasBlankKey(&e):
 		d.doubts.tell(blankKeyWarning)
 	default:
 		e.OldKey = old
@@ -91,21 +108,24 @@ func (d *Decoder) update(e Event, before, after gjson.Result, t *dataType) (Even
 }
 
 // hasBlankKey reports whether an old row may lack the key columns, because its replica identity is another one.
-func (d *Decoder) hasBlankKey(before gjson.Result) bool {
+func (d *Decoder) hasBlankKey(e *Event) bool {
 	hasValue := func(column string) bool {
-		_, value := member(before, column)
+		_, value := member(e.before, column)
 		return !isBlank(value)
 	}
-	if slices.ContainsFunc(d.Keys, hasValue) {
+	if e.Source.IsMySQL() || slices.ContainsFunc(d.Keys, hasValue) {
 		return false
 	}
-	for _, value := range before.ForEach {
+	for _, value := range e.before.ForEach {
 		if !isBlank(value) {
 			return true
 		}
 	}
 	return false
 }
+
+// HasOldKey reports whether a message is the insert of a row that had another key before.
+func HasOldKey(m *kgo.Record) bool { return lastHeader(m, oldKeyHeader) != nil }
 
 // isUnwrapped reports whether a row shows that Debezium's transformation ExtractNewRecordState made it.
 func isUnwrapped(m *kgo.Record, row gjson.Result, t *dataType) bool {

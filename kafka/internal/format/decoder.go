@@ -50,6 +50,11 @@ type Event struct {
 	Op       string  // Debezium's operation: r, c, u, d or t. An unwrapped event may lack it
 	Source   *Source // nil if the event doesn't say where it is from
 	Sent     int64   // when the connector made the event, in microseconds since 1970; 0 if it doesn't say
+	Ordinal  int64   // counts the rows that share a place in MySQL's log
+
+	// These are for OldRow.
+	before, after gjson.Result
+	rowType       *dataType
 }
 
 // A Decoder reads messages. It is not safe for concurrent use.
@@ -82,7 +87,7 @@ func NewDecoder(o Options) *Decoder {
 	}
 }
 
-// Decode reads a message.
+// Decode reads a message. If only the row of a change event is at fault, Op, Source and Sent come with the error.
 func (d *Decoder) Decode(ctx context.Context, m *kgo.Record) (Event, error) {
 	if m.Value == nil {
 		return d.tombstone(ctx, m)

@@ -30,6 +30,8 @@ const (
 		"(Confluent's converters: ignore.default.for.nullables=true)"
 	toastWarning = "an update has no value for the column %q. Debezium has no placeholder for its type, so a large " +
 		"value that was left unchanged looks like NULL: set REPLICA IDENTITY FULL on the source table"
+	literalWarning = "the column %q has Debezium's placeholder, which is stored as a value. If MySQL has another " +
+		"value there, set binlog_row_image=FULL, and take a new snapshot"
 	millisWarning = "the column %q comes in milliseconds, and loses smaller digits: " +
 		"don't set time.precision.mode=connect"
 	intervalWarning = "the column %q comes in microseconds, which turns months into a number of days: " +

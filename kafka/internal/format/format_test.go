@@ -359,6 +359,9 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"op":"d","before":{"v":1},"source":{"file":"log.1","pos":4,"commit_lsn":"1:2","sequence":"[1]"}}`),
 		"", true)
 	f.Add([]byte("\x00\x00\x00\x00\x02"+`{"v":"B88="}`), connectJSONSchema, false)
+	f.Add([]byte(`{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[{"field":"w",`+
+		`"type":"boolean"}]}]},"payload":{"op":"d","before":{"v":1,"w":true},"source":{"connector":"mysql"}}}`),
+		"", true)
 	f.Fuzz(func(t *testing.T, data []byte, schema string, debezium bool) {
 		o := Options{Debezium: debezium, Keys: []string{"v"}, Placeholder: "x"}
 		d := fakeRegistry{
@@ -368,8 +371,15 @@ func FuzzDecode(f *testing.F) {
 		moved := []kgo.RecordHeader{{Key: oldKeyHeader, Value: []byte(schema)}, {Key: newKeyHeader, Value: data}}
 		for _, m := range []*kgo.Record{{Value: data}, {Value: data, Headers: moved}, {Key: data}} {
 			_, _ = d.KeyColumns(t.Context(), m)
-			if e, err := d.Decode(t.Context(), m); err == nil && e.Row != nil && !json.Valid(e.Row) {
+			e, err := d.Decode(t.Context(), m)
+			if err == nil && e.Row != nil && !json.Valid(e.Row) {
 				t.Errorf("the row is %s", e.Row)
+			}
+			if err != nil || e.Key == nil {
+				continue
+			}
+			if old, _ := d.OldRow(&e); !json.Valid(old) {
+				t.Errorf("the old row is %s", old)
 			}
 		}
 	})

@@ -49,6 +49,9 @@ func (d *Decoder) tombstone(ctx context.Context, m *kgo.Record) (Event, error) {
 		return Event{}, fmt.Errorf("the key of a tombstone: %w", err)
 	}
 	key, t := d.keyAsRow(text, t)
+	if d.Debezium {
+		d.adapt(t)
+	}
 	e, err := d.withRow(Event{Delete: true, Tombstone: true}, key, t)
 	if err != nil && d.Debezium && !d.doubts.unwrapped {
 		// The table has other keys than Debezium's topic. The delete event before the tombstone has to do the work.

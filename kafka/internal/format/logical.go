@@ -86,7 +86,7 @@ func withoutZone(_ *dataType, dst []byte, v gjson.Result) ([]byte, error) {
 
 // These limits keep a short message from becoming a long number.
 const (
-	maxScale         = 16383 // as in PostgreSQL
+	MaxScale         = 16383 // as in PostgreSQL
 	maxUnscaledBytes = 64 << 10
 )
 
@@ -102,7 +102,7 @@ func convertDecimal(t *dataType, dst []byte, v gjson.Result) ([]byte, error) {
 		scale = v.Get("scale").Int()
 	}
 	raw, err := base64.StdEncoding.DecodeString(encoded)
-	if err != nil || len(raw) == 0 || len(raw) > maxUnscaledBytes || scale > maxScale || scale < -maxScale {
+	if err != nil || len(raw) == 0 || len(raw) > maxUnscaledBytes || scale > MaxScale || scale < -MaxScale {
 		return nil, errors.New("the value is not a decimal in base64")
 	}
 	dst = append(dst, '"')

@@ -39,7 +39,7 @@ func (d *Decoder) withChangedRow(e Event, row, before gjson.Result, t *dataType)
 	mayLackValues := (e.Op == "u" || e.Op == "" || e.OldKey != nil) && !before.IsObject()
 	out := append(d.row[:0], '{')
 	for name, value := range row.ForEach {
-		if len(d.Keys) > 0 && d.placeholders.has(value) {
+		if len(d.Keys) > 0 && d.placeholders.has(value) && !d.isLiteral(e.Source, before, name.Str) {
 			_, value = member(before, name.Str)
 			// An old row has blanks in the columns outside its replica identity.
 			if isBlank(value) || d.placeholders.has(value) {
@@ -62,6 +62,17 @@ func (d *Decoder) withChangedRow(e Event, row, before gjson.Result, t *dataType)
 	d.row = append(out, '}')
 	e.Row = d.row
 	return e, nil
+}
+
+// isLiteral reports whether a placeholder is the column's real value. If MySQL leaves a value out of its log, the old
+// row lacks it too.
+func (d *Decoder) isLiteral(source *Source, before gjson.Result, column string) bool {
+	_, old := member(before, column)
+	if !source.IsMySQL() || d.placeholders.has(old) {
+		return false
+	}
+	d.doubts.tell(fmt.Sprintf(literalWarning, column))
+	return true
 }
 
 // checkValue looks for signs that a value of a change event is not the one in the database.

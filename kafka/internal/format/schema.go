@@ -1,6 +1,8 @@
 package format
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -17,6 +19,8 @@ type Field struct {
 	arrow.Field        // as a column of a table, which is nullable
 	Meaning     string // the name of its logical type, or of that of its elements, such as io.debezium.time.MicroTime
 	Required    bool   // NOT NULL in the source
+	// Parameters have the details of the type, such as a length or the values of an enum.
+	Parameters map[string]string
 
 	// Default is a value as Event.Row would have it, or empty. If the database computes the default, as for now(),
 	// Debezium declares a blank value, such as 0 or a time in 1970.
@@ -40,11 +44,40 @@ func (f Field) DefaultIsComputed() bool {
 	return f.DefaultIsBlank && (isTime || strings.Contains(name, "uuid"))
 }
 
+// DefaultIsCertain reports whether the database has exactly the declared default. For MySQL, Debezium takes it from the
+// text of a statement, and knows nothing of the session's time zone, of escapes, padding and rounding, or of the ways
+// to name the value of an enum.
+func (f Field) DefaultIsCertain(source *Source) bool {
+	if !source.IsMySQL() || f.DefaultIsComputed() {
+		return !f.DefaultIsComputed()
+	}
+	text := gjson.Parse(f.Default).Str
+	if allowed, isEnum := f.Parameters[AllowedParameter]; isEnum && text != "" {
+		return slices.Contains(strings.Split(allowed, ","), text) && !strings.ContainsAny(text, escapes)
+	}
+	switch f.Type.ID() {
+	case arrow.BINARY:
+		return false
+	case arrow.TIMESTAMP:
+		return f.Type == localTime && !strings.Contains(text, ".")
+	case arrow.STRING:
+		return !strings.ContainsAny(text, escapes) && !strings.HasSuffix(text, " ") && !strings.HasPrefix(text, "0x")
+	}
+	return true
+}
+
+// escapes has the characters that may not stand for themselves in a string of SQL.
+const escapes = `'"\`
+
 func newSchema(columns []arrow.Field, types map[string]*dataType) *Schema {
 	s := &Schema{}
 	for _, column := range columns {
 		t := types[column.Name]
 		f := Field{Field: column, Meaning: t.Name, Required: !t.Optional}
+		f.Parameters = map[string]string{}
+		for name, value := range t.Parameters {
+			f.Parameters[name] = fmt.Sprint(value)
+		}
 		if t.Items != nil && t.Name == "" {
 			f.Meaning = t.Items.Name
 		}

@@ -26,6 +26,11 @@ type Source struct {
 	Snapshot string
 }
 
+// IsMySQL reports whether the source is MySQL or MariaDB. s may be nil.
+func (s *Source) IsMySQL() bool {
+	return s != nil && (s.Connector == "mysql" || s.Connector == "mariadb")
+}
+
 // binlogOffsetBits has room for a file of 64 GiB. A transaction is never split, so files can exceed their limit.
 const binlogOffsetBits = 36
 

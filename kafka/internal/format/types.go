@@ -13,10 +13,11 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// The parameters of a decimal type.
+// The parameters of decimals and enums.
 const (
-	scaleParameter     = "scale"
-	precisionParameter = "connect.decimal.precision"
+	ScaleParameter     = "scale"
+	PrecisionParameter = "connect.decimal.precision"
+	AllowedParameter   = "allowed" // the values, with commas between them
 )
 
 const maxPrecision = 38 // of Delta's decimals
@@ -44,6 +45,7 @@ type dataType struct {
 	schema *Schema  // of a struct
 
 	doubted bool // a warning has named the field
+	adapted bool // the fields have been compared with the table's columns
 }
 
 var primitives = map[string]arrow.DataType{
@@ -100,7 +102,7 @@ func (t *dataType) resolve(depth int) error {
 		}
 	}
 
-	t.scale = t.parameter(scaleParameter)
+	t.scale = t.parameter(ScaleParameter)
 	logical, isLogical := logicals[t.Name]
 	t.logical = logical
 	switch {
@@ -135,7 +137,7 @@ func (t *dataType) parameter(name string) int {
 }
 
 func (t *dataType) decimalType() arrow.DataType {
-	precision := t.parameter(precisionParameter)
+	precision := t.parameter(PrecisionParameter)
 	if t.scale < 0 || t.scale > maxPrecision || precision > maxPrecision {
 		return arrow.BinaryTypes.String // Delta has no such decimal
 	}
