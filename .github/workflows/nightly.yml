@@ -63,7 +63,7 @@ jobs:
 
   chain:
     runs-on: ubuntu-24.04 # has PostgreSQL and Maven
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup

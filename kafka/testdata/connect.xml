@@ -1,4 +1,4 @@
-<!-- Kafka Connect with Debezium's connector for PostgreSQL, for TestChain. -->
+<!-- Kafka Connect with Debezium's connectors for PostgreSQL and MySQL, for the tests of the chain. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.deltaskip</groupId>
@@ -18,6 +18,11 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-postgres</artifactId>
+      <version>3.7.1.Final</version>
+    </dependency>
+    <dependency>
+      <groupId>io.debezium</groupId>
+      <artifactId>debezium-connector-mysql</artifactId>
       <version>3.7.1.Final</version>
     </dependency>
     <dependency>

@@ -26,43 +26,79 @@ import (
 
 // TestChain mirrors PostgreSQL through Debezium, Kafka Connect and Apache Kafka with one process. pgbench and random
 // migrations change the database, while the sink and Connect are killed. In the end, the tables equal the database.
+// Then a migration makes one of them drift, and a snapshot repairs it.
 //
 // DELTASKIP_CHAIN sets the duration, and RAPID_SEED the seed.
 func TestChain(t *testing.T) {
-	if os.Getenv("DELTASKIP_CHAIN") == "" {
-		t.Skip("NOT TESTED: PostgreSQL and Debezium themselves. Run .ci/run chain.")
-	}
-	duration := must(time.ParseDuration(os.Getenv("DELTASKIP_CHAIN")))
-	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("RAPID_SEED"), "1"), 10, 64))
-	random := rand.New(rand.NewPCG(seed, 0))
-
+	duration, random := chainSettings(t)
 	ports := freePorts(4)
 	source := startDatabase(t, ports[0])
 	source.run("pgbench", "--initialize", "--quiet")
 	source.sql("ALTER TABLE pgbench_history ADD COLUMN id bigserial PRIMARY KEY")
+	source.sql(createSignals)
 	app := &application{database: source, random: random}
 	app.createTable()
 	broker := startBroker(t, ports[1], ports[2])
-	connect := startConnect(t, ports[3], broker, source)
+	connect := startConnect(t, ports[3], broker, fmt.Sprintf(postgresSettings, source.port))
 
 	lake := t.TempDir()
-	sink := newServer(t, "sink", must(os.Executable()), "--brokers", broker, `--topic=shop\.public\..*`,
-		"--table", lake+"/{table}", "--format=debezium", "--new-fields=add", "--key-from-message",
-		"--interval=500ms", "--session-timeout=5s")
-	sink.env = []string{programVariable + "=1"}
-	sink.start()
+	sink := startMirror(t, broker, lake, `--topic=shop\.public\..*`)
 	awaitEquality(t, source, lake, sink, connect) // the snapshot
 
 	seconds := fmt.Sprint(int(duration.Seconds()))
 	pgbench := source.client("pgbench", "--no-vacuum", "--client=2", "--rate=100", "--time", seconds)
 	check(pgbench.Start())
-	const step = 250 * time.Millisecond
+	kills := disturb(duration, 250*time.Millisecond, random, sink, connect, app.step)
+	check(pgbench.Wait())
+	awaitEquality(t, source, lake, sink, connect)
+	if sink.hasLogged(driftWarning) {
+		t.Error("an equal table has drift")
+	}
+
+	source.sql("ALTER TABLE pgbench_tellers REPLICA IDENTITY FULL, ALTER tbalance TYPE integer USING tbalance + 1")
+	source.sql("UPDATE pgbench_tellers SET tbalance = 0 WHERE tid = 1")
+	sink.awaitLog(driftWarning)
+	source.sql(askForSnapshot, 1, "public.pgbench_tellers")
+	sink.awaitLog("the drift has ended")
+	awaitEquality(t, source, lake, sink, connect)
+
+	sink.end(syscall.SIGTERM)
+	if sink.hasLogged("level=ERROR") {
+		t.Error("a table has stopped")
+	}
+	t.Logf("kills: %v; migrations: %v", kills, app.migrations)
+}
+
+const driftWarning = "has drifted from its source"
+
+func chainSettings(t *testing.T) (time.Duration, *rand.Rand) {
+	if os.Getenv("DELTASKIP_CHAIN") == "" {
+		t.Skip("NOT TESTED: the databases and Debezium themselves. Run .ci/run chain.")
+	}
+	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("RAPID_SEED"), "1"), 10, 64))
+	return must(time.ParseDuration(os.Getenv("DELTASKIP_CHAIN"))), rand.New(rand.NewPCG(seed, 0))
+}
+
+// startMirror starts the sink, with a table in the folder lake for each topic.
+func startMirror(t *testing.T, broker, lake string, flags ...string) *server {
+	sink := newServer(t, "sink", must(os.Executable()), "--brokers", broker, "--table", lake+"/{table}",
+		"--format=debezium", "--new-fields=add", "--key-from-message", "--prune-by-snapshot",
+		"--interval=500ms", "--session-timeout=5s")
+	sink.args = append(sink.args, flags...)
+	sink.env = []string{programVariable + "=1"}
+	sink.start()
+	return sink
+}
+
+// disturb takes steps with a pause between them, and kills the sink and Connect meanwhile. It returns how often.
+func disturb(duration, pause time.Duration, random *rand.Rand, sink, connect *server, step func()) map[string]int {
 	const stepsBetweenConnects = 160 // it takes many seconds to start
-	steps := int(duration / step)
+	firstConnect := min(int(duration/pause), stepsBetweenConnects) / 2
 	kills := map[string]int{}
-	for i := range steps {
-		time.Sleep(step)
-		app.step()
+	end := time.Now().Add(duration)
+	for i := 0; time.Now().Before(end); i++ {
+		time.Sleep(pause)
+		step()
 		sink.expectAlive()
 		connect.expectAlive()
 		if random.IntN(25) == 0 {
@@ -70,20 +106,13 @@ func TestChain(t *testing.T) {
 			sink.start()
 			kills["sink"]++
 		}
-		if i%stepsBetweenConnects == min(steps, stepsBetweenConnects)/2 {
+		if i%stepsBetweenConnects == firstConnect {
 			connect.end(syscall.SIGKILL)
 			connect.start()
 			kills["Connect"]++
 		}
 	}
-	check(pgbench.Wait())
-	awaitEquality(t, source, lake, sink, connect)
-
-	sink.end(syscall.SIGTERM)
-	if log := string(must(os.ReadFile(sink.log))); strings.Contains(log, "level=ERROR") {
-		t.Error("a table has stopped")
-	}
-	t.Logf("kills: %v; migrations: %v", kills, app.migrations)
+	return kills
 }
 
 // An application changes the rows and the columns of its tables at random.
@@ -124,8 +153,8 @@ const (
 	largeText = "(SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 200))"
 )
 
-func (a *application) pick(choices map[string]string) string {
-	return slices.Sorted(maps.Keys(choices))[a.random.IntN(len(choices))]
+func pick(random *rand.Rand, choices map[string]string) string {
+	return slices.Sorted(maps.Keys(choices))[random.IntN(len(choices))]
 }
 
 func (a *application) newName(prefix string) string {
@@ -136,6 +165,9 @@ func (a *application) newName(prefix string) string {
 func (a *application) createTable() {
 	t := &sourceTable{name: a.newName("things"), columns: map[string]string{"n": "integer"}}
 	a.sql("CREATE TABLE %s (id integer PRIMARY KEY, body text, n integer)", t.name)
+	if len(a.tables)%2 == 1 {
+		a.sql("ALTER TABLE %s REPLICA IDENTITY FULL", t.name)
+	}
 	a.tables = append(a.tables, t)
 	a.insert(t)
 }
@@ -147,7 +179,7 @@ func (a *application) step() {
 	}
 	a.insert(t) // only an event tells of a migration
 
-	column := a.pick(t.columns)
+	column := pick(a.random, t.columns)
 	a.sql("UPDATE %s SET %s = %s WHERE id %% 5 = %d", t.name, column, values[t.columns[column]], a.random.IntN(5))
 	a.sql("DELETE FROM %s WHERE id = %d", t.name, a.random.IntN(keys))
 	a.sql("UPDATE %[1]s SET id = %[2]d WHERE id = (SELECT min(id) FROM %[1]s WHERE id >= %[3]d) "+
@@ -161,7 +193,7 @@ func (a *application) insert(t *sourceTable) {
 
 // migrate makes one of the changes that the sink follows without a person.
 func (a *application) migrate(t *sourceTable) {
-	column := a.pick(t.columns)
+	column := pick(a.random, t.columns)
 	var kind string
 	switch n := a.random.IntN(10); {
 	case n < 4 && wider[t.columns[column]] != "":
@@ -171,7 +203,7 @@ func (a *application) migrate(t *sourceTable) {
 	case n < 6:
 		kind = "column with a default"
 		column = a.newName("c")
-		t.columns[column] = a.pick(defaults)
+		t.columns[column] = pick(a.random, defaults)
 		a.sql("ALTER TABLE %s ADD %s %s DEFAULT %s", t.name, column, t.columns[column], defaults[t.columns[column]])
 	case n == 6:
 		kind = "truncation"
@@ -182,7 +214,7 @@ func (a *application) migrate(t *sourceTable) {
 	default:
 		kind = "column"
 		column = a.newName("c")
-		t.columns[column] = a.pick(values)
+		t.columns[column] = pick(a.random, values)
 		a.sql("ALTER TABLE %s ADD %s %s", t.name, column, t.columns[column])
 	}
 	if a.migrations == nil {
@@ -196,6 +228,9 @@ func awaitEquality(t *testing.T, source *database, lake string, servers ...*serv
 	const patience = 150 // comparisons
 	failures := 0
 	for _, name := range strings.Fields(source.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")) {
+		if name == "debezium_signal" {
+			continue
+		}
 		rows := source.sql("SELECT row_to_json(t) FROM %s t", name)
 		columns := strings.Fields(source.sql(
 			"SELECT column_name FROM information_schema.columns WHERE table_name = '%s'", name))

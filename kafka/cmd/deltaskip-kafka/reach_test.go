@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/cloud"
 	"github.com/deltaskip/deltaskip/kafka/internal/feed"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // These benchmarks measure the program as a process, once, whatever -benchtime says. bench/peers/README.md has the
@@ -121,6 +122,35 @@ func BenchmarkRandomKeys(b *testing.B) {
 	expectRows(b, table, isUpdated, int64(len(updated)))
 }
 
+// BenchmarkBacklog writes the same backlog of MySQL's events with the default interval and with a short one, as upserts
+// and as appends.
+func BenchmarkBacklog(b *testing.B) {
+	const topic = "shop.shop.orders"
+	r := newRig(b, 4, topic)
+	orders := feed.New(1, *rows)
+	for range *events {
+		r.send(topic, orders.NextOfMySQL())
+	}
+	r.flush()
+	for _, key := range []string{"id", ""} {
+		for _, interval := range []string{"5s", "500ms"} {
+			began := time.Now()
+			r.key = key
+			s := r.start("--topic", topic, "--table", r.urlOf(newID()), "--interval", interval)
+			s.await(*events)
+			fmt.Printf("key %q, interval %s: %.0f events/s, %.1f cpu-µs each, %.0f commits, %.0f checked, %.0f MiB\n",
+				key, interval, float64(*events)/time.Since(began).Seconds(), s.processorSeconds()*1e6/float64(*events),
+				s.metric("deltaskip_kafka_commit_seconds_count"), s.metric("deltaskip_kafka_checked_total"),
+				s.peakMiB())
+			if s.metric("deltaskip_kafka_drift") > 0 {
+				b.Error("an equal table has drift")
+			}
+			s.stop()
+		}
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
 // createOrders returns a table of as many orders as -rows says.
 func (r *rig) createOrders(topic, url string, args []string) *deltaskip.Table {
 	if !hasTable(r.b, url) { // the sink creates it, so it has the columns and properties that users get
@@ -182,8 +212,11 @@ func appendOld(column array.Builder, name string, id int64, random *rand.Rand) {
 }
 
 func hasTable(b *testing.B, url string) bool {
-	store := must(cloud.Open(b.Context(), url))
-	defer store.Close()
+	store, err := cloud.Open(b.Context(), url)
+	if errors.Is(err, logstore.ErrNotFound) { // a local folder
+		return false
+	}
+	defer must(store, err).Close()
 	table, err := deltaskip.Open(b.Context(), store, deltaskip.Options{NoMaintenance: true})
 	if errors.Is(err, deltaskip.ErrNoTable) {
 		return false

@@ -47,6 +47,7 @@ type rig struct {
 	broker   *kfake.Cluster
 	producer *kgo.Client
 	store    string
+	key      string // of the tables; empty for appends
 }
 
 func newRig(b *testing.B, partitions int32, topics ...string) *rig {
@@ -55,7 +56,7 @@ func newRig(b *testing.B, partitions int32, topics ...string) *rig {
 	producer := must(kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...)))
 	b.Cleanup(producer.Close)
 	store := cmp.Or(os.Getenv("DELTASKIP_BENCH_STORE"), "file://"+b.TempDir()+"/NAME")
-	return &rig{b: b, broker: broker, producer: producer, store: store}
+	return &rig{b: b, broker: broker, producer: producer, store: store, key: "id"}
 }
 
 func (r *rig) urlOf(table string) string { return strings.Replace(r.store, "NAME", table, 1) }
@@ -82,7 +83,8 @@ func (r *rig) start(args ...string) *sink {
 	check(listener.Close())
 	log := must(os.Create(s.log))
 	defer log.Close()
-	args = append(args, "--format=debezium", "--key=id", "--brokers", r.broker.ListenAddrs()[0], "--listen", s.address)
+	args = append(args, "--format=debezium", "--key="+r.key)
+	args = append(args, "--brokers", r.broker.ListenAddrs()[0], "--listen", s.address)
 	s.cmd = exec.Command(must(os.Executable()), args...)
 	s.cmd.Env = append(os.Environ(), programVariable+"=1", "AWS_EC2_METADATA_DISABLED=true")
 	s.cmd.Stderr = log

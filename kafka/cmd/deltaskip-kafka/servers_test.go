@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -83,6 +84,19 @@ func (s *server) await(answers func() error) {
 	}
 }
 
+func (s *server) hasLogged(pattern string) bool {
+	return regexp.MustCompile(pattern).Match(must(os.ReadFile(s.log)))
+}
+
+func (s *server) awaitLog(pattern string) {
+	s.await(func() error {
+		if !s.hasLogged(pattern) {
+			return fmt.Errorf("no line has %q", pattern)
+		}
+		return nil
+	})
+}
+
 // freePorts returns different ports of the loopback interface.
 func freePorts(n int) (ports []string) {
 	for range n {
@@ -137,12 +151,15 @@ func (d *database) client(program string, args ...string) *exec.Cmd {
 }
 
 func (d *database) run(program string, args ...string) string {
+	return outputOf(d.t, d.client(program, args...))
+}
+
+func outputOf(t *testing.T, cmd *exec.Cmd) string {
 	var errors strings.Builder
-	cmd := d.client(program, args...)
 	cmd.Stderr = &errors
 	out, err := cmd.Output()
 	if err != nil {
-		d.t.Fatalf("%s %q: %v: %s", program, args, err, &errors)
+		t.Fatalf("%s: %v: %s", cmd, err, &errors)
 	}
 	return string(out)
 }
@@ -150,6 +167,41 @@ func (d *database) run(program string, args ...string) string {
 // sql runs statements in one transaction, and returns a line for each row.
 func (d *database) sql(format string, args ...any) string {
 	return d.run("psql", "--no-psqlrc", "--quiet", "--tuples-only", "--no-align", "-c", fmt.Sprintf(format, args...))
+}
+
+// A mysql is a server of MySQL from the folder .mysql, with the database shop.
+type mysql struct {
+	t    *testing.T
+	bin  string
+	port string
+}
+
+// startMySQL starts a server. gtids is ON or OFF.
+func startMySQL(t *testing.T, port, gtids string) *mysql {
+	m := &mysql{t: t, bin: must(filepath.Abs("../../.mysql/bin")), port: port}
+	args := []string{
+		m.bin + "/mysqld", "--no-defaults", fmt.Sprint("--user=", os.Getuid()), "--datadir=" + t.TempDir(),
+		"--performance-schema=OFF", "--innodb-buffer-pool-size=64M", "--innodb-redo-log-capacity=32M",
+		"--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF", "--sync-binlog=0",
+	}
+	initialize := newServer(t, "initialize", append(args, "--initialize-insecure")...)
+	initialize.start()
+	<-initialize.done
+	server := newServer(t, "mysql", append(args, "--bind-address=127.0.0.1", "--port="+port, "--socket=",
+		"--mysqlx=OFF", "--gtid-mode="+gtids, "--enforce-gtid-consistency="+gtids, "--default-time-zone=+00:00")...)
+	server.start()
+	server.await(func() error { return m.client("CREATE DATABASE IF NOT EXISTS shop").Run() })
+	return m
+}
+
+func (m *mysql) client(statements string) *exec.Cmd {
+	return exec.CommandContext(m.t.Context(), m.bin+"/mysql", "--no-defaults", "--host=127.0.0.1", "--port="+m.port,
+		"--user=root", "--ssl-mode=DISABLED", "--batch", "--raw", "--skip-column-names", "--execute", statements)
+}
+
+// sql runs statements, and returns a line for each row.
+func (m *mysql) sql(format string, args ...any) string {
+	return outputOf(m.t, m.client("USE shop; "+fmt.Sprintf(format, args...)))
 }
 
 // startBroker starts Apache Kafka, and returns its address.
@@ -172,7 +224,7 @@ bootstrap.servers=%s
 listeners=http://127.0.0.1:%s
 rest.advertised.host.name=127.0.0.1
 offset.storage.file.filename=%s/offsets
-offset.flush.interval.ms=2000
+offset.flush.interval.ms=10000
 plugin.discovery=service_load
 key.converter=org.apache.kafka.connect.json.JsonConverter
 value.converter=org.apache.kafka.connect.json.JsonConverter
@@ -180,7 +232,7 @@ value.converter.replace.null.with.default=false
 `
 
 // The tables of pgbench get three partitions. The others get one, so that TRUNCATE has a known place in their order.
-const connectorSettings = `
+const postgresSettings = `
 name=shop
 connector.class=io.debezium.connector.postgresql.PostgresConnector
 plugin.name=pgoutput
@@ -191,6 +243,7 @@ database.password=unused
 database.dbname=postgres
 topic.prefix=shop
 skipped.operations=none
+signal.data.collection=public.debezium_signal
 topic.creation.default.replication.factor=1
 topic.creation.default.partitions=1
 topic.creation.groups=wide
@@ -198,13 +251,43 @@ topic.creation.wide.include=.*pgbench.*
 topic.creation.wide.partitions=3
 `
 
-// startConnect starts Kafka Connect with Debezium, which writes each table to the topic shop.public.TABLE.
-func startConnect(t *testing.T, port, broker string, source *database) *server {
+const mysqlSettings = `
+name=shop
+connector.class=io.debezium.connector.mysql.MySqlConnector
+database.hostname=127.0.0.1
+database.port=%s
+database.user=root
+database.password=
+database.server.id=99
+database.include.list=shop
+table.exclude.list=shop.shadow.*
+schema.history.internal.kafka.bootstrap.servers=%s
+schema.history.internal.kafka.topic=history
+topic.prefix=shop
+skipped.operations=none
+signal.data.collection=shop.debezium_signal
+topic.creation.default.replication.factor=1
+topic.creation.default.partitions=1
+topic.creation.groups=wide
+topic.creation.wide.include=.*wide.*
+topic.creation.wide.partitions=3
+`
+
+// These statements are those of the manual. The second one takes an id, and a pattern for the tables.
+const (
+	createSignals = "CREATE TABLE debezium_signal " +
+		"(id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048))"
+	askForSnapshot = "INSERT INTO debezium_signal VALUES " +
+		`('%v', 'execute-snapshot', '{"type": "blocking", "data-collections": ["%s"]}')`
+)
+
+// startConnect starts Kafka Connect with Debezium. settings are those of the connector.
+func startConnect(t *testing.T, port, broker, settings string) *server {
 	dir := t.TempDir()
 	worker := filepath.Join(dir, "worker.properties")
 	connector := filepath.Join(dir, "connector.properties")
 	check(os.WriteFile(worker, fmt.Appendf(nil, workerSettings, broker, port, dir), 0o666))
-	check(os.WriteFile(connector, fmt.Appendf(nil, connectorSettings, source.port), 0o666))
+	check(os.WriteFile(connector, []byte(settings), 0o666))
 	connect := newServer(t, "connect", "java", "-Xmx768m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
 		"-Djava.net.preferIPv4Stack=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 		"-cp", must(filepath.Abs("../../.connect"))+"/*",

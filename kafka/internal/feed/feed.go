@@ -73,6 +73,19 @@ func (f *Feed) Next() []*kgo.Record {
 	}
 }
 
+// NextOfMySQL returns the message of an insert or an update as MySQL's connector writes it, with the old row.
+func (f *Feed) NextOfMySQL() *kgo.Record {
+	f.changes++
+	o := f.randomOrder()
+	source := fmt.Sprintf(`{"connector":"mysql","file":"binlog.000001","pos":%d}`, f.changes)
+	old, exists := f.Orders[o.ID]
+	f.Orders[o.ID] = o
+	if !exists {
+		return message(o, "c", "null", row(o), source)
+	}
+	return message(o, "u", row(old), row(o), source)
+}
+
 // Update returns the message of an update of a random order, for a table that has all ids. Orders doesn't follow it.
 func (f *Feed) Update() (*kgo.Record, Order) {
 	f.changes++
@@ -97,10 +110,14 @@ func (f *Feed) randomOrder() Order {
 
 // event returns a message with Debezium's envelope. before and after are JSON.
 func (f *Feed) event(o Order, op, before, after string) *kgo.Record {
+	return message(o, op, before, after, fmt.Sprintf(`{"connector":"postgresql","lsn":%d}`, f.changes))
+}
+
+func message(o Order, op, before, after, source string) *kgo.Record {
 	key := fmt.Appendf(nil, `{"schema":%s,"payload":{"id":%d}}`, keySchema, o.ID)
 	value := fmt.Appendf(nil, `{"schema":%s,"payload":{"before":%s,"after":%s,`+
-		`"source":{"connector":"postgresql","lsn":%d},"op":"%s","ts_ms":%d}}`,
-		valueSchema, before, after, f.changes, op, o.Updated.UnixMilli())
+		`"source":%s,"op":"%s","ts_ms":%d}}`,
+		valueSchema, before, after, source, op, o.Updated.UnixMilli())
 	return kgo.KeySliceRecord(key, value)
 }
 
