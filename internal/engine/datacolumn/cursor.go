@@ -68,7 +68,7 @@ func (c *Cursor) fetch(ctx context.Context, jumps bool) (err error) {
 	case first.Few:
 		c.held, err = first.file.Hold(ctx, pages, c.Reuse)
 	case jumps && !first.file.Small():
-		c.held, err = first.Fetch(ctx)
+		c.held, err = first.Fetch(ctx, 0)
 	}
 	if err != nil {
 		return err

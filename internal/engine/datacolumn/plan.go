@@ -11,8 +11,6 @@ import (
 const (
 	// sparseShare is the share of a file's rows, as its inverse, up to which reading their pages one by one pays off.
 	sparseShare = 8
-	// fewRuns limits the runs whose pages are requested apart although the file has many wanted rows.
-	fewRuns = 4
 	// EarlyBytes limits the pages that are requested before it is known that their rows match, to save a round trip.
 	EarlyBytes = 192 << 10
 )
@@ -113,7 +111,7 @@ func (p *Plan) choosePages(sparse bool) {
 		}
 	}
 	p.Bytes = p.pages.Bytes + unlisted
-	small := unlisted == 0 && len(p.Runs) <= fewRuns && p.Bytes <= min(all/2, ahead.RequestBytes)
+	small := unlisted == 0 && len(p.Runs) == 1 && p.Bytes <= min(all/2, ahead.RequestBytes)
 	fits := p.pages.Decompressed <= p.file.work.Share()
 	p.Few = fits && (small || sparse && unlisted <= all/2)
 	if !p.Few {
@@ -165,10 +163,12 @@ func (p *Plan) Ranges() (ranges []ahead.Range) {
 func (p *Plan) Streams() bool { return !p.Few && p.Bytes > p.file.aheadBytes/2 }
 
 // Fetch returns when the pages are in memory, or returns nil if the plan streams. The caller has reserved
-// [Plan.Memory], and releases the result.
-func (p *Plan) Fetch(ctx context.Context) (*leaf.Held, error) {
+// [Plan.Memory], and releases the result. scattered is the number of single rows of the file that it fetches at the
+// same time, by this plan and others.
+func (p *Plan) Fetch(ctx context.Context, scattered int) (*leaf.Held, error) {
 	switch {
 	case p.Few:
+		p.pages.AtOnce = scattered * len(p.chunks)
 		return p.file.Hold(ctx, p.pages, leaf.Perhaps)
 	case p.Streams():
 		return nil, nil

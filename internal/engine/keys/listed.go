@@ -2,6 +2,7 @@ package keys
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -183,6 +184,9 @@ func (l *lister) both(left, right []region) (all []region) {
 
 // position returns which key column an expression is, or -1.
 func (l *lister) position(e predicate.Expr) int {
+	if call, ok := e.(*predicate.Call); ok && call.Name == "readSidePadding" { // of char(n); it only adds spaces
+		return l.position(call.Args[0])
+	}
 	column, ok := e.(*predicate.Column)
 	if !ok || !predicate.Comparable(column.Type()) {
 		return -1
@@ -202,14 +206,21 @@ func (l *lister) compared(left predicate.Expr, op predicate.CompareOp, right pre
 	case constant.Value.Null || constant.Type() != left.Type():
 		return l.unknown()
 	}
+	value := constant.Value
+	if l.columns[i].Field.Char > 0 {
+		if op != predicate.EQ && op != predicate.NullSafe { // padding changes the order
+			return l.unknown()
+		}
+		value.S = strings.TrimRight(value.S, " ")
+	}
 	r := make(region, len(l.columns))
 	switch op {
 	case predicate.EQ, predicate.NullSafe:
-		r[i] = valueRange{&constant.Value, &constant.Value}
+		r[i] = valueRange{&value, &value}
 	case predicate.GE:
-		r[i].least = &constant.Value
+		r[i].least = &value
 	case predicate.LE:
-		r[i].greatest = &constant.Value
+		r[i].greatest = &value
 	default:
 		return l.unknown()
 	}

@@ -21,7 +21,8 @@ func (n numbers) Value(c *schema.Column) predicate.Value {
 // listedBy binds a predicate to a table of numbers with the given key.
 func listedBy(t rapid.TB, key, sql string) (*predicate.Predicate, *List) {
 	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"a","type":"integer","nullable":true},
-		{"name":"b","type":"long","nullable":true},{"name":"c","type":"long","nullable":true}]}`,
+		{"name":"b","type":"long","nullable":true},{"name":"c","type":"long","nullable":true},
+		{"name":"d","type":"string","nullable":true,"metadata":{"__CHAR_VARCHAR_TYPE_STRING":"char(3)"}}]}`,
 		nil, map[string]string{"deltaskip.keys": key})
 	if err != nil {
 		t.Fatal(err)
@@ -48,6 +49,8 @@ func TestSpellingsOfKeys(t *testing.T) {
 		{"a", "a = 1 AND c > 0", "[[1]] false"},
 		{"a", "a = 1 OR c = 1", ""},
 		{"a", "a <=> NULL", ""},
+		{"d", "d = 'x' AND d IN ('x    ', 'y')", `[["x"]] false`},
+		{"d", "d BETWEEN 'x' AND 'x'", ""},
 		{"a,b", "a = 1", ""},
 		{"a,b", "b IN (2, 3) AND a = 1", "[[1 1] [2 3]] true"},
 		{"a,b", "(a, b) IN ((1, 2L), (3, 4L))", "[[1 3] [2 4]] true"},

@@ -128,16 +128,6 @@ func (r *response) finish(err error) {
 	close(r.done)
 }
 
-// Wait waits until all ranges have arrived.
-func (b *Buffer) Wait() error {
-	for _, e := range slices.Concat(b.extents, b.shared) {
-		if _, err := e.view(0, e.Bytes); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // View returns n bytes of the file, which stay valid until Release. It returns nil if they weren't planned.
 func (b *Buffer) View(offset int64, n int) ([]byte, error) {
 	for _, extents := range [...][]*extent{b.extents, b.shared} {

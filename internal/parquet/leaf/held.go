@@ -16,6 +16,8 @@ type PageList struct {
 	pages        []listedPage
 	Bytes        int64 // in the file
 	Decompressed int64 // an estimate
+	// AtOnce is about how many pages the caller requests together, if it has further lists. Many pages share requests.
+	AtOnce int
 }
 
 type listedPage struct {
@@ -108,7 +110,7 @@ func (f *File) Hold(ctx context.Context, l PageList, reuse Reuse) (*Held, error)
 		}
 		pieces[i] = piece{kind: PagePart, at: p.at, decode: decode}
 	}
-	if err := f.load(ctx, pieces, pieceGap, reuse); err != nil {
+	if err := f.load(ctx, pieces, loadOptions{gap: pieceGap, reuse: reuse, atOnce: l.AtOnce}); err != nil {
 		return nil, err
 	}
 	held := &Held{Partial: ahead.NewPartial(f.PageReader()), ready: make(map[int64]*readyPage, len(pieces))}
@@ -218,7 +220,7 @@ func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int)
 	if len(groups) > max(1, len(f.groups)/2) {
 		gap = indexGap
 	}
-	if err := f.load(ctx, pieces, gap, Soon); err != nil {
+	if err := f.load(ctx, pieces, loadOptions{gap: gap, reuse: Soon}); err != nil {
 		return nil, err
 	}
 	bounds = make([][]byte, len(chunks))

@@ -131,14 +131,20 @@ const (
 	requestsAtOnce = 1024
 )
 
+type loadOptions struct {
+	gap    int64
+	reuse  Reuse
+	atOnce int // see PageList.AtOnce
+}
+
 // load sets the values of pieces. It requests all that aren't kept at once, and decodes them in parallel.
-func (f *File) load(ctx context.Context, pieces []piece, gap int64, reuse Reuse) error {
+func (f *File) load(ctx context.Context, pieces []piece, o loadOptions) error {
 	var missing []*piece
 	for i := range pieces {
 		p := &pieces[i]
 		part := Part{p.kind, p.at.Offset}
 		if p.value = f.Keeper().Kept(part); p.value == nil {
-			p.private = reuse == Never || reuse == Perhaps && !f.Keeper().Wants(part)
+			p.private = o.reuse == Never || o.reuse == Perhaps && !f.Keeper().Wants(part)
 			missing = append(missing, p)
 		}
 	}
@@ -146,9 +152,9 @@ func (f *File) load(ctx context.Context, pieces []piece, gap int64, reuse Reuse)
 	var all errgroup.Group
 	all.SetLimit(requestsAtOnce)
 	var err error
-	many := len(missing) >= manyPieces
+	many := max(len(missing), o.atOnce) >= manyPieces
 	for len(missing) > 0 && err == nil && ctx.Err() == nil {
-		n, whole := neighbors(missing, gap, many)
+		n, whole := neighbors(missing, o.gap, many)
 		some := missing[:n]
 		missing = missing[n:]
 		// A goroutine only pays off for a request.

@@ -26,6 +26,7 @@ type openFile struct {
 	candidates []*rows.Selection
 	filters    bool // some candidates may not match
 	sparse     bool // they are a small part of the file
+	scattered  int  // how many rows with keys are apart from the one before
 
 	// These are only set if there are candidates.
 	search  *rows.Search
@@ -111,6 +112,11 @@ func (r *run) selectRows(f *openFile) error {
 			}
 		})
 		return nil
+	}
+	for i := 1; i < len(matches); i++ {
+		if matches[i].Row > matches[i-1].Row+1 {
+			f.scattered++
+		}
 	}
 	whole := *f.Add
 	whole.DeletionVector = nil // the search has left out deleted rows

@@ -212,7 +212,7 @@ func (t *task) fetch(plan *datacolumn.Plan) (err error) {
 	t.run.count(func(s *Stats) { s.Bytes += plan.Bytes })
 	t.held.Release()
 	began := time.Now()
-	t.held, err = plan.Fetch(t.ctx)
+	t.held, err = plan.Fetch(t.ctx, t.file.scattered)
 	t.spent += time.Since(began)
 	return err
 }
