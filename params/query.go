@@ -18,13 +18,13 @@ type Query struct {
 	Keys arrow.RecordBatch
 
 	Columns []string // names of the columns, in the order of the result; none means all
-	Limit   int64    // maximum number of rows; 0 means all
+	Limit   int64    // maximum number of rows, which may be any that match; 0 means all
 
 	Version *int64    // nil means the newest version
 	Time    time.Time // chooses the version that was the newest at this time; can't be combined with Version
 
 	// Ordered returns the rows of each file in their order, and file after file. One core then decodes them. By
-	// default, batches come in no particular order.
+	// default, batches come in no particular order. Ordered doesn't sort, not even by a declared key.
 	Ordered   bool
 	Workers   int              // row groups that are decoded at once; 0 means GOMAXPROCS
 	Allocator memory.Allocator // allocates all Arrow buffers; nil means memory.DefaultAllocator

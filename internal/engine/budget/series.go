@@ -22,8 +22,11 @@ func (w *Work) Series() *Series {
 	return &Series{work: w, changed: make(chan struct{}, 1)}
 }
 
-// Spare returns how much a series gets if the table is idle. The last share is left for the next call.
-func (w *Work) Spare() int64 { return 3 * w.Share() }
+// Spare returns how much a series gets if the table is idle.
+func (w *Work) Spare() int64 { return spareOf(shares * w.Share()) }
+
+// spareOf returns how much a series may take of what other calls leave. The next call can then read ahead too.
+func spareOf(free int64) int64 { return free - free/shares }
 
 // Next is like [Work.Reserve]. Unless memory is spare, it first waits for the earlier leases of the series.
 func (s *Series) Next(ctx context.Context, kind Kind, bytes int64) (*Lease, error) {
@@ -56,7 +59,8 @@ func (s *Series) trySpare(l *Lease) (granted, alone bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	inShare := max(w.used[l.kind], s.bytes)+l.bytes <= w.Share() // the kind lacks the leases that are detached
-	spare := l.kind != Opened && w.Used()+l.bytes <= w.limit()-w.Share()
+	others := w.Used() - s.bytes
+	spare := l.kind != Opened && s.bytes+l.bytes <= spareOf(w.limit()-others)
 	if len(w.waiting[l.kind]) > 0 || !inShare && !spare {
 		return false, s.bytes == 0
 	}

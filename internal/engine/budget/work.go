@@ -12,7 +12,7 @@ type Kind int
 
 // The holder of a lease may reserve a kind that is listed before its own, and no other.
 const (
-	Lookup  Kind = iota // the pages of a few rows
+	Lookup  Kind = iota // the pages of a few rows, or of a small file
 	Scan                // the columns of a row group
 	Rewrite             // a file that a change copies
 	Opened              // files that a scan has opened before their turn; only for a [Series], and never awaited
@@ -43,9 +43,10 @@ type Lease struct {
 	series  *Series       // may be nil
 }
 
+const shares = 4
+
 // Share returns the bytes that each kind can count on, whatever the others hold. Callers size their buffers by it.
 func (w *Work) Share() int64 {
-	const shares = 4
 	if w == nil {
 		return Default / 2 / shares
 	}

@@ -176,9 +176,9 @@ func (p *Plan) Fetch(ctx context.Context, scattered int) (*leaf.Held, error) {
 	return p.file.HoldRanges(ctx, p.Ranges())
 }
 
-// Kind returns the kind of the plan's memory.
+// Kind returns the kind of the plan's memory. Lookups and commits read whole small files, and must not wait for scans.
 func (p *Plan) Kind() budget.Kind {
-	if p.Few {
+	if p.Few || p.file.Small() {
 		return budget.Lookup
 	}
 	return budget.Scan

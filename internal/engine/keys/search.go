@@ -242,7 +242,7 @@ func (s *Search) few() bool { return s.set.Len() <= maxKeyGroups }
 // stands for all rows.
 func (s *Search) filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionvector.Vector {
 	const columnBytes = 4 << 20 // a dictionary and a page, before and after decoding
-	lease, err := s.o.Cache.Work().Reserve(ctx, budget.Scan, min(f.Data.Size(), columnBytes))
+	lease, err := s.o.Cache.Work().Reserve(ctx, budget.Lookup, min(f.Data.Size(), columnBytes))
 	if err != nil {
 		return nil
 	}

@@ -68,7 +68,7 @@ func TestAThousandScansShareTheBudget(t *testing.T) {
 			})
 		}
 		scans.Wait()
-		if rows.Load() != 1000*jobs || mem.most > 8*share || mem.now != 0 {
+		if rows.Load() != 1000*jobs || mem.most > 12*share || mem.now != 0 {
 			t.Errorf("%d rows with a peak of %d bytes, and %d are left", rows.Load(), mem.most, mem.now)
 		}
 	})
@@ -110,7 +110,7 @@ func TestALoopMayUseTheTableWhileItsScanHasAllMemory(t *testing.T) {
 func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
 	stored := sharedTable(t)
 	synctest.Test(t, func(t *testing.T) {
-		table := openWithShare(t, &farStore{Store: stored, trip: time.Millisecond}, 300_000)
+		table := openWithShare(t, &farStore{Store: stored, trip: time.Millisecond}, 100_000)
 		var readers []*deltaskip.Reader
 		for i := range 12 {
 			q := deltaskip.Query{Where: "id % 2 = 0", Columns: []string{"id"}, Ordered: i%2 == 0}
@@ -130,7 +130,9 @@ func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
 				}
 			}
 		}
+		read := map[int64]bool{}
 		for i, r := range readers {
+			read[r.Stats().Bytes] = true
 			const want = 3 * fileRows / 2
 			distinct := len(slices.Compact(slices.Sorted(slices.Values(found[i]))))
 			if len(found[i]) != want || distinct != want || r.Stats().Rows.Kept != want {
@@ -141,6 +143,9 @@ func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
 					t.Errorf("reader %d has lost the order of a file", i)
 				}
 			}
+		}
+		if len(read) == 1 {
+			t.Error("no reader has read pages again")
 		}
 	})
 }
