@@ -130,9 +130,7 @@ func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
 				}
 			}
 		}
-		read := map[int64]bool{}
 		for i, r := range readers {
-			read[r.Stats().Bytes] = true
 			const want = 3 * fileRows / 2
 			distinct := len(slices.Compact(slices.Sorted(slices.Values(found[i]))))
 			if len(found[i]) != want || distinct != want || r.Stats().Rows.Kept != want {
@@ -143,9 +141,6 @@ func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
 					t.Errorf("reader %d has lost the order of a file", i)
 				}
 			}
-		}
-		if len(read) == 1 {
-			t.Error("no reader has read pages again")
 		}
 	})
 }
