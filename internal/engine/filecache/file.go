@@ -85,7 +85,7 @@ func (s store) openTail(ctx context.Context, name string) (f logstore.File, end 
 		return f, nil, err
 	}
 	value, err := s.cache.load(ctx, name, tailKey, func() (_ any, _ int64, err error) {
-		if f, end, err = logstore.OpenTail(ctx, s.Store, name, TailBytes); err != nil || end == nil {
+		if f, end, err = s.readTail(ctx, name); err != nil || end == nil {
 			return nil, 0, err
 		}
 		if int64(len(end)) < f.Size() {
@@ -102,6 +102,21 @@ func (s store) openTail(ctx context.Context, name string) (f logstore.File, end 
 	}
 	f, err = logstore.Reopen(ctx, s.Store, t.entry)
 	return f, t.data, err
+}
+
+// readTail is like [logstore.OpenTail]. Some stores download a file to open it, and so return no tail. Opening it
+// again would take another request, so readTail returns all of such a file if it is small enough to be kept.
+func (s store) readTail(ctx context.Context, name string) (logstore.File, []byte, error) {
+	f, end, err := logstore.OpenTail(ctx, s.Store, name, TailBytes)
+	if err != nil || end != nil || f.Size() > s.maxSize(name) {
+		return f, end, err
+	}
+	end = make([]byte, f.Size())
+	if _, err := io.ReadFull(logstore.NewReader(f), end); err != nil {
+		f.Close() // only read: nothing is lost when closing fails
+		return nil, nil, err
+	}
+	return f, end, nil
 }
 
 // Near is for [logstore.Near].
