@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -117,10 +118,14 @@ func (l *Line) PausedSince(t time.Time) bool {
 	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t)
 }
 
-// SincePause returns how long ago the last known pause was in effect.
+// SincePause returns how long ago the last known pause was in effect. A pause doesn't hold its own command, whose
+// budgets run as if there had never been one.
 func (l *Line) SincePause() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.inheritedRank() < afterAll && !l.before(afterAll, true).Paused {
+		return math.MaxInt64
+	}
 	if l.knowsPause() {
 		return 0
 	}

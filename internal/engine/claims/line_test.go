@@ -184,6 +184,28 @@ func TestACommandInheritsAllPausesAroundIt(t *testing.T) {
 	})
 }
 
+// Otherwise a command that keeps losing would hold all writers for ever.
+func TestTheCommandOfAPauseSpendsItsBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		ctx, pause := NewLine(store, nil).Pause(t.Context())
+		if err := pause.Raise(ctx); err != nil {
+			t.Fatal(err)
+		}
+		defer pause.End()
+		t.Setenv(PauseVariable, PausesIn(ctx))
+		command := NewLine(store, nil)
+		command.Look(t.Context())
+		budget := &retry.Budget{Limit: time.Second, SincePause: command.SincePause}
+		budget.Lose()
+		time.Sleep(budget.Limit)
+		command.Look(t.Context())
+		if !budget.Spent() {
+			t.Errorf("%s are left", budget.Left())
+		}
+	})
+}
+
 // The change has lost once before the pause, and loses again to what was done in it.
 func TestAPauseDoesNotSpendTheBudgetOfAChange(t *testing.T) {
 	for _, ownPause := range []bool{false, true} {
