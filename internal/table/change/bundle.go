@@ -29,7 +29,8 @@ const (
 //	reruns    the fast ones among the others run again, one after the other, on the writes of the members so far
 //	write     the net effect of all members, and commit it with all their reads    (tx_effect.go)
 //
-// If the commit loses, all steps are repeated. If it keeps losing, it goes on without the cause (bundle_lost.go).
+// These steps are [bundle.attempt]. If the commit loses, [execution.run] repeats them by its [retry.Policy], which
+// makes a claim after the second loss. If the bundle keeps losing, it goes on without the cause (bundle_lost.go).
 type bundle struct {
 	*Transactor
 	calls []*call

@@ -36,7 +36,7 @@ type call struct {
 	answer answer
 }
 
-// An answer is the outcome of one step of a call.
+// An answer is the outcome of one step of a call. It is final unless it names another route.
 type answer struct {
 	route route
 	Result

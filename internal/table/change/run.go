@@ -102,10 +102,10 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	if x.group != nil {
 		policy.GivesWay = x.group.givesWay
 	}
-	var attempts int
 	next := func() error {
-		attempts++
-		if attempts == 2 { // later attempts have a claim, for which the calls that they would wait for may be waiting
+		// Only the attempt after the first loss reserves rows. Later ones have a claim, and the queue may be waiting
+		// for that claim, so they must not wait for the queue.
+		if len(x.result.Conflicts) == 1 {
 			defer x.reserveReads(ctx)()
 		}
 		return attempt(ctx)

@@ -15,6 +15,8 @@ import (
 // view takes the changes of this package, one at a time, and shows their effect to later reads. It records every read.
 // If another writer changes what was read, Transact calls f again, with a new view. This holds at any isolation level
 // of the table. If f returns an error, nothing is written. Errors are otherwise those of [Run].
+//
+// Table.Transact enters at [Transactor.Transact] instead, and comes to this file only in the state alone.
 func Transact(ctx context.Context, t *live.Table, o Options, f func(*Sandbox) error) (Result, error) {
 	if len(o.Args) > 0 {
 		return Result{}, errNoPredicate

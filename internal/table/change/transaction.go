@@ -41,7 +41,7 @@ type transaction struct {
 	// Only the caller's goroutine uses these.
 	runs        int
 	ownCalls    int           // runs in a row in which the function has called the table
-	last        *Tx           // the newest run in memory
+	last        *Tx           // the newest run in memory; it differs from tx after a rerun that the bundle gave up
 	preparing   time.Duration // from the look at the log until the run entered the queue
 	slowLosses  int           // how often it has lost as a slow function
 	reservation *reservation  // for the current run; may be nil
@@ -67,7 +67,7 @@ func (t *transaction) carryOut(ctx context.Context) (Result, error) {
 		case valid, stale, stacked:
 			a = t.awaitBundle(ctx)
 		case lost:
-			a = t.chooseNext()
+			a = t.chooseNext(ctx)
 		case reserving:
 			a = t.reserveRows(ctx)
 		case alone:
@@ -127,7 +127,8 @@ func (t *transaction) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// awaitBundle waits in the queue.
+// awaitBundle waits in the queue, whose goroutine goes on with [Queue.commit] and [transactAll]. The transaction may
+// lose several times within this step: the bundle then asks this goroutine for [transaction.runAgain].
 func (t *transaction) awaitBundle(ctx context.Context) answer {
 	c := t.queue.newCall(ctx, t.o, t.o.Actions, t.budget)
 	c.t = t
@@ -144,9 +145,13 @@ func (t *transaction) awaitBundle(ctx context.Context) answer {
 	return a
 }
 
-// chooseNext chooses how a transaction goes on that has lost.
-func (t *transaction) chooseNext() answer {
+// chooseNext chooses how a transaction goes on that was sent back. Fast functions seldom get here, because the bundle
+// reruns them. If a run has lost although it was shielded, its rival heeds no reservation, and only a claim can help.
+func (t *transaction) chooseNext(ctx context.Context) answer {
 	t.releaseRows()
+	if ctx.Err() != nil { // the next run needs no request to begin, and may take long to notice
+		return answer{err: notCommitted(ctx)}
+	}
 	if t.budget.Spent() {
 		return t.giveUp()
 	}

@@ -3,7 +3,7 @@ package change
 import "fmt"
 
 // A txState says what a call of Transact does next. The caller's goroutine moves it on, except in the three states of
-// the queue, in which the bundle does.
+// the queue, in which the bundle does. Only [transaction.catchUp] checks a valid run before it has joined the queue.
 //
 //	            ┌─────────────── in the queue ───────────────┐
 //	running ──► │ valid ── overtaken ──► stale ◄──► stacked  │      valid and stacked runs are committed
@@ -12,7 +12,8 @@ import "fmt"
 //	 │  └──────────────────────────────── lost ──► alone
 //	 └──────────────── reserving ◄─────────┘
 //
-// A transaction ends in any state, when a step returns an answer that is final.
+// A running or stale transaction may also go straight to alone. It ends in any state, when a step returns an answer
+// that is final. The package comment follows one that loses twice.
 type txState uint8
 
 const (

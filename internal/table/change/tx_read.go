@@ -33,8 +33,7 @@ func (tx *Tx) Scan(ctx context.Context, q scan.Query) iter.Seq2[arrow.RecordBatc
 		case err != nil:
 			yield(nil, err)
 		case r.files != nil:
-			defer tx.noteWait(time.Now())
-			scan.Batches(func() (*scan.Reader, error) { return scan.Open(ctx, *r.files, q) })(yield)
+			tx.scanFiles(ctx, *r.files, q, yield)
 		case len(r.rows) > 0:
 			batch, err := overlay.Batch(r.columns, r.rows, cmp.Or(q.Allocator, overlay.Memory))
 			if err == nil {
@@ -43,6 +42,19 @@ func (tx *Tx) Scan(ctx context.Context, q scan.Query) iter.Seq2[arrow.RecordBatc
 			yield(batch, err)
 		}
 	}
+}
+
+// scanFiles yields the rows of a plain scan. The time in yield is the function's own, and no wait for stored rows.
+func (tx *Tx) scanFiles(ctx context.Context, v scan.Version, q scan.Query, yield func(arrow.RecordBatch, error) bool) {
+	began := time.Now()
+	for batch, err := range scan.Batches(func() (*scan.Reader, error) { return scan.Open(ctx, v, q) }) {
+		tx.noteWait(began)
+		if !yield(batch, err) {
+			return
+		}
+		began = time.Now()
+	}
+	tx.noteWait(began)
 }
 
 // Count returns the number of rows of a query.

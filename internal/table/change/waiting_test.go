@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -171,6 +173,89 @@ func TestWaitsForReservedRowsEndInTime(t *testing.T) {
 		})
 		if took := time.Since(began); took > limit+4*time.Second || d.x(0) != 3+12-gaveUp.Load() {
 			t.Errorf("%d calls gave up within %s, and x is %d", gaveUp.Load(), took, d.x(0))
+		}
+	})
+}
+
+// Some of the deadlines pass while a loser waits for the commit of the winner.
+func TestNoRunBeginsAfterTheDeadline(t *testing.T) {
+	const run = 5 * time.Second
+	for limit := run + trip/3; limit < run+10*trip; limit += trip {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistantTable(t, ways["vectors"], 10)
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			together(t, 4, func(i int64) error {
+				time.Sleep(time.Duration(i) * time.Microsecond)
+				_, err := d.Transact(ctx, func(tx *deltaskip.Tx) error {
+					if ctx.Err() != nil {
+						t.Errorf("a run has begun after a deadline of %s", limit)
+					}
+					return add(ctx, tx, min(i, 1), thinkFor(run))
+				})
+				if errors.Is(err, context.DeadlineExceeded) {
+					return nil
+				}
+				return err
+			})
+		})
+	}
+}
+
+// A rerun in the queue would make the upsert wait for the body of the loop.
+func TestTimeInTheLoopOfAScanMakesAFunctionSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const run = 400 * time.Millisecond
+		ctx := t.Context()
+		d := newDistantTable(t, ways["vectors"], 10)
+		upsert := func(id int64) error {
+			_, err := d.Upsert(ctx, batchOf(row{id, id, 7}), "id")
+			return err
+		}
+		runs := 0
+		_, err := d.Transact(ctx, func(tx *deltaskip.Tx) error {
+			runs++
+			for _, err := range tx.Scan(ctx, deltaskip.Query{Where: "id < 1"}) {
+				if err != nil {
+					return err
+				}
+				time.Sleep(run)
+				if err := upsert(int64(runs - 1)); err != nil { // only the first changes what was read
+					return err
+				}
+			}
+			return add(ctx, tx, 0, nothing)
+		})
+		if err != nil || runs != 2 || d.x(0) != 8 {
+			t.Errorf("x is %d after %d runs: %v", d.x(0), runs, err)
+		}
+	})
+}
+
+// The update first refuses an old version. That is no loss, so it must not use up the reservation.
+func TestSlowUpdateReservesItsRowsAfterItsFirstLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantTable(t, ways["vectors"], 10)
+		set := func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
+			time.Sleep(2 * time.Second)
+			if rowsOf(old)[0].x == 0 {
+				return nil, errors.New("nothing to take")
+			}
+			return plus(-1)(old)
+		}
+		var result deltaskip.ChangeResult
+		update := func() (err error) {
+			result, err = d.Update(t.Context(), "id = 0", set)
+			return err
+		}
+		var x int64
+		longestBeside(t, 1, update, func() error {
+			x++
+			_, err := d.Upsert(t.Context(), batchOf(row{0, 0, x}), "id")
+			return err
+		})
+		if result.Attempts != 2 {
+			t.Errorf("the update took %d attempts", result.Attempts)
 		}
 	})
 }
