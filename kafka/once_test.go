@@ -34,14 +34,16 @@ func isData(c storetest.Call) bool {
 	return (c.Op == storetest.PutIfAbsent || c.Op == storetest.Put) && strings.HasSuffix(c.Name, ".parquet")
 }
 
-// hold returns a store whose first matching call waits for release, and a function that waits for that call.
+// hold returns a store whose matching calls wait for release, and a function that waits for the first one. All are
+// held, because the library repeats a slow request.
 func hold(
 	t *testing.T, store deltaskip.Store, matches func(storetest.Call) bool,
 ) (_ deltaskip.Store, wait, release func()) {
 	var held atomic.Bool
 	released := make(chan struct{})
 	faulty := storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
-		if matches(c) && !held.Swap(true) {
+		if matches(c) {
+			held.Store(true)
 			return storetest.Delay(released)
 		}
 		return nil
