@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/deltaskip/deltaskip/kafka/internal/format"
 	"github.com/deltaskip/deltaskip/records"
 )
 
@@ -39,6 +41,8 @@ type check struct {
 	total, inBatch map[string]int // claims by operation
 	pausesUntil    time.Time
 	samples        bool // the pause was over when the batch began
+
+	keySchema []byte // of the last message; nil if the topic has one partition
 }
 
 // A claim is what an event says about the table's row.
@@ -82,6 +86,22 @@ func (b *builder) noticeGap(m *kgo.Record) {
 		b.distrustBacklog()
 	}
 	k.nextOffset = m.Offset + 1
+}
+
+// noticeKeySchema looks for a change of the key's type. Producers hash a key together with its schema, so such a change
+// moves keys to other partitions.
+func (b *builder) noticeKeySchema(m *kgo.Record) {
+	if b.hasOtherKeySchema(m) {
+		b.distrustBacklog()
+		b.check.keySchema = nil
+	}
+	if b.check.keySchema == nil && len(b.topic.ends) > 1 {
+		b.check.keySchema = bytes.Clone(format.KeySchema(m))
+	}
+}
+
+func (b *builder) hasOtherKeySchema(m *kgo.Record) bool {
+	return len(m.Key) > 0 && !bytes.HasPrefix(m.Key, b.check.keySchema)
 }
 
 // isCheckable reports whether the table should be as an event expects it.
@@ -176,10 +196,21 @@ func (b *builder) findDrift(
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	if mayFollow, err := b.olderEventsMayFollow(ctx, full); mayFollow || err != nil {
+	now, err := b.readProgress(ctx)
+	if err != nil || b.isOvertaken(now) {
+		return nil, err
+	}
+	if mayFollow, err := b.olderEventsMayFollow(ctx, full, now); mayFollow || err != nil {
 		return nil, err
 	}
 	return found, nil
+}
+
+// isOvertaken reports whether a rival has written the attempt's partitions. The table may then be ahead of the claims.
+func (b *builder) isOvertaken(now progress) bool {
+	return slices.ContainsFunc(b.partitions, func(partition int32) bool {
+		return now.of(b.offsetApp(partition)) != b.progress.of(b.offsetApp(partition))
+	})
 }
 
 // withoutLetters leaves out the findings about rows that have dead letters. Those are known to differ.
@@ -208,15 +239,10 @@ func (b *builder) withoutLetters(ctx context.Context, full *batch, found []findi
 	return found, nil
 }
 
-// olderEventsMayFollow reports whether the topic has grown, and a partition has yet to deliver events of keys that
-// have moved to another one.
-func (b *builder) olderEventsMayFollow(ctx context.Context, full *batch) (bool, error) {
+// olderEventsMayFollow reports whether a partition has yet to deliver events of keys that have moved to another one.
+func (b *builder) olderEventsMayFollow(ctx context.Context, full *batch, now progress) (bool, error) {
 	if len(b.topic.ends) == 1 {
 		return false, nil
-	}
-	now, err := b.readProgress(ctx)
-	if err != nil {
-		return false, err
 	}
 	limited, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
@@ -231,7 +257,7 @@ func (b *builder) olderEventsMayFollow(ctx context.Context, full *batch) (bool, 
 		}
 		first := max(last+1, b.topic.starts[partition].Offset)
 		for m, err := range b.fetchAgain(ctx, partition, first, min(first+lookAhead, end.Offset-1)) {
-			if err != nil || !m.Attrs.IsControl() && b.hasMovedOn(m) {
+			if err != nil || !m.Attrs.IsControl() && (b.hasMovedOn(m) || b.hasOtherKeySchema(m)) {
 				return true, err
 			}
 		}

@@ -3,8 +3,11 @@ package kafka_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip/kafka"
 )
 
 const drifted = "has drifted from its source"
@@ -115,6 +118,11 @@ func TestNoFalseAlarms(t *testing.T) {
 			r.time -= 3e6
 			return append(snapshot, r.binlog("u", a, b))
 		},
+		"a snapshot is ahead of the log, and its clock is behind": func(r *mirrorRig) []*kgo.Record {
+			snapshot := r.mysqlSnapshot(b, `{"id":2}`)
+			r.lsn -= 15
+			return append(snapshot, r.binlog("u", a, b))
+		},
 		"blanks outside the replica identity": func(r *mirrorRig) []*kgo.Record {
 			r.declare(field("v", "string", required))
 			return []*kgo.Record{r.event("c", a), r.event("d", row(`""`))}
@@ -163,4 +171,57 @@ func TestSnapshotThatEndsInADeadLetterPrunes(t *testing.T) {
 	r.produce(r.snapshot(`{"id":2}`, `{"id":3,"v":99999999}`)...)
 	r.drain()
 	r.equals(ids(2, 3))
+}
+
+// The slow sink checks its batch after a rival has committed the same update.
+func TestRivalIsNoDrift(t *testing.T) {
+	r := newMirror(t, 1)
+	r.produce(r.binlog("c", "", `{"id":1,"v":"a"}`))
+	r.drain()
+	rival := must(kafka.New(r.Config))
+	r.Group, r.Interval = "slow", time.Hour
+	slow := r.start()
+	slow.shows("lag{")
+	r.produce(r.binlog("u", `{"id":1,"v":"a"}`, `{"id":1,"v":"b"}`))
+	fast := r.run(rival)
+	r.catchUp(fast)
+	fast.stop()
+	r.produce(r.binlog("t", "", "")) // ends the slow sink's batch
+	r.catchUp(slow)
+	if r.log.has(drifted) {
+		t.Error(r.log.warnings())
+	}
+}
+
+// typedKey returns a change of a table whose key has a type, in the partition that producers choose out of two.
+func (r *mirrorRig) typedKey(kind, op, before, after string) *kgo.Record {
+	key := field("id", kind, required)
+	r.fields = "[" + key + "," + field("v", "string") + "]"
+	m := r.binlog(op, before, after)
+	m.Key = withSchema("["+key+"]", m.Key)
+	m.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(topic).Partition(m, 2))
+	return m
+}
+
+// Keys move in both directions, so some update is read before its insert.
+func TestWiderKeyIsNoDrift(t *testing.T) {
+	for _, batchBytes := range []int64{0, 1} {
+		t.Run(fmt.Sprint(batchBytes), func(t *testing.T) {
+			r := newMirror(t, 2)
+			r.BatchBytes = batchBytes
+			var rows []string
+			for id := range 12 {
+				rows = append(rows, fmt.Sprintf(`{"id":%d,"v":"a"}`, id))
+				r.produce(r.typedKey("int32", "c", "", rows[id]))
+			}
+			for _, row := range rows {
+				r.produce(r.typedKey("int64", "u", row, row))
+			}
+			r.drain()
+			r.equals(rows)
+			if r.log.has(drifted) {
+				t.Error(r.log.warnings())
+			}
+		})
+	}
 }

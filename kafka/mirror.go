@@ -137,6 +137,7 @@ func (b *builder) follow(ctx context.Context, e *event) error {
 		return err
 	}
 	b.checkPartition(e)
+	b.noticeKeySchema(e.message)
 	if e.Op == "t" {
 		return b.truncate(ctx, e)
 	}

@@ -30,6 +30,9 @@ func (s snapshotNote) mayInclude(e *event) bool {
 	if s.Start.Sent > 0 {
 		began = max(began, s.Start.Micros+time.Second.Microseconds()-1) // MySQL's snapshots have whole seconds
 	}
+	if e.own.Log < s.Start.Log { // the database's clock may be ahead. Much later, the event is of another log
+		began += clockSlack.Microseconds()
+	}
 	return e.own.Micros <= began
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
 )
 
 // KeyColumns returns the names in the key of a message. There are none if the key is no object or record. Every error
@@ -34,6 +35,18 @@ func (d *Decoder) KeyColumns(ctx context.Context, m *kgo.Record) ([]string, erro
 		names = append(names, name.Str)
 	}
 	return names, nil
+}
+
+// KeySchema returns the start of a message's key that has its schema, or the id of its schema. It may be nil.
+func KeySchema(m *kgo.Record) []byte {
+	if _, body, err := new(sr.ConfluentHeader).DecodeID(m.Key); err == nil {
+		return m.Key[:len(m.Key)-len(body)]
+	}
+	if !bytes.HasPrefix(m.Key, []byte(`{"schema":{`)) {
+		return nil
+	}
+	schema, _, _ := bytes.Cut(m.Key, []byte(`"payload":`))
+	return schema
 }
 
 // tombstone reads a message without a value, which deletes its key.
