@@ -58,10 +58,13 @@ func (b *builder) warnOfDefault(e *event, f format.Field) {
 	// PostgreSQL's connector declares no defaults for these types.
 	hidesDefault := arrow.IsNested(f.Type.ID()) || f.Type.ID() == arrow.BINARY ||
 		strings.HasSuffix(f.Meaning, "VariableScaleDecimal")
-	// MySQL's declares none that is an expression. The old row of an update or a delete shows that to the check.
+	// MySQL's declares none that is an expression. The old row of an update or a delete shows it, and an insert may.
 	if e.Source.IsMySQL() {
-		hasValue := gjson.GetBytes(e.Row, gjson.Escape(f.Name)).Type != gjson.Null
-		hidesDefault = hasValue && (e.Op == "c" || !b.isCheckable(e))
+		row := e.Row
+		if e.Op == "u" || e.Op == "d" {
+			row, _ = b.decoder.OldRow(&e.Event)
+		}
+		hidesDefault = e.Op != "r" && gjson.GetBytes(row, gjson.Escape(f.Name)).Type != gjson.Null
 	}
 	switch {
 	case f.Default != "" && !f.DefaultIsCertain(e.Source), f.Default == "" && (f.Required || hidesDefault):

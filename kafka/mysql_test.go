@@ -238,3 +238,95 @@ func TestNewLogAfterATruncate(t *testing.T) {
 	r.drain()
 	r.equals(ids(2, 3))
 }
+
+func TestInsertIsSentAgainWithTheOldTypeOfTheKey(t *testing.T) {
+	r := newMirror(t, 1)
+	r.declare()
+	insert := r.binlog("c", "", `{"id":1}`)
+	r.fields = "[" + field("id", "string", required) + "]"
+	r.time -= 2e6 // in the same second
+	deletion := r.binlog("d", `{"id":"1"}`, "")
+	last := r.binlog("c", "", `{"id":"x"}`)
+	r.produce(insert, deletion, last)
+	s := r.start()
+	r.catchUp(s)
+	r.produce(again(insert), again(deletion), again(last))
+	r.catchUp(s)
+	r.equals([]string{`{"id":"x"}`})
+}
+
+func TestLateInsertHasTheOldTypeOfTheKey(t *testing.T) {
+	r := newMirror(t, 2)
+	r.produce(r.typedKey("int32", "c", "", `{"id":2}`))
+	late := r.typedKey("int32", "c", "", `{"id":1}`)
+	deletion := r.typedKey("string", "d", `{"id":"1"}`, "")
+	deletion.Partition = 1 - late.Partition
+	r.produce(deletion)
+	r.drain()
+	r.produce(late)
+	r.drain()
+	r.warned(`the type of the key column "id"`)
+}
+
+func TestSmallDecimalKeysBecomeText(t *testing.T) {
+	r := newMirror(t, 1)
+	r.fields = "[" + decimalField("id", 20, 8, required) + "]"
+	r.produce(r.binlog("c", "", `{"id":"AA=="}`), r.binlog("c", "", `{"id":"AQ=="}`))
+	r.fields = "[" + decimalField("id", 65, 9, required) + "]"
+	r.produce(r.binlog("d", `{"id":"AA=="}`, ""))
+	r.drain()
+	r.equals([]string{`{"id":"0.000000010"}`})
+}
+
+// The delete is in the same second as the snapshot, so it isn't checked.
+func TestDeleteShowsAnUndeclaredDefault(t *testing.T) {
+	r := newMirror(t, 1)
+	r.declare()
+	r.produce(r.mysqlSnapshot(`{"id":1}`, `{"id":2}`)...)
+	r.declare(field("v", "string"))
+	r.time -= 2e6
+	r.produce(r.binlog("d", `{"id":1,"v":"none"}`, ""))
+	r.drain()
+	r.warned("don't show what the old rows have")
+}
+
+func TestCapturedChangesOfMySQLAreSentAgain(t *testing.T) {
+	for _, file := range []string{"decimal-key-becomes-text", "key-widened", "shadow-table", "truncate-waits"} {
+		t.Run(file, func(t *testing.T) {
+			r, messages, rows := replayMySQL(t, file)
+			r.produce(messages...)
+			s := r.start()
+			r.catchUp(s)
+			for _, m := range messages {
+				if gjson.GetBytes(m.Value, "payload.op").Str != "r" {
+					r.produce(again(m))
+				}
+			}
+			r.catchUp(s)
+			r.equals(rows)
+			if r.log.has(drifted) {
+				t.Error(r.log.warnings())
+			}
+		})
+	}
+}
+
+// The repeated insert has the old key, which two rows share by now.
+func TestInsertIsSentAgainWithFewerKeyColumns(t *testing.T) {
+	r := newMirror(t, 1)
+	r.Keys, r.KeyFromMessage = nil, true
+	rows := []string{`{"id":1,"v":"a"}`, `{"id":1,"v":"b"}`, `{"id":2,"v":"a"}`}
+	messages := []*kgo.Record{r.binlog("c", "", rows[0])}
+	for _, row := range rows[1:] {
+		m := r.binlog("c", "", row)
+		m.Key = []byte(row)
+		messages = append(messages, m)
+	}
+	for range 2 {
+		for _, m := range messages {
+			r.produce(again(m))
+		}
+		r.drain()
+	}
+	r.equals(rows)
+}

@@ -26,6 +26,7 @@ func (b *builder) compareOutdated(e *event, fields []sourceField) outdated {
 	o := outdated{schema: e.Schema, texts: map[string]int{}, fills: map[string]string{}}
 	if !e.resent {
 		b.warnOfChanges(e, fields, b.fields.Fields)
+		b.warnOfOldKey(fields)
 	}
 	for _, r := range findRenames(fields, b.fields.Fields) {
 		if indexOf(b.columns, r.from) < 0 && indexOf(b.columns, r.to) >= 0 {
@@ -67,6 +68,18 @@ func (b *builder) compareOutdated(e *event, fields []sourceField) outdated {
 		}
 	}
 	return o
+}
+
+// warnOfOldKey warns of late events whose key has an earlier type. The newer events of such a key may be in another
+// partition, and the sink may not recognize their deletes.
+func (b *builder) warnOfOldKey(fields []sourceField) {
+	for _, f := range fields {
+		newest, _ := fieldNamed(b.fields.Fields, f.Name)
+		if len(b.topic.ends) > 1 && hasName(b.config.Keys, f.Name) && f.Type != newest.Type {
+			b.warnf("the source has changed the type of the key column %q, and older events arrive late. These may "+
+				"bring back a deleted row: take a new snapshot with --prune-by-snapshot", f.Name)
+		}
+	}
 }
 
 // update gives the row of an outdated event the newest fields.
