@@ -15,6 +15,7 @@ type fieldsNote struct {
 	Since   stamp         `json:"since"` // of the first event that had these fields
 	Fields  []sourceField `json:"fields"`
 	Dropped []string      `json:"dropped,omitempty"` // the source had them, and the table still does
+	Key     []string      `json:"key,omitempty"`     // the notes of earlier releases lack it
 }
 
 // A sourceField is a column of the source.
@@ -71,12 +72,18 @@ func (b *builder) followFields(ctx context.Context, e *event) error {
 	if e.Schema == nil || b.checked[e.Schema] {
 		return nil
 	}
+	hasOtherKey := b.config.KeyFromMessage && !sameNames(b.config.Keys, b.fields.Key)
+	if hasOtherKey && e.resent && b.fields.Key != nil {
+		// The table has had this event. By now, several rows may agree in its key, and it would merge them.
+		b.marks[e.message.Partition].deletedAt = stamp{} // skip its tombstone, too
+		return errSkip
+	}
 	isOld := e.Debezium && (e.own.surelyBefore(b.fields.Since) || e.resent && b.fields.Fields != nil)
 	if isOld && e.Schema == b.outdated.schema {
 		return b.update(e)
 	}
 	fields := b.sourceFields(e)
-	isNews := e.Debezium && b.table != nil && !slices.EqualFunc(fields, b.fields.Fields, sameField)
+	isNews := e.Debezium && b.table != nil && (hasOtherKey || !slices.EqualFunc(fields, b.fields.Fields, sameField))
 	if isNews && isOld && !b.hasKeys() { // a log of changes keeps each event as it was
 		return b.addFields(ctx, e)
 	}
@@ -189,7 +196,7 @@ func (b *builder) recordFields(ctx context.Context, e *event, fields []sourceFie
 		}
 	}
 	clear(b.check.total)
-	note := fieldsNote{Since: stampOf(e), Fields: fields}
+	note := fieldsNote{Since: stampOf(e), Fields: fields, Key: b.config.Keys}
 	if b.hasKeys() {
 		note.Dropped = b.warnOfDrops(e, fields)
 		b.warnOfCase(fields)

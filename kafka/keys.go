@@ -44,6 +44,7 @@ func (b *builder) takeKey(ctx context.Context, m *kgo.Record) error {
 	b.config.Keys = names
 	b.decoder.Keys = names
 	b.recalled = nil
+	clear(b.checked)
 	return nil
 }
 

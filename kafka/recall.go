@@ -37,7 +37,7 @@ func (b *builder) skipIfDeleted(ctx context.Context, e *event) error {
 	d, isRemembered := b.mirror.deletes.of(e.key)
 	switch {
 	case e.Delete && e.resent && !e.Tombstone:
-		return nil // a repeated insert may have brought the row back, if its key had another type or other columns
+		return nil // a repeated insert may have brought the row back, if its key had another type
 	case isRemembered && b.mirror.hasPositions && e.position.before(d.position):
 		return errSkip
 	case e.Delete || e.Op == "t" || e.Op == "u" && e.OldKey != nil || b.replaying:
