@@ -209,6 +209,7 @@ func TestWiderKeyIsNoDrift(t *testing.T) {
 		t.Run(fmt.Sprint(batchBytes), func(t *testing.T) {
 			r := newMirror(t, 2)
 			r.BatchBytes = batchBytes
+			r.Schema = columns("id bigint, v string")
 			var rows []string
 			for id := range 12 {
 				rows = append(rows, fmt.Sprintf(`{"id":%d,"v":"a"}`, id))
