@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 )
 
 // A warningHandler prints the library's warnings like the command's own. Their attributes only name the table.
@@ -14,6 +15,7 @@ func (h warningHandler) WithAttrs([]slog.Attr) slog.Handler           { return h
 func (h warningHandler) WithGroup(string) slog.Handler                { return h }
 
 func (h warningHandler) Handle(_ context.Context, r slog.Record) error {
-	h.warn(errors.New(r.Message))
+	text := strings.TrimPrefix(r.Message, "deltaskip: ") // warn adds it
+	h.warn(errors.New(text))
 	return nil
 }
