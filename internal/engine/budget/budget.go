@@ -73,12 +73,15 @@ func (a *Account) Used() int64 {
 }
 
 // Over reports whether the cache has to shrink.
-func (a *Account) Over() bool {
+func (a *Account) Over() bool { return a.Used() > a.BesideWork() }
+
+// BesideWork returns the part of the limit that the calls under way leave to the cache.
+func (a *Account) BesideWork() int64 {
 	limit := a.Limit()
 	if work := a.Work(); work != nil {
 		limit -= min(work.Used(), a.forWork, limit)
 	}
-	return a.Used() > limit
+	return limit
 }
 
 // Reserve adds bytes if they fit, and reports whether they did.

@@ -188,6 +188,10 @@ func (c *Cache) reserve(e *entry, after int) (reserved, full bool) {
 		}
 		c.remove(c.oldest(indexes))
 	}
+	// While calls have borrowed the room, the index would only push out another one.
+	if c.memory.Used()-c.bytes[pages]-c.bytes[directories]+e.bytes > c.memory.BesideWork() {
+		return false, false
+	}
 	c.memory.Add(e.bytes)
 	c.shrink()
 	return true, false

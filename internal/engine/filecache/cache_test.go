@@ -106,6 +106,22 @@ func TestIndexesStayWithinTheBudget(t *testing.T) {
 	})
 }
 
+func TestIndexesDoNotPushEachOtherOutWhileCallsNeedMemory(t *testing.T) {
+	cache := New(budget.New(4<<20, -1).Rows) // 3 MiB
+	cache.Outgrown = func() { t.Error("two indexes fit") }
+	builds := func(file int) bool {
+		return cache.BuildIndex(nameOf(file), "id", 1<<20, 0, func() any { return file }) != nil
+	}
+	calls := cache.Work().Charge(1 << 20)
+	if !builds(1) || builds(2) || cache.Index(nameOf(1), "id") != 1 {
+		t.Error("one index fits beside the calls, and must stay")
+	}
+	calls.Release()
+	if !builds(2) {
+		t.Error("the calls did not make room")
+	}
+}
+
 func TestLargeIndexIsBuiltWhenWantedAgain(t *testing.T) {
 	cache := New(budget.New(0, 0).Rows)
 	for i, want := range []any{nil, "index"} {

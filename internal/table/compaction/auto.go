@@ -148,12 +148,22 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 
 // runInBudget compacts with memory of the table's budget. It doesn't wait for it: a busy table needs compaction most.
 func (c *compactor) runInBudget(ctx context.Context, workers int, bytes int64) error {
-	work := c.table.Cache.Work()
-	bytes = min(bytes, work.Spare())
-	lease := work.Charge(bytes)
-	defer lease.Release()
+	bytes = min(bytes, c.table.Cache.Work().Spare())
 	_, err := c.run(ctx, Options{Workers: workers, MemoryBytes: bytes})
 	return err
+}
+
+// memoryFor estimates what merging some groups takes of the budget. The caches drop that much, so the frequent merges
+// of a few small files must not claim all that they are allowed.
+func (c *compactor) memoryFor(groups []*group) int64 {
+	const expansion = 8 // for a file, its decoded rows, and its copy
+	var bytes float64
+	for _, g := range groups {
+		for _, f := range c.filesOf(g) {
+			bytes += expansion*float64(f.bytes) + sortBytes*float64(f.rows)
+		}
+	}
+	return int64(min(bytes, float64(c.o.MemoryBytes)))
 }
 
 func (c *compactor) isHeavy(bytes int64) bool { return bytes >= c.o.TargetBytes/heavyShare }

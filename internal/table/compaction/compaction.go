@@ -303,6 +303,10 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 			c.closeMoves(g)
 		}
 	}()
+	if c.automatic {
+		lease := c.table.Cache.Work().Charge(c.memoryFor(groups))
+		defer lease.Release()
+	}
 	c.trailRoom.Store(c.o.MemoryBytes / 4)
 	share := c.o.MemoryBytes / int64(min(c.o.Workers, len(groups)))
 	merge := c.merge

@@ -181,3 +181,14 @@ func TestPartitionsShareTheDisk(t *testing.T) {
 		t.Errorf("%d groups are sorted for one commit", n)
 	}
 }
+
+func TestSmallMergesLeaveTheCachesTheirMemory(t *testing.T) {
+	c := &compactor{o: Options{MemoryBytes: autoMemory}}
+	memoryFor := func(size int64) int64 {
+		return c.memoryFor([]*group{newGroup(&action.Add{Size: size}, &action.Add{Size: size})})
+	}
+	small, large := memoryFor(10<<10), memoryFor(1<<61)
+	if small < 20<<10 || small > 1<<20 || large != autoMemory {
+		t.Errorf("small files take %d bytes, and large ones %d", small, large)
+	}
+}
