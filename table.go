@@ -120,6 +120,7 @@ func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*
 		CacheDir:      o.CacheDir,
 		MaxDiskBytes:  o.MaxDiskBytes,
 		OnError:       o.OnError,
+		Logger:        o.Logger,
 	})
 	t.upkeep.init(store, o.Log, stated)
 	t.live = t.state.Table()

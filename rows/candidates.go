@@ -61,7 +61,6 @@ func (m *Matcher) candidates(
 			found.Values[i] = b.Of(c)
 		}
 		found.First, found.Live = rows.first, s.wanted(rows)
-		s.cursor.Detach()
 		if !emit(&found) {
 			return errStopped
 		}

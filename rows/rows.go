@@ -188,6 +188,9 @@ func (m *Matcher) hits(ctx context.Context, f *File, emit func(Hit) bool) error 
 type visitor func(s *scan, b *block, rows rowRange, reads []int) error
 
 // scan visits all rows that some read may match, going by the statistics in the file.
+//
+// It holds memory of the file's budget meanwhile, so visit must not wait for more. Programs can't: only the files that
+// a table opens for itself have a budget.
 func (m *Matcher) scan(ctx context.Context, f *File, visit visitor) error {
 	if m.program == nil {
 		return ctx.Err()
@@ -230,7 +233,11 @@ func (s *scan) plan(ctx context.Context, groups []*wantedGroup) ([]*datacolumn.P
 		}
 		candidates += wanted[i].Runs.Count()
 	}
-	return s.parquet.ForSearch().Plan(ctx, s.dataColumns(), wanted, s.parquet.ShortRange(candidates))
+	file := s.parquet.ForSearch()
+	if s.values {
+		file = s.parquet.ForKeys()
+	}
+	return file.Plan(ctx, s.dataColumns(), wanted, s.parquet.ShortRange(candidates))
 }
 
 // blocks divides ranges into the rows that are evaluated at once, each with its reads.
@@ -401,7 +408,6 @@ func (s *scan) block(b *block, rows rowRange, reads []int, emit func(Hit) bool) 
 					continue
 				}
 				hit.Unsure = match == maybe
-				s.cursor.Detach()
 				if !emit(hit) {
 					return errStopped
 				}

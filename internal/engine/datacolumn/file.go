@@ -64,6 +64,15 @@ func (f *File) ForSearch() *File {
 	return &narrow
 }
 
+// ForKeys is like ForSearch for columns of keys. They are worth a place on the local disk, even if they are read whole.
+func (f *File) ForKeys() *File {
+	keys := f.ForSearch()
+	if !f.Small() {
+		keys.File = f.File.Through(f.PageReader())
+	}
+	return keys
+}
+
 // Through returns the same file, but reads it through r, which has the needed pages in memory.
 func (f *File) Through(r io.ReaderAt) *File {
 	through := *f

@@ -40,10 +40,7 @@ func (s *Search) withKeys(f *rows.File, use func(*keyFile) error) error {
 		if p.file, err = datacolumn.Open(f.Data, f.Data.Size(), limits, s.o.Schema, s.o.Rows.Zone); err != nil {
 			return err
 		}
-		p.file = p.file.ForSearch()
-		if !p.file.Small() { // keys are worth a place on the local disk, even if they are many
-			p.file.File = p.file.File.Through(p.file.PageReader())
-		}
+		p.file = p.file.ForKeys()
 		if !p.findColumns(f.PartitionValues) {
 			return errWholeFile // a scan reports what is wrong
 		}

@@ -33,7 +33,8 @@ func byPages(ctx context.Context, s *Search, data rows.Data) ([]Match, error) {
 		return nil, err
 	}
 	o := s.o
-	o.Source.Table, o.Cache = store, filecache.New(budget.New(0, 0).Rows)
+	o.Cache = filecache.New(budget.New(0, 0).Rows)
+	o.Source.Table = o.Cache.Store(store)
 	s = NewSearch(s.set, o)
 	first, err := s.searchPages(ctx, add, nil, false)
 	if err != nil {
@@ -161,5 +162,52 @@ func TestBoundsOfCharValuesHoldWithoutTheirSpaces(t *testing.T) {
 	}
 	if got := withoutPadding("a b  "); got != "a b" {
 		t.Errorf("an ordinary bound becomes %q", got)
+	}
+}
+
+// A change searches hundreds of files at once, and only the budget keeps them from all reading ahead.
+func TestOthersWaitForTheMemoryOfASearch(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	mem := arrowtest.Allocator(t)
+	ids := []arrow.Array{arrayOf(mem, arrow.PrimitiveTypes.Int64, []int{130})}
+	defer releaseAll(ids)
+	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"id","type":"long","nullable":true}]}`, nil, nil)
+	must(err)
+	contents, err := io.ReadAll(writeParquet(t, []arrow.Field{{Name: "id", Type: ids[0].DataType()}}, ids))
+	must(err)
+	cache := filecache.New(budget.New(0, 0).Rows)
+	store := cache.Store(&storetest.Mem{})
+	must(store.Put(t.Context(), "ids.parquet", contents))
+	data, err := store.Open(t.Context(), "ids.parquet")
+	must(err)
+	defer data.Close()
+	s, _ := searchFor(t, table, []string{"id"}, ids, mem)
+	matcher, err := s.pruning()
+	must(err)
+
+	impatient, cancel := context.WithCancel(t.Context())
+	cancel()
+	var waited []bool
+	reserveAll := func() {
+		lease, err := cache.Work().Reserve(impatient, budget.Lookup, budget.Default)
+		lease.Release()
+		waited = append(waited, err != nil)
+	}
+	for _, err := range matcher.Candidates(t.Context(), &rows.File{Data: data}, s.set.columns) {
+		must(err)
+		reserveAll()
+	}
+	for _, err := range matcher.All(t.Context(), &rows.File{Data: data}) {
+		must(err)
+		reserveAll()
+	}
+	reserveAll()
+	if !slices.Equal(waited, []bool{true, true, false}) {
+		t.Errorf("waited for a search by keys, for one by a predicate, and after both: %v", waited)
 	}
 }

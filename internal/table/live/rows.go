@@ -43,8 +43,8 @@ func (s *State) openDisk(tableID string) (err error) {
 	o := diskcache.Options{Table: tableID, Bytes: cmp.Or(s.o.MaxDiskBytes, defaultDiskBytes), DataFiles: true}
 	s.rows.disk, err = diskcache.New(s.log.Guarded(), s.o.CacheDir, o)
 	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
-		slog.Warn("deltaskip: Options.CacheDir can't be used, so the table makes more requests. Choose a folder "+
-			"that the program may write to", "error", err)
+		s.warn(fmt.Sprintf("Options.CacheDir can't be used, so the table makes more requests. Choose a folder "+
+			"that the program may write to: %v", err))
 		return nil
 	}
 	if err != nil {
@@ -53,6 +53,8 @@ func (s *State) openDisk(tableID string) (err error) {
 	s.rows.cache.Disk = s.rows.disk
 	return nil
 }
+
+func (s *State) warn(text string) { cmp.Or(s.o.Logger, slog.Default()).Warn("deltaskip: " + text) }
 
 func (r *rowCache) close() {
 	r.cache.Clear()
@@ -67,7 +69,7 @@ func (s *State) outgrown() {
 	head := s.Head()
 	stored, err := s.Stored(head.Protocol, head.Metadata)
 	if err == nil && len(declared.Keys(stored.Schema)) == 0 && !s.rows.warned.Swap(true) {
-		slog.Warn("deltaskip: the keys of the table don't fit into Options.MaxCacheBytes, so each change and " +
+		s.warn("the keys of the table don't fit into Options.MaxCacheBytes, so each change and " +
 			"lookup by key reads whole columns. Set the table property deltaskip.keys to the key columns, and " +
 			"compact the table")
 	}

@@ -33,6 +33,7 @@ type Options struct {
 	CacheDir                    string
 	MaxDiskBytes                int64
 	OnError                     func(error)
+	Logger                      *slog.Logger
 }
 
 // A State is what a process knows and keeps of a table. It is safe for concurrent use.

@@ -242,14 +242,37 @@ func TestACacheFolderMayBeDeletedOrImpossible(t *testing.T) {
 		}
 
 		var said strings.Builder
-		defer slog.SetDefault(slog.Default())
-		slog.SetDefault(slog.New(slog.NewTextHandler(&said, nil)))
+		o.Logger = slog.New(slog.NewTextHandler(&said, nil))
 		o.CacheDir = filepath.Join(kept[0], "below a file")
 		table, err = deltaskip.Open(t.Context(), storetest.Distant(stored), o)
 		must(t, err)
 		defer table.Close()
 		if got := query(t, table, byKeys(t, "id", 5)); got != "[5]" || !strings.Contains(said.String(), "CacheDir") {
 			t.Errorf("found %s, and the log has %q", got, said.String())
+		}
+	})
+}
+
+// No page excludes the key, and no index fits into memory, so each lookup reads the whole column.
+func TestTheCacheFolderKeepsWholeColumnsOfKeys(t *testing.T) {
+	stored := jobTable(t, "")
+	key, err := records.Batch([]struct{ Payload string }{{"8"}})
+	must(t, err)
+	o := deltaskip.Options{CacheDir: t.TempDir(), MaxCacheBytes: -1, NoMaintenance: true}
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(stored)
+		table, err := deltaskip.Open(t.Context(), store, o)
+		must(t, err)
+		defer table.Close()
+		var read [2]int64
+		for i := range read {
+			_, sent := store.Trips(func() { query(t, table, deltaskip.Query{Keys: key}) })
+			for _, r := range sent {
+				read[i] += r.Bytes
+			}
+		}
+		if read[0]-read[1] < 1<<20 {
+			t.Errorf("the lookups have read %v bytes", read)
 		}
 	})
 }
