@@ -163,6 +163,7 @@ func TestInsertIsNotCalledAgainAfterItsError(t *testing.T) {
 		return nil
 	}
 	work := change.Work{Operation: "WRITE", Reads: []deltaskip.Read{{SQL: "false"}}, Insert: insert}
+	//lint:ignore SA1019 the deprecated call has to keep working
 	if _, err := table.Change(t.Context(), work, deltaskip.ChangeOptions{}); !errors.Is(err, broken) || calls != 1 {
 		t.Errorf("%d calls, %v", calls, err)
 	}

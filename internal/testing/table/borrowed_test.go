@@ -219,6 +219,7 @@ var tableCalls = map[string]func(*lender) error{
 	"Change": func(l *lender) error {
 		l.addKeys()
 		w := change.Work{Operation: "UPDATE", Reads: []deltaskip.Read{{SQL: "true"}}, Find: l.replace}
+		//lint:ignore SA1019 the deprecated call has to keep working
 		return errorOf(l.Change(l.ctx, w, deltaskip.ChangeOptions{}))
 	},
 	"Reader": func(l *lender) error {
