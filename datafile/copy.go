@@ -41,7 +41,7 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 		n, failed = n+r.NumRows(), w.write(r)
 		return failed == nil
 	}
-	err = w.t.read(w.ctx, source, add, o, func(r *fileReader, group int, all span) error {
+	err = w.t.read(w.ctx, source, add, o, func(r *fileReader, group int, all datacolumn.Run) error {
 		size, err := w.copiedBytes(r, group)
 		if err != nil {
 			return err
@@ -49,16 +49,16 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 		if size == 0 {
 			return w.decodeGroup(r, group, all, write)
 		}
-		live := r.live(all)
+		live := r.Wanted.In(all, nil)
 		wanted := int64(live.Count())
 		if wanted == 0 {
 			return nil
 		}
-		g, err := encoder.Load(r.parquet.File, group)
+		g, err := encoder.Load(r.File.File, group)
 		if err != nil {
 			return err
 		}
-		n, failed = n+wanted, w.copyLive(g, r.parquet.Root, size, live)
+		n, failed = n+wanted, w.copyLive(g, r.File.Root, size, live)
 		return failed
 	})
 	switch {
@@ -72,21 +72,21 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 
 // decodeGroup reads a row group that isn't copied as bytes. If its only checksum is that of the whole row group,
 // decodeGroup verifies that first, because the new file would give damaged values a right checksum.
-func (w *Writer) decodeGroup(r *fileReader, group int, all span, emit func(*Rows) bool) error {
-	if !encoder.OnlyLoadVerifies(r.parquet.File) {
+func (w *Writer) decodeGroup(r *fileReader, group int, all datacolumn.Run, emit func(*Rows) bool) error {
+	if !encoder.OnlyLoadVerifies(r.File.File) {
 		return r.readGroup(group, all, emit)
 	}
-	chunks, err := r.parquet.Chunks(group, r.parquet.Leaves...)
+	chunks, err := r.File.Chunks(group, r.File.Leaves...)
 	if err != nil {
 		return err
 	}
 	if bytesOfChunks(chunks) > min(maxCopiedBytes, w.o.MemoryBytes) {
-		if _, err := encoder.Verify(r.parquet.File, group); err != nil {
+		if _, err := encoder.Verify(r.File.File, group); err != nil {
 			return err
 		}
 		return r.readGroup(group, all, emit)
 	}
-	stored, err := encoder.Load(r.parquet.File, group)
+	stored, err := encoder.Load(r.File.File, group)
 	if err != nil {
 		return err
 	}
@@ -96,8 +96,8 @@ func (w *Writer) decodeGroup(r *fileReader, group int, all span, emit func(*Rows
 // through returns a reader that takes the pages of a row group from memory.
 func (r *fileReader) through(stored *leaf.StoredGroup) *fileReader {
 	held := *r
-	held.parquet = r.parquet.Through(stored)
-	held.cursor = nil
+	held.File = r.File.Through(stored)
+	held.Cursor = nil
 	return &held
 }
 
@@ -137,11 +137,11 @@ func (w *Writer) copiedBytes(r *fileReader, group int) (size int64, _ error) {
 		return 0, nil
 	}
 	format, err := w.t.formats.of(w.t.fileTypes, w.t.sorted, nil)
-	if err = cmp.Or(err, w.ctx.Err()); err != nil || !format.CanCopy(r.parquet.File) ||
-		r.parquet.GroupRows(group) > format.Options().RowGroupRows { // it limits the memory that marks rows
+	if err = cmp.Or(err, w.ctx.Err()); err != nil || !format.CanCopy(r.File.File) ||
+		r.File.GroupRows(group) > format.Options().RowGroupRows { // it limits the memory that marks rows
 		return 0, err
 	}
-	chunks, err := r.parquet.Chunks(group, r.parquet.Leaves...)
+	chunks, err := r.File.Chunks(group, r.File.Leaves...)
 	if err != nil {
 		return 0, err
 	}

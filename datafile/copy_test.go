@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -171,7 +172,7 @@ func TestPatchEncodesOnlyWhatChanges(t *testing.T) {
 	}
 	var got []string
 	o := ReadOptions{Allocator: arrowtest.Allocator(t), Columns: names}
-	err := table.read(t.Context(), rows.Source{Table: store}, add, o, func(r *fileReader, group int, all span) error {
+	err := table.read(t.Context(), rows.Source{Table: store}, add, o, func(r *fileReader, group int, all datacolumn.Run) error {
 		changed, err := p.changed(r, group, all)
 		for _, c := range changed {
 			got = append(got, fmt.Sprint(group, names[c]))

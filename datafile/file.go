@@ -162,14 +162,8 @@ func (f *foreignFile) inspect(ctx context.Context, partition map[string]*string)
 			return nil
 		}
 	}
-	var first int64
-	for g := range f.parquet.RowGroups() {
-		if err := f.readGroup(ctx, g, first); err != nil {
-			return err
-		}
-		first += f.parquet.GroupRows(g)
-	}
-	return nil
+	d := datacolumn.Decoder{File: f.parquet, Columns: f.columns, Allocator: f.o.Allocator}
+	return d.Decode(ctx, f.parquet.AllGroups(), f.addBatch)
 }
 
 // findColumns finds the table's columns in the file, and checks that the file's schema fits.
@@ -204,36 +198,16 @@ func (f *foreignFile) findColumns() error {
 	return nil
 }
 
-// readGroup checks the rows of row group g, the first of which has the given position in the file.
-func (f *foreignFile) readGroup(ctx context.Context, g int, first int64) error {
-	o := datacolumn.GroupOptions{Allocator: f.o.Allocator}
-	group, err := f.parquet.OpenGroup(ctx, g, f.columns, o)
-	if err != nil {
-		return err
+// addBatch calls addRows, and counts the row of an error in the whole file.
+func (f *foreignFile) addBatch(b *datacolumn.Batch) error {
+	r := &storedRows{len: b.Len, columns: b.Arrays}
+	b.Arrays = nil // r replaces some of them, and releases all
+	defer r.release()
+	err := f.addRows(r)
+	if e, ok := errors.AsType[*RowError](err); ok && e.Row >= 0 {
+		e.Row += b.First()
 	}
-	defer group.Close()
-	for at, end := int64(0), f.parquet.GroupRows(g); at < end; {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		r := &storedRows{}
-		if r.len, err = group.Read(at, int(min(readRows, end-at))); err != nil {
-			return err
-		}
-		if r.columns, err = group.Arrays(nil); err != nil {
-			return err
-		}
-		err := f.addRows(r)
-		r.release()
-		if e, ok := errors.AsType[*RowError](err); ok && e.Row >= 0 {
-			e.Row += first + at
-		}
-		if err != nil {
-			return err
-		}
-		at += int64(r.len)
-	}
-	return nil
+	return err
 }
 
 // addRows checks rows of the file. Unless the statistics come from the footer, it takes the rows into account for them.

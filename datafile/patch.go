@@ -98,13 +98,13 @@ func (p *patcher) prepare(patch Patch) error {
 }
 
 // group writes a row group. Before the first one, it checks that all of them can be copied.
-func (p *patcher) group(r *fileReader, group int, all span) error {
-	for g := 0; group == 0 && g < r.parquet.RowGroups(); g++ {
+func (p *patcher) group(r *fileReader, group int, all datacolumn.Run) error {
+	for g := 0; group == 0 && g < r.File.RowGroups(); g++ {
 		if size, err := p.w.copiedBytes(r, g); size == 0 {
 			return cmp.Or(err, errNotCopied)
 		}
 	}
-	stored, err := encoder.Load(r.parquet.File, group)
+	stored, err := encoder.Load(r.File.File, group)
 	if err != nil {
 		return err
 	}
@@ -117,8 +117,8 @@ func (p *patcher) group(r *fileReader, group int, all span) error {
 	for _, c := range changed {
 		fields = append(fields, p.fields[c])
 	}
-	p.next = all.from
-	err = p.w.copyGroup(stored, r.parquet.Root, nil, fields, func(f *partFile) error {
+	p.next = all.From
+	err = p.w.copyGroup(stored, r.File.Root, nil, fields, func(f *partFile) error {
 		f.stats.rows += stored.Rows
 		if len(changed) == 0 {
 			return f.parquet.CopyRowGroup(stored, nil)
@@ -131,7 +131,7 @@ func (p *patcher) group(r *fileReader, group int, all span) error {
 			return cmp.Or(failed, err)
 		})
 	})
-	p.done, _ = slices.BinarySearch(p.positions, all.to)
+	p.done, _ = slices.BinarySearch(p.positions, all.To)
 	return err
 }
 
@@ -139,8 +139,8 @@ func (p *patcher) group(r *fileReader, group int, all span) error {
 // so in the first row, and then its other rows needn't be read.
 //
 // All NaNs count as one value. That loses no bits, because a row group with a NaN isn't copied: it lacks bounds.
-func (p *patcher) changed(r *fileReader, group int, all span) (changed []int, _ error) {
-	end, _ := slices.BinarySearch(p.positions, all.to)
+func (p *patcher) changed(r *fileReader, group int, all datacolumn.Run) (changed []int, _ error) {
+	end, _ := slices.BinarySearch(p.positions, all.To)
 	same := appendRange(nil, 0, len(p.fields))
 	for at, to := p.done, p.done+1; at < end && len(same) > 0; to = end {
 		err := r.only(same, deletionvector.Of(p.positions[at:to]...)).readGroup(group, all, func(old *Rows) bool {
@@ -165,12 +165,12 @@ func (p *patcher) changed(r *fileReader, group int, all span) (changed []int, _ 
 // only returns a reader for some of r's columns, none of which is a partition column. among is as in [ReadOptions].
 func (r *fileReader) only(columns []int, among *deletionvector.Vector) *fileReader {
 	own := *r
-	own.o.Among = among
-	own.columns = nil
-	own.constants = make([]arrow.Array, len(columns))
+	own.Wanted.Among = among
+	own.Columns = nil
+	own.Constants = make([]arrow.Array, len(columns))
 	var fields []arrow.Field
 	for _, c := range columns {
-		own.columns, fields = append(own.columns, r.columns[c]), append(fields, r.schema.Field(c))
+		own.Columns, fields = append(own.Columns, r.Columns[c]), append(fields, r.schema.Field(c))
 	}
 	own.schema = arrow.NewSchema(fields, nil)
 	return &own

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math/bits"
 	"slices"
 	"time"
 
@@ -71,9 +70,6 @@ func (r *Rows) Bytes() (n int64) {
 	return n
 }
 
-// readRows is the number of rows that are read at once, unless they are large.
-const readRows = datacolumn.BatchRows
-
 // Read reads the rows of a data file as the table has them now: its batches have the schema of [Table.ArrowSchema], or
 // the chosen columns. This holds for files of any age, and of any writer. Columns that the file lacks are NULL. A value
 // that can't be read exactly is an error, which names the file and the column.
@@ -82,7 +78,7 @@ const readRows = datacolumn.BatchRows
 // stops at the first error.
 func (t *Table) Read(ctx context.Context, source rows.Source, add *action.Add, o ReadOptions) iter.Seq2[*Rows, error] {
 	return func(yield func(*Rows, error) bool) {
-		err := t.read(ctx, source, add, o, func(r *fileReader, group int, all span) error {
+		err := t.read(ctx, source, add, o, func(r *fileReader, group int, all datacolumn.Run) error {
 			return r.readGroup(group, all, func(r *Rows) bool { return yield(r, nil) })
 		})
 		if err != nil && !errors.Is(err, errStopped) {
@@ -97,7 +93,7 @@ var errStopped = errors.New("stopped")
 // read opens a data file, and calls visit for each row group with its rows.
 func (t *Table) read(
 	ctx context.Context, source rows.Source, add *action.Add, o ReadOptions,
-	visit func(r *fileReader, group int, all span) error,
+	visit func(r *fileReader, group int, all datacolumn.Run) error,
 ) error {
 	o.Allocator, o.Zone = orDefault(o.Allocator), cmp.Or(o.Zone, t.zone)
 	file, closeFile, err := source.Open(ctx, add)
@@ -110,11 +106,10 @@ func (t *Table) read(
 	if err := leaf.Guard(func() error { return r.open(source.Limits) }); err != nil {
 		return err
 	}
-	defer func() { r.cursor.Close() }()
 	var first int64
-	for g := range r.parquet.RowGroups() {
-		end := first + r.parquet.GroupRows(g)
-		if err := visit(r, g, span{first, end}); err != nil {
+	for g := range r.File.RowGroups() {
+		end := first + r.File.GroupRows(g)
+		if err := visit(r, g, datacolumn.Run{From: first, To: end}); err != nil {
 			return err
 		}
 		first = end
@@ -124,65 +119,52 @@ func (t *Table) read(
 
 // A fileReader reads one data file.
 type fileReader struct {
-	t       *Table
-	ctx     context.Context
-	o       ReadOptions
-	add     *action.Add
-	file    *rows.File
-	parquet *datacolumn.File
+	t    *Table
+	ctx  context.Context
+	o    ReadOptions
+	add  *action.Add
+	file *rows.File
 
-	schema  *arrow.Schema        // of the result
-	columns []*datacolumn.Column // those of the result, nil for partition columns; then those of row tracking
-	// constants is parallel to the result. It has partition values, as arrays of length 1; nil for other columns.
-	constants    []arrow.Array
-	ids, commits *tracked // nil unless asked for, or if the file has none
-
-	selected *rows.Selection // the wanted rows; nil means those of o.Among that aren't deleted
-	// cursor is nil unless o.Among has few rows. Callers that read more have reserved memory for the whole file.
-	cursor *datacolumn.Cursor
-
-	group   *datacolumn.Group // nil until the current row group has a wanted row
-	noIndex bool              // the file's page index is wrong
-	wanted  []uint64          // buffer for live
-	kept    []int             // buffer: the wanted rows among those that were read
+	// Decoder has the columns of the result, and then those of row tracking. It has a cursor only if o.Among has few
+	// rows. Callers that read more have reserved memory for the whole file.
+	datacolumn.Decoder
+	schema       *arrow.Schema // of the result
+	ids, commits *tracked      // nil unless asked for, or if the file has none
 }
 
 func (r *fileReader) release() {
-	r.closeGroup()
-	datacolumn.Release(r.constants)
-}
-
-func (r *fileReader) closeGroup() {
-	r.group.Close()
-	r.group = nil
+	r.Cursor.Close()
+	datacolumn.Release(r.Constants)
 }
 
 func (r *fileReader) open(l rows.Limits) (err error) {
 	limits := leaf.Limits{MaxFooterBytes: l.MaxFooterBytes, MaxPageBytes: l.MaxPageBytes, MaxRows: l.MaxRows}
-	if r.parquet, err = datacolumn.Open(r.file.Data, r.file.Data.Size(), limits, r.t.schema, r.o.Zone); err != nil {
+	if r.File, err = datacolumn.Open(r.file.Data, r.file.Data.Size(), limits, r.t.schema, r.o.Zone); err != nil {
 		return err
 	}
 	if err := r.prepare(); err != nil {
 		return err
 	}
-	if r.o.Among == nil || r.o.Among.Cardinality() > datacolumn.MaxSparse(r.parquet.Rows) {
+	among := r.Wanted.Among
+	if among == nil || among.Cardinality() > datacolumn.MaxSparse(r.File.Rows) {
 		return nil
 	}
-	wanted := r.parquet.GroupsOf(datacolumn.RunsOf(r.o.Among))
-	plans, err := r.parquet.Plan(r.ctx, r.columns, wanted, true)
-	r.cursor = datacolumn.NewCursor(plans)
+	wanted := r.File.GroupsOf(datacolumn.RunsOf(among))
+	plans, err := r.File.Plan(r.ctx, r.Columns, wanted, true)
+	r.Cursor = datacolumn.NewCursor(plans)
 	return err
 }
 
 // prepare checks the vectors against the footer, and finds the columns.
 func (r *fileReader) prepare() (err error) {
-	for _, v := range []*deletionvector.Vector{r.file.Deleted, r.o.Among} {
-		if last, ok := v.Max(); ok && last >= r.parquet.Rows {
-			return fmt.Errorf("a vector names row %d of a file with %d rows", last, r.parquet.Rows)
-		}
+	r.Allocator = r.o.Allocator
+	r.Gathers = true
+	r.Wanted = datacolumn.Mask{Among: r.o.Among, Deleted: r.file.Deleted}
+	if err := r.Wanted.Check(r.File); err != nil {
+		return err
 	}
 	if r.o.Among != nil {
-		r.o.Among = r.o.Among.AndNot(r.file.Deleted)
+		r.Wanted = datacolumn.Mask{Among: r.o.Among.AndNot(r.file.Deleted)}
 	}
 	if err := r.chooseColumns(); err != nil {
 		return err
@@ -212,7 +194,7 @@ func (r *fileReader) chooseColumns() error {
 		}
 		i := indexOf(r.t.columns, name)
 		if i < 0 { // as in ArrowSchema, the column is left out, unless that would lose values
-			node, err := r.parquet.Child(r.parquet.Root, c.Field)
+			node, err := r.File.Child(r.File.Root, c.Field)
 			if err == nil && (r.o.Columns != nil || node != nil && c.Type.Kind != schema.Void) {
 				err = fmt.Errorf("the column has type %s, which Arrow lacks", c.Type)
 			}
@@ -229,13 +211,13 @@ func (r *fileReader) chooseColumns() error {
 		if c.Partition {
 			constant, err = r.t.partitionValue(c, r.add.PartitionValues, r.o.Zone, r.o.Allocator)
 		} else {
-			column, err = r.t.fileColumn(r.parquet, c, i)
+			column, err = r.t.fileColumn(r.File, c, i)
 		}
 		if err != nil {
 			return err
 		}
-		r.columns = append(r.columns, column)
-		r.constants = append(r.constants, constant)
+		r.Columns = append(r.Columns, column)
+		r.Constants = append(r.Constants, constant)
 		chosen = append(chosen, r.t.arrow.Field(i))
 	}
 	r.schema = arrow.NewSchema(chosen, nil)
@@ -270,123 +252,33 @@ func (t *Table) fileColumn(f *datacolumn.File, c *schema.Column, i int) (*dataco
 }
 
 // readGroup reads row group g, which has the given rows of the file.
-func (r *fileReader) readGroup(g int, all span, emit func(*Rows) bool) error {
-	defer r.closeGroup()
-	for at := all.from; ; {
-		if err := r.ctx.Err(); err != nil {
-			return err
-		}
-		var batch *Rows
-		var spans []span
+func (r *fileReader) readGroup(g int, all datacolumn.Run, emit func(*Rows) bool) error {
+	return r.Decode(r.ctx, datacolumn.WholeGroup(g, all), func(b *datacolumn.Batch) error {
+		var some *Rows
 		err := leaf.Guard(func() (err error) {
-			if spans, err = r.readSpans(g, all, at); err == nil && len(spans) > 0 {
-				batch, err = r.rows(spans)
-			}
+			some, err = r.rows(b)
 			return err
 		})
-		// Some writers' page indexes are wrong, and their pages are right.
-		if errors.Is(err, leaf.ErrIndex) && !r.noIndex {
-			r.noIndex = true
-			r.closeGroup()
-			continue
-		}
-		if err != nil || batch == nil {
+		if err != nil {
 			return err
 		}
-		r.cursor.Detach()
-		more := emit(batch)
-		batch.Release()
-		if !more {
+		defer some.Release()
+		r.Cursor.Detach()
+		if !emit(some) {
 			return errStopped
 		}
-		at = spans[len(spans)-1].to
-	}
+		return nil
+	})
 }
 
-// readSpans reads the spans of the next batch, from row at on. It returns none if no other row of the row group is
-// wanted.
-func (r *fileReader) readSpans(g int, all span, at int64) (spans []span, err error) {
-	for r.group == nil || r.group.Room() > 0 {
-		next := r.next(at, all.to)
-		if next.empty() {
-			break
-		}
-		if r.group == nil {
-			if r.group, err = r.openGroup(g); err != nil {
-				return nil, err
-			}
-		}
-		n, err := r.group.Read(next.from-all.from, min(int(next.to-next.from), r.group.Room()))
-		if err != nil {
-			return nil, err
-		}
-		at = next.from + int64(n)
-		spans = append(spans, span{next.from, at})
-		if at < next.to { // the rows are large
-			break
-		}
-	}
-	return spans, nil
-}
-
-// openGroup begins to read the wanted rows of row group g.
-func (r *fileReader) openGroup(g int) (*datacolumn.Group, error) {
-	skips := r.o.Among != nil || r.selected != nil && r.selected.Count() < r.selected.Len
-	o := datacolumn.GroupOptions{Allocator: r.o.Allocator, UseIndex: skips && !r.noIndex}
-	o.Codes = o.UseIndex
-	if r.cursor != nil {
-		return r.cursor.OpenGroup(r.ctx, g, r.columns, o)
-	}
-	return r.parquet.OpenGroup(r.ctx, g, r.columns, o)
-}
-
-// rows returns the wanted rows of the spans that were read.
-func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
-	var positions []int64 // only if they are needed
+// rows returns a batch as the caller gets it.
+func (r *fileReader) rows(b *datacolumn.Batch) (_ *Rows, err error) {
+	var positions []int64
 	if r.o.Positions || r.o.Tracking {
-		positions = make([]int64, 0, spans[0].to-spans[0].from)
+		positions = b.Positions()
 	}
-	read, wanted := 0, 0
-	for _, s := range spans {
-		read, wanted = read+int(s.to-s.from), wanted+int(r.live(s).Count())
-	}
-	kept, before := r.kept[:0], 0
-	if wanted < read {
-		kept = slices.Grow(kept, wanted+wanted/4)
-	}
-	for _, s := range spans {
-		if wanted == read && positions == nil {
-			break
-		}
-		for word, bitmap := range r.live(s) {
-			for ; bitmap != 0; bitmap &= bitmap - 1 {
-				i := 64*word + bits.TrailingZeros64(bitmap)
-				kept = append(kept, before+i)
-				if positions != nil {
-					positions = append(positions, s.from+int64(i))
-				}
-			}
-		}
-		before += int(s.to - s.from)
-	}
-	r.kept = kept
-	if wanted == read {
-		kept = nil
-	}
-	arrays, err := r.group.Arrays(kept)
-	if err != nil {
-		return nil, err
-	}
-	defer datacolumn.Release(arrays)
-	for i, a := range arrays {
-		if a != nil {
-			continue
-		}
-		if arrays[i], err = datacolumn.Repeat(r.constants[i], wanted, r.o.Allocator); err != nil {
-			return nil, err
-		}
-	}
-	result := &Rows{RecordBatch: array.NewRecordBatch(r.schema, arrays[:len(r.constants)], int64(wanted))}
+	arrays := b.Arrays
+	result := &Rows{RecordBatch: array.NewRecordBatch(r.schema, arrays[:len(r.Constants)], int64(b.Len))}
 	if result.IDs, err = r.ids.of(positions, arrays, r.o.Allocator); err == nil {
 		result.CommitVersions, err = r.commits.of(positions, arrays, r.o.Allocator)
 	}
@@ -395,10 +287,10 @@ func (r *fileReader) rows(spans []span) (_ *Rows, err error) {
 		return nil, err
 	}
 	if r.o.Positions {
-		b := array.NewInt64Builder(r.o.Allocator)
-		defer b.Release()
-		b.AppendValues(positions, nil)
-		result.Positions = b.NewInt64Array()
+		builder := array.NewInt64Builder(r.o.Allocator)
+		defer builder.Release()
+		builder.AppendValues(positions, nil)
+		result.Positions = builder.NewInt64Array()
 	}
 	return result, nil
 }

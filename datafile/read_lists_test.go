@@ -148,8 +148,8 @@ func (f listFile) check(t *testing.T, whole arrow.RecordBatch, among ...int64) (
 		read += got.NumRows()
 		return !t.Failed()
 	}
-	err := f.table.read(t.Context(), source, add, o, func(r *fileReader, group int, all span) error {
-		defer func() { gaveUp = r.noIndex }()
+	err := f.table.read(t.Context(), source, add, o, func(r *fileReader, group int, all datacolumn.Run) error {
+		defer func() { gaveUp = r.NoIndex }()
 		return r.readGroup(group, all, compare)
 	})
 	if err != nil || read != o.Among.Cardinality() {

@@ -24,7 +24,8 @@ func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (
 	o.Zone = cmp.Or(o.Zone, t.zone)
 	o.Among = nil
 	file, parquet := search.File()
-	r := &Reader{fileReader{t: t, o: o, add: add, file: file, parquet: parquet.Reopen(t.schema, o.Zone)}}
+	r := &Reader{fileReader{t: t, o: o, add: add, file: file}}
+	r.r.File = parquet.Reopen(t.schema, o.Zone)
 	if err := leaf.Guard(r.r.prepare); err != nil {
 		r.Close()
 		return nil, fmt.Errorf("datafile: %w", err)
@@ -36,13 +37,13 @@ func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (
 func (r *Reader) Close() { r.r.release() }
 
 // Columns returns what Read decodes of the file that [rows.Search.File] returns.
-func (r *Reader) Columns() []*datacolumn.Column { return r.r.columns }
+func (r *Reader) Columns() []*datacolumn.Column { return r.r.Columns }
 
 // Extents returns the bytes that Read needs for some rows.
 func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err error) {
 	err = leaf.Guard(func() error {
 		wanted := datacolumn.GroupRuns{Number: selected.Group, Runs: datacolumn.RowSet(selected.Rows).Runs()}
-		plans, err := r.r.parquet.Plan(context.Background(), r.r.columns, []datacolumn.GroupRuns{wanted}, false)
+		plans, err := r.r.File.Plan(context.Background(), r.r.Columns, []datacolumn.GroupRuns{wanted}, false)
 		if err == nil {
 			extents = plans[0].Ranges()
 		}
@@ -58,12 +59,16 @@ func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err e
 // Read reads the file through it, and reads nothing ahead.
 func (r *Reader) Read(ctx context.Context, selected *rows.Selection, fetched io.ReaderAt) iter.Seq2[*Rows, error] {
 	return func(yield func(*Rows, error) bool) {
-		own := r.r
-		own.ctx, own.selected = ctx, selected
-		if fetched != nil {
-			own.parquet = own.parquet.Through(fetched)
+		if len(selected.Rows) == 0 {
+			return
 		}
-		all := span{selected.First, selected.First + selected.Len}
+		own := r.r
+		own.ctx = ctx
+		own.Wanted = datacolumn.Mask{Set: selected.Rows, First: selected.First}
+		if fetched != nil {
+			own.File = own.File.Through(fetched)
+		}
+		all := datacolumn.Run{From: selected.First, To: selected.First + selected.Len}
 		err := own.readGroup(selected.Group, all, func(r *Rows) bool { return yield(r, nil) })
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(nil, fmt.Errorf("datafile: %w", err))

@@ -30,16 +30,16 @@ type tracked struct {
 func (r *fileReader) tracked(property string, initial *int64, step int64) (*tracked, error) {
 	name := r.t.schema.Configuration[property]
 	v := &tracked{name: schema.QuoteName(name), column: -1, initial: initial, step: step}
-	node, err := r.parquet.Child(r.parquet.Root, &schema.Field{PhysicalName: name})
+	node, err := r.File.Child(r.File.Root, &schema.Field{PhysicalName: name})
 	if err != nil {
 		return nil, err
 	}
 	if name != "" && node != nil {
-		stored, err := r.parquet.Values(node, schema.Type{Kind: schema.Long}, arrow.PrimitiveTypes.Int64, v.name)
+		stored, err := r.File.Values(node, schema.Type{Kind: schema.Long}, arrow.PrimitiveTypes.Int64, v.name)
 		if err != nil {
 			return nil, err
 		}
-		v.column, r.columns = len(r.columns), append(r.columns, stored)
+		v.column, r.Columns = len(r.Columns), append(r.Columns, stored)
 	}
 	if v.column < 0 && initial == nil {
 		return nil, nil

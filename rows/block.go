@@ -1,8 +1,6 @@
 package rows
 
 import (
-	"context"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -10,14 +8,18 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 )
 
-// A block holds the values of consecutive rows of a row group, by column. It reads the row group from front to back.
+// A block holds the values of consecutive rows, by column.
 type block struct {
 	cell.Row // the arrays, which are parallel to scan.columns, and the current row in them
-	scan     *scan
-	group    *datacolumn.Group
-	start    int64 // first row of the row group, counted in the file
-	n        int   // number of rows
+	batch    *datacolumn.Batch
 }
+
+func (s *scan) blockOf(b *datacolumn.Batch) *block {
+	return &block{Row: cell.Row{Columns: s.Matcher.columns, Arrays: b.Arrays}, batch: b}
+}
+
+// position returns where the current row is in the file.
+func (b *block) position() int64 { return b.batch.First() + int64(b.Index) }
 
 // dataColumns returns the columns as the file has them; nil for partition columns.
 func (s *scan) dataColumns() []*datacolumn.Column {
@@ -28,47 +30,13 @@ func (s *scan) dataColumns() []*datacolumn.Column {
 	return columns
 }
 
-// newBlock prepares to read row group g, whose first row in the file is start.
-func (s *scan) newBlock(ctx context.Context, g int, start int64, o datacolumn.GroupOptions) (*block, error) {
-	o.Allocator = s.o.Allocator
-	open := s.parquet.OpenGroup
-	if s.cursor != nil {
-		open = s.cursor.OpenGroup
+// decoder returns a decoder for the columns of the scan.
+func (s *scan) decoder(wanted datacolumn.Mask) *datacolumn.Decoder {
+	d := &datacolumn.Decoder{File: s.parquet, Columns: s.dataColumns(), Allocator: s.o.Allocator, Wanted: wanted}
+	for i := range s.columns {
+		d.Constants = append(d.Constants, s.columns[i].constant)
 	}
-	group, err := open(ctx, g, s.dataColumns(), o)
-	if err != nil {
-		return nil, err
-	}
-	return &block{Row: cell.Row{Columns: s.Matcher.columns}, scan: s, group: group, start: start}, nil
-}
-
-func (b *block) close() {
-	datacolumn.Release(b.Arrays)
-	b.group.Close()
-}
-
-// load reads the given rows. They must not precede the rows of the previous call.
-func (b *block) load(rows rowRange) (err error) {
-	datacolumn.Release(b.Arrays)
-	b.Arrays, b.n = nil, int(rows.end-rows.first)
-	for at := rows.first; at < rows.end; {
-		n, err := b.group.Read(at-b.start, int(rows.end-at))
-		if err != nil {
-			return err
-		}
-		at += int64(n)
-	}
-	if b.Arrays, err = b.group.Arrays(nil); err != nil {
-		return err
-	}
-	for i := range b.scan.columns {
-		if c := &b.scan.columns[i]; c.constant != nil {
-			if b.Arrays[i], err = datacolumn.Repeat(c.constant, b.n, b.scan.o.Allocator); err != nil {
-				return datacolumn.ColumnError(c.String(), err)
-			}
-		}
-	}
-	return nil
+	return d
 }
 
 // evaluate sets s.may: for each read, the rows of the block that may match.
@@ -86,7 +54,7 @@ func (s *scan) withFacts(b *block, f func(*colstats.Batch) error) error {
 			if c.Column != d.Column || c.upper == nil {
 				continue
 			}
-			most, err := datacolumn.Repeat(c.upper, b.n, s.o.Allocator)
+			most, err := datacolumn.Repeat(c.upper, b.batch.Len, s.o.Allocator)
 			if err != nil {
 				return err
 			}
@@ -94,7 +62,7 @@ func (s *scan) withFacts(b *block, f func(*colstats.Batch) error) error {
 			upper[i] = most
 		}
 	}
-	batch, err := colstats.BatchBetween(layout, b.n, values, upper)
+	batch, err := colstats.BatchBetween(layout, b.batch.Len, values, upper)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -38,7 +37,6 @@ func (m *Matcher) candidates(
 	ctx context.Context, f *File, columns []*schema.Column, emit func(*Candidates) bool,
 ) error {
 	wider := *m
-	wider.values = true
 	wider.columns = slices.Clone(m.columns)
 	for _, c := range columns {
 		if !slices.Contains(wider.columns, c) { // binding a predicate can remove a column from it
@@ -46,21 +44,14 @@ func (m *Matcher) candidates(
 		}
 	}
 	found := Candidates{Values: make([]arrow.Array, len(columns))}
-	return wider.scan(ctx, f, func(s *scan, b *block, rows rowRange, _ []int) error {
-		err := leaf.Guard(func() error {
-			if err := s.exact(columns); err != nil {
-				return err
-			}
-			return b.load(rows)
-		})
-		if err != nil {
+	return wider.scan(ctx, f, func(s *scan, b *block) error {
+		if err := s.exact(columns); err != nil {
 			return err
 		}
-		f.Evaluated += rows.end - rows.first
 		for i, c := range columns {
 			found.Values[i] = b.Of(c)
 		}
-		found.First, found.Live = rows.first, s.wanted(rows)
+		found.First, found.Live = b.batch.First(), b.batch.Wanted()
 		if !emit(&found) {
 			return errStopped
 		}

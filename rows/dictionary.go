@@ -62,7 +62,8 @@ func splitRead(read *predicate.Predicate) conditions {
 
 // filterByDictionaries removes rows for which a condition is not TRUE. It reports whether all other rows are known to
 // match.
-func (s *scan) filterByDictionaries(ctx context.Context, rows *Selection, o datacolumn.GroupOptions) (bool, error) {
+func (s *scan) filterByDictionaries(ctx context.Context, rows *Selection) (bool, error) {
+	o := datacolumn.GroupOptions{Allocator: s.o.Allocator, UseIndex: rows.Count() < rows.Len, Codes: true}
 	all := s.conditions()
 	decided := all.complete
 	for _, c := range all.list {
@@ -94,14 +95,13 @@ func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o dataco
 	if coded, err := s.parquet.Coded(rows.Group, source.data); !coded {
 		return false, err
 	}
-	o.Codes = true
 	group, err := s.parquet.OpenGroup(ctx, rows.Group, []*datacolumn.Column{source.data}, o)
 	if err != nil {
 		return false, err
 	}
 	defer group.Close()
 	n, err := group.Codes()
-	if err != nil || int64(n) > max(rows.Count(), filterRows) { // evaluating the rows is less work
+	if err != nil || int64(n) > max(rows.Count(), datacolumn.BatchRows) { // evaluating the rows is less work
 		return false, err
 	}
 	switch matches, ok := s.judgeCodes(ctx, c, group, n); {
@@ -120,7 +120,7 @@ func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o dataco
 func (s *scan) judgeCodes(ctx context.Context, c condition, group *datacolumn.Group, n int) (matches []byte, ok bool) {
 	s.matches = slices.Grow(s.matches[:0], n)
 	for matches = s.matches; len(matches) < n; {
-		values, err := group.Decode(len(matches), min(n-len(matches), filterRows))
+		values, err := group.Decode(len(matches), min(n-len(matches), datacolumn.BatchRows))
 		if err != nil {
 			return nil, false
 		}
@@ -166,14 +166,23 @@ func (s *scan) appendMatches(dst []byte, c condition, values arrow.Array) (_ []b
 
 // keepCodes removes the rows whose code doesn't match.
 func keepCodes(ctx context.Context, group *datacolumn.Group, matches *leaf.CodeSet, rows *Selection) error {
-	return eachRun(ctx, rows, func(from, n int64, set datacolumn.RowSet) error {
-		codes, err := group.ReadCodes(from, int(n))
+	mask := datacolumn.Mask{Set: rows.Rows}
+	var others datacolumn.RowSet
+	for rest := (datacolumn.Run{To: rows.Len}); ctx.Err() == nil; {
+		r := mask.Next(rest)
+		if r.Len() == 0 {
+			return nil
+		}
+		codes, err := group.ReadCodes(r.From, int(r.Len()))
 		if err != nil {
 			return err
 		}
-		for word := range set {
-			set[word] &^= matches.Match(codes[64*word : min(64*word+64, len(codes))])
+		others = mask.In(r, others)
+		for word := range others {
+			others[word] &^= matches.Match(codes[64*word : min(64*word+64, len(codes))])
 		}
-		return nil
-	})
+		mask.Set.Remove(r.From, others)
+		rest.From = r.To
+	}
+	return ctx.Err()
 }

@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -40,7 +42,6 @@ type Matcher struct {
 	program *vectorized.Program    // all reads, compiled; nil if there are none
 	columns []*schema.Column       // columns of all reads, without duplicates
 	table   *schema.Table
-	values  bool // the caller compares the values itself, see Candidates
 	o       Options
 
 	conditions func() conditions // of the only read, for a [Search]
@@ -87,6 +88,8 @@ type File struct {
 	// ended.
 	Evaluated int64
 }
+
+func (f *File) mask() datacolumn.Mask { return datacolumn.Mask{Among: f.Among, Deleted: f.Deleted} }
 
 // Data is an open parquet file.
 type Data interface {
@@ -151,11 +154,9 @@ type scan struct {
 	*Matcher
 	file     *File
 	parquet  *datacolumn.File
-	likely   bool               // the row group has probably passed the same statistics in the log
-	columns  []columnSource     // parallel to Matcher.columns
-	cursor   *datacolumn.Cursor // nil if the caller fetches the pages
-	may      [][]uint64         // by read: which files or rows of the latest evaluation may match
-	*buffers                    // nil after putBuffers
+	columns  []columnSource // parallel to Matcher.columns
+	may      [][]uint64     // by read: which rows of the current block may match
+	*buffers                // nil after putBuffers
 }
 
 // buffers are reused from file to file, because most files take less time to search than new memory takes to fill.
@@ -179,25 +180,20 @@ func (s *scan) putBuffers() {
 
 // hits calls emit for each hit, until emit returns false.
 func (m *Matcher) hits(ctx context.Context, f *File, emit func(Hit) bool) error {
-	return m.scan(ctx, f, func(s *scan, b *block, rows rowRange, reads []int) error {
-		return s.block(b, rows, reads, emit)
-	})
+	return m.scan(ctx, f, func(s *scan, b *block) error { return s.emitHits(b, emit) })
 }
-
-// A visitor looks at a block of rows that the given reads may match. It loads the rows itself.
-type visitor func(s *scan, b *block, rows rowRange, reads []int) error
 
 // scan visits all rows that some read may match, going by the statistics in the file.
 //
 // It holds memory of the file's budget meanwhile, so visit must not wait for more. Programs can't: only the files that
 // a table opens for itself have a budget.
-func (m *Matcher) scan(ctx context.Context, f *File, visit visitor) error {
+func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) error) error {
 	if m.program == nil {
 		return ctx.Err()
 	}
 	s := m.newScan(f)
 	defer s.release()
-	var groups []*wantedGroup
+	var groups []datacolumn.GroupRuns
 	var plans []*datacolumn.Plan
 	err := leaf.Guard(func() (err error) {
 		if err := s.open(); err != nil {
@@ -206,70 +202,30 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit visitor) error {
 		if groups, err = s.selectRows(ctx); err != nil {
 			return err
 		}
-		plans, err = s.plan(ctx, groups)
+		sparse := s.parquet.ShortRange(datacolumn.CountRows(groups))
+		plans, err = s.parquet.ForSearch().Plan(ctx, s.dataColumns(), groups, sparse)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	s.cursor = datacolumn.NewCursor(plans)
-	defer s.cursor.Close()
-	for i, g := range groups {
-		if err := s.visitGroup(ctx, g, plans[i], visit); err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
-}
-
-// plan plans reading the ranges of some row groups.
-func (s *scan) plan(ctx context.Context, groups []*wantedGroup) ([]*datacolumn.Plan, error) {
-	wanted := make([]datacolumn.GroupRuns, len(groups))
-	var candidates int64
-	for i, g := range groups {
-		wanted[i].Number = g.number
-		for rows := range s.blocks(g.ranges) {
-			wanted[i].Runs.Add(rows.first-g.first, rows.end-g.first)
-		}
-		candidates += wanted[i].Runs.Count()
-	}
-	file := s.parquet.ForSearch()
-	if s.values {
-		file = s.parquet.ForKeys()
-	}
-	return file.Plan(ctx, s.dataColumns(), wanted, s.parquet.ShortRange(candidates))
-}
-
-// blocks divides ranges into the rows that are evaluated at once, each with its reads.
-func (s *scan) blocks(ranges []wantedRange) iter.Seq2[rowRange, []int] {
-	return func(yield func(rowRange, []int) bool) {
-		for _, r := range ranges {
-			for at := r.first; at < r.end; at += blockRows {
-				rows := rowRange{at, min(at+blockRows, r.end)}
-				if !s.anyWanted(rows) {
-					continue
-				}
-				if among := s.file.Among; among != nil {
-					first, _ := among.Select(among.Rank(rows.first))
-					last, _ := among.Select(among.Rank(rows.end) - 1)
-					rows = rowRange{first, last + 1}
-				}
-				if !yield(rows, r.reads) {
-					return
-				}
-			}
-		}
-	}
+	d := s.decoder(f.mask())
+	d.Cursor = datacolumn.NewCursor(plans)
+	defer d.Cursor.Close()
+	d.Cursor.Wary = true
+	err = d.Decode(ctx, groups, func(b *datacolumn.Batch) error {
+		f.Evaluated += int64(b.Len)
+		return visit(s, s.blockOf(b))
+	})
+	return cmp.Or(err, ctx.Err())
 }
 
 func (s *scan) open() (err error) {
 	if s.parquet, err = datacolumn.Open(s.file.Data, s.file.Data.Size(), s.o.parquet(), s.table, s.o.Zone); err != nil {
 		return err
 	}
-	for _, v := range []*deletionvector.Vector{s.file.Deleted, s.file.Among} {
-		if last, ok := v.Max(); ok && last >= s.parquet.Rows {
-			return fmt.Errorf("a vector names row %d of a file with %d rows", last, s.parquet.Rows)
-		}
+	if err := s.file.mask().Check(s.parquet); err != nil {
+		return err
 	}
 	s.columns, err = s.resolve()
 	return err
@@ -287,141 +243,56 @@ func (s *scan) release() {
 	}
 }
 
-// A rowRange is a range of rows. It includes first and excludes end.
-type rowRange struct{ first, end int64 }
-
-// blockRows is the number of rows to evaluate at once.
-const blockRows = 4096
-
-// visitGroup visits the ranges of a row group. It only jumps to their pages if that saves much reading.
-// Otherwise it also compares the pages before them with the index.
-func (s *scan) visitGroup(ctx context.Context, g *wantedGroup, plan *datacolumn.Plan, visit visitor) error {
-	o := datacolumn.GroupOptions{Expected: g.indexes}
-	cheap := s.parquet.Small() && (s.parquet.Near() || !plan.Few)
-	if !cheap && (plan.Few || plan.Skipped > plan.Needed) {
-		o = datacolumn.GroupOptions{UseIndex: true}
-	}
-	done, err := s.visitRanges(ctx, g, o, visit)
-	if !errors.Is(err, leaf.ErrIndex) {
+// emitHits emits the hits in a block.
+func (s *scan) emitHits(b *block, emit func(Hit) bool) error {
+	if err := leaf.Guard(func() error { return s.evaluate(b) }); err != nil {
 		return err
 	}
-	// The pages up to done were as their indexes say. After that, the indexes prove nothing.
-	g.ranges = s.unpruned(rowRange{done, g.end})
-	_, err = s.visitRanges(ctx, g, datacolumn.GroupOptions{}, visit)
-	return err
-}
-
-// visitRanges returns the end of the last block that it has visited without an error, or else the start of the row
-// group.
-func (s *scan) visitRanges(
-	ctx context.Context, g *wantedGroup, o datacolumn.GroupOptions, visit visitor,
-) (done int64, err error) {
-	var block *block
-	err = leaf.Guard(func() (err error) {
-		block, err = s.newBlock(ctx, g.number, g.first, o)
-		return err
-	})
-	if err != nil {
-		return g.first, err
-	}
-	defer block.close()
-	done = g.first
-	for rows, reads := range s.blocks(g.ranges) {
-		if err := ctx.Err(); err != nil {
-			return done, err
-		}
-		if err := visit(s, block, rows, reads); err != nil {
-			return done, err
-		}
-		done = rows.end
-	}
-	return done, nil
-}
-
-// anyWanted reports whether some of the rows may be live and in File.Among.
-func (s *scan) anyWanted(rows rowRange) bool {
-	count := func(v *deletionvector.Vector) int64 { return v.Rank(rows.end) - v.Rank(rows.first) }
-	if s.file.Among != nil && count(s.file.Among) == 0 {
-		return false
-	}
-	return count(s.file.Deleted) < rows.end-rows.first
-}
-
-// wanted returns a bitmap of the given rows. Bits are set for live rows that File.Among includes.
-func (s *scan) wanted(rows rowRange) []uint64 {
-	n := int(rows.end - rows.first)
-	live := make([]uint64, (n+63)/64)
-	if s.file.Among != nil {
-		s.file.Among.Bitmap(live, rows.first)
-	} else {
-		for i := range live {
-			live[i] = ^uint64(0)
-		}
-	}
-	if s.file.Deleted.Cardinality() > 0 {
-		deleted := make(datacolumn.RowSet, len(live))
-		s.file.Deleted.Bitmap(deleted, rows.first)
-		datacolumn.RowSet(live).Remove(0, deleted)
-	}
-	if n%64 != 0 {
-		live[n/64] &= 1<<(n%64) - 1
-	}
-	return live
-}
-
-// block emits the hits among the given rows. Only the given reads may match some of them.
-func (s *scan) block(b *block, rows rowRange, reads []int, emit func(Hit) bool) error {
-	err := leaf.Guard(func() error {
-		if err := b.load(rows); err != nil {
-			return err
-		}
-		return s.evaluate(b)
-	})
-	if err != nil {
-		return err
-	}
-	s.file.Evaluated += rows.end - rows.first
-	for word, live := range s.wanted(rows) {
+	var reads []int // that may match one of 64 rows
+	for word, wanted := range b.batch.Wanted() {
 		var candidates uint64
-		for _, read := range reads {
-			candidates |= s.may[read][word] & live
+		reads = reads[:0]
+		for read, may := range s.may {
+			if may[word]&wanted != 0 {
+				candidates |= may[word] & wanted
+				reads = append(reads, read)
+			}
 		}
 		for ; candidates != 0; candidates &= candidates - 1 {
 			b.Index = 64*word + bits.TrailingZeros64(candidates)
-			hit := Hit{Row: rows.first + int64(b.Index)}
-			for _, hit.Read = range reads {
-				if s.may[hit.Read][word]>>(b.Index%64)&1 == 0 {
-					continue
-				}
-				match := maybe
-				err := leaf.Guard(func() (err error) {
-					if s.inDoubt(hit.Read) {
-						return nil
-					}
-					match, err = matches(s.reads[hit.Read], b)
-					return err
-				})
-				if err != nil {
-					return fmt.Errorf("row %d: %w", hit.Row, err)
-				}
-				if match == no {
-					continue
-				}
-				hit.Unsure = match == maybe
-				if !emit(hit) {
-					return errStopped
-				}
-				break
+			read, match, err := s.firstMatch(b, reads)
+			if err != nil {
+				return fmt.Errorf("row %d: %w", b.position(), err)
+			}
+			if match != no && !emit(Hit{Row: b.position(), Read: read, Unsure: match == maybe}) {
+				return errStopped
 			}
 		}
 	}
 	return nil
 }
 
+// firstMatch returns the first of some reads that may match the current row of a block.
+func (s *scan) firstMatch(b *block, reads []int) (read int, match answer, err error) {
+	for _, read = range reads {
+		if !colstats.IsSet(s.may[read], b.Index) {
+			continue
+		}
+		err = leaf.Guard(func() (err error) {
+			match, err = s.decide(b, read)
+			return err
+		})
+		if err != nil || match != no {
+			break
+		}
+	}
+	return read, match, err
+}
+
 // inDoubt reports whether a read depends on a partition value that is not known exactly. Then only the bounds of the
 // value are known, and the read may match.
 func (s *scan) inDoubt(read int) bool {
-	return s.reads[read] != nil && slices.ContainsFunc(s.columns, func(c columnSource) bool {
+	return slices.ContainsFunc(s.columns, func(c columnSource) bool {
 		return c.upper != nil && slices.Contains(s.reads[read].Columns(), c.Column)
 	})
 }
@@ -435,11 +306,15 @@ const (
 	yes
 )
 
-// matches reports whether a predicate is TRUE for the current row of b. The answer is maybe if this engine can't
-// evaluate the predicate.
-func matches(p *predicate.Predicate, b *block) (answer, error) {
+// decide reports whether a read is TRUE for the current row of b. The answer is maybe if this engine can't evaluate
+// the predicate.
+func (s *scan) decide(b *block, read int) (answer, error) {
+	p := s.reads[read]
 	if p == nil {
 		return yes, nil
+	}
+	if s.inDoubt(read) {
+		return maybe, nil
 	}
 	v, err := p.Eval(b)
 	if _, unknown := errors.AsType[*predicate.UnsupportedError](err); unknown {

@@ -26,6 +26,9 @@ type Selection struct {
 // Count returns the number of selected rows.
 func (s *Selection) Count() int64 { return datacolumn.RowSet(s.Rows).Count() }
 
+// all returns where the row group is in the file.
+func (s *Selection) all() datacolumn.Run { return datacolumn.Run{From: s.First, To: s.First + s.Len} }
+
 // An Extent is a range of bytes of a data file, with the fields Offset and Bytes.
 type Extent = ahead.Range
 
@@ -70,21 +73,21 @@ func (x *Search) open() (err error) {
 		return err
 	}
 	x.Groups = s.parquet.RowGroups()
-	s.likely = x.Groups == 1
 	groups, err := s.selectRows(context.Background()) // the file has its own context
 	if err != nil {
 		return err
 	}
 	for _, g := range groups {
-		rows := g.rowRange
-		set, skipped := datacolumn.RowSet(s.wanted(rows)), rows.first
-		for _, r := range append(g.ranges, wantedRange{rowRange: rowRange{rows.end, rows.end}}) {
-			set.Clear(skipped-rows.first, r.first-rows.first)
-			skipped = r.end
+		rows := &Selection{Group: g.Number, First: g.First, Len: s.parquet.GroupRows(g.Number)}
+		set := s.file.mask().In(rows.all(), nil)
+		var end int64
+		for _, r := range g.Runs {
+			set.Clear(end, r.From)
+			end = r.To
 		}
-		if set.Next(0) >= 0 {
-			x.Candidates = append(x.Candidates, &Selection{g.number, rows.first, rows.end - rows.first, set})
-		}
+		set.Clear(end, rows.Len)
+		rows.Rows = set
+		x.Candidates = append(x.Candidates, rows)
 	}
 	return nil
 }
@@ -121,74 +124,45 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 	s := x.s.newScan(x.s.file)
 	defer s.putBuffers()
 	s.parquet, s.columns = x.s.parquet, x.s.columns
-	if s.reads[0] == nil {
+	if s.reads[0] == nil || len(rows.Rows) == 0 {
 		return nil
 	}
-	o := datacolumn.GroupOptions{Allocator: s.o.Allocator}
 	if fetched != nil {
 		s.parquet = s.parquet.Through(fetched)
 	}
-	err := leaf.Guard(func() error {
-		indexed := o
-		indexed.UseIndex = rows.Count() < rows.Len
-		if decided, err := s.filterByDictionaries(ctx, rows, indexed); decided || err != nil {
-			return err
-		}
-		indexed.UseIndex = rows.Count() < rows.Len
-		return s.filter(ctx, rows, indexed)
-	})
-	if errors.Is(err, leaf.ErrIndex) { // some writers' page indexes are wrong, and their pages are right
+	d := s.decoder(datacolumn.Mask{Set: rows.Rows, First: rows.First})
+	d.Restart = func(datacolumn.GroupRuns) {
 		if slices.Contains(x.Candidates, rows) { // the wrong index has chosen these rows, and may have missed some
-			copy(rows.Rows, s.wanted(rowRange{rows.First, rows.First + rows.Len}))
+			copy(rows.Rows, s.file.mask().In(rows.all(), nil))
 		}
-		err = leaf.Guard(func() error { return s.filter(ctx, rows, o) })
 	}
-	if err != nil {
+	if err := leaf.Guard(func() error { return s.filter(ctx, rows, d) }); err != nil {
 		return fmt.Errorf("rows: %w", err)
 	}
 	return nil
 }
 
-// filter evaluates the whole predicate for each row.
-func (s *scan) filter(ctx context.Context, rows *Selection, o datacolumn.GroupOptions) error {
-	b, err := s.newBlock(ctx, rows.Group, rows.First, o)
-	if err != nil {
+// filter evaluates the whole predicate for each row, unless the dictionaries decide.
+func (s *scan) filter(ctx context.Context, rows *Selection, d *datacolumn.Decoder) error {
+	switch decided, err := s.filterByDictionaries(ctx, rows); {
+	case errors.Is(err, leaf.ErrIndex):
+		d.NoIndex = true
+	case decided || err != nil:
 		return err
 	}
-	defer b.close()
-	return eachRun(ctx, rows, func(from, n int64, set datacolumn.RowSet) error {
-		if err := b.load(rowRange{rows.First + from, rows.First + from + n}); err != nil {
+	return d.Decode(ctx, datacolumn.WholeGroup(rows.Group, rows.all()), func(b *datacolumn.Batch) error {
+		others := b.Wanted()
+		if err := s.removeMatches(s.blockOf(b), others); err != nil {
 			return err
 		}
-		return s.removeMatches(b, rows.First+from, set)
+		datacolumn.RowSet(rows.Rows).Remove(b.First()-rows.First, others)
+		return nil
 	})
 }
 
-// filterRows is the number of rows that Filter evaluates at once.
-const filterRows = 8192
-
-// eachRun calls visit for ranges of n rows that cover a selection, with the selected rows among them. The rows that
-// visit leaves in the set are removed from the selection.
-func eachRun(ctx context.Context, rows *Selection, visit func(from, n int64, set datacolumn.RowSet) error) error {
-	all, some := datacolumn.RowSet(rows.Rows), datacolumn.NewRowSet(filterRows)
-	for at := all.Next(0); at >= 0; {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		all.Copy(some, at, min(filterRows, rows.Len-at))
-		_, n := some.FirstRun()
-		if err := visit(at, n, some[:(n+63)/64]); err != nil {
-			return err
-		}
-		all.Remove(at, some[:(n+63)/64])
-		at = all.Next(at + n)
-	}
-	return nil
-}
-
-// removeMatches removes the rows that match from a set of rows of a block, which begins with row first of the file. The
-// kernels decide most rows, and the slow evaluator the rest.
-func (s *scan) removeMatches(b *block, first int64, set datacolumn.RowSet) error {
+// removeMatches removes the rows that match from a set of rows of a block. The kernels decide most rows, and the slow
+// evaluator the rest.
+func (s *scan) removeMatches(b *block, set datacolumn.RowSet) error {
 	var verdicts vectorized.Result
 	err := s.withFacts(b, func(facts *colstats.Batch) (err error) {
 		verdicts, err = s.program.Eval(facts, &s.scratch)
@@ -203,24 +177,17 @@ func (s *scan) removeMatches(b *block, first int64, set datacolumn.RowSet) error
 		}
 		for open := set[word] & verdicts.May[word]; open != 0; open &= open - 1 {
 			b.Index = 64*word + bits.TrailingZeros64(open)
-			switch match, err := s.decide(b); {
+			switch match, err := s.decide(b, 0); {
 			case err != nil:
-				return fmt.Errorf("row %d: %w", first+int64(b.Index), err)
+				return fmt.Errorf("row %d: %w", b.position(), err)
 			case match == maybe:
-				return &UnsureError{Row: first + int64(b.Index), Reason: s.whyUnsure()}
+				return &UnsureError{Row: b.position(), Reason: s.whyUnsure()}
 			case match == yes:
 				set[word] &^= open & -open
 			}
 		}
 	}
 	return nil
-}
-
-func (s *scan) decide(b *block) (answer, error) {
-	if s.inDoubt(0) {
-		return maybe, nil
-	}
-	return matches(s.reads[0], b)
 }
 
 func (s *scan) whyUnsure() string {

@@ -52,34 +52,12 @@ func values(
 		return err
 	}
 	defer s.release()
-	var first int64
-	for g := range s.parquet.RowGroups() {
-		end := first + s.parquet.GroupRows(g)
-		var b *block
-		err := leaf.Guard(func() (err error) {
-			b, err = s.newBlock(ctx, g, first, datacolumn.GroupOptions{})
-			return err
-		})
-		if err != nil {
-			return err
+	return s.decoder(datacolumn.Mask{}).Decode(ctx, s.parquet.AllGroups(), func(b *datacolumn.Batch) error {
+		if !emit(b.Arrays) {
+			return errStopped
 		}
-		for at := first; at < end; at += blockRows {
-			err := ctx.Err()
-			if err == nil {
-				err = leaf.Guard(func() error { return b.load(rowRange{at, min(at+blockRows, end)}) })
-			}
-			if err == nil && !emit(b.Arrays) {
-				err = errStopped
-			}
-			if err != nil {
-				b.close()
-				return err
-			}
-		}
-		b.close()
-		first = end
-	}
-	return nil
+		return nil
+	})
 }
 
 // A Summary is what the footer of a data file says about a column.

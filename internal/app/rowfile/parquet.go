@@ -1,7 +1,6 @@
 package rowfile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,55 +89,17 @@ func (d *parquetDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) er
 		chosen = append(chosen, c)
 	}
 	own := arrow.NewSchema(fields, nil)
-	emitArrays := func(stored []arrow.Array, rows int) error {
-		arrays := make([]arrow.Array, len(stored))
+	decoder := datacolumn.Decoder{File: f, Columns: chosen, Allocator: d.o.Allocator}
+	return decoder.Decode(d.ctx, f.AllGroups(), func(stored *datacolumn.Batch) error {
+		arrays := make([]arrow.Array, len(stored.Arrays))
 		defer datacolumn.Release(arrays)
-		for i, a := range stored {
+		for i, a := range stored.Arrays {
 			arrays[i] = datacolumn.Relabel(a, fields[i].Type)
 		}
-		batch := array.NewRecordBatch(own, arrays, int64(rows))
+		batch := array.NewRecordBatch(own, arrays, int64(stored.Len))
 		defer batch.Release()
 		return known.emitKnown(batch, d.o, emit)
-	}
-	for g := range f.RowGroups() {
-		if err := cmp.Or(d.ctx.Err(), d.decodeGroup(f, g, chosen, emitArrays)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (d *parquetDecoder) decodeGroup(
-	f *datacolumn.File, g int, chosen []*datacolumn.Column, emit func([]arrow.Array, int) error,
-) error {
-	var group *datacolumn.Group
-	defer func() { group.Close() }()
-	for at, end := int64(0), f.GroupRows(g); at < end; {
-		var arrays []arrow.Array
-		var rows int
-		err := leaf.Guard(func() (err error) {
-			if group == nil {
-				group, err = f.OpenGroup(d.ctx, g, chosen, datacolumn.GroupOptions{Allocator: d.o.Allocator})
-			}
-			if err == nil {
-				rows, err = group.Read(at, int(min(end-at, batchRows)))
-			}
-			if err == nil {
-				arrays, err = group.Arrays(nil)
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		err = emit(arrays, rows)
-		datacolumn.Release(arrays)
-		if err != nil {
-			return err
-		}
-		at += int64(rows)
-	}
-	return nil
+	})
 }
 
 // rowGroupBytes bounds the memory of a Parquet writer.

@@ -5,14 +5,11 @@ import "github.com/apache/arrow-go/v18/arrow"
 // Coded reports whether a column of row group g can be read as codes: see [leaf.Chunk.Coded]. A coded Group has
 // GroupOptions.Codes, and only one such column.
 func (f *File) Coded(g int, c *Column) (bool, error) {
-	if c.leaf == nil || !c.isLeaf(c.leaf) {
+	if !c.HasBounds() {
 		return false, nil
 	}
-	found, err := f.Chunks(g, c.Node)
-	if err != nil {
-		return false, ColumnError(c.Name, err)
-	}
-	return found[0].Coded(), nil
+	chunk, err := f.chunkOf(g, c.leaf)
+	return err == nil && chunk.Coded(), err
 }
 
 // isLeaf reports whether the values of a column, which may be nil, are those of a leaf.
@@ -33,7 +30,8 @@ func (g *Group) Decode(first, n int) (arrow.Array, error) {
 	return g.readers[0].decoded(g.readers[0].column.DecodeRange(first, n))
 }
 
-// ReadCodes is like Read for a coded Group, but returns the codes of all n rows. They are valid until the next call.
+// ReadCodes returns the codes of n rows of a coded Group, which follow those of the last call. from is the first row,
+// counted in the row group. The codes are valid until the next call.
 func (g *Group) ReadCodes(from int64, n int) ([]uint32, error) {
 	r := g.readers[0]
 	r.column.Codes = r.column.Codes[:0]

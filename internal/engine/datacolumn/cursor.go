@@ -11,6 +11,9 @@ import (
 // round trip.
 type Cursor struct {
 	Reuse leaf.Reuse // of the pages
+	// Wary is for rows that the page index has chosen. The decoder then only jumps to their pages if that saves much
+	// reading. Otherwise, it also compares the pages before them with the index.
+	Wary bool
 
 	plans []*Plan // from the current one on
 	ready int     // the number of these that lease and held are for
@@ -21,27 +24,39 @@ type Cursor struct {
 // NewCursor returns a cursor before the first plan. The caller closes it.
 func NewCursor(plans []*Plan) *Cursor { return &Cursor{plans: plans} }
 
-// OpenGroup is like [File.OpenGroup] for the row group of a plan. Row groups must be opened in ascending order, each
-// after the one before has been closed.
-func (c *Cursor) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupOptions) (*Group, error) {
+// moveTo prepares row group g, and returns how to open it. Row groups must come in ascending order, each after the one
+// before has been closed.
+func (c *Cursor) moveTo(ctx context.Context, g int, noIndex bool) (_ *File, o GroupOptions, err error) {
 	for c.plans[0].Number < g {
 		c.plans = c.plans[1:]
 		c.ready--
 	}
+	p := c.plans[0]
+	if !noIndex {
+		o.planned = p.chunks
+		o.UseIndex = c.jumps(p)
+		o.checksIndex = !o.UseIndex
+	}
 	if c.ready <= 0 {
 		if err := c.fetch(ctx, o.UseIndex); err != nil {
-			return nil, err
+			return nil, o, err
 		}
 	}
-	p := c.plans[0]
-	file := p.file
 	if c.held != nil && o.UseIndex {
-		file = file.Through(c.held)
+		return p.file.Through(c.held), o, nil
 	}
-	if o.UseIndex {
-		o.planned = p.chunks
+	return p.file, o, nil
+}
+
+// jumps reports whether the decoder goes straight to the pages of a plan.
+func (c *Cursor) jumps(p *Plan) bool {
+	switch {
+	case !c.Wary:
+		return p.Few || p.Runs.Count() < p.file.GroupRows(p.Number)
+	case p.file.Small():
+		return p.Few && !p.file.Near()
 	}
-	return file.OpenGroup(ctx, g, columns, o)
+	return p.Few || p.Skipped > p.Needed
 }
 
 // fetch reserves memory for the current plan, and fetches its pages if the reader jumps to them. Few pages come

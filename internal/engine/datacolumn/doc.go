@@ -1,7 +1,7 @@
 // Package datacolumn brings the values of a table's columns into one form, whether they come from a data file or from a
 // caller.
 //
-//	data file ── Open, Locate, Values ──► Column ── Group.Read ──┐
+//	data file ── Open, Locate, Values ──► Column ─── Decoder ────┐
 //	                                                             ├── Convert ──► the stored form
 //	Arrow array of any representation ── Plain, Take ────────────┘
 //
@@ -13,10 +13,11 @@
 // Scans, lookups, changes, checks and compactions open a data file through one store, that of package filecache, and
 // get a [File]. They read it in three steps.
 //
-// Select. A selector turns a question into [Runs] of rows. Package keys does that for keys, by a binary search in the
-// bounds of pages or by an index in memory. Package rows does it for predicates, with the kernels that also judge
-// files. A predicate that lists the table's keys goes to the first, so the spelling doesn't decide the cost. Footers
-// and page indexes are read once for all callers, and an index only for a column and a row group that need it.
+// Select. A [Selector] turns a question into [Runs] of rows, by the statistics of row groups and then of pages. Its
+// user only says which of these may match. Package keys does that by a binary search, unless it has an index in memory.
+// Package rows does it for predicates, with the kernels that also judge files. A predicate that lists the table's keys
+// goes to the first, so the spelling doesn't decide the cost. Footers and page indexes are read once for all callers,
+// and an index only for a column and a row group that need it.
 //
 // Fetch. [File.Plan] finds the pages of these rows, and their memory. It decides how they arrive by their number,
 // not by who asks. Few pages are requested one by one, and kept decompressed for other readers. More are requested as
@@ -24,13 +25,13 @@
 // that, or is in a local file, is read while it is decoded. A [Cursor] carries out the plans of a file in order. A scan
 // carries them out in parallel. Both first reserve the memory: see package budget.
 //
-// Decode. A [Group] makes batches of about a megabyte, however well the rows were compressed. It checks each page
-// against the index that led to it. If the index is wrong, the caller selects and reads again without it.
+// Decode. A [Decoder] makes batches of about a megabyte, however well the rows were compressed. It checks each page
+// against the index that led to it, and goes on without the index if that is wrong.
 //
 // These alternatives were rejected:
 //
-//   - One selector, with keys as a long IN. Compiling a predicate and building its statistics costs about as much as a
-//     whole lookup, and an upsert needs to know which key each row has.
+//   - Keys as a long IN. Compiling a predicate and building its statistics costs about as much as a whole lookup,
+//     and an upsert needs to know which key each row has.
 //   - Keys for equality on any column. A status or a tenant has a large part of the rows. An index of it would take
 //     memory, and neither dictionaries nor a limit could end the search early.
 //   - All pages through the cache. A scan would decompress a row group before its first batch, and lose the

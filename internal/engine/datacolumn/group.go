@@ -16,13 +16,12 @@ type GroupOptions struct {
 	// UseIndex finds pages by the page index, which is faster if most of them are skipped. Reading then fails with
 	// [leaf.ErrIndex] if the index is wrong.
 	UseIndex bool
-	// Expected has the pages by which the caller has chosen its rows, by leaf: see [leaf.Chunk.Expect].
-	Expected map[*leaf.Node][]leaf.Page
 	// Codes reads columns that are [File.Coded] as codes, which is faster if many rows are left out. Reading then fails
 	// with [leaf.ErrIndex] if the footer is wrong.
 	Codes bool
 
-	planned []*leaf.Chunk // need not be parsed and located again
+	checksIndex bool          // instead of UseIndex: see [leaf.Chunk.Expect]
+	planned     []*leaf.Chunk // need not be parsed and located again
 }
 
 // BatchRows is the number of rows that are decoded at once, unless they are large.
@@ -39,10 +38,10 @@ type Group struct {
 	stop    func() // stops reading ahead
 	next    int64  // the next row of the readers, counted in the row group
 
-	pending      [][]leafBlock // by reader: the rows that were read since the last call of Arrays
+	pending      [][]leafBlock // by reader: the rows that were read since the last call of arrays
 	pendingRows  int
 	pendingBytes int64 // of the values; codes count as the longest value of their dictionary
-	rowBytes     int64 // of a decoded row: at first by the footer, and then by the last call of Arrays
+	rowBytes     int64 // of a decoded row: at first by the footer, and then by the last call of arrays
 }
 
 // OpenGroup prepares reading columns of row group g. Columns may be nil. The caller closes the result.
@@ -50,12 +49,14 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 	leaves := leavesOf(columns)
 	chunks := make([]leaf.Chunk, len(leaves))
 	for i, l := range leaves {
-		chunk, err := f.chunk(g, i, l.node, o)
+		chunk, err := f.chunk(g, i, l, o)
 		if err != nil {
-			return nil, ColumnError(l.name, err)
+			return nil, err
 		}
 		chunks[i] = *chunk
-		chunks[i].Expect(o.Expected[l.node])
+		if o.checksIndex {
+			chunks[i].Expect()
+		}
 		if l.decodeAs != nil {
 			chunks[i].Node = l.decodeAs
 		}
@@ -80,18 +81,31 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 }
 
 // chunk returns the chunk of a leaf in row group g. The leaf is at position i among those that are read.
-func (f *File) chunk(g, i int, node *leaf.Node, o GroupOptions) (*leaf.Chunk, error) {
-	if i < len(o.planned) && o.planned[i].Node == node {
+func (f *File) chunk(g, i int, l *leafColumn, o GroupOptions) (*leaf.Chunk, error) {
+	if i < len(o.planned) && o.planned[i].Node == l.node {
 		return o.planned[i], nil
 	}
-	found, err := f.Chunks(g, node)
-	if err != nil {
+	chunk, err := f.chunkOf(g, l)
+	switch {
+	case err != nil:
 		return nil, err
+	case o.checksIndex:
+		f.Recall(chunk)
+	case o.UseIndex:
+		if err := f.File.Locate(chunk); err != nil {
+			return nil, ColumnError(l.name, err)
+		}
 	}
-	if o.UseIndex {
-		err = f.File.Locate(&found[0])
+	return chunk, nil
+}
+
+// chunkOf returns what the footer says about a leaf in row group g.
+func (f *File) chunkOf(g int, l *leafColumn) (*leaf.Chunk, error) {
+	found, err := f.Chunks(g, l.node)
+	if err != nil {
+		return nil, ColumnError(l.name, err)
 	}
-	return &found[0], err
+	return &found[0], nil
 }
 
 func leavesOf(columns []*Column) (leaves []*leafColumn) {
@@ -126,8 +140,8 @@ func (g *Group) dropPending() {
 	g.pendingBytes = 0
 }
 
-// Room returns how many more rows fit into the batch that the next call of Arrays returns. The first row always fits.
-func (g *Group) Room() int {
+// room returns how many more rows fit into the batch that the next call of arrays returns. The first row always fits.
+func (g *Group) room() int {
 	most := batchBytes(len(g.readers))
 	if g.pendingBytes >= most {
 		return 0
@@ -136,9 +150,9 @@ func (g *Group) Room() int {
 	return max(int(rows)-g.pendingRows, 0)
 }
 
-// Read reads n rows for the next call of Arrays, or fewer if they are large, and returns their number. from is the
+// read reads n rows for the next call of arrays, or fewer if they are large, and returns their number. from is the
 // first row, counted in the row group. It must not precede the rows of an earlier call.
-func (g *Group) Read(from int64, n int) (int, error) {
+func (g *Group) read(from int64, n int) (int, error) {
 	var codedBytes int64 // of a row
 	for _, r := range g.readers {
 		if r.coded {
@@ -181,10 +195,10 @@ func (g *Group) Read(from int64, n int) (int, error) {
 	return n, nil
 }
 
-// Arrays returns the rows that were read since its last call, in the stored form. If kept is not nil, it returns only
+// arrays returns the rows that were read since its last call, in the stored form. If kept is not nil, it returns only
 // the rows at these ascending positions among them. The result is parallel to the columns, and nil where they are. The
 // caller releases the arrays.
-func (g *Group) Arrays(kept []int) (_ []arrow.Array, err error) {
+func (g *Group) arrays(kept []int) (_ []arrow.Array, err error) {
 	defer g.dropPending()
 	g.rowBytes = g.pendingBytes / int64(max(g.pendingRows, 1))
 	blocks := make(map[*leafColumn]*leafBlock, len(g.readers))

@@ -88,12 +88,12 @@ func (f *File) chunksOf(g int, leaves []*leafColumn) ([]*leaf.Chunk, error) {
 			continue
 		}
 		seen[l.node.Leaf] = true
-		found, err := f.Chunks(g, l.node)
+		chunk, err := f.chunkOf(g, l)
 		if err != nil {
-			return nil, ColumnError(l.name, err)
+			return nil, err
 		}
-		f.Recall(&found[0])
-		chunks = append(chunks, &found[0])
+		f.Recall(chunk)
+		chunks = append(chunks, chunk)
 	}
 	return chunks, nil
 }

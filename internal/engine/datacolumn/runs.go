@@ -9,6 +9,9 @@ import (
 // A Run is a range of rows. It includes From and excludes To.
 type Run struct{ From, To int64 }
 
+// Len returns the number of rows.
+func (r Run) Len() int64 { return r.To - r.From }
+
 // Runs are ranges of rows in ascending order.
 type Runs []Run
 
@@ -42,7 +45,7 @@ func (s RowSet) Runs() (runs Runs) {
 // Count returns the number of rows.
 func (r Runs) Count() (n int64) {
 	for _, run := range r {
-		n += run.To - run.From
+		n += run.Len()
 	}
 	return n
 }
@@ -53,6 +56,22 @@ type GroupRuns struct {
 	First  int64 // position of its first row in the file
 	Runs   Runs  // counted in the row group
 }
+
+// CountRows returns the number of rows in the runs of some row groups.
+func CountRows(groups []GroupRuns) (n int64) {
+	for _, g := range groups {
+		n += g.Runs.Count()
+	}
+	return n
+}
+
+// WholeGroup returns all rows of one row group, given where they are in the file.
+func WholeGroup(number int, rows Run) []GroupRuns {
+	return []GroupRuns{{Number: number, First: rows.From, Runs: Runs{{To: rows.Len()}}}}
+}
+
+// AllGroups returns all rows of the file.
+func (f *File) AllGroups() []GroupRuns { return f.GroupsOf(Runs{{To: f.Rows}}) }
 
 // GroupsOf divides rows of the file among its row groups. It ignores rows that the file lacks.
 func (f *File) GroupsOf(wanted Runs) (groups []GroupRuns) {

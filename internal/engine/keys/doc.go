@@ -1,9 +1,7 @@
 // Package keys finds the rows of a table that have one of many keys, and describes those rows by a predicate.
 //
-//	keys ── Convert ──► Set ──┬─► Predicate ──► files, row groups and pages that may have a key
-//	                          │                          │
-//	                          ├─► Search ── key columns of these row groups ──► rows
-//	                          ├─► Search ── bounds of a sorted file's pages ──► one page for each key ──► the same rows
+//	keys ── Convert ──► Set ──┬─► Predicate ──► files that may have a key
+//	                          ├─► Search ── bounds of a file's pages ── keys in the remaining pages ──► rows
 //	                          └─► Search ── Index of a file, in memory ──► the same rows, without reading
 //
 // [Convert] converts keys exactly to the type of their column. A key that the column can't hold equals no row.

@@ -3,30 +3,41 @@ package keys
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
 	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A keyFile reads the key columns of a data file.
 type keyFile struct {
 	*Search
+	add       *action.Add
+	opened    *rows.File
 	file      *datacolumn.File
 	mem       memory.Allocator
 	columns   []*datacolumn.Column // parallel to the set's columns; nil for partition columns
 	constants []arrow.Array        // likewise: partition values, as arrays of length 1; nil for other columns
 }
 
-// withKeys reads the footer of a file, and calls use.
-func (s *Search) withKeys(f *rows.File, use func(*keyFile) error) error {
-	p := &keyFile{Search: s}
+// withKeys opens a file with all of its rows, including deleted ones, and calls use.
+func (s *Search) withKeys(ctx context.Context, add *action.Add, use func(*keyFile) error) error {
+	f, closeFile, err := s.o.Source.Open(ctx, &action.Add{Path: add.Path, PartitionValues: add.PartitionValues})
+	if err != nil {
+		return err
+	}
+	defer closeFile() // only read: nothing is lost when closing fails
+	p := &keyFile{Search: s, add: add, opened: f}
 	p.mem = cmp.Or[memory.Allocator](s.o.Rows.Allocator, memory.DefaultAllocator)
 	if isCollected(p.mem) {
 		warm := warmMemory.Get().(*recycle.Allocator)
@@ -41,8 +52,17 @@ func (s *Search) withKeys(f *rows.File, use func(*keyFile) error) error {
 			return err
 		}
 		p.file = p.file.ForKeys()
-		if !p.findColumns(f.PartitionValues) {
-			return errWholeFile // a scan reports what is wrong
+		p.columns = make([]*datacolumn.Column, len(p.set.columns))
+		p.constants = make([]arrow.Array, len(p.set.columns))
+		for i, c := range p.set.columns {
+			if c.Partition {
+				p.constants[i], err = p.partitionValue(c)
+			} else {
+				p.columns[i], err = p.findColumn(c)
+			}
+			if err != nil {
+				return err
+			}
 		}
 		return use(p)
 	})
@@ -51,7 +71,7 @@ func (s *Search) withKeys(f *rows.File, use func(*keyFile) error) error {
 // warmMemory has the buffers of earlier searches. Keys are dropped as soon as they are compared, and new memory for
 // them would cost more than decoding them.
 var warmMemory = sync.Pool{New: func() any {
-	return &recycle.Allocator{Allocator: memory.NewGoAllocator(), MaxFreeBytes: 256 << 10, Clear: true}
+	return &recycle.Allocator{Allocator: memory.NewGoAllocator(), MaxFreeBytes: 512 << 10, Clear: true}
 }}
 
 // isCollected reports whether an allocator leaves memory to the garbage collector, so a pool can replace it.
@@ -63,32 +83,28 @@ func isCollected(mem memory.Allocator) bool {
 	return collected
 }
 
-// findColumns returns false unless each key column has exact values.
-func (p *keyFile) findColumns(partition map[string]*string) bool {
-	p.columns = make([]*datacolumn.Column, len(p.set.columns))
-	p.constants = make([]arrow.Array, len(p.set.columns))
-	for i, c := range p.set.columns {
-		if c.Partition {
-			value, upper, err := datacolumn.PartitionValue(p.o.Schema, c, partition, p.o.Rows.Zone, p.mem)
-			p.constants[i] = value
-			if upper != nil {
-				upper.Release()
-			}
-			if err != nil || upper != nil {
-				return false
-			}
-			continue
-		}
-		to, ordered := colstats.ArrowType(c.Type)
-		node, err := p.file.Locate(c)
-		if err != nil || !ordered {
-			return false
-		}
-		if p.columns[i], err = p.file.Values(node, c.Type, to, c.String()); err != nil {
-			return false
-		}
+// partitionValue returns the value of a partition column, which must be known exactly.
+func (p *keyFile) partitionValue(c *schema.Column) (arrow.Array, error) {
+	value, upper, err := datacolumn.PartitionValue(p.o.Schema, c, p.add.PartitionValues, p.o.Rows.Zone, p.mem)
+	if upper != nil {
+		upper.Release()
+		value.Release()
+		err = fmt.Errorf("the time zone of the partition value %q is unknown: set it in the options",
+			*p.add.PartitionValues[c.Physical[0]])
 	}
-	return true
+	if err != nil {
+		return nil, datacolumn.ColumnError(c.String(), err)
+	}
+	return value, nil
+}
+
+func (p *keyFile) findColumn(c *schema.Column) (*datacolumn.Column, error) {
+	node, err := p.file.Locate(c)
+	if err != nil {
+		return nil, datacolumn.ColumnError(c.String(), err)
+	}
+	to, _ := colstats.ArrowType(c.Type) // Convert has refused the other types
+	return p.file.Values(node, c.Type, to, c.String())
 }
 
 // smallGroupRows is the size of row groups whose keys take less time to transfer than a round trip.
@@ -100,68 +116,88 @@ func (p *keyFile) hasSmallGroups() bool {
 	return !p.file.Near() && groups > 1 && p.file.Rows/groups <= smallGroupRows
 }
 
-// A visitor gets the keys of consecutive rows, which begin with row first of the file. It doesn't keep them.
-type visitor func(first int64, values []arrow.Array)
+// isSparse reports whether some rows are a small part of the file.
+func (p *keyFile) isSparse(rows int64) bool { return rows <= datacolumn.MaxSparse(p.file.Rows) }
 
-// each visits the rows of some plans in order.
-func (p *keyFile) each(ctx context.Context, plans []*datacolumn.Plan, reuse leaf.Reuse, visit visitor) error {
-	cursor := datacolumn.NewCursor(plans)
-	cursor.Reuse = reuse
-	defer cursor.Close()
-	for _, g := range plans {
-		if err := p.eachIn(ctx, cursor, g, visit); err != nil {
-			return err
-		}
+// decoder returns a decoder of the keys. The caller closes its cursor.
+func (p *keyFile) decoder(plans []*datacolumn.Plan) *datacolumn.Decoder {
+	return &datacolumn.Decoder{
+		File: p.file, Columns: p.columns, Constants: p.constants, Allocator: p.mem, Cursor: datacolumn.NewCursor(plans),
 	}
-	return nil
 }
 
-// blockRows limits the keys that are decoded at once.
-const blockRows = 4096
-
-// eachIn visits the runs of one row group.
-func (p *keyFile) eachIn(ctx context.Context, cursor *datacolumn.Cursor, g *datacolumn.Plan, visit visitor) error {
-	skips := g.Few || g.Runs.Count() < p.file.GroupRows(g.Number)
-	group, err := cursor.OpenGroup(ctx, g.Number, p.columns, datacolumn.GroupOptions{Allocator: p.mem, UseIndex: skips})
-	if err != nil {
-		return err
-	}
-	defer group.Close()
-	for _, run := range g.Runs {
-		for at := run.From; at < run.To; {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			values, err := p.read(group, at, int(min(run.To-at, blockRows)))
-			if err != nil {
-				return err
-			}
-			visit(g.First+at, values)
-			at += int64(values[0].Len())
-			datacolumn.Release(values)
-		}
-	}
-	return nil
-}
-
-// read returns the keys of up to n rows. The caller releases them.
-func (p *keyFile) read(group *datacolumn.Group, from int64, n int) ([]arrow.Array, error) {
-	n, err := group.Read(from, n)
+// compare reads the keys of some rows, and returns those that the set has. sparse is as for [datacolumn.File.Plan].
+func (p *keyFile) compare(ctx context.Context, wanted []datacolumn.GroupRuns, sparse bool) ([]Match, error) {
+	sparse = sparse || p.hasSmallGroups()
+	plans, err := p.plan(ctx, wanted, sparse)
 	if err != nil {
 		return nil, err
 	}
-	values, err := group.Arrays(nil)
+	d := p.decoder(plans)
+	defer d.Cursor.Close()
+	d.Cursor.Wary = !sparse
+	if p.o.ReadsRows { // the rows have the keys too, and a transaction goes on to replace them
+		d.Cursor.Reuse = leaf.Soon
+	}
+	var matches []Match
+	d.Restart = func(g datacolumn.GroupRuns) {
+		matches = slices.DeleteFunc(matches, func(m Match) bool { return m.Row >= g.First })
+	}
+	var hashes []uint64
+	err = d.Decode(ctx, wanted, func(b *datacolumn.Batch) error {
+		hashes = p.set.match(b.Arrays, hashes, func(i int, key int32) {
+			matches = append(matches, Match{b.First() + int64(i), key})
+		})
+		return nil
+	})
+	return matches, err
+}
+
+// plan plans reading the keys of some rows. It includes the other columns if they are expected, and small.
+func (p *keyFile) plan(ctx context.Context, wanted []datacolumn.GroupRuns, sparse bool) ([]*datacolumn.Plan, error) {
+	if sparse && p.expectsRows() {
+		plans, err := p.file.Plan(ctx, slices.Concat(p.columns, p.file.AllLeaves()), wanted, true)
+		var bytes int64
+		for _, plan := range plans {
+			bytes += plan.Bytes
+		}
+		if err == nil && bytes <= datacolumn.EarlyBytes { // an error is left to the reader of the column
+			return plans, nil
+		}
+	}
+	return p.file.Plan(ctx, p.columns, wanted, sparse)
+}
+
+// maxEarlyKeys limits the keys whose rows are requested before it is known that the file has them.
+const maxEarlyKeys = 4
+
+// expectsRows reports whether the other columns of the candidates are worth requesting together with their keys, which
+// saves a round trip. If a key is within the bounds of a large file, the file usually has it. Small files lie above the
+// large ones, and usually don't.
+func (p *keyFile) expectsRows() bool {
+	whole := p.o.ReadsAllColumns && len(p.file.Leaves) <= maxEarlyLeaves
+	return whole && !p.file.Near() && p.file.Keeps() && p.set.Len() <= maxEarlyKeys && p.add.Size >= largeFileBytes
+}
+
+// readIndex reads the keys of all rows.
+func (p *keyFile) readIndex(ctx context.Context) (*Index, error) {
+	all := p.file.AllGroups()
+	plans, err := p.file.Plan(ctx, p.columns, all, p.hasSmallGroups())
 	if err != nil {
 		return nil, err
 	}
-	for i, constant := range p.constants {
-		if constant == nil {
-			continue
-		}
-		if values[i], err = datacolumn.Repeat(constant, n, p.mem); err != nil {
-			datacolumn.Release(values)
-			return nil, err
-		}
+	d := p.decoder(plans)
+	defer d.Cursor.Close()
+	d.Cursor.Reuse = leaf.Never
+	x := newIndex(int(p.file.Rows))
+	var digests []digest
+	err = d.Decode(ctx, all, func(b *datacolumn.Batch) error {
+		digests = p.set.appendDigests(digests[:0], b.Arrays)
+		x.add(digests)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	return values, nil
+	return x.finish(), nil
 }

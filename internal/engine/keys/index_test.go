@@ -150,7 +150,7 @@ func TestEqualHashesAreNoMatch(t *testing.T) {
 	s.o.Cache.BuildIndex(name, s.variant, 0, 0, func() any {
 		return newIndex(3).add(slices.Repeat([]digest{digestOf([]byte(someTexts[longText]))}, 3)).finish()
 	})
-	// The second file claims to have fewer rows than it has, so it gets no index.
+	// The second file claims to have fewer rows than it has. Its index has all of them.
 	for _, add := range []*action.Add{{Path: name}, {Path: name, Stats: `{"numRecords":1}`}} {
 		if got, err := s.Live(t.Context(), add); err != nil || !slices.Equal(got, []Match{{Row: 1}}) {
 			t.Errorf("%v, %v", got, err)

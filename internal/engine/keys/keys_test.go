@@ -2,6 +2,7 @@ package keys
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -17,7 +18,6 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	"pgregory.net/rapid"
 
-	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -135,7 +135,7 @@ func arrayOf(mem memory.Allocator, t arrow.DataType, values []int) arrow.Array {
 	return b.NewArray()
 }
 
-// TestKeysAreFound compares the scan and the index with a loop over all rows and keys.
+// TestKeysAreFound compares the pages, the index and the filter with a loop over all rows and keys.
 func TestKeysAreFound(t *testing.T) {
 	mem := arrowtest.Allocator(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -147,7 +147,7 @@ func TestKeysAreFound(t *testing.T) {
 		columns := make([]column, rapid.IntRange(1, 3).Draw(t, "columns"))
 		n, k := rapid.IntRange(1, 200).Draw(t, "rows"), rapid.IntRange(1, 20).Draw(t, "keys")
 		sorted := rapid.Bool().Draw(t, "sorted")                        // then pages can be skipped
-		times := rapid.SampledFrom([]int{1, 1, 1, 50}).Draw(t, "times") // small row groups are read as a whole
+		times := rapid.SampledFrom([]int{1, 1, 1, 50}).Draw(t, "times") // for several row groups
 		var fields []string
 		var names []string
 		var inFile []arrow.Field
@@ -179,10 +179,7 @@ func TestKeysAreFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		file := &rows.File{
-			Data:    writeParquet(t, inFile, data),
-			Deleted: deletionvector.Of(int64(rapid.IntRange(0, n-1).Draw(t, "deleted"))),
-		}
+		file := writeParquet(t, inFile, data)
 
 		n *= times
 		equal := func(row, key int, of func(c *column) []int) bool {
@@ -205,20 +202,25 @@ func TestKeysAreFound(t *testing.T) {
 				}
 			}
 		}
-		index := s.readIndex(t.Context(), &rows.File{Data: file.Data}, int64(n))
-		if index == nil {
-			t.Fatal("no index")
-		}
-		if got, _ := index.join(s.ownIndex()); !slices.Equal(got, want) {
-			t.Errorf("the index found %v, want %v", got, want)
-		}
-		if got, err := byPages(t.Context(), s, file.Data); !errors.Is(err, errWholeFile) && !slices.Equal(got, want) {
-			t.Errorf("the pages have %v, %v, want %v", got, err, want)
-		}
-		want = slices.DeleteFunc(want, func(m Match) bool { return file.Deleted.Contains(m.Row) })
-		if got, err := s.scan(t.Context(), file); err != nil || !slices.Equal(got, want) {
-			t.Errorf("found %v, %v, want %v", got, err, want)
-		}
+		checkPages(t, s, file, want)
+		openTwice(t, s, file, func(ctx context.Context, p *keyFile) error {
+			index, err := p.readIndex(ctx)
+			if err != nil {
+				return err
+			}
+			if got, _ := index.join(s.ownIndex()); !slices.Equal(got, want) {
+				t.Errorf("the index found %v, want %v", got, want)
+			}
+			among, err := p.filter(ctx)
+			if err != nil {
+				return err
+			}
+			got, err := p.compareAmong(ctx, among)
+			if !slices.Equal(got, want) {
+				t.Errorf("the filter found %v, want %v", got, want)
+			}
+			return err
+		})
 	})
 }
 
@@ -290,17 +292,10 @@ func TestOnlyPagesWithKeysAreRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := &rows.File{
-		Data: writeParquet(t, []arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64, Nullable: true}},
-			[]arrow.Array{column}),
-	}
+	file := writeParquet(t, []arrow.Field{{Name: "id", Type: column.DataType(), Nullable: true}}, []arrow.Array{column})
 	s, _ := searchFor(t, table, []string{"ID"}, []arrow.Array{keys}, mem)
-	found, err := s.scan(t.Context(), file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.Equal(found, []Match{{130, 0}, {650, 1}}) || file.Evaluated > 32 {
-		t.Errorf("rows %v, after comparing %d rows", found, file.Evaluated)
+	if compared := checkPages(t, s, file, []Match{{130, 0}, {650, 1}}); compared > 32 {
+		t.Errorf("%d rows were compared", compared)
 	}
 }
 

@@ -1,10 +1,12 @@
 package keys
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -24,27 +27,44 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// byPages searches a file by its pages twice, the second time with what the first has kept.
-func byPages(ctx context.Context, s *Search, data rows.Data) ([]Match, error) {
+// openTwice stores a file behind a cache, and opens it twice, the second time with what the first has kept.
+func openTwice(t rapid.TB, s *Search, data rows.Data, use func(context.Context, *keyFile) error) {
+	t.Helper()
+	ctx := context.Background()
 	add := &action.Add{Path: "00000000-0000-4000-8000-000000000000.parquet"}
 	contents, err := io.ReadAll(io.NewSectionReader(data, 0, data.Size()))
 	store := &storetest.Mem{}
 	if err = errors.Join(err, store.Put(ctx, add.Path, contents)); err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
 	o := s.o
 	o.Cache = filecache.New(budget.New(0, 0).Rows)
 	o.Source.Table = o.Cache.Store(store)
 	s = NewSearch(s.set, o)
-	first, err := s.searchPages(ctx, add, nil, false)
-	if err != nil {
-		return nil, err
+	for range 2 {
+		if err := s.withKeys(ctx, add, func(p *keyFile) error { return use(ctx, p) }); err != nil {
+			t.Fatal(err)
+		}
 	}
-	second, err := s.searchPages(ctx, add, nil, false)
-	if err == nil && !slices.Equal(first, second) {
-		return nil, fmt.Errorf("%v at first, and then %v", first, second)
-	}
-	return second, err
+}
+
+// checkPages searches a file by its pages, with and without jumping to them. It returns the number of their rows.
+func checkPages(t rapid.TB, s *Search, data rows.Data, want []Match) (compared int64) {
+	t.Helper()
+	openTwice(t, s, data, func(ctx context.Context, p *keyFile) error {
+		candidates, err := p.candidates(ctx)
+		if err != nil {
+			return err
+		}
+		compared = datacolumn.CountRows(candidates)
+		for _, sparse := range []bool{true, false} {
+			if got, err := p.compare(ctx, candidates, sparse); err != nil || !slices.Equal(got, want) {
+				return fmt.Errorf("the pages have %v, %v, want %v", got, err, want)
+			}
+		}
+		return nil
+	})
+	return compared
 }
 
 // An orderedKind is a type of key columns whose values have the order of the numbers that they are made of.
@@ -57,6 +77,7 @@ type orderedKind struct {
 var orderedKinds = []orderedKind{
 	{"long", arrow.PrimitiveTypes.Int64, func(v int) string { return fmt.Sprint(int64(v-2000) << 40) }},
 	{"long", arrow.PrimitiveTypes.Int32, func(v int) string { return fmt.Sprint(v - 2000) }},
+	{"double", arrow.PrimitiveTypes.Float32, func(v int) string { return fmt.Sprint(float32(v-5) / 4) }},
 	{"decimal(12,3)", decimalOf(9, 1), nil},
 	{"timestamp", utc(arrow.Millisecond), nil},
 	{"string", arrow.BinaryTypes.String, func(v int) string { return fmt.Sprintf("%05d", v) }},
@@ -127,10 +148,61 @@ func TestPagesOfASortedFileHaveAllMatches(t *testing.T) {
 				want = append(want, Match{int64(row), numbers[i]})
 			}
 		}
-		if got, err := byPages(t.Context(), s, writeParquet(t, fields, data)); err != nil || !slices.Equal(got, want) {
-			t.Errorf("found %v, %v, want %v", got, err, want)
+		if compared := checkPages(t, s, writeParquet(t, fields, data), want); compared > n/4 {
+			t.Errorf("%d rows were compared", compared)
 		}
 	})
+}
+
+// The offset index lets the third page begin with row 33 instead of 32, which contradicts only the pages themselves.
+func TestKeysThatAWrongIndexLeftOutAreFound(t *testing.T) {
+	mem := arrowtest.Allocator(t)
+	sorted := make([]int, 60)
+	for i := range sorted {
+		sorted[i] = i
+	}
+	kind := orderedKinds[0]
+	arrays := []arrow.Array{kind.array(t, mem, sorted), kind.array(t, mem, []int{32})}
+	defer releaseAll(arrays)
+	data, err := io.ReadAll(writeParquet(t, []arrow.Field{{Name: "id", Type: kind.file}}, arrays[:1]))
+	firstRow := []byte{0x16, 2 * 32, 0} // the last field of a PageLocation
+	if err != nil || bytes.Count(data, firstRow) != 1 {
+		t.Fatalf("the first row is in the file %d times: %v", bytes.Count(data, firstRow), err)
+	}
+	data = bytes.Replace(data, firstRow, []byte{0x16, 2 * 33, 0}, 1)
+	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"id","type":"long","nullable":true}]}`, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, _ := searchFor(t, table, []string{"id"}, arrays[1:], mem)
+	if compared := checkPages(t, s, bytes.NewReader(data), []Match{{Row: 32}}); compared != 15 {
+		t.Errorf("the index has chosen %d rows", compared)
+	}
+}
+
+func TestBoundsOfFloats(t *testing.T) {
+	one := func(v float64) arrow.Array {
+		b := array.NewFloat64Builder(memory.NewGoAllocator())
+		b.Append(v)
+		return b.NewArray()
+	}
+	all := []float64{math.Inf(-1), -2, -1, math.Copysign(0, -1), 0, 5e-324, 1, math.Inf(1), math.NaN()}
+	for _, key := range all {
+		text, ordered := appendOrdered(nil, one(key), 0)
+		if ordered == math.IsNaN(key) {
+			t.Fatalf("%v has an order: %t", key, ordered)
+		}
+		for _, least := range all {
+			for _, greatest := range all {
+				x := newExtents(&schema.Column{Field: &schema.Field{}}, 1, one(least), one(greatest))
+				_, got := box{x.at(0)}.narrow([]point{{string(text)}})
+				want := least <= key && key <= greatest || math.IsNaN(least) || math.IsNaN(greatest)
+				if ordered && got != want {
+					t.Errorf("%v may be between %v and %v: %t", key, least, greatest, got)
+				}
+			}
+		}
+	}
 }
 
 func TestAMaximumThatWasCutOffCoversLongerKeys(t *testing.T) {
@@ -198,10 +270,17 @@ func TestOthersWaitForTheMemoryOfASearch(t *testing.T) {
 		lease.Release()
 		waited = append(waited, err != nil)
 	}
-	for _, err := range matcher.Candidates(t.Context(), &rows.File{Data: data}, s.set.columns) {
+	s.o.Source.Table = store
+	must(s.withKeys(t.Context(), &action.Add{Path: "ids.parquet"}, func(p *keyFile) error {
+		plans, err := p.plan(t.Context(), p.file.AllGroups(), false)
 		must(err)
-		reserveAll()
-	}
+		d := p.decoder(plans)
+		defer d.Cursor.Close()
+		return d.Decode(t.Context(), p.file.AllGroups(), func(*datacolumn.Batch) error {
+			reserveAll()
+			return nil
+		})
+	}))
 	for _, err := range matcher.All(t.Context(), &rows.File{Data: data}) {
 		must(err)
 		reserveAll()

@@ -2,14 +2,11 @@ package keys
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -65,7 +62,7 @@ type Search struct {
 	variant string // distinguishes the indexes of a file that are for other columns or types
 
 	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
-	// partitions and stored are the columns of the set that have bounds. A point has them in this order.
+	// partitions and stored are the columns of the set. A point has them in this order.
 	partitions, stored []int
 	points             []point // sorted; nil if the keys have no bounds in data files
 
@@ -77,7 +74,7 @@ type Search struct {
 // NewSearch prepares a search for the keys of a complete set.
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
-	s.partitions, s.stored = boundedColumns(set.columns)
+	s.partitions, s.stored = splitColumns(set.columns)
 	if len(s.stored) > 0 { // now, because the arrays of the set are only borrowed
 		s.points = set.points(slices.Concat(s.partitions, s.stored))
 	}
@@ -92,14 +89,14 @@ func NewSearch(set *Set, o SearchOptions) *Search {
 	return s
 }
 
-// compile compiles the predicate, for a scan.
+// compile compiles the predicate, for dictionaries.
 func (s *Search) compile() (*rows.Matcher, error) {
 	bound, err := predicate.Bind(s.Predicate, s.o.Schema, predicate.Env{})
 	if err != nil {
 		return nil, err
 	}
 	reads, options := []*predicate.Predicate{bound}, s.o.Rows
-	options.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: s.few(), Workers: 1})
+	options.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1})
 	if err != nil {
 		return nil, err
 	}
@@ -141,9 +138,6 @@ func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, er
 
 const largeFileBytes = 16 << 20
 
-// pagedRows is the number of rows above which a file is worth searching by pages.
-const pagedRows = 8192
-
 // Few reports whether some rows are so few that reading their pages is cheaper than reading the file. nil means all.
 func Few(add *action.Add, among *deletionvector.Vector) bool {
 	records, _ := colstats.Statistics(add.Stats).NumRecords()
@@ -158,110 +152,89 @@ func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
 	return s.find(ctx, add)
 }
 
-// find searches a file. It takes the first way that works:
-//
-//  1. The file's index is in memory.
-//  2. The bounds of the pages exclude most of them, so the others are read.
-//  3. The cache has room for an index, which is built from all keys of the file.
-//  4. The keys that may match are read, however many they are.
-//
-// Any number of calls may run at once: the table's budget limits their memory.
+// find searches a file. Any number of calls may run at once: the table's budget limits their memory.
 func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, err error) {
-	records, known := colstats.Statistics(add.Stats).NumRecords()
-	paged := !known || records > pagedRows
 	x := s.keptIndex(add)
-	if x == nil && paged && s.points != nil {
-		if matches, err := s.searchPages(ctx, add, nil, false); !errors.Is(err, errWholeFile) {
-			return matches, err
+	if x != nil {
+		var certain bool
+		if matches, certain = x.join(s.ownIndex()); certain {
+			return matches, nil
 		}
 	}
-	if x == nil {
-		x = s.indexOf(ctx, add)
+	err = s.withKeys(ctx, add, func(p *keyFile) (err error) {
+		if x != nil {
+			matches, err = p.compareAmong(ctx, Positions(matches)) // only their hashes are equal so far
+		} else {
+			matches, err = p.search(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	var among *deletionvector.Vector
-	if x != nil {
-		matches, certain := x.join(s.ownIndex())
+	return matches, nil
+}
+
+// search compares the keys in the pages whose bounds include one. If these are much of the file, it first tries to
+// find the rows by a new index, or by dictionaries.
+func (p *keyFile) search(ctx context.Context) ([]Match, error) {
+	candidates, err := p.candidates(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if p.isSparse(datacolumn.CountRows(candidates)) {
+		return p.compare(ctx, candidates, true)
+	}
+	if x := p.index(ctx); x != nil {
+		matches, certain := x.join(p.ownIndex())
 		if certain {
 			return matches, nil
 		}
-		among = Positions(matches) // only hashes are equal so far: compare the keys of these rows
-	}
-	if paged && (among != nil || s.points != nil) {
-		if matches, err := s.searchPages(ctx, add, among, true); !errors.Is(err, errWholeFile) {
-			return matches, err
-		}
-	}
-	return s.scanFile(ctx, add, among)
-}
-
-// open opens a file with all of its rows, including deleted ones.
-func (s *Search) open(ctx context.Context, add *action.Add) (*rows.File, func() error, error) {
-	return s.o.Source.Open(ctx, &action.Add{Path: add.Path, PartitionValues: add.PartitionValues})
-}
-
-// scanFile opens a file for scan. among restricts the rows, unless it is nil.
-func (s *Search) scanFile(ctx context.Context, add *action.Add, among *deletionvector.Vector) ([]Match, error) {
-	f, closeFile, err := s.open(ctx, add)
-	if err != nil {
-		return nil, err
-	}
-	defer closeFile() // only read: nothing is lost when closing fails
-	f.Among = among
-	return s.scan(ctx, f)
-}
-
-// scan reads the key columns of the row groups that may have a key, and decodes the pages that may.
-func (s *Search) scan(ctx context.Context, f *rows.File) (matches []Match, err error) {
-	matcher, err := s.pruning()
-	if err != nil {
-		return nil, err
+		return p.compareAmong(ctx, Positions(matches))
 	}
 	// In a distant file, comparing the keys after the filter would take another round trip.
-	if stored, _ := f.Data.(logstore.File); f.Among == nil && s.few() && logstore.Near(stored) {
-		f.Among = s.filter(ctx, matcher, f)
-		if f.Among != nil && f.Among.Cardinality() == 0 {
-			return nil, nil
+	if p.few() && p.file.Near() {
+		if among, err := p.filter(ctx); err == nil { // otherwise, the keys themselves decide
+			return p.compareAmong(ctx, among)
 		}
 	}
-	var hashes []uint64
-	for c, err := range matcher.Candidates(ctx, f, s.set.columns) {
-		if err != nil {
-			return nil, err
-		}
-		hashes = s.set.match(c.Values, c.Live, hashes, func(i int, key int32) {
-			matches = append(matches, Match{c.First + int64(i), key})
-		})
-	}
-	return matches, nil
+	return p.compare(ctx, candidates, false)
+}
+
+func (p *keyFile) compareAmong(ctx context.Context, among *deletionvector.Vector) ([]Match, error) {
+	return p.compare(ctx, p.file.GroupsOf(datacolumn.RunsOf(among)), p.isSparse(among.Cardinality()))
 }
 
 // few reports whether the predicate lists so few keys that evaluating it is faster than hashing every row.
 func (s *Search) few() bool { return s.set.Len() <= maxKeyGroups }
 
-// filter returns the rows that match. For most files it reads only dictionaries. After an error it returns nil, which
-// stands for all rows.
-func (s *Search) filter(ctx context.Context, matcher *rows.Matcher, f *rows.File) *deletionvector.Vector {
-	const columnBytes = 4 << 20 // a dictionary and a page, before and after decoding
-	lease, err := s.o.Cache.Work().Reserve(ctx, budget.Lookup, min(f.Data.Size(), columnBytes))
+// filter returns the rows that match the predicate. For most files it reads only dictionaries.
+func (p *keyFile) filter(ctx context.Context) (*deletionvector.Vector, error) {
+	matcher, err := p.pruning()
 	if err != nil {
-		return nil
+		return nil, err
+	}
+	const columnBytes = 4 << 20 // a dictionary and a page, before and after decoding
+	lease, err := p.o.Cache.Work().Reserve(ctx, budget.Lookup, min(p.opened.Data.Size(), columnBytes))
+	if err != nil {
+		return nil, err
 	}
 	defer lease.Release()
-	search, err := matcher.Search(f)
+	search, err := matcher.Search(p.opened)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer search.Close()
 	var positions []int64
 	for _, selected := range search.Candidates {
-		if search.Filter(ctx, selected, nil) != nil {
-			return nil
+		if err := search.Filter(ctx, selected, nil); err != nil {
+			return nil, err
 		}
 		for i := range colstats.EachSet(selected.Rows) {
 			positions = append(positions, selected.First+int64(i))
 		}
 	}
-	return deletionvector.Of(positions...)
+	return deletionvector.Of(positions...), nil
 }
 
 // These limit the rows that a search indexes at first sight. So a single search in a large table doesn't fill the
@@ -321,52 +294,19 @@ func (s *Search) keptIndex(add *action.Add) (x *Index) {
 	return x
 }
 
-// indexOf returns the index of a file, and builds it if the cache has room. It returns nil if there is none. Errors are
-// left to the scan that follows, which reads less and may not need the part that failed.
-func (s *Search) indexOf(ctx context.Context, add *action.Add) *Index {
-	variant, ok := s.indexVariant(add)
-	if x := s.keptIndex(add); x != nil || !ok {
+// index returns the index of the file, and builds it if the cache has room. It returns nil if there is none. Errors are
+// left to the search that follows, which reads less and may not need the part that failed.
+func (p *keyFile) index(ctx context.Context) *Index {
+	variant, ok := p.indexVariant(p.add)
+	if x := p.keptIndex(p.add); x != nil || !ok || p.file.Rows > math.MaxInt32 {
 		return x
 	}
-	records, known := colstats.Statistics(add.Stats).NumRecords()
-	if !known || records < 0 || records > math.MaxInt32 {
-		return nil
-	}
-	after := s.searchesBeforeIndex(records)
-	x, _ := s.o.Cache.BuildIndex(add.Path, variant, records*s.set.bytesPerRow(), after, func() any {
-		f, closeFile, err := s.open(ctx, add)
-		if err != nil {
-			return nil
-		}
-		defer closeFile() // only read: nothing is lost when closing fails
-		if x := s.readIndex(ctx, f, records); x != nil {
+	after := p.searchesBeforeIndex(p.file.Rows)
+	x, _ := p.o.Cache.BuildIndex(p.add.Path, variant, p.file.Rows*p.set.bytesPerRow(), after, func() any {
+		if x, err := p.readIndex(ctx); err == nil {
 			return x
 		}
 		return nil
 	}).(*Index)
 	return x
-}
-
-// readIndex reads the keys of all rows. It returns nil on error, or if the statistics have the wrong number of rows.
-func (s *Search) readIndex(ctx context.Context, f *rows.File, records int64) (x *Index) {
-	err := s.withKeys(f, func(p *keyFile) error {
-		if p.file.Rows != records {
-			return errWholeFile
-		}
-		all := p.file.GroupsOf(datacolumn.Runs{{To: records}})
-		plans, err := p.file.Plan(ctx, p.columns, all, p.hasSmallGroups())
-		if err != nil {
-			return err
-		}
-		x = newIndex(int(records))
-		var digests []digest
-		return p.each(ctx, plans, leaf.Never, func(_ int64, values []arrow.Array) {
-			digests = s.set.appendDigests(digests[:0], values)
-			x.add(digests)
-		})
-	})
-	if err != nil || int64(len(x.heads)) != records {
-		return nil
-	}
-	return x.finish()
 }

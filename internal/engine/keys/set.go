@@ -87,22 +87,22 @@ func (s *Set) Find(values []arrow.Array) []int32 {
 	return numbers
 }
 
-// match calls found for the rows of a block that have one of the keys. live is a bitmap of the rows to look at. hashes
-// is memory for as many rows. Match returns it, for the next call.
-func (s *Set) match(values []arrow.Array, live, hashes []uint64, found func(i int, key int32)) []uint64 {
+// match calls found for the rows of a block that have one of the keys. hashes is memory for as many rows.
+// It returns it, for the next call.
+func (s *Set) match(values []arrow.Array, hashes []uint64, found func(i int, key int32)) []uint64 {
 	n := values[0].Len()
 	if cap(hashes) < n {
 		hashes = make([]uint64, n)
 	}
 	hashes = s.hash(hashes[:n], values)
 	var key []byte
-	for word := range live {
+	for word := range (n + 63) / 64 {
 		var may uint64
 		for i, h := range hashes[word*64 : min(word*64+64, n)] {
 			h >>= s.shift
 			may |= s.filter[h/64] >> (h % 64) & 1 << i
 		}
-		for may &= live[word]; may != 0; may &= may - 1 {
+		for ; may != 0; may &= may - 1 {
 			i := word*64 + bits.TrailingZeros64(may)
 			var ok bool
 			if key, ok = s.encode(key[:0], values, i); !ok {

@@ -1,10 +1,11 @@
 package keys
 
 import (
-	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -15,23 +16,19 @@ import (
 
 // Keys and bounds are compared as texts whose bytewise order is that of the values.
 
-// A point is a key, with a text for each column that has bounds. Values of char(n) have no trailing spaces.
+// A point is a key, with a text for each column. Values of char(n) have no trailing spaces.
 type point []string
 
-// hasBounds reports whether a value that lies outside some bounds differs from all values within them. That isn't so
-// for floats, because of NaN and -0.0.
-func hasBounds(c *schema.Column) bool {
-	switch c.Type.Kind {
-	case schema.String, schema.Binary, schema.Decimal:
-		return true
-	}
-	return countable(c.Type.Kind)
-}
-
-// appendOrdered appends the text of a value that isn't NULL. It returns false for other types than those of hasBounds.
+// appendOrdered appends the text of a value that isn't NULL. It returns false for NaN, which bounds don't cover.
 func appendOrdered(dst []byte, a arrow.Array, i int) (_ []byte, ok bool) {
 	signed := func(v int64) []byte { return binary.BigEndian.AppendUint64(dst, uint64(v)^1<<63) }
 	switch a := a.(type) {
+	case *array.Boolean:
+		return strconv.AppendBool(dst, a.Value(i)), true
+	case *array.Float32:
+		return appendFloat(dst, float64(a.Value(i)))
+	case *array.Float64:
+		return appendFloat(dst, a.Value(i))
 	case *array.Int8:
 		return signed(int64(a.Value(i))), true
 	case *array.Int16:
@@ -52,6 +49,16 @@ func appendOrdered(dst []byte, a arrow.Array, i int) (_ []byte, ok bool) {
 		return append(dst, a.Value(i)...), true
 	}
 	return dst, false
+}
+
+func appendFloat(dst []byte, v float64) (_ []byte, ok bool) {
+	switch {
+	case math.IsNaN(v):
+		return dst, false
+	case v < 0:
+		return binary.BigEndian.AppendUint64(dst, ^floatBits(v)), true
+	}
+	return binary.BigEndian.AppendUint64(dst, floatBits(v)|1<<63), true
 }
 
 // points returns the keys in ascending order, by the given columns of the set. It returns nil if one has no order.
@@ -97,24 +104,31 @@ func withoutPadding(least string) string {
 type extents struct {
 	texts string
 	ends  []uint32 // in texts: of each minimum and maximum, after a 0
-	rows  []int64  // where each begins, counted in the file, and where the last one ends
 }
 
-// newExtents returns the bounds of a column in ranges of rows. mins and maxes may be nil, or have NULLs.
-func newExtents(c *schema.Column, rows []int64, mins, maxes arrow.Array) *extents {
-	x := &extents{rows: rows, ends: make([]uint32, 1, 2*len(rows)-1)}
+// newExtents returns the bounds of a column in n zones. mins and maxes may be nil, or have NULLs.
+func newExtents(c *schema.Column, n int, mins, maxes arrow.Array) *extents {
+	x := &extents{ends: make([]uint32, 1, 2*n+1)}
 	var texts []byte
-	for i := range len(rows) - 1 {
-		for side, bounds := range []arrow.Array{mins, maxes} {
-			start := len(texts)
-			if bounds != nil && bounds.IsValid(i) && len(texts) < maxExtentBytes {
-				texts, _ = appendOrdered(texts, bounds, i)
-			}
-			if isMinimum := side == 0; isMinimum && c.Field.Char > 0 {
-				texts = append(texts[:start], withoutPadding(string(texts[start:]))...)
-			}
-			x.ends = append(x.ends, uint32(len(texts)))
+	add := func(bounds arrow.Array, i int) (isNaN bool) {
+		ordered := true
+		if bounds != nil && bounds.IsValid(i) && len(texts) < maxExtentBytes {
+			texts, ordered = appendOrdered(texts, bounds, i)
 		}
+		return !ordered
+	}
+	for i := range n {
+		start := len(texts)
+		hasNaN := add(mins, i)
+		if c.Field.Char > 0 {
+			texts = append(texts[:start], withoutPadding(string(texts[start:]))...)
+		}
+		middle := len(texts)
+		if add(maxes, i) || hasNaN { // a writer that compared with NaN may have got the other bound wrong
+			texts = texts[:start]
+			middle = start
+		}
+		x.ends = append(x.ends, uint32(middle), uint32(len(texts)))
 	}
 	x.texts = string(texts)
 	return x
@@ -123,13 +137,13 @@ func newExtents(c *schema.Column, rows []int64, mins, maxes arrow.Array) *extent
 // maxExtentBytes limits the texts of some extents. Further bounds count as missing.
 const maxExtentBytes = 1 << 30
 
-func (x *extents) len() int { return len(x.rows) - 1 }
+func (x *extents) len() int { return len(x.ends) / 2 }
 
 func (x *extents) at(i int) extent {
 	return extent{x.texts[x.ends[2*i]:x.ends[2*i+1]], x.texts[x.ends[2*i+1]:x.ends[2*i+2]]}
 }
 
-func (x *extents) bytes() int64 { return int64(len(x.texts) + 4*len(x.ends) + 8*len(x.rows)) }
+func (x *extents) bytes() int64 { return int64(len(x.texts) + 4*len(x.ends)) }
 
 // A box has the bounds of all columns of a point in some rows.
 type box []extent
@@ -158,34 +172,4 @@ func (b box) narrow(points []point) (_ []point, some bool) {
 		}
 		return true
 	})
-}
-
-// eachBox calls visit for the ranges of rows that lie in one extent of each column. All columns cover the same rows,
-// but their pages may end at different ones. The last extents of the box are set; the first ones stay.
-func eachBox(b box, columns []*extents, visit func(from, to int64)) {
-	next := make([]int, len(columns))
-	own := b[len(b)-len(columns):]
-	for from := columns[0].rows[0]; next[0] < columns[0].len(); {
-		var to int64
-		for c, x := range columns {
-			own[c] = x.at(next[c])
-			to = min(cmp.Or(to, x.rows[next[c]+1]), x.rows[next[c]+1])
-		}
-		visit(from, to)
-		for c, x := range columns {
-			if x.rows[next[c]+1] == to {
-				next[c]++
-			}
-		}
-		from = to
-	}
-}
-
-// countable reports whether values of a kind are whole numbers in Value.I.
-func countable(k schema.Kind) bool {
-	switch k {
-	case schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Date, schema.Timestamp, schema.TimestampNTZ:
-		return true
-	}
-	return false
 }

@@ -134,13 +134,13 @@ func (f *File) fitting(c *Chunk, pages []location) []location {
 	return pages
 }
 
-// Expect makes readers of a chunk fail with [ErrIndex] at the first page that differs from a result of [File.Pages].
-// Unlike [File.Locate], it doesn't let them jump, so all pages before that one are as the index says.
-func (c *Chunk) Expect(pages []Page) {
-	c.expected = nil
-	for _, p := range pages {
-		c.expected = append(c.expected, p.location)
+// Expect keeps the readers of a located chunk from jumping. For a flat leaf, they still fail with [ErrIndex] at the
+// first page that differs from the index. So all pages before that one are as the index says.
+func (c *Chunk) Expect() {
+	if c.Node.Rep == 0 {
+		c.expected = c.pages
 	}
+	c.Forget()
 }
 
 // PageEnd returns the first row, starting with the given one, with which a page of a located chunk begins or the chunk

@@ -1,0 +1,88 @@
+package datacolumn
+
+import (
+	"fmt"
+
+	"github.com/deltaskip/deltaskip/deletionvector"
+)
+
+// A Mask says exactly which rows of a file are wanted. [Runs] only say where to look for them. The zero value wants
+// all rows.
+type Mask struct {
+	Among   *deletionvector.Vector // nil means all rows
+	Deleted *deletionvector.Vector
+
+	// Set replaces both vectors for one row group, which begins with row First of the file. It may be nil.
+	Set   RowSet
+	First int64
+}
+
+// Check returns an error if a vector doesn't belong to the file.
+func (m Mask) Check(f *File) error {
+	for _, v := range []*deletionvector.Vector{m.Deleted, m.Among} {
+		if last, ok := v.Max(); ok && last >= f.Rows {
+			return fmt.Errorf("a vector names row %d of a file with %d rows", last, f.Rows)
+		}
+	}
+	return nil
+}
+
+// In returns the wanted rows of a run, counted from its start. It may use the memory of buffer.
+func (m Mask) In(r Run, buffer RowSet) RowSet {
+	n := r.Len()
+	words := (n + 63) / 64
+	buffer = append(buffer[:0], make(RowSet, words)...)
+	switch {
+	case m.Set != nil:
+		m.Set.Copy(buffer, r.From-m.First, n)
+	case m.Among == nil:
+		m.Deleted.Bitmap(buffer, r.From)
+		for i := range buffer {
+			buffer[i] = ^buffer[i]
+		}
+	default:
+		m.Among.Bitmap(buffer, r.From)
+		if m.Deleted.Cardinality() > 0 {
+			deleted := make(RowSet, words)
+			m.Deleted.Bitmap(deleted, r.From)
+			buffer.Remove(0, deleted)
+		}
+	}
+	buffer.Clear(n, 64*words)
+	return buffer
+}
+
+// Next returns the first part of a run that is worth decoding. It has at most [BatchRows] rows and no long gap, and
+// its first and its last row are wanted. It is empty if no row of the run is.
+func (m Mask) Next(r Run) Run {
+	if m.Set == nil && m.Among == nil && m.Deleted.Cardinality() == 0 {
+		return Run{r.From, min(r.From+BatchRows, r.To)}
+	}
+	var buffer [BatchRows / 64]uint64
+	for at := r.From; at < r.To; at += BatchRows {
+		var ok bool
+		if at, ok = m.seek(at); !ok || at >= r.To {
+			break
+		}
+		block := Run{at, min(at+BatchRows, r.To)}
+		if from, to := m.In(block, buffer[:]).FirstRun(); from < to {
+			return Run{at + from, at + to}
+		}
+	}
+	return Run{}
+}
+
+// seek returns the first row from at on that may be wanted.
+func (m Mask) seek(at int64) (row int64, ok bool) {
+	switch {
+	case m.Set != nil:
+		next := m.Set.Next(at - m.First)
+		return m.First + next, next >= 0
+	case m.Among != nil:
+		return m.Among.Select(m.Among.Rank(at))
+	}
+	return at, true
+}
+
+// skips reports whether the mask is likely to leave out whole pages of a row group with the given number of rows.
+func (m Mask) skips(rows int64) bool { return m.Among != nil || m.Set != nil && m.Set.Count() < rows }
