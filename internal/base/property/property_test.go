@@ -62,3 +62,14 @@ func FuzzNormalize(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyValidValuesTurnCompactionOn(t *testing.T) {
+	for value, want := range map[string]bool{
+		"true": true, "AUTO": true, "legacy": true,
+		"": false, "False": false, "yes": false,
+	} {
+		if got := Compacts(map[string]string{"delta.autoOptimize.autoCompact": value}); got != want {
+			t.Errorf("%q: got %t, want %t", value, got, want)
+		}
+	}
+}

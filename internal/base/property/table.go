@@ -1,5 +1,7 @@
 package property
 
+import "strings"
+
 // These are the properties that other packages name.
 const (
 	AppendOnly      = "delta.appendOnly"
@@ -85,4 +87,10 @@ var known = []definition{
 	{"delta.rowTracking.materializedRowIdColumnName", anyText, Cleaning},
 	{"delta.targetFileSize", byteCount, Cleaning},
 	{"delta.tuneFileSizesForRewrites", boolean, Cleaning},
+}
+
+// Compacts reports whether a table asks for automatic compaction. An invalid value doesn't.
+func Compacts(properties map[string]string) bool {
+	value := strings.ToLower(properties["delta.autoOptimize.autoCompact"])
+	return value == "true" || value == "auto" || value == "legacy"
 }

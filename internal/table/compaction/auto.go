@@ -9,13 +9,13 @@ import (
 	"math/bits"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -44,10 +44,7 @@ const (
 )
 
 // Automatic reports whether a table asks for automatic compaction, by the property delta.autoOptimize.autoCompact.
-func Automatic(m *action.Metadata) bool {
-	value := strings.ToLower(m.Configuration["delta.autoOptimize.autoCompact"])
-	return value == "true" || value == "auto" || value == "legacy"
-}
+func Automatic(m *action.Metadata) bool { return property.Compacts(m.Configuration) }
 
 // An Auto keeps the number of files low in a table that gets many small commits.
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
@@ -14,13 +15,7 @@ func (t *Table) commitCounting(ctx context.Context, txn *conflict.Transaction) (
 	if len(txn.Reads) == 0 || txn.CommitInfo == nil {
 		return t.versions.Commit(ctx, txn)
 	}
-	var reads int64
-	metrics := txn.CommitInfo.OperationMetrics()
-	if t.Reads != nil && metrics != nil {
-		reads = t.Reads.Swap(0)
-		metrics[operation.ReadsMetric] = strconv.FormatInt(reads, 10)
-		operation.SetMetrics(txn.CommitInfo, metrics)
-	}
+	reads := t.reportReads(txn.CommitInfo)
 	committed, err := t.versions.Commit(ctx, txn)
 	if err != nil && reads > 0 {
 		t.Reads.Add(reads) // for the next commit
@@ -29,4 +24,20 @@ func (t *Table) commitCounting(ctx context.Context, txn *conflict.Transaction) (
 		t.Changed(txn)
 	}
 	return committed, err
+}
+
+// reportReads moves the count of read requests into the metrics of a commit, and returns it. It returns 0 if the table
+// counts no requests, or if the commit has no metrics.
+func (t *Table) reportReads(info *action.CommitInfo) int64 {
+	if t.Reads == nil {
+		return 0
+	}
+	metrics := info.OperationMetrics()
+	if metrics == nil {
+		return 0
+	}
+	reads := t.Reads.Swap(0)
+	metrics[operation.ReadsMetric] = strconv.FormatInt(reads, 10)
+	operation.SetMetrics(info, metrics)
+	return reads
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/base/property"
 )
 
 // Changes sums up what commits that change rows report in their metrics. The zero value has none.
@@ -91,7 +92,7 @@ func (c *Changes) Remedies(m *action.Metadata) []string {
 	advice := []string{fmt.Sprintf("set delta.enableDeletionVectors=true, because changes now rewrite %s rows for "+
 		"each row that they change. That shuts out readers without deletion vectors for good, such as to_pandas and "+
 		"to_pyarrow_table of delta-rs 1.6", number(whole(c.copied/c.changed())))}
-	if !compacts(m) {
+	if !property.Compacts(m.Configuration) {
 		advice = append(advice, adviceCompact)
 	}
 	if c.lacksKey(m) {

@@ -130,7 +130,7 @@ func (s *Sample) model(m *action.Metadata) *model {
 	valid := invalidLog == nil && invalidFiles == nil
 	l := &model{
 		Sample: s, m: m, seconds: s.time.Seconds(),
-		compacts: compacts(m),
+		compacts: property.Compacts(m.Configuration),
 		tidies:   valid && m.Enabled(property.AutoVacuum),
 		cleans:   valid && !strings.EqualFold(m.Configuration[property.LogCleanup], "false"),
 	}
@@ -152,12 +152,6 @@ func (s *Sample) model(m *action.Metadata) *model {
 	l.logKept = kept(log, l.cleans)
 	l.unusedKept = kept(files, l.tidies || valid && m.Enabled("deltaskip.kafka.vacuum"))
 	return l
-}
-
-// compacts reports whether a table has automatic compaction.
-func compacts(m *action.Metadata) bool {
-	value := strings.ToLower(m.Configuration["delta.autoOptimize.autoCompact"])
-	return value != "" && value != "false"
 }
 
 // rate returns how much of a sum there is each second.

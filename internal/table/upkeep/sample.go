@@ -176,13 +176,14 @@ func (s *Sample) count(c *deltalog.Commit) error {
 // that it has removed as a change of data. The new files of a rewrite are mostly old rows. Their size differs a little
 // from that of the old files, which a month would turn into gigabytes, so the commit's counts of rows come first.
 func (s *Sample) countGrowth(before *Sample, c *deltalog.Commit, goneBytes float64) {
-	var own Changes
-	own.Count(c.Info)
+	inserted := s.changes.inserted - before.changes.inserted
+	updated := s.changes.updated - before.changes.updated
+	deleted := s.changes.deleted - before.changes.deleted
 	switch {
 	case goneBytes == 0:
 		s.grownRows += s.insertedRows - before.insertedRows
-	case own.updated+own.deleted > 0 && c.Info.Operation() != "WRITE": // an overwrite doesn't count its new rows
-		s.grownRows += own.inserted - own.deleted
+	case updated+deleted > 0 && c.Info.Operation() != "WRITE": // an overwrite doesn't count its new rows
+		s.grownRows += inserted - deleted
 		s.grownRows += s.markedRows - before.markedRows // they take space until they are compacted
 	default:
 		s.grownBytes += s.insertedBytes - before.insertedBytes - goneBytes
