@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -14,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 )
 
-// A load is what the callers of one process do. Each makes its next call as soon as it has an answer.
+// A load is what the callers of one table do.
 type load struct {
 	name       string
 	call       call
@@ -24,7 +25,12 @@ type load struct {
 	writers    int               // open tables, which share the callers; 0 means one
 	properties map[string]string // beside those of all tables
 	disk       bool              // the table has an empty folder as Options.CacheDir
-	feed       bool              // each key counts as an operation, and other programs take part
+	feed       bool              // each key counts as an operation
+	appends    bool              // the accounts of each call are new
+	peers      []string          // the other programs that take part, on MinIO
+	pause      time.Duration     // mean time between an answer and the next call
+	processes  bool              // each caller is a process, and has accounts of its own; needs MinIO
+	oneFar     bool              // the first process is twice as far away
 	only       string            // the only shape on which it runs; empty means any
 	warm       time.Duration     // before the first round
 }
@@ -33,11 +39,15 @@ var (
 	changeData = map[string]string{"delta.enableChangeDataFeed": "true"}
 	shared     = map[string]string{conflict.SharedVersionsProperty: "true"}
 
-	loads = append([]load{
+	loads = slices.Concat([]load{
+		{name: "append-64", call: appendNew, callers: 64, keys: 1, appends: true},
 		{name: "upsert-1", call: upsert, callers: 1, keys: 1},
-		{name: "upsert-1000", call: upsert, callers: 1000, keys: 1, warm: 10 * time.Second},
+		{name: "upsert-1000", call: upsert, callers: 1000, keys: 1, peers: []string{deltaRS}, warm: 10 * time.Second},
 		{name: "changes-1000", call: upsert, callers: 1000, keys: 1, properties: changeData, disk: true, warm: filling},
-		{name: "feed", call: upsert, callers: 1, keys: 5000, feed: true, disk: true, warm: filling},
+		{
+			name: "feed", call: upsert, callers: 1, keys: 5000, feed: true, peers: []string{deltaRS, spark},
+			disk: true, warm: filling,
+		},
 		{name: "lookup-1", call: lookup, callers: 1, keys: 1},
 		{name: "lookup-200", call: lookup, callers: 200, keys: 1, warm: 5 * time.Second},
 		{name: "lookup-1000", call: lookup, callers: 1000, keys: 1, disk: true, warm: filling},
@@ -49,14 +59,67 @@ var (
 			name: "transfer-8x16", call: transfer, callers: 8 * 16, keys: 2, writers: 8, properties: shared,
 			warm: 10 * time.Second,
 		},
-	}, ycsbLoads()...)
+	}, ycsbLoads(), processLoads())
 )
+
+// processLoads returns the loads in which processes compete for the versions of a table. delta-rs doesn't compact, so
+// deltaskip doesn't either.
+func processLoads() (all []load) {
+	of := func(n int, name string, c call) load {
+		return load{
+			name: fmt.Sprint(n, "-", name), call: c, callers: n, keys: 1, processes: true, pause: time.Second,
+			properties: map[string]string{autoCompact: "false", conflict.SharedVersionsProperty: "true"},
+			peers:      []string{deltaRS}, warm: 5 * time.Second,
+		}
+	}
+	appenders := func(n int, name string) load {
+		l := of(n, name, appendNew)
+		l.appends = true
+		return l
+	}
+	for _, n := range []int{2, 10, 25, 50} {
+		unshared := appenders(n, "appenders-unshared")
+		unshared.peers = nil
+		delete(unshared.properties, conflict.SharedVersionsProperty)
+		all = append(all, appenders(n, "appenders"), unshared, of(n, "upserters", upsert))
+	}
+	far := appenders(8, "appenders-far")
+	far.pause = 0
+	far.oneFar = true
+	return append(all, far)
+}
+
+// gathered returns the load with the rows of all callers in one call. Concurrent MERGEs would only conflict.
+func (l load) gathered() load {
+	l.keys *= l.callers
+	l.callers = 1
+	l.feed = true
+	return l
+}
+
+// rest waits for a caller's next call, and reports whether the load goes on.
+func (l load) rest(ctx context.Context, r *rand.Rand) bool {
+	if l.pause > 0 {
+		select {
+		case <-time.After(time.Duration(r.ExpFloat64() * float64(l.pause))):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
 
 // filling is the time for filling the local disk.
 const filling = 45 * time.Second
 
 // A call makes one call of a table for some accounts, and checks the answer.
 type call func(ctx context.Context, table *deltaskip.Table, s shape, accounts []account, r *rand.Rand) error
+
+func appendNew(ctx context.Context, table *deltaskip.Table, s shape, accounts []account, r *rand.Rand) error {
+	batch := batchOf(s.columns(), accounts, r)
+	defer batch.Release()
+	_, err := table.Append(ctx, batch)
+	return err
+}
 
 func upsert(ctx context.Context, table *deltaskip.Table, s shape, accounts []account, r *rand.Rand) error {
 	batch := batchOf(s.columns(), accounts, r)
@@ -144,13 +207,14 @@ const zipfExponent = 1.01
 // A chooser draws the accounts of one caller. The same seed gives the same calls to all programs.
 type chooser struct {
 	*rand.Rand
-	rows int64
-	keys int
-	rank func() int64
+	rows  int64
+	keys  int
+	rank  func() int64
+	fresh bool // it draws accounts that the table lacks
 }
 
 func newChooser(l load, s shape, rows int64, seed int) chooser {
-	c := chooser{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), rows: rows}
+	c := chooser{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), rows: rows, fresh: l.appends}
 	among := rows
 	if l.among > 0 {
 		among = l.among
@@ -161,7 +225,17 @@ func newChooser(l load, s shape, rows int64, seed int) chooser {
 		zipf := rand.NewZipf(c.Rand, zipfExponent, 1, uint64(among-1))
 		c.rank = func() int64 { return int64(zipf.Uint64()) }
 	}
+	if l.processes {
+		n := int64(l.callers)
+		c.rank = func() int64 { return c.Int64N(among/n)*n + int64(seed)%n }
+	}
 	return c
+}
+
+// newAccount returns an account whose key no other row has.
+func newAccount(r *rand.Rand) account {
+	const anywhere = 1 << 62 // so many accounts that two random ones differ
+	return account{number: r.Int64N(anywhere), of: anywhere, balance: openingBalance}
 }
 
 // next returns different accounts. The popular ones are scattered over the table.
@@ -169,7 +243,9 @@ func (c chooser) next() []account {
 	accounts := make([]account, 0, c.keys)
 	chosen := map[int64]bool{}
 	for len(accounts) < c.keys {
-		if rank := c.rank(); !chosen[rank] {
+		if c.fresh {
+			accounts = append(accounts, newAccount(c.Rand))
+		} else if rank := c.rank(); !chosen[rank] {
 			chosen[rank] = true
 			accounts = append(accounts, account{number: scatter(rank, c.rows), of: c.rows, balance: openingBalance})
 		}

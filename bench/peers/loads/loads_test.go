@@ -76,15 +76,32 @@ func TestLoadsKeepTheirTablesIntact(t *testing.T) {
 			defer os.RemoveAll(j.Folder)
 			must(t, c.copyTable(t.Context(), j))
 			var last period
-			must(t, j.work(t.Context(), func(p period) error {
+			appended, err := j.work(t.Context(), func(p period) error {
 				last = p
 				return nil
-			}))
+			})
+			must(t, err)
 			if last.Operations == 0 || last.Traffic.Read == 0 || last.PeakKiB == 0 || last.Longest < last.Median {
 				t.Errorf("the round has %+v", last)
 			}
-			must(t, audit(t.Context(), j.table(), j.Rows))
+			must(t, audit(t.Context(), j.table(), j.Rows+appended))
 		})
+	}
+}
+
+// A folder takes the place of MinIO.
+func TestProcessesKeepTheirTableIntact(t *testing.T) {
+	c, out := small(t, "^2-(appenders-unshared|upserters)", "narrow")
+	c.minio = true
+	c.Programs = regexp.MustCompile(ours)
+	for _, j := range c.jobs() {
+		j.Folder = t.TempDir()
+		j.URL = j.table()
+		must(t, c.copyTable(t.Context(), j))
+		must(t, c.follow(t.Context(), j, j.table(), func(p period) harness.Traffic { return p.Traffic }))
+	}
+	if n := strings.Count(out.String(), " | narrow | 2,000 | "); n != 2 {
+		t.Errorf("%d lines for two loads:\n%s", n, out)
 	}
 }
 
@@ -96,7 +113,7 @@ func TestLostRowsAreNoticed(t *testing.T) {
 		_, err := table.Delete(t.Context(), "id > 0")
 		return err
 	}))
-	if err := j.work(t.Context(), func(period) error { return nil }); err == nil {
+	if _, err := j.work(t.Context(), func(period) error { return nil }); err == nil {
 		t.Error("lookups of missing rows succeeded")
 	}
 	if err := audit(t.Context(), j.table(), j.Rows); err == nil {

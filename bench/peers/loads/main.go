@@ -3,7 +3,7 @@
 //	main.go ─► table.go loads a table of a shape (shapes.go) once, and main.go links or uploads a copy for each job
 //	   │
 //	   ├─► a process for each job: worker.go ─► calls.go ─► deltaskip ─► remote.go ─► folder.go, or MinIO
-//	   │                                     └► peers.py ─► delta-rs or Spark ─► MinIO
+//	   │                                     └► children.go ─► a process for each caller: calls.go or peers.py ─► MinIO
 //	   └─► count.go counts requests and bytes, in tables of which only one file exists
 package main
 
@@ -16,7 +16,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -66,7 +65,7 @@ func main() {
 	flag.Float64Var(&c.line.Gigabits, "line", 1, "Gbit/s in each direction; 0 means no limit")
 	flag.BoolVar(&c.line.Stragglers, "stragglers", false,
 		"of 10,000 requests, 90 take 150 ms longer, nine 600 ms, and one 3 s; not with -minio or -count")
-	flag.BoolVar(&c.minio, "minio", false, "keep the table in MinIO, and let delta-rs and Spark run the feed too")
+	flag.BoolVar(&c.minio, "minio", false, "keep the table in MinIO, and add other programs and the loads of processes")
 	flag.StringVar(&c.profile, "profiles", "", "write a CPU profile of each of deltaskip's processes to this folder")
 	count := flag.Bool("count", false, "only count the requests and bytes of single calls, for any number of rows")
 	flag.Int64Var(&c.fileRows, "file-rows", 1_600_000, "with -count: the most rows in a file; the default makes 64 MiB")
@@ -126,14 +125,23 @@ func (c *command) useFolder(dir string) (err error) {
 	return err
 }
 
-// work is the process of a job. It prints a line of JSON for each period.
+// work is the process of a job. It prints a line of JSON for each period, and then the number of new accounts.
 func work(ctx context.Context, text string) error {
 	var j job
 	if err := json.Unmarshal([]byte(text), &j); err != nil {
 		return err
 	}
+	if j.Caller != nil {
+		return j.serve(ctx)
+	}
 	out := json.NewEncoder(os.Stdout)
-	return harness.Profile(func() error { return j.work(ctx, func(p period) error { return out.Encode(p) }) })
+	return harness.Profile(func() error {
+		appended, err := j.work(ctx, func(p period) error { return out.Encode(p) })
+		if err != nil {
+			return err
+		}
+		return out.Encode(appended)
+	})
 }
 
 // jobs returns what the flags have chosen.
@@ -151,8 +159,8 @@ func (c *command) jobs() (jobs []job) {
 				if c.warm < 0 {
 					j.Warm = l.warm
 				}
-				for _, j.Program = range []string{ours, deltaRS, spark} {
-					possible := j.Program == ours || l.feed && c.minio
+				for _, j.Program = range append([]string{ours}, l.peers...) {
+					possible := c.minio || j.Program == ours && !l.processes
 					chosen := c.tables.MatchString(s.name) && c.Steps.MatchString(l.name)
 					if possible && chosen && c.Programs.MatchString(j.Program) {
 						jobs = append(jobs, j)
@@ -168,7 +176,7 @@ func (c *command) jobs() (jobs []job) {
 func (c *command) run(ctx context.Context) error {
 	jobs := c.jobs()
 	if len(jobs) == 0 {
-		return errors.New("nothing to run: check -step, -tables and -programs")
+		return errors.New("nothing to run: check -step, -tables, -programs and -minio")
 	}
 	printHead(c.out, "load", "table", "rows", "a second", "median", "p99", "longest", "GET", "PUT", "read", "written",
 		"third answer", "peak MiB")
@@ -188,16 +196,13 @@ func (j job) name() string {
 	return j.Load + ", " + j.Program
 }
 
-// runJob runs a job on a new copy of its table, and checks the table afterwards.
+// runJob runs a job on a new copy of its table.
 func (c *command) runJob(ctx context.Context, j job) error {
 	if err := c.copyTable(ctx, j); err != nil {
 		return err
 	}
 	if !c.minio {
-		if err := c.follow(j, func(p period) harness.Traffic { return p.Traffic }); err != nil {
-			return err
-		}
-		return audit(ctx, j.table(), j.Rows)
+		return c.follow(ctx, j, j.table(), func(p period) harness.Traffic { return p.Traffic })
 	}
 	server, err := minio.Start(filepath.Join(j.Folder, "minio"))
 	if err != nil {
@@ -212,11 +217,14 @@ func (c *command) runJob(ctx context.Context, j job) error {
 	if err != nil {
 		return err
 	}
-	j.URL = minio.URL(far, name)
-	if err := c.follow(j, func(period) harness.Traffic { return server.Meter.Traffic() }); err != nil {
+	farther, err := server.Away(2*c.line.Away, c.line.Gigabits)
+	if err != nil {
 		return err
 	}
-	return audit(ctx, minio.URL(server.Address, name), j.Rows)
+	j.URL = minio.URL(far, name)
+	j.FarURL = minio.URL(farther, name)
+	traffic := func(period) harness.Traffic { return server.Meter.Traffic() }
+	return c.follow(ctx, j, minio.URL(server.Address, name), traffic)
 }
 
 // copyTable makes the table of a job in its folder.
@@ -238,20 +246,15 @@ func (c *command) copyTable(ctx context.Context, j job) error {
 	return setProperties(ctx, j.table(), l.properties)
 }
 
-// follow starts the process of a job, and prints a line for each round. traffic returns the traffic up to the end of a
-// period that has just ended.
-func (c *command) follow(j job, traffic func(period) harness.Traffic) error {
-	text, err := json.Marshal(j)
-	if err != nil {
-		return err
-	}
-	cmd := exec.Command(harness.Self, "-ours", string(text))
+// follow starts the process of a job, prints a line for each round, and then audits the table at a location without a
+// delay. traffic returns the traffic up to the end of a period that has just ended.
+func (c *command) follow(ctx context.Context, j job, location string, traffic func(period) harness.Traffic) error {
+	var flags []string
 	if c.profile != "" && j.Program == ours {
 		name := fmt.Sprintf("%s-%s-%d.pprof", j.Load, j.Shape, j.Rows)
-		cmd.Args = append(cmd.Args, "-cpuprofile", filepath.Join(c.profile, name))
+		flags = []string{"-cpuprofile", filepath.Join(c.profile, name)}
 	}
-	cmd.Stderr = os.Stderr
-	process, err := harness.Start(cmd)
+	process, err := j.start(flags...)
 	if err != nil {
 		return err
 	}
@@ -275,5 +278,9 @@ func (c *command) follow(j job, traffic func(period) harness.Traffic) error {
 			[]string{seconds(periods[0].Seconds), fmt.Sprint(p.PeakKiB >> 10)},
 		)...)
 	}
-	return process.Close(patience)
+	var appended int64
+	if err := errors.Join(process.Receive(&appended), process.Close(patience)); err != nil {
+		return err
+	}
+	return audit(ctx, location, j.Rows+appended)
 }

@@ -36,6 +36,7 @@ var (
 		{name: "zipf", keys: []column{uuid}, others: usual, skewed: true},
 		{name: "composite", keys: []column{tenant, withinTenant}, others: usual},
 		{name: "wide", keys: []column{uuid}, others: wide},
+		{name: "narrow", keys: []column{serial}, others: []column{balance}},
 		{name: "dated", keys: []column{day, uuid}, others: usual, partition: []string{"day"}},
 		{name: "any-day", keys: []column{uuid}, others: append([]column{day}, usual...), partition: []string{"day"}},
 		{name: "spark", keys: []column{uuid}, others: usual, bySpark: true},

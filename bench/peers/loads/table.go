@@ -215,10 +215,15 @@ func (s shape) relist(ctx context.Context, dir string, properties map[string]str
 	if err != nil {
 		return err
 	}
+	empty := dir + "-log" // Create warns of a folder that has files
+	commit := func(table *deltaskip.Table) error { return commitFiles(ctx, table, files) }
+	if err := s.create(ctx, empty, properties, commit); err != nil {
+		return err
+	}
 	if err := os.RemoveAll(filepath.Join(dir, logFolder)); err != nil {
 		return err
 	}
-	return s.create(ctx, dir, properties, func(table *deltaskip.Table) error { return commitFiles(ctx, table, files) })
+	return os.Rename(filepath.Join(empty, logFolder), filepath.Join(dir, logFolder))
 }
 
 const logFolder = "_delta_log"
@@ -238,7 +243,7 @@ func keepOnly(dir string, files []*deltaskip.Add) error {
 	})
 }
 
-// audit returns an error unless a table still has its number of accounts, and their total balance.
+// audit returns an error unless a table has the given number of accounts, and their total balance.
 func audit(ctx context.Context, location string, rows int64) error {
 	return withTable(ctx, location, func(table *deltaskip.Table) error {
 		var found, total int64
@@ -253,7 +258,7 @@ func audit(ctx context.Context, location string, rows int64) error {
 			}
 		}
 		if found != rows || total != rows*openingBalance {
-			return fmt.Errorf("the table ends with %d accounts and a total of %d, but began with %d and %d",
+			return fmt.Errorf("the table ends with %d accounts and a total of %d, but should have %d and %d",
 				found, total, rows, rows*openingBalance)
 		}
 		return nil

@@ -2,21 +2,21 @@ package main
 
 import (
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/minio"
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 // A job is one program's run of one load. Its process gets it as JSON.
@@ -25,6 +25,8 @@ type job struct {
 	Rows                 int64
 	Folder               string // for the job's files; the table is in its subfolder "table" unless URL is set
 	URL                  string // of the table in MinIO
+	FarURL               string // of the same table, twice as far away
+	Caller               *int   // set in a child, which makes the calls of this caller
 	Python               string
 	Line                 distance // to a table in Folder
 	Warm, Length         time.Duration
@@ -32,6 +34,17 @@ type job struct {
 }
 
 func (j job) table() string { return filepath.Join(j.Folder, "table") }
+
+// start starts a process of this program with the job.
+func (j job) start(flags ...string) (*harness.Session, error) {
+	text, err := json.Marshal(j)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(harness.Self, append(flags, "-ours", string(text))...)
+	cmd.Stderr = os.Stderr
+	return harness.Start(cmd)
+}
 
 // A period is a part of a job: first the time to the third answer, then the time to warm up, then each round.
 type period struct {
@@ -53,21 +66,35 @@ type client struct {
 	close   func()
 }
 
-// work runs a job in this process, and reports each period when it ends.
-func (j job) work(ctx context.Context, report func(period) error) error {
+// work runs a job in this process, and reports each period when it ends. It returns how many accounts it has appended.
+func (j job) work(ctx context.Context, report func(period) error) (int64, error) {
 	l, s, err := j.find()
 	if err != nil {
-		return err
+		return 0, err
 	}
-	start := j.startPeer
-	if j.Program == ours {
+	start := j.startChildren
+	if j.Program == ours && !l.processes {
 		start = j.startOurs
 	}
 	program, err := start(ctx, l, s)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer program.close()
+	var appended atomic.Int64
+	if l.appends { // an append is never canceled, so that the audit knows the number of rows
+		call := program.call
+		program.call = func(ctx context.Context, caller int, c chooser) error {
+			appended.Add(int64(c.keys))
+			return call(context.WithoutCancel(ctx), caller, c)
+		}
+	}
+	err = j.drive(ctx, program, l, s, report)
+	return appended.Load(), err
+}
+
+// drive lets the callers of a load call a program, and returns when all of them have stopped.
+func (j job) drive(ctx context.Context, program *client, l load, s shape, report func(period) error) error {
 	finish := func(p period) error {
 		p.Traffic = program.traffic()
 		p.PeakKiB = program.peakKiB()
@@ -92,7 +119,8 @@ func (j job) work(ctx context.Context, report func(period) error) error {
 	for i := range l.callers {
 		callers.Go(func() {
 			c := newChooser(l, s, j.Rows, i)
-			for ctx.Err() == nil {
+			pauses := rand.New(rand.NewPCG(uint64(i), 1)) // the same for all programs
+			for l.rest(ctx, pauses) {
 				if err := watch.measure(i, func() error { return program.call(ctx, i, c) }); err != nil {
 					stop(err)
 				}
@@ -119,6 +147,9 @@ func (j job) find() (load, shape, error) {
 	s := slices.IndexFunc(shapes, func(s shape) bool { return s.name == j.Shape })
 	if l < 0 || s < 0 {
 		return load{}, shape{}, fmt.Errorf("there is no load %q on a table %q", j.Load, j.Shape)
+	}
+	if j.Program != ours && !loads[l].processes {
+		return loads[l].gathered(), shapes[s], nil
 	}
 	return loads[l], shapes[s], nil
 }
@@ -149,6 +180,9 @@ func (j job) startOurs(ctx context.Context, l load, s shape) (*client, error) {
 		if l.disk {
 			o.CacheDir = filepath.Join(j.Folder, "cache")
 		}
+		if l.processes {
+			o.Commit.Observer = &conflict.Counters{} // otherwise each one prints a warning that names shared versions
+		}
 		table, err := deltaskip.Open(ctx, store, o)
 		if err != nil {
 			program.close()
@@ -169,59 +203,4 @@ func (j job) store(ctx context.Context) (minio.Store, func() harness.Traffic, er
 		return nil, nil, err
 	}
 	return store, store.Traffic, nil
-}
-
-const script = "loads/peers.py"
-
-// startPeer starts delta-rs or Spark, which get the rows of each call as a Parquet file. The time to start Python or
-// the JVM isn't measured.
-func (j job) startPeer(_ context.Context, _ load, s shape) (*client, error) {
-	cmd := exec.Command(j.Python, append([]string{script, j.Program, j.URL}, s.keyNames()...)...)
-	cmd.Stderr = os.Stderr
-	session, err := harness.Start(cmd)
-	if err != nil {
-		return nil, err
-	}
-	kill := sync.OnceFunc(session.Kill)
-	if err := session.Receive(nil); err != nil {
-		kill()
-		return nil, err
-	}
-	calls := 0
-	merge := func(ctx context.Context, _ int, c chooser) error {
-		defer context.AfterFunc(ctx, kill)() // a MERGE may take minutes
-		accounts := c.next()
-		calls++
-		source := filepath.Join(j.Folder, fmt.Sprint("feed-", calls, ".parquet"))
-		if err := writeParquet(source, batchOf(s.columns(), accounts, c.Rand)); err != nil {
-			return err
-		}
-		var replaced int64
-		if err := session.Ask(source, &replaced); err != nil {
-			return err
-		}
-		return checkReplaced(replaced, accounts)
-	}
-	peakKiB := func() (sum int64) {
-		for _, pid := range harness.Family(session.PID()) {
-			sum += harness.PeakKiB(pid)
-		}
-		return sum
-	}
-	unknown := func() harness.Traffic { return harness.Traffic{} }
-	return &client{call: merge, began: time.Now(), traffic: unknown, peakKiB: peakKiB, close: kill}, nil
-}
-
-// writeParquet writes a batch to a file, and releases it.
-func writeParquet(name string, batch arrow.RecordBatch) error {
-	defer batch.Release()
-	out, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	w, err := pqarrow.NewFileWriter(batch.Schema(), out, nil, pqarrow.DefaultWriterProps())
-	if err != nil {
-		return errors.Join(err, out.Close())
-	}
-	return errors.Join(w.Write(batch), w.Close())
 }

@@ -119,8 +119,7 @@ type inserted struct {
 }
 
 func (in *inserted) insert(ctx context.Context, table *deltaskip.Table, s shape, _ []account, r *rand.Rand) error {
-	const anywhere = 1 << 62 // a random account of so large a table has a key that no other row has
-	row := account{number: r.Int64N(anywhere), of: anywhere}
+	row := newAccount(r)
 	batch := batchOf(slices.Concat(s.keys, ycsbFields), []account{row}, r)
 	defer batch.Release()
 	if _, err := table.Append(ctx, batch); err != nil {
