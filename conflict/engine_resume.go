@@ -103,9 +103,6 @@ func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error
 // checkCommit applies the rules to the rebased commit, as a [Committer] does before each attempt.
 func (p *progress) checkCommit() (err error) {
 	defer recoverTo(&err)
-	if err := p.candidate.pack(); err != nil {
-		return err
-	}
 	return p.checker.checkRules(p.candidate)
 }
 

@@ -14,6 +14,9 @@ import (
 // protocol and other metadata. Delta validates a transaction at the same point, when it prepares the commit. Delta's
 // conflict checker doesn't validate it, and so neither does [Checker.Check].
 func (c *Checker) checkRules(t *candidate) error {
+	if err := t.pack(); err != nil { // until then, the actions name the vectors from before rebasing
+		return err
+	}
 	if t.hasPassed() {
 		return nil
 	}

@@ -137,7 +137,7 @@ func (k *collector) check(
 	if p.candidate.txn.tableID() != head.Metadata.ID {
 		return errReplaced
 	}
-	return p.checker.checkRules(p.candidate)
+	return nil
 }
 
 // candidateOf prepares the transaction of an offer for its first winner, and returns the checker for it.

@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
@@ -22,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 const sharesVersions = SharedVersionsProperty + "=true"
@@ -185,6 +188,41 @@ func TestWhatAVersionMayContain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheMarksOfOffersFollowACompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOffice(t, listing("deletionVectors", "deletionVectors"),
+			table(sharesVersions, "delta.enableDeletionVectors=true"), add("a", stats(5)), add("b", stats(5)))
+		marks := []*deletionvector.Vector{deletionvector.Of(2)}
+		_, inline, err := deletionvector.Pack(marks, deletionvector.PackOptions{Inline: 100})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range []string{"a", "b"} {
+			txn := thatReads(o.txn(file, remove(file), add(file, stats(5))), "id > 0")
+			txn.MarksRowsRead = true
+			first[*action.Add](txn.Actions).DeletionVector = &inline[0]
+			name, data := o.file(txn, Options{Mode: Stats, RowLevel: true, Compaction: true})
+			o.put(name.path(), string(data))
+		}
+		info := &action.CommitInfo{}
+		sources := []CompactionSource{{Path: "a", NumRecords: 5}, {Path: "b", NumRecords: 5}}
+		RecordCompaction(info, []CompactedFile{{Path: "ab", Sources: sources}})
+		const moved = `"dataChange":false`
+		o.put(deltalog.CommitName(1), strings.Join([]string{
+			string(action.Append(nil, info)), remove("a", moved), remove("b", moved), add("ab", stats(10), moved),
+		}, "\n"))
+
+		compacted, err := o.wantVersions("[a b]-0")[0].Add(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		marked, err := rows.Source{Table: o.store}.Vector(t.Context(), compacted.DeletionVector, 10)
+		if err != nil || compacted.Path != "ab" || !marked.Equal(deletionvector.Of(2, 7)) {
+			t.Errorf("%s lacks the rows %v: %v", compacted.Path, marked, err)
+		}
+	})
 }
 
 func TestRowIDsAndTimestampOfASharedVersion(t *testing.T) {

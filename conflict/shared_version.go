@@ -154,7 +154,7 @@ func (v *sharedVersion) add(ctx context.Context, p *pendingOffer) (err error) {
 		}
 		t.next = version // all members are committed as the same version
 	}
-	if err := t.pack(); err != nil {
+	if err := p.checker.checkRules(t); err != nil {
 		return err
 	}
 	if !v.composes(t) {
@@ -253,9 +253,6 @@ func (v *sharedVersion) fold(ctx context.Context, c *Committer, head *deltalog.H
 	t.vectors, t.stale = v.vectors, len(v.vectors) > 0
 	v.folded = t
 	if err := t.number(); err != nil { // renumbers all files whose ids are beyond the mark of head
-		return err
-	}
-	if err := t.pack(); err != nil {
 		return err
 	}
 	t.now = c.o.Clock.Now().UnixMilli()
