@@ -116,7 +116,7 @@ func (a *app) changes(ctx context.Context, name string, f *changesFlags) (err er
 		if errors.Is(err, live.ErrSchemaChanged) {
 			later = bad.Version
 		}
-		err = fmt.Errorf("%w; later changes begin at --from %d", err, later)
+		err = fmt.Errorf("%w; to try the later versions, use --from %d", err, later)
 	}
 	return t.Explain(err)
 }
