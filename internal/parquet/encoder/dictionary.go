@@ -162,6 +162,9 @@ func (d *dictionary) staysBelow(limit int, c *leafColumn) bool {
 // width returns the bits of an index.
 func (d *dictionary) width() uint { return uint(bits.Len(uint(max(d.count()-1, 1)))) }
 
+// indexDirect is not inlined, because its loop would run out of registers within index.
+//
+//go:noinline
 func (d *dictionary) indexDirect(numbers []int64, indexes []uint32) {
 	direct := d.direct
 	indexes = indexes[:len(numbers)]

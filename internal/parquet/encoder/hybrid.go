@@ -63,13 +63,11 @@ func appendPacked[T packable](dst []byte, src []T, width uint) []byte {
 	size := len(dst) + int((int64(len(src))*int64(width)+7)/8)
 	dst, out := extend(dst, size-len(dst)+16) // whole words are stored
 	if width <= 16 {                          // four values fit a word, and eight values fill whole bytes
-		w1 := width & 63
-		w2 := (2 * width) & 63
-		w3 := (3 * width) & 63
+		step := uint64(1) << width // multiplying is faster than shifting by a variable
 		w4 := 4 * width
 		for ; len(src) >= 8; src, out = src[8:], out[width:] {
-			low := uint64(src[0]) | uint64(src[1])<<w1 | uint64(src[2])<<w2 | uint64(src[3])<<w3
-			high := uint64(src[4]) | uint64(src[5])<<w1 | uint64(src[6])<<w2 | uint64(src[7])<<w3
+			low := uint64(src[0]) + step*(uint64(src[1])+step*(uint64(src[2])+step*uint64(src[3])))
+			high := uint64(src[4]) + step*(uint64(src[5])+step*(uint64(src[6])+step*uint64(src[7])))
 			binary.LittleEndian.PutUint64(out[8:], high>>(64-w4))
 			binary.LittleEndian.PutUint64(out, low|high<<w4)
 		}

@@ -337,25 +337,28 @@ func widen[T int8 | int16 | int32 | int64](dst []int64, src []T, spans []span) {
 
 // narrowDecimals converts decimals to integers of width bytes. It returns false if one doesn't fit.
 func narrowDecimals(dst []int64, src []decimal128.Num, spans []span, width int) bool {
-	var lost int64 // has a bit set if the bits that are dropped differ from the sign
-	sign, i := uint(8*width-1)&63, 0
-	narrow := func(d decimal128.Num) {
+	var high int64      // has a bit set if some high word isn't the sign of its low word
+	var magnitude int64 // has the bits in which some low word differs from its sign
+	narrow := func(d decimal128.Num) int64 {
 		low := int64(d.LowBits())
-		dst[i], i = low, i+1
-		lost |= (d.HighBits() ^ low>>63) | (low>>sign ^ low>>63)
+		high |= d.HighBits() ^ low>>63
+		magnitude |= low ^ low>>63
+		return low
 	}
 	if len(spans) == len(dst) { // without an inner loop, the processor waits for many elements at once
+		for i, r := range spans {
+			dst[i] = narrow(src[r.from])
+		}
+	} else {
 		for _, r := range spans {
-			narrow(src[r.from])
-		}
-		return lost == 0
-	}
-	for _, r := range spans {
-		for _, d := range src[r.from:r.to] {
-			narrow(d)
+			some := dst[:r.to-r.from]
+			for i, d := range src[r.from:r.to] {
+				some[i] = narrow(d)
+			}
+			dst = dst[len(some):]
 		}
 	}
-	return lost == 0
+	return high == 0 && magnitude>>(8*width-1) == 0
 }
 
 // addLongDecimals appends decimals as strings of width bytes. It returns false if one doesn't fit.
@@ -378,6 +381,15 @@ func (v *values) addLongDecimals(src []decimal128.Num, spans []span, width int) 
 // several times as fast. The next string overwrites the excess.
 const shortBytes = 48
 
+// copyShort copies shortBytes, for which both slices must have the capacity. One assignment would call memmove.
+func copyShort(dst, src []byte) {
+	to := (*[shortBytes]byte)(dst[:shortBytes])
+	from := (*[shortBytes]byte)(src[:shortBytes])
+	*(*[16]byte)(to[:]) = [16]byte(from[:])
+	*(*[16]byte)(to[16:]) = [16]byte(from[16:])
+	*(*[16]byte)(to[32:]) = [16]byte(from[32:])
+}
+
 // addStrings appends n strings or binary values.
 func (v *values) addStrings(s *source, spans []span, n int) {
 	var ends []uint32
@@ -399,22 +411,18 @@ func (v *values) addStrings(s *source, spans []span, n int) {
 
 // addSingleStrings appends the one string of each span, and fills in their ends.
 func (v *values) addSingleStrings(src []byte, offsets []int32, spans []span, ends []uint32) {
-	start, end := len(v.data), len(v.data)
+	src = slices.Clip(src)
+	ends = ends[:len(spans)]
 	for i, r := range spans {
-		end += int(offsets[r.to] - offsets[r.from])
-		ends[i] = uint32(end)
-	}
-	data, _ := extend(v.data, end-start+shortBytes)
-	for i, r := range spans {
-		from, next := int(offsets[r.from]), int(ends[i])
-		if uint(next-start) <= shortBytes && from+shortBytes <= len(src) {
-			a, b := (*[shortBytes]byte)(data[start:]), (*[shortBytes]byte)(src[from:])
-			*(*[16]byte)(a[:]), *(*[16]byte)(a[16:]) = [16]byte(b[:]), [16]byte(b[16:])
-			*(*[16]byte)(a[32:]) = [16]byte(b[32:])
+		s := src[offsets[r.from]:offsets[r.to]]
+		at := len(v.data)
+		if len(s) <= shortBytes && cap(s) >= shortBytes && at+shortBytes <= cap(v.data) {
+			copyShort(v.data[at:at+shortBytes:at+shortBytes], s)
+			v.data = v.data[:at+len(s)]
 		} else {
-			copy(data[start:next], src[from:from+next-start])
+			v.data, _ = extend(v.data, len(s))
+			copy(v.data[at:], s)
 		}
-		start = next
+		ends[i] = uint32(len(v.data))
 	}
-	v.data = data[:end]
 }

@@ -133,7 +133,13 @@ func (v *values) appendPlain(dst []byte, c *leafColumn) []byte {
 		var start uint32
 		for _, end := range v.ends {
 			binary.LittleEndian.PutUint32(out, end-start)
-			out = out[4+copy(out[4:], v.data[start:end]):]
+			s := v.data[start:end]
+			if len(s) <= shortBytes && cap(s) >= shortBytes && len(out) >= 4+shortBytes {
+				copyShort(out[4:], s)
+			} else {
+				copy(out[4:], s)
+			}
+			out = out[4+len(s):]
 			start = end
 		}
 	}
