@@ -141,8 +141,9 @@ func checkStrings(a *array.String, maxLength int) *RowError {
 
 func isASCII(b []byte) bool {
 	var all uint64
-	for word := binary.LittleEndian.Uint64; len(b) >= 32; b = b[32:] {
-		all |= word(b) | word(b[8:]) | word(b[16:]) | word(b[24:])
+	for ; len(b) >= 32; b = b[32:] {
+		all |= binary.LittleEndian.Uint64(b) | binary.LittleEndian.Uint64(b[8:])
+		all |= binary.LittleEndian.Uint64(b[16:]) | binary.LittleEndian.Uint64(b[24:])
 	}
 	for _, c := range b {
 		all |= uint64(c)

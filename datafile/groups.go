@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -21,6 +22,18 @@ func (g *partitionRows) len() int {
 		return len(g.rows)
 	}
 	return g.to - g.from
+}
+
+// cut ends g.rows at the next multiple of stretch. It returns the rows from there on, or nil if there are none.
+func (g *partitionRows) cut(stretch int) *partitionRows {
+	n, _ := slices.BinarySearch(g.rows, (g.from/stretch+1)*stretch)
+	if n == len(g.rows) {
+		return nil
+	}
+	rest := &partitionRows{key: g.key, from: g.rows[n], to: g.to, rows: g.rows[n:]}
+	g.to = g.rows[n-1] + 1
+	g.rows = g.rows[:n]
+	return rest
 }
 
 // groups splits rows by partition, in the order in which the partitions appear.

@@ -69,6 +69,39 @@ func TestManyPartitionsStayWithinTheLimits(t *testing.T) {
 	}
 }
 
+// The partitions take turns within a large batch. Each still gets one file with its rows in order, even if the memory
+// holds only some of the files.
+func TestMixedRowsOfOneBatchKeepTheirOrder(t *testing.T) {
+	const partitions, count = 8, 100_000
+	partitionOf := func(id int64) int64 { return min(id%(partitions+2), partitions-1) } // the last one is larger
+	table := tableOf(t, "id:bigint,p:bigint", []string{"p"}, nil)
+	b := array.NewRecordBuilder(memory.DefaultAllocator, table.ArrowSchema())
+	want := map[string][]int64{}
+	for id := range int64(count) {
+		b.Field(0).(*array.Int64Builder).Append(id)
+		b.Field(1).(*array.Int64Builder).Append(partitionOf(id))
+		name := fmt.Sprint(partitionOf(id))
+		want[name] = append(want[name], id)
+	}
+	batch := b.NewRecordBatch()
+	for _, limit := range []int64{256 << 20, 600 << 10} {
+		store := &storetest.Mem{}
+		adds, err := table.Write(t.Context(), store, Options{MemoryBytes: limit}, seq(batch))
+		if err != nil || len(adds) != partitions {
+			t.Fatalf("with %d bytes: %d files, %v", limit, len(adds), err)
+		}
+		for _, add := range adds {
+			read, _, err := readAll(t, table, rows.Source{Table: store}, add, ReadOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !slices.Equal(read.Column(0).(*array.Int64).Values(), want[*add.PartitionValues["p"]]) {
+				t.Errorf("with %d bytes: %s has other rows, or another order", limit, add.Path)
+			}
+		}
+	}
+}
+
 // Invariant 8.
 func TestOpenFilesEndRowGroupsBeforeMemoryRunsOut(t *testing.T) {
 	const partitions = 3

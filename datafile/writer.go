@@ -168,11 +168,29 @@ func (w *Writer) write(rows *Rows) error {
 	if r.tracked, err = w.t.tracking(rows, w.o.Allocator); err != nil {
 		return err
 	}
+	return w.distribute(r)
+}
+
+// turnRows is the mean number of rows that a partition writes before the next one has its turn.
+const turnRows = 512
+
+// distribute writes rows to the files of their partitions, or lets them wait. Partitions whose rows are mixed go
+// through the batch together, so that the first one loads a stretch of it into the processor's cache for all.
+func (w *Writer) distribute(r *records) error {
+	queue := r.groups()
+	stretch := turnRows * min(len(queue), maxOpenFiles)
 	var later []*partitionRows
-	for _, g := range r.groups() {
+	for ; len(queue) > 0; queue = queue[1:] {
+		g := queue[0]
 		if w.open[g.key] == nil && (!w.hasRoom() || w.waiting.has(g.key)) {
 			later = append(later, g)
 			continue
+		}
+		// When memory gets short, a file may soon be finished, and should have all its rows by then.
+		if g.rows != nil && w.held() < w.o.MemoryBytes/2 {
+			if rest := g.cut(stretch); rest != nil {
+				queue = append(queue, rest)
+			}
 		}
 		if err := w.append(r, g); err != nil {
 			return err
