@@ -30,6 +30,22 @@ func (v *values) addString(s []byte) {
 	v.ends = append(v.ends, uint32(len(v.data)))
 }
 
+// reserveLike makes room for about as many values as a full page had, so that the buffers don't grow step by step to
+// twice that size. A page of huge values counts as one of the usual size. Only the lengths of full are read.
+func (v *values) reserveLike(full *values, pageBytes int) {
+	v.numbers = withRoom(v.numbers, min(len(full.numbers), maxPageRows))
+	v.ends = withRoom(v.ends, min(len(full.ends), maxPageRows))
+	v.data = withRoom(v.data, min(len(full.data), pageBytes))
+}
+
+// withRoom returns the given slice if it has room for n elements, and otherwise a new one with a quarter to spare.
+func withRoom[T any](empty []T, n int) []T {
+	if cap(empty) >= n {
+		return empty
+	}
+	return make([]T, 0, n+n/4)
+}
+
 // truncate keeps the first n values.
 func (v *values) truncate(n int) {
 	v.numbers, v.ends = v.numbers[:min(n, len(v.numbers))], v.ends[:min(n, len(v.ends))]

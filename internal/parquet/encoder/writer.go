@@ -197,17 +197,20 @@ func (w *Writer) unbind() {
 func (w *Writer) pageOf(c *leafColumn, rows int) *page {
 	k := &w.group.chunks[c.number]
 	var turn <-chan struct{}
+	var previous values
 	if len(k.pages) > 0 {
 		p := k.pages[len(k.pages)-1]
 		if !p.full && p.rawBytes() < w.format.o.PageBytes && p.rows+rows <= c.pageRows {
 			return p
 		}
+		previous = p.values
 		w.start(p)
 		turn, w.pooled = p.passed, true
 	}
 	p := &page{chunk: k, column: c, turn: turn}
 	if w.pooled {
 		p.buffers = c.pool().Get().(*buffers)
+		p.reserveLike(&previous, w.format.o.PageBytes)
 	} else {
 		p.buffers = new(buffers)
 	}
