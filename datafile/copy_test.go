@@ -172,7 +172,8 @@ func TestPatchEncodesOnlyWhatChanges(t *testing.T) {
 	}
 	var got []string
 	o := ReadOptions{Allocator: arrowtest.Allocator(t), Columns: names}
-	err := table.read(t.Context(), rows.Source{Table: store}, add, o, func(r *fileReader, group int, all datacolumn.Run) error {
+	source := rows.Source{Table: store}
+	err := table.read(t.Context(), source, add, o, func(r *fileReader, group int, all datacolumn.Run) error {
 		changed, err := p.changed(r, group, all)
 		for _, c := range changed {
 			got = append(got, fmt.Sprint(group, names[c]))

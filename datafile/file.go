@@ -141,7 +141,9 @@ func (f *foreignFile) inspect(ctx context.Context, partition map[string]*string)
 	t := f.t
 	for k, c := range t.partitions {
 		i := t.partitionColumns[k]
-		if f.constants[i], err = t.partitionValue(c, partition, cmp.Or(t.zone, time.UTC), f.o.Allocator); err != nil {
+		zone := cmp.Or(t.zone, time.UTC)
+		f.constants[i], err = datacolumn.ExactPartitionValue(t.schema, c, partition, zone, f.o.Allocator)
+		if err != nil {
 			return &RowError{
 				Row: -1, Column: c.String(), Reason: "the partition value doesn't fit", Err: errors.Unwrap(err),
 			}
@@ -366,8 +368,8 @@ func (t *Table) partitionOfFile(name string, given map[string]*string) (map[stri
 func (t *Table) contradict(c *schema.Column, a, b *string) bool {
 	var keys [2][]byte
 	for i, text := range []*string{a, b} {
-		value, err := t.partitionValue(c, map[string]*string{c.Physical[0]: text}, cmp.Or(t.zone, time.UTC),
-			memory.DefaultAllocator)
+		value, err := datacolumn.ExactPartitionValue(t.schema, c, map[string]*string{c.Physical[0]: text},
+			cmp.Or(t.zone, time.UTC), memory.DefaultAllocator)
 		if err != nil {
 			return false
 		}

@@ -101,9 +101,9 @@ func (t *Table) read(
 		return err
 	}
 	defer closeFile()
-	r := &fileReader{t: t, ctx: ctx, o: o, add: add, file: file}
+	r := &fileReader{t: t, ctx: ctx, o: o, add: add}
 	defer r.release()
-	if err := leaf.Guard(func() error { return r.open(source.Limits) }); err != nil {
+	if err := leaf.Guard(func() error { return r.open(file, source.Limits) }); err != nil {
 		return err
 	}
 	var first int64
@@ -119,11 +119,10 @@ func (t *Table) read(
 
 // A fileReader reads one data file.
 type fileReader struct {
-	t    *Table
-	ctx  context.Context
-	o    ReadOptions
-	add  *action.Add
-	file *rows.File
+	t   *Table
+	ctx context.Context
+	o   ReadOptions
+	add *action.Add
 
 	// Decoder has the columns of the result, and then those of row tracking. It has a cursor only if o.Among has few
 	// rows. Callers that read more have reserved memory for the whole file.
@@ -137,12 +136,12 @@ func (r *fileReader) release() {
 	datacolumn.Release(r.Constants)
 }
 
-func (r *fileReader) open(l rows.Limits) (err error) {
+func (r *fileReader) open(file *rows.File, l rows.Limits) (err error) {
 	limits := leaf.Limits{MaxFooterBytes: l.MaxFooterBytes, MaxPageBytes: l.MaxPageBytes, MaxRows: l.MaxRows}
-	if r.File, err = datacolumn.Open(r.file.Data, r.file.Data.Size(), limits, r.t.schema, r.o.Zone); err != nil {
+	if r.File, err = datacolumn.Open(file.Data, file.Data.Size(), limits, r.t.schema, r.o.Zone); err != nil {
 		return err
 	}
-	if err := r.prepare(); err != nil {
+	if err := r.prepare(file.Deleted); err != nil {
 		return err
 	}
 	among := r.Wanted.Among
@@ -156,15 +155,15 @@ func (r *fileReader) open(l rows.Limits) (err error) {
 }
 
 // prepare checks the vectors against the footer, and finds the columns.
-func (r *fileReader) prepare() (err error) {
+func (r *fileReader) prepare(deleted *deletionvector.Vector) (err error) {
 	r.Allocator = r.o.Allocator
 	r.Gathers = true
-	r.Wanted = datacolumn.Mask{Among: r.o.Among, Deleted: r.file.Deleted}
+	r.Wanted = datacolumn.Mask{Among: r.o.Among, Deleted: deleted}
 	if err := r.Wanted.Check(r.File); err != nil {
 		return err
 	}
 	if r.o.Among != nil {
-		r.Wanted = datacolumn.Mask{Among: r.o.Among.AndNot(r.file.Deleted)}
+		r.Wanted = datacolumn.Mask{Among: r.o.Among.AndNot(deleted)}
 	}
 	if err := r.chooseColumns(); err != nil {
 		return err
@@ -209,7 +208,7 @@ func (r *fileReader) chooseColumns() error {
 		var column *datacolumn.Column
 		var constant arrow.Array
 		if c.Partition {
-			constant, err = r.t.partitionValue(c, r.add.PartitionValues, r.o.Zone, r.o.Allocator)
+			constant, err = datacolumn.ExactPartitionValue(r.t.schema, c, r.add.PartitionValues, r.o.Zone, r.o.Allocator)
 		} else {
 			column, err = r.t.fileColumn(r.File, c, i)
 		}
@@ -222,21 +221,6 @@ func (r *fileReader) chooseColumns() error {
 	}
 	r.schema = arrow.NewSchema(chosen, nil)
 	return nil
-}
-
-// partitionValue returns the value of a partition column as an array of length 1. The caller releases it.
-func (t *Table) partitionValue(c *schema.Column, values map[string]*string, zone *time.Location, mem memory.Allocator,
-) (arrow.Array, error) {
-	value, upper, err := datacolumn.PartitionValue(t.schema, c, values, zone, mem)
-	if upper != nil {
-		upper.Release()
-		value.Release()
-		err = fmt.Errorf("the time zone of the partition value %s is unknown", *values[c.Physical[0]])
-	}
-	if err != nil {
-		return nil, datacolumn.ColumnError(c.String(), err)
-	}
-	return value, nil
 }
 
 // fileColumn finds c, which is at position i of the table's columns, in a data file.

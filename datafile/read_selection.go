@@ -24,9 +24,9 @@ func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (
 	o.Zone = cmp.Or(o.Zone, t.zone)
 	o.Among = nil
 	file, parquet := search.File()
-	r := &Reader{fileReader{t: t, o: o, add: add, file: file}}
+	r := &Reader{fileReader{t: t, o: o, add: add}}
 	r.r.File = parquet.Reopen(t.schema, o.Zone)
-	if err := leaf.Guard(r.r.prepare); err != nil {
+	if err := leaf.Guard(func() error { return r.r.prepare(file.Deleted) }); err != nil {
 		r.Close()
 		return nil, fmt.Errorf("datafile: %w", err)
 	}
@@ -59,7 +59,7 @@ func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err e
 // Read reads the file through it, and reads nothing ahead.
 func (r *Reader) Read(ctx context.Context, selected *rows.Selection, fetched io.ReaderAt) iter.Seq2[*Rows, error] {
 	return func(yield func(*Rows, error) bool) {
-		if len(selected.Rows) == 0 {
+		if len(selected.Rows) == 0 { // a mask without a set would want all rows
 			return
 		}
 		own := r.r

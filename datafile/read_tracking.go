@@ -21,7 +21,7 @@ const (
 // the add action.
 type tracked struct {
 	name    string
-	column  int    // position in fileReader.columns; -1 if the file has no such column
+	column  int    // position in fileReader.Columns; -1 if the file has no such column
 	initial *int64 // nil if the add action has none
 	step    int64  // by which each row exceeds the row before
 }
@@ -47,7 +47,7 @@ func (r *fileReader) tracked(property string, initial *int64, step int64) (*trac
 	return v, nil
 }
 
-// of returns the values of rows, given their positions and their arrays, which are parallel to fileReader.columns.
+// of returns the values of rows, given their positions and their arrays, which are parallel to fileReader.Columns.
 func (v *tracked) of(positions []int64, arrays []arrow.Array, mem memory.Allocator) (*array.Int64, error) {
 	if v == nil {
 		return nil, nil

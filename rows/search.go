@@ -124,7 +124,7 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 	s := x.s.newScan(x.s.file)
 	defer s.putBuffers()
 	s.parquet, s.columns = x.s.parquet, x.s.columns
-	if s.reads[0] == nil || len(rows.Rows) == 0 {
+	if s.reads[0] == nil || len(rows.Rows) == 0 { // a mask without a set would want all rows
 		return nil
 	}
 	if fetched != nil {

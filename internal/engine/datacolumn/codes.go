@@ -5,7 +5,7 @@ import "github.com/apache/arrow-go/v18/arrow"
 // Coded reports whether a column of row group g can be read as codes: see [leaf.Chunk.Coded]. A coded Group has
 // GroupOptions.Codes, and only one such column.
 func (f *File) Coded(g int, c *Column) (bool, error) {
-	if !c.HasBounds() {
+	if c.leaf == nil || !c.isLeaf(c.leaf) {
 		return false, nil
 	}
 	chunk, err := f.chunkOf(g, c.leaf)

@@ -80,7 +80,7 @@ func (c *Cursor) fetch(ctx context.Context, jumps bool) (err error) {
 		return err
 	}
 	switch {
-	case first.Few:
+	case jumps && first.Few:
 		c.held, err = first.file.Hold(ctx, pages, c.Reuse)
 	case jumps && !first.file.Small():
 		c.held, err = first.Fetch(ctx, 0)

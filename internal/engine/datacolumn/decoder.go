@@ -36,7 +36,7 @@ type Decoder struct {
 
 // A Batch has some decoded rows. It is valid until its visitor returns.
 type Batch struct {
-	Arrays []arrow.Array // parallel to the columns
+	Arrays []arrow.Array // parallel to the columns; a visitor that sets it to nil releases them itself
 	Len    int
 	Runs   Runs // that were decoded, counted in the file; one, unless the decoder gathers
 
@@ -100,6 +100,7 @@ func (d *Decoder) Decode(ctx context.Context, groups []GroupRuns, visit func(*Ba
 func (d *Decoder) decodeGroup(ctx context.Context, g GroupRuns, visit func(*Batch) error) error {
 	p := &pass{Decoder: d, GroupRuns: g, at: g.First, batch: Batch{mask: d.Wanted}}
 	defer p.close()
+	p.Runs = d.Wanted.narrow(g)
 	if d.NoIndex {
 		p.distrustIndex()
 	}
@@ -150,6 +151,7 @@ func (p *pass) distrustIndex() {
 		p.Restart(p.GroupRuns)
 		p.at = p.First
 	}
+	p.Runs = p.Wanted.narrow(p.GroupRuns)
 }
 
 // next replaces the batch. After the last one, it has no runs.

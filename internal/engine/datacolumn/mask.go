@@ -55,7 +55,7 @@ func (m Mask) In(r Run, buffer RowSet) RowSet {
 // Next returns the first part of a run that is worth decoding. It has at most [BatchRows] rows and no long gap, and
 // its first and its last row are wanted. It is empty if no row of the run is.
 func (m Mask) Next(r Run) Run {
-	if m.Set == nil && m.Among == nil && m.Deleted.Cardinality() == 0 {
+	if m.wantsAll() {
 		return Run{r.From, min(r.From+BatchRows, r.To)}
 	}
 	var buffer [BatchRows / 64]uint64
@@ -71,6 +71,25 @@ func (m Mask) Next(r Run) Run {
 	}
 	return Run{}
 }
+
+// narrow returns the runs of a row group without the long stretches of rows that aren't wanted. Next looks at a whole
+// batch to find one run, so it is only cheap within the result.
+func (m Mask) narrow(g GroupRuns) (narrowed Runs) {
+	if m.wantsAll() {
+		return g.Runs
+	}
+	var buffer [BatchRows / 64]uint64
+	for _, r := range g.Runs {
+		end := g.First + r.To
+		for at, ok := m.seek(g.First + r.From); ok && at < end; at, ok = m.seek(at + BatchRows) {
+			block := Run{at, min(at+BatchRows, end)}
+			narrowed.addSet(at-g.First, m.In(block, buffer[:]))
+		}
+	}
+	return narrowed
+}
+
+func (m Mask) wantsAll() bool { return m.Set == nil && m.Among == nil && m.Deleted.Cardinality() == 0 }
 
 // seek returns the first row from at on that may be wanted.
 func (m Mask) seek(at int64) (row int64, ok bool) {

@@ -40,12 +40,15 @@ func TestTheRunsOfAMaskHaveExactlyItsRows(t *testing.T) {
 		}
 		for _, m := range []Mask{vectors, {Set: vectors.In(group, nil), First: group.From}} {
 			var got []int64
-			for r := m.Next(group); r.Len() > 0; r = m.Next(Run{r.To, group.To}) {
-				if r.Len() > BatchRows || !wanted(r.From) || !wanted(r.To-1) {
-					t.Fatalf("the run %v is too long", r)
-				}
-				for i := range colstats.EachSet(m.In(r, nil)) {
-					got = append(got, r.From+int64(i))
+			for _, part := range m.narrow(WholeGroup(0, group)[0]) {
+				end := group.From + part.To
+				for r := m.Next(Run{group.From + part.From, end}); r.Len() > 0; r = m.Next(Run{r.To, end}) {
+					if r.Len() > BatchRows || !wanted(r.From) || !wanted(r.To-1) {
+						t.Fatalf("the run %v is too long", r)
+					}
+					for i := range colstats.EachSet(m.In(r, nil)) {
+						got = append(got, r.From+int64(i))
+					}
 				}
 			}
 			if !slices.Equal(got, want) {

@@ -96,3 +96,20 @@ func UndisputedPartitionValue(
 	}
 	return nil, nil, fmt.Errorf("the partition value %q does not say which %s it is", *text, c.Type)
 }
+
+// ExactPartitionValue is like [PartitionValue], but fails unless the value is known exactly. Errors name the column.
+func ExactPartitionValue(
+	table *schema.Table, c *schema.Column, values map[string]*string, zone *time.Location, mem memory.Allocator,
+) (arrow.Array, error) {
+	value, upper, err := PartitionValue(table, c, values, zone, mem)
+	if upper != nil {
+		upper.Release()
+		value.Release()
+		err = fmt.Errorf("the time zone of the partition value %s is unknown: set it in the options",
+			*values[c.Physical[0]])
+	}
+	if err != nil {
+		return nil, ColumnError(c.String(), err)
+	}
+	return value, nil
+}

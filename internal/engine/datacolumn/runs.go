@@ -34,12 +34,18 @@ func RunsOf(rows *deletionvector.Vector) (runs Runs) {
 
 // Runs returns the runs that cover the set.
 func (s RowSet) Runs() (runs Runs) {
+	runs.addSet(0, s)
+	return runs
+}
+
+// addSet adds the rows of a set whose row 0 is row first.
+func (r *Runs) addSet(first int64, s RowSet) {
 	for word, w := range s {
 		if w != 0 { // the gaps within a word are short
-			runs.Add(int64(64*word+bits.TrailingZeros64(w)), int64(64*word+bits.Len64(w)))
+			at := first + int64(64*word)
+			r.Add(at+int64(bits.TrailingZeros64(w)), at+int64(bits.Len64(w)))
 		}
 	}
-	return runs
 }
 
 // Count returns the number of rows.

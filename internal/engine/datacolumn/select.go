@@ -8,7 +8,7 @@ import (
 )
 
 // Nulls says how many rows of a zone are NULL.
-type Nulls int64
+type Nulls int8
 
 // The values of Nulls. They are the null counts that say the same about two rows.
 const (
@@ -136,10 +136,9 @@ func (s *Selector[T]) selectPages(g *candidate[T]) (err error) {
 	}
 	for i := may.Next(0); i >= 0; i = may.Next(i + 1) {
 		zone := g.pages.rows(i)
-		for r := s.Wanted.Next(zone); r.Len() > 0; r = s.Wanted.Next(Run{r.To, zone.To}) {
-			g.Runs.Add(r.From-g.First, r.To-g.First)
-		}
+		g.Runs.Add(zone.From-g.First, zone.To-g.First)
 	}
+	g.Runs = s.Wanted.narrow(g.GroupRuns)
 	return nil
 }
 

@@ -3,7 +3,6 @@ package keys
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -56,7 +55,8 @@ func (s *Search) withKeys(ctx context.Context, add *action.Add, use func(*keyFil
 		p.constants = make([]arrow.Array, len(p.set.columns))
 		for i, c := range p.set.columns {
 			if c.Partition {
-				p.constants[i], err = p.partitionValue(c)
+				p.constants[i], err = datacolumn.ExactPartitionValue(
+					s.o.Schema, c, add.PartitionValues, s.o.Rows.Zone, p.mem)
 			} else {
 				p.columns[i], err = p.findColumn(c)
 			}
@@ -81,21 +81,6 @@ func isCollected(mem memory.Allocator) bool {
 	}
 	_, collected := mem.(*memory.GoAllocator)
 	return collected
-}
-
-// partitionValue returns the value of a partition column, which must be known exactly.
-func (p *keyFile) partitionValue(c *schema.Column) (arrow.Array, error) {
-	value, upper, err := datacolumn.PartitionValue(p.o.Schema, c, p.add.PartitionValues, p.o.Rows.Zone, p.mem)
-	if upper != nil {
-		upper.Release()
-		value.Release()
-		err = fmt.Errorf("the time zone of the partition value %q is unknown: set it in the options",
-			*p.add.PartitionValues[c.Physical[0]])
-	}
-	if err != nil {
-		return nil, datacolumn.ColumnError(c.String(), err)
-	}
-	return value, nil
 }
 
 func (p *keyFile) findColumn(c *schema.Column) (*datacolumn.Column, error) {

@@ -2,27 +2,42 @@ package keys
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
-// splitColumns returns the positions of the partition columns, and of the others.
-func splitColumns(columns []*schema.Column) (partitions, stored []int) {
-	for i, c := range columns {
-		if c.Partition {
+// boundedColumns returns the positions of the columns in which bounds can exclude the keys: those of the partitions,
+// and the others. Bounds say nothing about NaN.
+func (s *Set) boundedColumns() (partitions, stored []int) {
+	for i, c := range s.columns {
+		switch {
+		case slices.ContainsFunc(s.added, func(values []arrow.Array) bool { return hasNaN(values[i]) }):
+		case c.Partition:
 			partitions = append(partitions, i)
-		} else {
+		default:
 			stored = append(stored, i)
 		}
 	}
 	return partitions, stored
+}
+
+func hasNaN(a arrow.Array) bool {
+	switch a := a.(type) {
+	case *array.Float32:
+		return slices.ContainsFunc(a.Values(), func(v float32) bool { return math.IsNaN(float64(v)) })
+	case *array.Float64:
+		return slices.ContainsFunc(a.Values(), math.IsNaN)
+	}
+	return false
 }
 
 // excludes reports whether the tags of a file prove that it has none of the keys. The caller has chosen the file by its
@@ -60,12 +75,15 @@ func (p *keyFile) candidates(ctx context.Context) ([]datacolumn.GroupRuns, error
 	if p.points == nil || known && records <= pagedRows {
 		return p.file.AllGroups(), nil
 	}
-	j := &judge{box: make(box, len(p.set.columns)), points: map[int][]point{datacolumn.WholeFile: p.points}}
+	j := &judge{
+		box:    make(box, len(p.partitions)+len(p.stored)),
+		points: map[int][]point{datacolumn.WholeFile: p.points},
+	}
 	for i, c := range p.partitions {
 		j.box[i] = newExtents(p.set.columns[c], 1, p.constants[c], p.constants[c]).at(0)
 	}
 	selector := datacolumn.Selector[[]*extents]{
-		Convert: p.convert, MayMatch: j.mayMatch, KeepAs: p.variant,
+		Convert: p.convert, MayMatch: j.mayMatch, KeepAs: fmt.Sprint(p.variant, p.stored),
 		LocatesAll: p.o.ReadsRows && !p.file.Near() && len(p.file.Leaves) <= maxEarlyLeaves,
 	}
 	for _, c := range p.stored {
@@ -90,7 +108,8 @@ func (j *judge) mayMatch(columns []*extents, group int) (datacolumn.RowSet, erro
 			stored[c] = x.at(zone)
 		}
 		within, some := j.box.narrow(points)
-		if !some {
+		isNull := func(x *extents) bool { return x.nulls[zone] == datacolumn.AllNull }
+		if !some || slices.ContainsFunc(columns, isNull) {
 			continue
 		}
 		may[zone/64] |= 1 << (zone % 64)
@@ -105,6 +124,7 @@ func (j *judge) mayMatch(columns []*extents, group int) (datacolumn.RowSet, erro
 func (p *keyFile) convert(n int, statistics []datacolumn.Statistics) (columns []*extents, bytes int64) {
 	for i, c := range p.stored {
 		x := p.extents(c, n, statistics[i])
+		x.nulls = statistics[i].Nulls
 		columns = append(columns, x)
 		bytes += x.bytes()
 	}

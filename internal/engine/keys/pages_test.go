@@ -180,6 +180,39 @@ func TestKeysThatAWrongIndexLeftOutAreFound(t *testing.T) {
 	}
 }
 
+func TestNeitherNaNNorNullsKeepPagesFromBeingExcluded(t *testing.T) {
+	mem := arrowtest.Allocator(t)
+	parse := func(values ...string) arrow.Array {
+		b := array.NewFloat64Builder(mem)
+		defer b.Release()
+		for _, v := range values {
+			if err := b.AppendValueFromString(v); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return b.NewArray()
+	}
+	ids := slices.Repeat([]string{array.NullValueStr}, 6000)
+	weights := slices.Repeat([]string{"1"}, len(ids))
+	for i := range 1000 {
+		ids[i] = fmt.Sprint(i)
+	}
+	weights[500] = "NaN"
+	data, given := []arrow.Array{parse(weights...), parse(ids...)}, []arrow.Array{parse("NaN"), parse("500")}
+	defer releaseAll(slices.Concat(data, given))
+	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"weight","type":"double","nullable":true},`+
+		`{"name":"id","type":"double","nullable":true}]}`, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	double := arrow.PrimitiveTypes.Float64
+	fields := []arrow.Field{{Name: "weight", Type: double}, {Name: "id", Type: double, Nullable: true}}
+	s, _ := searchFor(t, table, []string{"weight", "id"}, given, mem)
+	if compared := checkPages(t, s, writeParquet(t, fields, data), []Match{{Row: 500}}); compared > 16 {
+		t.Errorf("%d rows were compared", compared)
+	}
+}
+
 func TestBoundsOfFloats(t *testing.T) {
 	one := func(v float64) arrow.Array {
 		b := array.NewFloat64Builder(memory.NewGoAllocator())
@@ -259,7 +292,7 @@ func TestOthersWaitForTheMemoryOfASearch(t *testing.T) {
 	must(err)
 	defer data.Close()
 	s, _ := searchFor(t, table, []string{"id"}, ids, mem)
-	matcher, err := s.pruning()
+	matcher, err := s.matcher()
 	must(err)
 
 	impatient, cancel := context.WithCancel(t.Context())

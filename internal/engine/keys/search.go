@@ -62,19 +62,19 @@ type Search struct {
 	variant string // distinguishes the indexes of a file that are for other columns or types
 
 	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
-	// partitions and stored are the columns of the set. A point has them in this order.
+	// partitions and stored are the columns of the set that have bounds. A point has them in this order.
 	partitions, stored []int
 	points             []point // sorted; nil if the keys have no bounds in data files
 
 	// These are made on first use: a search by indexes needs no compiled predicate, and other searches no index.
-	pruning  func() (*rows.Matcher, error)
+	matcher  func() (*rows.Matcher, error)
 	ownIndex func() *Index
 }
 
 // NewSearch prepares a search for the keys of a complete set.
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
-	s.partitions, s.stored = splitColumns(set.columns)
+	s.partitions, s.stored = set.boundedColumns()
 	if len(s.stored) > 0 { // now, because the arrays of the set are only borrowed
 		s.points = set.points(slices.Concat(s.partitions, s.stored))
 	}
@@ -85,7 +85,7 @@ func NewSearch(set *Set, o SearchOptions) *Search {
 		o.Cache.NoteSearch(set.columns)
 	}
 	s.eagerRows.Store(s.mostEagerRows())
-	s.pruning = sync.OnceValues(s.compile)
+	s.matcher = sync.OnceValues(s.compile)
 	return s
 }
 
@@ -210,7 +210,7 @@ func (s *Search) few() bool { return s.set.Len() <= maxKeyGroups }
 
 // filter returns the rows that match the predicate. For most files it reads only dictionaries.
 func (p *keyFile) filter(ctx context.Context) (*deletionvector.Vector, error) {
-	matcher, err := p.pruning()
+	matcher, err := p.matcher()
 	if err != nil {
 		return nil, err
 	}

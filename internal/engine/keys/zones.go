@@ -11,12 +11,13 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // Keys and bounds are compared as texts whose bytewise order is that of the values.
 
-// A point is a key, with a text for each column. Values of char(n) have no trailing spaces.
+// A point is a key, with a text for each column that has bounds. Values of char(n) have no trailing spaces.
 type point []string
 
 // appendOrdered appends the text of a value that isn't NULL. It returns false for NaN, which bounds don't cover.
@@ -104,6 +105,7 @@ func withoutPadding(least string) string {
 type extents struct {
 	texts string
 	ends  []uint32 // in texts: of each minimum and maximum, after a 0
+	nulls []datacolumn.Nulls
 }
 
 // newExtents returns the bounds of a column in n zones. mins and maxes may be nil, or have NULLs.
@@ -119,12 +121,12 @@ func newExtents(c *schema.Column, n int, mins, maxes arrow.Array) *extents {
 	}
 	for i := range n {
 		start := len(texts)
-		hasNaN := add(mins, i)
+		minIsNaN := add(mins, i)
 		if c.Field.Char > 0 {
 			texts = append(texts[:start], withoutPadding(string(texts[start:]))...)
 		}
 		middle := len(texts)
-		if add(maxes, i) || hasNaN { // a writer that compared with NaN may have got the other bound wrong
+		if add(maxes, i) || minIsNaN { // a writer that compared with NaN may have got the other bound wrong
 			texts = texts[:start]
 			middle = start
 		}
@@ -143,7 +145,7 @@ func (x *extents) at(i int) extent {
 	return extent{x.texts[x.ends[2*i]:x.ends[2*i+1]], x.texts[x.ends[2*i+1]:x.ends[2*i+2]]}
 }
 
-func (x *extents) bytes() int64 { return int64(len(x.texts) + 4*len(x.ends)) }
+func (x *extents) bytes() int64 { return int64(len(x.texts) + 4*len(x.ends) + cap(x.nulls)) }
 
 // A box has the bounds of all columns of a point in some rows.
 type box []extent
