@@ -65,7 +65,7 @@ func upsertRequest(o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
 	}
 	switch {
 	case len(o.Keys) == 0:
-		return nil, errors.New("change: an upsert needs key columns")
+		return nil, errors.New("change: an upsert needs key columns: name them, even if the table declares a key")
 	case o.KeepNewer && o.OrderBy == "":
 		return nil, errors.New("change: KeepNewer needs a column OrderBy")
 	case o.InsertOnly && o.UpdateOnly:

@@ -250,9 +250,9 @@ func (o observer) Observe(_ context.Context, e conflict.Event) {
 		o.s.background.after(e.Version)
 	case conflict.CollectorFailed:
 		o.s.Report(fmt.Errorf("deltaskip: collecting the offers of other writers: %w", e.Err))
-	case conflict.StormSeen:
+	case conflict.StormSeen, conflict.SparkSeen:
 		if o.s.o.Commit.Observer == nil { // no error, so not for OnError
-			slog.Warn("deltaskip: " + e.String())
+			slog.Warn(fmt.Sprint("deltaskip: ", e))
 		}
 	case conflict.NotCompared:
 		o.s.Report(fmt.Errorf("deltaskip: unknown whether versions %d to %d were overwritten: %w", e.From, e.To, e.Err))
