@@ -1,6 +1,7 @@
 package action
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 )
@@ -84,13 +85,26 @@ func (a *Add) Key() Key { return Key{Path: a.Path, DV: a.DeletionVector.UniqueID
 
 // Removal returns the action that removes the file. at is the time of the removal in milliseconds since 1970; nil
 // leaves it out.
+//
+// The result lacks the tags that begin with "deltaskip.". They contain keys of rows, which must not outlive the file in
+// the log, and they are only ever read from adds.
 func (a *Add) Removal(at *int64, dataChange bool) *Remove {
 	size, extended := a.Size, true
 	return &Remove{
 		Path: a.Path, DeletionTimestamp: at, DataChange: dataChange, ExtendedFileMetadata: &extended,
-		PartitionValues: a.PartitionValues, Size: &size, Tags: a.Tags, DeletionVector: a.DeletionVector,
+		PartitionValues: a.PartitionValues, Size: &size, Tags: foreignTags(a.Tags), DeletionVector: a.DeletionVector,
 		BaseRowID: a.BaseRowID, DefaultRowCommitVersion: a.DefaultRowCommitVersion,
 	}
+}
+
+// foreignTags returns the tags of other engines, or nil if there are none.
+func foreignTags(tags map[string]*string) map[string]*string {
+	foreign := maps.Clone(tags)
+	maps.DeleteFunc(foreign, func(name string, _ *string) bool { return strings.HasPrefix(name, "deltaskip.") })
+	if len(foreign) == 0 {
+		return nil
+	}
+	return foreign
 }
 
 // Key returns the identity of the file.

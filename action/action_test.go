@@ -330,3 +330,15 @@ func TestEntriesOfAMapAllocateLittle(t *testing.T) {
 		t.Errorf("%.0f allocations", allocations)
 	}
 }
+
+func TestARemoveKeepsOnlyTheTagsOfOtherEngines(t *testing.T) {
+	add := &Add{Tags: map[string]*string{"deltaskip.sorted": new("0:YQ:Yg"), "deltaskip.bounds.id": new("YQ:Yg:0")}}
+	if tags := add.Removal(nil, true).Tags; tags != nil {
+		t.Errorf("the remove has the tags %v", tags)
+	}
+	add.Tags["INSERTION_TIME"] = new("1")
+	tags := add.Removal(nil, true).Tags
+	if len(tags) != 1 || tags["INSERTION_TIME"] == nil || len(add.Tags) != 3 {
+		t.Errorf("the remove has the tags %v, and the add %v", tags, add.Tags)
+	}
+}
