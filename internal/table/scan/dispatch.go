@@ -45,9 +45,13 @@ func newDispatcher(r *run) *dispatcher {
 // add takes over a file, and returns when its row groups have been started.
 func (d *dispatcher) add(f *openFile) {
 	defer f.release()
+	// The budget doesn't count a scan's current file. A lease of one byte remains, so that the scan opens further files
+	// only with spare memory.
+	f.early.Resize(1)
+	defer f.early.Release()
 	for _, selected := range f.candidates {
 		f.refs.Add(1)
-		d.queue = append(d.queue, &task{run: d.run, file: f, number: d.added, rows: selected, filters: f.filters})
+		d.queue = append(d.queue, &task{run: d.run, file: f, number: d.added, rows: selected})
 		d.added++
 	}
 	for len(d.queue) > 0 && !d.run.over() {
@@ -109,7 +113,7 @@ func (d *dispatcher) collect() {
 	g := <-d.ended
 	d.running--
 	d.width = min(d.width+growth-1, cap(d.ended))
-	if g.rows != nil { // d.ctx has ended, so nothing starts before resume has sorted the queue
+	if g.file != nil { // d.ctx has ended, so nothing starts before resume has sorted the queue
 		d.queue = append(d.queue, g)
 	}
 }

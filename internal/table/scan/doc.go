@@ -28,8 +28,8 @@
 //     row for which the predicate can't be evaluated is an error.
 //  2. The rows don't depend on the number of workers, on caches, or on how far away the store is. Their order does,
 //     unless Query.Ordered is set.
-//  3. Memory doesn't grow with the number of rows. Pages and batches are reserved from the table's budget, except for
-//     the reader's current and next batch. A scan whose reader pauses gives them back if another call waits.
+//  3. Memory doesn't grow with the number of rows. Pages, bitmaps and batches are reserved from the table's budget,
+//     except for the reader's one batch. A scan whose reader pauses gives them back if another call waits.
 //  4. When a Reader is released, no goroutine, request, open file or Arrow buffer of it is left. A group of lookups
 //     goes on for its other callers, and the garbage collector frees its buffers.
 package scan

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -23,17 +22,18 @@ import (
 // An openFile is a data file with the rows that its selectors have chosen.
 type openFile struct {
 	File
-	candidates []*rows.Selection
+	candidates []candidates
 	filters    bool // some candidates may not match
 	sparse     bool // they are a small part of the file
 	scattered  int  // how many rows with keys are apart from the one before
 
 	// These are only set if there are candidates.
+	data    *rows.File
 	search  *rows.Search
 	reader  *datafile.Reader
 	parquet *datacolumn.File
 
-	early   *budget.Lease // until it is the file's turn
+	early   *budget.Lease // until its row groups have been started
 	refs    atomic.Int64
 	closers []func()
 }
@@ -60,27 +60,17 @@ func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
 			}
 		}
 	}
-	return func(yield func(*openFile, error) bool) {
-		atOnce := min(len(files), r.tasks(distantTasks))
-		for f, err := range ordered.Map(r.ctx, atOnce, reserved, r.open, (*openFile).release) {
-			if err == nil {
-				f.early.Release()
-			}
-			if !yield(f, err) {
-				return
-			}
-		}
-	}
+	atOnce := min(len(files), r.tasks(distantTasks))
+	return ordered.Map(r.ctx, atOnce, reserved, r.open, (*openFile).release)
 }
 
-// openBytes estimates the memory of an open file: its end, and a bitmap of its rows. A search for keys reserves for
-// itself, and closes most files at once.
+// openBytes estimates the memory of an open file by its end. A search for keys reserves for itself, and closes most
+// files at once.
 func (r *run) openBytes(f File) int64 {
 	if r.keys != nil {
 		return 0
 	}
-	records, _ := colstats.Statistics(f.Stats).NumRecords()
-	return min(f.Size, filecache.TailBytes) + min(max(records, 0)/8, r.work.Share())
+	return min(f.Size, filecache.TailBytes)
 }
 
 // open opens a file. It is read after the call, so it gets the run's context.
@@ -139,7 +129,11 @@ func (r *run) selectAmong(f *openFile, add *action.Add, among *deletionvector.Ve
 		return err
 	}
 	f.closers = append(f.closers, f.search.Close)
-	f.candidates = f.search.Candidates
+	f.candidates = make([]candidates, len(f.search.Candidates))
+	for i, selected := range f.search.Candidates {
+		f.candidates[i].Selection = selected
+		f.candidates[i].shrink()
+	}
 	f.filters = matcher != r.everyRow
 	r.count(func(s *Stats) {
 		s.Files.Kept++
@@ -162,10 +156,10 @@ func (r *run) prepare(f *openFile) (err error) {
 		return err
 	}
 	f.closers = append(f.closers, f.reader.Close)
-	_, f.parquet = f.search.File()
+	f.data, f.parquet = f.search.File()
 	var count int64
 	for _, selected := range f.candidates {
-		count += selected.Count()
+		count += selected.count
 	}
 	f.sparse = f.parquet.ShortRange(count)
 	if f.parquet.Near() {
@@ -173,7 +167,7 @@ func (r *run) prepare(f *openFile) (err error) {
 	}
 	var partial []int
 	for _, selected := range f.candidates {
-		if f.filters || f.sparse || selected.Count() < selected.Len {
+		if f.filters || f.sparse || selected.count < selected.Len {
 			partial = append(partial, selected.Group)
 		}
 	}

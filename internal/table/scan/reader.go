@@ -132,7 +132,7 @@ func (r *Reader) Release() {
 
 func (r *Reader) drop() {
 	if r.batch != nil {
-		r.batch.Release()
+		r.run.giveBack(r.batch)
 		r.batch = nil
 	}
 }

@@ -36,7 +36,7 @@ type run struct {
 	cancel context.CancelCauseFunc
 
 	batches chan arrow.RecordBatch // closed when all goroutines have ended
-	taken   chan struct{}          // has an element after the reader has taken a batch
+	lent    chan struct{}          // has an element from sending a batch until the reader drops it
 	sent    atomic.Int64           // rows
 	turns   *semaphore.Weighted    // of the row groups that compute
 	work    *budget.Work
@@ -50,7 +50,7 @@ type run struct {
 // start starts the goroutines of a scan. The caller stops them.
 func start(ctx context.Context, p *plan) *run {
 	r := &run{
-		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, 1), taken: make(chan struct{}, 1),
+		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, 1), lent: make(chan struct{}, 1),
 		turns: semaphore.NewWeighted(int64(p.Workers)), work: p.version.Cache.Work(),
 	}
 	r.stats.ByKeys = p.keys != nil
@@ -169,13 +169,9 @@ func (m *reusedMemory) end() {
 	}
 }
 
-// next returns the next batch, which the caller releases. It returns nil at the end.
+// next returns the next batch, which the caller gives back. It returns nil at the end.
 func (r *run) next() (arrow.RecordBatch, error) {
 	batch := <-r.batches
-	select {
-	case r.taken <- struct{}{}:
-	default:
-	}
 	if r.ctx.Err() == nil {
 		return batch, nil
 	}
@@ -188,6 +184,12 @@ func (r *run) next() (arrow.RecordBatch, error) {
 	return nil, fmt.Errorf("scan: %w", context.Cause(r.ctx))
 }
 
+// giveBack releases the reader's batch, and makes room for the next.
+func (r *run) giveBack(batch arrow.RecordBatch) {
+	batch.Release()
+	<-r.lent
+}
+
 // stop returns when all goroutines have ended.
 func (r *run) stop() {
 	r.cancel(nil)
@@ -196,30 +198,30 @@ func (r *run) stop() {
 	}
 }
 
-// send passes a batch to the reader, unless ctx ends first.
+// send passes a batch to the reader, unless ctx ends first. The budget doesn't cover a batch that has been sent, so
+// send waits until the reader has dropped the one before. It doesn't wait for a call of Next: a lookup thus frees its
+// pages while its caller still looks at the log.
 func (r *run) send(ctx context.Context, batch arrow.RecordBatch) error {
 	if err := ctx.Err(); err != nil { // in an ordered scan, rows before these may not have been sent
 		return err
 	}
-	batch.Retain()
 	select {
-	case r.batches <- batch:
-		r.sent.Add(batch.NumRows())
-		return nil
+	case r.lent <- struct{}{}:
 	case <-ctx.Done():
-		batch.Release()
 		return ctx.Err()
 	}
+	batch.Retain()
+	r.sent.Add(batch.NumRows())
+	r.batches <- batch
+	return nil
 }
 
-// awaitReader returns when the reader has taken all batches, or the scan has ended.
+// awaitReader returns when the reader needs another batch, or the scan has ended. No row group may be under way.
 func (r *run) awaitReader() {
-	for len(r.batches) > 0 {
-		select {
-		case <-r.taken:
-		case <-r.ctx.Done():
-			return
-		}
+	select {
+	case r.lent <- struct{}{}:
+		<-r.lent
+	case <-r.ctx.Done():
 	}
 }
 

@@ -33,10 +33,9 @@ const (
 type task struct {
 	run     *run
 	file    *openFile
-	number  int             // in the order of the scan
-	rows    *rows.Selection // the candidates, then the matches that have yet to be sent; nil after the last
-	filters bool            // some of the rows may not match
-	counted bool            // the statistics have the matches
+	number  int        // in the order of the scan
+	rows    candidates // then the matches that have yet to be sent
+	counted bool       // the statistics have the matches
 
 	// These are set each time that the row group is started.
 	ctx       context.Context
@@ -45,25 +44,30 @@ type task struct {
 	whole     *datacolumn.Plan // for all columns that are still needed
 	lease     *budget.Lease
 	held      *leaf.Held    // may be nil
-	spent     time.Duration // on fetching, and on decoding the first batch
+	spent     time.Duration // on fetching and filtering, and on decoding the first batch
 }
 
 // reserve plans the row group, and waits for its memory.
 func (t *task) reserve(memory *budget.Series) (err error) {
 	columns := t.file.allColumns()
-	if !t.filters {
-		t.matched()
+	if !t.file.filters {
 		columns = t.file.reader.Columns()
+		t.countMatches(t.rows.count)
+		if t.run.Limit > 0 {
+			t.rows.expand(t.file.data)
+			t.truncate()
+			t.rows.shrink()
+		}
 	}
-	if t.whole, err = t.plan(columns, t.rows); err != nil {
+	if t.whole, err = t.plan(columns, t.rows.runs); err != nil {
 		return err
 	}
-	t.lease, err = memory.Next(t.ctx, t.whole.Kind(), t.whole.Memory())
+	t.lease, err = memory.Next(t.ctx, t.whole.Kind(), t.rows.bitmapBytes()+t.whole.Memory())
 	return err
 }
 
-func (t *task) plan(columns []*datacolumn.Column, selected *rows.Selection) (*datacolumn.Plan, error) {
-	wanted := datacolumn.GroupRuns{Number: selected.Group, Runs: datacolumn.RowSet(selected.Rows).Runs()}
+func (t *task) plan(columns []*datacolumn.Column, runs datacolumn.Runs) (*datacolumn.Plan, error) {
+	wanted := datacolumn.GroupRuns{Number: t.rows.Group, Runs: runs}
 	plans, err := t.file.parquet.Plan(t.ctx, columns, []datacolumn.GroupRuns{wanted}, t.file.sparse)
 	if err != nil {
 		return nil, err
@@ -71,14 +75,16 @@ func (t *task) plan(columns []*datacolumn.Column, selected *rows.Selection) (*da
 	return plans[0], nil
 }
 
-// matched notes that all rows match, and drops those that can't be needed.
-func (t *task) matched() {
-	t.filters = false
+// countMatches adds to the statistics, unless it has done so before an interruption.
+func (t *task) countMatches(matches int64) {
 	if !t.counted {
 		t.counted = true
-		matches := t.rows.Count()
 		t.run.count(func(s *Stats) { s.Rows.add(matches, t.rows.Len-matches) })
 	}
+}
+
+// truncate drops the matches that can't be needed.
+func (t *task) truncate() {
 	if t.run.Limit > 0 {
 		datacolumn.RowSet(t.rows.Rows).Truncate(t.run.missing())
 	}
@@ -88,11 +94,16 @@ func (t *task) matched() {
 func (t *task) carryOut() {
 	err := leaf.Guard(t.read)
 	t.held.Release()
-	t.lease.Release()
+	t.held = nil
+	t.whole = nil
 	if err != nil {
+		t.rows.shrink()
+		t.lease.Release()
 		t.fail(err)
 		return
 	}
+	t.rows.Rows = nil // the file's search still refers to the selection
+	t.lease.Release()
 	t.file.release()
 	*t = task{} // the dispatcher may collect it much later
 }
@@ -108,6 +119,7 @@ func (t *task) fail(err error) {
 // read sends the rows that match to the reader.
 func (t *task) read() error {
 	t.spent = 0
+	t.rows.expand(t.file.data)
 	if err := t.fetchMatches(); err != nil {
 		return err
 	}
@@ -122,16 +134,21 @@ func (t *task) read() error {
 
 // fetchMatches finds the rows that match, and fetches their pages.
 func (t *task) fetchMatches() error {
-	if !t.filters {
+	if !t.file.filters {
 		return t.fetch(t.whole)
 	}
-	first, err := t.plan(t.file.search.Columns(), t.rows)
+	if t.counted { // it was interrupted, and each run has matches
+		// Filter may search the whole row group of one of its own candidates, which would repeat rows.
+		rest := *t.rows.Selection // shares the bitmap
+		return t.filter(t.whole, &rest)
+	}
+	first, err := t.plan(t.file.search.Columns(), t.rows.runs)
 	if err != nil {
 		return err
 	}
 	together := t.fetchesTogether(first)
 	if together {
-		err = t.filter(t.whole, t.rows)
+		err = t.filter(t.whole, t.rows.Selection)
 	} else {
 		first, err = t.filterUpToLimit(first)
 	}
@@ -139,7 +156,8 @@ func (t *task) fetchMatches() error {
 		return err
 	}
 	t.run.count(func(s *Stats) { s.Pages.add(first.Needed, first.Skipped) })
-	t.matched()
+	t.countMatches(t.rows.Count())
+	t.truncate()
 	if together {
 		return nil
 	}
@@ -148,10 +166,10 @@ func (t *task) fetchMatches() error {
 		t.lease.Release()
 		return nil
 	}
-	if t.whole, err = t.plan(t.file.reader.Columns(), t.rows); err != nil {
+	if t.whole, err = t.plan(t.file.reader.Columns(), datacolumn.RowSet(t.rows.Rows).Runs()); err != nil {
 		return err
 	}
-	t.lease.Resize(t.whole.Memory())
+	t.lease.Resize(t.rows.bitmapBytes() + t.whole.Memory())
 	return t.fetch(t.whole)
 }
 
@@ -174,13 +192,13 @@ func (t *task) fetchesTogether(filter *datacolumn.Plan) bool {
 func (t *task) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
 	limit := t.run.Limit
 	if limit == 0 || t.number > 0 {
-		return all, t.filter(all, t.rows)
+		return all, t.filter(all, t.rows.Selection)
 	}
 	for n := max(limit, firstRows); n < t.rows.Count(); n *= growth * growth {
-		some := *t.rows
+		some := *t.rows.Selection
 		some.Rows = slices.Clone(some.Rows)
 		datacolumn.RowSet(some.Rows).Truncate(n)
-		part, err := t.plan(t.file.search.Columns(), &some)
+		part, err := t.plan(t.file.search.Columns(), datacolumn.RowSet(some.Rows).Runs())
 		if err != nil {
 			return nil, err
 		}
@@ -191,11 +209,11 @@ func (t *task) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
 			return nil, err
 		}
 		if some.Count() >= limit {
-			t.rows = &some
+			t.rows.Rows = some.Rows
 			return part, nil
 		}
 	}
-	return all, t.filter(all, t.rows)
+	return all, t.filter(all, t.rows.Selection)
 }
 
 // filter fetches the pages of a plan, and removes the rows that don't match. It never leaves them half filtered for an
@@ -204,7 +222,12 @@ func (t *task) filter(plan *datacolumn.Plan, selected *rows.Selection) error {
 	if err := t.fetch(plan); err != nil {
 		return err
 	}
-	return t.compute(func(data io.ReaderAt) error { return t.file.search.Filter(t.run.ctx, selected, data) })
+	return t.compute(func(data io.ReaderAt) error {
+		began := time.Now()
+		err := t.file.search.Filter(t.run.ctx, selected, data)
+		t.spent += time.Since(began)
+		return err
+	})
 }
 
 // fetch replaces the pages that are held.
@@ -232,14 +255,14 @@ func (t *task) compute(f func(data io.ReaderAt) error) error {
 // decode sends the rows. After an error, t.rows has those that it hasn't sent.
 func (t *task) decode(data io.ReaderAt) error {
 	began := time.Now()
-	pageBytes := t.whole.PageMemory()
+	besideBatch := t.rows.bitmapBytes() + t.whole.PageMemory()
 	var sent int64
-	for some, err := range t.file.reader.Read(t.ctx, t.rows, data) {
+	for some, err := range t.file.reader.Read(t.ctx, t.rows.Selection, data) {
 		if sent == 0 {
 			t.spent += time.Since(began)
 		}
 		if err == nil {
-			t.lease.Resize(pageBytes + some.Bytes())
+			t.lease.Resize(besideBatch + some.Bytes())
 			err = t.send(t.batchOf(some))
 		}
 		if err != nil {

@@ -1,0 +1,38 @@
+package scan
+
+import (
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// candidates are the rows of a row group that a scan has yet to look at: the file's wanted rows within some runs.
+//
+// Their bitmap takes 125 KB for a million rows, which a thousand waiting scans can't afford. So only a row group with a
+// lease has one. The runs bridge short gaps, so a new bitmap may have rows again that don't match the predicate.
+type candidates struct {
+	*rows.Selection // Rows is nil unless they are expanded
+	runs            datacolumn.Runs
+	count           int64 // of the rows in the last bitmap
+}
+
+// shrink replaces the bitmap by the runs that cover it.
+func (c *candidates) shrink() {
+	c.runs = datacolumn.RowSet(c.Rows).Runs()
+	c.count = c.Count()
+	c.Rows = nil
+}
+
+// expand makes the bitmap.
+func (c *candidates) expand(file *rows.File) {
+	wanted := datacolumn.Mask{Among: file.Among, Deleted: file.Deleted}
+	set := wanted.In(datacolumn.Run{From: c.First, To: c.First + c.Len}, nil)
+	var end int64
+	for _, run := range c.runs {
+		set.Clear(end, run.From)
+		end = run.To
+	}
+	set.Clear(end, c.Len)
+	c.Rows = set
+}
+
+func (c *candidates) bitmapBytes() int64 { return c.Len / 8 }
