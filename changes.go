@@ -55,13 +55,14 @@ func (t *Table) ChangesSchema(ctx context.Context, q ChangeQuery) (*arrow.Schema
 }
 
 func (t *Table) feed() feed.Table {
-	return feed.Table{
+	table := feed.Table{
 		Log:       t.log,
 		Known:     t.Head(),
 		Source:    t.state.Uncached(),
 		Zone:      t.o.Commit.PartitionZone,
 		Allocator: t.o.Commit.Memory,
 	}
+	return feed.InBudget(table, t.live.Cache.Work())
 }
 
 // History yields the commits that the log still has, from the newest to the oldest, as Spark's DESCRIBE HISTORY does.

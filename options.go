@@ -79,7 +79,7 @@ type OverwriteOptions = params.OverwriteOptions
 //	TargetBytes  int64   size of the new files; 0 means delta.targetFileSize, or 256 MiB, or 64 with a key
 //	KeepOrder    bool    don't sort by the declared key or the clustering columns
 //	Purge        bool    also rewrite every file that has deleted rows
-//	MemoryBytes  int64   for sorting; 0 means 1 GiB, or 384 MiB with a key
+//	MemoryBytes  int64   for sorting; 0 means a part of the table's MaxCacheBytes
 //	TempDir      string  for sorts that don't fit into that memory
 //	CommitBytes  int64   commit after this many bytes of new files; 0 means 4 GiB
 //	Workers      int     files that are made at once

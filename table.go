@@ -39,7 +39,7 @@ type Options struct {
 	Zone *time.Location
 
 	// MaxCacheBytes limits the memory of the open table. It covers what the table keeps between calls, such as recent
-	// commits, its files and their keys, and what scans, lookups, changes and automatic compaction read. With less,
+	// commits, its files and their keys, and what scans, lookups, changes, feeds and compactions read. With less,
 	// calls wait or make more requests, and give the same answers. 0 means 512 MiB, plus what MaxFileBytes has beyond
 	// 256 MiB. A negative number means as little as possible.
 	MaxCacheBytes int64
@@ -221,7 +221,7 @@ func (t *Table) Store() Store { return hedge.Bare(t.log.Store()) }
 //
 // The writers of this process wait, too. So work must not wait for one, but it may call [Table.Commit],
 // [Table.Restore] and the calls that alter the table with its own context. A pause is no lock: nothing but speed
-// depends on it, and earlier releases ignore it.
+// depends on it.
 func (t *Table) Pause(ctx context.Context, work func(context.Context) error) error {
 	return t.state.Pause(ctx, work)
 }

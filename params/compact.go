@@ -20,8 +20,8 @@ type CompactOptions struct {
 	// Purge also writes files again that only lack few rows, so that no file of the newest version has deleted rows any
 	// more.
 	Purge bool
-	// MemoryBytes limits the rows that are sorted at once; 0 means 1 GiB, or 384 MiB for a table with a declared key.
-	// Rows that don't need sorting take less.
+	// MemoryBytes limits the rows that are sorted at once; 0 means what the table's MaxCacheBytes allows, which is
+	// 192 MiB by default. Rows that don't need sorting take less.
 	MemoryBytes int64
 	// TempDir is the folder for sorts that don't fit into MemoryBytes; empty means that of the system. It needs room
 	// for about twice the size that the rows have in the table. Some of that is freed only seconds after the call,

@@ -16,7 +16,7 @@
 //
 //   - A holder reserves only earlier kinds, so waits form no cycle.
 //   - A scan whose consumer has paused gives its leases back when they are [Work.Wanted], and reads the rows again.
-//   - Work that can't be repeated, such as the function of an update, calls [Lease.Detach] first.
+//   - Work that can't be repeated, such as an update, runs the program's code through [Series.CallProgram].
 //
 // Kinds also keep a lookup from queuing behind a thousand scans. Each kind is sure of a [Work.Share], so the limit may
 // be exceeded by these shares until the kind that has filled it finishes some work.

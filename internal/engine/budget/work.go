@@ -15,6 +15,8 @@ const (
 	Lookup  Kind = iota // the pages of a few rows, or of a small file
 	Scan                // the columns of a row group
 	Rewrite             // a file that a change copies
+	Feed                // a file of a loop over changes
+	Merge               // the rows of a call of Compact
 	Opened              // files that a scan has opened before their turn; only for a [Series], and never awaited
 
 	detached // see [Lease.Detach]
@@ -37,7 +39,7 @@ type Work struct {
 // A Lease is memory that one goroutine at a time uses. The methods do nothing on a nil Lease.
 type Lease struct {
 	work    *Work
-	kind    Kind
+	kind    Kind // work.mu protects it, and bytes
 	bytes   int64
 	granted chan struct{} // nil unless the lease had to wait
 	series  *Series       // may be nil
@@ -132,7 +134,9 @@ func (w *Work) Wanted(kind Kind) <-chan struct{} {
 
 // Resize corrects an estimate. It never waits: if the lease grows, later callers wait longer.
 func (l *Lease) Resize(bytes int64) {
-	if l != nil && bytes != l.bytes {
+	if l != nil {
+		l.work.mu.Lock()
+		defer l.work.mu.Unlock()
 		l.change(l.kind, bytes)
 	}
 }
@@ -140,18 +144,20 @@ func (l *Lease) Resize(bytes int64) {
 // Release gives the memory back. It may be called several times.
 func (l *Lease) Release() { l.Resize(0) }
 
-// Detach must be called before the holder runs code of the program, which may call the table. The bytes still count,
-// but nobody waits for their release.
+// Detach is for a holder that may wait for another call of the table. The bytes still count, but nobody waits for their
+// release.
 func (l *Lease) Detach() {
-	if l != nil && l.kind != detached {
+	if l != nil {
+		l.work.mu.Lock()
+		defer l.work.mu.Unlock()
 		l.change(detached, l.bytes)
 	}
 }
 
+// The caller of the following methods holds mu.
+
 func (l *Lease) change(kind Kind, bytes int64) {
 	w := l.work
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.count(l, -l.bytes)
 	l.kind = kind
 	l.bytes = bytes
@@ -161,8 +167,6 @@ func (l *Lease) change(kind Kind, bytes int64) {
 		l.series.wake()
 	}
 }
-
-// The caller of the following methods holds mu.
 
 func (w *Work) admits(l *Lease) bool {
 	own := w.used[l.kind]

@@ -41,13 +41,19 @@ func eachInBudget[T any](
 		if bytes != 0 {
 			bytes = min(max(bytes, work.Spare()/maxOpenFiles), heaviest)
 		}
-		lease, err := memory.Next(ctx, budget.Rewrite, bytes)
-		if x.work.callsProgram || x.o.Progress != nil {
-			lease.Detach()
-		}
-		return lease, err
+		return memory.Next(ctx, budget.Rewrite, bytes)
 	}
+	ctx = context.WithValue(ctx, memoryKey{}, memory)
 	return eachReserved(ctx, cmp.Or(workers, maxPagedFiles), files, reserve, f)
+}
+
+// memoryKey finds the series of eachInBudget in a context. The signature of [Work].Find has no other place for it.
+type memoryKey struct{}
+
+// callProgram runs a function of the program, which may call the table while the change holds memory.
+func callProgram(ctx context.Context, f func()) {
+	memory, _ := ctx.Value(memoryKey{}).(*budget.Series)
+	memory.CallProgram(f)
 }
 
 func eachReserved[T any](
@@ -83,7 +89,7 @@ func (x *execution) editingBytes(f File) int64 {
 		return f.Size
 	case x.work.findRow != nil:
 		return 0
-	case x.work.callsProgram && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
+	case x.work.decodesRows && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
 		return f.Size
 	}
 	return little

@@ -140,7 +140,7 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 			return fmt.Errorf("change: %s: %w", f.Path, err)
 		}
 		if !f.counted {
-			progress.report(f.edit)
+			progress.report(ctx, f.edit)
 		}
 		return nil
 	})

@@ -1,5 +1,7 @@
 package change
 
+import "context"
+
 // A progress counts the files of an attempt that are done. It is safe for concurrent use.
 type progress struct {
 	Progress
@@ -24,13 +26,13 @@ func (p *progress) count(e *fileEdit) {
 }
 
 // report counts an edit unless it is nil, and tells the caller.
-func (p *progress) report(e *fileEdit) {
+func (p *progress) report(ctx context.Context, e *fileEdit) {
 	p.reporting <- struct{}{}
 	defer func() { <-p.reporting }()
 	if e != nil {
 		p.count(e)
 	}
 	if p.tell != nil {
-		p.tell(p.Progress)
+		callProgram(ctx, func() { p.tell(p.Progress) })
 	}
 }

@@ -384,7 +384,7 @@ func (x *execution) search(ctx context.Context, files []File, progress *progress
 		x.searching += x.clock.Now().Sub(began)
 		x.result.FilesSearched += int(searched.Load())
 	}()
-	progress.report(nil)
+	progress.report(ctx, nil)
 	return eachInBudget(ctx, x, left, x.editingBytes, func(ctx context.Context, f File) error {
 		e, err := x.editFile(ctx, f)
 		if err != nil {
@@ -392,7 +392,7 @@ func (x *execution) search(ctx context.Context, files []File, progress *progress
 		}
 		searched.Add(1)
 		if !e.postponed {
-			progress.report(e)
+			progress.report(ctx, e)
 		}
 		return nil
 	})

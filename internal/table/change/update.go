@@ -41,7 +41,7 @@ func Updating(
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
 		Find:    u.find,
 
-		keepsRowIDs: true, givesRows: true, callsProgram: true, confirm: confirm,
+		keepsRowIDs: true, givesRows: true, decodesRows: true, confirm: confirm,
 	}
 }
 
@@ -144,7 +144,9 @@ func (u *update) call(ctx context.Context, old arrow.RecordBatch) (arrow.RecordB
 		return nil, err
 	}
 	defer u.setting.Release(1)
-	changed, err := u.set(old)
+	var changed arrow.RecordBatch
+	var err error
+	callProgram(ctx, func() { changed, err = u.set(old) })
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ type Work struct {
 
 	members       int  // the calls that it carries out; 0 means one
 	keepsRowIDs   bool // rows that take the place of others have their ids
-	callsProgram  bool // Find runs a function of the program, which may call the table
+	decodesRows   bool // Find decodes all columns of the rows that match
 	givesRows     bool // Find never changes the buffers that it passes to replace, so they need no copy
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
 	fixedReads    bool // the reads compare columns with constants, so their meaning never changes

@@ -27,6 +27,8 @@ const (
 	// smallestTier is the size below which all files are in one tier.
 	smallestTier = 64 << 10
 	// heavilyMarked is the share of deleted rows from which a file is worn out, however little its vectors have cost.
+	// Scans still download those rows, which are then a third on top of the live ones. The rewrite copies three rows
+	// for each that it drops. At maxDeleted it would copy nineteen, too many for work that nobody has asked for.
 	heavilyMarked = 0.25
 	// lookEvery is the number of versions between two looks at the table's files.
 	lookEvery = tierFiles / 2
@@ -143,7 +145,7 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 	return c.runInBudget(ctx, workers, autoMemory)
 }
 
-// runInBudget compacts with memory of the table's budget. It doesn't wait for it: a busy table needs compaction most.
+// runInBudget compacts with the given memory, or with less if the table's budget is small.
 func (c *compactor) runInBudget(ctx context.Context, workers int, bytes int64) error {
 	bytes = min(bytes, c.table.Cache.Work().Spare())
 	_, err := c.run(ctx, Options{Workers: workers, MemoryBytes: bytes})

@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -44,10 +45,8 @@ func withDefaults(o Options, t *schema.Table) Options {
 		// Each file that a version marks costs two actions, so files should be few. But one is rewritten at a time, and
 		// each lookup may need its footer.
 		o.TargetBytes = cmp.Or(o.TargetBytes, 64<<20)
-		o.MemoryBytes = cmp.Or(o.MemoryBytes, 384<<20)
 	}
 	o.TargetBytes = cmp.Or(o.TargetBytes, 256<<20)
-	o.MemoryBytes = cmp.Or(o.MemoryBytes, 1<<30)
 	o.CommitBytes = cmp.Or(o.CommitBytes, 4<<30)
 	o.Workers = cmp.Or(max(o.Workers, 0), min(runtime.GOMAXPROCS(0), 4))
 	o.Files.Allocator = cmp.Or(o.Files.Allocator, memory.DefaultAllocator)
@@ -67,6 +66,7 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 	ctx = c.table.Cleanups.Adopt(ctx)
 	c.result = Result{Version: -1}
+	c.leases = c.table.Cache.Work().Series()
 	c.made = map[string]bool{}
 	c.reporting = make(chan struct{}, 1)
 	err := c.table.Do(ctx, func(call *live.Call) error {
@@ -89,6 +89,7 @@ type compactor struct {
 	table     *live.Table
 	call      *live.Call
 	o         Options
+	leases    *budget.Series
 	txn       *conflict.Transaction // as it began
 	schema    *schema.Table
 	files     *datafile.Table
@@ -242,6 +243,7 @@ func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error)
 		return nil, err
 	}
 	c.o = withDefaults(o, c.schema)
+	c.o.MemoryBytes = cmp.Or(o.MemoryBytes, c.table.Cache.Work().Spare())
 	if err := c.checkWhere(); err != nil {
 		return nil, err
 	}
@@ -303,10 +305,11 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 			c.closeMoves(g)
 		}
 	}()
-	if c.automatic {
-		lease := c.table.Cache.Work().Charge(c.memoryFor(groups))
-		defer lease.Release()
+	lease, err := c.reserve(ctx, groups)
+	if err != nil {
+		return err
 	}
+	defer lease.Release()
 	c.trailRoom.Store(c.o.MemoryBytes / 4)
 	share := c.o.MemoryBytes / int64(min(c.o.Workers, len(groups)))
 	merge := c.merge
@@ -323,7 +326,16 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	if err := workers.Wait(); err != nil {
 		return err
 	}
+	lease.Detach() // the commit may wait for a pause, and so for the program
 	return c.commit(ctx, groups)
+}
+
+// reserve gets the memory for merging some groups. Automatic compaction doesn't wait: a busy table needs it most.
+func (c *compactor) reserve(ctx context.Context, groups []*group) (*budget.Lease, error) {
+	if c.automatic {
+		return c.table.Cache.Work().Charge(c.memoryFor(groups)), nil
+	}
+	return c.leases.Next(ctx, budget.Merge, c.memoryFor(groups))
 }
 
 // discard deletes the files of groups that were not committed.
@@ -347,6 +359,6 @@ func (c *compactor) reportRead(add *action.Add) {
 	c.progress.FilesDone++
 	c.progress.BytesDone += add.Size
 	if c.o.Progress != nil {
-		c.o.Progress(c.progress)
+		c.leases.CallProgram(func() { c.o.Progress(c.progress) })
 	}
 }

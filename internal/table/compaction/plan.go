@@ -51,7 +51,7 @@ const maxDeleted = 0.05
 func (c *compactor) plan(files []*action.Add) (groups []*group) {
 	partitions := map[string][]*action.Add{}
 	for _, f := range files {
-		if f.Size < c.o.TargetBytes/4*3 || c.worthPurging(f) {
+		if c.isSmall(f) || c.worthPurging(f) {
 			key := partitionKey(f)
 			partitions[key] = append(partitions[key], f)
 		}
@@ -61,6 +61,10 @@ func (c *compactor) plan(files []*action.Add) (groups []*group) {
 	}
 	return groups
 }
+
+// isSmall reports whether a file is worth merging for its size. Merged files rarely reach the target, because their
+// sources come whole and compress better together. Without a margin, each call would rewrite them to add a few rows.
+func (c *compactor) isSmall(f *action.Add) bool { return f.Size < c.o.TargetBytes/4*3 }
 
 // split splits the files of a partition into groups that are worth merging.
 func (c *compactor) split(files []*action.Add) (groups []*group) {

@@ -140,6 +140,8 @@ func divide(files []*file, chosen func(*file) bool) (yes, no []*file) {
 }
 
 // A recent file is merged into the large files below it as soon as these are at most so many times as large.
+// The ratio bounds the old bytes that are rewritten for each new one, so a call after a few changes doesn't rewrite the
+// table. A caller of Compact has asked for a tidy table, and pays up to twice as much for it as the background does.
 const (
 	calledRatio    = 16
 	automaticRatio = 8

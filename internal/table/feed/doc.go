@@ -21,5 +21,6 @@
 //  2. Versions come in order, and no batch has rows of two. Query.AfterVersion is called once for each version, after
 //     all of its rows. So a reader that resumes after that version misses nothing.
 //  3. A version whose changes aren't known exactly is an error that names it. All earlier versions come first.
-//  4. Memory holds a few commits, and one batch for each of a few files, however many rows changed.
+//  4. Memory holds a few commits, and one batch for each of a few files, however many rows changed. The files
+//     are reserved from the table's budget.
 package feed

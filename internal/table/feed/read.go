@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -29,9 +30,17 @@ type Table struct {
 	// Known is a version that the caller has read; it may be nil. A query that starts after version 0 fails if the log
 	// is now that of another table, in which the query's version means something else.
 	Known *deltalog.Head
+
+	work *budget.Work // nil means that each query has a default budget to itself
 }
 
-// filesAhead is the number of files whose first batch is read while the caller works on earlier ones.
+// InBudget returns a table whose queries reserve their memory from the budget of an open table.
+func InBudget(t Table, work *budget.Work) Table {
+	t.work = work
+	return t
+}
+
+// filesAhead limits the files whose first batch is read while the caller works on earlier ones.
 const filesAhead = 8
 
 // Read yields the changes of a range of versions. A batch has the table's columns, and then [TypeColumn],
@@ -72,15 +81,22 @@ func (t Table) read(ctx context.Context, q Query, b bounds, emit func(arrow.Reco
 		}
 		return p.parts(ctx, t.Log.WalkTable(ctx, b.newest, b.first, b.last, nil))
 	}
-	for p, err := range ordered.Map(ctx, filesAhead, parts, t.open, (*openPart).close) {
+	series := t.work.Series()
+	reserved := func(ctx context.Context) iter.Seq2[*openPart, error] { return t.reserve(ctx, series, parts(ctx)) }
+	lend := func(batch arrow.RecordBatch) (more bool) {
+		series.CallProgram(func() { more = emit(batch) })
+		return more
+	}
+	for p, err := range ordered.Map(ctx, filesAhead, reserved, t.open, (*openPart).close) {
 		if err != nil {
 			return err
 		}
-		if more, err := p.drain(ctx, emit); !more {
+		if more, err := p.drain(ctx, lend); !more {
 			return err
 		}
 		if p.file == nil && q.AfterVersion != nil {
-			if err := q.AfterVersion(p.version); err != nil {
+			series.CallProgram(func() { err = q.AfterVersion(p.version) })
+			if err != nil {
 				return err
 			}
 		}
@@ -91,24 +107,25 @@ func (t Table) read(ctx context.Context, q Query, b bounds, emit func(arrow.Reco
 // An openPart is a part whose first batch has been read.
 type openPart struct {
 	part
+	lease *budget.Lease
 	batch arrow.RecordBatch // nil at the end
 	err   error
 	next  func() (arrow.RecordBatch, error, bool)
 	stop  func()
 }
 
-func (t Table) open(ctx context.Context, p part) (*openPart, error) {
-	o := &openPart{part: p}
+func (t Table) open(ctx context.Context, p *openPart) (*openPart, error) {
 	if p.file != nil {
-		o.next, o.stop = iter.Pull2(t.batches(ctx, p))
-		o.batch, o.err, _ = o.next()
+		p.next, p.stop = iter.Pull2(t.batches(ctx, p.part))
+		p.batch, p.err, _ = p.next()
 	}
-	return o, nil
+	return p, nil
 }
 
 func (p *openPart) close() {
 	if p != nil && p.stop != nil {
 		p.stop()
+		p.lease.Release()
 	}
 }
 
