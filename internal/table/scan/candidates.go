@@ -1,6 +1,8 @@
 package scan
 
 import (
+	"sync"
+
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -15,17 +17,21 @@ type candidates struct {
 	count           int64 // of the rows in the last bitmap
 }
 
+// freeBitmaps saves a row group that doesn't have to wait a second allocation, which a lookup would notice.
+var freeBitmaps = sync.Pool{New: func() any { return new([]uint64) }}
+
 // shrink replaces the bitmap by the runs that cover it.
 func (c *candidates) shrink() {
 	c.runs = datacolumn.RowSet(c.Rows).Runs()
 	c.count = c.Count()
+	freeBitmaps.Put(new(c.Rows))
 	c.Rows = nil
 }
 
 // expand makes the bitmap.
 func (c *candidates) expand(file *rows.File) {
 	wanted := datacolumn.Mask{Among: file.Among, Deleted: file.Deleted}
-	set := wanted.In(datacolumn.Run{From: c.First, To: c.First + c.Len}, nil)
+	set := wanted.In(datacolumn.Run{From: c.First, To: c.First + c.Len}, *freeBitmaps.Get().(*[]uint64))
 	var end int64
 	for _, run := range c.runs {
 		set.Clear(end, run.From)
