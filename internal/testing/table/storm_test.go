@@ -167,7 +167,7 @@ func (s storm) verify(t *testing.T, b *bucket.Bucket, acknowledged int) {
 
 var longStorms = flag.Bool("long", false, "run the storms for their whole length")
 
-// TestStorms has the goals for many writers. With -v and -long it prints the figures of docs/benchmarks.md.
+// TestStorms has the goals for many writers. With -v and -long it prints their figures.
 func TestStorms(t *testing.T) {
 	const ms, second = time.Millisecond, time.Second
 	unshared := map[string]string{conflict.SharedVersionsProperty: "false"}
