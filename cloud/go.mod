@@ -15,7 +15,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.111.0
 	github.com/aws/smithy-go v1.28.1
 	github.com/cenkalti/backoff/v5 v5.0.3
-	github.com/deltaskip/deltaskip v0.0.0-20261227224027-2918e535c655
+	github.com/deltaskip/deltaskip v0.0.0-20261228030657-858fca45d98e
 	github.com/fsouza/fake-gcs-server v1.56.1
 	github.com/google/uuid v1.6.0
 	github.com/googleapis/gax-go/v2 v2.24.1

@@ -3,7 +3,7 @@ module github.com/deltaskip/deltaskip/conflict/conflictotel
 go 1.26.0
 
 require (
-	github.com/deltaskip/deltaskip v0.0.0-20261227224027-2918e535c655
+	github.com/deltaskip/deltaskip v0.0.0-20261228030657-858fca45d98e
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0
 	go.opentelemetry.io/otel/sdk v1.46.0
