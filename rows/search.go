@@ -80,12 +80,7 @@ func (x *Search) open() (err error) {
 	for _, g := range groups {
 		rows := &Selection{Group: g.Number, First: g.First, Len: s.parquet.GroupRows(g.Number)}
 		set := s.file.mask().In(rows.all(), nil)
-		var end int64
-		for _, r := range g.Runs {
-			set.Clear(end, r.From)
-			end = r.To
-		}
-		set.Clear(end, rows.Len)
+		set.Keep(g.Runs)
 		rows.Rows = set
 		x.Candidates = append(x.Candidates, rows)
 	}

@@ -67,7 +67,7 @@ func (b *Batch) Positions() []int64 {
 	return positions
 }
 
-// gather returns the wanted rows, counted in those that were decoded. It returns nil if that is all of them.
+// gather returns the positions of the wanted rows among the decoded rows, or nil if all are wanted.
 func (b *Batch) gather() []int {
 	if !slices.ContainsFunc(b.Runs, func(r Run) bool { return b.wantedIn(r).Count() < r.Len() }) {
 		return nil

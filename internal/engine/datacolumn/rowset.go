@@ -20,6 +20,16 @@ func (s RowSet) Clear(from, to int64) {
 	}
 }
 
+// Keep removes all rows outside some runs.
+func (s RowSet) Keep(runs Runs) {
+	var end int64
+	for _, r := range runs {
+		s.Clear(end, r.From)
+		end = r.To
+	}
+	s.Clear(end, 64*int64(len(s)))
+}
+
 // Count returns the number of rows.
 func (s RowSet) Count() (n int64) {
 	for _, w := range s {

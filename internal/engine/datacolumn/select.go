@@ -142,7 +142,7 @@ func (s *Selector[T]) selectPages(g *candidate[T]) (err error) {
 	return nil
 }
 
-// loadPages sets the pages of row groups. It requests the page indexes of those that aren't kept all at once.
+// loadPages sets the pages of row groups. It requests all missing page indexes at once.
 func (s *Selector[T]) loadPages(ctx context.Context, f *File, groups []*candidate[T]) error {
 	var missing []*candidate[T]
 	var chunks, others []*leaf.Chunk

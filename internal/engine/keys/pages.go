@@ -95,7 +95,7 @@ func (p *keyFile) candidates(ctx context.Context) ([]datacolumn.GroupRuns, error
 // A judge compares keys with the zones of one file.
 type judge struct {
 	box    box             // begins with the partition values
-	points map[int][]point // by row group: those that may be in it
+	points map[int][]point // the keys that each row group may have
 }
 
 // mayMatch returns the zones that may have a key, given the extents of the stored columns.

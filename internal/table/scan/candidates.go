@@ -32,12 +32,7 @@ func (c *candidates) shrink() {
 func (c *candidates) expand(file *rows.File) {
 	wanted := datacolumn.Mask{Among: file.Among, Deleted: file.Deleted}
 	set := wanted.In(datacolumn.Run{From: c.First, To: c.First + c.Len}, *freeBitmaps.Get().(*[]uint64))
-	var end int64
-	for _, run := range c.runs {
-		set.Clear(end, run.From)
-		end = run.To
-	}
-	set.Clear(end, c.Len)
+	set.Keep(c.runs)
 	c.Rows = set
 }
 
