@@ -134,6 +134,9 @@ func (p *PreparedRead) expression(values []any) (_ predicate.Expr, err error) {
 // WithBatch returns one read for all rows of the batches: it covers a file if [PreparedRead.With] would for some row.
 // Column i has the values of the i-th ?. They are copied, so the caller may reuse or release the batches at once.
 //
+// If values have another type than their column, a check covers both With's conversion and Spark's comparison of two
+// columns: see [predicate.BothCoercions].
+//
 // A predicate that compares columns with its parameters, joined by AND and OR, is compiled once for any number of rows.
 // Any other costs as much as a read for each row.
 //
@@ -146,7 +149,7 @@ func (p *PreparedRead) WithBatch(batches ...arrow.RecordBatch) Read {
 	if err != nil {
 		return Read{SQL: p.String(), err: err}
 	}
-	return Read{Expr: e, prepared: p}
+	return Read{Expr: e, prepared: p, batch: true}
 }
 
 func withBatch(s *predicate.Statement, batches []arrow.RecordBatch) (_ predicate.Expr, err error) {

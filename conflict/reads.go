@@ -52,6 +52,15 @@ type parsedRead struct {
 	err  error
 }
 
+// covering returns the read for all rows that a transaction may have matched with it. Only checks use the result: a
+// delete by the same read must not remove more rows.
+func (r Read) covering(table *schema.Table, txn *Transaction) Read {
+	if r.batch && r.Expr != nil {
+		r.Expr = predicate.BothCoercions(r.Expr, table, txn.env())
+	}
+	return r
+}
+
 // parse returns the expression of a read, for a table.
 func (r Read) parse(table *schema.Table) parsedRead {
 	switch {
@@ -134,7 +143,7 @@ func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
 	}
 	parsed := slices.Grow(p.onlyRead[:0], len(p.txn.Reads))
 	for _, r := range p.txn.Reads {
-		parsed = append(parsed, r.parse(s.table))
+		parsed = append(parsed, r.covering(s.table, p.txn).parse(s.table))
 	}
 	p.table, p.parsed = s.table, parsed
 	if p.txn.Env.Alias == "" {
@@ -272,7 +281,14 @@ func (p *probe) off() *question {
 		if err != nil {
 			return nil, err
 		}
-		return p.checker.newQuestion(p.partitionParts(filters))
+		parts := p.partitionParts(filters)
+		for i, f := range filters {
+			// A batch stands for a read per row. Each has its own P_i, even if the rows were written out as one OR.
+			if p.partitioned && p.txn.Reads[i].batch && f.Whole != nil {
+				parts[i] = f.Whole.OfPartition()
+			}
+		}
+		return p.checker.newQuestion(parts)
 	})
 	return q
 }

@@ -76,15 +76,17 @@ func TestKeysAreExactForAnyNumber(t *testing.T) {
 // Delta's own check sees the partitions of a batch.
 func TestBatchHasAPartitionPredicate(t *testing.T) {
 	mem := arrowtest.Allocator(t)
-	even := func() arrow.Array { return numbersOf(mem, 100, func(i int64) int64 { return 2 * i }) }
-	read := mustReadKeys(t, batchOf(t, mem, even(), even()), "p", "id")
-	for partition, want := range map[int]Outcome{4: Conflicting, 5: Clear} {
-		c := checker(t, logOf(t, 2, []string{inPartition(partition, "w", ids(7, 7))}), Options{Mode: Off})
-		r := race{table: partitionedTable(), loser: []string{remove("f")}}
-		txn := r.transaction(t)
-		txn.Reads = []Read{read}
-		if got, err := c.Check(t.Context(), txn, Newest); err != nil || got.Outcome != want {
-			t.Errorf("partition %d: %v, %v, want %v", partition, got.Outcome, err, want)
+	txn := readsOnly(t, partitionedTable())
+	for _, sql := range []string{"p = ? AND id = ?", "p = ? AND id <> ?"} {
+		for _, n := range []int{1, 3, 32, 100} {
+			even := func() arrow.Array { return numbersOf(mem, n, func(i int64) int64 { return 2 * i }) }
+			txn.Reads = []Read{mustPrepare(t, txn.Metadata, sql).WithBatch(batchOf(t, mem, even(), even()))}
+			for partition, want := range []Outcome{Conflicting, Clear} {
+				w := mustParseWinner(t, 2, inPartition(partition, "w", ids(7, 7)))
+				if got, err := (Engine{PartitionsOnly: true}).Check(t.Context(), txn, w); got.Outcome != want {
+					t.Errorf("%s, %d rows, partition %d: %v, %v", sql, n, partition, got.Outcome, err)
+				}
+			}
 		}
 	}
 }

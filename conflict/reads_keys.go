@@ -20,8 +20,8 @@ var ErrKeyType = keys.ErrType
 // whatever its name is. The keys are copied, so the caller may reuse or release the batches at once.
 //
 // The read covers exactly the rows that have one of the keys, for any number of keys and columns. It is the same as
-// [PreparedRead.WithBatch] for `a = ? AND b = ?`. Keys of another type than their column are compared as in Spark. A
-// NULL key equals nothing.
+// [PreparedRead.WithBatch] for `a = ? AND b = ?`, also for keys of another type than their column. A NULL key equals
+// nothing.
 //
 // A MERGE with WHEN NOT MATCHED BY SOURCE reads every row of the table, and no key restricts it: set
 // Transaction.ReadWholeTable.
@@ -51,5 +51,5 @@ func ReadKeys(columns []string, batches ...arrow.RecordBatch) (Read, error) {
 	if err != nil {
 		return Read{}, fmt.Errorf("conflict: the keys of %s: %w", strings.Join(columns, ", "), err)
 	}
-	return Read{Expr: e}, nil
+	return Read{Expr: e, batch: true}, nil
 }

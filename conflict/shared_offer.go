@@ -232,7 +232,7 @@ func (c *Committer) sqlOf(read Read, txn *Transaction) (string, error) {
 		return "", err
 	}
 	env := txn.env()
-	read.Expr = predicate.Covering(read.Expr, table, env)
+	read.Expr = predicate.Covering(read.covering(table, txn).Expr, table, env)
 	want := read.bind(table, env)
 	if want.Err != nil {
 		return "", want.Err

@@ -117,6 +117,7 @@ type Read struct {
 
 	prepared *PreparedRead // that made Expr; nil for other reads
 	err      error         // why [PreparedRead.With] made no Expr
+	batch    bool          // Expr has the values of Arrow batches
 }
 
 // String returns the predicate's text.

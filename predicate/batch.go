@@ -35,6 +35,7 @@ type term struct {
 	op     CompareOp // not NE. A NULL among the values never matches, even for NullSafe
 	typ    schema.Type
 	values *boxes.Column
+	origin *origin // only set for the values of an Arrow column
 }
 
 // newBatch returns a batch that is not bound.

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/internal/base/govalue"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -19,7 +21,8 @@ var ErrBatchType = errors.New("the type has no SQL counterpart with an order")
 
 // A source reads the values of an Arrow array. Strings are valid only as long as the array.
 type source struct {
-	typ schema.Type
+	typ    schema.Type
+	origin origin
 	// read sets v to the value of a row; v already has the type. If the row lies between two values of the type, it
 	// sets the lower one and returns true.
 	read func(v *Value, row int) (between bool)
@@ -27,29 +30,61 @@ type source struct {
 
 // sourceOf returns an error if the values of an array have no SQL type with an order.
 func sourceOf(a arrow.Array) (source, error) {
-	s, ok := plainSource(a)
-	if d, isDictionary := a.(*array.Dictionary); isDictionary {
-		values, err := sourceOf(d.Dictionary())
-		if err != nil {
-			return source{}, err
+	var s source
+	var err error
+	switch a := a.(type) {
+	case array.ExtensionArray:
+		return extensionSource(a)
+	case *array.RunEndEncoded: // its NULLs are among its values
+		return indexedSource(a.Values(), a.GetPhysicalIndex)
+	case *array.Dictionary:
+		s, err = indexedSource(a.Dictionary(), a.GetValueIndex)
+	default:
+		var ok bool
+		if s, ok = plainSource(a); !ok {
+			err = fmt.Errorf("%w: %s", ErrBatchType, a.DataType())
 		}
-		read := func(v *Value, row int) bool { return values.read(v, d.GetValueIndex(row)) }
-		s, ok = source{values.typ, read}, true
-	}
-	if !ok {
-		return source{}, fmt.Errorf("%w: %s", ErrBatchType, a.DataType())
 	}
 	nullable := a.NullN() > 0
-	return source{s.typ, func(v *Value, row int) bool {
-		v.Null = s.typ.Kind == schema.Void || nullable && a.IsNull(row)
+	return s.reading(func(v *Value, row int) bool {
+		v.Null = v.Type.Kind == schema.Void || nullable && a.IsNull(row)
 		return !v.Null && s.read(v, row)
-	}}, nil
+	}), err
+}
+
+// reading returns a copy of s that reads by another function.
+func (s source) reading(read func(v *Value, row int) bool) source {
+	s.read = read
+	return s
+}
+
+// indexedSource reads an encoded array, whose rows refer to the given values.
+func indexedSource(values arrow.Array, index func(row int) int) (source, error) {
+	s, err := sourceOf(values)
+	return s.reading(func(v *Value, row int) bool { return s.read(v, index(row)) }), err
+}
+
+// extensionSource reads an extension type as data files store it.
+func extensionSource(a array.ExtensionArray) (source, error) {
+	s, err := sourceOf(a.Storage())
+	switch a.ExtensionType().ExtensionName() {
+	case "arrow.uuid":
+		s.origin.uuid = true
+	case "arrow.bool8":
+		s.typ = booleanType
+		return s.reading(func(v *Value, row int) bool {
+			s.read(v, row)
+			v.I = BoolOf(v.I != 0).I
+			return false
+		}), err
+	}
+	return s, err
 }
 
 // plainSource returns a source that doesn't look at NULLs.
 func plainSource(a arrow.Array) (s source, ok bool) {
 	of := func(t schema.Type, read func(v *Value, row int)) (source, bool) {
-		return source{t, func(v *Value, row int) bool {
+		return source{typ: t, read: func(v *Value, row int) bool {
 			read(v, row)
 			return false
 		}}, true
@@ -76,17 +111,16 @@ func plainSource(a arrow.Array) (s source, ok bool) {
 	case *array.Uint64:
 		typ := schema.Type{Kind: schema.Decimal, Precision: 20}
 		return of(typ, func(v *Value, row int) { v.D = decimal128.FromU64(a.Value(row)) })
+	case *array.Float16:
+		return of(schema.Type{Kind: schema.Float}, func(v *Value, row int) {
+			v.F = float64(govalue.HalfFloat(a.Value(row).Uint16()))
+		})
 	case *array.Float32:
 		return of(schema.Type{Kind: schema.Float}, func(v *Value, row int) { v.F = float64(a.Value(row)) })
 	case *array.Float64:
 		return of(doubleType, func(v *Value, row int) { v.F = a.Value(row) })
-	case *array.Decimal128:
-		t := a.DataType().(*arrow.Decimal128Type)
-		if t.Precision < 1 || t.Precision > maxPrecision || t.Scale < 0 || t.Scale > t.Precision {
-			return s, false
-		}
-		typ := schema.Type{Kind: schema.Decimal, Precision: uint8(t.Precision), Scale: uint8(t.Scale)}
-		return of(typ, func(v *Value, row int) { v.D = a.Value(row) })
+	case *array.Decimal32, *array.Decimal64, *array.Decimal128, *array.Decimal256:
+		return decimalSource(a)
 	case interface{ Value(int) string }: // String, LargeString and StringView
 		return of(stringType, func(v *Value, row int) { v.S = a.Value(row) })
 	case interface{ Value(int) []byte }:
@@ -105,7 +139,7 @@ func plainSource(a arrow.Array) (s source, ok bool) {
 }
 
 func integerSource[T ~int8 | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32](k schema.Kind, values []T) source {
-	return source{schema.Type{Kind: k}, func(v *Value, row int) bool {
+	return source{typ: schema.Type{Kind: k}, read: func(v *Value, row int) bool {
 		v.I = int64(values[row])
 		return false
 	}}
@@ -119,7 +153,11 @@ func timestampSource(a *array.Timestamp) source {
 		typ.Kind = schema.Timestamp
 	}
 	micros := int64(t.Unit.Multiplier()) / 1000 // in a unit
-	return source{typ, func(v *Value, row int) bool {
+	var from origin
+	if zone, err := t.GetZone(); err == nil && zone != time.UTC { // a caller can't have used an unknown zone either
+		from.zone = zone
+	}
+	return source{typ: typ, origin: from, read: func(v *Value, row int) bool {
 		switch given := int64(a.Value(row)); {
 		case t.Unit == arrow.Nanosecond:
 			v.I = civil.FloorDiv(given, 1000)
@@ -138,6 +176,7 @@ func timestampSource(a *array.Timestamp) source {
 // A valueTable has the rows of record batches whose columns have the same types.
 type valueTable struct {
 	types   []schema.Type
+	origins []origin
 	batches []arrow.RecordBatch
 	sources [][]source // by batch
 	rows    int
@@ -162,16 +201,20 @@ func valueTables(batches []arrow.RecordBatch, columns int) (tables []*valueTable
 		}
 		sources := make([]source, columns)
 		types := make([]schema.Type, columns)
+		origins := make([]origin, columns)
 		for c := range sources {
 			if sources[c], err = sourceOf(batch.Column(c)); err != nil {
 				return nil, fmt.Errorf("column %q of batch %d: %w", batch.ColumnName(c), i, err)
 			}
 			types[c] = sources[c].typ
+			origins[c] = sources[c].origin
 		}
-		at := slices.IndexFunc(tables, func(t *valueTable) bool { return slices.Equal(t.types, types) })
+		at := slices.IndexFunc(tables, func(t *valueTable) bool {
+			return slices.Equal(t.types, types) && slices.EqualFunc(t.origins, origins, origin.equal)
+		})
 		if at < 0 {
 			at = len(tables)
-			tables = append(tables, &valueTable{types: types, hasNull: make([]bool, columns)})
+			tables = append(tables, &valueTable{types: types, origins: origins, hasNull: make([]bool, columns)})
 		}
 		t := tables[at]
 		t.batches = append(t.batches, batch)

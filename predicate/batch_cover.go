@@ -80,7 +80,7 @@ func (t term) isListable() bool {
 	return size <= maxListedBytes
 }
 
-func (t term) literal(code int32) Expr { return &Literal{Value: t.value(code)} }
+func (t term) literal(code int32) Expr { return &Literal{Value: t.value(code), origin: t.origin} }
 
 // list returns x IN (the values of t).
 func (t term) list(x Expr) Expr {

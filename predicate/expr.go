@@ -24,8 +24,9 @@ type (
 	}
 	// Literal is a constant.
 	Literal struct {
-		Value Value
-		text  string // as written; only set by the parser
+		Value  Value
+		text   string  // as written; only set by the parser
+		origin *origin // only set for a value of an Arrow column
 	}
 	// Compare is L op R.
 	Compare struct {

@@ -250,18 +250,20 @@ func (p *parameters) localize(operands []Expr, table *schema.Table) {
 	if kind != schema.Date && kind != schema.TimestampNTZ || other > 0 && slices.ContainsFunc(operands[1:], isInstant) {
 		return
 	}
-	const microsInDay = secondsInDay * 1_000_000
 	for i, e := range operands {
-		if !isTime(e) {
-			continue
-		}
-		at := p.times[e.(*Literal)]
-		_, offset := at.Zone()
-		micros := at.UnixMicro() + int64(offset)*1_000_000
-		if kind == schema.Date && micros%microsInDay == 0 {
-			operands[i] = Lit(IntOf(schema.Date, micros/microsInDay))
-		} else {
-			operands[i] = Lit(IntOf(schema.TimestampNTZ, micros))
+		if isTime(e) {
+			operands[i] = localConstant(p.times[e.(*Literal)], kind)
 		}
 	}
+}
+
+// localConstant returns the date and time of an instant in its own location, as a constant beside a DATE or TIMESTAMP_NTZ.
+func localConstant(at time.Time, beside schema.Kind) Expr {
+	const microsInDay = secondsInDay * 1_000_000
+	_, offset := at.Zone()
+	micros := at.UnixMicro() + int64(offset)*1_000_000
+	if beside == schema.Date && micros%microsInDay == 0 {
+		return Lit(IntOf(schema.Date, micros/microsInDay))
+	}
+	return Lit(IntOf(schema.TimestampNTZ, micros))
 }

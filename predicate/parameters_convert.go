@@ -32,6 +32,8 @@ func (p *parameters) constant(arg any, beside schema.Type, depth int) (Expr, err
 	switch arg := arg.(type) {
 	case nil, Value, bool, int8, int16, int32, int64, int:
 		return Lit(arg), nil
+	case columnValue:
+		return &Literal{Value: arg.value, origin: arg.origin}, nil
 	case arrow.Date32:
 		return Lit(IntOf(schema.Date, int64(arg))), nil
 	}

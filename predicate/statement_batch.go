@@ -14,7 +14,7 @@ import (
 
 // WithBatch returns a filter that is TRUE if the statement is TRUE for some row of the batches. Column i has the values
 // of the i-th ?, which are compared as Spark compares two columns. The values are copied. Without rows, the filter is
-// FALSE.
+// FALSE. See also [BothCoercions].
 //
 // If each ? is one side of =, <=>, <, <=, >, >= or BETWEEN, and these are joined by AND and OR, the result has a
 // [Batch] in their place. Any other statement is repeated for each row, which takes as long as parsing and binding it.
@@ -42,6 +42,12 @@ func (s *Statement) WithBatch(batches ...arrow.RecordBatch) (Expr, error) {
 	return AnyOf(alternatives...), nil
 }
 
+// A columnValue is a value of an Arrow column as an argument of [Statement.With].
+type columnValue struct {
+	value  Value
+	origin *origin
+}
+
 // forEachRow returns the OR of the statement with the values of each row.
 func (s *Statement) forEachRow(t *valueTable) (Expr, error) {
 	var rows []Expr
@@ -50,7 +56,7 @@ func (s *Statement) forEachRow(t *valueTable) (Expr, error) {
 	t.each(func(row []Value) {
 		for i, v := range row {
 			v.S = strings.Clone(v.S)
-			args[i] = v
+			args[i] = columnValue{v, &t.origins[i]}
 		}
 		e, err := s.With(args, nil)
 		failure = cmp.Or(failure, err)
@@ -149,7 +155,7 @@ func (o *overColumns) addTerm(batch *Batch, c comparison) bool {
 		return false
 	}
 	o.used[i] = true
-	batch.add(c.x, term{op: c.op, typ: o.table.types[i], values: o.columns[i]})
+	batch.add(c.x, term{op: c.op, typ: o.table.types[i], values: o.columns[i], origin: &o.table.origins[i]})
 	return true
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/base/govalue"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -101,12 +102,12 @@ func converter(from arrow.Array, t schema.Type, b array.Builder) putFunc {
 	switch b := b.(type) {
 	case *array.Float32Builder:
 		if from, ok := from.(*array.Float16); ok {
-			return putAll(func(i int) float32 { return halfValue(from.Value(i).Uint16()) }, b.Append)
+			return putAll(func(i int) float32 { return govalue.HalfFloat(from.Value(i).Uint16()) }, b.Append)
 		}
 	case *array.Float64Builder:
 		switch from := from.(type) {
 		case *array.Float16:
-			return putAll(func(i int) float64 { return float64(halfValue(from.Value(i).Uint16())) }, b.Append)
+			return putAll(func(i int) float64 { return float64(govalue.HalfFloat(from.Value(i).Uint16())) }, b.Append)
 		case *array.Float32:
 			return putAll(func(i int) float64 { return float64(from.Value(i)) }, b.Append)
 		case *array.Int32:
@@ -178,24 +179,6 @@ func putAll[T any](value func(i int) T, put func(T)) putFunc {
 		put(value(i))
 		return true
 	}
-}
-
-// halfValue returns the value of an IEEE 754 binary16, including subnormal ones.
-func halfValue(bits uint16) float32 {
-	exponent, fraction := int(bits>>10&0x1f), float64(bits&0x3ff)
-	v := math.Ldexp(1024+fraction, exponent-25)
-	switch {
-	case exponent == 0:
-		v = math.Ldexp(fraction, -24)
-	case exponent == 0x1f && fraction == 0:
-		v = math.Inf(1)
-	case exponent == 0x1f:
-		v = math.NaN()
-	}
-	if bits>>15 != 0 {
-		v = -v
-	}
-	return float32(v)
 }
 
 // An integerFunc returns value i of an array, and whether 64 bits represent it exactly.
