@@ -10,19 +10,6 @@ var assembly = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasBMI2
 // shaped reports whether texts are compared with [shapes]. Tests set it to false.
 var shaped = assembly
 
-// classify classifies blocks*64 bytes.
-//
-//go:noescape
-func classify(dst *masks, s *byte, blocks int)
-
-// passMembers skips members of an object, starting with the comma at i. It continues as long as the keys match the n
-// guesses in order, these guesses are passable, and the values are plain numbers or ASCII strings without escapes. It
-// returns the number of skipped members, and the index after them, where there is a comma or brace. It reads s up to
-// its capacity, but relies on nothing beyond its length.
-//
-//go:noescape
-func passMembers(s []byte, i int, quote byte, first *guess, n int) (passed, end int)
-
 // compare64 compares two arrays of 64 numbers. It marks where a is less than b, and where it is greater.
 //
 //go:noescape

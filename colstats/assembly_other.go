@@ -4,12 +4,6 @@ package colstats
 
 var assembly, shaped = false, false
 
-func classify(dst *masks, s *byte, blocks int) { panic("colstats: no assembly") }
-
-func passMembers(s []byte, i int, quote byte, first *guess, n int) (passed, end int) {
-	panic("colstats: no assembly")
-}
-
 func matchShape(s []byte, root *separator, marks *int32) (shape, end int, ascii bool) {
 	panic("colstats: no assembly")
 }

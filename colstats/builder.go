@@ -35,8 +35,8 @@ type Builder struct {
 	foreign bool     // Options.OwnTrust doesn't apply to the next lines
 }
 
-// idle holds closed builders for reuse. For a commit of a hundred files, creating a reader and learning the writer's
-// key order costs more than decoding.
+// idle holds closed builders for reuse. For a commit of a hundred files, creating a reader and learning the shape of
+// its statistics costs more than decoding.
 var idle sync.Pool
 
 // NewBuilder returns an empty builder, often a reused one.
@@ -100,7 +100,7 @@ func (b *Builder) Append(f *File) error {
 		return err
 	}
 	b.reader.statisticsText(b.withRoom(f.Stats))
-	for name, id := range b.reader.values.wanted {
+	for name, id := range b.reader.values.ids {
 		p := &b.reader.partitions[id]
 		v, ok := f.PartitionValues[name]
 		switch {
@@ -117,7 +117,7 @@ func (b *Builder) Append(f *File) error {
 
 // withRoom returns statistics with the spare capacity that [shapes] need. Copying a text costs less than parsing it.
 func (b *Builder) withRoom(stats string) []byte {
-	if len(stats) > maxShapedBytes {
+	if !shaped || len(stats) > maxShapedBytes {
 		return asBytes(stats)
 	}
 	b.stats = append(slices.Grow(b.stats[:0], len(stats)+overread), stats...)

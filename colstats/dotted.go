@@ -38,7 +38,7 @@ func (r *reader) watchDotted(table *schema.Table) {
 	for i := range r.columns {
 		if name, ok := nestedBeside(table, r.columns[i].demand.Column); ok {
 			r.root.field(name)
-			r.dotted = append(r.dotted, dottedColumn{column: i, nested: r.root.objects[0].wanted[name]})
+			r.dotted = append(r.dotted, dottedColumn{column: i, nested: r.root.ids[name]})
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
@@ -25,7 +26,7 @@ const (
 	SidecarLine
 )
 
-var actionKeys = map[string]int{
+var actionKeys = jsonindex.NewKeys(map[string]int{
 	"add":                int(AddLine),
 	"remove":             int(RemoveLine),
 	"cdc":                int(CDCLine),
@@ -36,7 +37,7 @@ var actionKeys = map[string]int{
 	"commitInfo":         int(CommitInfoLine),
 	"checkpointMetadata": int(CheckpointMetadataLine),
 	"sidecar":            int(SidecarLine),
-}
+})
 
 // These are the relevant keys of adds, removes and cdc actions, and of deletion vectors.
 const (
@@ -51,19 +52,19 @@ const (
 	offsetKey
 )
 
-var fileKeys = map[string]int{
+var fileKeys = jsonindex.NewKeys(map[string]int{
 	"path":            pathKey,
 	"dataChange":      dataChangeKey,
 	"deletionVector":  vectorKey,
 	"stats":           statsKey,
 	"partitionValues": partitionValuesKey,
-}
+})
 
-var vectorKeys = map[string]int{
+var vectorKeys = jsonindex.NewKeys(map[string]int{
 	"storageType":    storageTypeKey,
 	"pathOrInlineDv": pathOrInlineKey,
 	"offset":         offsetKey,
-}
+})
 
 // maxPathBytes limits the length of a path, so that the paths of a batch fit in an Arrow array. It is far more than
 // stores allow.
@@ -82,9 +83,6 @@ type Line struct {
 	// PartitionValues is the JSON of that member of an add, remove or cdc. It is nil if there is none.
 	PartitionValues []byte
 
-	action       object
-	files        [CDCLine + 1]object // by kind
-	descriptor   object
 	path, vector []byte // scratch
 	problem      string // what is wrong with a line that is valid JSON
 }
@@ -95,12 +93,6 @@ func (l *Line) Scan(text []byte) error { return l.scan(text, nil) }
 
 // scan parses one line. If r is not nil, the statistics and partition values of an add go to the current row of r.
 func (l *Line) scan(text []byte, r *reader) error {
-	if l.action.wanted == nil {
-		l.action.wanted, l.descriptor.wanted = actionKeys, vectorKeys
-		for kind := range l.files {
-			l.files[kind].wanted = fileKeys
-		}
-	}
 	l.Kind = OtherLine
 	l.Path = nil
 	l.DataChange = false
@@ -111,7 +103,7 @@ func (l *Line) scan(text []byte, r *reader) error {
 	if i == len(text) {
 		return nil
 	}
-	i = l.action.read(text, i, jsonscan.Plain, jsonscan.MaxDepth, func(id, i int) int {
+	i = jsonindex.Members(text, i, actionKeys, jsonscan.MaxDepth, func(id, i int) int {
 		switch c := jsonscan.At(text, i); {
 		case c == 'n': // null means that the action is absent
 			return jsonscan.SkipValue(text, i, jsonscan.Plain, 0)
@@ -159,7 +151,7 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 		r = nil
 	}
 	var times [partitionValuesKey + 1]int // how often each key occurred
-	end := l.files[l.Kind].read(s, i, jsonscan.Plain, jsonscan.MaxDepth-1, func(id, i int) int {
+	end := jsonindex.Members(s, i, fileKeys, jsonscan.MaxDepth-1, func(id, i int) int {
 		times[id]++
 		switch c := jsonscan.At(s, i); {
 		case id == pathKey:
@@ -176,10 +168,10 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 				return l.vectorAt(s, i)
 			}
 		case id == statsKey && c == '"':
-			if r != nil {
+			if r != nil && times[id] == 1 {
 				return r.statisticsString(s, i)
 			}
-			end, _ := longCharacters(s, i+1)
+			end := jsonindex.SkipCharacters(s, i+1)
 			if end >= 0 {
 				end++ // the closing quote
 			}
@@ -236,7 +228,7 @@ func (l *Line) textAt(s []byte, i int, to, scratch *[]byte) int {
 func (l *Line) vectorAt(s []byte, i int) int {
 	var storage, path, offset []byte
 	var storageScratch, pathScratch []byte // descriptors have few escapes
-	end := l.descriptor.read(s, i, jsonscan.Plain, jsonscan.MaxDepth-2, func(id, i int) int {
+	end := jsonindex.Members(s, i, vectorKeys, jsonscan.MaxDepth-2, func(id, i int) int {
 		switch id {
 		case storageTypeKey:
 			return l.textAt(s, i, &storage, &storageScratch)

@@ -283,7 +283,7 @@ func checkStatistics(t *testing.T, layout *Layout, primer, text string) {
 			t.Fatalf("%s: %v", name, err)
 		}
 	}
-	// With nothing learned about the order of keys, and with a wrong guess.
+	// With a new reader, and after another text.
 	for _, before := range []string{"", primer} {
 		if before != "" {
 			appendText("", before)
@@ -403,7 +403,8 @@ func referenceLine(line []byte) (a referenceAction, ok bool) {
 		return a, false
 	}
 	for _, m := range object {
-		kind := LineKind(actionKeys[m.key])
+		id, _ := actionKeys.ID([]byte(m.key))
+		kind := LineKind(id)
 		if kind == OtherLine || m.value == nil {
 			continue
 		}

@@ -17,8 +17,8 @@ type shapes struct {
 	separators []separator     // a separator's successor follows it
 	values     [][]shapedValue // of each shape
 	marks      []int32         // where the marked separators of the current text end
-	texts      int             // how many texts were read since the last attempt to learn one
-	tries      int             // how many attempts there were
+	credit     int             // earned by the texts since the last attempt to learn one
+	attempts   int             // to learn a shape, up to dearestAttempt
 }
 
 // A separator is the fixed text between two scalars, or up to 32 bytes of it.
@@ -81,7 +81,6 @@ func (r *reader) familiar(s []byte, quote byte) int {
 	if k == nil {
 		return 0
 	}
-	k.texts++
 	if len(k.separators) == 0 {
 		return 0
 	}
@@ -89,6 +88,7 @@ func (r *reader) familiar(s []byte, quote byte) int {
 	if shape < 0 || end > len(s) || !ascii && jsonscan.InvalidUTF8(s[:end]) >= 0 {
 		return 0
 	}
+	k.earn(familiarCredit)
 	for i, v := range k.values[shape] {
 		r.shapedAt(v, s, int(k.marks[i]), quote)
 	}

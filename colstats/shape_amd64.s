@@ -2,7 +2,12 @@
 
 #include "go_asm.h"
 #include "textflag.h"
-#include "vectors_amd64.h"
+
+// BROADCAST fills a vector with a byte.
+#define BROADCAST(C, X, Y) \
+	MOVL $C, AX; \
+	VMOVD AX, X; \
+	VPBROADCASTB X, Y
 
 // CONSTANTS prepares the vectors of the other macros.
 #define CONSTANTS \

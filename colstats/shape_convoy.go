@@ -40,7 +40,7 @@ func (r *reader) statisticsOf(raw *Raw, row int, g *convoy) error {
 		r.statisticsText(text)
 		return nil
 	}
-	r.plainShapes.texts++
+	r.plainShapes.earn(familiarCredit)
 	for mark, v := range g.values[i] {
 		r.shapedAt(v, text, len(text)-int(g.end[i]-g.marks[mark][i]), jsonscan.Plain)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
@@ -13,26 +14,41 @@ const (
 	// maxSeparators is the number of separators at which a reader forgets its shapes, to make room for those of the
 	// current texts.
 	maxSeparators = 4096
-	// Learning a shape takes as long as parsing ten texts. So a reader learns few shapes at once, and then one for
-	// every textsPerShape texts.
-	shapesAtOnce  = 4
-	textsPerShape = 128
 )
 
-// learn remembers the shape of valid statistics.
+// Learning a shape takes as long as parsing dozens of texts, and is wasted if no text has that shape again. So texts
+// earn the credit for it. Each attempt costs four times the one before, up to a limit. If shapes never match, a reader
+// ends up learning one text in 4,096.
+const (
+	parsedCredit   = 1
+	familiarCredit = 32
+
+	firstPrice     = 16
+	dearestAttempt = 4
+	highestPrice   = firstPrice << (2 * dearestAttempt)
+)
+
+func (k *shapes) earn(credit int) { k.credit = min(k.credit+credit, highestPrice) }
+
+// learn remembers the shape of valid statistics, if there is credit for it.
 func (r *reader) learn(text []byte, quote byte) {
 	k := r.shapesFor(text, quote)
-	if k == nil || len(r.dotted) > 0 || k.tries >= shapesAtOnce && k.texts < textsPerShape {
+	if k == nil || len(r.dotted) > 0 {
 		return
 	}
-	k.tries, k.texts = k.tries+1, 0
+	k.earn(parsedCredit)
+	if k.credit < firstPrice<<(2*k.attempts) {
+		return
+	}
+	k.credit = 0
+	k.attempts = min(k.attempts+1, dearestAttempt)
 	l := learner{reader: r, text: text, quote: []byte(`"`)}
 	if quote != jsonscan.Plain {
 		l.quote = []byte(`\"`)
 		l.text = bytes.ReplaceAll(text, l.quote, []byte(`"`))
 	}
 	if fromFooter(text, 0, quote) || bytes.IndexByte(l.text, '\\') >= 0 ||
-		!l.object(0, r.statistics.wanted, nil, 0, maxShapedDepth) {
+		!l.object(0, statisticsKeys, nil, 0, maxShapedDepth) {
 		return
 	}
 	l.separator(len(l.text), beforeEnd)
@@ -75,18 +91,21 @@ type learner struct {
 	values     []shapedValue
 }
 
+// noKeys are the keys that the reader needs of an object without demanded columns.
+var noKeys = jsonindex.NewKeys(nil)
+
 // errShapeless stops a learner.
 var errShapeless = errors.New("an array, or a key that occurs twice")
 
 // object adds an object that starts at i. keys are those that the reader needs: of n, or of the whole statistics if n
 // is nil.
-func (l *learner) object(i int, keys map[string]int, n *node, sd side, depth int) bool {
+func (l *learner) object(i int, keys *jsonindex.Keys, n *node, sd side, depth int) bool {
 	if depth == 0 {
 		return false
 	}
 	var seen []int
 	_, err := jsonscan.Object(l.text, i, func(key []byte, from, to int) error {
-		id, needed := keys[string(key)]
+		id, needed := keys.ID(key)
 		if needed && slices.Contains(seen, id) || l.text[from] == '[' {
 			return errShapeless
 		}
@@ -105,9 +124,9 @@ func (l *learner) object(i int, keys map[string]int, n *node, sd side, depth int
 			value.side = side(id)
 		}
 		if l.text[from] == '{' {
-			var inner map[string]int
+			inner := noKeys
 			if child != nil {
-				inner = child.objects[0].wanted
+				inner = child.keys()
 			}
 			if !l.object(from, inner, child, value.side, depth-1) {
 				return errShapeless

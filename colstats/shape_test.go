@@ -17,6 +17,7 @@ func shapedLayout(t testing.TB) *Layout {
 	layout := fuzzLayout(t)
 	layout.Demands = slices.DeleteFunc(layout.Demands, func(d Demand) bool { return d.Column.Path[0] == "z.z" })
 	r := newReader(layout, Options{})
+	r.plainShapes.earn(highestPrice)
 	if r.learn(slices.Grow([]byte(`{"numRecords":1}`), overread), jsonscan.Plain); shaped &&
 		len(r.plainShapes.separators) == 0 {
 		t.Fatal("no shapes are learned with this layout")
@@ -121,7 +122,8 @@ func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, c
 	r.grow((2 + fewTexts) * len(texts))
 	var ends []int
 	for i, text := range texts {
-		r.plainShapes.tries, r.escapedShapes.tries = 0, 0 // every text may be learned
+		r.plainShapes.earn(highestPrice) // every text may be learned
+		r.escapedShapes.earn(highestPrice)
 		r.begin(2 * i)
 		r.statisticsText([]byte(text + behind)[:len(text)])
 		quoted := `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(text) + `"`
@@ -191,6 +193,7 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 	for i := range 6 {
 		text := append([]byte(strings.ReplaceAll(texts[i%2], "0", strings.Repeat("7", i+1))), make([]byte, overread)...)
 		text = text[:len(text)-overread]
+		r.plainShapes.earn(highestPrice)
 		r.begin(i)
 		if got, want := r.familiar(text, jsonscan.Plain) > 0, i >= len(texts); got != want {
 			t.Errorf("text %d is familiar: %v", i, got)
@@ -212,37 +215,5 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 	}
 	for _, f := range r.facts(arrowtest.Allocator(t), 6, nil) {
 		f.release()
-	}
-}
-
-// BenchmarkFamiliarText reads texts as they stand in the pages of a checkpoint. With column mapping, their keys are
-// long.
-func BenchmarkFamiliarText(b *testing.B) {
-	const text = `{"numRecords":1000,"minValues":{"id":500000000,"ts":"2026-12-14T05:20:00.123Z",` +
-		`"user":"user-00a1b2c3d4e5","amount":123456.78,"price":1234.5678901,"quantity":12345},` +
-		`"maxValues":{"id":500000999,"ts":"2026-12-14T05:21:00.123Z","user":"user-00f1b2c3d4e5","amount":923456.78,` +
-		`"price":1334.5678901,"quantity":92345},` +
-		`"nullCount":{"id":0,"ts":0,"user":0,"amount":123,"price":0,"quantity":0}}`
-	mapped := text
-	for _, name := range []string{"ts", "user", "amount", "price", "quantity"} {
-		mapped = strings.ReplaceAll(mapped, `"`+name+`"`, `"col-3f2504e0-4f89-11d3-9a0c-0305e82c3301-`+name[:1]+`"`)
-	}
-	for _, keys := range []struct{ name, text string }{{"short", text}, {"long", mapped}} {
-		for _, how := range []string{"parsed", "familiar"} {
-			b.Run("keys="+keys.name+"/"+how, func(b *testing.B) {
-				r := newReader(newLayout(b, "id long"), Options{})
-				r.grow(64)
-				if how == "parsed" {
-					defer func(was bool) { shaped = was }(shaped)
-					shaped = false
-				}
-				padded := append([]byte(keys.text), make([]byte, 2*overread)...)
-				b.SetBytes(int64(len(keys.text)))
-				for b.Loop() {
-					r.begin(0)
-					r.statisticsText(padded[:len(keys.text)])
-				}
-			})
-		}
 	}
 }

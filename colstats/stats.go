@@ -5,14 +5,42 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
 // A node is an object of columns: minValues, maxValues, nullCount, or a struct inside them. Its fields are the demanded
 // columns, and the structs that contain demanded columns. The keys are physical names.
 type node struct {
-	fields  []field
-	objects [3]object // one per side, because each leaves out different keys
+	fields []field
+	names
+}
+
+// names numbers the wanted keys of an object.
+type names struct {
+	ids      map[string]int
+	compiled *jsonindex.Keys // nil until a text is read, because many readers see none
+}
+
+// add returns the id of a name. A new name gets the next one.
+func (n *names) add(name string) (id int, isNew bool) {
+	if id, ok := n.ids[name]; ok {
+		return id, false
+	}
+	if n.ids == nil {
+		n.ids = make(map[string]int)
+	}
+	id = len(n.ids)
+	n.ids[name] = id
+	return id, true
+}
+
+// keys returns the names for the parser. No name may be added afterwards.
+func (n *names) keys() *jsonindex.Keys {
+	if n.compiled == nil {
+		n.compiled = jsonindex.NewKeys(n.ids)
+	}
+	return n.compiled
 }
 
 // A field is a member of a node.
@@ -25,17 +53,8 @@ type field struct {
 
 // field returns the field with the given name, and adds it if it is new.
 func (n *node) field(name string) *field {
-	wanted := n.objects[0].wanted
-	if wanted == nil {
-		wanted = make(map[string]int)
-		for side := range n.objects {
-			n.objects[side].wanted = wanted
-		}
-	}
-	id, ok := wanted[name]
-	if !ok {
-		id = len(n.fields)
-		wanted[name] = id
+	id, isNew := n.add(name)
+	if isNew {
 		n.fields = append(n.fields, field{})
 	}
 	return &n.fields[id]
@@ -62,16 +81,18 @@ type reader struct {
 
 	root       node // columns with statistics
 	dotted     []dottedColumn
-	statistics object
 	partitions []partition
-	values     object // partitionValues; its keys are physical names
+	values     names // partitionValues; its keys are physical names
+
+	index   jsonindex.Index
+	indexed bool // index has accepted the current text
 
 	plainShapes, escapedShapes shapes // of statistics by themselves, and inside an action
 
 	row     int
 	visit   uint64  // number of the current object, to notice keys that occur twice
 	broken  [3]bool // sides of the current row in which a key occurred twice
-	scratch []byte  // unescaped statistics
+	scratch []byte  // statistics, or one of their values, without the escapes of the action
 	token   []byte  // an unescaped value
 }
 
@@ -83,16 +104,14 @@ const (
 	numRecordsKey = 3
 )
 
-var statisticsKeys = map[string]int{
+var statisticsKeys = jsonindex.NewKeys(map[string]int{
 	"minValues": minValuesKey, "maxValues": maxValuesKey, "nullCount": nullCountKey, "numRecords": numRecordsKey,
-}
+})
 
 func newReader(layout *Layout, o Options) *reader {
 	r := &reader{limit: o.maxStatsBytes(), zone: o.Zone}
 	r.trustAll, r.trustOwn = o.trust()
 	cells := make([]cell, ringRows*len(layout.Demands))
-	r.statistics.wanted = statisticsKeys
-	r.values.wanted = make(map[string]int)
 	for i, d := range layout.Demands {
 		r.columns = append(r.columns, newColumn(d, layout.Table))
 		c := &r.columns[i]
@@ -101,10 +120,8 @@ func newReader(layout *Layout, o Options) *reader {
 		c.columns = len(layout.Demands)
 		path := d.Column.Physical
 		if d.Column.Partition {
-			id, ok := r.values.wanted[path[0]]
-			if !ok {
-				id = len(r.partitions)
-				r.values.wanted[path[0]] = id
+			id, isNew := r.values.add(path[0])
+			if isNew {
 				r.partitions = append(r.partitions, partition{})
 			}
 			r.partitions[id].columns = append(r.partitions[id].columns, i)
@@ -176,47 +193,50 @@ func (r *reader) statisticsText(text []byte) {
 	if len(text) > r.limit {
 		return
 	}
-	if end := r.statisticsAt(text, jsonscan.Space(text, 0), jsonscan.Plain); end < 0 ||
-		jsonscan.Space(text, end) != len(text) {
+	text = text[jsonscan.Space(text, 0):]
+	if end := r.statistics(text, jsonscan.Plain); end < 0 || jsonscan.Space(text, end) != len(text) {
 		r.forgetStatistics()
 	}
 }
 
-// statisticsString parses statistics inside an action, as a string whose opening quote is at i.
+// statisticsString parses statistics inside an action, as a string whose opening quote is at i. It reads them in place
+// if it can, and otherwise unescapes them first.
 func (r *reader) statisticsString(s []byte, i int) int {
-	end := r.statisticsAt(s, jsonscan.SkipSpace(s, i+1, jsonscan.Escaped), jsonscan.Escaped)
-	if end >= 0 {
-		end = jsonscan.SkipSpace(s, end, jsonscan.Escaped)
-	}
-	if end >= 0 && jsonscan.At(s, end) == '"' && end-i <= r.limit {
-		return end + 1
+	start := i + 1
+	rest := s[start:]
+	rest = rest[:min(len(rest), r.limit)]
+	if n := r.statistics(rest, jsonscan.Escaped); jsonscan.At(rest, n) == '"' {
+		return start + n + 1
 	}
 	r.forgetStatistics()
-	start := i + 1
-	end, plainText := longCharacters(s, start)
+	end := jsonindex.SkipCharacters(s, start)
 	if end < 0 {
 		return end
 	}
-	text, broken := s[start:end], false
-	if !plainText && len(text) <= 6*r.limit { // an escape has at most six bytes
-		r.scratch, broken = jsonscan.Unescape(r.scratch[:0], text)
-		text = r.scratch
-	}
-	if !broken {
-		r.statisticsText(text)
+	const longestEscape = len(`\u0000`)
+	if (end-start)/longestEscape <= r.limit {
+		var broken bool
+		if r.scratch, broken = jsonscan.Unescape(r.scratch[:0], s[start:end]); !broken {
+			r.statisticsText(r.scratch)
+		}
 	}
 	return end + 1
 }
 
-// statisticsAt parses statistics that start at i.
-func (r *reader) statisticsAt(s []byte, i int, quote byte) int {
-	if n := r.familiar(s[i:], quote); n > 0 {
-		return i + n
+// statistics parses the statistics at the start of s, and returns their length. The result is negative if they are
+// invalid, or have escaped quotes and can't be read in place.
+func (r *reader) statistics(s []byte, quote byte) int {
+	if n := r.familiar(s, quote); n > 0 {
+		return n
+	}
+	r.indexed = r.index.Build(s, quote)
+	if !r.indexed && quote == jsonscan.Escaped {
+		return -1
 	}
 	r.visit++
 	r.broken = [3]bool{}
 	var times [4]int // how often each key occurred
-	end := r.statistics.read(s, i, quote, jsonscan.MaxDepth, func(id, i int) int {
+	end := r.members(s, 0, statisticsKeys, jsonscan.MaxDepth, func(id, i int) int {
 		times[id]++
 		if id == numRecordsKey {
 			return r.recordsAt(s, i, quote)
@@ -235,21 +255,26 @@ func (r *reader) statisticsAt(s []byte, i int, quote byte) int {
 		}
 	}
 	r.dropDotted()
-	if end >= 0 && fromFooter(s, i, quote) {
+	if end >= 0 && fromFooter(s, 0, quote) {
 		r.dropFooter()
 	}
 	if end >= 0 {
-		r.learn(s[i:end], quote)
+		r.learn(s[:end], quote)
 	}
 	return end
 }
 
+// members parses an object of the current statistics, with the index if there is one.
+func (r *reader) members(s []byte, i int, keys *jsonindex.Keys, depth int, member func(id, i int) int) int {
+	if r.indexed {
+		return r.index.Members(s, i, keys, depth, member)
+	}
+	return jsonindex.Members(s, i, keys, depth, member)
+}
+
 // recordsAt parses the value of numRecords, which starts at i.
 func (r *reader) recordsAt(s []byte, i int, quote byte) int {
-	end := fewDigits(s, i)
-	if end == 0 {
-		end = jsonscan.SkipValue(s, i, quote, jsonscan.MaxDepth-1)
-	}
+	end := jsonscan.SkipValue(s, i, quote, jsonscan.MaxDepth-1)
 	if end >= 0 {
 		if n, ok := parseInt(s[i:end]); ok && n >= 0 {
 			r.records[r.row] = n
@@ -260,7 +285,7 @@ func (r *reader) recordsAt(s []byte, i int, quote byte) int {
 
 // fieldsAt parses an object of columns that starts at i.
 func (r *reader) fieldsAt(n *node, sd side, s []byte, i int, quote byte, depth int) int {
-	return n.objects[sd].read(s, i, quote, depth, func(id, i int) int {
+	return r.members(s, i, n.keys(), depth, func(id, i int) int {
 		f := &n.fields[id]
 		if f.visit[sd] == r.visit {
 			r.broken[sd] = true
@@ -304,6 +329,10 @@ func (r *reader) stringAt(f *field, sd side, s []byte, i int, quote byte) int {
 	}
 	n := jsonscan.QuoteLen(quote)
 	text, broken := s[i+n:end-n], false
+	if !plainText && quote == jsonscan.Escaped {
+		r.scratch, _ = jsonscan.Unescape(r.scratch[:0], text) // SkipString rejects surrogates of the outer string
+		text = r.scratch
+	}
 	if !plainText {
 		r.token, broken = jsonscan.Unescape(r.token[:0], text)
 		text = r.token
@@ -319,7 +348,7 @@ func (r *reader) stringAt(f *field, sd side, s []byte, i int, quote byte) int {
 // partitionValuesAt parses the object with an add's partition values, which starts at i.
 func (r *reader) partitionValuesAt(s []byte, i int) int {
 	r.visit++
-	return r.values.read(s, i, jsonscan.Plain, jsonscan.MaxDepth-2, func(id, i int) int {
+	return jsonindex.Members(s, i, r.values.keys(), jsonscan.MaxDepth-2, func(id, i int) int {
 		p := &r.partitions[id]
 		switch jsonscan.At(s, i) {
 		case '"':

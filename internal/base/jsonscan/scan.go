@@ -3,6 +3,7 @@ package jsonscan
 import (
 	"encoding/binary"
 	"math/bits"
+	"unicode/utf16"
 	"unicode/utf8"
 	"unsafe"
 )
@@ -10,9 +11,10 @@ import (
 // The Skip functions are the walker itself. Each takes a text and the index of what it reads. It returns the index
 // behind that, or ^i if the text is wrong at i.
 //
-// The quote parameter is the first byte of a quote. Statistics are a JSON string that contains JSON. If \" is the only
-// escape in that string, the JSON inside can be read in place, with Escaped quotes. Any other escape makes the Skip
-// functions fail: then the caller unescapes the string and reads the result with Plain quotes.
+// The quote parameter is the first byte of a quote. Statistics are a JSON string that contains JSON. The JSON inside
+// can be read in place, with Escaped quotes. The Skip functions fail if the string spells a quote, a backslash or a byte
+// between the inner strings in an unusual way, such as \u0022. Then the caller unescapes the string, and reads the result
+// with Plain quotes.
 
 // Quotes.
 const (
@@ -31,7 +33,7 @@ func At(s []byte, i int) byte {
 // SkipSpace returns the index of the first byte from i on that is not white space. Inside a string, only blanks need no
 // escape.
 func SkipSpace(s []byte, i int, quote byte) int {
-	for i < len(s) && (s[i] == ' ' || quote == Plain && (s[i] == '\n' || s[i] == '\t' || s[i] == '\r')) {
+	for i < len(s) && s[i] <= ' ' && (s[i] == ' ' || quote == Plain && (s[i] == '\n' || s[i] == '\t' || s[i] == '\r')) {
 		i++
 	}
 	return i
@@ -97,25 +99,60 @@ func SkipCharacters(s []byte, i int, quote byte) (end int, plainText bool) {
 				}
 			}
 			return i, plainText
-		case c == '\\' && quote == Plain:
+		case c == '\\':
 			plainText = false
-			switch At(s, i+1) {
-			case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
-				i += 2
-			case 'u':
-				for j := i + 2; j < i+6; j++ {
-					if hexDigit(At(s, j)) < 0 {
-						return ^j, false
-					}
-				}
-				i += 6
-			default:
-				return ^(i + 1), false
+			if i = SkipEscape(s, i, quote); i < 0 {
+				return i, false
 			}
 		default:
 			return ^i, false
 		}
 	}
+}
+
+// SkipEscape reads an escape within a string. Its backslash is at i.
+func SkipEscape(s []byte, i int, quote byte) int {
+	if quote == Escaped {
+		return innerEscape(s, i)
+	}
+	switch At(s, i+1) {
+	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
+		return i + 2
+	case 'u':
+		for j := i + 2; j < i+6; j++ {
+			if hexDigit(At(s, j)) < 0 {
+				return ^j
+			}
+		}
+		return i + 6
+	}
+	return ^(i + 1)
+}
+
+// innerEscape reads an escape in a string within a string. It is an escape of the inner string, such as \\n or \\\", or
+// an ordinary character that the outer string has escaped, such as \u003c.
+func innerEscape(s []byte, i int) int {
+	end := SkipEscape(s, i, Plain)
+	if end < 0 {
+		return end
+	}
+	switch s[i+1] {
+	case '/':
+		return end
+	case 'u':
+		if r := fourHex(s[i+2:]); r >= ' ' && r != '"' && r != '\\' && !utf16.IsSurrogate(r) {
+			return end
+		}
+	case '\\':
+		c := At(s, end)
+		if c != '\\' && c != '"' {
+			return SkipEscape(s, i+1, Plain)
+		}
+		if next := At(s, end+1); c == '\\' && (next == '"' || next == '\\' || next == '/') {
+			return end + 2
+		}
+	}
+	return ^i
 }
 
 // InvalidUTF8 returns the index of the first byte of b that is not UTF-8, or -1.

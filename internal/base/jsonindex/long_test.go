@@ -1,4 +1,4 @@
-package colstats
+package jsonindex
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
-// longCharacters finds the same end of a string as SkipCharacters, whatever the string contains and wherever it starts.
+// SkipCharacters finds the same end of a string as jsonscan, whatever the string contains and wherever it starts.
 func TestLongCharacters(t *testing.T) {
 	piece := rapid.SampledFrom([]string{
 		`\"`, `\\`, `\`, `"`, `\\\`, `\\\\\"`, "a", "bcdefgh", strings.Repeat("x", 61), "\x1f", "\x00", "é", "\xff",
@@ -24,11 +24,7 @@ func TestLongCharacters(t *testing.T) {
 		text := []byte(strings.Join(append(common, rare...), "") +
 			rapid.SampledFrom([]string{"", `"`, `",`, `"` + strings.Repeat("z", 200)}).Draw(t, "end"))
 		start := rapid.IntRange(0, min(len(text), 70)).Draw(t, "start")
-		end, plainText := longCharacters(text, start)
-		if wantEnd, wantPlain := jsonscan.SkipCharacters(text, start, jsonscan.Plain); end != wantEnd ||
-			end >= 0 && plainText != wantPlain {
-			t.Errorf("got %d, %t, want %d, %t in %q from %d", end, plainText, wantEnd, wantPlain, text, start)
-		}
+		checkCharacters(t, text, start)
 	})
 }
 
@@ -39,10 +35,16 @@ func FuzzLongCharacters(f *testing.F) {
 		if start < 0 || start > len(text) {
 			return
 		}
-		end, plainText := longCharacters([]byte(text), start)
-		if wantEnd, wantPlain := jsonscan.SkipCharacters([]byte(text), start, jsonscan.Plain); end != wantEnd ||
-			end >= 0 && plainText != wantPlain {
-			t.Errorf("got %d, %t, want %d, %t", end, plainText, wantEnd, wantPlain)
-		}
+		checkCharacters(t, []byte(text), start)
 	})
+}
+
+func checkCharacters(t rapid.TB, text []byte, start int) {
+	want, _ := jsonscan.SkipCharacters(text, start, jsonscan.Plain)
+	if got := SkipCharacters(text, start); got != want {
+		t.Errorf("got %d, want %d in %q from %d", got, want, text, start)
+	}
+	if want >= 0 && stringLength(text[start:]) < 0 {
+		t.Errorf("the valid string %q was read byte by byte", text[start:want])
+	}
 }

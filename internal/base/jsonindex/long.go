@@ -1,0 +1,58 @@
+package jsonindex
+
+import (
+	"math/bits"
+	"unicode/utf8"
+
+	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+)
+
+// SkipCharacters returns the same end as [jsonscan.SkipCharacters] with plain quotes. It is faster for long strings with
+// many escaped quotes, such as the statistics in an action.
+func SkipCharacters(s []byte, start int) (end int) {
+	if n := stringLength(s[start:]); n >= 0 {
+		return start + n
+	}
+	end, _ = jsonscan.SkipCharacters(s, start, jsonscan.Plain) // locates the error
+	return end
+}
+
+// stringLength returns the position of the closing quote of a string whose characters begin s, or -1 if it is invalid.
+func stringLength(s []byte) int {
+	var buffer [8]block
+	var carry uint64
+	ascii := true
+	for i := 0; i < len(s); {
+		blocks := buffer[:min(len(buffer), (len(s)-i)/blockBytes+1)]
+		ascii = classify(blocks, s[i:], stringClasses) && ascii
+		for k := range blocks {
+			b := &blocks[k]
+			var escaped uint64
+			escaped, carry = escapedBytes(b.backslash, carry)
+			// These bytes end the string, are invalid, or belong to an escape other than \" and \\.
+			for rest := (escaped^b.quote)&^b.backslash | b.control; rest != 0; rest &= rest - 1 {
+				bit := bits.TrailingZeros64(rest)
+				at := i + bit
+				if b.quote>>bit&1 != 0 && (ascii || utf8.Valid(s[:at])) {
+					return at
+				}
+				if escaped>>bit&1 == 0 || jsonscan.SkipEscape(s, at-1, jsonscan.Plain) < 0 {
+					return -1
+				}
+			}
+			i += blockBytes
+		}
+	}
+	return -1
+}
+
+// escapedBytes marks the bytes of a block that a backslash escapes. carry is 1 if the first byte is escaped, and next
+// is 1 if the byte after the block is.
+func escapedBytes(backslash, carry uint64) (escaped, next uint64) {
+	const even = 0x5555555555555555
+	backslash &^= carry
+	follows := backslash<<1 | carry
+	odd := backslash &^ even &^ follows              // runs of backslashes that start at an odd index
+	sequences, next := bits.Add64(odd, backslash, 0) // such a run ends at an even index if its length is odd
+	return (even ^ sequences<<1) & follows, next
+}
