@@ -9,8 +9,8 @@
 // There are several ways to the same facts because the sources differ in form, and each form has a fast way:
 //
 //   - Commits have statistics as JSON inside JSON. AppendLine parses the action and its statistics in a single pass.
-//     Append takes the text alone, from callers that have decoded the action. Most texts need no parser, because they
-//     have the shape of an earlier one (shape.go).
+//     Append takes the text alone, from callers that have decoded the action. Both use a structural index (package
+//     jsonindex), whose speed doesn't depend on the order of keys.
 //   - Checkpoints may have statistics as columns (stats_parsed). Then columnar.go compares 64 files at a time, which is
 //     several times faster than file by file. Odd values and types need the closer look of leaves.go. So do row groups,
 //     whose footers stand for many files ([Raw].Hull).
@@ -31,7 +31,9 @@
 // Speed:
 //
 //   - The members that a layout doesn't need are still verified, because a line that is broken or has a key twice must
-//     not exclude a file. This limits the parser to about 2 GB a second.
+//     not exclude a file.
+//   - Most writers put the same keys in the same order into all texts. With AVX2, such a text is compared with the shape
+//     of an earlier one instead of being indexed (shape.go).
 //   - In checkpoints, 64 texts are compared with a shape side by side, so that no member waits for the end of the one
 //     before. The text is read in place in its page.
 //   - The codes of a sketch go by rank, which separates skewed values without a second look. They have 15 bits, so that

@@ -126,6 +126,9 @@ func NewBatch(layout *Layout, raw *Raw, o Options) (*Batch, error) {
 			b.facts[i], rest[i] = Facts{}, true
 		}
 	}
+	if withText {
+		defer r.returnState(r.borrowState(layout))
+	}
 	if rowByRow {
 		if err := r.readRaw(raw, demands, rest); err != nil {
 			b.Release()
@@ -163,6 +166,7 @@ func (raw *Raw) texts() (n int) {
 // columnar made, which are the demands not marked in rest. So a few files without a struct don't slow down the others.
 func (b *Batch) addTexts(raw *Raw, rest []bool, n int, o Options) error {
 	r := newReader(b.layout, o)
+	defer r.returnState(r.borrowState(b.layout))
 	r.grow(n)
 	r.own = bitmap(n)
 	rows := make([]int, 0, n)

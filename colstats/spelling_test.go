@@ -88,6 +88,22 @@ func TestSpellingChangesNoFact(t *testing.T) {
 	})
 }
 
+// Batches pass their shapes on, but never to a batch with other demands.
+func TestShapesStayWithTheirLayout(t *testing.T) {
+	var w spelling.Writer
+	texts, _ := spelledFiles(w, 0, 2*firstPrice)
+	layout := spelledLayout(t, w, 0, 4)
+	for round := range 4 {
+		want := referenceFacts(layout, Options{}, func(r *reader) { referenceStatistics(r, string(texts[0])) })
+		if got := describeBatch(batchOfTexts(t, layout, texts, true), 0); !slices.Equal(got, want) {
+			t.Errorf("round %d: got %q, want %q", round, got, want)
+		}
+		if round == 1 {
+			slices.Reverse(layout.Demands)
+		}
+	}
+}
+
 func TestFewShapesAreLearnedInVain(t *testing.T) {
 	w := spelling.Writer{Shuffled: true}
 	_, lines := spelledFiles(w, 0, 2000)

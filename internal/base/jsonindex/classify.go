@@ -14,10 +14,12 @@ type block struct {
 	space, colon, comma, open, close uint64
 	digit, zero, minus, point        uint64
 
-	escapes uint64 // nonzero where a string has an escape
-	outside uint64 // bytes of the text that belong to no string
-	values  uint64 // the first byte of each value
-	scalars uint64 // bytes of numbers and literals that aren't yet known to be valid
+	escapes   uint64 // nonzero where a string has an escape
+	outside   uint64 // bytes of the text that belong to no string
+	keys      uint64 // the opening quote of each key
+	emptyEnds uint64 // closing braces in the place of a key
+	values    uint64 // the first byte of each value
+	scalars   uint64 // bytes of numbers and literals that aren't yet known to be valid
 }
 
 // classes says which bitmaps a caller of the classifier needs.

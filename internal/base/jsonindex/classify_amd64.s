@@ -56,6 +56,8 @@ TEXT ·classifyVectors(SB), NOSPLIT, $0-57
 	JZ      done
 
 loop:
+	PREFETCHT1 const_prefetchBytes(SI)
+
 	VMOVDQU (SI), Y0
 	VMOVDQU 32(SI), Y1
 	VPOR    Y0, Y4, Y4

@@ -71,6 +71,7 @@ TEXT ·classifyVectors(SB), NOSPLIT, $0-57
 	CBZ   R1, done
 
 loop:
+	PRFM   const_prefetchBytes(R2), PLDL2KEEP
 	VLD4.P 64(R2), [V0.B16, V1.B16, V2.B16, V3.B16]
 	VORR   V0.B16, V1.B16, V4.B16
 	VORR   V2.B16, V3.B16, V5.B16

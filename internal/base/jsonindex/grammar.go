@@ -16,32 +16,41 @@ import "math/bits"
 // All tokens of a block advance at once, by addition: a bit that is added at the start of a run of ones carries to the
 // first position after the run. A carry out of the word goes on in the next block.
 func checkGrammar(blocks []block) bool {
-	var wrong, keyCarry, colonCarry, scalarCarry uint64
+	// One loop for both would need more registers than amd64 has.
+	return checkKeys(blocks) && checkValues(blocks)
+}
+
+// checkKeys checks the first two lines of the grammar, and marks the keys.
+func checkKeys(blocks []block) bool {
+	var wrong, keyCarry, colonCarry uint64
+	for k := range blocks {
+		b := &blocks[k]
+		var keys, pastKeys uint64
+		keys, keyCarry = nextTokens(b.comma|b.open, b.space, keyCarry)
+		b.emptyEnds = keys & b.close
+		keys ^= b.emptyEnds
+		b.keys = keys
+
+		pastKeys, colonCarry = bits.Add64(keys, ^b.outside, colonCarry) // clears the bytes of the keys
+		wrong |= keys & b.outside
+		wrong |= pastKeys&b.outside ^ b.colon
+		wrong |= b.escapes &^ (pastKeys | b.outside) // a key with an escape could be a wanted one
+	}
+	return wrong == 0
+}
+
+// checkValues checks the third line, and marks the values and the scalars.
+func checkValues(blocks []block) bool {
+	var wrong, scalarCarry uint64
 	valueCarry := uint64(1)
 	for k := range blocks {
 		b := &blocks[k]
-		b.colon &= b.outside
-		b.open &= b.outside
-		b.close &= b.outside
-		separators := b.comma&b.outside | b.open
-
-		var keys, pastKeys uint64
-		keys, keyCarry = nextTokens(separators, b.space, keyCarry)
-		emptyEnds := keys & b.close
-		keys ^= emptyEnds
-		wrong |= keys &^ b.quote
-
-		pastKeys, colonCarry = bits.Add64(keys, ^b.outside, colonCarry) // clears the bytes of the keys
-		wrong |= pastKeys&b.outside ^ b.colon
-		wrong |= b.escapes &^ (pastKeys | b.outside) // a key with an escape could be a wanted one
-
-		scalars := b.outside &^ (b.space | b.colon | separators | b.close)
-		b.scalars = scalars | emptyEnds
+		b.values, valueCarry = nextTokens(b.colon, b.space, valueCarry)
+		scalars := b.outside &^ (b.space | b.colon | b.comma | b.open | b.close)
 		starts := b.quote | b.open | scalars&^(scalars<<1|scalarCarry)
 		scalarCarry = scalars >> 63
-
-		b.values, valueCarry = nextTokens(b.colon, b.space, valueCarry)
-		wrong |= starts ^ (keys | b.values)
+		wrong |= starts ^ (b.keys | b.values)
+		b.scalars = scalars | b.emptyEnds
 	}
 	return wrong == 0
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
-// An Index is the structural index of one text. The zero value is ready to use. It takes twice the memory of its
-// longest text, and isn't safe for concurrent use.
+// An Index is the structural index of one text. The zero value is ready to use. It takes about twice the memory of
+// its longest text, and isn't safe for concurrent use.
 type Index struct {
 	quote  byte
 	blocks []block // the last one has at least one byte beyond the text

@@ -240,6 +240,32 @@ func TestKeys(t *testing.T) {
 	}
 }
 
+// A single key is found at every length and position, between keys of the same and of other lengths.
+func TestLengthsOfKeys(t *testing.T) {
+	var x Index
+	for length := range 2*blockBytes + 2 {
+		name := strings.Repeat("k", length)
+		keys := NewKeys(map[string]int{name: 0})
+		for shift := range blockBytes {
+			text := fmt.Sprintf(`{"x%*s":1,"%s":2,"k%[3]s":3,"%[3]s":4}`, shift, "", name)
+			for quote, text := range map[byte]string{jsonscan.Plain: text, jsonscan.Escaped: escape(text) + `"`} {
+				var got []byte
+				s := []byte(text)
+				if !x.Build(s, quote) {
+					t.Fatalf("%s was declined", s)
+				}
+				x.Members(s, 0, keys, 1, func(_, i int) int {
+					got = append(got, s[i])
+					return i + 1
+				})
+				if string(got) != "24" {
+					t.Fatalf("%s: got the values %q", s, got)
+				}
+			}
+		}
+	}
+}
+
 func FuzzIndex(f *testing.F) {
 	f.Add(everything, uint8(0))
 	f.Add(escape(everything), uint8(30))

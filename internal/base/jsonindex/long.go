@@ -7,8 +7,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
-// SkipCharacters returns the same end as [jsonscan.SkipCharacters] with plain quotes. It is faster for long strings with
-// many escaped quotes, such as the statistics in an action.
+// SkipCharacters returns the same end as [jsonscan.SkipCharacters] with plain quotes. It is faster for long strings
+// with many escaped quotes, such as the statistics in an action.
 func SkipCharacters(s []byte, start int) (end int) {
 	if n := stringLength(s[start:]); n >= 0 {
 		return start + n

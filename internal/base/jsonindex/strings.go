@@ -75,7 +75,12 @@ func findStrings(blocks []block) bool {
 		b := &blocks[k]
 		inside := prefixXOR(b.quote) ^ open // includes the opening quote, but not the closing one
 		open = uint64(int64(inside) >> 63)
-		b.outside = ^(inside | b.quote)
+		outside := ^(inside | b.quote)
+		b.outside = outside
+		b.colon &= outside
+		b.comma &= outside
+		b.open &= outside
+		b.close &= outside
 		b.quote &= inside
 		control |= b.control
 	}

@@ -12,9 +12,9 @@ import (
 // behind that, or ^i if the text is wrong at i.
 //
 // The quote parameter is the first byte of a quote. Statistics are a JSON string that contains JSON. The JSON inside
-// can be read in place, with Escaped quotes. The Skip functions fail if the string spells a quote, a backslash or a byte
-// between the inner strings in an unusual way, such as \u0022. Then the caller unescapes the string, and reads the result
-// with Plain quotes.
+// can be read in place, with Escaped quotes. The Skip functions fail if the string spells a quote, a backslash or a
+// byte between the inner strings in an unusual way, such as \u0022. Then the caller unescapes the string, and reads
+// the result with Plain quotes.
 
 // Quotes.
 const (
