@@ -17,7 +17,7 @@ concurrency:
 jobs:
   check:
     name: ${{ matrix.name }}
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.machine || 'ubuntu-24.04' }}
     timeout-minutes: 45
     strategy:
       fail-fast: false
@@ -35,6 +35,11 @@ jobs:
             servers: true
           - name: install
             steps: 32bit install
+          - name: arm64
+            steps: allarm64
+            machine: ubuntu-24.04-arm
+          - name: vulnerabilities
+            steps: vulnerabilities
     steps:
       - uses: actions/checkout@v5
         with:
@@ -62,6 +67,19 @@ jobs:
       # With CI set, tests that need Python would fail.
       - run: CI='' go test -timeout 30m . ./internal/testing/table ./logstore/...
         shell: bash
+
+  newest-go:
+    name: tests with the newest Go
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          cache: newest-go
+          go: stable
+      - run: CI='' go test -timeout 30m ./...
+      - run: .ci/run build
 
   build:
     name: build ${{ matrix.goos }}/${{ matrix.goarch }}

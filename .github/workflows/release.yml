@@ -24,7 +24,8 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version-file: tools/go.mod
+          go-version: "1.26"
+          check-latest: true # patch releases have the security fixes
           cache: false # a release is built from its sources alone
       - name: The listings have all of this release's API
         run: .ci/run listing && test -z "$(git status --porcelain .ci/api)"

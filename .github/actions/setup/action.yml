@@ -4,6 +4,9 @@ inputs:
   cache:
     description: Names the build cache. Jobs that compile with different flags need different names.
     required: true
+  go:
+    description: The version of Go, of which the newest patch is installed.
+    default: "1.26"
   servers:
     description: Whether the job needs Python, Java, Node.js and micromamba.
     default: "false"
@@ -12,7 +15,8 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with:
-        go-version-file: tools/go.mod
+        go-version: ${{ inputs.go }}
+        check-latest: true
         cache: false # its key is the same for all jobs, so only the first job would be cached
     - uses: actions/cache@v5
       with:
