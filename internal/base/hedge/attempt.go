@@ -1,6 +1,7 @@
 package hedge
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -13,17 +14,18 @@ type attempt struct {
 	sender *Sender
 	sent   time.Time
 	first  bool
-	probe  bool
-	blind  bool // the first copy reports no progress, and may be moving
+	retry  bool
 
-	instant   bool // the store has answered without a round trip
-	delivered bool // its call has the result; Sender.mu protects this
+	instant   bool  // the store has answered without a round trip
+	delivered bool  // its call has the result; Sender.mu protects this
+	withdrawn bool  // its call has canceled it, and waits for an older copy
+	size      int64 // of a file that it has read whole
 
 	moved    atomic.Int64 // 1 + the nanoseconds from sent to the last progress; 0 if none was reported
 	paused   atomic.Bool  // it waits for the caller
 	resumed  atomic.Int64 // like moved, for the end of the last pause
 	pauses   time.Duration
-	found    atomic.Int64 // the size of the file, if that wasn't known before
+	reports  atomic.Bool // the store has promised to report all progress
 	returned atomic.Bool
 	// heir gets the reports of progress instead. A listing keeps the context of its first request.
 	heir atomic.Pointer[attempt]
@@ -64,11 +66,18 @@ func Progress(ctx context.Context) (moved func()) {
 	if a == nil {
 		return func() {}
 	}
-	a.moved.CompareAndSwap(0, 1)
-	return a.move
+	a.reports.Store(true)
+	return func() { cmp.Or(a.heir.Load(), a).move() }
 }
 
-// Refused reports that the server has failed a request which its library will send again. That counts as a repeat
+// IsRetry reports whether a request follows one that got no response. It should use a new connection, because the idle
+// ones may all be dead.
+func IsRetry(ctx context.Context) bool {
+	a := attemptOf(ctx)
+	return a != nil && a.retry
+}
+
+// Refused reports that the server has failed a request which its library will send again. That counts as a hedge
 // against the budget.
 func Refused(ctx context.Context) {
 	if a := attemptOf(ctx); a != nil {
@@ -79,6 +88,10 @@ func Refused(ctx context.Context) {
 }
 
 func (a *attempt) move() { a.moved.Store(1 + int64(time.Since(a.sent))) }
+
+func (a *attempt) movedSince(t time.Time) bool {
+	return a.sent.Add(time.Duration(a.moved.Load())).After(t)
+}
 
 // pause calls f, and doesn't count that time against the store. Only the copy's goroutine may call it.
 func (a *attempt) pause(f func()) {
@@ -96,8 +109,8 @@ func (a *attempt) still(now time.Time) (d time.Duration, ok bool) {
 		return 0, true
 	}
 	last := max(a.moved.Load(), a.resumed.Load())
-	return now.Sub(a.sent) - time.Duration(last), last > 1
+	return now.Sub(a.sent) - time.Duration(last), last > 0
 }
 
-// reports tells whether the store reports the progress of the copy.
-func (a *attempt) reports() bool { return a.moved.Load() > 0 }
+// isLive reports whether the call still counts on the copy.
+func (a *attempt) isLive() bool { return !a.delivered && !a.withdrawn }

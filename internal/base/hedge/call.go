@@ -1,6 +1,7 @@
 package hedge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +21,10 @@ func Do[T any](ctx context.Context, s *Sender, r Request, send func(context.Cont
 // A call is a request with all of its copies.
 type call[T any] struct {
 	send func(*attempt) (T, error)
-	// drop frees a result that the caller doesn't get, also one with an error; it may be nil.
+	// drop frees a result that the caller doesn't get, also a zero one or one with an error; it may be nil.
 	drop func(T)
 	// lasting means that a result goes on using the context of its copy, and cancels it in the end.
 	lasting bool
-	// deaf means that send has no way to pass a context on, so the copies need none of their own.
-	deaf bool
 
 	flight
 	sender  *Sender
@@ -33,6 +32,8 @@ type call[T any] struct {
 	open    int   // copies whose results haven't been taken
 	doubt   error // of a copy that may have taken effect
 	failure error // of the last copy that has failed
+	visible bool  // a copy has met a file that another copy may still be syncing
+	pings   []context.CancelFunc
 }
 
 // A result is a copy with what it has returned.
@@ -47,30 +48,31 @@ type result[T any] struct {
 var (
 	// errTwin is the error of a create that may have met the file of another of its copies.
 	errTwin = fmt.Errorf("the request was sent twice, and the file exists: %w", logstore.ErrOutcomeUnknown)
-	// errLarge ends a copy which has found that the file is large, and that the first copy may well be moving.
-	errLarge = errors.New("the file is large")
+	// errWithdrawn stands for the result of a write that was canceled in favor of an older copy.
+	errWithdrawn = fmt.Errorf("the request was sent twice, and one copy was canceled: %w", logstore.ErrOutcomeUnknown)
 )
 
 func (c *call[T]) do(ctx context.Context, s *Sender, r Request) (value T, err error) {
 	if err := ctx.Err(); err != nil {
 		return value, fmt.Errorf("%s: %w", r, err)
 	}
-	nap := c.start(ctx, s, r)
-	return c.await(ctx, nap)
+	delay := c.start(ctx, s, r)
+	return c.await(ctx, delay)
 }
 
 // start sends the first copy, and returns when to judge it.
 func (c *call[T]) start(ctx context.Context, s *Sender, r Request) time.Duration {
 	c.Request = r
 	c.sender = s
+	_, c.hasDeadline = ctx.Deadline()
 	c.results = make(chan *result[T], mostCopies)
 	first := c.newCopy(ctx)
 	first.attempt.first = true
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	nap := s.begin(&c.flight)
+	delay := s.begin(&c.flight)
 	c.launch(first)
-	return nap
+	return delay
 }
 
 func (c *call[T]) newCopy(ctx context.Context) *result[T] {
@@ -79,7 +81,7 @@ func (c *call[T]) newCopy(ctx context.Context) *result[T] {
 	a.sender = c.sender
 	a.sent = time.Now()
 	a.Context, a.cancel = ctx, func() {}
-	if !c.deaf {
+	if !c.noContext {
 		a.Context, a.cancel = context.WithCancel(ctx)
 	}
 	return r
@@ -106,12 +108,12 @@ func (c *call[T]) launch(r *result[T]) {
 }
 
 // await returns the result of the call, and sends more copies while there is none.
-func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err error) {
+func (c *call[T]) await(ctx context.Context, delay time.Duration) (value T, err error) {
 	var winner *attempt
 	defer func() { c.finish(winner) }()
-	timer := time.NewTimer(nap)
+	timer := time.NewTimer(delay)
 	defer timer.Stop()
-	due := c.began.Add(nap)
+	due := c.began.Add(delay)
 	done := ctx.Done()
 	leaving := false
 	for {
@@ -127,7 +129,7 @@ func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err er
 			leaving = true
 			timer.Reset(c.grace(ctx))
 		case <-timer.C:
-			runtime.Gosched() // an answer may be waiting for a processor
+			runtime.Gosched() // a response may be waiting for a processor
 			switch {
 			case len(c.results) > 0:
 				timer.Reset(0)
@@ -135,26 +137,35 @@ func (c *call[T]) await(ctx context.Context, nap time.Duration) (value T, err er
 			case leaving:
 				return value, c.abandoned(ctx.Err())
 			}
-			verdict, nap := c.sender.judge(&c.flight, time.Since(due))
-			if verdict == giveUp {
-				return value, c.abandoned(fmt.Errorf("%w for %s", ErrSilent, time.Since(c.began).Round(time.Second)))
+			verdict, delay := c.sender.judge(&c.flight, time.Since(due))
+			if verdict == timeOut {
+				c.sender.countTimeout()
+				waited := time.Since(c.began).Round(time.Second)
+				return value, c.abandoned(fmt.Errorf("%w after %s", ErrSilent, waited))
 			}
-			if verdict != wait && ctx.Err() == nil {
-				c.sendAgain(ctx, verdict)
+			if ctx.Err() == nil {
+				c.carryOut(ctx, verdict)
 			}
-			due = time.Now().Add(nap)
-			timer.Reset(nap)
+			due = time.Now().Add(delay)
+			timer.Reset(delay)
 		}
 	}
 }
 
-func (c *call[T]) sendAgain(ctx context.Context, v verdict) {
-	r := c.newCopy(ctx)
-	r.attempt.probe = v == probe
-	r.attempt.blind = !c.copies[0].reports()
-	c.sender.mu.Lock()
-	defer c.sender.mu.Unlock()
-	c.launch(r)
+func (c *call[T]) carryOut(ctx context.Context, v verdict) {
+	switch v {
+	case sendHedge, sendRetry:
+		r := c.newCopy(ctx)
+		r.attempt.retry = v == sendRetry
+		c.sender.mu.Lock()
+		defer c.sender.mu.Unlock()
+		c.launch(r)
+	case sendPing:
+		c.pings = append(c.pings, c.sender.ping(ctx))
+	case withdraw:
+		c.newest().withdrawn = true
+		c.newest().cancel()
+	}
 }
 
 // grace returns how long a call waits for its copies after its context has ended. Most stores return at once, and
@@ -178,6 +189,9 @@ func (c *call[T]) grace(ctx context.Context) time.Duration {
 
 // abandoned returns the error of a call that ends while a copy is open.
 func (c *call[T]) abandoned(cause error) error {
+	if c.visible {
+		return fmt.Errorf("%s: %w: %w", c.Request, cause, logstore.ErrNotDurable)
+	}
 	if c.writes() {
 		return fmt.Errorf("%s: %w: %w", c.Request, cause, logstore.ErrOutcomeUnknown)
 	}
@@ -194,17 +208,28 @@ func (c *call[T]) take(r *result[T]) (ends bool, err error) {
 		runtime.Goexit()
 	case len(c.copies) == 1:
 		return true, r.err
+	case r.attempt.withdrawn && (c.lasting || !isResponse(r.err) && !errors.Is(r.err, logstore.ErrNotDurable)):
+		return c.takeWithdrawn(r)
 	case r.err == nil && c.Kind == Committing && c.outlived():
 		return true, fmt.Errorf("%s: %w", c.Request, errTwin)
 	case r.err == nil:
 		return true, nil
-	case r.err == errLarge:
-		return c.open == 0, c.failure
 	case !c.writes():
 		c.failure = r.err
-		return c.open == 0 || isAnswer(r.err), r.err
+		return c.open == 0 || isResponse(r.err), r.err
 	}
 	return c.takeWriteError(r.err)
+}
+
+// takeWithdrawn is take for a result that the call's own cancellation has spoiled. The caller never sees it.
+func (c *call[T]) takeWithdrawn(r *result[T]) (ends bool, err error) {
+	c.dropResult(r)
+	var none T
+	r.value = none
+	if c.writes() {
+		c.doubt = cmp.Or(c.doubt, fmt.Errorf("%s: %w", c.Request, errWithdrawn))
+	}
+	return c.open == 0, cmp.Or(c.doubt, c.failure)
 }
 
 // outlived reports whether a call has lasted so long that the log may have been cleaned up meanwhile. One copy of a
@@ -224,6 +249,9 @@ func (c *call[T]) takeWriteError(failed error) (ends bool, err error) {
 		return true, c.doubt
 	case c.Kind == Deleting && errors.Is(failed, logstore.ErrNotFound):
 		return true, nil
+	case errors.Is(failed, logstore.ErrExists) && c.open > 0 && c.syncs:
+		c.visible = true // only the copy that has created the file knows whether it is durable
+		return false, nil
 	case errors.Is(failed, logstore.ErrExists) && (c.open > 0 || c.doubt != nil):
 		return true, fmt.Errorf("%s: %w", c.Request, errTwin)
 	case c.doubt != nil:
@@ -284,6 +312,9 @@ func (c *call[T]) finish(winner *attempt) {
 		if a != winner || !c.lasting {
 			a.cancel()
 		}
+	}
+	for _, cancel := range c.pings {
+		cancel()
 	}
 	for len(c.results) > 0 {
 		r := <-c.results

@@ -15,37 +15,63 @@ type AheadReader interface {
 
 // Open implements [logstore.Store].
 func (g *guard) Open(ctx context.Context, name string) (logstore.File, error) {
-	f, _, err := g.open(ctx, Request{Name: name}, func(ctx context.Context) (logstore.File, []byte, error) {
+	if guarded(ctx) {
+		return g.inner.Open(ctx, name)
+	}
+	f, _, err := g.open(ctx, Request{Name: name}, g.opener(name))
+	if err != nil {
+		return nil, err
+	}
+	return f.public(), nil
+}
+
+// An opener opens a file of the inner store, and may return its tail.
+type opener func(context.Context) (logstore.File, []byte, error)
+
+func (g *guard) opener(name string) opener {
+	return func(ctx context.Context) (logstore.File, []byte, error) {
 		f, err := g.inner.Open(ctx, name)
 		return f, nil, err
-	})
-	return f, err
+	}
 }
 
 // Reopen implements [logstore.Reopener].
 func (g *guard) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
+	if guarded(ctx) {
+		return logstore.Reopen(ctx, g.inner, e)
+	}
 	_, free := g.inner.(logstore.Reopener)
 	r := Request{Name: e.Name, uncounted: free}
+	newest := g.newestEntry(e)
 	f, _, err := g.open(ctx, r, func(ctx context.Context) (logstore.File, []byte, error) {
-		f, err := logstore.Reopen(ctx, g.inner, e)
+		f, err := logstore.Reopen(ctx, g.inner, newest)
 		return f, nil, err
 	})
-	return f, err
+	if err != nil {
+		return nil, err
+	}
+	if newest.ETag != e.ETag {
+		f.entry = e // the contents are those that the caller knows
+	}
+	return f.public(), nil
 }
 
 // OpenTail implements [logstore.TailOpener].
 func (t tailOpener) OpenTail(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
-	return t.g.open(ctx, Request{Name: name, Bytes: n}, func(ctx context.Context) (logstore.File, []byte, error) {
+	open := func(ctx context.Context) (logstore.File, []byte, error) {
 		return t.g.inner.(logstore.TailOpener).OpenTail(ctx, name, n)
-	})
-}
-
-func (g *guard) open(
-	ctx context.Context, r Request, open func(context.Context) (logstore.File, []byte, error),
-) (logstore.File, []byte, error) {
+	}
 	if guarded(ctx) {
 		return open(ctx)
 	}
+	f, tail, err := t.g.open(ctx, Request{Name: name, Bytes: n}, open)
+	if err != nil {
+		return nil, nil, err
+	}
+	return f.public(), tail, nil
+}
+
+func (g *guard) open(ctx context.Context, r Request, open opener) (*file, []byte, error) {
 	type opened struct {
 		file *file
 		tail []byte
@@ -57,7 +83,9 @@ func (g *guard) open(
 			a.cancel()
 			return opened{}, err
 		}
-		f := &file{File: inner, guard: g, name: r.Name, ctx: ctx, cancel: a.cancel, near: logstore.Near(inner)}
+		f := &file{File: inner, guard: g, name: r.Name, ctx: ctx, innerCtx: a.Context, cancel: a.cancel}
+		f.entry = inner.Entry()
+		f.near = logstore.Near(inner)
 		f.users.Store(1)
 		return opened{f, tail}, nil
 	}
@@ -69,22 +97,23 @@ func (g *guard) open(
 	r.Kind = Opening
 	r.Repeat = g.slow
 	o, err := c.do(ctx, &g.sender, r)
-	if err != nil {
-		return nil, nil, err
-	}
-	return o.file.public(), o.tail, nil
+	return o.file, o.tail, err
 }
 
 // A file is an open file of a guarded store.
 type file struct {
 	logstore.File
-	guard  *guard
-	name   string
-	ctx    context.Context    // of the caller of Open
-	cancel context.CancelFunc // ends the context that the inner file has
-	near   bool
-	closed atomic.Bool
-	users  atomic.Int64 // running reads, and one until Close
+	guard    *guard
+	name     string
+	ctx      context.Context    // of the caller of Open
+	innerCtx context.Context    // of the inner file
+	cancel   context.CancelFunc // ends innerCtx
+	entry    logstore.Entry
+	near     bool
+	closed   atomic.Bool
+	users    atomic.Int64 // running reads, and one until Close
+
+	successor atomic.Pointer[file] // takes over the reads once the file has another ETag
 }
 
 // These types add optional methods.
@@ -93,23 +122,30 @@ type (
 	earlyReader struct{ f *file }
 )
 
+// fileMethods says which optional methods a file has.
+type fileMethods struct{ exact, early bool }
+
+func (f *file) methods() (has fileMethods) {
+	_, has.exact = f.File.(logstore.ContextReaderAt)
+	_, has.early = f.File.(logstore.EarlyReader)
+	return has
+}
+
 // public returns the file with the optional methods that the inner file has.
 func (f *file) public() logstore.File {
-	_, exact := f.File.(logstore.ContextReaderAt)
-	_, early := f.File.(logstore.EarlyReader)
-	switch {
-	case exact && early:
+	switch has := f.methods(); {
+	case has.exact && has.early:
 		return struct {
 			*file
 			exactReader
 			earlyReader
 		}{f, exactReader{f}, earlyReader{f}}
-	case exact:
+	case has.exact:
 		return struct {
 			*file
 			exactReader
 		}{f, exactReader{f}}
-	case early:
+	case has.early:
 		return struct {
 			*file
 			earlyReader
@@ -117,6 +153,9 @@ func (f *file) public() logstore.File {
 	}
 	return f
 }
+
+// Entry implements [logstore.File].
+func (f *file) Entry() logstore.Entry { return f.entry }
 
 // Near is for [logstore.Near].
 func (f *file) Near() bool { return f.near }
@@ -155,6 +194,9 @@ func (f *file) use() bool {
 func (f *file) release() error {
 	if f.users.Add(-1) > 0 {
 		return nil
+	}
+	if next := f.successor.Load(); next != nil {
+		next.Close() // only read: nothing is lost when closing fails
 	}
 	return f.File.Close()
 }

@@ -20,9 +20,10 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	trip     = 50 * time.Millisecond
-	dataFile = "part-00000-5a7c1f0e-3b1d-4c55-9a52-0d6e8f7b2c11.parquet"
-	commit   = "_delta_log/00000000000000000001.json"
+	trip           = 50 * time.Millisecond
+	dataFile       = "part-00000-5a7c1f0e-3b1d-4c55-9a52-0d6e8f7b2c11.parquet"
+	lastCheckpoint = "_delta_log/_last_checkpoint"
+	commit         = "_delta_log/00000000000000000001.json"
 )
 
 // A rig is a guarded store in memory whose requests meet the faults of a plan.

@@ -3,13 +3,13 @@ package hedge
 import "time"
 
 const (
-	// instant is the time below which an answer came from memory. It says nothing about the network.
+	// instant is the time below which a response came from memory. It says nothing about the network.
 	instant = time.Millisecond
 	// leastMargin keeps a short delay of the process from making a straggler.
 	leastMargin = 25 * time.Millisecond
-	// leastSamples is how many answers it takes to judge a request.
+	// leastSamples is how many responses it takes to judge a request.
 	leastSamples = 3
-	// leastMemory is over how many answers the estimate is averaged at least.
+	// leastMemory is over how many responses the estimate is averaged at least.
 	leastMemory = 16
 )
 
@@ -24,9 +24,9 @@ type latency struct {
 
 func (l *latency) known() bool { return l.samples == leastSamples }
 
-// add learns from an answer. peers is how many requests were open at some time together with this one.
+// add learns from a response. peers is how many requests were open at some time together with this one.
 //
-// The answers to a burst arrive sorted by their latency. An estimate that followed the last few would run ahead of the
+// The responses to a burst arrive sorted by their latency. An estimate that followed the last few would run ahead of the
 // stragglers, and never find one. So it averages over several bursts, as RFC 7323 does in its appendix G.
 func (l *latency) add(took time.Duration, bytes, peers int64) {
 	if l.samples == 0 {
@@ -53,8 +53,8 @@ func (l *latency) limit(bytes int64) time.Duration {
 	return limit
 }
 
-// A distance tells whether at least a quarter of the recent answers took a round trip. Otherwise the store is in
-// memory, and its slow answers are the delays of a busy process.
+// A distance tells whether at least a quarter of the recent responses took a round trip. Otherwise the store is in
+// memory, and its slow responses are the delays of a busy process.
 type distance int
 
 const mostDistance = 64

@@ -135,6 +135,7 @@ func (l *listing) next(ctx context.Context) ([]logstore.Entry, error) {
 func (c *cursor) resume(a *attempt) (portion, error) {
 	defer a.cancel()
 	defer context.AfterFunc(a, c.origin.cancel)()
+	a.reports.Store(c.origin.reports.Load())
 	c.origin.heir.Store(a)
 	return c.take(a)
 }

@@ -47,7 +47,7 @@ func (o *orphans) start(f func()) {
 func (o *orphans) wait(deadline time.Time) {
 	o.mu.Lock()
 	gone := o.gone
-	left := min(time.Until(deadline), patience-time.Since(o.newest))
+	left := min(time.Until(deadline), timeout-time.Since(o.newest))
 	o.mu.Unlock()
 	if gone == nil {
 		return

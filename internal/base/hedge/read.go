@@ -15,7 +15,12 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	if f.near {
 		return f.File.ReadAt(p, offset)
 	}
-	size := len(p)
+	got, err := f.read(f.ctx, func(f *file) (filled, error) { return f.readAhead(offset, len(p)) })
+	got.moveTo(p)
+	return got.n, err
+}
+
+func (f *file) readAhead(offset int64, size int) (filled, error) {
 	inner, cancelable := f.File.(AheadReader)
 	c := f.reading(func(a *attempt) (got filled, err error) {
 		got.buffer = newBuffer(size)
@@ -26,61 +31,74 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 		}
 		return got, err
 	})
-	c.deaf = !cancelable
-	got, err := c.do(f.ctx, &f.guard.sender, f.request(ReadingAhead, int64(size)))
-	got.moveTo(p)
-	return got.n, err
+	c.noContext = !cancelable
+	return c.do(f.ctx, &f.guard.sender, f.request(ReadingAhead, int64(size)))
 }
 
 // ReadAtContext implements [logstore.ContextReaderAt].
 func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, error) {
-	inner := r.f.File.(logstore.ContextReaderAt)
 	if r.f.near || guarded(ctx) {
-		return inner.ReadAtContext(ctx, p, offset)
+		return r.f.File.(logstore.ContextReaderAt).ReadAtContext(ctx, p, offset)
 	}
-	size := len(p)
-	c := r.f.reading(func(a *attempt) (got filled, err error) {
-		got.buffer = newBuffer(size)
-		got.n, err = inner.ReadAtContext(a, *got.buffer, offset)
-		return got, err
-	})
-	got, err := c.do(ctx, &r.f.guard.sender, r.f.request(Reading, int64(size)))
+	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readExactly(ctx, offset, len(p)) })
 	got.moveTo(p)
 	return got.n, err
 }
 
+func (f *file) readExactly(ctx context.Context, offset int64, size int) (filled, error) {
+	c := f.reading(func(a *attempt) (got filled, err error) {
+		got.buffer = newBuffer(size)
+		got.n, err = f.File.(logstore.ContextReaderAt).ReadAtContext(a, *got.buffer, offset)
+		return got, err
+	})
+	return c.do(ctx, &f.guard.sender, f.request(Reading, int64(size)))
+}
+
 // ReadEarly implements [logstore.EarlyReader].
 func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
-	inner := r.f.File.(logstore.EarlyReader)
 	if r.f.near || guarded(ctx) {
-		return inner.ReadEarly(ctx, offset, n, memory)
+		return r.f.File.(logstore.EarlyReader).ReadEarly(ctx, offset, n, memory)
 	}
 	caller := newGate()
 	var p []byte
-	c := r.f.reading(func(a *attempt) (got filled, err error) {
-		err = inner.ReadEarly(a, offset, n, func() (into []byte, err error) {
-			// The copy waits for the caller's buffer before it takes its own, so the caller's limit holds it back.
-			err = context.Canceled
-			ask := func() {
-				into, err = memory()
-				p = into
-			}
-			a.pause(func() { caller.pass(ask) })
+	reserve := func() (size int, err error) {
+		err = context.Canceled
+		caller.pass(func() {
+			p, err = memory()
+			size = len(p)
+		})
+		if err != nil {
+			return 0, callerError{err}
+		}
+		return size, nil
+	}
+	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readEarly(ctx, offset, n, reserve) })
+	caller.close()
+	got.moveTo(p)
+	return err
+}
+
+// A callerError comes from a function of the caller, and says nothing about the file.
+type callerError struct{ error }
+
+func (e callerError) Unwrap() error { return e.error }
+
+// readEarly makes each copy wait for the caller's buffer before it takes its own, so the caller's limit holds it back.
+func (f *file) readEarly(ctx context.Context, offset, n int64, reserve func() (int, error)) (filled, error) {
+	c := f.reading(func(a *attempt) (got filled, err error) {
+		err = f.File.(logstore.EarlyReader).ReadEarly(a, offset, n, func() (_ []byte, err error) {
+			a.pause(func() { got.n, err = reserve() })
 			if err != nil {
 				return nil, err
 			}
 			if got.buffer == nil {
-				got.buffer = newBuffer(len(into))
-				got.n = len(into)
+				got.buffer = newBuffer(got.n)
 			}
 			return *got.buffer, nil
 		})
 		return got, err
 	})
-	got, err := c.do(ctx, &r.f.guard.sender, r.f.request(Reading, n))
-	caller.close()
-	got.moveTo(p)
-	return err
+	return c.do(ctx, &f.guard.sender, f.request(Reading, n))
 }
 
 // filled is the result of a read.

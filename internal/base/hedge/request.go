@@ -7,8 +7,8 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// ErrSilent is the error of a request that was given up. That of a write also matches [logstore.ErrOutcomeUnknown].
-var ErrSilent = errors.New("no answer")
+// ErrSilent is the error of a request that has timed out. That of a write also matches [logstore.ErrOutcomeUnknown].
+var ErrSilent = errors.New("request timed out")
 
 // A Request describes what is sent.
 type Request struct {
@@ -18,6 +18,7 @@ type Request struct {
 	Repeat Repeat
 
 	uncounted bool // the call usually takes no request of its own
+	syncs     bool // the file is visible before it is durable
 }
 
 // A Kind is a set of requests that take about the same time at the same size.
@@ -59,18 +60,23 @@ func (r Request) writes() bool { return r.Kind >= Writing }
 // reads reports whether the request is a GET or a HEAD.
 func (r Request) reads() bool { return r.Kind >= Getting && r.Kind <= ReadingAhead && !r.uncounted }
 
-// Repeat says when a request may be sent again while it has no answer.
+// mayBeLarge reports whether the request's time may depend on the bandwidth. Some stores download a file to open it.
+func (r Request) mayBeLarge() bool {
+	return r.Bytes > smallBytes || r.Kind == Listing || r.Kind == Getting || r.Kind == Opening
+}
+
+// Repeat says when a request may be sent again while it has no response.
 type Repeat uint8
 
 // The choices, from the most careful one.
 const (
 	Never    Repeat = iota
-	IfSilent        // after seconds, when the alternative is to fail
-	IfSlow          // as soon as it is much slower than its kind
+	IfSilent        // retry it after seconds, when the alternative is to fail
+	IfSlow          // also hedge it as soon as it is much slower than its kind
 )
 
-// isAnswer reports whether an error is a statement about the file, and not a failure of the request.
-func isAnswer(err error) bool {
+// isResponse reports whether an error is a statement about the file, and not a failure of the request.
+func isResponse(err error) bool {
 	if err == nil || err == io.EOF {
 		return true
 	}

@@ -118,22 +118,10 @@ func TestAbandonedRequestsLeaveBuffersAlone(t *testing.T) {
 		f, err := r.Open(t.Context(), "f")
 		r.must(err)
 		defer f.Close()
-		for name, read := range map[string]func(p []byte) error{
-			"ReadAt": func(p []byte) error {
-				_, err := f.ReadAt(p, 0)
-				return err
-			},
-			"ReadAtContext": func(p []byte) error {
-				_, err := f.(logstore.ContextReaderAt).ReadAtContext(t.Context(), p, 0)
-				return err
-			},
-			"ReadEarly": func(p []byte) error {
-				return f.(logstore.EarlyReader).ReadEarly(t.Context(), 0, 4, func() ([]byte, error) { return p, nil })
-			},
-		} {
+		for name, read := range reads {
 			r.next(after(late))
 			p := make([]byte, 4)
-			if err := read(p); err != nil || string(p) != "cont" {
+			if err := read(t.Context(), f, p); err != nil || string(p) != "cont" {
 				t.Errorf("%s: %q, %v", name, p, err)
 			}
 			copy(p, "mine")
@@ -180,7 +168,7 @@ func TestLargeTransfersAreNotCut(t *testing.T) {
 		r := newRig(t)
 		large := make([]byte, 30<<20)
 		r.setPlan(func(c storetest.Call) storetest.Fault {
-			if c.Op == storetest.Open {
+			if c.Op == storetest.Open || c.Name == lastCheckpoint {
 				return after(trip)
 			}
 			return after(5 * time.Minute)
@@ -201,7 +189,7 @@ func TestManyLargeReadsAreNotCut(t *testing.T) {
 		r := newRig(t)
 		r.must(r.mem.Put(t.Context(), commit, make([]byte, 2<<20)))
 		r.setPlan(func(c storetest.Call) storetest.Fault {
-			if c.Op == storetest.Open {
+			if c.Op == storetest.Open || c.Name == lastCheckpoint {
 				return after(trip)
 			}
 			return after(2 * time.Minute)

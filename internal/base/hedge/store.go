@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"reflect"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,15 +13,16 @@ import (
 )
 
 // Store returns a store whose requests to s always end, and whose stragglers are sent again. It returns s itself if s
-// is guarded already, a local folder or in memory. A wrapper around those may wait for anything, so it is guarded.
+// is guarded already, a local directory or in memory. A wrapper around those may wait for anything, so it is guarded.
 //
 // Guards may be stacked, with other wrappers between them. Only the outermost one acts.
 func Store(s logstore.Store) logstore.Store {
 	if Needless(s) {
 		return s
 	}
-	g := &guard{inner: s, slow: IfSlow, commits: IfSlow}
-	if logstore.IsLocal(s) {
+	g := &guard{inner: s, slow: IfSlow, commits: IfSlow, local: logstore.IsLocal(s)}
+	g.sender.Ping = PingOf(s)
+	if g.local {
 		g.slow = IfSilent // a second request would wait for the same disk
 		g.commits = IfSilent
 	}
@@ -119,6 +121,9 @@ type guard struct {
 	sender  Sender
 	slow    Repeat // for requests that are safe to repeat
 	commits Repeat
+	local   bool
+
+	rewritten sync.Map // by name, the newest logstore.Entry of each file that has changed its ETag
 }
 
 type anyGuard interface{ self() *guard }
@@ -206,30 +211,11 @@ func (g *guard) Get(ctx context.Context, name string, limit int64) ([]byte, logs
 		data  []byte
 		entry logstore.Entry
 	}
-	var sized atomic.Bool
 	c := call[file]{send: func(a *attempt) (f file, err error) {
-		if a.probe && a.blind && limit > largeBytes && !sized.Load() && g.isLarge(a, name) {
-			sized.Store(true)
-			return f, errLarge
-		}
 		f.data, f.entry, err = g.inner.Get(a, name, limit)
-		a.found.Store(int64(len(f.data)))
+		a.size = int64(len(f.data))
 		return f, err
 	}}
 	f, err := c.do(ctx, &g.sender, Request{Kind: Getting, Name: name, Repeat: g.slow})
 	return f.data, f.entry, err
-}
-
-// largeBytes is the size from which a transfer on a slow line may take longer than a silence.
-const largeBytes = 1 << 20
-
-// isLarge asks for the size of a file whose Get is silent, and notes it in the copy. A large file gets more time.
-func (g *guard) isLarge(a *attempt, name string) bool {
-	f, err := g.inner.Open(a, name)
-	if err != nil {
-		return false
-	}
-	defer f.Close() // only opened: nothing is lost when closing fails
-	a.found.Store(f.Size())
-	return f.Size() > largeBytes && !logstore.Near(f)
 }

@@ -10,7 +10,7 @@ import (
 
 const (
 	// uploadBuffer is how much of a file is passed to the store at a time. A smaller file is still in memory at its
-	// commit, which can therefore be repeated.
+	// commit, and is written by one request, which can be hedged.
 	uploadBuffer = 1 << 20
 	// firstPart is how much is collected at first for a store that uploads in parts. Such a store would keep that much
 	// in memory, too.
@@ -141,7 +141,7 @@ func (u *upload) flush() {
 	data := u.buffer
 	u.sent += int64(len(data))
 	r := Request{Kind: Uploading, Name: u.name, Bytes: min(u.sent, mostUnsent), uncounted: true}
-	u.err = u.use(r, nil, func() error {
+	u.err = u.use(r, func() error {
 		_, err := u.inner.Write(data)
 		return err
 	})
@@ -151,15 +151,12 @@ func (u *upload) flush() {
 	}
 }
 
-// use sends a request whose first copy calls the inner upload. Further copies call again.
-func (u *upload) use(r Request, again func(context.Context) error, first func() error) error {
+// use sends a request that calls the inner upload. It can't be sent again.
+func (u *upload) use(r Request, send func() error) error {
 	returned := make(chan struct{})
-	c := call[struct{}]{send: func(a *attempt) (none struct{}, err error) {
-		if !a.first {
-			return none, again(a)
-		}
+	c := call[struct{}]{send: func(*attempt) (struct{}, error) {
 		defer close(returned)
-		return none, first()
+		return struct{}{}, send()
 	}}
 	defer func() {
 		select {
@@ -174,33 +171,26 @@ func (u *upload) use(r Request, again func(context.Context) error, first func() 
 }
 
 // Commit implements [logstore.Upload].
-func (u *upload) Commit() error {
-	data := u.buffer
-	put := func(ctx context.Context) error { return u.guard.inner.Put(ctx, u.name, data) }
-	return u.commit(u.guard.replacing(u.ctx, Writing, u.name, len(data)), put, u.inner.Commit)
-}
+func (u *upload) Commit() error { return u.commit(u.guard.Put, u.inner.Commit) }
 
 // CommitIfAbsent implements [logstore.AbsentUpload].
 func (a absentUpload) CommitIfAbsent() error {
-	u := a.u
-	data := u.buffer
-	put := func(ctx context.Context) error { return u.guard.inner.PutIfAbsent(ctx, u.name, data) }
-	err := u.commit(u.guard.creating(u.name, len(data)), put, u.inner.(logstore.AbsentUpload).CommitIfAbsent)
-	return u.guard.whose(u.ctx, u.name, data, err)
+	return a.u.commit(a.u.guard.PutIfAbsent, a.u.inner.(logstore.AbsentUpload).CommitIfAbsent)
 }
 
-// commit ends the upload. If the buffer has the whole file, put can write it a second time.
-func (u *upload) commit(r Request, put func(context.Context) error, commit func() error) error {
+// commit ends the upload: by put if the buffer has the whole file, and otherwise by the inner upload's commit.
+func (u *upload) commit(put func(context.Context, string, []byte) error, commit func() error) error {
 	defer u.Discard()
 	if err := u.failure(); err != nil {
 		return err
 	}
-	if u.sent > 0 {
-		r.Repeat = Never
-		r.Bytes += u.unsent()
-	}
 	data := u.buffer
-	return u.use(r, put, func() error {
+	if u.sent == 0 {
+		u.Discard() // first, because the inner upload may hold a connection that put needs
+		return put(Frozen(u.ctx), u.name, data)
+	}
+	r := Request{Kind: Writing, Name: u.name, Bytes: int64(len(data)) + u.unsent()}
+	return u.use(r, func() error {
 		if _, err := u.inner.Write(data); err != nil {
 			return err
 		}
@@ -208,12 +198,10 @@ func (u *upload) commit(r Request, put func(context.Context) error, commit func(
 	})
 }
 
-// unsent returns how much of what it has got the store may still have to send. Parts that the server has count little:
-// they are at most joined or copied there.
+// unsent returns how much of what it has got the store may still have to send.
 func (u *upload) unsent() int64 {
-	const serverIsFaster = 64 // times the slowest line
 	if inner, ok := u.inner.(logstore.PartUpload); ok {
-		return min(u.sent, int64(inner.Held())+u.sent/serverIsFaster)
+		return min(u.sent, int64(inner.Held()))
 	}
 	return u.sent
 }

@@ -27,7 +27,7 @@ func freeze(ctx context.Context, data []byte) []byte {
 type harmlessKey struct{}
 
 // Harmless returns a context for writes and deletions that do no harm if they take effect again later. They are
-// repeated if they are silent.
+// retried if they get no response.
 func Harmless(ctx context.Context) context.Context {
 	return context.WithValue(ctx, harmlessKey{}, true)
 }
@@ -43,7 +43,7 @@ func writtenOnce(name string) bool {
 func (g *guard) replacing(ctx context.Context, kind Kind, name string, bytes int) Request {
 	r := Request{Kind: kind, Name: name, Bytes: int64(bytes)}
 	switch {
-	case writtenOnce(name):
+	case writtenOnce(name) && (kind == Deleting || g.local):
 		r.Repeat = g.slow
 	case ctx.Value(harmlessKey{}) != nil:
 		r.Repeat = IfSilent
@@ -54,9 +54,9 @@ func (g *guard) replacing(ctx context.Context, kind Kind, name string, bytes int
 }
 
 // creating returns the request that creates a file if it is absent. A late copy replaces nothing. But it may bring back
-// a lease that was deleted, so such files aren't repeated just for speed.
+// a lease that was deleted, so such files aren't hedged.
 func (g *guard) creating(name string, bytes int) Request {
-	r := Request{Kind: Writing, Name: name, Bytes: int64(bytes), Repeat: IfSilent}
+	r := Request{Kind: Writing, Name: name, Bytes: int64(bytes), Repeat: IfSilent, syncs: g.local}
 	switch {
 	case naming.MayBeCommit(name):
 		r.Kind = Committing
@@ -80,6 +80,12 @@ func (g *guard) Put(ctx context.Context, name string, data []byte) error {
 		return g.inner.Put(ctx, name, data)
 	}
 	data = freeze(ctx, data)
+	if writtenOnce(name) && !g.local {
+		// A late copy must not replace the file: that would change the ETag which its readers demand.
+		if err := g.PutIfAbsent(Frozen(ctx), name, data); !errors.Is(err, logstore.ErrExists) {
+			return err
+		}
+	}
 	return g.act(ctx, g.replacing(ctx, Writing, name, len(data)), func(a *attempt) error {
 		return g.inner.Put(a, name, data)
 	})

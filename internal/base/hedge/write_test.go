@@ -37,6 +37,7 @@ func TestCreateWithTwoCopies(t *testing.T) {
 		{"a lease meets another's", "lease", true, after(late), nil, logstore.ErrExists},
 		{"the first copy wins after a refusal", commit, false, after(8 * time.Second), refused, nil},
 		{"a refusal doesn't undo a lost answer", commit, false, refusedLater, lost, logstore.ErrOutcomeUnknown},
+		{"a withdrawn copy may land", commit, false, refusedLater, storetest.Delay(nil), logstore.ErrOutcomeUnknown},
 		{"both are refused", commit, false, refusedLater, refused, logstore.ErrNotWritten},
 	}
 	for _, tt := range tests {
@@ -60,7 +61,7 @@ func TestCreateWithTwoCopies(t *testing.T) {
 // Invariant 4.
 func TestWritesThatMayUndoOthersAreSentOnce(t *testing.T) {
 	const claim = "_delta_log/_deltaskip/claims/5a7c1f0e-3b1d-4c55-9a52-0d6e8f7b2c11-1.3000ms"
-	for _, name := range []string{"_delta_log/_last_checkpoint", claim, commit, "plain.parquet"} {
+	for _, name := range []string{lastCheckpoint, claim, commit, "plain.parquet"} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t)
 			r.next(after(late), after(late))
@@ -109,8 +110,8 @@ func TestSmallUploadThatStragglesIsRepeated(t *testing.T) {
 		r.takes(r.usual)
 		for range 30 {
 			r.must(r.upload([]byte("a. b. c")))
+			r.must(r.mem.Delete(t.Context(), dataFile))
 		}
-		r.must(r.mem.Delete(t.Context(), dataFile))
 		r.next(after(late), after(trip))
 		began := time.Now()
 		r.must(r.upload([]byte("a. b. c")))
@@ -130,7 +131,7 @@ func TestLargeUploadEnds(t *testing.T) {
 		r.must(r.upload(large))
 		r.wantFile(dataFile, large)
 
-		r.next(after(late))
+		r.takes(func() time.Duration { return late })
 		if err := r.upload(large); !errors.Is(err, hedge.ErrSilent) || !errors.Is(err, logstore.ErrOutcomeUnknown) {
 			t.Error(err)
 		}
@@ -162,12 +163,74 @@ func TestSilentEndOfAnUploadInParts(t *testing.T) {
 		r.must(r.upload(onePart))
 		r.wantFile(dataFile, onePart)
 
-		// The parts that have been sent give the last request little more time.
+		// The parts that have been sent give the last request no more time.
 		began := time.Now()
-		r.next(after(late))
+		r.takes(func() time.Duration { return late })
 		err := r.upload(bytes.Repeat(onePart, 4))
 		if took := time.Since(began); !errors.Is(err, hedge.ErrSilent) || took > 3*time.Minute {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})
+}
+
+// unstoppable is a store whose writes land although they were canceled.
+type unstoppable struct{ logstore.Store }
+
+func (s unstoppable) Put(ctx context.Context, name string, data []byte) error {
+	return s.Store.Put(context.WithoutCancel(ctx), name, data)
+}
+
+func (s unstoppable) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	return s.Store.PutIfAbsent(context.WithoutCancel(ctx), name, data)
+}
+
+// Invariant 4.
+func TestLateCopyKeepsTheETag(t *testing.T) {
+	for _, streams := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			var store logstore.Store = unstoppable{r.faulty()}
+			if streams {
+				store = streaming{store}
+			}
+			r.guard(store)
+			r.next(after(late))
+			r.must(r.upload([]byte("rows")))
+			written := r.entryOf(dataFile)
+			time.Sleep(2 * late)
+			if now := r.entryOf(dataFile); now != written {
+				t.Errorf("%T: the file was %v, and is %v", store, written, now)
+			}
+
+			r.must(r.upload([]byte("other rows"))) // a caller can still replace it
+			r.wantFile(dataFile, []byte("other rows"))
+		})
+	}
+}
+
+// Invariant 3.
+func TestVisibleLocalFileMayNotBeDurable(t *testing.T) {
+	tests := []struct {
+		syncing      time.Duration
+		result, want error
+	}{
+		{20 * time.Second, nil, nil},
+		{20 * time.Second, logstore.ErrNotDurable, logstore.ErrNotDurable},
+		{late, nil, logstore.ErrNotDurable},
+	}
+	for _, tt := range tests {
+		for _, name := range []string{commit, dataFile} {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t)
+				r.guard(aroundFolder{r.faulty(), &logstore.Local{}})
+				r.next(func(_ context.Context, do func() error) error {
+					defer time.Sleep(tt.syncing)
+					return errors.Join(do(), tt.result)
+				})
+				if err := r.PutIfAbsent(t.Context(), name, nil); !errors.Is(err, tt.want) {
+					t.Errorf("%s, %+v: %v", name, tt, err)
+				}
+			})
+		}
+	}
 }

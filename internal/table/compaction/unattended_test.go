@@ -61,12 +61,12 @@ type cramped struct {
 	most atomic.Int64 // bytes; 0 means any
 }
 
-func (s *cramped) Put(ctx context.Context, name string, data []byte) error {
+func (s *cramped) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	if most := s.most.Load(); most > 0 && int64(len(data)) > most && strings.HasSuffix(name, ".parquet") {
 		time.Sleep(time.Second)
 		return errors.New("no room")
 	}
-	return s.Store.Put(ctx, name, data)
+	return s.Store.PutIfAbsent(ctx, name, data)
 }
 
 // Without a growing pause, there would be a failure for each eight versions.

@@ -106,8 +106,7 @@ func (c *Connection) fetch(ctx context.Context, op Op, name string, serve func(c
 	bytes, err := serve(t.serving())
 	c.record(op, name, bytes)
 	err = cmp.Or(t.answer(), err)
-	carry(c.line.Down, bytes)
-	return err
+	return cmp.Or(err, carry(ctx, c.line.Down, bytes))
 }
 
 func nothing(context.Context) error { return nil }
@@ -205,6 +204,9 @@ func (c *Connection) OpenTail(ctx context.Context, name string, n int64) (logsto
 // Reopen implements [logstore.Reopener].
 func (c *Connection) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
 	f, err := logstore.Reopen(ctx, c.files, e)
+	if err == nil && e.ETag != "" && e.ETag != f.Entry().ETag {
+		f = staleFile{f, e}
+	}
 	return c.fileOf(ctx, f, err)
 }
 
@@ -230,7 +232,9 @@ func (c *Connection) Put(ctx context.Context, name string, data []byte) error {
 func (c *Connection) put(
 	ctx context.Context, op Op, name string, data []byte, write func(context.Context, string, []byte) error,
 ) error {
-	carry(c.line.Up, int64(len(data)))
+	if err := carry(ctx, c.line.Up, int64(len(data))); err != nil {
+		return err
+	}
 	return c.request(ctx, op, name, int64(len(data)), func(ctx context.Context) error { return write(ctx, name, data) })
 }
 

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -47,7 +48,9 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 		if err := f.c.request(f.ctx, ReadAt, f.Entry().Name, last-first, nothing); err != nil {
 			return 0, err
 		}
-		carry(f.c.line.Down, last-first)
+		if err := carry(f.ctx, f.c.line.Down, last-first); err != nil {
+			return 0, err
+		}
 		f.mu.Lock()
 		f.read = append(f.read, [2]int64{first, last})
 		f.mu.Unlock()
@@ -66,7 +69,9 @@ func (f *file) ReadAtContext(ctx context.Context, p []byte, offset int64) (n int
 		n, err = f.File.ReadAt(p, offset)
 		return err
 	})
-	carry(f.c.line.Down, int64(n))
+	if err := carry(ctx, f.c.line.Down, int64(n)); err != nil {
+		return 0, err
+	}
 	return n, err
 }
 
@@ -79,8 +84,22 @@ func (f *file) ReadEarly(ctx context.Context, offset, n int64, memory func() ([]
 		}
 		return err
 	})
-	if err == nil {
-		carry(f.c.line.Down, n)
+	if err != nil {
+		return err
 	}
-	return err
+	return carry(ctx, f.c.line.Down, n)
+}
+
+// A staleFile was reopened with an ETag that a later write has replaced. Real stores reject its reads.
+type staleFile struct {
+	logstore.File
+	entry logstore.Entry
+}
+
+// Entry implements [logstore.File].
+func (f staleFile) Entry() logstore.Entry { return f.entry }
+
+// ReadAt implements [io.ReaderAt].
+func (f staleFile) ReadAt([]byte, int64) (int, error) {
+	return 0, fmt.Errorf("%s: precondition failed: the ETag is no longer %s", f.entry.Name, f.entry.ETag)
 }

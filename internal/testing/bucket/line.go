@@ -152,10 +152,15 @@ func (t *trip) serving() context.Context {
 	return context.WithoutCancel(t.ctx)
 }
 
-// carry sends bytes in pieces, so that a small transfer doesn't wait for all of a large one.
-func carry(pass func(bytes int), bytes int64) {
+// carry sends bytes in pieces, so that a small transfer doesn't wait for all of a large one. A transfer ends with its
+// context.
+func carry(ctx context.Context, pass func(bytes int), bytes int64) error {
 	const piece = 128 << 10
 	for ; pass != nil && bytes > 0; bytes -= piece {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		pass(int(min(bytes, piece)))
 	}
+	return nil
 }

@@ -42,7 +42,9 @@ type upload struct {
 
 func (u *upload) Write(p []byte) (int, error) {
 	u.size += int64(len(p))
-	carry(u.c.line.Up, int64(len(p)))
+	if err := carry(u.ctx, u.c.line.Up, int64(len(p))); err != nil {
+		return 0, err
+	}
 	return u.Upload.Write(p)
 }
 
