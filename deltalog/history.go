@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -55,7 +54,7 @@ func (l *Log) history(ctx context.Context, yield func(HistoryEntry) bool) error 
 		return fmt.Errorf("deltalog: %w", ErrNoTable)
 	}
 	line, _ := timelineOf(newest) // wrong properties must not hide the commit that set them
-	times := fileTimes(ls.commits, math.MinInt64)
+	times := ls.times(ls.commits)
 	backward := func(context.Context) iter.Seq2[int, error] {
 		return func(yield func(int, error) bool) {
 			for i := len(ls.commits) - 1; i >= 0 && yield(i, nil); i-- {

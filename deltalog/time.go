@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"sort"
 	"strconv"
 	"time"
@@ -78,7 +79,7 @@ func (l *Log) VersionAt(ctx context.Context, t time.Time) (int64, error) {
 	if len(commits) == 0 {
 		return 0, errors.New("deltalog: no commit is left that could tell the time of a version")
 	}
-	times := fileTimes(all, math.MinInt64)[len(all)-len(commits):]
+	times := ls.times(all)[len(all)-len(commits):]
 	last := newest.Timestamp()
 	if !line.enabled {
 		last = &times[len(times)-1]
@@ -145,6 +146,34 @@ func fileTimes(commits []CommitFile, after int64) []int64 {
 		times[i] = after
 	}
 	return times
+}
+
+// times is [fileTimes] for the first commits of a listing. A delayed request can create a commit again after a clean-up
+// has deleted it. Such a file lies before a gap, or it is the first one and younger than a later checkpoint. It must
+// not move the versions after it, so its own time is decreased instead.
+func (ls *listing) times(commits []CommitFile) []int64 {
+	if len(commits) < 2 {
+		return fileTimes(commits, math.MinInt64)
+	}
+	first := len(commits) - 1
+	for first > 0 && commits[first-1].Version+1 == commits[first].Version {
+		first--
+	}
+	if first < len(commits)-1 && ls.cameLate(commits[first]) {
+		first++
+	}
+	times := append(fileTimes(commits[:first], math.MinInt64), fileTimes(commits[first:], math.MinInt64)...)
+	for i := first - 1; i >= 0; i-- {
+		times[i] = min(times[i], times[i+1]-1)
+	}
+	return times
+}
+
+// cameLate reports whether a commit of a log that was cleaned up is younger than the checkpoint of a later version.
+func (ls *listing) cameLate(commit CommitFile) bool {
+	return commit.Version > 0 && slices.ContainsFunc(ls.checkpoints, func(c checkpointSet) bool {
+		return c.version > commit.Version && !c.time.IsZero() && c.time.Before(commit.Entry.ModTime)
+	})
 }
 
 // atInCommitTime finds the newest commit at time t by in-commit timestamps, which strictly increase.

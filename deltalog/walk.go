@@ -102,7 +102,7 @@ func (w *walk) list(ctx context.Context) ([]CommitFile, error) {
 	}
 	before := between(ls.commits, from, read)
 	if n := len(before); n > 0 && !w.started && before[n-1].Version == read {
-		w.started, w.fileTime = true, fileTimes(before, math.MinInt64)[n-1]
+		w.started, w.fileTime = true, ls.times(before)[n-1]
 	}
 	commits, err := ls.after(read)
 	if n := int64(ls.strays(read, commits)); n > 0 && w.started { // see [Log.After]
