@@ -134,13 +134,12 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		return nil, err
 	}
 	defer now.Close()
-	key := func(a *Add) action.Key { return action.Key{Path: action.ReplayPath(a.Path), DV: a.Key().DV} }
 	onlyThen := map[action.Key]bool{}
 	for a, err := range r.then.Adds(ctx) {
 		if err != nil {
 			return nil, err
 		}
-		onlyThen[key(a)] = true
+		onlyThen[replayKey(a.Key())] = true
 		r.size.Files, r.size.Bytes = r.size.Files+1, r.size.Bytes+a.Size
 		countRows(&r.result.RowsAfter, a)
 	}
@@ -150,8 +149,8 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 			return nil, err
 		}
 		countRows(&r.result.RowsBefore, a)
-		if onlyThen[key(a)] {
-			delete(onlyThen, key(a))
+		if onlyThen[replayKey(a.Key())] {
+			delete(onlyThen, replayKey(a.Key()))
 			continue
 		}
 		txn.Actions = append(txn.Actions, a.Removal(&at, true))
@@ -161,13 +160,44 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		if err != nil {
 			return nil, err
 		}
-		if onlyThen[key(a)] {
+		if onlyThen[replayKey(a.Key())] {
 			a.DataChange = true
 			txn.Actions, adds = append(txn.Actions, a), append(adds, a)
 			r.result.FilesRestored, r.result.BytesRestored = r.result.FilesRestored+1, r.result.BytesRestored+a.Size
 		}
 	}
-	return adds, nil
+	txn.WrittenSince, err = r.removedSince(ctx, now, onlyThen)
+	return adds, err
+}
+
+func replayKey(k action.Key) action.Key { return action.Key{Path: action.ReplayPath(k.Path), DV: k.DV} }
+
+// removedSince returns when the first of some files was removed. A running VACUUM with an earlier cutoff spares them
+// all. The result is zero unless each has a tombstone within the table's retention, which that VACUUM has seen, too.
+// removedSince empties the set as it goes.
+func (r *restoration) removedSince(
+	ctx context.Context, now *deltalog.Snapshot, files map[action.Key]bool,
+) (time.Time, error) {
+	if len(files) == 0 {
+		return time.Time{}, nil
+	}
+	kept, _ := property.FilesKept(now.Metadata.Configuration) // 0 if it is invalid
+	first := r.t.state.Now().UnixMilli()
+	expired := first - kept.Milliseconds()
+	for tombstone, err := range now.Removes(ctx) {
+		if err != nil {
+			return time.Time{}, err
+		}
+		key := replayKey(tombstone.Key())
+		if at := tombstone.DeletionTimestamp; files[key] && at != nil && *at > expired {
+			first = min(first, *at)
+			delete(files, key)
+		}
+		if len(files) == 0 {
+			return time.UnixMilli(first), nil
+		}
+	}
+	return time.Time{}, nil
 }
 
 // countRows adds the rows of a file to a sum, which is -1 if it is unknown.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -35,8 +36,9 @@ import (
 var ErrFilesGone = errors.New("files of the version no longer exist")
 
 const (
-	// confirmedAtOnce is how many files are looked for at the same time.
-	confirmedAtOnce = 32
+	// The files of a group are looked for concurrently: one for each member, within these bounds.
+	leastLookups = 32
+	mostLookups  = 256
 	// leastSafeAge spares the usual commit these requests in a table that keeps nothing.
 	leastSafeAge = time.Minute
 )
@@ -44,8 +46,8 @@ const (
 // writtenAt returns a moment at which none of a transaction's new files had been written, as far as that is known.
 func writtenAt(t *candidate) moment {
 	txn := t.txn
-	if txn.operation() == "RESTORE" { // its files may have any age
-		return moment{version: txn.ReadVersion}
+	if txn.restores() { // its files may have any age, but tombstones protect them as if they were new
+		return moment{txn.WrittenSince, txn.ReadVersion}
 	}
 	m := moment{time.Now(), txn.ReadVersion}
 	consider := func(at time.Time) {
@@ -64,6 +66,8 @@ func writtenAt(t *candidate) moment {
 	}
 	return m
 }
+
+func (t *Transaction) restores() bool { return t.operation() == "RESTORE" }
 
 // isNew reports whether a data file that the transaction adds is absent from the version that it read. A winner that
 // removes any other is a conflict.
@@ -125,7 +129,7 @@ func (c *Committer) inDanger(m *member) bool {
 	age := max(time.Now().Round(0).Sub(m.existed.at), c.o.Clock.Now().Sub(m.existed.at))
 	_, swept := c.hazards.sweeping(m.written)
 	vacuum, pause := c.hazards.since(m.existed)
-	vacuum = vacuum || !m.confirmed && c.hazards.skippedFor(t.txn)
+	vacuum = vacuum || !m.confirmed && (t.txn.restores() || c.hazards.skippedFor(t.txn))
 	pause = pause || c.line.PausedSince(m.existed.at)
 	return age >= safeAge(m) || swept || vacuum || pause && tellsTimes(t.txn)
 }
@@ -151,72 +155,102 @@ func tellsTimes(txn *Transaction) bool {
 	})
 }
 
-// confirmFiles makes sure of the files that are in danger, and answers the members that have lost one. It reports
-// whether the unit may go on to write. Otherwise it has dealt with a failure of the store.
+// confirmFiles makes sure of the files that are in danger, and fails the members that have lost one. It reports whether
+// the unit may go on to write. Otherwise it has dealt with a failure of the store.
 func (u *unit) confirmFiles(ctx context.Context) bool {
-	for _, m := range slices.Clone(u.members) {
-		if u.state != idle || !u.c.inDanger(m) {
-			continue
+	var endangered []*member
+	for _, m := range u.members {
+		if u.state == idle && u.c.inDanger(m) {
+			endangered = append(endangered, m)
 		}
-		now := moment{time.Now(), m.candidate.next - 1}
-		switch err := u.lookFor(ctx, m); {
-		case errors.Is(err, ErrFilesGone):
-			m.err = err
-			u.answer(ctx, m)
-		case err != nil:
+	}
+	if len(endangered) > 0 {
+		if err := u.confirm(ctx, endangered); err != nil {
 			u.retryReading(ctx, fmt.Errorf("conflict: not committed: looking for the transaction's files: %w", err))
 			return false
-		default:
-			m.existed, m.confirmed = now, true
-		}
-		for path := range u.vectorsStored { // these are in memory, so they are written again
-			u.vectorsStored[path] = false
 		}
 	}
 	return len(u.members) > 0
 }
 
-// lookFor returns nil if a member's files exist, and no vacuum that is known will delete them for a while.
-func (u *unit) lookFor(ctx context.Context, m *member) error {
-	files := newFiles(m.candidate)
-	if len(files) == 0 {
-		return nil
+// confirm looks for the files of some members together, under one notice.
+func (u *unit) confirm(ctx context.Context, members []*member) error {
+	files := make([][]string, len(members))
+	for i, m := range members {
+		files[i] = newFiles(m.candidate)
+		if err := u.c.findSweep(ctx, m); err != nil {
+			return err
+		}
 	}
-	if version, ok := u.c.hazards.sweeping(m.written); ok {
+	now := time.Now()
+	fates, err := u.lookFor(ctx, slices.Concat(files...), min(max(len(members), leastLookups), mostLookups))
+	if err != nil {
+		return err
+	}
+	for i, m := range members {
+		if err := u.c.lossOf(m, files[i], fates); err != nil {
+			m.err = err
+			u.answer(ctx, m)
+			continue
+		}
+		m.existed = moment{now, m.candidate.next - 1}
+		m.confirmed = true
+	}
+	for path := range u.vectorsStored { // these are in memory, so they are written again
+		u.vectorsStored[path] = false
+	}
+	return nil
+}
+
+// lossOf returns nil if a member's files exist, and no vacuum that is known will delete them for a while.
+func (c *Committer) lossOf(m *member, files []string, fates map[string]string) error {
+	if version, ok := c.hazards.sweeping(m.written); ok && len(files) > 0 {
 		return fmt.Errorf("conflict: not committed: %w: the VACUUM that began in version %d may be deleting them: "+
 			"repeat the work", ErrFilesGone, version)
 	}
-	gone := func(name, fate string) error {
-		const advice = "write the rows again, or, if this is a restore, choose a later version"
-		return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, fate, name, advice)
+	for _, name := range files {
+		if fate, lost := fates[name]; lost {
+			const advice = "write the rows again, or, if this is a restore, choose a later version"
+			return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, fate, name, advice)
+		}
 	}
+	return nil
+}
+
+// lookFor posts a notice for some files, and returns for each lost one what a vacuum has done to it.
+func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (map[string]string, error) {
+	fates := map[string]string{}
 	store := u.c.log.Guarded()
-	if u.c.arbiter == nil { // this library vacuums no table in a catalog
+	if u.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog
 		posted, err := notice.Post(ctx, store, notice.Keep, files)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		u.notices = append(u.notices, posted)
-		if i := slices.IndexFunc(files, func(name string) bool { return posted.Contested[name] }); i >= 0 {
-			return gone(files[i], "is deleting")
+		for name := range posted.Contested {
+			fates[name] = "is deleting"
 		}
 	}
+	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(confirmedAtOnce)
+	g.SetLimit(concurrency)
 	for _, name := range files {
 		g.Go(func() (err error) {
 			defer recoverTo(&err)
 			f, err := store.Open(ctx, name)
 			switch {
-			case errors.Is(err, logstore.ErrNotFound):
-				return gone(name, "has deleted")
-			case err != nil:
+			case err == nil:
+				return f.Close()
+			case !errors.Is(err, logstore.ErrNotFound):
 				return err
 			}
-			return f.Close()
+			mu.Lock()
+			defer mu.Unlock()
+			fates[name] = "has deleted"
+			return nil
 		})
 	}
-	return g.Wait()
+	return fates, g.Wait()
 }
 
 // withdrawNotices withdraws the unit's notices, unless its commit may still take effect.

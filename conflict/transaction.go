@@ -77,6 +77,8 @@ type Transaction struct {
 	Actions []action.Action
 	// WrittenSince is when the writer began to write the files of Actions, for CommitOptions.ConfirmFiles. Set it if
 	// deletion vectors or change data were written before the version was read. Data files have their own times.
+	//
+	// For the operation RESTORE, it is when the first of the files was removed from the table; zero means long ago.
 	WrittenSince time.Time `json:"-"`
 	// Sortings tell where the rows went if the transaction is a compaction that changed their order.
 	Sortings []Sorting `json:"-"`

@@ -120,6 +120,7 @@ func TestRunningVacuumRefusesOnlyOldFiles(t *testing.T) {
 		admin := newShop(t)
 		restore := deltaskip.RestoreOptions{Version: new(admin.Head().Version)}
 		must(admin.Delete(t.Context(), "true"))
+		time.Sleep(2 * time.Hour)
 		young := admin.ownFiles(4)
 		time.Sleep(time.Minute)
 		admin.logVacuum("START", time.Hour)
