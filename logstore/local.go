@@ -291,10 +291,26 @@ func (l *Local) write(ctx context.Context, name string, create func(dir, base st
 		return l.wrap(name, err)
 	}
 	dir, base := path.Dir(name), path.Base(name)
-	if err := l.makeDir(dir); err != nil {
-		return l.wrap(name, err)
+	return l.inDirOf(name, func() error {
+		return l.named(name, func() error { return create(dir, base) })
+	})
+}
+
+// inDirOf creates the directory of a file, and calls create. It starts over if a vacuum removes the directory while it
+// is still empty.
+func (l *Local) inDirOf(name string, create func() error) (err error) {
+	const tries = 4
+	for range tries {
+		if err = l.makeDir(path.Dir(name)); err != nil {
+			err = l.wrap(name, err)
+		} else {
+			err = create()
+		}
+		if !errors.Is(err, ErrNotFound) {
+			break
+		}
 	}
-	return l.named(name, func() error { return create(dir, base) })
+	return err
 }
 
 // named calls create, which gives a file its name, and then syncs the folder so that the name survives a crash. It also
@@ -399,7 +415,7 @@ func published(err error) error {
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 }
 
-// Delete implements [Store].
+// Delete implements [Store]. It also removes a directory, if that is empty.
 func (l *Local) Delete(ctx context.Context, name string) error {
 	if err := errors.Join(CheckName(name), ctx.Err()); err != nil {
 		return l.wrap(name, err)

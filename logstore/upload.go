@@ -14,15 +14,18 @@ func (l *Local) Create(ctx context.Context, name string) (Upload, error) {
 	if err := errors.Join(CheckName(name), ctx.Err()); err != nil {
 		return nil, l.wrap(name, err)
 	}
-	dir := path.Dir(name)
-	if err := l.makeDir(dir); err != nil {
-		return nil, l.wrap(name, err)
-	}
-	f, temp, err := l.createTemp(dir, path.Base(name))
+	u := &localUpload{ctx: ctx, l: l, name: name}
+	err := l.inDirOf(name, func() (err error) {
+		if u.file, u.temp, err = l.createTemp(path.Dir(name), path.Base(name)); err != nil {
+			return l.wrap(name, err)
+		}
+		return nil
+	})
 	if err != nil {
-		return nil, l.wrap(name, err)
+		return nil, err
 	}
-	return &localUpload{ctx: ctx, l: l, name: name, temp: temp, file: f, buffer: bufio.NewWriterSize(f, 256<<10)}, nil
+	u.buffer = bufio.NewWriterSize(u.file, 256<<10)
+	return u, nil
 }
 
 type localUpload struct {

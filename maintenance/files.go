@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -60,8 +61,8 @@ type Unused struct {
 	Files   []logstore.Entry // by name
 	Bytes   int64            // of all files
 
-	// Foreign has the names of those Files that may belong to something else: no recent version has removed them, and
-	// this library hasn't written them for this table. VACUUM deletes them all the same. See [Unused.SpareForeign].
+	// Foreign has the names of those Files that may belong to something else: no commit in the log has removed them,
+	// and this library hasn't written them for this table. VACUUM deletes them anyway. See [Unused.SpareForeign].
 	Foreign []string
 
 	// Waiting counts the data files that were removed from the table, and have to stay for some time. At WaitUntil,
@@ -69,7 +70,8 @@ type Unused struct {
 	Waiting   int
 	WaitUntil time.Time // zero if there are none
 
-	garbage *garbage
+	garbage    *garbage
+	partitions directories
 }
 
 // FindUnused finds the files that VACUUM would delete: those of commits that failed, those that crashed writers left
@@ -95,6 +97,9 @@ func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused
 		return nil, err
 	}
 	u, err := search(ctx, log, head, clock(o.Now), o)
+	if err == nil {
+		err = u.traceForeign(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("maintenance: finding unused files: %w", err)
 	}
@@ -121,8 +126,15 @@ func search(
 	if err := g.keepVersion(ctx, max(o.keeping(retained), 0)); err != nil {
 		return nil, err
 	}
-	u := &Unused{Version: head.Version, garbage: g}
-	for e, err := range log.Guarded().(logstore.Walker).Walk(ctx, g.folder.skip) {
+	u := &Unused{Version: head.Version, garbage: g, partitions: directories{}}
+	skip := func(dir string) bool {
+		skipped := g.folder.skip(dir)
+		if !skipped && g.folder.isPartition(path.Base(dir)) {
+			u.partitions[dir] = true
+		}
+		return skipped
+	}
+	for e, err := range log.Guarded().(logstore.Walker).Walk(ctx, skip) {
 		if err != nil {
 			return nil, fmt.Errorf("listing the table's files: %w", err)
 		}
@@ -135,16 +147,22 @@ func search(
 			u.Files = append(u.Files, e)
 		}
 	}
-	if slices.ContainsFunc(u.Files, func(e logstore.Entry) bool { return strings.HasPrefix(e.Name, changeDataDir) }) {
+	if slices.ContainsFunc(u.Files, mayBeChangeData) {
 		if err := g.keepChangeData(ctx); err != nil {
 			return nil, err
 		}
 	}
+	maps.DeleteFunc(u.partitions, func(dir string, _ bool) bool { return g.folder.isInOtherTable(dir) })
 	slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
 	u.spare(func(e logstore.Entry) bool {
 		return g.needed.has(e.Name) || g.folder.isInOtherTable(e.Name) || o.mayBeWriting(e) && !g.removed.has(e.Name)
 	})
 	return u, nil
+}
+
+// mayBeChangeData judges by a file's name. With random prefixes, Spark puts change data among the data files.
+func mayBeChangeData(e logstore.Entry) bool {
+	return strings.HasPrefix(e.Name, changeDataDir) || strings.HasPrefix(path.Base(e.Name), "cdc-")
 }
 
 // spare takes some files off the list.
@@ -161,10 +179,14 @@ func (u *Unused) SpareForeign() {
 
 // Delete deletes the files, except for those that have been committed since they were found, are about to be, or are
 // being read. It returns how many it has deleted, and their size. After an error, find the files again.
+// In a local table, it also removes the directories that it has emptied, and those of empty partitions.
 func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
 	files, bytes, err = u.garbage.delete(ctx, u.Files)
 	if err != nil {
-		err = fmt.Errorf("maintenance: deleting unused files: %w", err)
+		return files, bytes, fmt.Errorf("maintenance: deleting unused files: %w", err)
 	}
-	return files, bytes, err
+	if len(u.partitions) > 0 { // failed writers, too, leave empty directories
+		u.partitions.removeEmpty(ctx, u.garbage.store)
+	}
+	return files, bytes, nil
 }

@@ -66,7 +66,7 @@ type garbage struct {
 	read    int64     // the commits after oldest were read up to this version
 
 	needed  *fileNames
-	removed *fileNames // the files that the tombstones name, whatever their age is
+	removed *fileNames // the files that the log is known to have removed, whatever their age is
 	folder  tableFolder
 
 	waiting     *fileNames // data files that were removed after the cutoff
@@ -232,15 +232,16 @@ func (g *garbage) has(e logstore.Entry) bool {
 
 // These match the names that Delta's writers give to files of deletion vectors and of change data.
 var (
-	vectorFile     = regexp.MustCompile(`^(?:([0-9A-Za-z]+)/)?deletion_vector_[0-9a-f-]{36}\.bin$`)
+	prefixedFile = regexp.MustCompile(
+		`^(?:([0-9A-Za-z]+)/)?(deletion_vector_[0-9a-f-]{36}\.bin|cdc-\d+-[0-9a-f-]{36}[^/]*\.parquet)$`)
 	changeDataFile = regexp.MustCompile(`^` + changeDataDir + `(.+/)?(cdc|part)-\d+-[0-9a-f-]{36}[^/]*\.parquet$`)
 )
 
-// isVectorFile reports whether a name is that of a file of deletion vectors, in the table's folder or under a random
-// prefix. A copy in another folder is somebody's backup.
-func isVectorFile(m *action.Metadata, name string) bool {
+// isPrefixedFile reports whether a name is that of deletion vectors or change data, in the table's directory or under a
+// random prefix. A copy in another directory is somebody's backup.
+func isPrefixedFile(m *action.Metadata, name string) bool {
 	const usualPrefix = 2
-	match := vectorFile.FindStringSubmatch(name)
+	match := prefixedFile.FindStringSubmatch(name)
 	return match != nil && len(match[1]) <= max(usualPrefix, len(deletionvector.PrefixFor(m)))
 }
 
@@ -252,7 +253,7 @@ func (g *garbage) isOwn(e logstore.Entry) bool {
 	if g.removed.has(e.Name) || filename.IsOf(m.ID, strings.TrimPrefix(e.Name, changeDataDir)) {
 		return true
 	}
-	ofDelta := changeDataFile.MatchString(e.Name) || isVectorFile(m, e.Name) ||
+	ofDelta := changeDataFile.MatchString(e.Name) || isPrefixedFile(m, e.Name) ||
 		incomplete.MatchString(path.Base(e.Name))
 	return ofDelta && m.CreatedTime != nil && e.ModTime.UnixMilli() >= *m.CreatedTime
 }
@@ -286,9 +287,9 @@ func (g *garbage) deleteBatch(ctx context.Context, files []logstore.Entry) (dele
 	files = slices.DeleteFunc(files, func(e logstore.Entry) bool {
 		return posted.Contested[e.Name] || g.needed.has(e.Name)
 	})
-	if deleted, err = deleteAll(ctx, g.store, files); err == nil { // otherwise a request may still take effect
-		posted.Withdraw(ctx)
-	}
+	deleted, inDoubt, err := deleteAll(ctx, g.store, files)
+	posted.Narrow(ctx, inDoubt)
+	directoriesOf(deleted).removeEmpty(ctx, g.store)
 	return deleted, err
 }
 

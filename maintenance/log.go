@@ -291,30 +291,33 @@ func (c *logCleaner) delete(ctx context.Context, files []logstore.Entry) error {
 		return ctx.Err()
 	}
 	// A late copy deletes a file that has expired, as the clean-up of another process may.
-	deleted, err := deleteAll(hedge.Harmless(ctx), c.store, files)
+	deleted, _, err := deleteAll(hedge.Harmless(ctx), c.store, files)
 	c.done.Files += int64(len(deleted))
 	c.done.Bytes += sizeOf(deleted)
 	return err
 }
 
-// deleteAll deletes files, roughly in the given order, until there is an error. It returns those that it has deleted.
-// A file that is gone is no error, but doesn't count.
+// deleteAll deletes files, and returns those that it has deleted, and the names of those whose requests may still take
+// effect. After a failure it sends no more requests, but lets those in flight end, so that their outcomes are known.
 func deleteAll(
 	ctx context.Context, store logstore.Store, files []logstore.Entry,
-) (deleted []logstore.Entry, err error) {
+) (deleted []logstore.Entry, inDoubt []string, err error) {
 	gone := make([]bool, len(files))
-	g, deleting := errgroup.WithContext(ctx)
+	unknown := make([]bool, len(files))
+	g, sending := errgroup.WithContext(ctx)
 	g.SetLimit(deletions)
 	for i, e := range files {
-		if deleting.Err() != nil {
-			break
-		}
 		g.Go(func() error {
-			err := store.Delete(deleting, e.Name)
+			if sending.Err() != nil {
+				return nil
+			}
+			err := store.Delete(ctx, e.Name)
 			if errors.Is(err, logstore.ErrNotFound) {
 				return nil
 			}
 			gone[i] = err == nil
+			unknown[i] = errors.Is(err, logstore.ErrOutcomeUnknown) || errors.Is(err, context.Canceled) ||
+				errors.Is(err, context.DeadlineExceeded)
 			return err
 		})
 	}
@@ -322,11 +325,14 @@ func deleteAll(
 		err = ctx.Err()
 	}
 	for i, e := range files {
-		if gone[i] {
+		switch {
+		case gone[i]:
 			deleted = append(deleted, e)
+		case unknown[i]:
+			inDoubt = append(inDoubt, e.Name)
 		}
 	}
-	return deleted, err
+	return deleted, inDoubt, err
 }
 
 // A listed is the parsed name of a file in a listing, or the error that ends it.

@@ -63,12 +63,8 @@ type Notice struct {
 // has certainly ended. While a request may still take effect, leave the notice to expire.
 func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) (*Notice, error) {
 	n := &Notice{store: store, name: fmt.Sprintf("%s/%s-%s", Dir, kind, uuid.NewString())}
-	var text []byte
-	for _, file := range files {
-		text = append(strconv.AppendQuote(text, file), '\n')
-	}
 	ctx = hedge.Harmless(ctx) // no name is used twice, and a notice that comes back expires
-	err := store.Put(ctx, n.name, text)
+	err := store.Put(ctx, n.name, textOf(files))
 	if err == nil {
 		err = n.readOthers(ctx, kind, files)
 	}
@@ -78,6 +74,13 @@ func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) 
 		return nil, fmt.Errorf("posting a notice in %s: %w", Dir, certain{err})
 	}
 	return n, nil
+}
+
+func textOf(files []string) (text []byte) {
+	for _, file := range files {
+		text = append(strconv.AppendQuote(text, file), '\n')
+	}
+	return text
 }
 
 // certain is an error that matches all that its cause does, except for [logstore.ErrOutcomeUnknown].
@@ -128,5 +131,19 @@ func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error
 
 // Withdraw withdraws the notice, even if ctx has ended. If that fails, the notice expires.
 func (n *Notice) Withdraw(ctx context.Context) {
-	cleanup.Run(ctx, func(ctx context.Context) { _ = n.store.Delete(hedge.Harmless(ctx), n.name) })
+	cleanup.Run(ctx, func(ctx context.Context) {
+		ctx = hedge.Harmless(ctx)
+		if err := n.store.Delete(ctx, n.name); err != nil && !errors.Is(err, logstore.ErrNotFound) {
+			_ = n.store.Put(ctx, n.name, nil) // a process that may not delete can still empty its notice
+		}
+	})
+}
+
+// Narrow withdraws the notice for all but some of its files, even if ctx has ended. The rest expires.
+func (n *Notice) Narrow(ctx context.Context, files []string) {
+	if len(files) == 0 {
+		n.Withdraw(ctx)
+		return
+	}
+	cleanup.Run(ctx, func(ctx context.Context) { _ = n.store.Put(hedge.Harmless(ctx), n.name, textOf(files)) })
 }

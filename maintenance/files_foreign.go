@@ -1,0 +1,81 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"path"
+	"time"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// traceForeign searches the commits for the files that seem foreign. Their tombstones may have expired, or they may be
+// change data under an unusual name. [Tidy] skips this: it reads the expired commits anyway, and spares the rest.
+func (u *Unused) traceForeign(ctx context.Context) error {
+	g := u.garbage
+	written := map[string]time.Time{}
+	earliest := g.cutoff
+	for _, e := range u.Files {
+		if ending := path.Ext(e.Name); ending != ".parquet" && ending != ".bin" || g.isOwn(e) {
+			continue
+		}
+		written[e.Name] = e.ModTime
+		if e.ModTime.Before(earliest) {
+			earliest = e.ModTime
+		}
+	}
+	if len(written) == 0 {
+		return nil
+	}
+	for c, err := range g.expiredCommits(ctx, earliest.Add(-tombstoneSlack)) {
+		if err != nil {
+			return err
+		}
+		for _, name := range released(c) {
+			// A file that is younger than the commit only has the name of the removed one.
+			if at, ok := written[name]; ok && at.Sub(c.Entry.ModTime) < tombstoneSlack {
+				g.removed.put(name)
+				delete(written, name)
+			}
+		}
+		if len(written) == 0 {
+			break
+		}
+	}
+	if len(written) > 0 && g.head.Metadata.Enabled(property.ChangeDataFeed) {
+		if err := g.keepChangeData(ctx); err != nil {
+			return err
+		}
+	}
+	u.spare(func(e logstore.Entry) bool { return g.needed.has(e.Name) })
+	return nil
+}
+
+// expiredCommits yields the commits from a time on, up to the oldest version that is kept. One that is cleaned up
+// meanwhile is empty.
+func (g *garbage) expiredCommits(ctx context.Context, since time.Time) iter.Seq2[*deltalog.Commit, error] {
+	versions := func(ctx context.Context) iter.Seq2[int64, error] {
+		return func(yield func(int64, error) bool) {
+			for e, f := range (&logCleaner{store: g.store}).logFiles(ctx) {
+				if f.err == nil && (f.kind != commitFile || f.hidden || e.ModTime.Before(since)) {
+					continue
+				}
+				if f.version > g.oldest || !yield(f.version, f.err) {
+					return
+				}
+			}
+		}
+	}
+	read := func(ctx context.Context, version int64) (*deltalog.Commit, error) {
+		c, err := g.log.Commit(ctx, version)
+		if errors.Is(err, logstore.ErrNotFound) {
+			return &deltalog.Commit{}, nil
+		}
+		return c, err
+	}
+	return ordered.Map(ctx, commitsAhead, versions, read, nil)
+}
