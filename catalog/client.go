@@ -26,7 +26,7 @@ type ClientOptions struct {
 	// Token returns the bearer token. It is called for each request, so it should keep the token while it is valid. If
 	// the server refuses a token, the client asks for another one, once. nil means that requests have no token.
 	Token func(ctx context.Context) (string, error)
-	// HTTP sends the requests. It must not repeat a POST. nil means a client with the defaults of package net/http.
+	// HTTP sends the requests. It must not repeat a POST. nil means the defaults of package net/http, without HTTP/2.
 	HTTP *http.Client
 	// Timeout limits each request; 0 means 30 s.
 	Timeout time.Duration
@@ -78,6 +78,12 @@ func NewClient(server string, o ClientOptions) (*Client, error) {
 	} else if t, ok := http.DefaultTransport.(*http.Transport); ok {
 		t = t.Clone()
 		t.MaxIdleConnsPerHost = idleConnections
+		// With HTTP/2, all requests would share one connection, and a timeout wouldn't close it.
+		t.Protocols = new(http.Protocols)
+		t.Protocols.SetHTTP1(true)
+		if t.TLSClientConfig != nil {
+			t.TLSClientConfig.NextProtos = nil // a cloned transport already offers HTTP/2
+		}
 		client.Transport = t
 	}
 	// A redirected POST would be sent twice, and the token might go to another host.
@@ -197,6 +203,15 @@ func (c *Client) once(ctx context.Context, method, path, token string, body []by
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
+	// After a timeout, the idle connections may all be dead.
+	if hedge.IsRetry(ctx) {
+		c.o.HTTP.CloseIdleConnections()
+	}
+	defer func() {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			c.o.HTTP.CloseIdleConnections()
+		}
+	}()
 	request, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%w: %w: %w", errNotSent, errLasting, err)

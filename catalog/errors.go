@@ -17,7 +17,7 @@ var (
 	// matches [logstore.ErrGone].
 	ErrNotFound = fmt.Errorf("the catalog has no such table: %w", logstore.ErrGone)
 	// ErrTaken means that a new table can't have its name, because another one has it.
-	ErrTaken = errors.New("the catalog has a table of that name")
+	ErrTaken = errors.New("table already exists")
 	// ErrReplaced means that the name now belongs to another table than the one that was opened. It matches
 	// [logstore.ErrGone].
 	ErrReplaced = fmt.Errorf("another table has taken the name in the catalog: %w", logstore.ErrGone)
