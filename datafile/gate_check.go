@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/variant"
 
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/parquet/variants"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -166,7 +167,7 @@ func checkVariants(a *array.Struct) *RowError {
 			metadata, err = variant.NewMetadata(parsed)
 		}
 		if err == nil {
-			_, err = variant.NewWithMetadata(metadata, values.Value(i))
+			_, err = variants.Parse(metadata, values.Value(i))
 		}
 		if err != nil {
 			return &RowError{Row: int64(i), Reason: "the value is not a valid variant", Err: err}

@@ -14,7 +14,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/apache/arrow-go/v18/parquet/variant"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
@@ -370,7 +369,7 @@ func (p *printer) variant(a *array.Struct, name string) format {
 		p.fault = rowbuild.Faultf(reason).In(name)
 	}
 	return func(dst []byte, i int) []byte {
-		v, err := variant.New(metadata.Value(i), values.Value(i))
+		v, err := parseVariant(metadata.Value(i), values.Value(i))
 		if err != nil {
 			p.fault = rowbuild.Faultf("the value is not a valid variant: %v", err).In(name)
 			return append(dst, "null"...)

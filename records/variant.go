@@ -13,8 +13,17 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/parquet/variants"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
+
+func parseVariant(metadata, value []byte) (variant.Value, error) {
+	keys, err := variant.NewMetadata(metadata)
+	if err != nil {
+		return variant.Value{}, err
+	}
+	return variants.Parse(keys, value)
+}
 
 // appendVariant appends a valid variant of the named field as JSON. Types that JSON lacks become strings.
 func (p *printer) appendVariant(dst []byte, v variant.Value, name string) []byte {

@@ -118,19 +118,22 @@ func (f *File) FindsByID(field *schema.Field) bool {
 // an exact match first, then a match in any letter case.
 func (f *File) Child(node *leaf.Node, field *schema.Field) (*leaf.Node, error) {
 	byID := f.FindsByID(field)
-	var found *leaf.Node
+	var inOtherCase []*leaf.Node
 	for _, c := range node.Children {
 		switch {
 		case byID && c.FieldID == int64(field.ID), !byID && c.Name == field.PhysicalName:
 			return c, nil
 		case !byID && strings.EqualFold(c.Name, field.PhysicalName):
-			if found != nil {
-				return nil, fmt.Errorf("the file has %s and %s", found.Name, c.Name)
-			}
-			found = c
+			inOtherCase = append(inOtherCase, c)
 		}
 	}
-	return found, nil
+	switch len(inOtherCase) {
+	case 0:
+		return nil, nil
+	case 1:
+		return inOtherCase[0], nil
+	}
+	return nil, fmt.Errorf("the file has %s and %s", inOtherCase[0].Name, inOtherCase[1].Name)
 }
 
 // hasIDs reports whether some node below the given one has a field id.

@@ -11,6 +11,7 @@ import (
 	encoding "github.com/apache/arrow-go/v18/parquet/variant"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/parquet/variants"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -190,7 +191,7 @@ func (e variantEncoder) object(fields *array.Struct, i int, rest []byte) error {
 		}
 	}
 	if len(rest) > 0 {
-		value, err := encoding.NewWithMetadata(e.metadata, rest)
+		value, err := variants.Parse(e.metadata, rest)
 		if err != nil {
 			return err
 		}

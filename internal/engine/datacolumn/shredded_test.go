@@ -7,7 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // FuzzUnshred joins the shredded field a = 7 with any encoded rest. The result is one variant, or an error.
@@ -45,4 +47,17 @@ func FuzzUnshred(f *testing.F) {
 			t.Errorf("got %v", whole)
 		}
 	})
+}
+
+func TestShreddedKeysMayDifferOnlyInCase(t *testing.T) {
+	object := &leaf.Node{Children: []*leaf.Node{{Name: "ID"}, {Name: "Id"}, {Name: "id"}}}
+	var f File
+	for _, want := range object.Children {
+		if got, err := f.Child(object, &schema.Field{PhysicalName: want.Name}); got != want {
+			t.Errorf("%s is not found: %v", want.Name, err)
+		}
+	}
+	if _, err := f.Child(object, &schema.Field{PhysicalName: "iD"}); err == nil {
+		t.Error("an ambiguous name is found")
+	}
 }

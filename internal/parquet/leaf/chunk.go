@@ -125,6 +125,13 @@ func (f *File) chunk(w *wire, c *Chunk, group int, n *Node) error {
 		c.dictionary = min(dataOffset-dictOffset, c.Bytes)
 	}
 	rows := f.groups[group].rows
+	if rows == 0 { // there is no data page, so writers put anything into its offset; PyArrow puts 0
+		c.Offset = f.dataEnd
+		c.Bytes = 0
+		c.dictionary = 0
+		c.offsetIndex = section{}
+		c.columnIndex = section{}
+	}
 	switch {
 	case errors.Is(w.err, errShort):
 		return corrupt("footer: %v", w.err)

@@ -59,7 +59,11 @@ func (c Codec) decompress(dst, src []byte) error {
 		n, err := lz4.UncompressBlock(src, dst)
 		return decompressed(n, dst, err)
 	case CodecLZ4Hadoop:
-		return unframeLZ4(dst, src)
+		err := unframeLZ4(dst, src)
+		if err != nil && CodecLZ4Raw.decompress(dst, src) == nil {
+			return nil // fastparquet and early versions of Arrow write bare blocks under this codec
+		}
+		return err
 	case CodecGzip:
 		r := gzipReaders.Get().(*gzip.Reader)
 		defer gzipReaders.Put(r)

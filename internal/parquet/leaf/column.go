@@ -41,6 +41,10 @@ type state struct {
 	values     []byte // in PLAIN encoding, if not indexed
 	bit        int    // position of the next boolean in values
 
+	prefixed *prefixed // refills values; nil unless the encoding is DELTA_BYTE_ARRAY
+	// valuesErr is the error for reading a value. A page of only NULLs is valid, whatever follows its levels.
+	valuesErr error
+
 	// The dictionary, valid if hasDict is set.
 	hasDict bool
 	entries int
@@ -99,6 +103,7 @@ func (c *Column) Close() {
 			s.pages.held = nil
 			s.pages.ready = nil
 			s.values = nil
+			s.prefixed = nil
 			s.defs = hybrid{}
 			s.reps = hybrid{}
 			s.indexes = hybrid{}
@@ -232,8 +237,8 @@ func (c *Column) Read(e *Entries, n int) error {
 	return nil
 }
 
-// Lend is like Read but doesn't copy byte arrays. They refer to the current page, and e ends with that page. The
-// entries are valid until the next call of a method of c.
+// Lend is like Read but doesn't copy byte arrays. They refer to the current page, and e ends with that page or
+// earlier. The entries are valid until the next call of a method of c.
 func (c *Column) Lend(e *Entries, n int) error {
 	if c.chunk.Node.Physical != ByteArray {
 		return c.Read(e, n)
@@ -241,7 +246,10 @@ func (c *Column) Lend(e *Entries, n int) error {
 	if err := c.needEntries(); err != nil {
 		return err
 	}
-	n = min(n, c.left)
+	n, err := c.prepareValues(min(n, c.left))
+	if err != nil {
+		return err
+	}
 	e.lends = true
 	e.reset(c.chunk.Node, n, c.mem)
 	for e.Len < n {
@@ -254,6 +262,10 @@ func (c *Column) Lend(e *Entries, n int) error {
 
 // readInPage appends at least one and up to k entries of the current page.
 func (c *Column) readInPage(e *Entries, k int) error {
+	k, err := c.prepareValues(k)
+	if err != nil {
+		return err
+	}
 	node := c.chunk.Node
 	values := k
 	if node.Def > 0 {
@@ -340,6 +352,12 @@ func fill(s []uint8, v uint8) {
 func (c *Column) readValues(e *Entries, n int) error {
 	if n == 0 || c.levels {
 		return nil
+	}
+	if c.valuesErr != nil {
+		return c.valuesErr
+	}
+	if c.prefixed != nil {
+		c.prefixed.unread -= n
 	}
 	if e.codes != nil {
 		return c.readCodes(e, n)
@@ -794,38 +812,47 @@ func (c *Column) load(h *pageHeader) error {
 	c.indexed = false
 	c.values = body
 	c.bit = 0
+	c.prefixed = nil
 	if c.chunk.pagedRows() {
 		if err := c.checkRows(); err != nil {
 			return err
 		}
 	}
-	if c.levels {
-		return nil
+	if !c.levels {
+		c.valuesErr = c.loadValues(h.encoding, body)
 	}
-	switch h.encoding {
-	case EncodingPlain:
-	case EncodingPlainDictionary, EncodingRLEDictionary:
+	return nil
+}
+
+// loadValues prepares reading the values of the current page, which follow its levels.
+func (c *Column) loadValues(e Encoding, body []byte) (err error) {
+	node := c.chunk.Node
+	switch {
+	case e == EncodingPlain:
+	case e == EncodingPlainDictionary || e == EncodingRLEDictionary:
 		c.indexed = true
-		if len(body) == 0 { // all entries are null
-			c.indexes = hybrid{}
-			break
-		}
-		if !c.hasDict {
+		c.indexes = hybrid{}
+		switch {
+		case len(body) == 0:
+			return corrupt("a page's values end early")
+		case !c.hasDict:
 			return corrupt("indexes without a dictionary")
-		}
-		if body[0] > 32 {
+		case body[0] > 32:
 			return corrupt("indexes of %d bits", body[0])
 		}
 		c.indexes = newHybrid(body[1:], uint(body[0]))
+	case e == EncodingDeltaByteArray && (node.Physical == ByteArray || node.Physical == FixedLenByteArray):
+		c.values = nil
+		c.prefixed, err = newPrefixed(body, c.lim.MaxPageBytes)
 	default:
-		c.values, err = plainify(h.encoding, node, body, c.lim.MaxPageBytes)
+		c.values, err = plainify(e, node, body, c.lim.MaxPageBytes)
 	}
 	return err
 }
 
 // levelsV1 splits the levels of one kind off the body of a version 1 page.
 func levelsV1(e Encoding, most uint8, body []byte) (hybrid, []byte, error) {
-	if most == 0 {
+	if most == 0 || len(body) == 0 { // a page without entries needs no levels
 		return hybrid{}, body, nil
 	}
 	if e != EncodingRLE {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -244,10 +245,13 @@ func (f *File) parseFooter(like *File) error {
 	copy(f.ordered, orders)
 	var rows int64
 	for i, g := range f.groups {
-		if g.rows < 0 || g.rows > f.Rows-rows {
+		if g.rows < 0 || g.rows > math.MaxInt64-rows {
 			return corrupt("row group %d has %d rows, the file %d", i, g.rows, f.Rows)
 		}
 		rows += g.rows
+	}
+	if f.Rows == 0 { // early versions of parquet-rs didn't set it, and other readers go by the row groups
+		f.Rows = rows
 	}
 	if rows != f.Rows {
 		return corrupt("the row groups have %d rows, the file %d", rows, f.Rows)

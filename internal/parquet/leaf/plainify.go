@@ -39,8 +39,6 @@ func plainify(e Encoding, n *Node, src []byte, limit int) ([]byte, error) {
 			src = src[l:]
 		}
 		return dst, nil
-	case e == EncodingDeltaByteArray && (n.Physical == ByteArray || n.Physical == FixedLenByteArray):
-		return plainDeltaByteArray(n, src, limit)
 	case e == EncodingByteStreamSplit && n.fixedWidth() > 1:
 		width := n.fixedWidth()
 		if len(src)%width != 0 {
@@ -156,41 +154,4 @@ func bitsAt(src []byte, bit int, width uint) uint64 {
 		bit += int(n)
 	}
 	return v
-}
-
-// plainDeltaByteArray decodes DELTA_BYTE_ARRAY. Each value consists of a prefix of the previous value and bytes of its
-// own.
-func plainDeltaByteArray(n *Node, src []byte, limit int) ([]byte, error) {
-	prefixes, src, err := deltas(src, limit/8)
-	if err != nil {
-		return nil, err
-	}
-	lengths, src, err := deltas(src, limit/8)
-	if err != nil {
-		return nil, err
-	}
-	if len(prefixes) != len(lengths) {
-		return nil, corrupt("%d prefixes for %d values", len(prefixes), len(lengths))
-	}
-	var dst []byte
-	var last []byte // the previous value; in dst, or in the array that dst used before it grew
-	for i, prefix := range prefixes {
-		own := lengths[i]
-		if prefix < 0 || prefix > int64(len(last)) || own < 0 || own > int64(len(src)) {
-			return nil, corrupt("a value with a prefix of %d bytes and %d bytes of its own", prefix, own)
-		}
-		if size := int64(len(dst)) + 4 + prefix + own; size > int64(limit) {
-			return nil, tooLarge("a delta-encoded page", size, int64(limit), maxPageBytes)
-		}
-		if n.Physical == ByteArray {
-			dst = binary.LittleEndian.AppendUint32(dst, uint32(prefix+own))
-		} else if prefix+own != int64(n.Width) {
-			return nil, corrupt("a value of %d bytes among values of %d", prefix+own, n.Width)
-		}
-		at := len(dst)
-		dst = append(dst, last[:prefix]...)
-		dst = append(dst, src[:own]...)
-		src, last = src[own:], dst[at:]
-	}
-	return dst, nil
 }
