@@ -51,7 +51,7 @@ const maxDeleted = 0.05
 func (c *compactor) plan(files []*action.Add) (groups []*group) {
 	partitions := map[string][]*action.Add{}
 	for _, f := range files {
-		if c.isSmall(f) || c.worthPurging(f) {
+		if c.isSmall(f) || c.worthPurging(f) || c.isUnclustered(f) {
 			key := partitionKey(f)
 			partitions[key] = append(partitions[key], f)
 		}
@@ -66,6 +66,17 @@ func (c *compactor) plan(files []*action.Add) (groups []*group) {
 // sources come whole and compress better together. Without a margin, each call would rewrite them to add a few rows.
 func (c *compactor) isSmall(f *action.Add) bool { return f.Size < c.o.TargetBytes/4*3 }
 
+// isUnclustered reports whether a file has yet to be sorted by the clustering columns.
+func (c *compactor) isUnclustered(f *action.Add) bool {
+	_, sorted := spanOf(f, c.order)
+	return len(c.sortedBy) > 0 && !sorted
+}
+
+// worthClustering reports whether files are sorted even if they don't get fewer. One small file would keep its range.
+func (c *compactor) worthClustering(files []*action.Add) bool {
+	return slices.ContainsFunc(files, c.isUnclustered) && (len(files) > 1 || !c.isSmall(files[0]))
+}
+
 // split splits the files of a partition into groups that are worth merging.
 func (c *compactor) split(files []*action.Add) (groups []*group) {
 	slices.SortFunc(files, byAge)
@@ -77,7 +88,7 @@ func (c *compactor) split(files []*action.Add) (groups []*group) {
 	var live int64
 	finish := func() {
 		after := int((live + c.o.TargetBytes - 1) / c.o.TargetBytes)
-		if len(sources) > max(after, 1) || slices.ContainsFunc(sources, c.worthPurging) {
+		if len(sources) > max(after, 1) || slices.ContainsFunc(sources, c.worthPurging) || c.worthClustering(sources) {
 			groups = append(groups, newGroup(sources...))
 		}
 		sources, live = nil, 0

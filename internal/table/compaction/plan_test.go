@@ -32,6 +32,11 @@ func TestPlan(t *testing.T) {
 		{"sorted, over the target", []*action.Add{file(40, 9, 0), file(50, 9, 0), file(60, 9, 0), file(30, 9, 0)}, true,
 			"40+50+60+30"},
 		{"sorted, and no fewer files after it", []*action.Add{file(70, 9, 0), file(60, 9, 0)}, true, ""},
+		{"never clustered, large", []*action.Add{file(100, 9, 0), file(500, 9, 0)}, true, "100+500"},
+		{"never clustered, one large", []*action.Add{file(500, 9, 0)}, true, "500"},
+		{"never clustered, one small", []*action.Add{file(10, 9, 0)}, true, ""},
+		{"never clustered, and no fewer files", []*action.Add{file(70, 9, 0), file(60, 9, 0)}, true, "70+60"},
+		{"sorted and large", []*action.Add{file(100, 9, 0), file(500, 9, 0)}, true, ""},
 	} {
 		c := &compactor{o: Options{TargetBytes: 100, CommitBytes: 1 << 20, Workers: 1}}
 		c.o.Purge = strings.HasSuffix(tt.name, "purged")
@@ -40,6 +45,9 @@ func TestPlan(t *testing.T) {
 		}
 		for i, f := range tt.files {
 			f.ModificationTime = int64(i)
+			if strings.HasPrefix(tt.name, "sorted") {
+				tagSorted(f, c.order, span{})
+			}
 		}
 		var got []string
 		for _, g := range c.plan(tt.files) {
