@@ -11,7 +11,7 @@ import (
 
 // These are the errors that callers handle, with [errors.Is].
 var (
-	// ErrNoTable means that the store has no table. [Create] makes one.
+	// ErrNoTable means that the store has no table. [Create] makes one. It also matches [io/fs.ErrNotExist].
 	ErrNoTable = deltalog.ErrNoTable
 	// ErrMismatch means that the existing table contradicts the schema or definition that [Create] was given.
 	ErrMismatch = definition.ErrMismatch

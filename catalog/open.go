@@ -6,9 +6,9 @@ import (
 	"io"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -71,7 +71,7 @@ func localPath(location string) (string, error) {
 	if u.Scheme != "file" || u.Host != "" && u.Host != "localhost" || !strings.HasPrefix(u.Path, "/") {
 		return "", fmt.Errorf("%s: %w", location, ErrNoStorage)
 	}
-	return filepath.FromSlash(u.Path), nil
+	return localpath.Of(location)
 }
 
 // createLocal creates a local folder and opens it. Some servers only name the folder of a new table.

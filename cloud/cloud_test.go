@@ -97,7 +97,7 @@ func base(name string) string {
 }
 
 func TestWhatIsNoTable(t *testing.T) {
-	for _, u := range []string{"", "x", "http://b/x", "s3:///x", "s3://b/../x", "s3://b//x/./y", "file://host/x", "%"} {
+	for _, u := range []string{"", "http://b/x", "s3:///x", "s3://b/../x", "s3://b//x/./y", "file://", "s3://b/%"} {
 		if _, err := Open(context.Background(), u); !errors.Is(err, ErrURL) {
 			t.Errorf("%q: %v", u, err)
 		}
@@ -105,13 +105,15 @@ func TestWhatIsNoTable(t *testing.T) {
 }
 
 func TestLocalFolder(t *testing.T) {
-	store, err := Open(context.Background(), "file://"+t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
-	if err := store.PutIfAbsent(context.Background(), "a", nil); err != nil {
-		t.Error(err)
+	for _, name := range []string{t.TempDir(), "file://" + t.TempDir()} {
+		store, err := Open(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer store.Close()
+		if err := store.PutIfAbsent(t.Context(), "a", nil); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package cloud
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -100,7 +100,7 @@ func FuzzOpen(f *testing.F) {
 			logstore.CheckName(strings.TrimSuffix(o.Prefix(), "/")) != nil {
 			t.Errorf("%q opens %q", table, o.Prefix())
 		}
-		if u, err := url.Parse(table); err != nil || errors.Is(err, ErrURL) || u.Scheme == "" {
+		if _, err := url.Parse(table); err != nil && localpath.IsRemote(table) {
 			t.Errorf("%q is opened", table)
 		}
 	})

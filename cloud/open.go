@@ -3,13 +3,13 @@ package cloud
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 
 	"github.com/deltaskip/deltaskip/cloud/azurestore"
 	"github.com/deltaskip/deltaskip/cloud/gcsstore"
 	"github.com/deltaskip/deltaskip/cloud/hdfsstore"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/cloud/s3store"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -22,7 +22,7 @@ var ErrURL = objects.ErrURL
 //	gs://BUCKET/PATH           parameters as for [gcsstore.Open]
 //	azblob://CONTAINER/PATH    account from the environment, or from parameters as for [azurestore.Open]
 //	hdfs://HOST/PATH           Hadoop, by WebHDFS; parameters as for [hdfsstore.Open]
-//	file:///PATH               a local folder
+//	PATH, file:///PATH         a local directory, as for [logstore.OpenLocal]
 //
 // Where Spark commits to s3://BUCKET/PATH by a lock table, the URL has to name it: lock_table=NAME, and lock_region,
 // lock_endpoint and lock_path if [LockTable] doesn't have the right defaults.
@@ -37,6 +37,9 @@ var ErrURL = objects.ErrURL
 // Open sends no request to the store. If the bucket is missing, the first use of the store fails. The caller closes the
 // store.
 func Open(ctx context.Context, table string) (*Store, error) {
+	if table != "" && !localpath.IsRemote(table) {
+		return openDirectory(table)
+	}
 	u, err := objects.ParseTable(table)
 	if err != nil {
 		return nil, err
@@ -50,16 +53,19 @@ func Open(ctx context.Context, table string) (*Store, error) {
 		return adopt(azurestore.Open(ctx, table, azurestore.Options{}))
 	case "hdfs", "webhdfs", "swebhdfs":
 		return adopt(hdfsstore.Open(ctx, table, hdfsstore.Options{}))
-	case "file":
-		if u.Host != "" || u.Path == "" {
-			return nil, fmt.Errorf("cloud: %w: %q: a local folder is file:///PATH", ErrURL, table)
-		}
-		local, err := logstore.OpenLocal(filepath.FromSlash(u.Path))
-		if err != nil {
-			return nil, err
-		}
-		return adopt(objects.Wrap(local, local.Close), nil)
 	}
 	return nil, fmt.Errorf("cloud: %w: %q: the scheme must be s3://, gs://, azblob://, hdfs://, file://, "+
 		"or another that Spark prints for these stores", ErrURL, table)
+}
+
+func openDirectory(table string) (*Store, error) {
+	dir, err := localpath.Of(table)
+	if err != nil {
+		return nil, fmt.Errorf("cloud: %w: %q: %w", ErrURL, table, err)
+	}
+	local, err := logstore.OpenLocal(dir)
+	if err != nil {
+		return nil, err
+	}
+	return adopt(objects.Wrap(local, local.Close), nil)
 }

@@ -3,15 +3,18 @@ package deltalog
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/sentinel"
 )
 
 // Callers can test for these errors with errors.Is.
 var (
-	ErrNoTable    = errors.New("no Delta table here: its folder _delta_log holds no commit and no checkpoint")
+	ErrNoTable = sentinel.New(
+		"no Delta table here: its folder _delta_log holds no commit and no checkpoint", fs.ErrNotExist)
 	ErrNoProtocol = errors.New("the log holds no protocol action")
 	ErrNoMetadata = errors.New("the log holds no metaData action")
 	ErrCorrupt    = errors.New("corrupt log")

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 )
 
 // Local is a table in a folder of a local file system. The file system must support hard links.
@@ -34,11 +36,27 @@ type Local struct {
 var errNoFolder = fmt.Errorf(
 	`logstore: the name of the table's folder is empty: give its path, or "." for the current folder: %w`, ErrNotFound)
 
-// OpenLocal opens the table in folder dir, which must exist. Reads may also follow symbolic links from the table into
-// the folders listed in follow. Close releases the folders.
+// directoryOf returns the directory that a path or a file URL names.
+func directoryOf(name string) (string, error) {
+	dir, err := localpath.Of(name)
+	shown, _, _ := strings.Cut(name, "?") // parameters may have credentials
+	switch {
+	case name == "":
+		return "", errNoFolder
+	case localpath.IsRemote(name):
+		return "", fmt.Errorf("logstore: %s: %w: open it with cloud.Open", shown, err)
+	case err != nil:
+		return "", fmt.Errorf("logstore: %s: %w", shown, err)
+	}
+	return dir, nil
+}
+
+// OpenLocal opens the table in a directory, which must exist. dir is a path or a file URL; other URLs are rejected.
+// Reads may also follow symbolic links from the table into the paths listed in follow. Close releases the directories.
 func OpenLocal(dir string, follow ...string) (_ *Local, err error) {
-	if dir == "" {
-		return nil, errNoFolder
+	dir, err = directoryOf(dir)
+	if err != nil {
+		return nil, err
 	}
 	l := &Local{sync: (*os.File).Sync}
 	defer func() {
@@ -69,8 +87,9 @@ func OpenLocal(dir string, follow ...string) (_ *Local, err error) {
 
 // CreateLocal is like [OpenLocal] but creates the folder if it is missing.
 func CreateLocal(dir string) (*Local, error) {
-	if dir == "" {
-		return nil, errNoFolder
+	dir, err := directoryOf(dir)
+	if err != nil {
+		return nil, err
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, wrap(dir, err)
@@ -461,6 +480,8 @@ func wrap(name string, err error) error {
 
 func cause(err error) error {
 	switch {
+	case errors.Is(err, ErrNotFound), errors.Is(err, ErrExists): // our own error, which may wrap more
+		return err
 	case errors.Is(err, fs.ErrNotExist):
 		return ErrNotFound
 	case errors.Is(err, fs.ErrExist):

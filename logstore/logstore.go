@@ -8,12 +8,15 @@ import (
 	"io/fs"
 	"iter"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/sentinel"
 )
 
 // Errors that callers can handle. An error of a store wraps at most one of them and names the file.
+// ErrNotFound, ErrExists and ErrDenied also match [fs.ErrNotExist], [fs.ErrExist] and [fs.ErrPermission].
 var (
-	ErrNotFound       = errors.New("no such file")
-	ErrExists         = errors.New("the file exists already")
+	ErrNotFound       = sentinel.New("no such file", fs.ErrNotExist)
+	ErrExists         = sentinel.New("the file already exists", fs.ErrExist)
 	ErrOutcomeUnknown = errors.New("the write may or may not have taken effect, or may still do so later")
 	ErrTooLarge       = errors.New("the file is larger than allowed")
 	ErrInvalidName    = errors.New("not a name inside the table")
@@ -22,7 +25,7 @@ var (
 	// example.
 	ErrNotWritten = errors.New("nothing was written: try again later")
 	// ErrDenied and ErrGone are lasting: trying again doesn't help.
-	ErrDenied  = errors.New("access denied")
+	ErrDenied  = sentinel.New("access denied", fs.ErrPermission)
 	ErrGone    = errors.New("the table is gone, or another one has its name: open it again")
 	ErrNoLinks = errors.New(
 		"the file system does not support hard links, which are needed to create files atomically: move the table to " +

@@ -5,17 +5,17 @@ package main
 
 import (
 	"context"
-	"strings"
 
 	"github.com/deltaskip/deltaskip/cloud"
 	"github.com/deltaskip/deltaskip/internal/app/cli"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 )
 
 func main() { cli.Main(open, cloud.OpenInCatalog) }
 
 // open opens a table by URL or local path.
 func open(ctx context.Context, table string, follow []string) (cli.Store, error) {
-	if strings.Contains(table, "://") && !strings.HasPrefix(table, "file://") {
+	if localpath.IsRemote(table) {
 		return cloud.Open(ctx, table)
 	}
 	return cli.OpenLocal(ctx, table, follow)
