@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/load"
+	"github.com/deltaskip/deltaskip/internal/table/unapplied"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -30,7 +31,8 @@ import (
 //
 // Create never changes an existing table. If that table contradicts the definition, for example in the type of a column
 // or in its partition columns, the error matches [ErrMismatch]. Either side may have more columns.
-// [definition.Check] has the rules.
+// [definition.Check] has the rules. If the table has another key, or other properties or clustering columns,
+// Options.Logger gets a warning.
 func Create(
 	ctx context.Context, store Store, s *arrow.Schema, d Definition, o Options,
 ) (*Table, error) {
@@ -40,6 +42,7 @@ func Create(
 	store = hedge.Store(store)
 	txn, err := definition.Transaction(s, d)
 	var head *deltalog.Head
+	var created bool
 	line := claims.NewLine(store, o.Commit.Clock)
 	if err == nil {
 		var looking sync.WaitGroup
@@ -50,7 +53,6 @@ func Create(
 		defer stop()
 		var other string
 		looking.Go(func() { other, _ = maintenance.FirstFile(searching, log) }) // only a warning depends on it
-		var created bool
 		if head, created, err = conflict.CreateTable(ctx, log, txn, creation); !created {
 			stop()
 		}
@@ -65,8 +67,20 @@ func Create(
 	if err := definition.Check(head.Metadata, s, d); err != nil {
 		return nil, fmt.Errorf("deltaskip: %w", err)
 	}
+	if !created {
+		warnOfUnapplied(o, head, d)
+	}
 	o.Commit.SkipProbe = true // the store has passed
 	return openAt(line.Offer(ctx), store, o, head)
+}
+
+// warnOfUnapplied warns if an existing table lacks settings of the definition that it was to be created with.
+func warnOfUnapplied(o Options, existing *deltalog.Head, d Definition) {
+	if ignored := unapplied.Settings(existing, d); len(ignored) > 0 {
+		o.logger().Warn("deltaskip: the table already exists, so some settings of the definition have no effect: "+
+			"correct the definition, or call SetProperties or ClusterBy",
+			"table", existing.Metadata.ID, "settings", ignored)
+	}
 }
 
 // AppendOptions control how rows are appended. The zero value works.

@@ -58,6 +58,7 @@ func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options)
 		t.Close()
 		return nil, fmt.Errorf("deltaskip: %w", err)
 	}
+	warnOfUnapplied(o, t.Head(), d)
 	return t, nil
 }
 

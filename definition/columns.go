@@ -41,14 +41,8 @@ func AddColumns(p *action.Protocol, m *action.Metadata, s *arrow.Schema) ([]acti
 	changed.Configuration = maps.Clone(m.Configuration)
 	greatest, _ := strconv.Atoi(m.Configuration[maxColumnID])
 	walk(table.Fields, func(f *schema.Field) { greatest = max(greatest, f.ID) })
-	mapped, err := mapColumns(added, changed.Configuration, greatest)
-	if err != nil {
+	if err := mapColumns(added, changed.Configuration, greatest); err != nil {
 		return nil, err
-	}
-	if !mapped {
-		if err := checkNames(added); err != nil {
-			return nil, err
-		}
 	}
 	if changed.SchemaString, err = schema.Format(fields); err != nil {
 		return nil, fmt.Errorf("definition: %w", err)
@@ -68,10 +62,20 @@ func AddColumns(p *action.Protocol, m *action.Metadata, s *arrow.Schema) ([]acti
 
 // CheckColumns returns an error if a table with these properties can't have such columns, because of their names or
 // types. It needs no table, so a source can refuse a single message before its columns spoil a batch.
+//
+// It is stricter than [New] and [AddColumns]: without column mapping, it rejects names with a space, a tab, a line feed
+// or one of ,;{}()=. Other engines read and write a table with such names, but Spark doesn't alter it.
 func CheckColumns(properties map[string]string, columns ...arrow.Field) error {
 	mapping := map[string]string{mappingMode: cmp.Or(properties[mappingMode], "none")}
-	_, err := New(arrow.NewSchema(columns, nil), Options{Properties: mapping})
-	return err
+	s := arrow.NewSchema(columns, nil)
+	if _, err := New(s, Options{Properties: mapping}); err != nil {
+		return err
+	}
+	fields, err := schema.FromArrow(s)
+	if err != nil || !strings.EqualFold(mapping[mappingMode], "none") {
+		return err
+	}
+	return checkNames(fields)
 }
 
 // spelledType is Spark's metadata key for the SQL text of a type that contains char or varchar. Fields inside the type

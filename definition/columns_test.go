@@ -14,6 +14,10 @@ func TestCheckColumnsKnowsColumnMapping(t *testing.T) {
 	if err := definition.CheckColumns(nil, spaced); !errors.Is(err, definition.ErrInvalid) {
 		t.Errorf("without column mapping: %v", err)
 	}
+	nested := arrow.Field{Name: "s", Type: arrow.ListOf(arrow.StructOf(spaced))}
+	if err := definition.CheckColumns(nil, nested); !errors.Is(err, definition.ErrInvalid) {
+		t.Errorf("a nested field: %v", err)
+	}
 	properties := map[string]string{"delta.columnMapping.mode": "name", "delta.dataSkippingStatsColumns": "other"}
 	if err := definition.CheckColumns(properties, spaced); err != nil {
 		t.Errorf("with column mapping: %v", err)

@@ -39,7 +39,7 @@ type Options struct {
 	// Keys has the columns by which rows are looked up, upserted and deleted. The table then declares them as its key
 	// (property deltaskip.keys), and gets deletion vectors and automatic compaction, unless Properties turn them off.
 	// So a change costs about what it changes, however large the table gets. Some readers lack deletion vectors, such
-	// as to_pandas of delta-rs. The key is no constraint: an append may repeat it.
+	// as the default engine of delta-rs's to_pandas. The key is no constraint: an append may repeat it.
 	Keys []string
 }
 
@@ -61,6 +61,7 @@ const (
 //
 // Fields below a nullable struct, in an array or in a map become nullable, because Spark can't keep NOT NULL there. The
 // metadata of fields may declare defaults and generated columns. Ids and type changes of another table are dropped.
+// Names may have any characters, but see [CheckColumns].
 func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 	fields, err := schema.FromArrow(s)
 	if err != nil {
@@ -86,14 +87,8 @@ func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 	if err != nil {
 		return nil, err
 	}
-	mapped, err := mapColumns(fields, m.Configuration, 0)
-	if err != nil {
+	if err := mapColumns(fields, m.Configuration, 0); err != nil {
 		return nil, err
-	}
-	if !mapped {
-		if err := checkNames(fields); err != nil {
-			return nil, err
-		}
 	}
 	if m.SchemaString, err = schema.Format(fields); err != nil {
 		return nil, fmt.Errorf("definition: %w", err)
@@ -195,7 +190,7 @@ func spelledFeature(name string) string {
 	return name
 }
 
-// forbidden are the characters that names of columns can't have without column mapping.
+// forbidden are the characters that Spark rejects in names when it creates or alters a table without column mapping.
 const forbidden = " ,;{}()\n\t="
 
 func checkNames(fields []*schema.Field) error {

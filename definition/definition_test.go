@@ -45,8 +45,6 @@ func TestInvalidDefinitions(t *testing.T) {
 		o       Options
 		want    string
 	}{
-		{"`a b`:int", Options{}, "column `a b`: without column mapping"},
-		{"id:int,s:array<struct<`x=y`:int>>", Options{}, "column `x=y`"},
 		{"id:int", Options{PartitionBy: []string{"id"}}, "nothing would be left"},
 		{"id:int", Options{PartitionBy: []string{"p"}}, "column p: the schema has no such column"},
 		{"id:int,p:int", Options{PartitionBy: []string{"p", "P"}}, "P is there twice"},

@@ -17,19 +17,18 @@ const (
 )
 
 // mapColumns gives ids and physical names to the fields that are new, and updates the greatest id in the table's
-// properties. It returns false if the table has no column mapping. Then new fields lose what another table's mapping
-// said.
-func mapColumns(fields []*schema.Field, configuration map[string]string, greatest int) (mapped bool, err error) {
+// properties. If the table has no column mapping, new fields lose what another table's mapping said.
+func mapColumns(fields []*schema.Field, configuration map[string]string, greatest int) error {
 	switch mode := configuration[mappingMode]; strings.ToLower(mode) {
 	case "", "none":
 		walk(fields, func(f *schema.Field) { f.PhysicalName, f.ID = f.Name, 0 })
-		return false, nil
+		return nil
 	case "name", "id":
 	default:
-		return false, invalid("property %s is %q, which is none of none, name and id", mappingMode, mode)
+		return invalid("property %s is %q, which is none of none, name and id", mappingMode, mode)
 	}
 	number(fields, configuration, greatest, func(*schema.Field) string { return "col-" + uuid.NewString() })
-	return true, nil
+	return nil
 }
 
 // number gives fields the ids after greatest, and physical names.
