@@ -230,11 +230,12 @@ func TestTableFolder(t *testing.T) {
 		"delta.`/data/events`": "/data/events", "spark_catalog.delta.`file:/data/events`": "/data/events",
 		"file:/data/events": "/data/events", "file:///data/events": "/data/events",
 		"/data/events/_delta_log": "/data/events", "/data/events/_delta_log/00000000000000000012.json": "/data/events",
-		"file:///C:/data":                "C:/data",
-		"s3://bucket/events/_delta_log/": "s3://bucket/events", "./events": "./events",
+		"file:///my%20data": "/my data", "/a/_delta_logs/t": "/a/_delta_logs/t",
+		"s3://bucket/t/_delta_log?region=x": "s3://bucket/t?region=x",
+		"s3://bucket/events/_delta_log/":    "s3://bucket/events", "./events": "./events",
 		"default.events": "default.events", "_delta_log": "_delta_log",
 	} {
-		if got := base.TableFolder(name); got != want {
+		if got := filepath.ToSlash(base.TableFolder(name)); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}

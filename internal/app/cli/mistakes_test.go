@@ -76,8 +76,8 @@ func TestVacuumKeepsWhatTheRetentionKeeps(t *testing.T) {
 		}
 		age(name, d)
 	}
-	s.run("vacuum t", exitDone, "old data: deleted 1 file,")
+	s.run("vacuum t --yes", exitDone, "old data: deleted 1 file,")
 	s.run("alter t --set 'delta.deletedFileRetentionDuration=0 hours'", exitDone)
-	s.run("vacuum t", exitDone, "recent data: deleted 1 file,")
+	s.run("vacuum t --yes", exitDone, "recent data: deleted 1 file,")
 	s.run("read t --version 1", exitDone, "ann")
 }

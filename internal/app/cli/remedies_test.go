@@ -133,3 +133,27 @@ func TestCodeIsNeverBrokenInsideQuotes(t *testing.T) {
 		}
 	}
 }
+
+// The outcomes were measured with delta-rs 1.6.6 and 1.7.0. streamed_exec=False only helps before 1.7, and only if the
+// keys of the jobs are in different files.
+func TestRemediesForTwoMerges(t *testing.T) {
+	file := func(path string) string {
+		return `{"add":{"path":"` + path + `","partitionValues":{},"size":1,"modificationTime":1,"dataChange":true}}`
+	}
+	for _, tt := range []struct {
+		release, files string
+		unstreamed     bool
+	}{
+		{"1.6.6", file("a"), false},
+		{"1.6.6", lines(file("a"), file("b")), true},
+		{"1.7.0", lines(file("a"), file("b")), false},
+	} {
+		winner := lines(info("MERGE", `"engineInfo":"delta-rs:py-`+tt.release+`"`), testRemove("a"), file("new"))
+		table := writeTable(t, sites("", ""), tt.files, winner)
+		out, _, _ := deltaskip(t, "check", table,
+			"--read-version", "1", "--where", "t.id = s.id", "--alias", "t", "--json")
+		if strings.Contains(out, "streamed_exec") != tt.unstreamed || !strings.Contains(out, "rows of the same file") {
+			t.Errorf("%+v: %s", tt, out)
+		}
+	}
+}

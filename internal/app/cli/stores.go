@@ -3,10 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -33,8 +33,7 @@ var errLocalBuild = base.Usagef("this build opens local folders only; for S3, Go
 
 // OpenLocal opens the folder of a table.
 func OpenLocal(_ context.Context, dir string, follow []string) (base.Store, error) {
-	dir = strings.TrimPrefix(dir, "file://")
-	if strings.Contains(dir, "://") {
+	if localpath.IsRemote(dir) {
 		return nil, errLocalBuild
 	}
 	store, err := logstore.OpenLocal(dir, follow...)

@@ -1,15 +1,15 @@
 package clustering
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-json"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -49,7 +49,7 @@ func (m *measurer) explain(ctx context.Context) error {
 			return err
 		}
 		for _, c := range wanted[n] {
-			c.Reason = fmt.Sprintf("%s (as in %s)", whyUnbounded(c.Column, add), add.Path)
+			c.Reason = fmt.Sprintf("%s (as in %s)", m.whyUnbounded(c.Column, add), add.Path)
 		}
 		n++
 	}
@@ -69,7 +69,7 @@ func (m *measurer) notIndexed() string {
 }
 
 // whyUnbounded explains why a file has no bounds for a column.
-func whyUnbounded(c *schema.Column, add *action.Add) string {
+func (m *measurer) whyUnbounded(c *schema.Column, add *action.Add) string {
 	if c.Partition {
 		if _, there := add.PartitionValues[c.Physical[0]]; !there {
 			return "the partition value is missing"
@@ -79,8 +79,11 @@ func whyUnbounded(c *schema.Column, add *action.Add) string {
 	if add.Stats == "" {
 		return "the writer gathered no statistics"
 	}
-	if !json.Valid([]byte(add.Stats)) {
-		return "the statistics are not JSON"
+	if limit := cmp.Or(m.o.Stats.MaxStatsBytes, colstats.DefaultMaxStatsBytes); len(add.Stats) > limit {
+		return fmt.Sprintf("the statistics have %d bytes, and the limit MaxStatsBytes is %d", len(add.Stats), limit)
+	}
+	if _, err := jsonscan.Text([]byte(add.Stats)); err != nil {
+		return "the statistics are not JSON that can be read: " + err.Error()
 	}
 	stats := colstats.Statistics(add.Stats)
 	in := func(member string, column []string) bool {

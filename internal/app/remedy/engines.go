@@ -3,12 +3,10 @@ package remedy
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/app/exception"
-	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // one returns a list of one remedy.
@@ -21,7 +19,7 @@ func (s *situation) on(engine exception.Engine) []Remedy {
 	switch {
 	case s.optimizes && engine == exception.DeltaRS:
 		return one("This job only compacts files, so it can wait. Run it while no other job deletes or changes rows: " +
-			"delta-rs also counts those of other partitions.")
+			"before 1.7, delta-rs also counts those of other partitions.")
 	case s.optimizes:
 		return one("This job only compacts files, so it can wait. Run it while no other job changes the same files, " +
 			"for example on partitions that are complete.")
@@ -173,65 +171,4 @@ func (s *situation) onDatabricks() (list []Remedy) {
 		one("The table has what row-level concurrency needs, from Databricks Runtime 14.3 on. If the job runs on "+
 			"such a version, both jobs may change the same rows. Give each job its own keys, or run them one after "+
 			"the other.")...)
-}
-
-func (s *situation) onDeltaRS() []Remedy {
-	const compares = "delta-rs compares the condition with the minimum and maximum of each new file"
-	unstreamed := Remedy{
-		Text: "A merge that streams its source, as it does by default, doesn't know the source's keys. Otherwise it " +
-			"adds their range to its condition, so that jobs with other keys don't conflict. It then holds the " +
-			"source in memory:",
-		Python: "table.merge(source, predicate, streamed_exec=False, …)",
-	}
-	switch {
-	case s.Rearranged:
-		return one(compactAlone)
-	case s.Txn == nil && s.Conflict.Kind == conflict.ConcurrentAppend:
-		return []Remedy{unstreamed}
-	case s.Txn == nil:
-		return one("For an append, an overwrite without a predicate and a compaction, delta-rs counts every file as " +
-			"read. Repeat these on a conflict, or run them while no other job deletes or changes rows.")
-	case s.Conflict.Reason == conflict.WholeTableRead:
-		overwrite := Remedy{
-			Text: "The job reads the whole table, as a merge with when_not_matched_by_source does even if it has a " +
-				"filter. Overwrite with a predicate instead, which selects the job's rows.",
-		}
-		if i := slices.IndexFunc(s.filter.literals, func(c compared) bool { return len(c.values) > 0 }); i >= 0 {
-			overwrite.Python = fmt.Sprintf(`write_deltalake(table, rows, mode="overwrite", predicate=%s)`,
-				strconv.Quote(inStandardSQL(s.filter.literals[i]).sql()))
-		}
-		return []Remedy{overwrite}
-	}
-	var list []Remedy
-	if len(s.reads.keys) > 0 {
-		list = append(list, unstreamed)
-	}
-	if s.samePartition || slices.ContainsFunc(s.partitions, s.reads.restricts) {
-		return append(list,
-			one("Both jobs touch the same partition, and files whose ranges of values overlap. Give each job its own "+
-				"range, or run the jobs one after the other.")...)
-	}
-	if s.reads.hasConstants() {
-		return append(list,
-			one(compares+
-				". Write files that hold the rows of one job each, for example by partitions. Or run the jobs one "+
-				"after the other.")...)
-	}
-	text := compares + ", but only where it compares columns with literals. Add a comparison that tells the jobs apart"
-	if columns := slices.Concat(s.partitions, s.reads.keys); len(columns) > 0 {
-		text += fmt.Sprintf(", such as one of %s with the values that the job changes", s.alias+columns[0])
-	}
-	return append(list, one(text+".")...)
-}
-
-// inStandardSQL respells the strings of a comparison. Spark escapes a quote with a backslash, and others double it.
-func inStandardSQL(c compared) compared {
-	c.values = slices.Clone(c.values)
-	for i, v := range c.values {
-		e, _ := predicate.Parse(v, predicate.ParseOptions{}) // what isn't a string stays as it is
-		if literal, ok := e.(*predicate.Literal); ok && strings.ContainsAny(v[:1], `'"`) {
-			c.values[i] = "'" + strings.ReplaceAll(literal.Value.S, "'", "''") + "'"
-		}
-	}
-	return c
 }

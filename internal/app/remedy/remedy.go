@@ -31,6 +31,7 @@ const AllEngines = "all engines"
 type Job struct {
 	Conflict   *conflict.Conflict
 	Rearranged bool               // the winner only moved rows
+	Removed    int                // files that the winner removed; 0 if unknown
 	Engines    []exception.Engine // that the job may have run on
 	Message    *exception.Message // its error; nil if that is unknown
 

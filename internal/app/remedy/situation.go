@@ -19,11 +19,12 @@ import (
 // A situation is what the remedies for a conflict of data depend on.
 type situation struct {
 	Job
-	optimizes  bool     // the job only compacts files
-	alias      string   // of the table in the condition, with a dot; empty for none
-	partitions []string // as SQL
-	reads      condition
-	filter     condition // of Job.Filter
+	optimizes   bool     // the job only compacts files
+	replacedAll bool     // the winner removed every file of the table
+	alias       string   // of the table in the condition, with a dot; empty for none
+	partitions  []string // as SQL
+	reads       condition
+	filter      condition // of Job.Filter
 	// touched has the values of the first partition column in the files that the job read, as SQL; nil if unknown.
 	touched []string
 	// samePartition is set if the winner's file is in one of these partitions, so that naming them would not help.
@@ -78,6 +79,7 @@ func newSituation(ctx context.Context, job Job) *situation {
 	if job.Snapshot == nil {
 		return s
 	}
+	s.replacedAll = replacedAllFiles(ctx, job)
 	table, err := job.Snapshot.Table()
 	if err != nil {
 		return s

@@ -107,7 +107,8 @@ func eitherFault(outcome string) string {
 func checkBlocks(t *testing.T, r *rand.Rand, text string) string {
 	o := Options{IgnoreExtra: r.IntN(4) == 0, blockRows: 1, workers: 1, CSV: pick(r,
 		CSVOptions{}, CSVOptions{}, CSVOptions{}, CSVOptions{Trim: true}, CSVOptions{Verbatim: true},
-		CSVOptions{Null: new(pick(r, "", "NA", "1", "true"))}, CSVOptions{DecimalMark: pick[byte](r, '.', ',')})}
+		CSVOptions{Null: []string{pick(r, "", "NA", "1", "true"), pick(r, "", "-")}},
+		CSVOptions{DecimalMark: pick[byte](r, '.', ',')})}
 	o.MaxLineBytes = pick(r, 0, 0, 0, 100)
 	want := outcome(t, text, o)
 	o.blockRows, o.workers, o.readBytes = pick(r, 0, 2+r.IntN(30)), 1+r.IntN(4), pick(r, 0, 1+r.IntN(100))

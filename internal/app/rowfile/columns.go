@@ -116,26 +116,28 @@ func (c *columns) schema() (*arrow.Schema, error) {
 	if c.json != nil {
 		fromJSON = namesOf(c.json.Schema())
 	}
+	var unclear unclearTypes
 	fields := make([]arrow.Field, len(c.list))
 	for i, found := range c.list {
 		if f, ok := fromJSON.find(found.Name); ok && found.inJSON {
 			found.Type = f.Type // a struct may have got more fields
 		}
-		t, err := found.decide(c.o)
-		if err != nil && !c.o.IgnoreExtra {
-			return nil, err
-		}
-		if err != nil { // the caller will most likely skip the column
+		t, reason := found.decide(c.o)
+		if reason != nil {
+			unclear = append(unclear, *reason)
 			t = arrow.BinaryTypes.String
 		}
 		fields[i] = found.Field
 		fields[i].Type = t
 	}
+	if len(unclear) > 0 && !c.o.IgnoreExtra { // otherwise the caller will most likely skip these columns
+		return nil, unclear
+	}
 	return arrow.NewSchema(fields, nil), nil
 }
 
 // decide returns the type of the column, once all sources have been seen.
-func (c *column) decide(o *Options) (arrow.DataType, error) {
+func (c *column) decide(o *Options) (arrow.DataType, *unclearType) {
 	id := c.Type.ID()
 	switch {
 	case c.guess == nil && id == arrow.NULL:
@@ -152,9 +154,9 @@ func (c *column) decide(o *Options) (arrow.DataType, error) {
 	if c.guess.counts[code] == 0 && arrow.IsFloating(id) {
 		changed = longFraction
 	}
-	if c.guess.counts[changed] > 0 && (arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)) {
+	if c.guess.counts[changed] > 0 && isNumber(c.Type) {
 		const advice = "other files have numbers, so write all values alike"
-		return nil, unclearType(c.Name, c.guess.examples[changed], advice)
+		return nil, &unclearType{c.Name, c.guess.examples[changed], advice}
 	}
 	return c.Type, nil
 }

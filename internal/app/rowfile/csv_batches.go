@@ -19,6 +19,7 @@ func (d *csvDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error)
 	if err := d.readHeader(known); err != nil {
 		return err
 	}
+	d.prepareDateOrders(known)
 	first, err := d.newBuilder(known)
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 	var fields []arrow.Field
 	for i, name := range d.header {
 		if f, ok := known.find(name); ok {
-			c := &csvColumn{f, i, isText(f.Type), 0, d.values.rewriter(f.Type)}
+			c := &csvColumn{f, i, isText(f.Type), 0, d.dialectOf(i).rewriter(f.Type)}
 			fields = append(fields, f)
 			b.columns = append(b.columns, c)
 			b.byField[i] = c
@@ -109,12 +110,12 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 
 // takesPlain reports whether PutPlain may read the values of a type.
 func (d *csvDecoder) takesPlain(t arrow.DataType) bool {
-	switch id, null := t.ID(), d.o.CSV.Null; {
+	switch id, nulls := t.ID(), strings.Join(d.o.CSV.Null, ""); {
 	case strings.IndexByte(delimiters, d.delimiter) < 0: // it may be part of a number or a time
 		return false
 	case id == arrow.STRING:
-		return !d.trim && (null == nil || *null == "")
-	case null != nil && (strings.ContainsAny(*null, "0123456789") || id == arrow.BOOL):
+		return !d.trim && nulls == ""
+	case nulls != "" && (strings.ContainsAny(nulls, "0123456789") || id == arrow.BOOL):
 		return false
 	case arrow.IsFloating(id), arrow.IsDecimal(id):
 		return d.values.pointIsDecimal()
@@ -153,6 +154,11 @@ func (d *csvDecoder) rewritten(c *csvColumn, f field) (value string, null bool, 
 	return value, false, err
 }
 
+// needsZerosNote reports whether a value is the first of its column to lose leading zeros.
+func (d *csvDecoder) needsZerosNote(c *csvColumn, value string) bool {
+	return hasLeadingZero(value) && isNumber(c.Type) && !d.noted[c.Name]
+}
+
 // addRow adds the current record.
 func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
 	for i, c := range b.columns {
@@ -161,12 +167,15 @@ func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
 			if b.texts[i], b.nulls[i], err = d.rewritten(c, f); err != nil {
 				return err
 			}
+			if !b.nulls[i] && d.needsZerosNote(c, b.texts[i]) {
+				d.noteOn(c.Name, zerosNote(c.Name, b.texts[i]))
+			}
 			continue
 		}
 		b.texts[i], b.nulls[i] = d.textValue(f)
 		if d.keepsSpaces(f) {
 			d.note(spacesNote)
-		} else if f == (field{"", true}) && d.o.CSV.Null == nil && d.quotesNumbers() {
+		} else if f == (field{"", true}) && len(d.o.CSV.Null) == 0 && d.quotesNumbers() {
 			d.note(emptyNote)
 		}
 	}
@@ -176,8 +185,8 @@ func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
 	}
 	bad := &records.LineError{Line: int64(d.line), Column: fault.Column, Reason: fault.Reason}
 	for i, c := range b.columns {
-		if schema.QuoteName(c.Name) == bad.Column && advice(b.texts[i], c.Type) != "" {
-			bad.Reason += ": " + advice(b.texts[i], c.Type)
+		if advice := d.o.advice(b.texts[i], c.Type); advice != "" && schema.QuoteName(c.Name) == bad.Column {
+			bad.Reason += ": " + advice
 		}
 	}
 	return lineError(bad)

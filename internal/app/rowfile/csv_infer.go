@@ -2,6 +2,7 @@ package rowfile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -15,7 +16,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A kind is what a text in CSV looks like.
@@ -29,12 +29,14 @@ const (
 	date
 	localTime
 	instant
-	localNumber // the first kind that has no type: a number that needs an option, or can't be read
-	localDate
-	missing      // n/a and the like
-	longFraction // a fraction that a double would change
-	code         // digits that a number would change: 007, or too many
-	freeText     // all else
+	localNumber   // the first kind that has no type: a number that needs an option, or can't be read
+	ambiguousDate // it may begin with the day or the month
+	reversedDate  // day and month are in another order than in the rest of its column
+	localDate     // a date in a form that isn't read
+	missing       // n/a and the like
+	longFraction  // a fraction that a double would change
+	code          // digits that a number would change: 007, or too many
+	freeText      // all else
 	kinds
 )
 
@@ -122,7 +124,12 @@ func (d *dialect) classifyAny(text string) kind {
 			return classifyNumber(plain, n)
 		}
 	}
-	if iso, err := d.time(text); err == nil {
+	switch iso, err := d.time(text); {
+	case errors.Is(err, errDateOrder):
+		return ambiguousDate
+	case err != nil:
+		return reversedDate
+	default:
 		if _, err := time.Parse(time.DateOnly, iso); err == nil {
 			return date
 		}
@@ -181,14 +188,16 @@ func survivesDouble(text string, n number) bool {
 type guess struct {
 	values   int
 	counts   [kinds]int
-	examples [kinds]string // the first of each kind, with its place
-	isText   atomic.Bool   // there is enough text, so further values don't count
+	examples [kinds]example // the first of each kind
+	markers  []string       // the first few distinct values of the kind missing
+	isText   atomic.Bool    // there is enough text, so further values don't count
 }
 
 func (d *csvDecoder) describe(c *columns) error {
 	if err := d.readHeader(c.known); err != nil {
 		return err
 	}
+	d.prepareDateOrders(c.known)
 	guesses := make([]*guess, len(d.header))
 	open := false
 	for i, name := range d.header {
@@ -225,6 +234,10 @@ func (d *csvDecoder) describe(c *columns) error {
 
 // see adds all rows to the guesses, which are parallel to the header and may be nil. Notes come when the rows are read.
 func (d *csvDecoder) see(guesses []*guess) error {
+	dialects := make([]*dialect, len(guesses))
+	for i := range dialects {
+		dialects[i] = d.dialectOf(i)
+	}
 	for {
 		before := d.text
 		if more, err := d.nextRow(false); !more {
@@ -240,7 +253,7 @@ func (d *csvDecoder) see(guesses []*guess) error {
 				if !allValid && !utf8.ValidString(text) {
 					return fmt.Errorf("line %d: %.60q is not UTF-8: %s", d.line, text, encodingAdvice)
 				}
-				g.see(text, d)
+				g.see(text, dialects[i], d)
 			}
 			d.seenBytes += g.sizeOf(text)
 		}
@@ -250,15 +263,25 @@ func (d *csvDecoder) see(guesses []*guess) error {
 // enoughText is the number of values of one kind without a type after which a column counts as text.
 const enoughText = 100
 
-func (g *guess) see(text string, d *csvDecoder) {
+func (g *guess) see(text string, values *dialect, d *csvDecoder) {
 	if g.isText.Load() {
 		return
 	}
-	if k := d.values.classify(text); g.count(k) {
-		g.examples[k] = fmt.Sprintf("%s has %.60q in line %d", d.name, text, d.line)
+	k := values.classify(text)
+	if g.count(k) {
+		g.examples[k] = example{strings.Clone(text), d.name, d.line}
+	}
+	if k == missing {
+		g.addMarker(text)
 	}
 	if g.counts[freeText] == enoughText {
 		g.isText.Store(true)
+	}
+}
+
+func (g *guess) addMarker(text string) {
+	if len(g.markers) < maxListed && !slices.Contains(g.markers, text) {
+		g.markers = append(g.markers, strings.Clone(text))
 	}
 }
 
@@ -296,6 +319,9 @@ func addGuesses(guesses, block []*guess) bool {
 			continue
 		}
 		g.values += block[i].values
+		for _, text := range block[i].markers {
+			g.addMarker(text)
+		}
 		for k, n := range block[i].counts {
 			g.counts[k] = g.counts[k] + n
 			g.examples[k] = cmp.Or(g.examples[k], block[i].examples[k])
@@ -315,10 +341,15 @@ func (g *guess) only(allowed ...kind) bool {
 
 // decide returns a type that fits all values. It fails for a column that would be text only because its numbers or
 // dates need an option.
-func (g *guess) decide(name string, o *Options) (arrow.DataType, error) {
-	refuse := func(k kind, advice string) (arrow.DataType, error) {
-		return nil, unclearType(name, g.examples[k], advice)
+func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
+	refuse := func(k kind, advice string) (arrow.DataType, *unclearType) {
+		if k != missing && len(g.markers) > 0 {
+			advice += fmt.Sprintf("; %s: %s", g.examples[missing], nullAdvice(g.markers...))
+		}
+		return nil, &unclearType{name, g.examples[k], advice}
 	}
+	onlyNumbers := g.only(integer, bigInteger, fraction, localNumber, missing)
+	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, missing)
 	switch {
 	case g.only(missing): // also a column without values
 	case g.only(boolean):
@@ -335,13 +366,18 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, error) {
 		return &arrow.TimestampType{Unit: arrow.Microsecond}, nil
 	case g.only(date, localTime, instant):
 		return refuse(instant, "other values have no time zone, so add --zone")
-	case g.counts[localNumber] > 0 && g.only(integer, bigInteger, fraction, localNumber, missing):
-		return refuse(localNumber, "write plain numbers, add --decimal-mark")
-	case g.counts[localDate] > 0 && g.only(date, localTime, instant, localDate, missing):
-		return refuse(localDate, "write dates as 2026-01-31, add --date-order")
-	case g.counts[missing] > 0 && (g.only(integer, bigInteger, fraction, missing) || g.only(boolean, missing) ||
-		g.only(date, localTime, instant, missing)):
-		return refuse(missing, "if that means NULL, add --null")
+	case g.counts[localNumber] > 0 && onlyNumbers:
+		return refuse(localNumber, cmp.Or(o.decimalMarkAdvice(g.examples[localNumber].text), "write plain numbers"))
+	case g.counts[localDate] > 0 && onlyDates:
+		return refuse(localDate, "write dates as 2026-01-31")
+	case g.counts[reversedDate] > 0 && onlyDates && o.CSV.DateOrder != "":
+		return refuse(reversedDate, "that is no date in the order "+o.CSV.DateOrder+", so correct one of them")
+	case g.counts[reversedDate] > 0 && onlyDates:
+		return refuse(reversedDate, "earlier dates have day and month in the other order, so write all alike")
+	case g.counts[ambiguousDate] > 0 && onlyDates:
+		return refuse(ambiguousDate, dateOrderAdvice)
+	case g.counts[missing] > 0 && (onlyNumbers || g.only(boolean, missing) || onlyDates):
+		return refuse(missing, nullAdvice(g.markers...))
 	case g.counts[longFraction] > 0 && g.only(integer, bigInteger, fraction, longFraction):
 		o.Note(fmt.Sprintf("Column %s is a string, because %s, which a double would round. "+
 			"For numbers, give a decimal type or double with --schema.", name, g.examples[longFraction]))
@@ -349,10 +385,4 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, error) {
 		o.Note(fmt.Sprintf("Column %s is a string, because %s.", name, g.examples[freeText]))
 	}
 	return arrow.BinaryTypes.String, nil
-}
-
-// unclearType is the error for a column whose values have two readings.
-func unclearType(name, example, advice string) error {
-	return fmt.Errorf("the type of column %s is unclear: %s: %s, or give the type, such as --schema '%s string'",
-		name, example, advice, schema.QuoteName(name))
 }

@@ -69,10 +69,10 @@ func (d *csvDecoder) putField(b *csvBuilder, c *csvColumn, f field) bool {
 	case c == nil:
 		return d.o.IgnoreExtra || f.blank()
 	case c.isText:
-		return (!d.keepsSpaces(f) || d.noted(spacesNote)) && b.Put(d.textValue(f))
+		return (!d.keepsSpaces(f) || d.noted[spacesNote]) && b.Put(d.textValue(f))
 	}
 	value, null, err := d.rewritten(c, f)
-	return err == nil && b.Put(value, null)
+	return err == nil && (null || !d.needsZerosNote(c, value)) && b.Put(value, null)
 }
 
 // isOrdinary reports whether the next record has values, isn't a row of totals, and needs no note about "".
@@ -84,7 +84,7 @@ func (d *csvDecoder) isOrdinary(record string, hasEmpty bool) bool {
 			return false
 		}
 	}
-	if hasEmpty && record[skipSpaces(record, 0)] == '"' && d.o.CSV.Null == nil && !d.noted(emptyNote) {
+	if hasEmpty && record[skipSpaces(record, 0)] == '"' && len(d.o.CSV.Null) == 0 && !d.noted[emptyNote] {
 		_, err := d.split()
 		return err == nil && !d.quotesNumbers()
 	}

@@ -10,13 +10,13 @@ import (
 
 // CSVOptions describe CSV that can't be read without them. The zero value reads a header and rows as RFC 4180 has them.
 type CSVOptions struct {
-	Delimiter   byte    // 0 means that the header decides among comma, semicolon, tab and |
-	SkipLines   int     // above the header
-	NoHeader    bool    // the rows have the columns of the schema, in its order
-	Null        *string // text that means NULL, besides an empty field without quotes; "" also means ""
-	DecimalMark byte    // '.' or ','; if it is set, digits may be in groups of three
-	DateOrder   string  // "dmy" or "mdy", for dates that end with the year
-	Trim        bool    // drop the spaces around text without quotes
+	Delimiter   byte     // 0 means that the header decides among comma, semicolon, tab and |
+	SkipLines   int      // above the header
+	NoHeader    bool     // the rows have the columns of the schema, in its order
+	Null        []string // texts that mean NULL, besides an empty field without quotes; "" also means ""
+	DecimalMark byte     // '.' or ','; if it is set, digits may be in groups of three
+	DateOrder   string   // "dmy" or "mdy", for dates that end with the year; "" means that each column decides
+	Trim        bool     // drop the spaces around text without quotes
 	// Verbatim takes the file as it is: it keeps the guards of formulas, rows without values and a row of totals.
 	Verbatim bool
 }
@@ -31,16 +31,21 @@ type csvDecoder struct {
 	header []string
 	trim   bool
 
-	notes     []note // the first of each text
-	totals    int    // number of rows that look like totals
-	lastTotal int    // line of the last row if it is one of them, or else 0; -1 before the first row
-	seenBytes int64  // about the memory of the values whose types were guessed
+	readAgain  func(use func(*csvDecoder) error) error // reads the source from its start; nil for a pipe
+	dateOrders func() map[int]dateEvidence             // see prepareDateOrders
+
+	notes     []note          // the first of each topic
+	noted     map[string]bool // their topics
+	totals    int             // number of rows that look like totals
+	lastTotal int             // line of the last row if it is one of them, or else 0; -1 before the first row
+	seenBytes int64           // about the memory of the values whose types were guessed
 }
 
 // A note is the rest of a sentence about a line.
 type note struct {
-	line int
-	text string
+	line  int
+	topic string
+	text  string
 }
 
 const (
@@ -52,6 +57,7 @@ func newCSVDecoder(r reading, in io.Reader, name string, o *Options) *csvDecoder
 	return &csvDecoder{
 		splitter: splitter{in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter}, reading: r, name: name, o: o,
 		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder}, trim: o.CSV.Trim,
+		noted: map[string]bool{},
 	}
 }
 
@@ -76,6 +82,7 @@ func (d *csvDecoder) decoderOf(b *block) *csvDecoder {
 	}
 	return &csvDecoder{
 		splitter: s, name: d.name, o: d.o, values: d.values, header: d.header, trim: d.trim, lastTotal: -1,
+		dateOrders: d.dateOrders, noted: map[string]bool{},
 	}
 }
 
@@ -99,21 +106,21 @@ func (d *csvDecoder) addTotals(rows *csvDecoder, b *block) error {
 }
 
 // note records something about the current line, unless an earlier line had the same.
-func (d *csvDecoder) note(text string) {
-	if !d.noted(text) {
-		d.notes = append(d.notes, note{d.line, text})
-	}
-}
+func (d *csvDecoder) note(text string) { d.noteOn(text, text) }
 
-func (d *csvDecoder) noted(text string) bool {
-	return slices.ContainsFunc(d.notes, func(n note) bool { return n.text == text })
+// noteOn is like note for texts that vary. It records only the first on a topic.
+func (d *csvDecoder) noteOn(topic, text string) {
+	if !d.noted[topic] {
+		d.noted[topic] = true
+		d.notes = append(d.notes, note{d.line, topic, text})
+	}
 }
 
 // report passes on the notes of a block that no earlier block had.
 func (d *csvDecoder) report(notes []note) {
 	for _, n := range notes {
-		if !d.noted(n.text) {
-			d.notes = append(d.notes, n)
+		if !d.noted[n.topic] {
+			d.noted[n.topic] = true
 			d.o.Note(fmt.Sprintf("%s: line %d %s", d.name, n.line, n.text))
 		}
 	}
@@ -179,20 +186,19 @@ func (d *csvDecoder) checkFields() error {
 // value returns a field of a column that isn't text. Spaces and quotes make no difference there.
 func (d *csvDecoder) value(f field) (text string, null bool) {
 	text = trimSpace(f.text)
-	return text, text == "" || d.o.CSV.Null != nil && text == *d.o.CSV.Null
+	return text, text == "" || slices.Contains(d.o.CSV.Null, text)
 }
 
 // textValue returns a field of a column of strings or bytes.
 func (d *csvDecoder) textValue(f field) (text string, null bool) {
-	marker := d.o.CSV.Null
 	if f.quoted {
-		return d.unguard(f), f.text == "" && marker != nil && *marker == ""
+		return d.unguard(f), f.text == "" && slices.Contains(d.o.CSV.Null, "")
 	}
 	text = f.text
 	if d.trim {
 		text = trimSpace(text)
 	}
-	return text, text == "" || marker != nil && text == *marker
+	return text, text == "" || slices.Contains(d.o.CSV.Null, text)
 }
 
 // keepsSpaces reports whether textValue keeps spaces around a field without quotes.

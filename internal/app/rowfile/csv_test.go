@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/csv"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -82,7 +83,7 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 					(err == nil || !strings.Contains(err.Error(), tt.refusal)) {
 					t.Errorf("infer=%t: got %v, want %s", infer, err, tt.refusal)
 				}
-				if tt.refusal != "" && tt.o.Encoding == nil && tt.o.CSV == (CSVOptions{}) {
+				if tt.refusal != "" && tt.o.Encoding == nil && reflect.ValueOf(tt.o.CSV).IsZero() {
 					continue
 				}
 				want := cleanRows
@@ -125,9 +126,9 @@ func TestCSVValues(t *testing.T) {
 		{typ: "string", text: " a ", want: `" a "`},
 		{typ: "string", text: " a ", want: `"a"`, o: Options{CSV: CSVOptions{Trim: true}}},
 		{typ: "string", text: `5" disk`, want: `"5\" disk"`},
-		{typ: "string", text: "NA", want: "null", o: Options{CSV: CSVOptions{Null: new("NA")}}},
-		{typ: "string", text: `"NA"`, want: `"NA"`, o: Options{CSV: CSVOptions{Null: new("NA")}}},
-		{typ: "string", text: `""`, want: "null", o: Options{CSV: CSVOptions{Null: new("")}}},
+		{typ: "string", text: "NA", want: "null", o: Options{CSV: CSVOptions{Null: []string{"NA"}}}},
+		{typ: "string", text: `"NA"`, want: `"NA"`, o: Options{CSV: CSVOptions{Null: []string{"NA"}}}},
+		{typ: "string", text: `""`, want: "null", o: Options{CSV: CSVOptions{Null: []string{""}}}},
 		{typ: "string", text: `"'=1"`, want: `"'=1"`, o: Options{CSV: CSVOptions{Verbatim: true}}},
 		{typ: "string", text: "\"x\n2,y\n3,\"z\"", want: "line 2: the quote of field 2 ends in a later line"},
 		{typ: "string", text: strings.Repeat("x", 100), want: "--limit MaxLineBytes=N", o: Options{MaxLineBytes: 64}},

@@ -14,9 +14,13 @@ import (
 // A dialect rewrites values as people write them into the forms that package records reads. It returns other text as it
 // is. Each of its errors is the rest of a sentence about the text.
 type dialect struct {
-	decimalMark   byte // 0 if the user gave none
-	pointMayGroup bool // the file may come from a country that writes a thousand as 1.000
-	dateOrder     string
+	decimalMark   byte   // 0 if the user gave none
+	pointMayGroup bool   // the file may come from a country that writes a thousand as 1.000
+	dateOrder     string // "" if the user gave none
+
+	// columnOrder returns the order that the dates of a column show. It is nil for text outside a column, such as a
+	// header, where 6/28/2019 is a name.
+	columnOrder func() dateEvidence
 }
 
 // pointIsDecimal reports whether the point in a number such as 1.234 always comes before its fraction.
@@ -137,66 +141,43 @@ func (d *dialect) integer(text string) (string, error) {
 	return strings.TrimSuffix(plain, ".000"), err
 }
 
-// typedTime matches a date in digits, and perhaps a time, in the forms that spreadsheets save.
-var typedTime = regexp.MustCompile(
-	`^(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?)(?:,?[ T](\d\d?)(:[\d:.]+)(?:\pZ?((?i)[ap]m))?(.*))?$`)
-
-// time rewrites a date or a timestamp as ISO 8601 has it.
-func (d *dialect) time(text string) (string, error) {
-	if n := len(text); n >= 10 && text[4] == '-' && text[7] == '-' &&
-		(n == 10 || n > 13 && text[13] == ':' && !strings.ContainsAny(text[n-1:], "mM")) {
-		return text, nil
-	}
-	m := typedTime.FindStringSubmatch(text)
-	if m == nil || (len(m[1]) == 4) == (len(m[3]) == 4) {
-		return text, nil
-	}
-	year := m[1]
-	month := m[2]
-	day := m[3]
-	switch {
-	case len(year) == 4:
-	case d.dateOrder == "dmy":
-		year, day = day, year
-	case d.dateOrder == "mdy":
-		year = m[3]
-		month = m[1]
-		day = m[2]
-	default:
-		return "", errors.New("may begin with the day or the month: add --date-order dmy or --date-order mdy")
-	}
-	date := fmt.Sprintf("%s-%02s-%02s", year, month, day)
-	if m[4] == "" {
-		return date, nil
-	}
-	hour, _ := strconv.Atoi(m[4]) // it has one or two digits
-	if m[6] != "" {
-		if hour < 1 || hour > 12 {
-			return text, nil
-		}
-		hour %= 12
-		if strings.EqualFold(m[6], "pm") {
-			hour += 12
-		}
-	}
-	return fmt.Sprintf("%sT%02d%s%s", date, hour, m[5], m[7]), nil
+func isNumber(t arrow.DataType) bool {
+	return arrow.IsInteger(t.ID()) || arrow.IsFloating(t.ID()) || arrow.IsDecimal(t.ID())
 }
 
 const encodingAdvice = "give the encoding, such as --encoding windows-1252 or --encoding utf-16le"
 
 // advice returns the flag that may help with a text that is no value of a type, or "".
-func advice(text string, t arrow.DataType) string {
-	switch id := t.ID(); {
+func (o *Options) advice(text string, t arrow.DataType) string {
+	switch {
 	case !utf8.ValidString(text):
 		return encodingAdvice
 	case isText(t):
 	case missingValue.MatchString(text):
-		return fmt.Sprintf("if it means NULL, add --null '%s'", text)
-	case arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id):
-		if _, ok := splitNumber(groupMarks.ReplaceAllString(strings.ReplaceAll(text, ".", ""), "")); ok &&
-			groupMarks.MatchString(text) {
-			return "for a decimal comma or groups of digits, add --decimal-mark , or --decimal-mark ."
-		}
+		return nullAdvice(text)
+	case isNumber(t) && groupMarks.MatchString(text):
+		return o.decimalMarkAdvice(text)
 	}
 	return ""
+}
+
+// nullAdvice returns the flags with which some texts are NULL.
+func nullAdvice(texts ...string) string {
+	return "if that means NULL, add --null '" + strings.Join(texts, "' --null '") + "'"
+}
+
+// decimalMarkAdvice returns the flags with which a text is a number, or "".
+func (o *Options) decimalMarkAdvice(text string) string {
+	var flags []string
+	for _, mark := range []byte(",.") {
+		with := dialect{decimalMark: mark}
+		plain, _ := with.number(text) // it is empty after an error
+		if _, ok := splitNumber(plain); ok {
+			flags = append(flags, fmt.Sprintf("--decimal-mark '%c'", mark))
+		}
+	}
+	if len(flags) == 0 || o.CSV.DecimalMark != 0 {
+		return ""
+	}
+	return "add " + strings.Join(flags, " or ")
 }

@@ -8,14 +8,16 @@
 // takes one of two paths: csv_quick.go adds ordinary rows in one pass, and leaves all others to csv_batches.go.
 // A block from a pipe also ends after a second (impatient.go), so rows and errors don't wait for a slow writer.
 //
+// A JSON array becomes JSON lines as it is read (json_array.go).
+//
 // A file below folders such as site=oslo gets their values as columns (folders.go).
 //
 // Errors and notes name the flags of the command that help.
 //
 // Invariants:
 //
-//  1. A value is read exactly or refused. Text that has two readings, such as 01/02/2026, needs an option. A
-//     type that was inferred changes no value.
+//  1. A value is read exactly or refused. Text that has two readings, such as 01/02/2026, needs an option,
+//     unless another date in its column and file has only one. A type that was inferred changes no value.
 //  2. Input that was cut off is an error, wherever its format shows the cut.
 //  3. Rows that were written in any format but Table are read back equal. NULL and the empty string stay apart.
 //  4. Text stays text: no CSV field begins a formula, and no cell of a table has a control character.

@@ -125,7 +125,7 @@ func (c *columns) addFolders(inputs []*input) {
 				spellings[value{found, number}] = v.Text
 			}
 			if found.guess.count(k) {
-				found.guess.examples[k] = fmt.Sprintf("a folder of %s has %.60q", in.Name, v.Text)
+				found.guess.examples[k] = example{text: v.Text, source: "a folder of " + in.Name}
 			}
 		}
 	}

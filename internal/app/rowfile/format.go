@@ -66,9 +66,24 @@ const (
 
 func begins(head []byte, magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
 
-// detect returns the format of input that begins with head.
-func detect(head []byte) (Format, error) {
-	text := bytes.TrimLeft(head, "\ufeff\xff\xfe\x00 \t\r\n") // byte order marks, and the zeros of UTF-16
+// textOf returns the start of a text without byte order marks, leading white space, and the zeros of UTF-16.
+func textOf(head []byte) []byte {
+	return bytes.TrimLeft(bytes.ReplaceAll(head, []byte{0}, nil), "\ufeff\xff\xfe \t\r\n")
+}
+
+// namedJSON reports whether the name of a file, which may be compressed, stands for JSON.
+func namedJSON(name string) bool {
+	return ByExtension(strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst")) == JSONL
+}
+
+var (
+	arrayOfObjects = regexp.MustCompile(`^\[\s*(?:\{|\]\s*$)`) // unlike a header such as [id],[name]
+	laterObject    = regexp.MustCompile(`\n[\s\[]*\{\s*"[^"\n]+"\s*:`)
+)
+
+// detect returns the format of input that begins with head. The name only keeps malformed JSON from being read as CSV.
+func detect(head []byte, name string) (Format, error) {
+	text := textOf(head)
 	switch {
 	case begins(head, parquetMagic) && bytes.ContainsAny(head, "\x00\x15"): // Thrift follows, and no name of a column
 		return Parquet, nil
@@ -76,12 +91,14 @@ func detect(head []byte) (Format, error) {
 		return Arrow, nil
 	case begins(head, "PK\x03\x04"), begins(head, "\xd0\xcf\x11\xe0"):
 		return "", errors.New("it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive")
-	case begins(text, "{"):
+	case begins(text, "{"), arrayOfObjects.Match(text):
 		return JSONL, nil
-	case begins(text, "[") && begins(bytes.TrimLeft(text[1:], "\x00 \t\r\n"), "{"):
-		return "", errors.New("it is a JSON array, and rows must be JSON lines: convert it with jq -c '.[]'")
 	case begins(text, "```"):
 		return "", errors.New("line 1 is a Markdown code fence: remove the lines with ```")
+	case namedJSON(name) && laterObject.Match(text):
+		return "", errors.New("line 1 is not JSON: remove the text before the first object")
+	case namedJSON(name) && begins(text, "["):
+		return JSONL, nil
 	case tableRule.Match(head):
 		return "", errors.New("it is a table for people: add --format arrow to the deltaskip read that wrote it, " +
 			"or --format csv here if it is CSV")

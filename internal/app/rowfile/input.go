@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"reflect"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -76,9 +77,16 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	}
 	format := cmp.Or(in.o.Format, in.Format)
 	if format == "" {
-		if format, err = detect(head); err != nil {
+		if format, err = detect(head, in.Name); err != nil {
 			return err
 		}
+		if format == CSV && (namedJSON(in.Name) || laterObject.Match(textOf(head))) {
+			in.o.Note(in.Name + " is read as CSV, because line 1 is not JSON. If it has JSON, remove the text before " +
+				"the first object.")
+		}
+	}
+	if format != CSV && !reflect.ValueOf(in.o.CSV).IsZero() {
+		in.o.Note("The flags for CSV have no effect on input in the format " + string(format) + ".")
 	}
 	needsWhole := format == Parquet || format == Arrow && begins(head, arrowFileMagic) // their index is at the end
 	if needsWhole && c.whole == nil {
@@ -108,9 +116,27 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	defer mem.Close()
 	o.Allocator = mem
 	if format == JSONL {
-		return cutOff(use(&jsonDecoder{pass, in.text(c), &o}))
+		d := &jsonDecoder{reading: pass, name: in.Name, o: &o, isArray: begins(textOf(head), "[")}
+		d.in = in.text(c)
+		if d.isArray {
+			d.in = newArrayReader(d.in, o.MaxLineBytes)
+		}
+		return cutOff(use(d))
 	}
-	return cutOff(use(newCSVDecoder(pass, in.text(c), in.Name, &o)))
+	d := newCSVDecoder(pass, in.text(c), in.Name, &o)
+	if !pass.isPipe {
+		d.readAgain = func(use func(*csvDecoder) error) error { return in.readCSVQuietly(ctx, use) }
+	}
+	return cutOff(use(d))
+}
+
+// readCSVQuietly reads a file or a kept pipe during another pass over it, and reports no progress.
+func (in *input) readCSVQuietly(ctx context.Context, use func(*csvDecoder) error) error {
+	o := *in.o
+	o.Format = CSV
+	o.Progress = func(int) {}
+	quiet := &input{Source: in.Source, o: &o, spool: in.spool}
+	return quiet.read(ctx, false, func(d decoder) error { return use(d.(*csvDecoder)) })
 }
 
 var errEmpty = errors.New("it is empty: the program that wrote it may have failed")

@@ -15,13 +15,16 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/records"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A jsonDecoder reads JSON lines.
 type jsonDecoder struct {
 	reading
-	in io.Reader
-	o  *Options
+	name    string
+	in      io.Reader
+	isArray bool // the lines are the elements of an array
+	o       *Options
 }
 
 // records returns the options for package records.
@@ -53,6 +56,17 @@ func lineError(err error) error {
 	return err
 }
 
+// explain is like lineError, but counts the elements of an array instead of lines.
+func (d *jsonDecoder) explain(err error) error {
+	if bad, ok := errors.AsType[arrayError](err); ok {
+		return bad
+	}
+	if _, ok := errors.AsType[*records.LineError](err); ok && d.isArray {
+		return errors.New(strings.Replace(lineError(err).Error(), "line", "element", 1))
+	}
+	return lineError(err)
+}
+
 func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
 	if !d.o.IgnoreExtra {
 		return d.decodeFrom(d.in, s, emit)
@@ -77,14 +91,29 @@ func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.
 	}
 	builders := sync.Pool{New: func() any { b, _ := records.NewJSONBuilder(s, o); return b }} // it has succeeded once
 	builders.Put(first)
+	known := namesOf(s)
+	noted := map[string]bool{} // columns
 	var parse func(*block) part
 	parse = func(from *block) (p part) {
 		b := builders.Get().(*records.JSONBuilder)
+		text := from.text
 		err := addLines(b, from)
 		if bad, ok := errors.AsType[*records.LineError](err); ok && bad.Line == 1 { // ReadJSON also detects UTF-16
 			err = cmp.Or(each(records.ReadJSON(strings.NewReader(from.text), s, o), nil), err)
 		}
-		p.settle = func() error { return lineError(err) }
+		var padded []paddedNumber
+		if err == nil {
+			padded = findPadded(text[:len(text)-len(from.text)], known)
+		}
+		p.settle = func() error {
+			for _, v := range padded {
+				if !noted[v.column] {
+					noted[v.column] = true
+					d.o.Note(d.name + " " + zerosNote(v.column, v.text))
+				}
+			}
+			return d.explain(err)
+		}
 		if err != nil {
 			return p
 		}
@@ -187,7 +216,8 @@ func (d *jsonDecoder) describe(c *columns) error {
 	keys := &keyCounter{counts: map[string]*int{}}
 	sizes := &sizeWatcher{builder: b, columns: c}
 	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {
-		return cmp.Or(sizes.err, lineError(err))
+		adviseVariant(err, c.known)
+		return cmp.Or(sizes.err, d.explain(err))
 	}
 	keys.countLine(keys.rest)
 	for _, name := range keys.names {
@@ -197,6 +227,18 @@ func (d *jsonDecoder) describe(c *columns) error {
 		c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true}).inJSON = true
 	}
 	return nil
+}
+
+// adviseVariant adds the remedy to an error about a new column whose values have different types.
+func adviseVariant(err error, known names) {
+	bad, ok := errors.AsType[*records.LineError](err)
+	if !ok || bad.Column == "" || !strings.HasPrefix(bad.Reason, "expected ") {
+		return
+	}
+	column := schema.SplitNames(bad.Column)[0][0]
+	if _, isKnown := known.find(column); !isKnown {
+		bad.Reason += fmt.Sprintf(": to store any JSON value, give --schema '%s variant'", schema.QuoteName(column))
+	}
 }
 
 // A sizeWatcher counts how much a builder has grown whenever it reads more text. The builder drops its rows now and

@@ -123,6 +123,7 @@ func (r *Reader) Rows(ctx context.Context, s *arrow.Schema) Stream {
 		for _, in := range r.inputs {
 			in.rows = 0
 		}
+		r.notePaddedFolders(namesOf(s))
 		for _, in := range r.inputs {
 			emit := func(batch arrow.RecordBatch) error {
 				r.last = batch.NumRows()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"sync"
 )
 
 // A spool copies a pipe to a temporary file, so that it can be read again. It copies only as far as it is read, so an
@@ -13,8 +14,10 @@ import (
 type spool struct {
 	pipe io.ReadCloser
 	file *os.File
-	size int64 // of the file
-	err  error // that ended the copying; io.EOF at the end of the pipe
+
+	mu   sync.Mutex // is held while the pipe is copied
+	size int64      // of the file
+	err  error      // that ended the copying; io.EOF at the end of the pipe
 }
 
 // newSpool takes over a pipe. The caller closes the result.
@@ -37,6 +40,8 @@ func explainCopy(err error) error {
 
 // copyUpTo copies until the file has the given size, or all of the pipe.
 func (s *spool) copyUpTo(size int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.err == nil && s.size < size {
 		n, err := io.CopyN(s.file, s.pipe, size-s.size)
 		s.size += n
@@ -51,7 +56,7 @@ func (s *spool) copyUpTo(size int64) error {
 // copyAll copies the rest of the pipe.
 func (s *spool) copyAll() error { return s.copyUpTo(math.MaxInt64) }
 
-// ReadAt implements [io.ReaderAt], but not for concurrent use.
+// ReadAt implements [io.ReaderAt].
 func (s *spool) ReadAt(p []byte, at int64) (int, error) {
 	if err := s.copyUpTo(at + int64(len(p))); err != nil {
 		return 0, err

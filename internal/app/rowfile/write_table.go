@@ -3,6 +3,7 @@ package rowfile
 import (
 	"bytes"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -11,8 +12,11 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// maxPadding is the width beyond which a long cell doesn't widen its column.
-const maxPadding = 60
+const (
+	maxPadding  = 60 // the width beyond which a long cell doesn't widen its column, unless lines have a limit
+	minCutWidth = 12 // no column is narrowed below it
+	columnGap   = "  "
+)
 
 // A tableWriter aligns columns. It writes each batch at once, so a column may get wider further down.
 type tableWriter struct {
@@ -21,6 +25,7 @@ type tableWriter struct {
 	widths []int
 	right  []bool   // the column has numbers
 	header []string // nil once it is written
+	cut    bool     // some text didn't fit into MaxLine
 }
 
 func writeTable(out io.Writer, s *arrow.Schema, rows Stream, o WriteOptions) error {
@@ -33,7 +38,11 @@ func writeTable(out io.Writer, s *arrow.Schema, rows Stream, o WriteOptions) err
 	if err := each(rows, w.writeBatch); err != nil {
 		return err
 	}
-	return w.write(nil)
+	err := w.write(nil)
+	if w.cut && w.Note != nil {
+		w.Note("The table is cut to the width of the terminal. To see all of it, add --json, or pipe it to less -S.")
+	}
+	return err
 }
 
 // shown returns a text as it is, or in quotes with escapes if it could be taken for another text or affect a terminal.
@@ -52,7 +61,7 @@ func (w *tableWriter) cell(column int, s string) string {
 	if w.MaxCell > 0 {
 		s = text.Snip(s, w.MaxCell, "…")
 	}
-	w.widths[column] = max(w.widths[column], min(text.StringWidth(s), maxPadding))
+	w.widths[column] = max(w.widths[column], min(text.StringWidth(s), max(maxPadding, w.MaxLine)))
 	return s
 }
 
@@ -74,11 +83,45 @@ func (w *tableWriter) writeBatch(batch arrow.RecordBatch) error {
 	return w.write(lines)
 }
 
+// fittedWidths narrows the widest columns of text until a line fits into MaxLine, if that is possible.
+func (w *tableWriter) fittedWidths() []int {
+	widths := slices.Clone(w.widths)
+	for limit := w.MaxLine; limit >= minCutWidth; limit-- {
+		total := len(columnGap) * (len(widths) - 1)
+		for i := range widths {
+			if !w.right[i] {
+				widths[i] = min(widths[i], limit)
+			}
+			total += widths[i]
+		}
+		if total <= w.MaxLine {
+			break
+		}
+	}
+	return widths
+}
+
+// fit cuts a text to a width, unless lines have no limit.
+func (w *tableWriter) fit(s string, width int) string {
+	if w.MaxLine == 0 || text.StringWidth(s) <= width {
+		return s
+	}
+	w.cut = true
+	for i, r := range s {
+		width -= text.RuneWidth(r)
+		if width <= 0 {
+			return s[:i] + "…"
+		}
+	}
+	return s
+}
+
 func (w *tableWriter) write(lines [][]string) error {
 	var b bytes.Buffer
+	widths := w.fittedWidths()
 	if w.header != nil {
 		rule := make([]string, len(w.widths))
-		for i, n := range w.widths {
+		for i, n := range widths {
 			rule[i] = strings.Repeat("─", n)
 		}
 		lines = append([][]string{w.header, rule}, lines...)
@@ -86,17 +129,15 @@ func (w *tableWriter) write(lines [][]string) error {
 	}
 	for _, cells := range lines {
 		for i, s := range cells {
-			padding := strings.Repeat(" ", max(0, w.widths[i]-text.StringWidth(s)))
+			s = w.fit(s, widths[i])
+			padding := strings.Repeat(" ", max(0, widths[i]-text.StringWidth(s)))
 			cells[i] = s + padding
 			if w.right[i] {
 				cells[i] = padding + s
 			}
 		}
-		line := strings.TrimRight(strings.Join(cells, "  "), " ")
-		if w.MaxLine > 0 {
-			line = text.Snip(line, w.MaxLine, "…")
-		}
-		b.WriteString(line + "\n")
+		line := strings.TrimRight(strings.Join(cells, columnGap), " ")
+		b.WriteString(w.fit(line, w.MaxLine) + "\n")
 	}
 	_, err := w.out.Write(b.Bytes())
 	return err

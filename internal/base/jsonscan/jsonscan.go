@@ -26,7 +26,29 @@ func Unexpected(data []byte, at int) string {
 	if c == utf8.RuneError {
 		return "invalid UTF-8"
 	}
+	if (c == '[' || c == '{') && depthAfter(data[:at]) >= MaxDepth {
+		return fmt.Sprintf("arrays and objects are nested deeper than the limit of %d", MaxDepth)
+	}
 	return fmt.Sprintf("unexpected %q", c)
+}
+
+// depthAfter returns how many arrays and objects are open after the start of a text.
+func depthAfter(start []byte) (depth int) {
+	inString := false
+	for i := 0; i < len(start); i++ {
+		switch c := start[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return depth
 }
 
 // checked turns the result of a Skip function into an offset and an error.

@@ -91,7 +91,7 @@ func HasVectors(m *action.Metadata) bool { return m.Enabled("delta.enableDeletio
 func (c *Changes) Remedies(m *action.Metadata) []string {
 	advice := []string{fmt.Sprintf("set delta.enableDeletionVectors=true, because changes now rewrite %s rows for "+
 		"each row that they change. That shuts out readers without deletion vectors for good, such as to_pandas and "+
-		"to_pyarrow_table of delta-rs 1.6", number(whole(c.copied/c.changed())))}
+		`to_pyarrow_table of delta-rs without engine="datafusion"`, number(whole(c.copied/c.changed())))}
 	if !property.Compacts(m.Configuration) {
 		advice = append(advice, adviceCompact)
 	}

@@ -205,6 +205,7 @@ func (a *app) alter(ctx context.Context, name string, alt alteration, values []s
 	if err != nil {
 		return t.Explain(err)
 	}
+	defer a.NoteSpecialNames(before.Metadata, t.Head().Metadata)
 	defer a.NoteLostReaders(before.Protocol, t.Head().Protocol)
 	out := alterJSON{Version: done.Version, Changed: done.TxnID != ""}
 	if out.Changed {

@@ -13,7 +13,9 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
 // genFlags are the flags of deltaskip gen that are not those of the workload.
@@ -64,15 +66,20 @@ checkpoint. The same flags always give the same bytes.`,
 			case f.parts < 1:
 				return base.Usagef("--parts %d: give a positive number", f.parts)
 			}
+			dir, err := localpath.Of(args[0])
+			if err != nil {
+				return base.Usagef("%s: %v", args[0], err)
+			}
+			a.warnIfOccupied(cmd.Context(), dir)
 			a.Changed = "the log in " + args[0] + " is incomplete"
 			bar := a.Progress(int64(w.Adds), "adds")
 			progress := func(adds int) { _ = bar.Set(adds) }
 			// The generator takes no context, and may sort for minutes before it writes.
 			version, err := base.Await(cmd.Context(), func() (int64, error) {
 				if f.checkpoint != "" {
-					return 1, genCheckpoint(cmd.Context(), args[0], w, f, progress)
+					return 1, genCheckpoint(cmd.Context(), dir, w, f, progress)
 				}
-				return w.WriteLog(args[0], f.perCommit, progress)
+				return w.WriteLog(dir, f.perCommit, progress)
 			})
 			if err != nil {
 				return err
@@ -104,6 +111,19 @@ checkpoint. The same flags always give the same bytes.`,
 	flags.IntVar(&f.parts, "parts", 8, "number of files of a multi-part checkpoint")
 	flags.IntVar(&f.rowGroup, "row-group", 0, "adds per row group of a checkpoint; 0 means 16 Ki")
 	return cmd
+}
+
+// warnIfOccupied warns if a directory that is about to get a log has other files. Errors are left to the writer.
+func (a *app) warnIfOccupied(ctx context.Context, dir string) {
+	store, log, err := a.OpenLog(ctx, dir)
+	if err != nil {
+		return
+	}
+	defer store.Close()
+	if name, _ := maintenance.FirstFile(ctx, log); name != "" {
+		a.Note(fmt.Sprintf("Warning: %s is not empty. The log makes it a table, from which VACUUM would delete other "+
+			"files such as %q. Move them, or use a new directory.", dir, name))
+	}
 }
 
 func genCheckpoint(ctx context.Context, dir string, w workload.Workload, f genFlags, progress func(adds int)) error {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -27,8 +27,8 @@ type OpenStore func(ctx context.Context, table string, follow []string) (Store, 
 func (a *App) OpenLog(ctx context.Context, name string) (Store, *deltalog.Log, error) {
 	var follow []string
 	for _, root := range a.alsoRead {
-		if !strings.Contains(root, "://") {
-			follow = append(follow, root)
+		if dir, err := localpath.Of(root); err == nil {
+			follow = append(follow, dir)
 		}
 	}
 	store, err := a.open(ctx, name, follow)
@@ -54,9 +54,8 @@ func (a *App) Source(ctx context.Context, dir string, table Store) (rows.Source,
 			}
 			a.stop = append(a.stop, store.Close)
 		}
-		if !strings.Contains(uri, "://") {
-			var err error
-			if uri, err = filepath.Abs(uri); err != nil {
+		if path, err := localpath.Of(uri); err == nil {
+			if uri, err = filepath.Abs(path); err != nil {
 				return s, err
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/catalog"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 )
 
 // InCatalog reports whether a TABLE argument is a name in a catalog.
@@ -17,20 +18,20 @@ func InCatalog(table string) bool { return strings.HasPrefix(table, catalog.Sche
 // pathInName is the path in a name such as delta.`/data/events`.
 var pathInName = regexp.MustCompile("^(?:spark_catalog\\.)?(?i:delta)\\.`(.+)`$")
 
+// pathInLog matches a table's log or a file in it. Its groups are the table, and the parameters of a URL.
+var pathInLog = regexp.MustCompile(`^(.+?)[/\\]_delta_log(?:[/\\][^?]*)?(\?.*)?$`)
+
 // TableFolder returns the folder of a table from the forms in which engines print it: delta.`/data/events`,
 // file:/data/events, /data/events/_delta_log.
 func TableFolder(name string) string {
 	if m := pathInName.FindStringSubmatch(name); m != nil {
 		name = strings.ReplaceAll(m[1], "``", "`")
 	}
-	if rest, ok := strings.CutPrefix(name, "file:"); ok {
-		name = "/" + strings.TrimLeft(rest, "/")
-		if len(name) > 2 && name[2] == ':' { // a drive of Windows
-			name = name[1:]
-		}
+	if dir, err := localpath.Of(name); err == nil { // opening the table reports the error
+		name = dir
 	}
-	if before, _, found := strings.Cut(name, "/_delta_log"); found && before != "" {
-		name = before
+	if m := pathInLog.FindStringSubmatch(name); m != nil {
+		name = m[1] + m[2]
 	}
 	return name
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/clustering"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -79,4 +80,26 @@ func (c *columnJSON) advice(files int64) string {
 	}
 	return fmt.Sprintf("The table is clustered by %s: on average, %.1f of %s may contain a given value.",
 		c.Column, c.Depth, base.Count(files, "file"))
+}
+
+// predicateFaults returns why read predicates couldn't be evaluated, if that may be the cause of a conflict. Unlike
+// --where, a transaction file may have any SQL, so its syntax errors don't end the command.
+func (c *checking) predicateFaults(found *conflict.Conflict) (faults []string) {
+	if found.Kind != conflict.ConcurrentAppend && found.Kind != conflict.ConcurrentDeleteRead {
+		return nil
+	}
+	for i, read := range c.txn.Reads {
+		if _, err := predicate.Parse(read.SQL, predicate.ParseOptions{}); err != nil && read.Expr == nil {
+			faults = append(faults, fmt.Sprintf("read %d: %s", i, base.OneLine(err)))
+		}
+	}
+	if len(faults) > 0 || found.Reason != conflict.SkippingFailed {
+		return faults
+	}
+	for _, event := range c.seen {
+		if fallback, ok := event.(conflict.Fallback); ok && fallback.Winner == found.Winner.Version {
+			faults = append(faults, fallback.Message)
+		}
+	}
+	return faults
 }

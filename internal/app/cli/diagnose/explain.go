@@ -203,7 +203,14 @@ func (c *checking) print(
 		if c.loss != nil && c.loss.unknownReads {
 			found.Predicate = "" // the job's own is unknown
 		}
-		printConflict(w, &found, verbose, c.cures == nil)
+		faults := c.predicateFaults(&found)
+		printConflict(w, &found, verbose, c.cures == nil && len(faults) == 0)
+		for _, fault := range faults {
+			fact(w, "cause", fault)
+		}
+		if len(faults) > 0 {
+			fact(w, "what to do", "Correct the predicate, and check again. As it is, it excludes no file.")
+		}
 		if c.clustering != nil && (verbose || c.options.Mode != conflict.Off) {
 			for i, column := range c.clustering.Columns {
 				fact(w, []string{"clustering", ""}[min(i, 1)], column.advice(c.clustering.Files))

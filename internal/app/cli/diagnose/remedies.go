@@ -25,9 +25,12 @@ func (c *checking) remedies(ctx context.Context, found *conflict.Conflict) []rem
 		job.Current = head.Metadata
 	}
 	if c.facts != nil {
-		job.Rearranged = slices.ContainsFunc(c.facts.Winners, func(r conflict.Reach) bool {
-			return r.Winner.Version == found.Winner.Version && r.Rearranged
-		})
+		for _, r := range c.facts.Winners {
+			if r.Winner.Version == found.Winner.Version {
+				job.Rearranged = r.Rearranged
+				job.Removed = r.Removes
+			}
+		}
 	}
 	if c.loss != nil {
 		job.Message = c.loss.Message

@@ -22,9 +22,9 @@ import (
 // inputHelp is the part of their help that is about the input.
 const inputHelp = `
 
-Each FILE has Parquet, Arrow, JSON lines or CSV, perhaps compressed by gzip or zstd. Without a FILE,
-or for -, the rows come from standard input. Columns are found by name. If a value doesn't fit its
-column exactly, or the input is cut off, nothing is committed.
+Each FILE has Parquet, Arrow, CSV, JSON lines or a JSON array of objects, perhaps compressed by gzip
+or zstd. Without a FILE, or for -, the rows come from standard input. Columns are found by name. If
+a value doesn't fit its column exactly, or the input is cut off, nothing is committed.
 
 A FILE may be a folder of Parquet files, or of the files that --format names. Folders in it such as
 site=oslo give a column to the rows below them.`
@@ -32,7 +32,7 @@ site=oslo give a column to the rows below them.`
 // rowInput holds the flags that say how to read rows.
 type rowInput struct {
 	rowfile.Options
-	format, encoding, delimiter, decimalMark, null string
+	format, encoding, delimiter, decimalMark string
 }
 
 func (in *rowInput) addTo(cmd *cobra.Command) {
@@ -48,17 +48,19 @@ func (in *rowInput) addTo(cmd *cobra.Command) {
 	flags.IntVar(&in.CSV.SkipLines, "skip-lines", 0, "CSV: skip `N` lines above the header")
 	flags.BoolVar(&in.CSV.NoHeader, "no-header", false,
 		"CSV: there is no header, and rows have the table's columns in order")
-	flags.StringVar(&in.null, "null", "", "CSV: this `TEXT` means NULL, as an empty field without quotes does")
+	flags.StringArrayVar(&in.CSV.Null, "null", nil,
+		"CSV: this `TEXT` means NULL, as an empty field without quotes does; may be repeated")
 	flags.StringVar(&in.decimalMark, "decimal-mark", "",
 		"CSV: `.|,` comes before the fraction of a number, and digits may be in groups of three")
-	flags.StringVar(&in.CSV.DateOrder, "date-order", "", "CSV: read dates such as 01/02/2026 as `dmy|mdy`")
+	flags.StringVar(&in.CSV.DateOrder, "date-order", "",
+		"CSV: read dates such as 01/02/2026 as `dmy|mdy`; by default, the other dates of the column decide")
 	flags.BoolVar(&in.CSV.Trim, "trim", false, "CSV: drop the spaces around text that has no quotes")
 	flags.BoolVar(&in.CSV.Verbatim, "verbatim", false,
 		"CSV: keep apostrophes before formulas, lines without values, and a last row of totals")
 }
 
 // check completes the options from the flags.
-func (in *rowInput) check(a *app, cmd *cobra.Command) (err error) {
+func (in *rowInput) check(a *app) (err error) {
 	switch {
 	case in.format == "json": // that is the format of the answer, as for all commands
 		a.Format = in.format
@@ -86,9 +88,6 @@ func (in *rowInput) check(a *app, cmd *cobra.Command) (err error) {
 	}
 	if in.decimalMark != "" {
 		in.CSV.DecimalMark = in.decimalMark[0]
-	}
-	if cmd.Flags().Changed("null") {
-		in.CSV.Null = &in.null
 	}
 	if in.encoding != "" {
 		if in.Encoding, err = htmlindex.Get(in.encoding); err != nil {

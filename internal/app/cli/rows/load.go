@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
+	"github.com/deltaskip/deltaskip/internal/table/unapplied"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -77,7 +78,7 @@ func (f *loadFlags) check(a *app, cmd *cobra.Command) (columns []arrow.Field, er
 			return nil, err
 		}
 	}
-	return columns, f.rowInput.check(a, cmd)
+	return columns, f.rowInput.check(a)
 }
 
 // A load brings the rows of some files into a table.
@@ -115,6 +116,7 @@ func (a *app) runLoad(
 		return err
 	}
 	before := l.protocol()
+	oldMetadata := l.metadata()
 	err = write(ctx, l)
 	l.input.bar.End()
 	if err == nil || l.out.Created {
@@ -125,7 +127,39 @@ func (a *app) runLoad(
 	} else if err != nil {
 		return err
 	}
+	defer a.NoteSpecialNames(oldMetadata, l.metadata())
+	defer l.noteUnusedTypes()
 	return l.print()
+}
+
+// tableColumns returns the columns of the table, or none if there is no table.
+func (l *load) tableColumns() []arrow.Field {
+	if l.table == nil {
+		return nil
+	}
+	own, err := l.table.Schema()
+	if err != nil { // writing will fail, too
+		return nil
+	}
+	return own.Fields()
+}
+
+// noteUnusedTypes notes the columns of --schema that an existing table has not got by the load.
+func (l *load) noteUnusedTypes() {
+	used := slices.Concat(l.tableColumns(), l.columns.Fields())
+	for _, f := range l.declared {
+		if !l.out.Created && !base.HasColumn(used, f.Name) {
+			l.Note("--schema has no effect on " + schema.QuoteName(f.Name) + ", because the table has no such column.")
+		}
+	}
+}
+
+// metadata returns the metadata of the table, or nil if there is no table.
+func (l *load) metadata() *action.Metadata {
+	if l.table == nil {
+		return nil
+	}
+	return l.table.Head().Metadata
 }
 
 // protocol returns the protocol that the table has, or would have after a dry run. It is nil if there is no table.
@@ -161,9 +195,18 @@ func (l *load) open(ctx context.Context) (err error) {
 	return l.agrees(merged(l.declared, l.columns.Fields()))
 }
 
-// agrees returns an error if the table contradicts some columns, or the flags that describe a new table.
+// agrees returns an error if the table contradicts some columns, or the flags that describe a new table. It notes
+// the flags that have no effect.
 func (l *load) agrees(columns *arrow.Schema) error {
-	return l.table.Explain(definition.Check(l.table.Head().Metadata, columns, l.definition))
+	head := l.table.Head()
+	if err := definition.Check(head.Metadata, columns, l.definition); err != nil {
+		return l.table.Explain(err)
+	}
+	if ignored := unapplied.Settings(head, l.definition); len(ignored) > 0 && !l.out.Created {
+		l.Note("Warning: the table already exists, so these settings have no effect: " + strings.Join(ignored, "; ") +
+			". To change the table, use deltaskip alter.")
+	}
+	return nil
 }
 
 // merged returns the fields of first, and those of second that have other names.
@@ -209,15 +252,8 @@ func (l *load) rows(ctx context.Context, what string) rowfile.Stream {
 
 // lacking returns the columns of the table that s lacks, except those whose values the table computes.
 func (l *load) lacking(s *arrow.Schema) (names []string) {
-	if l.table == nil {
-		return nil
-	}
-	own, err := l.table.Schema()
-	if err != nil { // writing will fail, too
-		return nil
-	}
 	have := s.Fields()
-	for _, f := range own.Fields() {
+	for _, f := range l.tableColumns() {
 		computed := f.Metadata.FindKey("delta.generationExpression") >= 0 ||
 			f.Metadata.FindKey("delta.identity.start") >= 0
 		if !computed && !base.HasColumn(have, f.Name) {
@@ -260,7 +296,6 @@ var otherRow = regexp.MustCompile(`^row (\d+)`)
 var withFlags = strings.NewReplacer(
 	"OrderBy", "--order-by",
 	"InsertNullKeys", "--insert-null-keys",
-	"set property delta.columnMapping.mode to name", "add --property delta.columnMapping.mode=name",
 )
 
 // loadJSON is the answer of append, upsert and overwrite.

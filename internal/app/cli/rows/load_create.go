@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -75,7 +76,7 @@ func (l *load) checkAndCreate(
 			return errors.New("the input has no columns for a new table: give --schema")
 		}
 		if changes, err = definition.New(columns, l.definition); err != nil {
-			return base.Explain(l.name, errors.New(withFlags.Replace(err.Error())))
+			return base.Explain(l.name, err)
 		}
 	} else {
 		head := l.table.Head()
@@ -159,8 +160,8 @@ func (l *load) checkFolder(ctx context.Context) error {
 }
 
 func (l *load) createTable(ctx context.Context, columns *arrow.Schema) error {
-	if !strings.Contains(l.name, "://") {
-		if err := os.MkdirAll(l.name, 0o777); err != nil {
+	if dir, err := localpath.Of(l.name); err == nil {
+		if err := os.MkdirAll(dir, 0o777); err != nil {
 			return err
 		}
 	}

@@ -39,9 +39,13 @@ func (a *app) writeRows(ctx context.Context, o *rowOutput, s *arrow.Schema, rows
 	if a.OutputFile != nil {
 		a.OutputFile.AllOrNothing = true
 	}
+	options := rowfile.WriteOptions{
+		Zone: zone, Verbatim: o.verbatim, ArrowFile: rowfile.IsArrowFile(a.Output), Note: a.Note,
+	}
 	out, bar := a.Raw, &base.Steps{App: a.App}
 	if base.IsTerminal(a.Raw) {
 		out, bar.App = a.Stdout, nil // a bar would mix with the rows
+		options.MaxLine = base.Width
 	}
 	bar.Begin("rows", -1)
 	defer bar.End()
@@ -67,8 +71,7 @@ func (a *app) writeRows(ctx context.Context, o *rowOutput, s *arrow.Schema, rows
 			}
 		}
 	}
-	return rowfile.Write(&interruptibleWriter{ctx: ctx, out: out}, rowfile.Format(a.Format), s, limited,
-		rowfile.WriteOptions{Zone: zone, Verbatim: o.verbatim, ArrowFile: rowfile.IsArrowFile(a.Output), Note: a.Note})
+	return rowfile.Write(&interruptibleWriter{ctx: ctx, out: out}, rowfile.Format(a.Format), s, limited, options)
 }
 
 // An interruptibleWriter stops waiting for a full pipe when its context ends.

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/spf13/cobra"
@@ -17,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/records"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // updateJSON is the answer of deltaskip update.
@@ -167,7 +170,30 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 	if bad, ok := errors.AsType[*records.LineError](err); ok {
 		return nil, base.Usagef("the new value of %s: %s", bad.Column, bad.Reason)
 	}
+	for i, f := range fields {
+		u.warnOfValue(f, texts[i])
+	}
 	return builder.NewBatch(), err
+}
+
+var (
+	likeSQL      = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
+	leadingZeros = regexp.MustCompile(`^0\d`)
+)
+
+// warnOfValue says how a value is stored, if the user may expect something else: --where takes SQL, but --set doesn't.
+func (u *updating) warnOfValue(f arrow.Field, text string) {
+	name := schema.QuoteName(f.Name)
+	id := f.Type.ID()
+	switch trimmed := strings.TrimSpace(text); {
+	case id == arrow.STRING && strings.EqualFold(trimmed, "NULL"):
+		u.Note(fmt.Sprintf("Warning: %s gets the text %q. For no value, use --set-null instead.", name, text))
+	case id == arrow.STRING && likeSQL.MatchString(trimmed):
+		u.Note(fmt.Sprintf("Warning: %s gets the text %s exactly as it is written, including any quotes. "+
+			"--set takes a plain value, not SQL.", name, text))
+	case (arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)) && leadingZeros.MatchString(trimmed):
+		u.Note(fmt.Sprintf("Warning: %s stores numbers, so %s loses its leading zeros.", name, text))
+	}
 }
 
 func (u *updating) fieldsNamed(names []string) (fields []arrow.Field, err error) {

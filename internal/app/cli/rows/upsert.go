@@ -3,7 +3,9 @@ package rows
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/schema"
@@ -31,19 +34,17 @@ type upsertFlags struct {
 func (a *app) upsertCommand() *cobra.Command {
 	var f upsertFlags
 	cmd := &cobra.Command{
-		Use:   "upsert TABLE --key NAMES [FILE …]",
+		Use:   "upsert TABLE [--key NAMES] [FILE …]",
 		Short: "Replace the rows that have the same key, and add the others",
 		Long: `upsert replaces the rows of a table that have the same key as a row of the input, and inserts the
 others, in one commit. Upserts of other keys never conflict with it. The rows of the input stay in
 memory, up to the limit MaxUpsertBytes.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
-  deltaskip upsert ./customers --key id --create --keyed-by id customers.csv
+  deltaskip upsert ./customers --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
   deltaskip upsert ./customers --key id --partial new-addresses.parquet`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(f.o.Keys) == 0:
-				return base.Usagef("give --key NAMES: the columns that identify a row")
 			case f.o.KeepNewer && f.o.OrderBy == "":
 				return base.Usagef("--keep-newer needs --order-by")
 			case f.o.InsertOnly && f.o.UpdateOnly:
@@ -54,13 +55,17 @@ memory, up to the limit MaxUpsertBytes.`,
 			f.MaxUpsertBytes = cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes)
 			f.o.AddColumns = f.addColumns
 			f.o.UserMetadata = f.userMetadata
-			return a.runLoad(cmd, args, &f.loadFlags, f.upsert)
+			err := a.runLoad(cmd, args, &f.loadFlags, f.upsert)
+			if len(f.o.Keys) == 0 && errors.Is(err, fs.ErrNotExist) {
+				return base.Usagef("%w; also give --key NAMES, unless the table declares its key", err)
+			}
+			return err
 		},
 	}
 	f.addTo(cmd)
 	flags := cmd.Flags()
 	flags.Var(base.NameList{Names: &f.o.Keys}, "key",
-		"`NAMES` of the columns that identify a row, with commas between them")
+		"`NAMES` of the columns that identify a row, with commas between them; by default, the declared key")
 	flags.Var(base.OneName{Name: &f.o.OrderBy}, "order-by",
 		"of rows with the same key, take the one whose `COLUMN` is largest")
 	flags.BoolVar(&f.o.KeepNewer, "keep-newer", false, "keep a row of the table if its --order-by is larger")
@@ -79,6 +84,9 @@ memory, up to the limit MaxUpsertBytes.`,
 const defaultUpsertBytes = 1 << 30
 
 func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
+	if err := f.chooseKey(l); err != nil {
+		return err
+	}
 	if err := f.chooseColumns(ctx, l); err != nil {
 		return err
 	}
@@ -104,6 +112,34 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	l.out.countUpsert(done)
 	l.committed(ctx, done.Committed)
 	return nil
+}
+
+// chooseKey uses the declared key if --key is missing: that of the table, or of the table that will be created.
+func (f *upsertFlags) chooseKey(l *load) error {
+	if len(f.o.Keys) > 0 {
+		return nil
+	}
+	key := cmp.Or(declared.Format(l.definition.Keys...), l.definition.Properties[declared.Property])
+	if l.table != nil {
+		own := l.table.Head().Metadata.Configuration[declared.Property]
+		if key != "" && own != "" && !slices.EqualFunc(keyColumns(key), keyColumns(own), strings.EqualFold) {
+			return base.Usagef("the table declares the key %s, not %s: choose one with --key NAMES", own, key)
+		}
+		key = cmp.Or(own, key)
+	}
+	if strings.TrimSpace(key) == "" {
+		return base.Usagef("give --key NAMES: the columns that identify a row; the table declares no key")
+	}
+	f.o.Keys = keyColumns(key)
+	return nil
+}
+
+// keyColumns returns the names in a declared key.
+func keyColumns(key string) (names []string) {
+	for _, path := range schema.SplitNames(key) {
+		names = append(names, strings.Join(path, "."))
+	}
+	return names
 }
 
 // countUpsert takes the counts of an upsert. A row that replaces another counts only as updated.

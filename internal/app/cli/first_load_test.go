@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+)
+
+// quietly checks that a command succeeds without a note.
+func (s sandbox) quietly(line string) {
+	s.Helper()
+	if _, stderr, code := atTerminal(s.Context(), nil, arguments(line)...); code != exitDone || stderr != "" {
+		s.Errorf("%s: exit %d: %s", line, code, stderr)
+	}
+}
+
+func TestHeadersWithSpacesNeedNoColumnMapping(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.csv": "Order ID,Mass (g),Sold at\n1,5,a b\n2,6,c\n", "b.json": `[{"Order ID": 3, "x=y": true}]`,
+	})
+	s.run("append t a.csv --create --partition-by 'Sold at' --declare-key 'Order ID'", exitDone, "back quotes")
+	s.quietly("upsert t b.json --add-columns --partial")
+	s.run("read t --json --where '`Mass (g)` < 6'", exitDone, `{"Order ID":1,"Mass (g)":5,"Sold at":"a b","x=y":null}`)
+	s.run("snapshot t --json", exitDone, `"minReaderVersion":1`)
+}
+
+func TestUpsertByTheDeclaredKey(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id,v\n1,a\n2,b\n", "b.csv": "id,v\n2,a\n"})
+	s.run("upsert t a.csv --create", exitUsage, "--key")
+	s.run("upsert t a.csv --create --keyed-by id", exitDone)
+	s.run("upsert t b.csv --create --keyed-by v", exitUsage, "declares the key id, not v")
+	s.run("upsert t b.csv", exitDone, "updated 1")
+	s.has("id,v 1,a 2,a")
+}
+
+func TestFlagsWithoutEffectAreNamed(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id,v\n1,a\n", "a.json": `{"id":1,"v":"NA"}`})
+	const create = "append t a.csv --create "
+	const settings = "--keyed-by id --cluster-by id --property delta.feature.v2checkpoint=supported --property a=b"
+	s.run(create+settings, exitDone)
+	s.quietly(create + strings.ReplaceAll(settings, " id", " ID"))
+	for flag, want := range map[string]string{
+		"--keyed-by v":          "deltaskip.keys=v (the table has id)",
+		"--cluster-by v":        "clustering by v",
+		"--property c=d":        "property c=d",
+		"--schema 'zip string'": "zip",
+		"--property delta.feature.rowTracking=supported": "feature row",
+	} {
+		s.run(create+flag, exitDone, "no effect", want)
+	}
+	s.run("append t a.json --null NA", exitDone, "flags for CSV have no effect")
+}
+
+func TestValuesThatMayBeMeantOtherwise(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.csv": "id,v\n0,007\n", "b.csv": "id,v\n1,a\n2,b\n00501,c\n", "b.json": `{"v":"01", "id": "00502"}`,
+	})
+	s.quietly("append t a.csv --create")
+	s.run("append t b.csv", exitDone, `line 4 has "00501" for column id`)
+	s.run("append t b.json", exitDone, `"00502" for column id`)
+	const update = "update t --where true --dry-run --set "
+	s.quietly(update + `"v=it's null"`)
+	s.run(update+`"v='x'"`, exitDone, "the text 'x'")
+	s.run(update+"v=upper(v)", exitDone, "not SQL")
+	s.run(update+"v=null", exitDone, "--set-null")
+	s.run(update+"id=007", exitDone, "leading zeros")
+}
+
+// TestAdviceForUnclearTypesWorks runs the command again with the flags of its one message.
+func TestAdviceForUnclearTypesWorks(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "n,day,price\n1,1/2/2026,\"1,234.5\"\nNA,n/a,-\nnull,3/4/2026,2\n"})
+	_, message, _ := atTerminal(t.Context(), nil, arguments("append t a.csv --create")...)
+	flags, types, _ := strings.Cut(strings.Replace(message, " or --date-order mdy", "", 1), "such as ")
+	line := "append t a.csv --create"
+	words := base.CodeWord.FindAllString(strings.ReplaceAll(flags, ";", ""), -1)
+	for i, word := range words {
+		if strings.HasPrefix(word, "--") {
+			line += " " + word + " " + words[i+1]
+		}
+	}
+	s.run(line, exitDone, "n bigint, day date, price double")
+	s.run("append u a.csv --create "+strings.TrimSpace(types), exitDone, "n string, day string, price string")
+}
+
+func TestAdviceForMixedTypesWorks(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.json": `[{"my film": {"title": "Up"}}, {"my film": {"title": 1917}}]`})
+	const advice = "--schema '`my film` variant'"
+	s.run("append t a.json --create", exitError, "element 2", advice)
+	s.run("append t a.json --create "+advice, exitDone, "2 rows")
+}
+
+func TestTextBeforeJSON(t *testing.T) {
+	const text = "[INFO] started\n{\"a\":1}\n"
+	s := newSandbox(t, map[string]string{"a.ndjson": text, "a.txt": text, "csv.json": "a\n1\n"})
+	s.run("append t a.ndjson --create", exitError, "line 1 is not JSON")
+	s.run("append t a.txt --create --dry-run", exitDone, "is read as CSV")
+	s.run("append t csv.json --create", exitDone, "is read as CSV")
+}
+
+func TestFilesOfUsersStayUntilTheyConfirm(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id\n1\n"})
+	s.run("append t a.csv --create", exitDone)
+	s.write("t/notes.txt", []byte("keep"))
+	s.write("t/part-0.snappy.parquet", []byte("x"))
+	makeOld(t, "t")
+	s.run("clean t --files --json", exitDone, `"bytes":1,"names":["part-0.snappy.parquet"]`, `"kept":["notes.txt"]`)
+	s.run("vacuum t", exitDone, "are kept", "notes.txt", "deleted 0 files")
+	s.run("clean t --files --yes", exitDone, "notes.txt data: deleted 1 file")
+}
+
+func TestURLsAndOccupiedDirectories(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id\n1\n"})
+	before := s.files()
+	s.run("gen s3://bucket/t --adds 1", exitUsage, "remote store")
+	s.run("append dbfs:/t a.csv --create", exitUsage)
+	if !slices.Equal(s.files(), before) {
+		t.Errorf("the directory has %v", s.files())
+	}
+	s.quietly("gen empty --adds 1")
+	s.run("gen . --adds 1", exitDone, "is not empty", "a.csv")
+}
+
+func TestMessagesNameTheCause(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.csv": "id\n1\n", "txn.json": `{"readVersion": 0, "readPredicates": ["id BETWEN 5 AND 6"]}`,
+	})
+	s.run("append t a.csv --create", exitDone)
+	for _, mode := range []string{"off", "stats"} {
+		s.run("check t --txn txn.json --mode "+mode, exitConflict, "syntax error", "Correct the predicate")
+	}
+	const commit = "t/_delta_log/00000000000000000002.json"
+	s.write(commit, []byte(`{"add":{"path":"f","partitionValues":{},"size":1,"modificationTime":1,"dataChange":true,`+
+		`"stats":"{`+strings.Repeat(" ", 1<<20)+`}"}}`))
+	s.run("stats t", exitDone, "MaxStatsBytes")
+	s.write(commit, []byte(`{"commitInfo":{"\"]]":`+strings.Repeat("[", 2000)+strings.Repeat("]", 2000)+`}}`))
+	s.run("log t", exitError, "nested deeper")
+}

@@ -1,0 +1,172 @@
+package rowfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// The values of CSVOptions.DateOrder.
+const (
+	dayFirst   = "dmy"
+	monthFirst = "mdy"
+)
+
+// typedTime matches a date in digits, and perhaps a time, in the forms that spreadsheets save.
+var typedTime = regexp.MustCompile(
+	`^(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?)(?:,?[ T](\d\d?)(:[\d:.]+)(?:\pZ?((?i)[ap]m))?(.*))?$`)
+
+const dateOrderAdvice = "add --date-order dmy or --date-order mdy"
+
+var errDateOrder = errors.New("may begin with the day or the month: " + dateOrderAdvice)
+
+// time rewrites a date or a timestamp as ISO 8601 has it.
+func (d *dialect) time(text string) (string, error) {
+	if n := len(text); n >= 10 && text[4] == '-' && text[7] == '-' &&
+		(n == 10 || n > 13 && text[13] == ':' && !strings.ContainsAny(text[n-1:], "mM")) {
+		return text, nil
+	}
+	m := typedTime.FindStringSubmatch(text)
+	if m == nil && d.columnOrder != nil {
+		return withoutMonthName(text), nil
+	}
+	if m == nil || (len(m[1]) == 4) == (len(m[3]) == 4) {
+		return text, nil
+	}
+	year := m[1]
+	month := m[2]
+	day := m[3]
+	if len(year) != 4 {
+		order, err := d.orderFor(m[1], m[2])
+		if err != nil {
+			return "", err
+		}
+		year, day = day, year
+		if order == monthFirst {
+			month, day = day, month
+		}
+	}
+	date := fmt.Sprintf("%s-%02s-%02s", year, month, day)
+	if m[4] == "" {
+		return date, nil
+	}
+	hour, _ := strconv.Atoi(m[4]) // it has one or two digits
+	if m[6] != "" {
+		if hour < 1 || hour > 12 {
+			return text, nil
+		}
+		hour %= 12
+		if strings.EqualFold(m[6], "pm") {
+			hour += 12
+		}
+	}
+	return fmt.Sprintf("%sT%02d%s%s", date, hour, m[5], m[7]), nil
+}
+
+// withoutMonthName rewrites a date such as Jan 31, 2026. It returns other text as it is.
+func withoutMonthName(text string) string {
+	if !dateLike.MatchString(text) {
+		return text
+	}
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,.-", r) })
+	for _, layout := range []string{"Jan 2 2006", "January 2 2006", "2 Jan 2006", "2 January 2006"} {
+		if t, err := time.Parse(layout, strings.Join(words, " ")); err == nil {
+			return t.Format(time.DateOnly)
+		}
+	}
+	return text
+}
+
+// orderFor returns the order of a date that ends with its year, given its first two numbers.
+func (d *dialect) orderFor(first, second string) (string, error) {
+	own := onlyOrder(first, second)
+	switch {
+	case d.dateOrder != "" && own != "" && own != d.dateOrder:
+		return "", fmt.Errorf("is no date in the order %s", d.dateOrder)
+	case d.dateOrder != "":
+		return d.dateOrder, nil
+	case d.columnOrder == nil:
+		return "", errDateOrder
+	}
+	switch column := d.columnOrder(); {
+	case column.order != "" && own != "" && own != column.order:
+		return "", fmt.Errorf("has day and month in another order than line %d: write all dates alike", column.line)
+	case column.order != "":
+		return column.order, nil
+	case own != "":
+		return own, nil
+	case digitsValue(first) == digitsValue(second) || digitsValue(first) > months:
+		return dayFirst, nil // both orders give the same date, or neither gives one
+	}
+	return "", errDateOrder
+}
+
+const months = 12
+
+// onlyOrder returns the order of a date that begins with two numbers, or "" unless exactly one can be the month.
+func onlyOrder(first, second string) string {
+	firstIsDay := digitsValue(first) > months
+	secondIsDay := digitsValue(second) > months
+	switch {
+	case firstIsDay == secondIsDay:
+		return ""
+	case firstIsDay:
+		return dayFirst
+	}
+	return monthFirst
+}
+
+// dateEvidence describes the first date of a column that has only one reading. Without one, order is empty.
+type dateEvidence struct {
+	order string
+	line  int
+}
+
+// findDateOrders returns the evidence in the remaining rows, by the position of a column. The first date is enough,
+// because a later one in the other order rejects the input. Errors are left to the pass that converts the rows.
+func (d *csvDecoder) findDateOrders() map[int]dateEvidence {
+	found := map[int]dateEvidence{}
+	for more, _ := d.next(); more; more, _ = d.next() {
+		for i, f := range d.fields {
+			text, null := d.value(f)
+			digits, _ := cutDigits(text)
+			if null || digits == "" || len(digits) > 2 || len(text) < len("1/13/2026") || found[i].order != "" {
+				continue
+			}
+			if m := typedTime.FindStringSubmatch(text); m != nil && len(m[3]) == 4 {
+				found[i] = dateEvidence{onlyOrder(m[1], m[2]), d.line}
+			}
+		}
+	}
+	return found
+}
+
+// prepareDateOrders sets d.dateOrders, once the header has been read. The search costs a pass over the source, so it
+// waits until a date needs it. In a pipe that isn't kept, it covers only the text that came with the header.
+func (d *csvDecoder) prepareDateOrders(known names) {
+	start := d.decoderOf(&block{text: d.text, lines: d.lines})
+	d.dateOrders = sync.OnceValue(func() (found map[int]dateEvidence) {
+		if d.readAgain == nil {
+			return start.findDateOrders()
+		}
+		_ = d.readAgain(func(all *csvDecoder) error { // without evidence, ambiguous dates are rejected
+			if err := all.readHeader(known); err != nil {
+				return err
+			}
+			found = all.findDateOrders()
+			return nil
+		})
+		return found
+	})
+}
+
+// dialectOf returns the dialect for the column at a position of the header.
+func (d *csvDecoder) dialectOf(column int) *dialect {
+	values := d.values
+	values.columnOrder = func() dateEvidence { return d.dateOrders()[column] }
+	return &values
+}
