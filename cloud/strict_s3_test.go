@@ -35,6 +35,7 @@ type strictUpload struct {
 	path   string
 	header http.Header // of the request that started it
 	parts  map[int][]byte
+	etags  map[int]string // each write of a part gets a new one, as under KMS
 }
 
 func strictS3Server() (*url.URL, error) {
@@ -124,8 +125,6 @@ func crcOf(data []byte) string {
 	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(data)))
 }
 
-func etagOf(data []byte) string { return fmt.Sprintf(`"%08x"`, crc32.ChecksumIEEE(data)) }
-
 func (s *strictS3) write(w http.ResponseWriter, r *http.Request, body []byte) *s3Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +134,7 @@ func (s *strictS3) write(w http.ResponseWriter, r *http.Request, body []byte) *s
 	switch {
 	case q.Has("uploads") && r.Method == http.MethodPost:
 		id = rand.Text()
-		s.uploads[id] = &strictUpload{r.URL.EscapedPath(), r.Header, map[int][]byte{}}
+		s.uploads[id] = &strictUpload{r.URL.EscapedPath(), r.Header, map[int][]byte{}, map[int]string{}}
 		fmt.Fprintf(w, "<InitiateMultipartUploadResult><UploadId>%s</UploadId></InitiateMultipartUploadResult>", id)
 	case q.Has("uploads"):
 		s.listUploads(w, q.Get("prefix"))
@@ -146,7 +145,7 @@ func (s *strictS3) write(w http.ResponseWriter, r *http.Request, body []byte) *s
 	case r.Method == http.MethodPut:
 		return u.addPart(w, r, body)
 	case r.Method == http.MethodGet:
-		fmt.Fprintf(w, "<ListPartsResult>%s</ListPartsResult>", strings.Repeat("<Part></Part>", len(u.parts)))
+		u.listParts(w)
 	case r.Method == http.MethodDelete:
 		delete(s.uploads, id)
 		w.WriteHeader(http.StatusNoContent)
@@ -210,8 +209,17 @@ func (u *strictUpload) addPart(w http.ResponseWriter, r *http.Request, body []by
 		w.Header().Set(crcHeader, crc) // also if the upload has no algorithm
 	}
 	u.parts[number] = body
-	w.Header().Set("ETag", etagOf(body))
+	u.etags[number] = strconv.Quote(rand.Text())
+	w.Header().Set("ETag", u.etags[number])
 	return nil
+}
+
+func (u *strictUpload) listParts(w io.Writer) {
+	fmt.Fprint(w, "<ListPartsResult>")
+	for number, etag := range u.etags {
+		fmt.Fprintf(w, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number, etag)
+	}
+	fmt.Fprint(w, "</ListPartsResult>")
 }
 
 // join returns the object that a list of parts describes.
@@ -232,7 +240,7 @@ func (u *strictUpload) join(list []byte) ([]byte, *s3Error) {
 			wantCRC = crcOf(data)
 		}
 		switch {
-		case data == nil, p.ETag != etagOf(data), p.ChecksumCRC32 != wantCRC:
+		case data == nil, p.ETag != u.etags[p.PartNumber], p.ChecksumCRC32 != wantCRC:
 			return nil, &s3Error{400, "InvalidPart"}
 		case p.PartNumber != i+1:
 			return nil, &s3Error{400, "InvalidPartOrder"}

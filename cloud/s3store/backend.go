@@ -75,6 +75,9 @@ func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
 	if client.Retryer != nil {
 		client.Retryer = quickRetryer{client.Retryer}
 	}
+	if client.HTTPClient != nil {
+		client.HTTPClient = &reconnecting{client: client.HTTPClient}
+	}
 	b.client = s3.New(client)
 	return b, nil
 }

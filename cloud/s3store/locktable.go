@@ -76,6 +76,7 @@ func WithLockTable(ctx context.Context, store *Store, lock LockTable) (*Store, e
 		c.Credentials = lock.Credentials
 	}
 	client := dynamodb.NewFromConfig(c, func(o *dynamodb.Options) {
+		o.HTTPClient = &reconnecting{client: o.HTTPClient}
 		// By default, the library waits for seconds while other writers wait for an unfinished commit. It also stops
 		// repeating requests after many failures, and then hides their cause.
 		o.Retryer = retry.NewStandard(func(o *retry.StandardOptions) {

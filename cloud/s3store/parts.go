@@ -68,18 +68,53 @@ func (p *parts) Send(ctx context.Context, number int, data []byte) error {
 
 func (p *parts) Finish(ctx context.Context, c objects.Condition) error {
 	p.mu.Lock() // the second copy of a part may still return
-	slices.SortFunc(p.sent, func(a, b types.CompletedPart) int { return cmp.Compare(*a.PartNumber, *b.PartNumber) })
+	sent := slices.Clone(p.sent)
 	p.mu.Unlock()
-	_, err := p.b.client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
+	slices.SortFunc(sent, func(a, b types.CompletedPart) int { return cmp.Compare(*a.PartNumber, *b.PartNumber) })
+	in := &s3.CompleteMultipartUploadInput{
 		Bucket: p.b.bucket, Key: &p.plan.Key, UploadId: p.uploadID, IfNoneMatch: ifNoneMatch(c),
-		MultipartUpload: &types.CompletedMultipartUpload{Parts: p.sent},
-	}, once)
+		MultipartUpload: &types.CompletedMultipartUpload{Parts: sent},
+	}
+	_, err := p.b.client.CompleteMultipartUpload(ctx, in, once)
+	for awserr.Code(err) == "InvalidPart" {
+		changed, listErr := p.refreshETags(ctx, sent)
+		if listErr != nil {
+			return fmt.Errorf("listing the parts after InvalidPart: %w", p.b.partError(listErr))
+		}
+		if !changed {
+			break
+		}
+		_, err = p.b.client.CompleteMultipartUpload(ctx, in, once)
+	}
 	p.finished = err == nil
 	// 404 may mean that an earlier request has finished the upload. After 409, S3 wants all parts again.
 	if status := awserr.Status(err); status == http.StatusNotFound || status == http.StatusConflict {
 		return fmt.Errorf("%w: %w: %w", objects.ErrSpent, logstore.ErrOutcomeUnknown, err)
 	}
 	return p.b.writeError(c, err)
+}
+
+// refreshETags gives some parts the ETags that the server has now, and reports whether any has changed. S3 keeps the
+// copy of a part that arrives last. All copies have the same bytes, but under KMS each has an ETag of its own.
+func (p *parts) refreshETags(ctx context.Context, sent []types.CompletedPart) (changed bool, err error) {
+	current := map[int32]string{}
+	in := &s3.ListPartsInput{Bucket: p.b.bucket, Key: &p.plan.Key, UploadId: p.uploadID}
+	for pages := s3.NewListPartsPaginator(p.b.client, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return false, err
+		}
+		for _, part := range page.Parts {
+			current[aws.ToInt32(part.PartNumber)] = aws.ToString(part.ETag)
+		}
+	}
+	for i, part := range sent {
+		if etag, ok := current[*part.PartNumber]; ok && etag != aws.ToString(part.ETag) {
+			sent[i].ETag = &etag
+			changed = true
+		}
+	}
+	return changed, nil
 }
 
 func (p *parts) Landed(ctx context.Context) (bool, error) {

@@ -17,7 +17,7 @@ import (
 // Backends wrap these errors to say whether a request may be repeated.
 var (
 	// ErrLater reports a failure that will probably pass.
-	ErrLater = errors.New("the server cannot answer now")
+	ErrLater = errors.New("service unavailable")
 	// ErrBusy reports that the server rejected a write because it was processing another request for the same key.
 	// Even a commit is repeated then.
 	ErrBusy = errors.New("another write of the same name is in progress")

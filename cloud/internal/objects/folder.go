@@ -26,7 +26,9 @@ func NewFolder(b Backend, path string, keys *Keys) (*Folder, error) {
 		return nil, err
 	}
 	prefix := strings.TrimPrefix(strings.Trim(path, "/")+"/", "/")
-	return &Folder{backend: b, prefix: prefix, keys: keys}, nil
+	f := &Folder{backend: b, prefix: prefix, keys: keys}
+	f.parts.Ping = hedge.PingOf(f)
+	return f, nil
 }
 
 // Backend returns the backend that sends the folder's requests.
@@ -115,6 +117,9 @@ func (f *Folder) Delete(ctx context.Context, name string) error {
 	})
 	if err == nil || tries > 1 && errors.Is(err, logstore.ErrNotFound) { // an earlier try may have deleted the file
 		return nil
+	}
+	if errors.Is(err, ErrLater) { // the server may still be working on a try
+		err = fmt.Errorf("%w: %w", logstore.ErrOutcomeUnknown, err)
 	}
 	return fmt.Errorf("cloud: deleting %s: %w", name, err)
 }

@@ -9,10 +9,10 @@ import (
 )
 
 // idleConnections is how many connections to a server stay open between requests. A table reads up to 1,024 pages
-// at once, beside repeats, scans and writes, and each new connection costs two or three round trips.
+// at once, beside hedges, scans and writes, and each new connection costs two or three round trips.
 const idleConnections = 2048
 
-// ManyConnections makes a transport use a connection for each request that is under way. With HTTP/2, all requests
+// ManyConnections makes a transport use a connection for each request that is in flight. With HTTP/2, all requests
 // would share the speed of one connection, and unread responses would fill the heap.
 func ManyConnections(t *http.Transport) {
 	t.MaxIdleConns = idleConnections
@@ -41,6 +41,9 @@ func NewTransport() Transport {
 func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("User-Agent", strings.TrimSpace(useragent.Header()+" "+r.UserAgent()))
+	if hedge.IsRetry(r.Context()) {
+		t.base.CloseIdleConnections() // they may all be dead
+	}
 	response, err := t.base.RoundTrip(r)
 	if err == nil && passingStatus(response.StatusCode) {
 		hedge.Refused(r.Context())

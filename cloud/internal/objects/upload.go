@@ -226,7 +226,7 @@ func (u *upload) send(number int, data []byte, previous <-chan struct{}) error {
 	if u.traits.Streams {
 		return parts.Send(u.ctx, number, data)
 	}
-	// A part isn't repeated just for speed: under some kinds of encryption, a late copy would change its ETag.
+	// A part isn't hedged: under some kinds of encryption, a late copy would change its ETag.
 	r := hedge.Request{Kind: hedge.Uploading, Name: u.name, Bytes: int64(len(data)), Repeat: hedge.IfSilent}
 	return u.folder.again(u.ctx, Writes, func(ctx context.Context) error {
 		_, err := hedge.Do(ctx, &u.folder.parts, r, func(ctx context.Context) (struct{}, error) {
