@@ -49,7 +49,8 @@ func TestFileWhoseTombstoneHasExpired(t *testing.T) {
 		s := newShop(t, "delta.checkpointInterval", "1")
 		for _, name := range []string{"removed.parquet", "reused.parquet"} {
 			must(0, s.Store().Put(t.Context(), name, nil))
-			s.commitLine(`{"remove":{"path":%q,"deletionTimestamp":%d,"dataChange":true}}`, name, time.Now().UnixMilli())
+			const remove = `{"remove":{"path":%q,"deletionTimestamp":%d,"dataChange":true}}`
+			s.commitLine(remove, name, time.Now().UnixMilli())
 		}
 		for range 3 {
 			must(0, s.Store().Put(t.Context(), "reused.parquet", nil))

@@ -7,7 +7,7 @@ const (
 	hedgePrice = 20
 	// mostSaved limits the hedges that a burst can get from earlier responses.
 	mostSaved = 64 * hedgePrice
-	// longestRetryGap is the longest time between two retries.
+	// longestRetryGap is the longest time for which one retry holds back those of other calls.
 	longestRetryGap = 20 * time.Second
 )
 

@@ -11,8 +11,8 @@ const (
 	// at these rates, in bytes a second.
 	slowRate    = 256 << 10
 	slowestRate = 32 << 10
-	// mostSharing is with how many transfers of its own size a request is assumed to share the bandwidth at most.
-	mostSharing = 64
+	// leastSharing is how many times its own size a request may have to wait for, even if few others are in flight.
+	leastSharing = 64
 	// mostTimeouts is for how many timeouts a store's other responses can keep a request without a deadline alive.
 	mostTimeouts = 32
 
@@ -89,11 +89,11 @@ func (s *Sender) judge(f *flight, late time.Duration) (verdict, time.Duration) {
 func (s *Sender) judgeTimeout(f *flight, st stall) verdict {
 	f.queued = max(f.queued, s.congested.Sub(st.now))
 	limit := min(max(timeout, 4*s.usual(f), 4*f.queued), mostTimeouts*timeout)
-	var transfer time.Duration
 	if !st.reports {
-		transfer = transferTime(min(s.bytes, mostSharing*max(f.Bytes, smallBytes)), slowestRate)
+		sharing := int64(max(s.calls, leastSharing))
+		shared := min(s.bytes, sharing*max(f.Bytes, smallBytes))
+		f.transfer = max(f.transfer, transferTime(shared, slowestRate))
 	}
-	f.transfer = max(f.transfer, transfer)
 	overdue := st.idle - f.transfer
 
 	// A transfer without reports may be slow or lost, and only the store as a whole can show that it is alive.

@@ -26,8 +26,8 @@ func (l *latency) known() bool { return l.samples == leastSamples }
 
 // add learns from a response. peers is how many requests were open at some time together with this one.
 //
-// The responses to a burst arrive sorted by their latency. An estimate that followed the last few would run ahead of the
-// stragglers, and never find one. So it averages over several bursts, as RFC 7323 does in its appendix G.
+// The responses to a burst arrive sorted by their latency. An estimate that followed the last few would run ahead of
+// the stragglers, and never find one. So it averages over several bursts, as RFC 7323 does in its appendix G.
 func (l *latency) add(took time.Duration, bytes, peers int64) {
 	if l.samples == 0 {
 		*l = latency{samples: 1, mean: took, deviation: took / 2, fastest: took, bytes: bytes}

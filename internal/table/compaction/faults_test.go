@@ -36,7 +36,8 @@ func TestFailedCompactionsLoseNothing(t *testing.T) {
 			store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
 				mu.Lock()
 				defer mu.Unlock()
-				committing = committing || broken && c.Op == storetest.PutIfAbsent
+				commits := c.Op == storetest.PutIfAbsent && !strings.HasSuffix(c.Name, ".parquet")
+				committing = committing || broken && commits
 				reading := seed%2 == 1 && r.IntN(12) == 0
 				if !broken || c.Op == storetest.Delete || !reading && (!committing || r.IntN(4) == 0) {
 					return nil
