@@ -9,7 +9,7 @@ import (
 // With only statistics, conjuncts are evaluated separately. A file that has the values 1 and 6 may match both i = 1 and
 // i > 5, although i = 1 AND i > 5 is never TRUE. So the functions in this file apply to each conjunct what follows from
 // the others. They do this like Spark's optimizer (ConstantPropagation, BooleanSimplification), and go further for
-// ranges. Package vectorized continues from here (see agreement in its plan.go): it knows for which values of a column
+// ranges. Package vectorized continues from here (see its function agreement): it knows for which values of a column
 // each conjunct may be TRUE.
 //
 // The rewritten expression is TRUE for the same rows, but may be FALSE where the original is NULL. That is correct only
