@@ -123,6 +123,9 @@ func TestIndexFindsWhatTryingEveryPointFinds(t *testing.T) {
 			for _, term := range terms {
 				ranges = append(ranges, term.Numbers(lo[term.Axis], hi[term.Axis]))
 			}
+			if byTree := rowsByTree(index, ranges); !slices.Equal(byTree, want) {
+				t.Fatalf("%v … %v: the tree has the rows %v, want %v", lo, hi, byTree, want)
+			}
 			index.Each(ranges, func(row int32) { got = append(got, row) })
 			if slices.Sort(got); !slices.Equal(got, want) || index.Any(ranges) != (len(want) > 0) {
 				t.Fatalf("%v … %v: rows %v, any %t, want %v", lo, hi, got, index.Any(ranges), want)

@@ -207,6 +207,49 @@ func (c *Column) Replace(with *Column) *Column {
 	return &replaced
 }
 
+// SplitNulls divides some rows, or all if rows is nil, into those without a value and those with one.
+func (c *Column) SplitNulls(rows []int32) (nulls, others []int32) {
+	if rows == nil {
+		rows = c.allRows()
+	}
+	others = make([]int32, 0, len(rows))
+	for _, row := range rows {
+		if c.Code(row) == Null {
+			nulls = append(nulls, row)
+		} else {
+			others = append(others, row)
+		}
+	}
+	return nulls, others
+}
+
+func (c *Column) allRows() []int32 {
+	rows := make([]int32, c.Rows())
+	for i := range rows {
+		rows[i] = int32(i)
+	}
+	return rows
+}
+
+// Pick returns a column with only some rows and their values, or c if rows is nil.
+func (c *Column) Pick(rows []int32) *Column {
+	if rows == nil {
+		return c
+	}
+	b := Builder{Expected: len(rows)}
+	for _, row := range rows {
+		switch code := c.Code(row); {
+		case code == Null:
+			b.AddNull()
+		case len(c.texts) > 0:
+			b.AddText(c.texts[code])
+		default:
+			b.AddNumber(c.numbers[code])
+		}
+	}
+	return b.Column()
+}
+
 // Hash writes the values and the rows to a digest.
 func (c *Column) Hash(d *xxhash.Digest) {
 	var word [8]byte

@@ -11,5 +11,6 @@
 //	id <= ?      19 39 59                    0 1 2     codes 1 … 2                   row 2 may match
 //
 // Only finding the ranges depends on the type. Values are int64 or strings; callers map other types to these in a way
-// that keeps their order. The package knows nothing about SQL or statistics. Columns and indexes are immutable.
+// that keeps their order. The package knows nothing about SQL or statistics. Columns and indexes are safe for
+// concurrent use.
 package boxes

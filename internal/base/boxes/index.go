@@ -1,17 +1,34 @@
 package boxes
 
-import "slices"
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/internal/base/effort"
+)
 
 // An Index finds the rows whose codes are within a range for each term. It leaves out the rows that can match nothing:
 // those with a NULL, and those whose limits contradict each other.
 //
 // It has the rows in the order of each term, and a search goes through the shortest of the lists that the ranges
 // select. So the bounds of a file may be wide in all columns but one, whichever that is.
+//
+// All lists are long if only several columns together tell the rows apart, as in a grid. Once searches have spent as
+// much time on long lists as it takes to build a tree, the index builds one. So a few files never pay for it.
 type Index struct {
 	Terms  []Term
 	orders []order // by term; nil if the only term has a row for each code
 	live   int
+
+	scanned atomic.Int64 // rows of long lists that were tested without the tree
+	tree    func() *tree // built by the first call
 }
+
+const (
+	shortList    = 64 // this many rows are tested in the time of a search in the tree
+	scansPerTree = 16 // all rows are tested this often in the time that it takes to build the tree
+)
 
 // An order has the rows of an index by their codes in one term.
 type order struct {
@@ -35,10 +52,7 @@ func NewIndex(terms []Term) *Index {
 
 // liveRows returns the rows that may match something.
 func liveRows(terms []Term) []int32 {
-	rows := make([]int32, terms[0].Values.Rows())
-	for i := range rows {
-		rows[i] = int32(i)
-	}
+	rows := terms[0].Values.allRows()
 	for _, t := range terms {
 		rows = slices.DeleteFunc(rows, func(row int32) bool { return t.Values.Code(row) == Null })
 	}
@@ -65,6 +79,7 @@ func newIndex(terms []Term, rows []int32) *Index {
 			o.reach(terms[o.partner].Values)
 		}
 	}
+	x.tree = sync.OnceValue(func() *tree { return newTree(terms, x.orders[0].rows) })
 	return x
 }
 
@@ -112,43 +127,63 @@ func (x *Index) Empty() bool { return x.live == 0 }
 
 // Any reports whether some row is within the ranges, of which there is one for each term.
 func (x *Index) Any(ranges []Range) bool {
+	if x.orders == nil {
+		return !ranges[0].Empty()
+	}
+	return x.Find(ranges, func(int32) bool { return true })
+}
+
+// Find calls accept for the rows within the ranges until it returns true, and reports whether it did. The rows come in
+// no particular order, and may come twice.
+func (x *Index) Find(ranges []Range, accept func(row int32) bool) bool {
 	if slices.ContainsFunc(ranges, Range.Empty) {
 		return false
 	}
 	if x.orders == nil {
-		return true
-	}
-	candidates := x.Candidates(ranges)
-	if len(ranges) == 1 {
-		return len(candidates) > 0
-	}
-	for _, row := range candidates {
-		if x.within(ranges, row) {
-			return true
-		}
-	}
-	return false
-}
-
-// Each calls f for each row within the ranges, in no particular order.
-func (x *Index) Each(ranges []Range, f func(row int32)) {
-	switch {
-	case slices.ContainsFunc(ranges, Range.Empty):
-	case x.orders == nil:
 		for row := ranges[0].First; row < ranges[0].End; row++ {
-			f(row)
-		}
-	default:
-		for _, row := range x.Candidates(ranges) {
-			if x.within(ranges, row) {
-				f(row)
+			if accept(row) {
+				return true
 			}
 		}
+		return false
 	}
+	list := x.Candidates(ranges)
+	if len(list) > shortList && x.scanned.Load() > scansPerTree*int64(x.live) {
+		// For a file that is wide in most columns, the list may still be faster.
+		found, tested := x.tree().find(ranges, len(list), accept)
+		effort.Tests.Add(tested)
+		if found || tested < len(list) {
+			return found
+		}
+	}
+	found, tested := x.scan(list, ranges, accept)
+	effort.Tests.Add(tested)
+	if tested > shortList {
+		x.scanned.Add(int64(tested))
+	}
+	return found
 }
 
-// Candidates returns a short list that has all rows within the ranges. No range may be empty, and x must
-// have several terms or a column with codes.
+// Each calls f for each row that Find would offer.
+func (x *Index) Each(ranges []Range, f func(row int32)) {
+	x.Find(ranges, func(row int32) bool {
+		f(row)
+		return false
+	})
+}
+
+// scan is Find among the rows of a list. It also returns how many it has tested.
+func (x *Index) scan(list []int32, ranges []Range, accept func(row int32) bool) (found bool, tested int) {
+	for i, row := range list {
+		if x.within(ranges, row) && accept(row) {
+			return true, i + 1
+		}
+	}
+	return false, len(list)
+}
+
+// Candidates returns the shortest list that has all rows within the ranges. No range may be empty, and x must have
+// several terms or a column with codes.
 func (x *Index) Candidates(ranges []Range) []int32 {
 	shortest := x.orders[0].rows
 	for i, r := range ranges {
@@ -169,7 +204,7 @@ func (x *Index) Candidates(ranges []Range) []int32 {
 
 func (x *Index) within(ranges []Range, row int32) bool {
 	for i, r := range ranges {
-		if code := x.Terms[i].Values.Code(row); uint32(code-r.First) >= uint32(r.End-r.First) {
+		if !r.has(x.Terms[i].Values.Code(row)) {
 			return false
 		}
 	}

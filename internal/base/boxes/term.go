@@ -20,6 +20,9 @@ type Range struct{ First, End int32 }
 // Empty reports whether the range has no code.
 func (r Range) Empty() bool { return r.First >= r.End }
 
+// has reports whether a range that isn't empty has a code.
+func (r Range) has(code int32) bool { return uint32(code-r.First) < uint32(r.End-r.First) }
+
 // All returns the codes of all values.
 func (t *Term) All() Range { return Range{0, int32(t.Values.Len())} }
 

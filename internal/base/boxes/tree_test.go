@@ -1,0 +1,65 @@
+package boxes
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/base/effort"
+)
+
+// gridIndex returns an index with a box for each cell of a grid, and one more box that is long in the first axis.
+func gridIndex(axes, side int) (x *Index, corners [][]int64) {
+	cells := int(math.Pow(float64(side), float64(axes)))
+	corners = make([][]int64, cells)
+	var terms []Term
+	for axis, stride := 0, 1; axis < axes; axis, stride = axis+1, stride*side {
+		var lower, upper Builder
+		for cell := range cells {
+			at := int64(cell / stride % side * 10)
+			corners[cell] = append(corners[cell], at)
+			lower.AddNumber(at)
+			upper.AddNumber(at + 5)
+		}
+		lower.AddNumber(-1)
+		upper.AddNumber(int64(oneIf(axis == 0))*math.MaxInt32 - 1)
+		terms = append(terms, Term{Values: lower.Column(), Axis: axis, Lower: true})
+		terms = append(terms, Term{Values: upper.Column(), Axis: axis, Upper: true})
+	}
+	return NewIndex(terms), corners
+}
+
+func TestSearchInAGridTestsFewRows(t *testing.T) {
+	for axes, side := range map[int]int{2: 200, 3: 30, 4: 12} {
+		x, corners := gridIndex(axes, side)
+		ranges := make([]Range, len(x.Terms))
+		tests := effort.Tests.Measure(func() {
+			for cell, corner := range corners {
+				for i, term := range x.Terms {
+					ranges[i] = term.Numbers(corner[term.Axis], corner[term.Axis]+9)
+				}
+				var rows []int32
+				x.Each(ranges, func(row int32) { rows = append(rows, row) })
+				if !slices.Equal(rows, []int32{int32(cell)}) {
+					t.Fatalf("%d axes: cell %d meets %v", axes, cell, rows)
+				}
+			}
+		})
+		if each := tests / int64(len(corners)); each > 80 {
+			t.Errorf("%d axes: %d tests for each cell", axes, each)
+		}
+	}
+}
+
+// rowsByTree returns the rows within some ranges in ascending order, as the tree of an index finds them.
+func rowsByTree(x *Index, ranges []Range) (rows []int32) {
+	if x.Empty() || slices.ContainsFunc(ranges, Range.Empty) {
+		return nil
+	}
+	x.tree().find(ranges, math.MaxInt, func(row int32) bool {
+		rows = append(rows, row)
+		return false
+	})
+	slices.Sort(rows)
+	return rows
+}
