@@ -84,6 +84,21 @@ func Gather(reads []*Predicate) *Alternatives {
 	return a
 }
 
+// GatherBoxes returns the groups for bound conjunctions of comparisons with constants, in no particular order. Unlike
+// [Gather], it takes any left side, which must be the same pointer wherever it occurs, so a group may raise errors
+// that its members don't. It is for this module's evaluators.
+func GatherBoxes(boxes []Expr, t *schema.Table, env Env) []Group {
+	g := gatherer{table: t, env: env, bound: true, functions: map[Expr]int{}}
+	g.addAll(boxes)
+	a := &Alternatives{filters: make([]*Filter, len(boxes))}
+	for i, gathered := range a.addGroups(&g) {
+		if !gathered {
+			a.Groups = append(a.Groups, Group{Predicate: &Predicate{Root: boxes[i], Table: t, Env: env}, First: i})
+		}
+	}
+	return a.Groups
+}
+
 // gatherBound adds the groups for some reads, which are bound.
 func (a *Alternatives) gatherBound(reads []int) {
 	g := gatherer{table: a.Table, bound: true}

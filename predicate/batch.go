@@ -21,12 +21,13 @@ const fewRows = 32
 // a row costs a few bytes, and evaluation is a search. [Statement.WithBatch] and [Gather] make batches.
 //
 // Binding drops the rows that are never TRUE. So a Batch may be FALSE where the OR is NULL. Its text is a summary,
-// which parses to an [Opaque].
+// which parses to an [Opaque]. Only a batch that stands for a long IN list has the text of that list.
 type Batch struct {
 	operands []Expr // what each term compares with its value
 	terms    []term
 	digest   func() uint64 // of the values, because rewrites take expressions with equal texts for equal
 	index    *boxes.Index  // set by binding
+	isList   bool          // it stands for an IN list, and has its text
 }
 
 // A term is the comparison of an operand with a column of values. In a bound batch, the values have the type of the
@@ -75,6 +76,9 @@ func (e *Batch) Range(i int, lo, hi Value) boxes.Range {
 func (e *Batch) rows() int { return e.terms[0].values.Rows() }
 
 func (p printer) batch(e *Batch) string {
+	if e.isList && p == exactPrinter {
+		return p.text(e.writtenOut())
+	}
 	comparisons := make([]string, len(e.terms))
 	for i, t := range e.terms {
 		comparisons[i] = fmt.Sprintf("%s %s value_%d", p.operand(e.operands[i]), t.op, i+1)

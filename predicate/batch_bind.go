@@ -32,6 +32,7 @@ func (b *binder) batch(e *Batch) (Expr, error) {
 		if partition := bound.ofPartition(); partition != nil && partition != bound {
 			conjuncts = append(conjuncts, partition)
 		}
+		bound.isList = e.isList && exact
 		conjuncts = append(conjuncts, bound)
 	}
 	if !exact { // the bound terms are necessary, but not sufficient

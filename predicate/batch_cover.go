@@ -129,6 +129,18 @@ func (e *Batch) writtenOut() Expr {
 		return e.terms[0].list(e.operands[0])
 	}
 	var rows []Expr
+	for _, comparisons := range e.Comparisons(e.rows()) {
+		rows = append(rows, AllOf(comparisons...))
+	}
+	return AnyOf(rows...)
+}
+
+// Comparisons returns the comparisons of each row without a NULL, or nil if the batch has more than maxRows rows. It is
+// for this module's evaluators.
+func (e *Batch) Comparisons(maxRows int) (rows [][]Expr) {
+	if e.rows() > maxRows {
+		return nil
+	}
 	for row := range int32(e.rows()) {
 		if slices.ContainsFunc(e.terms, func(t term) bool { return t.values.Code(row) == boxes.Null }) {
 			continue
@@ -137,7 +149,7 @@ func (e *Batch) writtenOut() Expr {
 		for i, t := range e.terms {
 			comparisons[i] = &Compare{Op: t.op, L: e.operands[i], R: t.literal(t.values.Code(row))}
 		}
-		rows = append(rows, AllOf(comparisons...))
+		rows = append(rows, comparisons)
 	}
-	return AnyOf(rows...)
+	return rows
 }

@@ -338,6 +338,9 @@ func (b *binder) in(e *In) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	if packed := packList(x, e.List); packed != nil {
+		return packed, nil
+	}
 	list, err := b.bindAll(e.List)
 	if err != nil {
 		return nil, err

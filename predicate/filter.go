@@ -31,7 +31,7 @@ func BindFilter(e Expr, t *schema.Table, env Env) *Filter {
 	f := &Filter{expr: e}
 	bound, err := b.filter(e)
 	if err == nil {
-		f.Whole, err = b.predicate(e, bound, e.String())
+		f.Whole, err = b.predicate(e, bound, Summary(e))
 	}
 	f.Err = err
 	if err == nil {

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -15,9 +16,11 @@ type gatherer struct {
 	env   Env
 	bound bool // the reads are bound
 
-	shapes  []*shape
-	byKey   map[string]*shape
-	columns []namedColumn
+	shapes   []*shape
+	byKey    map[string]*shape
+	operands []operand
+	// functions has the operands other than columns, with their positions in operands. If it is nil, terms have none.
+	functions map[Expr]int
 
 	// These describe the current read.
 	conjuncts   []Expr
@@ -30,25 +33,25 @@ type gatherer struct {
 // A shape is a conjunction without the constants of its comparisons. It has a row for each read, or for each member of
 // a read's IN list.
 type shape struct {
-	columns []*Column
-	ops     []CompareOp
-	values  []boxes.Builder
-	others  []Expr  // the other conjuncts, which are the same in all reads
-	reads   []int32 // by row
+	operands []Expr
+	ops      []CompareOp
+	values   []boxes.Builder
+	others   []Expr  // the other conjuncts, which are the same in all reads
+	reads    []int32 // by row
 }
 
-// A readTerm compares a column with a constant, or with each member of a list.
+// A readTerm compares an operand with a constant, or with each member of a list.
 type readTerm struct {
-	column int // in gatherer.columns
-	op     CompareOp
-	value  Expr
-	list   []Expr
+	operand int // in gatherer.operands
+	op      CompareOp
+	value   Expr
+	list    []Expr
 }
 
-// A namedColumn is a name with its column, which is nil unless it has an order and is compared as it is stored.
-type namedColumn struct {
-	name   []string
-	column *Column
+// An operand is the left side of terms.
+type operand struct {
+	name  []string // of a column
+	bound Expr     // nil unless it has an order and is compared as it is stored
 }
 
 // addAll adds the reads that aren't nil, unless they are too few for a batch.
@@ -97,7 +100,37 @@ func (g *gatherer) split(read Expr) bool {
 			g.others = append(g.others, e)
 		}
 	}
+	g.others = slices.DeleteFunc(g.others, g.isImplied)
+	// Reads have the same shape in whatever order they name their columns.
+	slices.SortFunc(g.terms, func(a, b readTerm) int { return cmp.Or(a.operand-b.operand, cmp.Compare(a.op, b.op)) })
 	return len(g.terms) > 0 && !slices.ContainsFunc(g.others, isSummarized)
+}
+
+// isImplied reports whether a conjunct is x IS NOT NULL, and the current read has a term for x. No term is TRUE for
+// NULL. Spark adds such a test for each column that a filter compares.
+func (g *gatherer) isImplied(conjunct Expr) bool {
+	tested, null := nullTest(conjunct)
+	if tested == nil || null {
+		return false
+	}
+	x := g.operand(tested)
+	return slices.ContainsFunc(g.terms, func(t readTerm) bool { return t.operand == x })
+}
+
+// nullTest returns x and true for x IS NULL, x and false for x IS NOT NULL, and nil for other expressions.
+func nullTest(e Expr) (x Expr, null bool) {
+	switch e := e.(type) {
+	case *IsNull:
+		return e.X, true
+	case *Not:
+		x, null = nullTest(e.X)
+		return x, !null
+	case *Call:
+		if len(e.Args) == 1 && (e.Name == "isnull" || e.Name == "isnotnull") {
+			return e.Args[0], e.Name == "isnull"
+		}
+	}
+	return nil, false
 }
 
 // isSummarized reports whether the text of e may leave something out.
@@ -110,18 +143,18 @@ func isSummarized(e Expr) bool {
 }
 
 func (g *gatherer) addList(in *In) bool {
-	column := g.column(in.X)
-	if column < 0 {
+	x := g.operand(in.X)
+	if x < 0 {
 		return false
 	}
-	t := g.columns[column].column.Type()
+	t := g.operands[x].bound.Type()
 	var v Value
 	for _, member := range in.List {
 		if !setExactly(&v, member, t) {
 			return false
 		}
 	}
-	g.terms = append(g.terms, readTerm{column: column, op: EQ, list: in.List})
+	g.terms = append(g.terms, readTerm{operand: x, op: EQ, list: in.List})
 	return true
 }
 
@@ -130,38 +163,55 @@ func (g *gatherer) addComparisons(e Expr) bool {
 	before := len(g.terms)
 	var v Value
 	for _, c := range g.comparisons {
-		column := g.column(c.x)
-		if column < 0 || !setExactly(&v, c.value, g.columns[column].column.Type()) {
+		if isLiteral(c.x) {
+			c = c.flipped()
+		}
+		x := g.operand(c.x)
+		if x < 0 || !setExactly(&v, c.value, g.operands[x].bound.Type()) {
 			g.terms = g.terms[:before]
 			return false
 		}
-		g.terms = append(g.terms, readTerm{column: column, op: c.op, value: c.value})
+		g.terms = append(g.terms, readTerm{operand: x, op: c.op, value: c.value})
 	}
 	return len(g.terms) > before
 }
 
-// column returns the position of an expression in g.columns, or -1 unless it is a column that terms can have.
-func (g *gatherer) column(e Expr) int {
+// operand returns the position of an expression in g.operands, or -1 if terms can't have it.
+func (g *gatherer) operand(e Expr) int {
 	named, ok := e.(*Column)
 	if !ok {
-		return -1
+		return g.function(e)
 	}
 	name := named.Name
 	if g.bound {
 		name = named.Col.Path
 	}
-	i := slices.IndexFunc(g.columns, func(c namedColumn) bool { return slices.Equal(c.name, name) })
+	i := slices.IndexFunc(g.operands, func(c operand) bool { return slices.Equal(c.name, name) })
 	if i < 0 {
-		i = len(g.columns)
-		g.columns = append(g.columns, namedColumn{name, g.resolve(named)})
+		i = len(g.operands)
+		g.operands = append(g.operands, operand{name, g.resolve(named)})
 	}
-	if g.columns[i].column == nil {
+	if g.operands[i].bound == nil {
 		return -1
 	}
 	return i
 }
 
-func (g *gatherer) resolve(c *Column) *Column {
+// function is operand for other expressions than columns.
+func (g *gatherer) function(e Expr) int {
+	if g.functions == nil || !Comparable(e.Type()) {
+		return -1
+	}
+	i, ok := g.functions[e]
+	if !ok {
+		i = len(g.operands)
+		g.functions[e] = i
+		g.operands = append(g.operands, operand{bound: e})
+	}
+	return i
+}
+
+func (g *gatherer) resolve(c *Column) Expr {
 	if !g.bound {
 		e, _ := BindValue(c, g.table, g.env) // binding the read reports an error
 		c, _ = e.(*Column)                   // not for a char column, which is padded
@@ -207,7 +257,7 @@ func (g *gatherer) add(read int32) {
 	}
 	var v Value
 	for i, t := range g.terms {
-		typ := s.columns[i].Type()
+		typ := s.operands[i].Type()
 		s.values[i].Expected = rows
 		if t.list == nil {
 			setExactly(&v, t.value, typ)
@@ -229,7 +279,7 @@ func (g *gatherer) add(read int32) {
 func (g *gatherer) shape() *shape {
 	key := binary.AppendUvarint(g.key[:0], uint64(len(g.terms)))
 	for _, t := range g.terms {
-		key = append(binary.AppendUvarint(key, uint64(t.column)), byte(t.op))
+		key = append(binary.AppendUvarint(key, uint64(t.operand)), byte(t.op))
 	}
 	for _, e := range g.others {
 		text := e.String()
@@ -241,7 +291,7 @@ func (g *gatherer) shape() *shape {
 	}
 	s := &shape{values: make([]boxes.Builder, len(g.terms)), others: slices.Clone(g.others)}
 	for _, t := range g.terms {
-		s.columns = append(s.columns, g.columns[t.column].column)
+		s.operands = append(s.operands, g.operands[t.operand].bound)
 		s.ops = append(s.ops, t.op)
 	}
 	g.shapes = append(g.shapes, s)
@@ -265,13 +315,11 @@ func (g *gatherer) group(s *shape) (_ Group, remainder *Filter, ok bool) {
 	if slices.ContainsFunc(conjuncts, s.dependsOn) {
 		return Group{}, nil, false
 	}
-	var operands []Expr
 	var terms []term
-	for i, c := range s.columns {
-		operands = append(operands, c)
+	for i, c := range s.operands {
 		terms = append(terms, term{op: s.ops[i], typ: c.Type(), values: s.values[i].Column()})
 	}
-	rows := newBatch(operands, terms)
+	rows := newBatch(s.operands, terms)
 	rows.makeIndex()
 	group := Group{First: int(s.reads[0]), Rows: rows, PartitionRows: rows.ofPartition(), Reads: s.reads}
 	if group.PartitionRows != nil && group.PartitionRows != rows {
@@ -290,7 +338,38 @@ func (g *gatherer) group(s *shape) (_ Group, remainder *Filter, ok bool) {
 func (s *shape) dependsOn(conjunct Expr) bool {
 	columns := mentioned(conjunct)
 	fallible := MayRaise(conjunct) && slices.ContainsFunc(columns, func(c *schema.Column) bool { return c.Partition })
-	return slices.ContainsFunc(s.columns, func(c *Column) bool {
-		return slices.Contains(columns, c.Col) || fallible && c.Col.Partition
+	return slices.ContainsFunc(mentioned(s.operands...), func(c *schema.Column) bool {
+		return slices.Contains(columns, c) || fallible && c.Partition
 	})
+}
+
+// A comparison is `x op value`, where op is not NE.
+type comparison struct {
+	x     Expr
+	op    CompareOp
+	value Expr
+}
+
+// flipped returns the same comparison with its sides exchanged.
+func (c comparison) flipped() comparison {
+	return comparison{x: c.value, op: c.op.flipped(), value: c.x}
+}
+
+// appendComparisons appends the comparisons whose AND is e. It appends nothing if e has another form.
+func appendComparisons(dst []comparison, e Expr) []comparison {
+	switch e := e.(type) {
+	case *Compare:
+		if e.Op != NE {
+			return append(dst, comparison{e.L, e.Op, e.R})
+		}
+	case *In:
+		if len(e.List) == 1 {
+			return append(dst, comparison{e.X, EQ, e.List[0]})
+		}
+	case *Call:
+		if e.Name == "between" && len(e.Args) == 3 {
+			return append(dst, comparison{e.Args[0], GE, e.Args[1]}, comparison{e.Args[0], LE, e.Args[2]})
+		}
+	}
+	return dst
 }

@@ -130,6 +130,9 @@ func (p *parameters) listOf(x Expr, list []Expr, start int) Expr {
 	if len(p.values) == 0 {
 		return &In{X: x, List: list}
 	}
+	if in, ok := list[0].(*Batch); ok { // see packedSlice
+		return in
+	}
 	next, _ := slices.BinarySearch(p.offsets, start)
 	var members []Expr
 	for _, e := range list {

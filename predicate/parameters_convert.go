@@ -36,6 +36,8 @@ func (p *parameters) constant(arg any, beside schema.Type, depth int) (Expr, err
 		return &Literal{Value: arg.value, origin: arg.origin}, nil
 	case arrow.Date32:
 		return Lit(IntOf(schema.Date, int64(arg))), nil
+	case packedSlice:
+		return arg.in, nil
 	}
 	if depth >= maxIndirections {
 		return nil, errors.New("the value nests too deeply")

@@ -129,7 +129,7 @@ func (p *Predicate) Split() (partition, data *Predicate) {
 	}
 	part := func(list []Expr) *Predicate {
 		root := AllOf(list...)
-		return &Predicate{Root: root, Table: p.Table, Env: p.Env, SQL: root.String()}
+		return &Predicate{Root: root, Table: p.Table, Env: p.Env, SQL: Summary(root)}
 	}
 	return part(conjuncts[0]), part(conjuncts[1])
 }
@@ -141,7 +141,7 @@ func (p *Predicate) OfPartition() *Predicate {
 	if root == nil {
 		return nil
 	}
-	return &Predicate{Root: root, Table: p.Table, Env: p.Env, SQL: root.String()}
+	return &Predicate{Root: root, Table: p.Table, Env: p.Env, SQL: Summary(root)}
 }
 
 func followsOfPartition(e Expr) Expr {

@@ -27,12 +27,16 @@ var tryNames = [...]string{
 // or bound literal may parse to another type. Use the String method of [Expr] for text that keeps the type.
 func Text(e Expr) string { return userPrinter.text(e) }
 
+// Summary is like the String method of e, but leaves out the values of a list that is a [Batch].
+func Summary(e Expr) string { return summaryPrinter.text(e) }
+
 // A printer prints expressions.
-type printer bool
+type printer uint8
 
 const (
-	exactPrinter printer = false // for String
-	userPrinter  printer = true  // for Text
+	exactPrinter   printer = iota // for String
+	summaryPrinter                // for Summary
+	userPrinter                   // for Text
 )
 
 func (e *Column) String() string  { return exactPrinter.text(e) }
@@ -56,7 +60,7 @@ func (p printer) text(e Expr) string {
 		return columnText(e)
 	case *Literal:
 		switch {
-		case !bool(p):
+		case p != userPrinter:
 			return e.Value.SQL()
 		case e.text != "":
 			return e.text
@@ -105,7 +109,7 @@ func (p printer) operand(e Expr) string {
 	case *Column, *Literal, *Cast, *Case:
 		return p.text(e)
 	case *Call:
-		if !infixCalls[e.Name] || bool(p) && e.Name == indexName {
+		if !infixCalls[e.Name] || p == userPrinter && e.Name == indexName {
 			return p.text(e)
 		}
 	case *Arith:

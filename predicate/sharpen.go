@@ -294,8 +294,8 @@ func contradictory(args []Expr) bool {
 		// Only a NOT can be the negation of a list, which may be long. Bounds find the negation of x < 5.
 		_, in := a.(*In)
 		if anyNot || !in && !comparesWithConstant(a) {
-			texts[a.String()] = true
-			if texts[negated(a).String()] {
+			texts[Summary(a)] = true
+			if texts[Summary(negated(a))] {
 				return true
 			}
 		}
