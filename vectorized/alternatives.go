@@ -10,7 +10,7 @@ import (
 //
 //   - Alternatives of one shape, such as `p = 7 AND id < 100`, become a batch (batch.go).
 //   - Other alternatives that test one column, such as `s LIKE 'a%' OR s > 'x'`, become a single step.
-//   - The rest get an index if they limit one column to short ranges, such as `p = 7 AND s LIKE 'x%'` (guards.go).
+//   - The rest, such as `p = 7 AND s LIKE 'x%'`, are found by the boxes around them (index.go).
 
 // manyAlternatives is the number of alternatives from which a binary search per file is faster than their kernels.
 const manyAlternatives = 64

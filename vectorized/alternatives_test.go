@@ -58,6 +58,7 @@ func anyCondition(rng *rand.Rand, c *schema.Column) string {
 	conditions := []string{
 		name + " > " + value, name + " <= " + value, name + " <> " + value, name + " IS NULL", name + " IS NOT NULL",
 		"(" + name + " IS NULL OR " + name + " = " + value + ")", "i < i2", "i + i2 > 0", shortRange(rng, c),
+		"(" + shortRange(rng, c) + " OR i = 3)", "(i > 5 OR " + name + " < " + value + ")",
 	}
 	return conditions[rng.IntN(len(conditions))]
 }
@@ -103,8 +104,10 @@ func TestLongORs(t *testing.T) {
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		conjuncts := rapid.IntRange(1, 3).Draw(t, "conjuncts")
 		sqls := make([]string, rapid.SampledFrom([]int{manyAlternatives, 100, 180}).Draw(t, "alternatives"))
+		name := "`" + picked[0] + "`"
+		operand := rapid.SampledFrom([]string{name, name, "if(i2 > 0, " + name + ", NULL)"}).Draw(t, "operand")
 		for i := range sqls {
-			sqls[i] = shortRange(rng, columns[0])
+			sqls[i] = strings.ReplaceAll(shortRange(rng, columns[0]), name, operand)
 			if rng.IntN(100) == 0 {
 				sqls[i] = anyCondition(rng, columns[0])
 			}
@@ -129,7 +132,7 @@ func TestLongORs(t *testing.T) {
 		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.kind == planBatch }) {
 			searched++
 		}
-		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.guards != nil }) {
+		if slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.indexes != nil }) {
 			indexed++
 		}
 		isLong := func(n planNode) bool { return n.kind == planStep && n.test.edges.len() > 16 }
@@ -226,7 +229,7 @@ func TestLongORsAreSearched(t *testing.T) {
 			}
 			used := 0
 			for i := range s.run.registers {
-				used += int(b2u(s.run.registers[i].todo != [chunkWords]uint64{}))
+				used += int(b2u(s.run.registers[i] != nil))
 			}
 			if used > 10 {
 				t.Errorf("kernels evaluated %d nodes", used)

@@ -25,41 +25,41 @@ const batchCost = 100
 
 // planBatch plans whether a batch may be bit.
 func (c *compiler) planBatch(n *node, bit tri) int32 {
-	noKernel := func(a *node) bool {
-		_, column := a.expr.(*predicate.Column)
-		return !column || a.typ().Kind == schema.Boolean
-	}
-	if bit != canTrue || slices.ContainsFunc(n.args, noKernel) {
+	if slices.ContainsFunc(n.args, hasNoKernel) {
 		return c.planScalar(n, bit)
 	}
-	return c.place(fmt.Sprintf("batch %p", n), func() planNode {
+	if bit == canNull {
+		var nulls []int32
+		for i, a := range n.args {
+			if !n.expr.(*predicate.Batch).NullSafe(i) {
+				nulls = append(nulls, c.plan(c.node(predicate.Null(a.expr), n.env), canTrue, nil))
+			}
+		}
+		return c.any(nulls...)
+	}
+	return c.place(fmt.Sprintf("batch %p %d", n, bit), func() planNode {
 		return planNode{kind: planBatch, expr: n, bit: bit, cost: batchCost * len(n.args)}
 	})
+}
+
+// hasNoKernel reports whether the bounds of a batch's operand need the scalar evaluator.
+func hasNoKernel(operand *node) bool {
+	_, column := operand.expr.(*predicate.Column)
+	return !column || operand.typ().Kind == schema.Boolean
 }
 
 // search evaluates a planBatch for the files in todo. lo is the file of the first bit.
 func (r *run) search(n *planNode, dst, todo []uint64, lo int) {
 	index := n.expr.expr.(*predicate.Batch).Index()
-	terms := len(index.Terms)
-	r.makeRanges(terms)
 	for w, files := range todo {
 		first := lo + w*64
-		left := files
-		var nan uint64
-		for i, a := range n.expr.args {
-			f := r.columns[a.column]
-			left &^= wordOf(f.AllNull, first)
-			if mayNaN := wordOf(f.MayNaN, first); mayNaN != 0 && admitsNaN(n.expr, a) {
-				nan |= mayNaN & files
-			}
-			left = r.narrow(r.ranges[i:], terms, &index.Terms[i], f, first, left)
+		if n.bit == canFalse {
+			dst[w] = (dst[w] | files) &^ r.covered(n.expr, first, files)
+			continue
 		}
-		var yes uint64
-		for left &^= nan; left != 0; left &= left - 1 {
-			i := bits.TrailingZeros64(left)
-			yes |= b2u(index.Any(r.ranges[i*terms:][:terms])) << i
-		}
-		for ; nan != 0; nan &= nan - 1 { // the values of these files aren't one range
+		left, nan := r.narrowAll(n.expr, first, files)
+		yes := r.withinRanges(index, left)
+		for ; nan != 0; nan &= nan - 1 {
 			i := bits.TrailingZeros64(nan)
 			yes |= b2u(r.ask(n, first+i)) << i
 		}
@@ -67,8 +67,83 @@ func (r *run) search(n *planNode, dst, todo []uint64, lo int) {
 	}
 }
 
+// withinRanges returns those of some files whose ranges in r.ranges have a row of an index.
+func (r *run) withinRanges(index *boxes.Index, files uint64) (yes uint64) {
+	terms := len(index.Terms)
+	for ; files != 0; files &= files - 1 {
+		i := bits.TrailingZeros64(files)
+		yes |= b2u(index.Any(r.ranges[i*terms:][:terms])) << i
+	}
+	return yes
+}
+
+// covered returns those of some files in which one row of a batch is TRUE for all values.
+func (r *run) covered(batch *node, first int, files uint64) uint64 {
+	index := batch.expr.(*predicate.Batch).Index()
+	r.makeRanges(len(index.Terms))
+	for i, a := range batch.args {
+		f := *r.columns[a.column]
+		files &= wordOf(boundedOf(&f), first) & wordOf(f.NoNull, first)
+		files &^= wordOf(f.AllNull, first) | wordOf(f.MayNaN, first)
+		f.Lower, f.Upper = f.Upper, f.Lower // see [boxes.Term.Numbers]
+		files = r.narrow(r.ranges[i:], len(index.Terms), &index.Terms[i], &f, first, files)
+	}
+	return r.withinRanges(index, files)
+}
+
 // makeRanges makes room for the ranges of one word of files.
 func (r *run) makeRanges(terms int) { r.ranges = slices.Grow(r.ranges[:0], 64*terms)[:64*terms] }
+
+// narrowAll sets r.ranges to the values that pass each term of a batch, for some of the 64 files from first on. It
+// returns the files that have such values, and apart from them the files whose values aren't one range because of NaN.
+func (r *run) narrowAll(batch *node, first int, files uint64) (left, nan uint64) {
+	index := batch.expr.(*predicate.Batch).Index()
+	terms := len(index.Terms)
+	r.makeRanges(terms)
+	left = files
+	for i, a := range batch.args {
+		f := r.columns[a.column]
+		left &^= wordOf(f.AllNull, first)
+		if mayNaN := wordOf(f.MayNaN, first); mayNaN != 0 && admitsNaN(batch, a) {
+			nan |= mayNaN & files
+		}
+		left = r.narrow(r.ranges[i:], terms, &index.Terms[i], f, first, left)
+	}
+	return left &^ nan, nan
+}
+
+// findRows calls accept with the rows of a batch that may be TRUE for file first+i, until it returns true. It does so
+// for each bit i of files.
+func (r *run) findRows(batch *node, first int, files uint64, accept func(i int, row int32) bool) {
+	index := batch.expr.(*predicate.Batch).Index()
+	terms := len(index.Terms)
+	narrowed, others := uint64(0), files
+	if !slices.ContainsFunc(batch.args, hasNoKernel) {
+		narrowed, others = r.narrowAll(batch, first, files)
+	}
+	for ; narrowed != 0; narrowed &= narrowed - 1 {
+		i := bits.TrailingZeros64(narrowed)
+		index.Find(r.ranges[i*terms:][:terms], func(row int32) bool { return accept(i, row) })
+	}
+	for ; others != 0; others &= others - 1 {
+		i := bits.TrailingZeros64(others)
+		found := false
+		r.eachBoxOf(batch, first+i, func(ranges []boxes.Range) {
+			found = found || index.Find(ranges, func(row int32) bool { return accept(i, row) })
+		})
+	}
+}
+
+// eachBoxOf is eachBox for a file. An operand that fails may have any value. That is no error yet, because the reads
+// may never evaluate the operand for this file.
+func (r *run) eachBoxOf(batch *node, file int, f func([]boxes.Range)) {
+	r.load(batch, file)
+	failed := r.ev.failed
+	spans := r.ev.operands(make([]span, 0, 4), batch)
+	r.ev.failed = failed
+	r.ranges = slices.Grow(r.ranges[:0], len(spans))
+	eachBox(batch, spans, r.ranges, 0, f)
+}
 
 // wordOf returns the word of a bitmap that has a file. For a nil bitmap, no bits are set.
 func wordOf(bitmap []uint64, file int) uint64 {
@@ -260,11 +335,8 @@ func (r *run) eachMember(group *read, file int, f func(read int)) {
 		}
 		return
 	}
-	for _, c := range group.rows.columns {
-		r.ev.columns[c] = spanOf(r.columns[c], file)
-	}
 	index := group.rows.expr.(*predicate.Batch).Index()
-	eachBox(group.rows, r.ev.operands(nil, group.rows), nil, 0, func(ranges []boxes.Range) {
+	r.eachBoxOf(group.rows, file, func(ranges []boxes.Range) {
 		index.Each(ranges, func(row int32) { f(int(group.members[row])) })
 	})
 }

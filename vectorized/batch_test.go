@@ -42,8 +42,12 @@ func drawBatch(t *rapid.T, columns []*schema.Column, group []string) drawnBatch 
 			typ, b.plain = drawColumns(t, group)[0].Type, false
 		case 10:
 			name, b.plain = "coalesce("+name+", "+drawValue(t, typ).SQL()+")", false
-		case 11:
-			forms, b.plain = []string{"(%s = ? OR %[1]s IS NULL)", "%s <> ?", "%s IS NOT NULL AND %[1]s >= ?"}, false
+		case 7, 8, 11:
+			b.plain = false
+			forms = []string{
+				"(%s = ? OR %[1]s IS NULL)", "%s <> ?", "%s IS NOT NULL AND %[1]s >= ?", "%s NOT IN (?, ?)",
+				"%s NOT BETWEEN ? AND ?", "(? IS NULL OR %s < ?)", "NOT (%s > ? AND ? IS NOT NULL)",
+			}
 		}
 		form := rapid.SampledFrom(forms).Draw(t, "form")
 		conjuncts = append(conjuncts, fmt.Sprintf(form, name))
@@ -181,7 +185,8 @@ func checkBatch(t *rapid.T, group []string) (searched int) {
 		}
 		searched += int(b2u(slices.ContainsFunc(p.nodes, func(n planNode) bool { return n.kind == planBatch })))
 		got, reference := evaluate(t, p, facts, n, false), evaluate(t, p, facts, n, true)
-		if !slices.Equal(got.may, reference.may) || !slices.Equal(got.partition, reference.partition) {
+		if !slices.Equal(got.may, reference.may) || !slices.Equal(got.partition, reference.partition) ||
+			!slices.Equal(got.partial, reference.partial) {
 			t.Fatalf("%s: kernels say %v, the reference %v", way, got, reference)
 		}
 		for i, file := range files {

@@ -28,6 +28,8 @@ type compiler struct {
 	memos   int
 	key     []byte    // scratch for the keys of the maps
 	ev      evaluator // columns are set when needed
+
+	comparisons map[*node]int // how many scalar nodes compare an expression with constants
 }
 
 func newCompiler() *compiler {
@@ -41,6 +43,8 @@ func newCompiler() *compiler {
 		nodes:   append(make([]planNode, 0, 6), planNode{kind: planNever}, planNode{kind: planAlways}),
 		byKey:   map[string]int32{},
 		key:     make([]byte, 0, 128),
+
+		comparisons: map[*node]int{},
 	}
 }
 
@@ -73,6 +77,7 @@ func (c *compiler) half(p *predicate.Predicate) half {
 	if p == nil {
 		return half{plan: always}
 	}
+	c.envID(&p.Env) // for the boxes around the read
 	n := c.node(p.Root, &p.Env)
 	return half{n, c.plan(n, canTrue, nil)}
 }

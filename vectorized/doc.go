@@ -1,11 +1,46 @@
 // Package vectorized proves that files have no row that a read may have seen.
 //
+// # An example
+//
+// A table is partitioned by p. A transaction has made two reads:
+//
+//	read 0:  p = 1 AND id < 50
+//	read 1:  p = 2 AND id >= 100
+//
+// The log has each file's partition value, and usually the minimum and maximum of id. So [Compile] turns each condition
+// on a row into a condition on a file, which is true if some row may match:
+//
+//	on a row     on a file
+//	p = 1        the partition value is 1
+//	id < 50      min(id) < 50, or the minimum is unknown
+//	id >= 100    max(id) >= 100, or the maximum is unknown
+//
+// [Program.Eval] computes each of the four conditions for many files at once, as a bitmap. It joins the two of a read
+// by AND, and only then the reads by OR:
+//
+//	file  p  id              p = 1  id < 50  read 0    p = 2  id >= 100  read 1    result
+//	a     1  100 … 200       yes    no       no        no     yes        no        skipped
+//	b     1  no statistics   yes    may      may       no     may        no        kept
+//	c     2  0 … 99, wide    no     may      no        yes    no         no        skipped
+//	d     2  90 … 110        no     no       no        yes    may        may       kept
+//
+// File a has the partition of read 0 and the ids of read 1. No read has seen its rows, although it matches
+// (p = 1 OR p = 2) AND (id < 50 OR id >= 100). File b proves nothing about id, so only its partition could exclude it.
+// File c has a deletion vector, and its bounds are wide: the rows with the ids 0 and 99 may be gone. But no row lies
+// outside the bounds, so they still exclude the file. File d survives because it may have a row with id >= 100.
+//
+// The example TwoReads runs this. Below, P_i is the part of read i over partition columns, and D_i is the rest.
+//
+// # From reads to a plan
+//
 //	reads ──► P_i AND D_i ──► nodes ──► plan: AND / OR over leaves, one bit per file
 //	                                      │      step    a column's range meets a set of values   kernels
 //	                                      │      pair    two columns' ranges                      kernels
 //	                                      │      batch   columns' ranges meet a row of values     search
 //	                                      │      scalar  anything else                            file by file
 //	colstats.Batch ── chunks of 4096 ─────┴──► Result{Partition, May}, verdicts ──► First, Scan
+//
+// intern.go makes the nodes, plan*.go plans them, program.go joins the reads, and exec.go runs the result.
 //
 // For a boolean expression e and a file, there are three questions: may e be TRUE, FALSE or NULL for some row? (See
 // tri.) A file is kept if and only if the OR of the reads may be TRUE. The verdict is All if that OR can't be FALSE or
@@ -27,6 +62,7 @@
 //     bounds and their bitmaps are handled in one pass.
 //   - Strings are compared by their first eight bytes, as numbers. Only equal heads need the strings.
 //   - Many alternatives of one shape are a [predicate.Batch]: one node, which searches its values (batch.go).
+//   - Other alternatives are evaluated only for the files that meet the boxes around them (index.go).
 //   - If at most an eighth of a batch can match, its sketch lists these files, and no codes are read.
 //
 // Invariants:
@@ -40,6 +76,8 @@
 //     files without rows: these are recognized by missing bounds, and the additional read may be the first one that
 //     needs the bounds.
 //  5. Predicates of different reads are never combined: P_1 AND D_2 does not keep a file.
-//  6. Programs are immutable. Evaluation by kernels does not allocate.
+//  6. Programs are immutable. Evaluation by kernels allocates only memory that later evaluations reuse.
 //  7. Panics never leave the package, and no goroutine outlives the call that started it.
+//  8. If each read limits a column to a few ranges, and each file meets few of these, the work grows with the number of
+//     reads plus the number of files.
 package vectorized

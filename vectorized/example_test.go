@@ -49,6 +49,50 @@ func Example() {
 	// Output: b.parquet may match read 1 - skipped before it: 1
 }
 
+// The two reads and four files of the package comment.
+func Example_twoReads() {
+	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"p","type":"long"},{"name":"id","type":"long"}]}`,
+		[]string{"p"}, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	reads := []string{"p = 1 AND id < 50", "p = 2 AND id >= 100"}
+	program, err := vectorized.CompileSQL(table, reads, vectorized.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	file := func(path, p, stats string) colstats.File {
+		return colstats.File{Path: path, PartitionValues: map[string]*string{"p": &p}, Stats: stats}
+	}
+	const ids = `{"numRecords":9,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0},"tightBounds":%t}`
+	files := []colstats.File{
+		file("a", "1", fmt.Sprintf(ids, 100, 200, true)),
+		file("b", "1", ""),
+		file("c", "2", fmt.Sprintf(ids, 0, 99, false)),
+		file("d", "2", fmt.Sprintf(ids, 90, 110, true)),
+	}
+	for batch, err := range colstats.Batches(program.Layout(), slices.Values(files), colstats.Options{}) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		for i, f := range files { // so few files are one batch
+			switch why, kept, err := program.Why(batch, i); {
+			case err != nil:
+				log.Fatal(err)
+			case kept:
+				fmt.Println(f.Path, "is kept by read", why.Read, why.Ranges)
+			default:
+				fmt.Println(f.Path, "is skipped")
+			}
+		}
+	}
+	// Output:
+	// a is skipped
+	// b is kept by read 0 [p in [1, 1] id without bounds]
+	// c is skipped
+	// d is kept by read 1 [p in [2, 2] id in [90, 110]]
+}
+
 // Evaluate statistics that are in Arrow already, in the shape of stats_parsed. This record has none for the column day.
 func Example_arrow() {
 	table, err := schema.Parse(`{"type":"struct","fields":[

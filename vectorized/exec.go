@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/base/effort"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -37,9 +38,10 @@ type run struct {
 	n         int    // number of files in the batch
 	lo, hi    int    // files of the current chunk; lo is a multiple of 64
 	chunk     uint64 // counts the chunks of all batches
+	batches   uint64 // counts the batches
 	files     [chunkWords]uint64
 	spare     [2 * chunkWords]uint64 // temporary memory for the current leaf
-	registers []register             // by plan node
+	registers []*register            // by plan node; nil until a node is evaluated, which most nodes below an index never are
 	ev        evaluator
 	memo      map[string]bool // results by scalar node and partition values
 	key       []byte
@@ -59,6 +61,7 @@ type register struct {
 	left  [chunkWords]uint64
 	cuts  []int32  // of a test: where its edges cut the batch's sketch; empty without a sketch, and until first needed
 	batch []uint64 // of a test: its results for the whole batch, if the sketch lists them; otherwise empty
+	epoch uint64   // the run.batches for which cuts and batch are valid
 }
 
 // start prepares a run for a batch.
@@ -90,13 +93,23 @@ func (r *run) begin(p *Program, n int) error {
 		r.columns[p.numbers[i]] = f
 	}
 	if len(r.registers) < len(p.nodes) {
-		r.registers = make([]register, len(p.nodes))
+		r.registers = append(r.registers, make([]*register, len(p.nodes)-len(r.registers))...)
 	}
-	for i := range p.nodes {
-		g := &r.registers[i]
+	r.batches++
+	return nil
+}
+
+// register returns the register of a plan node, without what it had for earlier batches.
+func (r *run) register(id int32) *register {
+	if r.registers[id] == nil {
+		r.registers[id] = new(register)
+	}
+	g := r.registers[id]
+	if g.epoch != r.batches {
+		g.epoch = r.batches
 		g.cuts, g.batch = g.cuts[:0], g.batch[:0]
 	}
-	return nil
+	return g
 }
 
 // checkFacts returns an error if the facts are too short or of the wrong type, so that kernels never read out of range.
@@ -155,7 +168,7 @@ func (r *run) next(files int) (chunk []uint64, ok bool) {
 // the node.
 func (r *run) eval(id int32, need []uint64) []uint64 {
 	n := &r.p.nodes[id]
-	g := &r.registers[id]
+	g := r.register(id)
 	bits, todo := g.bits[:len(need)], g.todo[:len(need)]
 	if n.kind == planNever || n.kind == planAlways {
 		fill(bits, n.kind == planAlways)
@@ -186,7 +199,7 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 	}
 	switch n.kind {
 	case planAnd, planOr:
-		if n.guards != nil {
+		if n.indexes != nil {
 			r.lookUp(n, bits, todo)
 		}
 		r.connect(n, bits, todo, g.left[:len(need)])
@@ -251,6 +264,7 @@ func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
 			}
 		}
 		lo, hi := r.lo+from*64, min(r.lo+to*64, r.hi)
+		effort.Tests.Add(hi - lo)
 		switch n.kind {
 		case planStep:
 			n.test.setBits(bits[from:to], keep[from:to], r.spare[:], r.columns[n.column], g.cuts, lo, hi)
@@ -282,12 +296,12 @@ func (r *run) scalar(n *planNode, dst, todo []uint64, lo int) {
 
 // ask evaluates the expression of a scalar node for one file.
 func (r *run) ask(n *planNode, file int) bool {
-	r.load(n, file)
+	r.load(n.expr, file)
 	return r.ev.tri(n.expr)&n.bit != 0
 }
 
-func (r *run) load(n *planNode, file int) {
-	for _, c := range n.expr.columns {
+func (r *run) load(n *node, file int) {
+	for _, c := range n.columns {
 		r.ev.columns[c] = spanOf(r.columns[c], file)
 	}
 }
@@ -301,7 +315,7 @@ func (r *run) recall(n *planNode, file int) bool {
 	if n.memo == 0 {
 		return r.ask(n, file)
 	}
-	r.load(n, file)
+	r.load(n.expr, file)
 	key := append(r.key[:0], n.memo)
 	for _, c := range n.expr.columns {
 		s := &r.ev.columns[c]

@@ -14,8 +14,8 @@ import (
 type planNode struct {
 	kind planKind
 	args []int32 // of planAnd and planOr, cheapest first
-	// guards finds the arguments of a long planOr that may hold for a file; nil for most nodes.
-	guards *guardIndex
+	// indexes find the arguments of a long planOr that may hold for a file; nil for most nodes.
+	indexes []boxIndex
 
 	column int // of planStep
 	ask    ask
@@ -67,14 +67,10 @@ func (c *compiler) any(args ...int32) int32 {
 }
 
 func (c *compiler) connect(kind planKind, neutral, decisive int32, args []int32) int32 {
-	args = slices.DeleteFunc(slices.Clone(args), func(a int32) bool { return a == neutral })
+	args = slices.DeleteFunc(c.cheapestFirst(args), func(a int32) bool { return a == neutral })
 	if slices.Contains(args, decisive) {
 		return decisive
 	}
-	slices.SortFunc(args, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(c.nodes[a].cost, c.nodes[b].cost), cmp.Compare(a, b))
-	})
-	args = slices.Compact(args)
 	switch len(args) {
 	case 0:
 		return neutral
@@ -88,6 +84,15 @@ func (c *compiler) connect(kind planKind, neutral, decisive int32, args []int32)
 		cost += c.nodes[a].cost
 	}
 	return c.place(string(key), func() planNode { return planNode{kind: kind, args: args, cost: cost} })
+}
+
+// cheapestFirst returns a sorted copy of some plan nodes, without duplicates.
+func (c *compiler) cheapestFirst(args []int32) []int32 {
+	args = slices.Clone(args)
+	slices.SortFunc(args, func(a, b int32) int {
+		return cmp.Or(cmp.Compare(c.nodes[a].cost, c.nodes[b].cost), cmp.Compare(a, b))
+	})
+	return slices.Compact(args)
 }
 
 // plan returns the plan node that computes whether the boolean node n may be bit for some row that given allows.
@@ -191,6 +196,9 @@ func constant(b bool) int32 {
 func (c *compiler) planScalar(n *node, bit tri) int32 {
 	return c.place(fmt.Sprintf("scalar %p %d", n, bit), func() planNode {
 		p := planNode{kind: planScalar, expr: n, bit: bit, cost: 1000 * n.size}
+		if x := n.comparedOperand(); x != nil {
+			c.comparisons[x]++
+		}
 		data := slices.ContainsFunc(n.columns, func(i int) bool { return !c.columns[i].Partition })
 		if !data && c.memos < 255 {
 			c.memos++
