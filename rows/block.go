@@ -1,6 +1,8 @@
 package rows
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -39,9 +41,31 @@ func (s *scan) decoder(wanted datacolumn.Mask) *datacolumn.Decoder {
 	return d
 }
 
-// evaluate sets s.may: for each read, the rows of the block that may match.
+// evaluate sets s.may: for each read, the rows of the block that may match. Most blocks have none, which one search for
+// all reads finds out.
 func (s *scan) evaluate(b *block) error {
-	return s.withFacts(b, func(facts *colstats.Batch) error { return s.program.EvalEach(s.may, facts, &s.scratch) })
+	return s.withFacts(b, func(facts *colstats.Batch) error {
+		s.may = s.may[:0]
+		reads := s.numReads()
+		if reads > 1 {
+			all, err := s.program.Eval(facts, &s.scratch)
+			if err != nil || !b.wantsAny(all.May) {
+				return err
+			}
+		}
+		s.may = slices.Grow(s.may, reads)[:reads]
+		return s.program.EvalEach(s.may, facts, &s.scratch)
+	})
+}
+
+// wantsAny reports whether the scan wants one of some rows of the block.
+func (b *block) wantsAny(rows []uint64) bool {
+	for word, wanted := range b.batch.Wanted() {
+		if rows[word]&wanted != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // withFacts calls f with the rows of a block as files of one row each.

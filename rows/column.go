@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -75,7 +74,7 @@ func (s *scan) find(c *columnSource) (err error) {
 		c.data, err = s.parquet.Values(c.node, c.Type, c.arrow, c.String())
 		return err
 	}
-	if slices.ContainsFunc(s.reads, func(p *predicate.Predicate) bool { return p != nil && p.LooksInside(c.Column) }) {
+	if slices.Contains(s.inside, c.Column) {
 		stored := datacolumn.StorageField(c.Field)
 		if field, err := datacolumn.ArrowField(stored); err == nil { // otherwise, the predicate is unsure about the row
 			c.data, err = s.parquet.Values(c.node, stored.Type, field.Type, c.String())

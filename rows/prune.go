@@ -30,7 +30,7 @@ func (s *scan) selectRows(ctx context.Context) ([]datacolumn.GroupRuns, error) {
 
 // mayMatch returns the zones in which some read may match. The program treats each zone as a file.
 func (s *scan) mayMatch(z zones, _ int) (datacolumn.RowSet, error) {
-	if z.n > colstats.MaxBatchLen || slices.Contains(s.reads, nil) {
+	if z.n > colstats.MaxBatchLen || s.anyNil {
 		return ones(z.n), nil
 	}
 	batch, err := s.batchOf(z)

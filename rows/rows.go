@@ -38,9 +38,12 @@ type Options struct {
 
 // A Matcher finds the rows that the reads of a transaction may have seen. It is immutable and safe for concurrent use.
 type Matcher struct {
-	reads   []*predicate.Predicate // a nil read matches every row
-	program *vectorized.Program    // all reads, compiled; nil if there are none
-	columns []*schema.Column       // columns of all reads, without duplicates
+	reads   []*predicate.Predicate  // the reads, or groups of them; a nil read matches every row
+	given   *predicate.Alternatives // nil unless reads has the groups of these
+	program *vectorized.Program     // all reads, compiled; nil if there are none
+	columns []*schema.Column        // columns of all reads, without duplicates
+	inside  []*schema.Column        // those of them whose elements or fields a read needs
+	anyNil  bool                    // some read is nil
 	table   *schema.Table
 	o       Options
 
@@ -65,6 +68,7 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	}
 	for _, p := range reads {
 		if p == nil {
+			m.anyNil = true
 			continue
 		}
 		m.table = p.Table
@@ -72,9 +76,52 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 			if !slices.Contains(m.columns, c) {
 				m.columns = append(m.columns, c)
 			}
+			if p.LooksInside(c) && !slices.Contains(m.inside, c) {
+				m.inside = append(m.inside, c)
+			}
 		}
 	}
 	return m, nil
+}
+
+// CompileAll is like [Compile], for the result of [predicate.BindAll]. That is faster for many reads, because a read is
+// bound by itself only if it may match a row.
+func CompileAll(reads *predicate.Alternatives, o Options) (m *Matcher, err error) {
+	if reads.Err != nil {
+		return nil, fmt.Errorf("rows: %w", reads.Err)
+	}
+	if o.Program == nil && reads.Len() > 0 {
+		if o.Program, err = vectorized.CompileAll(reads, vectorized.Options{Workers: 1}); err != nil {
+			return nil, fmt.Errorf("rows: %w", err)
+		}
+	}
+	groups := make([]*predicate.Predicate, len(reads.Groups))
+	for i, g := range reads.Groups {
+		groups[i] = g.Predicate
+	}
+	if m, err = Compile(groups, o); err != nil {
+		return nil, err
+	}
+	if len(groups) < reads.Len() { // otherwise each group is one read
+		m.given = reads
+	}
+	return m, nil
+}
+
+func (m *Matcher) numReads() int {
+	if m.given != nil {
+		return m.given.Len()
+	}
+	return len(m.reads)
+}
+
+// read returns one read, which is nil if it matches every row.
+func (m *Matcher) read(i int) (*predicate.Predicate, error) {
+	if m.given == nil {
+		return m.reads[i], nil
+	}
+	f := m.given.Read(i)
+	return f.Whole, f.Err
 }
 
 // A File is a data file with the details from its add action.
@@ -155,7 +202,7 @@ type scan struct {
 	file     *File
 	parquet  *datacolumn.File
 	columns  []columnSource // parallel to Matcher.columns
-	may      [][]uint64     // by read: which rows of the current block may match
+	may      [][]uint64     // by read: which rows of the current block may match; empty if none may
 	*buffers                // nil after putBuffers
 }
 
@@ -168,7 +215,7 @@ type buffers struct {
 var freeBuffers = sync.Pool{New: func() any { return new(buffers) }}
 
 func (m *Matcher) newScan(f *File) *scan {
-	return &scan{Matcher: m, file: f, may: make([][]uint64, len(m.reads)), buffers: freeBuffers.Get().(*buffers)}
+	return &scan{Matcher: m, file: f, buffers: freeBuffers.Get().(*buffers)}
 }
 
 func (s *scan) putBuffers() {
@@ -291,9 +338,9 @@ func (s *scan) firstMatch(b *block, reads []int) (read int, match answer, err er
 
 // inDoubt reports whether a read depends on a partition value that is not known exactly. Then only the bounds of the
 // value are known, and the read may match.
-func (s *scan) inDoubt(read int) bool {
+func (s *scan) inDoubt(read *predicate.Predicate) bool {
 	return slices.ContainsFunc(s.columns, func(c columnSource) bool {
-		return c.upper != nil && slices.Contains(s.reads[read].Columns(), c.Column)
+		return c.upper != nil && slices.Contains(read.Columns(), c.Column)
 	})
 }
 
@@ -309,11 +356,14 @@ const (
 // decide reports whether a read is TRUE for the current row of b. The answer is maybe if this engine can't evaluate
 // the predicate.
 func (s *scan) decide(b *block, read int) (answer, error) {
-	p := s.reads[read]
+	p, err := s.read(read)
+	if err != nil {
+		return no, err
+	}
 	if p == nil {
 		return yes, nil
 	}
-	if s.inDoubt(read) {
+	if s.inDoubt(p) {
 		return maybe, nil
 	}
 	v, err := p.Eval(b)

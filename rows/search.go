@@ -46,8 +46,8 @@ type Search struct {
 // Search reads the footer and the page index of a file. The matcher must have one read. Filter is much faster if its
 // program was compiled with [vectorized.Options].Verdicts. The caller closes the result.
 func (m *Matcher) Search(f *File) (*Search, error) {
-	if len(m.reads) != 1 {
-		return nil, fmt.Errorf("rows: a search takes one read, not %d", len(m.reads))
+	if m.numReads() != 1 {
+		return nil, fmt.Errorf("rows: a search takes one read, not %d", m.numReads())
 	}
 	x := &Search{s: m.newScan(f)}
 	defer x.s.putBuffers()
