@@ -50,12 +50,15 @@ type candidate struct {
 	stale   bool
 	// inherited has more rows that these files lack: those of the last winner that marked them. See deleted.
 	inherited map[dataFile]*deletionvector.Vector
+	moved     map[dataFile]lazyUnion // likewise: those that were deleted from the sources of compacted files
+	edited    *actionIndex           // see editable
 	// unwritten has vectors that winners name and the store lacks, by unique id. Only members of a shared version do
 	// that.
 	unwritten map[string]*deletionvector.Vector
 	// compacted records where the rows went if the transaction is a compaction with a record; nil for any other.
 	compacted []*compactionGroup
-	unseen    *unseenFiles // files with rows that the transaction has not seen and did not have to see
+	sources   map[dataFile]sourcePlace // of compacted; nil until a winner removes files
+	unseen    *unseenFiles             // files with rows that the transaction has not seen and did not have to see
 
 	compiled *probe           // the reads, compiled for the metadata in bound; nil before the first use
 	bound    *action.Metadata // nil where there was no table
@@ -156,7 +159,8 @@ func (t *candidate) clone() *candidate {
 	c.info = cloneInfo(t.info)
 	c.records = maps.Clone(t.records)
 	c.inherited = maps.Clone(t.inherited)
-	c.actions = slices.Clip(t.actions)
+	c.moved = maps.Clone(t.moved)
+	c.actions, c.edited = slices.Clone(t.actions), nil
 	c.vectors = maps.Clone(t.vectors)
 	c.read.files = maps.Clone(t.read.files)
 	c.read.adds = maps.Clone(t.read.adds)
@@ -180,7 +184,7 @@ func (t *candidate) deleted(file dataFile) *deletionvector.Vector {
 	if theirs := t.inherited[file]; theirs != nil {
 		return theirs.Union(t.vectors[file])
 	}
-	return t.vectors[file]
+	return t.moved[file].addTo(t.vectors[file])
 }
 
 // probe returns the reads, bound to the metadata that applies to the next winner's files: the metadata that was read,
@@ -216,6 +220,14 @@ func (t *candidate) rewriteAdds(edit func(*action.Add) *action.Add) {
 		}
 		return a
 	})
+}
+
+// ownMetadata returns the metadata that the transaction writes, or nil. Most don't need a pass over their actions.
+func (t *candidate) ownMetadata() *action.Metadata {
+	if !t.changesMetadata {
+		return nil
+	}
+	return first[*action.Metadata](t.actions)
 }
 
 // put sets an entry of a map that may be nil.

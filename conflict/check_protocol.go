@@ -9,6 +9,9 @@ import (
 // checkProtocol compares the winner's protocol with the one that was read, and adopts it. It ignores features that only
 // work through metadata: see checkMetadata.
 func checkProtocol(t *candidate, w *winner) error {
+	if w.Protocol == nil && t.protocol == t.txn.Protocol {
+		return nil // neither side changes it, which saves a pass over the actions
+	}
 	own := first[*action.Protocol](t.actions)
 	if own != nil && w.Protocol == nil {
 		// Dropping a feature was allowed because nothing used it, but the winner may use it. Delta validates again,

@@ -92,7 +92,7 @@ func (t *candidate) setTimestamp(version, stamp int64) {
 // recordEnablement updates the loser's own metadata, which records since when the table has in-commit timestamps. That
 // is since this commit if it enables them, and otherwise since the version in the previous metadata.
 func (t *candidate) recordEnablement(prior *action.Metadata, version, stamp int64) {
-	own := first[*action.Metadata](t.actions)
+	own := t.ownMetadata()
 	if own == nil || !own.Enabled(propInCommitTimestamps) || version == 0 {
 		return
 	}

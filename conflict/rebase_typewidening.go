@@ -11,7 +11,7 @@ import (
 // because they will take effect in the version after the winner. Source: Delta protocol, "Type Widening", and its
 // preview, which wrote tableVersion.
 func rebaseTypeWidening(t *candidate, w *winner) error {
-	own := first[*action.Metadata](t.actions)
+	own := t.ownMetadata()
 	if own == nil || !own.Enabled(propTypeWidening) {
 		return nil
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
@@ -85,7 +84,7 @@ func (r *rowCheck) settle(ctx context.Context) (err error) {
 	case o.Compaction && rearranges && r.t.compacted == nil:
 		err = r.followCompaction(ctx, removed)
 	case r.t.compacted != nil:
-		err = r.keepCompaction(ctx)
+		err = r.keepCompaction(ctx, removed)
 	}
 	if err == nil && o.RowLevel && !r.moved {
 		err = r.mergeMarks(ctx, removed)
@@ -245,15 +244,6 @@ func (r *rowCheck) ownVector(ctx context.Context, path dataFile) (*deletionvecto
 	return r.vector(ctx, r.t.read.adds[path].DeletionVector)
 }
 
-// An edit replaces the loser's remove and add of a file. The zero edit takes both out of the transaction.
-type edit struct {
-	// theirs is the file as the winner left it, which the loser removes from now on; nil if the loser doesn't remove
-	// it.
-	theirs *action.Add
-	// deleted has the rows that the file lacks after the loser's commit; nil if the loser doesn't add it.
-	deleted *deletionvector.Vector
-}
-
 // rebase changes the loser's actions as settled.
 func (r *rowCheck) rebase() {
 	if !r.enabled() {
@@ -267,7 +257,7 @@ func (r *rowCheck) rebase() {
 		r.edit()
 	}
 	if r.kept != nil {
-		r.t.compacted = r.kept
+		r.t.compacted, r.t.sources = r.kept, nil
 		files := []CompactedFile{}
 		for _, g := range r.kept {
 			if g.sorting == nil {
@@ -292,72 +282,4 @@ func (r *rowCheck) readMoved() {
 		}
 		read[path] = file
 	}
-}
-
-// edit applies the edits to the loser's actions. It adds actions for compacted files if the loser had changed their
-// sources.
-func (r *rowCheck) edit() {
-	t := r.t
-	var dataChange bool
-	var stamp *int64
-	t.rewrite(func(a action.Action) action.Action {
-		switch a := a.(type) {
-		case *action.Remove:
-			path := dataFileOf(a.Path)
-			e, ok := r.edits[path]
-			if !ok {
-				return a
-			}
-			if e.theirs == nil {
-				dataChange, stamp = dataChange || a.DataChange, a.DeletionTimestamp
-				delete(t.read.removes, path)
-				delete(t.read.files, path)
-				return nil
-			}
-			b := *a
-			b.DeletionVector = e.theirs.DeletionVector
-			b.BaseRowID, b.DefaultRowCommitVersion = e.theirs.BaseRowID, e.theirs.DefaultRowCommitVersion
-			put(&t.read.removes, path, &b)
-			return &b
-		case *action.Add:
-			path := dataFileOf(a.Path)
-			e, ok := r.edits[path]
-			if !ok {
-				return a
-			}
-			if e.deleted == nil {
-				delete(t.read.adds, path)
-				return nil
-			}
-			b := *a
-			if t.inherited[path] == nil { // otherwise an earlier merge has widened them
-				b.Stats = colstats.Widen(a.Stats)
-			}
-			if e.theirs != nil {
-				b.BaseRowID, b.DefaultRowCommitVersion = e.theirs.BaseRowID, e.theirs.DefaultRowCommitVersion
-			}
-			put(&t.read.adds, path, &b)
-			return &b
-		}
-		return a
-	})
-	for _, path := range slices.Sorted(maps.Keys(r.edits)) {
-		e := r.edits[path]
-		put(&t.inherited, path, r.inherited[path])
-		if e.deleted == nil {
-			delete(t.vectors, path)
-			continue
-		}
-		put(&t.vectors, path, e.deleted)
-		if t.read.adds[path] != nil {
-			continue
-		}
-		removed := e.theirs.Removal(stamp, dataChange)
-		again := *e.theirs
-		again.DataChange, again.Stats = dataChange, colstats.Widen(e.theirs.Stats)
-		t.actions = append(t.actions, removed, &again)
-		put(&t.read.removes, path, removed)
-		put(&t.read.adds, path, &again)
-	}
-	t.packed, t.stale = nil, true // the vector files must be created again
 }

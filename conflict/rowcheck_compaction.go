@@ -45,6 +45,7 @@ func (r *rowCheck) unaffected(removed []*changedFile) bool {
 type compactionGroup struct {
 	CompactedFile
 	sources []deletionvector.Source // nil until they have been read
+	offsets []int64                 // where the rows of each source begin in the file
 	rows    int64                   // number of rows that went into the file
 
 	// sorting is set if the rows changed their order. The group then has several files, and of the rest only Sources.
@@ -77,6 +78,7 @@ func (g *compactionGroup) load(ctx context.Context, r *rowCheck, added *action.A
 		return nil
 	}
 	sources := make([]deletionvector.Source, len(g.Sources))
+	g.offsets = make([]int64, len(g.Sources))
 	g.rows = 0
 	for i, s := range g.Sources {
 		v, err := r.vector(ctx, s.DeletionVector)
@@ -87,6 +89,7 @@ func (g *compactionGroup) load(ctx context.Context, r *rowCheck, added *action.A
 			return fmt.Errorf("the vector of source %s names row %d of %d", s.Path, last, s.NumRecords)
 		}
 		sources[i] = deletionvector.Source{NumRecords: s.NumRecords, Deleted: v}
+		g.offsets[i] = g.rows
 		g.rows += s.NumRecords - v.Cardinality()
 	}
 	if n, ok := colstats.Statistics(added.Stats).NumRecords(); !ok || n != g.rows {
@@ -94,6 +97,13 @@ func (g *compactionGroup) load(ctx context.Context, r *rowCheck, added *action.A
 	}
 	g.sources = sources
 	return nil
+}
+
+// locate returns where some rows of a source are in the compacted file. The compaction must have kept them.
+func (g *compactionGroup) locate(source int, rows *deletionvector.Vector) (*deletionvector.Vector, error) {
+	earlier := deletionvector.Source{NumRecords: g.offsets[source]} // stands for all sources before this one
+	moved, _, err := deletionvector.Rebase([]deletionvector.Source{earlier, g.sources[source]}, 1, rows)
+	return moved, err
 }
 
 // Reasons why marks cannot be moved.
@@ -143,10 +153,9 @@ func (r *rowCheck) marksOf(
 }
 
 // taken returns the rows that one side deleted from a source, f, while the other side compacted it, by their positions
-// in the compacted file of the group. deletedRows are the rows that the compacted file lacks after the compaction.
+// in the compacted file of the group. planned has the rows that the compacted file lacks after the compaction.
 func (r *rowCheck) taken(
-	ctx context.Context, f *changedFile, g *compactionGroup, source int, compacted *action.Add,
-	deletedRows *deletionvector.Vector,
+	ctx context.Context, f *changedFile, g *compactionGroup, source int, compacted *action.Add, planned edit,
 ) (*deletionvector.Vector, error) {
 	before, after, err := r.marksOf(ctx, f, g.Sources[source])
 	if err != nil {
@@ -160,22 +169,31 @@ func (r *rowCheck) taken(
 	if !left.SubsetOf(before) {
 		return nil, errShrunk
 	}
-	marked, _, err := deletionvector.Rebase(g.sources, source, before.AndNot(left))
+	marked, err := g.locate(source, before.AndNot(left))
 	if err != nil {
 		return nil, err
 	}
-	if !marked.SubsetOf(deletedRows) {
+	if planned.live(marked).Cardinality() > 0 {
 		return nil, errRowsBack
 	}
 	// No overlap: before has all rows that were left out.
-	moved, _, err := deletionvector.Rebase(g.sources, source, after.AndNot(before))
-	return moved, err
+	return g.locate(source, after.AndNot(before))
 }
 
 // A sourcePlace is the position of a source in its group.
 type sourcePlace struct {
 	g      *compactionGroup
 	source int
+}
+
+func placesOf(groups []*compactionGroup) map[dataFile]sourcePlace {
+	places := map[dataFile]sourcePlace{}
+	for _, g := range groups {
+		for i, s := range g.Sources {
+			places[dataFileOf(s.Path)] = sourcePlace{g, i}
+		}
+	}
+	return places
 }
 
 // followCompaction lets a loser that changed rows commit after a winner that compacted their files. The rows that the
@@ -188,12 +206,7 @@ func (r *rowCheck) followCompaction(ctx context.Context, removed []*changedFile)
 		}
 		return nil
 	}
-	places := map[dataFile]sourcePlace{}
-	for _, g := range append(record.groupsWith(removed), r.c.sortings.of(r.w)...) {
-		for i, s := range g.Sources {
-			places[dataFileOf(s.Path)] = sourcePlace{g, i}
-		}
-	}
+	places := placesOf(append(record.groupsWith(removed), r.c.sortings.of(r.w)...))
 	edits, clash := map[dataFile]edit{}, false
 	for _, f := range removed {
 		p := places[f.path]
@@ -238,7 +251,7 @@ func (r *rowCheck) moveMarks(
 	if err != nil {
 		return err
 	}
-	moved, err := r.taken(ctx, f, g, source, target.add, e.deleted)
+	moved, err := r.taken(ctx, f, g, source, target.add, e)
 	if err != nil {
 		return err
 	}
@@ -248,7 +261,7 @@ func (r *rowCheck) moveMarks(
 	}
 	edits[f.path] = edit{}
 	if moved.Cardinality() > 0 {
-		edits[target.path] = edit{target.add, e.deleted.Union(moved)}
+		edits[target.path] = e.deleting(moved)
 	}
 	return nil
 }
@@ -259,30 +272,29 @@ func (r *rowCheck) editOf(ctx context.Context, target *changedFile, edits map[da
 		return e, nil
 	}
 	theirs, err := r.vector(ctx, target.add.DeletionVector)
-	return edit{target.add, theirs}, err
+	return edit{theirs: target.add, deleted: theirs}, err
 }
 
 // keepCompaction lets a loser that is a compaction commit after a winner that changed rows of its sources. The rows
 // that the winner deleted from a source are deleted from the file that the loser adds. Groups for which that is
 // impossible may be left out.
-func (r *rowCheck) keepCompaction(ctx context.Context) error {
-	var kept, lost []*compactionGroup
-	for _, g := range r.t.compacted {
-		ok, err := r.takeMarks(ctx, g)
+func (r *rowCheck) keepCompaction(ctx context.Context, removed []*changedFile) error {
+	lost := map[*compactionGroup]bool{}
+	groups, changed := r.changedSources(removed)
+	for _, g := range groups {
+		ok, err := r.takeMarks(ctx, g, changed[g])
 		if err != nil {
 			return err
 		}
-		if ok {
-			kept = append(kept, g)
-		} else {
-			lost = append(lost, g)
+		if !ok {
+			lost[g] = true
 		}
 	}
-	if len(lost) == 0 || len(kept) == 0 || !r.c.partial {
+	if len(lost) == 0 || len(lost) == len(r.t.compacted) || !r.c.partial {
 		return nil
 	}
-	r.kept = kept
-	for _, g := range lost { // the sources stay as the winners left them
+	r.kept = slices.DeleteFunc(slices.Clone(r.t.compacted), func(g *compactionGroup) bool { return lost[g] })
+	for g := range lost { // the sources stay as the winners left them
 		for _, name := range g.paths() {
 			path := dataFileOf(name)
 			if f := r.file(path); f != nil && f.remove != nil && r.t.read.removes[path] != nil {
@@ -294,29 +306,53 @@ func (r *rowCheck) keepCompaction(ctx context.Context) error {
 	return nil
 }
 
-// takeMarks plans the edits that delete from the loser's compacted file what the winner deleted from its sources. It
-// reports whether that is possible.
-func (r *rowCheck) takeMarks(ctx context.Context, g *compactionGroup) (ok bool, err error) {
-	if g.sorting != nil {
-		return r.takeSortedMarks(ctx, g)
+// changedSources returns the loser's groups of which the winner removed a source, and these sources.
+func (r *rowCheck) changedSources(
+	removed []*changedFile,
+) (groups []*compactionGroup, changed map[*compactionGroup][]*changedFile) {
+	t := r.t
+	if t.sources == nil {
+		t.sources = placesOf(t.compacted)
 	}
-	target := dataFileOf(g.Path)
-	deletedRows, unreadable := r.ownVector(ctx, target)
-	var changed []*changedFile
-	ok = true
-	for i, s := range g.Sources {
-		f := r.file(dataFileOf(s.Path))
-		if f == nil || f.remove == nil || r.t.read.removes[f.path] == nil {
+	for _, f := range removed {
+		g := t.sources[f.path].g
+		if g == nil || f.remove == nil || t.read.removes[f.path] == nil {
 			continue
 		}
-		changed = append(changed, f)
+		if changed[g] == nil {
+			groups = append(groups, g)
+		}
+		put(&changed, g, append(changed[g], f))
+	}
+	return groups, changed
+}
+
+// ownEdit returns the edit that leaves a new file of the loser as it is.
+func (r *rowCheck) ownEdit(ctx context.Context, path dataFile) (edit, error) {
+	if v, ok := r.t.vectors[path]; ok && r.t.inherited[path] == nil {
+		return edit{deleted: v, moved: r.t.moved[path]}, nil
+	}
+	v, err := r.ownVector(ctx, path)
+	return edit{deleted: v}, err
+}
+
+// takeMarks plans the edits that delete from the loser's compacted file what the winner deleted from its sources. It
+// reports whether that is possible.
+func (r *rowCheck) takeMarks(ctx context.Context, g *compactionGroup, changed []*changedFile) (ok bool, err error) {
+	if g.sorting != nil {
+		return r.takeSortedMarks(ctx, g, changed)
+	}
+	target := dataFileOf(g.Path)
+	e, unreadable := r.ownEdit(ctx, target)
+	ok = true
+	for _, f := range changed {
 		var moved *deletionvector.Vector
 		err := cmp.Or(unreadable, r.cannotTake(f))
 		if err == nil {
-			moved, err = r.taken(ctx, f, g, i, r.t.read.adds[target], deletedRows)
+			moved, err = r.taken(ctx, f, g, r.t.sources[f.path].source, r.t.read.adds[target], e)
 		}
 		if err == nil {
-			deletedRows = deletedRows.Union(moved)
+			e = e.deleting(moved)
 			continue
 		}
 		if err := r.unsettled(ctx, f, err); err != nil {
@@ -324,10 +360,10 @@ func (r *rowCheck) takeMarks(ctx context.Context, g *compactionGroup) (ok bool, 
 		}
 		ok = false
 	}
-	if !ok || len(changed) == 0 {
-		return ok, nil
+	if !ok {
+		return false, nil
 	}
-	if deletedRows.Cardinality() == g.rows {
+	if e.deletedRows() == g.rows {
 		for _, f := range changed {
 			f.note = errNothingLeft.Error()
 		}
@@ -337,8 +373,8 @@ func (r *rowCheck) takeMarks(ctx context.Context, g *compactionGroup) (ok bool, 
 		r.settleFile(f)
 		r.edits[f.path] = edit{theirs: f.add}
 	}
-	if deletedRows.Cardinality() > 0 {
-		r.edits[target] = edit{deleted: deletedRows}
+	if e.deletedRows() > 0 {
+		r.edits[target] = e
 	}
 	return true, nil
 }

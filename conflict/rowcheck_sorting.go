@@ -56,42 +56,36 @@ func (r *rowCheck) moveSortedMarks(
 			f.clash = r.sameRows(f, overlap)
 			return nil
 		}
-		edits[target.path] = edit{target.add, e.deleted.Union(moved[i])}
+		edits[target.path] = e.deleting(moved[i])
 	}
 	edits[f.path] = edit{}
 	return nil
 }
 
 // takeSortedMarks is like takeMarks for a group that was sorted.
-func (r *rowCheck) takeSortedMarks(ctx context.Context, g *compactionGroup) (ok bool, err error) {
-	var changed []*changedFile
-	marked := make([]*deletionvector.Vector, len(g.sorting.Files))
-	for i, s := range g.Sources {
-		f := r.file(dataFileOf(s.Path))
-		if f == nil || f.remove == nil || r.t.read.removes[f.path] == nil {
-			continue
-		}
-		changed = append(changed, f)
+func (r *rowCheck) takeSortedMarks(ctx context.Context, g *compactionGroup, changed []*changedFile) (bool, error) {
+	marked := make([]edit, len(g.sorting.Files))
+	for i, path := range g.sorting.Files {
+		file := dataFileOf(path)
+		marked[i] = edit{deleted: r.t.vectors[file], moved: r.t.moved[file]}
+	}
+	for _, f := range changed {
 		var moved []*deletionvector.Vector
 		err := r.cannotTake(f)
 		if err == nil {
-			moved, err = r.takenFromSorted(ctx, f, g, i)
+			moved, err = r.takenFromSorted(ctx, f, g, r.t.sources[f.path].source)
 		}
 		if err != nil {
 			return false, r.unsettled(ctx, f, err)
 		}
 		for k, v := range moved {
-			marked[k] = marked[k].Union(v)
+			marked[k] = marked[k].deleting(v)
 		}
-	}
-	if len(changed) == 0 {
-		return true, nil
 	}
 	var left int64
 	for i, path := range g.sorting.Files {
 		rows, _ := colstats.Statistics(r.t.read.adds[dataFileOf(path)].Stats).NumRecords()
-		marked[i] = marked[i].Union(r.t.vectors[dataFileOf(path)])
-		left += rows - marked[i].Cardinality()
+		left += rows - marked[i].deletedRows()
 	}
 	if left == 0 {
 		return false, r.unsettled(ctx, changed[0], errNothingLeft)
@@ -101,8 +95,8 @@ func (r *rowCheck) takeSortedMarks(ctx context.Context, g *compactionGroup) (ok 
 		r.edits[f.path] = edit{theirs: f.add}
 	}
 	for i, path := range g.sorting.Files {
-		if marked[i].Cardinality() > 0 {
-			r.edits[dataFileOf(path)] = edit{deleted: marked[i]}
+		if marked[i].deletedRows() > 0 {
+			r.edits[dataFileOf(path)] = marked[i]
 		}
 	}
 	return true, nil

@@ -1,5 +1,10 @@
 package conflict
 
+import (
+	"cmp"
+	"maps"
+)
+
 // unseenFiles are the files with rows that the loser has not seen and did not have to see. These are files of winners
 // whose adds don't count, and the files that such rows move to. If a winner whose adds count writes such a file again,
 // it commits the rows before the loser.
@@ -11,6 +16,39 @@ type unseenFiles struct {
 	added  map[dataFile]int  // the winner's added files
 	unseen bool              // whether they are unseen
 	before *unseenFiles      // decides about all other files
+
+	length int // of the list from here on
+	files  int // entries in the maps of the list
+	walked int // about how many elements lookups have visited since the list began
+}
+
+// account completes the new head of a list, after its winner needed some lookups. Once lookups have cost more than
+// copying the files would, it returns a list of one element instead.
+func (u *unseenFiles) account(lookups int) *unseenFiles {
+	before := cmp.Or(u.before, &unseenFiles{})
+	u.length = before.length + 1
+	u.files = before.files + len(u.except) + len(u.added)
+	u.walked = before.walked + lookups*before.length
+	if u.walked <= u.files {
+		return u
+	}
+	flat := &unseenFiles{except: map[dataFile]bool{}, length: 1}
+	u.addTo(flat.except)
+	maps.DeleteFunc(flat.except, func(_ dataFile, unseen bool) bool { return !unseen })
+	flat.files = len(flat.except)
+	return flat
+}
+
+// addTo enters for each file of the list whether it is unseen.
+func (u *unseenFiles) addTo(files map[dataFile]bool) {
+	if u == nil {
+		return
+	}
+	u.before.addTo(files)
+	for file := range u.added {
+		files[file] = u.unseen
+	}
+	maps.Copy(files, u.except)
 }
 
 // has reports whether a file is unseen.
@@ -48,7 +86,7 @@ func (r *rowCheck) noticeUnseen() {
 		put(&now.except, file, true)
 	}
 	if t.unseen != nil || now.unseen || len(now.except) > 0 {
-		t.unseen = now
+		t.unseen = now.account(len(r.files))
 	}
 }
 

@@ -65,7 +65,7 @@ var bugs = []bug{
 	{
 		name: "a compaction's source is taken for untouched before (the base subtraction)", mode: "rearranged",
 		file: "conflict/rowcheck_compaction.go",
-		old:  "g.sources, source, after.AndNot(before))", new: "g.sources, source, after)",
+		old:  "g.locate(source, after.AndNot(before))", new: "g.locate(source, after)",
 	},
 	{
 		name: "a winner's vector need not have grown (the grown-only rule)", mode: "merged marks",
