@@ -141,7 +141,7 @@ type Conflict struct {
 	Path      string // the winner's file, as spelled in its commit
 	Partition string // the partition of that file, such as "[p=1]"; empty on an unpartitioned table
 	Read      int    // index of the read that may have missed the file; -1 if no read is the cause
-	Predicate string // the predicate of that read, as SQL
+	Predicate string // the predicate of that read, as SQL; a long one is abridged
 	Conjunct  string // the conjunct of the predicate that causes the conflict, if it is not the whole predicate
 	Ranges    string // known value ranges of the file's columns, as text for people
 	Rows      string // ROWS_MATCH, SAME_ROWS: positions of the rows in the file, as text for people

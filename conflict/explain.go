@@ -70,7 +70,7 @@ type ReachedFile struct {
 	Path      string
 	Partition string // such as "[p=1]"; empty on an unpartitioned table
 	Read      int    // the first read that may match; -1 if it is unknown what the transaction read
-	Predicate string // the predicate of that read, as SQL
+	Predicate string // the predicate of that read, as SQL; a long one is abridged
 	Reason    Reason // the reason that a conflict in mode Stats would have
 	Conjunct  string // PREDICATE_NOT_USABLE: a conjunct that excludes no file
 	Ranges    string // what the file's statistics contain, as text for people
@@ -162,7 +162,7 @@ func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) 
 		}
 	}
 	if !partitioned || p.off() == nil || r.scan(ctx, t, w, p, p.off(), c.colstats()) != nil {
-		r.Err = r.listAll(t, w, ReachedFile{Predicate: t.txn.Reads[0].String(), Reason: SkippingFailed})
+		r.Err = r.listAll(t, w, ReachedFile{Predicate: t.txn.Reads[0].brief(), Reason: SkippingFailed})
 	}
 	return r
 }

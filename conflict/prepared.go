@@ -128,7 +128,7 @@ func (p *PreparedRead) expression(values []any) (_ predicate.Expr, err error) {
 		return nil, errNotPrepared
 	}
 	defer recoverTo(&err) // a value's own methods may panic
-	return p.statement.With(values, p.table)
+	return p.statement.WithLists(values, p.table)
 }
 
 // WithBatch returns one read for all rows of the batches: it covers a file if [PreparedRead.With] would for some row.

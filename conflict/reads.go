@@ -19,7 +19,7 @@ import (
 //
 //	Read ─ parse ─┬─ a template, or the program of a prepared read ──► stats, without binding
 //	              └─ BindAll ─┬─ reads of one shape, as a batch ────► stats: P_i AND D_i
-//	                          ├─ other reads, as wholes ────────────► the same; all reads for rows in mode Exact
+//	                          ├─ other reads, as wholes ────────────► the same; both also for rows in mode Exact
 //	                          └─ conjunct by conjunct ─┬─ off: P_i, only for mode Off and if statistics fail
 //	                                                   └─ the conjuncts that exclude no file, for messages
 type probe struct {
@@ -37,7 +37,8 @@ type probe struct {
 	failure error
 
 	bindings  lazy[*predicate.Alternatives]
-	halves    lazy[[]*predicate.Predicate]
+	fallible  lazy[[]*fallible]
+	opaque    lazy[bool]
 	partition lazy[*question]
 	rows      lazy[*rows.Matcher]
 
@@ -166,12 +167,8 @@ func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
 
 // bindAndCompile is compile for any reads.
 func (p *probe) bindAndCompile() (*question, error) {
-	all, err := p.alternatives()
+	all, err := p.complete()
 	if err != nil {
-		return nil, err
-	}
-	if all.Err != nil || slices.ContainsFunc(p.parsed, func(r parsedRead) bool { return r.err != nil }) {
-		_, err := p.bound() // the first error, of either kind
 		return nil, err
 	}
 	if p.checker.o.Mode == Off {
@@ -182,6 +179,32 @@ func (p *probe) bindAndCompile() (*question, error) {
 		return nil, err
 	}
 	return new(p.checker.questionOf(program)), nil
+}
+
+// complete returns the bound reads, or the error of the first one that can't be parsed or bound.
+func (p *probe) complete() (*predicate.Alternatives, error) {
+	all, err := p.alternatives()
+	if err != nil {
+		return nil, err
+	}
+	if all.Err != nil || slices.ContainsFunc(p.parsed, func(r parsedRead) bool { return r.err != nil }) {
+		_, err := p.bound()
+		return nil, err
+	}
+	return all, nil
+}
+
+// hasOpaque reports whether a part of some read can't be evaluated, or may have another result each time.
+func (p *probe) hasOpaque() (bool, error) {
+	return p.opaque.get(func() (bool, error) {
+		all, err := p.complete()
+		if err != nil {
+			return true, err
+		}
+		return slices.ContainsFunc(all.Groups, func(g predicate.Group) bool {
+			return opaque(g.Predicate.Root) || !g.Predicate.Deterministic()
+		}), nil
+	})
 }
 
 // alternatives returns the bound reads, with TRUE in place of one that can't be parsed. There are none if the table is
@@ -248,18 +271,7 @@ func (p *probe) bound() ([]*predicate.Predicate, error) {
 }
 
 // text returns the SQL of a read, for messages.
-func (p *probe) text(read int) string { return p.txn.Reads[read].String() }
-
-// partitions returns the P_i that may raise an error, and possibly others. The P_i of reads of one shape count as one.
-func (p *probe) partitions() ([]*predicate.Predicate, error) {
-	return p.halves.get(func() ([]*predicate.Predicate, error) {
-		all, err := p.alternatives()
-		if err != nil {
-			return nil, err
-		}
-		return p.partitionParts(all.Remainders()), nil
-	})
-}
+func (p *probe) text(read int) string { return p.txn.Reads[read].brief() }
 
 // partitionParts returns the partition predicate of each filter; a nil one keeps every file.
 func (p *probe) partitionParts(filters []*predicate.Filter) []*predicate.Predicate {
@@ -301,11 +313,11 @@ func (p *probe) matcher() (*rows.Matcher, error) {
 		if p.stats != nil {
 			o.Program = p.stats.Program
 		}
-		bound, err := p.bound()
+		all, err := p.complete()
 		if err != nil {
 			return nil, err
 		}
-		return rows.Compile(bound, o)
+		return rows.CompileAll(all, o)
 	})
 }
 

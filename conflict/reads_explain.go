@@ -15,7 +15,7 @@ import (
 // what the file's statistics contain or the conjunct that is the cause.
 func (p *probe) explain(w *winner, kept survivor, why vectorized.Reason) (reason Reason, ranges, conjunct string) {
 	if conjunct, ok := p.useless(why.Read); ok {
-		return PredicateNotUsable, "", conjunct
+		return PredicateNotUsable, "", abridged(conjunct)
 	}
 	reason = RangesOverlap
 	var known []string
@@ -30,7 +30,26 @@ func (p *probe) explain(w *winner, kept survivor, why vectorized.Reason) (reason
 		}
 		known = append(known, text)
 	}
-	return reason, strings.Join(known, ", "), ""
+	return reason, abridged(strings.Join(known, ", ")), ""
+}
+
+// maxQuotedBytes limits each text that a conflict quotes, because conflicts end up in logs.
+const maxQuotedBytes = 2000
+
+// abridged returns a text, or its beginning and an ellipsis if it is too long for a message.
+func abridged(text string) string {
+	if len(text) <= maxQuotedBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxQuotedBytes], "") + "…"
+}
+
+// brief returns the SQL of a read for a message.
+func (r Read) brief() string {
+	if r.Expr != nil {
+		return abridged(predicate.Summary(r.Expr))
+	}
+	return abridged(r.SQL)
 }
 
 // needsBounds reports whether the statistics program needs more of a column than where it is NULL.

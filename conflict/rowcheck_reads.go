@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -227,14 +228,8 @@ func (r *rowCheck) checkReadsComplete() error {
 	case p.failure != nil:
 		return p.failure
 	}
-	bound, err := p.bound()
-	if err != nil {
-		return err
-	}
-	for _, read := range bound {
-		if opaque(read.Root) || !read.Deterministic() {
-			return errOpaque
-		}
+	if found, err := p.hasOpaque(); found || err != nil {
+		return cmp.Or(err, errOpaque)
 	}
 	return nil
 }

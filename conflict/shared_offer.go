@@ -261,6 +261,8 @@ func sameExpr(a, b predicate.Expr) bool {
 	case *predicate.In:
 		b := b.(*predicate.In)
 		return sameExpr(a.X, b.X) && slices.EqualFunc(a.List, b.List, sameExpr)
+	case *predicate.Batch: // text only binds to a batch that is a list, whose text has all values
+		return a.String() == b.String()
 	case *predicate.And:
 		return slices.EqualFunc(a.Args, b.(*predicate.And).Args, sameExpr)
 	case *predicate.Or:

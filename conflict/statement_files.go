@@ -12,7 +12,7 @@ import (
 )
 
 // SelectFiles returns the files of a snapshot in which a read may match a row, in log order. It adds the read to Reads,
-// and the files to ReadFiles. The caller may change the adds.
+// and the files to ReadFiles unless it has them. The caller may change the adds.
 //
 // The snapshot must be the one that was passed to [Transaction.ReadFrom]. Set Env first, if at all. On error the
 // transaction is unchanged.
@@ -32,7 +32,7 @@ func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, rea
 		return nil, fmt.Errorf("conflict: selecting the files of version %d: %w", s.Version, err)
 	}
 	if !t.lacksReadFiles() { // otherwise the files of earlier reads are unknown, and must stay so
-		t.ReadFiles = appendRead(t.ReadFiles, files)
+		t.ReadFiles = t.listed.appendNew(t.ReadFiles, files)
 	}
 	t.Reads = append(t.Reads, read)
 	if t.selected == nil {
@@ -68,15 +68,28 @@ func (q *question) keptAdds(ctx context.Context, s *deltalog.Snapshot) (files []
 	return files, err
 }
 
-// appendRead appends files to those that were read. The result is never nil, which would mean that they are unknown.
-func appendRead(read []ReadFile, files []*action.Add) []ReadFile {
-	if read == nil {
+// A readIndex finds the files in Transaction.ReadFiles. The caller may change that list, so positions are only hints.
+type readIndex struct {
+	positions map[string]int // by path
+	indexed   int            // how many files of the list have been entered
+}
+
+// appendNew appends the files that a list doesn't have. The result is never nil, which would mean that the files that
+// were read are unknown.
+func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
+	if len(read) == 0 {
 		read = make([]ReadFile, 0, len(files))
 	}
+	for i := x.indexed; i < len(read); i++ {
+		put(&x.positions, read[i].Path, i)
+	}
+	x.indexed = len(read)
 	for _, f := range files {
-		read = append(read, ReadFile{
-			Path: f.Path, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector.UniqueID(),
-		})
+		vector := f.DeletionVector.UniqueID()
+		if i := x.positions[f.Path]; i < len(read) && read[i].Path == f.Path && read[i].DeletionVector == vector {
+			continue
+		}
+		read = append(read, ReadFile{Path: f.Path, PartitionValues: f.PartitionValues, DeletionVector: vector})
 	}
 	return read
 }

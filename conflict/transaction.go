@@ -39,6 +39,7 @@ type Transaction struct {
 	// selected has the id of the deletion vector of each file that SelectFiles returned, by path. It is nil before the
 	// first call.
 	selected map[string]string
+	listed   readIndex // keeps SelectFiles from listing a file twice
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only

@@ -36,8 +36,9 @@ type winner struct {
 	refs       int
 	adds       map[int]*action.Add // those that were parsed, by their position in the commit
 	decoded    map[decodedKey]*decodedFiles
+	widest     *decodedFiles                   // has the columns of the forms that decoded had to drop; or nil
 	partitions map[string]*lazy[[]*action.Add] // by the names of the columns that tell them apart
-	harmless   map[predicateKey]bool           // partition predicates that raise no error for any add
+	harmless   map[expressionKey]bool          // functions of partitions that raise no error for any add
 }
 
 func newWinner(c *deltalog.Commit) *winner {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,6 +57,7 @@ type decodedFiles struct {
 	side   fileSide
 	layout *colstats.Layout
 	o      colstats.Options
+	wider  *decodedFiles // if not nil, the batches are views of its batches
 
 	parts   []decodedPart
 	batches []*colstats.Batch // one for each part; nil until it is decoded
@@ -85,9 +88,59 @@ func (w *winner) decodedFor(q *question, o colstats.Options, side fileSide) *dec
 		return d
 	}
 	if w.collected && len(w.decoded) >= maxLayouts {
+		w.widen(q.Layout(), o, side)
 		clear(w.decoded) // without releasing them, because other checks may still use the batches
 	}
-	d := &decodedFiles{w: w, side: side, layout: q.Layout(), o: o}
+	d := w.newDecoded(q.Layout(), o, side)
+	if w.widest.follows(d.layout.Table, o, side) && covers(w.widest.layout, d.layout) {
+		d.wider = w.widest
+	}
+	put(&w.decoded, key, d)
+	return d
+}
+
+// widen makes w.widest a form with the columns of a layout, and of all present forms that follow the same rules. A few
+// columns have many combinations, and this one form serves them all.
+func (w *winner) widen(layout *colstats.Layout, o colstats.Options, side fileSide) {
+	all := &colstats.Layout{Table: layout.Table, Demands: slices.Clone(layout.Demands)}
+	for _, d := range append(slices.Collect(maps.Values(w.decoded)), w.widest) {
+		if d.follows(all.Table, o, side) {
+			all.Demands = withDemands(all.Demands, d.layout.Demands)
+		}
+	}
+	if !w.widest.follows(all.Table, o, side) || !covers(w.widest.layout, all) {
+		w.widest = w.newDecoded(all, o, side)
+	}
+}
+
+// follows reports whether d, which may be nil, has the same files and reads their statistics by the same rules.
+func (d *decodedFiles) follows(table *schema.Table, o colstats.Options, side fileSide) bool {
+	return d != nil && d.layout != nil && d.layout.Table == table && d.side == side &&
+		d.o.Zone == o.Zone && d.o.MaxStatsBytes == o.MaxStatsBytes
+}
+
+// withDemands adds more demands to a list, which it modifies. Each column stays in it once.
+func withDemands(list, more []colstats.Demand) []colstats.Demand {
+	for _, d := range more {
+		i := slices.IndexFunc(list, func(known colstats.Demand) bool { return known.Column == d.Column })
+		if i < 0 {
+			list = append(list, d)
+			continue
+		}
+		list[i].Bounds = list[i].Bounds || d.Bounds
+		list[i].Nulls = list[i].Nulls || d.Nulls
+	}
+	return list
+}
+
+// covers reports whether a layout has all that another one demands.
+func covers(wide, narrow *colstats.Layout) bool {
+	return slices.Equal(wide.Demands, withDemands(slices.Clone(wide.Demands), narrow.Demands))
+}
+
+// newDecoded returns a form of which nothing is decoded yet.
+func (w *winner) newDecoded(layout *colstats.Layout, o colstats.Options, side fileSide) *decodedFiles {
+	d := &decodedFiles{w: w, side: side, layout: layout, o: o}
 	d.o.OwnTrust = w.trust()
 	files := w.NumAdds()
 	if side == removedSide {
@@ -98,7 +151,6 @@ func (w *winner) decodedFor(q *question, o colstats.Options, side fileSide) *dec
 	}
 	d.batches = make([]*colstats.Batch, len(d.parts))
 	d.missing.Store(int64(len(d.parts)))
-	put(&w.decoded, key, d)
 	return d
 }
 
@@ -145,12 +197,23 @@ func (d *decodedFiles) batch(ctx context.Context, i int) (_ *colstats.Batch, err
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	batch, err := d.decode(part.from, part.to)
+	if d.batches[i], err = d.newBatch(ctx, i); err != nil {
+		return nil, err
+	}
+	d.missing.Add(-1)
+	return d.batches[i], nil
+}
+
+func (d *decodedFiles) newBatch(ctx context.Context, part int) (*colstats.Batch, error) {
+	if d.wider != nil {
+		if wide, err := d.wider.batch(ctx, part); err == nil { // an error may be about another column
+			return wide.Select(d.layout), nil
+		}
+	}
+	batch, err := d.decode(d.parts[part].from, d.parts[part].to)
 	if err != nil {
 		return nil, fmt.Errorf("conflict: version %d: %w", d.w.Version, err)
 	}
-	d.batches[i] = batch
-	d.missing.Add(-1)
 	d.w.grow(batch.Bytes())
 	return batch, nil
 }

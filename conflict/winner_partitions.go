@@ -1,12 +1,16 @@
 package conflict
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/effort"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -19,69 +23,155 @@ func (p *probe) partitionError(w *winner) error {
 	if !p.partitioned || p.stats != nil && p.stats.infallible {
 		return nil
 	}
-	partitions, err := p.partitions()
+	parts, err := p.fallible.get(p.findFallible)
 	if err != nil {
 		return err
 	}
-	for _, partition := range partitions {
-		if partition == nil || !predicate.MayRaise(partition.Root) {
-			continue
-		}
-		if err := w.errorOf(partition); err != nil {
+	for _, part := range parts {
+		if err := w.errorOf(part); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// A predicateKey identifies a bound predicate. Binding has replaced the clock by constants.
-type predicateKey struct {
-	table *schema.Table
-	zone  *time.Location
-	text  string
+// A fallible is a part of partition predicates that may raise an error, such as year(day) in year(day) = 2026. Many
+// reads share it, so it is evaluated for all of them.
+type fallible struct {
+	key   expressionKey
+	part  *predicate.Predicate // need not be boolean
+	users []*predicate.Predicate
 }
 
-// maxHarmless limits the predicates that a winner remembers.
+// An expressionKey identifies a bound expression. Binding has replaced the clock by constants.
+type expressionKey struct {
+	table  *schema.Table
+	zone   *time.Location
+	digest [sha256.Size]byte // of the text, which may be long
+}
+
+// findFallible returns the distinct parts of the P_i that may raise an error.
+func (p *probe) findFallible() (parts []*fallible, err error) {
+	all, err := p.alternatives()
+	if err != nil {
+		return nil, err
+	}
+	byKey := map[expressionKey]*fallible{}
+	for _, user := range p.partitionParts(all.Remainders()) {
+		if user == nil {
+			continue
+		}
+		for _, e := range appendFallible(nil, user.Root) {
+			key := expressionKey{user.Table, user.Env.Zone, sha256.Sum256([]byte(e.String()))}
+			f := byKey[key]
+			if f == nil {
+				f = &fallible{key: key, part: &predicate.Predicate{Root: e, Table: user.Table, Env: user.Env}}
+				byKey[key] = f
+				parts = append(parts, f)
+			}
+			if len(f.users) == 0 || f.users[len(f.users)-1] != user {
+				f.users = append(f.users, user)
+			}
+		}
+	}
+	return parts, nil
+}
+
+// appendFallible appends parts of e, of which one raises an error whenever e does.
+func appendFallible(parts []predicate.Expr, e predicate.Expr) []predicate.Expr {
+	if !predicate.MayRaise(e) {
+		return parts
+	}
+	if !onlyCompares(e) {
+		return append(parts, e)
+	}
+	for _, child := range e.Children() {
+		parts = appendFallible(parts, child)
+	}
+	return parts
+}
+
+// onlyCompares reports whether e raises no other errors than those of its children.
+func onlyCompares(e predicate.Expr) bool {
+	switch e := e.(type) {
+	case *predicate.And, *predicate.Or, *predicate.Not, *predicate.IsNull, *predicate.Compare, *predicate.In,
+		*predicate.Batch:
+		return true
+	case *predicate.Like: // only an escape can make a pattern invalid
+		pattern, ok := e.Pattern.(*predicate.Literal)
+		return ok && !e.Fold && !strings.ContainsRune(pattern.Value.S, e.Escape)
+	case *predicate.Call:
+		return e.Name == "startswith"
+	}
+	return false
+}
+
+// maxHarmless limits the expressions that a winner remembers.
 const maxHarmless = 256
 
-// errorOf returns the first error that a partition predicate raises for one of the added files. It remembers the
-// predicates that raise none, because many reads and many checks have the same.
-func (w *winner) errorOf(partition *predicate.Predicate) error {
-	key := predicateKey{partition.Table, partition.Env.Zone, partition.Root.String()}
+// errorOf returns the first error that a predicate with a fallible part raises for one of the added files. It remembers
+// the parts that raise none, because many checks have the same.
+func (w *winner) errorOf(f *fallible) error {
 	w.mu.Lock()
-	harmless := w.harmless[key]
+	harmless := w.harmless[f.key]
 	w.mu.Unlock()
 	if harmless {
 		return nil
 	}
-	if err := w.evaluate(partition); err != nil {
-		return err
+	if failing, err := w.failures(f.part, f.part.Root); err != nil || len(failing) > 0 {
+		return cmp.Or(err, w.errorOfUsers(f))
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.harmless) == maxHarmless {
 		clear(w.harmless)
 	}
-	put(&w.harmless, key, true)
+	put(&w.harmless, f.key, true)
 	return nil
 }
 
-// evaluate evaluates a partition predicate for each of its distinct inputs, and returns the first error.
-func (w *winner) evaluate(partition *predicate.Predicate) error {
-	var names []string
-	for _, c := range partition.Columns() {
-		names = append(names, c.Physical[0])
+// errorOfUsers is errorOf for a part that fails for some files. AND and OR may skip the part for them.
+func (w *winner) errorOfUsers(f *fallible) error {
+	var roots []predicate.Expr
+	for _, user := range f.users {
+		roots = append(roots, user.Root)
 	}
-	files, err := w.distinctPartitions(names)
+	failing, err := w.failures(f.part, predicate.AnyOf(roots...))
 	if err != nil {
 		return err
 	}
-	row := &partitionRow{env: &partition.Env}
-	for _, row.add = range files {
-		_, err := partition.Eval(row)
-		if failed, ok := errors.AsType[*predicate.EvalError](err); ok {
-			return fmt.Errorf("conflict: partition predicate %s on %s: %w", partition.Root, row.add.Path, failed)
+	for _, user := range f.users {
+		for _, add := range failing {
+			if err := raised(user, add); err != nil {
+				return fmt.Errorf("conflict: partition predicate %s on %s: %w",
+					abridged(user.Root.String()), add.Path, err)
+			}
 		}
+	}
+	return nil
+}
+
+// failures returns the added files for which an expression raises an error: one for each distinct input of whole.
+func (w *winner) failures(part *predicate.Predicate, whole predicate.Expr) (failing []*action.Add, _ error) {
+	var names []string
+	for _, c := range predicate.ColumnsOf(whole) {
+		names = append(names, c.Physical[0])
+	}
+	files, err := w.distinctPartitions(names)
+	for _, add := range files {
+		if raised(part, add) != nil {
+			failing = append(failing, add)
+		}
+	}
+	return failing, err
+}
+
+// raised returns the ANSI error of an expression for the partition of a file, or nil.
+func raised(p *predicate.Predicate, add *action.Add) error {
+	effort.Tests.Add(1)
+	_, err := p.Eval(partitionRow{add, &p.Env})
+	if failed, ok := errors.AsType[*predicate.EvalError](err); ok {
+		return failed
 	}
 	return nil
 }
