@@ -137,8 +137,8 @@ func (p *PreparedRead) expression(values []any) (_ predicate.Expr, err error) {
 // If values have another type than their column, a check covers both With's conversion and Spark's comparison of two
 // columns: see [predicate.BothCoercions].
 //
-// A predicate that compares columns with its parameters, joined by AND and OR, is compiled once for any number of rows.
-// Any other costs as much as a read for each row.
+// A predicate that compares columns with its parameters, joined by AND, OR and NOT, is compiled once for any number of
+// rows. Any other costs as much as a read for each row.
 //
 // If a column is missing or has no SQL type with an order, the check of the transaction reports it.
 func (p *PreparedRead) WithBatch(batches ...arrow.RecordBatch) Read {

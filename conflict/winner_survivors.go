@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -117,6 +118,9 @@ func (d *decodedFiles) scan(
 	return err
 }
 
+// scratches are reused from winner to winner, because their size grows with the number of reads.
+var scratches = sync.Pool{New: func() any { return new(vectorized.Scratch) }}
+
 // scanOnly is scan for a single batch, which isn't worth a goroutine.
 func (d *decodedFiles) scanOnly(
 	ctx context.Context, q *question, fn func(b *colstats.Batch, base int64, r vectorized.Result) error,
@@ -125,7 +129,9 @@ func (d *decodedFiles) scanOnly(
 	if err != nil {
 		return err
 	}
-	r, err := q.Eval(b, &vectorized.Scratch{})
+	scratch := scratches.Get().(*vectorized.Scratch)
+	defer scratches.Put(scratch)
+	r, err := q.Eval(b, scratch)
 	if err != nil {
 		return err
 	}

@@ -18,10 +18,15 @@ const maxCopies = 64
 
 // overColumns returns the statement with batches in place of its comparisons, or false if it has another form.
 func (s *Statement) overColumns(t *valueTable) (Expr, bool) {
-	for hole := range s.holes {
-		if !anyNode(s.tree, func(e Expr) bool { return e == hole }) { // it is in the text of a node, such as a subquery
-			return nil, false
+	inNodes := make([]bool, len(s.holes))
+	anyNode(s.tree, func(e Expr) bool {
+		if i, ok := s.holes[e]; ok {
+			inNodes[i] = true
 		}
+		return false
+	})
+	if slices.Contains(inNodes, false) { // a ? is in the text of a node, such as a subquery
+		return nil, false
 	}
 	builders := make([]boxes.Builder, len(t.types))
 	for i := range builders {
@@ -45,7 +50,11 @@ func (s *Statement) overColumns(t *valueTable) (Expr, bool) {
 
 // anyNode reports whether f is true for a parsed expression or a part of it.
 func anyNode(e Expr, f func(Expr) bool) bool {
-	return f(e) || slices.ContainsFunc(written(e), func(child Expr) bool { return anyNode(child, f) })
+	within := func(child Expr) bool { return anyNode(child, f) }
+	if _, ok := e.(*Opaque); ok { // it may be a lambda
+		return f(e) || slices.ContainsFunc(written(e), within)
+	}
+	return f(e) || anyChild(e, within)
 }
 
 // A normalizer replaces the parameters of a statement by columns of values. Each alternative gets its own copy of it.

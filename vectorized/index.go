@@ -82,6 +82,9 @@ func (c *compiler) indexAlternatives(args []int32) (rest []int32) {
 func (c *compiler) gatherBoxes(alternatives []int32) (groups []predicate.Group, owners []int) {
 	var all []predicate.Expr
 	for i, id := range alternatives {
+		if c.nodes[id].kind == planStep { // mergeAlternatives has left only a few for each column
+			continue
+		}
 		for _, b := range c.boxesAround(id) {
 			all = append(all, predicate.AllOf(b...))
 			owners = append(owners, i)
