@@ -41,7 +41,7 @@ type run struct {
 	batches   uint64 // counts the batches
 	files     [chunkWords]uint64
 	spare     [2 * chunkWords]uint64 // temporary memory for the current leaf
-	registers []*register            // by plan node; nil until a node is evaluated, which most nodes below an index never are
+	registers []*register            // by plan node; nil until needed, because an index skips most nodes
 	ev        evaluator
 	memo      map[string]bool // results by scalar node and partition values
 	key       []byte
