@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -60,25 +59,9 @@ type state struct {
 	Codes []uint32
 }
 
-// Large chunks have their own pool, so that only as many states grow as large chunks are read at once.
-var smallStates, largeStates sync.Pool
-
-func (c *Chunk) states() *sync.Pool {
-	if c.Bytes > readAhead/2 {
-		return &largeStates
-	}
-	return &smallStates
-}
-
-// maxPooledBytes is the maximum size of buffers that are reused. Larger ones are left to the garbage collector.
-const maxPooledBytes = 8 << 20
-
 // Column returns a reader for a chunk. It allocates arrays from mem.
 func (f *File) Column(c Chunk, mem memory.Allocator) *Column {
-	s, ok := c.states().Get().(*state)
-	if !ok {
-		s = new(state)
-	}
+	s := c.getState()
 	s.pages.init(f, &c)
 	s.left = 0
 	s.hasDict = false
@@ -98,17 +81,15 @@ func (f *File) Levels(c Chunk) *Column {
 func (c *Column) Close() {
 	if s := c.state; s != nil {
 		c.state = nil
-		if cap(s.pages.window)+cap(s.pages.body)+cap(s.fixed)+cap(s.data) <= maxPooledBytes {
-			s.pages.r = nil
-			s.pages.held = nil
-			s.pages.ready = nil
-			s.values = nil
-			s.prefixed = nil
-			s.defs = hybrid{}
-			s.reps = hybrid{}
-			s.indexes = hybrid{}
-			c.chunk.states().Put(s)
-		}
+		s.pages.r = nil
+		s.pages.held = nil
+		s.pages.ready = nil
+		s.values = nil
+		s.prefixed = nil
+		s.defs = hybrid{}
+		s.reps = hybrid{}
+		s.indexes = hybrid{}
+		c.chunk.putState(s)
 	}
 }
 
@@ -862,6 +843,17 @@ func levelsV1(e Encoding, most uint8, body []byte) (hybrid, []byte, error) {
 	return newHybrid(levels, bitWidth(most)), rest, err
 }
 
+// readDictionary returns the body of a dictionary page. Values of fixed width are decompressed into their place.
+func (c *Column) readDictionary(h *pageHeader) ([]byte, error) {
+	if c.chunk.Node.Physical == ByteArray {
+		return c.pages.readBody(h)
+	}
+	c.fixed, c.pages.body = c.pages.body, c.fixed
+	body, err := c.pages.readBody(h)
+	c.fixed, c.pages.body = c.pages.body, c.fixed
+	return body, err
+}
+
 func (c *Column) loadDictionary(h *pageHeader) error {
 	if c.hasDict {
 		return corrupt("two dictionaries")
@@ -869,9 +861,7 @@ func (c *Column) loadDictionary(h *pageHeader) error {
 	if h.encoding != EncodingPlain && h.encoding != EncodingPlainDictionary {
 		return unsupported("dictionary in encoding %d", h.encoding)
 	}
-	c.fixed, c.pages.body = c.pages.body, c.fixed // values of fixed width are decompressed into their place
-	body, err := c.pages.readBody(h)
-	c.fixed, c.pages.body = c.pages.body, c.fixed
+	body, err := c.readDictionary(h)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,19 @@ func (c *Chunk) ColumnBytes() int64 {
 	return min(c.Bytes, max(readAhead, page)) + page + c.decompressed(c.dictionary)
 }
 
+// PageBytes returns the memory of a usual page of a located chunk, before and after decompression together. It returns
+// 0 for other chunks.
+func (c *Chunk) PageBytes() int64 {
+	if c.pages == nil {
+		return 0
+	}
+	stored := c.Bytes / int64(len(c.pages))
+	if c.codec == CodecUncompressed {
+		return stored
+	}
+	return stored + c.decompressed(stored)
+}
+
 // RowBytes returns the usual and the largest size of a decoded row, given the rows of the row group. They differ
 // because the footer doesn't tell how long the values of a dictionary are.
 func (c *Chunk) RowBytes(rows int64) (usual, most int64) {

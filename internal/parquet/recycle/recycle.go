@@ -1,4 +1,4 @@
-// Package recycle reuses the Arrow buffers of batches that live only briefly.
+// Package recycle reuses memory that is needed only briefly, such as the Arrow buffers of batches.
 package recycle
 
 import (

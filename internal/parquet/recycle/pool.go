@@ -1,0 +1,38 @@
+package recycle
+
+import (
+	"sync"
+	"weak"
+)
+
+// A Pool is like a [sync.Pool], for large buffers. A sync.Pool hides one value on each processor from all others, so
+// two busy goroutines on 64 processors end up with 64 buffers. A Pool has only as many values as were in use at once.
+// The zero value is empty.
+type Pool[T any] struct {
+	mu    sync.Mutex
+	free  []weak.Pointer[T] // the last one is the most likely to be in the processor's cache
+	alive sync.Pool         // never read: it keeps a value from being collected until it has been idle for a whole cycle
+}
+
+// Get returns a value that was put into the pool, or a new one.
+func (p *Pool[T]) Get() *T {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.free) > 0 {
+		last := len(p.free) - 1
+		v := p.free[last].Value()
+		p.free = p.free[:last]
+		if v != nil {
+			return v
+		}
+	}
+	return new(T)
+}
+
+// Put makes a value available to Get.
+func (p *Pool[T]) Put(v *T) {
+	p.alive.Put(v)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.free = append(p.free, weak.Make(v))
+}
