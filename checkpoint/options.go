@@ -1,20 +1,21 @@
 package checkpoint
 
 import (
-	"runtime"
-
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
 // Options control how a checkpoint is read. The zero value works.
 type Options struct {
 	Allocator memory.Allocator // makes every Arrow buffer; nil means memory.DefaultAllocator
-	Workers   int              // files opened and pieces of row groups decoded at once; 0 means GOMAXPROCS
+	// Workers is how many files are opened, and how many pieces of row groups are decoded at once; 0 means GOMAXPROCS,
+	// up to 8. If pages are large, fewer pieces are decoded at once.
+	Workers int
 	// AheadBytes is how much of distant files a scan holds in memory. That much arrives in one round trip, and 0 means
 	// 32 MiB. If the files implement logstore.EarlyReader, eight times as much arrives, and 0 means 8 MiB for each
-	// worker, between 16 and 64 MiB.
+	// worker, between 16 and 32 MiB.
 	AheadBytes int64
 
 	// The limits below bound what malformed or malicious files can cost. Exceeding a limit is an error that matches
@@ -32,7 +33,7 @@ func (o Options) withDefaults() Options {
 		o.Allocator = memory.DefaultAllocator
 	}
 	if o.Workers <= 0 {
-		o.Workers = runtime.GOMAXPROCS(0)
+		o.Workers = ordered.Decoders()
 	}
 	if o.MaxJSONBytes <= 0 {
 		o.MaxJSONBytes = 1 << 30

@@ -35,7 +35,7 @@ func (c *Checkpoint) scanBytes() int64 {
 			return 32 << 20
 		}
 	}
-	return int64(min(max(c.o.Workers, 2), 8)) * (8 << 20)
+	return int64(min(max(c.o.Workers, 2), 4)) * (8 << 20)
 }
 
 // planned is what was read ahead of a distant file for one task. The zero planned is for near files.

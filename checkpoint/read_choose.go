@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 	"strconv"
 	"unsafe"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 )
 
 // choose finds the rows with adds that Seen doesn't report, and reduces the arrays to them.
@@ -29,8 +31,9 @@ func (b *batchReader) choose() error {
 	if b.kept == 0 || b.kept == b.rows {
 		return nil
 	}
+	b.picked = slices.AppendSeq(slices.Grow(b.picked[:0], b.kept), colstats.EachSet(b.keep))
 	for n, a := range b.arrays {
-		chosen, err := b.pick(a, b.allocator(n))
+		chosen, err := pick(a, b.picked, b.allocator(n))
 		if err != nil {
 			return b.g.file.fail(b.g.group, n, err)
 		}
@@ -121,38 +124,11 @@ func integer(a arrow.Array, i int) (int64, bool) {
 	return 0, false
 }
 
-// pick returns the kept rows of an array.
-func (b *batchReader) pick(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
-	var runs []arrow.Array
-	defer func() {
-		for _, r := range runs {
-			r.Release()
-		}
-	}()
-	for from := b.nextKept(0); from < b.rows; {
-		to := b.nextDropped(from)
-		runs = append(runs, array.NewSlice(a, int64(from), int64(to)))
-		from = b.nextKept(to)
+// pick returns some rows of an array. They ascend, and there is at least one.
+func pick(a arrow.Array, rows []int, mem memory.Allocator) (arrow.Array, error) {
+	first, end := rows[0], rows[len(rows)-1]+1
+	if end-first == len(rows) {
+		return array.NewSlice(a, int64(first), int64(end)), nil
 	}
-	if len(runs) == 1 {
-		runs[0].Retain()
-		return runs[0], nil
-	}
-	return array.Concatenate(runs, mem)
-}
-
-func (b *batchReader) nextKept(row int) int    { return b.nextUnlike(row, 0) }
-func (b *batchReader) nextDropped(row int) int { return b.nextUnlike(row, ^uint64(0)) }
-
-// nextUnlike returns the first row from the given one on whose bit in b.keep differs from the bits of skipped, which
-// are all alike. It returns b.rows if there is none.
-func (b *batchReader) nextUnlike(row int, skipped uint64) int {
-	for ; row < b.rows; row += 64 - row%64 {
-		word := b.keep[row/64] ^ skipped
-		word >>= row % 64
-		if word != 0 {
-			return min(row+bits.TrailingZeros64(word), b.rows)
-		}
-	}
-	return b.rows
+	return datacolumn.Take(a, rows, mem)
 }

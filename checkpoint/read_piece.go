@@ -78,6 +78,7 @@ type pieceReader struct {
 	levels *leaf.Column    // of add.stats; nil until needed
 	texts  *partitionTexts // nil until needed
 	vector []byte          // scratch: id of a deletion vector
+	picked []int           // scratch: the kept rows of a batch
 	paths  []*latePaths    // of the batches so far, unless Scan.Seen is set
 }
 

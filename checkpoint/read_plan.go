@@ -54,8 +54,9 @@ type groupPlan struct {
 
 	mapIndex *mapIndex
 
-	rowBytes int64       // average size of a row's leaves that every batch reads, rounded up; set by locate
-	largest  *leaf.Chunk // of these leaves, the one with the most bytes; nil if nothing is read
+	rowBytes  int64       // average size of a row's leaves that every batch reads, rounded up; set by locate
+	pageBytes int64       // memory of one page of each of these leaves
+	largest   *leaf.Chunk // of these leaves, the one with the most bytes; nil if nothing is read
 }
 
 // plan looks up the leaves that the scan needs. It returns nil for a file without adds.
@@ -82,7 +83,7 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 		slots:          map[*leaf.Node]int{},
 		seen:           s.Seen != nil,
 	}
-	if f.path == nil || add.Repeated {
+	if f.path == nil || f.path.Physical != leaf.ByteArray || add.Repeated {
 		return nil, p.fail(-1, add, corrupt("adds without paths"))
 	}
 	needsStats, needsMap := false, false
@@ -247,7 +248,11 @@ func (g *groupPlan) locate() error {
 			if err := g.file.Locate(c); err != nil {
 				return g.file.fail(g.group, n, err)
 			}
+			if g.file.far == nil { // Trino and older writers leave the page index out
+				g.file.LocateByHeaders(c)
+			}
 		}
+		g.pageBytes += c.PageBytes()
 		total += c.Bytes
 		if g.largest == nil || c.Bytes > g.largest.Bytes {
 			g.largest = c
@@ -260,10 +265,7 @@ func (g *groupPlan) locate() error {
 // pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
 // with a page, so that no page of the largest leaf is decompressed twice.
 func (g *groupPlan) pieceEnd(from, rows int64) int64 {
-	end := from + min(rows, max(firstPiece, pieceBytes/g.rowBytes))
-	if g.file.far == nil && g.readsMap() { // finding a row takes up to a page of the map
-		end = from + min(rows, 8*(end-from))
-	}
+	end := from + min(rows, g.pieceRows())
 	if g.largest == nil {
 		return end
 	}
@@ -271,6 +273,25 @@ func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 		return g.rows
 	}
 	return g.largest.PageEnd(end)
+}
+
+// pieceRows returns the most rows of a piece. Each piece decodes up to a page of the map or of the paths just to find
+// its first row, so such pieces are longer. That costs no memory for a local file, which is read page by page.
+func (g *groupPlan) pieceRows() int64 {
+	const (
+		stretch     = 8
+		leastPieces = 16 // of a row group, so that all workers finish at about the same time
+	)
+	rows := max(firstPiece, pieceBytes/g.rowBytes)
+	switch {
+	case g.file.far != nil:
+		return rows
+	case g.readsMap():
+		return stretch * rows
+	case g.seen && g.readsTexts():
+		return min(max(rows, g.rows/leastPieces), stretch*rows)
+	}
+	return rows
 }
 
 // seekable reports whether a reader of later rows can do without downloading all earlier pages to find its own.
