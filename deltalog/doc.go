@@ -17,8 +17,9 @@
 //
 // Speed:
 //
-//   - A snapshot scans each line of a commit twice: once for replay, once for statistics. Keeping the text in between
-//     would take as much memory as the commits have bytes.
+//   - Replay only checks each line of a commit and finds its key, because the predicate isn't known yet. Batches parses
+//     the statistics of the adds that are still valid. The snapshot caches commits in between, so the usual ones are
+//     requested once. Larger local files are read again into reused buffers, which costs less than allocating memory.
 //   - Only its path shows whether a later commit replaced a file of the checkpoint, and paths take several times as
 //     long as bounds. So a scan that counts no files reads the bounds first, and then only the paths near files that
 //     may match. A bit filter of the later actions clears most of these.
@@ -34,7 +35,7 @@
 //  4. A failure is an error that names the file, and the line if there is one. It is never a smaller table.
 //  5. A table that requires a reader feature which isn't in [ReaderFeatures] can't be opened.
 //  6. Replay needs less than 100 bytes of memory for each file action in the commits after the checkpoint, and none for
-//     file actions in the checkpoint.
+//     file actions in the checkpoint. A snapshot also caches up to 8 MiB of these commits.
 //  7. A [Head] has no guesses. What only the log can tell, such as the size of the table after an unusual commit, is
 //     unknown.
 //  8. A walk and a history never mix the commits of two tables that had the same folder.

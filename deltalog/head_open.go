@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -163,9 +162,7 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 	for i, c := range commits {
 		all[i].commit = Commit{Version: c.Version, Entry: c.Entry}
 	}
-	chunks := func(ctx context.Context) iter.Seq2[*chunk, error] {
-		return l.chunks(ctx, commits, func(int) bool { return true }, func(place) bool { return true })
-	}
+	chunks := l.chunks(selection{commits: commits})
 	scan := func(_ context.Context, c *chunk) ([]changingLine, error) { return changesIn(c, commits) }
 	for lines, err := range ordered.Map(ctx, l.o.Workers, chunks, scan, nil) {
 		for _, line := range lines {
@@ -193,7 +190,7 @@ type changingLine struct {
 
 // changesIn parses the lines of a chunk.
 func changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
-	defer spare.Put(c)
+	defer c.release()
 	var found []changingLine
 	var line colstats.Line
 	for at, text := range c.lines() {

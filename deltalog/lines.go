@@ -8,31 +8,18 @@ import (
 	"io"
 	"iter"
 	"math"
-	"sync"
-
-	"golang.org/x/sync/semaphore"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
 )
 
 const (
-	// smallCommit is the size in bytes up to which a commit is fetched in a single request, ahead of its turn.
-	smallCommit = 1 << 20
-	// openAhead is the minimum number of commits that are requested at once.
-	openAhead = 16
-	// openFar is like openAhead, for distant stores. These take as long for one commit as for many, and a log without
-	// checkpoints may have thousands.
-	openFar = 256
-	// aheadBytes bounds the commits that are held in memory ahead of their turn.
-	aheadBytes = 24 << 20
-	// leadBytes is how far a large commit in a distant store is read ahead.
-	leadBytes = 16 << 20
-	// chunkBytes is the size of text at which a chunk is passed on.
-	chunkBytes = 2 << 20
+	// chunkBytes is the size at which a chunk is passed on. The text stays in the processor's cache until it is parsed,
+	// and has fewer adds than a batch may have.
+	chunkBytes = 512 << 10
+	// chunkPadding is the spare capacity after a chunk's text, which the fast paths of colstats need.
+	chunkPadding = 1 << 10
 )
 
 // A place is a line of one of the commits of a segment.
@@ -41,199 +28,181 @@ type place struct {
 	line   int32 // counted from 1
 }
 
-// A chunk is a run of lines in log order, the unit of parallel work. Its reader returns it to spare.
+// A selection is some lines of some commits.
+type selection struct {
+	commits []CommitFile
+	first   int       // index of the first commit to read
+	lines   []lineSet // for each commit; nil means all lines
+
+	cache      *commitCache // may be nil
+	fillsCache bool
+}
+
+func (s *selection) hasCommit(i int) bool {
+	return i >= s.first && (s.lines == nil || s.lines[i].any())
+}
+
+func (s *selection) hasLine(p place) bool { return s.lines == nil || s.lines[p.commit].has(p.line) }
+
+// A chunk is a run of lines in log order, the unit of parallel work. Its reader releases it.
 type chunk struct {
-	text   []byte
-	ends   []int // the end of each line in text
-	places []place
+	text  []byte // as it was read, also with lines that weren't selected
+	spans []span
 }
 
-// spare is a pool of chunks for reuse.
-var spare = sync.Pool{New: func() any { return new(chunk) }}
+// A span is a line in the text of a chunk.
+type span struct {
+	place
+	start, end int
+}
 
-// newChunk returns an empty chunk. bytes is the expected size of all text, so that small logs get small chunks.
-func newChunk(bytes int64) *chunk {
-	c := spare.Get().(*chunk)
-	c.text = c.text[:0]
-	c.ends = c.ends[:0]
-	c.places = c.places[:0]
-	if want := int(min(bytes, chunkBytes+chunkBytes/8)); cap(c.text) < want {
-		c.text = make([]byte, 0, want)
+var chunkPool recycle.Pool[chunk]
+
+func (c *chunk) release() {
+	if cap(c.text) > 2*chunkBytes { // it has grown for a long line
+		c.text = nil
 	}
-	return c
+	c.text = c.text[:0]
+	c.spans = c.spans[:0]
+	chunkPool.Put(c)
 }
 
-// lines yields the lines of the chunk.
+// lines yields the lines of the chunk, without surrounding white space. None is empty.
 func (c *chunk) lines() iter.Seq2[place, []byte] {
 	return func(yield func(place, []byte) bool) {
-		start := 0
-		for i, end := range c.ends {
-			if !yield(c.places[i], c.text[start:end]) {
+		for _, s := range c.spans {
+			if !yield(s.place, bytes.TrimSpace(c.text[s.start:s.end])) {
 				return
 			}
-			start = end
 		}
 	}
 }
 
-// chunks reads commits in order, and yields the lines for which keep returns true. It doesn't open a commit if wanted
-// returns false for it.
-func (l *Log) chunks(
-	ctx context.Context, commits []CommitFile, wanted func(commit int) bool, keep func(place) bool,
-) iter.Seq2[*chunk, error] {
-	return func(yield func(*chunk, error) bool) {
-		any, size := false, int64(0) // from the listing, which may be wrong about sizes
-		for i, commit := range commits {
-			if wanted(i) {
-				any = true
-				size += max(commit.Entry.Size, 0)
-			}
-		}
-		if !any { // common: a checkpoint without later commits
-			return
-		}
-		c := newChunk(size)
-		for opened, err := range l.opened(ctx, commits, wanted) {
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			more, err := l.split(opened, size, keep, &c, yield)
-			if err != nil {
+// chunks returns a source of the selected lines. It opens only the commits that have some.
+func (l *Log) chunks(s selection) func(context.Context) iter.Seq2[*chunk, error] {
+	return func(ctx context.Context) iter.Seq2[*chunk, error] {
+		return func(yield func(*chunk, error) bool) {
+			k := chunker{selection: s, log: l, yield: yield}
+			if err := k.run(ctx); err != nil && !errors.Is(err, errStopped) {
 				yield(nil, err)
 			}
-			if err != nil || !more {
-				return
-			}
-		}
-		if len(c.ends) > 0 {
-			yield(c, nil)
 		}
 	}
 }
 
-// split adds a commit's lines to the chunk *c, and yields each chunk that is full. size is the total size of all
-// commits in bytes. It returns false if the consumer stopped.
-func (l *Log) split(
-	o openCommit, size int64, keep func(place) bool, c **chunk, yield func(*chunk, error) bool,
-) (bool, error) {
-	for text, err := range action.Texts(o.reader, l.o.MaxActionBytes) {
-		if errors.Is(err, action.ErrLimit) {
-			return true, corrupt(o.name, text.Line, err)
-		}
-		if err != nil { // the store failed, and the commit may be fine
-			return true, fmt.Errorf("deltalog: %s: %w", o.name, err)
-		}
-		if text.Line > math.MaxInt32 {
-			return true, corrupt(o.name, text.Line, errors.New("too many lines"))
-		}
-		p := place{commit: int32(o.index), line: int32(text.Line)}
-		if !keep(p) {
-			continue
-		}
-		next := *c
-		next.text = append(next.text, text.Data...)
-		next.ends = append(next.ends, len(next.text))
-		next.places = append(next.places, p)
-		if len(next.text) >= chunkBytes || len(next.ends) == colstats.MaxBatchLen {
-			if !yield(next, nil) {
-				return false, nil
-			}
-			*c = newChunk(size)
-		}
-	}
-	return true, nil
+// errStopped ends a loop early. It never leaves the package.
+var errStopped = errors.New("stopped")
+
+// A chunker reads commits straight into chunks. It copies only the line that a full chunk cuts in two.
+type chunker struct {
+	selection
+	log   *Log
+	yield func(*chunk, error) bool
+	size  int // of a full chunk
+
+	chunk *chunk
+	start int   // where the current line begins in chunk.text
+	at    place // of the current line
 }
 
-// An openCommit is a commit that is ready to be read.
-type openCommit struct {
-	index  int
-	name   string
-	entry  logstore.Entry // of what was opened
-	reader io.Reader
-	file   logstore.File // nil for a commit in memory
-	window *ahead.Window // nil unless the file is read ahead
-}
-
-// readAhead starts reading the commit if it is large and distant.
-func (o *openCommit) readAhead(ctx context.Context) {
-	if o.file == nil || logstore.Near(o.file) {
-		return
-	}
-	o.window = ahead.NewWindow(ctx, 0)
-	stream := o.window.Stream(o.file, ahead.Range{Bytes: o.file.Size()}, leadBytes)
-	stream.Start(0)
-	o.reader = io.NewSectionReader(stream, 0, o.file.Size())
-}
-
-func (o openCommit) close() {
-	if o.window != nil {
-		o.window.Close()
-	}
-	if o.file != nil {
-		o.file.Close()
-	}
-}
-
-// heldBytes returns how much memory a commit takes ahead of its turn.
-func (c CommitFile) heldBytes() int64 { return min(max(c.Entry.Size, 1), leadBytes) }
-
-// opened opens commits in order, and some of them ahead of their turn. It closes each when the consumer asks for the
-// next.
-func (l *Log) opened(
-	ctx context.Context, commits []CommitFile, wanted func(commit int) bool,
-) iter.Seq2[openCommit, error] {
-	memory := semaphore.NewWeighted(aheadBytes)
-	indexes := func(ctx context.Context) iter.Seq2[int, error] {
-		return func(yield func(int, error) bool) {
-			for i, c := range commits {
-				// Commits get their memory in order, so the one whose turn it is never waits for later ones.
-				if wanted(i) && (memory.Acquire(ctx, c.heldBytes()) != nil || !yield(i, nil)) {
-					return
-				}
-			}
+func (k *chunker) run(ctx context.Context) error {
+	for i, c := range k.commits {
+		if k.hasCommit(i) { // small logs get small chunks, but the listing may be wrong about sizes
+			listed := min(max(c.Entry.Size, 0), chunkBytes)
+			k.size = min(k.size+int(listed)+chunkPadding, chunkBytes)
 		}
 	}
-	open := func(ctx context.Context, i int) (openCommit, error) {
-		o, err := l.openCommit(ctx, commits[i])
-		o.index = i
-		o.readAhead(ctx)
-		return o, err
+	if k.size == 0 { // common: a checkpoint without later commits
+		return nil
 	}
-	workers := max(l.o.Workers, openAhead)
-	if _, distant := l.store.(logstore.TailOpener); distant {
-		workers = max(workers, openFar)
-	}
-	return func(yield func(openCommit, error) bool) {
-		for o, err := range ordered.Map(ctx, workers, indexes, open, openCommit.close) {
-			more := yield(o, err)
-			if err == nil {
-				o.close()
-				memory.Release(commits[o.index].heldBytes())
-			}
-			if !more {
-				return
-			}
+	k.chunk = chunkPool.Get()
+	for o, err := range k.log.opened(ctx, k.selection) {
+		if err == nil && k.fillsCache && !k.log.rereads(k.commits[o.index]) {
+			err = k.cache.add(&o)
 		}
-	}
-}
-
-// openCommit opens a commit. It reads a small one as a whole, in a single request.
-func (l *Log) openCommit(ctx context.Context, c CommitFile) (openCommit, error) {
-	o := openCommit{name: c.Entry.Name}
-	if c.Entry.Size <= smallCommit {
-		data, entry, err := l.store.Get(ctx, o.name, smallCommit)
+		if err == nil {
+			err = k.readCommit(o)
+		}
 		if err != nil {
-			return o, fmt.Errorf("deltalog: %w", err)
+			return err
 		}
-		o.entry, o.reader = entry, bytes.NewReader(data)
-		return o, nil
 	}
-	f, err := l.store.Open(ctx, o.name)
-	if err != nil {
-		return o, fmt.Errorf("deltalog: %w", err)
+	return k.pass(k.chunk)
+}
+
+// readCommit adds the lines of a commit, and passes on each chunk that is full.
+func (k *chunker) readCommit(o openCommit) error {
+	k.at = place{commit: int32(o.index), line: 1}
+	for {
+		if err := k.passIfFull(); err != nil {
+			return err
+		}
+		c := k.chunk
+		from := len(c.text)
+		room := k.size - from%k.size
+		c.text = slices.Grow(c.text, room+chunkPadding)
+		n, err := o.reader.Read(c.text[from : from+room])
+		atEnd := err == io.EOF // the error of a closed connection may wrap io.EOF
+		if err != nil && !atEnd {
+			return fmt.Errorf("deltalog: %s: %w", o.name, err) // the store failed, and the commit may be fine
+		}
+		c.text = c.text[:from+n]
+		if err := k.findLines(from, atEnd); err != nil {
+			return corrupt(o.name, int(k.at.line), err)
+		}
+		if atEnd {
+			return nil
+		}
 	}
-	o.entry = f.Entry()
-	o.reader, o.file = logstore.NewReader(f), f
-	return o, nil
+}
+
+// findLines adds the lines that end in the new text, which begins at from. A commit's last line needs no line break.
+func (k *chunker) findLines(from int, atEnd bool) error {
+	c := k.chunk
+	for k.start < len(c.text) {
+		end := len(c.text)
+		lineBreak := bytes.IndexByte(c.text[from:], '\n')
+		if lineBreak >= 0 {
+			end = from + lineBreak + 1
+		}
+		line := c.text[k.start:end]
+		if err := action.CheckLength(line, k.log.o.MaxActionBytes); err != nil {
+			return err
+		}
+		if lineBreak < 0 && !atEnd {
+			return nil
+		}
+		if k.at.line == math.MaxInt32 {
+			return errors.New("too many lines")
+		}
+		if k.hasLine(k.at) && len(bytes.TrimSpace(line)) > 0 {
+			c.spans = append(c.spans, span{place: k.at, start: k.start, end: end})
+		}
+		k.at.line++
+		k.start = end
+		from = end
+	}
+	return nil
+}
+
+// passIfFull moves the current line to a new chunk, and passes the full one on. A single line makes its chunk grow.
+func (k *chunker) passIfFull() error {
+	full := k.chunk
+	if len(full.text) < k.size || k.start == 0 {
+		return nil
+	}
+	k.chunk = chunkPool.Get()
+	k.chunk.text = append(k.chunk.text, full.text[k.start:]...)
+	k.start = 0
+	return k.pass(full)
+}
+
+// pass yields a chunk, unless it has no selected lines.
+func (k *chunker) pass(c *chunk) error {
+	if len(c.spans) == 0 {
+		c.release()
+	} else if !k.yield(c, nil) {
+		return errStopped
+	}
+	return nil
 }

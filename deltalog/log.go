@@ -3,10 +3,10 @@ package deltalog
 import (
 	"context"
 	"fmt"
-	"runtime"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -18,7 +18,7 @@ func CommitName(version int64) string { return fmt.Sprintf("%s/%020d.json", Dir,
 
 // Options control how a log is read. The zero value works.
 type Options struct {
-	Workers        int // goroutines that read and decode in parallel; 0 means GOMAXPROCS
+	Workers        int // goroutines that read and decode in parallel; 0 means GOMAXPROCS, up to 8
 	MaxActionBytes int // bytes of one line of a commit; 0 means [action.DefaultMaxBytes]. A longer line is an error.
 	// MaxCommitBytes limits a commit that is read as a whole (Log.Commit, not snapshots); 0 means 1 GiB. A larger
 	// one is an error.
@@ -28,7 +28,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	if o.Workers <= 0 {
-		o.Workers = runtime.GOMAXPROCS(0)
+		o.Workers = ordered.Decoders()
 	}
 	if o.MaxCommitBytes <= 0 {
 		o.MaxCommitBytes = 1 << 30

@@ -3,7 +3,6 @@ package deltalog
 import (
 	"context"
 	"errors"
-	"iter"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -27,9 +26,19 @@ type replay struct {
 	trust         []colstats.Trust // for each commit: trust in the statistics that it computed itself
 	// shared says for each commit whether its lines belong to an earlier replay, and must be copied before a change.
 	shared []bool
+	cache  commitCache
 
 	filtering sync.Once
 	filter    []uint64 // see makeFilter
+}
+
+// newReplay returns the replay of no commits.
+func newReplay(lowMemory bool) *replay {
+	r := &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
+	if !lowMemory {
+		r.cache.room = cacheBytes
+	}
+	return r
 }
 
 // next returns a replay of n commits, which continues r with the commits that r lacks. It doesn't change r.
@@ -40,6 +49,7 @@ func (r *replay) next(n int) *replay {
 	next.adds = append(make([]lineSet, 0, n), r.adds...)[:n]
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
+	next.cache = r.cache.next(n)
 	return next
 }
 
@@ -91,19 +101,13 @@ type keyAt struct {
 	add bool
 }
 
-// replay reads the commits of a segment once, except for those that an earlier replay has read. before is nil if there
-// is none. It calls other with the actions that aren't about files, in log order.
+// replay reads the commits of a segment once, except for those that an earlier replay has read. It calls other with
+// the actions that aren't about files, in log order.
 func (l *Log) replay(
 	ctx context.Context, commits []CommitFile, before *replay, other func(action.Action),
 ) (*replay, error) {
-	if before == nil {
-		before = &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
-	}
 	r := before.next(len(commits))
-	unread := func(commit int) bool { return commit >= len(before.adds) }
-	source := func(ctx context.Context) iter.Seq2[*chunk, error] {
-		return l.chunks(ctx, commits, unread, func(place) bool { return true })
-	}
+	source := l.chunks(selection{commits: commits, first: len(before.adds), cache: &r.cache, fillsCache: true})
 	scan := func(_ context.Context, c *chunk) (found, error) { return r.scan(c, commits) }
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it
@@ -173,8 +177,8 @@ func (r *replay) key(path, deletionVector []byte) xxh3.Uint128 {
 
 // scan parses the lines of a chunk.
 func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
-	defer spare.Put(c)
-	f := found{keys: make([]keyAt, 0, len(c.ends))}
+	defer c.release()
+	f := found{keys: make([]keyAt, 0, len(c.spans))}
 	var line colstats.Line
 	for at, text := range c.lines() {
 		file := commits[at.commit].Entry.Name

@@ -1,6 +1,7 @@
 package deltalog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -46,15 +47,21 @@ func (t *tally) count(kind colstats.LineKind, size int64, dataChange bool) {
 // sizeIn returns the size of the file that an add or remove is about, or -1 if it is missing. The line must be valid.
 func sizeIn(line []byte) int64 {
 	size := int64(-1)
-	_, _ = jsonscan.Object(line, 0, func(_ []byte, start, _ int) error {
-		_, _ = jsonscan.Object(line, start, func(key []byte, start, end int) error {
-			if string(key) == "size" {
-				if v, err := integer(line[start:end]); err == nil {
-					size = *v
-				}
-			}
+	member := func(key []byte, start, end int) error {
+		if string(key) != "size" {
 			return nil
-		})
+		}
+		if v, err := integer(line[start:end]); err == nil {
+			size = *v
+		}
+		return errStopped // writers put the size before the statistics, which are most of the line
+	}
+	if bytes.HasPrefix(line, []byte(`{"add":{`)) || bytes.HasPrefix(line, []byte(`{"remove":{`)) {
+		_, _ = jsonscan.Object(line, bytes.IndexByte(line, ':')+1, member)
+		return size
+	}
+	_, _ = jsonscan.Object(line, 0, func(_ []byte, start, _ int) error {
+		_, _ = jsonscan.Object(line, start, member)
 		return nil
 	})
 	return size
@@ -119,7 +126,7 @@ func (s *Snapshot) Size(ctx context.Context) (Size, error) {
 		for _, line := range c.lines() {
 			count(line)
 		}
-		spare.Put(c)
+		c.release()
 	}
 	return size, nil
 }

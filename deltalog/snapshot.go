@@ -24,8 +24,9 @@ type SnapshotOptions struct {
 	// Time selects the newest version at this time, which must not be in the future; can't be combined with Version.
 	Time time.Time
 
-	// LowMemory is for callers that read all files once. Adds and Removes parse fewer lines ahead. A snapshot without a
-	// checkpoint also drops its index of files, about 50 bytes for each. Next then has to read the log from the start.
+	// LowMemory is for callers that read all files once. The snapshot caches no commits, and Adds and Removes parse
+	// fewer lines ahead. A snapshot without a checkpoint also drops its index of files, about 50 bytes for each. Next
+	// then has to read the log from the start.
 	LowMemory bool
 }
 
@@ -71,7 +72,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	head := l.openCommitEarly(ctx, h, version)
 	defer head.discard()
 	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) {
-		return l.build(ctx, way, hinted, head)
+		return l.build(ctx, way, newReplay(o.LowMemory), hinted, head)
 	})
 	if err == nil && o.LowMemory {
 		s.lowMemory = true
@@ -142,13 +143,14 @@ func avoidable(err error) bool {
 
 // build reads the part of a snapshot that is kept in memory. It reads the checkpoint and the commits at the same time.
 func (l *Log) build(
-	ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint], head *early[logstore.File],
+	ctx context.Context, way *segment, empty *replay,
+	hinted *early[*checkpoint.Checkpoint], head *early[logstore.File],
 ) (*Snapshot, error) {
 	s := &Snapshot{Txns: map[string]*action.Txn{}, Domains: map[string]*action.DomainMetadata{}, log: l}
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	commits := make(chan tail, 1)
-	go func() { commits <- l.tail(reading, way, nil, head) }()
+	go func() { commits <- l.tail(reading, way, empty, head) }()
 	err := s.open(ctx, way.checkpoint, hinted)
 	if err != nil {
 		cancel()
@@ -195,7 +197,7 @@ type tail struct {
 	err     error
 }
 
-// tail reads the commits of a segment. before is the earlier replay, or nil. head may be nil.
+// tail reads the commits of a segment. before is the earlier replay, or an empty one. head may be nil.
 func (l *Log) tail(ctx context.Context, way *segment, before *replay, head *early[logstore.File]) (t tail) {
 	t.replay, t.err = l.replay(ctx, way.commits, before, func(a action.Action) { t.actions = append(t.actions, a) })
 	if t.err != nil || way.head == nil || len(way.commits) > 0 {
@@ -340,16 +342,12 @@ func (s *Snapshot) Batches(
 
 // live returns the commits' lines that are in the given sets, as chunks.
 func (s *Snapshot) live(lines []lineSet) func(context.Context) iter.Seq2[*chunk, error] {
-	return func(ctx context.Context) iter.Seq2[*chunk, error] {
-		wanted := func(commit int) bool { return lines[commit].any() }
-		keep := func(p place) bool { return lines[p.commit].has(p.line) }
-		return s.log.chunks(ctx, s.segment.commits, wanted, keep)
-	}
+	return s.log.chunks(selection{commits: s.segment.commits, lines: lines, cache: &s.replay.cache})
 }
 
 // batch decodes a chunk of adds.
 func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) (*colstats.Batch, error) {
-	defer spare.Put(c)
+	defer c.release()
 	o.OwnTrust = colstats.FullTrust
 	b := colstats.NewBuilder(layout, o)
 	defer b.Close()
@@ -419,8 +417,8 @@ func actions[A action.Action](
 			}
 		}
 		read := func(_ context.Context, c *chunk) ([]A, error) {
-			defer spare.Put(c)
-			list := make([]A, 0, len(c.ends))
+			defer c.release()
+			list := make([]A, 0, len(c.spans))
 			for at, text := range c.lines() {
 				a, err := parse[A](text)
 				if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -38,18 +39,25 @@ func (l *Log) infoAndEntry(ctx context.Context, c CommitFile) (*action.CommitInf
 
 // readInfo is like info, for a commit that is already open.
 func (l *Log) readInfo(c CommitFile, r io.Reader) (*action.CommitInfo, error) {
-	for a, err := range action.All(r, l.o.MaxActionBytes) {
-		var at *action.CorruptError
+	var line colstats.Line
+	for text, err := range action.Texts(r, l.o.MaxActionBytes) {
+		// Some writers put the commitInfo last, or write none. Scanning a line is much faster than parsing it.
+		if err == nil && line.Scan(text.Data) == nil && line.Kind != colstats.CommitInfoLine {
+			continue
+		}
+		var a action.Action
+		if err == nil {
+			a, err = text.Parse()
+		}
 		switch {
-		case errors.As(err, &at):
-			return nil, corrupt(c.Entry.Name, at.Line, err)
-		case errors.Is(err, action.ErrLimit):
-			return nil, corrupt(c.Entry.Name, 0, err)
+		case errors.Is(err, action.ErrEmpty):
+		case errors.Is(err, action.ErrCorrupt), errors.Is(err, action.ErrLimit):
+			return nil, corrupt(c.Entry.Name, text.Line, err)
 		case err != nil:
 			return nil, fmt.Errorf("deltalog: %s: %w", c.Entry.Name, err)
 		}
 		if info, ok := a.(*action.CommitInfo); ok {
-			return info, nil // it is the first action in all logs where it matters
+			return info, nil
 		}
 	}
 	return nil, nil

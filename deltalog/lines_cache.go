@@ -1,0 +1,48 @@
+package deltalog
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+)
+
+// cacheBytes limits the commits that a snapshot keeps in memory. It is enough for about 3,000 adds of 32 columns.
+const cacheBytes = 8 << 20
+
+// A commitCache has the text of commits that a replay has read, so that scans need not request them again. Only the
+// replay changes it.
+type commitCache struct {
+	texts [][]byte // by index into segment.commits; nil for a commit that isn't cached
+	room  int64    // bytes that may still be added
+}
+
+// next returns a copy for n commits.
+func (c *commitCache) next(n int) commitCache {
+	texts := make([][]byte, n)
+	copy(texts, c.texts)
+	return commitCache{texts: texts, room: c.room}
+}
+
+// text returns a commit, or nil. c may be nil.
+func (c *commitCache) text(commit int) []byte {
+	if c == nil {
+		return nil
+	}
+	return c.texts[commit]
+}
+
+// add keeps a commit that has just been opened, if there is room. The commit's reader stays at the start.
+func (c *commitCache) add(o *openCommit) error {
+	if o.file != nil && o.file.Size() <= c.room {
+		o.text = make([]byte, o.file.Size())
+		if _, err := io.ReadFull(o.reader, o.text); err != nil {
+			return fmt.Errorf("deltalog: %s: %w", o.name, err)
+		}
+		o.reader = bytes.NewReader(o.text)
+	}
+	if size := int64(cap(o.text)); size <= c.room {
+		c.texts[o.index] = o.text
+		c.room -= size
+	}
+	return nil
+}
