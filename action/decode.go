@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
+	"unsafe"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
@@ -78,7 +80,7 @@ func Parse(text []byte) (Action, error) {
 	case known == nil:
 		return &Unknown{Key: beside[0].Name, Text: beside[0].Value, Rest: Rest{Siblings: beside[1:]}}, nil
 	}
-	d.path = known.Name()
+	d.path = append(d.names[:0], known.Name())
 	d.at = at
 	if text[at] != '{' {
 		d.fail("not an object")
@@ -120,8 +122,9 @@ func appendOneLine(dst, value []byte) []byte {
 // A decoder reads the members of JSON objects whose syntax was checked before. It keeps the first error.
 type decoder struct {
 	text    []byte
-	at, end int    // the current value is text[at:end]
-	path    string // name of the current value, for errors
+	at, end int       // the current value is text[at:end]
+	path    []string  // names that lead to the current value, for errors
+	names   [4]string // memory for path
 	err     error
 }
 
@@ -129,12 +132,12 @@ func (d *decoder) null(at int) bool { return d.text[at] == 'n' }
 
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
-		d.err = &CorruptError{Offset: d.at, Field: d.path, Reason: fmt.Sprintf(format, args...)}
+		d.err = &CorruptError{Offset: d.at, Field: strings.Join(d.path, "."), Reason: fmt.Sprintf(format, args...)}
 	}
 }
 
 // object calls member for each member that is not null. The callback reads the value, or returns false to add it to
-// unknown.
+// unknown. name is valid only during the call.
 func (d *decoder) object(unknown *[]Field, member func(name string) bool) {
 	if d.err != nil {
 		return
@@ -149,8 +152,9 @@ func (d *decoder) object(unknown *[]Field, member func(name string) bool) {
 			return nil
 		}
 		d.at, d.end = from, to
-		d.path = path + "." + string(key)
-		if !member(string(key)) && unknown != nil {
+		name := asString(key)
+		d.path = append(path, name)
+		if !member(name) && unknown != nil {
 			*unknown = append(*unknown, Field{Name: string(key), Value: oneLine(d.text[from:to])})
 		}
 		return d.err
@@ -171,8 +175,11 @@ func (d *decoder) string(to *string) {
 		d.fail("half a surrogate pair")
 		return
 	}
-	*to = string(text)
+	*to = asString(text) // nothing else refers to it
 }
+
+// asString converts bytes without copying them. They must not change while the string is in use.
+func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 func (d *decoder) optionalString(to **string) {
 	var s string
@@ -282,7 +289,7 @@ func (d *decoder) settings(to *map[string]string) {
 	d.object(nil, func(name string) bool {
 		var s string
 		d.string(&s)
-		m[name] = s
+		m[strings.Clone(name)] = s
 		return true
 	})
 	*to = m
