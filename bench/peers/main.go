@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -30,11 +31,12 @@ type step struct {
 	agree   bool // all contestants must return the same answer
 }
 
-func adds(s *settings, _ int64) float64       { return float64(s.Adds) }
-func largeAdds(s *settings, _ int64) float64  { return float64(s.Large) }
-func commitAdds(s *settings, _ int64) float64 { return float64(s.Commit) }
-func answers(_ *settings, n int64) float64    { return float64(n) }
-func one(*settings, int64) float64            { return 1 }
+func adds(s *settings, _ int64) float64        { return float64(s.Adds) }
+func largeAdds(s *settings, _ int64) float64   { return float64(s.Large) }
+func commitAdds(s *settings, _ int64) float64  { return float64(s.Commit) }
+func deltaRSAdds(s *settings, _ int64) float64 { return float64(s.DeltaRS) }
+func answers(_ *settings, n int64) float64     { return float64(n) }
+func one(*settings, int64) float64             { return 1 }
 
 var steps = []step{
 	{"kernel range", "a range of one long column, in memory", 1, "adds", adds, true},
@@ -49,6 +51,8 @@ var steps = []step{
 	{"leaves", "four leaves of a checkpoint", 1, "adds", answers, true},
 	{"cold struct", "checkpoint on disk to answer, struct statistics", 2, "adds", adds, true},
 	{"cold json", "checkpoint on disk to answer, JSON statistics", 2, "adds", adds, true},
+	{"cold deltars", "delta-rs's checkpoint on disk to answer", 2, "adds", deltaRSAdds, true},
+	{"texts deltars", "delta-rs's statistics in memory to answer", 1, "adds", deltaRSAdds, true},
 	{"commit", "one JSON commit on disk to answer", 2, "adds", commitAdds, true},
 	{"first struct", "first file that may match, struct statistics", 2, "answers", answers, true},
 	{"first json", "first file that may match, JSON statistics", 2, "answers", answers, true},
@@ -77,6 +81,7 @@ func main() {
 	flag.IntVar(&c.sizes.Adds, "adds", 1_000_000, "number of adds in the tables with a checkpoint")
 	flag.IntVar(&c.sizes.Large, "large", 10_000_000, "number of adds in the large table")
 	flag.IntVar(&c.sizes.Commit, "commit", 100_000, "number of adds in the table with a single commit")
+	flag.IntVar(&c.sizes.DeltaRS, "deltars", 200_000, "number of adds in the table that delta-rs writes")
 	flag.IntVar(&c.sizes.Winners, "winners", 1000, "number of winners, commits of 100 adds each")
 	flag.IntVar(&c.sizes.Appends, "appends", 80, "number of commits per run of the append steps")
 	harness.Main(func(_ context.Context, args []string) error {
@@ -98,7 +103,8 @@ func main() {
 func (c *comparison) run() error {
 	s := &c.sizes
 	// Each combination of sizes has its own folder.
-	dir, err := filepath.Abs(filepath.Join(c.dir, fmt.Sprintf("%d-%d-%d-%d", s.Adds, s.Large, s.Commit, s.Winners)))
+	sizes := fmt.Sprintf("%d-%d-%d-%d-%d", s.Adds, s.Large, s.Commit, s.Winners, s.DeltaRS)
+	dir, err := filepath.Abs(filepath.Join(c.dir, sizes))
 	if err != nil {
 		return err
 	}
@@ -113,6 +119,11 @@ func (c *comparison) run() error {
 	for _, st := range steps {
 		if !c.Steps.MatchString(st.name) {
 			continue
+		}
+		if strings.HasSuffix(st.name, "deltars") {
+			if err := c.makeDeltaRS(); err != nil {
+				return err
+			}
 		}
 		log.Printf("%s, %d threads", st.name, st.threads)
 		all, err := c.compare(st)
@@ -144,6 +155,10 @@ func (c *comparison) programs(threads int) ([]string, map[string][]string) {
 	commands := map[string][]string{
 		"C":             {"./limit/range", c.dir, n, fmt.Sprint(c.sizes.Range[0]), fmt.Sprint(c.sizes.Range[1])},
 		"kernel (Rust)": {"./kernel/target/release/kernel-worker", c.dir},
+		"simdjson": {
+			"./simdjson/bounds", filepath.Join(c.dir, textsFile),
+			fmt.Sprint(c.sizes.InDeltaRS[0]), fmt.Sprint(c.sizes.InDeltaRS[1]),
+		},
 	}
 	for name := range goPeers {
 		commands[name] = []string{harness.Self, "worker", name, c.dir, n}

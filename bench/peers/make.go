@@ -24,13 +24,15 @@ import (
 
 // settings is the configuration that all contestants read from steps.json.
 type settings struct {
-	Adds      int               `json:"adds"`      // in the tables struct and json
-	Large     int               `json:"large"`     // in the table large
-	Commit    int               `json:"commit"`    // in the only commit of the table commit
-	Winners   int               `json:"winners"`   // commits of 100 adds each
-	Appends   int               `json:"appends"`   // commits per run of a step that appends
-	Range     [2]int64          `json:"range"`     // bounds of id, both inclusive
-	InCommit  [2]int64          `json:"in_commit"` // like Range, for the table commit
+	Adds      int               `json:"adds"`       // in the tables struct and json
+	Large     int               `json:"large"`      // in the table large
+	Commit    int               `json:"commit"`     // in the only commit of the table commit
+	DeltaRS   int               `json:"deltars"`    // in the table deltars
+	Winners   int               `json:"winners"`    // commits of 100 adds each
+	Appends   int               `json:"appends"`    // commits per run of a step that appends
+	Range     [2]int64          `json:"range"`      // bounds of id, both inclusive
+	InCommit  [2]int64          `json:"in_commit"`  // like Range, for the table commit
+	InDeltaRS [2]int64          `json:"in_deltars"` // like Range, for the table deltars
 	Pair      [2]int64          `json:"pair"`
 	First     [2]int64          `json:"first"`     // bounds of id that match the first file
 	Timestamp [2]string         `json:"timestamp"` // start, and exclusive end
@@ -68,6 +70,7 @@ func (s *settings) make(dir string, say func(format string, args ...any)) error 
 	}
 	s.Range = fileInTheMiddle(s.Adds)
 	s.InCommit = fileInTheMiddle(s.Commit)
+	s.InDeltaRS = [2]int64{600_000, 100_600_000} // a hundred files
 	s.Pair = [2]int64{
 		int64(s.Adds) * 77 / 100 * workload.RowsPerFile,
 		int64(s.Adds) * 78 / 100 * workload.RowsPerFile,

@@ -52,6 +52,8 @@ func (o *engine) steps() map[string]preparation {
 		"leaves":        o.leaves,
 		"cold struct":   once(func() (int64, error) { return o.files("struct", idIn(s.Range)) }),
 		"cold json":     once(func() (int64, error) { return o.files("json", idIn(s.Range)) }),
+		"cold deltars":  once(func() (int64, error) { return o.files("deltars", idIn(s.InDeltaRS)) }),
+		"texts deltars": func() (task, error) { return o.texts(idIn(s.InDeltaRS)) },
 		"commit":        once(func() (int64, error) { return o.files("commit", idIn(s.InCommit)) }),
 		"first struct":  once(func() (int64, error) { return o.first("struct", idIn(s.First)) }),
 		"first json":    once(func() (int64, error) { return o.first("json", idIn(s.First)) }),

@@ -27,7 +27,7 @@ LEAVES = {
 
 
 def checkpoint(form):
-    return f"{DIR}/{form}/_delta_log/{1:020d}.checkpoint.parquet"
+    return str(max(pathlib.Path(DIR, form, "_delta_log").glob("*.checkpoint.parquet")))
 
 
 def leaves():
@@ -115,6 +115,14 @@ class DuckDB:
         return self.connect().execute(
             f"SELECT count(add.path) FROM read_parquet('{checkpoint('json')}')"
             f" WHERE (add.stats->>'$.minValues.id')::BIGINT <= {upper} AND (add.stats->>'$.maxValues.id')::BIGINT >= {lower}"
+        ).fetchone()[0]
+
+    def cold_deltars(self) -> int:
+        lower, upper = STEPS["in_deltars"]
+        shape = json.dumps({"minValues": {"id": "BIGINT"}, "maxValues": {"id": "BIGINT"}})
+        return self.connect().execute(
+            f"SELECT count(*) FROM (SELECT from_json(add.stats, '{shape}') s FROM '{checkpoint('deltars')}')"
+            f" WHERE s.minValues.id <= {upper} AND s.maxValues.id >= {lower}"
         ).fetchone()[0]
 
     def first_struct(self):
@@ -257,6 +265,20 @@ class Polars:
             .select(polars.len()).collect().item()
         )
 
+    def cold_deltars(self) -> int:
+        import polars
+
+        lower, upper = STEPS["in_deltars"]
+        bound = polars.Struct({"id": polars.Int64})
+        shape = polars.Struct({"minValues": bound, "maxValues": bound})
+        stats = polars.col("stats").struct
+        return (
+            polars.scan_parquet(checkpoint("deltars"))
+            .select(polars.col("add").struct["stats"].str.json_decode(shape))
+            .filter(stats["minValues"].struct["id"] <= upper, stats["maxValues"].struct["id"] >= lower)
+            .select(polars.len()).collect().item()
+        )
+
 
 class LogReader:
     """A contestant that reads a table's log. files(form, bounds) counts the files that may contain an id within bounds."""
@@ -280,6 +302,9 @@ class DeltaRS(LogReader):
         lower, upper = bounds
         adds = pyarrow.table(DeltaTable(f"{DIR}/{form}").get_add_actions(flatten=True))
         return pc.sum(pc.and_(pc.less_equal(adds["min.id"], upper), pc.greater_equal(adds["max.id"], lower))).as_py()
+
+    def cold_deltars(self) -> int:
+        return self.files("deltars", STEPS["in_deltars"])
 
     def prepare_check_cold(self):
         from deltalake import DeltaTable

@@ -2,8 +2,11 @@ package main
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/app/workload"
 )
 
 // A comparison is only meaningful if all contestants do the same work, so their answers must be equal. This test covers
@@ -12,6 +15,13 @@ func TestContestantsAgree(t *testing.T) {
 	dir := t.TempDir()
 	s := &settings{Adds: 2000, Large: 3000, Commit: 500, Winners: 5, Appends: 8}
 	if err := s.make(dir, t.Logf); err != nil {
+		t.Fatal(err)
+	}
+	likeDeltaRS := workload.Workload{Adds: 1000, Wide: true, UnorderedKeys: true} // the real one needs Python
+	if _, err := likeDeltaRS.WriteLog(filepath.Join(dir, "deltars"), 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := writeTexts(dir); err != nil {
 		t.Fatal(err)
 	}
 	mine := ours(dir, s, 2)

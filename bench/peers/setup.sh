@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs the contestants that are not written in Go: a Python environment, the loop in C, the kernel in Rust, Spark.
+# Installs the contestants that are not written in Go: a Python environment, the loop in C, simdjson, the kernel in
+# Rust, Spark.
 set -euo pipefail
 cd "$(dirname "$0")"
 [ -x .venv/bin/python ] || python3 -m venv .venv
@@ -19,6 +20,13 @@ if command -v micromamba >/dev/null; then
 	micromamba create --yes --quiet --prefix "$PWD/.minio" --channel conda-forge minio-server
 else
 	echo "no micromamba: without MinIO, which ./far needs"
+fi
+if command -v micromamba >/dev/null && command -v c++ >/dev/null; then
+	micromamba create --yes --quiet --prefix "$PWD/.simdjson" --channel conda-forge simdjson
+	c++ -std=c++17 -O3 -DNDEBUG -march=native -o simdjson/bounds simdjson/bounds.cpp \
+		-I.simdjson/include -L.simdjson/lib -lsimdjson -Wl,-rpath,"$PWD/.simdjson/lib"
+else
+	echo "no micromamba or no C++ compiler: without simdjson"
 fi
 go build -C ../../cloud -o ../bench/peers/far/deltaskip ./cmd/deltaskip
 go build -C ../.. -o bench/peers/far/deltaskip-local ./cmd/deltaskip

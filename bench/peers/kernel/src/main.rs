@@ -43,6 +43,7 @@ fn run(dir: &str, step: &str, steps: &serde_json::Value) -> Result<Option<(f64, 
     let (table, bounds, first) = match step {
         "cold struct" => ("struct", "range", false),
         "cold json" => ("json", "range", false),
+        "cold deltars" => ("deltars", "in_deltars", false),
         "first struct" => ("struct", "first", true),
         "first json" => ("json", "first", true),
         "commit" => ("commit", "in_commit", false),
