@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// shortenBenchtime lowers the default of -benchtime with -short, so that the 48 cases of BenchmarkPetabyte with
+// shortenBenchtime lowers the default of -benchtime with -short, so that the cases of BenchmarkPetabyte with
 // -cpu 1,2 take less than a minute.
 func shortenBenchtime() {
 	given := false

@@ -38,12 +38,20 @@ const (
 )
 
 // statsForms are the forms of statistics, by their names in the benchmark.
-var statsForms = map[string]checkpoint.StatsForm{"struct": checkpoint.StatsAsStruct, "json": checkpoint.StatsAsJSON}
+var statsForms = map[string]checkpoint.StatsForm{
+	"struct":    checkpoint.StatsAsStruct,
+	"json":      checkpoint.StatsAsJSON,
+	"unordered": checkpoint.StatsAsJSON,
+}
 
-// petabyteTable describes the table. Its files are in random order, as in Spark's checkpoints. So the bounds of row
-// groups exclude nothing, and the engine has to look at every file. A tenth of the files have a deletion vector and
-// wide bounds, and a hundredth have no statistics.
-func petabyteTable(files int) workload.Workload {
+// partitionedTable describes the table of eight columns. Its files are in random order, as in Spark's checkpoints. So
+// the bounds of row groups exclude nothing, and the engine has to look at every file. A tenth of the files have a
+// deletion vector and wide bounds, and a hundredth have no statistics.
+func partitionedTable() workload.Workload {
+	files := petabyteFiles
+	if testing.Short() {
+		files = shortFiles
+	}
 	return workload.Workload{
 		Adds: files, Seed: 1, Columns: 8, Shuffled: true,
 		Partitions: partitions, OldPartitions: oldPartitions,
@@ -67,10 +75,10 @@ type knownFile struct {
 }
 
 // petabyteLog returns the folder of a table and its answers. It makes the table unless an earlier run did.
-func petabyteLog(b *testing.B, form string) (dir string, known answers) {
-	files := petabyteFiles
-	if testing.Short() {
-		files = shortFiles
+func petabyteLog(b *testing.B, table workload.Workload, form string) (dir string, known answers) {
+	description, err := json.Marshal(table)
+	if err != nil {
+		b.Fatal(err)
 	}
 	cache := os.Getenv(dirVariable)
 	if cache == "" {
@@ -80,8 +88,8 @@ func petabyteLog(b *testing.B, form string) (dir string, known answers) {
 		}
 		cache = filepath.Join(user, "deltaskip-bench")
 	}
-	digest := sha256.Sum256(fmt.Append(nil, logRevision, petabyteTable(files)))
-	dir = filepath.Join(cache, fmt.Sprintf("petabyte-%d-%s-%x", files, form, digest[:4]))
+	digest := sha256.Sum256(fmt.Append(nil, logRevision, table))
+	dir = filepath.Join(cache, fmt.Sprintf("petabyte-%d-%s-%x", table.Adds, form, digest[:4]))
 	removeAbandoned(dir)
 	if _, err := os.Stat(dir); err != nil {
 		// Another process makes the table, so that it affects neither the profile nor the memory of this one.
@@ -89,7 +97,7 @@ func petabyteLog(b *testing.B, form string) (dir string, known answers) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		cmd := exec.Command(self, dir, form, strconv.Itoa(files))
+		cmd := exec.Command(self, dir, form, string(description))
 		cmd.Env = append(os.Environ(), makeVariable+"=1")
 		cmd.Stderr = os.Stderr
 		if err := cmd.Run(); err != nil {
@@ -106,17 +114,18 @@ func petabyteLog(b *testing.B, form string) (dir string, known answers) {
 	return dir, known
 }
 
-// runMaker is the process that makes a table. Its arguments are the folder, the form of the statistics, and the number
-// of files.
+// runMaker is the process that makes a table. Its arguments are the folder, the form of the statistics, and the
+// workload as JSON.
 func runMaker(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	dir, form := args[0], args[1]
-	files, err := strconv.Atoi(args[2])
+	var table workload.Workload
+	err := json.Unmarshal([]byte(args[2]), &table)
 	if err == nil {
-		fmt.Fprintf(os.Stderr, "making a log of %d files in %s; later runs reuse it\n", files, dir)
+		fmt.Fprintf(os.Stderr, "making a log of %d files in %s; later runs reuse it\n", table.Adds, dir)
 		err = makeAtomically(dir, func(partial string) error {
-			return writeTable(ctx, partial, petabyteTable(files), statsForms[form])
+			return writeTable(ctx, partial, table, statsForms[form])
 		})
 	}
 	if err != nil {
@@ -165,7 +174,7 @@ func removeAbandoned(dir string) {
 	}
 }
 
-// writeTable writes a checkpoint and its answers to dir, and prints its progress.
+// writeTable writes a log and its answers to dir, and prints its progress.
 func writeTable(ctx context.Context, dir string, w workload.Workload, form checkpoint.StatsForm) error {
 	store, err := logstore.OpenLocal(dir)
 	if err != nil {
@@ -178,10 +187,14 @@ func writeTable(ctx context.Context, dir string, w workload.Workload, form check
 	if err != nil {
 		return err
 	}
+	var later tail
+	if w.Wide {
+		files = later.rewriting(files)
+	}
 	observed := func(yield func(*action.Add) bool) {
 		for add := range files {
 			known.observe(add, int64(w.Adds))
-			if known.Files%int64(w.Adds/10) == 0 {
+			if known.Files%int64(max(w.Adds/10, 1)) == 0 {
 				now := time.Now()
 				percent := 100 * known.Files / int64(w.Adds)
 				fmt.Fprintf(os.Stderr, "%4d %% after %v\n", percent, now.Sub(start).Round(time.Second))
@@ -194,6 +207,11 @@ func writeTable(ctx context.Context, dir string, w workload.Workload, form check
 	}
 	if err := w.WriteCheckpointOf(ctx, store, checkpoint.WriteOptions{Stats: form}, observed); err != nil {
 		return err
+	}
+	if w.Wide {
+		if err := later.write(ctx, store); err != nil {
+			return err
+		}
 	}
 	text, err := json.Marshal(known)
 	if err != nil {
@@ -214,7 +232,7 @@ func (a *answers) observe(add *action.Add, files int64) {
 	if index >= files/2 {
 		wanted = &a.Middle
 	}
-	if wanted.Path != "" {
+	if wanted.Path != "" || len(add.PartitionValues) == 0 {
 		return
 	}
 	// The generator writes both numbers. If it didn't, the cases would miss the file and fail.

@@ -35,6 +35,10 @@ type Workload struct {
 	// OldPartitions limits NoStatsShare to the partitions below it, as in a table that began without statistics.
 	// 0 means no limit.
 	OldPartitions int
+	// Wide repeats the columns with the suffix _2. That gives the 32 columns that have statistics by default.
+	Wide bool
+	// UnorderedKeys gives each object of the statistics a new order of keys, as delta-rs does.
+	UnorderedKeys bool
 }
 
 // RowsPerFile is the number of rows of each synthetic file, according to its statistics.
@@ -153,9 +157,21 @@ func (w Workload) defaults() (Workload, error) {
 	return w, nil
 }
 
+// columns returns the columns with statistics.
+func (w Workload) columns() []column {
+	all := slices.Clone(columns[:w.Columns])
+	if w.Wide {
+		for _, c := range columns[:w.Columns] {
+			c.name += "_2"
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
 // sortColumn returns the index of the column SortBy, or -1.
 func (w Workload) sortColumn() int {
-	return slices.IndexFunc(columns[:w.Columns], func(c column) bool { return c.name == w.SortBy })
+	return slices.IndexFunc(w.columns(), func(c column) bool { return c.name == w.SortBy })
 }
 
 // Files yields the table's add actions in log order. It reuses the action and its partition values, so callers must
@@ -179,15 +195,16 @@ func (w Workload) Files() (iter.Seq[*action.Add], error) {
 
 // A maker generates the files of a workload in any order. Each file has its own sequence of random numbers.
 type maker struct {
-	w     Workload
-	at    []int32 // each file's position in the order of id; nil if it equals the file's number
-	pcg   *rand.PCG
-	rng   *rand.Rand
-	stats []byte
+	w       Workload
+	columns []column
+	at      []int32 // each file's position in the order of id; nil if it equals the file's number
+	pcg     *rand.PCG
+	rng     *rand.Rand
+	stats   []byte
 }
 
 func (w Workload) maker() *maker {
-	m := &maker{w: w, pcg: rand.NewPCG(w.Seed, 0)}
+	m := &maker{w: w, columns: w.columns(), pcg: rand.NewPCG(w.Seed, 0)}
 	m.rng = rand.New(m.pcg)
 	if w.Shuffled {
 		m.at = make([]int32, w.Adds)
@@ -228,7 +245,7 @@ func (m *maker) file(add *action.Add, i int) {
 	}
 	isNew := w.OldPartitions > 0 && partition >= w.OldPartitions
 	if rng.Float64() >= w.NoStatsShare || isNew {
-		m.stats = w.appendStats(m.stats[:0], rng, int64(at), wide)
+		m.stats = m.appendStats(m.stats[:0], int64(at), wide)
 		add.Stats = string(m.stats)
 	}
 }
@@ -299,19 +316,25 @@ func sortKey(stats, column string) (key [sortKeyBytes]byte) {
 	return key
 }
 
-// appendStats appends the statistics of the file at position at. The keys have Spark's order.
-func (w Workload) appendStats(dst []byte, rng *rand.Rand, at int64, wide bool) []byte {
-	var lower, upper [len(columns)]string
-	for i, c := range columns[:w.Columns] {
+// appendStats appends the statistics of the file at position at. By default, the keys have Spark's order.
+func (m *maker) appendStats(dst []byte, at int64, wide bool) []byte {
+	rng := m.rng
+	var lower, upper [2 * len(columns)]string
+	order := make([]int, 0, len(lower))
+	for i, c := range m.columns {
 		lower[i], upper[i] = c.bounds(rng, at)
+		order = append(order, i)
 	}
 	object := func(key string, value func(i int) string) {
+		if m.w.UnorderedKeys {
+			rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+		}
 		dst = append(dst, `,"`+key+`":{`...)
-		for i, c := range columns[:w.Columns] {
-			if i > 0 {
+		for written, i := range order {
+			if written > 0 {
 				dst = append(dst, ',')
 			}
-			dst = append(dst, `"`+c.name+`":`...)
+			dst = append(dst, `"`+m.columns[i].name+`":`...)
 			dst = append(dst, value(i)...)
 		}
 		dst = append(dst, '}')
@@ -364,7 +387,7 @@ func (w Workload) Metadata() (*action.Metadata, error) {
 		field("p", "integer")
 		partitions = []string{"p"}
 	}
-	for _, c := range columns[:w.Columns] {
+	for _, c := range w.columns() {
 		field(c.name, c.typ)
 	}
 	configuration := map[string]string{}
