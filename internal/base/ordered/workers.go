@@ -2,7 +2,7 @@ package ordered
 
 import "runtime"
 
-// maxDecoders keeps a scan of a log within about 100 MiB on any machine.
+// maxDecoders keeps the memory of a scan from growing with the machine's processors.
 const maxDecoders = 8
 
 // Decoders returns the default number of workers if each of them holds megabytes of buffers and results.
