@@ -11,8 +11,6 @@ type layered[K comparable, V any] struct {
 	old, recent map[K]V // recent overrides old
 }
 
-func (m layered[K, V]) empty() bool { return len(m.recent)+len(m.old) == 0 }
-
 func (m layered[K, V]) get(key K) (V, bool) {
 	if v, ok := m.recent[key]; ok {
 		return v, true

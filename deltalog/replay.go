@@ -19,7 +19,7 @@ import (
 // them.
 type replay struct {
 	seed uint64
-	last layered[xxh3.Uint128, place] // the last action for each key
+	last *keyIndex // the last action for each key
 	// For each commit: the lines with valid adds and with valid removes. numAdds is the number of valid adds.
 	adds, removes []lineSet
 	numAdds       int64
@@ -35,6 +35,7 @@ type replay struct {
 // newReplay returns the replay of no commits.
 func newReplay(lowMemory bool) *replay {
 	r := &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
+	r.last = new(keyIndex)
 	if !lowMemory {
 		r.cache.room = cacheBytes
 	}
@@ -128,7 +129,7 @@ func (l *Log) replay(
 
 // put makes k the valid action for its key.
 func (r *replay) put(k keyAt) {
-	if old, ok := r.find(k.key); ok {
+	if old, ok := r.last.get(k.key); ok {
 		r.own(old.commit)
 		if r.adds[old.commit].has(old.line) {
 			r.numAdds--
@@ -136,22 +137,13 @@ func (r *replay) put(k keyAt) {
 		r.adds[old.commit].remove(old.line)
 		r.removes[old.commit].remove(old.line)
 	}
-	r.last.recent[k.key] = k.at
+	r.last.put(keyEntry{k.key, k.at})
 	if k.add {
 		r.adds[k.at.commit].add(k.at.line)
 		r.numAdds++
 	} else {
 		r.removes[k.at.commit].add(k.at.line)
 	}
-}
-
-// find is like r.last.get, but faster, because generic code accesses maps slowly.
-func (r *replay) find(key xxh3.Uint128) (place, bool) {
-	at, ok := r.last.recent[key]
-	if !ok && len(r.last.old) > 0 {
-		at, ok = r.last.old[key]
-	}
-	return at, ok
 }
 
 // own makes sure that the line sets of a commit belong to this replay alone.

@@ -9,7 +9,7 @@ import (
 // seen returns the function that reports whether a commit has an action for a file of the checkpoint. It returns nil if
 // no commit has a file action.
 func (r *replay) seen() checkpoint.Seen {
-	if r.last.empty() {
+	if r.last.size() == 0 {
 		return nil
 	}
 	r.filtering.Do(r.makeFilter)
@@ -19,16 +19,16 @@ func (r *replay) seen() checkpoint.Seen {
 		if filter[key.Hi&uint64(len(filter)-1)]>>(key.Lo%64)&1 == 0 {
 			return false
 		}
-		_, ok := r.find(key)
+		_, ok := r.last.get(key)
 		return ok
 	}
 }
 
 // makeFilter sets a bit for each key. Few files of a checkpoint have later actions, and testing a bit is much faster
-// than looking into a map.
+// than looking into the index.
 func (r *replay) makeFilter() {
-	r.filter = make([]uint64, 1<<bits.Len(uint(len(r.last.old)+len(r.last.recent))/2))
-	for key := range r.last.all() {
-		r.filter[key.Hi&uint64(len(r.filter)-1)] |= 1 << (key.Lo % 64)
-	}
+	r.filter = make([]uint64, 1<<bits.Len(uint(r.last.size())/2))
+	mark := func(e keyEntry) { r.filter[e.key.Hi&uint64(len(r.filter)-1)] |= 1 << (e.key.Lo % 64) }
+	r.last.eachOwn(mark)
+	r.last.base.eachOwn(mark)
 }

@@ -25,7 +25,7 @@ type SnapshotOptions struct {
 	Time time.Time
 
 	// LowMemory is for callers that read all files once. The snapshot caches no commits, and Adds and Removes parse
-	// fewer lines ahead. A snapshot without a checkpoint also drops its index of files, about 50 bytes for each. Next
+	// fewer lines ahead. A snapshot without a checkpoint also drops its index of files, about 40 bytes for each. Next
 	// then has to read the log from the start.
 	LowMemory bool
 }
@@ -77,7 +77,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	if err == nil && o.LowMemory {
 		s.lowMemory = true
 		if s.state == nil { // no file of a checkpoint has to be looked up
-			s.replay.last.recent = nil
+			s.replay.last = new(keyIndex)
 		}
 	}
 	return s, err

@@ -11,7 +11,7 @@ import (
 type Pool[T any] struct {
 	mu    sync.Mutex
 	free  []weak.Pointer[T] // the last one is the most likely to be in the processor's cache
-	alive sync.Pool         // never read: it keeps a value from being collected until it has been idle for a whole cycle
+	alive sync.Pool         // never read: it keeps an idle value alive for one garbage collection
 }
 
 // Get returns a value that was put into the pool, or a new one.
