@@ -165,7 +165,15 @@ func (f *file) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, 
 	if f.readKept(p, offset) {
 		return len(p), nil
 	}
-	return readExactly(ctx, f.File, p, offset)
+	// The last column usually reaches into the tail, which is most of a small file.
+	head := f.Size() - int64(len(*f.end.Load())) - offset
+	if head <= 0 || head >= int64(len(p)) || !f.readKept(p[head:], offset+head) {
+		return readExactly(ctx, f.File, p, offset)
+	}
+	if n, err := readExactly(ctx, f.File, p[:head], offset); int64(n) < head {
+		return n, err
+	}
+	return len(p), nil
 }
 
 // readKept fills p if the bytes are in memory.
