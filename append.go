@@ -121,10 +121,12 @@ func (t *Table) AppendWith(
 			return result.Committed, err
 		}
 	}
-	return t.newAppend(o, func(yield func(arrow.RecordBatch, error) bool) {
+	a := t.newAppend(o, func(yield func(arrow.RecordBatch, error) bool) {
 		for i := 0; i < len(batches) && yield(batches[i], nil); i++ {
 		}
-	}).commit(ctx)
+	})
+	a.batches = batches
+	return a.commit(ctx)
 }
 
 // AppendStream is like [Table.AppendWith] for any number of rows. It reads the stream once, writes data files as it
@@ -156,6 +158,7 @@ type blindAppend struct {
 	t         *Table
 	o         AppendOptions
 	rows      load.Load
+	batches   []arrow.RecordBatch // the same rows; nil for a stream
 	committed Committed
 }
 
@@ -226,6 +229,13 @@ func (a *blindAppend) writeAndCommit(ctx context.Context, c *live.Call) error {
 	parameters := map[string]string{"mode": "Append", "partitionBy": operation.List(txn.Metadata.PartitionColumns...)}
 	txn.CommitInfo = operation.Info("WRITE", parameters, metrics)
 	operation.SetUserMetadata(txn.CommitInfo, a.o.UserMetadata)
+	if len(a.o.Actions) == 0 { // numbered batches have to stay in order
+		end, err := a.t.queue.AdmitAppend(ctx, a.batches)
+		if err != nil {
+			return err
+		}
+		defer end()
+	}
 	a.committed, err = c.Commit(ctx, txn)
 	return err
 }

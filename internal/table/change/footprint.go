@@ -19,12 +19,18 @@ type footprint struct {
 
 	removes overlay.Selection
 	changed []*overlay.Row // old and new rows
+
+	// Comparing the rows of a large append would take too long. It disturbs the readers that have lost to an append.
+	appendsUnknown, lostToAppend bool
 }
 
 // disturbs reports whether the call is likely to change a row that another one reads.
 func (f *footprint) disturbs(reader *footprint) (likely bool) {
 	if len(reader.reads) == 0 || !f.view.definition.Same(reader.view.definition) {
 		return false
+	}
+	if f.appendsUnknown {
+		return reader.lostToAppend
 	}
 	err := guard.Call(func() error { // the queue's goroutine must survive any row
 		likely = f.removes.Overlaps(reader.reads) ||
@@ -49,6 +55,7 @@ func (tx *Tx) writePrint() *footprint {
 func (tx *Tx) footprint() *footprint {
 	f := tx.writePrint()
 	f.reads = tx.reads
+	f.lostToAppend = lostToAppend(tx.t.conflicts)
 	f.seen = slices.Clone(f.changed)
 	for _, s := range tx.reads {
 		_, rows := tx.snapshot.cache.Placed(s)

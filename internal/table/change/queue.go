@@ -57,7 +57,7 @@ type Queue struct {
 // NewQueue returns a queue of changes to a table. The caller must close it.
 func NewQueue(t *live.Table) *Queue {
 	q := &Queue{target: On(t)}
-	q.target.reservations = &reservations{closed: make(chan struct{})}
+	q.target.reservations = &reservations{closed: make(chan struct{}), commits: map[<-chan struct{}]bool{}}
 	q.calls = gather.Queue[*call]{Begin: q.newGroup, Commit: q.commit}
 	return q
 }

@@ -20,7 +20,7 @@ import (
 
 // commit commits a group.
 func (q *Queue) commit(group []*call) gather.Outcome[*call] {
-	defer q.target.reservations.beginGroup()()
+	defer q.target.reservations.beginCommit()()
 	began := time.Now()
 	answers, split := q.answers(group)
 	if split {
@@ -107,15 +107,16 @@ func (q *Queue) answers(calls []*call) (answers map[*call]answer, split bool) {
 // sortOut returns the calls that a group begins with, and answers the others.
 func (q *Queue) sortOut(calls []*call) (left []*call) {
 	for _, c := range calls {
-		// An append has no time to wait, and numbered batches have to stay in order.
-		mayWait := c.request != nil && !c.isAppend() && len(c.actions) == 0
+		mayWait := c.request != nil && len(c.actions) == 0 // numbered batches have to stay in order
 		switch {
 		case c.answered():
 		case c.ctx.Err() != nil:
 			c.reply(c.canceled())
 		case q.target.table.Life.Err() != nil:
 			c.reply(answer{err: conflict.ErrClosed})
-		case mayWait && q.target.reservations.holdBack(c, c.request.writePrint):
+		case mayWait && c.isAppend() && q.target.reservations.anyGranted():
+			c.reply(goOn) // AdmitAppend decides whether it waits
+		case mayWait && !c.isAppend() && q.target.reservations.holdBack(c, c.request.writePrint):
 			c.reply(answer{route: held})
 		default:
 			left = append(left, c)

@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +15,7 @@ import (
 // run is checked as if there were none.
 //
 //   - A reservation is granted when no earlier one is in dispute with it. Its function then runs outside the queue.
-//   - The queue holds back the calls that would change what a granted reservation reads. All others pass.
+//   - The queue holds back the calls that would change or add rows that a granted reservation reads. All others pass.
 //   - A call that is held back gets a reservation for its writes, right behind the one that it waits for. So it waits
 //     for one run, however many slow functions are in line.
 //
@@ -26,7 +27,7 @@ type reservations struct {
 	mu       sync.Mutex
 	isClosed bool
 	line     []*reservation
-	group    chan struct{} // is closed when the newest group of the queue has ended; nil before the first
+	commits  map[<-chan struct{}]bool // the queue's group and the appends in flight; each is closed at its end
 }
 
 // A reservation is the place of one call in the line.
@@ -35,7 +36,7 @@ type reservation struct {
 	all      *reservations
 	released chan struct{}
 	granted  bool        // all.mu guards it
-	heldBack bool        // its call was in the queue, and comes back
+	heldBack bool        // its call waits for another reservation, and then commits
 	expiry   *time.Timer // nil until the function runs
 }
 
@@ -58,35 +59,40 @@ func (s *reservations) insert(at int, f *footprint) *reservation {
 	return r
 }
 
-// await waits until the reservation is granted, and the queue is no longer changing its rows. It returns early, without
+// await waits until the reservation is granted, and no other call is still changing its rows. It returns early, without
 // an error, if the budget is spent.
 func (r *reservation) await(ctx context.Context, b *retry.Budget) error {
 	for {
-		obstacle, granted := r.tryGrant()
-		if err := r.all.wait(ctx, obstacle, b); err != nil || granted || b.Spent() {
-			return err
+		obstacles, granted := r.tryGrant()
+		for _, obstacle := range obstacles {
+			if err := r.all.wait(ctx, obstacle, b); err != nil {
+				return err
+			}
+		}
+		if granted || b.Spent() {
+			return nil
 		}
 	}
 }
 
-// tryGrant returns what the reservation has to wait for. Once it is granted, that is the group which may have begun
+// tryGrant returns what the reservation has to wait for. Once it is granted, these are the commits that may have begun
 // without knowing of it.
-func (r *reservation) tryGrant() (obstacle <-chan struct{}, granted bool) {
+func (r *reservation) tryGrant() (obstacles []<-chan struct{}, granted bool) {
 	s := r.all
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, earlier := range slices.Backward(s.line[:slices.Index(s.line, r)]) {
 		if earlier.disturbs(r.footprint) || r.disturbs(earlier.footprint) {
-			return earlier.released, false
+			return []<-chan struct{}{earlier.released}, false
 		}
 	}
 	r.granted = true
-	return s.group, true
+	return slices.Collect(maps.Keys(s.commits)), true
 }
 
-// wait waits until a channel is closed, or the budget is spent. A nil channel counts as closed.
+// wait waits until a channel is closed, or the budget is spent.
 func (s *reservations) wait(ctx context.Context, obstacle <-chan struct{}, b *retry.Budget) error {
-	for obstacle != nil && !b.Spent() {
+	for !b.Spent() {
 		var due <-chan time.Time
 		if b.Running() {
 			due = time.After(max(b.Left(), time.Millisecond)) // a pause may put it off
@@ -151,13 +157,25 @@ func (s *reservations) close(life context.Context) {
 	}
 }
 
-// beginGroup records that the queue works on a group, until end is called.
-func (s *reservations) beginGroup() (end func()) {
+// beginCommit records that a group or an append is in flight, until end is called.
+func (s *reservations) beginCommit() (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ended := make(chan struct{})
-	s.group = ended
-	return func() { close(ended) }
+	s.commits[ended] = true
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.commits, ended)
+		close(ended)
+	}
+}
+
+// anyGranted reports whether some rows are reserved.
+func (s *reservations) anyGranted() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.line, func(r *reservation) bool { return r.granted })
 }
 
 // holdBack reports whether a call has to wait for a reservation, and sets c.heldBy if so. It asks for the call's writes

@@ -150,7 +150,9 @@ func (x *execution) reserveReads(ctx context.Context) (release func()) {
 	if x.group != nil || x.reservations == nil || x.view == nil || took < rerunTimeout {
 		return func() {}
 	}
-	r := x.reservations.ask(footprintOfReads(x.view, x.lastReads))
+	reads := footprintOfReads(x.view, x.lastReads)
+	reads.lostToAppend = lostToAppend(x.result.Conflicts)
+	r := x.reservations.ask(reads)
 	if r.await(ctx, x.budget) == nil {
 		r.limitTo(took)
 	}

@@ -397,3 +397,61 @@ func TestStatementsBesideATransactionKeepTheirOperations(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestSlowFunctionCommitsBesideAppendsOfItsRows(t *testing.T) {
+	plain := func(ctx context.Context, d *distantTable, batch arrow.RecordBatch) error {
+		_, err := d.Append(ctx, batch)
+		return err
+	}
+	stream := func(ctx context.Context, d *distantTable, batch arrow.RecordBatch) error {
+		batches := func(yield func(arrow.RecordBatch, error) bool) { yield(batch, nil) }
+		_, err := d.AppendStream(ctx, deltaskip.AppendOptions{}, batches)
+		return err
+	}
+	upsert := func(ctx context.Context, d *distantTable, batch arrow.RecordBatch) error {
+		_, err := d.Upsert(ctx, batch, "id")
+		return err
+	}
+	for name, c := range map[string]struct {
+		rival, bystander func(context.Context, *distantTable, arrow.RecordBatch) error
+		id               int64 // of the rival's rows
+	}{
+		"appends":                {plain, plain, 100},
+		"streams":                {stream, plain, 100},
+		"appends beside upserts": {plain, upsert, 100},
+		"upserts beside streams": {upsert, stream, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const run = 2 * time.Second
+			ctx := t.Context()
+			d := newDistantTable(t, ways["vectors"], 10)
+			var done atomic.Bool
+			together(t, 5, func(i int64) error {
+				if i == 0 {
+					defer done.Store(true)
+					o := deltaskip.ChangeOptions{Budget: 3 * run}
+					_, err := d.TransactWith(ctx, o, func(tx *deltaskip.Tx) error {
+						_, err := tx.Count(ctx, deltaskip.Where("id >= 100"))
+						return errors.Join(err, add(ctx, tx, 0, thinkFor(run)))
+					})
+					return err
+				}
+				write, id, limit := c.rival, c.id, 2*run
+				if i == 1 {
+					write, id, limit = c.bystander, 7, run/2
+				}
+				for n := int64(0); !done.Load(); n++ { // a commit is nearly always in flight
+					time.Sleep(time.Duration(i) * 17 * time.Millisecond)
+					began := time.Now()
+					if err := write(ctx, d, batchOf(row{id, n, n})); err != nil {
+						return err
+					}
+					if took := time.Since(began); took > limit {
+						t.Errorf("%s: writing row %d took %s", name, id, took)
+					}
+				}
+				return nil
+			})
+		})
+	}
+}

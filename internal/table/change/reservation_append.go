@@ -1,0 +1,80 @@
+package change
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/overlay"
+)
+
+// AdmitAppend waits until a blind append disturbs no function that has reserved its reads. Such appends ignore claims,
+// so nothing else keeps the function from starving. batches is nil for a stream. Unless AdmitAppend fails, the caller
+// commits, and then calls end.
+func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (end func(), err error) {
+	reservations := q.target.reservations
+	c := q.newCall(ctx, Options{}, nil, &retry.Budget{})
+	writes := func(v *View) *footprint { return appendPrint(v, batches) }
+	for {
+		endCommit := reservations.beginCommit()
+		if !reservations.holdBack(c, writes) {
+			return func() {
+				endCommit()
+				c.reservation.release()
+			}, nil
+		}
+		endCommit()
+		_ = reservations.wait(ctx, c.heldBy.released, c.budget) // a queue that closes waits for the call
+		if ctx.Err() != nil {
+			c.reservation.release()
+			return nil, notCommitted(ctx)
+		}
+	}
+}
+
+// appendPrint returns the footprint of an append. It has the rows only if they are few.
+func appendPrint(v *View, batches []arrow.RecordBatch) *footprint {
+	var rows, bytes int64
+	for _, batch := range batches {
+		rows += batch.NumRows()
+		bytes += (&datafile.Rows{RecordBatch: batch}).Bytes()
+	}
+	unknown := &footprint{view: v, appendsUnknown: true}
+	if batches == nil || rows > maxCallRows || bytes > maxCallBytes {
+		return unknown
+	}
+	f := &footprint{view: v}
+	for _, batch := range batches {
+		if err := guard.Call(func() error { return f.addAppended(batch) }); err != nil {
+			return unknown
+		}
+	}
+	return f
+}
+
+func (f *footprint) addAppended(batch arrow.RecordBatch) error {
+	table, err := f.view.forInserts()
+	if err != nil {
+		return err
+	}
+	stored, err := table.Conform(batch, overlay.Memory)
+	if err != nil {
+		return err
+	}
+	defer stored.Release()
+	rows, err := overlay.Copy(stored)
+	f.changed = append(f.changed, rows...)
+	return err
+}
+
+// lostToAppend reports whether a call has lost to added rows, or to more rows than it could compare.
+func lostToAppend(losses []*conflict.Conflict) bool {
+	return slices.ContainsFunc(losses, func(c *conflict.Conflict) bool {
+		return c.Kind == conflict.ConcurrentAppend || c.Reason == conflict.SkippingFailed
+	})
+}
