@@ -2,22 +2,29 @@
 //
 //	Commits   a fixed quarter: recent commits, and their decoded statistics
 //	Files     the table's files and their statistics: at most half, unless the caller sets a limit for them
-//	Work      the calls that are under way: a quarter, and up to half while the caches leave that much
+//	Work      the calls in flight: a quarter, and up to half while the caches leave that much
 //	Rows      what the others leave: indexes of keys, footers, pages, deletion vectors, small data files
 //
 // The package never calls a cache, so no order of locks has to be kept. A cache finds out that others have grown by
 // asking [Account.Over] when it is next used, and then shrinks.
 //
-// # Why waiting ends
+// # Backpressure
 //
-// A plain semaphore would deadlock: a program calls the table from the loop of a scan, and waits for memory that only
-// the same loop can release. So a caller of [Work.Reserve] depends only on the leases of its own [Kind], and gets its
-// turn at the latest when none of them is left, however much it asks for. These leases end without the program's help:
+// The memory of [Work] has a pool for each kind of use that may wait. The rest is spare:
 //
-//   - A holder reserves only earlier kinds, so waits form no cycle.
-//   - A scan whose consumer has paused gives its leases back when they are [Work.Wanted], and reads the rows again.
-//   - Work that can't be repeated, such as an update, runs the program's code through [Series.CallProgram].
+//	| Lookup | Scan | File |               spare               |
 //
-// Kinds also keep a lookup from queuing behind a thousand scans. Each kind is sure of a [Work.Share], so the limit may
-// be exceeded by these shares until the kind that has filled it finishes some work.
+// A lease takes spare memory if there is enough. Otherwise it waits for its pool, and reads less ahead. A program may
+// take any time for a batch, or call the table from its loop. So while the program's code runs, the leases of its call
+// leave their pools, and count as spare memory in use, even beyond the limit. They are never revoked.
+//
+// Invariants:
+//
+//  1. Waiting ends without the program's help. A caller waits at most until its pool is empty. The holders of a pool
+//     are at work, or wait for an earlier kind.
+//  2. Until a call pauses, leases stay within the limit. The exceptions are one lease for each pool that is larger than
+//     the pool, and leases of kind [Spare], which can't wait.
+//  3. Without spare memory, the nth holder of a kind reads ahead by an nth of [Work.Share], or by as much as decoding
+//     takes. So each of many paused calls keeps little more than its current pages. A call whose consumer has kept
+//     up counts only the holders whose consumers have, too.
 package budget

@@ -2,24 +2,27 @@ package budget
 
 import (
 	"context"
-	"slices"
 	"time"
 )
 
 // A Series reserves memory for the files or row groups of one call. The call needs one lease to make progress. Further
-// leases only make it faster, so they get what is spare, and never stand in the queue. One goroutine calls Next, and
-// any goroutine may release the leases.
+// leases are read-ahead, and never stand in the queue. Leases of kind [Spare] form a second such sequence. One goroutine
+// calls Next for each sequence, and any goroutine may release the leases.
 type Series struct {
 	// BeforeWait is called before the series waits for other calls; may be nil.
 	BeforeWait func()
 
-	work    *Work
-	changed chan struct{} // has an element after a lease has changed
+	work  *Work
+	began time.Time
 
 	// work.mu protects these.
-	leases  []*Lease // that were granted; some may have been released
-	bytes   int64    // of the leases
-	stalled int      // calls of the program that have outlasted the patience
+	byKind, byPool [kinds]int64  // bytes of the leases
+	changed        chan struct{} // is closed when more read-ahead may fit; nil unless Next waits for that
+	pauses         int
+	pausedAt       time.Time
+	paused         time.Duration // in all pauses that have ended
+	progressed     bool          // a file or a row group is done
+	readBound      bool          // see judge
 }
 
 // Series returns a series without leases. If w is nil, the series has a default budget to itself.
@@ -27,109 +30,134 @@ func (w *Work) Series() *Series {
 	if w == nil {
 		w = New(0, 0).Rows.Work()
 	}
-	return &Series{work: w, changed: make(chan struct{}, 1)}
+	return &Series{work: w, began: time.Now()}
 }
 
-// Spare returns how much a series gets if the table is idle.
-func (w *Work) Spare() int64 { return spareOf(shares * w.Share()) }
-
-// spareOf returns how much a series may take of what other calls leave. The next call can then read ahead too.
-func spareOf(free int64) int64 { return free - free/shares }
-
-// Next is like [Work.Reserve]. Unless memory is spare, it first waits for the earlier leases of the series.
-func (s *Series) Next(ctx context.Context, kind Kind, bytes int64) (*Lease, error) {
-	if err := ctx.Err(); err != nil || bytes <= 0 {
+// Next is like [Work.Reserve]. Unless there is memory for read-ahead, it first waits for the earlier leases of the
+// series.
+func (s *Series) Next(ctx context.Context, n Need) (*Lease, error) {
+	if err := ctx.Err(); err != nil || n.total() <= 0 {
 		return nil, err
 	}
-	l, err := s.reserve(ctx, &Lease{work: s.work, kind: kind, bytes: bytes, series: s})
-	if err != nil {
-		return nil, err
-	}
-	s.work.mu.Lock()
-	defer s.work.mu.Unlock()
-	s.leases = slices.DeleteFunc(s.leases, func(l *Lease) bool { return l.bytes == 0 })
-	s.leases = append(s.leases, l)
-	if s.stalled > 0 {
-		l.change(detached, bytes)
-	}
-	return l, nil
-}
-
-func (s *Series) reserve(ctx context.Context, l *Lease) (*Lease, error) {
+	l := &Lease{work: s.work, series: s, need: n}
 	for {
-		granted, alone := s.trySpare(l)
-		if granted || alone && s.work.enter(l) {
+		granted, retry := s.tryAhead(l)
+		if granted {
 			return l, nil
 		}
-		if alone {
-			if s.BeforeWait != nil {
-				s.BeforeWait()
-			}
-			return s.work.await(ctx, l)
+		if retry == nil {
+			return s.reserveFirst(ctx, l)
 		}
 		select {
-		case <-s.changed:
+		case <-retry:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
 }
 
-// trySpare grants a lease if memory is spare. Otherwise it reports whether the series has no other lease.
-func (s *Series) trySpare(l *Lease) (granted, alone bool) {
-	w := s.work
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	inShare := max(w.used[l.kind], s.bytes)+l.bytes <= w.Share() // the kind lacks the leases that are detached
-	others := w.Used() - s.bytes
-	spare := l.kind != Opened && s.bytes+l.bytes <= spareOf(w.limit()-others)
-	if len(w.waiting[l.kind]) > 0 || !inShare && !spare {
-		return false, s.bytes == 0
+func (s *Series) reserveFirst(ctx context.Context, l *Lease) (*Lease, error) {
+	if s.work.enter(l) {
+		return l, nil
 	}
-	w.count(l, l.bytes)
-	return true, false
+	if s.BeforeWait != nil {
+		s.BeforeWait()
+	}
+	return s.work.await(ctx, l)
 }
 
-// patience is how long the program may take for one batch while other calls wait. A busy machine must not exceed it,
-// because the limit then gives way. A nested call that finds no memory is delayed by as much.
-const patience = time.Second
-
-// CallProgram runs code of the program, for work that can't give its memory back. If f takes long, it may be waiting
-// for that memory in another call of the table. All leases of the series are then detached, because their holders may
-// in turn wait for f. Any goroutine may call CallProgram, also on a nil Series.
-func (s *Series) CallProgram(f func()) {
-	if s == nil {
-		f()
-		return
+// tryAhead grants a lease as read-ahead, or says when to try again. It does neither for the first lease of a sequence.
+func (s *Series) tryAhead(l *Lease) (granted bool, retry <-chan struct{}) {
+	s.work.mu.Lock()
+	defer s.work.mu.Unlock()
+	held := s.byKind[Lookup] + s.byKind[Scan] + s.byKind[File]
+	if l.need.Kind == Spare {
+		held = s.byKind[Spare]
 	}
-	stalled := make(chan struct{})
-	timer := time.AfterFunc(patience, func() {
-		s.stall()
-		close(stalled)
-	})
-	defer func() {
-		if !timer.Stop() {
-			<-stalled
-			s.work.mu.Lock()
-			defer s.work.mu.Unlock()
-			s.stalled--
-		}
-	}()
+	if held == 0 {
+		return false, nil
+	}
+	if s.work.admitAhead(l, held) {
+		return true, nil
+	}
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	return false, s.changed
+}
+
+// Pause must be called before the call hands control to the program. Until Resume, no other call waits for the leases
+// of the series. Any goroutine may call Pause, and pauses may overlap.
+func (s *Series) Pause() {
+	s.work.mu.Lock()
+	defer s.work.mu.Unlock()
+	if s.pauses == 0 {
+		s.pausedAt = time.Now()
+	}
+	s.update(func() { s.pauses++ })
+	s.work.serve()
+}
+
+// Resume ends a pause. It never waits, because the call has kept its memory.
+func (s *Series) Resume() {
+	s.work.mu.Lock()
+	defer s.work.mu.Unlock()
+	s.update(func() { s.pauses-- })
+	if s.pauses == 0 {
+		s.paused += time.Since(s.pausedAt)
+	}
+	s.judge()
+}
+
+// CallProgram runs code of the program within a pause. The series may be nil.
+func (s *Series) CallProgram(f func()) {
+	if s != nil {
+		s.Pause()
+		defer s.Resume()
+	}
 	f()
 }
 
-func (s *Series) stall() {
-	s.work.mu.Lock()
-	defer s.work.mu.Unlock()
-	s.stalled++
-	for _, l := range s.leases {
-		l.change(detached, l.bytes)
+// The caller of the following methods holds work.mu.
+
+// judge decides whether the call is read-bound: it has spent more time on reading than in the program's code. If it
+// isn't, no read-ahead could double its speed. The first batches prove nothing, as many consumers stall after them.
+func (s *Series) judge() {
+	if !s.progressed || s.pauses > 0 {
+		return
+	}
+	if bound := 2*s.paused <= time.Since(s.began); bound != s.readBound {
+		s.update(func() { s.readBound = bound })
+		s.wake()
+	}
+}
+
+// update changes the series, and the sums of its Work with it.
+func (s *Series) update(change func()) {
+	s.addToWork(-1)
+	change()
+	s.addToWork(1)
+}
+
+func (s *Series) addToWork(sign int64) {
+	for kind := range kinds {
+		if s.byKind[kind] > 0 {
+			s.work.holders[kind] += sign
+			if s.readBound {
+				s.work.readBound[kind] += sign
+			}
+		}
+		pool := kind
+		if s.pauses > 0 {
+			pool = Spare
+		}
+		s.work.used[pool] += sign * s.byPool[kind]
 	}
 }
 
 func (s *Series) wake() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
 	}
 }

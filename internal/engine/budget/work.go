@@ -12,90 +12,92 @@ type Kind int
 
 // The holder of a lease may reserve a kind that is listed before its own, and no other.
 const (
-	Lookup  Kind = iota // the pages of a few rows, or of a small file
-	Scan                // the columns of a row group
-	Rewrite             // a file that a change copies
-	Feed                // a file of a loop over changes
-	Merge               // the rows of a call of Compact
-	Opened              // files that a scan has opened before their turn; only for a [Series], and never awaited
+	Lookup Kind = iota // the pages of a few rows, or of a small file; they must not queue behind scans
+	Scan               // the columns of a row group
+	File               // a file that a change copies, or that a loop over changes reads
+	Spare              // has no pool, and never waits for other calls
 
-	detached // see [Lease.Detach]
 	kinds
 )
 
-// Work is the memory of the calls that are under way. It is safe for concurrent use. A nil Work has the default size,
-// counts nothing, and lets nobody wait.
+// Work is the memory of the calls in flight. It is safe for concurrent use. A nil Work has the default size, counts
+// nothing, and makes no caller wait.
 type Work struct {
 	least, most int64
 	caches      *Account // between these sizes, the work gets what the caches leave
 	total       atomic.Int64
 
-	mu      sync.Mutex
-	used    [kinds]int64
-	waiting [kinds][]*Lease // the oldest first
-	wanted  [kinds]chan struct{}
+	mu        sync.Mutex
+	used      [kinds]int64    // of each pool, and of the spare memory
+	holders   [kinds]int64    // the number of series that have leases
+	readBound [kinds]int64    // the number of these that are read-bound: see [Series.judge]
+	waiting   [kinds][]*Lease // the oldest first
 }
 
-// A Lease is memory that one goroutine at a time uses. The methods do nothing on a nil Lease.
-type Lease struct {
-	work    *Work
-	kind    Kind // work.mu protects it, and bytes
-	bytes   int64
-	granted chan struct{} // nil unless the lease had to wait
-	series  *Series       // may be nil
-}
-
-const shares = 4
-
-// Share returns the bytes that each kind can count on, whatever the others hold. Callers size their buffers by it.
+// Share returns a quarter of the memory. Callers size their buffers by it.
 func (w *Work) Share() int64 {
 	if w == nil {
-		return Default / 2 / shares
+		return Default / 2 / 4
 	}
-	return w.most / shares
+	return w.most / 4
 }
+
+// Pool returns the bytes that each kind can count on, whatever the others hold.
+func (w *Work) Pool() int64 { return w.Share() / 2 }
+
+// Spare returns the bytes outside the pools. One call gets them all if the table is idle.
+func (w *Work) Spare() int64 { return 4*w.Share() - int64(Spare)*w.Pool() }
 
 // Used returns the bytes of all leases.
 func (w *Work) Used() int64 { return w.total.Load() }
 
 func (w *Work) limit() int64 { return min(max(w.caches.Limit()-w.caches.Used(), w.least), w.most) }
 
-// Reserve waits until the bytes fit, or until no other lease of the kind is left. Callers are served in order.
+// Reserve waits until the bytes fit, or until the pool of the kind is empty. Callers are served in order.
 func (w *Work) Reserve(ctx context.Context, kind Kind, bytes int64) (*Lease, error) {
 	if w == nil || bytes <= 0 {
 		return nil, ctx.Err()
 	}
-	l := &Lease{work: w, kind: kind, bytes: bytes}
+	l := &Lease{work: w, need: Need{Kind: kind, Bytes: bytes}}
 	if w.enter(l) {
 		return l, nil
 	}
 	return w.await(ctx, l)
 }
 
-// Charge returns a detached lease at once, for a caller that bounds its memory by [Work.Share].
+// Charge returns a lease immediately, for a caller that bounds its own memory.
 func (w *Work) Charge(bytes int64) *Lease {
 	if w == nil {
 		return nil
 	}
-	l := &Lease{work: w, kind: detached}
+	l := &Lease{work: w, from: Spare}
 	l.Resize(bytes)
 	return l
+}
+
+// Borrow is like Charge for a caller that can do with less than it wants. It grants what is spare, and no less than the
+// size of a pool.
+func (w *Work) Borrow(wanted int64) (_ *Lease, granted int64) {
+	if w == nil {
+		return nil, wanted
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l := &Lease{work: w}
+	l.set(Spare, min(wanted, max(w.Spare()-w.used[Spare], w.Pool())))
+	return l, l.bytes
 }
 
 // enter grants a lease, or puts it into the queue and returns false.
 func (w *Work) enter(l *Lease) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.waiting[l.kind]) == 0 && w.admits(l) {
-		w.count(l, l.bytes)
+	kind := l.need.Kind
+	if len(w.waiting[kind]) == 0 && w.admit(l) {
 		return true
 	}
 	l.granted = make(chan struct{})
-	w.waiting[l.kind] = append(w.waiting[l.kind], l)
-	if wanted := w.wanted[l.kind]; wanted != nil {
-		close(wanted)
-		w.wanted[l.kind] = nil
-	}
+	w.waiting[kind] = append(w.waiting[kind], l)
 	return false
 }
 
@@ -108,87 +110,81 @@ func (w *Work) await(ctx context.Context, l *Lease) (*Lease, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if i := slices.Index(w.waiting[l.kind], l); i >= 0 {
-		w.waiting[l.kind] = slices.Delete(w.waiting[l.kind], i, i+1)
-	} else { // it was granted meanwhile
-		w.count(l, -l.bytes)
-	}
-	w.grant()
+	kind := l.need.Kind
+	w.waiting[kind] = slices.DeleteFunc(w.waiting[kind], func(other *Lease) bool { return other == l })
+	l.set(l.from, 0) // it may have been granted meanwhile
+	w.serve()
 	return nil, ctx.Err()
-}
-
-// Wanted returns a channel that is closed as soon as a caller waits for a kind.
-func (w *Work) Wanted(kind Kind) <-chan struct{} {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.waiting[kind]) > 0 {
-		now := make(chan struct{})
-		close(now)
-		return now
-	}
-	if w.wanted[kind] == nil {
-		w.wanted[kind] = make(chan struct{})
-	}
-	return w.wanted[kind]
-}
-
-// Resize corrects an estimate. It never waits: if the lease grows, later callers wait longer.
-func (l *Lease) Resize(bytes int64) {
-	if l != nil {
-		l.work.mu.Lock()
-		defer l.work.mu.Unlock()
-		l.change(l.kind, bytes)
-	}
-}
-
-// Release gives the memory back. It may be called several times.
-func (l *Lease) Release() { l.Resize(0) }
-
-// Detach is for a holder that may wait for another call of the table. The bytes still count, but nobody waits for their
-// release.
-func (l *Lease) Detach() {
-	if l != nil {
-		l.work.mu.Lock()
-		defer l.work.mu.Unlock()
-		l.change(detached, l.bytes)
-	}
 }
 
 // The caller of the following methods holds mu.
 
-func (l *Lease) change(kind Kind, bytes int64) {
-	w := l.work
-	w.count(l, -l.bytes)
-	l.kind = kind
-	l.bytes = bytes
-	w.count(l, bytes)
-	w.grant()
-	if l.series != nil {
-		l.series.wake()
-	}
-}
-
-func (w *Work) admits(l *Lease) bool {
-	own := w.used[l.kind]
-	return l.kind == Opened || own == 0 || own+l.bytes <= w.Share() || w.Used()+l.bytes <= w.limit()
-}
-
-func (w *Work) count(l *Lease, bytes int64) {
-	w.used[l.kind] += bytes
-	w.total.Add(bytes)
-	if l.series != nil {
-		l.series.bytes += bytes
-	}
-}
-
-// grant serves the callers whose turn has come.
-func (w *Work) grant() {
+// serve grants the leases whose turn has come.
+func (w *Work) serve() {
 	for kind, queue := range w.waiting {
-		for len(queue) > 0 && w.admits(queue[0]) {
-			w.count(queue[0], queue[0].bytes)
+		for len(queue) > 0 && w.admit(queue[0]) {
 			close(queue[0].granted)
 			queue = queue[1:]
 		}
 		w.waiting[kind] = queue
 	}
+}
+
+// admit tries to grant a lease without which its call can't go on.
+func (w *Work) admit(l *Lease) bool {
+	n := l.need
+	if w.fitsSpare(n.total()) {
+		l.set(Spare, n.total())
+		return true
+	}
+	// With less read-ahead than the decoder holds, each page would take several round trips.
+	n.Ahead = min(n.Ahead, max(w.fairShare(l)-n.Bytes, n.Bytes))
+	if w.used[n.Kind] > 0 && !w.fitsPool(n) {
+		return false
+	}
+	l.need = n
+	l.set(n.Kind, n.total())
+	return true
+}
+
+// admitAhead tries to grant a further lease to a call that holds some bytes.
+func (w *Work) admitAhead(l *Lease, held int64) bool {
+	n := l.need
+	wanted := held + n.total()
+	available := w.limit() - w.Used() + held
+	switch {
+	case len(w.waiting[n.Kind]) > 0:
+		return false
+	case w.fitsSpare(n.total()) && wanted <= available-available/4: // the next call can then read ahead too
+		l.set(Spare, n.total())
+	case w.fitsPool(n) && wanted <= w.fairShare(l):
+		l.set(n.Kind, n.total())
+	default:
+		return false
+	}
+	return true
+}
+
+func (w *Work) fitsSpare(bytes int64) bool {
+	return w.used[Spare]+bytes <= w.Spare() && w.Used()+bytes <= w.limit()
+}
+
+func (w *Work) fitsPool(n Need) bool { return n.Kind == Spare || w.used[n.Kind]+n.total() <= w.Pool() }
+
+// fairShare returns how much the call that asks for a lease may hold when no memory is spare. Read-bound calls share
+// only with each other, so any number of slow consumers leave them their speed.
+func (w *Work) fairShare(l *Lease) int64 {
+	s := l.series
+	if s == nil {
+		return w.Pool()
+	}
+	kind := l.need.Kind
+	calls := w.holders[kind]
+	if s.readBound {
+		calls = w.readBound[kind]
+	}
+	if s.byKind[kind] == 0 {
+		calls++
+	}
+	return min(w.Share()/calls, w.Pool())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 const mib = 1 << 20
@@ -26,12 +27,10 @@ func TestCallersWaitInOrderForTheirOwnKind(t *testing.T) {
 			return reserving(func() (*Lease, error) { return w.Reserve(ctx, kind, bytes) })
 		}
 		first := <-ask(t.Context(), Scan, 30*mib)
-		wanted := w.Wanted(Scan)
 		ctx, cancel := context.WithCancel(t.Context())
 		leaving := ask(ctx, Scan, 10*mib)
 		small := ask(t.Context(), Scan, mib)
 		huge := ask(t.Context(), Scan, 1000*mib)
-		<-wanted
 		if len(leaving)+len(small)+len(huge) > 0 {
 			t.Fatal("a caller has exceeded the limit, or passed another")
 		}
@@ -55,7 +54,7 @@ func TestASeriesLeavesRoomForTheNextCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := New(64*mib, 0).Rows.Work()
 		next := func(s *Series) <-chan *Lease {
-			return reserving(func() (*Lease, error) { return s.Next(t.Context(), Scan, 8*mib) })
+			return reserving(func() (*Lease, error) { return s.Next(t.Context(), Need{Kind: Scan, Bytes: 6 * mib}) })
 		}
 		s := w.Series()
 		first := <-next(s)
@@ -69,6 +68,67 @@ func TestASeriesLeavesRoomForTheNextCall(t *testing.T) {
 		first.Release()
 		<-fourth
 	})
+}
+
+// Invariant 2.
+func TestAllKindsTogetherStayWithinHalfOfTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New(64*mib, 0).Rows.Work()
+		for kind := range Spare {
+			for range 40 {
+				reserving(func() (*Lease, error) { return w.Reserve(t.Context(), kind, mib) })
+			}
+		}
+		if w.Used() != 32*mib {
+			t.Errorf("%d bytes are in use", w.Used())
+		}
+	})
+}
+
+// Invariant 1. Invariant 3.
+func TestCallsBesidePausedOnesReadLessAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New(0, 0).Rows.Work()
+		need := Need{Kind: Scan, Bytes: mib, Ahead: 50 * mib}
+		var leases []*Lease
+		for range 64 {
+			s := w.Series()
+			leases = append(leases, <-reserving(func() (*Lease, error) { return s.Next(t.Context(), need) }))
+			s.Pause()
+		}
+		for nth, want := range map[int]int64{1: 50 * mib, 8: 7 * mib, 64: mib} {
+			if ahead := leases[nth-1].Ahead(); ahead != want {
+				t.Errorf("call %d reads ahead by %d bytes, want %d", nth, ahead, want)
+			}
+		}
+		for perBatch, want := range map[time.Duration]int64{time.Millisecond: 31 * mib, time.Minute: mib} {
+			s := w.Series()
+			first := <-reserving(func() (*Lease, error) { return s.Next(t.Context(), need) })
+			time.Sleep(time.Second) // for reading the first batch
+			s.CallProgram(func() { time.Sleep(perBatch) })
+			first.Release()
+			l := <-reserving(func() (*Lease, error) { return s.Next(t.Context(), need) })
+			if l.Ahead() != want {
+				t.Errorf("at %s for a batch, a call reads ahead by %d bytes, want %d", perBatch, l.Ahead(), want)
+			}
+			l.Release()
+		}
+		for _, l := range leases {
+			l.Release()
+		}
+		if none := [kinds]int64{}; w.used != none || w.holders != none {
+			t.Errorf("%v bytes of %v holders are left", w.used, w.holders)
+		}
+	})
+}
+
+func TestBorrowersGetWhatIsSpare(t *testing.T) {
+	w := New(0, 0).Rows.Work()
+	for i, want := range []int64{100 * mib, 60 * mib, 32 * mib} {
+		if _, granted := w.Borrow(100 * mib); granted != want {
+			t.Errorf("borrower %d got %d bytes, want %d", i, granted, want)
+		}
+	}
 }
 
 func TestCachesGiveWayToWork(t *testing.T) {

@@ -40,5 +40,5 @@
 //     or bytes, and each reader would decompress them again.
 //   - A limit for each call. It bounds nothing in a service, where the number of calls is the problem.
 //   - Waiting in the allocator. A decoder would wait with half a batch, and all of them for each other.
-//   - Exceeding the budget for a scan that waits behind paused ones. With slow consumers, every scan would do so.
+//   - Revoking the pages of a paused scan. Scans that are pulled in turn would read them again for each batch.
 package datacolumn

@@ -61,7 +61,7 @@ func (f *File) OpenGroup(ctx context.Context, g int, columns []*Column, o GroupO
 			chunks[i].Node = l.decodeAs
 		}
 	}
-	files, stop, err := f.ReadAhead(ctx, chunks, f.aheadBytes)
+	files, stop, err := f.ReadAhead(ctx, chunks, f.window(ctx))
 	if err != nil {
 		stop()
 		return nil, err

@@ -32,6 +32,8 @@ type Plan struct {
 	Bytes int64
 	// Needed and Skipped count pages. A column chunk that isn't located counts as one.
 	Needed, Skipped int64
+	// Window is how many bytes are read ahead at most, unless the pages are few.
+	Window int64
 
 	file   *File
 	chunks []*leaf.Chunk
@@ -51,7 +53,7 @@ func (f *File) Plan(ctx context.Context, columns []*Column, wanted []GroupRuns, 
 		if err != nil {
 			return nil, err
 		}
-		plans[i] = &Plan{GroupRuns: g, file: f, chunks: chunks}
+		plans[i] = &Plan{GroupRuns: g, Window: f.window(ctx), file: f, chunks: chunks}
 		if sparse || g.Runs.Count() < f.GroupRows(g.Number) {
 			partial = append(partial, chunks...)
 		}
@@ -160,7 +162,7 @@ func (p *Plan) Ranges() (ranges []ahead.Range) {
 }
 
 // Streams reports whether the pages are read while they are decoded: because the file is near, or they are too many.
-func (p *Plan) Streams() bool { return !p.Few && p.Bytes > p.file.aheadBytes/2 }
+func (p *Plan) Streams() bool { return !p.Few && p.Bytes > p.Window/2 }
 
 // Fetch returns when the pages are in memory, or returns nil if the plan streams. The caller has reserved
 // [Plan.Memory], and releases the result. scattered is the number of single rows of the file that it fetches at the
@@ -187,11 +189,16 @@ func (p *Plan) Kind() budget.Kind {
 // Memory estimates the bytes that fetching the pages and decoding one batch of their rows takes.
 func (p *Plan) Memory() int64 { return p.PageMemory() + p.batchMemory() }
 
+// Need is like Memory for a caller that can read less ahead: see [LimitReadAhead].
+func (p *Plan) Need() budget.Need {
+	return budget.Need{Kind: p.Kind(), Bytes: p.Memory() - p.aheadMemory(), Ahead: p.aheadMemory()}
+}
+
 // PageMemory is like Memory without the batch.
 func (p *Plan) PageMemory() int64 {
-	bytes := p.Bytes + p.pages.Decompressed
-	if window := p.file.aheadBytes; !p.Few && bytes > window {
-		bytes = window / 2 // the lead of the streams
+	bytes := p.aheadMemory()
+	if p.Few {
+		bytes += p.Bytes + p.pages.Decompressed
 	}
 	for _, c := range p.chunks {
 		if !p.Few || !c.Located() {
@@ -199,6 +206,17 @@ func (p *Plan) PageMemory() int64 {
 		}
 	}
 	return bytes
+}
+
+func (p *Plan) aheadMemory() int64 {
+	switch {
+	case p.Few:
+		return 0
+	case p.Bytes <= p.Window:
+		return p.Bytes
+	}
+	// Streams lead by half the window, and each also has the response that it is decoding.
+	return min(p.Window/2+int64(len(p.chunks))*ahead.RequestBytes, p.Window)
 }
 
 func (p *Plan) batchMemory() int64 {

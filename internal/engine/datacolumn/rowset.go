@@ -2,7 +2,6 @@ package datacolumn
 
 import (
 	"math/bits"
-	"slices"
 )
 
 // A RowSet is a bitmap of rows, LSB first.
@@ -50,13 +49,6 @@ func (s RowSet) Truncate(n int64) {
 		}
 		n -= int64(bits.OnesCount64(s[i]))
 	}
-}
-
-// Skip removes the first n rows.
-func (s RowSet) Skip(n int64) {
-	first := slices.Clone(s)
-	first.Truncate(n)
-	s.Remove(0, first)
 }
 
 // Next returns the first row from at on, or -1 if there is none.

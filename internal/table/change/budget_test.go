@@ -67,7 +67,7 @@ func tightTable(t *testing.T) *deltaskip.Table {
 	return table
 }
 
-func TestCallsWithCallbacksWaitForMemory(t *testing.T) {
+func TestNoCallWaitsForTheCallbackOfAnother(t *testing.T) {
 	for name, call := range callsWithCallbacks {
 		synctest.Test(t, func(t *testing.T) {
 			table := tightTable(t)
@@ -83,26 +83,20 @@ func TestCallsWithCallbacksWaitForMemory(t *testing.T) {
 					t.Errorf("%s: %v", name, err)
 				}
 			}
-			var running peak
+			began := time.Now()
 			var calls sync.WaitGroup
 			for range 20 {
-				calls.Go(func() {
-					once(func() {
-						running.count(1)
-						time.Sleep(100 * time.Millisecond)
-						running.count(-1)
-					})
-				})
+				calls.Go(func() { once(func() { time.Sleep(time.Minute) }) })
 			}
 			calls.Wait()
-			if running.max != 1 {
-				t.Errorf("%s: %d calls had memory at once", name, running.max)
-			}
 
 			var nested bool
 			once(func() { once(func() { nested = true }) })
 			if !nested {
 				t.Errorf("%s: the call from a callback got no memory", name)
+			}
+			if took := time.Since(began); took >= time.Minute+time.Second {
+				t.Errorf("%s: the calls took %s", name, took)
 			}
 		})
 	}

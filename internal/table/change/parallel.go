@@ -39,12 +39,21 @@ func eachInBudget[T any](
 	reserve := func(ctx context.Context, file T) (*budget.Lease, error) {
 		bytes := size(file)
 		if bytes != 0 {
-			bytes = min(max(bytes, work.Spare()/maxOpenFiles), heaviest)
+			bytes = min(max(bytes, work.Pool()/maxOpenFiles), heaviest)
 		}
-		return memory.Next(ctx, budget.Rewrite, bytes)
+		return memory.Next(ctx, budget.Need{Kind: budget.File, Bytes: bytes})
 	}
 	ctx = context.WithValue(ctx, memoryKey{}, memory)
-	return eachReserved(ctx, cmp.Or(workers, maxPagedFiles), files, reserve, f)
+	whole := semaphore.NewWeighted(maxOpenFiles)
+	return eachReserved(ctx, cmp.Or(workers, maxPagedFiles), files, reserve, func(ctx context.Context, file T) error {
+		if size(file) != 0 {
+			if err := whole.Acquire(ctx, 1); err != nil {
+				return err
+			}
+			defer whole.Release(1)
+		}
+		return f(ctx, file)
+	})
 }
 
 // memoryKey finds the series of eachInBudget in a context. The signature of [Work].Find has no other place for it.

@@ -66,7 +66,6 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 	ctx = c.table.Cleanups.Adopt(ctx)
 	c.result = Result{Version: -1}
-	c.leases = c.table.Cache.Work().Series()
 	c.made = map[string]bool{}
 	c.reporting = make(chan struct{}, 1)
 	err := c.table.Do(ctx, func(call *live.Call) error {
@@ -86,18 +85,18 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 
 // A compactor carries out one compaction.
 type compactor struct {
-	table     *live.Table
-	call      *live.Call
-	o         Options
-	leases    *budget.Series
-	txn       *conflict.Transaction // as it began
-	schema    *schema.Table
-	files     *datafile.Table
-	tracked   bool  // the table has row tracking
-	clustered bool  // the table has clustering columns, whether rows are sorted by them or not
-	badOrder  error // see CheckOrder
-	result    Result
-	made      map[string]bool // the paths of the files that it has committed
+	table       *live.Table
+	call        *live.Call
+	o           Options
+	fixedMemory bool                  // the caller has chosen o.MemoryBytes
+	txn         *conflict.Transaction // as it began
+	schema      *schema.Table
+	files       *datafile.Table
+	tracked     bool  // the table has row tracking
+	clustered   bool  // the table has clustering columns, whether rows are sorted by them or not
+	badOrder    error // see CheckOrder
+	result      Result
+	made        map[string]bool // the paths of the files that it has committed
 
 	// If rows are sorted:
 	sortedBy  []*schema.Column
@@ -243,6 +242,7 @@ func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error)
 		return nil, err
 	}
 	c.o = withDefaults(o, c.schema)
+	c.fixedMemory = o.MemoryBytes != 0 && !c.automatic
 	c.o.MemoryBytes = cmp.Or(o.MemoryBytes, c.table.Cache.Work().Spare())
 	if err := c.checkWhere(); err != nil {
 		return nil, err
@@ -305,13 +305,10 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 			c.closeMoves(g)
 		}
 	}()
-	lease, err := c.reserve(ctx, groups)
-	if err != nil {
-		return err
-	}
+	lease, memory := c.reserve(groups)
 	defer lease.Release()
 	c.trailRoom.Store(c.o.MemoryBytes / 4)
-	share := c.o.MemoryBytes / int64(min(c.o.Workers, len(groups)))
+	share := memory / int64(min(c.o.Workers, len(groups)))
 	merge := c.merge
 	if len(c.sortedBy) > 0 {
 		merge = func(ctx context.Context, g *group) error { return c.sort(ctx, g, share) }
@@ -326,16 +323,22 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	if err := workers.Wait(); err != nil {
 		return err
 	}
-	lease.Detach() // the commit may wait for a pause, and so for the program
 	return c.commit(ctx, groups)
 }
 
-// reserve gets the memory for merging some groups. Automatic compaction doesn't wait: a busy table needs it most.
-func (c *compactor) reserve(ctx context.Context, groups []*group) (*budget.Lease, error) {
-	if c.automatic {
-		return c.table.Cache.Work().Charge(c.memoryFor(groups)), nil
+// reserve gets the memory for merging some groups, and returns how much sorting may use. It never waits, because a busy
+// table needs compaction most. Instead, sorting spills more rows to the disk.
+func (c *compactor) reserve(groups []*group) (_ *budget.Lease, memory int64) {
+	work := c.table.Cache.Work()
+	wanted := c.memoryFor(groups)
+	if c.fixedMemory {
+		return work.Charge(wanted), c.o.MemoryBytes
 	}
-	return c.leases.Next(ctx, budget.Merge, c.memoryFor(groups))
+	lease, granted := work.Borrow(wanted)
+	if granted < wanted {
+		return lease, granted
+	}
+	return lease, c.o.MemoryBytes
 }
 
 // discard deletes the files of groups that were not committed.
@@ -359,6 +362,6 @@ func (c *compactor) reportRead(add *action.Add) {
 	c.progress.FilesDone++
 	c.progress.BytesDone += add.Size
 	if c.o.Progress != nil {
-		c.leases.CallProgram(func() { c.o.Progress(c.progress) })
+		c.o.Progress(c.progress)
 	}
 }

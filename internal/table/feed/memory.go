@@ -5,14 +5,14 @@ import (
 	"iter"
 
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A part reserves before its footer is known, so its memory is estimated from the size of its file.
 const (
-	expansion   = 8        // of a small file, for its pages and its decoded rows
-	columnBytes = 2 << 20  // of a large file: a page of a usual writer, before and after decompression
-	aheadBytes  = 64 << 20 // the most that package datacolumn reads ahead in a distant file
+	expansion   = 8       // of a small file, for its pages and its decoded rows
+	columnBytes = 2 << 20 // of a large file: a page of a usual writer, before and after decompression
 )
 
 // reserve yields each part when there is memory for it. The caller opens and closes all that it gets.
@@ -23,7 +23,8 @@ func (t Table) reserve(
 		for p, err := range parts {
 			reserved := &openPart{part: p}
 			if err == nil && p.file != nil {
-				reserved.lease, err = series.Next(ctx, budget.Feed, t.memoryFor(p))
+				reserved.need = t.memoryFor(p)
+				reserved.lease, err = series.Next(ctx, reserved.need)
 			}
 			if !yield(reserved, err) {
 				return
@@ -33,14 +34,15 @@ func (t Table) reserve(
 }
 
 // memoryFor estimates the bytes that reading a part takes.
-func (t Table) memoryFor(p part) int64 {
-	size := min(p.file.Size, aheadBytes)
+func (t Table) memoryFor(p part) budget.Need {
+	window := datacolumn.MaxReadAhead(t.work)
+	size := min(p.file.Size, window)
 	if size <= 0 { // a remove need not have it
-		size = aheadBytes
+		size = window
 	}
 	decoding := min(expansion*size, columnBytes*int64(p.shape.data.ArrowSchema().NumFields()))
 	if logstore.IsLocal(t.Source.Table) {
-		return decoding
+		return budget.Need{Kind: budget.File, Bytes: decoding}
 	}
 	// Only the pages of a few deleted rows are read, and a version often has such rows in many large files.
 	if p.among != nil {
@@ -50,5 +52,5 @@ func (t Table) memoryFor(p part) int64 {
 		}
 		size = min(size, min(max(rows-1, 0), size)*decoding/2)
 	}
-	return size + decoding
+	return budget.Need{Kind: budget.File, Bytes: decoding, Ahead: size}
 }

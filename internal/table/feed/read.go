@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -107,6 +108,7 @@ func (t Table) read(ctx context.Context, q Query, b bounds, emit func(arrow.Reco
 // An openPart is a part whose first batch has been read.
 type openPart struct {
 	part
+	need  budget.Need
 	lease *budget.Lease
 	batch arrow.RecordBatch // nil at the end
 	err   error
@@ -115,8 +117,12 @@ type openPart struct {
 }
 
 func (t Table) open(ctx context.Context, p *openPart) (*openPart, error) {
+	window := datacolumn.MaxReadAhead(t.work) // the files don't come from the table's cache, and so know no budget
+	if granted := p.lease.Ahead(); granted < p.need.Ahead {
+		window = granted
+	}
 	if p.file != nil {
-		p.next, p.stop = iter.Pull2(t.batches(ctx, p.part))
+		p.next, p.stop = iter.Pull2(t.batches(datacolumn.LimitReadAhead(ctx, window), p.part))
 		p.batch, p.err, _ = p.next()
 	}
 	return p, nil

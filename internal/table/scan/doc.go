@@ -15,7 +15,7 @@
 //	query.go     newPlan     checks the query, prepares its selectors, and finds the files
 //	run.go       start       starts the goroutine of the scan; Open returns here
 //	file.go      selectRows  opens a file, and finds its candidates
-//	dispatch.go  step        starts the row groups in order, each when there is memory for it
+//	dispatch.go  add         starts the row groups in order, each when there is memory for it
 //	task.go      task.read   fetches, filters and decodes one row group, and sends its batches
 //	reader.go    Next        receives them in the program's goroutine
 //
@@ -29,7 +29,7 @@
 //  2. The rows don't depend on the number of workers, on caches, or on how far away the store is. Their order does,
 //     unless Query.Ordered is set.
 //  3. Memory doesn't grow with the number of rows. Pages, bitmaps and batches are reserved from the table's budget,
-//     except for the reader's one batch. A scan whose reader pauses gives them back if another call waits.
+//     except for the reader's one batch. A scan whose reader pauses keeps them, and no other call waits for them.
 //  4. When a Reader is released, no goroutine, request, open file or Arrow buffer of it is left. A group of lookups
 //     goes on for its other callers, and the garbage collector frees its buffers.
 package scan

@@ -47,13 +47,12 @@ func (f *openFile) release() {
 	}
 }
 
-// openAll opens files in order, and several at once as far as memory is spare. The caller releases them.
+// openAll opens files in order, and concurrently as far as the budget allows. The caller releases them.
 func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
 	reserved := func(ctx context.Context) iter.Seq2[*openFile, error] {
 		return func(yield func(*openFile, error) bool) {
-			memory := r.work.Series()
 			for _, file := range files {
-				lease, err := memory.Next(ctx, budget.Opened, r.openBytes(file))
+				lease, err := r.memory.Next(ctx, budget.Need{Kind: budget.Spare, Bytes: r.openBytes(file)})
 				if !yield(&openFile{File: file, early: lease}, err) {
 					return
 				}

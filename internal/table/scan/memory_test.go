@@ -3,7 +3,6 @@ package scan_test
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -75,7 +74,7 @@ func TestAThousandScansShareTheBudget(t *testing.T) {
 	})
 }
 
-// Each row group is larger than the budget, so every call needs the memory of the paused scan. Invariant 3.
+// Each row group is larger than the budget, so no call may wait for the paused scan. Invariant 3.
 func TestALoopMayUseTheTableWhileItsScanHasAllMemory(t *testing.T) {
 	stored := jobTable(t, "id")
 	synctest.Test(t, func(t *testing.T) {
@@ -108,7 +107,7 @@ func TestALoopMayUseTheTableWhileItsScanHasAllMemory(t *testing.T) {
 }
 
 // Invariant 1. Invariant 3.
-func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
+func TestReadersThatArePulledInTurnGetEachRowOnce(t *testing.T) {
 	stored := sharedTable(t)
 	synctest.Test(t, func(t *testing.T) {
 		table := openWithShare(t, &farStore{Store: stored, trip: time.Millisecond}, 100_000)
@@ -149,11 +148,11 @@ func TestReadersThatInterruptEachOtherGetEachRowOnce(t *testing.T) {
 func TestWaitingForMemoryHeedsTheContext(t *testing.T) {
 	stored := jobTable(t, "id")
 	synctest.Test(t, func(t *testing.T) {
-		table := openWithShare(t, &farStore{Store: stored}, 1000)
-		paused, err := table.Reader(t.Context(), deltaskip.Query{})
+		table := openWithShare(t, &farStore{Store: stored, trip: time.Second}, 1000)
+		reading, err := table.Reader(t.Context(), deltaskip.Query{})
 		must(t, err)
-		defer paused.Release()
-		synctest.Wait()
+		defer reading.Release()
+		time.Sleep(1500 * time.Millisecond) // it has opened its file, and waits for pages
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		began := time.Now()
@@ -183,45 +182,4 @@ func TestAKeyWithManyLongRowsIsStreamed(t *testing.T) {
 	if rows != len(long) || mem.most > 16<<20 {
 		t.Errorf("%d rows with a peak of %d bytes", rows, mem.most)
 	}
-}
-
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // a sync.Pool survives one collection
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
-}
-
-// A bitmap of the file would take 125 KB for each scan. Invariant 3.
-func TestAPausedScanKeepsOneBatchAndNoBitmap(t *testing.T) {
-	type row struct{ N int32 }
-	stored := &storetest.Mem{}
-	writer, err := deltaskip.CreateFor[row](t.Context(), stored, deltaskip.Definition{}, deltaskip.Options{})
-	must(t, err)
-	_, err = deltaskip.AppendRows(t.Context(), writer, make([]row, 1_000_000))
-	writer.Close()
-	must(t, err)
-	synctest.Test(t, func(t *testing.T) {
-		const scans = 100
-		const batchBytes = 4 * 8192
-		table := openWithShare(t, &farStore{Store: stored}, 1000)
-		mem := &peak{}
-		before := liveHeap()
-		for range scans {
-			r, err := table.Reader(t.Context(), deltaskip.Query{Allocator: mem})
-			must(t, err)
-			defer r.Release()
-			if !r.Next() {
-				t.Fatal(r.Err())
-			}
-		}
-		synctest.Wait()
-		if each := mem.most / scans; each > batchBytes*3/2 {
-			t.Errorf("a scan has %d bytes of batches", each)
-		}
-		if each := (liveHeap() - before) / scans; each > batchBytes+64<<10 {
-			t.Errorf("a scan takes %d bytes", each)
-		}
-	})
 }

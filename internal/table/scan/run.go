@@ -39,7 +39,7 @@ type run struct {
 	lent    chan struct{}          // has an element from sending a batch until the reader drops it
 	sent    atomic.Int64           // rows
 	turns   *semaphore.Weighted    // of the row groups that compute
-	work    *budget.Work
+	memory  *budget.Series         // is paused while lent has an element
 
 	atEnd func() // see AtEnd; may be nil
 
@@ -51,7 +51,7 @@ type run struct {
 func start(ctx context.Context, p *plan) *run {
 	r := &run{
 		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, 1), lent: make(chan struct{}, 1),
-		turns: semaphore.NewWeighted(int64(p.Workers)), work: p.version.Cache.Work(),
+		turns: semaphore.NewWeighted(int64(p.Workers)), memory: p.version.Cache.Work().Series(),
 	}
 	r.stats.ByKeys = p.keys != nil
 	r.stats.Files.Skipped = -1
@@ -88,7 +88,7 @@ func (r *run) readFiles() {
 	defer reused.end()
 	d := newDispatcher(r)
 	defer d.close()
-	d.memory.BeforeWait = reused.giveUp
+	r.memory.BeforeWait = reused.giveUp
 	step := len(r.files)
 	if r.Limit > 0 && r.keys == nil {
 		step = 1
@@ -187,6 +187,7 @@ func (r *run) next() (arrow.RecordBatch, error) {
 // giveBack releases the reader's batch, and makes room for the next.
 func (r *run) giveBack(batch arrow.RecordBatch) {
 	batch.Release()
+	r.memory.Resume()
 	<-r.lent
 }
 
@@ -210,19 +211,11 @@ func (r *run) send(ctx context.Context, batch arrow.RecordBatch) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	r.memory.Pause()
 	batch.Retain()
 	r.sent.Add(batch.NumRows())
 	r.batches <- batch
 	return nil
-}
-
-// awaitReader returns when the reader needs another batch, or the scan has ended. No row group may be under way.
-func (r *run) awaitReader() {
-	select {
-	case r.lent <- struct{}{}:
-		<-r.lent
-	case <-r.ctx.Done():
-	}
 }
 
 // count changes the statistics, and returns them.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -24,31 +22,24 @@ const (
 	smallBytes = 1 << 20
 	// firstRows is the least number of candidates that a scan with a limit tries first: a page of a keyed table.
 	firstRows = 512
-	// leastPatience is how long a reader may always take before its scan gives up memory. Shorter waits are mostly the
-	// scheduler's.
-	leastPatience = 20 * time.Millisecond
 )
 
 // A task is the work on one row group.
 type task struct {
-	run     *run
-	file    *openFile
-	number  int        // in the order of the scan
-	rows    candidates // then the matches that have yet to be sent
-	counted bool       // the statistics have the matches
+	run      *run
+	ctx      context.Context
+	file     *openFile
+	number   int             // in the order of the scan
+	previous <-chan struct{} // closed when the row group before this one has ended
 
-	// These are set each time that the row group is started.
-	ctx       context.Context
-	interrupt func()           // ends ctx, for all row groups of the scan
-	previous  <-chan struct{}  // closed when the row group before this one has ended
-	whole     *datacolumn.Plan // for all columns that are still needed
-	lease     *budget.Lease
-	held      *leaf.Held    // may be nil
-	spent     time.Duration // on fetching and filtering, and on decoding the first batch
+	rows  candidates       // then the matches
+	whole *datacolumn.Plan // for all columns that are still needed
+	lease *budget.Lease
+	held  *leaf.Held // may be nil
 }
 
 // reserve plans the row group, and waits for its memory.
-func (t *task) reserve(memory *budget.Series) (err error) {
+func (t *task) reserve() (err error) {
 	columns := t.file.allColumns()
 	if !t.file.filters {
 		columns = t.file.reader.Columns()
@@ -62,8 +53,16 @@ func (t *task) reserve(memory *budget.Series) (err error) {
 	if t.whole, err = t.plan(columns, t.rows.runs); err != nil {
 		return err
 	}
-	t.lease, err = memory.Next(t.ctx, t.whole.Kind(), t.rows.bitmapBytes()+t.whole.Memory())
-	return err
+	need := t.whole.Need()
+	need.Bytes += t.rows.bitmapBytes()
+	if t.lease, err = t.run.memory.Next(t.ctx, need); err != nil {
+		return err
+	}
+	if granted := t.lease.Ahead(); granted < need.Ahead {
+		t.ctx = datacolumn.LimitReadAhead(t.ctx, granted)
+		t.whole.Window = granted
+	}
+	return nil
 }
 
 func (t *task) plan(columns []*datacolumn.Column, runs datacolumn.Runs) (*datacolumn.Plan, error) {
@@ -75,12 +74,8 @@ func (t *task) plan(columns []*datacolumn.Column, runs datacolumn.Runs) (*dataco
 	return plans[0], nil
 }
 
-// countMatches adds to the statistics, unless it has done so before an interruption.
 func (t *task) countMatches(matches int64) {
-	if !t.counted {
-		t.counted = true
-		t.run.count(func(s *Stats) { s.Rows.add(matches, t.rows.Len-matches) })
-	}
+	t.run.count(func(s *Stats) { s.Rows.add(matches, t.rows.Len-matches) })
 }
 
 // truncate drops the matches that can't be needed.
@@ -92,23 +87,16 @@ func (t *task) truncate() {
 
 // carryOut reads the row group, and frees its memory.
 func (t *task) carryOut() {
-	err := leaf.Guard(t.read)
-	t.held.Release()
-	t.held = nil
-	t.whole = nil
-	if err != nil {
-		t.rows.shrink()
-		t.lease.Release()
+	if err := leaf.Guard(t.read); err != nil {
 		t.fail(err)
-		return
 	}
+	t.held.Release()
 	t.rows.Rows = nil // the file's search still refers to the selection
 	t.lease.Release()
 	t.file.release()
-	*t = task{} // the dispatcher may collect it much later
 }
 
-// fail ends the scan, unless the row group was interrupted. A real error then occurs again.
+// fail ends the scan, unless it needs no more rows.
 func (t *task) fail(err error) {
 	if t.ctx.Err() == nil {
 		t.run.cancel(fmt.Errorf("reading %s: %w", t.file.Path, err))
@@ -118,7 +106,6 @@ func (t *task) fail(err error) {
 
 // read sends the rows that match to the reader.
 func (t *task) read() error {
-	t.spent = 0
 	t.rows.expand(t.file.data)
 	if err := t.fetchMatches(); err != nil {
 		return err
@@ -136,11 +123,6 @@ func (t *task) read() error {
 func (t *task) fetchMatches() error {
 	if !t.file.filters {
 		return t.fetch(t.whole)
-	}
-	if t.counted { // it was interrupted, and each run has matches
-		// Filter may search the whole row group of one of its own candidates, which would repeat rows.
-		rest := *t.rows.Selection // shares the bitmap
-		return t.filter(t.whole, &rest)
 	}
 	first, err := t.plan(t.file.search.Columns(), t.rows.runs)
 	if err != nil {
@@ -216,27 +198,19 @@ func (t *task) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
 	return all, t.filter(all, t.rows.Selection)
 }
 
-// filter fetches the pages of a plan, and removes the rows that don't match. It never leaves them half filtered for an
-// interruption.
+// filter fetches the pages of a plan, and removes the rows that don't match.
 func (t *task) filter(plan *datacolumn.Plan, selected *rows.Selection) error {
 	if err := t.fetch(plan); err != nil {
 		return err
 	}
-	return t.compute(func(data io.ReaderAt) error {
-		began := time.Now()
-		err := t.file.search.Filter(t.run.ctx, selected, data)
-		t.spent += time.Since(began)
-		return err
-	})
+	return t.compute(func(data io.ReaderAt) error { return t.file.search.Filter(t.ctx, selected, data) })
 }
 
 // fetch replaces the pages that are held.
 func (t *task) fetch(plan *datacolumn.Plan) (err error) {
 	t.run.count(func(s *Stats) { s.Bytes += plan.Bytes })
 	t.held.Release()
-	began := time.Now()
 	t.held, err = plan.Fetch(t.ctx, t.file.scattered)
-	t.spent += time.Since(began)
 	return err
 }
 
@@ -252,24 +226,17 @@ func (t *task) compute(f func(data io.ReaderAt) error) error {
 	return f(t.held)
 }
 
-// decode sends the rows. After an error, t.rows has those that it hasn't sent.
+// decode sends the rows.
 func (t *task) decode(data io.ReaderAt) error {
-	began := time.Now()
 	besideBatch := t.rows.bitmapBytes() + t.whole.PageMemory()
-	var sent int64
 	for some, err := range t.file.reader.Read(t.ctx, t.rows.Selection, data) {
-		if sent == 0 {
-			t.spent += time.Since(began)
-		}
-		if err == nil {
-			t.lease.Resize(besideBatch + some.Bytes())
-			err = t.send(t.batchOf(some))
-		}
 		if err != nil {
-			datacolumn.RowSet(t.rows.Rows).Skip(sent)
 			return err
 		}
-		sent += some.NumRows()
+		t.lease.Resize(besideBatch + some.Bytes())
+		if err := t.run.send(t.ctx, t.batchOf(some)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -284,28 +251,4 @@ func (t *task) batchOf(some *datafile.Rows) arrow.RecordBatch {
 		placed.Matches = append(placed.Matches, keys.Match{Row: row})
 	}
 	return placed
-}
-
-// send passes a batch to the reader. A reader that doesn't take it may be waiting for memory in another call, so send
-// interrupts the scan if memory is wanted. It first waits as long as getting here again would take.
-func (t *task) send(batch arrow.RecordBatch) error {
-	sent := make(chan struct{})
-	var watching sync.WaitGroup
-	watching.Add(1)
-	patience := time.AfterFunc(max(t.spent, leastPatience), func() {
-		defer watching.Done()
-		select {
-		case <-sent:
-		case <-t.run.work.Wanted(budget.Lookup):
-			t.interrupt()
-		case <-t.run.work.Wanted(budget.Scan):
-			t.interrupt()
-		}
-	})
-	err := t.run.send(t.ctx, batch)
-	if !patience.Stop() {
-		close(sent)
-		watching.Wait()
-	}
-	return err
 }
