@@ -75,7 +75,7 @@ func (a *Account) Used() int64 {
 // Over reports whether the cache has to shrink.
 func (a *Account) Over() bool { return a.Used() > a.BesideWork() }
 
-// BesideWork returns the part of the limit that the calls under way leave to the cache.
+// BesideWork returns the part of the limit that the calls in flight leave to the cache.
 func (a *Account) BesideWork() int64 {
 	limit := a.Limit()
 	if work := a.Work(); work != nil {

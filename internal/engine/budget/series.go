@@ -6,8 +6,8 @@ import (
 )
 
 // A Series reserves memory for the files or row groups of one call. The call needs one lease to make progress. Further
-// leases are read-ahead, and never stand in the queue. Leases of kind [Spare] form a second such sequence. One goroutine
-// calls Next for each sequence, and any goroutine may release the leases.
+// leases are read-ahead, and never stand in the queue. Leases of kind [Spare] form a second such sequence. One
+// goroutine calls Next for each sequence, and any goroutine may release the leases.
 type Series struct {
 	// BeforeWait is called before the series waits for other calls; may be nil.
 	BeforeWait func()

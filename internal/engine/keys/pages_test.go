@@ -295,6 +295,7 @@ func TestOthersWaitForTheMemoryOfASearch(t *testing.T) {
 	matcher, err := s.matcher()
 	must(err)
 
+	defer cache.Work().Charge(cache.Work().Spare()).Release() // no caller waits for spare memory
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
 	var waited []bool

@@ -22,7 +22,7 @@ type dispatcher struct {
 }
 
 func newDispatcher(r *run) *dispatcher {
-	width := r.tasks(distantTasks)
+	width := r.tasks(remoteTasks)
 	if r.keys != nil {
 		width = r.tasks(lookupTasks)
 	}

@@ -7,7 +7,7 @@
 //
 // Package datacolumn explains these steps, which all readers of data files share. A scan adds parallelism. A row group
 // is the unit of work: it has a goroutine, which holds one of Query.Workers turns while it computes, and none while it
-// waits for a distant store. If the pages are small, one fetch gets them all.
+// waits for a remote store. If the pages are small, one fetch gets them all.
 //
 // To follow a scan from Table.Scan to its batches, read:
 //
@@ -19,7 +19,7 @@
 //	task.go      task.read   fetches, filters and decodes one row group, and sends its batches
 //	reader.go    Next        receives them in the program's goroutine
 //
-// If many lookups are under way, newPlan finds no files, and lookUpTogether passes the keys to package lookup. That
+// If many lookups are in flight, newPlan finds no files, and lookUpTogether passes the keys to package lookup. That
 // package searches for the keys of many callers at once. Each row then comes in a batch of its own.
 //
 // Invariants:

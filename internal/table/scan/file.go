@@ -59,7 +59,7 @@ func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
 			}
 		}
 	}
-	atOnce := min(len(files), r.tasks(distantTasks))
+	atOnce := min(len(files), r.tasks(remoteTasks))
 	return ordered.Map(r.ctx, atOnce, reserved, r.open, (*openFile).release)
 }
 

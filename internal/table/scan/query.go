@@ -52,7 +52,7 @@ type Version struct {
 	Cache  *filecache.Cache // of an open table, and in front of Source; nil means that the scan has its own
 	// TellsPlaces makes the batches [lookup.Placed].
 	TellsPlaces bool
-	// Crowded makes a lookup in a version from [Shared] wait for others, however few are under way.
+	// Crowded makes a lookup in a version from [Shared] wait for others, however few are in flight.
 	Crowded bool
 
 	stored  func(*action.Protocol, *action.Metadata) (*live.Stored, error) // nil means [live.NewStored]
@@ -232,7 +232,7 @@ func (p *plan) searchGivenKeys(table *schema.Table) error {
 	return p.searchKeys(table, columns, values)
 }
 
-// searchKeys prepares a search, which doesn't refer to the values. If many lookups or transactions are under way, it
+// searchKeys prepares a search, which doesn't refer to the values. If many lookups or transactions are in flight, it
 // also sets p.call, and the query joins a group of lookups.
 func (p *plan) searchKeys(table *schema.Table, columns []*schema.Column, values []arrow.Array) (err error) {
 	set := keys.NewSet(columns, values[0].Len())

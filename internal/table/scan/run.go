@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// distantTasks is how many files of a distant store are opened at once, and how many row groups are under way.
-	distantTasks = 64
+	// remoteTasks is how many files of a remote store are opened at once, and how many row groups are in flight.
+	remoteTasks = 64
 	// lookupTasks replaces it for the row groups of keys, each of which takes a few small requests.
 	lookupTasks = 512
 	// growth is the factor by which a scan with a limit reads more after each step that has found too little.
@@ -110,12 +110,12 @@ func (r *run) readFiles() {
 	}
 }
 
-// tasks returns how many files or row groups may be under way, given the number for a distant store.
-func (r *run) tasks(distant int) int {
+// tasks returns how many files or row groups may be in flight, given the number for a remote store.
+func (r *run) tasks(remote int) int {
 	if logstore.IsLocal(r.version.Source.Table) {
 		return 2 * r.Workers
 	}
-	return max(distant, 2*r.Workers)
+	return max(remote, 2*r.Workers)
 }
 
 // missing returns how many more rows a scan with a limit needs.
