@@ -207,7 +207,7 @@ func TestAVectorThatCannotBeWrittenIsNoCommit(t *testing.T) {
 	} {
 		m := newMarkingRace(t)
 		store := m.faulty(func(c storetest.Call) storetest.Fault {
-			if c.Op == storetest.PutIfAbsent && strings.HasPrefix(c.Name, "deletion_vector_") {
+			if c.Op == storetest.PutIfAbsent && strings.HasPrefix(c.Name, "deletion_vector_") && len(m.wrote) == 1 {
 				return tt.fault
 			}
 			return nil

@@ -85,6 +85,9 @@ func (g *guard) Put(ctx context.Context, name string, data []byte) error {
 		if err := g.PutIfAbsent(Frozen(ctx), name, data); !errors.Is(err, logstore.ErrExists) {
 			return err
 		}
+		if found, _, err := g.Get(ctx, name, int64(len(data))); err == nil && bytes.Equal(found, data) {
+			return nil // an earlier try of the caller, or of the store's library, has landed
+		}
 	}
 	return g.act(ctx, g.replacing(ctx, Writing, name, len(data)), func(a *attempt) error {
 		return g.inner.Put(a, name, data)

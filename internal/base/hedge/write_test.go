@@ -198,6 +198,7 @@ func TestLateCopyKeepsTheETag(t *testing.T) {
 			r.must(r.upload([]byte("rows")))
 			written := r.entryOf(dataFile)
 			time.Sleep(2 * late)
+			r.must(r.upload([]byte("rows")))
 			if now := r.entryOf(dataFile); now != written {
 				t.Errorf("%T: the file was %v, and is %v", store, written, now)
 			}
