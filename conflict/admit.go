@@ -45,9 +45,7 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 	if err := w.describe(t); err != nil {
 		return nil, err
 	}
-	if id := t.info.TxnID(); id != "" {
-		t.ids = []string{id}
-	}
+	t.identify()
 	t.ownBatches(c.ignoresWrittenAppIDs)
 	if err := c.checkRearrangement(ctx, txn); err != nil {
 		return nil, err
@@ -65,6 +63,13 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 		return nil, err
 	}
 	return t, t.checkBatches(ctx, w)
+}
+
+// identify lets checks recognize the transaction's own commit by its id.
+func (t *candidate) identify() {
+	if id := t.info.TxnID(); id != "" {
+		t.ids = []string{id}
+	}
 }
 
 // ownBatches makes the application ids that the transaction writes count as read, so that two runs of one source can't

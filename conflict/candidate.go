@@ -67,9 +67,10 @@ type candidate struct {
 
 // A readState describes the version that was read, and what the transaction does to its files.
 type readState struct {
-	partitions []partitionColumn
-	files      map[dataFile]*ReadFile
-	inferred   bool // files has all files that the reads may match, see inferReadFiles
+	partitions   []partitionColumn
+	files        map[dataFile]*ReadFile
+	inferred     bool   // files has all files that the reads may match, see inferReadFiles
+	ofPartitions *probe // see partitionsRead; nil before the first use
 	// The file actions of the transaction. Rebasing renumbers actions, but only a backfill loses some.
 	adds     map[dataFile]*action.Add
 	removes  map[dataFile]*action.Remove

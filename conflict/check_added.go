@@ -27,11 +27,8 @@ func (c *Checker) checkAddedFiles(
 	switch {
 	case t.txn.ReadWholeTable:
 		return skipped, c.firstAdd(t, w, byRows, WholeTableRead)
-	case len(t.txn.Reads) == 0 && partitioned:
-		n := int64(byRows.unsettledAdds())
-		t.counts.FilesConsidered += n
-		t.counts.SkippedByPartition += n
-		return skipped, nil // as in Delta: it is unknown which partitions were read
+	case t.judgedByPartitionsRead():
+		return skipped, c.checkPartitionsRead(ctx, t, w, byRows)
 	case len(t.txn.Reads) == 0:
 		return skipped, c.firstAdd(t, w, byRows, EmptyReadPredicates)
 	case c.o.Mode == Off && !partitioned:

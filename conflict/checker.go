@@ -129,15 +129,12 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	if o.Workers == 0 {
 		o.Workers = runtime.GOMAXPROCS(0)
 	}
-	if o.Features == nil {
-		o.Features = KnownFeatures()
-	}
 	if o.Cache == nil {
 		o.Cache = NewWinnerCache(0)
 	}
 	o.guardStores(log)
 	c := &Checker{
-		log: log, o: o, features: setOf(o.Features), listed: &listed{}, sortings: &ownSortings{}, table: o.Table,
+		log: log, o: o, features: featureSet(o.Features), listed: &listed{}, sortings: &ownSortings{}, table: o.Table,
 	}
 	if o.Table == "" {
 		c.table = hedge.Bare(log.Guarded())
@@ -149,8 +146,8 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 }
 
 // Check checks a transaction against the commits after its read version, up to version last, or [Newest]. It is an
-// error if the log lacks one of these commits, or ends before the read version. On error the outcome is undetermined;
-// callers must treat it as a conflict.
+// error if the log lacks one of these commits, or ends before the read version. On error the outcome is undetermined,
+// and the transaction must not be committed.
 func (c *Checker) Check(ctx context.Context, txn *Transaction, last int64) (Result, error) {
 	r := c.CheckMany(ctx, []*Transaction{txn}, last)[0]
 	return r, r.Err
@@ -550,15 +547,6 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 
 // result returns the result of a finished check. err is the error that ended the check, or nil.
 func (t *candidate) result(err error) Result {
-	r := Result{Counts: t.counts}
-	if conflict, ok := errors.AsType[*Conflict](err); ok {
-		r.Outcome, r.Conflict = Conflicting, conflict
-		return r
-	}
-	if landed, ok := errors.AsType[*landedError](err); ok {
-		r.Outcome, r.Version, r.Err = AlreadyCommitted, landed.commit.Version, err
-		return r
-	}
 	if err == nil {
 		err = t.pack()
 	}
@@ -566,13 +554,22 @@ func (t *candidate) result(err error) Result {
 		err = t.checkInvariants()
 	}
 	if err != nil {
-		r.Err = err
+		r := resultOf(err)
+		r.Counts = t.counts
 		return r
 	}
-	r.Outcome, r.Version = Clear, t.next
-	r.Actions = t.commit()
-	r.Files = t.packed
-	return r
+	return Result{Outcome: Clear, Version: t.next, Actions: t.commit(), Files: t.packed, Counts: t.counts}
+}
+
+// resultOf returns the result of a check that ended with a conflict or another error.
+func resultOf(err error) Result {
+	if conflict, ok := errors.AsType[*Conflict](err); ok {
+		return Result{Outcome: Conflicting, Conflict: conflict}
+	}
+	if landed, ok := errors.AsType[*landedError](err); ok {
+		return Result{Outcome: AlreadyCommitted, Version: landed.commit.Version, Err: err}
+	}
+	return Result{Err: err}
 }
 
 func (c *Checker) observe(ctx context.Context, e Event) {

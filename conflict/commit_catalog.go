@@ -9,7 +9,7 @@ import (
 )
 
 // catalogFeatures are the names, old and new, of the feature that a catalog decides on the table's versions.
-var catalogFeatures = []string{"catalogManaged", "catalogOwned-preview"}
+var catalogFeatures = []string{"catalogManaged", "catalogManaged-preview", "catalogOwned-preview"}
 
 // catalogFeatureOf returns the name of that feature if a protocol supports it, or "".
 func catalogFeatureOf(p *action.Protocol) string {

@@ -71,6 +71,9 @@ func (c *Committer) describe(t *candidate) error {
 	if err := c.checkCatalog(t); err != nil {
 		return err
 	}
+	if err := c.checker.checkMetadataIsFree(t); err != nil {
+		return err
+	}
 	if err := c.checkSharing(t); err != nil {
 		return err
 	}

@@ -14,12 +14,12 @@
 //	}, winner)
 //	switch {
 //	case errors.Is(err, conflict.ErrAlreadyCommitted): // the winner is this transaction: done
-//	case err != nil: // no answer: a misspelt column or a missing winner, for example
+//	case err != nil: // neither commit nor redo the work: see Engine.Check
 //	case result.Outcome == conflict.Clear: // write result.Commit() as result.Version, unless that exists
 //	default: // result.Conflict says why: read the table again and redo the work
 //	}
 //
-// If that version exists by then, pass only its commit to [Result.Resume].
+// If that write fails, pass the commits from that version on to [Result.Resume].
 //
 // To ask the same question with other values, prepare the read once. Goroutines can share it, and the winners too.
 //
@@ -87,10 +87,10 @@ package conflict
 // Invariants:
 //
 //  1. Clear is a proof. Any doubt (a missing statistic, an unknown type, a predicate that cannot be evaluated, a panic)
-//     ends as a conflict or as an error, and callers treat an error as a conflict. The zero Result is undetermined.
+//     ends as a conflict or as an error, and neither allows a commit. The zero Result is undetermined.
 //  2. Statistics only ever remove conflicts: a transaction that is clear in mode Off is clear in mode Stats. If
-//     skipping fails, the answer is that of mode Off. One exception: like Delta, mode Off doesn't compare added files
-//     with the reads of a named operation whose actions change no data.
+//     skipping fails, the answer is that of mode Off. There are two exceptions. Like Delta, mode Off ignores added
+//     files for a named operation whose actions change no data, and on a partitioned table if there are no Reads.
 //  3. Winners are judged one by one in version order, whatever order they were loaded in. The winner, the file and the
 //     read that a Conflict names don't depend on scheduling.
 //  4. A winner's operation never excuses its added files: an UPDATE can move a row into the loser's predicate. The one

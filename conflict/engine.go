@@ -42,48 +42,54 @@ type Engine struct {
 // its Reads or Actions.
 //
 // If the outcome is [Clear], write Result.Files, and then create version Result.Version with [Result.Commit] unless it
-// exists. If it does exist, pass that commit to [Result.Resume]. The answer says nothing about any other version.
+// exists. If the write fails, continue with [Result.Resume]. The result says nothing about any other version.
 // Without winners, the result has the commit for the first attempt.
-//
-// A winner may be the transaction's own commit, if the answer to a write got lost. The outcome is then
-// [AlreadyCommitted], with an error that matches [ErrAlreadyCommitted]. The txnId in CommitInfo identifies the commit.
-// Without one, a winner that seems to be the transaction's own commit is an error that matches [ErrOutcomeUnknown].
 //
 // A file's bounds for a column count if its statistics have numRecords, and the column's minimum, maximum and null
 // count. Set txn.ReadFiles if you know them. Otherwise every file that a winner removes counts as read, unless the
 // partition values or statistics in its remove rule that out.
 //
-// Any other error means that the outcome is undetermined. Unless ctx has ended, repeating the call doesn't help: a read
-// can't be parsed or bound, a winner is missing or incomplete, or the transaction is invalid.
-//
 // The actions get row ids and an in-commit timestamp, and must follow the same rules as those of a [Committer]. Where a
-// Committer would look something up in the log, the error says which field to set. Rules about the values in rows, such
-// as constraints, are up to the caller. Paths must be spelled as in the log.
+// Committer would look something up in the log, an error or Result.Caveats says which field to set. Rules about the
+// values in rows, such as constraints, are up to the caller. Paths must be spelled as in the log.
+//
+// # Errors
+//
+// A write that fails may have taken effect, so a winner may be the transaction's own commit. The txnId in CommitInfo
+// identifies it, whatever else is wrong with the call. Redo the work only if the outcome is [Conflicting]. An error is
+// one of these:
+//
+//   - [ErrAlreadyCommitted], with the outcome [AlreadyCommitted]: the transaction is in the log.
+//   - [ErrOutcomeUnknown]: it may be in the log, now or later. Don't redo the work, and don't delete its files. To find
+//     out, remove the cause, call Check with the same transaction and all winners, and act on its result.
+//   - Any other: the call was wrong, or ctx has ended, and no winner is the transaction. Resume never returns such an
+//     error. Check doesn't know of earlier writes, so an outcome that was unknown stays unknown.
 func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, error) {
-	c := e.checker()
-	start := c.startTime()
-	t, err := c.begin(ctx, txn, winners)
-	if conflict, ok := errors.AsType[*Conflict](err); ok { // with a batch of the read version
-		return Result{Outcome: Conflicting, Conflict: conflict}, nil
+	if txn == nil {
+		return notClear(invalid("the transaction is nil"))
 	}
+	p := &progress{checker: e.checker(), txn: txn.shallowCopy()}
+	start := p.checker.startTime()
+	p.own = callerCommitOf(&p.txn)
+	t, err := p.checker.begin(ctx, &p.txn, winners)
 	if err != nil {
-		return undetermined(err)
+		return notClear(p.own.resolve(err, winners))
 	}
-	p := &progress{checker: c, candidate: t}
-	return p.follow(ctx, start, winners)
+	p.candidate = t
+	p.checked = p.txn.fingerprint()
+	p.caveats = t.caveats()
+	return p.follow(ctx, start, p.own, winners)
 }
 
 // goMemory makes the buffers of [Winner] values, which only the garbage collector frees.
 var goMemory memory.Allocator = memory.NewGoAllocator()
-
-var knownFeatures = setOf(KnownFeatures())
 
 // errNoLog is what the checker of an [Engine] finds if it looks for a version of the table.
 var errNoLog = errors.New("conflict: an Engine doesn't read the log")
 
 // checker returns a Checker without a log.
 func (e Engine) checker() *Checker {
-	c := &Checker{features: knownFeatures, strict: !e.ForeignReads}
+	c := &Checker{features: featureSet(e.Features), strict: !e.ForeignReads}
 	c.o = Options{
 		Mode:          Stats,
 		RowLevel:      e.Open != nil,
@@ -97,27 +103,22 @@ func (e Engine) checker() *Checker {
 	if e.PartitionsOnly {
 		c.o.Mode = Off
 	}
-	if e.Features != nil {
-		c.features = setOf(e.Features)
-	}
 	return c
 }
 
 // begin does everything that comes before the first winner.
 func (c *Checker) begin(ctx context.Context, txn *Transaction, winners []*Winner) (_ *candidate, err error) {
 	defer recoverTo(&err)
+	if err := checkSequence(txn.ReadVersion, winners); err != nil {
+		return nil, err
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case txn == nil:
-		return nil, invalid("the transaction is nil")
 	case txn.ReadVersion >= 0 && (txn.Protocol == nil || txn.Metadata == nil):
 		return nil, invalid("set Protocol and Metadata to those of version %d, which was read", txn.ReadVersion)
 	case len(txn.Actions) == 0 && !txn.readsSomething() && len(txn.ReadAppIDs)+len(txn.ReadDomains) == 0:
 		return nil, invalid("it has neither Reads nor Actions, so there is nothing to check")
-	}
-	if err := checkSequence(txn.ReadVersion, winners); err != nil {
-		return nil, err
 	}
 	t, err := c.admitOrAsk(ctx, txn, caller{hasWinners: len(winners) > 0})
 	if err != nil {
@@ -144,21 +145,24 @@ func (c *Checker) admitOrAsk(ctx context.Context, txn *Transaction, w writer) (*
 	if err := checkCommitInfo(t.info); err != nil { // the caller may still write the commit
 		return nil, err
 	}
+	t.identify()
 	t.now = time.Now().UnixMilli()
 	t.mayLackMark = !txn.knowsMark()
 	return t, t.stamp(ctx, w)
 }
+
+var errSequence = errors.New("a winner is missing")
 
 // checkSequence returns an error unless the winners are the versions right after a given one.
 func checkSequence(read int64, winners []*Winner) error {
 	for i, w := range winners {
 		want := read + 1 + int64(i)
 		if w.Version() < 0 {
-			return fmt.Errorf("conflict: winner %d is empty: make it with ParseWinner or NewWinner", i)
+			return fmt.Errorf("conflict: %w: winner %d is empty: make it with ParseWinner or NewWinner", errSequence, i)
 		}
 		if w.Version() != want {
-			return fmt.Errorf("conflict: winner %d is version %d, but must be version %d: "+
-				"pass the commits after version %d, in order and without a gap", i, w.Version(), want, read)
+			return fmt.Errorf("conflict: %w: winner %d is version %d, but must be version %d: "+
+				"pass the commits after version %d, in order and without a gap", errSequence, i, w.Version(), want, read)
 		}
 	}
 	return nil

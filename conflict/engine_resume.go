@@ -4,53 +4,73 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
-
-	"github.com/deltaskip/deltaskip/action"
 )
 
 // A progress is a check of an [Engine] that has been clear so far.
 type progress struct {
 	checker   *Checker
 	candidate *candidate
+	txn       Transaction // a shallow copy of the caller's
+	checked   fingerprint // of txn, as Check saw it
+	own       callerCommit
+	caveats   []string
 	// offered is the version of the one Result that may be resumed, or -1 while Resume runs and after it has failed.
 	offered atomic.Int64
 }
 
-// Resume goes on with a [Clear] check of an [Engine], after another commit has taken r.Version. The winners are the
-// commits from r.Version on, in order and without a gap. The answer is that of Engine.Check with all winners, but the
-// cost is only that of the new ones. The transaction must not have changed.
+// Resume continues a [Clear] check of an [Engine], after the write of r.Version has failed. The winners are the commits
+// from r.Version on, in order and without a gap; there may be none. The result is that of Engine.Check with all winners,
+// but the cost is only that of the new ones. Errors follow the rule of [Engine.Check].
 //
-// Go on with the Result that Resume returns: r can't be resumed again. The new Result may repeat files of r.Files, with
-// the same names and contents.
+// Resume checks the transaction as Check saw it, so the caller may reuse the Transaction and its lists. It fails if an
+// action, the protocol or the metadata was modified in place.
+//
+// Continue with the Result that Resume returns: r can't be resumed again. The new Result may repeat files of r.Files,
+// with the same names and contents.
 func (r Result) Resume(ctx context.Context, winners ...*Winner) (Result, error) {
 	p := r.progress
+	if r.Outcome == AlreadyCommitted {
+		return r, r.Err
+	}
 	if p == nil {
-		return undetermined(errors.New("conflict: only a clear result of Check can be resumed"))
+		return notClear(unknownOutcome(errors.New("conflict: only a clear result of Check can be resumed")))
 	}
-	if err := checkSequence(r.Version-1, winners); err != nil {
-		return undetermined(err)
+	own := p.own
+	own.actions = r.Actions
+	own.written = true
+	if err := p.acquire(r.Version, winners); err != nil {
+		return notClear(own.resolve(err, winners))
 	}
-	if !p.offered.CompareAndSwap(r.Version, -1) {
-		return undetermined(errors.New("conflict: the result was resumed before: go on with the result of that call, " +
-			"or call Check with all winners"))
-	}
-	t := p.candidate
-	if len(winners) > 0 { // the caller has tried to write this version
-		if err := t.checkNotOwn(winners[0].parsed); err != nil {
-			return undetermined(err)
-		}
-	}
-	t.info = cloneInfo(t.info) // r has the old one
-	return p.follow(ctx, p.checker.startTime(), winners)
+	p.candidate.info = cloneInfo(p.candidate.info) // r has the old one
+	return p.follow(ctx, p.checker.startTime(), own, winners)
 }
 
-func undetermined(err error) (Result, error) { return Result{Err: err}, err }
+// acquire gives one call the right to continue from a version.
+func (p *progress) acquire(version int64, winners []*Winner) error {
+	if err := checkSequence(version-1, winners); err != nil {
+		return err
+	}
+	if p.txn.fingerprint() != p.checked {
+		return invalid("its actions, or what it has read, were modified after Check: leave them unchanged until the " +
+			"last call of Resume")
+	}
+	if !p.offered.CompareAndSwap(version, -1) {
+		return errors.New("conflict: the result was resumed before: continue with the result of that call, " +
+			"or call Check with all winners")
+	}
+	return nil
+}
+
+// notClear returns what a call returns if an error or a conflict ends it before the first winner.
+func notClear(err error) (Result, error) {
+	r := resultOf(err)
+	return r, r.Err
+}
 
 // follow checks the transaction against the next winners.
-func (p *progress) follow(ctx context.Context, start time.Time, winners []*Winner) (Result, error) {
+func (p *progress) follow(ctx context.Context, start time.Time, own callerCommit, winners []*Winner) (Result, error) {
 	c, t := p.checker, p.candidate
 	from := t.next
 	var err error
@@ -63,7 +83,11 @@ func (p *progress) follow(ctx context.Context, start time.Time, winners []*Winne
 		err = p.checkCommit()
 	}
 	result := t.result(err)
+	if err := own.resolve(cmp.Or(err, result.Err), winners); err != nil {
+		result = t.result(err)
+	}
 	if result.Outcome == Clear {
+		result.Caveats = p.caveats
 		result.progress = p
 		p.offered.Store(result.Version)
 	}
@@ -76,26 +100,13 @@ func (p *progress) follow(ctx context.Context, start time.Time, winners []*Winne
 
 func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error) {
 	defer recoverTo(&err)
-	t := p.candidate
-	for i, w := range winners {
+	for _, w := range winners {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		err := p.checker.against(ctx, t, w.parsed)
-		if err == nil {
-			continue
+		if err := p.checker.against(ctx, p.candidate, w.parsed); err != nil {
+			return err
 		}
-		// An earlier check may have cleared this winner, such as by a file that can't be opened now. Then the
-		// transaction's own commit may follow it, and the work must not be redone.
-		for _, later := range winners[i:] {
-			if id, own := heldBy(later.parsed.Commit, t.ids); own {
-				return t.ownCommit(later.parsed, id)
-			}
-		}
-		if errors.Is(err, ErrConflict) && len(t.read.removes) > 0 { // a change conflicts with itself
-			return cmp.Or(t.checkNotOwn(w.parsed), err)
-		}
-		return err
 	}
 	return nil
 }
@@ -104,51 +115,6 @@ func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error
 func (p *progress) checkCommit() (err error) {
 	defer recoverTo(&err)
 	return p.checker.checkRules(p.candidate)
-}
-
-// ownCommit returns the error that ends the check at a winner with the transaction's id. If the winner lacks the
-// transaction's files, the id was used twice, and skipping the work would lose it.
-func (t *candidate) ownCommit(w *winner, id string) error {
-	const reused = "version %d has the same txnId, %s, but doesn't %s %s: give each transaction its own id"
-	if path := t.newFile(); path != "" && !addsPath(w, path) {
-		return invalid(reused, w.Version, id, "add", path)
-	}
-	// A check by rows may have followed a compaction to other files.
-	if r := first[*action.Remove](t.actions); r != nil && !t.txn.ByRows && w.removeOf(dataFileOf(r.Path)) == nil {
-		return invalid(reused, w.Version, id, "remove", r.Path)
-	}
-	return &landedError{w.Commit, id}
-}
-
-// checkNotOwn returns an error if the transaction has no id, and a winner has its files. That is no proof: two writers
-// that name files by their contents may choose the same names.
-func (t *candidate) checkNotOwn(w *winner) (err error) {
-	defer recoverTo(&err)
-	if len(t.ids) > 0 || w.NumAdds() != len(t.read.adds) || len(w.Removes) != len(t.read.removes) {
-		return nil
-	}
-	path := t.newFile()
-	if path == "" || !addsPath(w, path) {
-		return nil
-	}
-	return fmt.Errorf("conflict: version %d adds this transaction's new file %s, and may be its own commit: "+
-		"set txnId in CommitInfo to be sure: %w", w.Version, path, ErrOutcomeUnknown)
-}
-
-// newFile returns the path of the first file that the transaction has written, or "" if there is none.
-func (t *candidate) newFile() string {
-	for _, a := range t.actions {
-		if add, ok := a.(*action.Add); ok && !t.addsExisting(add) {
-			return add.Path
-		}
-	}
-	return ""
-}
-
-// addsPath reports whether a winner adds a file.
-func addsPath(w *winner, path string) bool {
-	_, added := w.addedFiles().byFile[dataFileOf(path)]
-	return added
 }
 
 // startTime returns the time of the clock if an observer needs it.

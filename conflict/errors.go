@@ -378,7 +378,7 @@ var hints = map[Reason]string{
 		"does this, and a MERGE with NOT MATCHED BY SOURCE, even if it has a filter. Filter the scan. Instead of " +
 		"such a MERGE, overwrite the rows that a predicate selects. With Delta on Spark, both help only if they name " +
 		"partitions.",
-	EmptyReadPredicates: "The transaction read data but has no read predicates, so every added file conflicts. Pass " +
+	EmptyReadPredicates: "The transaction read data but has no read predicates, so any added file may conflict. Pass " +
 		"the filters that it used; for a MERGE, ReadKeys builds one from the keys of the source.",
 	UnpartitionedTable: "Mode off, like Delta on Spark, only compares partition values. This table has none, so " +
 		"every added file conflicts, disjoint or not. For jobs in Spark, partition the table by a column that tells " +
@@ -457,7 +457,7 @@ func invalid(format string, args ...any) error {
 	return &TransactionError{Reason: fmt.Sprintf(format, args...)}
 }
 
-// ErrOutcomeUnknown matches every [OutcomeUnknownError].
+// ErrOutcomeUnknown matches every [OutcomeUnknownError], and some errors of [Engine.Check] and [Result.Resume].
 var ErrOutcomeUnknown = errors.New("commit outcome unknown: the transaction may or may not be in the log")
 
 // An OutcomeUnknownError reports that a commit may have been written, or may still be written. It is not safe to retry

@@ -41,7 +41,7 @@ func Example() {
 	}
 	result, err := checker.Check(ctx, txn, conflict.Newest)
 	if err != nil {
-		log.Fatal(err) // undetermined: treat it as a conflict
+		log.Fatal(err) // undetermined: don't commit
 	}
 	fmt.Println(result.Outcome, result.Version, "skipped by statistics:", result.Counts.SkippedByStats)
 	// Output: clear 5 skipped by statistics: 2

@@ -148,8 +148,8 @@ func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) 
 	case t.txn.ReadWholeTable:
 		r.Err = r.listAll(t, w, ReachedFile{Read: -1, Reason: WholeTableRead})
 		return r
-	case len(t.txn.Reads) == 0 && partitioned:
-		r.SkippedByPartition = int64(r.Adds) // as in Delta: it is unknown which partitions were read
+	case t.judgedByPartitionsRead():
+		r.Err = r.listPartitionsRead(ctx, c, t, w)
 		return r
 	case len(t.txn.Reads) == 0:
 		r.Err = r.listAll(t, w, ReachedFile{Read: -1, Reason: EmptyReadPredicates})
@@ -165,6 +165,22 @@ func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) 
 		r.Err = r.listAll(t, w, ReachedFile{Predicate: t.txn.Reads[0].brief(), Reason: SkippingFailed})
 	}
 	return r
+}
+
+// listPartitionsRead lists the files that checkPartitionsRead looks for.
+func (r *Reach) listPartitionsRead(ctx context.Context, c *Checker, t *candidate, w *winner) error {
+	p := t.partitionsRead(c)
+	if p == nil {
+		r.SkippedByPartition = int64(r.Adds)
+		return nil
+	}
+	if p.off() == nil || r.scan(ctx, t, w, p, p.off(), c.colstats()) != nil {
+		return r.listAll(t, w, ReachedFile{Read: -1, Reason: EmptyReadPredicates})
+	}
+	for i, f := range r.Files {
+		r.Files[i] = ReachedFile{Path: f.Path, Partition: f.Partition, Read: -1, Reason: EmptyReadPredicates}
+	}
+	return nil
 }
 
 // listAll lists the winner's first files. All files count, for the reason in why.

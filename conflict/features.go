@@ -8,7 +8,7 @@ import (
 )
 
 // A feature describes what this package knows about a table feature. Source: Delta protocol, "Valid Feature Names in
-// Table Features".
+// Table Features", and its RFCs.
 type feature struct {
 	reader, writer int // the legacy versions that imply the feature; 0 if none does
 	// readers is set if readers must support the feature, too. A protocol that lists features for readers then lists it
@@ -18,10 +18,15 @@ type feature struct {
 	// before the feature was supported. The other features take effect through the table's metadata, whose changes have
 	// their own check, or are handled by rebasing.
 	bindsWriters bool
+	// bindsMetadata is set if the feature has rules for new metadata that this library doesn't implement. They affect
+	// neither conflicts nor rebasing, so they are up to the caller: see checkMetadataIsFree.
+	bindsMetadata bool
 }
 
 // features are the known table features. Each comment names the party that honours the feature when a transaction is
 // committed: the committer, or the caller, which wrote the data files.
+//
+// adaptiveMetadata is left out on purpose. Its commits can change files through manifests, which no check would see.
 var features = map[string]feature{
 	"appendOnly":       {writer: 2}, // the committer: see checkAppendOnly
 	"invariants":       {writer: 2}, // the caller
@@ -62,10 +67,29 @@ var features = map[string]feature{
 	// Refused once a table is redirected: see checkHonoured.
 	"redirectReaderWriter-preview": {bindsWriters: true, readers: true},
 	"redirectWriterOnly-preview":   {bindsWriters: true}, // as redirectReaderWriter-preview
+
+	"catalogManaged-preview":     {readers: true},       // as catalogManaged
+	"collations":                 {bindsMetadata: true}, // the caller; bounds of collated strings prove nothing
+	"collations-preview":         {bindsMetadata: true}, // as collations
+	"columnMappingUsageTracking": {bindsMetadata: true}, // the caller
+	"icebergWriterCompatV1":      {bindsMetadata: true}, // the caller
+	"icebergWriterCompatV3":      {bindsMetadata: true}, // the caller
+	// The caller; bounds of its types prove nothing.
+	"timestampNanos": {bindsMetadata: true, readers: true},
 }
 
 // KnownFeatures returns the table features that this package can check conflicts under, in alphabetical order.
 func KnownFeatures() []string { return slices.Sorted(maps.Keys(features)) }
+
+var knownFeatures = setOf(KnownFeatures())
+
+// featureSet returns the features that a writer honours. nil means the known ones.
+func featureSet(names []string) map[string]bool {
+	if names == nil {
+		return knownFeatures
+	}
+	return setOf(names)
+}
 
 // These protocol versions list their features by name and imply none. They are also the highest versions.
 const (

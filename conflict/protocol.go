@@ -14,6 +14,9 @@ var includes = map[string][]string{
 	"icebergCompatV1": {"columnMapping"}, "icebergCompatV2": {"columnMapping"},
 	"icebergCompatV3": {"columnMapping", "rowTracking"},
 	"catalogManaged":  {"inCommitTimestamp"},
+	"collations":      {"domainMetadata"}, "collations-preview": {"domainMetadata"},
+	"icebergWriterCompatV1": {"icebergCompatV2"}, "icebergWriterCompatV3": {"icebergCompatV3"},
+	"columnMappingUsageTracking": {"columnMapping"}, "timestampNanos": {"timestampNtz"},
 }
 
 // basicFeatures are the features of writer version 2. Delta's own writers give them to every table.

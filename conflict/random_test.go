@@ -181,7 +181,7 @@ func TestRandomTransactions(t *testing.T) {
 		}
 		off, stats := check(with, Options{}), check(with, Options{Mode: Stats})
 		same(rt, "off with and without statistics", off, check(without, Options{}))
-		if off.Outcome == Clear {
+		if off.Outcome == Clear && len(reads) > 0 { // without reads, only mode Off ignores the partitions of ReadFiles
 			same(rt, "what off lets pass, stats does", off, stats)
 		}
 		if bare := check(without, Options{Mode: Stats}); bare.Outcome == Clear && stats.Outcome != Clear {

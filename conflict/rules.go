@@ -24,7 +24,7 @@ func (c *Checker) checkRules(t *candidate) error {
 		return err
 	}
 	for _, check := range []func(*candidate) error{
-		checkHonoured, checkOwnProtocol, checkOwnMetadata, checkStoredProperties, checkManifest, c.checkMetadataNeeds,
+		checkHonoured, checkOwnProtocol, checkOwnMetadata, checkStoredProperties, c.checkManifest, c.checkMetadataNeeds,
 		checkSchema, checkActionNeeds, checkAppendOnly, checkVectors, checkCounts, c.checkPartitionValues,
 	} {
 		if err := check(t); err != nil {
@@ -70,8 +70,8 @@ func checkHonoured(t *candidate) error {
 		if unknown := missingFrom(t.known, p); len(unknown) > 0 {
 			return &TransactionError{Feature: unknown[0],
 				Reason: fmt.Sprintf("writers of the table must support table feature %s, which this one doesn't: "+
-					"upgrade the library, or name the feature in Options.Features if your program honours it",
-					unknown[0])}
+					"upgrade the library, or add the feature to Engine.Features or Options.Features if your program "+
+					"honours it", unknown[0])}
 		}
 	}
 	for _, property := range redirections {

@@ -21,7 +21,10 @@ import (
 var rowOperations = []string{"DELETE", "UPDATE", "MERGE", "TRUNCATE", "STREAMING UPDATE"}
 
 // upkeepOperations are Delta's names for operations that add or remove files, and never change a row.
-var upkeepOperations = []string{"OPTIMIZE", "REORG", "COMPUTE STATS", "FSCK", backfillOperation, unbackfillOperation}
+var upkeepOperations = []string{
+	"OPTIMIZE", "REORG", "COMPUTE STATS", "FSCK", "REMOVE COLUMN MAPPING", "DELETION VECTOR TOMBSTONES",
+	backfillOperation, unbackfillOperation,
+}
 
 // A rearrangement has the file actions of a transaction in which all of them have dataChange false.
 type rearrangement struct {
@@ -136,7 +139,8 @@ func (r *rearrangement) checkWithoutLog(info *action.CommitInfo) error {
 		info != nil && info.IsolationLevel() == SnapshotIsolation.String()
 	switch {
 	case !onPurpose:
-		return r.refuse("CommitInfo names no operation that only rearranges rows, such as OPTIMIZE")
+		return r.refuse("CommitInfo names no operation that only rearranges rows, such as OPTIMIZE, and its " +
+			"isolationLevel isn't SnapshotIsolation")
 	case len(r.removes) == 0: // the files may be in the table already
 		return nil
 	}

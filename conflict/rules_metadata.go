@@ -130,10 +130,10 @@ func checkOwnMetadata(t *candidate) error {
 		return nil
 	}
 	err := checkNewValues(own, t.txn.Metadata)
-	// A feature that only the caller knows may have properties, and restored metadata was written by others.
+	// A feature that only the caller implements may have properties, and restored metadata was written by others.
 	foreign := slices.ContainsFunc(slices.Collect(maps.Keys(supported(t.protocol))), func(name string) bool {
-		_, known := features[name]
-		return !known
+		f, known := features[name]
+		return !known || f.bindsMetadata
 	})
 	restored := takesOverFiles(t.operation)
 	if err == nil && !restored {
@@ -144,6 +144,22 @@ func checkOwnMetadata(t *candidate) error {
 	}
 	if err != nil {
 		return &TransactionError{Action: own.Name(), Reason: err.Error()}
+	}
+	return nil
+}
+
+// checkMetadataIsFree rejects new metadata, or a new protocol, under a feature whose rules for them this library doesn't
+// implement. A Committer also commits what the library itself has made, so the caller has to vouch for these rules.
+func (c *Checker) checkMetadataIsFree(t *candidate) error {
+	if !t.changesMetadata && first[*action.Protocol](t.actions) == nil {
+		return nil
+	}
+	for _, name := range t.protocol.WriterFeatures {
+		if features[name].bindsMetadata && !slices.Contains(c.o.Features, name) {
+			return &TransactionError{Feature: name, Reason: "this library doesn't create or alter tables with table " +
+				"feature " + name + ": use another engine, or name the feature in Options.Features if your program " +
+				"honours it"}
+		}
 	}
 	return nil
 }
@@ -172,13 +188,16 @@ func removesData(a action.Action) bool {
 // manifestFeature is the name in Options.Features by which a caller promises to write symlink manifests itself.
 const manifestFeature = "symlinkFormatManifest"
 
-// checkManifest rejects changes to the files of a table whose writers must also list them in a manifest. Engines that
-// read the manifest would go on seeing deleted rows, and miss new ones.
-func checkManifest(t *candidate) error {
-	if !t.metadata.Enabled(property.SymlinkManifest) || t.known[manifestFeature] {
-		return nil
-	}
-	if first[*action.Add](t.actions) == nil && first[*action.Remove](t.actions) == nil {
+// outdatesManifest reports whether the commit changes the files of a table whose writers must also list them in a
+// manifest. Engines that read the manifest would go on seeing deleted rows, and miss new ones.
+func (t *candidate) outdatesManifest() bool {
+	return t.metadata.Enabled(property.SymlinkManifest) && !t.known[manifestFeature] &&
+		slices.ContainsFunc(t.actions, isAddOrRemove)
+}
+
+// checkManifest rejects such a commit. The caller of an Engine does all writing itself, and only gets a caveat.
+func (c *Checker) checkManifest(t *candidate) error {
+	if c.log == nil || !t.outdatesManifest() {
 		return nil
 	}
 	return &TransactionError{Feature: manifestFeature, Reason: "the table has a symlink manifest, which this library " +

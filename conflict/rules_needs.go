@@ -32,7 +32,7 @@ func checkActionNeeds(t *candidate) error {
 	for _, a := range t.actions {
 		for _, n := range needsOf(a) {
 			if !n.lacks(t.protocol) || n.what == rowVersionField && !widening.lacks(t.protocol) ||
-				leftovers[n.feature] && t.addsExisting(a) {
+				leftovers[n.feature] && t.addsExisting(a) || removesDomain(a) && !n.lacks(t.txn.Protocol) {
 				continue
 			}
 			return lacking(a, n)
@@ -47,6 +47,13 @@ func checkActionNeeds(t *candidate) error {
 		}
 	}
 	return nil
+}
+
+// removesDomain reports whether an action removes a metadata domain. It may share a commit with the protocol that
+// drops its feature.
+func removesDomain(a action.Action) bool {
+	d, isDomain := a.(*action.DomainMetadata)
+	return isDomain && d.Removed
 }
 
 // leftovers are the features whose fields stay in existing files after the feature was dropped. They do no harm there.

@@ -43,7 +43,7 @@ type Transaction struct {
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only
-	// with winners.
+	// with winners, and says so in Result.Caveats.
 	Txns map[string]*action.Txn
 
 	// What the transaction read. One that read nothing and only adds files is a blind append.
@@ -133,8 +133,10 @@ func (r Read) String() string {
 
 // A ReadFile is a data file that the transaction read.
 type ReadFile struct {
-	Path            string             // as spelled in the log
-	PartitionValues map[string]*string // by physical name; used in messages only, may be nil
+	Path string // as spelled in the log
+	// PartitionValues are by physical name, and may be nil. Outside mode Off, a transaction without Reads conflicts
+	// with files that are added to this partition, or to any partition if the values are unknown.
+	PartitionValues map[string]*string
 	// DeletionVector is the unique id of the file's deletion vector at ReadVersion; empty if there was none.
 	DeletionVector string
 }
@@ -219,9 +221,9 @@ func (t *Transaction) validate() error {
 		}
 		switch a := a.(type) {
 		case *action.CommitInfo:
-			return invalid("commitInfo stands among the actions; it belongs into Transaction.CommitInfo")
+			return invalid("commitInfo must be set in Transaction.CommitInfo, not in Actions")
 		case *action.Sidecar, *action.CheckpointMetadata:
-			return invalid("a %s action does not belong into a commit", a.Name())
+			return invalid("a %s action is not allowed in a commit", a.Name())
 		case *action.Add:
 			if err := checkPath(a, a.Path); err != nil {
 				return err
@@ -326,11 +328,14 @@ type Result struct {
 	Conflict *Conflict
 	Err      error // the error that the check returned
 	Counts   Counts
+	// Caveats describe what an [Engine] could not verify about a clear transaction, and what to set so that it can. The
+	// result is a proof only if the caller has seen to these things.
+	Caveats []string `json:",omitempty"`
 
 	progress *progress // nil unless the result can be resumed
 }
 
-// An Outcome is what a check found. Callers must treat the zero Outcome, Undetermined, as a conflict.
+// An Outcome is what a check found. The zero Outcome, Undetermined, comes with an error: see [Engine.Check].
 type Outcome uint8
 
 // The outcomes.

@@ -93,7 +93,7 @@ reads. If you know what the commits read, add --where SQL with a predicate that 
 that any of them read. deltaskip trusts this predicate.
 
 Exit codes: 0, the transaction can commit; 3, it conflicts; 1, the outcome is undetermined, and a
-committer must treat it as a conflict; 2, the command line or a predicate can't be read.`,
+committer must not commit; 2, the command line or a predicate can't be read.`,
 		Example: `  deltaskip check ./events --where "site = 'a' AND id < 50"
   deltaskip check ./events --where "site = 'a' AND id < 50" --error message.txt
   deltaskip check ./events --where "DELETE FROM events WHERE id < 50" --lost-to 17
