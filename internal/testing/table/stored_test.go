@@ -132,8 +132,11 @@ func tenantRowOf(n int) tenantRow {
 var keyedBalances = map[int][]int64{1: {1}, 7: {-7}, 8: nil, 2000: {2000}, 4500: {4500}}
 
 // storedKeyed copies that table into a store, whose files get the ETags that the stored cache knows.
-func storedKeyed(t *testing.T) *storetest.Mem {
-	store, files := &storetest.Mem{}, os.DirFS(root+"/testdata/stored/587e6f43/keyed")
+func storedKeyed(t *testing.T) *storetest.Mem { return storedTable(t, "587e6f43/keyed") }
+
+// storedTable copies a table of testdata/stored into a store.
+func storedTable(t *testing.T, name string) *storetest.Mem {
+	store, files := &storetest.Mem{}, os.DirFS(root+"/testdata/stored/"+name)
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
