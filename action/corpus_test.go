@@ -69,8 +69,12 @@ func TestLinesThatBrokeOthers(t *testing.T) {
 					if adds != want.AddCount {
 						t.Errorf("%d adds, want %d", adds, want.AddCount)
 					}
+				case "keep", "either": // about statistics, which are only text here
+					if _, err := countAdds(data); err != nil {
+						t.Error(err)
+					}
 				default:
-					t.Skipf("the expectation %q is not about single actions", item.Expected)
+					t.Errorf("unknown expectation %q", item.Expected)
 				}
 			})
 		}

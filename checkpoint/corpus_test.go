@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,13 +14,58 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// checkpoints calls f for every complete checkpoint below a folder of tables.
+// openNewest opens a table until the test ends. It returns nil for a table that is listed as unreadable.
+func openNewest(t *testing.T, dir string) (*deltalog.Snapshot, *schema.Table) {
+	t.Helper()
+	store, err := logstore.OpenLocal(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { store.Close() })
+	var table *schema.Table
+	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	if err == nil {
+		t.Cleanup(func() { s.Close() })
+		table, err = s.Table()
+	}
+	if corpus.Unreadable.Expected(t, dir, err) {
+		return nil, nil
+	}
+	return s, table
+}
+
+// damaged lists the checkpoints of the corpora that can't be read.
+var damaged = corpus.Failures{
+	"bugs/47-side-file-missing@3":                "b b.parquet",
+	"bugs/56-parquet-with-its-middle-cut-out@40": "corrupt",
+	"bugs/64-decompression-bomb@1":               "MaxPageBytes",
+}
+
+// readError returns the first error in reading a whole checkpoint.
+func readError(t *testing.T, store logstore.Store, names []string) error {
+	c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Allocator: arrowtest.Allocator(t)})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for _, lines := range []iter.Seq2[[]byte, error]{c.Actions(t.Context()), c.Adds(t.Context(), nil)} {
+		for _, err := range lines {
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkpoints calls f for every complete checkpoint below a directory of tables, except for the damaged ones.
 func checkpoints(t *testing.T, dir string, f func(t *testing.T, store logstore.Store, names []string)) {
 	type set struct {
 		root    string
@@ -50,20 +96,23 @@ func checkpoints(t *testing.T, dir string, f func(t *testing.T, store logstore.S
 				t.Fatal(err)
 			}
 			defer store.Close()
+			err = readError(t, store, names)
+			if damaged.Expected(t, fmt.Sprintf("%s@%d", s.root, s.version), err) {
+				checkError(t, err)
+				return
+			}
 			f(t, store, names)
 		})
 	}
 }
 
-// collect copies the lines of an iterator. An error ends the test. It fails the test unless damage explains an error of
-// this kind.
+// collect copies the lines of an iterator. An error fails the test.
 func collect(t *testing.T, lines func(func([]byte, error) bool)) [][]byte {
 	t.Helper()
 	var all [][]byte
 	for line, err := range lines {
 		if err != nil {
-			checkError(t, err)
-			t.Skip(err)
+			t.Fatal(err)
 		}
 		all = append(all, bytes.Clone(line))
 	}
@@ -81,7 +130,7 @@ func layoutOf(t *testing.T, c *checkpoint.Checkpoint) *colstats.Layout {
 		if m, ok := a.(*action.Metadata); ok && m.SchemaString != "" {
 			table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 			if err != nil {
-				t.Skip(err)
+				t.Fatal(err)
 			}
 			return layoutOfTable(table)
 		}
@@ -143,8 +192,7 @@ func TestBatchesSayWhatTheActionsSay(t *testing.T) {
 				mem := arrowtest.Allocator(t)
 				c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Allocator: mem})
 				if err != nil {
-					checkError(t, err)
-					t.Skip(err)
+					t.Fatal(err)
 				}
 				defer c.Close()
 				layout := layoutOf(t, c)

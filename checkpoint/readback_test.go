@@ -12,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -51,7 +50,11 @@ func TestReadback(t *testing.T) {
 	}
 	var lines bytes.Buffer
 	written := 0
-	for _, dir := range []string{"../testdata/tables", corpus.Dir(t, "golden")} {
+	dirs := []string{"../testdata/tables"}
+	for _, dir := range corpus.Each(t, "skipping", "golden") {
+		dirs = append(dirs, dir)
+	}
+	for _, dir := range dirs {
 		for i, root := range tables(t, dir) {
 			if testing.Short() && i%20 != 0 {
 				continue
@@ -94,22 +97,16 @@ func TestReadback(t *testing.T) {
 }
 
 // rewrite writes the newest version of a table as a checkpoint without commits, in a folder of its own. It returns nil
-// for tables that this package refuses to read, and for V2 checkpoints of tables that may not have any.
+// for tables that are listed as unreadable, and for V2 checkpoints of tables that may not have any.
 func rewrite(t *testing.T, root string, o checkpoint.WriteOptions) *readback {
 	t.Helper()
-	from, err := logstore.OpenLocal(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer from.Close()
-	s, err := deltalog.Open(from, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
-	if err != nil {
+	s, _ := openNewest(t, root)
+	if s == nil || o.V2 && !slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint") {
 		return nil
 	}
-	defer s.Close()
 	state, err := s.State(t.Context())
-	if err != nil || o.V2 && !slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint") {
-		return nil
+	if err != nil {
+		t.Fatalf("%s: %v", root, err)
 	}
 	if slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint") {
 		o.Parts = 0

@@ -116,8 +116,7 @@ func TestRoundTrip(t *testing.T) {
 			t.Error("structs should hold nearly all facts")
 		}
 	}()
-	for _, name := range []string{"golden", "skipping"} {
-		dir := corpus.Dir(t, name)
+	for name, dir := range corpus.Each(t, "golden", "skipping") {
 		for i, root := range tables(t, dir) {
 			rel, _ := filepath.Rel(dir, root)
 			forms := []checkpoint.StatsForm{checkpoint.StatsAsBoth, checkpoint.StatsAsStruct}
@@ -127,22 +126,11 @@ func TestRoundTrip(t *testing.T) {
 				continue
 			}
 			t.Run(name+"/"+rel, func(t *testing.T) {
-				store, err := logstore.OpenLocal(root)
-				if err != nil {
-					t.Fatal(err)
+				before, table := openNewest(t, root)
+				if before == nil {
+					return
 				}
-				defer store.Close()
-				before, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(),
-					deltalog.SnapshotOptions{})
-				if err != nil {
-					t.Skip(err)
-				}
-				defer before.Close()
 				want := contentOf(t, before)
-				table, err := before.Table()
-				if err != nil {
-					t.Skip(err)
-				}
 				layout := layoutOfTable(table)
 				gathered := table.StatisticsColumns()
 				layout.Demands = slices.DeleteFunc(layout.Demands, func(d colstats.Demand) bool {

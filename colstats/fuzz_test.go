@@ -104,12 +104,12 @@ func FuzzLine(f *testing.F) {
 // This test compares every line of the corpora with the reference.
 func TestCorpusLines(t *testing.T) {
 	layout := fuzzLayout(t)
-	for _, name := range []string{"skipping", "bugs"} {
-		logs, err := filepath.Glob(filepath.Join(corpus.Dir(t, name), "*", "*", "*", "*.json"))
+	for name, dir := range corpus.Each(t, "skipping", "bugs") {
+		logs, err := filepath.Glob(filepath.Join(dir, "*", "*", "*", "*.json"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		more, err := filepath.Glob(filepath.Join(corpus.Dir(t, name), "*", "_delta_log", "*.json"))
+		more, err := filepath.Glob(filepath.Join(dir, "*", "_delta_log", "*.json"))
 		if err != nil {
 			t.Fatal(err)
 		}

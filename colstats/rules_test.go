@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -403,11 +404,11 @@ func TestNaN(t *testing.T) {
 func TestPartitionValues(t *testing.T) {
 	newYork, err := time.LoadLocation("America/New_York")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	amsterdam, err := time.LoadLocation("Europe/Amsterdam")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	text := func(s string) *string { return &s }
 	tests := []struct {

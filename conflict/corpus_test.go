@@ -240,9 +240,23 @@ func TestEngineOnConflictCorpus(t *testing.T) {
 				if diff := cmp.Diff(answerOf(want), answerOf(got)); diff != "" {
 					t.Errorf("%+v (-Checker +Engine):\n%s", way, diff)
 				}
+				if diff := cmp.Diff(answerOf(got), answerOf(stepwise(t, way.engine, txn, winners))); diff != "" {
+					t.Errorf("%+v (-Check +Resume):\n%s", way, diff)
+				}
 			}
 		})
 	}
+}
+
+// stepwise checks a transaction that loses to one winner after the other.
+func stepwise(t *testing.T, e conflict.Engine, txn *conflict.Transaction, winners []*conflict.Winner) conflict.Result {
+	r, _ := e.Check(t.Context(), txn) // the result has the error, too
+	for _, w := range winners {
+		if r.Outcome == conflict.Clear {
+			r, _ = r.Resume(t.Context(), w)
+		}
+	}
+	return r
 }
 
 // sameAsCommitter compares an Engine with a Committer. Unlike Delta and a Checker, both count the application ids that

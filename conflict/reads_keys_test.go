@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -271,7 +272,7 @@ func TestReadKeysOfAnotherType(t *testing.T) {
 	mem := arrowtest.Allocator(t)
 	newYork, err := time.LoadLocation("America/New_York")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	sources := map[string]arrow.Array{}
 	for name, text := range keyTexts {

@@ -16,8 +16,6 @@ import (
 
 // refusedFolders are the tables of other writers with commits that the rules reject, and why that is right.
 var refusedFolders = map[string]string{
-	"golden/delta-golden/collations-preview-table":          "collations-preview is not known",
-	"golden/delta-golden/collations-table":                  "collations is not known",
 	"golden/delta-golden/deltalog-getChanges":               "made by hand: change data under writer version 2",
 	"golden/delta-golden/deltalog-invalid-protocol-version": "made by hand: reader version 99",
 	"golden/delta-rs/simple_table_features":                 "made by hand: reader version 5",
@@ -46,8 +44,7 @@ func TestCommitsOfOtherWritersKeepTheRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	var commits, adds, refused int
-	for _, part := range []string{"golden", "conflicts", "skipping", "writers", "branches"} {
-		root := corpus.Dir(t, part)
+	for _, root := range corpus.Each(t, "golden", "conflicts", "skipping", "writers", "branches") {
 		err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 			if err != nil || !d.IsDir() || d.Name() != "_delta_log" {
 				return err

@@ -37,8 +37,8 @@ var otherStatistics = map[string]string{
 // are added to the corpora, and some writers have faults, so it allows one difference in a hundred files.
 func TestStatisticsOfManyTables(t *testing.T) {
 	compared, different, tables := 0, 0, 0
-	for _, part := range []string{"golden", "conflicts", "skipping", "writers", "bugs"} {
-		err := filepath.WalkDir(corpus.Dir(t, part), func(name string, d fs.DirEntry, err error) error {
+	for _, dir := range corpus.Each(t, "golden", "conflicts", "skipping", "writers", "bugs") {
+		err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 			if err != nil || !d.IsDir() || d.Name() != "_delta_log" {
 				return err
 			}
@@ -50,7 +50,7 @@ func TestStatisticsOfManyTables(t *testing.T) {
 			if tables++; !allcases.Wanted() && tables%10 != 0 {
 				return fs.SkipDir
 			}
-			t.Run(filepath.ToSlash(filepath.Dir(name)), func(t *testing.T) {
+			t.Run(corpus.Name(filepath.Dir(name)), func(t *testing.T) {
 				for _, f := range writtenFiles(t, filepath.Dir(name)) {
 					same, ok := compareStatistics(t, f)
 					if ok {

@@ -36,8 +36,8 @@ func TestFilesOfSparkAreRead(t *testing.T) {
 	for _, dir := range folders(t, filepath.Join("testdata", "spark-4.1")) {
 		c.table(t, dir)
 	}
-	if c.columns < 300 || c.refused > 0 {
-		t.Errorf("only %d columns were compared, and %d files refused", c.columns, c.refused)
+	if c.columns < 300 {
+		t.Errorf("only %d columns were compared", c.columns)
 	}
 }
 
@@ -45,8 +45,8 @@ func TestFilesOfSparkAreRead(t *testing.T) {
 func TestFilesOfTheCorporaAreRead(t *testing.T) {
 	var c comparison
 	tables := 0
-	for _, dir := range []string{"golden", "writers", "skipping", "conflicts"} {
-		err := filepath.WalkDir(corpus.Dir(t, dir), func(name string, d fs.DirEntry, err error) error {
+	for _, dir := range corpus.Each(t, "golden", "writers", "skipping", "conflicts") {
+		err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 			if err != nil || !d.IsDir() || d.Name() != "_delta_log" {
 				return err
 			}
@@ -59,47 +59,53 @@ func TestFilesOfTheCorporaAreRead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Logf("%d files were read, %d refused, and %d columns compared", c.read, c.refused, c.columns)
+	t.Logf("%d files were read, and %d columns compared", c.read, c.columns)
 }
 
-type comparison struct{ read, refused, columns int }
+// unreadableFiles lists the tables with a data file that must be rejected.
+var unreadableFiles = corpus.Failures{
+	"writers/delta-rs-1.6.3-notnull": "NOT NULL",
+}
+
+type comparison struct{ read, columns int }
 
 // table compares all files of the newest version of a table.
 func (c *comparison) table(t *testing.T, dir string) {
-	t.Run(filepath.ToSlash(dir), func(t *testing.T) {
+	t.Run(corpus.Name(dir), func(t *testing.T) {
 		store, err := logstore.OpenLocal(asWritten(t, dir))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer store.Close()
+		var table *Table
 		s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
-		if err != nil {
-			t.Skip(err)
+		if err == nil {
+			defer s.Close()
+			table, err = NewStored(s.Protocol, s.Metadata)
 		}
-		defer s.Close()
-		table, err := NewStored(s.Protocol, s.Metadata)
-		if err != nil {
-			t.Skip(err)
+		if corpus.Unreadable.Expected(t, dir, err) {
+			return
 		}
+		var failures []error
 		for add, err := range s.Adds(t.Context()) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.file(t, table, store, add)
+			failures = append(failures, c.file(t, table, store, add))
 		}
+		unreadableFiles.Expected(t, dir, errors.Join(failures...))
 	})
 }
 
-func (c *comparison) file(t *testing.T, table *Table, store logstore.Store, add *action.Add) {
+// file returns the error of reading a file. Many tables of other projects come without their data files.
+func (c *comparison) file(t *testing.T, table *Table, store logstore.Store, add *action.Add) error {
 	got, positions, err := readAll(t, table, rows.Source{Table: store}, add,
 		ReadOptions{Allocator: arrowtest.Allocator(t), Zone: time.UTC})
 	if errors.Is(err, logstore.ErrNotFound) || errors.Is(err, action.ErrOutside) {
-		return
+		return nil
 	}
 	if err != nil {
-		c.refused++
-		t.Log(err)
-		return
+		return err
 	}
 	c.read++
 	name, err := action.FileName(add.Path)
@@ -118,12 +124,12 @@ func (c *comparison) file(t *testing.T, table *Table, store logstore.Store, add 
 	reader, err := pqarrow.NewFileReader(parquet, pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
 	if err != nil {
 		t.Log(err)
-		return
+		return nil
 	}
 	all, err := reader.ReadTable(t.Context())
 	if err != nil {
 		t.Log(err)
-		return
+		return nil
 	}
 	for i, f := range table.arrow.Fields() {
 		physical := table.schema.Fields[slices.IndexFunc(table.schema.Fields,
@@ -152,6 +158,7 @@ func (c *comparison) file(t *testing.T, table *Table, store logstore.Store, add 
 		}
 		c.columns++
 	}
+	return nil
 }
 
 // sameShape reports whether the type of a column has not changed since the file was written.

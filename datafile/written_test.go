@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -29,8 +30,38 @@ type writtenFile struct {
 	add   *action.Add
 }
 
-// writtenFiles returns the files that the commits of a table added.
-func writtenFiles(t *testing.T, dir string) (files []writtenFile) {
+// invalidCommits lists the tables with a commit that can't be parsed, or whose metadata is rejected.
+var invalidCommits = corpus.Failures{
+	"golden/dat/iceberg_compat_v1":                         "Iceberg",
+	"golden/delta-golden/canonicalized-paths-normal-a":     "not JSON",
+	"golden/delta-golden/canonicalized-paths-normal-b":     "not JSON",
+	"golden/delta-golden/canonicalized-paths-special-a":    "not JSON",
+	"golden/delta-golden/canonicalized-paths-special-b":    "not JSON",
+	"golden/delta-golden/corrupted-last-checkpoint":        "not JSON",
+	"golden/delta-golden/deltalog-commit-info":             "not JSON",
+	"golden/delta-golden/table-with-icebegCompatV2Enabled": "Iceberg",
+	"golden/delta-golden/update-deleted-directory":         "not JSON",
+	"golden/delta-golden/versions-not-contiguous":          "not JSON",
+	"golden/delta-rs/checkpoint-v2-table":                  "identity column",
+	"golden/delta-rs/delta-live-table":                     "not JSON",
+	"golden/delta-rs/issue-2152":                           "identity column",
+	"golden/duckdb-delta/inlined__null_constraints_lists":  "unexpected end",
+	"golden/kernel-rs/table-with-geo":                      "no column",
+
+	"golden/delta-golden/deltalog-state-reconstruction-from-checkpoint-missing-metadata": "not JSON",
+	"golden/delta-golden/deltalog-state-reconstruction-from-checkpoint-missing-protocol": "not JSON",
+	"golden/delta-golden/deltalog-state-reconstruction-without-protocol":                 "protocol and metadata",
+}
+
+// writtenFiles returns the files that the commits of a table added, or none if it is listed as invalid.
+func writtenFiles(t *testing.T, dir string) []writtenFile {
+	t.Helper()
+	files, err := replayFiles(t, dir)
+	invalidCommits.Expected(t, dir, err)
+	return files
+}
+
+func replayFiles(t *testing.T, dir string) (files []writtenFile, _ error) {
 	t.Helper()
 	store, err := logstore.OpenLocal(asWritten(t, dir))
 	if err != nil {
@@ -51,7 +82,7 @@ func writtenFiles(t *testing.T, dir string) (files []writtenFile) {
 		var adds []*action.Add
 		for a, err := range action.All(strings.NewReader(string(data)), 0) {
 			if err != nil {
-				t.Skipf("%s: %v", dir, err)
+				return nil, err
 			}
 			switch a := a.(type) {
 			case *action.Protocol:
@@ -64,14 +95,14 @@ func writtenFiles(t *testing.T, dir string) (files []writtenFile) {
 		}
 		if metadata != nil {
 			if table, err = NewTable(protocol, metadata); err != nil {
-				t.Skipf("%s: %v", dir, err)
+				return nil, err
 			}
 		}
 		for _, a := range adds {
 			files = append(files, writtenFile{store, table, a})
 		}
 	}
-	return files
+	return files, nil
 }
 
 // TestStatisticsAreThoseOfSpark reads the data files of tables that Spark wrote, and compares the statistics with those

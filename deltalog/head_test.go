@@ -268,8 +268,7 @@ var inventedChecksums = []string{"crc-full@0", "cdc_ict_table@1"}
 
 // TestHeadsOfTheCorpora opens each version that has a checksum file of another program.
 func TestHeadsOfTheCorpora(t *testing.T) {
-	for _, name := range []string{"golden", "conflicts"} {
-		dir := corpus.Dir(t, name)
+	for name, dir := range corpus.Each(t, "golden", "conflicts") {
 		sums, err := filepath.Glob(filepath.Join(dir, "*", "*", deltalog.Dir, "*.crc"))
 		if err != nil {
 			t.Fatal(err)

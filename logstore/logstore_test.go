@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -56,15 +57,15 @@ func TestLocalFollowsLinksInsideTheTableOnly(t *testing.T) {
 	for _, err := range []error{
 		os.WriteFile(outside, []byte("secret"), 0o666),
 		os.WriteFile(filepath.Join(dir, "data"), []byte("data"), 0o666),
-		os.Symlink("data", filepath.Join(dir, "inside")),
-		os.Symlink(outside, filepath.Join(dir, "absolute")),
-		os.Symlink(filepath.Dir(outside), filepath.Join(dir, "folder")),
-		os.Symlink("../"+filepath.Base(filepath.Dir(outside))+"/secret", filepath.Join(dir, "relative")),
 	} {
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 	}
+	symlink.Create(t, "data", filepath.Join(dir, "inside"))
+	symlink.Create(t, outside, filepath.Join(dir, "absolute"))
+	symlink.Create(t, filepath.Dir(outside), filepath.Join(dir, "folder"))
+	symlink.Create(t, "../"+filepath.Base(filepath.Dir(outside))+"/secret", filepath.Join(dir, "relative"))
 	s, err := logstore.OpenLocal(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -96,14 +97,14 @@ func TestLocalFollowsLinksToFoldersThatAreAllowed(t *testing.T) {
 	for _, err := range []error{
 		os.WriteFile(filepath.Join(outside, "data"), []byte("data"), 0o666),
 		os.WriteFile(filepath.Join(secret, "secret"), []byte("secret"), 0o666),
-		os.Symlink(filepath.Join(outside, "data"), filepath.Join(dir, "file")),
-		os.Symlink(outside, filepath.Join(dir, "folder")),
-		os.Symlink(filepath.Join(secret, "secret"), filepath.Join(outside, "further")),
 	} {
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 	}
+	symlink.Create(t, filepath.Join(outside, "data"), filepath.Join(dir, "file"))
+	symlink.Create(t, outside, filepath.Join(dir, "folder"))
+	symlink.Create(t, filepath.Join(secret, "secret"), filepath.Join(outside, "further"))
 	s, err := logstore.OpenLocal(dir, outside)
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 )
 
 // VACUUM deletes what a walk finds under a name that no file of the table resolves to. Some file systems put these
@@ -47,9 +49,7 @@ func TestAFolderWithTwoSpellings(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(root, want), 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink("listed", filepath.Join(root, "alias")); err != nil {
-		t.Skip("SKIPPED: no symbolic links here")
-	}
+	symlink.Create(t, "listed", filepath.Join(root, "alias"))
 	got, err := spellings{}.of(root, filepath.Join("alias", "sub"))
 	if got != want || err != nil {
 		t.Errorf("got %q, %v, want %q", got, err, want)

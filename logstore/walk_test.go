@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -19,9 +20,7 @@ func TestWalksDoNotFollowLinks(t *testing.T) {
 	for link, to := range map[string]string{
 		"folder": outside, "file": filepath.Join(outside, "theirs"), "again": "ours",
 	} {
-		if err := os.Symlink(to, filepath.Join(dir, link)); err != nil {
-			t.Skip("SKIPPED: no symbolic links here")
-		}
+		symlink.Create(t, to, filepath.Join(dir, link))
 	}
 	store, err := logstore.OpenLocal(dir, outside)
 	if err != nil {

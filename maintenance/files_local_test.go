@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -45,9 +46,7 @@ func TestFilesBehindLinksStay(t *testing.T) {
 		deltalog.Dir: "log", "relative": "archive", "absolute": filepath.Join(dir, "archive"), "file": "archive/d",
 		"archive/chained": "e", "lost": "nowhere",
 	} {
-		if err := os.Symlink(target, filepath.Join(dir, link)); err != nil {
-			t.Skipf("this system has no symbolic links: %v", err)
-		}
+		symlink.Create(t, target, filepath.Join(dir, link))
 	}
 	must(os.Symlink(filepath.Join(dir, "archive", "f"), filepath.Join(outside, "back")))
 	store, err := logstore.OpenLocal(dir)

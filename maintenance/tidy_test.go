@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -383,9 +384,7 @@ func TestTidyFollowsNoLink(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Symlink("real", filepath.Join(dir, "link")); err != nil {
-		t.Skip("no symbolic links:", err)
-	}
+	symlink.Create(t, "real", filepath.Join(dir, "link"))
 	table.log = deltalog.Open(local, deltalog.Options{})
 	done := table.tidy(maintenance.TidyOptions{})
 	if _, err := os.Stat(filepath.Join(dir, "real", "a")); err != nil || done.Files != 1 {

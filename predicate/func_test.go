@@ -163,8 +163,9 @@ func TestFunctionsMove(t *testing.T) {
 					}
 					fa, errA := Eval(bound, env, oneValue{a})
 					fb, errB := Eval(bound, env, oneValue{b})
-					if errA != nil || errB != nil || fa.Null || fb.Null {
-						t.Skip(errA, errB)
+					discardInvalid(t, errA, errB)
+					if fa.Null || fb.Null {
+						t.Skip("NULL has no order")
 					}
 					if way == NonIncreasing {
 						fa, fb = fb, fa

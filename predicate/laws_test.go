@@ -153,18 +153,14 @@ func TestThreeValuedLaws(t *testing.T) {
 				for i := range sides {
 					b := &binder{table: table, env: &env}
 					bound, err := b.bind(genPredicate(t, table, 2))
-					if err != nil {
-						t.Skip(err)
-					}
+					discardInvalid(t, err)
 					sides[i] = bound
 				}
 				left, right := law(sides[0], sides[1])
 				row := genRow(t, table)
 				a, errA := Eval(left, &env, row)
 				b, errB := Eval(right, &env, row)
-				if errA != nil || errB != nil {
-					t.Skip("an ANSI error")
-				}
+				discardInvalid(t, errA, errB)
 				if !sameValue(a, b) {
 					t.Fatalf("%s is %s, %s is %s", left, a.SQL(), right, b.SQL())
 				}
@@ -303,4 +299,17 @@ func TestLikeAgainstRegexp(t *testing.T) {
 			t.Fatalf("%q LIKE %q: %t, want %t", text, pattern, got, want)
 		}
 	})
+}
+
+// discardInvalid draws another case if SQL has no result for this one. Any other error fails the test, and so do too
+// many discarded cases.
+func discardInvalid(t *rapid.T, errs ...error) {
+	for _, err := range errs {
+		if errors.As(err, new(*BindError)) || errors.As(err, new(*EvalError)) || errors.As(err, new(*UnsupportedError)) {
+			t.Skip(err)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"pgregory.net/rapid"
 
@@ -47,7 +48,7 @@ func TestHiddenZone(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone, err := time.LoadLocation(rapid.SampledFrom(hiddenZones).Draw(t, "zone"))
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 		year := rapid.SampledFrom([]int{2021, 1985, 2011}).Draw(t, "year")
 		drawTime := func(name string) time.Time {
@@ -130,7 +131,7 @@ func TestHiddenWriterZone(t *testing.T) {
 		zone, err := time.LoadLocation(
 			rapid.SampledFrom(append(hiddenZones, "Europe/Amsterdam", "Asia/Manila")).Draw(t, "zone"))
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 		at := time.Unix(rapid.Int64Range(-4_000_000_000, 2_000_000_000).Draw(t, "instant"), 0)
 		other := at.Add(

@@ -121,7 +121,7 @@ def with_pyarrow(table):
 
 
 def with_duckdb(table):
-    db = duckdb.connect()
+    db = duckdb.connect(config={"autoinstall_known_extensions": False})
     db.execute("SET TimeZone = 'UTC'")
     rows = db.execute("SELECT add FROM read_parquet($1) WHERE add IS NOT NULL", [table["files"]]).fetchall()
     got = [dict(row[0]) for row in rows]

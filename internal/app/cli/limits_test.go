@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 )
 
 // hostile makes a table whose version 1 adds the files of given paths, with a vector of each if it has one.
@@ -60,9 +61,7 @@ func TestAlsoRead(t *testing.T) {
 	}
 	// The same table by a link that leads out.
 	linked := t.TempDir()
-	if err := os.Symlink(filepath.Join(table, "_delta_log"), filepath.Join(linked, "_delta_log")); err != nil {
-		t.Skip(err)
-	}
+	symlink.Create(t, filepath.Join(table, "_delta_log"), filepath.Join(linked, "_delta_log"))
 	_, stderr, code = deltaskip(t, "snapshot", linked)
 	if code != exitError || !strings.Contains(stderr, "symbolic link") || !strings.Contains(stderr, "--also-read") {
 		t.Errorf("a link: exit %d, %q", code, stderr)

@@ -258,12 +258,12 @@ func FuzzReadsOf(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		parameter, err := json.Marshal(text)
 		if err != nil {
-			t.Skip()
+			t.Fatal(err)
 		}
 		line := fmt.Sprintf(`{"commitInfo":{"operation":"DELETE","operationParameters":{"predicate":%s}}}`, parameter)
 		c, err := deltalog.ParseCommit(1, logstore.Entry{}, []byte(line))
 		if err != nil {
-			t.Skip()
+			t.Fatal(err)
 		}
 		reads, err := readsOf(c, table, predicate.Env{})
 		if err != nil {

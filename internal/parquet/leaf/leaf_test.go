@@ -246,8 +246,8 @@ func compareLevels(t *testing.T, f *File, group int, n *Node, run int, want []en
 
 func TestReadsCorporaAsArrowDoes(t *testing.T) {
 	files := 0
-	for _, name := range []string{"golden", "skipping"} {
-		err := filepath.WalkDir(corpus.Dir(t, name), func(path string, d fs.DirEntry, err error) error {
+	for name, dir := range corpus.Each(t, "golden", "skipping") {
+		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".parquet") || strings.HasPrefix(d.Name(), ".") {
 				return err
 			}
@@ -262,7 +262,7 @@ func TestReadsCorporaAsArrowDoes(t *testing.T) {
 				return nil // damaged intentionally
 			}
 			files++
-			t.Run(strings.TrimPrefix(path, corpus.Dir(t, name)), func(t *testing.T) { compareAll(t, data, 1000) })
+			t.Run(strings.TrimPrefix(path, dir), func(t *testing.T) { compareAll(t, data, 1000) })
 			return nil
 		})
 		if err != nil {

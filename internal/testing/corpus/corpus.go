@@ -1,10 +1,12 @@
-// Package corpus finds the shared corpora that some tests read when they are there.
+// Package corpus finds the corpora that tests read. "conflicts" and "skipping" are in testdata/spark. The others are
+// optional, and are looked for in ../shared/corpus next to the checkout.
 package corpus
 
 import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"iter"
 	"os"
 	"path/filepath"
 	"testing"
@@ -28,18 +30,47 @@ func findRoot() (string, error) {
 	return "", errors.New("corpus: the working directory is outside the checkout")
 }
 
-// Dir returns the folder of the named corpus, ../shared/corpus/name as seen from the module's root, and skips the test
-// with a message when it isn't there.
-func Dir(t testing.TB, name string) string {
+// locate returns the directory of a corpus. That of an optional one may not exist.
+func locate(t testing.TB, name string) string {
 	t.Helper()
 	if errRoot != nil {
 		t.Fatal(errRoot)
 	}
-	dir := filepath.Join(root, "..", "shared", "corpus", name)
-	if _, err := os.Stat(dir); err != nil {
-		t.Skipf("SKIPPED: the corpus %q is not beside this checkout (%v)", name, err)
+	unpacked, ok := archived[name]
+	if !ok {
+		return filepath.Join(root, "..", "shared", "corpus", name)
+	}
+	dir, err := unpacked()
+	if err != nil {
+		t.Fatal(err)
 	}
 	return dir
+}
+
+// Dir returns the directory of a corpus, which the test must not change. It skips the test if an optional corpus is
+// missing.
+func Dir(t testing.TB, name string) string {
+	t.Helper()
+	dir := locate(t, name)
+	if !exists(dir) {
+		t.Skipf("SKIPPED: the corpus %q is not beside this checkout", name)
+	}
+	return dir
+}
+
+// Each yields the names and directories of some corpora. A missing one becomes a skipped subtest, so the test goes on
+// with the others.
+func Each(t *testing.T, names ...string) iter.Seq2[string, string] {
+	return func(yield func(name, dir string) bool) {
+		for _, name := range names {
+			dir := locate(t, name)
+			if !exists(dir) {
+				t.Run(name, func(t *testing.T) { Dir(t, name) })
+			} else if !yield(name, dir) {
+				return
+			}
+		}
+	}
 }
 
 // Glob returns the files of the named corpus that match a pattern of [filepath.Glob], given element by element.
