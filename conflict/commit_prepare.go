@@ -71,7 +71,7 @@ func (c *Committer) describe(t *candidate) error {
 	if err := c.checkCatalog(t); err != nil {
 		return err
 	}
-	if err := c.checker.checkMetadataIsFree(t); err != nil {
+	if err := c.checker.checkAlterable(t); err != nil {
 		return err
 	}
 	if err := c.checkSharing(t); err != nil {

@@ -162,7 +162,8 @@ func checkSequence(read int64, winners []*Winner) error {
 		}
 		if w.Version() != want {
 			return fmt.Errorf("conflict: %w: winner %d is version %d, but must be version %d: "+
-				"pass the commits after version %d, in order and without a gap", errSequence, i, w.Version(), want, read)
+				"pass the commits after version %d, in order and without a gap",
+				errSequence, i, w.Version(), want, read)
 		}
 	}
 	return nil

@@ -24,11 +24,12 @@ func TestNoFailureHidesTheOwnCommit(t *testing.T) {
 	var txn *Transaction
 	var attempt Result
 	var own *Winner
+	later := mustParseWinner(t, 9, add("w"))
 	for name, call := range map[string]func() (Result, error){
 		"Resume, ended context": func() (Result, error) { return attempt.Resume(endedContext(), own) },
 		"Check, ended context":  func() (Result, error) { return Check(endedContext(), txn, own) },
 		"Resume, nil winner":    func() (Result, error) { return attempt.Resume(ctx, own, nil) },
-		"Check, gap":            func() (Result, error) { return Check(ctx, txn, own, mustParseWinner(t, 9, add("w"))) },
+		"Check, gap":            func() (Result, error) { return Check(ctx, txn, own, later) },
 		"second Resume": func() (Result, error) {
 			_, _ = attempt.Resume(ctx, own)
 			return attempt.Resume(ctx, own)

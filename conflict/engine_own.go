@@ -9,8 +9,8 @@ import (
 )
 
 // A callerCommit describes the commit that the caller of an [Engine] may have written. Every call passes its error
-// through [callerCommit.resolve], which implements the rule for errors of [Engine.Check]. It needs neither a context nor a
-// valid transaction, so no other failure can hide a commit that has landed.
+// through [callerCommit.resolve], which implements the rule for errors of [Engine.Check]. It needs neither a context
+// nor a valid transaction, so no other failure can hide a commit that has landed.
 type callerCommit struct {
 	id      string // txnId; empty if there is none
 	actions []action.Action

@@ -21,8 +21,8 @@ type progress struct {
 }
 
 // Resume continues a [Clear] check of an [Engine], after the write of r.Version has failed. The winners are the commits
-// from r.Version on, in order and without a gap; there may be none. The result is that of Engine.Check with all winners,
-// but the cost is only that of the new ones. Errors follow the rule of [Engine.Check].
+// from r.Version on, in order and without a gap; there may be none. The result is that of Engine.Check with all
+// winners, but the cost is only that of the new ones. Errors follow the rule of [Engine.Check].
 //
 // Resume checks the transaction as Check saw it, so the caller may reuse the Transaction and its lists. It fails if an
 // action, the protocol or the metadata was modified in place.

@@ -19,7 +19,7 @@ type feature struct {
 	// their own check, or are handled by rebasing.
 	bindsWriters bool
 	// bindsMetadata is set if the feature has rules for new metadata that this library doesn't implement. They affect
-	// neither conflicts nor rebasing, so they are up to the caller: see checkMetadataIsFree.
+	// neither conflicts nor rebasing, so they are up to the caller: see checkAlterable.
 	bindsMetadata bool
 }
 

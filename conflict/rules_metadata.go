@@ -148,9 +148,9 @@ func checkOwnMetadata(t *candidate) error {
 	return nil
 }
 
-// checkMetadataIsFree rejects new metadata, or a new protocol, under a feature whose rules for them this library doesn't
-// implement. A Committer also commits what the library itself has made, so the caller has to vouch for these rules.
-func (c *Checker) checkMetadataIsFree(t *candidate) error {
+// checkAlterable rejects new metadata, or a new protocol, under a feature whose rules for them this library
+// doesn't implement. A Committer also commits what the library itself has made, so the caller must name the feature.
+func (c *Checker) checkAlterable(t *candidate) error {
 	if !t.changesMetadata && first[*action.Protocol](t.actions) == nil {
 		return nil
 	}

@@ -305,7 +305,8 @@ func TestLikeAgainstRegexp(t *testing.T) {
 // many discarded cases.
 func discardInvalid(t *rapid.T, errs ...error) {
 	for _, err := range errs {
-		if errors.As(err, new(*BindError)) || errors.As(err, new(*EvalError)) || errors.As(err, new(*UnsupportedError)) {
+		if errors.As(err, new(*BindError)) || errors.As(err, new(*EvalError)) ||
+			errors.As(err, new(*UnsupportedError)) {
 			t.Skip(err)
 		}
 		if err != nil {

@@ -19,7 +19,8 @@ const (
 // commit writes a transaction as the next free version, unless it conflicts with a commit that got in first.
 //
 // A write that fails may have taken effect all the same. So the loop doesn't ask why it failed: it passes the engine
-// whatever the log has from that version on, and the engine recognizes the transaction's own commit by its id.
+// whatever the log has from that version on, and the engine recognizes the transaction's own commit by its id. After
+// the first write, an error is a conflict or matches ErrOutcomeUnknown. Only a conflict allows redoing the work.
 func (c *committer) commit(ctx context.Context, txn *conflict.Transaction) error {
 	result, err := c.engine.Check(ctx, txn)
 	for attempt := 0; result.Outcome == conflict.Clear; attempt++ {
@@ -37,7 +38,7 @@ func (c *committer) commit(ctx context.Context, txn *conflict.Transaction) error
 		result, err = result.Resume(ctx, winners...)
 	}
 	switch result.Outcome {
-	case conflict.AlreadyCommitted: // the answer to a write got lost
+	case conflict.AlreadyCommitted: // the response to a write was lost
 		return nil
 	case conflict.Conflicting:
 		return result.Conflict
