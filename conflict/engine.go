@@ -56,8 +56,8 @@ type Engine struct {
 // # Errors
 //
 // A write that fails may have taken effect, so a winner may be the transaction's own commit. The txnId in CommitInfo
-// identifies it, whatever else is wrong with the call. Redo the work only if the outcome is [Conflicting]. An error is
-// one of these:
+// identifies it, whatever else is wrong with the call, so always set one. Redo the work only if the outcome is
+// [Conflicting]. An error is one of these:
 //
 //   - [ErrAlreadyCommitted], with the outcome [AlreadyCommitted]: the transaction is in the log.
 //   - [ErrOutcomeUnknown]: it may be in the log, now or later. Don't redo the work, and don't delete its files. To find

@@ -63,16 +63,14 @@ func TestWinnerThatMayBeTheOwnCommitIsAnUnknownOutcome(t *testing.T) {
 	const vector = `"deletionVector":{"storageType":"u","pathOrInlineDv":"ab^-aqEH.-t@S}K{vb[*k^",` +
 		`"offset":1,"sizeInBytes":34,"cardinality":1}`
 	marks := []string{remove("f"), add("f", stats(5), vector)}
-	inserts := []string{`{"commitInfo":{"isBlindAppend":false}}`, add("n")}
 	for name, tt := range map[string]struct {
 		lines  []string
 		winner *Winner
 	}{
-		"without its commitInfo":  {[]string{ownID, add("n")}, mustParseWinner(t, 2, add("n"))},
-		"without its files":       {[]string{ownID, add("n")}, mustParseWinner(t, 2, ownID)},
-		"left out":                {[]string{ownID, add("n")}, mustParseWinner(t, 3, add("w"))},
-		"a delete without an id":  {marks, mustParseWinner(t, 2, marks...)},
-		"an insert without an id": {inserts, mustParseWinner(t, 2, inserts...)},
+		"without its commitInfo": {[]string{ownID, add("n")}, mustParseWinner(t, 2, add("n"))},
+		"without its files":      {[]string{ownID, add("n")}, mustParseWinner(t, 2, ownID)},
+		"left out":               {[]string{ownID, add("n")}, mustParseWinner(t, 3, add("w"))},
+		"a delete without an id": {marks, mustParseWinner(t, 2, marks...)},
 	} {
 		txn := race{
 			protocol: listing("deletionVectors", "deletionVectors"),

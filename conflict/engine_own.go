@@ -64,13 +64,22 @@ func (o callerCommit) find(checked error, winners []*Winner) (err error) {
 				return o.confirm(w)
 			}
 		}
-		// The commit of a blind append doesn't conflict with itself, so a clear check doesn't rule it out.
-		suspect := checked != nil || o.written && i == 0 || o.id != "" && w.Info == nil
-		if suspect && doubt == nil {
+		if doubt == nil && (o.written && i == 0 || o.suspects(w, checked)) {
 			doubt = o.resembles(w)
 		}
 	}
 	return doubt
+}
+
+// suspects reports whether a winner may be the commit, although no write of that version is known.
+func (o callerCommit) suspects(w *winner, checked error) bool {
+	switch {
+	case o.id != "" && w.Info == nil: // the caller may have left out the commitInfo, and the id with it
+		return true
+	case errors.Is(checked, ErrConflict): // two inserts of the same rows may well be two transactions
+		return len(w.Removes) > 0
+	}
+	return checked != nil
 }
 
 // confirm returns the error for a winner with the commit's id. If the winner lacks the commit's files, it is incomplete
@@ -100,8 +109,7 @@ func (o callerCommit) resembles(w *winner) error {
 	const doubt = "conflict: version %d adds this transaction's new %s %s, and may be its own commit: " +
 		"set txnId in CommitInfo, and pass whole commits"
 	if add := o.newFile(); add != nil {
-		// Rebasing widens the statistics of a compaction, but never those of a transaction without removes.
-		if theirs := w.addOf(add.Path); theirs != nil && (len(w.Removes) > 0 || theirs.Stats == add.Stats) {
+		if w.addOf(add.Path) != nil {
 			return fmt.Errorf(doubt, w.Version, "file", add.Path)
 		}
 		return nil
