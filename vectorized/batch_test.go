@@ -1,6 +1,7 @@
 package vectorized
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -135,18 +136,14 @@ func checkBatch(t *rapid.T, group []string) (searched int) {
 	var reads []*predicate.Predicate
 	for _, e := range exprs {
 		read, err := predicate.Bind(e, testTable, env)
-		if err != nil {
-			t.Skip(err)
-		}
+		discardInvalid(t, err)
 		reads = append(reads, read)
 	}
 	if rapid.IntRange(0, 3).Draw(t, "the check doesn't know the zone") == 3 {
 		env.Zone = nil
 	}
 	whole, err := predicate.Bind(batch.whole(t), testTable, env)
-	if err != nil {
-		t.Skip(err) // NULLs of a wrong type, for example
-	}
+	discardInvalid(t, err) // NULLs of a wrong type, for example
 
 	files := make([]testFile, 8)
 	for i := range files {
@@ -293,5 +290,15 @@ func TestSearchesOfTextsDoNotAllocate(t *testing.T) {
 	var err error
 	if n := testing.AllocsPerRun(1, func() { r, err = p.Eval(batch, &s) }); err != nil || n > 0 || r.May[0] != 0b10 {
 		t.Errorf("%v allocations, files %b, error %v", n, r.May, err)
+	}
+}
+
+// discardInvalid draws another case if Spark would reject the predicate, too. Any other error fails the test.
+func discardInvalid(t *rapid.T, err error) {
+	if errors.As(err, new(*predicate.BindError)) {
+		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
