@@ -122,7 +122,7 @@ func TestRoundTrip(t *testing.T) {
 			forms := []checkpoint.StatsForm{checkpoint.StatsAsBoth, checkpoint.StatsAsStruct}
 			if i%7 == 0 {
 				forms = append(forms, checkpoint.StatsAsJSON) // the same as Both without the struct
-			} else if testing.Short() {
+			} else if testing.Short() && name == "golden" { // the share of lost facts needs more than a few tables
 				continue
 			}
 			t.Run(name+"/"+rel, func(t *testing.T) {
