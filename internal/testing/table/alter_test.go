@@ -179,7 +179,7 @@ func TestAlterColumns(t *testing.T) {
 		`{\"column\":{\"metadata\":{},\"name\":\"s.c\",\"nullable\":true,\"type\":\"long\"}}]"}`)
 	s.ok(s.AddColumns(ctx, items(longField("price"))))
 	s.refuses("with the type bigint")(s.AddColumns(ctx, arrow.Field{Name: "v", Type: arrow.PrimitiveTypes.Int32}))
-	s.refuses("characters")(s.AddColumns(ctx, longField("a b")))
+	s.ok(s.AddColumns(ctx, longField("a b"))) // needs no column mapping
 	s.refuses("no type")(s.AddColumns(ctx, arrow.Field{Name: "w"}))
 	s.refuses("")(s.AddColumns(ctx, longField("w"), longField("W")))
 	s.add(`{"id":1,"part":"p","v":2,"s":{"a":3,"b":4,"c":5},"items":[{"n":6,"price":7}]}`)
@@ -187,6 +187,7 @@ func TestAlterColumns(t *testing.T) {
 	s.refuses(mapping)(s.DropColumns(ctx, "v"))
 
 	s.ok(s.SetProperties(ctx, properties{mapping: "name"}))
+	s.ok(s.DropColumns(ctx, "`a b`"))
 	s.ok(s.RenameColumn(ctx, "PART", "sales area"))
 	s.logged("RENAME COLUMN " + `{"newColumnPath":"sales area","oldColumnPath":"part"}`)
 	s.ok(s.RenameColumn(ctx, "s", "t.u"))
