@@ -4,20 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/sentinel"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Errors that callers can handle. Errors about access match [logstore.ErrDenied].
 var (
 	// ErrNotFound means that the catalog has no table of that name: it doesn't exist, or was dropped or renamed. It
-	// matches [logstore.ErrGone].
-	ErrNotFound = fmt.Errorf("the catalog has no such table: %w", logstore.ErrGone)
-	// ErrTaken means that a new table can't have its name, because another one has it.
-	ErrTaken = errors.New("table already exists")
+	// matches [logstore.ErrGone] and [fs.ErrNotExist].
+	ErrNotFound = fmt.Errorf("%w: %w", sentinel.New("the catalog has no such table", fs.ErrNotExist), logstore.ErrGone)
+	// ErrTaken means that a new table can't have its name, because another one has it. It matches [fs.ErrExist].
+	ErrTaken = sentinel.New("table already exists", fs.ErrExist)
 	// ErrReplaced means that the name now belongs to another table than the one that was opened. It matches
 	// [logstore.ErrGone].
 	ErrReplaced = fmt.Errorf("another table has taken the name in the catalog: %w", logstore.ErrGone)
@@ -48,14 +50,14 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Is reports whether the error is [ErrNotFound], [ErrTaken] or [logstore.ErrDenied].
+// Is reports whether the error is [ErrNotFound], [ErrTaken] or [logstore.ErrDenied], or one that these match.
 func (e *Error) Is(target error) bool {
 	switch target {
-	case ErrNotFound, logstore.ErrGone:
+	case ErrNotFound, logstore.ErrGone, fs.ErrNotExist:
 		return e.Status == http.StatusNotFound
-	case ErrTaken:
+	case ErrTaken, fs.ErrExist:
 		return e.is("AlreadyExists")
-	case logstore.ErrDenied:
+	case logstore.ErrDenied, fs.ErrPermission:
 		return e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
 	}
 	return false
