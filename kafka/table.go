@@ -82,7 +82,14 @@ func (s *Sink) createTable(ctx context.Context, columns *arrow.Schema) (*deltask
 func (s *Sink) openLetters(ctx context.Context) error {
 	d := deltaskip.Definition{Properties: s.config.defaultProperties()}
 	cacheBytes := min(s.config.CacheBytes/4+1, lettersCacheBytes) // each table of a fleet opens it
-	table, err := deltaskip.CreateFor[letter](ctx, s.config.DeadLetters, d, s.tableOptions(cacheBytes))
+	o := s.tableOptions(cacheBytes)
+	// The properties are only defaults, so CreateFor must not warn if an existing table has others. It still checks the
+	// columns, and reports a store that fails.
+	if existing, err := deltaskip.Open(ctx, s.config.DeadLetters, o); err == nil {
+		existing.Close()
+		d.Properties = nil
+	}
+	table, err := deltaskip.CreateFor[letter](ctx, s.config.DeadLetters, d, o)
 	if err != nil {
 		return fmt.Errorf("opening the table of dead letters: %w", err)
 	}

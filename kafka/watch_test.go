@@ -95,3 +95,19 @@ func TestPausedSinkIsNotReadyWhileItHasLag(t *testing.T) {
 	r.catchUp(s)
 	s.awaitReadiness(200)
 }
+
+func TestDeadLettersWithOtherPropertiesGetNoWarning(t *testing.T) {
+	r := newRig(t, 1)
+	r.Schema = columns("id bigint")
+	r.DeadLetters = r.letters
+	var log transcript
+	r.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	r.send(`{"id":0}`)
+	r.drain()
+	must(open(t, r.letters).SetProperties(t.Context(), map[string]string{"deltaskip.autoVacuum": "false"}))
+	r.send(`{"id":1}`)
+	r.drain()
+	if log.has("deltaskip.autoVacuum=true (") {
+		t.Error("the sink warns that the table lacks one of its defaults")
+	}
+}
