@@ -2,14 +2,11 @@ package conflict
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 )
 
 // checkTxn looks for an application id that the loser read and the winner updated. The version numbers don't matter,
@@ -111,60 +108,4 @@ func (t *candidate) batchCommitted(there *action.Txn, commit *deltalog.Commit) *
 		f.Winner, f.Found = InfoOf(commit), true
 	}
 	return f
-}
-
-// maxSearched is how many versions are searched for the commit of a batch. Usually it is one of the last: a source that
-// was interrupted sends its last batch again.
-const maxSearched = 256
-
-// commitOf returns the newest commit up to a version that wrote a batch, or nil if it isn't found. The answer to the
-// caller doesn't depend on it, so errors count as not found.
-func (c *Committer) commitOf(ctx context.Context, batch *action.Txn, version int64) *deltalog.Commit {
-	read := func(ctx context.Context, version int64) (*deltalog.Commit, error) {
-		if known := c.tail.commit(version); known != nil {
-			return known, nil
-		}
-		return c.log.Commit(ctx, version)
-	}
-	var versions []int64
-	for v := version; v >= 0 && v > version-maxSearched; v-- {
-		versions = append(versions, v)
-	}
-	for commit, err := range ordered.Map(ctx, maxSearched/4, ordered.Items(versions), read, nil) {
-		if err != nil {
-			return nil
-		}
-		if slices.ContainsFunc(commit.Txns, func(t *action.Txn) bool {
-			return t.AppID == batch.AppID && t.Version == batch.Version
-		}) {
-			return commit
-		}
-	}
-	return nil
-}
-
-// batchAt returns the last batch that an application had committed up to the version that a transaction read, or nil.
-func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*action.Txn, error) {
-	if t.Txns != nil {
-		return t.Txns[app], nil
-	}
-	if state := c.tail.at(t.tableID(), t.ReadVersion); state != nil {
-		if there, known := state.Txn(app); known {
-			return there, nil
-		}
-	}
-	s, err := c.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &t.ReadVersion})
-	if unavailable := (*deltalog.VersionError)(nil); errors.As(err, &unavailable) ||
-		errors.Is(err, deltalog.ErrCorrupt) {
-		// The log no longer has all of that version, so use the newest one. Its batches are in the table already,
-		// whichever commit wrote them.
-		s, err = c.log.Snapshot(ctx, deltalog.SnapshotOptions{})
-	}
-	if err != nil {
-		return nil, fmt.Errorf("conflict: not committed: looking up which batches version %d has: %w",
-			t.ReadVersion, err)
-	}
-	defer s.Close()
-	c.jumpTo(s.Head())
-	return s.Txns[app], nil
 }

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -24,68 +23,6 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
-
-// Options configure how transactions are checked. The zero Options is valid and decides as Delta does.
-type Options struct {
-	Mode Mode
-
-	// The next four options reason about rows instead of whole files. They are independent of each other and off by
-	// default, as in Delta.
-
-	// RemovedRows lifts the conflict over a file that the transaction read and a winner removed, or deleted rows of, if
-	// no row that disappeared makes a read predicate TRUE: the transaction would have read the same without those rows.
-	// It requires mode Exact and predicates that describe everything that was read. The conflict stays if there are no
-	// predicates, if the whole table was read, if a predicate contains something that is not evaluated, or if no
-	// predicate may match the file. It also stays for a file that the transaction itself removes, marks or adds again:
-	// both sides would carry over its rows.
-	RemovedRows bool
-	// RowLevel lets two transactions both commit if they marked different rows of one file by deletion vectors. The
-	// loser's vector becomes the union of both. This requires that both vectors only grew, and that no row marked by
-	// the winner makes a read predicate of the loser TRUE. The merged vectors are files that must be written before the
-	// commit, see Result.Files.
-	RowLevel bool
-	// Rearranged ignores a winner that only moved rows between files (OPTIMIZE, REORG, or a compaction recorded by
-	// RecordCompaction; all with dataChange false). It applies if the transaction only appends new files, or if it
-	// neither read nor removes any file that the winner removed.
-	Rearranged bool
-	// Compaction lets a compaction and a transaction that deletes or changes rows of its sources both commit, in either
-	// order. This requires that the compaction kept the order of the rows and recorded its sources (RecordCompaction).
-	// Rows that were deleted from a source are then deleted from the compacted file. For a compaction that
-	// changed the order, see [Sorting].
-	Compaction bool
-
-	// Table names the table in messages and in the cache.
-	Table string
-	// Features are the table features that the writer honours; nil means KnownFeatures. A winner that makes the table
-	// depend on any other feature is a conflict.
-	Features []string
-	// Cache keeps winners from one check to the next; nil means that the checker has its own cache of 64 MiB.
-	Cache    *WinnerCache
-	Observer Observer // nil means none
-	Workers  int      // batches evaluated, or files read, at once; 0 means GOMAXPROCS
-	// ReadAhead is the number of winners that are read at once; 0 means as many as MaxMemoryBytes allows, up to 256.
-	ReadAhead int
-	Memory    memory.Allocator // makes every Arrow buffer; nil means memory.DefaultAllocator
-	// MaxStatsBytes limits the size of one file's statistics; 0 means 1 MiB. Longer statistics count as missing.
-	MaxStatsBytes int
-	// PartitionZone is the session time zone of the table's writers. Partition values of timestamp columns are local
-	// times in that zone, unless they name a zone. nil means that the zone is unknown: such a value then stands for any
-	// instant within 18 hours of it in UTC. This also applies in mode Off, where Delta uses the reader's zone.
-	PartitionZone *time.Location
-
-	// Roots are folders outside the table that its actions may refer to. Files in them are read in mode Exact and for
-	// the four options about rows. Without Roots, a path that leads out of the table is never opened.
-	Roots []rows.Root
-	// DataFiles is the store through which the table's data files and deletion vectors are read, and merged vectors are
-	// written; nil means that of the log. Set it to a store that keeps such files in memory.
-	DataFiles logstore.Store `json:"-"`
-	// MaxMemoryBytes limits the approximate memory for the commits that one check holds at a time in addition to the
-	// cache, including decoded data; 0 means 4 GiB. If a single commit needs more, the error matches [action.ErrLimit].
-	MaxMemoryBytes int64
-	// Limits restrict the cost of reading data files and deletion vectors. A file that exceeds a limit counts as
-	// unreadable.
-	Limits rows.Limits
-}
 
 // Newest, given as the last version of a check, means all winners in the log.
 const Newest = math.MaxInt64
@@ -460,118 +397,6 @@ func (c *Checker) step(ctx context.Context, runs []*run, w *winner) {
 	group.Wait()
 }
 
-// checks returns a checker with the options that a transaction asks for.
-func (c *Checker) checks(txn *Transaction) *Checker {
-	if !txn.ByRows {
-		return c
-	}
-	by := *c
-	by.o.Mode = Exact
-	by.o.RemovedRows = true
-	by.o.RowLevel = true
-	by.o.Rearranged = true
-	by.o.Compaction = true
-	return &by
-}
-
-// The checks and rebasing steps for each winner, in Delta's order. They run before and after the check of its files.
-var (
-	beforeFiles = []func(*candidate, *winner) error{
-		checkOperation, checkProtocol, checkMetadata, checkAddedFeatures, checkDomains, rebaseDomains, checkTxn,
-		rebaseBackfill, rebaseRowIDs, rebaseTypeWidening, matchAbsoluteReads,
-	}
-	afterFiles = []func(*candidate, *winner) error{rebaseTimestamp}
-)
-
-// against checks the loser against one winner and rebases it. It returns a [*Conflict], or any other error if the
-// outcome is undetermined.
-func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err error) {
-	if w.Version < t.next {
-		return nil // only other transactions have to be checked against it
-	}
-	c = c.checks(t.txn)
-	if t.skipsAppends {
-		t.next = w.Version
-	}
-	if w.Version > t.next {
-		return fmt.Errorf("conflict: version %d is missing from the log: the next winner is version %d",
-			t.next, w.Version)
-	}
-	byRows := &rowCheck{c: c, t: t, w: w}
-	if c.o.Observer != nil {
-		before := t.counts
-		defer func() {
-			c.observe(ctx, Judged{
-				TxnID: t.info.TxnID(), Winner: InfoOf(w.Commit), Adds: w.NumAdds(), Removes: len(w.Removes),
-				Counted: t.countsAdds(w), Settled: byRows.count(), Counts: t.counts.since(before), Err: err,
-			})
-		}()
-	}
-	defer recoverTo(&err)
-	if id, own := heldBy(w.Commit, t.ids); own {
-		return &landedError{w.Commit, id}
-	}
-	t.counts.Winners++
-	t.counts.BytesDecoded += w.Entry.Size
-	for _, check := range beforeFiles {
-		if err := check(t, w); err != nil {
-			return err
-		}
-	}
-	if err := c.inferReadFiles(ctx, t, w); err != nil {
-		return err
-	}
-	if err := byRows.settle(ctx); err != nil {
-		return err
-	}
-	skipped, err := c.checkAddedFiles(ctx, t, w, byRows)
-	if err != nil {
-		return byRows.annotate(err)
-	}
-	if err := c.checkRemovedFiles(ctx, t, w, byRows); err != nil {
-		return err
-	}
-	byRows.rebase()
-	for _, check := range afterFiles {
-		if err := check(t, w); err != nil {
-			return err
-		}
-	}
-	t.next, t.since = w.Version+1, w.Timestamp()
-	if skipped.FilesSkipped > 0 && c.o.Observer != nil {
-		skipped.TxnID = t.info.TxnID()
-		c.observe(ctx, skipped)
-	}
-	return nil
-}
-
-// result returns the result of a finished check. err is the error that ended the check, or nil.
-func (t *candidate) result(err error) Result {
-	if err == nil {
-		err = t.pack()
-	}
-	if err == nil {
-		err = t.checkInvariants()
-	}
-	if err != nil {
-		r := resultOf(err)
-		r.Counts = t.counts
-		return r
-	}
-	return Result{Outcome: Clear, Version: t.next, Actions: t.commit(), Files: t.packed, Counts: t.counts}
-}
-
-// resultOf returns the result of a check that ended with a conflict or another error.
-func resultOf(err error) Result {
-	if conflict, ok := errors.AsType[*Conflict](err); ok {
-		return Result{Outcome: Conflicting, Conflict: conflict}
-	}
-	if landed, ok := errors.AsType[*landedError](err); ok {
-		return Result{Outcome: AlreadyCommitted, Version: landed.commit.Version, Err: err}
-	}
-	return Result{Err: err}
-}
-
 func (c *Checker) observe(ctx context.Context, e Event) {
 	if c.o.Observer != nil {
 		c.o.Observer.Observe(ctx, e)
@@ -589,4 +414,119 @@ func (c *Checker) source() rows.Source {
 
 func (c *Checker) colstats() colstats.Options {
 	return colstats.Options{Allocator: c.o.Memory, MaxStatsBytes: c.o.MaxStatsBytes, Zone: c.o.PartitionZone}
+}
+
+// snapshotAt returns the snapshot of a version that a transaction read. The error matches [ErrCleanedUp] if the log no
+// longer has that version.
+func (c *Checker) snapshotAt(ctx context.Context, version int64) (*deltalog.Snapshot, error) {
+	if c.log == nil {
+		return nil, errNoLog
+	}
+	s, err := c.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version})
+	if unavailable := (*deltalog.VersionError)(nil); errors.As(err, &unavailable) && version < unavailable.Oldest {
+		err = fmt.Errorf("%w: %w", ErrCleanedUp, err)
+	}
+	return s, err
+}
+
+// maxListed limits how many listed commits a checker remembers: about 10 MB.
+const maxListed = 1 << 16
+
+// listed holds the commits that a checker has seen in the log, with consecutive versions.
+type listed struct {
+	mu      sync.Mutex
+	commits []deltalog.CommitFile // only appended to, never modified: callers hold parts of it
+}
+
+// since lists the commits after a version. If it has listed them before, it re-checks only the newest known commit.
+// Commits are immutable and written in order, so if that commit is unchanged, so are all earlier ones. If the table was
+// recreated or its log cleaned up, that commit differs.
+func (c *Checker) since(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
+	return c.list(ctx, version, c.log.Since)
+}
+
+// after is like since, but fails unless the log has that version or a later one. An empty listing alone doesn't prove
+// that there are no winners: the store may be empty, or have another table.
+func (c *Checker) after(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
+	return c.list(ctx, version, c.log.After)
+}
+
+// list is like since, but calls all if no commits are known.
+func (c *Checker) list(
+	ctx context.Context, version int64, all func(context.Context, int64) ([]deltalog.CommitFile, error),
+) (files []deltalog.CommitFile, err error) {
+	if newest, ok := c.listed.newest(version); ok {
+		now, err := c.log.Since(ctx, newest-1)
+		if files, ok := c.listed.extend(version, now); ok && err == nil {
+			return files, nil
+		}
+		c.listed.forget()
+	}
+	if files, err = all(ctx, version); err != nil {
+		return nil, fmt.Errorf("conflict: listing the winners: %w", err)
+	}
+	c.listed.remember(files)
+	return slices.Clip(files), nil
+}
+
+// unlisted returns a commit that exists according to the store but is missing from its listing, if the commit can be
+// opened. Network file systems list folders as they were some seconds ago.
+func (c *Checker) unlisted(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
+	f, err := c.log.Guarded().Open(ctx, deltalog.CommitName(version))
+	if errors.Is(err, logstore.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("conflict: version %d exists and is not in the listing: %w", version, err)
+	}
+	defer f.Close()
+	return []deltalog.CommitFile{{Version: version, Entry: f.Entry()}}, nil
+}
+
+// newest returns the newest known version, if all versions after the given one are known.
+func (l *listed) newest(after int64) (int64, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := len(l.commits)
+	if n == 0 || after+1 < l.commits[0].Version || after > l.commits[n-1].Version {
+		return 0, false
+	}
+	return l.commits[n-1].Version, true
+}
+
+// extend adds the commits in now, the first of which must be known, and returns all commits after a version. It fails
+// if the known commit has changed.
+func (l *listed) extend(after int64, now []deltalog.CommitFile) ([]deltalog.CommitFile, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(now) == 0 || len(l.commits) == 0 {
+		return nil, false
+	}
+	from, at := after+1-l.commits[0].Version, now[0].Version-l.commits[0].Version
+	if n := int64(len(l.commits)); from < 0 || at < 0 || at >= n || l.commits[at] != now[0] {
+		return nil, false // also if another goroutine has replaced the commits meanwhile
+	}
+	if known := int64(len(l.commits)) - at; known < int64(len(now)) {
+		l.commits = append(l.commits, now[known:]...)
+	}
+	files := slices.Clip(l.commits[from:])
+	if n := len(l.commits); n > maxListed {
+		l.commits = slices.Clone(l.commits[n-maxListed/2:])
+	}
+	return files, true
+}
+
+// remember keeps a listing, unless a longer one is known: transactions that are far behind gain most from a long one.
+func (l *listed) remember(files []deltalog.CommitFile) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(files) > len(l.commits) {
+		l.commits = slices.Clip(files[max(0, len(files)-maxListed):])
+	}
+}
+
+func (l *listed) forget() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.commits = nil
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 )
 
-// ErrCleanedUp matches the error of a transaction whose read version is so old that commits after it have been cleaned
-// up. Nothing was written. Read the table again and redo the work.
-var ErrCleanedUp = errors.New("the log no longer has all versions since the one that was read: read the table again")
-
 // errReused is the reason why it is unknown whether a commit written some time ago counts.
 var errReused = errors.New(
 	"the log was cleaned up around this version, and its files don't tell which commit the table has: " +

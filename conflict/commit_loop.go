@@ -3,10 +3,14 @@ package conflict
 import (
 	"context"
 	"errors"
+	"fmt"
+	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -316,4 +320,97 @@ func nextOf(members []*member) int64 {
 		next = min(next, m.candidate.next)
 	}
 	return next
+}
+
+// failAll answers every member with an error. Unless the unit is idle, the error says that the outcome is unknown.
+func (u *unit) failAll(err error) {
+	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	err = u.doubt.explain(err)
+	if u.state != idle {
+		unknown := u.unknownAt(u.tried)
+		unknown.Err = err
+		err = &unknown
+	} else if interrupted {
+		err = notCommitted(err)
+	}
+	for _, m := range slices.Clone(u.members) {
+		m.err = err
+		u.answer(context.Background(), m)
+	}
+}
+
+// unknownAt returns what Resolve needs to know about the unit's offer, or else about its write of a version.
+func (u *unit) unknownAt(version int64) OutcomeUnknownError {
+	if u.offer != nil {
+		return OutcomeUnknownError{Version: u.offer.from, TxnID: u.id, Offer: u.offer.String()}
+	}
+	return OutcomeUnknownError{Version: version, TxnID: u.id}
+}
+
+func notCommitted(err error) error { return fmt.Errorf("conflict: not committed: %w", err) }
+
+// succeed answers a member that was committed. It completes c with the unit's counts.
+func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
+	c.Attempts = u.attempts
+	c.Passed = u.pacer.passed(c.Version)
+	c.Slept = u.pacer.slept
+	c.Counts = m.candidate.counts
+	c.Shared = u.offer != nil
+	m.committed, m.err = c, nil
+	u.answer(ctx, m)
+}
+
+// answer removes a member from the unit once its answer is known, and notifies its caller.
+func (u *unit) answer(ctx context.Context, m *member) {
+	u.members = slices.DeleteFunc(slices.Clone(u.members), func(o *member) bool { return o == m })
+	u.c.checker.observe(ctx, Finished{
+		TxnID: m.candidate.info.TxnID(), Version: m.committed.Version, Err: m.err, Attempts: u.attempts,
+		Passed: m.committed.Passed, Duration: u.pacer.elapsed(), Slept: u.pacer.slept,
+	})
+	if m.ticket != nil {
+		m.ticket.deliver()
+	}
+}
+
+// refuseRuleBreakers answers the members that may not be committed in their current form, or at all. The other members
+// of the group go on.
+func (u *unit) refuseRuleBreakers() {
+	for _, m := range slices.Clone(u.members) {
+		if m.err = m.readVersionGone; m.err == nil {
+			m.err = u.c.checker.checkRules(m.candidate)
+		}
+		if m.err != nil {
+			u.answer(context.Background(), m)
+		}
+	}
+}
+
+// maxProbed limits how many stores are remembered.
+const maxProbed = 64
+
+// probed has the last stores that passed the probe. They are not tested again for each committer.
+var probed struct {
+	mu     sync.Mutex
+	stores []logstore.Store
+}
+
+// probeOnce tests whether a store refuses to create a name twice, unless the store has passed that test before.
+// It calls then as [logstore.ProbeThen] does.
+func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
+	bare := hedge.Bare(store) // each log has a guard of its own
+	comparable := reflect.ValueOf(bare).Comparable()
+	probed.mu.Lock()
+	passed := comparable && slices.Contains(probed.stores, bare)
+	probed.mu.Unlock()
+	if passed {
+		then()
+		return nil
+	}
+	err := logstore.ProbeThen(ctx, store, deltalog.Dir, then)
+	if err == nil && comparable {
+		probed.mu.Lock()
+		defer probed.mu.Unlock()
+		probed.stores = append(probed.stores[max(0, len(probed.stores)-maxProbed+1):], bare)
+	}
+	return err
 }

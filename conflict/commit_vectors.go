@@ -14,42 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 )
 
-// pack makes the candidate ready to be written. It serializes the vectors that rebasing made, unless they haven't
-// changed, and refers to them in the actions.
-func (t *candidate) pack() error {
-	if err := t.countRows(); err != nil {
-		return err
-	}
-	if !t.stale {
-		return nil
-	}
-	paths := slices.Sorted(maps.Keys(t.vectors))
-	vectors := make([]*deletionvector.Vector, len(paths))
-	for i, path := range paths {
-		vectors[i] = t.deleted(path)
-	}
-	files, descriptors, err :=
-		deletionvector.Pack(vectors, deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(t.metadata)})
-	if err != nil {
-		return fmt.Errorf("conflict: %w", err)
-	}
-	t.rewrite(func(a action.Action) action.Action {
-		a2, ok := a.(*action.Add)
-		if !ok {
-			return a
-		}
-		i, ok := slices.BinarySearch(paths, dataFileOf(a2.Path))
-		if !ok {
-			return a
-		}
-		b := *a2
-		b.DeletionVector = &descriptors[i]
-		return &b
-	})
-	t.packed, t.stale = files, false
-	return nil
-}
-
 // writeVectors writes the vectors that a commit is about to name, except for those that an earlier attempt wrote.
 func (u *unit) writeVectors(ctx context.Context, files []deletionvector.PackedFile) error {
 	for _, f := range files {

@@ -2,10 +2,14 @@ package conflict
 
 import (
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
 // compactionKey is the member of a compaction's commitInfo that records where its rows went.
@@ -108,4 +112,157 @@ func newOwnCompaction(t *Transaction) ([]*compactionGroup, error) {
 		}
 	}
 	return groupsOf(files), nil
+}
+
+// A Sorting tells where a compaction that changed the order of rows has put them. It does for [Transaction].Sortings
+// what [RecordCompaction] does for a compaction that keeps the order (see [Options].Compaction), but it is too large
+// for the log:
+//
+//   - The compaction takes over the marks of all winners.
+//   - Losers that only read its sources commit after it. The commit has "deltaskip.sorting":true in its commitInfo.
+//   - Losers that marked rows of its sources commit only if they use the same checker or committer.
+type Sorting struct {
+	// Sources are files that the transaction removes, with the deletion vectors of its removes.
+	Sources []CompactionSource
+	// Files are the paths of files that it adds, without deletion vectors. They have the live rows of the sources, and
+	// no others besides those of Deleted.
+	Files []string
+	// Deleted is nil, or parallel to Files. It has rows that have left the table since the files were written. They are
+	// committed as deletion vectors.
+	Deleted []*deletionvector.Vector
+	// Locate returns the positions of some live rows of a source in each of Files. It may be called by any goroutine,
+	// also after the commit. An error counts as a conflict.
+	Locate func(source string, rows *deletionvector.Vector) ([]*deletionvector.Vector, error)
+}
+
+// sortingKey is the member of commitInfo by which a transaction with sortings vouches that it only moved rows. Releases
+// that don't know it see a compaction without a record, and report a conflict.
+const sortingKey = "deltaskip.sorting"
+
+func hasSortings(info *action.CommitInfo) bool {
+	return info != nil && string(info.Get(sortingKey)) == "true"
+}
+
+// adoptSortings checks the transaction's sortings against its actions, and makes them groups of the compaction.
+func (t *candidate) adoptSortings() error {
+	seen := map[dataFile]bool{}
+	for _, g := range t.compacted {
+		for _, path := range g.paths() {
+			seen[dataFileOf(path)] = true
+		}
+	}
+	for _, s := range t.txn.Sortings {
+		g := &compactionGroup{CompactedFile: CompactedFile{Sources: s.Sources}, sorting: &s}
+		if err := t.checkSorting(&s); err != nil {
+			return err
+		}
+		for _, path := range g.paths() {
+			if seen[dataFileOf(path)] {
+				return &TransactionError{Path: path, Reason: "the compaction's sortings name it twice"}
+			}
+			seen[dataFileOf(path)] = true
+		}
+		for i, v := range s.Deleted {
+			if v.Cardinality() > 0 {
+				put(&t.vectors, dataFileOf(s.Files[i]), v)
+			}
+		}
+		t.compacted = append(t.compacted, g)
+	}
+	t.info.Set(sortingKey, []byte("true"))
+	t.stale = len(t.vectors) > 0
+	t.rewrite(func(a action.Action) action.Action {
+		add, ok := a.(*action.Add)
+		if !ok || t.vectors[dataFileOf(add.Path)] == nil {
+			return a
+		}
+		marked := *add
+		marked.Stats = colstats.Widen(add.Stats)
+		t.read.adds[dataFileOf(add.Path)] = &marked
+		return &marked
+	})
+	return nil
+}
+
+// checkSorting returns an error if a sorting contradicts the transaction's actions.
+func (t *candidate) checkSorting(s *Sorting) error {
+	if len(s.Sources) == 0 || len(s.Files) == 0 || s.Locate == nil ||
+		s.Deleted != nil && len(s.Deleted) != len(s.Files) {
+		return invalid("a sorting needs Sources, Files and Locate, and in Deleted no vector or one for each file")
+	}
+	var moved int64 // rows of the files, less those of the sources
+	for i, path := range s.Files {
+		add := t.read.adds[dataFileOf(path)]
+		if add == nil || add.DataChange || add.DeletionVector != nil || t.read.removes[dataFileOf(path)] != nil {
+			return &TransactionError{
+				Path: path, Reason: "a sorting names it as a new file without data change, which it is not",
+			}
+		}
+		rows, _ := colstats.Statistics(add.Stats).NumRecords()
+		moved += rows
+		if s.Deleted != nil && s.Deleted[i].Cardinality() > 0 {
+			moved -= s.Deleted[i].Cardinality()
+			if !t.marksRows() {
+				return &TransactionError{Path: path, Reason: "a sorting deletes rows of it: " + errNoVectors.Error()}
+			}
+		}
+	}
+	for _, source := range s.Sources {
+		remove := t.read.removes[dataFileOf(source.Path)]
+		if remove == nil || remove.DataChange || remove.Key().DV != source.DeletionVector.UniqueID() ||
+			t.read.adds[dataFileOf(source.Path)] != nil {
+			return &TransactionError{
+				Path: source.Path,
+				Reason: "a sorting names it, with its deletion vector, as a removed file without data change, " +
+					"which it is not",
+			}
+		}
+		moved -= source.NumRecords - deletedRows(source.DeletionVector)
+	}
+	if moved != 0 {
+		return &TransactionError{Path: s.Files[0], Reason: "a sorting's files and sources differ in their rows"}
+	}
+	return nil
+}
+
+// ownSortings remembers the groups of the last transactions with sortings, for those that lose to them. It is safe for
+// concurrent use. A nil one remembers nothing.
+type ownSortings struct {
+	mu     sync.Mutex
+	recent [][]*compactionGroup // the newest first
+}
+
+// keptSortings is the number of transactions that are remembered. Most losers began just before the last one.
+const keptSortings = 4
+
+func (o *ownSortings) remember(groups []*compactionGroup) {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.recent = slices.Insert(o.recent[:min(len(o.recent), keptSortings-1)], 0, groups)
+}
+
+// of returns the groups whose files a winner has added. Names of data files are unique, so the winner is their
+// transaction.
+func (o *ownSortings) of(w *winner) (groups []*compactionGroup) {
+	if o == nil {
+		return nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	lacks := func(path string) bool {
+		file := dataFileOf(path)
+		_, added := w.addedFiles().byFile[file]
+		return !added || w.removeOf(file) != nil
+	}
+	for _, some := range o.recent {
+		for _, g := range some {
+			if g.sorting != nil && !slices.ContainsFunc(g.sorting.Files, lacks) {
+				groups = append(groups, g)
+			}
+		}
+	}
+	return groups
 }

@@ -54,7 +54,7 @@ package conflict
 //
 // Start reading at [Engine.Check]. Like the committers, it begins with admit (admit.go), which has the guards against
 // mistakes of the caller. Each check of a winner has its own file (check_*.go), and so does each rebasing step
-// (rebase_*.go).
+// (rebase*.go).
 //
 // The checks run in the order of Delta's own checker, which is the reference: mode [Off] gives the same answers. Mode
 // [Stats] conflicts less often, where statistics prove that the transaction missed nothing. The type rowCheck
@@ -75,7 +75,7 @@ package conflict
 //	│                                  (send again)  or accepted       │
 //	└──────────────── buried in the log's cleaned-up past ─────────────┘
 //
-// In a table with shared versions, an idle transaction may also be offered to other processes (shared.go):
+// In a table with shared versions, an idle transaction may also be offered to other processes (commit_shared.go):
 //
 //	idle ── offer ──► offered ── a version has it ──► written
 //	  ▲                  │
@@ -107,13 +107,13 @@ package conflict
 //     (rules*.go) cover the protocol, delta.appendOnly, partition values, row ids, a log that readers can parse, and
 //     each batch (txn) only once.
 //  10. A version is written only if the log is known to have ended before it within the last minute, and to have the
-//     version right before it (tail_end.go). A commit that may nevertheless lie in the log's past is acknowledged only
+//     version right before it (commit_tail_end.go). A commit that may nevertheless lie in the log's past is acknowledged only
 //     after the log has been listed again (commit_buried.go).
-//  11. A committer uses the commits that it remembers (tail.go) instead of reading them again. If the store refuses the
+//  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. If the store refuses the
 //     next version, if the last look at the log was more than a minute ago, and always in a local folder, it first
 //     checks that the log still has the commit of the version that it goes on from.
 //  12. A shared version has the result of its members one after the other. An offer is accepted at most once, and never
 //     after a version has refused it. This holds whichever processes collect, and wherever they stop.
 //  13. An offer is input: one that is damaged, too large or of an unknown format is refused, and affects no other.
 //  14. Streams and readers of changes get every row from a shared version that they would have got from its members
-//     one by one (shared_kind.go).
+//     one by one (commit_shared_version.go).

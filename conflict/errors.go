@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -509,6 +510,10 @@ func (e *RetriesExhaustedError) Error() string {
 func (e *RetriesExhaustedError) Unwrap() error        { return e.Err }
 func (e *RetriesExhaustedError) Is(target error) bool { return target == ErrRetriesExhausted }
 
+// ErrCleanedUp matches the error of a transaction whose read version is so old that commits after it have been cleaned
+// up. Nothing was written. Read the table again and redo the work.
+var ErrCleanedUp = errors.New("the log no longer has all versions since the one that was read: read the table again")
+
 // ErrUnsupportedMode is returned for a mode that this version of the package does not support.
 var ErrUnsupportedMode = errors.New("conflict: mode is not supported yet")
 
@@ -535,4 +540,34 @@ func (t *candidate) partition(values map[string]*string) string {
 		parts[i] = p.logical + "=" + value
 	}
 	return "[" + strings.Join(parts, ", ") + "]"
+}
+
+// A PanicError is a panic that was caught: in a function of the caller, or by a bug in this library. Its text has the
+// stack. A panic while files are skipped makes skipping fail, and nothing else.
+type PanicError struct {
+	Value any
+	Stack string // of the goroutine that panicked
+}
+
+func (e *PanicError) Error() string {
+	if e.Stack == "" {
+		return fmt.Sprintf("conflict: panic: %v", e.Value)
+	}
+	return fmt.Sprintf("conflict: panic: %v\n\n%s", e.Value, e.Stack)
+}
+
+// Recovered returns a [*PanicError] for a result of recover, or nil if that is nil. Call it in the deferred function,
+// which still has the stack.
+func Recovered(v any) error {
+	if v == nil {
+		return nil
+	}
+	return &PanicError{Value: v, Stack: string(debug.Stack())}
+}
+
+// recoverTo turns a panic into the error that a function returns. Call it with defer.
+func recoverTo(err *error) {
+	if v := Recovered(recover()); v != nil {
+		*err = v
+	}
 }

@@ -1,10 +1,16 @@
 package conflict
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // This package compares paths in two ways, with a type for each. The log can spell one data file in several ways, such
@@ -60,4 +66,196 @@ func matchAbsoluteReads(t *candidate, w *winner) error {
 		}
 	}
 	return nil
+}
+
+// absentFiles says what to do about the remove of a file that the table doesn't have.
+type absentFiles uint8
+
+const (
+	allowAbsent absentFiles = iota
+	refuseAbsent
+)
+
+// respell returns a transaction whose actions on existing files spell their paths as the log does. A remove with
+// another spelling would leave its file in the table, beside the rows that the transaction wrote in its place. An add
+// with another spelling would add the file a second time. Paths that can be spelled in only one way cost nothing. For
+// others, respell lists the files of the read version. absent decides about the remove of a file that isn't among them.
+func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFiles) (*Transaction, error) {
+	var wanted map[dataFile]bool
+	for _, a := range t.Actions {
+		switch a := a.(type) {
+		case *action.Remove:
+			if a != nil && !hasOneSpelling(a.Path) {
+				put(&wanted, dataFileOf(a.Path), true)
+			}
+		case *action.Add:
+			// It may be an existing file, with other statistics or row ids.
+			if a != nil && !a.DataChange && !hasOneSpelling(a.Path) {
+				put(&wanted, dataFileOf(a.Path), true)
+			}
+		}
+	}
+	if len(wanted) == 0 || t.ReadVersion < 0 {
+		return t, nil
+	}
+	live, err := c.live(ctx, t.ReadVersion, wanted)
+	if errors.Is(err, errNoLog) {
+		return t, checkRemovedPaths(t.Actions)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("conflict: looking up how the log spells the files of version %d: %w",
+			t.ReadVersion, err)
+	}
+	respelled := *t
+	respelled.Actions = slices.Clone(t.Actions)
+	for i, a := range respelled.Actions {
+		switch a := a.(type) {
+		case *action.Remove:
+			b := *a
+			if b.Path, err = live.spell(a.Path); err == nil && absent == refuseAbsent && wanted[dataFileOf(a.Path)] &&
+				!live.has(b.Path) {
+				err = &TransactionError{Path: a.Path, Action: a.Name(), Reason: fmt.Sprintf(
+					"remove: version %d doesn't have this file: use the path as the log has it (Snapshot.Adds), not "+
+						"the file's name in the store", t.ReadVersion)}
+			}
+			respelled.Actions[i] = &b
+		case *action.Add:
+			b := *a
+			b.Path, err = live.spell(a.Path)
+			respelled.Actions[i] = &b
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return &respelled, nil
+}
+
+// checkRemovedPaths is what remains of respell without a log. A path that is no URI is likely the file's name in the
+// store, which is not how the log spells it. A colon before the first slash is no such sign: delta-rs writes that.
+func checkRemovedPaths(actions []action.Action) error {
+	for _, a := range actions {
+		r, ok := a.(*action.Remove)
+		if !ok || action.CheckURI("./"+r.Path) == nil {
+			continue
+		}
+		if err := checkURI(r, r.Path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// respellIfPossible is like respell, for callers that only ask a question about the log. The log may no longer have the
+// version that was read, or may not show it yet. In that case the paths stay as they are, and only the winners' changes
+// to them are checked.
+func (c *Checker) respellIfPossible(ctx context.Context, t *Transaction) (*Transaction, error) {
+	respelled, err := c.respell(ctx, t, allowAbsent)
+	var version *deltalog.VersionError
+	if errors.As(err, &version) || errors.Is(err, deltalog.ErrNoTable) || errors.As(err, new(*deltalog.GapError)) {
+		return t, nil
+	}
+	return respelled, err
+}
+
+// spellings are the paths of the table's files as spelled in the log, by data file.
+type spellings map[dataFile][]string
+
+// has reports whether replay treats a path as a file of the table.
+func (s spellings) has(path string) bool {
+	return slices.ContainsFunc(s[dataFileOf(path)], func(live string) bool { return sameLogFile(live, path) })
+}
+
+// spell returns the table's spelling of a path. A path that isn't in the table stays as it is.
+func (s spellings) spell(path string) (string, error) {
+	switch live := s[dataFileOf(path)]; {
+	case len(live) == 0 || s.has(path):
+		return path, nil
+	case len(live) > 1:
+		return "", &TransactionError{
+			Path: path, Reason: fmt.Sprintf(
+				"the table has this data file as %q, and it is not clear which of them is meant", live),
+		}
+	default:
+		return live[0], nil
+	}
+}
+
+// live returns the wanted data files that the table has at a version.
+func (c *Checker) live(ctx context.Context, version int64, wanted map[dataFile]bool) (spellings, error) {
+	s, err := c.snapshotAt(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close() // only read: nothing is lost when closing fails
+	return c.liveIn(ctx, s, wanted)
+}
+
+// liveIn returns the wanted data files of a snapshot.
+func (c *Checker) liveIn(ctx context.Context, s *deltalog.Snapshot, wanted map[dataFile]bool) (spellings, error) {
+	table, err := s.Table()
+	if err != nil {
+		return nil, err
+	}
+	found := spellings{}
+	for b, err := range s.Batches(ctx, &colstats.Layout{Table: table}, deltalog.BatchOptions{Stats: c.colstats()}) {
+		if err != nil {
+			return nil, err
+		}
+		for i := range b.Len() {
+			path, err := b.Path(i)
+			if err != nil {
+				return nil, err
+			}
+			// A file occurs once for each deletion vector.
+			if file := dataFileOf(path); wanted[file] && !found.has(path) {
+				found[file] = append(found[file], path)
+			}
+		}
+	}
+	return found, nil
+}
+
+// hasOneSpelling reports whether all writers spell a path in the same way. This is so if the path has only characters
+// that no writer escapes, and is not a local path, because local paths have many schemes.
+func hasOneSpelling(path string) bool {
+	if strings.HasPrefix(path, "/") || strings.HasPrefix(path, "file:") {
+		return false
+	}
+	if _, rest, ok := strings.Cut(path, "://"); ok {
+		path = rest
+	}
+	return !strings.ContainsFunc(path, mayBeEscaped)
+}
+
+func mayBeEscaped(r rune) bool {
+	switch {
+	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
+		return false
+	}
+	return r != '-' && r != '_' && r != '.' && r != '=' && r != '/'
+}
+
+// tookEffect reports whether a winner's removes took their files out of the table. Removes don't take effect if their
+// writer spells paths differently from the log. The rows that the winner moved are then in the table twice.
+func (c *Checker) tookEffect(ctx context.Context, t *candidate, w *winner) (bool, error) {
+	wanted := map[dataFile]bool{}
+	doubtful := w.removedFiles().respellable
+	for _, r := range doubtful {
+		file := dataFileOf(r.Path)
+		known := t.spells(file, r.Path) && (t.read.files[file] != nil || t.read.removes[file] != nil)
+		if !known {
+			wanted[file] = true
+		}
+	}
+	if len(wanted) == 0 {
+		return true, nil
+	}
+	live, err := c.live(ctx, w.Version-1, wanted)
+	if err != nil {
+		return false, ctx.Err()
+	}
+	return !slices.ContainsFunc(doubtful, func(r *action.Remove) bool {
+		return wanted[dataFileOf(r.Path)] && !live.has(r.Path)
+	}), nil
 }

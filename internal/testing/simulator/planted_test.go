@@ -29,11 +29,11 @@ var bugs = []bug{
 		file: "internal/engine/pacing/next.go", old: "case c.Suspected:", new: "case false:",
 	},
 	{
-		name: "files that a winner adds are not looked at", mode: "stats", file: "conflict/check_added.go",
+		name: "files that a winner adds are not looked at", mode: "stats", file: "conflict/check_files.go",
 		old: "	if !t.countsAdds(w) ||", new: "	if true || !t.countsAdds(w) ||",
 	},
 	{
-		name: "a file that a winner removes is not one that was read", mode: "stats", file: "conflict/check_removed.go",
+		name: "a file that a winner removes is not one that was read", mode: "stats", file: "conflict/check_files.go",
 		old: "		if read, ok := t.read.files[path]; ok {",
 		new: "		if read, ok := t.read.files[path]; ok && false {",
 	},
@@ -79,7 +79,7 @@ var bugs = []bug{
 	},
 	{
 		name: "rows clear a file that both sides write again (check 9 under RemovedRows)", mode: "removed rows",
-		file: "conflict/check_removed.go",
+		file: "conflict/check_files.go",
 		old:  "RemovedRows && t.read.adds[path] == nil && t.read.removes[path] == nil {", new: "RemovedRows {",
 	},
 	{
@@ -97,23 +97,24 @@ var bugs = []bug{
 		}`,
 	},
 	{
-		name: "shared: members are not checked against each other", file: "conflict/shared_version.go",
+		name: "shared: members are not checked against each other", file: "conflict/commit_shared_version.go",
 		old: "	if !t.blind {\n		v.winners", new: "	if false {\n		v.winners",
 	},
 	{
-		name: "shared: an offer is rebased over members of a version that may lose", file: "conflict/shared_version.go",
+		name: "shared: an offer is rebased over members of a version that may lose",
+		file: "conflict/commit_shared_version.go",
 		old: "t := p.candidate.clone()", new: "t := p.candidate",
 	},
 	{
-		name: "shared: a collector doesn't look for earlier decisions", file: "conflict/shared_check.go",
+		name: "shared: a collector doesn't look for earlier decisions", file: "conflict/commit_shared_check.go",
 		old: "_, ok := decides(c, p.offerName)", new: "ok := false",
 	},
 	{
-		name: "shared: a collector skips a winner", file: "conflict/shared_check.go",
+		name: "shared: a collector skips a winner", file: "conflict/commit_shared_check.go",
 		old: "err = p.checker.against(ctx, p.candidate, w)", new: "p.candidate.next = w.Version + 1",
 	},
 	{
-		name: "shared: an insert shares a version with a delete", file: "conflict/shared_version.go",
+		name: "shared: an insert shares a version with a delete", file: "conflict/commit_shared_version.go",
 		old: "case t.kind() != v.kind:", new: "case t.blind != v.kind.blind:",
 	},
 	{
@@ -121,7 +122,7 @@ var bugs = []bug{
 		old: "makeOffer: offered,", new: "makeOffer: idle, returned: idle,",
 	},
 	{
-		name: "shared: Resolve calls an offer lost without withdrawing it", file: "conflict/shared_writer.go",
+		name: "shared: Resolve calls an offer lost without withdrawing it", file: "conflict/commit_shared_writer.go",
 		old: "	txn, err := c.Begin(ctx)\n", new: "	if true {\n		return Lost, nil\n	}\n	txn, err := c.Begin(ctx)\n",
 	},
 }

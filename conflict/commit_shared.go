@@ -1,13 +1,18 @@
 package conflict
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/goccy/go-json"
+
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/interval"
 )
 
@@ -18,11 +23,12 @@ import (
 //	   ▲                                                     │      read version, and against the members before it
 //	   └────────── follows the log ◄──── one version ◄───────┘      which names its members, and the offers it refused
 //
-//	shared_offer.go     the file of an offer          shared_collect.go   the loop of a collector
-//	shared_writer.go    offering, and waiting         shared_check.go     an offer against the log
-//	shared_record.go    what commitInfo records       shared_version.go   offers against each other, and folding them
-//	shared_folder.go    listing, reading and deleting the files of offers
-//	shared_kind.go      which transactions may be in one version, for the sake of streams
+//	commit_shared_offer.go     the file of an offer
+//	commit_shared_writer.go    offering, and finding the decision
+//	commit_shared_timing.go    when to offer, and how to wait
+//	commit_shared_collect.go   the loop of a collector, which lists, reads and deletes offers
+//	commit_shared_check.go     an offer against the log
+//	commit_shared_version.go   offers against each other, and folding them into one version
 //
 // Safety doesn't depend on who collects, on how many do, or on any timeout. The writer of a version has read every
 // version in which an offer may have been decided, and put-if-absent lets only one writer have the version. So the
@@ -212,4 +218,95 @@ func (u *unit) reportStorm(ctx context.Context) {
 		obstacle := u.c.sharingObstacle(t.protocol, t.metadata)
 		u.c.checker.observe(ctx, StormSeen{Races: u.pacer.Races(), Obstacle: obstacle})
 	})
+}
+
+// Members of commitInfo that a collector writes, besides membersKey. The first version that names an offer
+// decides it. Other members are kept if all transactions agree, and the counts in operationMetrics are added up.
+const (
+	offersKey = "deltaskip.offers" // a [SharedVersion]
+	// collectingKey is true if the collector goes on, so that writers should offer instead of racing. It is a member of
+	// its own because writers look at it before every commit.
+	collectingKey = "deltaskip.collecting"
+)
+
+// A SharedVersion is what a version records about the offers that it decided.
+type SharedVersion struct {
+	Collector string          `json:"collector,omitempty"` // random, and the same for all versions of one committer
+	Accepted  []AcceptedOffer `json:"accepted,omitempty"`  // in the order in which they take effect
+	Refused   []RefusedOffer  `json:"refused,omitempty"`
+}
+
+// An AcceptedOffer is a member of a shared version.
+type AcceptedOffer struct {
+	Offer        string `json:"offer"`
+	TxnID        string `json:"txnId"`
+	Operation    string `json:"operation"`
+	ReadVersion  int64  `json:"readVersion"`
+	UserMetadata string `json:"userMetadata,omitempty"`
+}
+
+// A RefusedOffer is an offer that no version will accept. Its writer may commit the transaction in another way.
+type RefusedOffer struct {
+	Offer  string `json:"offer"`
+	Reason string `json:"reason"` // for people
+}
+
+// SharedVersionOf returns what a commit records about offers, or nil if it has no such record.
+func SharedVersionOf(c *deltalog.Commit) *SharedVersion {
+	var s SharedVersion
+	if c.Info == nil || json.Unmarshal(c.Info.Get(offersKey), &s) != nil {
+		return nil
+	}
+	return &s
+}
+
+// writeTo writes the record into a commitInfo.
+func (s *SharedVersion) writeTo(info *action.CommitInfo) {
+	text, _ := json.Marshal(s) // strings and numbers always marshal
+	info.Set(offersKey, text)
+}
+
+// decides reports whether a commit accepts or refuses an offer. refusal is the reason, and empty if it accepts it.
+func decides(c *deltalog.Commit, offer offerName) (refusal string, decided bool) {
+	if c.Info == nil || !bytes.Contains(c.Info.Get(offersKey), []byte(offer.id)) { // ids need no escapes
+		return "", false
+	}
+	s, name := SharedVersionOf(c), offer.String()
+	if s == nil {
+		return "", false
+	}
+	if i := slices.IndexFunc(s.Refused, func(r RefusedOffer) bool { return r.Offer == name }); i >= 0 {
+		return cmp.Or(s.Refused[i].Reason, "no reason given"), true
+	}
+	return "", slices.ContainsFunc(s.Accepted, func(a AcceptedOffer) bool { return a.Offer == name })
+}
+
+// collecting reports whether a commit says that its collector goes on. said is false if no collector wrote it.
+func collecting(c *deltalog.Commit) (goesOn, said bool) {
+	if c == nil || c.Info == nil {
+		return false, false
+	}
+	flag := c.Info.Get(collectingKey)
+	return string(flag) == "true", flag != nil
+}
+
+const (
+	// collectorLookBack is how many versions of other writers may follow on that of a collector which is still at work.
+	collectorLookBack = 4
+	// collectorMemory is for how long a writer that hasn't read the log since assumes that a collector is still at
+	// work.
+	collectorMemory = 15 * time.Second
+)
+
+// collectorAtWork reports whether the newest known versions say that some process collects offers.
+func (c *Committer) collectorAtWork() bool {
+	newest := c.tail.newestState()
+	for i := int64(0); newest != nil && i <= collectorLookBack; i++ {
+		commit := c.tail.commit(newest.Version - i)
+		if goesOn, said := collecting(commit); said {
+			memory := collectorMemory + intervalOf(newest.Metadata)
+			return goesOn && c.o.Clock.Now().Sub(InfoOf(commit).Timestamp) < memory
+		}
+	}
+	return false
 }

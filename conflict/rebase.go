@@ -5,9 +5,95 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
+
+// clusteringDomain holds the columns that a table is clustered by.
+const clusteringDomain = "delta.clustering"
+
+// rebaseDomains removes a clustering that the winner gave to a table that the loser replaces. The loser did not see
+// that clustering, and neither sets nor removes one. The columns of the clustering may not exist in the new table.
+// Other domains survive a replacement, as in Delta.
+func rebaseDomains(t *candidate, w *winner) error {
+	if !replacesTable(t.operation) {
+		return nil
+	}
+	for _, d := range w.Domains {
+		if d.Domain == clusteringDomain && !t.writesDomain(clusteringDomain) {
+			removed := *d
+			removed.Removed = true
+			t.actions = append(t.actions[:len(t.actions):len(t.actions)], action.Action(&removed))
+		}
+	}
+	return nil
+}
+
+// replacesTable reports whether an operation replaces a table. Delta names it [CREATE OR ]REPLACE TABLE[ AS SELECT].
+func replacesTable(operation string) bool {
+	name := strings.TrimSuffix(strings.TrimPrefix(strings.ToUpper(operation), "CREATE OR "), " AS SELECT")
+	return name == "REPLACE TABLE"
+}
+
+// rebaseTypeWidening updates the type changes in the loser's own metadata that have the winner's version. It adds one,
+// because they will take effect in the version after the winner. Source: Delta protocol, "Type Widening", and its
+// preview, which wrote tableVersion.
+func rebaseTypeWidening(t *candidate, w *winner) error {
+	own := t.ownMetadata()
+	if own == nil || !own.Enabled(propTypeWidening) {
+		return nil
+	}
+	moved, changed := moveTypeChanges(own.SchemaString, w.Version, w.Version+1)
+	if !changed {
+		return nil
+	}
+	updated := *own
+	updated.SchemaString = moved
+	t.metadata = &updated
+	t.rewrite(func(a action.Action) action.Action {
+		if a == action.Action(own) {
+			return &updated
+		}
+		return a
+	})
+	return nil
+}
+
+// moveTypeChanges replaces tableVersion was by now in the type changes of all fields of a schema.
+func moveTypeChanges(schemaString string, was, now int64) (moved string, changed bool) {
+	data := []byte(schemaString)
+	var out []byte
+	from := 0
+	var walk func(at int, member string) // member is the name of the innermost member that the value is in
+	walk = func(at int, member string) {
+		switch data[at] {
+		case '[':
+			jsonscan.Array(data, at, func(start, _ int) error { walk(start, member); return nil })
+		case '{':
+			jsonscan.Object(data, at, func(key []byte, start, end int) error {
+				if member == "delta.typeChanges" && string(key) == "tableVersion" &&
+					string(data[start:end]) == strconv.FormatInt(was, 10) {
+					out = strconv.AppendInt(append(out, data[from:start]...), now, 10)
+					from = end
+				} else {
+					walk(start, string(key))
+				}
+				return nil
+			})
+		}
+	}
+	text, err := jsonscan.Text(data)
+	if err != nil || len(text) == 0 {
+		return schemaString, false // unreadable: nothing here is a type change
+	}
+	walk(jsonscan.Space(data, 0), "")
+	if from == 0 {
+		return schemaString, false
+	}
+	return string(append(out, data[from:]...)), true
+}
 
 // stamp sets the in-commit timestamp if the commit needs one. It is the time of the writer's clock, and later than that
 // of the version that was read. commitInfo.timestamp is no substitute: it may be from the start of a long job.
@@ -121,4 +207,9 @@ func (t *candidate) recordEnablement(prior *action.Metadata, version, stamp int6
 		}
 		return a
 	})
+}
+
+// hasTimestamps reports whether the commit needs an in-commit timestamp. Those of catalog-managed tables always do.
+func (t *candidate) hasTimestamps() bool {
+	return t.metadata.Enabled(propInCommitTimestamps) || catalogFeatureOf(t.protocol) != ""
 }

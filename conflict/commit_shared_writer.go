@@ -15,7 +15,7 @@ import (
 )
 
 // This file has what exactly once depends on: which transactions may be offered, and what the log says about an offer.
-// When to offer, and how to wait, is in shared_timing.go.
+// When to offer, and how to wait, is in commit_shared_timing.go.
 
 // An ownOffer is an offer that a transaction of this process waits for.
 type ownOffer struct {

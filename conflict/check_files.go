@@ -2,7 +2,12 @@ package conflict
 
 import (
 	"context"
+	"errors"
+	"slices"
 
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -214,4 +219,163 @@ func (t *candidate) count(s vectorized.Stats) {
 	t.counts.FilesConsidered += s.Considered
 	t.counts.SkippedByPartition += s.SkippedByPartition
 	t.counts.SkippedByStats += s.SkippedByStats
+}
+
+// judgedByPartitionsRead reports whether only its files show which partitions the transaction has read.
+func (t *candidate) judgedByPartitionsRead() bool {
+	return len(t.txn.Reads) == 0 && !t.txn.ReadWholeTable && len(t.read.partitions) > 0
+}
+
+// checkPartitionsRead looks for an added file in a partition of which the transaction has read a file. Without a
+// predicate, any new row there may be one that it was looking for. Delta ignores such files, and so does mode Off.
+func (c *Checker) checkPartitionsRead(ctx context.Context, t *candidate, w *winner, byRows *rowCheck) error {
+	p := t.partitionsRead(c)
+	if p == nil {
+		n := int64(byRows.unsettledAdds())
+		t.counts.FilesConsidered += n
+		t.counts.SkippedByPartition += n
+		return nil
+	}
+	err := c.checkPartitions(ctx, t, w, byRows, p, EmptyReadPredicates)
+	if f, ok := errors.AsType[*Conflict](err); ok { // the read is not one of the caller's
+		f.Reason = EmptyReadPredicates
+		f.Read, f.Predicate = -1, ""
+	}
+	return err
+}
+
+// partitionsRead returns a probe with a read for each partition that the transaction has read, or nil if none counts.
+// Values are compared by their types, because writers spell them differently.
+func (t *candidate) partitionsRead(c *Checker) *probe {
+	if c.o.Mode == Off {
+		return nil
+	}
+	if t.read.ofPartitions == nil {
+		standIn := &Transaction{Reads: t.partitionReads(), Env: predicate.Env{Zone: c.o.PartitionZone}}
+		if len(standIn.Reads) == 0 {
+			return nil
+		}
+		t.read.ofPartitions = c.newProbe(standIn, t.txn.Metadata)
+	}
+	return t.read.ofPartitions
+}
+
+// partitionReads returns a read for each partition in which the transaction has read or removes a file.
+func (t *candidate) partitionReads() (reads []Read) {
+	table, err := parsedTable(t.txn.Metadata)
+	if err != nil {
+		return []Read{{Expr: predicate.Lit(true)}}
+	}
+	seen := map[string]bool{}
+	note := func(values map[string]*string) {
+		e := t.inPartition(table, values)
+		if text := e.String(); !seen[text] {
+			seen[text] = true
+			reads = append(reads, Read{Expr: e})
+		}
+	}
+	hasValues := map[string]bool{}
+	for _, a := range t.txn.Actions {
+		if r, ok := a.(*action.Remove); ok && len(r.PartitionValues) > 0 {
+			hasValues[r.Path] = true
+			note(r.PartitionValues)
+		}
+	}
+	for _, f := range t.txn.ReadFiles {
+		if !hasValues[f.Path] {
+			note(f.PartitionValues)
+		}
+	}
+	return reads
+}
+
+// inPartition returns the condition that a row is in a partition. A missing value restricts nothing. Neither does a
+// binary one, whose text is not that of a cast.
+func (t *candidate) inPartition(table *schema.Table, values map[string]*string) predicate.Expr {
+	var conjuncts []predicate.Expr
+	for _, name := range t.read.partitions {
+		column, err := table.Lookup(name.logical)
+		text, known := values[name.physical]
+		switch x := predicate.Col(name.logical); {
+		case err != nil || !known || column.Type.Kind == schema.Binary:
+		case text == nil || *text == "":
+			conjuncts = append(conjuncts, predicate.Null(x))
+		default:
+			conjuncts = append(conjuncts, predicate.Eq(x, &predicate.Cast{X: predicate.Lit(*text), To: column.Type}))
+		}
+	}
+	return predicate.AllOf(conjuncts...)
+}
+
+// checkRemovedFiles looks for files that the winner removed and the loser depends on. Files are matched by path alone:
+// a file whose deletion vector was replaced was removed and added, and the loser saw its old state. Conflicts are
+// reported in Delta's order: files that were read, the whole table, files that the loser removes too. Unlike Delta,
+// this check also looks for files that the loser only adds again, which would restore removed rows.
+func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner, byRows *rowCheck) error {
+	if len(w.Removes) == 0 || byRows.moved {
+		return nil
+	}
+	var readded, twice error
+	for _, path := range t.knownAmong(w.removedFiles().byFile) {
+		r := w.removeOf(path)
+		f := byRows.files[path]
+		if f == nil { // no option has compared its rows
+			f = &changedFile{}
+		}
+		if f.settled {
+			continue
+		}
+		if f.clash != nil {
+			return f.clash
+		}
+		if read, ok := t.read.files[path]; ok {
+			conflict := t.removedConflict(w, ConcurrentDeleteRead, FileRemoved, r, read.PartitionValues)
+			conflict.Note = f.note
+			// Rows can't lift the conflict over a file that the loser itself removes, marks or adds again. The loser is
+			// about to write rows of the file again, whether they match its reads or not: both sides would keep them.
+			if c.o.RemovedRows && t.read.adds[path] == nil && t.read.removes[path] == nil {
+				var err error
+				if conflict, err = byRows.removedRow(ctx, r); err != nil {
+					return err
+				}
+			}
+			if conflict != nil {
+				return conflict
+			}
+			continue
+		}
+		if t.read.adds[path] != nil && readded == nil {
+			readded = t.removedConflict(w, ConcurrentDeleteRead, ReaddedFile, r, nil)
+		}
+		if own, ok := t.read.removes[path]; ok && twice == nil {
+			conflict := t.removedConflict(w, ConcurrentDeleteDelete, FileRemovedTwice, r, own.PartitionValues)
+			conflict.Note = f.note
+			twice = conflict
+		}
+	}
+	if t.txn.ReadWholeTable {
+		if i := slices.IndexFunc(w.Removes, byRows.isUnsettled); i >= 0 {
+			whole := t.conflict(w, ConcurrentDeleteRead, WholeTableRead)
+			whole.Path = w.Removes[i].Path
+			return whole
+		}
+	}
+	if twice != nil {
+		return twice
+	}
+	return readded
+}
+
+// removedConflict returns the conflict over a removed file. The loser's own knowledge of the file's partition takes
+// precedence over the winner's remove, which may lack it.
+func (t *candidate) removedConflict(
+	w *winner, kind Kind, reason Reason, r *action.Remove, own map[string]*string,
+) *Conflict {
+	f := t.conflict(w, kind, reason)
+	f.Path = r.Path
+	if len(own) == 0 && r.PartitionValues != nil {
+		own = r.PartitionValues
+	}
+	f.Partition = t.partition(own)
+	return f
 }

@@ -81,6 +81,118 @@ func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner)
 	return p.follow(ctx, start, p.own, winners)
 }
 
+// against checks the loser against one winner and rebases it. It returns a [*Conflict], or any other error if the
+// outcome is undetermined.
+func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err error) {
+	if w.Version < t.next {
+		return nil // only other transactions have to be checked against it
+	}
+	c = c.checks(t.txn)
+	if t.skipsAppends {
+		t.next = w.Version
+	}
+	if w.Version > t.next {
+		return fmt.Errorf("conflict: version %d is missing from the log: the next winner is version %d",
+			t.next, w.Version)
+	}
+	byRows := &rowCheck{c: c, t: t, w: w}
+	if c.o.Observer != nil {
+		before := t.counts
+		defer func() {
+			c.observe(ctx, Judged{
+				TxnID: t.info.TxnID(), Winner: InfoOf(w.Commit), Adds: w.NumAdds(), Removes: len(w.Removes),
+				Counted: t.countsAdds(w), Settled: byRows.count(), Counts: t.counts.since(before), Err: err,
+			})
+		}()
+	}
+	defer recoverTo(&err)
+	if id, own := heldBy(w.Commit, t.ids); own {
+		return &landedError{w.Commit, id}
+	}
+	t.counts.Winners++
+	t.counts.BytesDecoded += w.Entry.Size
+	for _, check := range beforeFiles {
+		if err := check(t, w); err != nil {
+			return err
+		}
+	}
+	if err := c.inferReadFiles(ctx, t, w); err != nil {
+		return err
+	}
+	if err := byRows.settle(ctx); err != nil {
+		return err
+	}
+	skipped, err := c.checkAddedFiles(ctx, t, w, byRows)
+	if err != nil {
+		return byRows.annotate(err)
+	}
+	if err := c.checkRemovedFiles(ctx, t, w, byRows); err != nil {
+		return err
+	}
+	byRows.rebase()
+	for _, check := range afterFiles {
+		if err := check(t, w); err != nil {
+			return err
+		}
+	}
+	t.next, t.since = w.Version+1, w.Timestamp()
+	if skipped.FilesSkipped > 0 && c.o.Observer != nil {
+		skipped.TxnID = t.info.TxnID()
+		c.observe(ctx, skipped)
+	}
+	return nil
+}
+
+// The checks and rebasing steps for each winner, in Delta's order. They run before and after the check of its files.
+var (
+	beforeFiles = []func(*candidate, *winner) error{
+		checkOperation, checkProtocol, checkMetadata, checkAddedFeatures, checkDomains, rebaseDomains, checkTxn,
+		rebaseBackfill, rebaseRowIDs, rebaseTypeWidening, matchAbsoluteReads,
+	}
+	afterFiles = []func(*candidate, *winner) error{rebaseTimestamp}
+)
+
+// checks returns a checker with the options that a transaction asks for.
+func (c *Checker) checks(txn *Transaction) *Checker {
+	if !txn.ByRows {
+		return c
+	}
+	by := *c
+	by.o.Mode = Exact
+	by.o.RemovedRows = true
+	by.o.RowLevel = true
+	by.o.Rearranged = true
+	by.o.Compaction = true
+	return &by
+}
+
+// result returns the result of a finished check. err is the error that ended the check, or nil.
+func (t *candidate) result(err error) Result {
+	if err == nil {
+		err = t.pack()
+	}
+	if err == nil {
+		err = t.checkInvariants()
+	}
+	if err != nil {
+		r := resultOf(err)
+		r.Counts = t.counts
+		return r
+	}
+	return Result{Outcome: Clear, Version: t.next, Actions: t.commit(), Files: t.packed, Counts: t.counts}
+}
+
+// resultOf returns the result of a check that ended with a conflict or another error.
+func resultOf(err error) Result {
+	if conflict, ok := errors.AsType[*Conflict](err); ok {
+		return Result{Outcome: Conflicting, Conflict: conflict}
+	}
+	if landed, ok := errors.AsType[*landedError](err); ok {
+		return Result{Outcome: AlreadyCommitted, Version: landed.commit.Version, Err: err}
+	}
+	return Result{Err: err}
+}
+
 // goMemory makes the buffers of [Winner] values, which only the garbage collector frees.
 var goMemory memory.Allocator = memory.NewGoAllocator()
 

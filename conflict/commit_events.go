@@ -1,0 +1,271 @@
+package conflict
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
+)
+
+// Attempted reports the outcome of an attempt to write a commit.
+type Attempted struct {
+	TxnID   string
+	Version int64
+	Attempt int // counted from 1
+	// Err is nil if the version was written. It matches [logstore.ErrExists] if the version was taken, and
+	// [logstore.ErrOutcomeUnknown] if the outcome is unknown.
+	Err      error
+	Members  int           // transactions in the commit
+	Duration time.Duration // of the write
+}
+
+// Waited reports the wait of a committer before its next attempt.
+type Waited struct {
+	TxnID    string
+	Attempt  int // number of the next attempt
+	Duration time.Duration
+	Paused   bool `json:",omitempty"` // the table is paused: see [GroupCommitter.Pause]
+}
+
+// Finished reports the outcome of a transaction that was to be committed.
+type Finished struct {
+	TxnID    string
+	Version  int64 // valid if Err is nil
+	Err      error
+	Attempts int
+	Passed   int64 // versions that others committed meanwhile
+	Duration time.Duration
+	Slept    time.Duration // the part of Duration spent waiting between attempts
+}
+
+// Offered reports the end of the wait for an offer: see [SharedVersionsProperty].
+type Offered struct {
+	TxnID    string
+	Offer    string
+	Refusal  string // why a version refused it; empty if it was accepted, or if Err is set
+	Err      error  // why the writer gave up waiting
+	Duration time.Duration
+}
+
+// Collected reports that this committer has written a shared version.
+type Collected struct {
+	Version   int64
+	Collector string // as in [SharedVersion]
+	Members   int    // offers that the version accepted
+	Refused   int
+	Waiting   int // offers that were left for a later version
+}
+
+// CollectorFailed reports that this committer has stopped collecting offers. Other writers take over.
+type CollectorFailed struct{ Err error }
+
+// StormSeen reports that a transaction has lost many races in a table without shared versions. Each committer reports
+// it once.
+type StormSeen struct {
+	Races    int
+	Obstacle string // why the table cannot have shared versions; empty if it can
+}
+
+// String says what to do.
+func (e StormSeen) String() string {
+	text := fmt.Sprintf("a transaction has lost %d races for a version, because many processes write to this table. ",
+		e.Races)
+	if e.Obstacle != "" {
+		return text + "Write through fewer processes. Table property " + SharedVersionsProperty +
+			" doesn't help, because " + e.Obstacle
+	}
+	return text + "Set table property " + SharedVersionsProperty + " to true, so that they share versions"
+}
+
+func (Attempted) event()       {}
+func (Waited) event()          {}
+func (Finished) event()        {}
+func (Offered) event()         {}
+func (Collected) event()       {}
+func (CollectorFailed) event() {}
+func (StormSeen) event()       {}
+
+// Counters is an [Observer] that counts events. The zero value is ready to use. The fields may be read at any time.
+type Counters struct {
+	Checks, Conflicts, Undetermined     atomic.Int64
+	Fallbacks, NoConflicts              atomic.Int64
+	Winners, FilesConsidered            atomic.Int64
+	SkippedByPartition, SkippedByStats  atomic.Int64
+	SkippedByRows, FilesRead, RowsRead  atomic.Int64
+	BytesDecoded                        atomic.Int64
+	CheckNanos, ReadNanos               atomic.Int64
+	Attempts, Commits, Unknown, Failed  atomic.Int64
+	Members, VersionsPassed, SleepNanos atomic.Int64
+	Overwritten                         atomic.Int64
+	Offers, OffersRefused, OfferNanos   atomic.Int64
+	VersionsCollected, OffersCollected  atomic.Int64
+
+	// Requests counts the requests to the store, Repeats those among them that were sent because another was slow or
+	// silent, and Timeouts those that were given up. They stay 0 for a local folder and for a table in memory, and if
+	// an observer of your own passes the events on: combine observers with [Observers].
+	Requests, Repeats, Timeouts atomic.Int64
+
+	kinds [len(kinds)]atomic.Int64
+}
+
+// OfKind returns the number of conflicts of a kind.
+func (c *Counters) OfKind(k Kind) int64 { return c.kinds[k].Load() }
+
+// Observe implements [Observer].
+func (c *Counters) Observe(_ context.Context, e Event) {
+	switch e := e.(type) {
+	case Fallback:
+		c.Fallbacks.Add(1)
+	case NoConflict:
+		c.NoConflicts.Add(1)
+	case Checked:
+		c.Checks.Add(1)
+		c.Winners.Add(e.Counts.Winners)
+		c.FilesConsidered.Add(e.Counts.FilesConsidered)
+		c.SkippedByPartition.Add(e.Counts.SkippedByPartition)
+		c.SkippedByStats.Add(e.Counts.SkippedByStats)
+		c.SkippedByRows.Add(e.Counts.SkippedByRows)
+		c.FilesRead.Add(e.Counts.FilesRead)
+		c.RowsRead.Add(e.Counts.RowsRead)
+		c.BytesDecoded.Add(e.Counts.BytesDecoded)
+		c.CheckNanos.Add(int64(e.Duration))
+		c.ReadNanos.Add(int64(e.Reading))
+		switch e.Outcome {
+		case Conflicting:
+			c.Conflicts.Add(1)
+			c.kinds[e.Conflict.Kind].Add(1)
+		case Undetermined:
+			c.Undetermined.Add(1)
+		}
+	case Attempted:
+		c.Attempts.Add(1)
+		if e.Err == nil {
+			c.Members.Add(int64(e.Members))
+		}
+	case *OverwrittenError:
+		c.Overwritten.Add(1)
+	case Offered:
+		c.Offers.Add(1)
+		c.OfferNanos.Add(int64(e.Duration))
+		if e.Refusal != "" {
+			c.OffersRefused.Add(1)
+		}
+	case Collected:
+		c.VersionsCollected.Add(1)
+		c.OffersCollected.Add(int64(e.Members))
+	case Waited:
+		c.SleepNanos.Add(int64(e.Duration))
+	case Finished:
+		c.VersionsPassed.Add(e.Passed)
+		switch {
+		case e.Err == nil:
+			c.Commits.Add(1)
+		case errors.Is(e.Err, ErrOutcomeUnknown):
+			c.Unknown.Add(1)
+		default:
+			c.Failed.Add(1)
+		}
+	}
+}
+
+// String returns the counters as a JSON object, so that package expvar can publish them.
+func (c *Counters) String() string {
+	values, fields := map[string]int64{}, reflect.ValueOf(c).Elem()
+	for i := range fields.NumField() {
+		if name := fields.Type().Field(i); name.IsExported() {
+			values[name.Name] = fields.Field(i).Addr().Interface().(*atomic.Int64).Load()
+		}
+	}
+	text, err := json.Marshal(values)
+	if err != nil {
+		panic(err) // whole numbers can always be written
+	}
+	return string(text)
+}
+
+func (c *Counters) requestCounts() hedge.Counts {
+	return hedge.Counts{Requests: &c.Requests, Repeats: &c.Repeats, Timeouts: &c.Timeouts}
+}
+
+// Log returns an [Observer] that writes events to a logger. Events that may need action by a person are warnings,
+// events that end a transaction are information, and all others are debug messages.
+func Log(l *slog.Logger) Observer { return logger{l} }
+
+type logger struct{ *slog.Logger }
+
+func (l logger) Observe(ctx context.Context, e Event) {
+	switch e := e.(type) {
+	case Fallback:
+		l.WarnContext(ctx, "data skipping failed, falling back to partitions", "txnId", e.TxnID, "winner", e.Winner,
+			"class", e.Class, "message", e.Message)
+	case NoConflict:
+		l.InfoContext(ctx, "no conflict, by data skipping", "txnId", e.TxnID, "winner", e.Winner, "tier",
+			e.Tier.String(),
+			"filesConsidered", e.FilesConsidered, "filesSkipped", e.FilesSkipped)
+	case Checked:
+		l.checked(ctx, e)
+	case Attempted:
+		l.DebugContext(ctx, "commit attempt", "txnId", e.TxnID, "version", e.Version, "attempt", e.Attempt,
+			"members", e.Members,
+			"duration", e.Duration, "err", e.Err)
+	case Offered:
+		l.DebugContext(ctx, "offered", "txnId", e.TxnID, "offer", e.Offer, "refusal", e.Refusal, "duration",
+			e.Duration, "err", e.Err)
+	case Collected:
+		l.DebugContext(ctx, "collected offers", "version", e.Version, "collector", e.Collector, "members", e.Members,
+			"refused", e.Refused, "waiting", e.Waiting)
+	case CollectorFailed:
+		l.WarnContext(ctx, "stopped collecting offers", "err", e.Err)
+	case StormSeen:
+		l.WarnContext(ctx, e.String())
+	case SparkSeen:
+		l.WarnContext(ctx, e.String(), "version", e.Winner.Version, "engine", e.Winner.Engine)
+	case *OverwrittenError:
+		l.ErrorContext(ctx, "a commit was overwritten", "version", e.Version, "txnId", e.TxnID,
+			"operation", e.Operation,
+			"by", e.Winner.Engine, "byOperation", e.Winner.Operation, "at", e.Winner.Timestamp)
+	case NotCompared:
+		l.WarnContext(ctx, "unknown whether the newest commits were overwritten", "from", e.From, "to",
+			e.To, "err", e.Err)
+	case Waited:
+		l.DebugContext(ctx, "waiting before the next attempt", "txnId", e.TxnID, "attempt", e.Attempt,
+			"duration", e.Duration)
+	case Finished:
+		attrs := []any{
+			"txnId", e.TxnID, "attempts", e.Attempts, "passed", e.Passed, "duration", e.Duration, "slept", e.Slept,
+		}
+		if e.Err != nil {
+			l.WarnContext(ctx, "not committed", append(attrs, "err", e.Err)...)
+			return
+		}
+		l.InfoContext(ctx, "committed", append(attrs, "version", e.Version)...)
+	}
+}
+
+func (l logger) checked(ctx context.Context, e Checked) {
+	attrs := []any{
+		"txnId", e.TxnID, "outcome", e.Outcome.String(), "from", e.From, "to", e.To, "winners", e.Counts.Winners,
+		"filesConsidered", e.Counts.FilesConsidered, "skippedByPartition", e.Counts.SkippedByPartition,
+		"skippedByStats", e.Counts.SkippedByStats, "skippedByRows", e.Counts.SkippedByRows, "filesRead",
+		e.Counts.FilesRead,
+		"rowsRead", e.Counts.RowsRead, "bytesDecoded", e.Counts.BytesDecoded, "reading", e.Reading,
+		"duration", e.Duration,
+	}
+	switch {
+	case e.Conflict != nil:
+		f := e.Conflict
+		l.WarnContext(ctx, "conflict", append(attrs, "kind", f.Kind.Exception(), "reason", string(f.Reason), "winner",
+			f.Winner.Version,
+			"operation", f.Winner.Operation, "engine", f.Winner.Engine, "path", f.Path, "predicate", f.Predicate)...)
+	case e.Err != nil:
+		l.WarnContext(ctx, "check without an answer", append(attrs, "err", e.Err)...)
+	default:
+		l.DebugContext(ctx, "checked", attrs...)
+	}
+}

@@ -1,0 +1,236 @@
+package conflict
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/marks"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// SelectFiles returns the files of a snapshot in which a read may match a row, in log order. It adds the read to Reads,
+// and the files to ReadFiles unless it has them. The caller may change the adds.
+//
+// The snapshot must be the one that was passed to [Transaction.ReadFrom]. Set Env first, if at all. On error the
+// transaction is unchanged.
+func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, read Read) (_ []*action.Add, err error) {
+	defer recoverTo(&err)
+	if s == nil || t.Metadata == nil || t.ReadVersion != s.Version || t.Metadata.ID != s.Metadata.ID {
+		return nil, invalid("to select files, first call ReadFrom with the same snapshot")
+	}
+	alone := *t
+	alone.Reads = []Read{read}
+	p := Engine{}.checker().newProbe(&alone, s.Metadata)
+	if err := p.mistake(); err != nil {
+		return nil, err
+	}
+	files, err := p.stats.keptAdds(ctx, s)
+	if err != nil {
+		return nil, fmt.Errorf("conflict: selecting the files of version %d: %w", s.Version, err)
+	}
+	if !t.lacksReadFiles() { // otherwise the files of earlier reads are unknown, and must stay so
+		t.ReadFiles = t.listed.appendNew(t.ReadFiles, files)
+	}
+	t.Reads = append(t.Reads, read)
+	if t.selected == nil {
+		t.selected = make(map[string]string, len(files))
+	}
+	for _, f := range files {
+		t.selected[f.Path] = f.DeletionVector.UniqueID()
+	}
+	return files, nil
+}
+
+// keptAdds returns the files of a snapshot that a question keeps. It reads only these as whole actions.
+func (q *question) keptAdds(ctx context.Context, s *deltalog.Snapshot) (files []*action.Add, err error) {
+	o := deltalog.BatchOptions{Stats: colstats.Options{Lines: true}, Prune: q.Prune()}
+	_, err = q.Scan(ctx, s.Batches(ctx, q.Layout(), o), func(b *colstats.Batch, _ int64, r vectorized.Result) error {
+		kept := slices.Collect(colstats.EachSet(r.May))
+		if len(kept) == 0 {
+			return nil
+		}
+		lines, err := b.Lines(kept)
+		if err != nil {
+			return err
+		}
+		for _, line := range lines {
+			a, err := action.Parse(line)
+			if err != nil {
+				return err
+			}
+			files = append(files, a.(*action.Add)) // a batch has nothing else
+		}
+		return nil
+	})
+	return files, err
+}
+
+// A readIndex finds the files in Transaction.ReadFiles. The caller may change that list, so positions are only hints.
+type readIndex struct {
+	positions map[string]int // by path
+	indexed   int            // how many files of the list have been entered
+}
+
+// appendNew appends the files that a list doesn't have. The result is never nil, which would mean that the files that
+// were read are unknown.
+func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
+	if len(read) == 0 {
+		read = make([]ReadFile, 0, len(files))
+	}
+	for i := x.indexed; i < len(read); i++ {
+		put(&x.positions, read[i].Path, i)
+	}
+	x.indexed = len(read)
+	for _, f := range files {
+		vector := f.DeletionVector.UniqueID()
+		if i := x.positions[f.Path]; i < len(read) && read[i].Path == f.Path && read[i].DeletionVector == vector {
+			continue
+		}
+		read = append(read, ReadFile{Path: f.Path, PartitionValues: f.PartitionValues, DeletionVector: vector})
+	}
+	return read
+}
+
+// MarkRows returns the actions that delete rows of a file by a deletion vector. rows are positions in the data file,
+// counted from 0, whatever is deleted already. Call it once for each file, with the add that
+// [Transaction.SelectFiles] returned. An add of another version than txn.ReadVersion would duplicate the file's rows.
+//
+// The actions are the file's remove, and its add with the new vector, wide bounds and the same row ids. If no row is
+// left, there is only the remove. If all the rows were deleted before, there is no action.
+//
+// Append the actions to txn.Actions, and write the returned files before the check. MarkRows needs Engine.Open to read
+// the vector that the file has.
+func (e Engine) MarkRows(
+	ctx context.Context, txn *Transaction, file *action.Add, rows *deletionvector.Vector,
+) (_ []action.Action, _ []deletionvector.PackedFile, err error) {
+	defer recoverTo(&err)
+	numRecords, err := checkMarks(txn, file, rows)
+	if err != nil {
+		return nil, nil, err
+	}
+	before, err := e.checker().source().Vector(ctx, file.DeletionVector, numRecords)
+	if err != nil {
+		return nil, nil, fmt.Errorf("conflict: marking rows of %s: %w", file.Path, err)
+	}
+	deleted := before.Union(rows)
+	now := time.Now().UnixMilli()
+	switch deleted.Cardinality() {
+	case before.Cardinality():
+		return nil, nil, nil
+	case numRecords:
+		const dataChange = true
+		return []action.Action{file.Removal(&now, dataChange)}, nil, nil
+	}
+	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(txn.Metadata)}
+	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{deleted}, o)
+	if err != nil {
+		return nil, nil, fmt.Errorf("conflict: marking rows of %s: %w", file.Path, err)
+	}
+	remove, add := marks.Actions(file, &descriptors[0], numRecords, now)
+	return []action.Action{remove, add}, files, nil
+}
+
+// checkMarks returns the number of rows in a data file, or why some of its rows can't be marked.
+func checkMarks(txn *Transaction, file *action.Add, rows *deletionvector.Vector) (numRecords int64, err error) {
+	switch {
+	case txn == nil || txn.Protocol == nil || txn.Metadata == nil:
+		return 0, invalid("to mark rows, set Protocol and Metadata to those of the version that was read")
+	case file == nil:
+		return 0, invalid("the file whose rows are to be marked is nil")
+	}
+	refuse := func(format string, args ...any) (int64, error) {
+		return 0, &TransactionError{Action: file.Name(), Path: file.Path, Reason: fmt.Sprintf(format, args...)}
+	}
+	if !allowsMarks(txn.Protocol, txn.Metadata) {
+		return refuse("the table has no deletion vectors enabled (%s): rewrite the file instead", propDeletionVectors)
+	}
+	if vector, ok := txn.selected[file.Path]; ok && vector != file.DeletionVector.UniqueID() {
+		return refuse("the file has another deletion vector in version %d, so its rows would be in the table twice: "+
+			"pass the add that SelectFiles returned", txn.ReadVersion)
+	}
+	numRecords, ok := colstats.Statistics(file.Stats).NumRecords()
+	if !ok {
+		return refuse(`a file with a deletion vector needs numRecords: set its Stats to {"numRecords":N}`)
+	}
+	if last, ok := rows.Max(); ok && last >= numRecords {
+		return refuse("row %d can't be marked: the file has %d rows, which are counted from 0", last, numRecords)
+	}
+	return numRecords, nil
+}
+
+// allowsMarks reports whether writers of a table may write deletion vectors.
+func allowsMarks(p *action.Protocol, m *action.Metadata) bool {
+	return supports(p, "deletionVectors") && m.Enabled(propDeletionVectors)
+}
+
+// Describe sets the members of CommitInfo that Spark's DESCRIBE HISTORY shows, and a new txnId. A check recognizes the
+// transaction's own commit by that id. name is the operation, such as "DELETE", "MERGE", "OPTIMIZE" or "WRITE". writer
+// names your program, as in "loader/1.2".
+//
+// Call it once for each transaction, when its reads and actions are complete. Don't call it again for another attempt:
+// with a new id, the check can't recognize an attempt whose answer got lost. Other members of CommitInfo stay.
+func (t *Transaction) Describe(name, writer string) {
+	blind, _ := t.blindAppend() // an error means that it isn't
+	info := &action.CommitInfo{}
+	if t.CommitInfo != nil {
+		info.Fields = slices.Clone(t.CommitInfo.Fields)
+	}
+	info.SetInt("timestamp", time.Now().UnixMilli())
+	info.SetString("operation", name)
+	operation.SetParameters(info, t.parameters(name))
+	if t.ReadVersion >= 0 {
+		info.SetInt("readVersion", t.ReadVersion)
+	}
+	info.Set("isolationLevel", nil)
+	if level, ok := t.shownLevel(name); ok {
+		info.SetString("isolationLevel", level.String())
+	}
+	info.SetBool("isBlindAppend", blind)
+	info.SetString("engineInfo", writer)
+	info.SetString("txnId", uuid.NewString())
+	t.CommitInfo = info
+}
+
+// shownLevel returns the isolation level for the commitInfo of an operation. A check takes SnapshotIsolation there as
+// the claim that dataChange is false on purpose, so only operations that make this claim anyway get it.
+func (t *Transaction) shownLevel(name string) (_ Level, ok bool) {
+	if slices.Contains(upkeepOperations, name) {
+		return t.level().For(t.Actions, name).Level, true
+	}
+	level := t.level().Level
+	return level, level != SnapshotIsolation
+}
+
+// maxPredicateBytes limits the text of the reads in a commitInfo, which is only for people.
+const maxPredicateBytes = 4096
+
+// parameters returns the operationParameters of an operation.
+func (t *Transaction) parameters(name string) map[string]string {
+	if name == "WRITE" && first[*action.Remove](t.Actions) == nil {
+		return map[string]string{"mode": "Append"}
+	}
+	if len(t.Reads) == 0 {
+		return map[string]string{}
+	}
+	text := t.Reads[0].String()
+	for _, read := range t.Reads[1:] {
+		if len(text) > maxPredicateBytes {
+			break
+		}
+		text += " OR " + read.String() // no operator binds less tightly
+	}
+	if len(text) > maxPredicateBytes {
+		text = strings.ToValidUTF8(text[:maxPredicateBytes], "") + "..."
+	}
+	return map[string]string{"predicate": operation.List(text)}
+}
