@@ -12,8 +12,18 @@ import (
 // [Checker.admit]. They differ in how they learn what a transaction leaves out about its read version: a Committer
 // reads the log, and an Engine returns an error that names the missing field.
 type writer interface {
-	// describe sets t.now, and may complete commitInfo. It refuses a transaction that this writer can't commit.
+	// describe sets t.now, and may complete commitInfo. It rejects a transaction that this writer can't commit.
 	describe(t *candidate) error
+	// spell returns the transaction with the paths of existing files as the log spells them. It rejects a remove that
+	// it can tell would have no effect.
+	spell(ctx context.Context, txn *Transaction) (*Transaction, error)
+	// addsAt returns the adds of those wanted files that the table has. A writer that can't look them up returns
+	// rejection, which says how to complete the transaction.
+	addsAt(
+		ctx context.Context, txn *Transaction, wanted map[dataFile]bool, rejection error,
+	) (map[dataFile]*action.Add, error)
+	// confirmRearrangement tests a transaction's undeclared claim that it changes no data.
+	confirmRearrangement(ctx context.Context, txn *Transaction, r *rearrangement) error
 	// markAt returns the high-water mark of row ids, or nil if there is none.
 	markAt(ctx context.Context, txn *Transaction) (*int64, error)
 	// timestampAt returns the in-commit timestamp, or nil if the commit doesn't have to follow it.
@@ -28,7 +38,7 @@ type writer interface {
 // guard that is added here holds for the committers and for an Engine. Mistakes of the caller are found before the
 // first winner, so that they don't depend on what the winners contain.
 func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candidate, error) {
-	txn, err := c.respell(ctx, txn, refuseAbsent)
+	txn, err := w.spell(ctx, txn)
 	if err != nil {
 		return nil, err
 	}
@@ -47,10 +57,10 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 	}
 	t.identify()
 	t.ownBatches(c.ignoresWrittenAppIDs)
-	if err := c.checkRearrangement(ctx, txn); err != nil {
+	if err := checkRearrangement(ctx, txn, w); err != nil {
 		return nil, err
 	}
-	if err := c.admitRowIDs(ctx, t, w); err != nil {
+	if err := t.admitRowIDs(ctx, w); err != nil {
 		return nil, err
 	}
 	if err := t.stamp(ctx, w); err != nil {
@@ -59,7 +69,7 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 	if err := c.checkRules(t); err != nil {
 		return nil, err
 	}
-	if err := c.checkMarkedFiles(ctx, t); err != nil {
+	if err := t.checkMarkedFiles(ctx, w); err != nil {
 		return nil, err
 	}
 	return t, t.checkBatches(ctx, w)

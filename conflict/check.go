@@ -196,9 +196,6 @@ func resultOf(err error) Result {
 // goMemory makes the buffers of [Winner] values, which only the garbage collector frees.
 var goMemory memory.Allocator = memory.NewGoAllocator()
 
-// errNoLog is what the checker of an [Engine] finds if it looks for a version of the table.
-var errNoLog = errors.New("conflict: an Engine doesn't read the log")
-
 // checker returns a Checker without a log.
 func (e Engine) checker() *Checker {
 	c := &Checker{features: featureSet(e.Features), strict: !e.ForeignReads}

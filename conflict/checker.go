@@ -416,6 +416,10 @@ func (c *Checker) colstats() colstats.Options {
 	return colstats.Options{Allocator: c.o.Memory, MaxStatsBytes: c.o.MaxStatsBytes, Zone: c.o.PartitionZone}
 }
 
+// errNoLog is what the checker of an [Engine] finds if it looks for a version of the table. The check of a winner
+// then goes on as for any version that can't be read.
+var errNoLog = errors.New("conflict: an Engine doesn't read the log")
+
 // snapshotAt returns the snapshot of a version that a transaction read. The error matches [ErrCleanedUp] if the log no
 // longer has that version.
 func (c *Checker) snapshotAt(ctx context.Context, version int64) (*deltalog.Snapshot, error) {

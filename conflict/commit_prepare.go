@@ -54,6 +54,54 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	}, nil
 }
 
+// spell reads from the log how it spells the transaction's files.
+func (c *Committer) spell(ctx context.Context, txn *Transaction) (*Transaction, error) {
+	return c.checker.respell(ctx, txn, rejectAbsent)
+}
+
+// addsAt reads the adds of some files of the read version from the log.
+func (c *Committer) addsAt(
+	ctx context.Context, txn *Transaction, wanted map[dataFile]bool, _ error,
+) (map[dataFile]*action.Add, error) {
+	live, err := c.filesAt(ctx, txn.ReadVersion, func(file dataFile) bool { return wanted[file] })
+	if err != nil {
+		return nil, fmt.Errorf("conflict: not committed: looking up the files of version %d: %w", txn.ReadVersion, err)
+	}
+	return live, nil
+}
+
+// confirmRearrangement reads from the log how many rows the transaction's files had, and compares the numbers.
+func (c *Committer) confirmRearrangement(ctx context.Context, txn *Transaction, r *rearrangement) error {
+	touched := func(file dataFile) bool { return r.adds[file] != nil || r.removes[file] != nil }
+	live, err := c.filesAt(ctx, txn.ReadVersion, touched)
+	if err != nil {
+		return fmt.Errorf("conflict: not committed: looking up the files of version %d, as dataChange is false: %w",
+			txn.ReadVersion, err)
+	}
+	return r.compareRows(live)
+}
+
+// filesAt returns the wanted files of a version.
+func (c *Committer) filesAt(
+	ctx context.Context, version int64, wanted func(dataFile) bool,
+) (map[dataFile]*action.Add, error) {
+	s, err := c.checker.snapshotAt(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close() // only read: nothing is lost when closing fails
+	live := map[dataFile]*action.Add{}
+	for add, err := range s.Adds(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		if file := dataFileOf(add.Path); wanted(file) {
+			live[file] = add
+		}
+	}
+	return live, nil
+}
+
 // markAt reads the high-water mark of row ids from the log, if the caller filled in the transaction and left the mark
 // out. New files would otherwise get the ids of existing rows.
 func (c *Committer) markAt(ctx context.Context, txn *Transaction) (*int64, error) {

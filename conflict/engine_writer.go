@@ -23,6 +23,23 @@ func (caller) describe(t *candidate) error {
 	return nil
 }
 
+func (caller) spell(_ context.Context, txn *Transaction) (*Transaction, error) {
+	if len(txn.respellable()) == 0 {
+		return txn, nil
+	}
+	return txn, checkRemovedPaths(txn.Actions)
+}
+
+func (caller) addsAt(
+	_ context.Context, _ *Transaction, _ map[dataFile]bool, rejection error,
+) (map[dataFile]*action.Add, error) {
+	return nil, rejection
+}
+
+func (caller) confirmRearrangement(_ context.Context, txn *Transaction, r *rearrangement) error {
+	return r.checkWithoutLog(txn.CommitInfo)
+}
+
 func (caller) markAt(_ context.Context, txn *Transaction) (*int64, error) {
 	if !txn.knowsMark() {
 		return nil, invalid("the table tracks rows: set RowIDHighWaterMark to the mark in its domain %s at "+

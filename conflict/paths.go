@@ -73,7 +73,7 @@ type absentFiles uint8
 
 const (
 	allowAbsent absentFiles = iota
-	refuseAbsent
+	rejectAbsent
 )
 
 // respell returns a transaction whose actions on existing files spell their paths as the log does. A remove with
@@ -81,27 +81,11 @@ const (
 // with another spelling would add the file a second time. Paths that can be spelled in only one way cost nothing. For
 // others, respell lists the files of the read version. absent decides about the remove of a file that isn't among them.
 func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFiles) (*Transaction, error) {
-	var wanted map[dataFile]bool
-	for _, a := range t.Actions {
-		switch a := a.(type) {
-		case *action.Remove:
-			if a != nil && !hasOneSpelling(a.Path) {
-				put(&wanted, dataFileOf(a.Path), true)
-			}
-		case *action.Add:
-			// It may be an existing file, with other statistics or row ids.
-			if a != nil && !a.DataChange && !hasOneSpelling(a.Path) {
-				put(&wanted, dataFileOf(a.Path), true)
-			}
-		}
-	}
-	if len(wanted) == 0 || t.ReadVersion < 0 {
+	wanted := t.respellable()
+	if len(wanted) == 0 {
 		return t, nil
 	}
 	live, err := c.live(ctx, t.ReadVersion, wanted)
-	if errors.Is(err, errNoLog) {
-		return t, checkRemovedPaths(t.Actions)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("conflict: looking up how the log spells the files of version %d: %w",
 			t.ReadVersion, err)
@@ -112,7 +96,7 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 		switch a := a.(type) {
 		case *action.Remove:
 			b := *a
-			if b.Path, err = live.spell(a.Path); err == nil && absent == refuseAbsent && wanted[dataFileOf(a.Path)] &&
+			if b.Path, err = live.spell(a.Path); err == nil && absent == rejectAbsent && wanted[dataFileOf(a.Path)] &&
 				!live.has(b.Path) {
 				err = &TransactionError{Path: a.Path, Action: a.Name(), Reason: fmt.Sprintf(
 					"remove: version %d doesn't have this file: use the path as the log has it (Snapshot.Adds), not "+
@@ -129,6 +113,28 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 		}
 	}
 	return &respelled, nil
+}
+
+// respellable returns the files of the transaction that the log may have under another spelling.
+func (t *Transaction) respellable() map[dataFile]bool {
+	if t.ReadVersion < 0 {
+		return nil
+	}
+	var wanted map[dataFile]bool
+	for _, a := range t.Actions {
+		switch a := a.(type) {
+		case *action.Remove:
+			if a != nil && !hasOneSpelling(a.Path) {
+				put(&wanted, dataFileOf(a.Path), true)
+			}
+		case *action.Add:
+			// It may be an existing file, with other statistics or row ids.
+			if a != nil && !a.DataChange && !hasOneSpelling(a.Path) {
+				put(&wanted, dataFileOf(a.Path), true)
+			}
+		}
+	}
+	return wanted
 }
 
 // checkRemovedPaths is what remains of respell without a log. A path that is no URI is likely the file's name in the

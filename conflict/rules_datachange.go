@@ -2,7 +2,6 @@ package conflict
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -111,25 +110,18 @@ func (r *rearrangement) declared() bool {
 }
 
 // checkRearrangement compares the number of rows before and after a transaction that claims to change no data. Unless
-// the claim is declared, this reads the files of the read version from the log.
-func (c *Checker) checkRearrangement(ctx context.Context, t *Transaction) error {
+// the claim is declared, a Committer reads the files of the read version from the log.
+func checkRearrangement(ctx context.Context, t *Transaction, w writer) error {
 	r := rearrangementOf(t)
 	switch {
 	case r == nil, r.declared() && len(r.removes) == 0:
 		return nil
 	case r.declared():
 		return r.compareRows(r.removedFiles())
+	case t.ReadVersion < 0: // a new table has no files
+		return r.compareRows(nil)
 	}
-	touched := func(file dataFile) bool { return r.adds[file] != nil || r.removes[file] != nil }
-	live, err := c.filesAt(ctx, t.ReadVersion, touched)
-	if errors.Is(err, errNoLog) {
-		return r.checkWithoutLog(t.CommitInfo)
-	}
-	if err != nil {
-		return fmt.Errorf("conflict: not committed: looking up the files of version %d, as dataChange is false: %w",
-			t.ReadVersion, err)
-	}
-	return r.compareRows(live)
+	return w.confirmRearrangement(ctx, t, r)
 }
 
 // checkWithoutLog tests the claim without knowing what the files contained. So the commitInfo has to show that
@@ -145,30 +137,6 @@ func (r *rearrangement) checkWithoutLog(info *action.CommitInfo) error {
 		return nil
 	}
 	return r.compareRows(r.removedFiles())
-}
-
-// filesAt returns the wanted files of a version.
-func (c *Checker) filesAt(
-	ctx context.Context, version int64, wanted func(dataFile) bool,
-) (map[dataFile]*action.Add, error) {
-	live := map[dataFile]*action.Add{}
-	if version < 0 {
-		return live, nil
-	}
-	s, err := c.snapshotAt(ctx, version)
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close() // only read: nothing is lost when closing fails
-	for add, err := range s.Adds(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		if file := dataFileOf(add.Path); wanted(file) {
-			live[file] = add
-		}
-	}
-	return live, nil
 }
 
 // compareRows refuses the claim if the files that the transaction touches have another number of rows afterwards. live

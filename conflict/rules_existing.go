@@ -2,7 +2,6 @@ package conflict
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,32 +10,16 @@ import (
 )
 
 // These rules are about files that the table has already, and that a transaction adds again. Where the transaction
-// doesn't show that it is right, a Committer looks the file up in the log. An Engine has no log, and refuses.
-
-// liveAdds returns the adds of some files at the read version. The result lacks files that the table did not have.
-// An Engine returns the given refusal.
-func (c *Checker) liveAdds(
-	ctx context.Context, t *candidate, wanted map[dataFile]bool, refusal error,
-) (map[dataFile]*action.Add, error) {
-	live, err := c.filesAt(ctx, t.txn.ReadVersion, func(file dataFile) bool { return wanted[file] })
-	switch {
-	case errors.Is(err, errNoLog):
-		return nil, refusal
-	case err != nil:
-		return nil, fmt.Errorf("conflict: not committed: looking up the files of version %d: %w",
-			t.txn.ReadVersion, err)
-	}
-	return live, nil
-}
+// doesn't show that it is right, a Committer looks the file up in the log. An Engine has no log, and returns an error.
 
 // checkMarkedFiles checks the adds that change a file's deletion vector. A file with another vector is another file to
 // readers. Without the remove of the old one, the table would have its rows twice.
-func (c *Checker) checkMarkedFiles(ctx context.Context, t *candidate) error {
+func (t *candidate) checkMarkedFiles(ctx context.Context, w writer) error {
 	if takesOverFiles(t.operation) {
 		return nil
 	}
 	var unknown map[dataFile]bool
-	var refusal error
+	var rejection error
 	for _, a := range t.txn.Actions {
 		add, ok := a.(*action.Add)
 		if !ok || add.DeletionVector == nil && len(t.read.files) == 0 {
@@ -60,13 +43,13 @@ func (c *Checker) checkMarkedFiles(ctx context.Context, t *candidate) error {
 		case read == nil && t.txn.ReadFiles != nil: // a new file
 		default:
 			put(&unknown, file, true)
-			refusal = missingRemove(add)
+			rejection = missingRemove(add)
 		}
 	}
-	if unknown == nil {
+	if unknown == nil || t.txn.ReadVersion < 0 { // a new table has no files
 		return nil
 	}
-	live, err := c.liveAdds(ctx, t, unknown, refusal)
+	live, err := w.addsAt(ctx, t.txn, unknown, rejection)
 	for file, old := range live {
 		if add := t.read.adds[file]; add.Key().DV != old.Key().DV {
 			return missingRemove(add)
@@ -98,7 +81,7 @@ func (t *candidate) checkReplacement(removed *action.Remove, add *action.Add) er
 }
 
 // admitRowIDs makes sure that rows keep their ids, and that new rows get ids that no other row has.
-func (c *Checker) admitRowIDs(ctx context.Context, t *candidate, w writer) error {
+func (t *candidate) admitRowIDs(ctx context.Context, w writer) error {
 	if !t.tracksRows() {
 		return nil
 	}
@@ -115,7 +98,7 @@ func (c *Checker) admitRowIDs(ctx context.Context, t *candidate, w writer) error
 	if err := t.checkGivenRowIDs(); err != nil {
 		return err
 	}
-	if err := c.keepRowIDs(ctx, t); err != nil {
+	if err := t.keepRowIDs(ctx, w); err != nil {
 		return err
 	}
 	complete := *t.txn // an offer contains the transaction, and not the candidate
@@ -169,10 +152,10 @@ func (t *candidate) checkGivenRowIDs() error {
 }
 
 // keepRowIDs gives existing files that are added again without row ids the ones that they have.
-func (c *Checker) keepRowIDs(ctx context.Context, t *candidate) error {
+func (t *candidate) keepRowIDs(ctx context.Context, w writer) error {
 	var known map[dataFile]*action.Add
 	var unknown map[dataFile]bool
-	var refusal error
+	var rejection error
 	allHaveIDs := t.txn.Metadata.Enabled(propRowTracking)
 	for file, add := range t.read.adds {
 		r := t.read.removes[file]
@@ -182,13 +165,13 @@ func (c *Checker) keepRowIDs(ctx context.Context, t *candidate) error {
 			put(&known, file, &action.Add{BaseRowID: r.BaseRowID, DefaultRowCommitVersion: r.DefaultRowCommitVersion})
 		case r != nil && (allHaveIDs || r.BaseRowID != nil), allHaveIDs && t.updatesOnly(add):
 			put(&unknown, file, true)
-			refusal = &TransactionError{Path: add.Path, Action: add.Name(), Feature: "rowTracking",
+			rejection = &TransactionError{Path: add.Path, Action: add.Name(), Feature: "rowTracking",
 				Reason: "the file is added again without its row ids: copy BaseRowID and DefaultRowCommitVersion " +
 					"from its old add"}
 		}
 	}
 	if unknown != nil {
-		live, err := c.liveAdds(ctx, t, unknown, refusal)
+		live, err := w.addsAt(ctx, t.txn, unknown, rejection)
 		if err != nil {
 			return err
 		}
