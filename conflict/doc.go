@@ -1,6 +1,35 @@
 // Package conflict decides whether a transaction may commit after concurrent transactions that committed first. It
 // rebases the transaction, as if it had started after them, and can commit it exactly once.
 //
+// # An example
+//
+// A table is partitioned by p. A transaction has made two reads of version 7:
+//
+//	read 0:  p = 1 AND id < 50
+//	read 1:  p = 2 AND id >= 100
+//
+// Another writer commits version 8 first. That commit is the winner, and the transaction is the loser. They conflict if
+// the winner may have added a row that a read would have returned. The log has each file's partition value, and usually
+// the minimum and maximum of id. Suppose that the winner adds one of these files:
+//
+//	file  p  id              read 0          read 1          outcome
+//	a     1  100 … 200       no: id >= 100   no: p = 1       clear
+//	b     1  no statistics   may match       no: p = 1       conflict
+//	c     2  0 … 99, wide    no: p = 2       no: id <= 99    clear
+//	d     2  90 … 110        no: p = 2       may match       conflict
+//
+// File a has the partition of read 0 and the ids of read 1. Each read is tested as a whole, so neither matches. File b
+// proves nothing about id, and any doubt is a conflict. File c has wide bounds, as after a delete by a deletion vector:
+// the ids 0 and 99 may be gone. But no row lies outside the bounds, so they still exclude the file. File d may have a
+// row with id >= 100.
+//
+// After a or c, the transaction can commit as version 9 without redoing its work. Delta's own check compares only
+// partition values, and reports a conflict for all four files. The example TwoReads runs both checks, and package
+// [github.com/deltaskip/deltaskip/vectorized] shows how the reads are evaluated.
+//
+// The check also covers the files that a winner removes, and its changes to the protocol, the metadata, metadata
+// domains and application ids. The [Isolation] decides which winners' added files count.
+//
 // # Check a transaction
 //
 // A committer that lost the race for version 8 calls [Check] with what it read, what it wants to commit, and the commit
@@ -21,7 +50,7 @@
 //
 // If that write fails, pass the commits from that version on to [Result.Resume].
 //
-// To ask the same question with other values, prepare the read once. Goroutines can share it, and the winners too.
+// To check the same predicate with other values, prepare the read once. Goroutines can share it, and the winners too.
 //
 //	inRange, err := conflict.Prepare(metadata, "id BETWEEN ? AND ?")
 //	…
@@ -52,11 +81,22 @@ package conflict
 //	            Committer: put W+1 if absent; if it exists, check the new winners and try again. It remembers the
 //	            newest commits (tail), its own and others': transactions begin there, and are checked without a request
 //
-// Start reading at [Engine.Check]. Like the committers, it begins with admit (admit.go), which has the guards against
-// mistakes of the caller. Each check of a winner has its own file (check_*.go), and so does each rebasing step
-// (rebase*.go).
+// The package has two sides. The committer is in commit*.go, and all other files are the check. The check compiles
+// without the committer, and a test in internal/testing/imports keeps it so.
 //
-// The checks run in the order of Delta's own checker, which is the reference: mode [Off] gives the same answers. Mode
+// Start reading in check.go. [Engine.Check] admits the transaction, and then calls against for each winner, which is
+// one row of the picture. The committers take the same two steps.
+//
+//	admit.go, rules*.go   reject the caller's mistakes, before the first winner
+//	candidate.go          the loser, as rebased so far
+//	reads*.go             its read predicates, compiled
+//	winner*.go            a winner, with its decoded statistics
+//	check_*.go            the checks of one winner
+//	rebase*.go            the rebasing steps
+//	engine_*.go           winners that the caller passes
+//	checker.go            winners that are read from a store
+//
+// The checks run in the order of Delta's own checker, which is the reference: mode [Off] gives the same results. Mode
 // [Stats] conflicts less often, where statistics prove that the transaction missed nothing. The type rowCheck
 // (rowcheck*.go) reads the files themselves to rule out more conflicts.
 //
@@ -67,19 +107,19 @@ package conflict
 //	  ▼                                   │
 //	idle ────────────── send ────────► sending ─── accepted ───► written ─── in force ───► committed
 //	▲ ▲ ▲                               │   │                    ▲ ▲   │
-//	│ │ └─ other commit, ── contested ◄─┘   │ no answer          │ │   │
+//	│ │ └─ other commit, ── contested ◄─┘   │ no response        │ │   │
 //	│ │    or none              │    exists │                    │ │   │
 //	│ │                         └───────────│──── own commit ────┘ │   │
 //	│ │                                     ▼                      │   │
 //	│ └──────── other commit ────────── in doubt ── own commit, ───┘   │
-//	│                                  (send again)  or accepted       │
+//	│                                     (retry)    or accepted       │
 //	└──────────────── buried in the log's cleaned-up past ─────────────┘
 //
 // In a table with shared versions, an idle transaction may also be offered to other processes (commit_shared.go):
 //
 //	idle ── offer ──► offered ── a version has it ──► written
 //	  ▲                  │
-//	  └──────────────────┘ a version refuses it, or the last version that may accept it is another commit
+//	  └──────────────────┘ a version rejects it, or the last version that may accept it is another commit
 //
 // Only an idle transaction is rebased, or told that it is not committed. In the states between idle and committed,
 // giving up means that the outcome is unknown.
@@ -89,7 +129,7 @@ package conflict
 //  1. Clear is a proof. Any doubt (a missing statistic, an unknown type, a predicate that cannot be evaluated, a panic)
 //     ends as a conflict or as an error, and neither allows a commit. The zero Result is undetermined.
 //  2. Statistics only ever remove conflicts: a transaction that is clear in mode Off is clear in mode Stats. If
-//     skipping fails, the answer is that of mode Off. There are two exceptions. Like Delta, mode Off ignores added
+//     skipping fails, the result is that of mode Off. There are two exceptions. Like Delta, mode Off ignores added
 //     files for a named operation whose actions change no data, and on a partitioned table if there are no Reads.
 //  3. Winners are judged one by one in version order, whatever order they were loaded in. The winner, the file and the
 //     read that a Conflict names don't depend on scheduling.
@@ -98,7 +138,7 @@ package conflict
 //     dataChange false on every file.
 //  5. The caller's Transaction is never changed. Rebasing replaces actions and never modifies them.
 //  6. A transaction passed to Commit ends in exactly one of three ways: committed at a version; in conflict (or
-//     refused) with nothing written; or with an unknown outcome. It is in the log at most once.
+//     rejected) with nothing written; or with an unknown outcome. It is in the log at most once.
 //  7. A file of merged deletion vectors is written before the commit that names it. It is deleted only when no write
 //     that names it took effect or still can.
 //  8. Row-level checks (mode Exact, Options.RowLevel, RemovedRows, Compaction) decide by the contents of the files as
@@ -107,13 +147,13 @@ package conflict
 //     (rules*.go) cover the protocol, delta.appendOnly, partition values, row ids, a log that readers can parse, and
 //     each batch (txn) only once.
 //  10. A version is written only if the log is known to have ended before it within the last minute, and to have the
-//     version right before it (commit_tail_end.go). A commit that may nevertheless lie in the log's past is acknowledged only
-//     after the log has been listed again (commit_buried.go).
-//  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. If the store refuses the
-//     next version, if the last look at the log was more than a minute ago, and always in a local folder, it first
-//     checks that the log still has the commit of the version that it goes on from.
+//     version right before it (commit_tail_end.go). A commit that may nevertheless lie in the log's past is
+//     acknowledged only after the log has been listed again (commit_buried.go).
+//  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. If the store
+//     rejects the next version, if the log was last polled more than a minute ago, and always in a local directory, it
+//     first checks that the log still has the commit of the version that it continues from.
 //  12. A shared version has the result of its members one after the other. An offer is accepted at most once, and never
-//     after a version has refused it. This holds whichever processes collect, and wherever they stop.
-//  13. An offer is input: one that is damaged, too large or of an unknown format is refused, and affects no other.
+//     after a version has rejected it. This holds whichever processes collect, and wherever they stop.
+//  13. An offer is input: one that is damaged, too large or of an unknown format is rejected, and affects no other.
 //  14. Streams and readers of changes get every row from a shared version that they would have got from its members
 //     one by one (commit_shared_version.go).
