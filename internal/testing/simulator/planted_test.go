@@ -103,7 +103,7 @@ var bugs = []bug{
 	{
 		name: "shared: an offer is rebased over members of a version that may lose",
 		file: "conflict/commit_shared_version.go",
-		old: "t := p.candidate.clone()", new: "t := p.candidate",
+		old:  "t := p.candidate.clone()", new: "t := p.candidate",
 	},
 	{
 		name: "shared: a collector doesn't look for earlier decisions", file: "conflict/commit_shared_check.go",
