@@ -123,7 +123,7 @@ func (t *candidate) exempt(w *winner) string {
 	case t.isolation.Level == SnapshotIsolation:
 		return "under SnapshotIsolation only removed files count"
 	case t.backfill || t.unbackfill || w.isBackfill() || w.isUnbackfill():
-		return "row tracking is being filled in or taken out: the files are the same as before"
+		return "row ids are being backfilled or removed: the files are the same as before"
 	case t.isolation.Level == WriteSerializable && blind(w.Commit) && !t.changesMetadata:
 		return "under WriteSerializable the files of a blind append may be ordered after this transaction"
 	}

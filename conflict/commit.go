@@ -188,7 +188,8 @@ func (o CommitOptions) withDefaults() (CommitOptions, error) {
 		o.MaxWait = max(2*time.Second, o.MinWait)
 	}
 	if o.MinWait < 0 || o.MaxWait < o.MinWait {
-		return o, fmt.Errorf("conflict: waits from %s to %s", o.MinWait, o.MaxWait)
+		return o, fmt.Errorf("conflict: invalid backoff: MinWait is %s and MaxWait is %s: need 0 <= MinWait <= MaxWait",
+			o.MinWait, o.MaxWait)
 	}
 	if o.Engine == "" {
 		o.Engine = "deltaskip"

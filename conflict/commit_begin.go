@@ -28,7 +28,7 @@ func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 		newest = c.tail.newestState()
 	}
 	if newest == nil {
-		return nil, fmt.Errorf("conflict: the newest commit cannot be understood: %w", deltalog.ErrCorrupt)
+		return nil, fmt.Errorf("conflict: the newest commit is invalid: %w", deltalog.ErrCorrupt)
 	}
 	if end := c.tail.lastEnd(); end.version == newest.Version && end.table == newest.Metadata.ID {
 		seen := *newest
@@ -245,7 +245,7 @@ func (c *Committer) readToEnd(ctx context.Context) error {
 }
 
 // errReplaced is the error of a transaction whose table is no longer in the store.
-var errReplaced = fmt.Errorf("another table has taken the place of this one: %w", ErrCleanedUp)
+var errReplaced = fmt.Errorf("another table has replaced this one: %w", ErrCleanedUp)
 
 // commitsBetween yields the commits of some versions that exist. It takes them from the tail if that has them, and
 // otherwise from the log.

@@ -12,7 +12,7 @@ import (
 
 // errReused is the reason why it is unknown whether a commit written some time ago counts.
 var errReused = errors.New(
-	"the log was cleaned up around this version, and its files don't tell which commit the table has: " +
+	"the log was cleaned up around this version, and its files don't show which commit the table has: " +
 		"look for the transaction's rows in the table before writing them again")
 
 // locate finds out whether one of the unit's own commits, which is in the log's folder, is a part of the table. It asks
@@ -34,7 +34,7 @@ func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error
 		}
 		if err == nil && place == deltalog.Unclear {
 			return place, fmt.Errorf(
-				"the log was cleaned up since, and no longer tells whether version %d became a part of the table",
+				"the log was cleaned up since, and no longer shows whether version %d became a part of the table",
 				version)
 		}
 		if err == nil {

@@ -222,8 +222,8 @@ func (c *Committer) checkNotReplaced(ctx context.Context, known *deltalog.Head) 
 		_ = c.watch.compare(ctx) // the next comparison includes the same commits
 	}
 	return fmt.Errorf(
-		"conflict: not committed: version %d is another commit than before: it was overwritten, or another table has "+
-			"taken the place of this one: %w",
+		"conflict: not committed: version %d has changed: it was overwritten, or another table has replaced "+
+			"this one: %w",
 		known.Version, ErrCleanedUp)
 }
 

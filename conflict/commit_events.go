@@ -234,7 +234,7 @@ func (l logger) Observe(ctx context.Context, e Event) {
 		l.WarnContext(ctx, "unknown whether the newest commits were overwritten", "from", e.From, "to",
 			e.To, "err", e.Err)
 	case Waited:
-		l.DebugContext(ctx, "waiting before the next attempt", "txnId", e.TxnID, "attempt", e.Attempt,
+		l.DebugContext(ctx, "waiting to retry", "txnId", e.TxnID, "attempt", e.Attempt,
 			"duration", e.Duration)
 	case Finished:
 		attrs := []any{
@@ -264,7 +264,7 @@ func (l logger) checked(ctx context.Context, e Checked) {
 			f.Winner.Version,
 			"operation", f.Winner.Operation, "engine", f.Winner.Engine, "path", f.Path, "predicate", f.Predicate)...)
 	case e.Err != nil:
-		l.WarnContext(ctx, "check without an answer", append(attrs, "err", e.Err)...)
+		l.WarnContext(ctx, "check failed", append(attrs, "err", e.Err)...)
 	default:
 		l.DebugContext(ctx, "checked", attrs...)
 	}

@@ -213,7 +213,7 @@ func (u *unit) confirm(ctx context.Context, members []*member) error {
 func (c *Committer) lossOf(m *member, files []string, fates map[string]string) error {
 	if version, ok := c.hazards.sweeping(m.written); ok && len(files) > 0 {
 		return fmt.Errorf("conflict: not committed: %w: the VACUUM that began in version %d may be deleting them: "+
-			"repeat the work", ErrFilesGone, version)
+			"redo the work", ErrFilesGone, version)
 	}
 	for _, name := range files {
 		if fate, lost := fates[name]; lost {

@@ -64,7 +64,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 		o.MaxBytes = 8 << 20
 	}
 	if o.MaxMembers < 0 || o.MaxBytes < 0 || o.MaxDelay < 0 {
-		return nil, errors.New("conflict: a negative limit of groups")
+		return nil, errors.New("conflict: the limits in GroupOptions must not be negative")
 	}
 	c, err := NewCommitter(ctx, log, o.CommitOptions)
 	if err != nil {

@@ -63,7 +63,7 @@ func (e SparkSeen) String() string {
 		e.Winner.Version, sparkRemedy)
 }
 
-const sparkRemedy = "give Spark a log store that creates commits on condition (see docs/stores.md), and then " +
+const sparkRemedy = "give Spark a log store that uses conditional writes (see docs/stores.md), and then " +
 	"set CommitOptions.Spark to TrustSpark"
 
 const databricksRemedy = "let Unity Catalog manage the table's commits (see docs/stores.md)"
@@ -190,9 +190,9 @@ func (e *OverwrittenError) Error() string {
 	return fmt.Sprintf(
 		"conflict: version %d was overwritten: it was committed as transaction %s (%s), and is now %s: the changes "+
 			"of that transaction are lost, apply them again; "+
-			"writers that don't create commits on condition, such as Delta on Spark by default, must not "+
+			"writers that don't use conditional writes, such as Delta on Spark by default, must not "+
 			"share a table "+
-			"on S3 or in a local folder", e.Version, e.TxnID, e.Operation, e.Winner)
+			"on S3 or in a local directory", e.Version, e.TxnID, e.Operation, e.Winner)
 }
 
 // Is makes the error match [ErrOverwritten].

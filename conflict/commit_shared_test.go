@@ -275,16 +275,16 @@ func TestABadOfferCostsOnlyItself(t *testing.T) {
 		"format 2": func(data []byte) []byte {
 			return bytes.Replace(data, []byte(`Offer":1`), []byte(`Offer":2`), 1)
 		},
-		"the limit is":     func(data []byte) []byte { return append(data, make([]byte, maxOfferBytes)...) },
-		"unknown field":    edit(`"tableId"`, `"onlyOnSundays":true,"tableId"`),
-		"another table":    edit(`"tableId":"t"`, `"tableId":"u"`),
-		"metadata":         edit(`"definition":"`, `"definition":"0`),
-		"its read version": edit(`"readVersion":0`, `"readVersion":7`),
-		"unknown mode":     edit(`"mode":"off"`, `"mode":"magic"`),
-		"lacks the id":     edit(`["bad"]`, `[]`),
-		"the actions":      edit(`{"add":`, `{"add"`),
-		"added twice":      edit(`"path":"y"`, `"path":"x"`),
-		"table's folder":   edit(`"path":"y"`, `"path":"../y"`),
+		"the limit is":      func(data []byte) []byte { return append(data, make([]byte, maxOfferBytes)...) },
+		"unknown field":     edit(`"tableId"`, `"onlyOnSundays":true,"tableId"`),
+		"another table":     edit(`"tableId":"t"`, `"tableId":"u"`),
+		"metadata":          edit(`"definition":"`, `"definition":"0`),
+		"its read version":  edit(`"readVersion":0`, `"readVersion":7`),
+		"unknown mode":      edit(`"mode":"off"`, `"mode":"magic"`),
+		"lacks the id":      edit(`["bad"]`, `[]`),
+		"the actions":       edit(`{"add":`, `{"add"`),
+		"added twice":       edit(`"path":"y"`, `"path":"x"`),
+		"table's directory": edit(`"path":"y"`, `"path":"../y"`),
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOffice(t)

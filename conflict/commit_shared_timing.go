@@ -112,8 +112,9 @@ func (w *waiter) wait(ctx context.Context, moved bool, err error) error {
 	}
 	if elapsed := w.pacer.elapsed(); elapsed >= budget {
 		// This error must not match ErrRetriesExhausted, which promises that nothing was written.
-		reason := cmp.Or(w.failure, errors.New("other writers took them all"))
-		return fmt.Errorf("no version has decided the offer in %s: %v", elapsed.Round(time.Millisecond), reason)
+		reason := cmp.Or(w.failure, errors.New("other writers won every version"))
+		return fmt.Errorf("timed out: no version accepted or rejected the offer within %s: %v",
+			elapsed.Round(time.Millisecond), reason)
 	}
 	if err == nil {
 		err = w.stepInTime(ctx)
@@ -135,7 +136,7 @@ func (w *waiter) stepInTime(ctx context.Context) error {
 	defer cancel()
 	err := w.step(limited)
 	if limited.Err() != nil && ctx.Err() == nil {
-		return errNoAnswer
+		return errTimedOut
 	}
 	return err
 }

@@ -122,7 +122,7 @@ const (
 	slowestUpload = 64 << 10
 )
 
-var errNoAnswer = errors.New("the store has not answered within CommitOptions.Budget")
+var errTimedOut = errors.New("timed out: the store did not respond within CommitOptions.Budget")
 
 // answerTime returns how long to wait for the outcome of a write of some bytes. It returns 0 if there is no limit,
 // because there is no budget, or because the budget doesn't run in real time.
@@ -153,7 +153,7 @@ func (d *doubtLimit) within(ctx context.Context) (_ context.Context, release fun
 // begin starts the time, unless an earlier write of the same version has done so, or limit is 0.
 func (d *doubtLimit) begin(limit time.Duration) {
 	if d.ctx != nil && d.timer == nil && limit > 0 {
-		d.timer = time.AfterFunc(limit, func() { d.cancel(errNoAnswer) })
+		d.timer = time.AfterFunc(limit, func() { d.cancel(errTimedOut) })
 	}
 }
 
@@ -169,7 +169,7 @@ func (d *doubtLimit) explain(err error) error {
 	if d.ctx == nil || !errors.Is(err, context.Canceled) {
 		return err
 	}
-	if cause := context.Cause(d.ctx); cause == errNoAnswer || cause == ErrClosed {
+	if cause := context.Cause(d.ctx); cause == errTimedOut || cause == ErrClosed {
 		return cause
 	}
 	return err

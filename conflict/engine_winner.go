@@ -74,9 +74,9 @@ func checkIsCommit(c *deltalog.Commit, data []byte) error {
 	const pass = "pass the file %s"
 	switch {
 	case isCheckpoint(data):
-		return fmt.Errorf("the data is a checkpoint, and no commit: "+pass, c.Entry.Name)
+		return fmt.Errorf("the data is a checkpoint, not a commit: "+pass, c.Entry.Name)
 	case c.Protocol != nil && slices.ContainsFunc(c.Protocol.Siblings, isChecksumMember):
-		return fmt.Errorf("the data is a checksum file, and no commit: "+pass, c.Entry.Name)
+		return fmt.Errorf("the data is a checksum file, not a commit: "+pass, c.Entry.Name)
 	case !hasKnownAction(c):
 		return errNoActions
 	case c.Info == nil || c.Version == 0: // some writers create a table with readVersion 0

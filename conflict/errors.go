@@ -357,7 +357,7 @@ func (c *Conflict) Hint() string {
 		hint = "The file is not new: the winner only deleted rows of it by a deletion vector. With Options.RowLevel " +
 			"(--row-level), transactions that delete different rows of one file can both commit. One that only " +
 			"read the file needs Transaction.ByRows (--mode exact --removed-rows). An Engine needs Open for both. Or " +
-			"try the operation again."
+			"retry the operation."
 	}
 	if c.Repeats {
 		hint = "This transaction writes the same metadata that it read. Leave the metadata out of the commit."
@@ -369,7 +369,7 @@ func (c *Conflict) Hint() string {
 	}
 	if c.Kind == ConcurrentAppend && c.Winner.BlindAppend && c.Isolation.Level == Serializable {
 		hint += " Under WriteSerializable this winner, a blind append, would not conflict. Databricks can set this " +
-			"isolation level; Delta on Spark refuses it."
+			"isolation level; Delta on Spark rejects it."
 	}
 	return hint
 }
@@ -396,17 +396,17 @@ var hints = map[Reason]string{
 		"statistics for the first 32 columns (see delta.dataSkippingStatsColumns). Some writers keep none.",
 	RangesOverlap: "The file's range of values overlaps the read predicate. For writers that compare column " +
 		"statistics, such as deltaskip and delta-rs, cluster the table by the filtered columns, so that jobs touch " +
-		"disjoint files. Delta on Spark needs partitions for this. Or try the operation again.",
+		"disjoint files. Delta on Spark needs partitions for this. Or retry the operation.",
 	SkippingFailed: "Evaluating the read predicate on column statistics failed (see the fallback event). So only " +
 		"partition values were compared, as in mode off.",
 	RowsMatch: "The winner added or removed a row that matches the read predicate, so what the transaction read is " +
-		"out of date. Try the operation again from a fresh read.",
-	SameRows: "Both transactions delete or change the same rows. Try the operation again from a fresh read.",
-	FileRemoved: "The winner rewrote or deleted what this transaction read. Try the operation again from a fresh " +
+		"out of date. Retry the operation from a fresh read.",
+	SameRows: "Both transactions delete or change the same rows. Retry the operation from a fresh read.",
+	FileRemoved: "The winner rewrote or deleted what this transaction read. Retry the operation from a fresh " +
 		"read.",
-	FileRemovedTwice: "Both transactions delete or rewrite the same file. Try the operation again from a fresh read.",
+	FileRemovedTwice: "Both transactions delete or rewrite the same file. Retry the operation from a fresh read.",
 	ReaddedFile: "The transaction adds a file that the winner removed. Committing it would bring deleted rows back. " +
-		"Try the operation again from a fresh read.",
+		"Retry the operation from a fresh read.",
 	MetadataChange: "Read the table again and redo the work with its new metadata. If every batch sets the same " +
 		"property or comment, every batch conflicts.",
 	MetadataChangeBoth: "Both transactions write the table's metadata. If this one doesn't change it, leave it out " +
@@ -416,17 +416,17 @@ var hints = map[Reason]string{
 	FeatureRemoved: "A table feature was dropped. Read the table again and redo the work.",
 	FeatureAdded:   "The table has a new feature that writers must support. Read the table again and redo the work.",
 	FeatureUnknown: "Upgrade this writer before it writes to the table again.",
-	FeatureDropped: "The check that the feature is unused has to run again. Try the operation again.",
+	FeatureDropped: "The check that the feature is unused has to run again. Retry the operation.",
 	TableCreated:   "Read version 0 and append to it. To avoid this, create the table beforehand.",
 	ApplicationAdvanced: "Two runs of one streaming query, or two writers with the same application id, are active " +
 		"at the same time. Stop one of them, or give each its own id or checkpoint. If the winner is an earlier " +
 		"commit of this program, set ReadVersion to its version.",
 	BatchCommitted: "A restarted source sends its last batch again. Skip this batch and continue with the next " +
 		"number. If the numbers started over, give the source a new application id.",
-	DomainChanged:   "Both transactions write the same metadata domain. Try the operation again from a fresh read.",
-	BackfillRunning: "Row tracking is being enabled and dropped at the same time. Try again when the backfill is done.",
-	WholeTableWrite: "RESTORE, CLONE and CONVERT replace the whole table, based on the version that they read. Try " +
-		"the operation again.",
+	DomainChanged:   "Both transactions write the same metadata domain. Retry the operation from a fresh read.",
+	BackfillRunning: "Row tracking is being enabled and dropped at the same time. Retry when the backfill is done.",
+	WholeTableWrite: "RESTORE, CLONE and CONVERT replace the whole table, based on the version that they read. Retry " +
+		"the operation.",
 }
 
 // ErrTransaction matches every [TransactionError].

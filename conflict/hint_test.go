@@ -28,7 +28,7 @@ func TestHintsNameTheWritersTheyHelp(t *testing.T) {
 		Kind: ConcurrentAppend, Reason: RangesOverlap, Winner: WinnerInfo{BlindAppend: true},
 		Isolation: Isolation{Level: Serializable},
 	}
-	if hint := blind.Hint(); !strings.Contains(hint, "Delta on Spark refuses it") {
+	if hint := blind.Hint(); !strings.Contains(hint, "Delta on Spark rejects it") {
 		t.Errorf("the hint recommends an isolation level that Delta on Spark refuses: %s", hint)
 	}
 }

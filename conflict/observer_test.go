@@ -65,7 +65,7 @@ func TestObservers(t *testing.T) {
 		"level=INFO msg=\"no conflict, by data skipping\"", "filesSkipped=1", "level=WARN msg=conflict",
 		"kind=ConcurrentAppendException reason=RANGES_OVERLAP",
 		"level=INFO msg=committed", "level=DEBUG msg=\"commit attempt\"",
-		"level=DEBUG msg=\"waiting before the next attempt\"", "level=WARN msg=\"not committed\"",
+		"level=DEBUG msg=\"waiting to retry\"", "level=WARN msg=\"not committed\"",
 	} {
 		if !strings.Contains(out.String(), says) {
 			t.Errorf("the log lacks %s:\n%s", says, out.String())

@@ -85,7 +85,7 @@ func (t *candidate) countRows() error {
 			put(&t.records, add.Path, records)
 		}
 		if records > math.MaxInt64-1-mark {
-			return &TransactionError{Path: add.Path, Reason: "the table runs out of row ids"}
+			return &TransactionError{Path: add.Path, Reason: "the table has run out of row ids"}
 		}
 		mark += records
 	}

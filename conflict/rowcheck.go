@@ -62,7 +62,7 @@ type changedFile struct {
 // Reasons why a file is unclear.
 var (
 	errAmbiguous     = errors.New("the winner names the file twice")
-	errOtherSpelling = errors.New("its path is spelled in two ways, which makes two files to readers of the log")
+	errOtherSpelling = errors.New("its path is spelled in two ways, so readers of the log see two files")
 )
 
 // settle finds the files that both sides can change. An error is about the context or the winner's commit.

@@ -108,16 +108,16 @@ func (g *compactionGroup) locate(source int, rows *deletionvector.Vector) (*dele
 
 // Reasons why marks cannot be moved.
 var (
-	errCompactionOff = errors.New("switch Compaction is off")
+	errCompactionOff = errors.New("option Compaction is off")
 	errNoRecord      = errors.New("the compaction does not record what became of the file's rows")
 	errOtherVector   = errors.New("both sides saw the file with different deletion vectors")
-	errShrunk        = errors.New("a deletion vector gave rows back")
+	errShrunk        = errors.New("a deletion vector restored deleted rows")
 	errRowsBack      = errors.New("rows that were deleted while the compaction ran are back in its file")
 	errNoVectors     = errors.New("the table has no deletion vectors enabled")
 	errBringsBack    = errors.New("the transaction adds a file again that was compacted")
 	errTwoMoves      = errors.New("the winner rearranges its rows too")
 	errRedefines     = errors.New("the transaction replaces the table, and the compacted file may not fit its schema")
-	errNothingLeft   = errors.New("every row of the compacted file has been taken")
+	errNothingLeft   = errors.New("every row of the compacted file has been deleted")
 )
 
 // marksRows reports whether the transaction may write deletion vectors.

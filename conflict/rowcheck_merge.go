@@ -11,7 +11,7 @@ import (
 // The preconditions for merging marks. Each error is why a file that both sides changed stays a conflict.
 var (
 	errNoReadPredicates = errors.New(
-		"this transaction doesn't tell by predicates what it read, so any row may have mattered")
+		"this transaction has no predicates that describe what it read, so any row may have mattered")
 	errWinnerRemoved = errors.New(
 		"the winner removed the whole file, and only rows that both sides mark by deletion vectors can be merged")
 	errLoserRemoves = errors.New(

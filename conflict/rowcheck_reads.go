@@ -16,8 +16,8 @@ import (
 var (
 	errNoPredicate     = errors.New("the transaction carries no read predicates to compare them with")
 	errWholeTable      = errors.New("the transaction read the whole table, so each of them")
-	errOpaque          = errors.New("a read predicate holds something that is not evaluated")
-	errUnsure          = errors.New("the predicate holds something that is not evaluated") // for a row
+	errOpaque          = errors.New("a read predicate contains an expression that can't be evaluated")
+	errUnsure          = errors.New("the predicate contains an expression that can't be evaluated") // for a row
 	errUnexplainedRead = errors.New(
 		"no read predicate may match a row of the file, so the transaction read it for another reason")
 )

@@ -68,7 +68,7 @@ func checkHonoured(t *candidate) error {
 		}
 		if p.MinReaderVersion > listingReader || p.MinWriterVersion > listingWriter {
 			return invalid(
-				"the table asks for reader version %d and writer version %d, and this library supports versions up "+
+				"the table requires reader version %d and writer version %d, and this library supports versions up "+
 					"to %d and %d: upgrade it before writing to the table",
 				p.MinReaderVersion, p.MinWriterVersion, listingReader, listingWriter)
 		}
@@ -169,7 +169,7 @@ func checkVectors(t *candidate) error {
 	for _, a := range t.actions {
 		if add, ok := a.(*action.Add); ok && add.DeletionVector != nil && add.DataChange {
 			return &TransactionError{Path: add.Path, Action: add.Name(), Feature: "deletionVectors",
-				Reason: "the table takes no new deletion vectors: " +
+				Reason: "the table doesn't allow new deletion vectors: " +
 					"set table property delta.enableDeletionVectors to true, or rewrite the file"}
 		}
 	}
@@ -381,7 +381,7 @@ func (p *partitioning) missing(add *action.Add, column *schema.Column) error {
 	logical, physical := column.Path[0], column.Physical[0]
 	if _, ok := add.PartitionValues[logical]; ok {
 		return partitionError(add, column,
-			"the value stands by the column's logical name: under column mapping its key is the physical name, "+
+			"the key is the column's logical name: under column mapping its key is the physical name, "+
 				schema.QuoteName(physical))
 	}
 	return partitionError(add, column,
@@ -420,7 +420,7 @@ func (p partitioning) checkTypes(adds []*action.Add, o colstats.Options) error {
 			}
 			text := add.PartitionValues[demand.Column.Physical[0]]
 			return partitionError(add, demand.Column,
-				fmt.Sprintf("%q is no %s: write it as the protocol's \"Partition Value Serialization\" says",
+				fmt.Sprintf("%q is not a valid %s: write it as the protocol's \"Partition Value Serialization\" says",
 					*text, demand.Column.Type))
 		}
 	}

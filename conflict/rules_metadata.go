@@ -98,7 +98,7 @@ func checkStatsColumns(list string, table *schema.Table) error {
 		case slices.Contains([]schema.Kind{schema.Boolean, schema.Binary, schema.Array, schema.Map}, c.Type.Kind):
 			return fmt.Errorf("%s is a %s, which has no bounds in statistics: leave it out", c, c.Type)
 		case slices.Contains(seen, c):
-			return fmt.Errorf("%s is there twice", c)
+			return fmt.Errorf("%s is listed twice", c)
 		}
 		seen = append(seen, c)
 	}

@@ -308,7 +308,7 @@ func checkPath(a action.Action, path string) error {
 	}
 	if err := action.CheckInside([]byte(path)); err != nil {
 		return &TransactionError{
-			Action: a.Name(), Path: path, Reason: err.Error() + ": give the path relative to the table's folder",
+			Action: a.Name(), Path: path, Reason: err.Error() + ": give the path relative to the table's directory",
 		}
 	}
 	return nil
