@@ -120,6 +120,50 @@ func TestLostTransferOnASlowLink(t *testing.T) {
 	}
 }
 
+// A new connection can take seconds, as when the first name server doesn't respond.
+func TestOneRetryReplacesALostRequest(t *testing.T) {
+	const connecting = 8 * time.Second
+	for name, bytes := range map[string]int64{"small": 100, "with progress reports": transferBytes} {
+		synctest.Test(t, func(t *testing.T) {
+			r := hedge.Request{Kind: hedge.Writing, Bytes: bytes, Repeat: hedge.IfSlow}
+			began := time.Now()
+			took, err := hedge.Do(t.Context(), &hedge.Sender{}, r, func(ctx context.Context) (time.Duration, error) {
+				if bytes == transferBytes {
+					hedge.Progress(ctx)
+				}
+				if !hedge.IsRetry(ctx) {
+					<-ctx.Done()
+				}
+				err := retry.Machine.Sleep(ctx, connecting)
+				return time.Since(began), err
+			})
+			if err != nil || took != 5*time.Second+connecting {
+				t.Errorf("%s: after %s: %v", name, took, err)
+			}
+		})
+	}
+}
+
+func TestOneHedgeReplacesALostTransfer(t *testing.T) {
+	for op, send := range transfers {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.warmUp()
+			for n := range 20 {
+				r.must(send(t.Context(), r, 1+n))
+			}
+			r.repeats.Store(0)
+			r.next(storetest.Delay(nil), after(trip))
+			began := time.Now()
+			r.must(send(t.Context(), r, 0))
+			r.wantRepeats(1, 1)
+			if took := time.Since(began); took > 4*trip {
+				t.Errorf("%s took %s", op, took)
+			}
+		})
+	}
+}
+
 // Invariants 1 and 7.
 func TestTransferEndsWhileTheStoreResponds(t *testing.T) {
 	for op, send := range transfers {

@@ -20,6 +20,6 @@
 //     the caller says that it is [Harmless]. All copies of a remote data file are conditional, so only one lands.
 //  5. At most one request in twenty is a hedge. A store that is slow as a whole gets fewer.
 //  6. A guarded store and its files have the optional interfaces by which callers choose what to do.
-//  7. Slow is not dead. A hedge or retry that doesn't win soon is withdrawn, and the first copy goes on. A transfer
-//     that may be moving has until its caller's deadline. Without one, it gets more time while the store responds.
+//  7. Slow is not dead. A transfer that may be moving has until its caller's deadline. Without one, it gets more time
+//     while the store responds. Its hedges and retries are withdrawn unless they win soon.
 package hedge

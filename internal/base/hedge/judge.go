@@ -123,8 +123,9 @@ func (s *Sender) usual(f *flight) time.Duration {
 }
 
 // trialLeft returns for how much longer the newest copy may compete with an older one. ok is false if it competes with
-// none, or if it alone makes progress.
+// none, or if it alone makes progress. A small request, or one that is known to have stalled, needs no bandwidth.
 func (f *flight) trialLeft(st stall) (left time.Duration, ok bool) {
+	mayNeedBandwidth := !st.reports && f.mayBeLarge()
 	newest := f.newest()
 	for _, a := range f.copies {
 		if a == newest || !a.isLive() || !newest.isLive() {
@@ -133,7 +134,7 @@ func (f *flight) trialLeft(st stall) (left time.Duration, ok bool) {
 		if a.movedSince(newest.sent) {
 			return 0, true
 		}
-		ok = !newest.movedSince(newest.sent)
+		ok = mayNeedBandwidth && !newest.movedSince(newest.sent)
 	}
 	return f.trial - st.quiet, ok
 }
