@@ -36,7 +36,7 @@ import (
 //
 // With CommitOptions.ConfirmFiles, the committer then looks for each file before it writes the commit. Package notice
 // covers the time from there to the commit. Other engines post no notice, but may log the start of a VACUUM: see
-// [sweep]. Any other transaction costs no request.
+// [sweepMark]. Any other transaction costs no request.
 
 // ErrFilesGone matches the error of a transaction whose files a vacuum has deleted, or is deleting. Nothing was
 // committed.
@@ -280,26 +280,36 @@ type moment struct {
 func (m moment) after(o moment) bool { return m.version > o.version || m.at.After(o.at) }
 
 // A sweep is a VACUUM of another engine that has logged its start, and not yet its end. It has chosen its files, so
-// that a file still exists proves nothing.
-type sweep struct {
-	version int64     // of the last commit of any VACUUM
-	cutoff  time.Time // it deletes the uncommitted files that were written until then
-	until   time.Time // after that it counts as dead; zero if none is running
+// that a file still exists proves nothing. A sweepMark is one of these two commits.
+type sweepMark struct {
+	version int64
+	starts  bool
+	cutoff  time.Time // the sweep deletes the uncommitted files that were written until then; zero if that is unknown
+	until   time.Time // after that the mark no longer counts
 }
 
 // longestSweep is after which time a VACUUM that has logged no end counts as dead.
 const longestSweep = time.Hour
 
-// sweepOf returns the sweep that is running after a commit of a VACUUM.
-func sweepOf(c *deltalog.Commit) sweep {
+func sweepMarkOf(c *deltalog.Commit) sweepMark {
+	m := sweepMark{
+		version: c.Version,
+		starts:  c.Info.Operation() == "VACUUM START",
+		until:   time.UnixMilli(c.Timestamp()).Add(longestSweep),
+	}
 	p := c.Info.OperationParameters()
 	millis, err := strconv.ParseInt(cmp.Or(p["specifiedRetentionMillis"], p["defaultRetentionMillis"]), 10, 64)
-	if c.Info.Operation() != "VACUUM START" || err != nil {
-		return sweep{version: c.Version}
+	if err == nil {
+		m.cutoff = time.UnixMilli(c.Timestamp() - millis)
 	}
-	began := c.Timestamp()
-	until := time.UnixMilli(began).Add(longestSweep)
-	return sweep{version: c.Version, cutoff: time.UnixMilli(began - millis), until: until}
+	return m
+}
+
+func (m sweepMark) expired() bool { return !time.Now().Before(m.until) }
+
+// chooses reports whether the mark starts a sweep of the files of some time.
+func (m sweepMark) chooses(written time.Time) bool {
+	return m.starts && !m.expired() && !written.After(m.cutoff)
 }
 
 // hazards records the last signs in the log that uncommitted files may have been deleted.
@@ -307,11 +317,12 @@ type hazards struct {
 	mu        sync.Mutex
 	last      moment // of all signs but pauses
 	pause     moment
-	retention string // of files, as the table property says
-	sweep     sweep
-	gap       time.Time // when the committer last skipped commits
-	followed  time.Time // since when it has seen every commit; zero if that is unknown
-	searched  moment    // findSweep has read the commits from that time up to that version
+	retention string      // of files, as the table property says
+	vacuum    int64       // the newest version of any VACUUM
+	marks     []sweepMark // by version
+	gap       time.Time   // when the committer last skipped commits
+	followed  time.Time   // since when it has seen every commit; zero if that is unknown
+	searched  moment      // findSweep has read the commits from that time up to that version
 }
 
 // begin records the version with which the committer begins. It knows nothing about earlier ones.
@@ -351,37 +362,82 @@ func (h *hazards) seeOperation(c *deltalog.Commit) {
 	vacuum, pause := isVacuum(c), claims.AnnouncesPause(c.Info)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if vacuum {
+		h.addMark(sweepMarkOf(c))
+	}
 	switch {
-	case vacuum && c.Version > h.sweep.version:
+	case vacuum && c.Version > h.vacuum:
 		h.last = moment{time.Now(), max(c.Version, h.last.version)}
-		h.sweep = sweepOf(c)
+		h.vacuum = c.Version
 	case pause && c.Version > h.pause.version:
 		h.pause = moment{time.Now(), c.Version}
 	}
 }
 
-// sweeping returns the version in which a VACUUM began that is deleting the files of some time, or false.
+// addMark records a mark, unless it is known. The caller holds h.mu.
+func (h *hazards) addMark(m sweepMark) {
+	h.marks = slices.DeleteFunc(h.marks, func(old sweepMark) bool { return old.expired() || old.version == m.version })
+	h.marks = append(h.marks, m)
+	slices.SortFunc(h.marks, func(a, b sweepMark) int { return cmp.Compare(a.version, b.version) })
+}
+
+// sweeping returns the version in which a VACUUM began that may be deleting the files of some time, or false. An end
+// doesn't name its start, so overlapping VACUUMs all count as running until the last of them has ended.
 func (h *hazards) sweeping(written time.Time) (version int64, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.sweep.version, time.Now().Before(h.sweep.until) && !written.After(h.sweep.cutoff)
+	running := 0
+	for _, m := range h.marks {
+		switch {
+		case m.expired():
+		case m.starts:
+			running++
+		case running > 0:
+			running--
+		}
+		if m.chooses(written) {
+			version, ok = m.version, true
+		}
+		ok = ok && running > 0
+	}
+	return version, ok
 }
 
-// findSweep searches the commits that the committer hasn't seen for the newest one of a VACUUM. That takes a request
-// for each commit, so it is done only if an ordinary VACUUM may choose the member's files, or if one seems to be
-// running whose end may have been skipped.
+// chosen reports whether a recent VACUUM has chosen the files of some time, even one that seems to have ended.
+func (h *hazards) chosen(written time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.marks, func(m sweepMark) bool { return m.chooses(written) })
+}
+
+// findSweep searches the commits that the committer hasn't seen for those of VACUUMs. That takes a request for each
+// commit, so it is done only if an ordinary VACUUM may choose the member's files, or if one seems to be running whose
+// end may have been skipped.
 func (c *Committer) findSweep(ctx context.Context, m *member) error {
 	kept, _ := property.FilesKept(m.candidate.metadata.Configuration) // 0 if it is invalid
 	expired := time.Since(m.written) >= max(kept, longestSweep)
 	if _, swept := c.hazards.sweeping(m.written); !swept && !expired && !m.candidate.txn.restores() {
 		return nil
 	}
-	// An earlier VACUUM is dead, or has a cutoff before the files.
-	span := moment{time.Now().Add(-longestSweep), m.candidate.next - 1}
-	if m.written.After(span.at) {
-		span.at = m.written
+	alive := moment{time.Now().Add(-longestSweep), m.candidate.next - 1}
+	if m.written.After(alive.at) {
+		// A VACUUM from before the files spares them. It matters only if its end could be taken for that of another.
+		if err := c.readMarks(ctx, moment{m.written, alive.version}); err != nil {
+			return err
+		}
+		if _, swept := c.hazards.sweeping(m.written); swept || !c.hazards.chosen(m.written) {
+			return nil
+		}
 	}
+	return c.readMarks(ctx, alive)
+}
+
+// readMarks records the VACUUMs among the commits from a time up to a version.
+func (c *Committer) readMarks(ctx context.Context, span moment) error {
 	known := c.hazards.knownUpTo(span)
+	if known >= span.version {
+		return nil
+	}
 	versions := func(context.Context) iter.Seq2[int64, error] {
 		return func(yield func(int64, error) bool) {
 			for v := span.version; v > known && yield(v, nil); v-- {
@@ -397,7 +453,6 @@ func (c *Committer) findSweep(ctx context.Context, m *member) error {
 		}
 		if isVacuum(commit) {
 			c.hazards.seeOperation(commit)
-			break
 		}
 	}
 	c.hazards.noteSearch(span)
@@ -412,9 +467,9 @@ func (h *hazards) knownUpTo(span moment) int64 {
 	case !h.followed.IsZero() && h.followed.Before(span.at):
 		return span.version
 	case span.at.Before(h.searched.at):
-		return h.sweep.version
+		return 0
 	}
-	return max(h.sweep.version, h.searched.version)
+	return h.searched.version
 }
 
 func (h *hazards) noteSearch(span moment) {

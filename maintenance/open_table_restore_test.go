@@ -61,6 +61,47 @@ func TestRestoreFindsAVacuumThatItHasNotSeen(t *testing.T) {
 	}
 }
 
+// Invariant 5.
+func TestRestoreBesideOverlappingVacuums(t *testing.T) {
+	// A short VACUUM has chosen the deleted files, and a long one keeps them.
+	for story, want := range map[string]error{
+		"delete short long":         deltaskip.ErrFilesGone,
+		"delete short long end":     deltaskip.ErrFilesGone,
+		"delete long short end":     deltaskip.ErrFilesGone,
+		"long delete short end":     deltaskip.ErrFilesGone,
+		"end delete short":          deltaskip.ErrFilesGone,
+		"delete short long end end": nil,
+		"delete short end long":     nil,
+		"long end delete short end": nil,
+	} {
+		for _, view := range []string{"follows", "opened late"} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShop(t)
+				restore := deltaskip.RestoreOptions{Version: new(s.Head().Version)}
+				for step := range strings.FieldsSeq(story) {
+					time.Sleep(time.Minute)
+					switch step {
+					case "delete":
+						must(s.Delete(t.Context(), "true"))
+					case "short":
+						s.logVacuum("START", 0)
+					case "long":
+						s.logVacuum("START", day)
+					case "end":
+						s.logVacuum("END", 0)
+					}
+				}
+				if view == "opened late" {
+					s = s.process(deltaskip.Options{}, nil)
+				}
+				if _, err := s.Restore(t.Context(), restore); !errors.Is(err, want) {
+					t.Errorf("%s, %s: %v, want %v", story, view, err, want)
+				}
+			})
+		}
+	}
+}
+
 func TestRestoreAfterAFailedVacuum(t *testing.T) {
 	for failure, want := range map[error]error{
 		logstore.ErrDenied:         nil,
