@@ -56,6 +56,40 @@ func TestFilesThatOthersHaveClusteredAreLeftToThem(t *testing.T) {
 	}
 }
 
+func TestLargeFilesAreClusteredOnce(t *testing.T) {
+	type point struct{ X, Y int64 }
+	ctx := t.Context()
+	table := must(deltaskip.CreateFor[point](ctx, &storetest.Mem{}, deltaskip.Definition{
+		ClusterBy:  []string{"x", "y"},
+		Properties: map[string]string{"delta.enableDeletionVectors": "true", "delta.targetFileSize": "32kb"},
+	}, deltaskip.Options{}))
+	defer table.Close()
+	random := rand.New(rand.NewPCG(1, 2))
+	points := make([]point, 10_000)
+	for range 4 {
+		for i := range points {
+			points[i] = point{random.Int64N(1e5), random.Int64N(1e4)} // they compress better than estimated
+		}
+		must(deltaskip.AppendRows(ctx, table, points))
+	}
+	files := filesOf(t, table)
+	files[0].ClusteringProvider = new("liquid")
+	txn := must(table.Begin(ctx))
+	txn.Actions = append(txn.Actions, files[0])
+	must(table.Commit(ctx, txn))
+
+	if result := must(table.Compact(ctx, deltaskip.CompactOptions{})); result.FilesRemoved != len(files)-1 {
+		t.Fatalf("the first compaction of %d files: %+v", len(files), result)
+	}
+	must(table.Delete(ctx, "y % 100 = 0")) // the files get deletion vectors, and stay sorted
+	if result := must(table.Compact(ctx, deltaskip.CompactOptions{})); result.FilesRemoved != 0 {
+		t.Errorf("the second compaction: %+v", result)
+	}
+	if result := must(table.Compact(ctx, deltaskip.CompactOptions{TargetBytes: 1 << 20})); result.FilesAdded != 1 {
+		t.Errorf("with a larger target: %+v", result)
+	}
+}
+
 // firstID returns the least id of a file that another program has clustered.
 func firstID(t *testing.T, table *deltaskip.Table) (id int) {
 	for _, f := range filesOf(t, table) {

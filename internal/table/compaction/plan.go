@@ -64,7 +64,17 @@ func (c *compactor) plan(files []*action.Add) (groups []*group) {
 
 // isSmall reports whether a file is worth merging for its size. Merged files rarely reach the target, because their
 // sources come whole and compress better together. Without a margin, each call would rewrite them to add a few rows.
-func (c *compactor) isSmall(f *action.Add) bool { return f.Size < c.o.TargetBytes/4*3 }
+func (c *compactor) isSmall(f *action.Add) bool {
+	size := f.Size
+	if target := f.Tags[fullTag]; target != nil && len(c.sortedBy) > 0 {
+		size = max(size, bytesOf(*target))
+	}
+	return size < c.o.TargetBytes/4*3
+}
+
+// fullTag marks a clustered file that was closed as full, but compressed much better than its writer had estimated.
+// Sorting it again would give the same file, so it counts as having the target size of that time: the tag's value.
+const fullTag = "deltaskip.full"
 
 // isUnclustered reports whether a file has yet to be sorted by the clustering columns.
 func (c *compactor) isUnclustered(f *action.Add) bool {

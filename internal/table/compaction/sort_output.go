@@ -3,6 +3,7 @@ package compaction
 import (
 	"bytes"
 	"sort"
+	"strconv"
 
 	"github.com/deltaskip/deltaskip/datafile"
 )
@@ -159,6 +160,7 @@ func (o *output) finish(s *series) error {
 	if s.w == nil {
 		return nil
 	}
+	full := s.w.Size() >= o.o.TargetBytes
 	adds, err := s.w.Close()
 	s.w = nil
 	if err != nil {
@@ -167,6 +169,9 @@ func (o *output) finish(s *series) error {
 	add := adds[0] // the writer has no limit of size
 	add.DataChange = false
 	tagSorted(add, o.order, span{string(boundOf(s.first)), string(boundOf(s.last))})
+	if full && !o.byKey && o.isSmall(add) {
+		add.Tags[fullTag] = new(strconv.FormatInt(o.o.TargetBytes, 10))
+	}
 	o.g.adds = append(o.g.adds, add)
 	o.moves.addFile(add, s.stage)
 	return nil
