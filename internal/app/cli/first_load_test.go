@@ -31,6 +31,7 @@ func TestUpsertByTheDeclaredKey(t *testing.T) {
 	s.run("upsert t a.csv --create", exitUsage, "--key")
 	s.run("upsert t a.csv --create --keyed-by id", exitDone)
 	s.run("upsert t b.csv --create --keyed-by v", exitUsage, "declares the key id, not v")
+	s.run("upsert t missing.csv", exitError, "missing.csv")
 	s.run("upsert t b.csv", exitDone, "updated 1")
 	s.has("id,v 1,a 2,a")
 }
@@ -136,4 +137,46 @@ func TestMessagesNameTheCause(t *testing.T) {
 	s.run("stats t", exitDone, "MaxStatsBytes")
 	s.write(commit, []byte(`{"commitInfo":{"\"]]":`+strings.Repeat("[", 2000)+strings.Repeat("]", 2000)+`}}`))
 	s.run("log t", exitError, "nested deeper")
+}
+
+func TestMistakesInSetAndWhere(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "n,v,Order ID\n1,a,x\n"})
+	s.run("append t a.csv --create", exitDone)
+	const update = "update t --where true --dry-run --set "
+	s.quietly(update + "v=cn=a,dc=b")
+	s.run(update+"v=a,n=3", exitDone, "repeat --set")
+	s.run(update+"n=3,v=a", exitUsage, "repeat --set")
+	s.run(update+"v=n", exitDone, "not the value of that column")
+	s.run(update+"n=n+1", exitUsage, "not SQL")
+	s.run(update+"n=NULL", exitUsage, "--set-null")
+	s.quietly(`delete t --dry-run --where "v IN ('Order ID', 'n')"`)
+	s.run(`delete t --dry-run --where "n = 1 AND lower('Order ID') <> 'x'"`, exitDone, "write `Order ID`")
+}
+
+func TestIndexColumnAndUnclearTypes(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": ",id,n\n0,1,NA\n1,2,5\n", "b.csv": "id,n,x\n1,1,NA\n2,2,5\n"})
+	s.run("append t a.csv --create", exitError, "--ignore-extra")
+	s.run("append t a.csv --create --ignore-extra --dry-run", exitDone, "become strings", "--null 'NA'")
+	s.run("append t a.csv --create --ignore-extra --null NA", exitDone, "n bigint")
+	s.quietly("upsert t b.csv --key id --ignore-extra --dry-run")
+}
+
+func TestTitleAboveTwoColumns(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "Sales report\nMay\nid;v\n1;2\n", "b.csv": "# export\nid,v\n1,2\n"})
+	s.run("append t a.csv --create --dry-run", exitDone, "--skip-lines 2")
+	s.run("append t a.csv --create --dry-run --skip-lines 1", exitDone, "--skip-lines 2")
+	s.run("append t b.csv --create", exitError, "--skip-lines 1")
+	s.quietly("append t a.csv --create --skip-lines 2")
+	s.has("id,v 1,2")
+}
+
+func TestTimesWithNamesOfMonths(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id,at\n1,\"Sept. 8, 2019, 1:05 PM\"\n2,28-JUN-2019 07:00:01\n"})
+	s.run("append t a.csv --create", exitDone, "at timestamp_ntz")
+	s.run("read t --json", exitDone, "2019-09-08T13:05:00", "2019-06-28T07:00:01")
+}
+
+func TestAdviceForIndentedJSON(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.json": "{\n  \"id\": 1\n}\n"})
+	s.run("append t a.json --create", exitError, "jq -c .")
 }

@@ -111,6 +111,7 @@ func (c *columns) addAll(fields []arrow.Field) error {
 	return nil
 }
 
+// schema always returns a schema. The error lists the columns that are strings because their type is unclear.
 func (c *columns) schema() (*arrow.Schema, error) {
 	var fromJSON names
 	if c.json != nil {
@@ -130,8 +131,8 @@ func (c *columns) schema() (*arrow.Schema, error) {
 		fields[i] = found.Field
 		fields[i].Type = t
 	}
-	if len(unclear) > 0 && !c.o.IgnoreExtra { // otherwise the caller will most likely skip these columns
-		return nil, unclear
+	if len(unclear) > 0 {
+		return arrow.NewSchema(fields, nil), unclear
 	}
 	return arrow.NewSchema(fields, nil), nil
 }

@@ -32,7 +32,8 @@ func (d *dialect) time(text string) (string, error) {
 	}
 	m := typedTime.FindStringSubmatch(text)
 	if m == nil && d.columnOrder != nil {
-		return withoutMonthName(text), nil
+		text = withoutMonthName(text)
+		m = typedTime.FindStringSubmatch(text)
 	}
 	if m == nil || (len(m[1]) == 4) == (len(m[3]) == 4) {
 		return text, nil
@@ -67,15 +68,20 @@ func (d *dialect) time(text string) (string, error) {
 	return fmt.Sprintf("%sT%02d%s%s", date, hour, m[5], m[7]), nil
 }
 
-// withoutMonthName rewrites a date such as Jan 31, 2026. It returns other text as it is.
+// namedDate matches a date with the name of its month, at the start of a text.
+var namedDate = regexp.MustCompile(`^(?i:\d\d?[- ]` + monthName + `[- ]|` + monthName + ` \d\d?,? )\d{4}`)
+
+// withoutMonthName rewrites a date such as Jan 31, 2026, and keeps the time after it. It returns other text as it is.
 func withoutMonthName(text string) string {
-	if !dateLike.MatchString(text) {
+	named := namedDate.FindString(text)
+	if named == "" || !dateLike.MatchString(text) {
 		return text
 	}
-	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,.-", r) })
+	words := strings.FieldsFunc(strings.ToLower(named), func(r rune) bool { return strings.ContainsRune(" ,.-", r) })
+	plain := strings.Replace(strings.Join(words, " "), "sept ", "sep ", 1)
 	for _, layout := range []string{"Jan 2 2006", "January 2 2006", "2 Jan 2006", "2 January 2006"} {
-		if t, err := time.Parse(layout, strings.Join(words, " ")); err == nil {
-			return t.Format(time.DateOnly)
+		if t, err := time.Parse(layout, plain); err == nil {
+			return t.Format(time.DateOnly) + text[len(named):]
 		}
 	}
 	return text

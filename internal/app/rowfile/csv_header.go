@@ -138,8 +138,13 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 		}
 	}
 	matches := countKnown(d.fields, known)
-	if line := d.betterHeader(before, known, matches); line > 0 && d.o.CSV.SkipLines == 0 {
+	if line := d.betterHeader(before.preview(), known, matches, 1); line > 0 && d.o.CSV.SkipLines == 0 {
 		return fmt.Errorf("line %d is no header, but line %d looks like one: add --skip-lines %d", d.line, line, line-1)
+	}
+	// A title above two columns may also be the name of a single column, so it only gets a note.
+	if line := d.betterHeader(before, known, matches, 0); line > 0 && len(d.header) == 1 {
+		d.o.Note(fmt.Sprintf("%s: line %d is read as the name of the only column. If line %d is the header, "+
+			"use --skip-lines %d.", d.name, d.line, line, line-1))
 	}
 	if matches == 0 && 2*typed >= len(d.header) && !d.o.CSV.Verbatim {
 		return fmt.Errorf("line %d has values, and no header: add --no-header, or --verbatim if they are names",
@@ -158,8 +163,9 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 const titleLines = 20
 
 // betterHeader returns a later line that looks more like a header than the first record does, or 0. Such a line has
-// more known names. Or it has only names, and more of them than a title or a row of groups above it.
-func (d *csvDecoder) betterHeader(s *splitter, known names, matches int) int {
+// more known names. Or it has only names, and more of them than a title or a row of groups above it, not counting
+// margin names.
+func (d *csvDecoder) betterHeader(s *splitter, known names, matches, margin int) int {
 	named := len(slices.DeleteFunc(slices.Clone(d.header), func(name string) bool { return name == "" }))
 	if matches == named && named > 0 {
 		return 0
@@ -172,7 +178,7 @@ func (d *csvDecoder) betterHeader(s *splitter, known names, matches int) int {
 				return strings.TrimSpace(f.text) == "" || d.values.classify(strings.TrimSpace(f.text)) != freeText
 			})
 			if found := countKnown(fields, known); found > matches && 2*found > len(fields) ||
-				matches == 0 && onlyNames && len(fields) > named+1 && (delimiter == d.delimiter || named == 1) &&
+				matches == 0 && onlyNames && len(fields) > named+margin && (delimiter == d.delimiter || named == 1) &&
 					len(splitBy(nextLine(s), delimiter)) == len(fields) {
 				return s.lines + 1
 			}

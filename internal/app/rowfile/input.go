@@ -130,11 +130,12 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	return cutOff(use(d))
 }
 
-// readCSVQuietly reads a file or a kept pipe during another pass over it, and reports no progress.
+// readCSVQuietly reads a file or a kept pipe during another pass over it, and reports no progress or notes.
 func (in *input) readCSVQuietly(ctx context.Context, use func(*csvDecoder) error) error {
 	o := *in.o
 	o.Format = CSV
 	o.Progress = func(int) {}
+	o.Note = func(string) {}
 	quiet := &input{Source: in.Source, o: &o, spool: in.spool}
 	return quiet.read(ctx, false, func(d decoder) error { return use(d.(*csvDecoder)) })
 }

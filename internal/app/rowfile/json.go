@@ -39,6 +39,7 @@ func (o *Options) records() records.JSONOptions {
 var withFlags = strings.NewReplacer(
 	"add one, or set a time zone", "add one, or add --zone NAME, such as --zone UTC",
 	": convert the text, or use a binary column", "",
+	"begin and end on one line", "begin and end on one line: convert indented JSON with jq -c .",
 	"add it to the table, or leave it out", extraAdvice,
 	"a map or variant column", "a map or variant column with --schema, or else "+columnsAdvice,
 	"give the column a type", "give the column a type with --schema",

@@ -53,6 +53,8 @@ type Reader struct {
 	inputs []*input
 	last   int64 // rows in the last batch
 	keep   bool  // the sources will be read again
+
+	unclear error // see Unclear
 }
 
 // NewReader returns a reader of sources. It opens them only while it reads them.
@@ -111,8 +113,16 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 	}
 	c.addFolders(r.inputs)
 	r.o.described = true
-	return c.schema()
+	s, unclear := c.schema()
+	if unclear != nil && !r.o.IgnoreExtra { // otherwise the caller will most likely skip these columns
+		return nil, unclear
+	}
+	r.unclear = unclear
+	return s, nil
 }
+
+// Unclear returns the error about unclear types that Columns has withheld because of IgnoreExtra, or nil.
+func (r *Reader) Unclear() error { return r.unclear }
 
 var errStopped = errors.New("the caller stopped the iteration")
 

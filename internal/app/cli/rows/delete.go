@@ -153,6 +153,7 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 // bindCertain binds the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
 // gave none.
 func (a *app) bindCertain(c *base.Condition, table *schema.Table, zone *time.Location) (*predicate.Predicate, error) {
+	a.warnOfQuotedNames(c.Expr, table)
 	bound, err := bindRows(c, table, zone)
 	if err == nil && a.Zone == "" && bound.NeedsZone() {
 		err = base.Usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.Text)

@@ -178,8 +178,7 @@ func (l *load) open(ctx context.Context) (err error) {
 		}
 	}
 	l.table, err = l.OpenWriting(ctx, l.name, l.Writing)
-	notFound := errors.Is(err, live.ErrNoTable) || errors.Is(err, logstore.ErrNotFound)
-	switch absent := notFound && !base.InCatalog(l.name); {
+	switch absent := isMissingTable(err) && !base.InCatalog(l.name); {
 	case absent && l.create:
 		l.columns = arrow.NewSchema(l.declared, nil)
 		return nil
@@ -193,6 +192,10 @@ func (l *load) open(ctx context.Context) (err error) {
 	}
 	l.out.Version = l.table.Head().Version
 	return l.agrees(merged(l.declared, l.columns.Fields()))
+}
+
+func isMissingTable(err error) bool {
+	return errors.Is(err, live.ErrNoTable) || errors.Is(err, logstore.ErrNotFound)
 }
 
 // agrees returns an error if the table contradicts some columns, or the flags that describe a new table. It notes
@@ -224,6 +227,9 @@ func merged(first, second []arrow.Field) *arrow.Schema {
 func (l *load) findColumns(ctx context.Context) (err error) {
 	l.input.begin("looked at")
 	l.columns, err = l.input.Columns(ctx, merged(l.columns.Fields(), l.declared))
+	if unclear := l.input.Unclear(); err == nil && unclear != nil && l.table == nil { // a new table gets all columns
+		l.Note(fmt.Sprintf("Warning: some columns become strings, because %v.", unclear))
+	}
 	return err
 }
 

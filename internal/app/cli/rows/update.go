@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/spf13/cobra"
@@ -148,7 +146,11 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 		}
 		names, texts = append(names, name), append(texts, text)
 	}
-	fields, err := u.fieldsNamed(names)
+	table, err := u.table.Columns()
+	if err != nil {
+		return nil, err
+	}
+	fields, err := u.fieldsNamed(names, table)
 	if err != nil {
 		return nil, err
 	}
@@ -168,39 +170,20 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 	}
 	err = builder.Add(texts, nulls)
 	if bad, ok := errors.AsType[*records.LineError](err); ok {
+		for i, f := range fields {
+			if schema.QuoteName(f.Name) == bad.Column {
+				bad.Reason += valueAdvice(texts[i], table)
+			}
+		}
 		return nil, base.Usagef("the new value of %s: %s", bad.Column, bad.Reason)
 	}
 	for i, f := range fields {
-		u.warnOfValue(f, texts[i])
+		u.warnOfValue(f, texts[i], table)
 	}
 	return builder.NewBatch(), err
 }
 
-var (
-	likeSQL      = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
-	leadingZeros = regexp.MustCompile(`^0\d`)
-)
-
-// warnOfValue says how a value is stored, if the user may expect something else: --where takes SQL, but --set doesn't.
-func (u *updating) warnOfValue(f arrow.Field, text string) {
-	name := schema.QuoteName(f.Name)
-	id := f.Type.ID()
-	switch trimmed := strings.TrimSpace(text); {
-	case id == arrow.STRING && strings.EqualFold(trimmed, "NULL"):
-		u.Note(fmt.Sprintf("Warning: %s gets the text %q. For no value, use --set-null instead.", name, text))
-	case id == arrow.STRING && likeSQL.MatchString(trimmed):
-		u.Note(fmt.Sprintf("Warning: %s gets the text %s exactly as it is written, including any quotes. "+
-			"--set takes a plain value, not SQL.", name, text))
-	case (arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)) && leadingZeros.MatchString(trimmed):
-		u.Note(fmt.Sprintf("Warning: %s stores numbers, so %s loses its leading zeros.", name, text))
-	}
-}
-
-func (u *updating) fieldsNamed(names []string) (fields []arrow.Field, err error) {
-	table, err := u.table.Columns()
-	if err != nil {
-		return nil, err
-	}
+func (u *updating) fieldsNamed(names []string, table *schema.Table) (fields []arrow.Field, err error) {
 	all, err := u.table.Schema()
 	if err != nil {
 		return nil, err

@@ -3,9 +3,7 @@ package rows
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
@@ -56,7 +54,7 @@ memory, up to the limit MaxUpsertBytes.`,
 			f.o.AddColumns = f.addColumns
 			f.o.UserMetadata = f.userMetadata
 			err := a.runLoad(cmd, args, &f.loadFlags, f.upsert)
-			if len(f.o.Keys) == 0 && errors.Is(err, fs.ErrNotExist) {
+			if len(f.o.Keys) == 0 && isMissingTable(err) {
 				return base.Usagef("%w; also give --key NAMES, unless the table declares its key", err)
 			}
 			return err
