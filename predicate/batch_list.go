@@ -18,6 +18,22 @@ func newList(x Expr, t schema.Type, values *boxes.Builder) *Batch {
 	return list
 }
 
+// Members returns the constants of the IN list that a bound batch stands for, in the type of its only child. It leaves
+// out those that the type doesn't have, and returns nil for other batches. It is for this module's evaluators.
+func (e *Batch) Members() (members []Expr) {
+	if !e.isList {
+		return nil
+	}
+	t := e.terms[0]
+	for code := range int32(t.values.Len()) {
+		member := &Literal{Value: t.value(code)}
+		if setExactly(&member.Value, member, e.operands[0].Type()) {
+			members = append(members, member)
+		}
+	}
+	return members
+}
+
 // packList binds x IN (members) as a batch. It returns nil unless x is a column, and the members are very many
 // constants of its type. Shorter lists stay as they are, because they prove more together with other conjuncts.
 func packList(x Expr, members []Expr) Expr {

@@ -260,7 +260,8 @@ func (p *parameters) localize(operands []Expr, table *schema.Table) {
 	}
 }
 
-// localConstant returns the date and time of an instant in its own location, as a constant beside a DATE or TIMESTAMP_NTZ.
+// localConstant returns the date and time of an instant in its own location, as a constant beside a DATE or
+// TIMESTAMP_NTZ.
 func localConstant(at time.Time, beside schema.Kind) Expr {
 	const microsInDay = secondsInDay * 1_000_000
 	_, offset := at.Zone()

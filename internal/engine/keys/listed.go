@@ -123,6 +123,12 @@ func (l *lister) regions(e predicate.Expr) (all []region) {
 		for _, member := range e.List {
 			all = append(all, l.compared(e.X, predicate.EQ, member)...)
 		}
+	case *predicate.Batch:
+		return l.packed(e)
+	case *predicate.Literal: // such as the NULL of a packed list
+		if !e.Value.Null {
+			return l.unknown()
+		}
 	case *predicate.Or:
 		for _, arg := range e.Args {
 			all = append(all, l.regions(arg)...)
@@ -138,6 +144,19 @@ func (l *lister) regions(e predicate.Expr) (all []region) {
 		return l.unknown()
 	}
 	return all
+}
+
+// packed returns the regions of a batch, which may stand for a very long IN list.
+func (l *lister) packed(batch *predicate.Batch) []region {
+	x := batch.Children()[0]
+	if l.position(x) < 0 {
+		return l.unknown()
+	}
+	members := batch.Members()
+	if members == nil {
+		return l.unknown()
+	}
+	return l.regions(&predicate.In{X: x, List: members})
 }
 
 // unknown returns the regions of a condition that any key may meet.

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -63,6 +64,24 @@ func TestSpellingsOfKeys(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s, bound as %s: got %q, want %q", tt.sql, bound.Root, got, tt.want)
+		}
+	}
+}
+
+func TestVeryLongListHasKeys(t *testing.T) {
+	long := strings.Repeat("2, 1, ", 26_000)
+	for _, tt := range []struct{ key, sql, want string }{
+		{"a", "a IN (%s 3)", "[[1 2 3]] true"},
+		{"a,b", "a = 7 AND b IN (%s NULL)", "[[7 7] [1 2]] true"},
+		{"a", "a = 7 AND c IN (%s 3)", "[[7]] false"},
+		{"a", "a NOT IN (%s 3)", ""},
+	} {
+		var got string
+		if _, list := listedBy(t, tt.key, fmt.Sprintf(tt.sql, long)); list != nil {
+			got = fmt.Sprint(list.Values, list.Exact)
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %.100q, want %q", tt.sql, got, tt.want)
 		}
 	}
 }
