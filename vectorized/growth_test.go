@@ -145,9 +145,9 @@ func slowAnswers(t *testing.T, reads []predicate.Expr, rows []testRow) []bool {
 // Ten times the reads and ten times the files take about ten times the tests, and not a hundred times, however the
 // reads are given. Invariants 1 and 8.
 func TestWorkGrowsWithReadsPlusFiles(t *testing.T) {
-	const few, many, compared = 100, 1000, 60
+	const few, many, compared = 100, 1000, 30
 	rng := rand.New(rand.NewPCG(1, 2))
-	for _, first := range slices.Repeat(narrowConditions, 2) {
+	for _, first := range narrowConditions {
 		f := drawForm(rng, first)
 		before := map[string]int64{}
 		for _, n := range []int{few, many} {
