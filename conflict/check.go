@@ -68,7 +68,8 @@ func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner)
 	if txn == nil {
 		return notClear(invalid("the transaction is nil"))
 	}
-	p := &progress{checker: e.checker(), txn: txn.shallowCopy()}
+	p := &progress{checker: e.checker()}
+	p.copyTransaction(txn)
 	start := p.checker.startTime()
 	p.own = callerCommitOf(&p.txn)
 	t, err := p.checker.begin(ctx, &p.txn, winners)

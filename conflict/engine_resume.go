@@ -22,6 +22,10 @@ type progress struct {
 	caveats   []string
 	// offered is the version of the one Result that may be resumed, or -1 while Resume runs and after it has failed.
 	offered atomic.Int64
+
+	// Memory for the lists of txn in the most common case.
+	onlyRead   [1]Read
+	onlyAction [1]action.Action
 }
 
 // Resume continues a [Clear] check of an [Engine], after the write of r.Version has failed. The winners are the commits
@@ -133,15 +137,14 @@ func (c *Checker) startTime() (now time.Time) {
 // of the struct and its lists. Copying the actions and the metadata would cost more than most checks. For these, Resume
 // compares a fingerprint, which needs no memory.
 
-// shallowCopy returns a copy with its own lists.
-func (t *Transaction) shallowCopy() Transaction {
-	c := *t
-	c.Reads = slices.Clone(t.Reads)
-	c.ReadFiles = slices.Clone(t.ReadFiles)
-	c.ReadAppIDs = slices.Clone(t.ReadAppIDs)
-	c.ReadDomains = slices.Clone(t.ReadDomains)
-	c.Actions = slices.Clone(t.Actions)
-	return c
+// copyTransaction sets p.txn to a copy with its own lists.
+func (p *progress) copyTransaction(t *Transaction) {
+	p.txn = *t
+	p.txn.Reads = append(p.onlyRead[:0], t.Reads...)
+	p.txn.ReadFiles = slices.Clone(t.ReadFiles)
+	p.txn.ReadAppIDs = slices.Clone(t.ReadAppIDs)
+	p.txn.ReadDomains = slices.Clone(t.ReadDomains)
+	p.txn.Actions = append(p.onlyAction[:0], t.Actions...)
 }
 
 // fingerprint returns a hash of what a shallow copy shares with the original, as far as checks of winners depend on it.
@@ -164,7 +167,11 @@ func (t *Transaction) fingerprint() (f fingerprint) {
 }
 
 // A fingerprint is a hash of a sequence of values.
-type fingerprint uint64
+type fingerprint struct {
+	hash uint64
+	// schema is that of the last metadata. It may be long, and comparing a string with itself takes no time.
+	schema string
+}
 
 var fingerprintSeed = maphash.MakeSeed()
 
@@ -186,7 +193,8 @@ func (f *fingerprint) action(a action.Action) {
 		f.number(int64(a.MinWriterVersion))
 		f.texts(a.WriterFeatures...)
 	case *action.Metadata:
-		f.texts(a.ID, a.SchemaString)
+		f.texts(a.ID, f.schema) // the schema of earlier metadata moves into the hash
+		f.schema = a.SchemaString
 		f.texts(a.PartitionColumns...)
 		for key, value := range a.Configuration {
 			f.entry(key, &value)
@@ -224,7 +232,7 @@ func (f *fingerprint) entry(key string, value *string) {
 	if value != nil {
 		entry.texts(*value)
 	}
-	*f += entry
+	f.hash += entry.hash
 }
 
 func (f *fingerprint) texts(list ...string) {
@@ -239,6 +247,9 @@ func (f *fingerprint) optional(n *int64) {
 	}
 }
 
+// number adds a number. Each step is reversible, so another number always gives another hash.
 func (f *fingerprint) number(n int64) {
-	*f = fingerprint(maphash.Comparable(fingerprintSeed, uint64(*f)+uint64(n)))
+	const goldenRatio = 0x9e3779b97f4a7c15
+	f.hash = (^f.hash + uint64(n)) * goldenRatio
+	f.hash ^= f.hash >> 32
 }
