@@ -274,17 +274,21 @@ func (t *candidate) partitionReads() (reads []Read) {
 			reads = append(reads, Read{Expr: e})
 		}
 	}
-	hasValues := map[string]bool{}
+	files := slices.Clone(t.txn.ReadFiles)
 	for _, a := range t.txn.Actions {
-		if r, ok := a.(*action.Remove); ok && len(r.PartitionValues) > 0 {
-			hasValues[r.Path] = true
-			note(r.PartitionValues)
+		if r, ok := a.(*action.Remove); ok {
+			files = append(files, ReadFile{Path: r.Path, PartitionValues: r.PartitionValues})
 		}
 	}
-	for _, f := range t.txn.ReadFiles {
-		if !hasValues[f.Path] {
+	hasValues := map[string]bool{}
+	for _, f := range files {
+		if len(f.PartitionValues) > 0 {
+			hasValues[f.Path] = true
 			note(f.PartitionValues)
 		}
+	}
+	if slices.ContainsFunc(files, func(f ReadFile) bool { return !hasValues[f.Path] }) {
+		return []Read{{Expr: predicate.Lit(true)}} // that file may be in any partition
 	}
 	return reads
 }

@@ -120,6 +120,7 @@ func TestChangesAfterCheckClearNoConflict(t *testing.T) {
 		{func(txn *Transaction) { added(txn).DataChange = false }, remove("other"), modified},
 		{func(txn *Transaction) { *added(txn).PartitionValues["p"] = "x" }, remove("other"), modified},
 		{func(txn *Transaction) { txn.Metadata.Configuration["k"] = "v" }, partitionedTable("k=v"), modified},
+		{func(txn *Transaction) { txn.Metadata.SchemaString += " " }, remove("other"), modified},
 		{func(txn *Transaction) { txn.Protocol.MinWriterVersion = 1 }, remove("other"), modified},
 	} {
 		txn := race{table: partitionedTable(), loser: []string{remove("f"), inPartition(1, "n")}}.transaction(t)
@@ -160,11 +161,30 @@ func TestReadFilesWithoutReadsStandForTheirPartitions(t *testing.T) {
 		remover := keyedBy(t, tt.column)
 		remover.ReadFiles = []ReadFile{{Path: "f"}}
 		remover.Actions = []action.Action{file.Removal(nil, true)}
-		for _, txn := range []*Transaction{reader, remover} {
+		onlyRemover := keyedBy(t, tt.column)
+		onlyRemover.ReadFiles = nil
+		onlyRemover.Actions = remover.Actions
+		for _, txn := range []*Transaction{reader, remover, onlyRemover} {
 			if got := outcomeOf(Check(t.Context(), txn, w)); got != tt.want {
 				t.Errorf("%+v: %s", tt, got)
 			}
 			mustBeClear(t)(Engine{PartitionsOnly: true}.Check(t.Context(), txn, w))
+		}
+	}
+}
+
+// Invariant 1.
+func TestPaddingDoesNotHideAPartitionThatWasRead(t *testing.T) {
+	for _, read := range []string{"a", "a  "} {
+		for _, added := range []string{"a", "a  "} {
+			txn := keyedBy(t, "string")
+			txn.Metadata.SchemaString = strings.Replace(txn.Metadata.SchemaString, `"string"`,
+				`"string","metadata":{"__CHAR_VARCHAR_TYPE_STRING":"char(3)"}`, 1)
+			txn.ReadFiles = []ReadFile{{Path: "f", PartitionValues: map[string]*string{"k": &read}}}
+			w := mustParseWinner(t, 2, strings.Replace(add("w"), "{}", `{"k":"`+added+`"}`, 1))
+			if got := outcomeOf(Check(t.Context(), txn, w)); got != "EMPTY_READ_PREDICATES" {
+				t.Errorf("read %q, added %q: %s", read, added, got)
+			}
 		}
 	}
 }
