@@ -120,7 +120,7 @@ func (t *Table) alterRows(
 		if change.Path != nil {
 			r.Table = datafile.TableOptions{Zone: t.o.Zone, ClusterBy: t.live.ClusterBy()}
 			if err := r.Fill(ctx, txn, change); err != nil {
-				return fmt.Errorf("deltaskip: %w", err)
+				return err
 			}
 		} else if err := t.prepareDouble(ctx, txn); err != nil {
 			return err

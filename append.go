@@ -65,7 +65,7 @@ func Create(
 		return nil, fmt.Errorf("deltaskip: creating the table: %w", err)
 	}
 	if err := definition.Check(head.Metadata, s, d); err != nil {
-		return nil, fmt.Errorf("deltaskip: %w", err)
+		return nil, err
 	}
 	if !created {
 		warnOfUnapplied(o, head, d)
@@ -189,7 +189,7 @@ func (a *blindAppend) run(ctx context.Context, c *live.Call) error {
 		}
 		c.BeginWriting()
 		if err := a.rows.WriteFor(ctx, a.t.definition()); err != nil { // it may take hours, so Begin comes later
-			return fmt.Errorf("deltaskip: %w", err)
+			return err
 		}
 	}
 	redefined := func(err error) bool {
@@ -214,7 +214,7 @@ func (a *blindAppend) writeAndCommit(ctx context.Context, c *live.Call) error {
 		return err
 	}
 	if err := a.rows.WriteFor(ctx, live.DefinitionOf(txn)); err != nil {
-		return fmt.Errorf("deltaskip: %w", err)
+		return err
 	}
 	txn.Actions = slices.Concat(a.o.Actions, a.rows.Actions())
 	metrics := map[string]int64{"numFiles": int64(len(a.rows.Adds)), "numOutputRows": a.rows.Rows, "numOutputBytes": 0}
@@ -251,7 +251,7 @@ func (t *Table) CheckRows(batch arrow.RecordBatch) ([]*RowError, error) {
 	d := t.definition()
 	table, err := t.live.Rules(d.Protocol, d.Metadata)
 	if err != nil {
-		return nil, fmt.Errorf("deltaskip: %w", err)
+		return nil, err
 	}
 	var found []*RowError
 	// Rows are checked column by column, so an error says nothing about the rows before it. Halve the range instead.
@@ -266,7 +266,7 @@ func (t *Table) CheckRows(batch arrow.RecordBatch) ([]*RowError, error) {
 			stored.Release()
 			return nil
 		case !isRow || bad.Row < 0:
-			return fmt.Errorf("deltaskip: %w", err)
+			return err
 		case to-from == 1:
 			bad.Row = from
 			found = append(found, bad)

@@ -40,10 +40,7 @@ func (t *Table) deleteExpired(ctx context.Context) (err error) {
 	default:
 		err = t.cleanLog(ctx)
 	}
-	if err != nil {
-		return fmt.Errorf("deltaskip: %w", err)
-	}
-	return nil
+	return err
 }
 
 func (t *Table) tidy(ctx context.Context) error {

@@ -84,7 +84,7 @@ func warnOfOtherFile(o Options, created *deltalog.Head, name string) {
 	if name == "" || filename.IsOf(created.Metadata.ID, name) { // another process may be writing already
 		return
 	}
-	o.logger().Warn("deltaskip: the table was created in a folder that has other files. The automatic vacuum leaves "+
-		"them alone, but VACUUM of any engine and `deltaskip clean --files` would delete them: move them, or give "+
-		"the table a folder of its own", "table", created.Metadata.ID, "file", name)
+	o.logger().Warn("deltaskip: the table was created in a directory that has other files. The automatic vacuum "+
+		"leaves them alone, but VACUUM of any engine and `deltaskip clean --files` would delete them: move them, "+
+		"or give the table a directory of its own", "table", created.Metadata.ID, "file", name)
 }

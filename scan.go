@@ -2,7 +2,6 @@ package deltaskip
 
 import (
 	"context"
-	"fmt"
 	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -77,7 +76,7 @@ func (t *Table) atVersion(ctx context.Context, q Query, read readFunc) error {
 	}
 	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: q.Version, Time: q.Time})
 	if err != nil {
-		return fmt.Errorf("deltaskip: %w", err)
+		return err
 	}
 	defer s.Close()
 	_, err = read(ctx, scan.AtSnapshot(t.state, s))

@@ -28,7 +28,7 @@ func (t *Table) schemaOf(d live.Version) (*arrow.Schema, error) {
 		table, err = datafile.NewTableWith(d.Protocol, d.Metadata, datafile.TableOptions{Stored: true})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("deltaskip: %w", err)
+		return nil, err
 	}
 	return table.ArrowSchema(), nil
 }
@@ -39,7 +39,7 @@ func (t *Table) schemaOf(d live.Version) (*arrow.Schema, error) {
 func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options) (*Table, error) {
 	s, err := records.Schema[T]()
 	if err != nil {
-		return nil, fmt.Errorf("deltaskip: %w", err)
+		return nil, err
 	}
 	t, err := Create(ctx, store, s, d, o)
 	if !errors.Is(err, ErrMismatch) {
@@ -56,7 +56,7 @@ func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options)
 	}
 	if err != nil {
 		t.Close()
-		return nil, fmt.Errorf("deltaskip: %w", err)
+		return nil, err
 	}
 	warnOfUnapplied(o, t.Head(), d)
 	return t, nil
@@ -213,7 +213,7 @@ func withBatch[T any](ctx context.Context, t *Table, rows []T, use func(arrow.Re
 // asRowError gives a refused value the error type that all calls for writing have.
 func asRowError(err error) error {
 	if e, ok := errors.AsType[*records.ValueError](err); ok {
-		return fmt.Errorf("deltaskip: %w", &RowError{Row: e.Row, Column: e.Column, Reason: e.Reason})
+		return &RowError{Row: e.Row, Column: e.Column, Reason: e.Reason}
 	}
 	return err
 }

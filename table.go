@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -132,7 +131,7 @@ func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*
 	if err := t.state.Open(ctx, head); err != nil {
 		t.state.Abort() // no work has begun, and requests that were abandoned must not hold the caller
 		t.state.Close()
-		return nil, fmt.Errorf("deltaskip: %w", err)
+		return nil, err
 	}
 	return t, nil
 }

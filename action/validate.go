@@ -99,16 +99,16 @@ func CheckURI(path string) error {
 	}
 	root, rest := splitRoot(path)
 	if i := strings.IndexAny(rest, ":/"); i >= 0 && rest[i] == ':' || root != "" && !strings.HasPrefix(rest, "/") {
-		return errors.New("the path is no URI of a file: it has a colon before its first slash, or only a host")
+		return errors.New("invalid file URI: it has a colon before its first slash, or only a host")
 	}
 	for i, r := range path {
 		switch {
 		case r == '%' && (len(path) < i+3 || !isHex(path[i+1]) || !isHex(path[i+2])):
-			return errors.New("the path is no URI: it has a percent sign that begins no escape")
+			return errors.New("invalid file URI: it has a percent sign that begins no escape")
 		case (r == '[' || r == ']') && i < len(root): // an IPv6 address
 		case r == '?' && root != "": // a query, such as a signature
 		case needsEscape(r):
-			return fmt.Errorf("the path is no URI of a file: it has the character %q", r)
+			return fmt.Errorf("invalid file URI: it has the character %q", r)
 		}
 	}
 	return nil

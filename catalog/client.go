@@ -117,7 +117,7 @@ func (c *Client) negotiate(ctx context.Context, catalog string) error {
 		case noRoute, otherVersions, e.Status == http.StatusNotImplemented:
 			return fmt.Errorf("catalog: %w: %w", ErrTooOld, err)
 		case e.Status == http.StatusBadRequest:
-			return fmt.Errorf("catalog: the server refuses this client, perhaps for its User-Agent %q "+
+			return fmt.Errorf("catalog: the server rejects this client, perhaps for its User-Agent %q "+
 				"(ClientOptions.UserAgent, --catalog-user-agent): %w", c.o.UserAgent, err)
 		}
 	}
@@ -237,10 +237,10 @@ func (c *Client) once(ctx context.Context, method, path, token string, body []by
 		return errorOf(response, text)
 	}
 	if err != nil {
-		return fmt.Errorf("reading the catalog's answer: %w", err)
+		return fmt.Errorf("reading the catalog's response: %w", err)
 	}
 	if err := json.Unmarshal(text, out); err != nil {
-		return fmt.Errorf("%w: the catalog's answer isn't the JSON that it should be: %w", errLasting, err)
+		return fmt.Errorf("%w: the catalog's response isn't the expected JSON: %w", errLasting, err)
 	}
 	return nil
 }

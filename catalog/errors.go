@@ -40,7 +40,7 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	text := fmt.Sprintf("the catalog answers %d", e.Status)
+	text := fmt.Sprintf("the catalog returned HTTP %d", e.Status)
 	if e.Type != "" {
 		text += " " + e.Type
 	}
@@ -119,4 +119,4 @@ func passing(err error) bool {
 }
 
 // errLasting marks errors without an answer that would come back each time.
-var errLasting = errors.New("invalid answer")
+var errLasting = errors.New("invalid response")

@@ -54,7 +54,7 @@ func (c *Client) Open(ctx context.Context, name Name, o Options) (Folder, error)
 	}
 	storage, err := o.Storage(ctx, t.Metadata.Location, newCredentials(c, name.path(), t.Metadata.Location, operation))
 	if err != nil {
-		return nil, fmt.Errorf("catalog: opening the folder of %s: %w", name, err)
+		return nil, fmt.Errorf("catalog: opening the directory of %s: %w", name, err)
 	}
 	if !t.managed() {
 		return storage, nil

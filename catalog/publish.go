@@ -236,7 +236,7 @@ func (p *publisher) copy(ctx context.Context, c commit, present map[string]logst
 		}
 		return p.compare(ctx, name, data)
 	}
-	return errors.New("no answer from the store tells whether the file exists")
+	return errors.New("no response from the store shows whether the file exists")
 }
 
 // compare makes sure that a file which exists already is the accepted commit. Commits of a program that ignores the

@@ -98,5 +98,5 @@ func (v privateView) Begin(ctx context.Context, reads ...conflict.Read) (*confli
 func (v privateView) Newest(context.Context) (int64, error) { return v.sandbox.Version().Number, nil }
 
 func (privateView) Commit(context.Context, *conflict.Transaction) (conflict.Committed, *deltalog.Commit, error) {
-	return conflict.Committed{}, nil, errors.New("change: a transaction commits when its function returns")
+	return conflict.Committed{}, nil, errors.New("a transaction commits when its function returns")
 }

@@ -39,7 +39,7 @@ func ParseLastCheckpoint(data []byte) (*LastCheckpoint, error) {
 		return nil, corrupt("%s: %v", lastCheckpointName, err)
 	}
 	if data[0] != '{' {
-		return nil, corrupt("%s is no JSON object", lastCheckpointName)
+		return nil, corrupt("%s is not a JSON object", lastCheckpointName)
 	}
 	var l LastCheckpoint
 	var parts int64
@@ -147,7 +147,7 @@ func jsonChecksum(data []byte) (string, error) {
 	for i, p := range pairs {
 		if i > 0 {
 			if bytes.Equal(pairs[i-1][0], p[0]) {
-				return "", fmt.Errorf("%s is there twice", p[0])
+				return "", fmt.Errorf("%s appears twice", p[0])
 			}
 			sum.Write([]byte{','})
 		}

@@ -192,7 +192,7 @@ func (w *writer) checkReusedSidecars(ctx context.Context) error {
 	stored, err := w.storedSidecars(ctx)
 	for _, s := range w.reuse.sidecars {
 		if _, ok := stored[sidecarDir+"/"+s.Path]; !ok && err == nil {
-			err = fmt.Errorf("the sidecar %s of the previous checkpoint was deleted in the meantime: try again", s.Path)
+			err = fmt.Errorf("the sidecar %s of the previous checkpoint was deleted in the meantime: retry", s.Path)
 		}
 	}
 	return err

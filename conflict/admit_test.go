@@ -98,8 +98,8 @@ func TestBothWritersRefuseTheSameMistakes(t *testing.T) {
 		{"a partition value that isn't UTF-8", plain, nil,
 			with(&action.Add{Path: "n", DataChange: true, PartitionValues: map[string]*string{"p": ptr("\xff")}}),
 			"UTF-8"},
-		{"a space in a path", plain, []string{add("new file")}, nil, "no URI"},
-		{"a percent sign in a path", plain, []string{add("100%.parquet")}, nil, "no URI"},
+		{"a space in a path", plain, []string{add("new file")}, nil, "invalid file URI"},
+		{"a percent sign in a path", plain, []string{add("100%.parquet")}, nil, "invalid file URI"},
 		{"a remove by the file's name", plain, []string{remove("a b")}, nil, "the file's name"},
 		{"change data without a path", plain, nil, with(&action.CDC{}), "path is empty"},
 		{"text without quotes", plain, []string{add("n")}, info("userMetadata", "night run"), "not JSON"},
@@ -253,7 +253,8 @@ func TestRowIDsThatAWinnerMayHaveGivenAreSkipped(t *testing.T) {
 
 func TestEngineRemovesFilesWithAColonAsDeltaRsSpellsThem(t *testing.T) {
 	for path, want := range map[string]string{
-		"time=03:06:40/f": "clear", "my%20file:1.parquet": "clear", "s3://[::1]/t/f": "clear", "my file:1": "no URI",
+		"time=03:06:40/f": "clear", "my%20file:1.parquet": "clear", "s3://[::1]/t/f": "clear",
+		"my file:1": "invalid file URI",
 	} {
 		txn := race{loser: []string{remove(path)}}.transaction(t)
 		if got := outcomeOf(Check(t.Context(), txn)); !strings.Contains(got, want) {

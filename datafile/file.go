@@ -354,10 +354,10 @@ func (t *Table) partitionOfFile(name string, given map[string]*string) (map[stri
 		case value == nil && !c.Nullable:
 			return fail("the partition value is NULL, and the column is NOT NULL")
 		case given == nil && !certain:
-			return fail("the folder's name doesn't tell the time zone of %q: set the value in PartitionValues, with "+
-				"a Z for UTC", *value)
+			return fail("the directory's name doesn't tell the time zone of %q: set the value in PartitionValues, "+
+				"with a Z for UTC", *value)
 		case given != nil && named && certain && t.contradict(c, value, inFolder):
-			return fail("the partition value contradicts the folder of %s", name)
+			return fail("the partition value contradicts the directory of %s", name)
 		}
 		values[c.Physical[0]] = value
 	}
@@ -392,7 +392,7 @@ func folderValues(name string) (map[string]*string, error) {
 			value, err = url.PathUnescape(value)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("datafile: folder %s: %w", dir, err)
+			return nil, fmt.Errorf("datafile: directory %s: %w", dir, err)
 		}
 		values[column] = &value
 		if value == nullFolder {

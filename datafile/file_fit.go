@@ -93,7 +93,7 @@ func checkFields(f *datacolumn.File, node *leaf.Node, all, stored []*schema.Fiel
 // checkColumn returns an error if a column that the file has doesn't fit its type.
 func checkColumn(f *datacolumn.File, c *datacolumn.Column) *RowError {
 	if c.Irregular() {
-		return rowError(-1, "the file has the %s in an old form that some readers refuse: write it with three levels",
+		return rowError(-1, "the file has the %s in an old form that some readers reject: write it with three levels",
 			c.Type)
 	}
 	names := []string{"key", "value"}

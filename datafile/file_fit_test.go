@@ -89,7 +89,9 @@ func TestPartitionValuesOfFilesMustFit(t *testing.T) {
 		name   string
 		values map[string]*string
 		reason string
-	}{{"p=01/f", one, ""}, {"f", two, ""}, {"p=1/f", two, "contradicts the folder"}, {"p=x/f", nil, "doesn't fit"}} {
+	}{
+		{"p=01/f", one, ""}, {"f", two, ""}, {"p=1/f", two, "contradicts the directory"}, {"p=x/f", nil, "doesn't fit"},
+	} {
 		store := foreign(t, tt.name, laxBatch(t, "c:int", `[{}]`))
 		if _, err := table.AddFile(t.Context(), store, tt.name,
 			FileOptions{PartitionValues: tt.values}); tt.reason != "" {

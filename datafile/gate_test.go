@@ -77,7 +77,7 @@ func TestRowsThatDoNotFitAreRefused(t *testing.T) {
 			"the value has 4 characters, and the column takes 3"},
 		{[]arrow.Field{long, nullable("p", text)},
 			`[{"id": 1, "p": "x"}, {"id": 1, "p": "` + strings.Repeat("x", 300) + `"}]`, 1, "p",
-			"no folder can be named after the value"},
+			"no directory can be named after the value"},
 		{[]arrow.Field{long, nullable("p", text)}, `[{"id": 1, "p": "a\u0000b"}]`, 0, "p", "NUL character"},
 		{[]arrow.Field{long, nullable("d", &arrow.Decimal128Type{Precision: 5, Scale: 1})},
 			`[{"id": 1, "d": "1000.0"}]`, 0, "d", "doesn't fit decimal(5,2)"},

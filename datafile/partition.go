@@ -141,10 +141,10 @@ func folder(column string, value *string, t schema.Type) (string, error) {
 	name := escapeName(column) + "=" + escapeName(text)
 	switch {
 	case strings.IndexByte(name, 0) >= 0:
-		return "", fmt.Errorf("no folder can be named after the value %q, because it has a NUL character", text)
+		return "", fmt.Errorf("no directory can be named after the value %q, because it has a NUL character", text)
 	case len(name) > maxFolderName:
 		return "", fmt.Errorf(
-			"no folder can be named after the value that begins with %.20q, because the name would have %d bytes, "+
+			"no directory can be named after the value that begins with %.20q, because the name would have %d bytes, "+
 				"and %d is the limit: partition by something shorter", text, len(name), maxFolderName)
 	}
 	return name, nil

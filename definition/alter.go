@@ -161,7 +161,7 @@ func (d *Draft) AddConstraint(name, sql string) error {
 	}
 	key, exists := d.constraintKey(name)
 	if old := d.metadata.Configuration[key]; exists && old != sql {
-		return invalid("constraint %s exists, and is %s: drop it first", name, old)
+		return invalid("constraint %s already exists, and is %s: drop it first", name, old)
 	}
 	d.metadata.Configuration[key] = sql
 	d.describe("ADD CONSTRAINT", map[string]string{"name": name, "expr": sql})

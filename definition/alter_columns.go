@@ -54,7 +54,7 @@ func (d *Draft) AddColumns(columns ...arrow.Field) error {
 			return lost
 		case !sameKind(now.field().Type, f.Type),
 			!slices.EqualFunc(leaves(now.field().Type), leaves(f.Type), sameKind):
-			return invalid("column %s exists, with the type %s", sqlName(path), now.field().Type)
+			return invalid("column %s already exists, with the type %s", sqlName(path), now.field().Type)
 		case isNew && (f.Metadata[generationKey] != nil || f.Metadata[defaultKey] != nil):
 			return invalid("column %s: existing rows would lack its generated or default value", sqlName(path))
 		case isNew && isOutermost(d.table, path):
@@ -120,7 +120,7 @@ func (d *Draft) RenameColumn(column, name string) error {
 		case name == "" || !utf8.ValidString(name):
 			return nil, invalid("column %s: the new name is empty, or isn't UTF-8", column)
 		case i >= 0 && i != at.index:
-			return nil, invalid("column %s exists", sqlName(renamed))
+			return nil, invalid("column %s already exists", sqlName(renamed))
 		}
 		if err := checkUnused(at.path, fields, d.metadata); err != nil {
 			return nil, err

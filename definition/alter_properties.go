@@ -57,7 +57,7 @@ func (d *Draft) SetProperties(properties map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(properties)) {
 		name, value := property.Normalize(key, properties[key])
 		if earlier, twice := given[name]; twice && earlier != value {
-			return invalid("property %s is there twice, in different letter cases", name)
+			return invalid("property %s appears twice, in different letter cases", name)
 		}
 		given[name] = value
 		feature, isFeature := strings.CutPrefix(name, property.FeaturePrefix)

@@ -129,7 +129,7 @@ func configure(m *action.Metadata, o Options) (wanted []string, err error) {
 		feature, isFeature := strings.CutPrefix(name, property.FeaturePrefix)
 		switch earlier, twice := m.Configuration[name]; {
 		case twice && earlier != value:
-			return nil, invalid("property %s is there twice, in different letter cases", name)
+			return nil, invalid("property %s appears twice, in different letter cases", name)
 		case strings.HasPrefix(name, "delta.inCommitTimestampEnablement"): // the past of another table
 		case name == minReader || name == minWriter:
 			return nil, invalid("property %s: the protocol follows from the table's features, so leave it out", name)
@@ -236,7 +236,7 @@ func partitionColumns(fields []*schema.Field, names []string) ([]string, error) 
 				schema.QuoteName(name), f.Type)
 		}
 		if slices.Contains(spelled, f.Name) {
-			return nil, invalid("partition column %s is there twice", schema.QuoteName(name))
+			return nil, invalid("partition column %s appears twice", schema.QuoteName(name))
 		}
 		spelled = append(spelled, f.Name)
 	}
@@ -273,7 +273,7 @@ func clustering(t *schema.Table, names []string) (*action.DomainMetadata, error)
 					"delta.dataSkippingStatsColumns", c)
 		}
 		if slices.ContainsFunc(columns, func(other []string) bool { return slices.Equal(other, c.Physical) }) {
-			return nil, invalid("clustering column %s is there twice", c)
+			return nil, invalid("clustering column %s appears twice", c)
 		}
 		columns = append(columns, c.Physical)
 	}

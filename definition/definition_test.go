@@ -47,7 +47,7 @@ func TestInvalidDefinitions(t *testing.T) {
 	}{
 		{"id:int", Options{PartitionBy: []string{"id"}}, "nothing would be left"},
 		{"id:int", Options{PartitionBy: []string{"p"}}, "column p: the schema has no such column"},
-		{"id:int,p:int", Options{PartitionBy: []string{"p", "P"}}, "P is there twice"},
+		{"id:int,p:int", Options{PartitionBy: []string{"p", "P"}}, "P appears twice"},
 		{"id:int,m:map<string,int>", Options{PartitionBy: []string{"m"}}, "can't be partitioned by a map"},
 		{"id:int,p:int", Options{PartitionBy: []string{"p"}, ClusterBy: []string{"id"}},
 			"either partitioned or clustered"},
@@ -59,7 +59,7 @@ func TestInvalidDefinitions(t *testing.T) {
 			}, "x has no statistics",
 		},
 		{"id:int", Options{Properties: map[string]string{"delta.columnMapping.mode": "names"}},
-			"none of none, name and id"},
+			"not none, name or id"},
 		{"id:int", Options{Properties: map[string]string{"delta.minWriterVersion": "5"}}, "leave it out"},
 		{"id:int", Options{Features: []string{"deletionVector"}}, "deletionVector is not known"},
 	}

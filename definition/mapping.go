@@ -25,7 +25,7 @@ func mapColumns(fields []*schema.Field, configuration map[string]string, greates
 		return nil
 	case "name", "id":
 	default:
-		return invalid("property %s is %q, which is none of none, name and id", mappingMode, mode)
+		return invalid("property %s is %q, which is not none, name or id", mappingMode, mode)
 	}
 	number(fields, configuration, greatest, func(*schema.Field) string { return "col-" + uuid.NewString() })
 	return nil

@@ -55,7 +55,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	version := o.Version
 	if !o.Time.IsZero() {
 		if version != nil {
-			return nil, errors.New("deltalog: a snapshot by version and by time at once")
+			return nil, errors.New("deltalog: a snapshot takes a version or a time, not both")
 		}
 		at, err := l.VersionAt(ctx, o.Time)
 		if err != nil {

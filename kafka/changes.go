@@ -56,7 +56,7 @@ func riskyChange(from, to sourceField, source *format.Source) string {
 	for _, name := range slices.Sorted(maps.Keys(from.Parameters)) {
 		value, stays := to.Parameters[name]
 		if stays && value != from.Parameters[name] && !isHarmless(name, from, to) {
-			return fmt.Sprintf("the parameter %q of its type is another", name)
+			return fmt.Sprintf("the parameter %q of its type has changed", name)
 		}
 	}
 	return ""

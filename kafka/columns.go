@@ -146,7 +146,7 @@ func (a *attempt) afterAltering(ctx context.Context, err error, command string) 
 	}
 	_, isRow := errors.AsType[*deltaskip.RowError](err)
 	if err == nil || isRow || errors.Is(err, definition.ErrInvalid) || errors.Is(err, deltaskip.ErrAppendOnly) {
-		return fatalf("the table can't follow its source: %w. Mend that, and run: %s",
+		return fatalf("the table can't follow its source: %w. Fix that, and run: %s",
 			cmp.Or(err, definition.ErrInvalid), command)
 	}
 	return err

@@ -141,7 +141,7 @@ func (a *attempt) afterFailedWrite(ctx context.Context, b *batch, err error) err
 		errors.Is(err, deltaskip.ErrTransaction),
 		errors.Is(err, deltaskip.ErrKeyType),
 		errors.Is(err, deltaskip.ErrAppendOnly):
-		err = fatalf("the table refuses the messages: %w", err)
+		err = fatalf("the table rejects the messages: %w", err)
 	case errors.Is(err, deltaskip.ErrConflict): // perhaps with a new note, which is no failure
 	default:
 		return err

@@ -169,7 +169,7 @@ func (b *builder) storedRows(
 	stored := map[string]textRow{}
 	for rows, err := range b.table.Scan(ctx, q) {
 		if errors.Is(err, deltaskip.ErrKeyType) {
-			return nil, fatalf("the table refuses the messages: %w", err)
+			return nil, fatalf("the table rejects the messages: %w", err)
 		}
 		if err != nil {
 			return nil, err

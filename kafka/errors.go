@@ -62,4 +62,4 @@ func (newColumns) Error() string { return "the table lacks columns" }
 // commit finds them, and by then the batch no longer has the messages. The next attempt treats them as misfits.
 type refusals map[position]error
 
-func (r refusals) Error() string { return fmt.Sprintf("the table refuses %d rows", len(r)) }
+func (r refusals) Error() string { return fmt.Sprintf("the table rejects %d rows", len(r)) }

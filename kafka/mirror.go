@@ -152,7 +152,7 @@ func (b *builder) follow(ctx context.Context, e *event) error {
 }
 
 const missedDeletes = "an insert shows that the table had a row which the source no longer had. Unless the connector " +
-	"has just repeated events, it leaves out TRUNCATE or deletes: set skipped.operations=none, don't drop deletes " +
+	"has just resent events, it leaves out TRUNCATE or deletes: set skipped.operations=none, don't drop deletes " +
 	"in a transformation, and take a new snapshot with --prune-by-snapshot"
 
 // checkInsert warns if an insert shows that a delete is missing. The commit looks at the rows of earlier batches.

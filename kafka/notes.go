@@ -71,7 +71,7 @@ func (a *attempt) loadNotes(ctx context.Context) (notes, error) {
 		if err := a.checkNotes(ctx); err != nil {
 			return notes{}, err
 		}
-		a.warnf("the table's folder lacks the file %s, so the sink doesn't know the source's earlier columns, "+
+		a.warnf("the table's directory lacks the file %s, so the sink doesn't know the source's earlier columns, "+
 			"snapshots and truncations. If the table was copied, copy that file too, and start again. Otherwise, "+
 			"take a new snapshot if the source has had one of these lately", name)
 		return notes{}, nil
@@ -81,7 +81,7 @@ func (a *attempt) loadNotes(ctx context.Context) (notes, error) {
 	}
 	var n notes
 	if err := json.Unmarshal(text, &n); err != nil {
-		return notes{}, fatalf("the sink can't read its file %s in the table's folder: %w. Delete it", name, err)
+		return notes{}, fatalf("the sink can't read its file %s in the table's directory: %w. Delete it", name, err)
 	}
 	return n, nil
 }

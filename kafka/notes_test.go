@@ -63,7 +63,7 @@ func TestMissingNotesAreReported(t *testing.T) {
 	r.change("c", `{"id":2}`)
 	r.drain()
 	r.equals(ids(1, 3))
-	r.warned("the table's folder lacks the file _deltaskip_kafka/")
+	r.warned("the table's directory lacks the file _deltaskip_kafka/")
 }
 
 // Each column needs its own conversion.

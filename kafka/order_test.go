@@ -205,7 +205,7 @@ func TestFailedPruningIsRepeatedWithoutMessages(t *testing.T) {
 	})
 	r.produce(r.snapshot(`{"id":2}`, `{"id":3}`)...)
 	s := r.start()
-	eventually(t, "the sink removes rows", func() bool { return r.log.has("removed the rows that the snapshot lacks") })
+	eventually(t, "the sink removes rows", func() bool { return r.log.has("deleted the stale rows") })
 	s.shows(`restarts_total{reason="failure"}`)
 	r.equals(ids(2, 4))
 }

@@ -32,7 +32,7 @@ func (b *builder) compareOutdated(e *event, fields []sourceField) outdated {
 		if indexOf(b.columns, r.from) < 0 && indexOf(b.columns, r.to) >= 0 {
 			o.renames = append(o.renames, r)
 			b.warnf("older events have the column %q in place of %q, which the sink takes for a rename. "+
-				"If it is none, take a new snapshot", r.from, r.to)
+				"If it isn't one, take a new snapshot", r.from, r.to)
 		}
 	}
 	for _, f := range fields {

@@ -167,7 +167,7 @@ func TestUpsertIntoAppendOnlyTableEndsTheSink(t *testing.T) {
 	r.drain()
 	r.Keys = []string{"id"}
 	r.send(`{"id":1}`)
-	r.start().fails(nil, "the table refuses the messages")
+	r.start().fails(nil, "the table rejects the messages")
 }
 
 // All files are a month old. Two of them are in no version, and one of these isn't the table's.

@@ -293,7 +293,7 @@ func (b *builder) prune(ctx context.Context, s snapshotNote) error {
 		return err
 	}
 	if isShared {
-		b.config.Logger.Warn("a snapshot is complete, and the table keeps the rows that it lacks. " + sharedTable)
+		b.config.Logger.Warn("a snapshot is complete, but stale rows were not deleted. " + sharedTable)
 		return nil
 	}
 	note := b.source
@@ -307,7 +307,7 @@ func (b *builder) prune(ctx context.Context, s snapshotNote) error {
 		return err
 	}
 	if len(kept) > maxKept {
-		b.config.Logger.Warn("a snapshot is complete, and the table keeps the rows that it lacks, because many later " +
+		b.config.Logger.Warn("a snapshot is complete, but stale rows were not deleted, because many later " +
 			"changes seem older than it: synchronize the clocks of the database and the connector, and take another")
 		return nil
 	}
@@ -322,7 +322,7 @@ func (b *builder) prune(ctx context.Context, s snapshotNote) error {
 	if err := b.commitNow(ctx); err != nil {
 		return err
 	}
-	b.config.Logger.Info("removed the rows that the snapshot lacks")
+	b.config.Logger.Info("deleted the stale rows that the snapshot lacks")
 	return nil
 }
 

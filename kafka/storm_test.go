@@ -293,7 +293,7 @@ func TestStorm(t *testing.T) {
 	}
 	t.Logf("%v; %d restarts, %d faults of the stores", counts, restarts, strings.Count(text, "injected a fault"))
 	t.Logf("%d conflicts and %d failures in the log; %d orders, %d dead letters; versions %d and %d",
-		strings.Count(text, "another writer was first"), strings.Count(text, "failed: trying again"),
+		strings.Count(text, "another writer was first"), strings.Count(text, "failed: retrying"),
 		len(orders.Orders), len(dead), open(t, upserts).Head().Version, open(t, appends).Head().Version)
 
 	places := func(store deltaskip.Store, names ...string) (lines []string) {

@@ -86,7 +86,7 @@ func (s *Sink) work(ctx context.Context, partitions []int32) error {
 		default:
 			s.monitor.restarts("failure").Inc()
 			s.monitor.failing.Store(true)
-			s.config.Logger.Warn("failed: trying again from the table's offsets", "err", err)
+			s.config.Logger.Warn("failed: retrying from the table's offsets", "err", err)
 		}
 		sleep(ctx, pause/2+rand.N(pause/2)) // at random, so that rivals don't collide again
 	}

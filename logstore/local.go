@@ -34,7 +34,7 @@ type Local struct {
 
 // errNoFolder is the error for an empty name, which often comes from a setting that is missing.
 var errNoFolder = fmt.Errorf(
-	`logstore: the name of the table's folder is empty: give its path, or "." for the current folder: %w`, ErrNotFound)
+	`logstore: the table's path is empty: give a directory, or "." for the current directory: %w`, ErrNotFound)
 
 // directoryOf returns the directory that a path or a file URL names.
 func directoryOf(name string) (string, error) {
@@ -464,7 +464,7 @@ func entry(name string, info fs.FileInfo) Entry {
 // wrap is like the function wrap and also recognizes links that leave the root.
 func (l *Local) wrap(name string, err error) error {
 	if errors.Is(err, l.escapes) {
-		return fmt.Errorf("logstore: %s: %w; to allow its target folder, use option follow of OpenLocal (--also-read)",
+		return fmt.Errorf("logstore: %s: %w; to allow its target, use option follow of OpenLocal (--also-read)",
 			name, ErrOutside)
 	}
 	return wrap(name, err)

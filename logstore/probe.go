@@ -61,7 +61,7 @@ func probe(ctx context.Context, s Store, name string) error {
 		return fmt.Errorf("logstore: probing: %w", err)
 	}
 	if string(data) != "first" {
-		return fmt.Errorf("logstore: a refused write replaced the file: %w", ErrNotExclusive)
+		return fmt.Errorf("logstore: a rejected write replaced the file: %w", ErrNotExclusive)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ type Unused struct {
 // It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
 	if _, ok := log.Guarded().(logstore.Walker); !ok {
-		return nil, errors.New("maintenance: this store can't list the files in subfolders")
+		return nil, errors.New("maintenance: this store can't list the files in subdirectories")
 	}
 	head, err := log.Head(ctx)
 	if err != nil {

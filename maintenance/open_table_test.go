@@ -472,7 +472,7 @@ func TestTableAmongOtherFiles(t *testing.T) {
 		o := deltaskip.Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))}
 		d := deltaskip.Definition{Properties: map[string]string{autoVacuum: "true", "delta.checkpointInterval": "1"}}
 		s := shop{must(deltaskip.CreateFor[item](t.Context(), other.Store(), d, o)), t}
-		if !strings.Contains(logged.String(), "folder that has other files") {
+		if !strings.Contains(logged.String(), "directory that has other files") {
 			t.Errorf("no warning: %s", &logged)
 		}
 		stray := s.ownFiles(1).Actions[0].(*action.Add).Path

@@ -10,7 +10,7 @@ type KeyError struct {
 }
 
 func (e *KeyError) Error() string {
-	return fmt.Sprintf("change: row %d, key %s: %s", e.Row, e.Key, e.Reason)
+	return fmt.Sprintf("row %d, key %s: %s", e.Row, e.Key, e.Reason)
 }
 
 // An UnsureError says that this engine can't tell whether a row matches a predicate. Nothing was written.
@@ -22,7 +22,7 @@ type UnsureError struct {
 }
 
 func (e *UnsureError) Error() string {
-	return fmt.Sprintf("change: nothing was changed, because it is unknown whether row %d of %s matches %.500s: %s",
+	return fmt.Sprintf("nothing was changed, because it is unknown whether row %d of %s matches %.500s: %s",
 		e.Row, e.Path, e.Predicate, e.Reason)
 }
 
@@ -33,7 +33,7 @@ type ChangesError struct {
 }
 
 func (e *ChangesError) Error() string {
-	return fmt.Sprintf("feed: changes of version %d: %v", e.Version, e.Err)
+	return fmt.Sprintf("changes of version %d: %v", e.Version, e.Err)
 }
 
 func (e *ChangesError) Unwrap() error { return e.Err }

@@ -355,7 +355,7 @@ func resolveDatePart(args []Expr) ([]schema.Type, schema.Type, error) {
 			return []schema.Type{stringType, args[1].Type()}, doubleType, nil // the field is NULL
 		}
 		return nil, schema.Type{}, &BindError{
-			Class: "NON_FOLDABLE_ARGUMENT", Message: "the field of date_part is no constant",
+			Class: "NON_FOLDABLE_ARGUMENT", Message: "the field of date_part is not a constant",
 		}
 	}
 	p, t := aDate, schema.Type{Kind: schema.Integer}
@@ -445,7 +445,7 @@ func nextDay(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return int32OrDoubt(t, a[0].I+ahead)
 		}
 	}
-	return Value{}, &EvalError{Class: "ILLEGAL_DAY_OF_WEEK", Message: a[1].S + " is no day of the week"}
+	return Value{}, &EvalError{Class: "ILLEGAL_DAY_OF_WEEK", Message: a[1].S + " is not a day of the week"}
 }
 
 // A truncation is a unit of trunc and date_trunc. The constants are in order of length.

@@ -314,7 +314,7 @@ func resolveScale(number param, args []Expr) ([]schema.Type, schema.Type, error)
 	scale := 0
 	if v, ok := literalAt(args, 1); ok {
 		if v, err = CastValue(v, schema.Type{Kind: schema.Integer}, nil); err != nil {
-			return nil, t, &UnsupportedError{Reason: "a scale that is no integer"}
+			return nil, t, &UnsupportedError{Reason: "a scale that is not an integer"}
 		}
 		scale = int(max(min(v.I, maxPrecision), -maxPrecision))
 	}

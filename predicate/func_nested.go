@@ -29,7 +29,7 @@ var nestedFunctions = []Function{
 			name, ok := literalAt(args, i)
 			if !ok || name.Type.Kind != schema.String {
 				return schema.Type{}, bindError("DATATYPE_MISMATCH.CREATE_NAMED_STRUCT_WITHOUT_FOLDABLE_STRING",
-					"the field name %s is no constant string", args[i])
+					"the field name %s is not a constant string", args[i])
 			}
 			names, values = append(names, name.S), append(values, args[i+1])
 		}

@@ -247,7 +247,7 @@ var stringFunctions = []Function{
 	{Name: "validate_utf8", NullIn: true, Resolve: signature(toString, 0, aString),
 		Eval: func(_ *Env, a []Value, _ schema.Type) (Value, error) {
 			if !utf8.ValidString(a[0].S) {
-				return Value{}, &EvalError{Class: "INVALID_UTF8_STRING", Message: "the string is no valid UTF-8"}
+				return Value{}, &EvalError{Class: "INVALID_UTF8_STRING", Message: "the string is not valid UTF-8"}
 			}
 			return a[0], nil
 		}},

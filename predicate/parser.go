@@ -700,7 +700,7 @@ func (p *parser) reference() (Expr, error) {
 		return p.functionCall(start, name)
 	}
 	if p.tok.is("->") {
-		return nil, p.unexpected("an operator: a lambda stands only inside a call")
+		return nil, p.unexpected("an operator: a lambda is allowed only inside a call")
 	}
 	return &Column{Name: name}, nil
 }

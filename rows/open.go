@@ -71,7 +71,7 @@ func (s Source) open(ctx context.Context, uri string) (logstore.File, error) {
 			return hedge.Store(root.Store).Open(ctx, name)
 		}
 	}
-	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the folder that it is in", outside)
+	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the directory that it is in", outside)
 }
 
 // oneScheme replaces equivalent schemes by a single one.

@@ -78,7 +78,7 @@ func Parse(schemaString string, partitionColumns []string, configuration map[str
 		p.mapped = true
 	default:
 		return nil, &ParseError{
-			Message: fmt.Sprintf("%s is %q, which is none of none, name and id", mappingModeKey, mode),
+			Message: fmt.Sprintf("%s is %q, which is not none, name or id", mappingModeKey, mode),
 		}
 	}
 	typ, err := p.typ(root, nil)

@@ -64,7 +64,7 @@ func (b *backend) explain(err error, permission string) error {
 	case code == http.StatusBadRequest && strings.Contains(strings.ToLower(err.Error()), "requester pays"):
 		return objects.Explain(at+": the requester pays: add ?user_project=PROJECT to the URL", logstore.ErrDenied, err)
 	case code == http.StatusUnauthorized:
-		text := at + ": the server refuses the credentials: check GOOGLE_APPLICATION_CREDENTIALS, or log in again"
+		text := at + ": the server rejects the credentials: check GOOGLE_APPLICATION_CREDENTIALS, or log in again"
 		return objects.Explain(text, logstore.ErrDenied, err)
 	case code == http.StatusForbidden:
 		text := fmt.Sprintf("%s: access denied: the credentials need the permission storage.objects.%s, "+

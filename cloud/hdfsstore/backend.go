@@ -109,7 +109,7 @@ func (b *backend) status(ctx context.Context, key string) (fileStatus, error) {
 	var answer struct{ FileStatus fileStatus }
 	err := b.call(ctx, http.MethodGet, "/"+key, "GETFILESTATUS", nil, &answer)
 	if err == nil && answer.FileStatus.Type != "FILE" {
-		err = fmt.Errorf("%w: %s is a folder", logstore.ErrNotFound, key)
+		err = fmt.Errorf("%w: %s is a directory", logstore.ErrNotFound, key)
 	}
 	return answer.FileStatus, err
 }

@@ -87,7 +87,7 @@ func (b *backend) advise(err error) (advice string, kind error) {
 	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		return b.adviseOnDenial(operation.Operation()), logstore.ErrDenied
 	case status == http.StatusBadRequest && operation.Operation() == "HeadObject": // the response has no body
-		return "the request was refused without a reason: the credentials may have expired", objects.ErrExpired
+		return "the request was rejected without a reason: the credentials may have expired", objects.ErrExpired
 	}
 	return "", nil
 }

@@ -43,7 +43,7 @@ const maxBody = 16 << 20
 func main() {
 	flag.Parse()
 	if flag.NArg() != 1 {
-		log.Fatal("usage: service [-listen ADDRESS] [-delay DURATION] FOLDER")
+		log.Fatal("usage: service [-listen ADDRESS] [-delay DURATION] DIR")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()

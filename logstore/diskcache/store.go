@@ -68,7 +68,7 @@ func New(s logstore.Store, dir string, o Options) (*Store, error) {
 		return nil, fmt.Errorf("diskcache: %w", err)
 	}
 	if dir == "" {
-		return nil, errors.New("diskcache: the folder has no name")
+		return nil, errors.New("diskcache: the directory has no name")
 	}
 	f := &folder{path: absolute, limit: o.Bytes}
 	if err := f.open(nil); err != nil {
@@ -95,7 +95,7 @@ func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[
 		return w.Walk(ctx, skip)
 	}
 	return func(yield func(logstore.Entry, error) bool) {
-		yield(logstore.Entry{}, fmt.Errorf("diskcache: a %T can't list the files in subfolders", s.Store))
+		yield(logstore.Entry{}, fmt.Errorf("diskcache: a %T can't list the files in subdirectories", s.Store))
 	}
 }
 

@@ -23,11 +23,11 @@ func TestStore(t *testing.T, open func(t *testing.T) logstore.Store) {
 			t.Fatal(err)
 		}
 	}
-	t.Run("a walk finds the files in subfolders, except in those that are skipped", func(t *testing.T) {
+	t.Run("a walk finds the files in subdirectories, except in those that are skipped", func(t *testing.T) {
 		s := open(t)
 		w, ok := s.(logstore.Walker)
 		if !ok {
-			t.Skip("the store is no logstore.Walker")
+			t.Skip("the store is not a logstore.Walker")
 		}
 		for _, name := range []string{"a", "log/1", "log/sub/2", "logs/3", "p=1/q=2/4", "p=1/5"} {
 			put(t, s, name, name)
@@ -50,7 +50,7 @@ func TestStore(t *testing.T, open func(t *testing.T) logstore.Store) {
 			break
 		}
 	})
-	t.Run("a listing is sorted, omits subfolders, and starts after the given name", func(t *testing.T) {
+	t.Run("a listing is sorted, omits subdirectories, and starts after the given name", func(t *testing.T) {
 		s := open(t)
 		for _, name := range []string{"log/2", "log/10", "log/1", "log/sub/3", "log/_last", "logs/4", "5"} {
 			put(t, s, name, name)
@@ -82,7 +82,7 @@ func TestStore(t *testing.T, open func(t *testing.T) logstore.Store) {
 			break
 		}
 		for e, err := range s.List(ctx, "missing", "") {
-			t.Errorf("a missing folder lists %v, %v", e, err)
+			t.Errorf("a missing directory lists %v, %v", e, err)
 		}
 	})
 	t.Run("files can be read whole and in part", func(t *testing.T) {

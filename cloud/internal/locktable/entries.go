@@ -133,7 +133,7 @@ func (t *Entries) newest(ctx context.Context) (*Entry, error) {
 }
 
 // errUnanswered reports a request that has to be repeated before anything is known.
-var errUnanswered = errors.New("the lock table has not answered")
+var errUnanswered = errors.New("no response from the lock table")
 
 // Create creates the entry of a version, and returns the entry that the version has then. If that isn't l, another
 // writer has committed the version. The request is repeated if its response is lost: a temporary file belongs to one

@@ -79,7 +79,7 @@ func ParseTable(table string) (*url.URL, error) {
 	}
 	if u.User != nil && to == "s3" {
 		return nil, fmt.Errorf(
-			"cloud: %w: %s://…@%s: credentials don't belong into the URL: set AWS_ACCESS_KEY_ID and "+
+			"cloud: %w: %s://…@%s: credentials don't belong in the URL: set AWS_ACCESS_KEY_ID and "+
 				"AWS_SECRET_ACCESS_KEY", ErrURL, scheme, u.Host)
 	}
 	return u, nil

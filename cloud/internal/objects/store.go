@@ -50,7 +50,7 @@ func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[
 		return w.Walk(ctx, skip)
 	}
 	return func(yield func(logstore.Entry, error) bool) {
-		yield(logstore.Entry{}, fmt.Errorf("cloud: a %T can't list the files in subfolders", s.Store))
+		yield(logstore.Entry{}, fmt.Errorf("cloud: a %T can't list the files in subdirectories", s.Store))
 	}
 }
 

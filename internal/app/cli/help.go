@@ -24,7 +24,7 @@ var groups = []struct {
 	{"Read and write rows, as Parquet, Arrow, JSON lines or CSV", []string{
 		"read, changes: Print rows, or what commits changed",
 		"append, upsert: Add rows, or replace them by key",
-		"overwrite, delete: Replace or delete rows, after a question",
+		"overwrite, delete: Replace or delete rows, after confirmation",
 	}},
 	{"Look at a table", []string{
 		"log, snapshot: List the commits, or describe one version",

@@ -141,7 +141,7 @@ func TestNamesOfSQLLeadToOurs(t *testing.T) {
 
 func TestTheTwoBuildsSayWhichTheyAre(t *testing.T) {
 	out, _, _ := deltaskip(t, "--version")
-	checkSays(t, out, "for local folders only")
+	checkSays(t, out, "for local directories only")
 	checkSays(t, storesOf(cloudProgram), "S3")
 	_, stderr, _ := deltaskip(t, "snapshot", "s3://lake/events")
 	if !strings.Contains(stderr, "go install "+cloudProgram+"@latest") {

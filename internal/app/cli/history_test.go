@@ -126,7 +126,7 @@ func TestHistoryFindsATransaction(t *testing.T) {
 		{
 			[]string{"abd"},
 			"Transaction abd is not in versions 0 to 5, which are all versions of the table. If the writer " +
-				"got no answer", `{"txnId":"abd","version":null,"from":0,"to":5,"withoutTxnId":5}`,
+				"got no response", `{"txnId":"abd","version":null,"from":0,"to":5,"withoutTxnId":5}`,
 		},
 		{[]string{"abc", "--from", "4"}, "not in versions 4 to 5, and no others were searched",
 			`"version":null,"from":4,"to":5`},

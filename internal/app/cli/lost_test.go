@@ -178,7 +178,7 @@ func TestFromTheErrorToTheCommit(t *testing.T) {
 	}
 	checkSays(t, out, "checked in mode stats", "To avoid it with delta-rs: ")
 	for text, says := range map[string]string{
-		"ConcurrentAppendException": "doesn't name the table's folder", "nothing": "no conflict of Delta",
+		"ConcurrentAppendException": "doesn't name the table's directory", "nothing": "no conflict of Delta",
 	} {
 		if _, stderr, code := deltaskip(t, "check", "--error", writeFile(t, "m.txt", text)); code != exitUsage ||
 			!strings.Contains(stderr, says) {

@@ -14,8 +14,8 @@ func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "man DIR",
 		Short: "Write manual pages, one for each command",
-		Long: `man writes the manual pages deltaskip.1, deltaskip-files.1 and so on to the folder DIR. It creates
-the folder if necessary. If SOURCE_DATE_EPOCH is set, the pages have that date, which makes
+		Long: `man writes the manual pages deltaskip.1, deltaskip-files.1 and so on to DIR. It creates
+the directory if necessary. If SOURCE_DATE_EPOCH is set, the pages have that date, which makes
 package builds reproducible.`,
 		Example: `  deltaskip man ./man1
   deltaskip man ~/.local/share/man/man1 && man deltaskip-check`,

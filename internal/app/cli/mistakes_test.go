@@ -21,7 +21,7 @@ func TestCreateRefusesAFolderWithFiles(t *testing.T) {
 	}
 	before := s.files()
 	for _, line := range []string{"append .", "append . --dry-run", "upsert . --key id", "overwrite . --yes"} {
-		s.run(line+" a.csv --create", exitError, "VACUUM would delete", "new or empty folder")
+		s.run(line+" a.csv --create", exitError, "VACUUM would delete", "new or empty directory")
 	}
 	s.run("append deep a.csv --create", exitError, "day=1/x")
 	if !slices.Equal(s.files(), before) {

@@ -28,8 +28,8 @@ func OpenLocalInCatalog(
 // A Store is the store of an open table.
 type Store = base.Store
 
-var errLocalBuild = base.Usagef("this build opens local folders only; for S3, Google Cloud Storage, Azure and HDFS, "+
-	"install the other build of the command: go install %s@latest", cloudProgram)
+var errLocalBuild = base.Usagef("this build opens local directories only; for S3, Google Cloud Storage, "+
+	"Azure and HDFS, install the other build of the command: go install %s@latest", cloudProgram)
 
 // OpenLocal opens the folder of a table.
 func OpenLocal(_ context.Context, dir string, follow []string) (base.Store, error) {

@@ -30,7 +30,7 @@ func buildVersion() string {
 // storesOf says which tables a program opens, given its package. Both programs are named deltaskip.
 func storesOf(program string) string {
 	if program == cloudProgram {
-		return "for local folders, S3, Google Cloud Storage, Azure and HDFS"
+		return "for local directories, S3, Google Cloud Storage, Azure and HDFS"
 	}
-	return "for local folders only"
+	return "for local directories only"
 }

@@ -44,10 +44,10 @@ func TestCompact(t *testing.T) {
 		code int
 		says string
 	}{
-		{"", exitUsage, "standard input is no terminal: add --yes, or look with --dry-run"},
+		{"", exitUsage, "standard input is not a terminal: add --yes, or look with --dry-run"},
 		{"--yes --dry-run", exitUsage, "not both"},
 		{"--dry-run", exitDone, "3 small files, 0.1 MB, can be merged into about 1\n"},
-		{"--dry-run --where id=1", exitError, "the predicate chooses partitions, and id is no partition column"},
+		{"--dry-run --where id=1", exitError, "the predicate chooses partitions, and id is not a partition column"},
 		{"--dry-run --target-mb -1", exitUsage, "a size is positive"},
 		{"--yes --json", exitDone, `"version":5,"commits":1,"filesRemoved":3,`},
 		{"--yes", exitDone, "there are no small files to merge\n"},
@@ -68,7 +68,8 @@ func TestDelete(t *testing.T) {
 	}{
 		{nil, exitUsage, "give --where SQL; --where true deletes all rows"},
 		{[]string{"--where", "id", "<", "10", "--yes"}, exitUsage, `quote it: --where "id = 5"`},
-		{[]string{"--where", "id < 10"}, exitUsage, "standard input is no terminal: add --yes, or look with --dry-run"},
+		{[]string{"--where", "id < 10"}, exitUsage,
+			"standard input is not a terminal: add --yes, or look with --dry-run"},
 		{[]string{"--where", "id < 10", "--dry-run"}, exitDone,
 			"would delete 10 rows from 1 file\n1 file is rewritten, because the table has no deletion vectors\n"},
 		{[]string{"--where", "DELETE FROM events WHERE id < 10", "--dry-run", "--json"}, exitDone,

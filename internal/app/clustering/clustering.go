@@ -2,7 +2,6 @@ package clustering
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -63,7 +62,7 @@ func (c *Column) Unbounded() int64 { return c.Files - c.Bounded - c.AllNull }
 func Measure(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, error) {
 	table, err := s.Table()
 	if err != nil {
-		return nil, fmt.Errorf("clustering: %w", err)
+		return nil, err
 	}
 	if o.MaxBytes <= 0 {
 		o.MaxBytes = 512 << 20
@@ -84,7 +83,7 @@ func Measure(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, err
 		m.indexed[c] = true
 	}
 	if err := m.run(ctx); err != nil {
-		return nil, fmt.Errorf("clustering: %w", err)
+		return nil, err
 	}
 	return m.report, nil
 }

@@ -35,7 +35,7 @@ func (e *exam) writeAndRead(ctx context.Context) (string, error) {
 		return "", errors.New("a file can't be read as it was written: remove any cache or CDN in front of the store")
 	}
 	e.stamped = entry.ModTime
-	return "a new file can be read at once", err
+	return "a new file can be read immediately", err
 }
 
 // racers is how many writers try to create one file at the same time.
@@ -92,10 +92,10 @@ func (e *exam) listingOrder(ctx context.Context) (string, error) {
 	}
 	if !slices.Equal(listed, want[1:]) {
 		return "", fmt.Errorf(
-			"the store lists %q instead of %q: readers need listings that are sorted, and have new files at once",
+			"the store lists %q instead of %q: readers need listings that are sorted, and show new files immediately",
 			listed, want[1:])
 	}
-	return "new files are listed at once, in order, from a name on", nil
+	return "new files are listed immediately, in order, from a name on", nil
 }
 
 // maxSkew is how far the clocks may differ without a warning. Stores round times to seconds.
@@ -240,7 +240,7 @@ func (e *exam) abortedUpload(ctx context.Context) (string, error) {
 	if errors.Is(err, logstore.ErrDenied) {
 		err = warning{fmt.Errorf("the parts of failed uploads stay, and are billed, as is one of this test: %w", err)}
 	}
-	return "an upload can be given up", err
+	return "an upload can be aborted", err
 }
 
 func (e *exam) encryption(ctx context.Context) (string, error) {

@@ -115,7 +115,7 @@ func finding(ctx context.Context, name string, run func(context.Context) (string
 		return Finding{name, Skipped, detail}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Finding{
-			name, Failed, "the store didn't answer in time: check the endpoint and the network: " + err.Error(),
+			name, Failed, "a request to the store timed out: check the endpoint and the network: " + err.Error(),
 		}
 	}
 	return Finding{name, Failed, err.Error()}

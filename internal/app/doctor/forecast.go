@@ -17,7 +17,7 @@ func Forecast(ctx context.Context, log *deltalog.Log, deadline time.Time) (*upke
 	defer cancel()
 	head, err := log.Head(ctx)
 	if errors.Is(err, deltalog.ErrNoTable) {
-		return nil, Finding{name, Skipped, "the folder has no table"}
+		return nil, Finding{name, Skipped, "the directory has no table"}
 	}
 	var sample *upkeep.Sample
 	if err == nil {

@@ -35,10 +35,10 @@ type Message struct {
 // The errors of [Read] for a text without a conflict.
 var (
 	ErrOutOfAttempts = errors.New(
-		"this is no conflict: other writers were faster each time. Run the job again, and allow it more " +
+		"this is not a conflict: other writers were faster each time. Run the job again, and allow it more " +
 			"attempts to commit")
 	ErrOwnError = errors.New(
-		`this is no conflict, but another error of deltaskip: "Errors of deltaskip" in docs/troubleshooting.md ` +
+		`this is not a conflict, but another error of deltaskip: "Errors of deltaskip" in docs/troubleshooting.md ` +
 			"says what helps")
 	ErrNoMessage = errors.New("no conflict of Delta, delta-rs or Trino is in this text: " +
 		`give the whole message, such as "ConcurrentAppendException: …"`)

@@ -111,6 +111,7 @@ var ownErrors = []string{
 	"is in the future",
 	": the oldest is of",
 	"more than an option allows",
+	"that option Max",
 }
 
 // signatures show which engine threw an exception whose sentence is shared. The first that occurs decides. Names such

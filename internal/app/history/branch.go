@@ -57,19 +57,19 @@ func Merge(ctx context.Context, table, branch *deltalog.Log, mode conflict.Mode,
 	o = o.withDefaults()
 	base, err := forkOf(ctx, table, branch, o)
 	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	read, err := table.Snapshot(ctx, deltalog.SnapshotOptions{Version: &base})
 	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	defer read.Close()
 	m := merger{o: o, read: read}
 	if m.schema, err = read.Table(); err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	if m.named, err = newNamedReads(ctx, o.BranchReads, read, m.schema, m.env(), o); err != nil {
-		return nil, fmt.Errorf("history: what the branch read: %w", err)
+		return nil, fmt.Errorf("what the branch read: %w", err)
 	}
 	cache := conflict.NewWinnerCache(0)
 	defer cache.Close()
@@ -187,15 +187,15 @@ func (m *merger) reads(c *deltalog.Commit) (Reads, error) {
 func (m *merger) run(ctx context.Context, table, branch *deltalog.Log, base int64) (*Branch, error) {
 	winners, err := table.Since(ctx, base)
 	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	files, err := branch.Since(ctx, base)
 	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	b := &Branch{Base: base, Table: base + int64(len(winners))}
 	if b.Isolation, err = m.isolation(ctx, table, winners); err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
 		return branch.Commit(ctx, f.Version)
@@ -203,7 +203,7 @@ func (m *merger) run(ctx context.Context, table, branch *deltalog.Log, base int6
 	m.o.Step("commits checked", len(files))
 	for c, err := range ordered.Map(ctx, m.o.Workers, ordered.Items(files), read, nil) {
 		if err != nil {
-			return nil, fmt.Errorf("history: %w", err)
+			return nil, err
 		}
 		f, err := m.follow(ctx, c, b)
 		if err != nil {
@@ -267,7 +267,7 @@ func (m *merger) follow(ctx context.Context, c *deltalog.Commit, b *Branch) (Fol
 	}
 	result, err := m.checker.Check(ctx, txn, b.Table)
 	if ctx.Err() != nil {
-		return f, fmt.Errorf("history: %w", ctx.Err())
+		return f, ctx.Err()
 	}
 	f.Verdict = Verdict{Outcome: result.Outcome, Conflict: result.Conflict, Err: err}
 	return f, nil

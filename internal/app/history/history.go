@@ -3,7 +3,6 @@ package history
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
@@ -178,11 +177,11 @@ func Find(ctx context.Context, log *deltalog.Log, txnID string, o Options) (*Fou
 	s, err := conflict.FindTransaction(ctx, log, txnID,
 		conflict.FindOptions{From: o.From, To: o.To, Workers: o.Workers, Progress: o.Progress, Printed: true})
 	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
+		return nil, err
 	}
 	if s.Commit == nil {
 		if err := checkFolder(ctx, log, s); err != nil {
-			return nil, fmt.Errorf("history: %w", err)
+			return nil, err
 		}
 	}
 	f := &Found{From: s.From, To: s.To, Commit: s.Commit, Unnamed: s.Unnamed, search: s}

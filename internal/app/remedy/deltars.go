@@ -59,7 +59,7 @@ func (s *situation) onDeltaRS() []Remedy {
 		return append(s.unstreamed(), Remedy{Text: separateFiles})
 	case s.Txn == nil:
 		return one("For an append, an overwrite without a predicate and, before 1.7, a compaction, delta-rs counts " +
-			"every file as read. Repeat these on a conflict, or run them while no other job deletes or changes rows.")
+			"every file as read. Retry these on a conflict, or run them while no other job deletes or changes rows.")
 	case s.Conflict.Reason == conflict.WholeTableRead:
 		overwrite := Remedy{
 			Text: "The job reads the whole table, as a merge with when_not_matched_by_source does, before 1.7 even " +

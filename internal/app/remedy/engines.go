@@ -25,7 +25,7 @@ func (s *situation) on(engine exception.Engine) []Remedy {
 			"for example on partitions that are complete.")
 	case s.Rearranged && s.Conflict.Kind == conflict.ConcurrentDeleteDelete:
 		return one("The winner compacted files that this job rewrites too. If this job is a compaction, two of them " +
-			"ran at once: skip this one, and schedule only one. Otherwise, compact the table while no other job " +
+			"ran concurrently: skip this one, and schedule only one. Otherwise, compact the table while no other job " +
 			"changes it.")
 	case engine == exception.DeltaRS:
 		return s.onDeltaRS()
@@ -127,7 +127,7 @@ var databricksCauses = map[string]string{
 	"PREDICATES_NEED_REWRITE": "Row-level concurrency can't use the job's condition. Write it with plain comparisons " +
 		"of columns, without subqueries, nested columns and functions such as rand().",
 	"ALLOTTED_TIME_EXCEEDED": "Comparing the rows of both jobs took too long. Make the jobs smaller, or let fewer of " +
-		"them run at once.",
+		"them run concurrently.",
 	"CHANGE_TYPE_COLUMN": "The column _change_type turns off row-level concurrency. Rename it.",
 	"METADATA_CHANGE":    "The winner also changed the schema or a property. Do that while no other job writes.",
 	"PROTOCOL_CHANGE":    "The winner also changed the table's features. Do that while no other job writes.",

@@ -82,13 +82,13 @@ func beyondData(c *conflict.Conflict, engine exception.Engine) string {
 		return "Both jobs change the same metadata domain, such as the clustering columns. Run them one after " +
 			"the other."
 	case c.Kind == conflict.ConcurrentTransaction:
-		return "Two runs of one stream are active, or two jobs share a checkpoint folder or an application id. Stop " +
-			"one of them, or give each its own. The table may have the job's batch already."
+		return "Two runs of one stream are active, or two jobs share a checkpoint directory or an application id. " +
+			"Stop one of them, or give each its own. The table may have the job's batch already."
 	case c.Kind == conflict.MetadataChanged:
 		return "Every change of the schema, a comment or a property aborts the jobs that are running. Make it while " +
 			"no job writes, and not in every batch."
 	case c.Kind == conflict.ProtocolChanged && c.Winner.Version == 0:
-		return "Several jobs created the table at once. Create it before they start."
+		return "Several jobs created the table concurrently. Create it before they start."
 	case c.Kind == conflict.ProtocolChanged:
 		return "Enable table features while no job writes, and not from each job."
 	case engine == exception.Trino:

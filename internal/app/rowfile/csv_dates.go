@@ -92,7 +92,7 @@ func (d *dialect) orderFor(first, second string) (string, error) {
 	own := onlyOrder(first, second)
 	switch {
 	case d.dateOrder != "" && own != "" && own != d.dateOrder:
-		return "", fmt.Errorf("is no date in the order %s", d.dateOrder)
+		return "", fmt.Errorf("is not a date in the order %s", d.dateOrder)
 	case d.dateOrder != "":
 		return d.dateOrder, nil
 	case d.columnOrder == nil:

@@ -139,7 +139,8 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 	}
 	matches := countKnown(d.fields, known)
 	if line := d.betterHeader(before.preview(), known, matches, 1); line > 0 && d.o.CSV.SkipLines == 0 {
-		return fmt.Errorf("line %d is no header, but line %d looks like one: add --skip-lines %d", d.line, line, line-1)
+		return fmt.Errorf("line %d is not a header, but line %d looks like one: add --skip-lines %d",
+			d.line, line, line-1)
 	}
 	// A title above two columns may also be the name of a single column, so it only gets a note.
 	if line := d.betterHeader(before, known, matches, 0); line > 0 && len(d.header) == 1 {

@@ -371,7 +371,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	case g.counts[localDate] > 0 && onlyDates:
 		return refuse(localDate, "write dates as 2026-01-31")
 	case g.counts[reversedDate] > 0 && onlyDates && o.CSV.DateOrder != "":
-		return refuse(reversedDate, "that is no date in the order "+o.CSV.DateOrder+", so correct one of them")
+		return refuse(reversedDate, "that is not a date in the order "+o.CSV.DateOrder+", so correct one of them")
 	case g.counts[reversedDate] > 0 && onlyDates:
 		return refuse(reversedDate, "earlier dates have day and month in the other order, so write all alike")
 	case g.counts[ambiguousDate] > 0 && onlyDates:

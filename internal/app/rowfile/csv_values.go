@@ -121,7 +121,7 @@ func (d *dialect) number(text string) (string, error) {
 	case grouped.MatchString(plain):
 		return groupMarks.ReplaceAllString(plain, ""), nil
 	case numberLike.MatchString(text):
-		return "", fmt.Errorf("is no number with the decimal mark %q", d.decimalMark)
+		return "", fmt.Errorf("is not a number with the decimal mark %q", d.decimalMark)
 	}
 	return text, nil
 }

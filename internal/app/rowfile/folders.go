@@ -76,7 +76,7 @@ func FilesIn(ctx context.Context, folder string) (sources []Source, bytes int64,
 			return err
 		}
 		if !info.Mode().IsRegular() {
-			return fmt.Errorf("%s is no regular file: give it as a FILE of its own, or move it", name)
+			return fmt.Errorf("%s is not a regular file: give it as a FILE of its own, or move it", name)
 		}
 		below, err := filepath.Rel(folder, filepath.Dir(name))
 		if err != nil {
@@ -93,7 +93,7 @@ func FilesIn(ctx context.Context, folder string) (sources []Source, bytes int64,
 		return ctx.Err()
 	})
 	if err == nil && len(sources) == 0 {
-		err = fmt.Errorf("the folder %s has no files: the program that wrote it may have failed", folder)
+		err = fmt.Errorf("the directory %s has no files: the program that wrote it may have failed", folder)
 	}
 	return sources, bytes, err
 }
@@ -125,7 +125,7 @@ func (c *columns) addFolders(inputs []*input) {
 				spellings[value{found, number}] = v.Text
 			}
 			if found.guess.count(k) {
-				found.guess.examples[k] = example{text: v.Text, source: "a folder of " + in.Name}
+				found.guess.examples[k] = example{text: v.Text, source: "a directory of " + in.Name}
 			}
 		}
 	}
@@ -174,8 +174,8 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 		}
 		for _, v := range in.Unused {
 			if !has(v.Column) {
-				in.o.Note(fmt.Sprintf("The column %s is only in the names of folders, and is not loaded. To load it, "+
-					"give the folder that contains them as FILE.", schema.QuoteName(v.Column)))
+				in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
+					"To load it, give the directory that contains them as FILE.", schema.QuoteName(v.Column)))
 			}
 		}
 		arrays := slices.Concat(batch.Columns(), added)
@@ -196,7 +196,7 @@ func (v FolderValue) repeat(column arrow.Field, n int, o *Options) (arrow.Array,
 		return nil, err
 	}
 	if bad, ok := errors.AsType[*records.LineError](b.Add([]string{text}, []bool{text == ""})); ok {
-		return nil, fmt.Errorf("its folder for column %s: %s", bad.Column, withFlags.Replace(bad.Reason))
+		return nil, fmt.Errorf("its directory for column %s: %s", bad.Column, withFlags.Replace(bad.Reason))
 	}
 	one := b.NewBatch()
 	defer one.Release()

@@ -24,7 +24,7 @@ func (w Workload) WriteLog(dir string, perCommit int, progress func(adds int)) (
 		perCommit = w.Adds
 	}
 	if perCommit < 0 {
-		return 0, fmt.Errorf("workload: %d adds in a commit: give a positive number, or 0 for all", perCommit)
+		return 0, fmt.Errorf("%d adds in a commit: give a positive number, or 0 for all", perCommit)
 	}
 	files, err := w.Files()
 	if err != nil {
@@ -36,10 +36,10 @@ func (w Workload) WriteLog(dir string, perCommit int, progress func(adds int)) (
 	}
 	log := filepath.Join(dir, "_delta_log")
 	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return 0, fmt.Errorf("workload: %w", err)
+		return 0, err
 	}
 	if err := os.Mkdir(log, 0o777); err != nil {
-		return 0, fmt.Errorf("workload: a synthetic log needs a folder without one: %w", err)
+		return 0, fmt.Errorf("a synthetic log needs a directory without one: %w", err)
 	}
 	c := &commits{log: log}
 	defer func() {
@@ -81,7 +81,7 @@ func (c *commits) begin(version int64, operation string) error {
 	}
 	f, err := os.Create(filepath.Join(c.log, fmt.Sprintf("%020d.json", version)))
 	if err != nil {
-		return fmt.Errorf("workload: %w", err)
+		return err
 	}
 	c.file, c.buf = f, bufio.NewWriterSize(f, 1<<20)
 	info := &action.CommitInfo{}
@@ -107,10 +107,7 @@ func (c *commits) close() error {
 	flushed, closed := c.buf.Flush(), c.file.Close()
 	c.file = nil
 	if flushed != nil {
-		return fmt.Errorf("workload: %w", flushed)
+		return flushed
 	}
-	if closed != nil {
-		return fmt.Errorf("workload: %w", closed)
-	}
-	return nil
+	return closed
 }

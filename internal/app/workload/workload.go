@@ -143,16 +143,16 @@ func (w Workload) defaults() (Workload, error) {
 	}
 	switch {
 	case w.Adds < 0:
-		return w, fmt.Errorf("workload: %d adds: give a positive number", w.Adds)
+		return w, fmt.Errorf("%d adds: give a positive number", w.Adds)
 	case w.Columns < 1 || w.Columns > len(columns):
-		return w, fmt.Errorf("workload: %d columns: give 1 to %d", w.Columns, len(columns))
+		return w, fmt.Errorf("%d columns: give 1 to %d", w.Columns, len(columns))
 	case w.Partitions < 0:
-		return w, fmt.Errorf("workload: %d partitions: give 0 for none or a positive number", w.Partitions)
+		return w, fmt.Errorf("%d partitions: give 0 for none or a positive number", w.Partitions)
 	case !(w.DVShare >= 0 && w.DVShare <= 1) || !(w.NoStatsShare >= 0 && w.NoStatsShare <= 1):
-		return w, fmt.Errorf("workload: shares of files are from 0 to 1, not %v and %v", w.DVShare, w.NoStatsShare)
+		return w, fmt.Errorf("shares of files are from 0 to 1, not %v and %v", w.DVShare, w.NoStatsShare)
 	}
 	if w.SortBy != "" && w.sortColumn() < 0 {
-		return w, fmt.Errorf("workload: no statistics column %q to sort by", w.SortBy)
+		return w, fmt.Errorf("no statistics column %q to sort by", w.SortBy)
 	}
 	return w, nil
 }

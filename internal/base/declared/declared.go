@@ -43,7 +43,7 @@ func Parse(t *schema.Table) ([]*schema.Column, error) {
 			return nil, fmt.Errorf("%s has the type %s: choose columns of integers, decimals, dates, timestamps, "+
 				"booleans, binary values, or strings without a collation", c, c.Type)
 		case slices.Contains(columns, c):
-			return nil, fmt.Errorf("%s is there twice", c)
+			return nil, fmt.Errorf("%s appears twice", c)
 		}
 		columns = append(columns, c)
 	}

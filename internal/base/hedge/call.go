@@ -47,7 +47,7 @@ type result[T any] struct {
 
 var (
 	// errTwin is the error of a create that may have met the file of another of its copies.
-	errTwin = fmt.Errorf("the request was sent twice, and the file exists: %w", logstore.ErrOutcomeUnknown)
+	errTwin = fmt.Errorf("the request was sent twice, and the file already exists: %w", logstore.ErrOutcomeUnknown)
 	// errWithdrawn stands for the result of a write that was canceled in favor of an older copy.
 	errWithdrawn = fmt.Errorf("the request was sent twice, and one copy was canceled: %w", logstore.ErrOutcomeUnknown)
 )

@@ -42,7 +42,7 @@ func Parse(text string) (seconds float64, err error) {
 		}
 		if strings.Trim(words[0], "0123456789") != "" &&
 			(length != 1 || strings.Trim(strings.Replace(words[0], ".", "", 1), "0123456789") != "") {
-			return 0, fmt.Errorf("interval %q: %q is no whole number", text, words[0])
+			return 0, fmt.Errorf("interval %q: %q is not a whole number", text, words[0])
 		}
 		n, err := strconv.ParseFloat(words[0], 64)
 		if err != nil {

@@ -35,7 +35,7 @@ func LeaseCompaction(ctx context.Context, store logstore.Store) (release func(),
 		err = store.Put(ctx, leaseName, holder)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("compaction: creating %s: %w", leaseName, err)
+		return nil, fmt.Errorf("creating the compaction lease %s: %w", leaseName, err)
 	}
 	held, end := context.WithCancel(ctx)
 	var renewing sync.WaitGroup

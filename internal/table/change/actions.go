@@ -47,7 +47,7 @@ func cdcActions(files []*action.Add) (actions []action.Action) {
 // given returns the actions that the caller commits together with the change.
 func (x *execution) given() []action.Action { return slices.Concat(x.work.Actions, x.o.Actions) }
 
-var errGivenFiles = fmt.Errorf("change: %w: Actions add or remove rows that the change data of this commit would "+
+var errGivenFiles = fmt.Errorf("%w: Actions add or remove rows that the change data of this commit would "+
 	"lack: commit them on their own", conflict.ErrTransaction)
 
 // withGiven returns the change's own actions and those of the caller. A reader that finds change data in a version

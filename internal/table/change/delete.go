@@ -28,7 +28,7 @@ func runWhere(
 			return Work{}, ErrAppendOnly
 		case len(o.Args) == 0:
 		case where.Expr != nil:
-			return Work{}, errors.New("change: Args need a predicate in SQL, not an expression")
+			return Work{}, errors.New("option Args needs a predicate in SQL, not an expression")
 		default:
 			read, err = v.parse(where.SQL, o.Args)
 		}
@@ -84,7 +84,7 @@ func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks
 		return Marks{}, unsure
 	}
 	if err != nil {
-		return Marks{}, fmt.Errorf("change: searching %s: %w", f.Path, err)
+		return Marks{}, fmt.Errorf("searching %s: %w", f.Path, err)
 	}
 	marks.Rows = marks.Rows.Union(deletionvector.Of(found...))
 	return marks, nil

@@ -64,7 +64,7 @@ func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	}
 	if err != nil {
 		x.discard(e.copies)
-		return nil, fmt.Errorf("change: %s: %w", f.Path, err)
+		return nil, fmt.Errorf("%s: %w", f.Path, err)
 	}
 	return e, x.addEdit(ctx, e)
 }

@@ -57,7 +57,7 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 		write = x.changeDataOfFiles
 	}
 	if err := write(ctx, files, feed); err != nil {
-		return fmt.Errorf("change: writing change data: %w", err)
+		return fmt.Errorf("writing change data: %w", err)
 	}
 	if x.changeData, err = feed.files.Close(); err != nil {
 		return err

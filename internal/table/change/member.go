@@ -73,12 +73,12 @@ func columnOf(batch arrow.RecordBatch, name string) (found arrow.Array, err erro
 			continue
 		}
 		if found != nil {
-			return nil, fmt.Errorf("change: the batch has several columns %s", name)
+			return nil, fmt.Errorf("the batch has several columns %s", name)
 		}
 		found = batch.Column(i)
 	}
 	if found == nil {
-		return nil, fmt.Errorf("change: the batch has no column %s", name)
+		return nil, fmt.Errorf("the batch has no column %s", name)
 	}
 	return found, nil
 }
@@ -90,7 +90,7 @@ func (m *member) plainColumn(batch arrow.RecordBatch, name string) (arrow.Array,
 		return nil, err
 	}
 	if a, err = datacolumn.Plain(a, m.merge.mem); err != nil {
-		return nil, fmt.Errorf("change: column %s: %w", name, err)
+		return nil, fmt.Errorf("column %s: %w", name, err)
 	}
 	m.merge.own(a)
 	return a, nil
@@ -106,7 +106,7 @@ func (m *member) findDeleted() error {
 	}
 	var ok bool
 	if m.deleted, ok = a.(*array.Boolean); !ok {
-		return fmt.Errorf("change: column %s says which rows are deleted, and has to be boolean, not %s",
+		return fmt.Errorf("column %s says which rows are deleted, and has to be boolean, not %s",
 			m.o.Deleted, a.DataType())
 	}
 	return nil
@@ -127,7 +127,7 @@ func (m *member) findOrder() (err error) {
 			m.order, err = m.storedForm(c, m.order)
 		}
 		if err != nil {
-			return fmt.Errorf("change: KeepNewer compares rows by the column OrderBy: %w", err)
+			return fmt.Errorf("KeepNewer compares rows by the column OrderBy: %w", err)
 		}
 	case m.order.DataType().ID() == arrow.TIMESTAMP: // any unit will do, and nanoseconds must not be lost
 		m.orderType = schema.Type{Kind: schema.Timestamp}
@@ -136,12 +136,12 @@ func (m *member) findOrder() (err error) {
 		field := arrow.Field{Name: m.o.OrderBy, Type: m.order.DataType(), Nullable: true}
 		fields, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{field}, nil))
 		if err != nil {
-			return fmt.Errorf("change: OrderBy: %w", err)
+			return fmt.Errorf("OrderBy: %w", err)
 		}
 		m.orderType = fields[0].Type
 	}
 	if m.order, err = keys.Convert(m.order, m.orderType, m.merge.mem); err != nil {
-		return fmt.Errorf("change: OrderBy: %w", err)
+		return fmt.Errorf("OrderBy: %w", err)
 	}
 	m.merge.own(m.order)
 	return nil
@@ -176,7 +176,7 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 		}
 		converted, err := keys.Convert(stored, c.Type, m.merge.mem)
 		if err != nil {
-			return nil, fmt.Errorf("change: key column %s: %w", c, err)
+			return nil, fmt.Errorf("key column %s: %w", c, err)
 		}
 		m.merge.own(converted)
 		if misfit != nil && m.kind != deleteKeys { // for a delete, a key that can't be stored just equals no row
@@ -267,7 +267,7 @@ func (m *member) conform(given arrow.RecordBatch) error {
 	}
 	table, err := m.merge.view.forInserts()
 	if err != nil {
-		return fmt.Errorf("change: %w", err)
+		return err
 	}
 	chosen, err := takeRows(given, written, m.merge.mem)
 	if err != nil {

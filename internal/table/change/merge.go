@@ -98,7 +98,7 @@ func (m *merge) prepare(requests []*request) error {
 		total += r.batch.NumRows()
 	}
 	if total >= noStep {
-		return fmt.Errorf("change: %d rows are too many for one upsert: split the batch", total)
+		return fmt.Errorf("%d rows are too many for one upsert: split the batch", total)
 	}
 	m.keys = keys.NewSet(m.keyColumns, int(total))
 	for _, r := range requests {
@@ -131,7 +131,7 @@ func (m *merge) findKeyColumns(r *request) error {
 			if _, lacking := columnOf(r.batch, name); lacking != nil {
 				return lacking
 			}
-			return fmt.Errorf("change: key column: %w", err)
+			return fmt.Errorf("key column: %w", err)
 		}
 		m.keyColumns = append(m.keyColumns, c)
 	}
@@ -139,7 +139,7 @@ func (m *merge) findKeyColumns(r *request) error {
 }
 
 // errAlone says that requests can't be merged. The queue splits their group, as for any error that one call causes.
-var errAlone = errors.New("change: a call needs a version of its own")
+var errAlone = errors.New("a call needs a version of its own")
 
 // addColumns adds the columns that a request brings.
 func (m *merge) addColumns(requests []*request) error {
@@ -155,7 +155,7 @@ func (m *merge) addColumns(requests []*request) error {
 		case len(requests) > 1: // the calls before it must not see the columns
 			return errAlone
 		case err != nil:
-			return fmt.Errorf("change: %w", err)
+			return err
 		default:
 			m.growth = load.Changes(m.view.definition, grown)
 			return m.view.define(grown)
@@ -237,7 +237,7 @@ func (m *merge) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, err
 		}
 		var err error
 		if columns[c], err = array.Concatenate(pieces, m.mem); err != nil {
-			return nil, fmt.Errorf("change: %w", err)
+			return nil, err
 		}
 		m.own(columns[c])
 	}

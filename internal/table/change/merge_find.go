@@ -30,7 +30,7 @@ type oldRow struct {
 func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
 	matches, err := m.search.Live(ctx, f.Add)
 	if err != nil {
-		return Marks{}, fmt.Errorf("change: searching %s: %w", f.Path, err)
+		return Marks{}, fmt.Errorf("searching %s: %w", f.Path, err)
 	}
 	old := make([]oldRow, len(matches))
 	for i, match := range matches {
@@ -76,11 +76,11 @@ func (m *merge) readOldRows(
 	}
 	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
 		if err != nil {
-			return fmt.Errorf("change: %w", err)
+			return err
 		}
 		n := int(rows.NumRows())
 		if n > len(old) {
-			return fmt.Errorf("change: %s has more rows than were found", f.Path)
+			return fmt.Errorf("%s has more rows than were found", f.Path)
 		}
 		var values arrow.RecordBatch
 		if len(m.inherited) > 0 {
@@ -100,7 +100,7 @@ func (m *merge) readOldRows(
 		old = old[n:]
 	}
 	if len(old) > 0 {
-		return fmt.Errorf("change: %s lacks %d rows that were found", f.Path, len(old))
+		return fmt.Errorf("%s lacks %d rows that were found", f.Path, len(old))
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 	}
 	for _, f := range m.merge.view.Schema.Fields {
 		if m.o.Partial && f.Type.Kind != schema.Void && !files.ArrowSchema().HasField(f.Name) {
-			return fmt.Errorf("change: Partial can't keep the values of column %s, because Arrow lacks its type %s",
+			return fmt.Errorf("option Partial can't keep the values of column %s, because Arrow lacks its type %s",
 				schema.QuoteName(f.Name), f.Type)
 		}
 	}
@@ -80,7 +80,7 @@ func (m *member) findUnchanged() error {
 	}
 	lists, ok := a.(*array.List)
 	if !ok || lists.ListValues().DataType().ID() != arrow.STRING {
-		return fmt.Errorf("change: column %s names the unchanged columns, and has to be a list of strings, not %s",
+		return fmt.Errorf("column %s names the unchanged columns, and has to be a list of strings, not %s",
 			m.o.Unchanged, a.DataType())
 	}
 	names, fields := lists.ListValues().(*array.String), m.merge.view.Files.ArrowSchema().Fields()
@@ -154,7 +154,7 @@ func (m *merge) finishDrafts(o *outcome) error {
 	}
 	gathered, err := m.gather(o, steps)
 	if err != nil {
-		return fmt.Errorf("change: %w", err)
+		return err
 	}
 	defer gathered.Release()
 	batches := []arrow.RecordBatch{m.rows}
@@ -217,7 +217,7 @@ func (m *merge) gather(o *outcome, steps []int32) (arrow.RecordBatch, error) {
 func (m *member) finish(o *outcome, steps []int32, rows arrow.RecordBatch) (arrow.RecordBatch, error) {
 	table, err := m.merge.view.forInserts()
 	if err != nil {
-		return nil, fmt.Errorf("change: %w", err)
+		return nil, err
 	}
 	for _, name := range table.IdentityColumns() {
 		c := rows.Schema().FieldIndices(name)[0]

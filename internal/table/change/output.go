@@ -89,7 +89,7 @@ func (x *execution) insert(ctx context.Context, produce func(batchSink) error) (
 		if w == nil {
 			table, err := x.view.forInserts()
 			if err != nil {
-				return fmt.Errorf("change: %w", err)
+				return err
 			}
 			w = table.NewWriter(ctx, x.store, x.o.Files)
 		}
@@ -125,14 +125,14 @@ func (x *execution) writeVectors(ctx context.Context, files []File) error {
 	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(x.view.Txn.Metadata)}
 	packed, descriptors, err := deletionvector.Pack(vectors, o)
 	if err != nil {
-		return fmt.Errorf("change: %w", err)
+		return err
 	}
 	for _, f := range packed {
 		x.vectorFiles = append(x.vectorFiles, f.Path)
 	}
 	err = eachFile(ctx, maxOpenFiles, packed, func(ctx context.Context, f deletionvector.PackedFile) error {
 		if err := sink.Put(ctx, x.store, f.Path, f.Data); err != nil {
-			return fmt.Errorf("change: writing deletion vectors to %s: %w", f.Path, err)
+			return fmt.Errorf("writing deletion vectors to %s: %w", f.Path, err)
 		}
 		return nil
 	})
@@ -257,7 +257,7 @@ func (x *execution) cleanUp(ctx context.Context) {
 			}
 		}
 		if err := errors.Join(failed...); err != nil {
-			table.Report(fmt.Errorf("change: deleting files that were not committed: %w", err))
+			table.Report(fmt.Errorf("deleting files that were not committed: %w", err))
 		}
 	})
 }

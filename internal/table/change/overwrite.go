@@ -31,9 +31,9 @@ func Overwrite(
 ) (result Result, err error) {
 	switch {
 	case o.Where != "" && o.Partitions:
-		return Result{}, errors.New("change: an overwrite takes Where or Partitions, not both")
+		return Result{}, errors.New("an overwrite takes Where or Partitions, not both")
 	case o.Where == "" && len(o.Args) > 0:
-		return Result{}, errors.New("change: the overwrite has Args, but no predicate Where")
+		return Result{}, errors.New("the overwrite has Args, but no predicate Where")
 	}
 	ctx = t.table.Cleanups.Adopt(ctx)
 	w := &overwrite{o: o}
@@ -80,7 +80,7 @@ type overwrite struct {
 }
 
 // errNotConfirmed stands for the refusal until Overwrite returns.
-var errNotConfirmed = errors.New("change: the overwrite was not confirmed")
+var errNotConfirmed = errors.New("the overwrite was not confirmed")
 
 func (w *overwrite) confirm(r Result) error {
 	if w.o.Confirm == nil {
@@ -98,7 +98,7 @@ func (w *overwrite) check(v *View) error {
 	case v.appendOnly():
 		return ErrAppendOnly
 	case w.o.Partitions && len(v.Schema.PartitionColumns) == 0:
-		return errors.New("change: the table has no partitions to overwrite: " +
+		return errors.New("the table has no partitions to overwrite: " +
 			"use Where, or leave out Partitions to replace all rows")
 	case w.o.Where == "":
 		return nil
@@ -117,10 +117,10 @@ func (w *overwrite) check(v *View) error {
 	case err != nil:
 		return err
 	case predicate.ReadsClock(w.where): // the new rows are checked long before the old ones are deleted
-		return fmt.Errorf("change: the predicate %q depends on the current time, which changes during an overwrite: "+
+		return fmt.Errorf("the predicate %q depends on the current time, which changes during an overwrite: "+
 			"pass the time as a parameter", shortened(w.text))
 	case bound.Env.Zone == nil && bound.NeedsZone():
-		return fmt.Errorf("change: it is unknown which rows match %q: %s", shortened(w.text), bound.WhyUnknown())
+		return fmt.Errorf("it is unknown which rows match %q: %s", shortened(w.text), bound.WhyUnknown())
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (w *overwrite) plan(ctx context.Context, v *View) (Work, error) {
 		return Work{}, err
 	}
 	if err := w.rows.WriteFor(ctx, v.definition); err != nil {
-		return Work{}, fmt.Errorf("change: %w", err)
+		return Work{}, err
 	}
 	if w.rows.Actions() != nil {
 		if err := v.define(w.rows.Grown); err != nil {
@@ -146,7 +146,7 @@ func (w *overwrite) plan(ctx context.Context, v *View) (Work, error) {
 	case w.o.Partitions:
 		where, err := inPartitions(v.Schema, v.Schema.PartitionColumns, w.rows.Adds)
 		if err != nil {
-			return Work{}, fmt.Errorf("change: %w", err)
+			return Work{}, err
 		}
 		read, parameters["isDynamicPartitionOverwrite"] = conflict.Read{Expr: where}, "true"
 	}

@@ -137,7 +137,7 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 	weight := func(f postponedFile) int64 { return rewritingBytes(f.File) }
 	return eachInBudget(ctx, x, files, weight, func(ctx context.Context, f postponedFile) error {
 		if err := x.rewrite(ctx, f.File, f.edit, Marks{}, nil); err != nil {
-			return fmt.Errorf("change: %s: %w", f.Path, err)
+			return fmt.Errorf("%s: %w", f.Path, err)
 		}
 		if !f.counted {
 			progress.report(ctx, f.edit)

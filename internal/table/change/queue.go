@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -112,7 +111,7 @@ var ErrNotShared = errors.New("change: the rows share no version with a change")
 // blind append is cheaper, and never conflicts.
 func (q *Queue) Append(ctx context.Context, batch arrow.RecordBatch, actions ...action.Action) (Result, error) {
 	if err := datafile.CheckBatch(batch); err != nil {
-		return Result{}, fmt.Errorf("change: %w", err)
+		return Result{}, err
 	}
 	r := &request{kind: appendRows, o: UpsertOptions{Actions: actions}, batch: batch}
 	a := q.submit(ctx, r, &retry.Budget{})

@@ -87,7 +87,7 @@ func (c *call) reply(a answer) {
 func (c *call) canceled() answer { return answer{err: notCommitted(c.ctx)} }
 
 func notCommitted(ctx context.Context) error {
-	return fmt.Errorf("change: not committed: %w", ctx.Err())
+	return fmt.Errorf("not committed: %w", ctx.Err())
 }
 
 // await returns the queue's answer to a call, and releases the call's reservation. The route is held only if the call

@@ -37,7 +37,7 @@ func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
 	return result, t.unlessResent(ctx, slices.Concat(w.Actions, o.Actions), err)
 }
 
-var errNoPredicate = errors.New("change: Args are only for the predicate of a delete or an update")
+var errNoPredicate = errors.New("option Args is only for the predicate of a delete or an update")
 
 // An execution is a change that is being carried out.
 type execution struct {

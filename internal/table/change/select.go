@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -41,7 +40,7 @@ func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
 	}
 	if listed == nil || !listed.Exact {
 		if c.matcher, err = rows.Compile([]*predicate.Predicate{c.bound}, v.rowOptions()); err != nil {
-			return nil, fmt.Errorf("change: %w", err)
+			return nil, err
 		}
 	}
 	v.compiled = append(v.compiled, c)

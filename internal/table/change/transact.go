@@ -119,7 +119,7 @@ func (s *Sandbox) changeData(ctx context.Context, _ []File, feed *feedWriter) er
 
 // These errors are about the use of the view that [Transact] passes to its function.
 var (
-	errTransactionOver = errors.New("change: the transaction is over: use it only within its function")
-	errChangeRunning   = errors.New("change: another change of the transaction is running: make one at a time")
-	errDefinition      = errors.New("change: a transaction can't change the table's definition: add columns before it")
+	errTransactionOver = errors.New("the transaction is over: use it only within its function")
+	errChangeRunning   = errors.New("another change of the transaction is running: make one at a time")
+	errDefinition      = errors.New("a transaction can't change the table's definition: add columns before it")
 )

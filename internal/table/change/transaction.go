@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -232,5 +231,5 @@ func (t *transaction) lose(ctx context.Context, reason *conflict.Conflict) {
 
 // giveUp returns the answer of a transaction that has spent its budget.
 func (t *transaction) giveUp() answer {
-	return answer{err: fmt.Errorf("change: %w", t.budget.GiveUp(t.runs, t.conflicts[len(t.conflicts)-1]))}
+	return answer{err: t.budget.GiveUp(t.runs, t.conflicts[len(t.conflicts)-1])}
 }

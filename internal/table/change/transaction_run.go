@@ -50,7 +50,7 @@ const (
 	maxOwnCalls = 3
 )
 
-var errOwnCalls = errors.New("change: the transaction keeps conflicting, and its function changes the same table by " +
+var errOwnCalls = errors.New("the transaction keeps conflicting, and its function changes the same table by " +
 	"calls on the Table, which commit by themselves: make these changes with the Tx, or after Transact has returned")
 
 // run calls the function.

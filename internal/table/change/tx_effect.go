@@ -99,7 +99,7 @@ func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Row
 			return nil
 		})
 		if err != nil {
-			return Marks{}, fmt.Errorf("change: searching %s: %w", f.Path, err)
+			return Marks{}, fmt.Errorf("searching %s: %w", f.Path, err)
 		}
 	}
 	return Marks{Rows: deletionvector.Of(positions...)}, nil
@@ -109,7 +109,7 @@ func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Row
 // statistics are wrong, or if files have changed in place.
 func (e *effect) confirm(r Result) error {
 	if r.RowsDeleted != int64(len(e.removed)) {
-		return fmt.Errorf("change: %d rows were to be replaced or deleted, but version %d has %d of them, so nothing "+
+		return fmt.Errorf("%d rows were to be replaced or deleted, but version %d has %d of them, so nothing "+
 			"was written: the statistics of a file may be wrong",
 			len(e.removed), e.view.Txn.ReadVersion, r.RowsDeleted)
 	}

@@ -19,7 +19,7 @@ import (
 
 // errNeedsFiles says that a read or a write can't be done in memory: it has too many rows, or is unusual. It never
 // reaches a caller.
-var errNeedsFiles = errors.New("change: the rows can't be kept in memory")
+var errNeedsFiles = errors.New("the rows can't be kept in memory")
 
 // A locator finds the rows of a selector in data files.
 type locator struct {
@@ -92,7 +92,7 @@ func (l *locator) fetch(ctx context.Context, parts []filePart, room *room) (all 
 	err = eachFile(ctx, atOnce, parts, func(ctx context.Context, part filePart) error {
 		some, err := l.fetchPart(ctx, part, room)
 		if err != nil {
-			return fmt.Errorf("change: searching %s: %w", part.Path, err)
+			return fmt.Errorf("searching %s: %w", part.Path, err)
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -80,7 +80,7 @@ func (tx *Tx) look(ctx context.Context, next func(live.Version) scan.Query) erro
 	return err
 }
 
-var errCallEnded = errors.New("change: the context of the call has ended")
+var errCallEnded = errors.New("the context of the call has ended")
 
 func (tx *Tx) lookAndFetch(ctx context.Context, next func(live.Version) scan.Query) error {
 	known := tx.snapshot

@@ -113,7 +113,7 @@ func (tx *Tx) Update(
 			return e, Result{}, err
 		}
 		if e.New, err = tx.updated(ctx, e.Old, set); err != nil {
-			return e, Result{}, fmt.Errorf("change: updating rows: %w", err)
+			return e, Result{}, fmt.Errorf("updating rows: %w", err)
 		}
 		return e, Result{RowsDeleted: int64(len(e.Old)), RowsReplaced: int64(len(e.New))}, nil
 	}

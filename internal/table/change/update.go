@@ -45,7 +45,7 @@ func Updating(
 	}
 }
 
-var errNoFunction = errors.New("change: an update needs a function that changes the rows")
+var errNoFunction = errors.New("an update needs a function that changes the rows")
 
 // Repeat returns n copies of the first row of a batch, for an update that sets constants. The caller releases them.
 func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
@@ -54,7 +54,7 @@ func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
 	for i, a := range row.Columns() {
 		var err error
 		if columns[i], err = datacolumn.Repeat(a, int(n), memory.DefaultAllocator); err != nil {
-			return nil, fmt.Errorf("change: column %s: %w", fields[i].Name, err)
+			return nil, fmt.Errorf("column %s: %w", fields[i].Name, err)
 		}
 		fields[i].Type = columns[i].DataType()
 	}
@@ -81,7 +81,7 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 	// A file that is marked isn't read again, so a few rows only need their pages.
 	if !keys.Few(f.Add, marks.Rows) || !v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
 		if source, err = u.reading.enter(ctx, source, f); err != nil {
-			return marks, fmt.Errorf("change: reading %s: %w", f.Path, err)
+			return marks, fmt.Errorf("reading %s: %w", f.Path, err)
 		}
 		defer u.reading.leave()
 	}
@@ -91,7 +91,7 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 	marks.changed, marks.held = &changedColumns{}, source.Table
 	for old, err := range v.Files.Read(ctx, source, f.Add, read) {
 		if err != nil {
-			return marks, fmt.Errorf("change: %w", err)
+			return marks, err
 		}
 		updated, err := u.apply(ctx, v, old.RecordBatch)
 		if err == nil {
@@ -101,7 +101,7 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 			updated.Release()
 		}
 		if err != nil {
-			return marks, fmt.Errorf("change: updating rows of %s: %w", f.Path, err)
+			return marks, fmt.Errorf("updating rows of %s: %w", f.Path, err)
 		}
 	}
 	return marks, nil

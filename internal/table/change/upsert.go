@@ -61,17 +61,17 @@ const (
 
 func upsertRequest(o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
 	if err := datafile.CheckBatch(batch); err != nil {
-		return nil, fmt.Errorf("change: %w", err)
+		return nil, err
 	}
 	switch {
 	case len(o.Keys) == 0:
-		return nil, errors.New("change: an upsert needs key columns: name them, even if the table declares a key")
+		return nil, errors.New("an upsert needs key columns: name them, even if the table declares a key")
 	case o.KeepNewer && o.OrderBy == "":
-		return nil, errors.New("change: KeepNewer needs a column OrderBy")
+		return nil, errors.New("KeepNewer needs a column OrderBy")
 	case o.InsertOnly && o.UpdateOnly:
-		return nil, errors.New("change: an upsert with InsertOnly and UpdateOnly would do nothing: set one of them")
+		return nil, errors.New("an upsert with InsertOnly and UpdateOnly would do nothing: set one of them")
 	case o.InsertOnly && o.Deleted != "":
-		return nil, errors.New("change: an upsert with InsertOnly deletes no rows: leave out Deleted")
+		return nil, errors.New("an upsert with InsertOnly deletes no rows: leave out Deleted")
 	}
 	return newRequest(upsertRows, o, batch)
 }
@@ -89,14 +89,14 @@ func newRequest(kind requestKind, o UpsertOptions, batch arrow.RecordBatch) (*re
 
 func deleteRequest(keys arrow.RecordBatch, o Options) (*request, error) {
 	if err := datafile.CheckBatch(keys); err != nil {
-		return nil, fmt.Errorf("change: %w", err)
+		return nil, err
 	}
 	var names []string
 	for _, f := range keys.Schema().Fields() {
 		names = append(names, f.Name)
 	}
 	if len(names) == 0 {
-		return nil, errors.New("change: a delete by keys needs key columns")
+		return nil, errors.New("a delete by keys needs key columns")
 	}
 	return newRequest(deleteKeys, UpsertOptions{Keys: names, InsertNullKeys: true, Options: o}, keys)
 }
@@ -113,7 +113,7 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	var m *merge
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
-			err = fmt.Errorf("change: %w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
+			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
 			answers = m.answers(len(requests), Result{}, err)
 		}
 		m.release()

@@ -49,7 +49,7 @@ func (v *View) define(d retry.Definition) error {
 	v.definition = d
 	stored, err := t.Stored(p, m, v.Txn.Env.Zone)
 	if err != nil {
-		return fmt.Errorf("change: %w", err)
+		return err
 	}
 	v.Schema, v.Files = stored.Schema, stored.Files
 	updated := datafile.TableOptions{Zone: v.Txn.Env.Zone, ClusterBy: t.ClusterBy(), KeepIdentity: true}
@@ -95,7 +95,7 @@ func (v *View) Bind(read conflict.Read) (bound *predicate.Predicate, err error) 
 		bound, err = predicate.Bind(e, v.Schema, v.Txn.Env)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("change: the predicate %q: %w", shortened(read.String()), err)
+		return nil, fmt.Errorf("the predicate %q: %w", shortened(read.String()), err)
 	}
 	return bound, nil
 }
@@ -104,7 +104,7 @@ func (v *View) Bind(read conflict.Read) (bound *predicate.Predicate, err error) 
 func (v *View) parse(sql string, args []any) (conflict.Read, error) {
 	e, err := predicate.ParseWith(sql, args, v.Schema)
 	if err != nil {
-		return conflict.Read{}, fmt.Errorf("change: the predicate %q: %w", shortened(sql), err)
+		return conflict.Read{}, fmt.Errorf("the predicate %q: %w", shortened(sql), err)
 	}
 	return conflict.Read{Expr: e}, nil
 }

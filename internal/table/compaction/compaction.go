@@ -78,7 +78,7 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 		return c.compact(ctx, o)
 	})
 	if err != nil {
-		err = fmt.Errorf("compaction: %w", err)
+		err = fmt.Errorf("compacting the table: %w", err)
 	}
 	return c.result, err
 }
@@ -289,7 +289,7 @@ func (c *compactor) checkWhere() error {
 	}
 	for _, column := range bound.Columns() {
 		if !column.Partition {
-			return fmt.Errorf("the predicate chooses partitions, and %s is no partition column", column)
+			return fmt.Errorf("the predicate chooses partitions, and %s is not a partition column", column)
 		}
 	}
 	return nil

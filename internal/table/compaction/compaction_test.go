@@ -200,7 +200,7 @@ func TestCompactRefuses(t *testing.T) {
 		where      string
 		says       string
 	}{
-		{nil, "id = 1", "id is no partition column"},
+		{nil, "id = 1", "id is not a partition column"},
 		{nil, "q = 1", "q"},
 		{map[string]string{"delta.enableIcebergCompatV1": "true"}, "", "Iceberg"},
 	} {

@@ -20,8 +20,8 @@ const (
 )
 
 var errNeedsCompact = errors.New("compaction: some files are too large or too many to sort in the background, so " +
-	"lookups by key read more than they need: call Compact, or run `deltaskip compact`, with a temporary folder " +
-	"that has room for twice the largest partition")
+	"lookups by key read more than they need: call Compact, or run `deltaskip compact`, with a temporary directory " +
+	"that has space for twice the largest partition")
 
 // diskBytes estimates what sorting some files in the given memory puts into the temporary folder.
 func diskBytes(files []*file, memory int64) int64 {

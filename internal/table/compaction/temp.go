@@ -52,8 +52,8 @@ func (f *tempFile) Close() error {
 }
 
 func tempError(err error) error {
-	return fmt.Errorf("the rows are too many to sort in memory, and need a temporary folder with room: set the "+
-		"variable TMPDIR (TMP on Windows) to one, or call Compact with the option TempDir: %w", err)
+	return fmt.Errorf("the rows are too many to sort in memory, and need a temporary directory with free space: "+
+		"set the variable TMPDIR (TMP on Windows) to one, or call Compact with the option TempDir: %w", err)
 }
 
 // extentBytes is the unit in which a tempStore hands out its file.

@@ -17,13 +17,13 @@ type Query = params.ChangeQuery
 func checkQuery(q Query) error {
 	switch {
 	case q.From < 0 || q.To != nil && *q.To < 0:
-		return errors.New("feed: a version is negative")
+		return errors.New("a version is negative")
 	case q.Poll < 0:
-		return errors.New("feed: Poll is negative")
+		return errors.New("ChangeQuery.Poll is negative")
 	case q.From != 0 && !q.FromTime.IsZero(), q.To != nil && !q.ToTime.IsZero():
-		return errors.New("feed: one end of the range has both a version and a time")
+		return errors.New("one end of the range has both a version and a time")
 	case q.To != nil && *q.To < q.From, !q.ToTime.IsZero() && q.ToTime.Before(q.FromTime):
-		return errors.New("feed: the range ends before it starts")
+		return errors.New("the range of versions ends before it starts")
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func (t Table) resolve(ctx context.Context, q Query) (b bounds, err error) {
 	if !q.FromTime.IsZero() {
 		b.first, err = log.VersionSince(ctx, q.FromTime)
 		if e, ok := errors.AsType[*deltalog.TimeError](err); ok && e.Newest.IsZero() {
-			err = fmt.Errorf("feed: changes since %s: %w", q.FromTime.Format(time.RFC3339Nano), gone(err))
+			err = fmt.Errorf("changes since %s: %w", q.FromTime.Format(time.RFC3339Nano), gone(err))
 		}
 	}
 	if err == nil && !q.ToTime.IsZero() {

@@ -69,7 +69,7 @@ func (t Table) Schema(ctx context.Context, q Query) (*arrow.Schema, error) {
 	b.end = cmp.Or(b.end, b.newest)
 	s, err := newShape(b.target())
 	if err != nil {
-		return nil, fmt.Errorf("feed: %w", err)
+		return nil, err
 	}
 	return s.result, nil
 }

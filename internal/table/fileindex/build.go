@@ -207,7 +207,7 @@ func (x *Index) segment(layout *colstats.Layout, files []*file) (*segment, error
 		b.SetTrust(f.trust)
 		if err := b.AppendLine(f.line, &line); err != nil {
 			b.Flush().Release()
-			return nil, fmt.Errorf("fileindex: version %d: %w", f.added, err)
+			return nil, fmt.Errorf("version %d: %w", f.added, err)
 		}
 	}
 	s := &segment{files, b.Flush()}

@@ -248,11 +248,11 @@ func (f *found) matches(ctx context.Context) ([]Match, error) {
 func parseMatch(line []byte, all bool) (Match, error) {
 	a, err := action.Parse(line)
 	if err != nil {
-		return Match{}, fmt.Errorf("fileindex: %w", err)
+		return Match{}, err
 	}
 	add, ok := a.(*action.Add)
 	if !ok {
-		return Match{}, fmt.Errorf("fileindex: a %s where an add should be", a.Name())
+		return Match{}, fmt.Errorf("a %s where an add should be", a.Name())
 	}
 	return Match{add, all}, nil
 }

@@ -23,13 +23,13 @@ import (
 
 var (
 	// ErrTooLarge is returned if the index would need more memory than Options.MaxBytes.
-	ErrTooLarge = errors.New("fileindex: the files of the table need more memory than allowed")
+	ErrTooLarge = errors.New("the files of the table need more memory than allowed")
 	// ErrVersion is returned by Find for a version that the index has not reached yet, or no longer knows.
-	ErrVersion = errors.New("fileindex: the index doesn't have this version")
+	ErrVersion = errors.New("the index doesn't have this version")
 	// ErrGap is returned by Apply if a commit is missing before the given one, and afterwards by Find.
-	ErrGap = errors.New("fileindex: a commit is missing")
+	ErrGap = errors.New("a commit is missing")
 	// ErrClosed is returned by an index that has been closed.
-	ErrClosed = errors.New("fileindex: the index is closed")
+	ErrClosed = errors.New("the index is closed")
 )
 
 // Options configure an index.
@@ -157,7 +157,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) (_ *Index, err error
 		}
 	}
 	if x.metadata == nil {
-		return nil, fmt.Errorf("fileindex: version %d: %w", x.version, deltalog.ErrNoMetadata)
+		return nil, fmt.Errorf("version %d: %w", x.version, deltalog.ErrNoMetadata)
 	}
 	x.oldest = x.version
 	x.known = x.changes
@@ -305,7 +305,7 @@ func (x *Index) files(c *deltalog.Commit, trust colstats.Trust) (files []*file, 
 		f := &file{line: text[from:len(text):len(text)], trust: trust, added: c.Version}
 		f.removed.Store(math.MaxInt64)
 		if err := line.Scan(f.line); err != nil {
-			return nil, 0, fmt.Errorf("fileindex: version %d: %w", c.Version, err)
+			return nil, 0, fmt.Errorf("version %d: %w", c.Version, err)
 		}
 		f.key = x.key(line.Path, line.DeletionVector)
 		files[i] = f
@@ -359,7 +359,7 @@ func (x *Index) Count(version int64) int64 {
 func (x *Index) setMetadata(version int64, m *action.Metadata) error {
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	if err != nil && x.known >= 0 { // while the index is made, a later version may replace a schema that is invalid
-		return fmt.Errorf("fileindex: version %d: %w", version, err)
+		return fmt.Errorf("version %d: %w", version, err)
 	}
 	x.drop()
 	x.metadata = m

@@ -48,7 +48,7 @@ func (t *Table) Do(ctx context.Context, work func(*Call) error) error {
 	case failed != nil && err == nil:
 		return failed
 	case failed != nil: // callers must not take the refusal for final, so it is only quoted
-		return fmt.Errorf("%w, and version %d, which may be old, gave this answer: %v", failed, c.version, err)
+		return fmt.Errorf("%w, and version %d, which may be old, gave this result: %v", failed, c.version, err)
 	case current:
 		return err
 	}

@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"fmt"
 	"sync"
 )
 
@@ -37,7 +36,7 @@ func (s *State) Read(ctx context.Context, read ReadFunc) error {
 		discard()
 	}
 	if failed != nil {
-		return fmt.Errorf("deltaskip: %w", failed)
+		return failed
 	}
 	newest := s.Known()
 	newest.Env = known.Env

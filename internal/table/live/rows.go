@@ -43,7 +43,7 @@ func (s *State) openDisk(tableID string) (err error) {
 	o := diskcache.Options{Table: tableID, Bytes: cmp.Or(s.o.MaxDiskBytes, defaultDiskBytes), DataFiles: true}
 	s.rows.disk, err = diskcache.New(s.log.Guarded(), s.o.CacheDir, o)
 	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
-		s.warn(fmt.Sprintf("Options.CacheDir can't be used, so the table makes more requests. Choose a folder "+
+		s.warn(fmt.Sprintf("Options.CacheDir can't be used, so the table makes more requests. Choose a directory "+
 			"that the program may write to: %v", err))
 		return nil
 	}
@@ -69,7 +69,7 @@ func (s *State) outgrown() {
 	head := s.Head()
 	stored, err := s.Stored(head.Protocol, head.Metadata)
 	if err == nil && len(declared.Keys(stored.Schema)) == 0 && !s.rows.warned.Swap(true) {
-		s.warn("the keys of the table don't fit into Options.MaxCacheBytes, so each change and " +
+		s.warn("the keys of the table don't fit in Options.MaxCacheBytes, so each change and " +
 			"lookup by key reads whole columns. Set the table property deltaskip.keys to the key columns, and " +
 			"compact the table")
 	}

@@ -85,7 +85,7 @@ func (t *Table) Domains() map[string]*action.DomainMetadata { return t.versions.
 func (t *Table) ClusterBy() [][]string {
 	columns, err := clusterby.Columns(t.Domains())
 	if err != nil { // the files only lack some statistics
-		t.Report(fmt.Errorf("deltaskip: %w", err))
+		t.Report(fmt.Errorf("deltaskip: reading the clustering columns: %w", err))
 	}
 	return columns
 }

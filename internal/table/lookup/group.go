@@ -22,7 +22,7 @@ const (
 	filesAtOnce = 64
 )
 
-var errTooMany = errors.New("lookup: the keys have too many rows")
+var errTooMany = errors.New("the keys have too many rows")
 
 // A group is calls that are answered by one search.
 type group struct {

@@ -26,7 +26,7 @@ type Placed struct {
 	Matches []keys.Match // one for each row
 }
 
-var errCount = errors.New("lookup: the file has other rows than were found in it")
+var errCount = errors.New("the file has other rows than were found in it")
 
 // read returns the rows that a search has found in a file, in their order.
 func (g *group) read(ctx context.Context, add *action.Add, matches []keys.Match) ([]Placed, error) {

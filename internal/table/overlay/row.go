@@ -87,7 +87,7 @@ func Copy(batches ...arrow.RecordBatch) ([]*Row, error) {
 func copyOf(pieces ...arrow.Array) (arrow.Array, error) {
 	joined, err := array.Concatenate(pieces, Memory)
 	if err != nil {
-		return nil, fmt.Errorf("overlay: %w", err)
+		return nil, err
 	}
 	datacolumn.CountNulls(joined)
 	return joined, nil
@@ -97,7 +97,7 @@ func copyOf(pieces ...arrow.Array) (arrow.Array, error) {
 func take(a arrow.Array, positions []int, t arrow.DataType, mem memory.Allocator) (arrow.Array, error) {
 	taken, err := datacolumn.Take(a, positions, mem)
 	if err != nil {
-		return nil, fmt.Errorf("overlay: %w", err)
+		return nil, err
 	}
 	defer taken.Release()
 	result := datacolumn.Relabel(taken, t)
@@ -123,7 +123,7 @@ func Batch(s *arrow.Schema, rows []*Row, mem memory.Allocator) (arrow.RecordBatc
 	for c, f := range s.Fields() {
 		all, err := columnOf(blocks, f)
 		if err != nil {
-			return nil, fmt.Errorf("overlay: column %s: %w", f.Name, err)
+			return nil, fmt.Errorf("column %s: %w", f.Name, err)
 		}
 		if columns[c], err = take(all, positions, f.Type, mem); err != nil {
 			return nil, err
@@ -173,7 +173,7 @@ func (r *Row) key(s *Selector) (string, error) {
 		for i, c := range s.Columns {
 			var err error
 			if values[i], err = keys.Convert(b.column(c.Field.Name), c.Type, Memory); err != nil {
-				return "", fmt.Errorf("overlay: %w", err)
+				return "", err
 			}
 		}
 		b.keys[s.family] = keys.Texts(s.Columns, values)

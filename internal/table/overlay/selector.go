@@ -1,7 +1,6 @@
 package overlay
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -129,7 +128,7 @@ func (s *Selector) Keys() (values []arrow.Array, err error) {
 			pieces[i] = array.NewSlice(t.values[c], int64(t.row), int64(t.row+1))
 		}
 		if values[c], err = array.Concatenate(pieces, Memory); err != nil {
-			return nil, fmt.Errorf("overlay: %w", err)
+			return nil, err
 		}
 	}
 	return values, nil

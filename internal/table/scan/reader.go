@@ -68,7 +68,7 @@ var _ array.RecordReader = (*Reader)(nil)
 func Open(ctx context.Context, v Version, q Query) (*Reader, error) {
 	p, err := newPlan(ctx, v, q, false)
 	if err != nil {
-		return nil, fmt.Errorf("scan: %w", err)
+		return nil, err
 	}
 	return newReader(ctx, p), nil
 }
@@ -173,7 +173,7 @@ func Batches(open func() (*Reader, error)) iter.Seq2[arrow.RecordBatch, error] {
 func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 	p, err := newPlan(ctx, v, q, true)
 	if err != nil {
-		return 0, fmt.Errorf("scan: %w", err)
+		return 0, err
 	}
 	p.Ordered = false
 	p.files = slices.DeleteFunc(p.files, func(f File) bool {

@@ -179,9 +179,9 @@ func (r *run) next() (arrow.RecordBatch, error) {
 		batch.Release()
 	}
 	if err := r.caller.Err(); err != nil {
-		return nil, fmt.Errorf("scan: %w", err)
+		return nil, fmt.Errorf("scanning the table: %w", err)
 	}
-	return nil, fmt.Errorf("scan: %w", context.Cause(r.ctx))
+	return nil, fmt.Errorf("scanning the table: %w", context.Cause(r.ctx))
 }
 
 // giveBack releases the reader's batch, and makes room for the next.

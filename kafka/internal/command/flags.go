@@ -33,11 +33,11 @@ func (s *settings) flags() *pflag.FlagSet {
 	f.StringSliceVar(&s.brokers, "brokers", nil, "`HOST:PORT` of brokers, separated by commas")
 	f.StringVar(&s.topics, "topic", "", "topics or regular expressions, separated by commas")
 	f.StringVar(&s.table, "table", "",
-		"a folder or `URL`, which may have {topic}, {schema} and {table}; a missing table is created")
+		"a directory or `URL`, which may have {topic}, {schema} and {table}; a missing table is created")
 	f.StringVar(&s.Format, "format", "json", "json, avro or debezium")
 	f.StringSliceVar(&s.Keys, "key", nil, "upsert by these `columns`; without them, append")
 	f.StringVar(&s.deadLetters, "dead-letters", "",
-		"a folder or `URL` for messages that don't fit; without it, they stop the sink")
+		"a directory or `URL` for messages that don't fit; without it, they stop the sink")
 
 	f.StringVar(&s.NewFields, "new-fields", "refuse", "refuse, add or ignore fields that the table lacks")
 	f.StringVar(&s.schema, "schema", "", "the `columns` of a new table, such as 'id bigint, at timestamp'")
@@ -55,8 +55,8 @@ func (s *settings) flags() *pflag.FlagSet {
 	f.DurationVar(&s.Interval, "interval", kafka.DefaultInterval, "the time between commits")
 	f.Int64Var(&s.batchMiB, "batch-mib", 32, "commit earlier if a batch has this size")
 	f.Int64Var(&s.cacheMiB, "cache-mib", 256, "memory for the files and keys of all tables")
-	f.StringVar(&s.CacheDir, "cache-dir", "", "a local `folder` for what upserts read from large, distant tables")
-	f.Int64Var(&s.diskMiB, "disk-mib", 10<<10, "the size of that folder")
+	f.StringVar(&s.CacheDir, "cache-dir", "", "a local `DIR` for what upserts read from large, remote tables")
+	f.Int64Var(&s.diskMiB, "disk-mib", 10<<10, "the size of that directory")
 	f.DurationVar(&s.SessionTimeout, "session-timeout", kafka.DefaultSessionTimeout,
 		"until others take over from a dead instance")
 	f.StringVar(&s.InstanceID, "instance-id", "",

@@ -125,7 +125,7 @@ func (s *loginSettings) clientCredentials(client *http.Client) tokenSource {
 	return func(context.Context) (string, error) {
 		token, err := source.Token()
 		if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may repeat the request
-			return "", fmt.Errorf("--oauth-url answers %s %.40q: check --sasl-user, --sasl-password and --oauth-scope",
+			return "", fmt.Errorf("--oauth-url returned %s %.40q: check --sasl-user, --sasl-password and --oauth-scope",
 				refused.Response.Status, refused.ErrorCode)
 		}
 		if err != nil {

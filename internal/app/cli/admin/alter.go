@@ -83,7 +83,7 @@ var alterations = []alteration{
 			}
 			return t.RenameColumn(ctx, old, base.PlainName(name))
 		}},
-	{"drop-column", "drop a `COLUMN`, after a question; the table needs column mapping", true,
+	{"drop-column", "drop a `COLUMN`, after confirmation; the table needs column mapping", true,
 		func(ctx context.Context, t *altered, columns []string) (live.Committed, error) {
 			return t.DropColumns(ctx, columns...)
 		}},
@@ -189,7 +189,7 @@ doesn't convert exactly, nothing changes.`,
 func (a *app) alter(ctx context.Context, name string, alt alteration, values []string, t *altered) (err error) {
 	drops := alt.flag == "drop-column"
 	if drops && !t.yes && a.Answers == nil {
-		return base.Usagef("--drop-column can't ask you first, because standard input is no terminal: add --yes")
+		return base.Usagef("--drop-column can't ask you first, because standard input is not a terminal: add --yes")
 	}
 	if t.Writable, err = a.OpenWriting(ctx, name, base.Writing{}); err != nil {
 		return err

@@ -49,7 +49,7 @@ func (a *app) compactCommand() *cobra.Command {
 		Long: `compact merges the small files of each partition, as OPTIMIZE does. It leaves out deleted rows, and
 sorts the others by the table's declared key or clustering columns, if it has any. No row changes.
 The old files stay until deltaskip clean --files, or VACUUM, deletes them. Sorting a large table
-needs room in the temporary folder (TMPDIR).
+needs space in the temporary directory (TMPDIR).
 
 Other programs can read and write the table meanwhile. Files that they rewrite are left to the next
 time.
@@ -175,7 +175,7 @@ func (a *app) printCompact(c *compactJSON, t *schema.Table) error {
 		case c.DryRun:
 			c.printPlan(w, t)
 		case c.Commits == 0:
-			fmt.Fprintf(w, "nothing was merged, because other writers changed %s meanwhile: try again later\n",
+			fmt.Fprintf(w, "nothing was merged, because other writers changed %s meanwhile: retry later\n",
 				base.Count(c.FilesLeft, "file"))
 		default:
 			fmt.Fprintf(w, "merged %s, %s, into %d, %s: version %d\n", base.Count(c.FilesRemoved, "file"),

@@ -28,11 +28,11 @@ func (a *app) doctorCommand() *cobra.Command {
 uploads, deletes and encryption. It also compares the clocks, and measures a round trip. A failed
 check names the permission or setting that is missing, and makes the exit code 1.
 
-If the folder has a table, doctor then reads up to 500 of its newest commits. It prints the files,
+If the directory has a table, doctor reads up to 500 of its newest commits. It prints the files,
 bytes, requests and dollars after a month of that load, and the properties that would lower them.
 It also warns of commits that a slow job has written into the cleaned log, where nobody reads them.
 
-Run it with the URL and the credentials that your writers will use. The folder needs no table yet.
+Run it with the URL and credentials that your writers will use. The directory needs no table yet.
 doctor takes a minute at most, and uploads up to 18 MiB. It changes no file of the table, and
 deletes its own files, whose names begin with .doctor-.`,
 		Example: `  deltaskip doctor 's3://lake/events?region=eu-west-1'

@@ -41,7 +41,7 @@ func (a *app) genCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gen DIR",
 		Short: "Write a synthetic log for benchmarks",
-		Long: `gen writes a Delta log without data files to the folder DIR. The adds have statistics for up to
+		Long: `gen writes a Delta log without data files to the directory DIR. The adds have statistics for up to
 sixteen columns of every type. gen writes them as commits or, with --checkpoint, as a
 checkpoint. The same flags always give the same bytes.`,
 		Example: `  deltaskip gen /tmp/log --adds 1000000

@@ -83,15 +83,15 @@ func (a *App) AddFlags(flags *pflag.FlagSet) {
 		"time zone `NAME` of the sessions that read and write the table. By default, local times in predicates are "+
 			"UTC, and local times in partition values may be in any zone")
 	flags.StringArrayVar(&a.alsoRead, "also-read", nil,
-		"allow reading files in this `FOLDER` outside the table, if the log or a symbolic link refers to them; by "+
-			"default, no other folder is read")
+		"allow reading files in this `DIR` outside the table, if the log or a symbolic link refers to them; by "+
+			"default, no other directory is read")
 	flags.Var(&a.Limits, "limit", "raise a safety limit: `NAME=N`; the error message names the limit")
 	a.catalog.addTo(flags)
 	flags.StringVar(&a.CacheDir, "cache", os.Getenv(cacheVariable),
-		"keep what is read from the logs of distant tables in this `FOLDER`, for later commands; the default "+
+		"keep what is read from the logs of remote tables in this `DIR`, for later commands; the default "+
 			"comes from "+cacheVariable)
 	flags.BoolVar(&a.cacheRows, "cache-rows", false,
-		"also keep up to 10 GiB of the pages that changes by key read, in the folder of --cache")
+		"also keep up to 10 GiB of the pages that changes by key read, in the directory of --cache")
 	flags.StringVar(&a.cpuProfile, "cpuprofile", "", "write a CPU profile to `FILE`")
 	flags.StringVar(&a.memProfile, "memprofile", "", "write a heap profile to `FILE`")
 	flags.StringVar(&a.traceTo, "trace", "", "write an execution trace to `FILE`")
@@ -119,7 +119,7 @@ func (a *App) Prepare(cmd *cobra.Command) error {
 		a.Stdout = &VisibleWriter{Writer: f}
 	}
 	if a.cacheRows && a.CacheDir == "" {
-		return Usagef("--cache-rows needs a folder: add --cache FOLDER")
+		return Usagef("--cache-rows needs a directory: add --cache DIR")
 	}
 	if rowfile.Format(a.Format).Binary() && IsTerminal(a.Raw) {
 		return Usagef("--format %s is binary, and would garble the terminal: add -o FILE, or pipe it to a program",

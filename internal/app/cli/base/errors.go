@@ -3,6 +3,7 @@ package base
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -32,7 +33,7 @@ const Unchanged = "nothing was changed"
 
 // OneLine joins the lines of an error, such as a predicate and its syntax error, for scripts that read stderr line by
 // line. It drops the line with the caret, which only makes sense below the predicate. The error text contains the
-// column.
+// column. It also drops the names of the library's packages.
 func OneLine(err error) string {
 	var parts []string
 	for line := range strings.Lines(err.Error()) {
@@ -44,5 +45,9 @@ func OneLine(err error) string {
 			parts = append(parts, line)
 		}
 	}
-	return strings.Join(parts, ": ")
+	return packageNames.ReplaceAllString(strings.Join(parts, ": "), "$1")
 }
+
+// packageNames matches the prefixes of errors that mean nothing to a user of the command. Prefixes that are ordinary
+// words, such as "records", stay: they may be the name of a table or a file.
+var packageNames = regexp.MustCompile(`(^|: )(?:(?:colstats|datafile|deltalog|logstore|vectorized): )+`)

@@ -120,14 +120,14 @@ func Meant(dashes, name string, commands []*cobra.Command) string {
 func OneTable(cmd *cobra.Command, args []string) error {
 	if where := cmd.Flags().Lookup("where"); len(args) > 1 && where != nil && where.Changed {
 		return Usagef(
-			`give one TABLE, the folder that contains _delta_log, not %d arguments. If some of them belong to the `+
+			`give one TABLE, the directory that contains _delta_log, not %d arguments. If some of them belong to the `+
 				`predicate, quote it: --where "id = 5"`, len(args))
 	}
 	if len(args) != 1 {
-		return Usagef("give one TABLE, the folder that contains _delta_log, not %d arguments", len(args))
+		return Usagef("give one TABLE, the directory that contains _delta_log, not %d arguments", len(args))
 	}
 	if args[0] == "" {
-		return Usagef("TABLE is empty: give the folder that contains _delta_log")
+		return Usagef("TABLE is empty: give the directory that contains _delta_log")
 	}
 	args[0] = TableFolder(args[0]) // the command gets the same slice
 	return nil

@@ -44,7 +44,7 @@ func (a *App) noticeWaits(done <-chan struct{}, longest func() (what string, sin
 			case since < longWait:
 				due = longWait
 			case since >= due:
-				fmt.Fprintf(stderr, "No answer for %s, still waiting: %s\n", since.Round(time.Second), what)
+				fmt.Fprintf(stderr, "No response for %s, still waiting: %s\n", since.Round(time.Second), what)
 				due = 2 * since
 			}
 		}

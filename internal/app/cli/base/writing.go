@@ -40,7 +40,7 @@ func (a *App) CheckWriting(w Writing) error {
 		return ErrDryRunAndYes
 	case !w.DryRun && !w.Yes && a.Answers == nil:
 		return Usagef(
-			"%s changes the table, and can't ask you first, because standard input is no terminal: add --yes, or "+
+			"%s changes the table, and can't ask you first, because standard input is not a terminal: add --yes, or "+
 				"look with --dry-run", a.Command)
 	}
 	return nil

@@ -29,7 +29,7 @@ type historyFlags struct {
 func (a *app) historyCommand() *cobra.Command {
 	var f historyFlags
 	cmd := &cobra.Command{
-		Use:   "history {TABLE … | FOLDER … | --tables FILE}",
+		Use:   "history {TABLE … | DIR … | --tables FILE}",
 		Short: "Show which commits raced, and which conflicts were avoidable",
 		Long: `history finds commits that raced: other writers committed between the version that such a commit
 read and its own version. history checks these commits again: in mode off (partition values, as
@@ -40,7 +40,7 @@ What a commit read is an estimate. It comes from the operation and predicate in 
 engines write for people. The results are therefore estimates, too. If commitInfo doesn't show
 what a commit read, the result is ? if the commit would conflict after reading the whole table.
 
-For several tables, or for a folder with tables in it, history shows one line per table, the table
+For several tables, or for a directory of tables, history shows one line per table, the table
 with the most avoidable conflicts first.
 
 The log only contains commits that succeeded. Aborted transactions leave no trace in it. So history
@@ -65,7 +65,7 @@ In the JSON output, version is N or null, and gone lists the versions that can't
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && f.tables == "" {
 				return base.Usagef(
-					"give at least one TABLE, the folder that contains _delta_log, or a folder with tables")
+					"give at least one TABLE, the directory that contains _delta_log, or a directory with tables")
 			}
 			tables, err := findTables(cmd.Context(), args, f.tables)
 			if err != nil {
@@ -213,9 +213,8 @@ func (a *app) printFound(dir, txnID string, found *history.Found, f historyFlags
 		base.Wrap(w, 0, 0, fmt.Sprintf("Transaction %s is not in versions %d to %d, %s.",
 			txnID, found.From, found.To, searched))
 		base.Wrap(w, 0, 0,
-			"If the writer got no answer to its commit, the commit may still be in progress. Search again before you "+
-				"write the "+
-				"rows again or delete the files.")
+			"If the writer got no response to its commit, the commit may still be in progress. Search again "+
+				"before you write the rows again or delete the files.")
 		if found.Unnamed > 0 {
 			base.Wrap(w, 0, 0,
 				fmt.Sprintf(

@@ -49,7 +49,7 @@ func tableOf(m *exception.Message) (string, error) {
 		return folder, nil
 	}
 	if !strings.HasPrefix(folder, "/") {
-		return "", base.Usagef("the message doesn't name the table's folder: give it as TABLE")
+		return "", base.Usagef("the message doesn't name the table's directory: give it as TABLE")
 	}
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("the message names table %s, which is not on this machine: give its path here as TABLE",

@@ -26,8 +26,8 @@ Each FILE has Parquet, Arrow, CSV, JSON lines or a JSON array of objects, perhap
 or zstd. Without a FILE, or for -, the rows come from standard input. Columns are found by name. If
 a value doesn't fit its column exactly, or the input is cut off, nothing is committed.
 
-A FILE may be a folder of Parquet files, or of the files that --format names. Folders in it such as
-site=oslo give a column to the rows below them.`
+A FILE may be a directory of Parquet files, or of the files that --format names. Subdirectories
+such as site=oslo give a column to the rows below them.`
 
 // rowInput holds the flags that say how to read rows.
 type rowInput struct {

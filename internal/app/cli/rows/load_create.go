@@ -153,7 +153,7 @@ func (l *load) checkFolder(ctx context.Context) error {
 			return nil
 		default:
 			return fmt.Errorf("%s is not a table, and has files such as %q, which VACUUM would delete from a table's "+
-				"folder: give a new or empty folder", l.name, e.Name)
+				"directory: give a new or empty directory", l.name, e.Name)
 		}
 	}
 	return nil

@@ -46,7 +46,7 @@ func (a *app) updateCommand() *cobra.Command {
 		Use:   "update TABLE --where SQL --set NAME=VALUE",
 		Short: "Set columns to values, in the rows that match a predicate",
 		Long: `update sets columns to values in the rows for which a predicate is true, in one commit. A value is
-written as in a CSV file, without quotes, and is no expression. Other columns keep their values.
+written as in a CSV file, without quotes, and is not an expression. Other columns keep their values.
 
 It counts the rows, shows a few, and asks first. If another number of rows matches by the time you
 answer, it asks again. Scripts add --yes.`,
