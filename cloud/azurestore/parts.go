@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
+	"github.com/deltaskip/deltaskip/internal/base/naming"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // parts is a list of blocks that no blob has yet. It implements [objects.Parts].
@@ -45,7 +48,22 @@ func (p *parts) Send(ctx context.Context, number int, data []byte) error {
 	return objects.PartError(status(err), p.b.explain(err, "w"))
 }
 
+// Finish creates the blob. S3 and Google finish an upload only once, but Azure commits the same blocks again. A late
+// copy of that request would change the ETag which readers demand, so a new data file gets a condition.
 func (p *parts) Finish(ctx context.Context, c objects.Condition) error {
+	if c == objects.IfAbsent || !naming.Unique(p.plan.Key) {
+		return p.commit(ctx, c)
+	}
+	if err := p.commit(ctx, objects.IfAbsent); !errors.Is(err, logstore.ErrExists) {
+		return err
+	}
+	if own, err := p.Landed(ctx); own || err != nil {
+		return err
+	}
+	return p.commit(ctx, objects.Always)
+}
+
+func (p *parts) commit(ctx context.Context, c objects.Condition) error {
 	p.mu.Lock() // the second copy of a part may still return
 	ids := make([]string, p.staged)
 	p.mu.Unlock()
