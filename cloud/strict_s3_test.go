@@ -39,7 +39,7 @@ type strictUpload struct {
 }
 
 func strictS3Server() (*url.URL, error) {
-	s := &strictS3{objects: gofakes3.New(s3mem.New()).Server(), uploads: map[string]*strictUpload{}}
+	s := &strictS3{objects: gofakes3.New(kmsObjects{s3mem.New()}).Server(), uploads: map[string]*strictUpload{}}
 	return url.Parse(httptest.NewTLSServer(s).URL)
 }
 
@@ -65,7 +65,7 @@ func (s *strictS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	writesObject := r.Method == http.MethodPut && strings.Count(r.URL.Path, "/") > 1
 	if !writesObject && !q.Has("uploads") && !q.Has("uploadId") {
-		s.objects.ServeHTTP(w, r)
+		s.passOn(w, r)
 		return
 	}
 	body, refusal := checkedBody(r)
@@ -75,6 +75,19 @@ func (s *strictS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if refusal != nil {
 		refusal.write(w)
 	}
+}
+
+// passOn lets gofakes3 respond, which ignores If-Match in reads.
+func (s *strictS3) passOn(w http.ResponseWriter, r *http.Request) {
+	if demanded := r.Header.Get("If-Match"); demanded != "" {
+		head := httptest.NewRecorder()
+		s.objects.ServeHTTP(head, httptest.NewRequest(http.MethodHead, r.URL.EscapedPath(), nil))
+		if head.Code == http.StatusOK && head.Header().Get("ETag") != demanded {
+			(&s3Error{412, "PreconditionFailed"}).write(w)
+			return
+		}
+	}
+	s.objects.ServeHTTP(w, r)
 }
 
 // checkedBody returns the body without its framing, if it matches its checksums. A trailer becomes a header.
@@ -188,12 +201,13 @@ func (s *strictS3) store(
 	if condition := r.Header.Get("If-None-Match"); condition != "" {
 		put.Header.Set("If-None-Match", condition)
 	}
+	put.Header.Set(writeHeader, rand.Text())
 	answer := httptest.NewRecorder()
 	s.objects.ServeHTTP(answer, put)
 	if answer.Code != http.StatusOK {
 		return &s3Error{answer.Code, strings.ReplaceAll(http.StatusText(answer.Code), " ", "")}
 	}
-	w.Header().Set("ETag", answer.Header().Get("ETag"))
+	w.Header().Set("ETag", fmt.Sprintf(`"%x"`, put.Header.Get(writeHeader)))
 	return nil
 }
 
