@@ -154,7 +154,7 @@ type piece struct {
 	err     error           // about the last line that was read
 }
 
-// scanners holds Lines for reuse, because they have learned in which order writers put the keys of actions.
+// scanners holds Lines for reuse, so that a small commit allocates none.
 var scanners = sync.Pool{New: func() any { return new(colstats.Line) }}
 
 // parsePiece parses some lines. It calls builder before the first add, with the actions so far; builder may return nil.

@@ -279,14 +279,30 @@ func SkipString(s []byte, i int, quote byte) (end int, plainText bool) {
 		return ^i, false
 	}
 	n := QuoteLen(quote)
-	end, plainText = SkipCharacters(s, i+n, quote)
+	i = skipASCII(s, i+n)
+	if quoteAt(s, i, quote) {
+		return i + n, true
+	}
+	end, plainText = SkipCharacters(s, i, quote)
 	if end >= 0 {
 		return end + n, plainText
 	}
-	if bad := InvalidUTF8(s[i+n : ^end]); bad >= 0 { // SkipCharacters checks this only at the end of a string
-		end = ^(i + n + bad)
+	if bad := InvalidUTF8(s[i:^end]); bad >= 0 { // SkipCharacters checks this only at the end of a string
+		end = ^(i + bad)
 	}
 	return end, false
+}
+
+// skipASCII skips the ASCII characters of a string that need no escape, which are all that most strings have. It may
+// stop early within the last seven bytes of s.
+func skipASCII(s []byte, i int) int {
+	for ; len(s)-i >= 8; i += 8 {
+		w := Load(s, i)
+		if stop := special(w) | w&highBits; stop != 0 {
+			return i + bits.TrailingZeros64(stop)/8
+		}
+	}
+	return i
 }
 
 // nested reads an array or object. If visit is not nil, nested calls it for each element or member, with the key as it
