@@ -115,7 +115,7 @@ func TestLineErrors(t *testing.T) {
 		{"too deep", `{"txn":` + strings.Repeat("[", 2000) + strings.Repeat("]", 2000) + "}", 7,
 			"an action that is not an object"},
 		{"too deep elsewhere", `{"z":` + strings.Repeat("[", 2000) + strings.Repeat("]", 2000) + "}",
-			5 + jsonscan.MaxDepth - 1, "unexpected '['"},
+			5 + jsonscan.MaxDepth - 1, "arrays and objects are nested deeper than the limit of 1000"},
 	}
 	layout := newLayout(t, "x long")
 	for _, tt := range tests {
