@@ -40,7 +40,7 @@ func fuzzLayout(t testing.TB) *Layout {
 		`]}`, "p", "pi", "pt")
 }
 
-// primer is a text from which a reader learns another order of keys than most inputs have.
+// primer is a text from which a reader may learn another shape than most inputs have.
 const primer = `{"numRecords":3,"minValues":{"z":{"z":1},"x":1,"s":"a","i":1,"d":1.0},"maxValues":{"x":9,"s":"b",` +
 	`"z":{"y":{"z":"q"}}},"nullCount":{"s":0,"x":0,"i":0,"a":1}}`
 
@@ -56,6 +56,7 @@ var statsSeeds = []string{
 	`{"numRecords":1,"minValues":{"z":{"z":1},"z":{"y":null}},"nullCount":{"z":{"z":0,"z":0}}}`,
 	`{"numRecords":1,"minValues":{"\u0078":1,"s":"\"\\\u00e9"},"maxValues":{"x":-0,"d":1e400},"nullCount":{"x":0,` +
 		`"s":0,"d":0}}`,
+	`{"numRecords":1,"minValues":{"x":1,"x":2},"nullCount":{"x":1}}`,
 	`{"minValues":[],"maxValues":"x","nullCount":{"x":{}},"numRecords":"1","numRecords":1}`,
 	`{"numRecords":1,"minValues":{"x":01}}`, `{"numRecords":1,"minValues":{"x":NaN}}`, `{"numRecords":1}xyz`,
 	"\ufeff{}", `{"a":[1,2,{"b":[[]]},-0.5e+3]}`,
@@ -68,7 +69,7 @@ func FuzzStats(f *testing.F) {
 		f.Add(primer, s)
 		f.Add(s, primer)
 	}
-	// Keys that were learned at the start of an object must not match in the middle of one.
+	// An object can't begin in the middle of another.
 	f.Add(`{"minValues":{"s":"a"}}`, `{"minValues":{"x":1{"s":"a"}}}`)
 	f.Add(`{"minValues":{"s":"a"}}`, `{"numRecords":1{"minValues":{"s":"a"}}}`)
 	f.Add(`{"minValues":{"x":1,"s":"a"}}`, `{"minValues":{,"s":"a"}}`)

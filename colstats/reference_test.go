@@ -108,22 +108,30 @@ func markLoneSurrogates(text []byte) []byte {
 	return out
 }
 
-// find returns the value at a path, and whether the path exists exactly once.
+// find returns the value at a path, and whether each key of the path occurs exactly once.
 func find(tree any, path ...string) (v any, ok bool) {
 	for _, key := range path {
-		object, _ := tree.([]member)
-		times := 0
-		for _, m := range object {
-			if m.key == key {
-				tree = m.value
-				times++
-			}
-		}
-		if times != 1 {
+		values := findAll(tree, key)
+		if len(values) != 1 {
 			return nil, false
 		}
+		tree = values[0]
 	}
 	return tree, true
+}
+
+// findAll returns all values at a path, also those of duplicate keys.
+func findAll(tree any, path ...string) (values []any) {
+	if len(path) == 0 {
+		return []any{tree}
+	}
+	object, _ := tree.([]member)
+	for _, m := range object {
+		if m.key == path[0] {
+			values = append(values, findAll(m.value, path[1:]...)...)
+		}
+	}
+	return values
 }
 
 // repeated reports whether a key on the path to a demanded column occurs twice in an object.
@@ -174,15 +182,17 @@ func referenceStatistics(r *reader, text string) {
 	}
 	for side, name := range []string{"minValues", "maxValues", "nullCount"} {
 		section, ok := find(tree, name)
-		if !ok || repeated(section, paths) {
-			continue
-		}
+		ambiguous := !ok || repeated(section, paths)
 		for i := range r.columns {
 			if r.columns[i].exact {
 				continue
 			}
-			v, _ := find(section, r.columns[i].demand.Column.Physical...)
-			setReference(&r.columns[i], r.row, sideOf(side), v)
+			for _, v := range findAll(tree, append([]string{name}, r.columns[i].demand.Column.Physical...)...) {
+				setReference(&r.columns[i], r.row, sideOf(side), v)
+			}
+			if ambiguous { // such a bound proves nothing, but still contradicts "all NULL"
+				r.columns[i].drop(r.row, sideOf(side))
+			}
 			if outer, _, dotted := strings.Cut(r.columns[i].demand.Column.Physical[0], "."); dotted &&
 				len(r.dotted) > 0 {
 				nested, _ := find(section, outer)
