@@ -32,8 +32,8 @@
 //
 //   - The members that a layout doesn't need are still verified, because a line that is broken or has a key twice must
 //     not exclude a file.
-//   - Most writers put the same keys in the same order into all texts. With AVX2, such a text is compared with the shape
-//     of an earlier one instead of being indexed (shape.go).
+//   - Most writers put the same keys in the same order into all texts. With AVX2, such a text is compared with the
+//     shape of an earlier one instead of being indexed (shape.go).
 //   - In checkpoints, 64 texts are compared with a shape side by side, so that no member waits for the end of the one
 //     before. The text is read in place in its page.
 //   - The codes of a sketch go by rank, which separates skewed values without a second look. They have 15 bits, so that
