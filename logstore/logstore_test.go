@@ -44,7 +44,7 @@ func TestLocalWithoutAFolder(t *testing.T) {
 		"OpenLocal":   func() (*logstore.Local, error) { return logstore.OpenLocal("") },
 		"CreateLocal": func() (*logstore.Local, error) { return logstore.CreateLocal("") },
 	} {
-		if _, err := open(); !errors.Is(err, logstore.ErrNotFound) || !strings.Contains(err.Error(), "give its path") {
+		if _, err := open(); !errors.Is(err, logstore.ErrNotFound) || !strings.Contains(err.Error(), "path is empty") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
