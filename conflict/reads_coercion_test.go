@@ -20,7 +20,7 @@ import (
 // arrayOf returns an array of the values in a JSON list without its brackets.
 func arrayOf(t *testing.T, typ arrow.DataType, list string) arrow.Array {
 	t.Helper()
-	a, _, err := array.FromJSON(goMemory, typ, strings.NewReader("["+list+"]"), array.WithUseNumber())
+	a, _, err := array.FromJSON(goMemory, typ, strings.NewReader("["+list+"]"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -176,7 +176,7 @@ func (d domain) cell(rank int) any {
 
 func arrayOf(typ arrow.DataType, cells []any) arrow.Array {
 	text := bytes.NewReader(must(json.Marshal(cells)))
-	a, _, err := array.FromJSON(memory.NewGoAllocator(), typ, text, array.WithUseNumber())
+	a, _, err := array.FromJSON(memory.NewGoAllocator(), typ, text)
 	return must(a, err)
 }
 
