@@ -23,7 +23,7 @@ const Columns = 32
 // Name returns the key of a column.
 func (w Writer) Name(column int) string {
 	if w.Mapped {
-		return fmt.Sprintf("col-3f2504e0-4f89-11d3-9a0c-%012x", (column+1)*0x305e82c3301)
+		return fmt.Sprintf("col-3f2504e0-4f89-11d3-9a0c-%012x", int64(column+1)*0x305e82c3301)
 	}
 	return fmt.Sprintf("column_%02d", column)
 }
