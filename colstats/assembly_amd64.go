@@ -26,7 +26,8 @@ func compare64(a, b *int64) (less, greater uint64)
 func matchShape(s []byte, root *separator, marks *int32) (shape, end int, ascii bool)
 
 // passSeparator does one step of [matchShape] for a set of texts of a convoy: it moves each past a separator and its
-// scalar. It returns the texts that don't match, which stay where they are.
+// scalar. It returns the texts that don't match, which stay where they are. The texts have plain quotes, so their
+// strings may have the usual escapes: \", \\ and \n.
 //
 //go:noescape
 func passSeparator(all *convoy, p *separator, texts uint64) (others uint64, ascii bool)

@@ -249,8 +249,20 @@ strings:
 
 characters:
 	CHARACTERS
-	JCC  passedString
-	ADDQ $32, DI
+	JCS     more
+	CMPB    (DI)(CX*1), $0x5c
+	JNE     passedString
+	MOVBLZX 1(DI)(CX*1), AX // what the backslash escapes
+	ADDL    $2, CX
+	CMPL    AX, $0x22
+	JEQ     more
+	CMPL    AX, $0x5c
+	JEQ     more
+	CMPL    AX, $'n'
+	JNE     otherString
+
+more:
+	ADDQ CX, DI
 	CMPQ DI, convoy_end(R9)(R11*8)
 	JLS  characters
 

@@ -46,9 +46,11 @@ func (r *reader) learn(text []byte, quote byte) {
 	if quote != jsonscan.Plain {
 		l.quote = []byte(`\"`)
 		l.text = bytes.ReplaceAll(text, l.quote, []byte(`"`))
+		if bytes.IndexByte(l.text, '\\') >= 0 {
+			return
+		}
 	}
-	if fromFooter(text, 0, quote) || bytes.IndexByte(l.text, '\\') >= 0 ||
-		!l.object(0, statisticsKeys, nil, 0, maxShapedDepth) {
+	if fromFooter(text, 0, quote) || !l.object(0, statisticsKeys, nil, 0, maxShapedDepth) {
 		return
 	}
 	l.separator(len(l.text), beforeEnd)
@@ -84,7 +86,7 @@ func (k *shapes) add(separators []separator, values []shapedValue) {
 // A learner finds the shape of a valid text.
 type learner struct {
 	*reader
-	text       []byte // without escapes
+	text       []byte // with plain quotes
 	quote      []byte // as the original text spells it
 	at         int    // where the next separator begins
 	separators []separator

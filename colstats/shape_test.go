@@ -50,7 +50,7 @@ func TestFamiliarTexts(t *testing.T) {
 			"0", "1", "10", "10", "-0", "-5", "1.5", "0.25", "-1.5", "1e5", "1.5E-3", "null", "true", "false", `""`,
 			`"a"`, `"Aa,b}"`, `"2020-01-01"`,
 			`"2020-01-01T00:00:00.000Z"`, `"é"`, `"NaN"`, `"` + strings.Repeat("text, ", 20) + `"`,
-			strings.Repeat("1", 40), "\"a\x7f\"",
+			strings.Repeat("1", 40), "\"a\x7f\"", `"\"\\\n"`, `"a\\"`, `"\t"`,
 		}),
 		rapid.StringMatching(`-?[1-9][0-9]{0,18}(\.[0-9]{1,10})?`),
 	)
@@ -97,6 +97,12 @@ func TestEveryChangedByteIsNoticed(t *testing.T) {
 		`thirty-two bytes":10},` +
 		`"maxValues":{"x":20,"u":123456789012345678901234567890,"v":1e5,"s":"ü and more than thirty-two bytes",` +
 		`"b":true},"nullCount":{"x":0,"s":0}}`
+	checkChangedBytes(t, text)
+	checkChangedBytes(t, `{"numRecords":1,"minValues":{"q\"":"\"\n\\","\u0073":"a\"b"},"maxValues":{"s":"c\\"},`+
+		`"nullCount":{"s":0}}`)
+}
+
+func checkChangedBytes(t *testing.T, text string) {
 	layout := newLayout(t, "x long, s string, b boolean")
 	for at := range len(text) {
 		texts := []string{text, text[:at], text[:at] + text[at+1:]}
@@ -205,7 +211,8 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 	}
 	var g convoy
 	for i := range convoyTexts {
-		g.texts = append(g.texts, slices.Grow([]byte(texts[i%2]), overread))
+		text := strings.Replace(texts[i%2], `"a"`, `"a`+strings.Repeat(`\"\\\n`, i)+`"`, 1)
+		g.texts = append(g.texts, slices.Grow([]byte(text), overread))
 	}
 	if r.compare(&g); ^g.familiar != 0 {
 		t.Errorf("familiar in a convoy: %064b", g.familiar)
