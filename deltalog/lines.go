@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 )
 
 const (
@@ -56,7 +56,7 @@ type span struct {
 	start, end int
 }
 
-var chunkPool recycle.Pool[chunk]
+var chunkPool freelist.Pool[chunk]
 
 func (c *chunk) release() {
 	if cap(c.text) > 2*chunkBytes { // it has grown for a long line

@@ -4,26 +4,41 @@ package bytepool
 
 import (
 	"math/bits"
-	"sync"
+
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 )
 
 // free has a pool for each size class.
-var free [4 * bits.UintSize]sync.Pool
+var free [4 * bits.UintSize]freelist.Pool[[]byte]
 
 // Get returns n bytes with arbitrary contents.
 func Get(n int64) *[]byte {
 	class, size := classOf(n)
-	if b, ok := free[class].Get().(*[]byte); ok {
-		*b = (*b)[:n]
-		return b
+	b := free[class].Get()
+	if *b == nil {
+		*b = make([]byte, size)
 	}
-	return new(make([]byte, n, size))
+	*b = (*b)[:n]
+	return b
 }
 
-// Put frees a result of Get. Nothing may use its bytes afterwards.
+// Put frees a result of Get. Nothing may use its bytes afterwards. Put does nothing for nil.
 func Put(b *[]byte) {
+	if b != nil {
+		poolOf(b).Put(b)
+	}
+}
+
+// PutWeak is like Put, for buffers that cost little next to filling them: see [freelist.Pool.PutWeak].
+func PutWeak(b *[]byte) {
+	if b != nil {
+		poolOf(b).PutWeak(b)
+	}
+}
+
+func poolOf(b *[]byte) *freelist.Pool[[]byte] {
 	class, _ := classOf(int64(cap(*b)))
-	free[class].Put(b)
+	return &free[class]
 }
 
 // classOf rounds a size up to 5, 6, 7 or 8 times a power of two, so a buffer wastes less than a fifth of its memory.

@@ -39,13 +39,13 @@ func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) 
 	if r.f.near || guarded(ctx) {
 		return r.f.File.(logstore.ContextReaderAt).ReadAtContext(ctx, p, offset)
 	}
-	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readExactly(ctx, offset, len(p)) })
-	got.moveTo(p)
-	return got.n, err
+	buffer, n, err := r.ReadPooled(ctx, offset, len(p))
+	filled{buffer, n}.moveTo(p)
+	return n, err
 }
 
 // ReadPooled is like ReadAtContext, but hands over the buffer of the copy that has won. So a request in flight needs
-// no buffer of the caller. The caller passes the result to [bytepool.Put], unless it is nil.
+// no buffer of the caller. The caller passes the result to [bytepool.Put].
 func (r exactReader) ReadPooled(ctx context.Context, offset int64, size int) (buffer *[]byte, n int, err error) {
 	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readExactly(ctx, offset, size) })
 	return got.buffer, got.n, err
@@ -65,23 +65,29 @@ func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func
 	if r.f.near || guarded(ctx) {
 		return r.f.File.(logstore.EarlyReader).ReadEarly(ctx, offset, n, memory)
 	}
-	caller := newGate()
 	var p []byte
-	reserve := func() (size int, err error) {
-		err = context.Canceled
-		caller.pass(func() {
-			p, err = memory()
-			size = len(p)
-		})
-		if err != nil {
-			return 0, callerError{err}
-		}
-		return size, nil
-	}
-	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readEarly(ctx, offset, n, reserve) })
-	caller.close()
-	got.moveTo(p)
+	buffer, err := r.ReadEarlyPooled(ctx, offset, n, func() (err error) {
+		p, err = memory()
+		return err
+	})
+	filled{buffer, int(n)}.moveTo(p)
 	return err
+}
+
+// ReadEarlyPooled is like ReadEarly, but hands over its buffer like ReadPooled. It calls admit instead of memory.
+func (r earlyReader) ReadEarlyPooled(ctx context.Context, offset, n int64, admit func() error) (*[]byte, error) {
+	caller := newGate()
+	defer caller.close()
+	admitCopy := func() error {
+		err := context.Canceled
+		caller.pass(func() { err = admit() })
+		if err != nil {
+			return callerError{err}
+		}
+		return nil
+	}
+	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readEarly(ctx, offset, n, admitCopy) })
+	return got.buffer, err
 }
 
 // A callerError comes from a function of the caller, and says nothing about the file.
@@ -89,16 +95,16 @@ type callerError struct{ error }
 
 func (e callerError) Unwrap() error { return e.error }
 
-// readEarly makes each copy wait for the caller's buffer before it takes its own, so the caller's limit holds it back.
-func (f *file) readEarly(ctx context.Context, offset, n int64, reserve func() (int, error)) (filled, error) {
+// readEarly makes each copy wait for admit before it takes a buffer, so the caller's limit holds it back.
+func (f *file) readEarly(ctx context.Context, offset, n int64, admit func() error) (filled, error) {
 	c := f.reading(func(a *attempt) (got filled, err error) {
 		err = f.File.(logstore.EarlyReader).ReadEarly(a, offset, n, func() (_ []byte, err error) {
-			a.pause(func() { got.n, err = reserve() })
+			a.pause(func() { err = admit() })
 			if err != nil {
 				return nil, err
 			}
 			if got.buffer == nil {
-				got.buffer = bytepool.Get(int64(got.n))
+				got.buffer = bytepool.Get(n)
 			}
 			return *got.buffer, nil
 		})

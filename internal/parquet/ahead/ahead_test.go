@@ -54,8 +54,9 @@ func TestRangesArriveInOneRoundTrip(t *testing.T) {
 		}
 		defer b.Release()
 		for _, r := range []Range{{9 << 20, 100}, {0, 10}, {gap, 1}, {4<<20 + 1, 2<<20 - 1}} {
-			if v, err := b.View(r.Offset, int(r.Bytes)); err != nil || !bytes.Equal(v, data[r.Offset:r.end()]) {
-				t.Errorf("%v: %d bytes, %v", r, len(v), err)
+			p := make([]byte, r.Bytes)
+			if n, err := b.ReadAt(p, r.Offset); err != nil || !bytes.Equal(p, data[r.Offset:r.end()]) {
+				t.Errorf("%v: %d bytes, %v", r, n, err)
 			}
 		}
 		// The long range takes two requests, the first two share one.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sort"
 )
 
 const (
@@ -40,38 +41,36 @@ func holds(file io.ReaderAt, r Range) bool {
 // or ctx is done. The requests outlast ctx. The caller releases the result.
 func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range) (*Buffer, error) {
 	b := &Buffer{window: w, file: file, admitted: make(chan struct{})}
-	total := int64(0)
+	var own []Range
 	for _, r := range Merge(ranges) {
 		if holds(file, r) {
 			continue
 		}
-		if e := w.share(ctx, file, r); e != nil {
-			b.shared = append(b.shared, e)
+		if shared := w.share(ctx, file, r); shared != nil {
+			b.shared = append(b.shared, shared)
 			continue
 		}
-		b.extents = append(b.extents, &extent{Range: r})
-		total += r.Bytes
+		for at := r.Offset; at < r.end(); at += RequestBytes {
+			own = append(own, Range{at, min(RequestBytes, r.end()-at)})
+		}
 	}
-	b.weight = min(total, w.size)
+	b.weight = min(Total(own), w.size)
 	if err := w.planned.Acquire(ctx, b.weight); err != nil {
 		return nil, err
 	}
 	b.ctx, b.cancel = context.WithCancel(w.ctx)
 	w.enter(b)
-	for _, e := range b.extents {
-		e.responses = make([]response, 0, (e.Bytes+RequestBytes-1)/RequestBytes)
-		for i := range cap(e.responses) {
-			if err := w.requests.Acquire(ctx, 1); err != nil {
-				b.Release()
-				return nil, err
-			}
-			e.responses = append(e.responses, response{done: make(chan struct{})})
-			r := &e.responses[i]
-			w.running.Go(func() {
-				defer w.requests.Release(1)
-				r.finish(b.read(e, i))
-			})
+	for _, r := range own {
+		if err := w.requests.Acquire(ctx, 1); err != nil {
+			b.Release()
+			return nil, err
 		}
+		next := newBlock(r)
+		b.blocks = append(b.blocks, next)
+		w.running.Go(func() {
+			defer w.requests.Release(1)
+			next.finish(b.read(r))
+		})
 	}
 	return b, nil
 }
@@ -96,54 +95,37 @@ func Merge(ranges []Range) []Range {
 // A Buffer holds ranges of a file. Its reads wait until a range has arrived, which may require that earlier buffers are
 // released. It is safe for concurrent use.
 type Buffer struct {
-	window  *Window
-	file    io.ReaderAt
-	extents []*extent // in order, apart from each other
-	shared  []*extent // further ones, which belong to the window
-	weight  int64
+	window *Window
+	file   io.ReaderAt
+	blocks []*block // in order
+	shared []*block // further ones, also in order, which belong to the window
+	weight int64
 
 	ctx      context.Context // of the requests
 	cancel   context.CancelFunc
-	admitted chan struct{} // closed when memory is reserved for the extents
+	admitted chan struct{} // closed when memory is reserved for the blocks
 }
 
-// An extent is a range that is read with one or more requests.
-type extent struct {
-	Range
-	data      []byte
-	responses []response
-}
-
-// view waits for n bytes of the extent, and returns them.
-func (e *extent) view(from, n int64) ([]byte, error) {
-	for i := from / RequestBytes; i*RequestBytes < from+n; i++ {
-		<-e.responses[i].done
-		if e.responses[i].err != nil {
-			return nil, e.responses[i].err
+// blockAt returns the block that has a byte of the file, or nil.
+func (b *Buffer) blockAt(offset int64) *block {
+	for _, blocks := range [...][]*block{b.blocks, b.shared} {
+		i := sort.Search(len(blocks), func(i int) bool { return blocks[i].end() > offset })
+		if i < len(blocks) && blocks[i].Offset <= offset {
+			return blocks[i]
 		}
 	}
-	return e.data[from : from+n : from+n], nil
+	return nil
 }
 
-// A response is the result of one request.
-type response struct {
-	done chan struct{} // closed when the response has been read
-	err  error
-}
-
-func (r *response) finish(err error) {
-	r.err = err
-	close(r.done)
-}
-
-// View returns n bytes of the file, which stay valid until Release. It returns nil if they weren't planned.
+// View returns n bytes of the file, which stay valid until Release. It returns nil if they weren't planned, or if they
+// span several requests. ReadAt joins those.
 func (b *Buffer) View(offset int64, n int) ([]byte, error) {
-	for _, extents := range [...][]*extent{b.extents, b.shared} {
-		for _, e := range extents {
-			if n > 0 && offset >= e.Offset && offset+int64(n) <= e.end() {
-				return e.view(offset-e.Offset, int64(n))
-			}
+	if first := b.blockAt(offset); first != nil && offset+int64(n) <= first.end() {
+		data, err := first.bytesFrom(offset)
+		if err != nil {
+			return nil, err
 		}
+		return data[:n:n], nil
 	}
 	if h, ok := b.file.(holder); ok {
 		return h.View(offset, n)
@@ -152,15 +134,24 @@ func (b *Buffer) View(offset int64, n int) ([]byte, error) {
 }
 
 // ReadAt implements [io.ReaderAt].
-func (b *Buffer) ReadAt(p []byte, offset int64) (int, error) {
-	v, err := b.View(offset, len(p))
-	if v == nil && err == nil {
-		return b.file.ReadAt(p, offset)
+func (b *Buffer) ReadAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) {
+		at := offset + int64(n)
+		next := b.blockAt(at)
+		if next == nil {
+			more, err := b.file.ReadAt(p[n:], at)
+			return n + more, err
+		}
+		data, err := next.bytesFrom(at)
+		if errors.Is(err, io.EOF) { // the file has become shorter, and its reader can say at which byte
+			return b.file.ReadAt(p, offset)
+		}
+		if err != nil {
+			return n, err
+		}
+		n += copy(p[n:], data)
 	}
-	if errors.Is(err, io.EOF) { // the file has become shorter, and its reader can say at which byte
-		return b.file.ReadAt(p, offset)
-	}
-	return copy(p, v), err
+	return n, nil
 }
 
 // Release cancels the buffer's requests and frees its memory. Views become invalid. Release does nothing for a nil
@@ -170,13 +161,11 @@ func (b *Buffer) Release() {
 		return
 	}
 	b.cancel()
-	for _, e := range b.extents {
-		for i := range e.responses {
-			<-e.responses[i].done
-		}
+	for _, own := range b.blocks {
+		own.free()
 	}
 	b.window.leave(b)
-	b.extents = nil
+	b.blocks = nil
 	b.shared = nil
 	b.weight = 0
 }

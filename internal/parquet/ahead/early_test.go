@@ -3,6 +3,7 @@ package ahead
 import (
 	"bytes"
 	"context"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +31,8 @@ func (f early) ReadEarly(_ context.Context, offset, _ int64, memory func() ([]by
 }
 
 func TestEarlyRequests(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would replace idle buffers
+
 	const size, buffers = 4 << 10, 4 * reach // the window holds two
 	for name, c := range map[string]struct {
 		connections int

@@ -19,10 +19,15 @@ type earlyReader interface {
 	ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error
 }
 
-// A pooledReader is a file that has to read into buffers of its own, and can hand them over: see package hedge.
-type pooledReader interface {
-	ReadPooled(ctx context.Context, offset int64, size int) (buffer *[]byte, n int, err error)
-}
+// These are files that have to read into buffers of their own, and can hand them over: see package hedge.
+type (
+	pooledReader interface {
+		ReadPooled(ctx context.Context, offset int64, size int) (buffer *[]byte, n int, err error)
+	}
+	pooledEarlyReader interface {
+		ReadEarlyPooled(ctx context.Context, offset, n int64, admit func() error) (*[]byte, error)
+	}
+)
 
 // patience is how long a response waits for memory. Servers close idle connections, and an older request may
 // need the connection.
@@ -30,35 +35,49 @@ const patience = 2 * time.Second
 
 var errNoMemory = errors.New("no memory for a response")
 
-// read makes request i of an extent, once the buffer has memory. If possible, it sends the request before that.
-func (b *Buffer) read(e *extent, i int) error {
+// read is like [readPooled], but waits until the buffer has memory. If possible, it sends the request before that.
+func (b *Buffer) read(r Range) (*[]byte, error) {
 	w := b.window
-	from := int64(i) * RequestBytes
-	to := min(from+RequestBytes, e.Bytes)
-	memory := func(timeout <-chan time.Time) ([]byte, error) {
-		select {
-		case <-b.admitted:
-			return w.memory(e)[from:to], nil
-		case <-b.ctx.Done():
-			return nil, b.ctx.Err()
-		case <-timeout:
-			return nil, errNoMemory
-		}
-	}
 	if early, ok := origin(b.file).(earlyReader); ok && !w.slow.Load() && b.ctx.Err() == nil {
-		err := early.ReadEarly(b.ctx, e.Offset+from, to-from, func() ([]byte, error) {
-			return memory(time.After(patience))
-		})
+		data, err := readEarly(b.ctx, early, r, func() error { return b.awaitMemory(time.After(patience)) })
 		if !errors.Is(err, errNoMemory) {
-			return err
+			return data, err
 		}
 		w.slow.Store(true) // such a caller gains nothing from early requests
 	}
-	p, err := memory(nil)
-	if err != nil {
-		return err
+	if err := b.awaitMemory(nil); err != nil {
+		return nil, err
 	}
-	return readFull(b.ctx, b.file, p, e.Offset+from)
+	return readPooled(b.ctx, b.file, r)
+}
+
+// awaitMemory waits until the window has admitted the buffer. timeout may be nil.
+func (b *Buffer) awaitMemory(timeout <-chan time.Time) error {
+	select {
+	case <-b.admitted:
+		return nil
+	case <-b.ctx.Done():
+		return b.ctx.Err()
+	case <-timeout:
+		return errNoMemory
+	}
+}
+
+// readEarly is like [readPooled]. It calls admit when the response begins to arrive, and takes no memory before that.
+func readEarly(ctx context.Context, file earlyReader, r Range, admit func() error) (data *[]byte, err error) {
+	if pooled, ok := file.(pooledEarlyReader); ok {
+		return pooled.ReadEarlyPooled(ctx, r.Offset, r.Bytes, admit)
+	}
+	err = file.ReadEarly(ctx, r.Offset, r.Bytes, func() ([]byte, error) {
+		if err := admit(); err != nil {
+			return nil, err
+		}
+		if data == nil {
+			data = bytepool.Get(r.Bytes)
+		}
+		return *data, nil
+	})
+	return data, err
 }
 
 // origin returns the file that a reader sends its requests to.

@@ -18,9 +18,9 @@ type sharedKey struct {
 	Range
 }
 
-// share returns the extent of a range that belongs to the window, and requests it if it is new. It returns nil if the
+// share returns the block of a range that belongs to the window, and requests it if it is new. It returns nil if the
 // range isn't shared.
-func (w *Window) share(ctx context.Context, file io.ReaderAt, r Range) *extent {
+func (w *Window) share(ctx context.Context, file io.ReaderAt, r Range) *block {
 	p, ok := file.(*Partial)
 	if !ok || r.Bytes > sharedBytes || w.requests.Acquire(ctx, 1) != nil {
 		return nil
@@ -28,16 +28,16 @@ func (w *Window) share(ctx context.Context, file io.ReaderAt, r Range) *extent {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	key := sharedKey{p, r}
-	if e := w.shared[key]; e != nil || w.sharedTotal+r.Bytes > w.size/sharedPart {
+	if b := w.shared[key]; b != nil || w.sharedTotal+r.Bytes > w.size/sharedPart {
 		w.requests.Release(1)
-		return e
+		return b
 	}
-	e := &extent{Range: r, data: make([]byte, r.Bytes), responses: []response{{done: make(chan struct{})}}}
-	w.shared[key] = e
+	b := newBlock(r)
+	w.shared[key] = b
 	w.sharedTotal += r.Bytes
 	w.running.Go(func() {
 		defer w.requests.Release(1)
-		e.responses[0].finish(readFull(w.ctx, file, e.data, r.Offset))
+		b.finish(readPooled(w.ctx, file, r))
 	})
-	return e
+	return b
 }

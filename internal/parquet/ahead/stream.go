@@ -1,10 +1,6 @@
 package ahead
 
-import (
-	"io"
-
-	"github.com/deltaskip/deltaskip/internal/base/bytepool"
-)
+import "io"
 
 // A Stream reads a range of a file from front to back, ahead of its caller. It suits ranges that are too large to be
 // held in memory. It isn't safe for concurrent use.
@@ -15,13 +11,6 @@ type Stream struct {
 	size   int64 // of a block
 	depth  int   // blocks that are requested after the current one
 	blocks []*block
-}
-
-// A block is one request of a stream.
-type block struct {
-	Range
-	response
-	data *[]byte // set with the response
 }
 
 // Stream returns a reader of a range, which stays about lead bytes ahead of its caller. Its memory doesn't count toward
@@ -48,15 +37,13 @@ func (s *Stream) Start(offset int64) {
 // request starts reading a block.
 func (s *Stream) request(r Range) *block {
 	w := s.window
-	b := &block{Range: r, response: response{done: make(chan struct{})}}
+	b := newBlock(r)
 	w.running.Go(func() {
 		// Otherwise the window is closed, which the read reports.
 		if w.streaming.Acquire(w.ctx, 1) == nil {
 			defer w.streaming.Release(1)
 		}
-		var err error
-		b.data, err = readPooled(w.ctx, s.file, r)
-		b.finish(err)
+		b.finish(readPooled(w.ctx, s.file, r))
 	})
 	return b
 }
@@ -64,11 +51,7 @@ func (s *Stream) request(r Range) *block {
 // freeBefore frees the blocks that a caller at an offset has passed.
 func (s *Stream) freeBefore(offset int64) {
 	for len(s.blocks) > 0 && s.blocks[0].end() <= offset {
-		b := s.blocks[0]
-		<-b.done // a caller that skips ahead must not pile up requests
-		if b.data != nil {
-			bytepool.Put(b.data)
-		}
+		s.blocks[0].free() // waits, because a caller that skips ahead must not pile up requests
 		s.blocks[0] = nil
 		s.blocks = s.blocks[1:]
 	}
@@ -83,12 +66,11 @@ func (s *Stream) ReadAt(p []byte, offset int64) (n int, err error) {
 			return n + more, err
 		}
 		s.Start(at)
-		b := s.blocks[0]
-		<-b.done
-		if b.err != nil {
-			return n, b.err
+		data, err := s.blocks[0].bytesFrom(at)
+		if err != nil {
+			return n, err
 		}
-		n += copy(p[n:], (*b.data)[at-b.Offset:])
+		n += copy(p[n:], data)
 		s.freeBefore(offset + int64(n))
 	}
 	return n, nil

@@ -2,7 +2,6 @@ package ahead
 
 import (
 	"context"
-	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,16 +26,15 @@ type Window struct {
 	mu      sync.Mutex
 	used    int64     // weight of the buffers that are admitted
 	waiting []*Buffer // for memory, oldest first
-	free    [][]byte  // memory of released buffers
 
-	shared      map[sharedKey]*extent
+	shared      map[sharedKey]*block
 	sharedTotal int64 // bytes
 }
 
 // NewWindow returns a window of the given size in bytes. The caller closes it.
 func NewWindow(ctx context.Context, size int64) *Window {
 	size = min(size, 1<<50) // so that multiples don't overflow
-	w := &Window{size: size, planned: semaphore.NewWeighted(reach * size), shared: map[sharedKey]*extent{}}
+	w := &Window{size: size, planned: semaphore.NewWeighted(reach * size), shared: map[sharedKey]*block{}}
 	w.requests, w.streaming = semaphore.NewWeighted(Requests), semaphore.NewWeighted(Requests)
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	return w
@@ -56,7 +54,7 @@ func (w *Window) enter(b *Buffer) {
 	w.admit()
 }
 
-// leave removes a buffer whose requests have ended, and keeps its memory for later ones.
+// leave removes a buffer whose requests have ended, and admits later ones.
 func (w *Window) leave(b *Buffer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,11 +62,6 @@ func (w *Window) leave(b *Buffer) {
 		w.waiting = slices.Delete(w.waiting, i, i+1)
 	} else {
 		w.used -= b.weight
-		for _, e := range b.extents {
-			if e.data != nil {
-				w.free = append(w.free, e.data)
-			}
-		}
 	}
 	w.planned.Release(b.weight)
 	w.admit()
@@ -81,33 +74,4 @@ func (w *Window) admit() {
 		w.waiting, w.used = w.waiting[1:], w.used+b.weight
 		close(b.admitted)
 	}
-}
-
-// memory returns the memory of an extent of an admitted buffer. It is allocated late, so that a slow store takes
-// little.
-func (w *Window) memory(e *extent) []byte {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if e.data == nil {
-		e.data = w.allocate(e.Bytes)
-	}
-	return e.data
-}
-
-// allocate returns n bytes with arbitrary contents. Sizes are rounded up to an eighth of a power of two, so that the
-// memory of one range usually suits the next. The caller holds w.mu.
-func (w *Window) allocate(n int64) []byte {
-	step := int64(1) << max(bits.Len64(uint64(n))-4, 12)
-	size := (n + step - 1) / step * step
-	for i, b := range slices.Backward(w.free) {
-		if int64(cap(b)) >= n && int64(cap(b)) <= size+size/4 {
-			w.free = slices.Delete(w.free, i, i+1)
-			return b[:n]
-		}
-	}
-	for drop := size; drop > 0 && len(w.free) > 0; w.free = w.free[1:] { // so that the total doesn't grow
-		drop -= int64(cap(w.free[0]))
-		w.free[0] = nil
-	}
-	return make([]byte, n, size)
 }

@@ -21,7 +21,7 @@ var errNotCoded = fmt.Errorf("%w: a page lacks the dictionary that the footer pr
 // Dictionary reads the dictionary of a coded chunk. It returns the number of codes, and the size of the longest value.
 // Call it before any other method.
 func (c *Column) Dictionary() (codes, longest int, err error) {
-	if !c.hasDict {
+	if !c.dict.usable() {
 		h, err := c.header(0)
 		if err == nil && h.kind != DictionaryPage {
 			err = errNotCoded
@@ -33,9 +33,10 @@ func (c *Column) Dictionary() (codes, longest int, err error) {
 			return 0, 0, err
 		}
 	}
-	codes, longest = c.entries, c.chunk.Node.fixedWidth()
+	c.dict.status = dictionaryPinned // codes outlast their pages
+	codes, longest = c.dict.entries, c.chunk.Node.fixedWidth()
 	if longest == 0 {
-		longest = c.longest
+		longest = c.dict.longest
 	}
 	if c.chunk.Node.Def > 0 {
 		codes++
@@ -66,7 +67,7 @@ func (c *Column) ReadCodes(n int) error {
 			e.codes[i] = e.codes[from]
 			from--
 		} else {
-			e.codes[i] = uint32(c.entries)
+			e.codes[i] = uint32(c.dict.entries)
 		}
 	}
 	c.levelBuffer = e.Def
@@ -86,7 +87,7 @@ func (c *Column) readCodes(e *Entries, n int) error {
 func (c *Column) Decode(codes []uint32) (arrow.Array, []uint8, error) {
 	var e Entries
 	defer e.Release()
-	node, null := c.chunk.Node, uint32(c.entries)
+	node, null := c.chunk.Node, uint32(c.dict.entries)
 	e.reset(node, len(codes), c.mem)
 	e.Len = len(codes)
 	if !allBelow(codes, null) {
@@ -111,11 +112,11 @@ func (c *Column) Decode(codes []uint32) (arrow.Array, []uint8, error) {
 
 // DecodeRange is like Decode for n consecutive codes.
 func (c *Column) DecodeRange(first, n int) (arrow.Array, []uint8, error) {
-	if w := c.chunk.Node.fixedWidth(); w > 0 && first+n <= c.entries {
+	if w := c.chunk.Node.fixedWidth(); w > 0 && first+n <= c.dict.entries {
 		var e Entries
 		defer e.Release()
 		e.reset(c.chunk.Node, n, c.mem)
-		e.Len, e.n = n, copy(e.buf.Bytes(), c.fixed[first*w:(first+n)*w])/w
+		e.Len, e.n = n, copy(e.buf.Bytes(), c.dict.data[first*w:(first+n)*w])/w
 		return e.array(c.mem), nil, nil
 	}
 	c.scratch = grown(c.scratch[:0], n)

@@ -44,13 +44,7 @@ type state struct {
 	// valuesErr is the error for reading a value. A page of only NULLs is valid, whatever follows its levels.
 	valuesErr error
 
-	// The dictionary, valid if hasDict is set.
-	hasDict bool
-	entries int
-	fixed   []byte   // values of fixed width
-	offsets []uint32 // offsets of byte arrays in data; there is one more than entries
-	data    []byte
-	longest int // length of the longest byte array
+	dict dictionary
 
 	scratch     []uint32 // buffer for indexes
 	levelBuffer []uint8  // for ReadCodes and measure
@@ -64,7 +58,7 @@ func (f *File) Column(c Chunk, mem memory.Allocator) *Column {
 	s := c.getState()
 	s.pages.init(f, &c)
 	s.left = 0
-	s.hasDict = false
+	s.dict.status = dictionaryUnread
 	s.Codes = s.Codes[:0]
 	return &Column{chunk: c, mem: mem, lim: f.lim, state: s}
 }
@@ -81,6 +75,8 @@ func (f *File) Levels(c Chunk) *Column {
 func (c *Column) Close() {
 	if s := c.state; s != nil {
 		c.state = nil
+		s.dropDictionary()
+		s.dict.header = pageHeader{}
 		s.pages.r = nil
 		s.pages.held = nil
 		s.pages.ready = nil
@@ -209,7 +205,7 @@ func (c *Column) Read(e *Entries, n int) error {
 		}
 		k := min(n-e.Len, c.left)
 		if node.Physical == ByteArray && c.indexed {
-			k = min(k, max(1, (c.lim.RunBytes-e.size)/max(1, c.longest)))
+			k = min(k, max(1, (c.lim.RunBytes-e.size)/max(1, c.dict.longest)))
 		}
 		if err := c.readInPage(e, k); err != nil {
 			return err
@@ -363,10 +359,10 @@ func (c *Column) readValues(e *Entries, n int) error {
 			if same == 0 {
 				break
 			}
-			if int64(x) >= int64(c.entries) {
-				return corrupt("index %d into a dictionary of %d", x, c.entries)
+			if int64(x) >= int64(c.dict.entries) {
+				return corrupt("index %d into a dictionary of %d", x, c.dict.entries)
 			}
-			repeat(dst[:same*w], c.fixed[int(x)*w:int(x+1)*w])
+			repeat(dst[:same*w], c.dict.data[int(x)*w:int(x+1)*w])
 			dst = dst[same*w:]
 		}
 		if len(dst) == 0 {
@@ -399,12 +395,12 @@ func (c *Column) readValues(e *Entries, n int) error {
 func (c *Column) gatherFixed(dst []byte, indexes []uint32) {
 	switch w := c.chunk.Node.fixedWidth(); w {
 	case 4:
-		gather(arrow.Uint32Traits.CastFromBytes(dst), arrow.Uint32Traits.CastFromBytes(c.fixed), indexes)
+		gather(arrow.Uint32Traits.CastFromBytes(dst), arrow.Uint32Traits.CastFromBytes(c.dict.data), indexes)
 	case 8:
-		gather(arrow.Uint64Traits.CastFromBytes(dst), arrow.Uint64Traits.CastFromBytes(c.fixed), indexes)
+		gather(arrow.Uint64Traits.CastFromBytes(dst), arrow.Uint64Traits.CastFromBytes(c.dict.data), indexes)
 	default:
 		for i, x := range indexes {
-			copy(dst[i*w:(i+1)*w], c.fixed[int(x)*w:])
+			copy(dst[i*w:(i+1)*w], c.dict.data[int(x)*w:])
 		}
 	}
 }
@@ -434,8 +430,8 @@ func (c *Column) decodeIndexes(indexes []uint32) error {
 	if err := decodeHybrid(&c.indexes, indexes); err != nil {
 		return err
 	}
-	if !allBelow(indexes, uint32(c.entries)) {
-		return corrupt("index %d into a dictionary of %d", slices.Max(indexes), c.entries)
+	if !allBelow(indexes, uint32(c.dict.entries)) {
+		return corrupt("index %d into a dictionary of %d", slices.Max(indexes), c.dict.entries)
 	}
 	return nil
 }
@@ -467,7 +463,7 @@ func (c *Column) copyByteArrays(e *Entries, n int, indexes []uint32) error {
 	ends, size := offsets[1:], int64(e.size)
 	plain := c.values
 	if indexes != nil {
-		starts := c.offsets
+		starts := c.dict.offsets
 		for i, x := range indexes {
 			size += int64(starts[x+1] - starts[x])
 			ends[i] = int32(size)
@@ -511,14 +507,14 @@ const shortBytes = 64
 
 // copyIndexed copies values of the dictionary to their offsets.
 func (c *Column) copyIndexed(dst []byte, offsets []int32, indexes []uint32) {
-	data, starts := c.data[:len(c.data)+shortBytes], c.offsets
+	data, starts := c.dict.data[:len(c.dict.data)+shortBytes], c.dict.offsets
 	offsets = offsets[:len(indexes)]
 	switch {
-	case c.longest <= 16:
+	case c.dict.longest <= 16:
 		for i, x := range indexes {
 			*(*[16]byte)(dst[offsets[i]:]) = [16]byte(data[starts[x]:])
 		}
-	case c.longest <= shortBytes:
+	case c.dict.longest <= shortBytes:
 		for i, x := range indexes {
 			copyShort(dst[offsets[i]:], data[starts[x]:])
 		}
@@ -558,7 +554,7 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 			return err
 		}
 		for _, x := range indexes {
-			e.views = append(e.views, c.data[c.offsets[x]:c.offsets[x+1]])
+			e.views = append(e.views, c.dict.data[c.dict.offsets[x]:c.dict.offsets[x+1]])
 		}
 		return err
 	}
@@ -709,23 +705,6 @@ func (c *Column) checkIndex(h *pageHeader, at int64) error {
 	return nil
 }
 
-// needDictionary reads the dictionary if jump has skipped it.
-func (c *Column) needDictionary(h *pageHeader) error {
-	indexed := h.kind != DictionaryPage &&
-		(h.encoding == EncodingPlainDictionary || h.encoding == EncodingRLEDictionary)
-	if !indexed || c.hasDict || c.levels || c.chunk.pages == nil || c.chunk.pages[0].at.Offset == c.chunk.Offset {
-		return nil
-	}
-	body := c.pages.at
-	c.pages.at = c.chunk.Offset
-	dictionary, err := c.pages.header(readAhead)
-	if err == nil && dictionary.kind == DictionaryPage {
-		err = c.load(&dictionary)
-	}
-	c.pages.at = body
-	return err
-}
-
 // needEntries reads pages until the current one has an entry left, or the chunk ends.
 func (c *Column) needEntries() error {
 	for c.left == 0 && c.done < c.chunk.Entries {
@@ -768,7 +747,7 @@ func (c *Column) load(h *pageHeader) error {
 	if h.kind == DictionaryPage {
 		return c.loadDictionary(h)
 	}
-	if err := c.needDictionary(h); err != nil {
+	if err := c.prepareDictionary(h); err != nil {
 		return err
 	}
 	body, err := c.pages.readBody(h)
@@ -816,7 +795,7 @@ func (c *Column) loadValues(e Encoding, body []byte) (err error) {
 		switch {
 		case len(body) == 0:
 			return corrupt("a page's values end early")
-		case !c.hasDict:
+		case !c.dict.usable():
 			return corrupt("indexes without a dictionary")
 		case body[0] > 32:
 			return corrupt("indexes of %d bits", body[0])
@@ -841,57 +820,4 @@ func levelsV1(e Encoding, most uint8, body []byte) (hybrid, []byte, error) {
 	}
 	levels, rest, err := byteArray(body)
 	return newHybrid(levels, bitWidth(most)), rest, err
-}
-
-// readDictionary returns the body of a dictionary page. Values of fixed width are decompressed into their place.
-func (c *Column) readDictionary(h *pageHeader) ([]byte, error) {
-	if c.chunk.Node.Physical == ByteArray {
-		return c.pages.readBody(h)
-	}
-	c.fixed, c.pages.body = c.pages.body, c.fixed
-	body, err := c.pages.readBody(h)
-	c.fixed, c.pages.body = c.pages.body, c.fixed
-	return body, err
-}
-
-func (c *Column) loadDictionary(h *pageHeader) error {
-	if c.hasDict {
-		return corrupt("two dictionaries")
-	}
-	if h.encoding != EncodingPlain && h.encoding != EncodingPlainDictionary {
-		return unsupported("dictionary in encoding %d", h.encoding)
-	}
-	body, err := c.readDictionary(h)
-	if err != nil {
-		return err
-	}
-	c.hasDict = true
-	if w := c.chunk.Node.fixedWidth(); w > 0 {
-		if h.entries*int64(w) > int64(len(body)) {
-			return corrupt("a dictionary of %d values in %d bytes", h.entries, len(body))
-		}
-		c.entries = int(h.entries)
-		if len(body) > 0 && (len(c.fixed) == 0 || &body[0] != &c.fixed[0]) {
-			c.fixed = append(c.fixed[:0], body...) // the page wasn't compressed
-		}
-		c.fixed = c.fixed[:c.entries*w]
-		return nil
-	}
-	if h.entries*4 > int64(len(body)) {
-		return corrupt("a dictionary of %d values in %d bytes", h.entries, len(body))
-	}
-	c.entries, c.longest = int(h.entries), 0
-	c.offsets = append(slices.Grow(c.offsets[:0], c.entries+1), 0)
-	c.data = slices.Grow(c.data[:0], len(body)+shortBytes)
-	for range c.entries {
-		v, rest, err := byteArray(body)
-		if err != nil {
-			return err
-		}
-		body = rest
-		c.data = append(c.data, v...)
-		c.offsets = append(c.offsets, uint32(len(c.data)))
-		c.longest = max(c.longest, len(v))
-	}
-	return nil
 }

@@ -1,5 +1,7 @@
 package leaf
 
+import "cmp"
+
 // This file estimates from the footer how much memory reading takes. A wrong footer changes no answer.
 
 const (
@@ -25,13 +27,14 @@ func (c *Chunk) ColumnBytes() int64 {
 	return min(c.Bytes, max(readAhead, page)) + page + c.decompressed(c.dictionary)
 }
 
-// PageBytes returns the memory of a usual page of a located chunk, before and after decompression together. It returns
-// 0 for other chunks.
+// PageBytes returns the memory of a usual page, before and after decompression together. It returns 0 unless the chunk
+// is located, or the footer counts its pages.
 func (c *Chunk) PageBytes() int64 {
-	if c.pages == nil {
+	pages := cmp.Or(int64(len(c.pages)), c.indexed+c.unindexed)
+	if pages <= 0 {
 		return 0
 	}
-	stored := c.Bytes / int64(len(c.pages))
+	stored := c.Bytes / pages
 	if c.codec == CodecUncompressed {
 		return stored
 	}

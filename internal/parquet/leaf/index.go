@@ -25,6 +25,9 @@ const locationBytes = 32
 // onePageBytes is the maximum size of an offset index with a single page.
 const onePageBytes = 24
 
+// HasOffsetIndex reports whether the footer refers to an index for [File.Locate].
+func (c *Chunk) HasOffsetIndex() bool { return c.offsetIndex.bytes > 0 }
+
 // Paged reports whether the footer refers to a page index with more than one page. It may return false for an index of
 // two pages.
 func (c *Chunk) Paged() bool {

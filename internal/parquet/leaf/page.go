@@ -154,6 +154,9 @@ func (p *pages) bytes(at int64, n, ahead int) ([]byte, error) {
 		if b, err := p.held.View(at, n); b != nil || err != nil {
 			return b, err
 		}
+		if first, _ := p.held.View(at, 1); first != nil {
+			ahead = 0 // the bytes may be held in several parts, and reading past them would cost a request
+		}
 	}
 	var have []byte // isn't read again: a stream may have dropped it
 	if skip := at - p.windowAt; skip >= 0 && skip <= int64(len(p.window)) {

@@ -1,4 +1,5 @@
-package recycle
+// Package freelist reuses large values, and leaves idle ones to the garbage collector.
+package freelist
 
 import (
 	"sync"
@@ -32,6 +33,12 @@ func (p *Pool[T]) Get() *T {
 // Put makes a value available to Get.
 func (p *Pool[T]) Put(v *T) {
 	p.alive.Put(v)
+	p.PutWeak(v)
+}
+
+// PutWeak is like Put, but the next garbage collection frees the value if it is idle. So idle values don't raise the
+// size to which the heap grows.
+func (p *Pool[T]) PutWeak(v *T) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.free = append(p.free, weak.Make(v))

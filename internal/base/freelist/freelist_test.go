@@ -1,4 +1,4 @@
-package recycle
+package freelist
 
 import (
 	"runtime"
@@ -30,5 +30,19 @@ func TestPoolDropsIdleValues(t *testing.T) {
 	runtime.GC()
 	if got := *pool.Get(); got != nil {
 		t.Errorf("got %v after two collections", got)
+	}
+}
+
+func TestOneCollectionDropsWeakValues(t *testing.T) {
+	var pool Pool[[]byte]
+	value := &[]byte{1}
+	pool.PutWeak(value)
+	if pool.Get() != value {
+		t.Fatal("the value isn't reused")
+	}
+	pool.PutWeak(value)
+	runtime.GC()
+	if got := *pool.Get(); got != nil {
+		t.Errorf("got %v after a collection", got)
 	}
 }

@@ -1,0 +1,61 @@
+package leaf
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/snappy"
+
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+)
+
+// compressedPage returns a page of one entry, with its header.
+func compressedPage(kind PageKind, encoding Encoding, body []byte) (page []byte) {
+	nextField := func(n int) { page = binary.AppendVarint(append(page, 0x15), int64(n)) }
+	compressed := snappy.Encode(nil, body)
+	nextField(int(kind))
+	nextField(len(body))
+	nextField(len(compressed))
+	page = append(page, map[PageKind]byte{DataPage: 0x2c, DictionaryPage: 0x4c}[kind]) // begins field 5 or 7
+	nextField(1)
+	nextField(int(encoding))
+	return slices.Concat(page, []byte{0, 0}, compressed)
+}
+
+// The format lets a writer return to the dictionary after a plain page, which has taken the dictionary's buffer.
+func TestPagesReturnToTheDictionary(t *testing.T) {
+	const valueBytes = 4 << 10
+	value := func(letter rune) string { return strings.Repeat(string(letter), valueBytes) }
+	for _, node := range []*Node{{Physical: ByteArray}, {Physical: FixedLenByteArray, Width: valueBytes}} {
+		plain := func(letter rune) (body []byte) {
+			if node.Physical == ByteArray {
+				body = binary.LittleEndian.AppendUint32(nil, valueBytes)
+			}
+			return append(body, value(letter)...)
+		}
+		pages := map[rune][]byte{
+			'd': compressedPage(DataPage, EncodingRLEDictionary, []byte{1, 1 << 1, 0}),
+			'p': compressedPage(DataPage, EncodingPlain, plain('p')),
+		}
+		for _, order := range []string{"ddpp", "dpdpdp", "pdp"} {
+			data := compressedPage(DictionaryPage, EncodingPlain, plain('d'))
+			for _, letter := range order {
+				data = append(data, pages[letter]...)
+			}
+			f := &File{r: bytes.NewReader(data), lim: Limits{}.withDefaults()}
+			chunk := Chunk{Node: node, Entries: int64(len(order)), Bytes: int64(len(data)), codec: CodecSnappy}
+			c := f.Column(chunk, arrowtest.Allocator(t))
+			var e Entries
+			for i, letter := range order {
+				if err := c.Lend(&e, 1); err != nil || string(e.Bytes(0)) != value(letter) {
+					t.Errorf("type %d, pages %s: entry %d is wrong: %v", node.Physical, order, i, err)
+				}
+			}
+			e.Release()
+			c.Close()
+		}
+	}
+}
