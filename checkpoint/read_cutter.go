@@ -125,9 +125,10 @@ func (k *cutter) leftScan() *Scan {
 
 // cut yields the pieces of some rows of a group.
 func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
+	whole := !g.divisible() || g.downloadsAllPaths()
 	for from < to {
 		end := min(g.pieceEnd(from, k.size), to)
-		if !g.divisible() {
+		if whole {
 			end = to
 		}
 		if !k.yield(piece{scan: s, group: g, from: from, to: end, left: s != k.s}, nil) {

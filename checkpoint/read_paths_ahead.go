@@ -22,6 +22,12 @@ const wholePathsBytes = 32 << 20
 // of the row group. The alternative is a round trip for the header of each earlier page.
 func loadable(paths *leaf.Chunk) bool { return paths.Located() || paths.Bytes <= wholePathsBytes }
 
+// downloadsAllPaths reports whether each piece of the row group that needs a path would download all of them.
+func (g *groupPlan) downloadsAllPaths() bool {
+	paths := g.chunk(g.path)
+	return g.file.far != nil && !paths.HasOffsetIndex()
+}
+
 // loadPages reads a range in one round trip, unless it is in memory.
 func loadPages(ctx context.Context, pages *ahead.Partial, r ahead.Range) error {
 	if held, _ := pages.View(r.Offset, int(r.Bytes)); held != nil || r.Bytes == 0 {

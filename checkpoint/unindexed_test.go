@@ -47,8 +47,13 @@ func withoutPageIndex(t *testing.T, paths []string) []byte {
 
 // Trino writes no page index.
 func TestRemotePathsWithoutAPageIndexTakeOneRoundTrip(t *testing.T) {
+	t.Run("several batches", func(t *testing.T) { checkUnindexedPaths(t, colstats.MaxBatchLen+100) })
+	t.Run("statistics that are read whole", func(t *testing.T) { checkUnindexedPaths(t, 30_000) })
+}
+
+func checkUnindexedPaths(t *testing.T, adds int) {
 	const name = "_delta_log/00000000000000000003.checkpoint.parquet"
-	paths := make([]string, colstats.MaxBatchLen+100)
+	paths := make([]string, adds)
 	for i := range paths {
 		paths[i] = fmt.Sprintf("part-%036d.parquet", i)
 	}
