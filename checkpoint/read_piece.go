@@ -51,7 +51,7 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 		if err != nil {
 			return got, err
 		}
-		if b != nil {
+		if b != nil && !p.discard(b) {
 			got.batches = append(got.batches, b)
 		}
 	}

@@ -89,6 +89,7 @@ type piece struct {
 	left     bool   // read for scan.Left
 	adds     int64  // if positive, the piece is this many adds without any facts, and nothing is read
 	trialOf  *piece // if set, this piece has only the cheap leaves of that one: see Checkpoint.sift
+	untried  bool   // excluded adds may be left out, but no trial has done so
 
 	planned
 }

@@ -97,6 +97,7 @@ func (g *groupPlan) withoutTexts() *groupPlan {
 func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err error) {
 	p := *trial.trialOf
 	if trial.group == nil {
+		p.untried = p.group != nil && !p.left && p.scan.sparesPaths()
 		return []piece{p}, nil
 	}
 	got, err := c.readPiece(ctx, trial)
@@ -127,6 +128,21 @@ func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err e
 	p.scan.Report.RowsPruned.Add(rows)
 	p.scan.Report.AddsLeft.Add(min(rows, p.group.mostAdds()))
 	return kept, nil
+}
+
+// discard releases a batch in which no add survives, if the scan may leave it out, and reports whether it did. Such
+// batches hold their paths, and a piece without a trial may be a whole row group.
+func (p *piece) discard(b *colstats.Batch) bool {
+	if !p.untried {
+		return false
+	}
+	for range p.scan.survivors(b) {
+		return false
+	}
+	p.scan.Report.RowsPruned.Add(int64(b.Len()))
+	p.scan.Report.AddsLeft.Add(int64(b.Len()))
+	b.Release()
+	return true
 }
 
 // survivors calls Prune, and yields the adds of a batch that it keeps.

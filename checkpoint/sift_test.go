@@ -48,6 +48,29 @@ func TestFewPathsAreReadForSeen(t *testing.T) {
 	})
 }
 
+// Statistics as text get no trial. Their batches hold paths, so those without a survivor must not pile up.
+func TestBatchesWithoutSurvivorsAreLeftOut(t *testing.T) {
+	defer checkpoint.ReadInSmallPieces(1 << 30)()
+	const groupRows = 500
+	adds := testAdds(rand.New(rand.NewPCG(7, 8)), 10*groupRows)
+	for i, a := range adds {
+		a.Stats = fmt.Sprintf(`{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`, i)
+	}
+	c, table, _ := written(t, arrowtest.Allocator(t), adds,
+		checkpoint.WriteOptions{Stats: checkpoint.StatsAsJSON, RowGroupRows: groupRows})
+	p := compile(t, table, "id IN (1250, 1251)")
+	seen := func(path, _ []byte) bool { return string(path) == adds[1250].Path }
+	var report checkpoint.Report
+	got := survivors(t, c, p, checkpoint.Scan{Seen: seen, Prune: p.Prune(), Report: &report})
+	if !slices.Equal(got, []string{adds[1251].Path}) {
+		t.Errorf("got %q", got)
+	}
+	yielded := report.Adds.Load()
+	if left := report.AddsLeft.Load(); yielded > groupRows || yielded+left+report.Dead.Load() != int64(len(adds)) {
+		t.Errorf("%d adds were yielded, and %d left out", yielded, left)
+	}
+}
+
 // Scans reuse the memory of paths. That must not change the strings that a caller has kept.
 func TestPathsOutliveTheirBatches(t *testing.T) {
 	adds := testAdds(rand.New(rand.NewPCG(7, 8)), 3000)
