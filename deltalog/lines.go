@@ -133,7 +133,6 @@ func (k *chunker) run(ctx context.Context) error {
 // readCommit adds the lines of a commit, and passes on each chunk that is full.
 func (k *chunker) readCommit(o openCommit) error {
 	k.at = place{commit: int32(o.index), line: 1}
-	var total int64
 	for {
 		if err := k.passIfFull(); err != nil {
 			return err
@@ -143,10 +142,6 @@ func (k *chunker) readCommit(o openCommit) error {
 		room := k.size - from%k.size
 		c.text = slices.Grow(c.text, room+chunkPadding)
 		n, err := o.reader.Read(c.text[from : from+room])
-		total += int64(n)
-		if err == io.EOF && o.file != nil && total < o.file.Size() { // it may end with a whole line, and look complete
-			err = io.ErrUnexpectedEOF
-		}
 		atEnd := err == io.EOF // the error of a closed connection may wrap io.EOF
 		if err != nil && !atEnd {
 			return fmt.Errorf("deltalog: %s: %w", o.name, err) // the store failed, and the commit may be fine

@@ -50,8 +50,16 @@ func (o *openCommit) readAhead(ctx context.Context) {
 	o.window = ahead.NewWindow(ctx, 0)
 	stream := o.window.Stream(o.file, ahead.Range{Bytes: o.file.Size()}, leadBytes)
 	stream.Start(0)
-	o.reader = io.NewSectionReader(stream, 0, o.file.Size())
+	o.reader = logstore.NewReader(streamedFile{o.file, stream})
 }
+
+// A streamedFile is a file that is read through a stream.
+type streamedFile struct {
+	logstore.File
+	stream *ahead.Stream
+}
+
+func (f streamedFile) ReadAt(p []byte, offset int64) (int, error) { return f.stream.ReadAt(p, offset) }
 
 func (o openCommit) close() {
 	if o.window != nil {

@@ -101,8 +101,20 @@ type File interface {
 	Entry() Entry
 }
 
-// NewReader returns a reader of f that starts at offset 0 and can seek.
-func NewReader(f File) *io.SectionReader { return io.NewSectionReader(f, 0, f.Size()) }
+// NewReader returns a reader of f that starts at offset 0 and can seek. If f ends before its size, the reader fails
+// with [io.ErrUnexpectedEOF], because the first lines of a commit look like a whole one.
+func NewReader(f File) *io.SectionReader { return io.NewSectionReader(withinSize{f}, 0, f.Size()) }
+
+// withinSize reads ranges that don't exceed a file's size.
+type withinSize struct{ file File }
+
+func (r withinSize) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := r.file.ReadAt(p, offset)
+	if err == io.EOF && offset+int64(n) < r.file.Size() {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
 
 // CheckName returns an error that matches [ErrInvalidName] unless name lies inside the table: it must be relative, use
 // slashes, and contain no empty, "." or ".." element.
