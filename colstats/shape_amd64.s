@@ -107,6 +107,8 @@ next:
 	JHI  unknown
 
 compare:
+	PREFETCHT0 2048(SI) // texts follow each other, and often another core has read them
+
 	COMPARE
 	JNZ       other
 	MOVQ      pattern_size(R8), BX

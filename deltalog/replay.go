@@ -130,7 +130,7 @@ func (l *Log) replay(
 
 // put makes k the valid action for its key.
 func (r *replay) put(k keyAt) {
-	if old, ok := r.last.get(k.key); ok {
+	if old, ok := r.last.replace(keyEntry{k.key, k.at}); ok {
 		r.own(old.commit)
 		if r.adds[old.commit].has(old.line) {
 			r.numAdds--
@@ -138,7 +138,6 @@ func (r *replay) put(k keyAt) {
 		r.adds[old.commit].remove(old.line)
 		r.removes[old.commit].remove(old.line)
 	}
-	r.last.put(keyEntry{k.key, k.at})
 	if k.add {
 		r.adds[k.at.commit].add(k.at.line)
 		r.numAdds++

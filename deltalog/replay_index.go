@@ -47,7 +47,10 @@ func (x *keyIndex) get(key xxh3.Uint128) (place, bool) {
 	return place{}, false
 }
 
-func (x *keyIndex) put(e keyEntry) {
+func (x *keyIndex) put(e keyEntry) { x.replace(e) }
+
+// replace sets an entry, and returns the place that its key had before, if any.
+func (x *keyIndex) replace(e keyEntry) (old place, found bool) {
 	if 2*x.len >= len(x.slots) { // at least half of the slots stay free
 		x.slots = make([]uint32, max(2, 2*len(x.slots)))
 		for number := uint32(1); int(number) <= x.len; number++ {
@@ -56,8 +59,9 @@ func (x *keyIndex) put(e keyEntry) {
 	}
 	slot := x.slot(e.key)
 	if *slot != 0 {
+		old = x.entry(*slot).at
 		*x.entry(*slot) = e
-		return
+		return old, true
 	}
 	block := x.len / blockEntries
 	if block == len(x.blocks) { // the first block grows, because most logs are short
@@ -66,6 +70,7 @@ func (x *keyIndex) put(e keyEntry) {
 	x.blocks[block] = append(x.blocks[block], e)
 	x.len++
 	*slot = uint32(x.len)
+	return x.base.get(e.key)
 }
 
 // size returns the number of entries, including overridden ones. x may be nil.
