@@ -74,8 +74,8 @@ type readState struct {
 	inferred     bool   // files has all files that the reads may match, see inferReadFiles
 	ofPartitions *probe // see partitionsRead; nil before the first use
 	// The file actions of the transaction. Rebasing renumbers actions, but only a backfill loses some.
-	adds     map[dataFile]*action.Add
-	removes  map[dataFile]*action.Remove
+	adds     fileMap[action.Add]
+	removes  fileMap[action.Remove]
 	split    map[dataFile]bool      // data files that the transaction itself spells as several logFiles
 	absolute map[string][]*ReadFile // read files with absolute paths, by the last element of the path
 }
@@ -127,12 +127,12 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 	}
 	for _, a := range txn.Actions {
 		if r, ok := a.(*action.Remove); ok {
-			put(&t.read.removes, known(r.Path), r)
+			t.read.removes.set(known(r.Path), r)
 		}
 	}
 	for _, a := range txn.Actions {
 		if a, ok := a.(*action.Add); ok {
-			put(&t.read.adds, known(a.Path), a)
+			t.read.adds.set(known(a.Path), a)
 		}
 	}
 	if p := first[*action.Protocol](t.actions); p != nil {
@@ -166,8 +166,8 @@ func (t *candidate) clone() *candidate {
 	c.actions, c.edited = slices.Clone(t.actions), nil
 	c.vectors = maps.Clone(t.vectors)
 	c.read.files = maps.Clone(t.read.files)
-	c.read.adds = maps.Clone(t.read.adds)
-	c.read.removes = maps.Clone(t.read.removes)
+	c.read.adds = t.read.adds.clone()
+	c.read.removes = t.read.removes.clone()
 	return &c
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -15,8 +14,11 @@ import (
 
 // Check checks a transaction against the winners that the caller has in memory, with the zero [Engine].
 func Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, error) {
-	return Engine{}.Check(ctx, txn, winners...)
+	return defaultChecker.checkWinners(ctx, txn, winners)
 }
+
+// defaultChecker is that of the zero Engine.
+var defaultChecker = Engine{}.checker()
 
 // An Engine checks transactions for a committer that reads and writes the log itself. It has no state, and is safe for
 // concurrent use. The zero Engine compares partition values and statistics, and opens no file.
@@ -66,14 +68,19 @@ type Engine struct {
 //   - Any other: the call was wrong, or ctx has ended, and no winner is the transaction. Resume never returns such an
 //     error. Check doesn't know of earlier writes, so an outcome that was unknown stays unknown.
 func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, error) {
+	return e.checker().checkWinners(ctx, txn, winners)
+}
+
+// checkWinners implements [Engine.Check].
+func (c *Checker) checkWinners(ctx context.Context, txn *Transaction, winners []*Winner) (Result, error) {
 	if txn == nil {
 		return notClear(invalid("the transaction is nil"))
 	}
-	p := &progress{checker: e.checker()}
+	p := &progress{checker: c}
 	p.copyTransaction(txn)
-	start := p.checker.startTime()
+	start := c.startTime()
 	p.own = callerCommitOf(&p.txn)
-	t, err := p.checker.begin(ctx, &p.txn, winners)
+	t, err := c.begin(ctx, &p.txn, winners)
 	if err != nil {
 		return notClear(p.own.resolve(err, winners))
 	}
@@ -198,7 +205,8 @@ func resultOf(err error) Result {
 // goMemory makes the buffers of [Winner] values, which only the garbage collector frees.
 var goMemory memory.Allocator = memory.NewGoAllocator()
 
-// checker returns a Checker without a log.
+// checker returns a Checker without a log. It leaves Workers at 0, because runtime.GOMAXPROCS takes the scheduler's
+// lock, and most checks need no workers.
 func (e Engine) checker() *Checker {
 	c := &Checker{snapshots: caller{}, features: featureSet(e.Features), strict: !e.ForeignReads}
 	c.o = Options{
@@ -206,7 +214,6 @@ func (e Engine) checker() *Checker {
 		RowLevel:      e.Open != nil,
 		Table:         e.Table,
 		Observer:      e.Observer,
-		Workers:       runtime.GOMAXPROCS(0),
 		Memory:        goMemory,
 		PartitionZone: e.PartitionZone,
 		DataFiles:     openedFiles(e.Open),

@@ -337,7 +337,7 @@ func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner
 			conflict.Note = f.note
 			// Rows can't lift the conflict over a file that the loser itself removes, marks or adds again. The loser is
 			// about to write rows of the file again, whether they match its reads or not: both sides would keep them.
-			if c.o.RemovedRows && t.read.adds[path] == nil && t.read.removes[path] == nil {
+			if c.o.RemovedRows && t.read.adds.get(path) == nil && t.read.removes.get(path) == nil {
 				var err error
 				if conflict, err = byRows.removedRow(ctx, r); err != nil {
 					return err
@@ -348,10 +348,10 @@ func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner
 			}
 			continue
 		}
-		if t.read.adds[path] != nil && readded == nil {
+		if t.read.adds.get(path) != nil && readded == nil {
 			readded = t.removedConflict(w, ConcurrentDeleteRead, ReaddedFile, r, nil)
 		}
-		if own, ok := t.read.removes[path]; ok && twice == nil {
+		if own := t.read.removes.get(path); own != nil && twice == nil {
 			conflict := t.removedConflict(w, ConcurrentDeleteDelete, FileRemovedTwice, r, own.PartitionValues)
 			conflict.Note = f.note
 			twice = conflict

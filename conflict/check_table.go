@@ -174,7 +174,7 @@ func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 	turnsOn := strings.EqualFold(now, "true")
 	switch d.Field {
 	case propRowTracking:
-		losesIDs := t.txn.KeepsRowIDs && len(t.read.removes) > 0
+		losesIDs := t.txn.KeepsRowIDs && t.read.removes.len() > 0
 		return turnsOn && supports(t.protocol, "rowTracking") && !losesIDs
 	case propRowIDColumn, propRowVersionColumn:
 		return theirs.Enabled(propRowTracking)

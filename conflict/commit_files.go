@@ -60,7 +60,7 @@ func writtenAt(t *candidate) moment {
 	if txn.WrittenSince.IsZero() && txn.head != nil && hasUndatedFiles(txn.Actions) {
 		consider(txn.head.NewestAt)
 	}
-	for path, add := range t.read.adds {
+	for path, add := range t.read.adds.all {
 		if t.isNew(path) && isDated(add) {
 			consider(time.UnixMilli(add.ModificationTime))
 		}
@@ -73,7 +73,7 @@ func (t *Transaction) restores() bool { return t.operation() == "RESTORE" }
 // isNew reports whether a data file that the transaction adds is absent from the version that it read. A winner that
 // removes any other is a conflict.
 func (t *candidate) isNew(file dataFile) bool {
-	return t.read.removes[file] == nil && t.read.files[file] == nil
+	return t.read.removes.get(file) == nil && t.read.files[file] == nil
 }
 
 // isDated reports whether an add has a time. Some writers put in a small number instead.
@@ -121,7 +121,7 @@ func newFiles(t *candidate) []string {
 // inDanger reports whether a vacuum may have deleted files of a member, or may do so before the commit.
 func (c *Committer) inDanger(m *member) bool {
 	t := m.candidate
-	if !c.o.ConfirmFiles || t.txn.ReadVersion < 0 || t.backfill || t.unbackfill || len(t.read.adds) == 0 &&
+	if !c.o.ConfirmFiles || t.txn.ReadVersion < 0 || t.backfill || t.unbackfill || t.read.adds.len() == 0 &&
 		first[*action.CDC](t.actions) == nil {
 		return false
 	}

@@ -56,7 +56,7 @@ func (c *Checker) prefetchVectors(ctx context.Context, t *candidate, winners []*
 	byFile := map[string]*action.DeletionVector{} // one file of vectors often serves many data files
 	want := func(path string, d *action.DeletionVector) bool {
 		file := dataFileOf(path)
-		concerned := t.read.removes[file] != nil || t.read.files[file] != nil
+		concerned := t.read.removes.get(file) != nil || t.read.files[file] != nil
 		if concerned && d != nil && len(byFile) < maxPrefetched {
 			byFile[d.PathOrInlineDV] = d
 		}
@@ -88,7 +88,7 @@ func (c *Checker) prefetchWritten(ctx context.Context, t *candidate, rows bool) 
 	}
 	byFile := map[string]*action.Add{}
 	room := int64(maxPrefetchedBytes)
-	for path, a := range t.read.adds {
+	for path, a := range t.read.adds.all {
 		switch {
 		case len(byFile) == maxPrefetched:
 		case a.DeletionVector != nil:

@@ -179,7 +179,7 @@ func (t *candidate) adoptSortings() error {
 		}
 		marked := *add
 		marked.Stats = colstats.Widen(add.Stats)
-		t.read.adds[dataFileOf(add.Path)] = &marked
+		t.read.adds.set(dataFileOf(add.Path), &marked)
 		return &marked
 	})
 	return nil
@@ -193,8 +193,8 @@ func (t *candidate) checkSorting(s *Sorting) error {
 	}
 	var moved int64 // rows of the files, less those of the sources
 	for i, path := range s.Files {
-		add := t.read.adds[dataFileOf(path)]
-		if add == nil || add.DataChange || add.DeletionVector != nil || t.read.removes[dataFileOf(path)] != nil {
+		add := t.read.adds.get(dataFileOf(path))
+		if add == nil || add.DataChange || add.DeletionVector != nil || t.read.removes.get(dataFileOf(path)) != nil {
 			return &TransactionError{
 				Path: path, Reason: "a sorting names it as a new file without data change, which it is not",
 			}
@@ -209,9 +209,9 @@ func (t *candidate) checkSorting(s *Sorting) error {
 		}
 	}
 	for _, source := range s.Sources {
-		remove := t.read.removes[dataFileOf(source.Path)]
+		remove := t.read.removes.get(dataFileOf(source.Path))
 		if remove == nil || remove.DataChange || remove.Key().DV != source.DeletionVector.UniqueID() ||
-			t.read.adds[dataFileOf(source.Path)] != nil {
+			t.read.adds.get(dataFileOf(source.Path)) != nil {
 			return &TransactionError{
 				Path: source.Path,
 				Reason: "a sorting names it, with its deletion vector, as a removed file without data change, " +

@@ -25,7 +25,7 @@ type progress struct {
 
 	// Memory for the lists of txn in the most common case.
 	onlyRead   [1]Read
-	onlyAction [1]action.Action
+	fewActions [2]action.Action // an add, and the remove of the file that it replaces
 }
 
 // Resume continues a [Clear] check of an [Engine], after the write of r.Version has failed. The winners are the commits
@@ -144,7 +144,7 @@ func (p *progress) copyTransaction(t *Transaction) {
 	p.txn.ReadFiles = slices.Clone(t.ReadFiles)
 	p.txn.ReadAppIDs = slices.Clone(t.ReadAppIDs)
 	p.txn.ReadDomains = slices.Clone(t.ReadDomains)
-	p.txn.Actions = append(p.onlyAction[:0], t.Actions...)
+	p.txn.Actions = append(p.fewActions[:0], t.Actions...)
 }
 
 // fingerprint returns a hash of what a shallow copy shares with the original, as far as checks of winners depend on it.

@@ -130,7 +130,7 @@ func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) 
 		if t.txn.ReadWholeTable || t.read.files[path] != nil {
 			r.RemovedRead++
 		}
-		if t.read.removes[path] != nil {
+		if t.read.removes.get(path) != nil {
 			r.RemovedTwice++
 		}
 	}
@@ -236,5 +236,5 @@ func (w *winner) rearranged() bool {
 
 // rearranges reports the same about the loser.
 func (t *candidate) rearranges() bool {
-	return len(t.read.adds) > 0 && len(t.read.removes) > 0 && !changesData(t.actions)
+	return t.read.adds.len() > 0 && t.read.removes.len() > 0 && !changesData(t.actions)
 }

@@ -250,7 +250,7 @@ func (c *Checker) tookEffect(ctx context.Context, t *candidate, w *winner) (bool
 	doubtful := w.removedFiles().respellable
 	for _, r := range doubtful {
 		file := dataFileOf(r.Path)
-		known := t.spells(file, r.Path) && (t.read.files[file] != nil || t.read.removes[file] != nil)
+		known := t.spells(file, r.Path) && (t.read.files[file] != nil || t.read.removes.get(file) != nil)
 		if !known {
 			wanted[file] = true
 		}

@@ -103,7 +103,7 @@ func TestAnotherSpellingLiftsNothing(t *testing.T) {
 func TestRowIDsGoByTheLogsSpelling(t *testing.T) {
 	theirs := &action.Add{Path: escaped, BaseRowID: ptr(int64(7))}
 	c := &candidate{actions: []action.Action{&action.Add{Path: plain}, &action.Add{Path: escaped}}, read: readState{
-		adds:  map[dataFile]*action.Add{dataFileOf(plain): {Path: plain}},
+		adds:  fileMap[action.Add]{onlyFile: dataFileOf(plain), only: &action.Add{Path: plain}},
 		files: map[dataFile]*ReadFile{dataFileOf(plain): {Path: plain}},
 	}}
 	for _, a := range c.actions {
@@ -114,11 +114,11 @@ func TestRowIDsGoByTheLogsSpelling(t *testing.T) {
 	}
 	c.actions = c.actions[:1]
 	c.leaveToWinner(&winner{Commit: &deltalog.Commit{Removes: []*action.Remove{{Path: escaped}}}}, nil)
-	if len(c.actions) != 1 || len(c.read.adds) != 1 || len(c.read.files) != 1 {
+	if len(c.actions) != 1 || c.read.adds.len() != 1 || len(c.read.files) != 1 {
 		t.Errorf("the file that another spelling left in the table is left out: %v", c.read)
 	}
 	c.leaveToWinner(&winner{Commit: &deltalog.Commit{Removes: []*action.Remove{{Path: "./" + plain}}}}, nil)
-	if len(c.actions) != 0 || len(c.read.adds) != 0 || len(c.read.files) != 0 {
+	if len(c.actions) != 0 || c.read.adds.len() != 0 || len(c.read.files) != 0 {
 		t.Errorf("the file that the winner removed is still there: %v", c.read)
 	}
 }

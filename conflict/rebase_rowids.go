@@ -50,7 +50,7 @@ func (t *candidate) number() error {
 
 // removesWithIDs reports whether the transaction's remove of a file shows that the file has the ids of its add already.
 func (t *candidate) removesWithIDs(add *action.Add) bool {
-	r := t.read.removes[dataFileOf(add.Path)]
+	r := t.read.removes.get(dataFileOf(add.Path))
 	return r != nil && r.BaseRowID != nil && *r.BaseRowID == *add.BaseRowID
 }
 
@@ -270,7 +270,7 @@ func rebaseBackfill(t *candidate, w *winner) error {
 		t.actions = append(t.actions, cleared...)
 		for _, a := range cleared {
 			a := a.(*action.Add)
-			put(&t.read.adds, dataFileOf(a.Path), a)
+			t.read.adds.set(dataFileOf(a.Path), a)
 		}
 	}
 	if filled {
@@ -292,7 +292,7 @@ func (t *candidate) leaveToWinner(w *winner, added map[logFile]*action.Add) {
 	}
 	t.rewrite(func(a action.Action) action.Action {
 		if a, ok := a.(*action.Add); ok && changed[logFileOf(a.Path)] {
-			delete(t.read.adds, dataFileOf(a.Path)) // the map is the candidate's own
+			t.read.adds.delete(dataFileOf(a.Path)) // the map is the candidate's own
 			return nil
 		}
 		return a

@@ -157,7 +157,7 @@ func (t *candidate) spells(file dataFile, path string) bool {
 	if t.read.split[file] {
 		return false
 	}
-	if r := t.read.removes[file]; r != nil && !sameLogFile(r.Path, path) {
+	if r := t.read.removes.get(file); r != nil && !sameLogFile(r.Path, path) {
 		return false
 	}
 	f := t.read.files[file]
@@ -242,7 +242,7 @@ func (r *rowCheck) ownVector(ctx context.Context, path dataFile) (*deletionvecto
 	if _, ok := r.t.vectors[path]; ok {
 		return r.t.deleted(path), nil
 	}
-	return r.vector(ctx, r.t.read.adds[path].DeletionVector)
+	return r.vector(ctx, r.t.read.adds.get(path).DeletionVector)
 }
 
 // rebase changes the loser's actions as settled.

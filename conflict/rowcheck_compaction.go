@@ -33,12 +33,12 @@ func (r *rowCheck) unaffected(removed []*changedFile) bool {
 	t := r.t
 	touched := t.txn.ReadWholeTable
 	for _, f := range removed {
-		if t.read.adds[f.path] != nil { // the loser adds the file again: its rows would be in the table twice
+		if t.read.adds.get(f.path) != nil { // the loser adds the file again: its rows would be in the table twice
 			return false
 		}
-		touched = touched || t.read.files[f.path] != nil || t.read.removes[f.path] != nil
+		touched = touched || t.read.files[f.path] != nil || t.read.removes.get(f.path) != nil
 	}
-	return !touched || len(t.read.removes) == 0
+	return !touched || t.read.removes.len() == 0
 }
 
 // A compactionGroup is a file that a compaction adds, with its sources if they have been read.
@@ -128,7 +128,7 @@ func (r *rowCheck) marksOf(
 	ctx context.Context, f *changedFile, source CompactionSource,
 ) (before, after *deletionvector.Vector, err error) {
 	t := r.t
-	own := t.read.removes[f.path]
+	own := t.read.removes.get(f.path)
 	switch {
 	case own.Key().DV != f.remove.Key().DV:
 		return nil, nil, errOtherVector
@@ -141,7 +141,7 @@ func (r *rowCheck) marksOf(
 	// All rows, unless that side added the file again.
 	after = deletionvector.Range(0, source.NumRecords)
 	switch {
-	case t.read.adds[f.path] != nil:
+	case t.read.adds.get(f.path) != nil:
 		after, err = r.ownVector(ctx, f.path)
 	case f.add != nil:
 		after, err = r.vector(ctx, f.add.DeletionVector)
@@ -211,9 +211,9 @@ func (r *rowCheck) followCompaction(ctx context.Context, removed []*changedFile)
 	for _, f := range removed {
 		p := places[f.path]
 		switch {
-		case r.t.read.removes[f.path] != nil:
+		case r.t.read.removes.get(f.path) != nil:
 			err = r.moveMarks(ctx, f, p.g, p.source, edits)
-		case r.t.read.adds[f.path] != nil:
+		case r.t.read.adds.get(f.path) != nil:
 			err = errBringsBack
 		}
 		if err != nil {
@@ -297,7 +297,7 @@ func (r *rowCheck) keepCompaction(ctx context.Context, removed []*changedFile) e
 	for g := range lost { // the sources stay as the winners left them
 		for _, name := range g.paths() {
 			path := dataFileOf(name)
-			if f := r.file(path); f != nil && f.remove != nil && r.t.read.removes[path] != nil {
+			if f := r.file(path); f != nil && f.remove != nil && r.t.read.removes.get(path) != nil {
 				r.settleFile(f)
 			}
 			r.edits[path] = edit{}
@@ -316,7 +316,7 @@ func (r *rowCheck) changedSources(
 	}
 	for _, f := range removed {
 		g := t.sources[f.path].g
-		if g == nil || f.remove == nil || t.read.removes[f.path] == nil {
+		if g == nil || f.remove == nil || t.read.removes.get(f.path) == nil {
 			continue
 		}
 		if changed[g] == nil {
@@ -349,7 +349,7 @@ func (r *rowCheck) takeMarks(ctx context.Context, g *compactionGroup, changed []
 		var moved *deletionvector.Vector
 		err := cmp.Or(unreadable, r.cannotTake(f))
 		if err == nil {
-			moved, err = r.taken(ctx, f, g, r.t.sources[f.path].source, r.t.read.adds[target], e)
+			moved, err = r.taken(ctx, f, g, r.t.sources[f.path].source, r.t.read.adds.get(target), e)
 		}
 		if err == nil {
 			e = e.deleting(moved)
@@ -466,7 +466,7 @@ func (r *rowCheck) takeSortedMarks(ctx context.Context, g *compactionGroup, chan
 	}
 	var left int64
 	for i, path := range g.sorting.Files {
-		rows, _ := colstats.Statistics(r.t.read.adds[dataFileOf(path)].Stats).NumRecords()
+		rows, _ := colstats.Statistics(r.t.read.adds.get(dataFileOf(path)).Stats).NumRecords()
 		left += rows - marked[i].deletedRows()
 	}
 	if left == 0 {

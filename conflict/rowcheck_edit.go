@@ -54,20 +54,20 @@ func (r *rowCheck) edit() {
 			e := r.edits[path]
 			if e.theirs == nil {
 				dataChange, stamp = dataChange || a.DataChange, a.DeletionTimestamp
-				delete(t.read.removes, path)
+				t.read.removes.delete(path)
 				delete(t.read.files, path)
 				return nil
 			}
 			b := *a
 			b.DeletionVector = e.theirs.DeletionVector
 			b.BaseRowID, b.DefaultRowCommitVersion = e.theirs.BaseRowID, e.theirs.DefaultRowCommitVersion
-			put(&t.read.removes, path, &b)
+			t.read.removes.set(path, &b)
 			return &b
 		case *action.Add:
 			path := dataFileOf(a.Path)
 			e := r.edits[path]
 			if e.deleted == nil {
-				delete(t.read.adds, path)
+				t.read.adds.delete(path)
 				return nil
 			}
 			b := *a
@@ -77,7 +77,7 @@ func (r *rowCheck) edit() {
 			if e.theirs != nil {
 				b.BaseRowID, b.DefaultRowCommitVersion = e.theirs.BaseRowID, e.theirs.DefaultRowCommitVersion
 			}
-			put(&t.read.adds, path, &b)
+			t.read.adds.set(path, &b)
 			return &b
 		}
 		return a
@@ -91,7 +91,7 @@ func (r *rowCheck) edit() {
 			continue
 		}
 		put(&t.vectors, path, e.deleted)
-		if t.read.adds[path] != nil {
+		if t.read.adds.get(path) != nil {
 			continue
 		}
 		removed := e.theirs.Removal(stamp, dataChange)
@@ -99,8 +99,8 @@ func (r *rowCheck) edit() {
 		again.DataChange, again.Stats = dataChange, colstats.Widen(e.theirs.Stats)
 		own.add(removed)
 		own.add(&again)
-		put(&t.read.removes, path, removed)
-		put(&t.read.adds, path, &again)
+		t.read.removes.set(path, removed)
+		t.read.adds.set(path, &again)
 	}
 	t.actions = own.actions
 	t.packed, t.stale = nil, true // the vector files must be created again

@@ -35,7 +35,7 @@ var (
 // the file is a conflict.
 func (r *rowCheck) mergeMarks(ctx context.Context, removed []*changedFile) error {
 	for _, f := range removed {
-		mine := r.t.read.removes[f.path]
+		mine := r.t.read.removes.get(f.path)
 		if f.settled || mine == nil {
 			continue
 		}
@@ -79,9 +79,9 @@ func (r *rowCheck) unmergeable(f *changedFile) error {
 		return f.unclear
 	case f.add == nil:
 		return errWinnerRemoved
-	case t.read.adds[f.path] == nil && !t.metadata.Enabled(propDeletionVectors):
+	case t.read.adds.get(f.path) == nil && !t.metadata.Enabled(propDeletionVectors):
 		return errLoserRewrites
-	case t.read.adds[f.path] == nil:
+	case t.read.adds.get(f.path) == nil:
 		return errLoserRemoves
 	}
 	return nil
@@ -187,15 +187,15 @@ type SharedFile struct {
 // sharedFiles describes the first ten files that both sides changed, whatever the options are. An error is about the
 // context.
 func (r *rowCheck) sharedFiles(ctx context.Context) (list []SharedFile, err error) {
-	if len(r.t.read.removes) == 0 || len(r.w.Removes) == 0 {
+	if r.t.read.removes.len() == 0 || len(r.w.Removes) == 0 {
 		return nil, nil
 	}
 	for _, f := range r.knownRemoved() {
-		if r.t.read.removes[f.path] == nil || len(list) == maxReached {
+		if r.t.read.removes.get(f.path) == nil || len(list) == maxReached {
 			continue
 		}
 		s := SharedFile{Path: r.w.removeOf(f.path).Path, Obstacle: r.unmergeable(f)}
-		if f.add != nil && r.t.read.adds[f.path] != nil {
+		if f.add != nil && r.t.read.adds.get(f.path) != nil {
 			err := r.countMarks(ctx, &s, f)
 			if s.Obstacle == nil {
 				s.Obstacle = err
@@ -224,7 +224,7 @@ func (r *rowCheck) countMarks(ctx context.Context, s *SharedFile, f *changedFile
 	if err != nil {
 		return err
 	}
-	mine, err := marked(r.t.read.removes[f.path], r.t.read.adds[f.path])
+	mine, err := marked(r.t.read.removes.get(f.path), r.t.read.adds.get(f.path))
 	if err != nil {
 		return err
 	}

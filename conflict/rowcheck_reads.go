@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -68,7 +69,8 @@ func (r *rowCheck) addedRows(ctx context.Context, p *probe, kept []survivor) err
 	shared := *r // with other goroutines; r itself can then stay on the stack of checks that read no rows
 	read := func(ctx context.Context, s survivor) (reading, error) { return shared.addedRow(ctx, p, s), ctx.Err() }
 	i := 0
-	for x, err := range ordered.Map(ctx, r.c.o.Workers, ordered.Items(kept), read, nil) {
+	workers := cmp.Or(r.c.o.Workers, runtime.GOMAXPROCS(0))
+	for x, err := range ordered.Map(ctx, workers, ordered.Items(kept), read, nil) {
 		if err != nil {
 			return err
 		}

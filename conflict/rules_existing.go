@@ -26,7 +26,7 @@ func (t *candidate) checkMarkedFiles(ctx context.Context, w writer) error {
 			continue
 		}
 		file := dataFileOf(add.Path)
-		removed, read := t.read.removes[file], t.read.files[file]
+		removed, read := t.read.removes.get(file), t.read.files[file]
 		switch {
 		case add.DeletionVector == nil:
 			if removed == nil && read != nil && read.DeletionVector != "" {
@@ -51,7 +51,7 @@ func (t *candidate) checkMarkedFiles(ctx context.Context, w writer) error {
 	}
 	live, err := w.addsAt(ctx, t.txn, unknown, rejection)
 	for file, old := range live {
-		if add := t.read.adds[file]; add.Key().DV != old.Key().DV {
+		if add := t.read.adds.get(file); add.Key().DV != old.Key().DV {
 			return missingRemove(add)
 		}
 	}
@@ -123,7 +123,7 @@ func (t *candidate) checkGivenRowIDs() error {
 		}
 		put(&removedAt, *r.BaseRowID, r)
 		lowest := *r.BaseRowID - 1 // the file may have no rows
-		if t.read.adds[dataFileOf(r.Path)] != nil {
+		if t.read.adds.get(dataFileOf(r.Path)) != nil {
 			lowest = *r.BaseRowID
 		}
 		if t.mark < lowest && t.txn.RowIDHighWaterMark != nil && !t.txn.hasFilledMark() {
@@ -137,7 +137,7 @@ func (t *candidate) checkGivenRowIDs() error {
 		if !ok || add.BaseRowID == nil {
 			continue
 		}
-		own, other := t.read.removes[dataFileOf(add.Path)], removedAt[*add.BaseRowID]
+		own, other := t.read.removes.get(dataFileOf(add.Path)), removedAt[*add.BaseRowID]
 		switch {
 		case own != nil && own.BaseRowID != nil && *own.BaseRowID != *add.BaseRowID:
 			return &TransactionError{Path: add.Path, Action: add.Name(), Feature: "rowTracking", Reason: fmt.Sprintf(
@@ -157,8 +157,8 @@ func (t *candidate) keepRowIDs(ctx context.Context, w writer) error {
 	var unknown map[dataFile]bool
 	var rejection error
 	allHaveIDs := t.txn.Metadata.Enabled(propRowTracking)
-	for file, add := range t.read.adds {
-		r := t.read.removes[file]
+	for file, add := range t.read.adds.all {
+		r := t.read.removes.get(file)
 		switch {
 		case add.BaseRowID != nil && add.DefaultRowCommitVersion != nil:
 		case r != nil && r.BaseRowID != nil && r.DefaultRowCommitVersion != nil:
@@ -191,5 +191,5 @@ func (t *candidate) keepRowIDs(ctx context.Context, w writer) error {
 
 // updatesOnly reports whether an add only changes what the log says about an existing file, such as its statistics.
 func (t *candidate) updatesOnly(add *action.Add) bool {
-	return !add.DataChange && len(t.read.removes) == 0 && !t.backfill
+	return !add.DataChange && t.read.removes.len() == 0 && !t.backfill
 }

@@ -63,7 +63,7 @@ var leftovers = map[string]bool{"rowTracking": true, "clustering": true}
 // RESTORE.
 func (t *candidate) addsExisting(a action.Action) bool {
 	add, ok := a.(*action.Add)
-	return ok && (takesOverFiles(t.operation) || t.read.removes[dataFileOf(add.Path)] != nil)
+	return ok && (takesOverFiles(t.operation) || t.read.removes.get(dataFileOf(add.Path)) != nil)
 }
 
 func lacking(a action.Action, n need) error {

@@ -31,7 +31,7 @@ func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, rea
 	}
 	alone := *t
 	alone.Reads = []Read{read}
-	p := Engine{}.checker().newProbe(&alone, s.Metadata)
+	p := defaultChecker.newProbe(&alone, s.Metadata)
 	if err := p.mistake(); err != nil {
 		return nil, err
 	}

@@ -350,14 +350,14 @@ func (l *lazy[T]) must(compute func() T) T {
 
 // knows reports whether the transaction read a file, or has an action on it.
 func (t *candidate) knows(file dataFile) bool {
-	return t.read.files[file] != nil || t.read.removes[file] != nil || t.read.adds[file] != nil
+	return t.read.files[file] != nil || t.read.removes.get(file) != nil || t.read.adds.get(file) != nil
 }
 
 // knownAmong returns the files in a winner's index that the transaction knows, in the order of the commit.
 func (t *candidate) knownAmong(index map[dataFile]int) (known []dataFile) {
 	known = slices.AppendSeq(known, inBoth(index, t.read.files))
-	known = slices.AppendSeq(known, inBoth(index, t.read.removes))
-	known = slices.AppendSeq(known, inBoth(index, t.read.adds))
+	known = t.read.removes.appendCommon(known, index)
+	known = t.read.adds.appendCommon(known, index)
 	known = slices.AppendSeq(known, inBoth(index, t.read.split))
 	slices.SortFunc(known, func(a, b dataFile) int { return cmp.Compare(index[a], index[b]) })
 	return slices.Compact(known)

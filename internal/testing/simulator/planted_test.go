@@ -80,12 +80,12 @@ var bugs = []bug{
 	{
 		name: "rows clear a file that both sides write again (check 9 under RemovedRows)", mode: "removed rows",
 		file: "conflict/check_files.go",
-		old:  "RemovedRows && t.read.adds[path] == nil && t.read.removes[path] == nil {", new: "RemovedRows {",
+		old:  "RemovedRows && t.read.adds.get(path) == nil && t.read.removes.get(path) == nil {", new: "RemovedRows {",
 	},
 	{
 		name: "a compacted file may be added again (the known-path rule under Rearranged)", mode: "rearranged",
 		file: "conflict/rowcheck_compaction.go",
-		old:  "		if t.read.adds[f.path] != nil { //", new: "		if false { //",
+		old:  "		if t.read.adds.get(f.path) != nil { //", new: "		if false { //",
 	},
 	{
 		name: "a commit that only adds files can rearrange rows", mode: "rearranged", file: "conflict/rowcheck.go",
