@@ -17,7 +17,7 @@ func Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, e
 	return defaultChecker.checkWinners(ctx, txn, winners)
 }
 
-// defaultChecker is that of the zero Engine.
+// defaultChecker is the zero Engine's Checker. It is shared, so copy it before changing an option.
 var defaultChecker = Engine{}.checker()
 
 // An Engine checks transactions for a committer that reads and writes the log itself. It has no state, and is safe for

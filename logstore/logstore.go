@@ -102,10 +102,10 @@ type File interface {
 }
 
 // NewReader returns a reader of f that starts at offset 0 and can seek. If f ends before its size, the reader fails
-// with [io.ErrUnexpectedEOF], because the first lines of a commit look like a whole one.
+// with [io.ErrUnexpectedEOF], because a commit that is cut after a line looks complete.
 func NewReader(f File) *io.SectionReader { return io.NewSectionReader(withinSize{f}, 0, f.Size()) }
 
-// withinSize reads ranges that don't exceed a file's size.
+// withinSize turns an io.EOF before the file's size into an error.
 type withinSize struct{ file File }
 
 func (r withinSize) ReadAt(p []byte, offset int64) (int, error) {

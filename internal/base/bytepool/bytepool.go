@@ -25,13 +25,16 @@ func Get(n int64) *[]byte {
 // Put frees a result of Get. Nothing may use its bytes afterwards. Put does nothing for nil.
 func Put(b *[]byte) {
 	if b != nil {
+		poison(*b)
 		poolOf(b).Put(b)
 	}
 }
 
-// PutWeak is like Put, for buffers that cost little next to filling them: see [freelist.Pool.PutWeak].
+// PutWeak is like Put, but calls [freelist.Pool.PutWeak]. It suits the buffers of remote requests, which take much
+// longer to fill than to allocate.
 func PutWeak(b *[]byte) {
 	if b != nil {
+		poison(*b)
 		poolOf(b).PutWeak(b)
 	}
 }

@@ -45,7 +45,8 @@ func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) 
 }
 
 // ReadPooled is like ReadAtContext, but hands over the buffer of the copy that has won. So a request in flight needs
-// no buffer of the caller. The caller passes the result to [bytepool.Put].
+// no buffer of the caller. The caller passes the result to [bytepool.Put]. It is for readers of remote files, so it
+// guards every call.
 func (r exactReader) ReadPooled(ctx context.Context, offset int64, size int) (buffer *[]byte, n int, err error) {
 	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readExactly(ctx, offset, size) })
 	return got.buffer, got.n, err

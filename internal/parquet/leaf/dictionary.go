@@ -31,7 +31,7 @@ const (
 
 func (d *dictionary) usable() bool { return d.status >= dictionaryLoaded }
 
-// prepareDictionary loads the dictionary if a data page needs it, and drops it otherwise.
+// prepareDictionary loads the dictionary if a data page needs it. Otherwise it drops one that isn't pinned.
 func (c *Column) prepareDictionary(h *pageHeader) error {
 	if h.encoding != EncodingPlainDictionary && h.encoding != EncodingRLEDictionary {
 		if c.dict.status == dictionaryLoaded {

@@ -117,7 +117,7 @@ const readAhead = 256 << 10
 
 // A holder is a reader that has parts of the file in memory, such as [ahead.Buffer].
 type holder interface {
-	// View returns n bytes of the file without copying them, or nil if it doesn't hold them.
+	// View returns n bytes of the file without copying them, or nil if it doesn't hold them in one part.
 	View(offset int64, n int) ([]byte, error)
 }
 

@@ -1,0 +1,5 @@
+//go:build !assert
+
+package bytepool
+
+func poison([]byte) {}
