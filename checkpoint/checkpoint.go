@@ -56,10 +56,7 @@ type parquetFile struct {
 	r    logstore.File
 	far  *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
 
-	// If streams is set, column chunks are read as streams. Their leads are as large as the chunks' shares of
-	// chunkBytes.
-	streams    *ahead.Window
-	chunkBytes int64
+	streams *streams // if set, column chunks are read as streams
 }
 
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
@@ -299,7 +296,7 @@ func eachGroup(
 			return func(yield func(*actionGroup, error) bool) {
 				for g, err := range all {
 					if err == nil {
-						g.planned, err = g.file.fetch(ctx, w, g.ranges)
+						g.planned, err = g.file.fetch(ctx, w, g.ranges, 0)
 					}
 					if !yield(g, err) || err != nil {
 						return

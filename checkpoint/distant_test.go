@@ -191,6 +191,36 @@ func TestRoundTrips(t *testing.T) {
 	}
 }
 
+// A piece of one large page must not be read as a stream, which would run on into the next pieces.
+func TestLargePagesAreRequestedOnce(t *testing.T) {
+	defer checkpoint.ReadInSmallPieces(1 << 10)()
+	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 60_000)
+	_, table, near := written(t, memory.DefaultAllocator, adds,
+		checkpoint.WriteOptions{Stats: checkpoint.StatsAsJSON, RowGroupRows: len(adds)})
+	p := compile(t, table, "id > 0")
+	name := topLevel(t, near)
+	_, file, err := near.Get(t.Context(), name, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(near)
+		c, err := checkpoint.Open(t.Context(), store, []string{name}, checkpoint.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		_, sent := store.Trips(func() { counts(t, c, p, checkpoint.Scan{}) })
+		var requested int64
+		for _, r := range sent {
+			requested += r.Bytes
+		}
+		if requested > file.Size {
+			t.Errorf("%d bytes were requested of a file of %d", requested, file.Size)
+		}
+	})
+}
+
 // While one goroutine reads paths, the other waits for it. If it waited for a mutex, time would stand still here.
 func TestPathsOfADistantFileFromTwoGoroutines(t *testing.T) {
 	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 20_000) // more than is read with the footer

@@ -1,7 +1,9 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
+	"io"
 	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -13,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// streamBytes is the total lead of all streams over one row group.
+// streamBytes is the total lead of all streams of one task.
 const streamBytes = 8 << 20
 
 // These are variables only for tests of small files.
@@ -41,19 +43,40 @@ func (c *Checkpoint) scanBytes() int64 {
 // planned is what was read ahead of a distant file for one task. The zero planned is for near files.
 type planned struct {
 	held    *ahead.Buffer
-	streams *ahead.Window // set instead of held if the ranges are too large to be held
-	bytes   int64         // total size of the ranges
+	streams *streams // set instead of held if the ranges are too large to be held
+}
+
+// streams read the ranges of one task, with a stream for each column chunk.
+type streams struct {
+	window *ahead.Window
+	ranges []ahead.Range // each lies within one chunk
+}
+
+// open returns the stream of a chunk. Its share of the total lead is its share of the ranges. A chunk that wasn't
+// planned counts as a whole.
+func (s *streams) open(file io.ReaderAt, c leaf.Chunk) *ahead.Stream {
+	var bytes int64
+	for _, r := range s.ranges {
+		if r.Offset >= c.Offset && r.Offset < c.Offset+c.Bytes {
+			bytes += r.Bytes
+		}
+	}
+	share := min(float64(cmp.Or(bytes, c.Bytes))/float64(ahead.Total(s.ranges)), 1)
+	return s.window.Stream(file, ahead.Range{Offset: c.Offset, Bytes: c.Bytes}, int64(share*streamBytes))
 }
 
 // fetch starts reading ranges of a distant file. It does nothing for near files. Unlike [ahead.Window.Columns],
 // it shares the window with other tasks: the task releases what is held, and streams begin only when it reads them.
-func (p *parquetFile) fetch(ctx context.Context, w *ahead.Window, ranges []ahead.Range) (got planned, err error) {
+//
+// pageBytes is the memory of one page of each leaf, or 0 if unknown. Streams can't save that part.
+func (p *parquetFile) fetch(
+	ctx context.Context, w *ahead.Window, ranges []ahead.Range, pageBytes int64,
+) (got planned, err error) {
 	if p.far == nil {
 		return got, nil
 	}
-	got.bytes = ahead.Total(ranges)
-	if got.bytes > heldBytes {
-		got.streams = w
+	if ahead.Total(ranges)-pageBytes > heldBytes {
+		got.streams = &streams{window: w, ranges: ranges}
 		return got, nil
 	}
 	got.held, err = w.Fetch(ctx, p.far, ranges)
@@ -66,7 +89,7 @@ func (p *parquetFile) with(got planned) *parquetFile {
 		return p
 	}
 	with := *p
-	with.streams, with.chunkBytes = got.streams, got.bytes
+	with.streams = got.streams
 	if got.held != nil {
 		with.File = p.File.Through(got.held)
 	}
@@ -78,9 +101,7 @@ func (p *parquetFile) Column(c leaf.Chunk, mem memory.Allocator) *leaf.Column {
 	if p.streams == nil {
 		return p.File.Column(c, mem)
 	}
-	r := ahead.Range{Offset: c.Offset, Bytes: c.Bytes}
-	lead := int64(float64(streamBytes) * float64(c.Bytes) / float64(p.chunkBytes))
-	return p.File.Through(p.streams.Stream(p.far, r, lead)).Column(c, mem)
+	return p.File.Through(p.streams.open(p.far, c)).Column(c, mem)
 }
 
 // inAdvance runs source up to [ahead.Requests] items ahead of its consumer.

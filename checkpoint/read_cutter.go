@@ -125,13 +125,14 @@ func (k *cutter) leftScan() *Scan {
 
 // cut yields the pieces of some rows of a group.
 func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
-	whole := !g.divisible() || g.downloadsAllPaths()
+	left := s != k.s
+	whole := !g.divisible() || !left && g.downloadsAllPaths()
 	for from < to {
 		end := min(g.pieceEnd(from, k.size), to)
 		if whole {
 			end = to
 		}
-		if !k.yield(piece{scan: s, group: g, from: from, to: end, left: s != k.s}, nil) {
+		if !k.yield(piece{scan: s, group: g, from: from, to: end, left: left}, nil) {
 			return false
 		}
 		// A piece ends with a page, so it may be much longer than planned. Each piece decodes the dictionaries again.

@@ -70,7 +70,8 @@ func (l *lateLines) read(rows []int, how seek) (lines [][]byte, err error) {
 		}
 		w := ahead.NewWindow(context.Background(), aheadBytes)
 		defer w.Close()
-		got, err := p.fetch(context.Background(), w, r.rangesOf(l.at.row(rows[0]), l.at.row(rows[len(rows)-1])+1))
+		ranges := r.rangesOf(l.at.row(rows[0]), l.at.row(rows[len(rows)-1])+1)
+		got, err := p.fetch(context.Background(), w, ranges, 0)
 		if err != nil {
 			return nil, p.fail(l.g.group, nil, err)
 		}

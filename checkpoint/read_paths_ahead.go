@@ -25,7 +25,7 @@ func loadable(paths *leaf.Chunk) bool { return paths.Located() || paths.Bytes <=
 // downloadsAllPaths reports whether each piece of the row group that needs a path would download all of them.
 func (g *groupPlan) downloadsAllPaths() bool {
 	paths := g.chunk(g.path)
-	return g.file.far != nil && !paths.HasOffsetIndex()
+	return g.file.far != nil && !paths.HasOffsetIndex() && loadable(&paths)
 }
 
 // loadPages reads a range in one round trip, unless it is in memory.

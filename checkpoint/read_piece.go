@@ -43,6 +43,7 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 	if p.scan.Seen != nil {
 		most = rowsWithPaths
 	}
+	var dropped int64
 	for r.row < p.to {
 		if ctx.Err() != nil {
 			return got, ctx.Err()
@@ -51,10 +52,17 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 		if err != nil {
 			return got, err
 		}
-		if b != nil && !p.discard(b) {
+		switch {
+		case b == nil:
+		case p.untried && !p.scan.hasSurvivor(b): // such a scan has Seen, so r.paths has no entry for b
+			dropped += int64(b.Len())
+			b.Release()
+		default:
 			got.batches = append(got.batches, b)
 		}
 	}
+	p.scan.Report.RowsPruned.Add(dropped)
+	p.scan.Report.AddsLeft.Add(dropped)
 	got.paths = r.paths
 	for i, l := range got.paths {
 		switch {

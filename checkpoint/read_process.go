@@ -78,7 +78,7 @@ func fetched(w *ahead.Window, pieces supply) supply {
 		return func(yield func(piece, error) bool) {
 			for p, err := range pieces(ctx) {
 				if err == nil && p.group != nil && p.adds <= 0 {
-					p.planned, err = p.group.file.fetch(ctx, w, p.group.ranges(p.from, p.to))
+					p.planned, err = p.group.file.fetch(ctx, w, p.group.ranges(p.from, p.to), p.group.pageBytes)
 				}
 				if !yield(p, err) || err != nil {
 					return

@@ -25,8 +25,8 @@ type Scan struct {
 	// Prune receives row groups, and ranges of rows within their pages, as if each were one add (colstats.Raw.Hull). It
 	// returns a bitmap, LSB first, of those that may hold a surviving add; nil keeps all. If statistics have to be
 	// parsed from text, it also receives adds of which only the partition values are known. With Seen and without Left,
-	// it also receives the adds of a large checkpoint before their paths are read, and most adds that it excludes are
-	// left out. Calls never overlap, but come from other goroutines than the caller's.
+	// it also receives the adds of a large checkpoint, if possible before their paths are read, and most adds that it
+	// excludes are left out. Calls never overlap, but come from other goroutines than the caller's.
 	Prune func(rowGroups *colstats.Batch) []uint64
 
 	// Paths announces that the caller asks for the path of every add that Prune keeps. Prune then also receives the
@@ -89,7 +89,7 @@ type piece struct {
 	left     bool   // read for scan.Left
 	adds     int64  // if positive, the piece is this many adds without any facts, and nothing is read
 	trialOf  *piece // if set, this piece has only the cheap leaves of that one: see Checkpoint.sift
-	untried  bool   // excluded adds may be left out, but no trial has done so
+	untried  bool   // the piece had no trial, so its reader drops batches without survivors
 
 	planned
 }

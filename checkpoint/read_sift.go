@@ -11,6 +11,9 @@ import (
 // Two leaves cost much more than the others: paths, which show whether a later commit has replaced an add, and
 // statistics as text. So a scan of a large checkpoint first reads a trial of each piece without them. Then it reads
 // them only around the adds that Scan.Prune keeps.
+//
+// If only the texts can exclude adds, a trial gains nothing. Such a piece may be a whole row group, and its batches
+// hold their paths. So its reader drops each batch without a survivor at once.
 
 // These are variables only for tests of small files.
 var (
@@ -130,19 +133,12 @@ func (c *Checkpoint) sift(ctx context.Context, trial piece) (kept []piece, err e
 	return kept, nil
 }
 
-// discard releases a batch in which no add survives, if the scan may leave it out, and reports whether it did. Such
-// batches hold their paths, and a piece without a trial may be a whole row group.
-func (p *piece) discard(b *colstats.Batch) bool {
-	if !p.untried {
-		return false
+// hasSurvivor reports whether Prune keeps an add of a batch.
+func (s *Scan) hasSurvivor(b *colstats.Batch) bool {
+	for range s.survivors(b) {
+		return true
 	}
-	for range p.scan.survivors(b) {
-		return false
-	}
-	p.scan.Report.RowsPruned.Add(int64(b.Len()))
-	p.scan.Report.AddsLeft.Add(int64(b.Len()))
-	b.Release()
-	return true
+	return false
 }
 
 // survivors calls Prune, and yields the adds of a batch that it keeps.
