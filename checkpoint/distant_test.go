@@ -221,6 +221,30 @@ func TestLargePagesAreRequestedOnce(t *testing.T) {
 	})
 }
 
+func TestStreamsShareTheirFirstRoundTrip(t *testing.T) {
+	defer checkpoint.ReadAsStreams()()
+	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 40_000) // more than is read with the footer
+	local, table, near := written(t, memory.DefaultAllocator, adds,
+		checkpoint.WriteOptions{Stats: checkpoint.StatsAsStruct, RowGroupRows: 10_000})
+	p := compile(t, table, "id > 500 AND s >= '02500' AND d > 200")
+	want := survivors(t, local, p, checkpoint.Scan{})
+	names := topLevels(t, near)
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(near)
+		c, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{Workers: 16}) // one for each piece
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if trips, _ := store.Trips(func() { counts(t, c, p, checkpoint.Scan{}) }); trips != 1 {
+			t.Errorf("%d round trips", trips)
+		}
+		if got := survivors(t, c, p, checkpoint.Scan{}); len(want) == 0 || !slices.Equal(got, want) {
+			t.Errorf("got %d files, want %d", len(got), len(want))
+		}
+	})
+}
+
 // While one goroutine reads paths, the other waits for it. If it waited for a mutex, time would stand still here.
 func TestPathsOfADistantFileFromTwoGoroutines(t *testing.T) {
 	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 20_000) // more than is read with the footer

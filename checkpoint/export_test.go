@@ -1,6 +1,10 @@
 package checkpoint
 
-import "github.com/deltaskip/deltaskip/internal/parquet/encoder"
+import (
+	"math"
+
+	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
+)
 
 // SmallPages makes Write begin a new page every few rows, or restores the default.
 func SmallPages(small bool) {
@@ -23,4 +27,11 @@ func ReadInSmallPieces(held int64) (restore func()) {
 		wholeChunk, pieceBytes, heldBytes, aheadBytes = whole, piece, most, window
 		siftRows, siftGap = rows, gap
 	}
+}
+
+// ReadAsStreams makes readers stream all ranges of remote files, however small, until restore is called.
+func ReadAsStreams() (restore func()) {
+	most := heldBytes
+	heldBytes = math.MinInt64
+	return func() { heldBytes = most }
 }

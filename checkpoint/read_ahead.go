@@ -62,11 +62,15 @@ func (s *streams) open(file io.ReaderAt, c leaf.Chunk) *ahead.Stream {
 		}
 	}
 	share := min(float64(cmp.Or(bytes, c.Bytes))/float64(ahead.Total(s.ranges)), 1)
-	return s.window.Stream(file, ahead.Range{Offset: c.Offset, Bytes: c.Bytes}, int64(share*streamBytes))
+	stream := s.window.Stream(file, ahead.Range{Offset: c.Offset, Bytes: c.Bytes}, int64(share*streamBytes))
+	if bytes >= c.Bytes { // its reader begins at the front, so all such columns can share their first round trip
+		stream.Start(c.Offset)
+	}
+	return stream
 }
 
 // fetch starts reading ranges of a distant file. It does nothing for near files. Unlike [ahead.Window.Columns],
-// it shares the window with other tasks: the task releases what is held, and streams begin only when it reads them.
+// it shares the window with other tasks: the task releases what is held, and streams begin only when it opens them.
 //
 // pageBytes is the memory of one page of each leaf, or 0 if unknown. Streams can't save that part.
 func (p *parquetFile) fetch(

@@ -43,6 +43,9 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 	if p.scan.Seen != nil {
 		most = rowsWithPaths
 	}
+	if p.streams != nil { // columns are read in turn, and none should use up its lead in one turn
+		most = min(most, max(firstPiece, streamBytes/2/p.group.rowBytes))
+	}
 	var dropped int64
 	for r.row < p.to {
 		if ctx.Err() != nil {
@@ -117,14 +120,12 @@ func (r *pieceReader) allocator(n *leaf.Node) memory.Allocator {
 	return r.scan.memory
 }
 
-// fill makes up to the given number of rows of a leaf available, and returns how many.
-func (r *pieceReader) fill(n *leaf.Node, rows int) (int, error) {
-	s := r.strips[n]
-	if s == nil {
-		s = &strip{g: r.g, file: r.file, node: n, mem: r.allocator(n)}
-		r.strips[n] = s
+// strip returns the reader of a leaf, and opens it if necessary.
+func (r *pieceReader) strip(n *leaf.Node) *strip {
+	if r.strips[n] == nil {
+		r.strips[n] = &strip{g: r.g, node: n, col: r.file.Column(r.g.chunk(n), r.allocator(n))}
 	}
-	return s.fill(r.row, rows)
+	return r.strips[n]
 }
 
 // A batchReader holds the arrays of the batch being built. At first they have all rows of the range, later only the
@@ -163,7 +164,10 @@ func (b *batchReader) release() {
 func (b *batchReader) read() (err error) {
 	nodes := b.g.flatReads()
 	for _, n := range nodes {
-		if b.rows, err = b.fill(n, b.rows); err != nil {
+		b.strip(n) // all streams start before the first read waits
+	}
+	for _, n := range nodes {
+		if b.rows, err = b.strip(n).fill(b.row, b.rows); err != nil {
 			return err
 		}
 	}

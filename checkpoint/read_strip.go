@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -11,18 +10,14 @@ import (
 // A strip reads a flat leaf of a row group as arrays, starting at the first requested row.
 type strip struct {
 	g    *groupPlan
-	file *parquetFile // of g
 	node *leaf.Node
-	mem  memory.Allocator
 	col  *leaf.Column
 	arr  arrow.Array // the array that was read last, or nil
 	row  int64       // row of arr's first element
 }
 
 func (s *strip) close() {
-	if s.col != nil {
-		s.col.Close()
-	}
+	s.col.Close()
 	s.drop()
 }
 
@@ -36,9 +31,6 @@ func (s *strip) drop() {
 // fill makes rows available, starting at row. It returns how many: at least one and at most n. Earlier rows are
 // dropped.
 func (s *strip) fill(row int64, n int) (int, error) {
-	if s.col == nil {
-		s.col = s.file.Column(s.g.chunk(s.node), s.mem)
-	}
 	if s.arr != nil && row >= s.row+int64(s.arr.Len()) {
 		s.drop()
 	}
