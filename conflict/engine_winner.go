@@ -27,7 +27,7 @@ func ParseWinner(version int64, commit []byte) (*Winner, error) {
 }
 
 // readAheadBytes is spare capacity, with which the statistics of the last line are decoded as fast as the others.
-const readAheadBytes = 64
+const readAheadBytes = 128
 
 // NewWinner returns the commit of a version that consists of the given actions, such as the Result.Actions that this
 // process has just committed. They must be all of the commit's actions, including its commitInfo if it has one.
