@@ -49,8 +49,12 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 				want[sql] = survivors(t, c, compile(t, table, sql), checkpoint.Scan{})
 			}
 			lines := actionLines(t, c)
-			for _, held := range []int64{1 << 30, 10 << 10} {
+			const little, streamed = 10 << 10, 1 << 10
+			for _, held := range []int64{1 << 30, little, streamed} {
 				defer checkpoint.ReadInSmallPieces(held)()
+				if held == streamed {
+					defer checkpoint.ReadAsStreams()()
+				}
 				distant := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
 				for _, store := range []logstore.Store{store, distant} {
 					c, err := checkpoint.Open(t.Context(), store, topLevels(t, store),
@@ -215,7 +219,7 @@ func TestLargePagesAreRequestedOnce(t *testing.T) {
 		for _, r := range sent {
 			requested += r.Bytes
 		}
-		if requested > file.Size {
+		if requested == 0 || requested > file.Size {
 			t.Errorf("%d bytes were requested of a file of %d", requested, file.Size)
 		}
 	})

@@ -24,7 +24,7 @@
 //	colstats.Batch                                 {"add":{"path":…}}
 //
 // Files that are a network away are read ahead (read_ahead.go). The footers and page indexes tell which pages a scan
-// needs, so these are requested before a worker asks for them, many at once and within a fixed amount of memory. Paths
+// needs, so these are requested before a worker asks for them, many at once and within Options.AheadBytes. Paths
 // and statistics as text cost the most, so a large scan may try the other leaves first (read_sift.go). Page indexes
 // stay in memory until Close, and so do partition values that many pieces share, up to a hundredth of what a scan
 // reads.
@@ -46,7 +46,7 @@
 //     text, partition values are read first: Spark sorts a checkpoint by path, so whole pages of text are skipped.
 //   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice. A local
 //     file without a page index gets one from its page headers. A remote one is read by one worker per row group,
-//     and the paths of a row group are requested as a whole.
+//     and the paths of a row group are requested as a whole, up to 32 MiB.
 //   - Our checkpoints store the bounds of numbers plain and uncompressed. Dictionary indexes and snappy's short copies
 //     would double the time to read them.
 //   - Row groups are planned in runs of 1, 4, 16 and so on, so that the first survivor costs little. The whole footer

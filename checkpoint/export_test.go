@@ -17,7 +17,7 @@ func SmallPages(small bool) {
 }
 
 // ReadInSmallPieces makes readers treat small files like large ones until restore is called. Ranges of more than held
-// bytes in total are read as streams.
+// bytes and a page of each leaf are read as streams.
 func ReadInSmallPieces(held int64) (restore func()) {
 	whole, piece, most, window := wholeChunk, pieceBytes, heldBytes, aheadBytes
 	wholeChunk, pieceBytes, heldBytes, aheadBytes = 0, 1<<10, held, 2*held

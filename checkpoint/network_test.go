@@ -62,6 +62,9 @@ func TestNetworkFailureIsNotCorruption(t *testing.T) {
 		check("the footer", err)
 		for how, held := range map[string]int64{"planned": 1 << 30, "streamed": 1 << 10} {
 			defer checkpoint.ReadInSmallPieces(held)()
+			if how == "streamed" {
+				defer checkpoint.ReadAsStreams()()
+			}
 			c, err := open(1 << 30)
 			if err != nil {
 				t.Fatal(err)

@@ -18,13 +18,17 @@ import (
 // streamBytes is the total lead of all streams of one task.
 const streamBytes = 8 << 20
 
+// mostPageBytes limits the pages that a task holds in addition to heldBytes. Their size comes from the footer, which
+// may be wrong. It is the default of Options.MaxPageBytes.
+const mostPageBytes = 64 << 20
+
 // These are variables only for tests of small files.
 var (
 	wholeChunk int64 = 256 << 10 // column chunks of up to this size are read whole
 	// pieceBytes counts the leaves that every batch reads, compressed. A piece is larger if its first rows are.
 	pieceBytes int64 = 7 << 19
 	aheadBytes int64 = 18 << 20 // of distant files, read ahead of a reader of whole actions
-	heldBytes  int64 = 9 << 20  // ranges of a larger total size are read as streams
+	heldBytes  int64 = 9 << 20  // ranges that exceed this and a page of each leaf are read as streams
 )
 
 // scanBytes returns Options.AheadBytes, or its default.
@@ -50,10 +54,11 @@ type planned struct {
 type streams struct {
 	window *ahead.Window
 	ranges []ahead.Range // each lies within one chunk
+	eager  bool          // the task reads every column that it opens
 }
 
-// open returns the stream of a chunk. Its share of the total lead is its share of the ranges. A chunk that wasn't
-// planned counts as a whole.
+// open returns the stream of a chunk. Its share of the total lead is its share of the ranges. An unplanned chunk
+// uses its full size.
 func (s *streams) open(file io.ReaderAt, c leaf.Chunk) *ahead.Stream {
 	var bytes int64
 	for _, r := range s.ranges {
@@ -63,14 +68,14 @@ func (s *streams) open(file io.ReaderAt, c leaf.Chunk) *ahead.Stream {
 	}
 	share := min(float64(cmp.Or(bytes, c.Bytes))/float64(ahead.Total(s.ranges)), 1)
 	stream := s.window.Stream(file, ahead.Range{Offset: c.Offset, Bytes: c.Bytes}, int64(share*streamBytes))
-	if bytes >= c.Bytes { // its reader begins at the front, so all such columns can share their first round trip
+	if s.eager && bytes >= c.Bytes { // its reader begins at the front, so such columns share their first round trip
 		stream.Start(c.Offset)
 	}
 	return stream
 }
 
 // fetch starts reading ranges of a distant file. It does nothing for near files. Unlike [ahead.Window.Columns],
-// it shares the window with other tasks: the task releases what is held, and streams begin only when it opens them.
+// it shares the window with other tasks: the task releases what is held, and streams begin only when it runs.
 //
 // pageBytes is the memory of one page of each leaf, or 0 if unknown. Streams can't save that part.
 func (p *parquetFile) fetch(
@@ -79,7 +84,7 @@ func (p *parquetFile) fetch(
 	if p.far == nil {
 		return got, nil
 	}
-	if ahead.Total(ranges)-pageBytes > heldBytes {
+	if ahead.Total(ranges)-min(pageBytes, mostPageBytes) > heldBytes {
 		got.streams = &streams{window: w, ranges: ranges}
 		return got, nil
 	}

@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -15,9 +16,26 @@ import (
 // rowsWithPaths limits a batch that holds its paths, so that they stay in the processor's cache.
 const rowsWithPaths = 4 << 10
 
+// batchRows returns the most rows of a batch of the piece.
+func (p *piece) batchRows() int64 {
+	rows := int64(colstats.MaxBatchLen)
+	if p.scan.Seen != nil {
+		rows = rowsWithPaths
+	}
+	// Columns are read in turn, and no stream should use up its lead in one turn. But more batches must not cost more
+	// requests for paths.
+	if p.streams != nil && p.group.downloadsAllPaths() {
+		rows = min(rows, max(firstPiece, streamBytes/2/p.group.rowBytes))
+	}
+	return rows
+}
+
 // readPiece reads the adds in a piece's rows into batches.
 func (c *Checkpoint) readPiece(ctx context.Context, p piece) (chunk, error) {
 	defer p.held.Release()
+	if p.streams != nil {
+		p.streams.eager = true
+	}
 	got, err := c.readRows(ctx, p)
 	if errors.Is(err, leaf.ErrIndex) { // the page index is only an optimization
 		p.group = p.group.withoutIndex()
@@ -39,13 +57,7 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 		}
 	}()
 	defer recovered(p.group.file.name, &err)
-	most := int64(colstats.MaxBatchLen)
-	if p.scan.Seen != nil {
-		most = rowsWithPaths
-	}
-	if p.streams != nil { // columns are read in turn, and none should use up its lead in one turn
-		most = min(most, max(firstPiece, streamBytes/2/p.group.rowBytes))
-	}
+	most := p.batchRows()
 	var dropped int64
 	for r.row < p.to {
 		if ctx.Err() != nil {
@@ -55,13 +67,15 @@ func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err erro
 		if err != nil {
 			return got, err
 		}
-		switch {
-		case b == nil:
-		case p.untried && !p.scan.hasSurvivor(b): // such a scan has Seen, so r.paths has no entry for b
+		if b == nil {
+			continue
+		}
+		got.batches = append(got.batches, b) // so that it is released if Prune panics
+
+		if p.untried && !p.scan.hasSurvivor(b) { // such a scan has Seen, so r.paths has no entry for b
+			got.batches = slices.Delete(got.batches, len(got.batches)-1, len(got.batches))
 			dropped += int64(b.Len())
 			b.Release()
-		default:
-			got.batches = append(got.batches, b)
 		}
 	}
 	p.scan.Report.RowsPruned.Add(dropped)
@@ -164,7 +178,7 @@ func (b *batchReader) release() {
 func (b *batchReader) read() (err error) {
 	nodes := b.g.flatReads()
 	for _, n := range nodes {
-		b.strip(n) // all streams start before the first read waits
+		b.strip(n) // starts its stream, if any, before the first read waits
 	}
 	for _, n := range nodes {
 		if b.rows, err = b.strip(n).fill(b.row, b.rows); err != nil {
