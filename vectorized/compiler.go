@@ -21,30 +21,24 @@ type compiler struct {
 	envs    []*predicate.Env
 	exprs   map[string]*node
 	steps   map[string]*step
-	stepsOf map[*node]*step // nil if computing the step is too expensive
 	plans   map[planKey]int32
 	nodes   []planNode
 	byKey   map[string]int32
 	memos   int
 	key     []byte    // scratch for the keys of the maps
 	ev      evaluator // columns are set when needed
-
-	comparisons map[*node]int // how many scalar nodes compare an expression with constants
 }
 
 func newCompiler() *compiler {
 	effort.Compilations.Add(1)
 	return &compiler{
-		index:   map[*schema.Column]int{},
-		exprs:   map[string]*node{},
-		steps:   map[string]*step{},
-		stepsOf: map[*node]*step{},
-		plans:   map[planKey]int32{},
-		nodes:   append(make([]planNode, 0, 6), *constants[never], *constants[always]),
-		byKey:   map[string]int32{},
-		key:     make([]byte, 0, 128),
-
-		comparisons: map[*node]int{},
+		index: map[*schema.Column]int{},
+		exprs: map[string]*node{},
+		steps: map[string]*step{},
+		plans: map[planKey]int32{},
+		nodes: append(make([]planNode, 0, 6), *constants[never], *constants[always]),
+		byKey: map[string]int32{},
+		key:   make([]byte, 0, 128),
 	}
 }
 

@@ -24,7 +24,7 @@ type node struct {
 	opaque  bool  // some part can't be evaluated
 
 	column int    // of a Column: index of its demand
-	point  span   // of a Literal
+	point  *span  // of a Literal, or of an Opaque whose range is known
 	whens  []when // of a Case; args has conditions and results alternately
 
 	// formula is the expression with each argument replaced by a column of its own, except for literals. holes are
@@ -44,6 +44,11 @@ type node struct {
 	nullIn    bool                // the result is NULL if an argument is NULL
 	inexact   bool                // Spark's result may be a slightly different double
 	total     bool                // never fails, and is NULL only if an argument is NULL
+
+	// Only the compiler uses these. It may change them while a program runs.
+	triedStep   bool
+	step        *step // see stepOf
+	comparisons int   // how many scalar nodes compare the expression with constants
 }
 
 type when struct {
@@ -125,7 +130,7 @@ func (ev *evaluator) span(n *node) span {
 	case *predicate.Column:
 		return ev.columns[n.column]
 	case *predicate.Literal:
-		return n.point
+		return *n.point
 	case *predicate.And, *predicate.Or, *predicate.Not, *predicate.IsNull, *predicate.Compare, *predicate.In,
 		*predicate.Batch:
 		return ev.tri(n).span()
@@ -133,7 +138,7 @@ func (ev *evaluator) span(n *node) span {
 		return ev.choose(n)
 	case *predicate.Opaque:
 		if !n.opaque {
-			return n.point
+			return *n.point
 		}
 		for _, c := range n.columns { // if one of these columns is NULL, the expression is NULL
 			if ev.columns[c].empty {

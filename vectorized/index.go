@@ -208,7 +208,7 @@ func (c *compiler) boxesOfStep(n *planNode) (around []box) {
 // search then evaluates that expression once for all of them.
 func (c *compiler) boxesOfScalar(n *planNode) (around []box) {
 	x := n.expr.comparedOperand()
-	if x == nil || n.bit != canTrue || c.comparisons[x] < manyAlternatives || len(c.envs) > 1 {
+	if x == nil || n.bit != canTrue || x.comparisons < manyAlternatives || len(c.envs) > 1 {
 		return nil
 	}
 	if e, ok := n.expr.expr.(*predicate.Compare); ok {

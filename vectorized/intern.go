@@ -31,11 +31,11 @@ func (c *compiler) node(e predicate.Expr, env *predicate.Env) *node {
 		n.ranged = n.columns
 		detail = strconv.Itoa(n.column)
 	case *predicate.Literal:
-		n.point = pointSpan(e.Value)
+		n.point = new(pointSpan(e.Value))
 		detail = valueKey(e.Value)
 	case *predicate.Opaque: // not shared unless its range is known, because it may be rand()
 		if lo, hi, ok := e.Range(); ok {
-			n.point = rangeSpan(lo, hi)
+			n.point = new(rangeSpan(lo, hi))
 			detail = valueKey(lo) + valueKey(hi) + e.SQL
 			break
 		}

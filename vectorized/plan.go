@@ -199,7 +199,7 @@ func (c *compiler) planScalar(n *node, bit tri) int32 {
 	return c.place(fmt.Sprintf("scalar %p %d", n, bit), func() planNode {
 		p := planNode{kind: planScalar, expr: n, bit: bit, cost: 1000 * n.size}
 		if x := n.comparedOperand(); x != nil {
-			c.comparisons[x]++
+			x.comparisons++
 		}
 		data := slices.ContainsFunc(n.columns, func(i int) bool { return !c.columns[i].Partition })
 		if !data && c.memos < 255 {

@@ -201,7 +201,7 @@ func (c *compiler) terms(n *node) []term {
 		terms[i].nodes = append(terms[i].nodes, a)
 	}
 	for i, t := range terms { // in order, so that the plan doesn't depend on the order of a map
-		if s := c.stepsOf[t.nodes[0]]; s != nil && s.settled() {
+		if s := t.nodes[0].step; s != nil && s.settled() {
 			steps := make([]*step, len(t.nodes))
 			for j, a := range t.nodes {
 				steps[j] = c.stepOf(a)

@@ -11,10 +11,10 @@ import (
 
 // stepOf returns the step of an expression over one column. It returns nil if computing the step is too expensive.
 func (c *compiler) stepOf(n *node) *step {
-	s, ok := c.stepsOf[n]
-	if ok {
-		return s
+	if n.triedStep {
+		return n.step
 	}
+	var s *step
 	switch n.expr.(type) {
 	case *predicate.Not:
 		if s = c.stepOf(n.args[0]); s != nil {
@@ -34,7 +34,8 @@ func (c *compiler) stepOf(n *node) *step {
 			s = c.intern(s)
 		}
 	}
-	c.stepsOf[n] = s
+	n.step = s
+	n.triedStep = true
 	return s
 }
 

@@ -139,7 +139,7 @@ func (n *node) prepareCase(e *predicate.Case) {
 		n.whens = append(n.whens, when{then: n.args[2*len(e.Whens)]})
 	} else {
 		null := &predicate.Literal{Value: predicate.NullOf(e.Typ)}
-		n.whens = append(n.whens, when{then: &node{expr: null, point: pointSpan(null.Value), size: 1}})
+		n.whens = append(n.whens, when{then: &node{expr: null, point: new(pointSpan(null.Value)), size: 1}})
 	}
 }
 
