@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -173,3 +175,33 @@ func (c *cursor) skipRows(n int64) error {
 	}
 	return nil
 }
+
+// Bytes implements [storedadds.Source].
+func (l *lateLines) Bytes() int64 { return 4 * int64(len(l.at.rows)) }
+
+// Select implements [storedadds.Source].
+func (l *lateLines) Select(rows []int) storedadds.Selection { return selection{l, slices.Clone(rows)} }
+
+type selection struct {
+	source *lateLines
+	rows   []int
+}
+
+// ReadAll implements [storedadds.Selection].
+func (selection) ReadAll(ctx context.Context, all []storedadds.Selection) (lines [][]byte, err error) {
+	for _, one := range all {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		s := one.(selection)
+		some, err := s.source.Lines(s.rows)
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, some...)
+	}
+	return lines, nil
+}
+
+// Bytes estimates how much memory the open checkpoint keeps.
+func (c *Checkpoint) Bytes() int64 { return int64(len(c.files)) * leastTail }

@@ -1,7 +1,6 @@
 package colstats
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -52,18 +51,6 @@ func (b *Batch) Path(row int) (string, error) {
 		return strings.Clone(textAt(b.paths, row)), nil // readers reuse the memory of paths
 	}
 	return "", nil
-}
-
-// ErrNoLines is returned by [Batch.Lines] if [Options.Lines] was not set.
-var ErrNoLines = errors.New("colstats: the batch was made without Options.Lines")
-
-// Lines returns the whole adds in the given rows, which must ascend, as lines of JSON. The caller may keep the lines.
-// It requires [Options.Lines].
-func (b *Batch) Lines(rows []int) ([][]byte, error) {
-	if b.lines == nil {
-		return nil, ErrNoLines
-	}
-	return b.lines.Lines(rows)
 }
 
 // textAt returns a string of any array that isText accepts, without copying it.

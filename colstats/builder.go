@@ -152,22 +152,6 @@ func (b *Builder) keepLine(text []byte) {
 	}
 }
 
-// keptLines are the lines of a batch in memory.
-type keptLines [][]byte
-
-func (k keptLines) Lines(rows []int) ([][]byte, error) {
-	lines := make([][]byte, len(rows))
-	for i, row := range rows {
-		lines[i] = k[row]
-		if lines[i] == nil {
-			return nil, ErrNoLines
-		}
-	}
-	return lines, nil
-}
-
-func (k keptLines) Release() {}
-
 // DropLast removes the file that was appended last. It can't be called twice in a row.
 func (b *Builder) DropLast() { b.n-- }
 
