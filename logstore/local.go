@@ -446,6 +446,21 @@ func (l *Local) Delete(ctx context.Context, name string) error {
 	return nil
 }
 
+// RemoveEmptyDir removes an empty directory from the [Local] that s is or wraps, and reports whether it did. It never
+// removes a file or a link. It doesn't call a wrapper's Delete, which is for files: one that moves them to a trash
+// would move a directory with all its contents.
+func RemoveEmptyDir(ctx context.Context, s Store, dir string) (removed bool) {
+	l, ok := find[*Local](s)
+	if !ok {
+		return false
+	}
+	info, err := l.root.Lstat(dir)
+	if err != nil || !info.IsDir() {
+		return false
+	}
+	return l.Delete(ctx, dir) == nil // the file system tests for entries atomically
+}
+
 // settled is the minimum age at which a file's modification time distinguishes it from a later file with the same name.
 const settled = time.Minute
 

@@ -298,3 +298,24 @@ func listed(t *testing.T, s logstore.Store) (only logstore.Entry) {
 	}
 	return only
 }
+
+func TestRemoveEmptyDirRemovesNothingElse(t *testing.T) {
+	dir := t.TempDir()
+	store, err := logstore.OpenLocal(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	err = errors.Join(store.Put(t.Context(), "full/file", nil), os.Mkdir(filepath.Join(dir, "empty"), 0o777))
+	if err != nil {
+		t.Fatal(err)
+	}
+	symlink.Create(t, "empty", filepath.Join(dir, "link"))
+	for _, name := range []string{"full/file", "full", "link", ".", "empty"} {
+		removed := logstore.RemoveEmptyDir(t.Context(), store, name)
+		_, err := os.Lstat(filepath.Join(dir, name))
+		if removed != (name == "empty") || removed != (err != nil) {
+			t.Errorf("%s: removed is %t: %v", name, removed, err)
+		}
+	}
+}

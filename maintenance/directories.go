@@ -22,14 +22,10 @@ func directoriesOf(files []logstore.Entry) directories {
 }
 
 // removeEmpty removes the empty directories of a local table, and the parents that this empties. The name of a
-// partition's directory contains its value, which must not outlast the rows. The file system rejects the removal of a
-// directory that has entries, so errors are expected.
+// partition's directory contains its value, which must not outlast the rows.
 func (dirs directories) removeEmpty(ctx context.Context, store logstore.Store) {
-	if !logstore.IsLocal(store) {
-		return
-	}
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
-		for dir != "." && store.Delete(ctx, dir) == nil {
+		for dir != "." && logstore.RemoveEmptyDir(ctx, store, dir) {
 			dir = path.Dir(dir)
 		}
 	}

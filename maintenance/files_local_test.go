@@ -1,12 +1,14 @@
 package maintenance_test
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -105,5 +108,17 @@ func TestInvalidPropertiesStopOnlyDeletions(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), `is "168h", but must be an interval such as`) {
 			t.Errorf("got %v", err)
 		}
+	}
+}
+
+func TestVacuumOnAFullDiskAsksForSpace(t *testing.T) {
+	table := newTable(t, nil)
+	table.put("unused")
+	full := storetest.Faulty(table.store, storetest.OnCall(storetest.Put, 1, storetest.Fail(syscall.ENOSPC)))
+	log := deltalog.Open(walkingWrapper{full, table.store}, deltalog.Options{})
+	unused := must(maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: start.Add(8 * day)}))
+	deleted, _, err := unused.Delete(t.Context())
+	if deleted != 0 || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "needs a little space") {
+		t.Errorf("%d files deleted: %v", deleted, err)
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"path"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -277,6 +279,10 @@ func (g *garbage) deleteBatch(ctx context.Context, files []logstore.Entry) (dele
 	ctx, cancel := context.WithTimeout(ctx, notice.Valid)
 	defer cancel()
 	posted, err := notice.Post(ctx, g.store, notice.Delete, namesOf(files))
+	if isDiskFull(err) {
+		return nil, fmt.Errorf("%w: a vacuum needs a little space before it can delete anything: "+
+			"free a megabyte outside the table, and run it again", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -291,6 +297,15 @@ func (g *garbage) deleteBatch(ctx context.Context, files []logstore.Entry) (dele
 	posted.Narrow(ctx, inDoubt)
 	directoriesOf(deleted).removeEmpty(ctx, g.store)
 	return deleted, err
+}
+
+// isDiskFull reports whether a write failed for lack of space or quota.
+func isDiskFull(err error) bool {
+	const windowsDiskFull = syscall.Errno(112) // ERROR_DISK_FULL
+	if runtime.GOOS == "windows" && errors.Is(err, windowsDiskFull) {
+		return true
+	}
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // catchUp keeps the files that the caller and the newest commits have come to need.

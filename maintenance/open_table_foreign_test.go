@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -78,7 +79,15 @@ func TestVacuumRemovesEmptyDirectories(t *testing.T) {
 		must(0, os.MkdirAll(filepath.Join(dir, empty), 0o777))
 	}
 	o := maintenance.FilesOptions{Now: time.Now().Add(10 * day)}
-	unused := must(maintenance.FindUnused(t.Context(), deltalog.Open(store, deltalog.Options{}), o))
+	watched := storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+		info, err := os.Stat(filepath.Join(dir, c.Name))
+		if c.Op == storetest.Delete && err == nil && info.IsDir() {
+			t.Errorf("a wrapper was asked to delete the directory %s", c.Name)
+		}
+		return nil
+	})
+	log := deltalog.Open(walkingWrapper{watched, store}, deltalog.Options{})
+	unused := must(maintenance.FindUnused(t.Context(), log, o))
 	if _, _, err := unused.Delete(t.Context()); err != nil {
 		t.Fatal(err)
 	}
