@@ -105,7 +105,7 @@ func (k *cutter) pass(g *groupPlan, from, to int64) (more bool, err error) {
 	}
 	known := g.adds >= 0 && to-from == g.rows || g.adds == g.rows
 	if known && k.s.Seen == nil && len(k.left.Layout.Demands) == 0 {
-		return k.yield(piece{scan: k.left, group: k.leftGroup, left: true, adds: adds}, nil), nil
+		return k.yield(piece{scan: k.left, group: k.leftGroup, from: from, to: to, left: true, adds: adds}, nil), nil
 	}
 	return k.cut(k.left, k.leftGroup, from, to), nil
 }

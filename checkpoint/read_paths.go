@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"iter"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -35,6 +36,7 @@ type latePaths struct {
 	chunk  leaf.Chunk     // of col
 	pages  *ahead.Partial // what col reads from a distant file; nil for a near one
 	wanted []ahead.Range  // pages that are read before the caller gets the batch
+	unread iter.Seq[int]  // adds whose paths Scan.Paths announced, unless a worker has decoded them
 	runs   []pathRun      // read so far
 	last   int            // index of the run that was used last
 	end    int64          // no run has this row, or a later one

@@ -94,6 +94,7 @@ func (c chunk) wanted() (ranges []ahead.Range) {
 
 // want chooses the pages with the paths of some adds.
 func (l *latePaths) want(adds iter.Seq[int]) {
+	l.unread = adds
 	chunk, end := l.g.chunk(l.g.path), int64(0)
 	for add := range adds {
 		row := l.at.row(add)
@@ -112,11 +113,27 @@ func (l *latePaths) want(adds iter.Seq[int]) {
 	l.wanted = ahead.Merge(l.wanted)
 }
 
+// checkPaths decodes the announced paths. It finds damage before the caller has any add of the chunk.
+func (c chunk) checkPaths() error {
+	for _, l := range c.paths {
+		if l.unread == nil {
+			continue
+		}
+		for add := range l.unread {
+			if _, err := l.run(l.at.row(add)); err != nil {
+				return l.g.file.fail(l.g.group, l.g.path, err)
+			}
+		}
+	}
+	return nil
+}
+
 // decode reads the paths of some adds from a near file. Workers call it, so that the caller's goroutine need not.
 func (l *latePaths) decode(adds iter.Seq[int]) {
 	for add := range adds {
 		if _, err := l.run(l.at.row(add)); err != nil {
-			l.Release() // Path reads again, and reports the error
+			l.Release()
+			l.unread = adds // checkPaths reads again, and reports the error
 			return
 		}
 	}

@@ -30,12 +30,14 @@ type Scan struct {
 	Prune func(rowGroups *colstats.Batch) []uint64
 
 	// Paths announces that the caller asks for the path of every add that Prune keeps. Prune then also receives the
-	// batches, and these paths are read ahead. It only affects speed.
+	// batches, and these paths are read ahead. Damage to them then fails the scan instead of Batch.Path.
 	Paths bool
 
 	Left *Left // optional: receives the adds that Prune excluded
 
 	Report *Report // optional: the costs of reading are added to it
+
+	Delivered *Delivered // optional: records what was yielded or given to Left
 
 	memory memory.Allocator // recycles the memory of batches
 }
@@ -99,6 +101,7 @@ type chunk struct {
 	batches []*colstats.Batch
 	paths   []*latePaths // of the batches, unless Scan.Seen is set
 	left    bool
+	source  extent
 }
 
 func (c chunk) release() { releaseAll(c.batches) }
@@ -135,6 +138,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 			chunk, err = c.readPiece(ctx, p)
 		}
 		chunk.left = p.left
+		chunk.source = p.extent()
 		return chunk, err
 	}
 	return func(yield func(*colstats.Batch, error) bool) {
@@ -178,6 +182,10 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 // deliver passes the batches of a chunk to the caller, and releases them.
 func (s *Scan) deliver(c chunk, yield func(*colstats.Batch, error) bool) (more bool, err error) {
 	defer func() { c.release() }() // the remaining batches, after a stop or a panic
+	if err := c.checkPaths(); err != nil {
+		return false, err
+	}
+	s.Delivered.add(c)
 	for more = true; more && len(c.batches) > 0; c.batches = c.batches[1:] {
 		b := c.batches[0]
 		if c.left {

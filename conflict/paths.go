@@ -200,6 +200,15 @@ func (c *Checker) live(ctx context.Context, version int64, wanted map[dataFile]b
 
 // liveIn returns the wanted data files of a snapshot.
 func (c *Checker) liveIn(ctx context.Context, s *deltalog.Snapshot, wanted map[dataFile]bool) (spellings, error) {
+	var found spellings
+	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) {
+		found, err = c.searchPaths(ctx, s, wanted)
+		return err
+	})
+	return found, err
+}
+
+func (c *Checker) searchPaths(ctx context.Context, s *deltalog.Snapshot, wanted map[dataFile]bool) (spellings, error) {
 	table, err := s.Table()
 	if err != nil {
 		return nil, err

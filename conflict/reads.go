@@ -414,15 +414,17 @@ func (c *Checker) inferFromLog(ctx context.Context, t *candidate, q *question) e
 	if err != nil {
 		return err
 	}
-	defer s.Close() // only read: nothing is lost when closing fails
-	batches := s.Batches(ctx, q.Layout(), deltalog.BatchOptions{Stats: c.colstats()})
-	for file, err := range q.Survivors(ctx, batches) {
-		if err != nil {
-			return err
+	defer s.Close()                                               // only read: nothing is lost when closing fails
+	return s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // a file that comes again counts once
+		batches := s.Batches(ctx, q.Layout(), deltalog.BatchOptions{Stats: c.colstats()})
+		for file, err := range q.Survivors(ctx, batches) {
+			if err != nil {
+				return err
+			}
+			t.countAsRead(&ReadFile{Path: file.Path})
 		}
-		t.countAsRead(&ReadFile{Path: file.Path})
-	}
-	return nil
+		return nil
+	})
 }
 
 // countAsRead adds a file to the read files, unless the transaction depends on it already. It reports whether

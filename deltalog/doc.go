@@ -26,7 +26,8 @@
 //
 // Invariants:
 //  1. Log order is the checkpoint's adds in the order of its files, then the commits by version, line by line. Batches,
-//     Adds and Removes yield actions in this order, whatever runs in parallel.
+//     Adds and Removes yield actions in this order, whatever runs in parallel. A damaged checkpoint can change the order
+//     between two reads, except within [Snapshot.WithFallback]. No read yields a file twice.
 //  2. The files of a snapshot have distinct keys (path, deletion vector). If several actions have the same key, the
 //     last one counts, by version and then by line. Paths are compared by [action.ReplayPath].
 //  3. All commits after the checkpoint are read from their commit files. If one is missing, the error is a [GapError].
@@ -38,6 +39,6 @@
 //     file actions in the checkpoint. A snapshot also caches up to 8 MiB of these commits.
 //  7. A [Head] has no guesses. What only the log can tell, such as the size of the table after an unusual commit, is
 //     unknown.
-//  8. A walk and a history never mix the commits of two tables that had the same folder.
+//  8. A snapshot, a walk and a history never mix the commits of two tables that had the same folder.
 //  9. The time that History shows for a version leads back to that version.
 package deltalog

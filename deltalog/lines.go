@@ -11,6 +11,8 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/freelist"
 )
 
@@ -31,11 +33,13 @@ type place struct {
 // A selection is some lines of some commits.
 type selection struct {
 	commits []CommitFile
-	first   int       // index of the first commit to read
-	lines   []lineSet // for each commit; nil means all lines
+	first   int             // index of the first commit to read
+	lines   []lineSet       // for each commit; nil means all lines
+	skip    checkpoint.Seen // reports files whose lines are left out; may be nil
 
-	cache      *commitCache // may be nil
-	fillsCache bool
+	cache     *commitCache  // may be nil
+	prints    []fingerprint // for each commit; may be nil
+	replaying bool          // this is the first read, which fills cache and prints
 }
 
 func (s *selection) hasCommit(i int) bool {
@@ -78,6 +82,15 @@ func (c *chunk) lines() iter.Seq2[place, []byte] {
 	}
 }
 
+// drop removes the lines of some files. An invalid line stays, so that the chunk's reader reports it.
+func (c *chunk) drop(skip checkpoint.Seen) {
+	var line colstats.Line
+	c.spans = slices.DeleteFunc(c.spans, func(s span) bool {
+		err := line.Scan(bytes.TrimSpace(c.text[s.start:s.end]))
+		return err == nil && skip(line.Path, line.DeletionVector)
+	})
+}
+
 // chunks returns a source of the selected lines. It opens only the commits that have some.
 func (l *Log) chunks(s selection) func(context.Context) iter.Seq2[*chunk, error] {
 	return func(ctx context.Context) iter.Seq2[*chunk, error] {
@@ -117,8 +130,8 @@ func (k *chunker) run(ctx context.Context) error {
 	}
 	k.chunk = chunkPool.Get()
 	for o, err := range k.log.opened(ctx, k.selection) {
-		if err == nil && k.fillsCache && !k.log.rereads(k.commits[o.index]) {
-			err = k.cache.add(&o)
+		if err == nil {
+			err = k.admit(&o)
 		}
 		if err == nil {
 			err = k.readCommit(o)
@@ -128,6 +141,23 @@ func (k *chunker) run(ctx context.Context) error {
 		}
 	}
 	return k.pass(k.chunk)
+}
+
+// admit prepares a commit for reading. A replay remembers the commit, and later reads make sure that it is the same.
+func (k *chunker) admit(o *openCommit) error {
+	if k.prints == nil || k.cache.text(o.index) != nil {
+		return nil
+	}
+	if !k.replaying {
+		return k.prints[o.index].check(o)
+	}
+	if !k.log.rereads(k.commits[o.index]) {
+		if err := k.cache.add(o); err != nil {
+			return err
+		}
+	}
+	k.prints[o.index].take(o)
+	return nil
 }
 
 // readCommit adds the lines of a commit, and passes on each chunk that is full.
@@ -199,6 +229,9 @@ func (k *chunker) passIfFull() error {
 
 // pass yields a chunk, unless it has no selected lines.
 func (k *chunker) pass(c *chunk) error {
+	if k.skip != nil {
+		c.drop(k.skip)
+	}
 	if len(c.spans) == 0 {
 		c.release()
 	} else if !k.yield(c, nil) {

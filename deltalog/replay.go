@@ -27,6 +27,7 @@ type replay struct {
 	// shared says for each commit whether its lines belong to an earlier replay, and must be copied before a change.
 	shared []bool
 	cache  commitCache
+	prints []fingerprint // for each commit
 
 	filtering sync.Once
 	filter    []uint64 // see makeFilter
@@ -51,6 +52,7 @@ func (r *replay) next(commits []CommitFile) *replay {
 	next.adds = append(make([]lineSet, 0, n), r.adds...)[:n]
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
+	next.prints = append(make([]fingerprint, 0, n), r.prints...)[:n]
 	next.cache = r.cache.next(commits)
 	return next
 }
@@ -109,7 +111,9 @@ func (l *Log) replay(
 	ctx context.Context, commits []CommitFile, before *replay, other func(action.Action),
 ) (*replay, error) {
 	r := before.next(commits)
-	source := l.chunks(selection{commits: commits, first: len(before.adds), cache: &r.cache, fillsCache: true})
+	source := l.chunks(selection{
+		commits: commits, first: len(before.adds), cache: &r.cache, prints: r.prints, replaying: true,
+	})
 	scan := func(_ context.Context, c *chunk) (found, error) { return r.scan(c, commits) }
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it

@@ -8,12 +8,14 @@ import (
 	"math"
 	"path"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A listing is the content of the log's folder, starting at some version.
@@ -27,19 +29,50 @@ type listing struct {
 // A checkpointSet lists the files of one checkpoint.
 type checkpointSet struct {
 	version int64
-	names   []string  // relative to the table's root, parts in order
-	time    time.Time // modification time of the newest file
+	names   []string         // relative to the table's root, parts in order
+	entries []logstore.Entry // of the names
+	time    time.Time        // modification time of the newest file
+
+	lacksChecksum bool // its version is known to have no checksum file
+}
+
+func newCheckpointSet(version int64, entries ...logstore.Entry) checkpointSet {
+	set := checkpointSet{version: version, entries: entries}
+	for _, e := range entries {
+		set.names = append(set.names, e.Name)
+		if e.ModTime.After(set.time) {
+			set.time = e.ModTime
+		}
+	}
+	return set
+}
+
+// equal reports whether two listings show the same checkpoint with the same contents.
+func (c checkpointSet) equal(other checkpointSet) bool {
+	return slices.Equal(c.names, other.names) && slices.EqualFunc(c.entries, other.entries, sameFile)
+}
+
+// checkpointsBetween returns the checkpoints of versions first to last. The list is sorted like that of a listing.
+func checkpointsBetween(sets []checkpointSet, first, last int64) []checkpointSet {
+	from := sort.Search(len(sets), func(i int) bool { return sets[i].version <= last })
+	to := sort.Search(len(sets), func(i int) bool { return sets[i].version < first })
+	return sets[from:to]
 }
 
 // list reads the log's folder, starting at a version.
 func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
+	return l.listBetween(ctx, from, math.MaxInt64)
+}
+
+// listBetween lists the files of some versions, including both ends.
+func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, error) {
 	ls := listing{began: time.Now()}
 	type split struct {
 		version int64
 		parts   int
 	}
-	multipart := map[split][]checkpoint.Name{}
-	completed := map[split]time.Time{}
+	multipart := map[split][]logstore.Entry{}
+	end := fmt.Sprintf("%s/%020d~", Dir, last) // sorts after the names of all files of that version
 	after := ""
 	if from > 0 {
 		after = fmt.Sprintf("%s/%020d", Dir, from) // sorts before the names of all files of that version
@@ -48,16 +81,16 @@ func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: listing the log: %w", err)
 		}
+		if last < math.MaxInt64 && e.Name > end {
+			break
+		}
 		base := path.Base(e.Name)
 		if n, ok := checkpoint.ParseName(base); ok {
 			if n.Parts > 0 {
 				key := split{n.Version, n.Parts}
-				multipart[key] = append(multipart[key], n)
-				if e.ModTime.After(completed[key]) {
-					completed[key] = e.ModTime
-				}
+				multipart[key] = append(multipart[key], e) // in order, because the listing is sorted
 			} else {
-				ls.checkpoints = append(ls.checkpoints, checkpointSet{n.Version, []string{e.Name}, e.ModTime})
+				ls.checkpoints = append(ls.checkpoints, newCheckpointSet(n.Version, e))
 			}
 		} else if version, ok := versionOf(base, ".json"); ok {
 			ls.commits = append(ls.commits, CommitFile{version, e})
@@ -69,11 +102,7 @@ func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
 		if len(parts) != key.parts { // names are distinct, so the right number means that none is missing
 			continue
 		}
-		set := checkpointSet{version: key.version, time: completed[key]}
-		for _, n := range parts { // in order, because the listing is sorted
-			set.names = append(set.names, path.Join(Dir, n.String()))
-		}
-		ls.checkpoints = append(ls.checkpoints, set)
+		ls.checkpoints = append(ls.checkpoints, newCheckpointSet(key.version, parts...))
 	}
 	slices.SortFunc(ls.checkpoints, func(a, b checkpointSet) int {
 		// If a version has several checkpoints, any of them works. Sorting makes the choice the same every time.
@@ -117,6 +146,9 @@ type segment struct {
 	checksum   *CommitFile   // nil if there is none
 	newestAt   time.Time     // see [Snapshot.NewestAt]
 	shortcut   *shortcut     // nil if there is none
+
+	// offered has all checkpoints that the log had from the version of checkpoint on, including unusable ones.
+	offered []checkpointSet
 }
 
 // A shortcut leads to a version without a checkpoint, for callers that don't need the files.
@@ -198,7 +230,9 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 			}
 			continue
 		}
+		set.lacksChecksum = len(between(ls.checksums, set.version, set.version)) == 0
 		way := &segment{version: target, checkpoint: set, commits: commits, shortcut: short}
+		way.offered = checkpointsBetween(ls.checkpoints, set.version, target)
 		if newest, _ := ls.newest(); newest == target {
 			way.newestAt = ls.began
 		}

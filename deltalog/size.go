@@ -105,18 +105,28 @@ func (s *Size) after(t tally, operation string) *Size {
 
 // Size counts the files of the snapshot. It reads only what it needs for that, which takes a second or two for every
 // million files.
-func (s *Snapshot) Size(ctx context.Context) (Size, error) {
+func (s *Snapshot) Size(ctx context.Context) (size Size, err error) {
+	err = s.WithFallback(ctx, func(s *Snapshot) (err error) {
+		size, err = s.size(ctx)
+		return err
+	})
+	return size, err
+}
+
+// count counts the file of an add.
+func (s *Size) count(line []byte) {
+	s.Files++
+	s.Bytes += max(sizeIn(line), 0)
+}
+
+func (s *Snapshot) size(ctx context.Context) (Size, error) {
 	var size Size
-	count := func(line []byte) {
-		size.Files++
-		size.Bytes += max(sizeIn(line), 0)
-	}
 	if s.state != nil {
 		for line, err := range s.state.BriefAdds(ctx, s.replay.seen()) {
 			if err != nil {
 				return Size{}, errtext.Errorf("deltalog: %w", err)
 			}
-			count(line)
+			size.count(line)
 		}
 	}
 	for c, err := range s.live(s.replay.adds)(ctx) {
@@ -124,7 +134,7 @@ func (s *Snapshot) Size(ctx context.Context) (Size, error) {
 			return Size{}, err
 		}
 		for _, line := range c.lines() {
-			count(line)
+			size.count(line)
 		}
 		c.release()
 	}

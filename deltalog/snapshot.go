@@ -4,17 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
-	"maps"
-	"slices"
+	"path"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -48,10 +44,22 @@ type Snapshot struct {
 	close   func() error
 
 	lowMemory bool // see SnapshotOptions
+
+	// See snapshot_fallback.go.
+	fallback *fallback
+	rejected []checkpointSet // that this snapshot stands in for
+	pinned   bool            // reads fail instead of using the fallback
+	skip     checkpoint.Seen // the files that an interrupted read has delivered; nil if there are none
+}
+
+func (l *Log) newSnapshot() *Snapshot {
+	return &Snapshot{
+		Txns: map[string]*action.Txn{}, Domains: map[string]*action.DomainMetadata{}, log: l, fallback: newFallback(),
+	}
 }
 
 // Snapshot reads the table's state at a version. If a checkpoint is damaged or incomplete, Snapshot tries older
-// checkpoints and the commits themselves. The caller closes the result.
+// checkpoints and the commits themselves. So do later reads: see [Snapshot.WithFallback]. The caller closes the result.
 func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error) {
 	version := o.Version
 	if !o.Time.IsZero() {
@@ -138,8 +146,12 @@ func nearestListed[T any](
 
 // avoidable reports whether an error is about a checkpoint. Another way to build the same version may then succeed.
 func avoidable(err error) bool {
-	var c *checkpoint.Error
-	return errors.As(err, &c) && (errors.Is(err, checkpoint.ErrCorrupt) || errors.Is(err, logstore.ErrNotFound))
+	if invalid, ok := errors.AsType[*CorruptError](err); ok {
+		_, inCheckpoint := checkpoint.ParseName(path.Base(invalid.File))
+		return inCheckpoint
+	}
+	_, inCheckpoint := errors.AsType[*checkpoint.Error](err)
+	return errors.Is(err, checkpoint.ErrCorrupt) || inCheckpoint && errors.Is(err, logstore.ErrNotFound)
 }
 
 // build reads the part of a snapshot that is kept in memory. It reads the checkpoint and the commits at the same time.
@@ -147,7 +159,7 @@ func (l *Log) build(
 	ctx context.Context, way *segment, empty *replay,
 	hinted *early[*checkpoint.Checkpoint], head *early[logstore.File],
 ) (*Snapshot, error) {
-	s := &Snapshot{Txns: map[string]*action.Txn{}, Domains: map[string]*action.DomainMetadata{}, log: l}
+	s := l.newSnapshot()
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	commits := make(chan tail, 1)
@@ -273,7 +285,7 @@ func (s *Snapshot) Close() error {
 	if s.close == nil {
 		return nil
 	}
-	return s.close()
+	return errors.Join(s.close(), s.fallback.close())
 }
 
 // Timestamp returns the time of the version's commit like [Commit.Timestamp], or nil if the commit is gone.
@@ -290,173 +302,3 @@ func (s *Snapshot) Timestamp() *int64 {
 
 // Table returns the schema. It always returns the same value.
 func (s *Snapshot) Table() (*schema.Table, error) { return s.table() }
-
-// BatchOptions control how the adds of a snapshot are read.
-type BatchOptions struct {
-	Stats  colstats.Options
-	Prune  func(rowGroups *colstats.Batch) []uint64 // as in [checkpoint.Scan]
-	Left   *checkpoint.Left                         // as in [checkpoint.Scan]
-	Report *checkpoint.Report                       // as in [checkpoint.Scan]
-	Paths  bool                                     // as in [checkpoint.Scan]
-}
-
-// Batches yields the adds of the snapshot in log order, with the statistics that the layout demands. A batch is valid
-// only until the next iteration; call Retain to keep it. Iteration stops at the first error.
-func (s *Snapshot) Batches(
-	ctx context.Context, layout *colstats.Layout, o BatchOptions,
-) iter.Seq2[*colstats.Batch, error] {
-	return func(yield func(*colstats.Batch, error) bool) {
-		if s.state != nil {
-			scan := checkpoint.Scan{
-				Layout: layout, Stats: o.Stats, Seen: s.replay.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
-				Report: o.Report,
-			}
-			for b, err := range s.state.Batches(ctx, scan) {
-				if err != nil {
-					yield(nil, errtext.Errorf("deltalog: %w", err))
-					return
-				}
-				if !yield(b, nil) {
-					return
-				}
-			}
-		}
-		read := func(ctx context.Context, c *chunk) (*colstats.Batch, error) {
-			if err := ctx.Err(); err != nil {
-				return nil, err
-			}
-			return s.batch(layout, o.Stats, c)
-		}
-		for b, err := range ordered.Map(ctx, s.log.o.Workers, s.live(s.replay.adds), read, (*colstats.Batch).Release) {
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			more := yield(b, nil)
-			b.Release()
-			if !more {
-				return
-			}
-		}
-	}
-}
-
-// live returns the commits' lines that are in the given sets, as chunks.
-func (s *Snapshot) live(lines []lineSet) func(context.Context) iter.Seq2[*chunk, error] {
-	return s.log.chunks(selection{commits: s.segment.commits, lines: lines, cache: &s.replay.cache})
-}
-
-// batch decodes a chunk of adds.
-func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) (*colstats.Batch, error) {
-	defer c.release()
-	o.OwnTrust = colstats.FullTrust
-	b := colstats.NewBuilder(layout, o)
-	defer b.Close()
-	var line colstats.Line
-	for at, text := range c.lines() {
-		b.SetTrust(s.replay.trust[at.commit])
-		if err := b.AppendLine(text, &line); err != nil {
-			b.Flush().Release()
-			return nil, corrupt(s.segment.commits[at.commit].Entry.Name, int(at.line), err)
-		}
-	}
-	return b.Flush(), nil
-}
-
-// Adds parses and yields the adds of the snapshot in log order. The caller may change them.
-func (s *Snapshot) Adds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	return actions[*action.Add](ctx, s, s.replay.adds, (*checkpoint.Checkpoint).Adds)
-}
-
-// State returns the content for a checkpoint of this snapshot. The snapshot must stay open until the checkpoint is
-// written.
-func (s *Snapshot) State(ctx context.Context) (*checkpoint.State, error) {
-	table, err := s.Table()
-	if err != nil {
-		return nil, err
-	}
-	state := &checkpoint.State{
-		Version: s.Version, Protocol: s.Protocol, Metadata: s.Metadata, Table: table, Adds: s.Adds(ctx),
-		Removes: s.Removes(ctx),
-	}
-	for _, id := range slices.Sorted(maps.Keys(s.Txns)) {
-		state.Others = append(state.Others, s.Txns[id])
-	}
-	for _, domain := range slices.Sorted(maps.Keys(s.Domains)) {
-		state.Others = append(state.Others, s.Domains[domain])
-	}
-	return state, nil
-}
-
-// Removes parses and yields the tombstones of the snapshot in log order. The caller may change them.
-func (s *Snapshot) Removes(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return actions[*action.Remove](ctx, s, s.replay.removes, (*checkpoint.Checkpoint).Removes)
-}
-
-// actions yields the file actions of one kind: first those of the checkpoint that no commit overrides, then the given
-// lines of the commits. If stored is nil, it leaves out the checkpoint.
-func actions[A action.Action](
-	ctx context.Context, s *Snapshot, lines []lineSet,
-	stored func(*checkpoint.Checkpoint, context.Context, checkpoint.Seen) iter.Seq2[[]byte, error],
-) iter.Seq2[A, error] {
-	return func(yield func(A, error) bool) {
-		var none A
-		if s.state != nil && stored != nil {
-			for text, err := range stored(s.state.Checkpoint, ctx, s.replay.seen()) {
-				if err != nil {
-					yield(none, errtext.Errorf("deltalog: %w", err))
-					return
-				}
-				a, err := parse[A](text)
-				if err != nil {
-					yield(none, corrupt(s.segment.checkpoint.names[0], 0, err))
-					return
-				}
-				if !yield(a, nil) {
-					return
-				}
-			}
-		}
-		read := func(_ context.Context, c *chunk) ([]A, error) {
-			defer c.release()
-			list := make([]A, 0, len(c.spans))
-			for at, text := range c.lines() {
-				a, err := parse[A](text)
-				if err != nil {
-					return nil, corrupt(s.segment.commits[at.commit].Entry.Name, int(at.line), err)
-				}
-				list = append(list, a)
-			}
-			return list, nil
-		}
-		workers := s.log.o.Workers
-		if s.lowMemory {
-			workers = 1
-		}
-		for list, err := range ordered.Map(ctx, workers, s.live(lines), read, nil) {
-			if err != nil {
-				yield(none, err)
-				return
-			}
-			for _, a := range list {
-				if !yield(a, nil) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// parse parses an action that must have type A.
-func parse[A action.Action](text []byte) (A, error) {
-	a, err := action.Parse(text)
-	if err != nil {
-		var none A
-		return none, err
-	}
-	typed, ok := a.(A)
-	if !ok {
-		return typed, fmt.Errorf("an action of another kind: %s", a.Name())
-	}
-	return typed, nil
-}

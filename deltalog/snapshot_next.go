@@ -5,23 +5,22 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 )
 
-const (
-	// maxTail is how many commits a newer checkpoint must replace before it is worth opening.
-	maxTail = 64
-	// safeAge is the age up to which no clean-up deletes files of the log, even if a newer checkpoint replaces them.
-	safeAge = time.Hour
-)
+// relisted is how many earlier versions Next lists again. Their files fit into one page of a store's listing.
+const relisted = 256
 
-// Next returns the newest snapshot. It reads only the commits since s, and shares the open checkpoint with s. If the
-// table has been replaced, or if a newer checkpoint makes it faster, Next opens the log from the start. Both snapshots
-// are independent, and the caller closes both. But canceling the context with which the checkpoint was opened stops the
-// reads of both.
+// Next returns the newest snapshot, with the same content as one from [Log.Snapshot]. Usually it reads only the commits
+// since s, and shares the open checkpoint with s. It starts over if the table has been replaced, if there is a newer
+// checkpoint, or if the checkpoint of s has been rewritten or deleted. Both snapshots are independent, and the caller
+// closes both. But canceling the context with which the checkpoint was opened stops the reads of both.
 func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
+	if spare := s.fallback.snapshot.Load(); spare != nil {
+		return spare.Next(ctx)
+	}
 	if s.lowMemory && s.state == nil { // without its index, the replay can't continue
 		return s.log.Snapshot(ctx, SnapshotOptions{LowMemory: true})
 	}
@@ -42,6 +41,8 @@ func (s *Snapshot) next(ctx context.Context, way *segment) *Snapshot {
 	}
 	next := *s
 	next.close = end
+	next.fallback = newFallback()
+	next.pinned = false
 	if way.version == s.Version {
 		next.segment = way
 		return &next
@@ -55,20 +56,16 @@ func (s *Snapshot) next(ctx context.Context, way *segment) *Snapshot {
 }
 
 // continued returns the segment of the newest version, with the same checkpoint as an earlier segment. It returns nil
-// if there is none, or if a newer checkpoint is better.
+// if there is none, or if a new snapshot may choose another checkpoint.
+//
+// A newer checkpoint isn't just faster. Trino's OPTIMIZE removes a file without naming its deletion vector, so the file
+// stays in a replay. Only the checkpoint that Trino writes next lacks it.
 func (l *Log) continued(ctx context.Context, before *segment) *segment {
-	least := int64(maxTail) // commits that a newer checkpoint must replace
-	if time.Since(before.oldest()) > safeAge {
-		least = 1
-	}
-	newest := make(chan int64, 1)
-	if least == 1 || len(before.commits) >= maxTail {
-		go func() { newest <- l.hint(ctx).version }()
-	} else {
-		newest <- 0
-	}
-	ls, err := l.list(ctx, before.version)
-	if newer := <-newest; err != nil || newer > 0 && newer >= before.checkpoint.version+least {
+	from := max(before.checkpoint.version, before.version-relisted)
+	unchanged := make(chan bool, 1)
+	go func() { unchanged <- l.sameCheckpointsBefore(ctx, before, from) }()
+	ls, err := l.list(ctx, from)
+	if !<-unchanged || err != nil || !before.hasCheckpoints(ls, from, before.version) {
 		return nil
 	}
 	own := between(ls.commits, before.version, before.version)
@@ -76,7 +73,7 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 		return nil
 	}
 	commits, err := ls.after(before.version)
-	if err != nil || len(commits) > maxTail && len(ls.checkpoints) > 0 {
+	if err != nil {
 		return nil
 	}
 	way := *before
@@ -92,12 +89,27 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 	return &way
 }
 
-// oldest returns the time of the segment's oldest file.
-func (s *segment) oldest() time.Time {
-	if len(s.checkpoint.names) == 0 {
-		return s.commits[0].Entry.ModTime
+// hasCheckpoints reports whether a listing has just the checkpoints that the segment knows of versions first to last.
+func (s *segment) hasCheckpoints(ls *listing, first, last int64) bool {
+	return slices.EqualFunc(ls.checkpoints, checkpointsBetween(s.offered, first, last), checkpointSet.equal)
+}
+
+// sameCheckpointsBefore reports whether the checkpoints before a version are still those of a segment. Listing a long
+// tail would take many round trips. So it lists only the segment's own checkpoint, and asks the hint for later ones.
+func (l *Log) sameCheckpointsBefore(ctx context.Context, way *segment, version int64) bool {
+	own := way.checkpoint.version
+	if version <= own {
+		return true
 	}
-	return s.checkpoint.time
+	hinted := make(chan int64, 1)
+	go func() { hinted <- l.hint(ctx).version }()
+	same := true
+	if own >= 0 {
+		ls, err := l.listBetween(ctx, own, own)
+		same = err == nil && way.hasCheckpoints(ls, own, own)
+	}
+	newest := <-hinted
+	return same && (newest <= max(own, 0) || len(checkpointsBetween(way.offered, newest, newest)) > 0)
 }
 
 // An openCheckpoint is a checkpoint that several snapshots use. The last one closes it.
@@ -105,6 +117,7 @@ type openCheckpoint struct {
 	*checkpoint.Checkpoint
 	opened  context.Context    // bounds all reads
 	release context.CancelFunc // frees the checkpoint's own context
+	failed  atomic.Bool        // a read has failed, maybe because a file was replaced after it had been opened
 	mu      sync.Mutex
 	users   int
 }
@@ -116,7 +129,7 @@ func (c *openCheckpoint) use() (end func() error, ok bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.users == 0 || c.opened.Err() != nil {
+	if c.users == 0 || c.opened.Err() != nil || c.failed.Load() {
 		return nil, false
 	}
 	c.users++

@@ -2,6 +2,7 @@ package deltalog_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -159,7 +160,7 @@ func TestNextReadsOnlyNewCommits(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		table func(t *testing.T) *storetest.Mem
-		aged  bool // old enough for a clean-up, so that Next looks for a newer checkpoint at the same time
+		aged  bool // old enough for a clean-up
 	}{
 		{"with a checkpoint", func(t *testing.T) *storetest.Mem { return tripsTable(t) }, false},
 		{"with an old checkpoint", func(t *testing.T) *storetest.Mem { return tripsTable(t) }, true},
@@ -197,8 +198,8 @@ func followTable(t *testing.T, mem *storetest.Mem, aged bool) {
 		}
 		var got []string
 		for _, r := range sent {
-			if name := path.Base(r.Name); r.Op != storetest.List && (!aged || name != "_last_checkpoint") {
-				got = append(got, name)
+			if r.Op != storetest.List {
+				got = append(got, path.Base(r.Name))
 			}
 		}
 		slices.Sort(got)
@@ -229,6 +230,77 @@ func TestLowMemoryChangesNoSnapshot(t *testing.T) {
 		want := must(log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
 		if diff := cmp.Diff(describeSnapshot(t, want), describeSnapshot(t, s)); diff != "" {
 			t.Fatalf("version %d: %s", version, diff)
+		}
+	}
+}
+
+func nextOf(t *testing.T, s *deltalog.Snapshot) *deltalog.Snapshot {
+	t.Helper()
+	next, err := s.Next(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { next.Close() })
+	return next
+}
+
+// The checkpoints here differ from the commits, as Trino's do, so the files show which one a snapshot uses.
+func TestNextChoosesTheCheckpointOfANewSnapshot(t *testing.T) {
+	changes := map[string]func(*testing.T, *storetest.Mem){
+		"written late": func(t *testing.T, mem *storetest.Mem) {
+			put(t, mem, checkpointName(2), checkpointLines(2, addLine("late"))...)
+			put(t, mem, hintName, `{"version":2,"size":4}`)
+		},
+		"rewritten": func(t *testing.T, mem *storetest.Mem) {
+			put(t, mem, checkpointName(1), checkpointLines(1, addLine("other"))...)
+		},
+		"deleted": func(t *testing.T, mem *storetest.Mem) {
+			if err := mem.Delete(t.Context(), checkpointName(1)); err != nil {
+				t.Fatal(err)
+			}
+		},
+	}
+	for name, change := range changes {
+		for _, versions := range []int{3, 5, 300} {
+			t.Run(fmt.Sprintf("%s/versions=%d", name, versions), func(t *testing.T) {
+				mem := newTable(t, slices.Repeat([][]string{{addLine("a")}}, versions)...)
+				put(t, mem, checkpointName(1), checkpointLines(1, addLine("first"))...)
+				store := storetest.Faulty(mem, func(storetest.Call) storetest.Fault { return nil })
+				s := snapshot(t, store, deltalog.SnapshotOptions{})
+				change(t, mem)
+				s = nextOf(t, s)
+				want := snapshot(t, mem, deltalog.SnapshotOptions{})
+				if diff := cmp.Diff(describeSnapshot(t, want), describeSnapshot(t, s)); diff != "" {
+					t.Errorf("(-fresh +next):\n%s", diff)
+				}
+				before := store.Calls()
+				nextOf(t, s)
+				if n := store.Calls() - before; n > 3 {
+					t.Errorf("%d requests without any change", n)
+				}
+			})
+		}
+	}
+}
+
+// Invariant 8.
+func TestSnapshotReadsNoCommitOfAnotherTable(t *testing.T) {
+	for _, files := range []int{1, 6000} { // a large commit is streamed
+		commit := func(prefix string) (lines []string) {
+			for i := range files {
+				lines = append(lines, addLine(fmt.Sprint(prefix, i)))
+			}
+			return lines
+		}
+		mem := newTable(t, nil, commit("old"))
+		s := snapshot(t, mem, deltalog.SnapshotOptions{LowMemory: true})
+		put(t, mem, deltalog.CommitName(1), commit("old")...)
+		if got, err := paths(s.Adds(t.Context())); len(got) != files {
+			t.Errorf("a copy of the commit has %d of %d files: %v", len(got), files, err)
+		}
+		put(t, mem, deltalog.CommitName(1), commit("new")...)
+		if _, err := paths(s.Adds(t.Context())); !errors.Is(err, deltalog.ErrReplaced) {
+			t.Errorf("another commit of the same size: %v", err)
 		}
 	}
 }

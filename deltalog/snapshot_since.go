@@ -15,7 +15,7 @@ func (s *Snapshot) StateSinceCheckpoint(ctx context.Context) (*checkpoint.State,
 		return state, err
 	}
 	state.Previous, state.Seen = s.state.Checkpoint, s.replay.seen()
-	state.Adds = actions[*action.Add](ctx, s, s.replay.adds, nil)
-	state.Removes = actions[*action.Remove](ctx, s, s.replay.removes, nil)
+	state.Adds = committedActions[*action.Add](ctx, s, s.replay.adds)
+	state.Removes = committedActions[*action.Remove](ctx, s, s.replay.removes)
 	return state, nil
 }

@@ -59,7 +59,15 @@ type Column struct {
 func (c *Column) Unbounded() int64 { return c.Files - c.Bounded - c.AllNull }
 
 // Measure measures the columns of a table.
-func Measure(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, error) {
+func Measure(ctx context.Context, s *deltalog.Snapshot, o Options) (report *Report, err error) {
+	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) { // passes match files by position
+		report, err = measure(ctx, s, o)
+		return err
+	})
+	return report, err
+}
+
+func measure(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, error) {
 	table, err := s.Table()
 	if err != nil {
 		return nil, err

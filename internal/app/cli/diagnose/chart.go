@@ -109,7 +109,8 @@ func chartRanges(
 	}
 	most := max(1, min(MaxCharted, MaxBars/max(1, len(c.columns))))
 	c.every = max(1, (c.total+most-1)/most)
-	if err := c.read(ctx, c.every); err != nil {
+	err = t.snapshot.WithFallback(ctx, func(s *deltalog.Snapshot) error { return c.read(ctx, s, c.every) })
+	if err != nil {
 		return err
 	}
 	page := chart.Ranges{
@@ -193,8 +194,10 @@ func (c *charting) count(ctx context.Context) (n int, err error) {
 }
 
 // read notes every n-th file, with its ranges and verdict.
-func (c *charting) read(ctx context.Context, every int) error {
-	table, err := c.table.snapshot.Table()
+func (c *charting) read(ctx context.Context, s *deltalog.Snapshot, every int) error {
+	c.files = nil
+	c.kept = 0
+	table, err := s.Table()
 	if err != nil {
 		return err
 	}
@@ -204,8 +207,7 @@ func (c *charting) read(ctx context.Context, every int) error {
 	}
 	at := 0
 	c.steps.Pass(int64(c.total))
-	for b, err := range c.table.snapshot.Batches(ctx, layout,
-		deltalog.BatchOptions{Stats: colstats.Options{Zone: c.table.writers}}) {
+	for b, err := range s.Batches(ctx, layout, deltalog.BatchOptions{Stats: colstats.Options{Zone: c.table.writers}}) {
 		if err != nil {
 			return err
 		}
@@ -229,7 +231,7 @@ func (c *charting) read(ctx context.Context, every int) error {
 	if c.search == nil {
 		return nil
 	}
-	verdicts, err := c.verdicts(ctx, every)
+	verdicts, err := c.verdicts(ctx, s, every)
 	for i := range c.files {
 		if err == nil {
 			c.files[i].verdict = verdicts[i]
@@ -239,12 +241,12 @@ func (c *charting) read(ctx context.Context, every int) error {
 }
 
 // verdicts are those of the same files, in the same order.
-func (c *charting) verdicts(ctx context.Context, every int) (list []string, err error) {
+func (c *charting) verdicts(ctx context.Context, s *deltalog.Snapshot, every int) (list []string, err error) {
 	var scratch vectorized.Scratch
 	var dst []vectorized.Verdict
 	at := 0
 	// All files, unlike the search's own: what footers rule out has a place, too.
-	all := c.table.snapshot.Batches(ctx, c.search.program.Layout(), deltalog.BatchOptions{Stats: c.search.stats})
+	all := s.Batches(ctx, c.search.program.Layout(), deltalog.BatchOptions{Stats: c.search.stats})
 	c.steps.Pass(int64(c.total))
 	for b, err := range all {
 		if err != nil {

@@ -1,0 +1,90 @@
+package checkpoint
+
+import (
+	"context"
+	"iter"
+	"sync"
+
+	"github.com/deltaskip/deltaskip/colstats"
+)
+
+// Delivered records which parts of a checkpoint a scan has passed to its caller. If the scan fails, the caller can get
+// the other files from elsewhere: see [Checkpoint.EachDelivered]. The zero value is empty.
+type Delivered struct{ extents []extent }
+
+// An extent is the place of a piece: some lines, or some rows of a row group.
+type extent struct {
+	lines    []textAction
+	file     *parquetFile // nil for lines
+	group    int
+	from, to int64
+}
+
+func (p *piece) extent() extent {
+	if p.group == nil {
+		return extent{lines: p.lines}
+	}
+	return extent{file: p.group.file, group: p.group.group, from: p.from, to: p.to}
+}
+
+// add records a chunk. d may be nil.
+func (d *Delivered) add(c chunk) {
+	if d != nil && len(c.batches) > 0 {
+		d.extents = append(d.extents, c.source)
+	}
+}
+
+// EachDelivered reads the identities of the adds that a scan has delivered, and calls visit with the arguments of a
+// [Seen]. It may include adds that the scan's Seen or Prune excluded. Calls never overlap.
+func (c *Checkpoint) EachDelivered(ctx context.Context, d *Delivered, visit func(path, deletionVector []byte)) error {
+	var mu sync.Mutex
+	s := &Scan{Layout: &colstats.Layout{}, Report: new(Report), memory: c.o.Allocator}
+	s.Stats.Allocator = c.o.Allocator
+	s.Seen = func(path, vector []byte) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		visit(path, vector)
+		return true
+	}
+	pieces := func(context.Context) iter.Seq2[piece, error] {
+		return func(yield func(piece, error) bool) {
+			for _, e := range d.extents {
+				p, err := e.piece(s)
+				if !yield(p, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+	read := func(ctx context.Context, p piece) (chunk, error) {
+		if p.group != nil {
+			return c.readPiece(ctx, p)
+		}
+		batches, err := c.text.batches(s, p.lines)
+		return chunk{batches: batches}, err
+	}
+	for got, err := range process(ctx, c, c.scanBytes(), pieces, read, chunk.release) {
+		if err != nil {
+			return err
+		}
+		got.release()
+	}
+	return ctx.Err()
+}
+
+// piece plans to read the extent for another scan.
+func (e extent) piece(s *Scan) (_ piece, err error) {
+	if e.file == nil {
+		return piece{lines: e.lines}, nil
+	}
+	defer recovered(e.file.name, &err)
+	f, err := e.file.plan(s)
+	if err != nil {
+		return piece{}, err
+	}
+	g, err := f.group(e.group)
+	if err != nil {
+		return piece{}, e.file.fail(e.group, nil, err)
+	}
+	return piece{scan: s, group: g, from: e.from, to: e.to}, g.locate()
+}

@@ -1,0 +1,217 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+)
+
+// A fallback holds a second snapshot of a version, from another checkpoint or from the commits alone. It is opened when
+// a read finds damage in the checkpoint of the first snapshot, and is closed with that snapshot.
+type fallback struct {
+	opening  *semaphore.Weighted // no mutex, because it is held across requests
+	snapshot atomic.Pointer[Snapshot]
+}
+
+func newFallback() *fallback { return &fallback{opening: semaphore.NewWeighted(1)} }
+
+func (f *fallback) close() error {
+	if s := f.snapshot.Load(); s != nil {
+		return s.Close()
+	}
+	return nil
+}
+
+// WithFallback calls read with the snapshot. If read returns an error about a damaged or deleted checkpoint,
+// WithFallback builds the same version from an older checkpoint and the commits, and calls read again. So read must
+// discard the results of an earlier call. A failed request is not damage, and is returned.
+//
+// Adds, Removes, Batches and Size survive damage by themselves. Use WithFallback if you ask batches for paths or whole
+// adds, or if you match files by their positions in several passes. Within one call of read, all passes have the same
+// order. read must not close its argument.
+func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error) error {
+	for {
+		s = s.current()
+		pinned := *s
+		pinned.pinned = true
+		err := read(&pinned)
+		if err == nil {
+			return nil
+		}
+		if s, err = s.fallBack(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+// current returns the snapshot from which a read should start.
+func (s *Snapshot) current() *Snapshot {
+	if spare := s.fallback.snapshot.Load(); spare != nil && !s.pinned {
+		return spare.current()
+	}
+	return s
+}
+
+// fallBack returns the snapshot to use after a read has failed. If there is none, the error wraps the failure.
+func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, error) {
+	if s.state == nil || s.pinned {
+		return nil, failure
+	}
+	if _, ok := errors.AsType[*checkpoint.Error](failure); ok {
+		s.state.failed.Store(true)
+	}
+	if !avoidable(failure) {
+		return nil, failure
+	}
+	spare, err := s.openFallback(ctx)
+	if errors.Is(err, errNoOtherWay) {
+		return nil, failure
+	}
+	if err != nil {
+		return nil, errtext.Errorf("%w; reading the version without this checkpoint: %w", failure, err)
+	}
+	return spare, nil
+}
+
+// openFallback returns the fallback's snapshot. The first caller opens it.
+func (s *Snapshot) openFallback(ctx context.Context) (*Snapshot, error) {
+	if err := s.fallback.opening.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.fallback.opening.Release(1)
+	if spare := s.fallback.snapshot.Load(); spare != nil {
+		return spare, nil
+	}
+	// The fallback outlives this call, so ctx only bounds the opening.
+	lasting, cancel := context.WithCancel(s.state.opened)
+	stop := context.AfterFunc(ctx, cancel)
+	spare, err := s.rebuild(lasting, s.Version)
+	if !stop() {
+		if err == nil {
+			spare.Close()
+		}
+		return nil, ctx.Err()
+	}
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	if spare.state == nil {
+		cancel()
+	} else {
+		spare.state.opened = s.state.opened // a further fallback may outlive this one
+		spare.state.release = cancel
+	}
+	s.fallback.snapshot.Store(spare)
+	return spare, nil
+}
+
+var errNoOtherWay = errors.New("the log has no other checkpoint or commits that lead to this version")
+
+// rebuild builds the version of s without its checkpoint, and without checkpoints after the given version.
+func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapshot, error) {
+	ls, err := s.log.listBetween(ctx, 0, s.Version)
+	if err != nil {
+		return nil, err
+	}
+	rejected := append(slices.Clone(s.rejected), s.segment.checkpoint)
+	ways, _ := ls.segments(&s.Version) // an error means that there is no way
+	for _, way := range ways {
+		if way.checkpoint.version > newestCheckpoint || slices.ContainsFunc(rejected, way.checkpoint.equal) {
+			continue
+		}
+		way.newestAt = s.segment.newestAt
+		other, err := s.log.build(ctx, way, newReplay(s.lowMemory), nil, nil)
+		if avoidable(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if err := s.log.CheckNotReplaced(ctx, s.Head()); err != nil {
+			other.Close()
+			return nil, err
+		}
+		other.table = s.table // layouts refer to its columns
+		other.Metadata = s.Metadata
+		other.lowMemory = s.lowMemory
+		other.rejected = rejected
+		return other, nil
+	}
+	return nil, errNoOtherWay
+}
+
+// A noteFile receives the identity of a file, like [checkpoint.Seen].
+type noteFile = func(path, deletionVector []byte)
+
+// resume returns a snapshot with the files that a failed read has yet to deliver. The order of files differs between
+// checkpoints, so a count isn't enough. delivered reads their identities again, which spares healthy reads that cost.
+func (s *Snapshot) resume(ctx context.Context, failure error, delivered func(noteFile) error) (*Snapshot, error) {
+	spare, err := s.fallBack(ctx, failure)
+	if err != nil {
+		return nil, err
+	}
+	var keys keyIndex
+	err = delivered(func(path, vector []byte) {
+		// If a commit has replaced the checkpoint's action, the commit's action has yet to be delivered.
+		key := s.replay.key(path, vector)
+		if _, replaced := s.replay.last.get(key); !replaced {
+			keys.put(keyEntry{key: key})
+		}
+	})
+	if err != nil {
+		return nil, errtext.Errorf("%w; finding the files that were read before: %w", failure, err)
+	}
+	rest := *spare
+	rest.skip = s.skip
+	if keys.size() > 0 {
+		rest.skip = either(s.skip, func(path, vector []byte) bool {
+			_, ok := keys.get(s.replay.key(path, vector))
+			return ok
+		})
+	}
+	return &rest, nil
+}
+
+// noteFirst notes the files of the first n lines.
+func noteFirst(lines iter.Seq2[[]byte, error], n int64, note noteFile) error {
+	if n == 0 {
+		return nil
+	}
+	var line colstats.Line
+	for text, err := range lines {
+		if err == nil {
+			err = line.Scan(text)
+		}
+		if err != nil {
+			return err
+		}
+		note(line.Path, line.DeletionVector)
+		n--
+		if n == 0 {
+			break
+		}
+	}
+	return nil
+}
+
+// seen returns the function that reports the files of the checkpoint to leave out, or nil.
+func (s *Snapshot) seen() checkpoint.Seen { return either(s.replay.seen(), s.skip) }
+
+func either(a, b checkpoint.Seen) checkpoint.Seen {
+	switch {
+	case a == nil:
+		return b
+	case b == nil:
+		return a
+	}
+	return func(path, vector []byte) bool { return a(path, vector) || b(path, vector) }
+}

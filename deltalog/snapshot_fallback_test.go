@@ -1,0 +1,185 @@
+package deltalog_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+func classicName(version int64) string {
+	return deltalog.Dir + "/" + checkpoint.Name{Version: version}.String()
+}
+
+// shuffledTable has versions 0 to 2 with 30 more files each. Versions 1 and 2 have checkpoints in a random order, whose
+// row groups from 1 on have ten adds each.
+func shuffledTable(t *testing.T, r *rand.Rand) *storetest.Mem {
+	commits := make([][]string, 3)
+	for i := range 90 {
+		commits[i/30] = append(commits[i/30], addLine(fmt.Sprint("f", i)))
+	}
+	mem := newTable(t, commits...)
+	for _, version := range []int64{1, 2} {
+		state, err := snapshot(t, mem, at(version)).State(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var adds []*action.Add
+		for a := range state.Adds {
+			adds = append(adds, a)
+		}
+		state.Adds = func(yield func(*action.Add, error) bool) {
+			for _, i := range r.Perm(len(adds)) {
+				if !yield(adds[i], nil) {
+					return
+				}
+			}
+		}
+		if _, err := checkpoint.Write(t.Context(), mem, state, checkpoint.WriteOptions{RowGroupRows: 10}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return mem
+}
+
+// fileReads describe the files of a snapshot in all ways that survive damage.
+var fileReads = map[string]func(*testing.T, *deltalog.Snapshot) string{
+	"actions": func(t *testing.T, s *deltalog.Snapshot) string { return describeSnapshot(t, s) },
+	"size":    func(t *testing.T, s *deltalog.Snapshot) string { return fmt.Sprint(s.Size(t.Context())) },
+	"announced paths": func(t *testing.T, s *deltalog.Snapshot) string {
+		got := batchPaths(t, s, deltalog.BatchOptions{Paths: true, Prune: func(*colstats.Batch) []uint64 { return nil }})
+		slices.Sort(got)
+		return fmt.Sprint(got)
+	},
+	"paths on demand": func(t *testing.T, s *deltalog.Snapshot) string {
+		var got []string
+		demanded := layout(t, s)
+		err := s.WithFallback(t.Context(), func(s *deltalog.Snapshot) error {
+			got = nil
+			for b, err := range s.Batches(t.Context(), demanded, deltalog.BatchOptions{}) {
+				for i := 0; err == nil && i < b.Len(); i++ {
+					var path string
+					path, err = b.Path(i)
+					got = append(got, path)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		slices.Sort(got)
+		return fmt.Sprint(got, err)
+	},
+	"count with pruned files": func(t *testing.T, s *deltalog.Snapshot) string {
+		n := 0
+		count := func(b *colstats.Batch) error {
+			n += b.Len()
+			return nil
+		}
+		everyOther := func(*colstats.Batch) []uint64 { return []uint64{0x5555} }
+		o := deltalog.BatchOptions{Prune: everyOther, Left: &checkpoint.Left{Take: count}}
+		for b, err := range s.Batches(t.Context(), layout(t, s), o) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			n += b.Len()
+		}
+		return fmt.Sprint(n)
+	},
+}
+
+// Invariant 1.
+func TestDamagedPagesChangeNoFiles(t *testing.T) {
+	columns := []string{"add.path", "add.size", "add.stats", "add.stats_parsed.minValues.x"}
+	for seed := range uint64(32) {
+		synctest.Test(t, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			mem := shuffledTable(t, r)
+			if r.IntN(2) == 0 {
+				put(t, mem, deltalog.CommitName(3), removeLine("f1"), addLine("f40"), addLine("f80"), addLine("new"))
+			}
+			healthy := snapshot(t, mem, deltalog.SnapshotOptions{})
+			want := map[string]string{}
+			for name, read := range fileReads {
+				want[name] = read(t, healthy)
+			}
+			parquettest.DamagePage(t, mem, classicName(2), 1+r.IntN(9), columns[seed%4])
+			if r.IntN(2) == 0 {
+				parquettest.DamagePage(t, mem, classicName(1), 1+r.IntN(6), columns[r.IntN(4)])
+			}
+			counted := &openFiles{Store: mem}
+			var store logstore.Store = counted
+			if r.IntN(2) == 0 {
+				store = storetest.Distant(store)
+			}
+			for name, read := range fileReads {
+				s := snapshot(t, store, deltalog.SnapshotOptions{})
+				first := read(t, s)
+				next := nextOf(t, s)
+				s.Close()
+				if second := read(t, next); first != want[name] || second != want[name] {
+					t.Errorf("seed %d, %s:\n%s\nthen\n%s\nwant\n%s", seed, name, first, second, want[name])
+				}
+				next.Close()
+			}
+			if n := counted.open.Load(); n != 0 {
+				t.Errorf("seed %d: %d files are still open", seed, n)
+			}
+		})
+	}
+}
+
+// Invariants 4 and 8.
+func TestDamageWithoutAFallback(t *testing.T) {
+	mem := shuffledTable(t, rand.New(rand.NewPCG(1, 0)))
+	parquettest.DamagePage(t, mem, classicName(2), 3, "add.path")
+	s := snapshot(t, mem, deltalog.SnapshotOptions{})
+	put(t, mem, deltalog.CommitName(2), addLine("of another table"))
+	if _, err := paths(s.Adds(t.Context())); !errors.Is(err, deltalog.ErrReplaced) {
+		t.Errorf("after the table was replaced: %v", err)
+	}
+	forget(t, mem, 2)
+	if _, err := paths(s.Adds(t.Context())); !errors.Is(err, checkpoint.ErrCorrupt) {
+		t.Errorf("without the commits: %v", err)
+	}
+}
+
+func TestFailedRequestIsNoDamage(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{})
+	name := make([]byte, 1000)
+	var adds []string
+	for range 1000 { // more than is read with the footer
+		random.Read(name)
+		adds = append(adds, addLine(fmt.Sprintf("%x", name)))
+	}
+	mem := newTable(t, adds)
+	checkpointOf(t, mem, snapshot(t, mem, deltalog.SnapshotOptions{}))
+	for _, cause := range []error{logstore.ErrDenied, io.ErrUnexpectedEOF, io.EOF} {
+		failure := fmt.Errorf("no response: %w", cause)
+		var failing atomic.Bool
+		s := snapshot(t, storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
+			if failing.Load() && strings.HasSuffix(c.Name, ".parquet") {
+				return storetest.Fail(failure)
+			}
+			return nil
+		}), deltalog.SnapshotOptions{})
+		failing.Store(true)
+		if _, err := paths(s.Adds(t.Context())); !errors.Is(err, failure) || errors.Is(err, checkpoint.ErrCorrupt) {
+			t.Errorf("%v: got %v", failure, err)
+		}
+	}
+}

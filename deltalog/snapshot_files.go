@@ -1,0 +1,247 @@
+package deltalog
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+)
+
+// BatchOptions control how the adds of a snapshot are read.
+type BatchOptions struct {
+	Stats  colstats.Options
+	Prune  func(rowGroups *colstats.Batch) []uint64 // as in [checkpoint.Scan]
+	Left   *checkpoint.Left                         // as in [checkpoint.Scan]
+	Report *checkpoint.Report                       // as in [checkpoint.Scan]
+	Paths  bool                                     // as in [checkpoint.Scan]
+}
+
+// Batches yields the adds of the snapshot in log order, with the statistics that the layout demands. A batch is valid
+// only until the next iteration; call Retain to keep it. Iteration stops at the first error.
+//
+// At a damaged page of the checkpoint, Batches goes on with the remaining files from an older checkpoint. It can't do
+// so for paths and whole adds that are read on demand: use [Snapshot.WithFallback] for these.
+func (s *Snapshot) Batches(
+	ctx context.Context, layout *colstats.Layout, o BatchOptions,
+) iter.Seq2[*colstats.Batch, error] {
+	return func(yield func(*colstats.Batch, error) bool) {
+		s := s.current()
+		for s.state != nil {
+			scan := checkpoint.Scan{
+				Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
+				Report: o.Report, Delivered: new(checkpoint.Delivered),
+			}
+			_, err := forward(s.state.Batches(ctx, scan), yield)
+			if err == nil {
+				break
+			}
+			if err == errStopped {
+				return
+			}
+			s, err = s.resume(ctx, errtext.Errorf("deltalog: %w", err), func(note noteFile) error {
+				return s.state.EachDelivered(ctx, scan.Delivered, note)
+			})
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+		}
+		read := func(ctx context.Context, c *chunk) (*colstats.Batch, error) {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+			return s.batch(layout, o.Stats, c)
+		}
+		for b, err := range ordered.Map(ctx, s.log.o.Workers, s.live(s.replay.adds), read, (*colstats.Batch).Release) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			more := yield(b, nil)
+			b.Release()
+			if !more {
+				return
+			}
+		}
+	}
+}
+
+// forward yields values up to the first error. It returns their number, and that error or errStopped.
+func forward[T any](values iter.Seq2[T, error], yield func(T, error) bool) (n int64, _ error) {
+	for v, err := range values {
+		if err != nil {
+			return n, err
+		}
+		n++
+		if !yield(v, nil) {
+			return n, errStopped
+		}
+	}
+	return n, nil
+}
+
+// live returns the commits' lines that are in the given sets, as chunks.
+func (s *Snapshot) live(lines []lineSet) func(context.Context) iter.Seq2[*chunk, error] {
+	return s.log.chunks(selection{
+		commits: s.segment.commits, lines: lines, skip: s.skip, cache: &s.replay.cache, prints: s.replay.prints,
+	})
+}
+
+// batch decodes a chunk of adds.
+func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) (*colstats.Batch, error) {
+	defer c.release()
+	o.OwnTrust = colstats.FullTrust
+	b := colstats.NewBuilder(layout, o)
+	defer b.Close()
+	var line colstats.Line
+	for at, text := range c.lines() {
+		b.SetTrust(s.replay.trust[at.commit])
+		if err := b.AppendLine(text, &line); err != nil {
+			b.Flush().Release()
+			return nil, corrupt(s.segment.commits[at.commit].Entry.Name, int(at.line), err)
+		}
+	}
+	return b.Flush(), nil
+}
+
+// Adds parses and yields the adds of the snapshot in log order. The caller may change them.
+func (s *Snapshot) Adds(ctx context.Context) iter.Seq2[*action.Add, error] {
+	return actions[*action.Add](ctx, s, addKind)
+}
+
+// State returns the content for a checkpoint of this snapshot. The snapshot must stay open until the checkpoint is
+// written.
+func (s *Snapshot) State(ctx context.Context) (*checkpoint.State, error) {
+	table, err := s.Table()
+	if err != nil {
+		return nil, err
+	}
+	state := &checkpoint.State{
+		Version: s.Version, Protocol: s.Protocol, Metadata: s.Metadata, Table: table, Adds: s.Adds(ctx),
+		Removes: s.Removes(ctx),
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.Txns)) {
+		state.Others = append(state.Others, s.Txns[id])
+	}
+	for _, domain := range slices.Sorted(maps.Keys(s.Domains)) {
+		state.Others = append(state.Others, s.Domains[domain])
+	}
+	return state, nil
+}
+
+// Removes parses and yields the tombstones of the snapshot in log order. The caller may change them.
+func (s *Snapshot) Removes(ctx context.Context) iter.Seq2[*action.Remove, error] {
+	return actions[*action.Remove](ctx, s, removeKind)
+}
+
+// A fileKind says where a snapshot has its adds, or its removes.
+type fileKind struct {
+	stored func(*checkpoint.Checkpoint, context.Context, checkpoint.Seen) iter.Seq2[[]byte, error]
+	lines  func(*replay) []lineSet
+}
+
+var (
+	addKind    = fileKind{(*checkpoint.Checkpoint).Adds, func(r *replay) []lineSet { return r.adds }}
+	removeKind = fileKind{(*checkpoint.Checkpoint).Removes, func(r *replay) []lineSet { return r.removes }}
+)
+
+// actions yields the file actions of one kind: first those of the checkpoint that no commit overrides, then those of
+// the commits.
+func actions[A action.Action](ctx context.Context, s *Snapshot, kind fileKind) iter.Seq2[A, error] {
+	return func(yield func(A, error) bool) {
+		s := s.current()
+		for s.state != nil {
+			lines := kind.stored(s.state.Checkpoint, ctx, s.seen())
+			delivered, err := forward(storedActions[A](lines, s.segment.checkpoint.names[0]), yield)
+			if err == nil {
+				break
+			}
+			if err == errStopped {
+				return
+			}
+			s, err = s.resume(ctx, err, func(note noteFile) error { return noteFirst(lines, delivered, note) })
+			if err != nil {
+				var none A
+				yield(none, err)
+				return
+			}
+		}
+		committedActions[A](ctx, s, kind.lines(s.replay))(yield)
+	}
+}
+
+// storedActions parses the lines of the checkpoint with the given name.
+func storedActions[A action.Action](lines iter.Seq2[[]byte, error], name string) iter.Seq2[A, error] {
+	return func(yield func(A, error) bool) {
+		var none A
+		for text, err := range lines {
+			if err != nil {
+				yield(none, errtext.Errorf("deltalog: %w", err))
+				return
+			}
+			a, err := parse[A](text)
+			if err != nil {
+				yield(none, corrupt(name, 0, err))
+				return
+			}
+			if !yield(a, nil) {
+				return
+			}
+		}
+	}
+}
+
+// committedActions parses the given lines of the commits.
+func committedActions[A action.Action](ctx context.Context, s *Snapshot, lines []lineSet) iter.Seq2[A, error] {
+	return func(yield func(A, error) bool) {
+		var none A
+		read := func(_ context.Context, c *chunk) ([]A, error) {
+			defer c.release()
+			list := make([]A, 0, len(c.spans))
+			for at, text := range c.lines() {
+				a, err := parse[A](text)
+				if err != nil {
+					return nil, corrupt(s.segment.commits[at.commit].Entry.Name, int(at.line), err)
+				}
+				list = append(list, a)
+			}
+			return list, nil
+		}
+		workers := s.log.o.Workers
+		if s.lowMemory {
+			workers = 1
+		}
+		for list, err := range ordered.Map(ctx, workers, s.live(lines), read, nil) {
+			if err != nil {
+				yield(none, err)
+				return
+			}
+			for _, a := range list {
+				if !yield(a, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// parse parses an action that must have type A.
+func parse[A action.Action](text []byte) (A, error) {
+	a, err := action.Parse(text)
+	if err != nil {
+		var none A
+		return none, err
+	}
+	typed, ok := a.(A)
+	if !ok {
+		return typed, fmt.Errorf("an action of another kind: %s", a.Name())
+	}
+	return typed, nil
+}
