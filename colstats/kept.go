@@ -1,0 +1,37 @@
+package colstats
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow/memory"
+)
+
+// This file is for callers that keep facts longer than their batches, and across changes of the table's metadata.
+
+// BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
+// uphold the invariants of [Facts]. The batch takes over the caller's references to the arrays.
+func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {
+	b := &Batch{layout: layout, n: n, facts: facts, mem: memory.DefaultAllocator}
+	b.refs.Store(1)
+	return b
+}
+
+// Covers reports whether the facts for demand i of l also serve demand j of another layout. That layout may belong to
+// another version of the same table.
+func (l *Layout) Covers(i int, other *Layout, j int) bool {
+	have, want := l.Demands[i], other.Demands[j]
+	switch {
+	case want.Bounds && !have.Bounds, want.Nulls && !have.Nulls:
+		return false
+	case have.Column == want.Column:
+		return true
+	case l.Table == other.Table, !slices.Equal(have.Column.Physical, want.Column.Physical):
+		return false
+	}
+	// What statistics prove depends on the column's own definition, and on two properties of the columns beside it.
+	hadNested, _ := nestedBeside(l.Table, have.Column)
+	hasNested, _ := nestedBeside(other.Table, want.Column)
+	return reflect.DeepEqual(have.Column, want.Column) && hadNested == hasNested &&
+		sharesNullCount(l.Table, have.Column) == sharesNullCount(other.Table, want.Column)
+}

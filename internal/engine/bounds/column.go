@@ -1,0 +1,136 @@
+package bounds
+
+import (
+	"math"
+
+	"github.com/deltaskip/deltaskip/colstats"
+)
+
+// A Column has what [colstats.Facts] have, for any number of files.
+type Column struct {
+	n            int
+	lower, upper *values // nil without bounds; the same pointer if they are equal, as for partition values
+	exactZero    bool
+
+	bounded, noNull, allNull, mayNaN bitmap
+
+	whole *colstats.Facts // of a column that is too short for a tree, and so is always scanned; otherwise nil
+	tree  *tree           // may be nil
+}
+
+// Len returns the number of files.
+func (c *Column) Len() int { return c.n }
+
+// Bytes returns how much memory the column takes, without its tree.
+func (c *Column) Bytes() int64 {
+	words := cap(c.bounded) + cap(c.noNull) + cap(c.allNull) + cap(c.mayNaN)
+	if c.whole != nil {
+		words += len(c.whole.LowerHeads) + len(c.whole.UpperHeads)
+	}
+	bytes := 8 * int64(words)
+	if c.lower != nil {
+		bytes += c.lower.bytes()
+	}
+	if c.upper != c.lower {
+		bytes += c.upper.bytes()
+	}
+	return bytes
+}
+
+// take returns the facts about the given files, in the given order.
+func (c *Column) take(files []int32) *Column {
+	taken := &Column{
+		n:         len(files),
+		exactZero: c.exactZero,
+		bounded:   c.bounded.take(files),
+		noNull:    c.noNull.take(files),
+		allNull:   c.allNull.take(files),
+		mayNaN:    c.mayNaN.take(files),
+	}
+	if c.lower != nil {
+		taken.lower = c.lower.take(files)
+		taken.upper = c.upper.take(files)
+	}
+	return taken
+}
+
+// facts returns the facts about one batch of the files: from is a multiple of [colstats.MaxBatchLen].
+func (c *Column) facts(from, to int) colstats.Facts {
+	if c.whole != nil {
+		return *c.whole
+	}
+	f := colstats.Facts{
+		ExactZero: c.exactZero,
+		Bounded:   c.bounded.slice(from, to),
+		NoNull:    c.noNull.slice(from, to),
+		AllNull:   c.allNull.slice(from, to),
+		MayNaN:    c.mayNaN.slice(from, to),
+	}
+	if c.lower == nil {
+		return f
+	}
+	f.Lower = c.lower.array(from, to)
+	f.Upper = c.upper.array(from, to)
+	if c.lower.width == 0 {
+		f.LowerHeads = colstats.Heads(f.Lower)
+		f.UpperHeads = colstats.Heads(f.Upper)
+	}
+	return f
+}
+
+// A Builder copies the facts of batches into a column.
+type Builder struct{ c Column }
+
+// NewBuilder returns a builder for the facts of a demand, with room for n files.
+func NewBuilder(d colstats.Demand, n int) *Builder {
+	b := &Builder{Column{exactZero: true}}
+	if typ, ordered := colstats.ArrowType(d.Column.Type); d.Bounds && ordered {
+		b.c.lower = newValues(typ, n)
+		b.c.upper = newValues(typ, n)
+	}
+	return b
+}
+
+// Append appends the facts about a range of a batch's files. It returns false if the bounds then exceed what Arrow's
+// offsets can address. The builder must not be used after that.
+func (b *Builder) Append(f *colstats.Facts, from, to int) bool {
+	c := &b.c
+	c.exactZero = c.exactZero && f.ExactZero
+	c.bounded = c.bounded.appendRange(c.n, f.Bounded, from, to)
+	c.noNull = c.noNull.appendRange(c.n, f.NoNull, from, to)
+	c.allNull = c.allNull.appendRange(c.n, f.AllNull, from, to)
+	c.mayNaN = c.mayNaN.appendRange(c.n, f.MayNaN, from, to)
+	c.n += to - from
+	if c.lower == nil {
+		return true
+	}
+	c.lower.appendArray(f.Lower, from, to)
+	c.upper.appendArray(f.Upper, from, to)
+	return max(len(c.lower.data), len(c.upper.data)) < math.MaxInt32
+}
+
+// Bytes returns how much memory the builder takes.
+func (b *Builder) Bytes() int64 { return b.c.Bytes() }
+
+// Column returns the column. The builder must not be used afterwards.
+func (b *Builder) Column() *Column {
+	c := &b.c
+	c.bounded = c.bounded.trimmed()
+	c.noNull = c.noNull.trimmed()
+	c.allNull = c.allNull.trimmed()
+	c.mayNaN = c.mayNaN.trimmed()
+	if c.bounded == nil {
+		c.lower, c.upper = nil, nil
+	}
+	if c.lower != nil {
+		if c.lower.equal(c.upper) {
+			c.upper = c.lower
+		}
+		c.lower.trim()
+		c.upper.trim()
+	}
+	if c.n < minTreeFiles {
+		c.whole = new(c.facts(0, c.n))
+	}
+	return c
+}

@@ -1,0 +1,147 @@
+package bounds
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Hit is a file in which rows may match.
+type Hit struct {
+	File int  // its position
+	All  bool // every row matches
+}
+
+// AppendHits appends the files that a result keeps. first is the position of the batch's first file.
+func AppendHits(hits []Hit, first int, r vectorized.Result) []Hit {
+	for row := range colstats.EachSet(r.May) {
+		hits = append(hits, Hit{File: first + row, All: r.Verdict(row) == vectorized.All})
+	}
+	return hits
+}
+
+// Search returns the files that a program keeps, in order. There is a column of n files for each demand of its layout.
+func Search(ctx context.Context, p *vectorized.Program, columns []*Column, n int) ([]Hit, error) {
+	files, narrowed := candidates(ctx, p, columns)
+	if !narrowed {
+		return scan(ctx, p, columns, n)
+	}
+	taken := make([]*Column, len(columns))
+	for i, c := range columns {
+		taken[i] = c.take(files)
+	}
+	hits, err := scan(ctx, p, taken, len(files))
+	for i := range hits {
+		hits[i].File = int(files[hits[i].File])
+	}
+	return hits, err
+}
+
+// A descent is a search in the tree of one column.
+type descent struct {
+	demand int
+	level  int     // of the tree; -1 once the descent has reached the files
+	nodes  []int32 // of that level, whose parents may match
+}
+
+// scanShare is the share of the files, as a divisor, beyond which scanning all is faster than gathering the candidates.
+const scanShare = 8
+
+// candidates returns the files that one of the trees can't exclude, in order. It returns false if no tree helps.
+//
+// It isn't known in advance which column excludes most. So each step continues the descent with the fewest nodes, and
+// a useless tree costs no more than the best one.
+func candidates(ctx context.Context, p *vectorized.Program, columns []*Column) (files []int32, narrowed bool) {
+	var descents []*descent
+	for i, c := range columns {
+		if c.tree != nil {
+			top := len(c.tree.levels) - 1
+			descents = append(descents, &descent{demand: i, level: top, nodes: c.tree.appendChildren(nil, top, 0)})
+		}
+	}
+	for len(descents) > 0 {
+		d := slices.MinFunc(descents, func(a, b *descent) int { return len(a.nodes) - len(b.nodes) })
+		c := columns[d.demand]
+		if len(d.nodes) > c.n/scanShare {
+			break
+		}
+		if d.level < 0 || len(d.nodes) == 0 {
+			slices.Sort(d.nodes)
+			return d.nodes, true
+		}
+		if err := d.step(ctx, p, c.tree); err != nil {
+			break // a hull may fail where no file does, so the files decide
+		}
+	}
+	return nil, false
+}
+
+// step moves a descent down by one level. The program knows nothing about the other columns, so it keeps every hull
+// that they might let match.
+func (d *descent) step(ctx context.Context, p *vectorized.Program, t *tree) error {
+	hulls := slices.Repeat([]*Column{{}}, len(p.Layout().Demands))
+	hulls[d.demand] = t.levels[d.level].take(d.nodes)
+	hits, err := scan(ctx, p, hulls, len(d.nodes))
+	if err != nil {
+		return err
+	}
+	d.level--
+	children := make([]int32, 0, len(hits)*fanOut)
+	for _, hit := range hits {
+		children = t.appendChildren(children, d.level, int(d.nodes[hit.File]))
+	}
+	d.nodes = children
+	return nil
+}
+
+// appendChildren appends the nodes of a level that have the given parent. The nodes of level -1 are the files.
+func (t *tree) appendChildren(nodes []int32, level, parent int) []int32 {
+	first := parent * fanOut
+	if level < 0 {
+		return append(nodes, t.order[first:min(first+fanOut, len(t.order))]...)
+	}
+	for node := first; node < min(first+fanOut, t.levels[level].n); node++ {
+		nodes = append(nodes, int32(node))
+	}
+	return nodes
+}
+
+var scratches = sync.Pool{New: func() any { return new(vectorized.Scratch) }}
+
+// scan is like Search, but tests every file.
+func scan(ctx context.Context, p *vectorized.Program, columns []*Column, n int) (hits []Hit, err error) {
+	if n == 0 {
+		return nil, nil
+	}
+	if n <= colstats.MaxBatchLen { // too little work for goroutines
+		scratch := scratches.Get().(*vectorized.Scratch)
+		defer scratches.Put(scratch)
+		r, err := p.Eval(batchOf(p.Layout(), columns, 0, n), scratch)
+		return AppendHits(nil, 0, r), err
+	}
+	batches := func(yield func(*colstats.Batch, error) bool) {
+		for from := 0; from < n; from += colstats.MaxBatchLen {
+			if !yield(batchOf(p.Layout(), columns, from, min(from+colstats.MaxBatchLen, n)), nil) {
+				return
+			}
+		}
+	}
+	_, err = p.Scan(ctx, batches, func(_ *colstats.Batch, first int64, r vectorized.Result) error {
+		hits = AppendHits(hits, int(first), r)
+		return nil
+	})
+	return hits, err
+}
+
+// batchOf returns a range of the files as a batch. It needs no release (invariant 2).
+func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats.Batch {
+	facts := make([]colstats.Facts, len(columns))
+	for i, c := range columns {
+		facts[i] = c.facts(from, to)
+		facts[i].Column = layout.Demands[i].Column
+	}
+	return colstats.BatchOfFacts(layout, to-from, facts)
+}

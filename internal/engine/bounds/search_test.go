@@ -1,0 +1,238 @@
+package bounds
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// span is the greatest number that a [kind] turns into a value. The least is its negative.
+const span = 10_000
+
+// A kind is a type with a function that spells ascending numbers as ascending values, in JSON.
+type kind struct {
+	name  string
+	value func(int) string
+}
+
+var kinds = []kind{
+	{"boolean", func(v int) string { return fmt.Sprint(v > span*9/10) }},
+	{"byte", func(v int) string { return fmt.Sprint(v / 100) }},
+	{"short", func(v int) string { return fmt.Sprint(v) }},
+	{"integer", func(v int) string { return fmt.Sprint(v * 1000) }},
+	{"long", func(v int) string { return fmt.Sprint(int64(v) << 48) }},
+	{"float", floatValue},
+	{"double", floatValue},
+	{"decimal(38,2)", func(v int) string { return fmt.Sprintf("%d00000000000000000000.25", 2*v+1) }},
+	{"string", func(v int) string { return fmt.Sprintf(`"a long prefix %05d"`, v+span) }},
+	{"date", func(v int) string { return day(v).Format(`"2006-01-02"`) }},
+	{"timestamp", func(v int) string { return day(v).Format(`"2006-01-02T15:04:05Z"`) }},
+}
+
+func day(v int) time.Time { return time.Date(2000, 1, v, 0, 0, 0, 0, time.UTC) }
+
+func floatValue(v int) string {
+	if v > span*99/100 {
+		return `"NaN"`
+	}
+	return fmt.Sprint(float64(v) / 4)
+}
+
+// table has the columns a and b, and the partition column p.
+func (k kind) table(t *testing.T) *schema.Table {
+	var fields []string
+	for _, name := range []string{"a", "b", "p"} {
+		fields = append(fields, fmt.Sprintf(`{"name":%q,"type":%q,"nullable":true,"metadata":{}}`, name, k.name))
+	}
+	table, err := schema.Parse(`{"type":"struct","fields":[`+strings.Join(fields, ",")+`]}`, []string{"p"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
+
+// add returns a file. Most have narrow ranges, and a few have wide ones, NULLs or no statistics.
+func (k kind) add(r *rand.Rand) colstats.File {
+	var lower, upper, nulls []string
+	for _, name := range []string{"a", "b"} {
+		from := r.IntN(2*span) - span
+		to := min(from+r.IntN(5), span)
+		count := 0
+		switch r.IntN(1000) {
+		case 0:
+			continue
+		case 1, 2:
+			nulls = append(nulls, fmt.Sprintf(`%q:10`, name))
+			continue
+		case 3:
+			count = 1
+		case 4:
+			to += r.IntN(span - to + 1)
+		}
+		lower = append(lower, fmt.Sprintf(`%q:%s`, name, k.value(from)))
+		upper = append(upper, fmt.Sprintf(`%q:%s`, name, k.value(to)))
+		nulls = append(nulls, fmt.Sprintf(`%q:%d`, name, count))
+	}
+	add := colstats.File{Path: "file", PartitionValues: map[string]*string{"p": nil}}
+	if r.IntN(500) > 0 {
+		add.PartitionValues["p"] = new(strings.Trim(k.value(r.IntN(2*span)-span), `"`))
+	}
+	add.Stats = fmt.Sprintf(`{"numRecords":10,"minValues":{%s},"maxValues":{%s},"nullCount":{%s}}`,
+		strings.Join(lower, ","), strings.Join(upper, ","), strings.Join(nulls, ","))
+	return add
+}
+
+func (k kind) predicate(r *rand.Rand) string {
+	literal := func(v int) string { return fmt.Sprintf("CAST('%s' AS %s)", strings.Trim(k.value(v), `"`), k.name) }
+	atom := func() string {
+		v := r.IntN(2*span) - span
+		tests := []string{
+			" = " + literal(v),
+			" = " + literal(span),
+			" IN (" + literal(v) + ", " + literal(-v) + ")",
+			" BETWEEN " + literal(v) + " AND " + literal(v+200),
+			" < " + literal(r.IntN(500)-span),
+			" >= " + literal(span-r.IntN(500)),
+			" <> " + literal(v),
+			" IS NULL",
+			" < b",
+		}
+		return string("abp"[r.IntN(3)]) + tests[r.IntN(len(tests))]
+	}
+	forms := []string{atom(), atom(), atom() + " AND " + atom(), atom() + " OR " + atom(), "NOT " + atom()}
+	return forms[r.IntN(len(forms))]
+}
+
+// files has the same facts as batches, and as columns with trees.
+type files struct {
+	batches []*colstats.Batch
+	columns map[*schema.Column]*Column
+	n       int
+}
+
+// newFiles makes batches of odd lengths, and copies each in two steps, so that no range begins with a word.
+func newFiles(t *testing.T, r *rand.Rand, k kind, table *schema.Table, n int, trust colstats.Trust) files {
+	layout := &colstats.Layout{Table: table}
+	for _, field := range table.Fields {
+		column, err := table.Lookup(field.Name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		layout.Demands = append(layout.Demands, colstats.Demand{Column: column, Bounds: true, Nulls: true})
+	}
+	adds := make([]colstats.File, n)
+	for i := range adds {
+		adds[i] = k.add(r)
+	}
+	f := files{n: n, columns: map[*schema.Column]*Column{}}
+	o := colstats.Options{Allocator: arrowtest.Allocator(t), Trust: trust}
+	for some := range slices.Chunk(adds, 1001) {
+		for b, err := range colstats.Batches(layout, slices.Values(some), o) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			b.Retain()
+			t.Cleanup(b.Release)
+			f.batches = append(f.batches, b)
+		}
+	}
+	for i, demand := range layout.Demands {
+		builder := NewBuilder(demand, 0)
+		for _, b := range f.batches {
+			cut := r.IntN(b.Len())
+			if !builder.Append(b.Facts(i), 0, cut) || !builder.Append(b.Facts(i), cut, b.Len()) {
+				t.Fatal("the bounds are too long")
+			}
+		}
+		column := builder.Column()
+		if column.NeedsTree() {
+			column = column.WithTree()
+		}
+		f.columns[demand.Column] = column
+	}
+	return f
+}
+
+// compare compares a search with an evaluation of the batches. It returns how many tests the search made.
+func (f files) compare(t *testing.T, table *schema.Table, sql string, reference bool) (tests int64) {
+	t.Helper()
+	compile := func(reference bool) *vectorized.Program {
+		p, err := vectorized.CompileSQL(table, []string{sql}, vectorized.Options{Verdicts: true, Reference: reference})
+		if err != nil {
+			t.Fatalf("%s: %v", sql, err)
+		}
+		return p
+	}
+	var want []Hit
+	judge := compile(reference)
+	first := 0
+	for _, all := range f.batches {
+		b := all.Select(judge.Layout())
+		result, err := judge.Eval(b, new(vectorized.Scratch))
+		b.Release()
+		if err != nil {
+			t.Fatalf("%s: %v", sql, err)
+		}
+		want = AppendHits(want, first, result)
+		first += all.Len()
+	}
+	p := compile(false)
+	var columns []*Column
+	for _, demand := range p.Layout().Demands {
+		columns = append(columns, f.columns[demand.Column])
+	}
+	return effort.Tests.Measure(func() {
+		if got, err := Search(t.Context(), p, columns, f.n); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("%s: %d files, want %d (error: %v)", sql, len(got), len(want), err)
+		}
+	})
+}
+
+// Invariant 1.
+func TestSearchEqualsTheSlowEvaluator(t *testing.T) {
+	for seed, k := range kinds {
+		t.Run(k.name, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(uint64(seed), 1))
+			table := k.table(t)
+			searched := 0
+			for _, trust := range []colstats.Trust{0, colstats.FullTrust} {
+				for _, n := range []int{65, minTreeFiles + 1 + r.IntN(1000)} {
+					f := newFiles(t, r, k, table, n, trust)
+					for range 40 {
+						const reference = true
+						if tests := f.compare(t, table, k.predicate(r), reference); tests > 0 && tests < int64(n) {
+							searched++
+						}
+					}
+				}
+			}
+			if searched == 0 {
+				t.Error("no predicate used a tree")
+			}
+		})
+	}
+}
+
+func TestSearchTestsFewFiles(t *testing.T) {
+	k := kind{"long", func(v int) string { return fmt.Sprint(v) }}
+	table := k.table(t)
+	f := newFiles(t, rand.New(rand.NewPCG(1, 1)), k, table, colstats.MaxBatchLen+5000, 0)
+	const reference = false
+	for _, sql := range []string{"a = 7", "b > -9000 AND a IN (-700, 7)", "a + 1 = 8", "p = 7 AND b < 9000"} {
+		if tests := f.compare(t, table, sql, reference); tests > int64(f.n)/5 {
+			t.Errorf("%s: %d tests for %d files", sql, tests, f.n)
+		}
+	}
+	for _, sql := range []string{"a > 0", "a = 7 OR b = 7", "true"} { // no tree helps
+		f.compare(t, table, sql, reference)
+	}
+}
