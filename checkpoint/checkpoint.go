@@ -230,6 +230,19 @@ func (c *Checkpoint) Close() error {
 	return errors.Join(errs...)
 }
 
+// Rows returns the number of actions of all kinds, by the footers. Most of them are usually adds.
+func (c *Checkpoint) Rows() (n int64) {
+	if c.text != nil {
+		n = int64(len(c.text.actions))
+	}
+	for _, p := range c.files {
+		for group := range p.RowGroups() {
+			n += p.GroupRows(group)
+		}
+	}
+	return n
+}
+
 // Actions yields all actions except adds and removes (protocol, metaData, txn, domainMetadata, checkpointMetadata,
 // sidecar) as lines of JSON, in checkpoint order. A line is valid only until the next iteration.
 func (c *Checkpoint) Actions(ctx context.Context) iter.Seq2[[]byte, error] {

@@ -39,6 +39,7 @@ type Commit struct {
 type addText struct {
 	text       []byte
 	line       int
+	removes    int32 // how many removes come before it
 	dataChange bool
 }
 
@@ -112,6 +113,7 @@ func parseCommit(
 		} else {
 			for _, add := range p.adds {
 				add.line += lines
+				add.removes += int32(len(c.Removes))
 				c.adds = append(c.adds, add)
 			}
 		}
@@ -168,6 +170,7 @@ func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Ac
 	}()
 	scan := scanned.Scan
 	rest := data
+	var removes int32
 	for text := range bytes.Lines(data) {
 		text, rest = rest[:len(text)], rest[len(text):] // with spare capacity, which the fast paths of colstats need
 		p.lines++
@@ -204,7 +207,7 @@ func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Ac
 			if p.adds == nil { // lines of adds have similar lengths
 				p.adds = make([]addText, 0, len(data)/len(text)+1)
 			}
-			p.adds = append(p.adds, addText{text, p.lines, scanned.DataChange})
+			p.adds = append(p.adds, addText{text, p.lines, removes, scanned.DataChange})
 			continue
 		}
 		switch a, err := action.Parse(text); {
@@ -214,6 +217,9 @@ func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Ac
 			return p
 		default:
 			p.actions = append(p.actions, a)
+			if _, ok := a.(*action.Remove); ok {
+				removes++
+			}
 		}
 	}
 	return p

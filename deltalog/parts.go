@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Parts are what the newest version of a table consists of, for callers that replay the log themselves.
@@ -17,6 +18,7 @@ type Parts struct {
 	Checkpoint *checkpoint.Checkpoint // nil if there is none
 	Metadata   *action.Metadata       // in the checkpoint; nil if there is none
 	Commits    []CommitFile           // after the checkpoint, in order; none of them was read
+	Entry      logstore.Entry         // the commit of Version; its name is empty if the commit is gone
 
 	release context.CancelFunc // frees the checkpoint's context
 }
@@ -59,6 +61,9 @@ func (l *Log) PartsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 
 func (l *Log) parts(ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint]) (*Parts, error) {
 	p := &Parts{Version: way.version, Commits: way.commits}
+	if way.head != nil {
+		p.Entry = way.head.Entry
+	}
 	if len(way.checkpoint.names) == 0 {
 		return p, nil
 	}
@@ -95,3 +100,7 @@ func metadataOf(ctx context.Context, c *checkpoint.Checkpoint, name string) (*ac
 
 // AddLine returns the i-th add as a line of JSON. The caller must not change it.
 func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
+
+// RemovesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
+// which the protocol forbids, the later line counts.
+func (c *Commit) RemovesBefore(i int) int { return int(c.adds[i].removes) }
