@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/table/fileindex"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -60,7 +59,9 @@ func TestATableIsRestoredWhileItsFilesAreRead(t *testing.T) {
 // Commits that are written while the files are being read don't make all files be read again.
 func TestCommitsWhileFilesAreRead(t *testing.T) {
 	var table *Table
+	reads := 0
 	store, arm := whileReading(newStore(t).(*storetest.Mem), 1, func() {
+		reads++
 		for i := range 3 {
 			mustAppend(t, table, i)
 		}
@@ -76,11 +77,11 @@ func TestCommitsWhileFilesAreRead(t *testing.T) {
 		}
 	}
 	begin(1)
-	index := mustIndex(t, table)
+	arm()
 	mustAppend(t, table, 0)
 	begin(5)
-	if mustIndex(t, table) != index || index.Err() != nil {
-		t.Errorf("the files were read again: %v", index.Err())
+	if reads != 1 {
+		t.Errorf("the files were read %d times", reads)
 	}
 }
 
@@ -148,13 +149,4 @@ func TestClosedTableKeepsNoFiles(t *testing.T) {
 		}
 		mem.AssertSize(t, 0)
 	}
-}
-
-func mustIndex(t *testing.T, table *Table) *fileindex.Index {
-	t.Helper()
-	x, err := table.state.Index(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return x
 }

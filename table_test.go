@@ -23,7 +23,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/table/fileindex"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -462,8 +461,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	for _, sql := range []string{"id <", "nosuch = 1"} {
-		if _, _, err := table.BeginWhere(t.Context(), conflict.Read{SQL: sql}); err == nil ||
-			errors.Is(err, fileindex.ErrVersion) {
+		if _, _, err := table.BeginWhere(t.Context(), conflict.Read{SQL: sql}); err == nil {
 			t.Errorf("%s: %v", sql, err)
 		}
 	}

@@ -119,7 +119,7 @@ func TestRoundTripsOfTheFirstFiles(t *testing.T) {
 					}
 				}
 				create(t, near, "y")
-				if x, err := table.state.Index(t.Context()); err != nil || x.Version() != 0 {
+				if txn, _, err := table.BeginWhere(t.Context(), Read{SQL: "true"}); err != nil || txn.ReadVersion != 0 {
 					t.Errorf("%s: %v", name, err)
 				}
 				return

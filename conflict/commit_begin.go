@@ -79,10 +79,6 @@ func (c *Committer) recordEndAt(newest *deltalog.Head) {
 	}
 }
 
-// maxFollowed limits how many commits are read to get from a known version to another. For more commits, a snapshot is
-// cheaper.
-const maxFollowed = 32
-
 // refresh reads the commits after the newest known version. It returns false if a snapshot is needed instead.
 func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 	state := c.tail.newestState()

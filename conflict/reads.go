@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -414,17 +414,15 @@ func (c *Checker) inferFromLog(ctx context.Context, t *candidate, q *question) e
 	if err != nil {
 		return err
 	}
-	defer s.Close()                                               // only read: nothing is lost when closing fails
-	return s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // a file that comes again counts once
-		batches := s.Batches(ctx, q.Layout(), deltalog.BatchOptions{Stats: c.colstats()})
-		for file, err := range q.Survivors(ctx, batches) {
-			if err != nil {
-				return err
-			}
-			t.countAsRead(&ReadFile{Path: file.Path})
-		}
-		return nil
-	})
+	defer s.Close() // only read: nothing is lost when closing fails
+	paths, err := fileindex.ScanPaths(ctx, s, q.Program, c.colstats())
+	if err != nil {
+		return err
+	}
+	for _, path := range paths {
+		t.countAsRead(&ReadFile{Path: path})
+	}
+	return nil
 }
 
 // countAsRead adds a file to the read files, unless the transaction depends on it already. It reports whether

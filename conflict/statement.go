@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/marks"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -24,20 +25,34 @@ import (
 //
 // The snapshot must be the one that was passed to [Transaction.ReadFrom]. Set Env first, if at all. On error the
 // transaction is unchanged.
+//
+// Each call scans the statistics of the whole table. For many transactions, use an [Index].
 func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, read Read) (_ []*action.Add, err error) {
 	defer recoverTo(&err)
 	if s == nil || t.Metadata == nil || t.ReadVersion != s.Version || t.Metadata.ID != s.Metadata.ID {
 		return nil, invalid("to select files, first call ReadFrom with the same snapshot")
 	}
+	return t.selectFiles(s.Metadata, read, func(p *vectorized.Program) ([]fileindex.Match, error) {
+		return fileindex.Scan(ctx, s, p, colstats.Options{})
+	})
+}
+
+// selectFiles compiles a read for the metadata of the read version, lets find select its files, and records both.
+func (t *Transaction) selectFiles(
+	m *action.Metadata, read Read, find func(*vectorized.Program) ([]fileindex.Match, error),
+) (files []*action.Add, err error) {
 	alone := *t
 	alone.Reads = []Read{read}
-	p := defaultChecker.newProbe(&alone, s.Metadata)
+	p := defaultChecker.newProbe(&alone, m)
 	if err := p.mistake(); err != nil {
 		return nil, err
 	}
-	files, err := p.stats.keptAdds(ctx, s)
+	matches, err := find(p.stats.Program)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: selecting the files of version %d: %w", s.Version, err)
+		return nil, errtext.Errorf("conflict: selecting the files of version %d: %w", t.ReadVersion, err)
+	}
+	for _, match := range matches {
+		files = append(files, match.Add)
 	}
 	if !t.lacksReadFiles() { // otherwise the files of earlier reads are unknown, and must stay so
 		t.ReadFiles = t.listed.appendNew(t.ReadFiles, files)
@@ -50,30 +65,6 @@ func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, rea
 		t.selected[f.Path] = f.DeletionVector.UniqueID()
 	}
 	return files, nil
-}
-
-// keptAdds returns the files of a snapshot that a question keeps. It reads only these as whole actions.
-func (q *question) keptAdds(ctx context.Context, s *deltalog.Snapshot) (files []*action.Add, err error) {
-	o := deltalog.BatchOptions{Stats: colstats.Options{Lines: true}, Prune: q.Prune()}
-	_, err = q.Scan(ctx, s.Batches(ctx, q.Layout(), o), func(b *colstats.Batch, _ int64, r vectorized.Result) error {
-		kept := slices.Collect(colstats.EachSet(r.May))
-		if len(kept) == 0 {
-			return nil
-		}
-		lines, err := b.Lines(kept)
-		if err != nil {
-			return err
-		}
-		for _, line := range lines {
-			a, err := action.Parse(line)
-			if err != nil {
-				return err
-			}
-			files = append(files, a.(*action.Add)) // a batch has nothing else
-		}
-		return nil
-	})
-	return files, err
 }
 
 // A readIndex finds the files in Transaction.ReadFiles. The caller may change that list, so positions are only hints.

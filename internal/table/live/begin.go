@@ -10,7 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/table/fileindex"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -77,12 +77,9 @@ func (s *State) BeginWhere(ctx context.Context, reads ...conflict.Read) (*confli
 	return txn, filesOf(matches), nil
 }
 
-// maxBeginnings is how often choose begins again, because commits of others made its version too old for the index.
-const maxBeginnings = 3
-
 // choose begins a transaction and finds the files of its version.
 func (s *State) choose(ctx context.Context, where []predicate.Expr) (*conflict.Transaction, []fileindex.Match, error) {
-	for try := 1; ; try++ {
+	for refreshed := false; ; refreshed = true {
 		txn, err := s.Begin(ctx)
 		if err != nil {
 			return nil, nil, err
@@ -91,12 +88,11 @@ func (s *State) choose(ctx context.Context, where []predicate.Expr) (*conflict.T
 		if len(where) == 0 {
 			return txn, nil, nil
 		}
-		matches, err := s.findInMemory(ctx, VersionOf(txn), where)
-		if errors.Is(err, fileindex.ErrVersion) {
-			if try < maxBeginnings {
+		matches, err := s.find(ctx, VersionOf(txn), where)
+		if errors.Is(err, deltalog.ErrReplaced) && !refreshed {
+			if err = s.Refresh(ctx); err == nil {
 				continue
 			}
-			matches, err = s.findInLog(ctx, VersionOf(txn), where)
 		}
 		if err != nil {
 			return nil, nil, errtext.Errorf("deltaskip: finding the files that may match: %w", err)
@@ -116,44 +112,6 @@ func (s *State) FilesAt(ctx context.Context, txn *conflict.Transaction, reads ..
 		return nil, errtext.Errorf("deltaskip: finding the files that may match: %w", err)
 	}
 	return files, nil
-}
-
-// Files returns the files of a recent version in which one of the predicates may be TRUE, for reading their rows.
-func (s *State) Files(ctx context.Context, v Version, where ...predicate.Expr) ([]params.File, error) {
-	s.rows.inUse.Store(true)
-	matches, err := s.findInMemory(ctx, v, where)
-	if errors.Is(err, fileindex.ErrVersion) {
-		matches, err = s.findInLog(ctx, v, where)
-	}
-	return filesOf(matches), err
-}
-
-// FilesIn is like Files for a snapshot. It doesn't load the files of the newest version into memory.
-func (s *State) FilesIn(
-	ctx context.Context, snapshot *deltalog.Snapshot, env predicate.Env, where ...predicate.Expr,
-) ([]params.File, error) {
-	s.rows.inUse.Store(true)
-	matches, err := fileindex.Scan(ctx, snapshot, where, env, s.fileOptions())
-	return filesOf(matches), err
-}
-
-// FileCount returns the number of files in a version, or 0 if counting them would take requests.
-func (s *State) FileCount(version int64) int64 {
-	if head := s.Head(); head.Version == version && head.Size != nil {
-		return head.Size.Files
-	}
-	if x := s.files.index.Load(); x != nil {
-		return x.Count(version)
-	}
-	return 0
-}
-
-func filesOf(matches []fileindex.Match) []params.File {
-	files := make([]params.File, len(matches))
-	for i, m := range matches {
-		files[i] = params.File{Add: m.Add, AllMatch: m.All}
-	}
-	return files
 }
 
 // expressions parses the predicates of reads.

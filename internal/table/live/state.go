@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -20,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -51,7 +51,8 @@ type State struct {
 
 	memory  *budget.Table
 	winners *conflict.WinnerCache // nil if the caller has one
-	files   files
+	files   *fileindex.Index
+	schema  atomic.Pointer[parsedSchema]
 	rows    rowCache
 	rules   rules
 	looks   looks
@@ -65,8 +66,7 @@ type State struct {
 func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s := &State{o: o, log: log, memory: budget.New(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
-	s.files.memory = s.memory.Files
-	s.files.building = semaphore.NewWeighted(1)
+	s.files = fileindex.New(ctx, log, fileindex.Options{Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head})
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
 	s.looks.refresh = func(ctx context.Context) error { return s.group.Refresh(ctx) }
@@ -149,7 +149,7 @@ func (s *State) Close() {
 	s.background.close()
 	s.table.Cleanups.Wait()
 	s.reporter.close()
-	s.files.close()
+	s.files.Close()
 	s.rows.close()
 	if s.winners != nil {
 		s.winners.Close()
@@ -230,7 +230,7 @@ func (s *State) Now() time.Time {
 
 // moved moves the caches on by a commit. See [conflict.CommitOptions].Moved.
 func (s *State) moved(c *deltalog.Commit) {
-	s.files.moved(c)
+	s.files.Apply(c)
 	removed := sync.OnceValue(func() removals { return removalsOf(c) }) // it parses all adds, so only on demand
 	s.rows.moved(c, removed)
 	s.table.Vectors.moved(c, removed)
@@ -246,6 +246,7 @@ type observer struct{ s *State }
 func (o observer) Observe(_ context.Context, e conflict.Event) {
 	switch e := e.(type) {
 	case *conflict.OverwrittenError:
+		o.s.files.Reset()
 		o.s.Report(e)
 	case conflict.Collected:
 		o.s.background.after(e.Version)

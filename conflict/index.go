@@ -1,0 +1,101 @@
+package conflict
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// IndexOptions configure an [Index]. The zero value works.
+type IndexOptions struct {
+	// MaxBytes limits what the index keeps in memory; 0 means 256 MiB, and a negative number means nothing. It affects
+	// only speed. While the index takes up a newer checkpoint in the background, it may hold twice as much.
+	MaxBytes int64
+}
+
+// An Index follows the log of a table, begins transactions, and selects their files. It keeps the bounds of the columns
+// that reads use in memory. So after the first selection, each costs about as much as the files that it finds.
+//
+// An Index never writes. It is safe for concurrent use, so open one for each table, and keep it. Call Close when done.
+type Index struct {
+	log    *deltalog.Log
+	memory *budget.Account
+	files  *fileindex.Index
+
+	mu       sync.Mutex
+	head     *deltalog.Head
+	jumps    int                        // how often head was read from the log instead of moved on by commits
+	supplied map[int64]*deltalog.Commit // by version, all after head
+}
+
+// OpenIndex reads the newest version of a table, without its files. Once it has returned, canceling ctx doesn't affect
+// the index.
+func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index, err error) {
+	defer recoverTo(&err)
+	if log == nil {
+		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
+	}
+	x := &Index{log: log, memory: budget.New(0, o.MaxBytes).Files, supplied: map[int64]*deltalog.Commit{}}
+	if x.head, err = x.readHead(ctx); err != nil {
+		return nil, errtext.Errorf("conflict: opening an index: %w", err)
+	}
+	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head})
+	return x, nil
+}
+
+// Close frees the memory of the index, and ends its work in the background. Later selections scan the log.
+func (x *Index) Close() { x.files.Close() }
+
+// Head returns the newest version that the index has seen in the log, without a request.
+func (x *Index) Head() *deltalog.Head {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.head
+}
+
+// Bytes returns about how much memory the index keeps.
+func (x *Index) Bytes() int64 { return x.memory.Used() }
+
+// Begin returns a transaction that reads the newest version, filled in as by [Transaction.ReadFrom]. It takes one round
+// trip, and a second one if the log has new commits that weren't supplied.
+func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
+	defer recoverTo(&err)
+	newest, err := x.refresh(ctx)
+	if err != nil {
+		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
+	}
+	txn := &Transaction{}
+	if err := txn.readHead(newest); err != nil {
+		return nil, err
+	}
+	txn.begunBy = x
+	return txn, nil
+}
+
+// SelectFiles is like [Transaction.SelectFiles], for the version that the transaction reads. That need not be the newest
+// one, but a version from before the index's checkpoint takes a scan of the log.
+//
+// The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then looks at the log
+// first. The error matches [deltalog.ErrReplaced] if the log now has another table.
+func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_ []*action.Add, err error) {
+	defer recoverTo(&err)
+	if txn == nil || txn.head == nil || txn.Metadata == nil || txn.ReadVersion != txn.head.Version {
+		return nil, invalid("to select files, pass a transaction from Begin, and don't change its ReadVersion")
+	}
+	at := txn.head
+	return txn.selectFiles(at.Metadata, read, func(p *vectorized.Program) ([]fileindex.Match, error) {
+		if txn.begunBy != x {
+			if _, err := x.refresh(ctx); err != nil {
+				return nil, err
+			}
+		}
+		return x.files.Select(ctx, fileindex.Version{Number: at.Version, TableID: at.Metadata.ID}, p)
+	})
+}

@@ -1,0 +1,88 @@
+package fileindex
+
+import (
+	"sync"
+
+	"github.com/deltaskip/deltaskip/internal/engine/bounds"
+)
+
+// cacheShare is the share of the memory, as a divisor, that adds of the checkpoint may take.
+const cacheShare = 4
+
+// An addCache has whole adds of a checkpoint that were read. It evicts at random, so a hit needs no bookkeeping.
+type addCache struct {
+	limit int64
+
+	mu   sync.RWMutex
+	adds map[int]storedAdd // by position
+	used int64
+}
+
+// A storedAdd is an add of the checkpoint.
+type storedAdd struct {
+	line []byte
+	key  key
+}
+
+func (a storedAdd) bytes() int64 { return int64(cap(a.line)) + bytesPerEntry }
+
+func (a storedAdd) survivor(hit bounds.Hit) survivor {
+	return survivor{line: a.line, key: a.key, all: hit.All}
+}
+
+// get returns a survivor for each hit, and the positions of the files whose survivors lack their adds.
+func (c *addCache) get(hits []bounds.Hit) (survivors []survivor, missing []int) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	survivors = make([]survivor, len(hits))
+	for i, hit := range hits {
+		add, ok := c.adds[hit.File]
+		if !ok {
+			missing = append(missing, hit.File)
+		}
+		survivors[i] = add.survivor(hit)
+	}
+	return survivors, missing
+}
+
+// put keeps adds, unless they alone exceed the limit: one wide read must not evict what the narrow ones use.
+func (c *addCache) put(adds map[int]storedAdd) {
+	var bytes int64
+	for _, add := range adds {
+		bytes += add.bytes()
+	}
+	if bytes > c.limit {
+		return
+	}
+	c.shrinkTo(c.limit - bytes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.adds == nil {
+		c.adds = make(map[int]storedAdd, len(adds))
+	}
+	for file, add := range adds {
+		if _, ok := c.adds[file]; !ok {
+			c.adds[file] = add
+			c.used += add.bytes()
+		}
+	}
+}
+
+func (c *addCache) shrinkTo(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for file, add := range c.adds {
+		if c.used <= bytes {
+			return
+		}
+		delete(c.adds, file)
+		c.used -= add.bytes()
+	}
+	c.adds = nil // an empty map would keep its slots
+}
+
+func (c *addCache) bytes() int64 {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.used
+}

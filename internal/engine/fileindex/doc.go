@@ -1,0 +1,26 @@
+// Package fileindex selects the files of a table in which rows may match a program. [Scan] streams a snapshot for that,
+// and an [Index] keeps what it needs in memory.
+//
+//	            ┌ stored: the checkpoint ─► facts of the columns in use ─► search ─► fetch these adds ─┐
+//	generation ─┤                                                                                      ├─► Select
+//	            └ recent: later commits ─┬► segments of whole adds ─► facts ─► search ─────────────────┤
+//	                                     └► which file was added or removed, and when ─────────────────┘
+//
+// The checkpoint has most files. The bounds of a column take about 20 bytes a file, and a whole add a thousand or more.
+// So the index decodes a column when a program first uses it, and reads a whole add when a program first selects it. It
+// never searches the checkpoint for a file that a commit removed. A removed file is recognized when it is selected.
+//
+// A goroutine in the background builds a search tree for each column that is used again. Once many files have changed,
+// it also builds the next generation from a newer checkpoint. Callers use the old generation meanwhile.
+//
+// Invariants:
+//
+//  1. Select returns the files that Scan returns for a new snapshot of the version, whatever commits arrive meanwhile.
+//     If a generation can't answer, Select scans such a snapshot.
+//  2. Files are identified as by replay: by [action.ReplayPath] and deletion vector. The last action for a file counts.
+//  3. Commits are applied in order, without a gap.
+//  4. Everything that a generation keeps counts against one limit. See [generation.shrink] for what goes first.
+//  5. A selection takes its segments and columns once, and these never change. Later commits only add to what is known
+//     about later versions.
+//  6. Mutexes are held for work in memory alone, never for a read.
+package fileindex

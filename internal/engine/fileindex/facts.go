@@ -1,0 +1,226 @@
+package fileindex
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/engine/bounds"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// runFiles is how many files share a search tree. It bounds the time and the temporary memory for building one. Tests
+// lower it.
+var runFiles = 1 << 20
+
+// facts has the columns that programs have used, for a list of files that never changes.
+type facts struct {
+	batches   func(context.Context, *colstats.Layout) batches // decodes all files
+	mostFiles int                                             // an upper limit of their number
+
+	decoding *semaphore.Weighted     // held while columns are added, which may take requests
+	decoded  atomic.Pointer[decoded] // nil before the first pass over the files
+}
+
+// decoded is an immutable list of columns.
+type decoded struct {
+	files   int
+	columns []*column
+}
+
+// A column has the facts for one demand of a layout. They also serve the same column in later versions of the table.
+type column struct {
+	layout *colstats.Layout
+	demand int
+	runs   []*run // all but the last have runFiles files
+	uses   atomic.Int64
+}
+
+// A run is a part of a column. It is only replaced by the same facts, with or without a tree.
+type run = atomic.Pointer[bounds.Column]
+
+func newFacts(mostFiles int, decode func(context.Context, *colstats.Layout) batches) *facts {
+	return &facts{batches: decode, mostFiles: mostFiles, decoding: semaphore.NewWeighted(1)}
+}
+
+// columns returns the columns that are in memory.
+func (f *facts) columns() []*column {
+	if d := f.decoded.Load(); d != nil {
+		return d.columns
+	}
+	return nil
+}
+
+// dropColumns frees all columns.
+func (f *facts) dropColumns() {
+	if d := f.decoded.Load(); d != nil {
+		f.decoded.Store(&decoded{files: d.files})
+	}
+}
+
+// lookUp returns the columns for a layout, in its order, or nil if some have to be decoded first.
+func (d *decoded) lookUp(layout *colstats.Layout) *decoded {
+	if d == nil {
+		return nil
+	}
+	found := &decoded{files: d.files, columns: make([]*column, len(layout.Demands))}
+	for i := range layout.Demands {
+		found.columns[i] = d.column(layout, i)
+		if found.columns[i] == nil {
+			return nil
+		}
+	}
+	return found
+}
+
+// column returns the column that covers a demand of a layout, or nil.
+func (d *decoded) column(layout *colstats.Layout, demand int) *column {
+	for _, c := range d.columns {
+		if c.layout.Covers(c.demand, layout, demand) {
+			return c
+		}
+	}
+	return nil
+}
+
+// load returns the columns for a layout, in its order, and decodes the missing ones. It returns errTooLarge if these
+// need more than room bytes.
+func (f *facts) load(ctx context.Context, layout *colstats.Layout, room int64) (*decoded, error) {
+	if found := f.decoded.Load().lookUp(layout); found != nil {
+		return found, nil
+	}
+	if err := f.decoding.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer f.decoding.Release(1)
+	old := f.decoded.Load()
+	if found := old.lookUp(layout); found != nil { // another goroutine was faster
+		return found, nil
+	}
+	missing := &colstats.Layout{Table: layout.Table}
+	for i, demand := range layout.Demands {
+		if old == nil || old.column(layout, i) == nil {
+			missing.Demands = append(missing.Demands, demand)
+		}
+	}
+	next, err := f.decode(ctx, missing, room)
+	if err != nil {
+		return nil, err
+	}
+	if old != nil {
+		if next.files != old.files { // columns are joined by position
+			return nil, fmt.Errorf("%w: it had %d files, and now has %d", errStale, old.files, next.files)
+		}
+		next.columns = slices.Concat(old.columns, next.columns)
+	}
+	f.decoded.Store(next)
+	return next.lookUp(layout), nil
+}
+
+// decode makes the columns of a layout in one pass over the files.
+func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64) (*decoded, error) {
+	d := &decoded{}
+	builders := make([]columnBuilder, len(layout.Demands))
+	for i := range builders {
+		builders[i].column = &column{layout: layout, demand: i}
+		// Room for more files than the limit allows would be wasted.
+		builders[i].expected = int(min(int64(f.mostFiles), max(room, 0)/int64(bytesPerBounds*len(builders))))
+	}
+	for b, err := range f.batches(ctx, layout) {
+		if err != nil {
+			return nil, err
+		}
+		d.files += b.Len()
+		var bytes int64
+		for i := range builders {
+			if !builders[i].append(b.Facts(i), b.Len()) {
+				return nil, errTooLarge
+			}
+			bytes += builders[i].bytes()
+		}
+		if bytes > room {
+			return nil, errTooLarge
+		}
+	}
+	for i := range builders {
+		builders[i].endRun()
+		d.columns = append(d.columns, builders[i].column)
+	}
+	return d, nil
+}
+
+// bytesPerBounds is the size of the two bounds of a file in the widest type of a fixed size.
+const bytesPerBounds = 32
+
+// A columnBuilder cuts the facts of batches into runs.
+type columnBuilder struct {
+	column   *column
+	expected int // files
+	files    int
+	open     *bounds.Builder // of the last run, unless that has ended
+	ended    int64           // bytes of the other runs
+}
+
+// append adds the facts about n files. It returns false if their bounds are too long.
+func (b *columnBuilder) append(f *colstats.Facts, n int) bool {
+	for from := 0; from < n; {
+		if b.open == nil {
+			demand := b.column.layout.Demands[b.column.demand]
+			b.open = bounds.NewBuilder(demand, min(b.expected, runFiles))
+		}
+		to := min(n, from+runFiles-b.files%runFiles)
+		if !b.open.Append(f, from, to) {
+			return false
+		}
+		b.files += to - from
+		from = to
+		if b.files%runFiles == 0 {
+			b.endRun()
+		}
+	}
+	return true
+}
+
+func (b *columnBuilder) endRun() {
+	if b.open == nil {
+		return
+	}
+	r := new(run)
+	r.Store(b.open.Column())
+	b.column.runs = append(b.column.runs, r)
+	b.ended += r.Load().Bytes()
+	b.open = nil
+}
+
+func (b *columnBuilder) bytes() int64 {
+	if b.open == nil {
+		return b.ended
+	}
+	return b.ended + b.open.Bytes()
+}
+
+// search returns the files that a program keeps, in order. d has the columns for its layout.
+func (d *decoded) search(ctx context.Context, p *vectorized.Program) (hits []bounds.Hit, err error) {
+	for _, c := range d.columns {
+		c.uses.Add(1)
+	}
+	columns := make([]*bounds.Column, len(d.columns))
+	for first := 0; first < d.files; first += runFiles {
+		for i, c := range d.columns {
+			columns[i] = c.runs[first/runFiles].Load()
+		}
+		found, err := bounds.Search(ctx, p, columns, min(runFiles, d.files-first))
+		if err != nil {
+			return nil, err
+		}
+		for _, hit := range found {
+			hit.File += first
+			hits = append(hits, hit)
+		}
+	}
+	return hits, nil
+}

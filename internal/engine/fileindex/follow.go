@@ -1,0 +1,127 @@
+package fileindex
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// This file moves a generation on by commits.
+
+const (
+	// maxBehind is how many missing commits are read by their names, without a listing.
+	maxBehind = 32
+	// filesPerCommit is how many files of a checkpoint cost about as much to read as one commit.
+	filesPerCommit = 256
+)
+
+// apply adds a commit. A new generation lacks the commits that arrived while it was built. Until these are read, it
+// keeps a few later ones, or it would stay behind a busy writer for good.
+func (g *generation) apply(c *deltalog.Commit) error {
+	g.earlyMu.Lock()
+	defer g.earlyMu.Unlock()
+	if ahead := c.Version - g.recent.version(); ahead > 1 && ahead <= maxBehind {
+		g.early[c.Version] = c
+	}
+	for ; c != nil; c = g.early[g.recent.version()+1] {
+		if err := g.recent.apply(c); err != nil {
+			return err
+		}
+	}
+	maps.DeleteFunc(g.early, func(version int64, _ *deltalog.Commit) bool { return version <= g.recent.version() })
+	return g.shrink()
+}
+
+// catchUp moves the generation on to a version. gaps is the current Index.gaps.
+func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
+	verified := func() bool { return g.gaps.Load() >= gaps }
+	// Usually, another goroutine is about to apply the missing commit.
+	for wait := time.Microsecond; verified() && g.recent.version() < version && wait < time.Millisecond; wait *= 2 {
+		time.Sleep(wait)
+	}
+	if verified() && g.recent.version() >= version {
+		return nil
+	}
+	if err := g.catchingUp.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer g.catchingUp.Release(1)
+	if verified() && version-g.recent.version() <= maxBehind {
+		return g.readUpTo(ctx, version)
+	}
+	if err := g.bridge(ctx, version); err != nil {
+		return err
+	}
+	g.gaps.Store(max(gaps, g.gaps.Load()))
+	return nil
+}
+
+// bridge moves the generation over many commits, or over a time in which the log may have been replaced. It returns
+// errStale if the log doesn't provably continue the generation, or if a new generation costs less.
+func (g *generation) bridge(ctx context.Context, version int64) error {
+	head := &g.recent.view.Load().head
+	if head.Entry.Name == "" || max(version-head.Version, maxBehind) > g.storedRows()/filesPerCommit {
+		return errStale
+	}
+	commits, continued, err := g.log.Following(ctx, head)
+	if err != nil {
+		return err
+	}
+	if !continued {
+		return errStale
+	}
+	g.earlyMu.Lock()
+	clear(g.early) // the log may no longer have them
+	g.earlyMu.Unlock()
+	return g.read(ctx, commits)
+}
+
+// readUpTo reads the missing commits up to a version by their names.
+func (g *generation) readUpTo(ctx context.Context, version int64) error {
+	var missing []deltalog.CommitFile
+	for next := g.recent.version() + 1; next <= version; next++ {
+		missing = append(missing, deltalog.CommitFile{Version: next})
+	}
+	return g.read(ctx, missing)
+}
+
+// read reads commits, and applies them.
+func (g *generation) read(ctx context.Context, commits []deltalog.CommitFile) error {
+	if len(commits) == 0 {
+		return nil
+	}
+	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
+		return g.log.Commit(ctx, f.Version)
+	}
+	for c, err := range ordered.Map(ctx, readAhead(commits), ordered.Items(commits), read, nil) {
+		if errors.Is(err, logstore.ErrNotFound) { // cleaned up
+			return fmt.Errorf("%w: %w", errStale, err)
+		}
+		if err != nil {
+			return err
+		}
+		if err := g.apply(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readAhead returns how many commits are read at once. A remote store takes as long for one as for many, so small
+// commits are limited by their bytes.
+func readAhead(commits []deltalog.CommitFile) int {
+	var largest int64
+	for _, c := range commits {
+		largest = max(largest, c.Entry.Size)
+	}
+	if largest == 0 { // they weren't listed
+		return maxBehind
+	}
+	return int(min(max(8<<20/largest, 16), 128))
+}

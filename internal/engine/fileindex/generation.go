@@ -1,0 +1,129 @@
+package fileindex
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// These errors say why a generation can't answer. They never leave the package.
+var (
+	errTooLarge = errors.New("the files of the table need more memory than allowed")
+	errStale    = errors.New("the log no longer continues the files in memory")
+	errVersion  = errors.New("the files of the version aren't in memory")
+)
+
+// A generation is one checkpoint, and the commits after it. It is safe for concurrent use.
+type generation struct {
+	log    *deltalog.Log
+	limit  int64   // bytes
+	base   int64   // the version of the checkpoint; -1 if there is none
+	stored *stored // nil if there is no checkpoint
+	recent *recent
+
+	cancel context.CancelFunc // ends reads of the checkpoint
+	refs   atomic.Int64       // the last one closes the checkpoint
+
+	catchingUp *semaphore.Weighted // held while commits are read
+	gaps       atomic.Int64        // Index.gaps when the generation was last known to agree with the log
+	earlyMu    sync.Mutex
+	early      map[int64]*deltalog.Commit // by version: commits that have arrived before an earlier one
+
+	// The recent changes and their bytes when the log last had no newer checkpoint.
+	knownChanges, knownBytes atomic.Int64
+}
+
+// checkpointVersion returns the version of the checkpoint, or -1 if there is none.
+func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p.Commits)) }
+
+// openGeneration opens the newest checkpoint, and lists the commits after it. head may save the listing, or be nil.
+// Once it has returned, canceling ctx doesn't affect the generation. The caller releases it.
+func openGeneration(
+	ctx context.Context, log *deltalog.Log, head *deltalog.Head, stats colstats.Options, limit int64,
+) (*generation, []deltalog.CommitFile, error) {
+	reading, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, cancel)
+	parts, err := log.PartsAfterHead(reading, head)
+	if !stop() {
+		if err == nil {
+			parts.Close() // only read: nothing is lost when closing fails
+		}
+		err = ctx.Err()
+	}
+	if err != nil {
+		cancel()
+		return nil, nil, err
+	}
+	g := &generation{
+		log:        log,
+		limit:      limit,
+		base:       checkpointVersion(parts),
+		recent:     newRecent(parts, stats),
+		cancel:     cancel,
+		catchingUp: semaphore.NewWeighted(1),
+		early:      map[int64]*deltalog.Commit{},
+	}
+	g.refs.Store(1)
+	if parts.Checkpoint != nil {
+		g.stored = newStored(parts.Checkpoint, stats, limit)
+	}
+	return g, parts.Commits, nil
+}
+
+// release drops a reference. g may be nil.
+func (g *generation) release() {
+	if g == nil || g.refs.Add(-1) > 0 {
+		return
+	}
+	g.cancel()
+	if g.stored != nil {
+		g.stored.checkpoint.Close() // only read: nothing is lost when closing fails
+	}
+}
+
+// storedRows returns about how many files the checkpoint has.
+func (g *generation) storedRows() int64 {
+	if g.stored == nil {
+		return 0
+	}
+	return int64(g.stored.facts.mostFiles)
+}
+
+// find returns the files of a version that a program keeps. If doubtful is set, a newer checkpoint may lack one of
+// them: see [recent.removedWithoutVector].
+func (g *generation) find(
+	ctx context.Context, at Version, p *vectorized.Program,
+) (matches []Match, doubtful bool, err error) {
+	v := g.recent.view.Load()
+	if at.Number < v.oldest || at.Number > v.head.Version {
+		return nil, false, errVersion
+	}
+	if m := v.head.Metadata; m == nil || m.ID != at.TableID {
+		return nil, false, fmt.Errorf("%w: it has another table", errStale)
+	}
+	var survivors []survivor
+	if g.stored != nil {
+		if survivors, err = g.stored.survivors(ctx, p, g.roomForColumns); err != nil {
+			return nil, false, err
+		}
+		survivors = g.recent.dropReplaced(survivors, at.Number)
+	}
+	for _, s := range v.segments {
+		if survivors, err = s.appendSurvivors(ctx, survivors, at.Number, p); err != nil {
+			return nil, false, err
+		}
+	}
+	matches, err = parse(survivors)
+	for i, m := range matches {
+		doubtful = doubtful || g.recent.removedWithoutVector(m.Add, survivors[i].added)
+	}
+	return matches, doubtful, err
+}

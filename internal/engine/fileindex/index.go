@@ -1,0 +1,222 @@
+package fileindex
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+)
+
+// Options configure an index.
+type Options struct {
+	Memory *budget.Account  // has the limit, and is told what the index uses
+	Stats  colstats.Options // how statistics are decoded
+	// Head returns the newest version that the caller knows. It may save a listing: see [deltalog.Log.PartsAfterHead].
+	Head func() *deltalog.Head
+}
+
+// retryAfter is how many selections do without the files or columns that didn't fit, before the next attempt.
+const retryAfter = 100
+
+// An Index keeps the files of a table in memory, from the first selection on. Its owner tells it of each commit. It is
+// safe for concurrent use.
+type Index struct {
+	log *deltalog.Log
+	o   Options
+
+	life context.Context // ends with Close
+	end  context.CancelFunc
+
+	gaps     atomic.Int64        // how often the owner has skipped commits
+	paused   atomic.Int64        // for how many more selections no generation is built
+	building *semaphore.Weighted // held while a generation is built, which takes requests
+
+	mu      sync.Mutex    // protects the fields below
+	current *generation   // nil if there is none
+	resets  int           // how often Reset was called
+	upkeep  chan struct{} // closed when the work in the background ends; nil if there is none
+}
+
+// New returns an index that has read nothing yet. ctx only gives its values to the work in the background.
+func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
+	x := &Index{log: log, o: o, building: semaphore.NewWeighted(1)}
+	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
+	return x
+}
+
+// Close frees the memory of the index. It doesn't wait for selections that are under way. Later ones scan the log.
+func (x *Index) Close() {
+	x.end()
+	x.Reset()
+	x.Wait()
+}
+
+// Apply moves the index on by a commit that is in the log. It makes no request, and ignores commits that the index has.
+//
+// A nil commit means that the owner has skipped some, and that the log may have been replaced meanwhile. The next
+// selection finds out.
+func (x *Index) Apply(c *deltalog.Commit) {
+	if c == nil {
+		x.gaps.Add(1)
+		return
+	}
+	g := x.acquire()
+	defer g.release()
+	if g == nil || g.gaps.Load() != x.gaps.Load() {
+		return
+	}
+	if err := g.apply(c); err != nil {
+		x.abandon(g, 0) // a newer checkpoint may help
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.account()
+}
+
+// Reset forgets all files, because the log no longer has a commit that was applied.
+func (x *Index) Reset() {
+	x.mu.Lock()
+	x.resets++
+	old := x.swap(nil)
+	x.mu.Unlock()
+	old.release()
+}
+
+// Count returns the number of files in the newest version, after a selection. It returns 0 for other versions. The
+// checkpoint isn't searched, so a file of it that a commit added again counts twice.
+func (x *Index) Count(version int64) int64 {
+	g := x.acquire()
+	defer g.release()
+	if g == nil || g.gaps.Load() != x.gaps.Load() {
+		return 0
+	}
+	v := g.recent.view.Load()
+	switch {
+	case v.head.Version != version:
+		return 0
+	case g.stored == nil:
+		return v.net
+	case g.stored.sources.Load() == nil:
+		return 0
+	}
+	return int64(g.stored.sources.Load().files) + v.net
+}
+
+// acquire returns the current generation, or nil. The caller releases it.
+func (x *Index) acquire() *generation {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.current != nil {
+		x.current.refs.Add(1)
+	}
+	return x.current
+}
+
+// swap replaces the current generation. The caller holds mu, and releases the result without it.
+func (x *Index) swap(g *generation) (old *generation) {
+	old = x.current
+	x.current = g
+	x.account()
+	return old
+}
+
+// account tells the budget what the index uses. The caller holds mu.
+func (x *Index) account() {
+	var bytes int64
+	if x.current != nil {
+		bytes = x.current.usage().total()
+	}
+	x.o.Memory.Set(bytes)
+}
+
+// abandon drops a generation if it is the current one. The given number of selections then scan the log.
+func (x *Index) abandon(g *generation, selections int64) {
+	x.mu.Lock()
+	if x.current != g {
+		x.mu.Unlock()
+		return
+	}
+	x.paused.Store(selections)
+	x.swap(nil)
+	x.mu.Unlock()
+	g.release()
+}
+
+// A condition says when a generation is replaced.
+type condition int
+
+const (
+	always  condition = iota // there is none, or it can't answer
+	ifNewer                  // it can answer, and stays unless the log has a newer checkpoint
+)
+
+// replace builds the successor of a generation, which may be nil. It does nothing if another goroutine was faster.
+func (x *Index) replace(ctx context.Context, old *generation, when condition) error {
+	if err := x.building.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer x.building.Release(1)
+	x.mu.Lock()
+	replaced := x.current != old
+	resets := x.resets
+	x.mu.Unlock()
+	if replaced || x.paused.Load() > 0 {
+		return nil
+	}
+	g, err := x.build(ctx, old, when)
+	if errors.Is(err, errTooLarge) {
+		x.abandon(old, retryAfter)
+		return nil
+	}
+	if g == nil {
+		return err
+	}
+	x.mu.Lock()
+	if x.resets == resets && x.life.Err() == nil {
+		g = x.swap(g)
+	}
+	x.mu.Unlock()
+	g.release()
+	return nil
+}
+
+// build returns a generation of the newest version, or nil if the old one stays.
+func (x *Index) build(ctx context.Context, old *generation, when condition) (built *generation, err error) {
+	gaps := x.gaps.Load() // before the log is read
+	var head *deltalog.Head
+	if old == nil { // otherwise the head's listing may be the one that has become wrong
+		head = x.o.Head()
+	}
+	g, commits, err := openGeneration(ctx, x.log, head, x.o.Stats, x.o.Memory.Limit())
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if built == nil {
+			g.release()
+		}
+	}()
+	if when == ifNewer && g.base <= old.base {
+		return nil, nil
+	}
+	g.gaps.Store(gaps)
+	if err := g.read(ctx, commits); err != nil {
+		return nil, err
+	}
+	if when == ifNewer {
+		if err := g.succeed(ctx, old); err != nil {
+			return nil, err
+		}
+	}
+	if err := g.shrink(); err != nil {
+		return nil, err
+	}
+	g.resetWear()
+	return g, nil
+}

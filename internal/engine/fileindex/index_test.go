@@ -1,0 +1,229 @@
+package fileindex
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// Invariants 1 to 5.
+func TestIndexEqualsANewSnapshot(t *testing.T) {
+	lower(t, &minWorn, 30)
+	lower(t, &runFiles, 7)
+	limits := []int64{0, 0, 200 << 10, 50 << 10, 10 << 10, 1}
+	seeds := len(limits)
+	if allcases.Wanted() {
+		seeds *= 8
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			h := newHistory(t, uint64(seed))
+			for range h.rnd.IntN(40) {
+				h.step()
+			}
+			o := newOwner(h, limits[seed%len(limits)])
+			for round := 0; round < 30 && !t.Failed(); round++ {
+				o.upset()
+				o.race()
+				o.Wait()
+				if memory := o.o.Memory; memory.Used() > memory.Limit() {
+					t.Errorf("the index uses %d of %d bytes", memory.Used(), memory.Limit())
+				}
+			}
+		})
+	}
+}
+
+// upset sometimes does what a long-lived index has to survive.
+func (o *owner) upset() {
+	h := o.h
+	o.faults.Store(nil)
+	switch h.rnd.IntN(14) {
+	case 0:
+		h.checkpoint()
+		h.cleanUp(h.version)
+	case 1:
+		h.checkpoint()
+		o.Reset()
+		o.requests("c0 < 0")
+		h.checkpoint()
+	case 2:
+		h.optimizeLikeTrino()
+		o.follow()
+		o.requests("true")
+		h.checkpoint()
+		o.requests("true")
+	case 3: // a table with the same or another id, and fewer, as many or more versions
+		versions := h.version - 1 + h.rnd.Int64N(3)
+		h.create([]string{h.id, h.id + "'"}[h.rnd.IntN(2)])
+		for h.version < versions {
+			h.grow(1)
+		}
+		o.jump()
+	case 4:
+		h.step()
+		o.jump()
+	case 5, 6:
+		every := 2 + h.rnd.Int64N(20)
+		o.faults.Store(new(func(storetest.Call) storetest.Fault {
+			if o.store.Calls()%every == 0 {
+				return storetest.Fail(errInjected)
+			}
+			return nil
+		}))
+	}
+}
+
+// race asks for several versions at once, while their commits arrive.
+func (o *owner) race() {
+	var questions []question
+	for range 3 {
+		questions = append(questions, o.h.question(o.h.version, o.h.predicate()))
+		o.h.step()
+	}
+	var callers sync.WaitGroup
+	for _, q := range slices.Repeat(questions, 2) {
+		callers.Go(func() { o.check(q) })
+	}
+	o.follow()
+	callers.Wait()
+}
+
+// largeHistory has enough files for trees, and for bridging a gap.
+func largeHistory(t *testing.T) *history {
+	h := newHistory(t, 1)
+	h.grow(10_000)
+	h.checkpoint()
+	return h
+}
+
+const narrow = "c0 = 7 AND p = '1'"
+
+func TestOnlyNewColumnsAreDecoded(t *testing.T) {
+	h := largeHistory(t)
+	o := newOwner(h, 0)
+	o.requests(narrow)
+	if bytes := o.generation().usage().trees; bytes != 0 {
+		t.Errorf("one selection has built trees of %d bytes", bytes)
+	}
+	before := o.generation().stored.facts.columns()
+	h.columns++
+	h.commit(h.metadata())
+	o.follow()
+	if n := o.requests(narrow); n != 0 {
+		t.Errorf("%d requests after a change of other columns and properties", n)
+	}
+	if o.generation().usage().trees == 0 {
+		t.Error("two selections have built no trees")
+	}
+	o.requests(narrow + " AND c2 = 1")
+	after := o.generation().stored.facts.columns()
+	if len(after) != len(before)+1 || !slices.Equal(after[:len(before)], before) {
+		t.Errorf("the columns %v became %v", before, after)
+	}
+}
+
+func TestNoCallerWaitsForARebuild(t *testing.T) {
+	lower(t, &minWorn, 30)
+	h := largeHistory(t)
+	o := newOwner(h, 0)
+	o.requests(narrow)
+	old := o.generation()
+	h.grow(2000)
+	h.checkpoint()
+	o.follow()
+	release := make(chan struct{})
+	o.faults.Store(new(func(storetest.Call) storetest.Fault { return storetest.Delay(release) }))
+	for range 3 {
+		o.requests(narrow)
+		h.grow(1)
+		o.follow()
+	}
+	close(release)
+	next := o.generation()
+	if next.base <= old.base || next.recent.version() != h.version || next.usage().trees == 0 {
+		t.Errorf("the next generation has versions %d to %d, and %+v", next.base, next.recent.version(), next.usage())
+	}
+	o.requests(narrow)
+}
+
+func TestSkippedCommitsDontRebuildALargeTable(t *testing.T) {
+	h := largeHistory(t)
+	o := newOwner(h, 0)
+	o.requests(narrow)
+	old := o.generation()
+	for range maxBehind + 1 {
+		h.commit(remove(h.take()))
+	}
+	o.jump()
+	o.requests(narrow)
+	if o.generation() != old {
+		t.Error("the checkpoint was read again")
+	}
+
+	versions := h.version
+	h.create(h.id)
+	for h.version <= versions {
+		h.grow(3)
+	}
+	o.jump()
+	o.requests("true")
+
+	q := h.question(0, "true")
+	h.create("another")
+	o.jump()
+	if _, err := o.Select(t.Context(), q.at, q.program); !errors.Is(err, deltalog.ErrReplaced) {
+		t.Errorf("selecting in a table that is gone: %v", err)
+	}
+}
+
+// Invariant 4.
+func TestColumnsThatDontFitAreStreamed(t *testing.T) {
+	h := largeHistory(t)
+	whole := newOwner(h, 0)
+	whole.requests(narrow)
+	o := newOwner(h, whole.generation().usage().needed+100<<10)
+	o.requests(narrow)
+	g := o.generation()
+	for range 3 {
+		h.commit(remove(h.take()), h.add())
+		o.follow()
+		o.requests("c1 = 7")
+	}
+	if o.generation() != g || len(g.stored.facts.columns()) != 2 || g.usage().total() > g.limit {
+		t.Errorf("%d columns and %+v, with a limit of %d", len(g.stored.facts.columns()), g.usage(), g.limit)
+	}
+}
+
+func TestRemovedFilesAreFreed(t *testing.T) {
+	h := newHistory(t, 1)
+	const files = 50
+	h.grow(files)
+	o := newOwner(h, 0)
+	o.requests(narrow)
+	for range 200 {
+		var actions []action.Action
+		for i, old := range h.live {
+			h.live[i] = h.add()
+			actions = append(actions, remove(old), h.live[i])
+		}
+		h.commit(actions...)
+		o.follow()
+	}
+	if n := len(o.generation().recent.histories); n > 3*keptRemovals || o.Count(h.version) != files {
+		t.Errorf("the index knows %d files, and counts %d", n, o.Count(h.version))
+	}
+	for _, age := range []int64{0, keptVersions, 30, 50, 150} {
+		o.check(h.question(h.version-age, "true"))
+	}
+	if oldest := o.generation().recent.view.Load().oldest; oldest > h.version-keptVersions {
+		t.Errorf("version %d of %d is the oldest in memory", oldest, h.version)
+	}
+}

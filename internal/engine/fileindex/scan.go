@@ -1,0 +1,119 @@
+package fileindex
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Match is a file in which rows may match.
+type Match struct {
+	Add *action.Add
+	All bool // every row of the file matches. It needs a program with verdicts
+}
+
+// A survivor is a file that a program has kept. Its add isn't parsed yet.
+type survivor struct {
+	line  []byte
+	all   bool
+	key   key   // only set by an index
+	added int64 // the version; 0 for a file of the checkpoint
+}
+
+// batches are files in log order, with the facts that a program needs.
+type batches = iter.Seq2[*colstats.Batch, error]
+
+// Scan returns the files of a snapshot that a program keeps, in log order. The caller may change them.
+func Scan(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options) ([]Match, error) {
+	o.Lines = true
+	var survivors []survivor
+	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) { // damage may show only when adds are read
+		files := s.Batches(ctx, p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()})
+		survivors, err = readSurvivors(ctx, p, files)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return parse(survivors)
+}
+
+// ScanPaths is like [Scan], for callers that need only the paths. These cost a hundredth of whole adds.
+func ScanPaths(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options) ([]string, error) {
+	var paths []string
+	files := s.Batches(ctx, p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune(), Paths: true})
+	err := eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, _ vectorized.Result) error {
+		for _, row := range rows {
+			path, err := b.Path(row)
+			if err != nil {
+				return err
+			}
+			paths = append(paths, path)
+		}
+		return nil
+	})
+	return paths, err
+}
+
+// eachKept visits the batches of which a program keeps some rows.
+func eachKept(
+	ctx context.Context, p *vectorized.Program, files batches,
+	visit func(b *colstats.Batch, rows []int, r vectorized.Result) error,
+) error {
+	_, err := p.Scan(ctx, files, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
+		rows := slices.Collect(colstats.EachSet(r.May))
+		if len(rows) == 0 {
+			return nil
+		}
+		return visit(b, rows, r)
+	})
+	return err
+}
+
+// readSurvivors runs a program on a stream, and then reads the adds of all its survivors together.
+func readSurvivors(ctx context.Context, p *vectorized.Program, files batches) ([]survivor, error) {
+	var survivors []survivor
+	var selections []colstats.Selection
+	err := eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, r vectorized.Result) error {
+		selections = append(selections, b.Adds().Select(rows))
+		for _, row := range rows {
+			survivors = append(survivors, survivor{all: r.Verdict(row) == vectorized.All})
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	lines, err := colstats.ReadAdds(ctx, selections)
+	if err != nil {
+		return nil, err
+	}
+	for i := range survivors {
+		survivors[i].line = lines[i]
+	}
+	return survivors, nil
+}
+
+// parse parses the adds of survivors. It drops their lines, so that many adds aren't in memory twice.
+func parse(survivors []survivor) ([]Match, error) {
+	matches := make([]Match, len(survivors))
+	for i, s := range survivors {
+		a, err := action.Parse(s.line)
+		if err != nil {
+			return nil, err
+		}
+		add, ok := a.(*action.Add)
+		if !ok {
+			return nil, fmt.Errorf("a %s where an add should be", a.Name())
+		}
+		matches[i] = Match{Add: add, All: s.all}
+		survivors[i].line = nil
+	}
+	return matches, nil
+}

@@ -1,0 +1,109 @@
+package fileindex
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Version names a version of a table. A table that is recreated has the same numbers, but another id.
+type Version struct {
+	Number  int64
+	TableID string
+}
+
+// Select returns the files of a version that a program keeps, in log order. The program must be compiled for the schema
+// of that version. The caller may change the adds. The error matches [deltalog.ErrReplaced] if the log has another
+// table.
+func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
+	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.paused.Add(-1) >= 0 {
+		return x.scanLog(ctx, at, p)
+	}
+	old := x.acquire()
+	defer old.release()
+	matches, doubtful, err := x.find(ctx, old, at, p)
+	switch {
+	case err == nil && !doubtful:
+		return matches, nil
+	case err == nil:
+		err = x.replace(ctx, old, ifNewer)
+	case needsSuccessor(err) && ctx.Err() == nil:
+		err = x.replace(ctx, old, always)
+	default:
+		// The version is too old, or the program has failed. It may have failed for a file that the version lacks.
+		return x.scanLog(ctx, at, p)
+	}
+	if errors.Is(err, errStale) || errors.Is(err, checkpoint.ErrCorrupt) { // a snapshot knows other ways
+		return x.scanLog(ctx, at, p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return x.selectAgain(ctx, at, p, doubtful)
+}
+
+// needsSuccessor reports whether a new generation may do what has failed. Checkpoints get deleted and rewritten, and
+// stores report that in many ways.
+func needsSuccessor(err error) bool {
+	_, inCheckpoint := errors.AsType[*checkpoint.Error](err)
+	return inCheckpoint || errors.Is(err, errStale) || errors.Is(err, errTooLarge)
+}
+
+// selectAgain is Select for a generation that has just been built. If newest is set, the call has seen that the log has
+// no newer checkpoint.
+func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Program, newest bool) ([]Match, error) {
+	g := x.acquire()
+	defer g.release()
+	matches, doubtful, err := x.find(ctx, g, at, p)
+	if errors.Is(err, checkpoint.ErrCorrupt) { // the next generation would have the same checkpoint
+		x.abandon(g, retryAfter)
+	}
+	if err != nil || doubtful && !newest {
+		return x.scanLog(ctx, at, p)
+	}
+	return matches, nil
+}
+
+// find is [generation.find], with all that has to happen before and after it. g may be nil.
+func (x *Index) find(
+	ctx context.Context, g *generation, at Version, p *vectorized.Program,
+) (matches []Match, doubtful bool, err error) {
+	if g == nil {
+		return nil, false, errStale
+	}
+	if err := g.catchUp(ctx, at.Number, x.gaps.Load()); err != nil {
+		return nil, false, err
+	}
+	matches, doubtful, err = g.find(ctx, at, p)
+	if g.shrink() != nil {
+		x.abandon(g, retryAfter)
+	}
+	x.startUpkeep(g)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.account()
+	return matches, doubtful, err
+}
+
+// scanLog is Select without the files in memory.
+func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	s, err := x.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &at.Number})
+	if gone, ok := errors.AsType[*deltalog.VersionError](err); ok && gone.Newest < at.Number {
+		return nil, fmt.Errorf("%w: %w", err, deltalog.ErrReplaced)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close() // only read: nothing is lost when closing fails
+	if s.Metadata.ID != at.TableID {
+		return nil, fmt.Errorf("version %d now belongs to table %s: %w", at.Number, s.Metadata.ID, deltalog.ErrReplaced)
+	}
+	return Scan(ctx, s, p, x.o.Stats)
+}

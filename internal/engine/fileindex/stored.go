@@ -1,0 +1,185 @@
+package fileindex
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/engine/bounds"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// stored is the checkpoint with most files of a table. Some of them may have been removed since.
+type stored struct {
+	checkpoint *checkpoint.Checkpoint
+	stats      colstats.Options
+	facts      *facts
+	sources    atomic.Pointer[sources] // set by the first complete pass over the files
+	cache      addCache
+	streaming  atomic.Int64 // for how many more selections no column is decoded, because one didn't fit
+}
+
+// sources say where the whole adds are.
+type sources struct {
+	batches []source
+	files   int
+	bytes   int64
+}
+
+// A source has the adds of the files from position first to just before end.
+type source struct {
+	first, end int
+	adds       colstats.AddSource
+}
+
+func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
+	s := &stored{checkpoint: c, stats: stats}
+	s.stats.Lines = true
+	s.facts = newFacts(int(min(c.Rows(), math.MaxInt32)), s.batches)
+	s.cache.limit = limit / cacheShare
+	return s
+}
+
+// batches decodes all files, and notes where their adds are.
+func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
+	return func(yield func(*colstats.Batch, error) bool) {
+		var all sources
+		for b, err := range s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats}) {
+			if !yield(b, err) || err != nil {
+				return
+			}
+			adds := b.Adds()
+			all.batches = append(all.batches, source{first: all.files, end: all.files + b.Len(), adds: adds})
+			all.files += b.Len()
+			all.bytes += adds.Bytes()
+		}
+		s.sources.CompareAndSwap(nil, &all)
+	}
+}
+
+// survivors returns the files that a program keeps, including removed ones. room returns the bytes for more columns.
+func (s *stored) survivors(ctx context.Context, p *vectorized.Program, room func() int64) ([]survivor, error) {
+	columns, err := s.columnsFor(ctx, p.Layout(), room)
+	if errors.Is(err, errTooLarge) {
+		return s.stream(ctx, p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	hits, err := columns.search(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return s.adds(ctx, hits)
+}
+
+// columnsFor is like [facts.load], but doesn't try again for a while after columns didn't fit.
+func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room func() int64) (*decoded, error) {
+	if columns := s.facts.decoded.Load().lookUp(layout); columns != nil {
+		return columns, nil
+	}
+	switch left := s.streaming.Add(-1); {
+	case left > 0:
+		return nil, errTooLarge
+	case left == 0: // the columns that take the memory may be out of use by now
+		s.facts.dropColumns()
+	}
+	columns, err := s.facts.load(ctx, layout, room())
+	if errors.Is(err, errTooLarge) {
+		s.streaming.Store(retryAfter)
+	}
+	return columns, err
+}
+
+// stream is like survivors, but keeps nothing. Unlike the scan of a snapshot, it reads neither paths nor commits.
+func (s *stored) stream(ctx context.Context, p *vectorized.Program) ([]survivor, error) {
+	files := s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: p.Layout(), Stats: s.stats, Prune: p.Prune()})
+	survivors, err := readSurvivors(ctx, p, files)
+	if err != nil {
+		return nil, err
+	}
+	var scanner colstats.Line
+	for i := range survivors {
+		if survivors[i].key, err = keyOfAdd(survivors[i].line, &scanner); err != nil {
+			return nil, err
+		}
+	}
+	return survivors, nil
+}
+
+// adds returns the adds of some files. It reads all that aren't cached together.
+func (s *stored) adds(ctx context.Context, hits []bounds.Hit) ([]survivor, error) {
+	survivors, missing := s.cache.get(hits)
+	if len(missing) == 0 {
+		return survivors, nil
+	}
+	read, err := s.read(ctx, s.withNeighbors(missing))
+	if err != nil {
+		return nil, err
+	}
+	s.cache.put(read)
+	for i, hit := range hits {
+		if add, ok := read[hit.File]; ok {
+			survivors[i] = add.survivor(hit)
+		}
+	}
+	return survivors, nil
+}
+
+const (
+	// neighbors is how many adds of a small table are read at once. They mostly share their pages.
+	neighbors = 512
+	// largeAddBytes is the size of an add with the statistics of 32 columns, rounded up.
+	largeAddBytes = 4 << 10
+)
+
+// withNeighbors adds the files around the given ones, if the cache can hold the whole checkpoint. Such a table soon
+// needs no more requests. In a larger one, neighbors would mostly be evicted before their first use.
+func (s *stored) withNeighbors(files []int) []int {
+	total := s.sources.Load().files
+	if int64(total)*largeAddBytes > s.cache.limit {
+		return files
+	}
+	length := max(1, neighbors/len(files))
+	var all []int
+	next := 0
+	for _, file := range files {
+		first := file - file%length
+		for next = max(next, first); next < min(first+length, total); next++ {
+			all = append(all, next)
+		}
+	}
+	return all
+}
+
+// read reads the adds at some positions, which must ascend.
+func (s *stored) read(ctx context.Context, files []int) (map[int]storedAdd, error) {
+	var selections []colstats.Selection
+	rest := files
+	for _, batch := range s.sources.Load().batches {
+		var rows []int
+		for ; len(rest) > 0 && rest[0] < batch.end; rest = rest[1:] {
+			rows = append(rows, rest[0]-batch.first)
+		}
+		if rows != nil {
+			selections = append(selections, batch.adds.Select(rows))
+		}
+	}
+	lines, err := colstats.ReadAdds(ctx, selections)
+	if err != nil {
+		return nil, err
+	}
+	adds := make(map[int]storedAdd, len(files))
+	var scanner colstats.Line
+	for i, file := range files {
+		k, err := keyOfAdd(lines[i], &scanner)
+		if err != nil {
+			return nil, err
+		}
+		adds[file] = storedAdd{line: lines[i], key: k}
+	}
+	return adds, nil
+}

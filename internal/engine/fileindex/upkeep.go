@@ -1,0 +1,148 @@
+package fileindex
+
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// This file has the work in the background. It only affects speed, so its failures aren't reported.
+
+// A generation is worn after minWorn changes, and after changes of this share of its files, as a divisor. So the cost
+// of rebuilding for each change doesn't depend on the size of the table.
+const wornShare = 8
+
+// minWorn is a variable, so that tests can lower it.
+var minWorn int64 = 10_000
+
+// treeUses is how often a column is used before it gets trees. A program that scans a table once needs none.
+const treeUses = 2
+
+// startUpkeep starts the work that a generation needs, unless such work is under way.
+func (x *Index) startUpkeep(g *generation) {
+	if !g.worn() && g.nextTree(treeUses) == nil {
+		return
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.current != g || x.upkeep != nil {
+		return
+	}
+	done := make(chan struct{})
+	x.upkeep = done
+	g.refs.Add(1)
+	go func() {
+		defer close(done)
+		defer g.release()
+		x.keepUp(g)
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.upkeep = nil
+		x.account()
+	}()
+}
+
+// Wait returns when the current work in the background has ended.
+func (x *Index) Wait() {
+	x.mu.Lock()
+	done := x.upkeep
+	x.mu.Unlock()
+	if done != nil {
+		<-done
+	}
+}
+
+func (x *Index) keepUp(g *generation) {
+	defer func() {
+		if recover() != nil { // a bug must not end the caller's program, and the log has the same answers
+			x.abandon(g, retryAfter)
+		}
+	}()
+	g.buildTrees(x.life, treeUses)
+	if g.worn() {
+		g.resetWear() // if this attempt fails, the next one follows after as many changes
+		_ = x.replace(x.life, g, ifNewer)
+	}
+}
+
+// worn reports whether so many files have changed that a newer checkpoint would pay off, or whether the changes have
+// taken half of the memory that was left.
+func (g *generation) worn() bool {
+	v := g.recent.view.Load()
+	changes := int64(v.changes) - g.knownChanges.Load()
+	growth := v.bytes - g.knownBytes.Load()
+	return changes > max(minWorn, g.storedRows()/wornShare) || growth > g.limit/slackShare && growth > g.spare()
+}
+
+func (g *generation) resetWear() {
+	v := g.recent.view.Load()
+	g.knownChanges.Store(int64(v.changes))
+	g.knownBytes.Store(v.bytes)
+}
+
+// nextTree returns a run that needs a tree and has room for it, among the columns with at least the given uses.
+func (g *generation) nextTree(uses int64) *run {
+	room := g.spare() - g.limit/slackShare
+	for column, r := range g.runs() {
+		if c := r.Load(); c.NeedsTree() && column.uses.Load() >= uses && c.TreeBytes() <= room {
+			return r
+		}
+	}
+	return nil
+}
+
+func (g *generation) buildTrees(ctx context.Context, uses int64) {
+	for r := g.nextTree(uses); r != nil && ctx.Err() == nil; r = g.nextTree(uses) {
+		r.Store(r.Load().WithTree())
+		_ = g.shrink() // trees never make a generation too large
+	}
+}
+
+// succeed prepares a generation to take over from one that can still answer, so that no caller notices the change. It
+// decodes the columns that were in use, and reads the commits that have arrived meanwhile.
+func (g *generation) succeed(ctx context.Context, old *generation) error {
+	for _, layout := range old.layoutsInUse() {
+		if _, err := g.stored.columnsFor(ctx, layout, g.roomForColumns); err != nil && err != errTooLarge {
+			return err
+		}
+	}
+	g.buildTrees(ctx, 0)
+	const rounds = 4 // each is shorter than the one before, and callers read the rest
+	for range rounds {
+		if err := g.readUpTo(ctx, old.recent.version()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// layoutsInUse returns the columns that programs have used, by the schemas for which they were decoded.
+func (g *generation) layoutsInUse() map[*schema.Table]*colstats.Layout {
+	layouts := map[*schema.Table]*colstats.Layout{}
+	var listed decoded
+	for c := range g.runs() {
+		if c.uses.Load() == 0 || listed.column(c.layout, c.demand) != nil {
+			continue
+		}
+		listed.columns = append(listed.columns, c)
+		table := c.layout.Table
+		if layouts[table] == nil {
+			layouts[table] = &colstats.Layout{Table: table}
+		}
+		addDemand(layouts[table], c.layout.Demands[c.demand])
+	}
+	return layouts
+}
+
+// addDemand adds a demand to a layout, which has each column once.
+func addDemand(layout *colstats.Layout, demand colstats.Demand) {
+	for i := range layout.Demands {
+		if d := &layout.Demands[i]; d.Column == demand.Column {
+			d.Bounds = d.Bounds || demand.Bounds
+			d.Nulls = d.Nulls || demand.Nulls
+			return
+		}
+	}
+	layout.Demands = append(layout.Demands, demand)
+}
