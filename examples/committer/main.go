@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 const (
@@ -68,11 +70,16 @@ func race(ctx context.Context, t *table, partitionsOnly bool, distance int64) (a
 	}
 	var total atomic.Int64
 	for round := range int64(rounds) {
-		version := round * committers // all begin at one version, so all but one of them lose
+		var txns [committers]*conflict.Transaction
+		for i := range txns { // all begin at one version, so all but one of them lose
+			if txns[i], err = t.index.Begin(ctx); err != nil {
+				return 0, err
+			}
+		}
 		var group errgroup.Group
 		for i := range int64(committers) {
 			group.Go(func() error {
-				aborts, err := c.countVisits(ctx, &version, idsFrom(i*distance+round, idsAtOnce))
+				aborts, err := c.countVisits(ctx, txns[i], idsFrom(i*distance+round, idsAtOnce))
 				total.Add(int64(aborts))
 				return err
 			})

@@ -92,7 +92,11 @@ func TestGivesUpWithoutAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.countVisits(t.Context(), nil, idsFrom(0, 1))
+	txn, err := table.index.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.countVisits(t.Context(), txn, idsFrom(0, 1))
 	if !errors.Is(err, conflict.ErrOutcomeUnknown) || !errors.Is(err, errSilent) || attempts != maxAttempts {
 		t.Errorf("after %d attempts: %v", attempts, err)
 	}

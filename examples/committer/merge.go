@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // A committer changes the rows of a table. Goroutines can share it.
@@ -30,11 +29,10 @@ func newCommitter(t *table, partitionsOnly bool) (*committer, error) {
 	return &committer{table: t, engine: engine, byID: byID}, nil
 }
 
-// countVisits adds one visit to each of the ids. After a conflict it does the work again, on the newest version.
-func (c *committer) countVisits(ctx context.Context, version *int64, ids []int64) (aborts int, err error) {
+// countVisits adds one visit to each of the ids. After a conflict it does the work again, in a new transaction.
+func (c *committer) countVisits(ctx context.Context, txn *conflict.Transaction, ids []int64) (aborts int, err error) {
 	for ; ; aborts++ {
-		txn, err := c.merge(ctx, version, ids)
-		if err != nil {
+		if err := c.merge(ctx, txn, ids); err != nil {
 			return aborts, err
 		}
 		if err := c.commit(ctx, txn); !errors.Is(err, conflict.ErrConflict) {
@@ -43,27 +41,20 @@ func (c *committer) countVisits(ctx context.Context, version *int64, ids []int64
 		if err := backOff(ctx, aborts); err != nil {
 			return aborts, err
 		}
-		version = nil
+		if txn, err = c.table.index.Begin(ctx); err != nil {
+			return aborts, err
+		}
 	}
 }
 
-// merge marks the rows with some ids as deleted, writes them again with one more visit, and returns the transaction.
-// A nil version means the newest.
-func (c *committer) merge(ctx context.Context, version *int64, ids []int64) (*conflict.Transaction, error) {
-	snapshot, err := c.table.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: version})
-	if err != nil {
-		return nil, err
-	}
-	defer snapshot.Close()
-	txn := &conflict.Transaction{MarksRowsRead: true} // it depends on no row but those that it replaces
-	if err := txn.ReadFrom(snapshot); err != nil {
-		return nil, err
-	}
+// merge marks the rows with some ids as deleted, and writes them again with one more visit.
+func (c *committer) merge(ctx context.Context, txn *conflict.Transaction, ids []int64) error {
+	txn.MarksRowsRead = true // it depends on no row but those that it replaces
 	keys := batchOf(c.table.memory, ids)
 	defer keys.Release()
-	files, err := txn.SelectFiles(ctx, snapshot, c.byID.WithBatch(keys))
+	files, err := c.table.index.SelectFiles(ctx, txn, c.byID.WithBatch(keys))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	visits := map[int64]int64{}
 	for _, id := range ids {
@@ -71,16 +62,16 @@ func (c *committer) merge(ctx context.Context, version *int64, ids []int64) (*co
 	}
 	for _, file := range files {
 		if err := c.replaceRows(ctx, txn, file, visits); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	added, err := c.table.writeRows(visits)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	txn.Actions = append(txn.Actions, added)
 	txn.Describe("MERGE", writerName)
-	return txn, nil
+	return nil
 }
 
 // replaceRows marks the rows of a file whose ids are in visits, and adds their counts to it.

@@ -23,6 +23,7 @@ type table struct {
 	dir      string
 	store    *logstore.Local // only for reading
 	log      *deltalog.Log
+	index    *conflict.Index // all committers share it
 	metadata *action.Metadata
 	link     func(old, new string) error // os.Link, unless a test makes it fail
 	memory   memory.Allocator
@@ -69,10 +70,16 @@ func createTable(ctx context.Context, dir string, ids []int64) (*table, error) {
 		return nil, err
 	}
 	t.log = deltalog.Open(t.store, deltalog.Options{})
+	if t.index, err = conflict.OpenIndex(ctx, t.log, conflict.IndexOptions{}); err != nil {
+		return nil, errors.Join(err, t.store.Close())
+	}
 	return t, nil
 }
 
-func (t *table) close() error { return t.store.Close() }
+func (t *table) close() error {
+	t.index.Close()
+	return t.store.Close()
+}
 
 func (t *table) path(name string) string { return filepath.Join(t.dir, filepath.FromSlash(name)) }
 
@@ -123,6 +130,7 @@ func (t *table) commitsFrom(version int64) (winners []*conflict.Winner, err erro
 		if err != nil {
 			return nil, err
 		}
+		t.index.Supply(winner) // so that the next transaction need not read it again
 		winners = append(winners, winner)
 	}
 }
