@@ -7,9 +7,6 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
-
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // Check checks a transaction against the winners that the caller has in memory, with the zero [Engine].
@@ -283,26 +280,6 @@ func checkSequence(read int64, winners []*Winner) error {
 				"pass the commits after version %d, in order and without a gap",
 				errSequence, i, w.Version(), want, read)
 		}
-	}
-	return nil
-}
-
-// mistake returns the first error in the reads that their author has to correct.
-func (p *probe) mistake() error {
-	for i, parsed := range p.parsed {
-		err := parsed.err
-		if prepared := p.txn.Reads[i].prepared; err == nil && (prepared == nil || prepared.table != p.table) {
-			err = predicate.CheckQuotes(parsed.expr, p.table)
-		}
-		if err == nil && p.failure != nil {
-			err = p.filter(i).Err
-		}
-		if err != nil {
-			return errtext.Errorf("conflict: read %d, %s: %w", i, quoteShort(p.text(i)), err)
-		}
-	}
-	if p.failure != nil {
-		return errtext.Errorf("conflict: the reads can't be compared with the table: %w", p.failure)
 	}
 	return nil
 }

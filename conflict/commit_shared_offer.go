@@ -224,22 +224,24 @@ func (t *candidate) offeredFrom() int64 {
 // something else. So it is used only if binding it gives the very same expression. The text for a large batch of values
 // may cover more rows. That can only cause a refusal, after which the writer checks the transaction itself.
 func (c *Committer) sqlOf(read Read, txn *Transaction) (string, error) {
-	if read.Expr == nil {
-		return read.SQL, nil
-	}
 	table, err := parsedTable(txn.Metadata)
 	if err != nil {
 		return "", err
 	}
 	env := txn.env()
-	read.Expr = predicate.Covering(read.covering(table, txn).Expr, table, env)
-	want := read.bind(table, env)
+	parsed := read.parse(table, env)
+	if read.Expr == nil && read.err == nil && !parsed.isWidened() { // older collectors cover only one meaning
+		return read.SQL, nil
+	}
+	parsed.expr = predicate.Covering(parsed.expr, table, env)
+	want := parsed.bind(table, env)
 	if want.Err != nil {
 		return "", want.Err
 	}
-	for _, e := range []predicate.Expr{want.Whole.Root, read.Expr} {
+	for _, e := range []predicate.Expr{want.Whole.Root, parsed.expr} {
 		again := Read{SQL: e.String()}
-		if got := again.bind(table, env); got.Err == nil && sameExpr(got.Whole.Root, want.Whole.Root) {
+		got := again.parse(table, env).bind(table, env)
+		if got.Err == nil && sameExpr(got.Whole.Root, want.Whole.Root) {
 			return again.SQL, nil
 		}
 	}

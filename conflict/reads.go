@@ -27,7 +27,8 @@ import (
 type probe struct {
 	checker *Checker
 	txn     *Transaction
-	table   *schema.Table // nil if there is no table, or its schema can't be read
+	options vectorized.Options // for stats
+	table   *schema.Table      // nil if there is no table, or its schema can't be read
 	// templates is nil if the reads may use an alias. It changes what names mean, and neither templates nor prepared
 	// reads know it.
 	templates   *vectorized.Templates
@@ -47,42 +48,6 @@ type probe struct {
 	// Memory for parsed and stats in the most common case.
 	onlyRead  [1]parsedRead
 	templated question
-}
-
-// A parsedRead has the expression of a read, or why there is none.
-type parsedRead struct {
-	expr predicate.Expr
-	err  error
-}
-
-// covering returns the read for all rows that a transaction may have matched with it. Only checks use the result: a
-// delete by the same read must not remove more rows.
-func (r Read) covering(table *schema.Table, txn *Transaction) Read {
-	if r.batch && r.Expr != nil {
-		r.Expr = predicate.BothCoercions(r.Expr, table, txn.env())
-	}
-	return r
-}
-
-// parse returns the expression of a read, for a table.
-func (r Read) parse(table *schema.Table) parsedRead {
-	switch {
-	case r.err != nil:
-		return parsedRead{err: r.err}
-	case r.Expr == nil:
-		e, err := predicate.Parse(r.SQL, predicate.ParseOptions{})
-		return parsedRead{e, err}
-	case r.prepared != nil:
-		return parsedRead{r.Expr, r.prepared.checkTable(table)}
-	}
-	return parsedRead{expr: r.Expr}
-}
-
-func (r parsedRead) bind(table *schema.Table, env predicate.Env) *predicate.Filter {
-	if r.err != nil {
-		return &predicate.Filter{Err: r.err}
-	}
-	return predicate.BindFilter(r.expr, table, env)
 }
 
 // A lazy is a value that is computed when it is first needed. Unlike [sync.OnceValues], it allocates nothing.
@@ -128,7 +93,7 @@ var errNoTable = errors.New("conflict: there was no table to read")
 // newProbe prepares a transaction's reads for a table's metadata; m is nil if there is no table. newProbe doesn't fail
 // if a read cannot be bound: the probe then asks for less (invariant 2).
 func (c *Checker) newProbe(t *Transaction, m *action.Metadata) *probe {
-	p := &probe{checker: c, txn: t}
+	p := &probe{checker: c, txn: t, options: vectorized.Options{Workers: c.o.Workers}}
 	p.stats, p.failure = p.compile(m)
 	return p
 }
@@ -145,8 +110,12 @@ func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
 		return nil, err
 	}
 	parsed := slices.Grow(p.onlyRead[:0], len(p.txn.Reads))
+	env := p.txn.env()
 	for _, r := range p.txn.Reads {
-		parsed = append(parsed, r.covering(s.table, p.txn).parse(s.table))
+		parsed = append(parsed, r.parse(s.table, env))
+	}
+	if slices.ContainsFunc(parsed, parsedRead.isWidened) { // all rows may match in only one of the meanings
+		p.options.Verdicts = false
 	}
 	p.table, p.parsed = s.table, parsed
 	if p.txn.Env.Alias == "" {
@@ -156,7 +125,7 @@ func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
 	if len(parsed) != 1 || parsed[0].err != nil || p.templates == nil || c.o.Mode == Off {
 		return p.bindAndCompile()
 	}
-	if program := s.templates.Compile(parsed[0].expr, vectorized.Options{Workers: c.o.Workers}); program != nil {
+	if program := s.templates.Compile(parsed[0].expr, p.options); program != nil {
 		p.templated = c.questionOf(program)
 		p.templated.infallible = true
 		return &p.templated, nil
@@ -176,7 +145,7 @@ func (p *probe) bindAndCompile() (*question, error) {
 	if p.checker.o.Mode == Off {
 		return nil, nil
 	}
-	program, err := vectorized.CompileAll(all, vectorized.Options{Workers: p.checker.o.Workers})
+	program, err := vectorized.CompileAll(all, p.options)
 	if err != nil {
 		return nil, err
 	}
@@ -343,11 +312,6 @@ func (t *Transaction) env() predicate.Env {
 		env.Since, env.Now = time.UnixMilli(began).Add(-clockSlack), time.Now().Add(clockSlack)
 	}
 	return env
-}
-
-// bind binds a read to a table. If the read can't be parsed, the filter has only that error.
-func (r Read) bind(table *schema.Table, env predicate.Env) *predicate.Filter {
-	return r.parse(table).bind(table, env)
 }
 
 // partitionPart returns the partition predicate that Delta's own check derives from a read, or nil if there is none.

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // ErrStaleRead matches the error about a [PreparedRead] that uses a column which the table has since dropped, renamed
@@ -47,7 +48,8 @@ type compiledRead struct {
 type compilation struct {
 	table               *schema.Table
 	zone, partitionZone *time.Location
-	workers, statsBytes int
+	options             vectorized.Options
+	statsBytes          int
 	joined              bool
 }
 
@@ -197,7 +199,7 @@ func (p *PreparedRead) question(reads *probe) (*question, error) {
 		table:         reads.table,
 		zone:          reads.txn.Env.Zone,
 		partitionZone: o.PartitionZone,
-		workers:       o.Workers,
+		options:       reads.options,
 		statsBytes:    o.MaxStatsBytes,
 		joined:        reads.joined(),
 	}
@@ -210,10 +212,11 @@ func (p *PreparedRead) question(reads *probe) (*question, error) {
 	if filter.Err != nil {
 		return nil, filter.Err
 	}
-	q, err := reads.checker.newQuestion([]*predicate.Predicate{filter.Whole})
+	program, err := vectorized.Compile([]*predicate.Predicate{filter.Whole}, now.options)
 	if err != nil {
 		return nil, err
 	}
+	q := new(reads.checker.questionOf(program))
 	q.infallible = !slices.ContainsFunc(filter.Conjuncts(), func(c predicate.Conjunct) bool {
 		return c.Err != nil || predicate.MayRaise(c.Bound.Root)
 	})

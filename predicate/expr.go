@@ -180,6 +180,10 @@ func anyChild(e Expr, f func(Expr) bool) bool {
 		return f(e.L) || f(e.R)
 	case *Cast:
 		return f(e.X)
+	case *Not:
+		return f(e.X)
+	case *IsNull:
+		return f(e.X)
 	case *In:
 		return f(e.X) || slices.ContainsFunc(e.List, f)
 	}

@@ -435,7 +435,8 @@ func (p *parser) unary() (Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		if literal, ok := e.(*Literal); ok && !p.params.within(start, p.prevEnd) {
+		// Parentheses must not hide double quotes from CheckQuotes.
+		if literal, ok := e.(*Literal); ok && !literal.inDoubleQuotes() && !p.params.within(start, p.prevEnd) {
 			literal.text = p.lexer.sql[start:p.prevEnd]
 		}
 		return p.suffixes(e)

@@ -8,12 +8,18 @@ import (
 
 // CompileSQL parses predicates in Spark SQL, binds them to a table, and compiles them like [Compile]. The time
 // zone and the clock count as unknown, which is safe. To name them, call [predicate.Bind] and Compile.
+//
+// The name of a column in double quotes counts both as text and as the column: see [predicate.BothQuotings].
 func CompileSQL(table *schema.Table, reads []string, o Options) (*Program, error) {
 	parsed := make([]predicate.Expr, len(reads))
 	for i, sql := range reads {
-		var err error
-		if parsed[i], err = predicate.Parse(sql, predicate.ParseOptions{}); err != nil {
+		written, err := predicate.Parse(sql, predicate.ParseOptions{})
+		if err != nil {
 			return nil, errtext.Errorf("vectorized: read %d: %w", i, err)
+		}
+		parsed[i] = predicate.BothQuotings(written, table, predicate.Env{})
+		if parsed[i] != written { // all rows may match in only one of the meanings
+			o.Verdicts = false
 		}
 	}
 	bound := predicate.BindAll(parsed, table, predicate.Env{})

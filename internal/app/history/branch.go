@@ -68,7 +68,7 @@ func Merge(ctx context.Context, table, branch *deltalog.Log, mode conflict.Mode,
 	if m.schema, err = read.Table(); err != nil {
 		return nil, err
 	}
-	if m.named, err = newNamedReads(ctx, o.BranchReads, read, m.schema, m.env(), o); err != nil {
+	if m.named, err = newNamedReads(ctx, o.BranchReads, read, m.env(), o); err != nil {
 		return nil, fmt.Errorf("what the branch read: %w", err)
 	}
 	cache := conflict.NewWinnerCache(0)

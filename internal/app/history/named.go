@@ -9,7 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -23,35 +22,21 @@ type namedReads struct {
 // newNamedReads finds the files that named predicates may have read in the common version. It returns nil if none are
 // named.
 func newNamedReads(
-	ctx context.Context, reads []conflict.Read, read *deltalog.Snapshot, table *schema.Table,
-	env predicate.Env, o Options,
+	ctx context.Context, reads []conflict.Read, read *deltalog.Snapshot, env predicate.Env, o Options,
 ) (*namedReads, error) {
 	if len(reads) == 0 {
 		return nil, nil
 	}
 	n := &namedReads{reads: reads}
-	var bound []*predicate.Predicate
 	var texts []string
 	for _, r := range reads {
-		e := r.Expr
-		if e == nil {
-			var err error
-			if e, err = predicate.Parse(r.SQL, predicate.ParseOptions{}); err != nil {
-				return nil, err
-			}
-		}
-		p, err := predicate.Bind(e, table, env)
-		if err != nil {
-			return nil, err
-		}
-		bound = append(bound, p)
 		texts = append(texts, r.String())
 	}
 	n.text = texts[0]
 	if len(texts) > 1 {
 		n.text = "(" + strings.Join(texts, ") OR (") + ")"
 	}
-	program, err := vectorized.Compile(bound, vectorized.Options{Workers: o.Workers})
+	program, err := conflict.CompileReads(read.Metadata, env, reads, vectorized.Options{Workers: o.Workers})
 	if err != nil {
 		return nil, err
 	}
