@@ -71,11 +71,15 @@ const largeCommit = 32 << 10
 // hasSameTag reports whether a large commit in a distant store still has its ETag. Anything else is left to the usual
 // comparison, which also reports errors.
 func (l *Log) hasSameTag(ctx context.Context, known logstore.Entry) bool {
-	distant, ok := l.store.(logstore.TailOpener)
-	if !ok || known.ETag == "" || known.Size < largeCommit {
+	if !logstore.IsRemote(l.store) || known.ETag == "" || known.Size < largeCommit {
 		return false
 	}
-	f, _, err := distant.OpenTail(ctx, known.Name, 1)
+	opener, ok := l.store.(logstore.TailOpener)
+	if !ok {
+		entry, err := l.entryOf(ctx, known.Name)
+		return err == nil && sameFile(entry, known)
+	}
+	f, _, err := opener.OpenTail(ctx, known.Name, 1)
 	if err != nil {
 		return false
 	}

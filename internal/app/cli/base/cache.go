@@ -19,7 +19,7 @@ func (a *App) withCache(open OpenStore) OpenStore {
 		if err != nil || a.CacheDir == "" {
 			return store, err
 		}
-		if _, distant := store.(logstore.TailOpener); !distant {
+		if !logstore.IsRemote(store) {
 			return store, nil
 		}
 		cache, err := diskcache.New(store, a.CacheDir, diskcache.Options{Table: WithoutParameters(table)})
