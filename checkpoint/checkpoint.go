@@ -42,7 +42,14 @@ type Checkpoint struct {
 	files []*parquetFile // files that may contain adds and removes: top, then sidecars
 
 	withFiles bool // made by Open, so that callers may read the files
+
+	bytes atomic.Int64 // memory of text and files
+	plans planCache
 }
+
+// Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, and a top level in JSON. It grows
+// as reads load page indexes. It takes constant time.
+func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() }
 
 // Seen reports whether a newer commit has already added or removed a file, which makes the checkpoint's action for it
 // obsolete. path is spelled as in the log. deletionVector is the unique id, or empty if the file has none. Both are
@@ -108,6 +115,9 @@ func openTop(ctx context.Context, store logstore.Store, names []string, o Option
 	c = &Checkpoint{o: o.withDefaults()}
 	if len(names) == 1 && strings.HasSuffix(names[0], ".json") {
 		c.text, err = openText(ctx, store, names[0], c.o.MaxJSONBytes)
+		if err == nil {
+			c.bytes.Add(c.text.bytes)
+		}
 	} else {
 		c.top, err = c.openFiles(ctx, store, names)
 		c.files = c.top
@@ -165,7 +175,7 @@ func (c *Checkpoint) openFiles(ctx context.Context, store logstore.Store, names 
 			end = withFooter(ctx, r, end)
 			parsing <- struct{}{}
 			defer func() { <-parsing }()
-			if files[i], err = newParquetFile(name, r, end, like.Load(), c.o.limits()); err == nil {
+			if files[i], err = c.newParquetFile(name, r, end, like.Load()); err == nil {
 				like.Store(files[i].File)
 			}
 			return err
@@ -182,21 +192,23 @@ func (c *Checkpoint) openFiles(ctx context.Context, store logstore.Store, names 
 }
 
 // newParquetFile reads the footer of an open file, whose last bytes may be in memory. If it fails, it closes the file.
-func newParquetFile(
-	name string, r logstore.File, end []byte, like *leaf.File, lim leaf.Limits,
+func (c *Checkpoint) newParquetFile(
+	name string, r logstore.File, end []byte, like *leaf.File,
 ) (_ *parquetFile, err error) {
 	defer recovered(name, &err)
 	p := &parquetFile{name: name, r: r}
 	var reader io.ReaderAt = r
 	if !logstore.Near(r) {
 		p.far = ahead.NewPartial(r)
+		p.far.KeptBytes = &c.bytes
 		p.far.Keep(r.Size()-int64(len(end)), end)
 		reader = p.far
 	}
-	if p.File, err = leaf.OpenLike(like, reader, r.Size(), lim); err != nil {
+	if p.File, err = leaf.OpenLike(like, reader, r.Size(), c.o.limits()); err != nil {
 		r.Close()
 		return nil, &Error{File: name, RowGroup: -1, Err: err}
 	}
+	c.bytes.Add(p.Memory())
 	return p, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -224,6 +225,7 @@ func TestBatchesSayWhatTheActionsSay(t *testing.T) {
 					if !slices.Equal(got, want) {
 						t.Errorf("pass %d:\ngot\n%s\nwant\n%s", pass, strings.Join(got, "\n"), strings.Join(want, "\n"))
 					}
+					checkRandomAdds(t, rand.New(rand.NewPCG(1, 2)), c, seen)
 					if n := report.Adds.Load(); n != int64(len(want)) {
 						t.Errorf("the report counts %d adds of %d", n, len(want))
 					}

@@ -34,6 +34,9 @@
 // most adds are skipped without anyone looking at their path. [Report] counts the row groups that were read and pruned.
 // A top level in JSON needs neither reader: textFile holds its lines.
 //
+// colstats.ReadAdds uses the second reader for selected rows (fetch.go). It reads only their pages, and stats_parsed
+// only for adds without a text. The checkpoint remembers where the pages are, so a call takes one round trip.
+//
 // [Write] collects actions in blocks, converts them to Arrow on several cores, and passes them to package encoder
 // (write_blocks.go). It reuses the sidecars and row groups of the previous checkpoint that haven't changed
 // (write_reuse.go).

@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -80,10 +81,14 @@ func readDamaged(t *testing.T, name string, data []byte) {
 	defer c.Close()
 	table, _ := testTable(t)
 	for _, seen := range []checkpoint.Seen{nil, func(path, _ []byte) bool { return len(path)%2 == 0 }} {
-		for b, err := range c.Batches(ctx, checkpoint.Scan{Layout: layoutOfTable(table), Seen: seen}) {
+		scan := checkpoint.Scan{Layout: layoutOfTable(table), Seen: seen, Stats: colstats.Options{Lines: true}}
+		for b, err := range c.Batches(ctx, scan) {
 			if err != nil {
 				known(err)
 				break
+			}
+			if _, err := b.Lines([]int{b.Len() / 2}); err != nil {
+				known(err)
 			}
 			for i := range b.Len() {
 				if _, err := b.Path(i); err != nil {

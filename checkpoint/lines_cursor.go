@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// cursorRun is how many entries a cursor reads at once.
+// cursorRun is how many entries a cursor usually reads at once.
 const cursorRun = 1 << 10
 
 // A cursor reads a leaf column of one row group entry by entry.
@@ -22,12 +22,14 @@ type cursor struct {
 	col   *leaf.Column
 	e     leaf.Entries
 	i, v  int // position in e: entries, values
+	run   int // how many entries are read at once
 }
 
 // open starts reading a column chunk.
 func (c *cursor) open(p *parquetFile, chunk leaf.Chunk, o Options) {
 	c.p = p
 	c.chunk = chunk
+	c.run = cursorRun
 	c.col = p.Column(chunk, o.Allocator)
 }
 
@@ -49,7 +51,7 @@ func (c *cursor) level() (uint8, error) {
 		if c.atEnd() {
 			return 0, c.fail(corrupt("it ends before other columns do"))
 		}
-		if err := c.col.Lend(&c.e, cursorRun); err != nil {
+		if err := c.col.Lend(&c.e, c.run); err != nil {
 			return 0, c.fail(err)
 		}
 		c.i, c.v = 0, 0
@@ -81,7 +83,7 @@ func (c *cursor) nulls(n int64) (int64, error) {
 
 // repeats returns the repetition level of the current entry, or 0 after the last entry.
 func (c *cursor) repeats() (uint8, error) {
-	if c.atEnd() {
+	if c.i == c.e.Len && c.col.RowEnded() { // the next page may never be needed
 		return 0, nil
 	}
 	if _, err := c.level(); err != nil || len(c.e.Rep) == 0 {
@@ -110,6 +112,20 @@ func (c *cursor) skip(n int64) error {
 		return c.fail(c.col.Skip(n))
 	}
 	return nil
+}
+
+// seek advances from the first entry of the current row to that of another row.
+func (c *cursor) seek(current, row int64) error {
+	for ; c.i < c.e.Len; c.next() {
+		if len(c.e.Rep) > 0 && c.e.Rep[c.i] > 0 {
+			continue
+		}
+		if current == row {
+			return nil
+		}
+		current++
+	}
+	return c.fail(c.col.SkipTo(row))
 }
 
 // bytes returns the current value of a column of byte arrays. It is valid until the cursor moves.

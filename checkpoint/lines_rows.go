@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -53,28 +54,23 @@ func (l *columnGroup) catchUp() error {
 	return nil
 }
 
+// seek advances the columns from the current row to another one.
+func (l *columnGroup) seek(current, row int64) error {
+	for _, c := range l.cursors {
+		if err := c.seek(current-l.behind, row); err != nil {
+			return err
+		}
+	}
+	l.behind = 0
+	return nil
+}
+
 func (l *columnGroup) close() {
 	if l != nil {
 		for _, c := range l.cursors {
 			c.close()
 		}
 	}
-}
-
-// find looks up the column chunks of the group.
-func (l *columnGroup) find(p *parquetFile, group int) error {
-	nodes := make([]*leaf.Node, len(l.cursors))
-	for i, c := range l.cursors {
-		nodes[i] = c.node
-	}
-	chunks, err := p.Chunks(group, nodes...)
-	if err != nil {
-		return p.fail(group, nil, err)
-	}
-	for i, c := range l.cursors {
-		c.chunk = chunks[i]
-	}
-	return nil
 }
 
 // open opens the column chunks of the group.
@@ -140,21 +136,33 @@ func (p *parquetFile) kindsIn(group int, kinds []string) (in []string, err error
 }
 
 // newRowReader plans to read one kind of action in a row group. root has the columns to read.
-func newRowReader(p *parquetFile, group int, root *leaf.Node) (r *rowReader, err error) {
+func newRowReader(p *parquetFile, group int, root *leaf.Node) (*rowReader, error) {
+	r := rowReaderOf(root)
+	cursors := r.cursors()
+	nodes := make([]*leaf.Node, len(cursors))
+	for i, c := range cursors {
+		nodes[i] = c.node
+	}
+	chunks, err := p.Chunks(group, nodes...)
+	if err != nil {
+		return nil, p.fail(group, nil, err)
+	}
+	for i, c := range cursors {
+		c.chunk = chunks[i]
+	}
+	return r, nil
+}
+
+// rowReaderOf returns a reader whose cursors have no chunks yet.
+func rowReaderOf(root *leaf.Node) *rowReader {
 	kind := root.Name
 	key := root.Child(keyLeaves[kind])
-	r = &rowReader{}
+	r := &rowReader{}
 	if parsed := root.Child("stats_parsed"); kind == "add" && parsed != nil && parsed.Leaf < 0 && parsed.Rep == 0 {
 		r.stats = &columnGroup{}
 		r.stats.root = r.stats.emitter(parsed, nil)
 	}
 	r.action.root = r.action.emitter(root, r.stats)
-	if err = r.action.find(p, group); err == nil && r.stats != nil {
-		err = r.stats.find(p, group)
-	}
-	if err != nil {
-		return nil, err
-	}
 	r.action.lead = r.action.cursor(key)
 	vector := root.Child("deletionVector")
 	if kind == "add" || kind == "remove" {
@@ -165,7 +173,15 @@ func newRowReader(p *parquetFile, group int, root *leaf.Node) (r *rowReader, err
 	if n := vector.Child("offset"); n != nil && (n.Physical == leaf.Int32 || n.Physical == leaf.Int64) {
 		r.offset = r.action.cursor(n)
 	}
-	return r, nil
+	return r
+}
+
+// cursors returns the cursors of all columns.
+func (r *rowReader) cursors() []*cursor {
+	if r.stats == nil {
+		return r.action.cursors
+	}
+	return slices.Concat(r.action.cursors, r.stats.cursors)
 }
 
 func (r *rowReader) open(p *parquetFile, o Options) {
@@ -189,6 +205,14 @@ func (r *rowReader) pass(n int64) {
 	if r.stats != nil {
 		r.stats.behind += n
 	}
+}
+
+// seek advances from the current row to another one, whatever the rows between them hold. Don't mix it with pass.
+func (r *rowReader) seek(current, row int64) error {
+	if err := r.action.seek(current, row); err != nil || r.stats == nil {
+		return err
+	}
+	return r.stats.seek(current, row)
 }
 
 // next reads the next row. It returns nil if the row holds no action of this kind, or if seen reports its file.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -16,6 +17,7 @@ import (
 type textFile struct {
 	name    string
 	actions []textAction
+	bytes   int64 // memory of actions
 }
 
 type textAction struct {
@@ -56,6 +58,7 @@ func openText(ctx context.Context, store logstore.Store, name string, limit int6
 			}
 		}
 		t.actions = append(t.actions, textAction{bytes.Clone(text.Data), text.Line, line.Kind})
+		t.bytes += int64(len(text.Data)) + int64(unsafe.Sizeof(textAction{}))
 	}
 	if len(t.actions) == 0 { // left behind by a writer that failed
 		return nil, t.fail(0, corrupt("no action"))

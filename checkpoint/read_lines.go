@@ -1,16 +1,15 @@
 package checkpoint
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"slices"
+	"math/bits"
+	"unsafe"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
+
+// This file maps the adds of a batch to the rows of their row group.
 
 // A lateRows finds the adds of a batch in their row group.
 type lateRows struct {
@@ -38,170 +37,67 @@ func (l *lateRows) row(i int) int64 {
 	return l.from + int64(i)
 }
 
-// lateLines reads whole adds of a batch on demand. It keeps nothing between calls, because the columns of a whole add
-// take more memory than the statistics of most batches.
+// A rowGroup identifies a row group of a checkpoint.
+type rowGroup struct {
+	c     *Checkpoint
+	file  *parquetFile
+	group int
+}
+
+// lateLines knows where the whole adds of a batch are. An index keeps it for every batch of a table, so it takes at
+// most a bit for each row.
 type lateLines struct {
-	c  *Checkpoint
-	g  *groupPlan
-	at lateRows
+	rowGroup
+	from int64    // row of the group at which the batch begins
+	keep []uint64 // the rows with the batch's adds, relative to from; nil if every row holds one
+}
+
+var _ storedadds.Source = (*lateLines)(nil)
+
+// lateLines returns the source of the kept rows' adds.
+func (b *batchReader) lateLines() *lateLines {
+	l := &lateLines{rowGroup: rowGroup{c: b.c, file: b.g.file, group: b.g.group}, from: b.row}
+	if b.kept < b.rows {
+		l.keep = b.keep
+	}
+	return l
 }
 
 // Lines implements [colstats.LateLines].
-func (l *lateLines) Lines(rows []int) (lines [][]byte, err error) {
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	lines, err = l.read(rows, byPageIndex)
-	if errors.Is(err, leaf.ErrIndex) {
-		lines, err = l.read(rows, fromChunkStart)
-	}
-	return lines, err
-}
-
-// read reads adds. The page index is only used for a distant file, to first request all pages that they are in.
-func (l *lateLines) read(rows []int, how seek) (lines [][]byte, err error) {
-	p := l.g.file
-	defer recovered(p.name, &err)
-	r, err := newRowReader(p, l.g.group, p.believed("add"))
-	if err != nil {
-		return nil, err
-	}
-	if how == byPageIndex && p.far != nil {
-		if err := r.locate(p); err != nil {
-			return nil, p.fail(l.g.group, nil, err)
-		}
-		w := ahead.NewWindow(context.Background(), aheadBytes)
-		defer w.Close()
-		ranges := r.rangesOf(l.at.row(rows[0]), l.at.row(rows[len(rows)-1])+1)
-		got, err := p.fetch(context.Background(), w, ranges, 0)
-		if err != nil {
-			return nil, p.fail(l.g.group, nil, err)
-		}
-		defer got.held.Release()
-		p = p.with(got)
-	}
-	r.open(p, l.c.o)
-	defer r.close()
-	next := int64(0)
-	for _, i := range rows {
-		row := l.at.row(i)
-		if err := r.skip(row - next); err != nil {
-			return nil, err
-		}
-		line, err := r.next(nil)
-		if err != nil {
-			return nil, err
-		}
-		if line == nil {
-			return nil, p.fail(l.g.group, l.g.path, corrupt("row %d has an add without a path", row))
-		}
-		lines, next = append(lines, bytes.Clone(line)), row+1
-	}
-	return lines, nil
-}
-
-// all yields the cursors of all columns.
-func (r *rowReader) all(yield func(*cursor) bool) {
-	for _, l := range []*columnGroup{&r.action, r.stats} {
-		if l == nil {
-			continue
-		}
-		for _, c := range l.cursors {
-			if !yield(c) {
-				return
-			}
-		}
-	}
-}
-
-// locate finds the pages of the larger columns.
-func (r *rowReader) locate(p *parquetFile) error {
-	for c := range r.all {
-		if c.node.Rep == 0 && c.chunk.Bytes > wholeChunk {
-			if err := p.Locate(&c.chunk); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// rangesOf returns the ranges of the file that have some rows.
-func (r *rowReader) rangesOf(from, to int64) (ranges []ahead.Range) {
-	for c := range r.all {
-		ranges = c.chunk.Ranges(ranges, from, to)
-	}
-	return ranges
+func (l *lateLines) Lines(adds []int) ([][]byte, error) {
+	s := l.Select(adds)
+	return s.ReadAll(context.Background(), []storedadds.Selection{s})
 }
 
 // Release implements [colstats.LateLines].
 func (l *lateLines) Release() {}
 
-// skip skips n rows, whatever they hold.
-func (r *rowReader) skip(n int64) error {
-	if n == 0 {
-		return nil
-	}
-	if err := r.action.catchUp(); err != nil {
-		return err
-	}
-	for _, c := range r.action.cursors {
-		if err := c.skipRows(n); err != nil {
-			return err
-		}
-	}
-	if r.stats != nil {
-		r.stats.behind += n
-	}
-	return nil
-}
-
-// skipRows skips n rows. A row of a repeated leaf has one entry or more.
-func (c *cursor) skipRows(n int64) error {
-	if c.node.Rep == 0 || c.chunk.Entries == c.p.GroupRows(c.chunk.Group) {
-		return c.skip(n)
-	}
-	for ; n > 0; n-- {
-		for again := uint8(1); again > 0; {
-			if _, err := c.level(); err != nil {
-				return err
-			}
-			c.next()
-			var err error
-			if again, err = c.repeats(); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // Bytes implements [storedadds.Source].
-func (l *lateLines) Bytes() int64 { return 4 * int64(len(l.at.rows)) }
+func (l *lateLines) Bytes() int64 { return int64(unsafe.Sizeof(*l)) + 8*int64(len(l.keep)) }
 
 // Select implements [storedadds.Source].
-func (l *lateLines) Select(rows []int) storedadds.Selection { return selection{l, slices.Clone(rows)} }
-
-type selection struct {
-	source *lateLines
-	rows   []int
-}
-
-// ReadAll implements [storedadds.Selection].
-func (selection) ReadAll(ctx context.Context, all []storedadds.Selection) (lines [][]byte, err error) {
-	for _, one := range all {
-		if err := ctx.Err(); err != nil {
-			return nil, err
+func (l *lateLines) Select(adds []int) storedadds.Selection {
+	s := &selection{rowGroup: l.rowGroup, rows: make([]int64, len(adds))}
+	word := 0
+	before := 0 // adds in earlier words
+	for i, add := range adds {
+		row := add
+		if l.keep != nil {
+			for before+bits.OnesCount64(l.keep[word]) <= add {
+				before += bits.OnesCount64(l.keep[word])
+				word++
+			}
+			row = 64*word + nthSet(l.keep[word], add-before)
 		}
-		s := one.(selection)
-		some, err := s.source.Lines(s.rows)
-		if err != nil {
-			return nil, err
-		}
-		lines = append(lines, some...)
+		s.rows[i] = l.from + int64(row)
 	}
-	return lines, nil
+	return s
 }
 
-// Bytes estimates how much memory the open checkpoint keeps.
-func (c *Checkpoint) Bytes() int64 { return int64(len(c.files)) * leastTail }
+// nthSet returns the position of the set bit that has n set bits below it.
+func nthSet(word uint64, n int) int {
+	for range n {
+		word &= word - 1
+	}
+	return bits.TrailingZeros64(word)
+}

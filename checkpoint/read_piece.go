@@ -248,7 +248,7 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		raw.LatePaths = b.latePaths()
 	}
 	if b.scan.Stats.Lines {
-		raw.LateLines = &lateLines{c: b.c, g: b.g, at: b.at}
+		raw.LateLines = b.lateLines()
 	}
 	batch, err := b.newBatch(raw)
 	if l, late := raw.LatePaths.(*latePaths); late && err == nil {

@@ -249,7 +249,7 @@ func (g *groupPlan) locate() error {
 				return g.file.fail(g.group, n, err)
 			}
 			if g.file.far == nil { // Trino and older writers leave the page index out
-				g.file.LocateByHeaders(c)
+				_ = g.file.LocateByHeaders(c) // the reader of that page gets the error
 			}
 		}
 		g.pageBytes += c.PageBytes()

@@ -57,6 +57,11 @@ func (l pageLimit) weight(p piece) int64 {
 	return min(p.group.pageBytes, l.bytes/2)
 }
 
+// readers returns how many readers fit if the pages of each take the given memory. Two always fit.
+func (l pageLimit) readers(pageBytes int64) int {
+	return int(max(2, l.bytes/max(pageBytes, workerBytes)))
+}
+
 // admitted returns a supply that waits for the weight of each piece. The piece's reader releases it.
 func (l pageLimit) admitted(pieces supply) supply {
 	return func(ctx context.Context) iter.Seq2[piece, error] {

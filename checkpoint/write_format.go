@@ -43,9 +43,21 @@ func newColumns(s *State, o WriteOptions) *columns {
 	return c
 }
 
-// pageOptions is set by tests that need many pages with few rows. With the default size of a page, the numbers of a row
-// group fit in one page, and reading a single path decompresses no more than 128 KiB.
+// pageOptions is set by tests that need many pages with few rows.
 var pageOptions encoder.Options
+
+// fetchedPageBytes is the size of the pages that a reader of single adds needs. The text of statistics keeps the
+// default of 128 KiB: it has most of the bytes, so smaller pages would multiply the page index, which readers keep.
+const fetchedPageBytes = 16 << 10
+
+// isFetched reports whether a leaf gets pages of fetchedPageBytes.
+func (c *columns) isFetched(path string, isBound bool) bool {
+	if isBound {
+		return !c.json
+	}
+	return strings.HasPrefix(path, "add.") && !strings.HasPrefix(path, "add.stats") &&
+		!strings.HasPrefix(path, "add.partitionValues_parsed.")
+}
 
 // format says how the columns are encoded.
 func (c *columns) format(s *State, o WriteOptions) (*encoder.Format, error) {
@@ -59,6 +71,11 @@ func (c *columns) format(s *State, o WriteOptions) (*encoder.Format, error) {
 	e.Adjust = func(path string, physical leaf.Physical, column *encoder.Column) {
 		isBound := strings.HasPrefix(path, "add.stats_parsed.minValues.") ||
 			strings.HasPrefix(path, "add.stats_parsed.maxValues.")
+		if c.isFetched(path, isBound) {
+			column.PageBytes = fetchedPageBytes
+		}
+		// Their bounds would be most of the page index, and exclude nothing.
+		column.NoPageBounds = path == "add.stats" || path == "add.path"
 		switch {
 		case path == "add.stats":
 			column.Dictionary, column.BoundBytes = encoder.NoDictionary, 32

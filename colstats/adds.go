@@ -19,7 +19,7 @@ func (b *Batch) Lines(rows []int) ([][]byte, error) {
 	if b.lines == nil {
 		return nil, ErrNoLines
 	}
-	return b.lines.Lines(rows)
+	return ReadAdds(context.Background(), []Selection{b.Adds().Select(rows)})
 }
 
 // An AddSource provides the whole adds of a batch, without keeping its facts in memory. It is safe for concurrent use,
@@ -76,7 +76,7 @@ func (s AddSource) Select(rows []int) Selection {
 }
 
 // ReadAdds returns the selected adds in order, as lines of JSON. Each line has memory of its own. The selections may
-// come from any checkpoints and commits. ReadAdds requests their pages together, and reads each page once. It is safe
+// come from any checkpoints and commits. ReadAdds reads only their pages, and requests these together. It is safe
 // for concurrent use.
 func ReadAdds(ctx context.Context, selections []Selection) ([][]byte, error) {
 	var stored []storedadds.Selection

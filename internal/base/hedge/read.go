@@ -14,12 +14,32 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	if f.near {
 		return f.File.ReadAt(p, offset)
 	}
-	got, err := f.read(f.ctx, func(f *file) (filled, error) { return f.readAhead(offset, len(p)) })
+	return f.readAt(f.ctx, p, offset)
+}
+
+// ReadAtUntil is like ReadAt, but also fails once ctx is done, even if the inner file can't cancel the read.
+func (f *file) ReadAtUntil(ctx context.Context, p []byte, offset int64) (int, error) {
+	if f.near {
+		return f.File.ReadAt(p, offset)
+	}
+	both, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	stop := context.AfterFunc(ctx, cancel)
+	defer stop()
+	n, err := f.readAt(both, p, offset)
+	if err != nil && ctx.Err() != nil { // it may be a deadline, which both reports as a cancellation
+		err = fmt.Errorf("reading %s: %w", f.name, ctx.Err())
+	}
+	return n, err
+}
+
+func (f *file) readAt(ctx context.Context, p []byte, offset int64) (int, error) {
+	got, err := f.read(ctx, func(f *file) (filled, error) { return f.readAhead(ctx, offset, len(p)) })
 	got.moveTo(p)
 	return got.n, err
 }
 
-func (f *file) readAhead(offset int64, size int) (filled, error) {
+func (f *file) readAhead(ctx context.Context, offset int64, size int) (filled, error) {
 	inner, cancelable := f.File.(AheadReader)
 	c := f.reading(func(a *attempt) (got filled, err error) {
 		got.buffer = bytepool.Get(int64(size))
@@ -31,7 +51,7 @@ func (f *file) readAhead(offset int64, size int) (filled, error) {
 		return got, err
 	})
 	c.noContext = !cancelable
-	return c.do(f.ctx, &f.guard.sender, f.request(ReadingAhead, int64(size)))
+	return c.do(ctx, &f.guard.sender, f.request(ReadingAhead, int64(size)))
 }
 
 // ReadAtContext implements [logstore.ContextReaderAt].

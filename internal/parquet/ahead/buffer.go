@@ -139,12 +139,12 @@ func (b *Buffer) ReadAt(p []byte, offset int64) (n int, err error) {
 		at := offset + int64(n)
 		next := b.blockAt(at)
 		if next == nil {
-			more, err := b.file.ReadAt(p[n:], at)
+			more, err := readUntil(b.ctx, b.file, p[n:], at)
 			return n + more, err
 		}
 		data, err := next.bytesFrom(at)
 		if errors.Is(err, io.EOF) { // the file has become shorter, and its reader can say at which byte
-			return b.file.ReadAt(p, offset)
+			return readUntil(b.ctx, b.file, p, offset)
 		}
 		if err != nil {
 			return n, err

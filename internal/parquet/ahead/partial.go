@@ -4,12 +4,16 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 )
 
 // A Partial is a file of which some ranges stay in memory. It is safe for concurrent use.
 type Partial struct {
+	// KeptBytes, unless it is nil, grows by the size of each range that is kept. Set it before the first use.
+	KeptBytes *atomic.Int64
+
 	file io.ReaderAt
 
 	mu   sync.RWMutex
@@ -29,6 +33,9 @@ func (p *Partial) Keep(offset int64, data []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.kept = append(p.kept, kept{offset, data})
+	if p.KeptBytes != nil {
+		p.KeptBytes.Add(int64(len(data)))
+	}
 }
 
 // Load reads a range and keeps it, unless it is in memory.

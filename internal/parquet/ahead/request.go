@@ -14,6 +14,11 @@ type contextReader interface {
 	ReadAtContext(ctx context.Context, p []byte, offset int64) (int, error)
 }
 
+// A guardedReader is a file whose plain reads can be abandoned: see package hedge.
+type guardedReader interface {
+	ReadAtUntil(ctx context.Context, p []byte, offset int64) (int, error)
+}
+
 // An earlyReader is a file that needs no memory until a response arrives: see logstore.EarlyReader.
 type earlyReader interface {
 	ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error
@@ -123,6 +128,17 @@ func checkFull(n, want int, err error) error {
 func readAt(ctx context.Context, file io.ReaderAt, p []byte, offset int64) (int, error) {
 	if c, ok := file.(contextReader); ok {
 		return c.ReadAtContext(ctx, p, offset)
+	}
+	return readUntil(ctx, file, p, offset)
+}
+
+// readUntil is the file's ReadAt, which may read ahead. It stops once ctx is done if the file is guarded.
+func readUntil(ctx context.Context, file io.ReaderAt, p []byte, offset int64) (int, error) {
+	if partial, ok := file.(*Partial); ok && !holds(file, Range{offset, int64(len(p))}) {
+		return readUntil(ctx, partial.file, p, offset)
+	}
+	if guarded, ok := file.(guardedReader); ok {
+		return guarded.ReadAtUntil(ctx, p, offset)
 	}
 	return file.ReadAt(p, offset)
 }

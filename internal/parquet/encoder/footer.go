@@ -92,10 +92,13 @@ func (r *groupRecord) writePages(out *output, pages []byte) {
 func (f *footer) describe(k *chunk, r *groupRecord, s *chunkSummary, o *Options) {
 	r.metadata = k.appendMetadata(r.metadata, s, o)
 	r.uncompressed += s.uncompressed
-	if !k.column.NoPageIndex {
-		f.columnIndexes = k.appendColumnIndex(f.columnIndexes)
-		f.offsetIndexes = k.appendOffsetIndex(f.offsetIndexes, s.dataOffset)
+	if k.column.NoPageIndex {
+		return
 	}
+	if !k.column.NoPageBounds {
+		f.columnIndexes = k.appendColumnIndex(f.columnIndexes)
+	}
+	f.offsetIndexes = k.appendOffsetIndex(f.offsetIndexes, s.dataOffset)
 }
 
 // describeCopy is like describe, for a chunk that was copied to the given offset.

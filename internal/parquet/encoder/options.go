@@ -75,10 +75,12 @@ type Column struct {
 	Level      *int          // compression level; nil means a fast one
 	Encoding   leaf.Encoding // for values that aren't in a dictionary
 	Dictionary DictionaryUse
+	PageBytes  int // ends pages before Options.PageBytes does, unless it is 0
 
 	NoStatistics bool // write no bounds and null counts
 	NoPageIndex  bool
-	BoundBytes   int // longer bounds of strings are truncated; 0 means 256
+	NoPageBounds bool // the page index only says where the pages are
+	BoundBytes   int  // longer bounds of strings are truncated; 0 means 256
 
 	Bloom BloomFilter
 }

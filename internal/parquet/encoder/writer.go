@@ -198,9 +198,10 @@ func (w *Writer) pageOf(c *leafColumn, rows int) *page {
 	k := &w.group.chunks[c.number]
 	var turn <-chan struct{}
 	var previous values
+	pageBytes := cmp.Or(min(c.PageBytes, w.format.o.PageBytes), w.format.o.PageBytes)
 	if len(k.pages) > 0 {
 		p := k.pages[len(k.pages)-1]
-		if !p.full && p.rawBytes() < w.format.o.PageBytes && p.rows+rows <= c.pageRows {
+		if !p.full && p.rawBytes() < pageBytes && p.rows+rows <= c.pageRows {
 			return p
 		}
 		previous = p.values
@@ -210,7 +211,7 @@ func (w *Writer) pageOf(c *leafColumn, rows int) *page {
 	p := &page{chunk: k, column: c, turn: turn}
 	if w.pooled {
 		p.buffers = c.pool().Get().(*buffers)
-		p.reserveLike(&previous, w.format.o.PageBytes)
+		p.reserveLike(&previous, pageBytes)
 	} else {
 		p.buffers = new(buffers)
 	}

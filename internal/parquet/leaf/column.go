@@ -23,6 +23,9 @@ type Column struct {
 
 	done int64 // number of entries that were read or skipped
 
+	wanted []int64 // see Sparse
+	front  *front  // nil if the current page is decoded as a whole
+
 	// For repeated leaves.
 	begun  int64 // number of rows that begin among those entries
 	jumped bool  // SkipTo has skipped pages, whose entries done lacks until the last page is read
@@ -47,7 +50,7 @@ type state struct {
 	dict dictionary
 
 	scratch     []uint32 // buffer for indexes
-	levelBuffer []uint8  // for ReadCodes and measure
+	levelBuffer []uint8  // for ReadCodes
 
 	// Codes has what [Column.ReadCodes] has read. Callers may overwrite and shorten it.
 	Codes []uint32
@@ -108,7 +111,6 @@ type Entries struct {
 
 	lends bool // byte arrays are in views instead of buf, see Column.Lend
 	views [][]byte
-	skips bool // values are skipped; see Column.Skip
 
 	codes []uint32 // if not nil, it gets the indexes into the dictionary instead of values; see Column.ReadCodes
 }
@@ -132,7 +134,7 @@ func (e *Entries) reset(node *Node, n int, mem memory.Allocator) {
 	e.size = 0
 	e.Def, e.Rep = e.Def[:0], e.Rep[:0]
 	e.views = e.views[:0]
-	if e.lends || e.skips {
+	if e.lends {
 		return
 	}
 	if e.buf == nil && node.Physical < ByteArray {
@@ -217,11 +219,11 @@ func (c *Column) Read(e *Entries, n int) error {
 // Lend is like Read but doesn't copy byte arrays. They refer to the current page, and e ends with that page or
 // earlier. The entries are valid until the next call of a method of c.
 func (c *Column) Lend(e *Entries, n int) error {
-	if c.chunk.Node.Physical != ByteArray {
-		return c.Read(e, n)
-	}
 	if err := c.needEntries(); err != nil {
 		return err
+	}
+	if c.chunk.Node.Physical != ByteArray {
+		return c.Read(e, min(n, c.left))
 	}
 	n, err := c.prepareValues(min(n, c.left))
 	if err != nil {
@@ -338,9 +340,6 @@ func (c *Column) readValues(e *Entries, n int) error {
 	}
 	if e.codes != nil {
 		return c.readCodes(e, n)
-	}
-	if e.skips {
-		return c.skipValues(n)
 	}
 	node := c.chunk.Node
 	if node.Physical == ByteArray {
@@ -471,7 +470,7 @@ func (c *Column) copyByteArrays(e *Entries, n int, indexes []uint32) error {
 	} else {
 		rest := plain
 		for i := range ends {
-			if len(rest) < 4 || uint64(binary.LittleEndian.Uint32(rest)) > uint64(len(rest)-4) {
+			if !hasByteArray(rest) {
 				_, _, err := byteArray(rest)
 				return err
 			}
@@ -582,6 +581,11 @@ func (e *Entries) appendBytes(v []byte) error {
 	return nil
 }
 
+// hasByteArray reports whether src begins with a whole PLAIN byte array.
+func hasByteArray(src []byte) bool {
+	return len(src) >= 4 && uint64(binary.LittleEndian.Uint32(src)) <= uint64(len(src)-4)
+}
+
 // byteArray splits src after its first PLAIN byte array.
 func byteArray(src []byte) (v, rest []byte, err error) {
 	if len(src) < 4 {
@@ -592,94 +596,6 @@ func byteArray(src []byte) (v, rest []byte, err error) {
 		return nil, nil, corrupt("a value of %d bytes, %d are left", n, len(src)-4)
 	}
 	return src[4 : 4+n], src[4+n:], nil
-}
-
-// Skip skips the next n entries. It decompresses only the page in which it stops.
-func (c *Column) Skip(n int64) error {
-	if n > c.chunk.Entries-c.done {
-		return fmt.Errorf("cannot skip %d entries of %d", n, c.chunk.Entries-c.done)
-	}
-	skipped := Entries{skips: true}
-	for n > 0 {
-		switch {
-		case c.left > 0 && int64(c.left) <= n:
-			n -= int64(c.left)
-			c.done += int64(c.left)
-			c.left = 0
-		case c.left > 0:
-			skipped.reset(c.chunk.Node, 0, nil)
-			if err := c.readInPage(&skipped, int(min(n, 1<<12))); err != nil {
-				return err
-			}
-			n -= int64(skipped.Len)
-		default:
-			if far := c.jump(n); far > 0 {
-				n -= far
-				continue
-			}
-			h, err := c.header(0)
-			if err != nil {
-				return err
-			}
-			if isData := h.kind == DataPage || h.kind == DataPageV2; isData && h.entries <= n {
-				c.pages.skipBody(&h)
-				n -= h.entries
-				c.done += h.entries
-				continue
-			}
-			if err := c.load(&h); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// skipValues skips n values of the current page.
-func (c *Column) skipValues(n int) error {
-	node := c.chunk.Node
-	switch {
-	case c.indexed:
-		_, err := c.readIndexes(n)
-		return err
-	case node.Physical == Boolean:
-		c.bit += n // the next read checks the bounds
-	case node.Physical == ByteArray:
-		rest := c.values
-		for range n {
-			if len(rest) < 4 || uint64(binary.LittleEndian.Uint32(rest)) > uint64(len(rest)-4) {
-				_, _, err := byteArray(rest)
-				return err
-			}
-			rest = rest[4+binary.LittleEndian.Uint32(rest):]
-		}
-		c.values = rest
-	default:
-		size := int64(n) * int64(node.fixedWidth())
-		if size > int64(len(c.values)) {
-			return corrupt("a page's values end early")
-		}
-		c.values = c.values[size:]
-	}
-	return nil
-}
-
-// jump skips whole pages if the chunk is located, up to the page with the n-th entry from now on. It returns the number
-// of entries that it skipped.
-func (c *Column) jump(n int64) int64 {
-	if c.chunk.pages == nil || c.chunk.Node.Rep > 0 {
-		return 0
-	}
-	if c.done+n == c.chunk.Entries {
-		c.pages.at, c.done = c.pages.end, c.chunk.Entries
-		return n
-	}
-	p := &c.chunk.pages[c.chunk.pageOf(c.done+n)]
-	far := p.First - c.done
-	if far > 0 {
-		c.pages.at, c.done = p.at.Offset, p.First
-	}
-	return far
 }
 
 // checkIndex returns an error unless the page index, if the chunk has one, is right about the current page, whose
@@ -750,7 +666,7 @@ func (c *Column) load(h *pageHeader) error {
 	if err := c.prepareDictionary(h); err != nil {
 		return err
 	}
-	body, err := c.pages.readBody(h)
+	body, err := c.readFront(h)
 	if err != nil {
 		return err
 	}

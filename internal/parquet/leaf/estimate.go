@@ -1,6 +1,9 @@
 package leaf
 
-import "cmp"
+import (
+	"cmp"
+	"unsafe"
+)
 
 // This file estimates from the footer how much memory reading takes. A wrong footer changes no answer.
 
@@ -16,6 +19,9 @@ func (c *Chunk) decompressed(bytes int64) int64 {
 	expansion := float64(c.uncompressed) / float64(max(c.Bytes, 1))
 	return int64(float64(bytes) * min(max(expansion, 1), maxExpansion))
 }
+
+// Memory returns the memory of the Chunk itself, with the locations of its pages.
+func (c *Chunk) Memory() int64 { return int64(unsafe.Sizeof(*c)) + locationBytes*int64(cap(c.pages)) }
 
 // ColumnBytes returns the memory of a [Column] that reads the chunk from the file, one page at a time.
 func (c *Chunk) ColumnBytes() int64 {

@@ -70,7 +70,14 @@ type File struct {
 	pairs    int      // position in footer of the key-value metadata; 0 if there is none
 	ordered  []bool   // per leaf: min_value and max_value use the order of the leaf's type
 	dataEnd  int64    // offset in the file at which the footer begins
+	memory   int64    // see Memory
 }
+
+// nodeBytes is about the memory of a leaf in the schema.
+const nodeBytes = 256
+
+// Memory estimates how much memory the parsed footer takes, without what it shares with its reader or another file.
+func (f *File) Memory() int64 { return f.memory + 4*int64(len(f.columns)) }
 
 type rowGroup struct {
 	first, n int // the group's column chunks are File.columns[first:first+n]
@@ -149,6 +156,10 @@ func (f *File) readFooter(size int64) error {
 		return tooLarge("a footer", length, int64(f.lim.MaxFooterBytes), "MaxFooterBytes")
 	}
 	f.dataEnd = size - trailerBytes - length
+	if f.footer = f.view(f.dataEnd, length); f.footer != nil {
+		return nil
+	}
+	f.memory += length
 	if have := int64(len(tail) - trailerBytes); length <= have {
 		f.footer = bytes.Clone(tail[have-length : have])
 		return nil
@@ -157,12 +168,18 @@ func (f *File) readFooter(size int64) error {
 	return err
 }
 
+// view returns n bytes of the file if the reader holds them for good, and otherwise nil.
+func (f *File) view(at, n int64) (b []byte) {
+	if p, ok := f.r.(*ahead.Partial); ok {
+		b, _ = p.View(at, int(n))
+	}
+	return b
+}
+
 // read returns n bytes of the file. If the reader holds them for good, they aren't copied.
 func (f *File) read(at, n int64) ([]byte, error) {
-	if p, ok := f.r.(*ahead.Partial); ok {
-		if b, _ := p.View(at, int(n)); b != nil {
-			return b, nil
-		}
+	if b := f.view(at, n); b != nil {
+		return b, nil
 	}
 	b := make([]byte, n)
 	return b, readAt(f.r, b, at)
@@ -280,6 +297,7 @@ func (f *File) parseSchema() (err error) {
 	}
 	f.Root, f.Leaves, err = buildSchema(elements)
 	f.calendar.mark(f.Leaves)
+	f.memory += nodeBytes * int64(len(f.Leaves))
 	return err
 }
 

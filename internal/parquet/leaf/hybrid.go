@@ -1,9 +1,11 @@
 package leaf
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"slices"
 )
 
 // A hybrid decodes the RLE/bit-packing hybrid encoding of levels, dictionary indexes and booleans
@@ -74,6 +76,60 @@ func (h *hybrid) repeats(n int) (int, uint32, error) {
 	return n, h.value, nil
 }
 
+// skipPacked consumes n values of the current bit-packed run.
+func (h *hybrid) skipPacked(n int) {
+	h.bit += n * int(h.width)
+	h.packed -= n
+	if h.packed == 0 {
+		h.buf = h.buf[h.after:]
+	}
+}
+
+// skip consumes n values without decoding them.
+func (h *hybrid) skip(n int) error {
+	for n > 0 {
+		done, _, err := h.repeats(n)
+		if err != nil {
+			return err
+		}
+		if done == 0 {
+			done = min(n, h.packed)
+			h.skipPacked(done)
+		}
+		n -= done
+	}
+	return nil
+}
+
+// count consumes n levels, and returns how many of them are the wanted one. A level above most is an error.
+func (h *hybrid) count(n int, wanted, most uint8) (found int, err error) {
+	for n > 0 {
+		done, highest, err := h.repeats(n)
+		switch {
+		case err != nil:
+			return 0, err
+		case done == 0:
+			var buffer [512]uint8
+			done = min(n, h.packed, len(buffer))
+			levels := buffer[:done]
+			unpack(levels, h.buf, h.bit, h.width)
+			h.skipPacked(done)
+			found += bytes.Count(levels, []byte{wanted})
+			highest = 1<<h.width - 1
+			if highest > uint32(most) {
+				highest = uint32(slices.Max(levels))
+			}
+		case highest == uint32(wanted):
+			found += done
+		}
+		if highest > uint32(most) {
+			return 0, corrupt("level %d, the maximum is %d", highest, most)
+		}
+		n -= done
+	}
+	return found, nil
+}
+
 // decodeHybrid fills dst.
 func decodeHybrid[T uint8 | uint32](h *hybrid, dst []T) error {
 	for len(dst) > 0 {
@@ -93,11 +149,7 @@ func decodeHybrid[T uint8 | uint32](h *hybrid, dst []T) error {
 		}
 		n := min(len(dst), h.packed)
 		unpack(dst[:n], h.buf, h.bit, h.width)
-		h.bit += n * int(h.width)
-		h.packed -= n
-		if h.packed == 0 {
-			h.buf = h.buf[h.after:]
-		}
+		h.skipPacked(n)
 		dst = dst[n:]
 	}
 	return nil

@@ -28,6 +28,14 @@ const onePageBytes = 24
 // HasOffsetIndex reports whether the footer refers to an index for [File.Locate].
 func (c *Chunk) HasOffsetIndex() bool { return c.offsetIndex.bytes > 0 }
 
+// OffsetIndexRange returns what [File.Locate] reads for a chunk. It may be empty.
+func (f *File) OffsetIndexRange(c *Chunk) ahead.Range {
+	if !f.canLocate(c) {
+		return ahead.Range{}
+	}
+	return c.offsetIndex.Range()
+}
+
 // Paged reports whether the footer refers to a page index with more than one page. It may return false for an index of
 // two pages.
 func (c *Chunk) Paged() bool {

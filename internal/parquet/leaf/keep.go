@@ -89,8 +89,7 @@ func openKept(k Keeper, unread *File, size int64) (*File, error) {
 		}
 		f.r = nil
 		f.located = nil
-		const nodeBytes = 256
-		return &f, int64(len(f.footer) + 4*len(f.columns) + nodeBytes*len(f.Leaves)), nil
+		return &f, f.Memory(), nil
 	})
 	if err != nil {
 		return nil, err

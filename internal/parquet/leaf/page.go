@@ -115,6 +115,9 @@ func (w *wire) pageHeader() pageHeader {
 // readAhead is the minimum number of bytes to read at once, for chunks with smaller pages.
 const readAhead = 256 << 10
 
+// sparseAhead replaces readAhead for a reader of single pages. Reading fewer bytes takes no less time.
+const sparseAhead = 2 << 10
+
 // A holder is a reader that has parts of the file in memory, such as [ahead.Buffer].
 type holder interface {
 	// View returns n bytes of the file without copying them, or nil if it doesn't hold them in one part.
@@ -127,6 +130,7 @@ type pages struct {
 	at, end  int64 // start of the next page, and end of the chunk
 	codec    Codec
 	maxBytes int
+	sparse   bool // see Column.Sparse
 
 	ready    map[int64]*readyPage // see File.Hold
 	held     holder               // r, if it holds parts of the file in memory
@@ -141,6 +145,7 @@ func (p *pages) init(f *File, c *Chunk) {
 	p.end = c.Offset + c.Bytes
 	p.codec = c.codec
 	p.maxBytes = f.lim.MaxPageBytes
+	p.sparse = false
 	p.window = p.window[:0]
 	p.held, _ = f.r.(holder)
 	p.ready = f.ready
@@ -150,6 +155,9 @@ func (p *pages) init(f *File, c *Chunk) {
 // ahead bytes.
 func (p *pages) bytes(at int64, n, ahead int) ([]byte, error) {
 	n = int(min(int64(n), p.end-at))
+	if p.sparse {
+		ahead = sparseAhead
+	}
 	if p.held != nil {
 		if b, err := p.held.View(at, n); b != nil || err != nil {
 			return b, err
@@ -223,6 +231,18 @@ func (p *pages) header(ahead int) (pageHeader, error) {
 // skipBody skips the page of h, the last header that was read.
 func (p *pages) skipBody(h *pageHeader) { p.at += h.compressed }
 
+// checked returns the page of h, the last header that was read, as the file has it.
+func (p *pages) checked(h *pageHeader) ([]byte, error) {
+	raw, err := p.bytes(p.at, int(h.compressed), readAhead)
+	if err != nil {
+		return nil, err
+	}
+	if h.hasCRC && crc32.ChecksumIEEE(raw) != uint32(h.crc) {
+		return nil, corrupt("a page's checksum is wrong")
+	}
+	return raw, nil
+}
+
 // readBody returns the decompressed page of h, the last header that was read: levels, then values.
 func (p *pages) readBody(h *pageHeader) ([]byte, error) {
 	if h.body != nil {
@@ -232,14 +252,11 @@ func (p *pages) readBody(h *pageHeader) ([]byte, error) {
 	if size := max(h.compressed, h.uncompressed); size > int64(p.maxBytes) {
 		return nil, tooLarge("a page", size, int64(p.maxBytes), maxPageBytes)
 	}
-	raw, err := p.bytes(p.at, int(h.compressed), readAhead)
+	raw, err := p.checked(h)
 	if err != nil {
 		return nil, err
 	}
 	p.at += h.compressed
-	if h.hasCRC && crc32.ChecksumIEEE(raw) != uint32(h.crc) {
-		return nil, corrupt("a page's checksum is wrong")
-	}
 	levels := 0
 	c := p.codec
 	if h.kind == DataPageV2 {

@@ -1,7 +1,6 @@
 package leaf
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"regexp"
@@ -113,27 +112,21 @@ func (c *Column) atRow() bool {
 // It also returns how many rows begin among them. It consumes nothing.
 func (c *Column) measure(most int64) (entries int, rows int64, err error) {
 	reps := c.reps
-	for entries < c.left {
-		const step = 1 << 10
-		c.levelBuffer = resized(c.levelBuffer, min(step, c.left-entries))
-		levels := c.levelBuffer
-		if err := decodeHybrid(&reps, levels); err != nil {
+	for trial := 1 << 10; trial > 0 && entries < c.left; {
+		// An entry begins at most one row, so only a longer step than most-rows can go too far.
+		step := int(min(int64(c.left-entries), max(int64(trial), most-rows)))
+		after := reps
+		begun, err := after.count(step, 0, c.chunk.Node.Rep)
+		if err != nil {
 			return 0, 0, err
 		}
-		if begun := int64(bytes.Count(levels, []byte{0})); rows+begun <= most {
-			entries += len(levels)
-			rows += begun
+		if rows+int64(begun) > most {
+			trial /= 2
 			continue
 		}
-		for _, level := range levels {
-			if level == 0 && rows == most {
-				return entries, rows, nil
-			}
-			if level == 0 {
-				rows++
-			}
-			entries++
-		}
+		reps = after
+		entries += step
+		rows += int64(begun)
 	}
 	return entries, rows, nil
 }

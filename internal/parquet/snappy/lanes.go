@@ -70,9 +70,12 @@ func fragmentStart(src []byte, from, to int) int {
 	return -1
 }
 
-// decode reports whether all lanes are valid. Taking turns ends with the shortest lane, or if rare elements turn out
-// frequent.
-func (all *lanes) decode() bool {
+// decode reports whether all lanes are valid.
+func (all *lanes) decode() bool { return all.decodeAllButLast() && all[len(all)-1].finish() }
+
+// decodeAllButLast is like decode, but leaves the last lane unfinished. Taking turns ends with the shortest lane, or if
+// rare elements turn out frequent.
+func (all *lanes) decodeAllButLast() bool {
 	for stops := 0; stops < 64+all[0].d/128; stops++ {
 		i := inTurns(all, &tags)
 		if i < 0 {
@@ -82,7 +85,7 @@ func (all *lanes) decode() bool {
 			return false
 		}
 	}
-	for i := range all {
+	for i := range len(all) - 1 {
 		if !all[i].finish() {
 			return false
 		}

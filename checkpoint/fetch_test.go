@@ -1,0 +1,256 @@
+package checkpoint_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet"
+	"github.com/apache/arrow-go/v18/parquet/compress"
+	"github.com/apache/arrow-go/v18/parquet/pqarrow"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// selectEach returns a selection for each add of a checkpoint. Their batches are released.
+func selectEach(t *testing.T, c *checkpoint.Checkpoint, seen checkpoint.Seen) (all []colstats.Selection) {
+	t.Helper()
+	for b, err := range c.Batches(t.Context(), checkpoint.Scan{Seen: seen, Stats: colstats.Options{Lines: true}}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for row := range b.Len() {
+			all = append(all, b.Adds().Select([]int{row}))
+		}
+	}
+	return all
+}
+
+// checkRandomAdds reads few and many adds concurrently, in any order and with repeats, and compares them with Adds.
+func checkRandomAdds(t *testing.T, rnd *rand.Rand, c *checkpoint.Checkpoint, seen checkpoint.Seen) {
+	t.Helper()
+	all := selectEach(t, c, seen)
+	lines := collect(t, c.Adds(t.Context(), seen))
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	for _, n := range []int{min(len(all), 5), len(all) / 20, 2 * len(all)} {
+		var some []colstats.Selection
+		var want [][]byte
+		for range n {
+			i := rnd.IntN(len(all))
+			some = append(some, all[i])
+			want = append(want, lines[i])
+		}
+		readers.Go(func() {
+			got, err := colstats.ReadAdds(t.Context(), some)
+			if err != nil || !slices.EqualFunc(got, want, bytes.Equal) {
+				t.Errorf("%d selected adds differ from those of Adds: %v", n, err)
+			}
+		})
+	}
+}
+
+// storeWith returns a store with a checkpoint of one file.
+func storeWith(t *testing.T, file []byte) logstore.Store {
+	t.Helper()
+	store := &storetest.Mem{}
+	if err := store.Put(t.Context(), "_delta_log/"+checkpoint.Name{Version: 3}.String(), file); err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
+// byArrow returns a store with the same checkpoint, as Arrow's writer encodes it.
+func byArrow(t *testing.T, store logstore.Store, groupRows int64, o ...parquet.WriterProperty) logstore.Store {
+	t.Helper()
+	data, _, err := store.Get(t.Context(), topLevel(t, store), 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, err := pqarrow.ReadTable(t.Context(), bytes.NewReader(data), nil, pqarrow.ArrowReadProperties{},
+		memory.DefaultAllocator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Release()
+	var file bytes.Buffer
+	err = pqarrow.WriteTable(rows, &file, groupRows, parquet.NewWriterProperties(o...), pqarrow.DefaultWriterProps())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return storeWith(t, file.Bytes())
+}
+
+// opened opens the checkpoint of a store until the test ends.
+func opened(t *testing.T, store logstore.Store) *checkpoint.Checkpoint {
+	t.Helper()
+	o := checkpoint.Options{Allocator: arrowtest.Allocator(t)}
+	c, err := checkpoint.Open(t.Context(), store, topLevels(t, store), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func TestReadAddsInEveryEncoding(t *testing.T) {
+	defer checkpoint.ReadInSmallPieces(10 << 10)()
+	for seed := range uint64(24) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			rnd := rand.New(rand.NewPCG(seed, 7))
+			adds := testAdds(rnd, 500)
+			for _, a := range adds {
+				if rnd.IntN(50) == 0 { // so that the front of a page is sometimes too short
+					a.Path = strings.Repeat("x", 2000) + a.Path
+					a.Tags = map[string]*string{"a": &a.Path, "b": nil}
+				}
+			}
+			o := checkpoint.WriteOptions{Stats: checkpoint.StatsForm(1 + seed%3)}
+			switch seed % 8 {
+			case 0:
+				o.Parts = 3
+			case 1:
+				o.V2 = true
+				o.SidecarRows = 200
+			}
+			_, _, store := written(t, memory.DefaultAllocator, adds, o)
+			if o.Parts == 0 && !o.V2 {
+				codecs := []compress.Compression{compress.Codecs.Snappy, compress.Codecs.Uncompressed}
+				store = byArrow(t, store, 100+rnd.Int64N(500),
+					parquet.WithCompression(codecs[rnd.IntN(len(codecs))]),
+					parquet.WithPageIndexEnabled(rnd.IntN(3) > 0),
+					parquet.WithDictionaryDefault(rnd.IntN(3) == 0),
+					parquet.WithDataPageVersion(parquet.DataPageVersion(rnd.IntN(4)/3)),
+					parquet.WithBatchSize(1+rnd.Int64N(30)),
+					parquet.WithDataPageSize(50<<rnd.IntN(10)))
+			}
+			checkRandomAdds(t, rnd, opened(t, store), nil)
+			remote := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
+			checkRandomAdds(t, rnd, opened(t, remote), func(path, _ []byte) bool { return path[len(path)-9] == '7' })
+		})
+	}
+}
+
+func TestReadAddsMixesTextsStructsAndCommits(t *testing.T) {
+	str := arrow.BinaryTypes.String
+	add := group("path", str, "stats", str, "stats_parsed", group("numRecords", arrow.PrimitiveTypes.Int64))
+	file := parquetFile(t, group("add", add), `[
+		{"add":{"path":"struct","stats_parsed":{"numRecords":1}}},
+		{"add":{"path":"both","stats":"{}","stats_parsed":{"numRecords":2}}},
+		{"add":{"path":"neither"}}]`)
+	want := []string{
+		`{"add":{"path":"struct","stats":"{\"numRecords\":1}"}}`,
+		`{"add":{"path":"commit"}}`,
+		`{"add":{"path":"both","stats":"{}"}}`,
+		`{"add":{"path":"neither"}}`,
+	}
+	builder := colstats.NewBuilder(&colstats.Layout{}, colstats.Options{Lines: true})
+	if err := builder.AppendLine([]byte(want[1]), new(colstats.Line)); err != nil {
+		t.Fatal(err)
+	}
+	batch := builder.Flush()
+	commit := batch.Adds()
+	batch.Release()
+	all := slices.Insert(selectEach(t, opened(t, storeWith(t, file)), nil), 1, commit.Select([]int{0}))
+	got, err := colstats.ReadAdds(t.Context(), all)
+	if err != nil || fmt.Sprintf("%s", got) != fmt.Sprint(want) {
+		t.Errorf("got %s, %v", got, err)
+	}
+	if _, err := colstats.ReadAdds(t.Context(), []colstats.Selection{commit.Select([]int{1})}); err == nil {
+		t.Error("a row outside the batch has no error")
+	}
+}
+
+// largeCheckpoint returns a checkpoint of 6 MB, which is much more than is read with the footer.
+func largeCheckpoint(t *testing.T) logstore.Store {
+	t.Helper()
+	rnd := rand.New(rand.NewPCG(1, 2))
+	adds := testAdds(rnd, 6000)
+	for _, a := range adds {
+		var noise []byte
+		for range 64 {
+			noise = fmt.Appendf(noise, "%x", rnd.Uint64())
+		}
+		a.Stats = fmt.Sprintf(`{"numRecords":1,"noise":"%s"}`, noise)
+	}
+	_, _, store := written(t, memory.DefaultAllocator, adds, checkpoint.WriteOptions{RowGroupRows: 2000})
+	return store
+}
+
+func TestReadAddsTakesOneRoundTripForItsPages(t *testing.T) {
+	own := largeCheckpoint(t)
+	unindexed := byArrow(t, own, 2000, parquet.WithDictionaryDefault(false), parquet.WithBatchSize(64),
+		parquet.WithDataPageSize(64<<10))
+	for store, firstTrips := range map[logstore.Store]int{own: 1, unindexed: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			remote := storetest.Distant(store)
+			c := opened(t, remote)
+			all := selectEach(t, c, nil)
+			read := func(first int) (trips int, requested int64) {
+				some := []colstats.Selection{all[first], all[first+1500], all[first+3000]}
+				trips, sent := remote.Trips(func() {
+					if _, err := colstats.ReadAdds(t.Context(), some); err != nil {
+						t.Error(err)
+					}
+				})
+				for _, r := range sent {
+					requested += r.Bytes
+				}
+				return trips, requested
+			}
+			before := c.Bytes()
+			if trips, _ := read(0); trips != firstTrips {
+				t.Errorf("the first call takes %d round trips, want %d", trips, firstTrips)
+			}
+			if trips, requested := read(400); trips != 1 || requested > 1<<20 {
+				t.Errorf("a later call takes %d round trips and %d bytes", trips, requested)
+			}
+			if after := c.Bytes(); before < 1<<20 || after <= before || after > before+64<<10 {
+				t.Errorf("the checkpoint counts %d bytes with its tail, and %d with its plans", before, after)
+			}
+		})
+	}
+}
+
+func TestReadAddsEndsWithItsContext(t *testing.T) {
+	store := largeCheckpoint(t)
+	synctest.Test(t, func(t *testing.T) {
+		var silent atomic.Bool
+		release := make(chan struct{})
+		defer close(release)
+		c := opened(t, storetest.Faulty(store, func(storetest.Call) storetest.Fault {
+			if silent.Load() {
+				return storetest.Delay(release)
+			}
+			return nil
+		}))
+		all := selectEach(t, c, nil)
+		silent.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		_, err := colstats.ReadAdds(ctx, all)
+		if waited := time.Since(began); !errors.Is(err, context.DeadlineExceeded) || waited > 2*time.Second {
+			t.Errorf("after %v of simulated time: %v", waited, err)
+		}
+		silent.Store(false)
+		if _, err := colstats.ReadAdds(t.Context(), all[:1]); err != nil {
+			t.Errorf("the next call: %v", err)
+		}
+	})
+}
