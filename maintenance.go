@@ -39,11 +39,11 @@ type upkeepState struct {
 	beginClosing context.CancelFunc
 
 	// Only the job uses the rest.
-	pause   time.Time     // no work begins before this time
-	took    time.Duration // the last checkpoint; 0 if there was none
-	cleaned int64         // the day of the last clean-up of the log
-	tidyAt  time.Time
-	outlook outlook
+	schedule upkeep.Schedule
+	took     time.Duration // the last checkpoint; 0 if there was none
+	cleaned  int64         // the day of the last clean-up of the log
+	tidyAt   time.Time
+	outlook  outlook
 }
 
 func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location) {
@@ -58,23 +58,15 @@ func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location)
 	u.closing, u.beginClosing = context.WithCancel(context.Background())
 }
 
-// maintain does the work that is due after a version. After slow work it pauses, so that it has only its share of the
-// time, and with it of the processors and the line.
+// maintain does the work that is due after a version.
 func (t *Table) maintain(ctx context.Context, version int64) error {
 	u := &t.upkeep
-	if time.Now().Before(u.pause) {
-		return nil
-	}
-	last := upkeep.ReadLast(ctx, u.log)
-	if !last.Due(ctx, u.log, t.Head().Metadata, version, t.state.Now()) {
-		return nil
-	}
-	began := time.Now()
-	defer func() {
-		if took := time.Since(began); took > upkeep.Slow {
-			u.pause = began.Add(upkeep.Share * took)
-		}
-	}()
+	return u.schedule.Run(ctx, u.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
+		return t.checkpointAndClean(ctx, version, last)
+	})
+}
+
+func (t *Table) checkpointAndClean(ctx context.Context, version int64, last upkeep.Last) error {
 	if written, err := t.checkpoint(ctx, version, last); !written {
 		return err
 	}

@@ -325,6 +325,16 @@ var engineCalls = []Call{
 	}),
 	onLog("Checkpoint", checkpoint),
 	onLog("Checkpoint", checkpoint).with("delta.checkpointPolicy", "v2"),
+	onLog("Schedule", func(ctx context.Context, log *deltalog.Log) error {
+		head, err := log.Head(ctx)
+		if err != nil {
+			return err
+		}
+		always := *head.Metadata
+		always.Configuration = map[string]string{"delta.checkpointInterval": "1"}
+		_, err = new(maintenance.Schedule).After(ctx, log, &always, head.Version)
+		return err
+	}),
 	onLog("CleanLog", func(ctx context.Context, log *deltalog.Log) error {
 		_, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{Now: time.Now().AddDate(1, 0, 0)})
 		return err

@@ -1,0 +1,35 @@
+package maintenance
+
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/table/upkeep"
+)
+
+// A Schedule writes the checkpoints of one table by the rule that an open table uses. A checkpoint is due once the
+// newer commits take longer to read than the last checkpoint, or after about 1,000 commits or a day. The property
+// delta.checkpointInterval replaces that rule. In both cases, slow checkpoints get only a tenth of the time.
+//
+// The zero value works. A Schedule is safe for concurrent use, and writes one checkpoint at a time.
+type Schedule struct {
+	// Options apply to every checkpoint, except for Version. Set them before the first call.
+	Options CheckpointOptions
+
+	schedule upkeep.Schedule
+}
+
+// After writes the checkpoint of a version if it is due, and otherwise returns nil. Call it in the background with each
+// version that you commit, and with the table's metadata. It makes no request unless [Due] is true.
+func (s *Schedule) After(
+	ctx context.Context, log *deltalog.Log, m *action.Metadata, version int64,
+) (written *Written, err error) {
+	o := s.Options
+	o.Version = &version
+	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(upkeep.Last) (err error) {
+		written, err = Checkpoint(ctx, log, o)
+		return err
+	})
+	return written, err
+}
