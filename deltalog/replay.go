@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A replay records which file actions in the commits of a segment are still valid, because no later action replaced
@@ -34,11 +35,13 @@ type replay struct {
 }
 
 // newReplay returns the replay of no commits.
-func newReplay(lowMemory bool) *replay {
+func (l *Log) newReplay(lowMemory bool) *replay {
 	r := &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
 	r.last = new(keyIndex)
 	if !lowMemory {
 		r.cache.room = cacheBytes
+	} else if _, remote := l.store.(logstore.TailOpener); remote {
+		r.cache.room = smallCacheBytes
 	}
 	return r
 }

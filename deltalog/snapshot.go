@@ -21,9 +21,9 @@ type SnapshotOptions struct {
 	// Time selects the newest version at this time, which must not be in the future; can't be combined with Version.
 	Time time.Time
 
-	// LowMemory is for callers that read all files once. The snapshot caches no commits, and Adds and Removes parse
-	// fewer lines ahead. A snapshot without a checkpoint also drops its index of files, about 40 bytes for each. Next
-	// then has to read the log from the start.
+	// LowMemory is for callers that read all files once. The snapshot caches at most 1 MiB of commits, and Adds and
+	// Removes parse fewer lines ahead. A snapshot without a checkpoint also drops its index of files, about 40 bytes
+	// for each. Next then has to read the log from the start.
 	LowMemory bool
 }
 
@@ -81,7 +81,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	head := l.openCommitEarly(ctx, h, version)
 	defer head.discard()
 	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) {
-		return l.build(ctx, way, newReplay(o.LowMemory), hinted, head)
+		return l.build(ctx, way, l.newReplay(o.LowMemory), hinted, head)
 	})
 	if err == nil && o.LowMemory {
 		s.lowMemory = true

@@ -129,7 +129,7 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapsh
 			continue
 		}
 		way.newestAt = s.segment.newestAt
-		other, err := s.log.build(ctx, way, newReplay(s.lowMemory), nil, nil)
+		other, err := s.log.build(ctx, way, s.log.newReplay(s.lowMemory), nil, nil)
 		if avoidable(err) {
 			continue
 		}

@@ -22,7 +22,7 @@ import (
 
 // Due reports whether a checkpoint should follow the commit of a version. delta.checkpointInterval is the number of
 // commits from one to the next; 10 if it is missing or invalid. In that case, an open table leaves out those that don't
-// pay off.
+// pay off, and so does a [Schedule].
 func Due(m *action.Metadata, version int64) bool {
 	every, _ := upkeep.Interval(m)
 	return version > 0 && version%every == 0
@@ -49,6 +49,9 @@ type Written struct {
 // Checkpoint writes a checkpoint of a version, unless the version has one. Table properties decide on its kind
 // (delta.checkpointPolicy), and on the form of its statistics (delta.checkpoint.writeStatsAsJson and
 // writeStatsAsStruct). It never replaces a checkpoint, so several processes may call it at once.
+//
+// If the previous checkpoint is damaged or wrong, Checkpoint starts from an older one: see
+// [deltalog.Snapshot.Verified].
 //
 // In a catalog-managed table, Checkpoint first publishes the commits that the catalog has accepted.
 //
@@ -84,7 +87,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	if kept, err := property.FilesKept(s.Metadata.Configuration); err == nil {
 		form.TombstonesSince = clock(o.Now).Add(-kept)
 	}
-	last, err := writeIfAbsent(ctx, log.Guarded(), s, form)
+	last, err := writeVerified(ctx, log, s, form)
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
 		return done, nil
@@ -94,6 +97,25 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	}
 	done.Files, done.Bytes = last.NumAdds, last.SizeInBytes
 	return done, nil
+}
+
+// writeVerified is like writeIfAbsent, but copies no fault of the snapshot's own checkpoint.
+func writeVerified(
+	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, o checkpoint.WriteOptions,
+) (last *checkpoint.LastCheckpoint, err error) {
+	if o.Progress == nil {
+		o.Progress = new(atomic.Int64)
+	}
+	before := o.Progress.Load()
+	err = s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) (err error) {
+		o.Progress.Store(before)
+		last, err = writeIfAbsent(ctx, log.Guarded(), s, o)
+		if err == nil && m != nil {
+			_ = correctChecksum(ctx, log, s) // it only shortens the next search, and needs the permission to delete
+		}
+		return err
+	})
+	return last, err
 }
 
 // writeIfAbsent writes a checkpoint of a snapshot, or fails with [logstore.ErrExists].
@@ -133,7 +155,7 @@ func ensureClassic(ctx context.Context, log *deltalog.Log, version int64) error 
 	if checkSupported(s.Protocol, s.Metadata) != nil {
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
-	if _, err = writeIfAbsent(ctx, log.Guarded(), s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
+	if _, err = writeVerified(ctx, log, s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
 		return nil
 	}
 	return err

@@ -1,7 +1,7 @@
 // Package maintenance keeps a table healthy without another engine: it writes checkpoints, deletes expired files of the
 // log, and finds data files that nothing needs any more.
 //
-//	commits ──► Due ──► Checkpoint ──► readers open the table without older commits
+//	commits ─► Schedule ─► Checkpoint ─► readers open the table without older commits
 //	                                       │
 //	                     CleanLog deletes the files of the log that no retained version needs
 //	                     FindUnused searches the folder for such data files
@@ -20,4 +20,6 @@
 //  5. No data file or deletion vector is deleted that a version needs which was the newest within
 //     delta.deletedFileRetentionDuration, or that is being committed. garbage.go has the one rule for that.
 //  6. Tidy deletes only files that the log has removed, or that were provably written for the table.
+//  7. No deletion and no new checkpoint relies on a checkpoint that contradicts a checksum file, unless older files of
+//     the log show that the checksum file is wrong.
 package maintenance

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -159,28 +158,6 @@ func (n *fileNames) addAdded(c *deltalog.Commit) error {
 	}
 	for _, a := range c.CDC {
 		if err := n.addFile(a.Path); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addCheckpoint adds the files of a checkpoint's version.
-func (n *fileNames) addCheckpoint(ctx context.Context, store logstore.Store, names []string) error {
-	c, err := checkpoint.Open(ctx, store, names, checkpoint.Options{Workers: 1})
-	if err != nil {
-		return err
-	}
-	defer c.Close() // only read: nothing is lost when closing fails
-	for text, err := range c.Adds(ctx, nil) {
-		if err != nil {
-			return err
-		}
-		a, err := action.Parse(text)
-		if err != nil {
-			return err
-		}
-		if err := n.addAction(a); err != nil {
 			return err
 		}
 	}

@@ -103,10 +103,7 @@ func newGarbage(
 		needed: newFilesInUse(log.Guarded()), removed: newFileNames(), waiting: newFileNames(),
 		folder: tableFolder{partitions: partitionPrefixes(newest)},
 	}
-	if err := g.needed.addFiles(ctx, newest); err != nil {
-		return nil, err
-	}
-	if err := g.noteTombstones(ctx, newest); err != nil {
+	if err := g.keepSnapshot(ctx, newest); err != nil {
 		return nil, err
 	}
 	return g, errors.Join(g.needed.addInUse(o.InUse), g.needed.addLog(ctx, g.store))
@@ -117,6 +114,21 @@ func latest(a, b time.Time) time.Time {
 		return a
 	}
 	return b
+}
+
+// keepSnapshot keeps the files of a version, and those that it has removed since the cutoff.
+func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error {
+	return s.Verified(ctx, func(right *deltalog.Snapshot, m *deltalog.Mismatch) error {
+		if m != nil && m.CheckpointWrong { // readers use it anyway, and it may have additional files
+			if err := g.needed.addFiles(ctx, s); err != nil {
+				return err
+			}
+		}
+		if err := g.needed.addFiles(ctx, right); err != nil {
+			return err
+		}
+		return g.noteTombstones(ctx, right)
+	})
 }
 
 // noteTombstones keeps the files that a version has removed since the cutoff.
@@ -154,7 +166,7 @@ func (g *garbage) keepVersion(ctx context.Context, version int64) error {
 		return err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
-	if err := errors.Join(g.needed.addFiles(ctx, s), g.noteTombstones(ctx, s)); err != nil {
+	if err := g.keepSnapshot(ctx, s); err != nil {
 		return err
 	}
 	if err := g.keepCommits(ctx, s.Version); err != nil {

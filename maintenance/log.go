@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
@@ -50,8 +49,8 @@ type CleanedLog struct {
 
 // CleanLog deletes the files of the log that no version needs which was the newest within delta.logRetentionDuration
 // (30 days if it isn't set). Like Delta, it counts whole days in UTC. It keeps the newest checkpoint at or before the
-// oldest of these versions, after reading it to its end, and everything since. After an error or a crash, the next call
-// goes on.
+// oldest of these versions, and everything since. It first reads that checkpoint to its end, and compares it with a
+// checksum file: see [deltalog.Log.VerifyCheckpoint]. After an error or a crash, the next call goes on.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
 	head, err := log.Head(ctx)
 	if err != nil {
@@ -105,7 +104,7 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 	oldest, err := c.newestAtCutoff(ctx, head.Metadata)
 	oldest = min(oldest, c.upTo)
 	if err == nil && oldest > 0 {
-		c.done.Oldest, err = c.checkpointFor(ctx, oldest)
+		c.done.Oldest, err = c.checkpointFor(ctx, log, oldest)
 	}
 	protected, invalid := protectedBefore(head)
 	if c.done.Oldest < protected || invalid != nil {
@@ -189,9 +188,9 @@ func (c *logCleaner) oldestKept(ctx context.Context) (int64, error) {
 	return oldest, nil
 }
 
-// checkpointFor returns the version of the newest checkpoint, at or before a version, that can be read. It returns 0 if
+// checkpointFor returns the version of the newest checkpoint, at or before a version, that is sound. It returns 0 if
 // there is none.
-func (c *logCleaner) checkpointFor(ctx context.Context, version int64) (int64, error) {
+func (c *logCleaner) checkpointFor(ctx context.Context, log *deltalog.Log, version int64) (int64, error) {
 	const tries = 8 // checkpoints that may be damaged
 	type stored struct {
 		version int64
@@ -212,32 +211,18 @@ func (c *logCleaner) checkpointFor(ctx context.Context, version int64) (int64, e
 		}
 	}
 	for _, s := range slices.Backward(newest) {
-		err := readable(ctx, c.store, s.names)
-		if err == nil {
-			return s.version, nil
+		sound, m, err := inspect(ctx, log, s.names, nil)
+		if sound && m != nil && !c.o.DryRun { // the files that show the checksum to be wrong are about to be deleted
+			err = correctChecksumAt(ctx, log, s.version)
 		}
-		if damaged := (*checkpoint.Error)(nil); !errors.As(err, &damaged) {
+		if err != nil {
 			return 0, err
+		}
+		if sound {
+			return s.version, nil
 		}
 	}
 	return 0, nil
-}
-
-// readable reads a checkpoint to its end.
-func readable(ctx context.Context, store logstore.Store, names []string) error {
-	c, err := checkpoint.Open(ctx, store, names, checkpoint.Options{})
-	if err != nil {
-		return err
-	}
-	defer c.Close() // only read: nothing is lost when closing fails
-	for _, lines := range []func(func([]byte, error) bool){c.Actions(ctx), c.Adds(ctx, nil), c.Removes(ctx, nil)} {
-		for _, err := range lines {
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // deleteBefore deletes the chosen files of all versions before that of a checkpoint.

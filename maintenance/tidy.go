@@ -48,7 +48,7 @@ type Tidied struct {
 //
 //   - It deletes the data files, deletion vectors and change data that no version needs which was the newest within
 //     delta.deletedFileRetentionDuration, or within the last hour. It finds them in the commits that removed them.
-//   - Among the versions before these, it keeps a checkpoint for each hour or round, and no checksum files.
+//   - Among the versions before these, it keeps one checkpoint and one checksum file for each hour or round.
 //   - It cleans the log as [CleanLog] does, but doesn't wait for the end of a day.
 //   - Once a day, if the store is a [logstore.Walker], it deletes the files of [FindUnused] that are over a week old,
 //     except for the foreign ones. Only this step deletes files that were never committed.

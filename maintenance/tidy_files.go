@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -53,8 +52,8 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 			}
 			g.logger, g.yields = r.logger, true
 		}
-		err := g.needed.addCheckpoint(ctx, r.store, c.names)
-		if _, damaged := errors.AsType[*checkpoint.Error](err); damaged {
+		sound, _, err := inspect(ctx, r.log, c.names, g.needed)
+		if err == nil && !sound {
 			continue
 		}
 		if err == nil {

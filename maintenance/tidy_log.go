@@ -2,11 +2,9 @@ package maintenance
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -73,7 +71,7 @@ func (from spanCheckpoint) leadsTo(to spanCheckpoint) bool {
 	return int64(to.commits-from.commits) == to.version-from.version
 }
 
-// thin deletes checksum files and most checkpoints before the version base. That version has a checkpoint which was
+// thin deletes most checksum files and checkpoints before the version base. That version has a checkpoint which was
 // written before the cutoff, so no reader within the retention has begun with an earlier one. The versions can still be
 // built, from an earlier checkpoint that stays.
 func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) error {
@@ -82,32 +80,42 @@ func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) er
 		return err
 	}
 	var spare []logstore.Entry
-	for _, sum := range s.checksums {
-		if sum.Version < base && !c.isYoung(sum.Entry) {
-			spare = append(spare, sum.Entry)
-		}
-	}
+	var staying []int64 // versions of checkpoints
 	var kept *spanCheckpoint
-	sound := false // kept was read to its end
+	sound := false // kept has passed inspection
 	for _, next := range s.checkpoints {
 		if next.version >= base {
 			break
 		}
 		spared := kept != nil && next.version > protected && r.canReplace(*kept, next)
 		if spared && !sound {
-			err := readable(ctx, r.store, kept.names)
-			if _, damaged := errors.AsType[*checkpoint.Error](err); err != nil && !damaged {
+			if sound, _, err = inspect(ctx, r.log, kept.names, nil); err != nil {
 				return err
 			}
-			sound = err == nil
 		}
 		if spared && sound {
 			spare = append(spare, next.entry)
 		} else {
 			kept, sound = &next, false
+			staying = append(staying, next.version)
 		}
 	}
-	return c.delete(ctx, spare)
+	sums := s.spareChecksums(append(staying, base))
+	return c.delete(ctx, append(spare, slices.DeleteFunc(sums, c.isYoung)...))
+}
+
+// spareChecksums returns the checksum files before the last of some checkpoints, whose versions ascend. The newest file
+// up to each checkpoint stays, because a later clean-up verifies the checkpoint by it.
+func (s *span) spareChecksums(checkpoints []int64) (spare []logstore.Entry) {
+	sums := s.checksums
+	for _, version := range checkpoints {
+		for ; len(sums) > 0 && sums[0].Version <= version; sums = sums[1:] {
+			if len(sums) > 1 && sums[1].Version <= version {
+				spare = append(spare, sums[0].Entry)
+			}
+		}
+	}
+	return spare
 }
 
 // canReplace reports whether readers can do without a checkpoint as long as an earlier one stays.

@@ -209,7 +209,7 @@ func (l *model) checkpointRate(t float64) (rate, bytes float64) {
 	return rate, bytes
 }
 
-// keptCheckpoints returns the number and the size of the checkpoints that the log has after a month.
+// keptCheckpoints returns the files and the bytes that the log has for checkpoints after a month.
 func (l *model) keptCheckpoints() (count, size float64) {
 	const steps = 100
 	step := l.logKept / steps
@@ -218,6 +218,7 @@ func (l *model) keptCheckpoints() (count, size float64) {
 		rate, bytes := l.checkpointRate(Month.Seconds() - age)
 		if l.tidies && l.cleans && age > l.unusedKept {
 			rate = min(rate, 1/l.round)
+			count += rate * step // each keeps a checksum file
 		}
 		count += rate * step
 		size += rate * step * bytes

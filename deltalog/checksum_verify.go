@@ -1,0 +1,191 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+)
+
+// ErrMismatch means that a checkpoint contradicts a checksum file, and that the log doesn't show which one is wrong.
+var ErrMismatch = errors.New("no older checkpoint or commits show which is right")
+
+// A Mismatch is a checkpoint that contradicts a checksum file. Older files of the log have shown which one is wrong.
+type Mismatch struct {
+	Checkpoint, Checksum string // file names, relative to the table's root
+	CheckpointWrong      bool   // otherwise the checksum file is wrong
+
+	version   int64 // at which the two were compared
+	got, want Size  // by the checkpoint, and by the checksum file
+	reference int64 // the version of the checkpoint that has decided; -1 for the commits alone
+}
+
+func (m *Mismatch) String() string {
+	return fmt.Sprintf("version %d has %s according to %s, but %s according to %s",
+		m.version, m.got.text(), m.Checkpoint, m.want.text(), m.Checksum)
+}
+
+// Verified is like [Snapshot.WithFallback], for work that can't be undone. It first verifies the snapshot's checkpoint
+// by [Log.VerifyCheckpoint]. If the checkpoint is wrong, read gets the version as older files of the log describe it.
+// read also gets the mismatch, or nil. Its snapshot is valid only during the call.
+func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
+	return s.WithFallback(ctx, func(s *Snapshot) error {
+		m, err := s.verify(ctx)
+		if err != nil {
+			return err
+		}
+		if m == nil || !m.CheckpointWrong {
+			return read(s, m)
+		}
+		right, err := s.rebuild(ctx, m.reference)
+		if err != nil {
+			return errtext.Errorf("deltalog: %v: %w", m, err)
+		}
+		defer right.Close() // only read: nothing is lost when closing fails
+		return right.Verified(ctx, func(s *Snapshot, _ *Mismatch) error { return read(s, m) })
+	})
+}
+
+func (s *Snapshot) verify(ctx context.Context) (*Mismatch, error) {
+	if s.state == nil {
+		return nil, nil
+	}
+	return s.log.verify(ctx, s.segment.checkpoint, func() (size Size, _ error) {
+		for line, err := range s.state.AddSizes(ctx) {
+			if err != nil {
+				return Size{}, errtext.Errorf("deltalog: %w", err)
+			}
+			size.count(line)
+		}
+		return size, nil
+	})
+}
+
+// VerifyCheckpoint compares a checkpoint with the nearest checksum file. names are those of [checkpoint.Open], and size
+// is what the caller has counted in its adds. It returns nil if the two agree, which usually takes one request, or if
+// no checksum file is near. Otherwise an older checkpoint and the commits decide. If they can't, the error matches
+// [ErrMismatch].
+func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (*Mismatch, error) {
+	if len(names) == 0 {
+		return nil, errors.New("deltalog: a checkpoint needs at least one file")
+	}
+	name, ok := checkpoint.ParseName(path.Base(names[0]))
+	if !ok {
+		return nil, fmt.Errorf("deltalog: %s is not the name of a checkpoint", names[0])
+	}
+	set := checkpointSet{version: name.Version, names: names}
+	return l.verify(ctx, set, func() (Size, error) { return size, nil })
+}
+
+// verify is like VerifyCheckpoint. It calls count only if there is something to compare with.
+func (l *Log) verify(ctx context.Context, set checkpointSet, count func() (Size, error)) (*Mismatch, error) {
+	w, err := l.findWitness(ctx, set)
+	if w == nil {
+		return nil, err
+	}
+	size, err := count()
+	if err != nil {
+		return nil, err
+	}
+	derived, err := l.sizeAfter(ctx, size, w.commits)
+	if err != nil || derived != nil && derived.matches(w.size) {
+		return nil, err
+	}
+	// Sums of adds and removes are wrong after unusual commits, so only a replay counts against the checkpoint.
+	size, err = l.sizeOf(ctx, &segment{checkpoint: set, commits: w.commits})
+	if err != nil || size.matches(w.size) {
+		return nil, err
+	}
+	m := &Mismatch{Checkpoint: set.names[0], Checksum: w.name, version: w.version, got: size, want: w.size}
+	if err := l.decide(ctx, set, m); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// decide finds out which side of a mismatch is wrong.
+func (l *Log) decide(ctx context.Context, suspect checkpointSet, m *Mismatch) error {
+	way, size, err := l.reference(ctx, suspect, m.version)
+	if err != nil {
+		return err
+	}
+	// A third result decides nothing, because commits can be wrong, too: see [Log.continued].
+	if way == nil || size != m.got && !size.matches(m.want) {
+		return fmt.Errorf("deltalog: %v, and %w: if rows are missing, restore the older files of the log from a "+
+			"backup; otherwise stop the writers and delete %s/*.crc", m, ErrMismatch, Dir)
+	}
+	m.CheckpointWrong = size != m.got
+	m.reference = way.checkpoint.version
+	return nil
+}
+
+// reference returns the most credible way to a version that avoids a checkpoint, or nil, and the size that it leads to.
+//
+// Each checkpoint copies the one before it, so the previous one may have the same loss. The best way starts at a
+// checkpoint that a checksum file confirms, or at the first commit. Failing that, it starts as early as possible.
+func (l *Log) reference(ctx context.Context, suspect checkpointSet, version int64) (*segment, Size, error) {
+	ls, err := l.listBetween(ctx, 0, version)
+	if err != nil {
+		return nil, Size{}, err
+	}
+	ways, _ := ls.segments(&version) // an error means that there is no way
+	var unchecked []*segment
+	for _, way := range ways {
+		if way.checkpoint.version > suspect.version || slices.Equal(way.checkpoint.names, suspect.names) {
+			continue
+		}
+		checked, agrees, err := l.compareStart(ctx, ls, way.checkpoint)
+		switch {
+		case avoidable(err):
+		case err != nil:
+			return nil, Size{}, err
+		case agrees:
+			if size, err := l.sizeOf(ctx, way); !avoidable(err) {
+				return way, size, err
+			}
+		case checked:
+			unchecked = nil // they may be copies of this one
+		case way.checkpoint.version < suspect.version:
+			unchecked = append(unchecked, way)
+		}
+	}
+	for _, way := range slices.Backward(unchecked) {
+		if size, err := l.sizeOf(ctx, way); !avoidable(err) {
+			return way, size, err
+		}
+	}
+	return nil, Size{}, nil
+}
+
+// compareStart compares the start of a way with a checksum file of its version or an earlier one.
+func (l *Log) compareStart(ctx context.Context, ls *listing, set checkpointSet) (checked, agrees bool, _ error) {
+	if len(set.names) == 0 {
+		return true, true, nil // every table starts empty
+	}
+	w, err := l.earlierWitness(ctx, ls, set.version)
+	if w == nil {
+		return false, false, err
+	}
+	size, err := l.sizeOf(ctx, &segment{checkpoint: set})
+	return true, size.matches(w.size), err
+}
+
+// sizeOf counts the files of a segment, without a fallback.
+func (l *Log) sizeOf(ctx context.Context, way *segment) (Size, error) {
+	s := l.newSnapshot()
+	defer s.Close() // only read: nothing is lost when closing fails
+	s.segment = way
+	if err := s.open(ctx, way.checkpoint, nil); err != nil {
+		return Size{}, err
+	}
+	t := l.tail(ctx, way, l.newReplay(false), nil)
+	if t.err != nil {
+		return Size{}, t.err
+	}
+	s.replay = t.replay
+	return s.size(ctx)
+}

@@ -1,0 +1,153 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Each commit between a checkpoint and its checksum file costs a request, so their distance is limited.
+const (
+	nearVersions = 100
+	// tailVersions is the limit for later files, as long as no other checkpoint lies between.
+	tailVersions = 1000
+)
+
+// unknownBytes takes the place of Size.Bytes if only the number of files is known.
+const unknownBytes = -1
+
+func (s Size) matches(other Size) bool {
+	return s.Files == other.Files && (s.Bytes == other.Bytes || s.Bytes == unknownBytes || other.Bytes == unknownBytes)
+}
+
+func (s Size) text() string {
+	if s.Bytes == unknownBytes {
+		return fmt.Sprintf("%d files", s.Files)
+	}
+	return fmt.Sprintf("%d files of %d bytes", s.Files, s.Bytes)
+}
+
+// A witness is what a checksum file implies for the version of a checkpoint, or for a later one.
+type witness struct {
+	name    string
+	version int64
+	size    Size
+	commits []CommitFile // after the checkpoint, up to version
+}
+
+// findWitness returns the witness for a checkpoint, or nil. It prefers earlier checksum files, because the writer of a
+// later one may have counted the checkpoint's adds.
+func (l *Log) findWitness(ctx context.Context, set checkpointSet) (*witness, error) {
+	version := set.version
+	if !set.lacksChecksum {
+		own := CommitFile{version, logstore.Entry{Name: checksumName(version)}}
+		if w, err := l.readWitness(ctx, own); w != nil || err != nil {
+			return w, err
+		}
+	}
+	ls, err := l.listBetween(ctx, version-nearVersions, version+min(tailVersions, math.MaxInt64-version))
+	if err != nil {
+		return nil, err
+	}
+	if w, err := l.earlierWitness(ctx, ls, version); w != nil || err != nil {
+		return w, err
+	}
+	return l.laterWitness(ctx, ls, version)
+}
+
+// earlierWitness derives the size of a version from the newest checksum file up to that version. It may return nil.
+func (l *Log) earlierWitness(ctx context.Context, ls *listing, version int64) (*witness, error) {
+	for _, file := range slices.Backward(between(ls.checksums, version-nearVersions, version)) {
+		commits := between(ls.commits, file.Version+1, version)
+		if gaps(commits, file.Version+1, version) != nil {
+			break
+		}
+		w, err := l.readWitness(ctx, file)
+		if err != nil {
+			return nil, err
+		}
+		if w == nil {
+			continue
+		}
+		size, err := l.sizeAfter(ctx, w.size, commits)
+		if size == nil {
+			return nil, err
+		}
+		return &witness{name: w.name, version: version, size: *size}, nil
+	}
+	return nil, nil
+}
+
+// laterWitness returns the first checksum file after a version, or nil.
+func (l *Log) laterWitness(ctx context.Context, ls *listing, version int64) (*witness, error) {
+	for _, file := range ls.checksums {
+		if file.Version <= version {
+			continue
+		}
+		commits := between(ls.commits, version+1, file.Version)
+		superseded := len(checkpointsBetween(ls.checkpoints, version+1, file.Version)) > 0
+		if gaps(commits, version+1, file.Version) != nil || superseded && len(commits) > nearVersions {
+			break
+		}
+		w, err := l.readWitness(ctx, file)
+		if err != nil {
+			return nil, err
+		}
+		if w != nil {
+			w.commits = commits
+			return w, nil
+		}
+	}
+	return nil, nil
+}
+
+// readWitness reads a checksum file. It returns nil if the file is gone or invalid, or has no number of files.
+func (l *Log) readWitness(ctx context.Context, file CommitFile) (*witness, error) {
+	sum, err := l.checksum(ctx, file)
+	if err != nil || sum.NumFiles == nil {
+		return nil, failedRequest(err)
+	}
+	w := &witness{name: file.Entry.Name, version: file.Version, size: Size{*sum.NumFiles, unknownBytes}}
+	if sum.TableSizeBytes != nil {
+		w.size.Bytes = *sum.TableSizeBytes
+	}
+	return w, nil
+}
+
+// sizeAfter adds up the adds and removes of some commits. It returns nil if only a replay can tell the size.
+func (l *Log) sizeAfter(ctx context.Context, size Size, commits []CommitFile) (*Size, error) {
+	changes, err := l.changes(ctx, commits)
+	if err != nil {
+		return nil, failedRequest(err)
+	}
+	for _, c := range changes {
+		operation := operationOf(c.commit.Info)
+		if next := size.after(c.tally, operation); next != nil && size.Bytes != unknownBytes {
+			size = *next
+			continue
+		}
+		// The size of a removed file is optional.
+		counts := tally{
+			adds: Size{Files: c.tally.adds.Files}, removes: Size{Files: c.tally.removes.Files},
+			rewrites: c.tally.rewrites,
+		}
+		next := (&Size{Files: size.Files}).after(counts, operation)
+		if next == nil {
+			return nil, nil
+		}
+		size = Size{next.Files, unknownBytes}
+	}
+	return &size, nil
+}
+
+// failedRequest returns err, unless it is about a file that is gone or invalid. Such a file proves nothing.
+func failedRequest(err error) error {
+	if errors.Is(err, logstore.ErrNotFound) || errors.Is(err, logstore.ErrTooLarge) || errors.Is(err, ErrCorrupt) {
+		return nil
+	}
+	return err
+}
