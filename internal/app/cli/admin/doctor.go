@@ -30,7 +30,8 @@ check names the permission or setting that is missing, and makes the exit code 1
 
 If the directory has a table, doctor reads up to 500 of its newest commits. It prints the files,
 bytes, requests and dollars after a month of that load, and the properties that would lower them.
-It also warns of commits that a slow job has written into the cleaned log, where nobody reads them.
+It also warns of commits that a slow job has written into the cleaned log, where nobody reads them,
+of a damaged or wrong checkpoint, and of files that delta-rs has converted with doubtful bounds.
 
 Run it with the URL and credentials that your writers will use. The directory needs no table yet.
 doctor takes a minute at most, and uploads up to 18 MiB. It changes no file of the table, and
@@ -52,17 +53,17 @@ deletes its own files, whose names begin with .doctor-.`,
 					return err
 				}
 			}
-			if found, ok := doctor.Buried(cmd.Context(), log, deadline); ok {
+			month, forecast := doctor.Forecast(cmd.Context(), log, deadline) // first: the rest may take all the time
+			for found := range doctor.ExamineLog(cmd.Context(), log, deadline) {
 				if err := a.addFinding(&out, found); err != nil {
 					return err
 				}
 			}
-			month, found := doctor.Forecast(cmd.Context(), log, deadline)
 			out.Forecast = month
 			if a.WantsJSON() {
 				err = base.PrintJSON(a.Stdout, out)
 			} else {
-				err = a.printForecast(found, month)
+				err = a.printForecast(forecast, month)
 			}
 			if err == nil && out.Failed > 0 {
 				err = fmt.Errorf("%s: %s failed", base.WithoutParameters(args[0]), base.Count(out.Failed, "check"))

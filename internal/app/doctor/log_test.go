@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+func TestExamineLog(t *testing.T) {
+	const (
+		table = `{"protocol":{"minReaderVersion":1,"minWriterVersion":2}}` + "\n" +
+			`{"metaData":{"id":"t","format":{"provider":"parquet"},"partitionColumns":[],"configuration":{},` +
+			`"schemaString":"{\"type\":\"struct\",\"fields\":[]}"}}` + "\n"
+		add = `{"add":{"path":"a","partitionValues":{},"size":1,"modificationTime":1,"dataChange":true,` +
+			`"stats":"{\"minValues\":{\"x\":1}}"}}` + "\n"
+		remove    = `{"remove":{"path":"a","dataChange":true}}`
+		byDeltaRS = `{"commitInfo":{"operation":"CONVERT","engineInfo":"delta-rs:py-1.7.0"}}` + "\n"
+		bySpark   = `{"commitInfo":{"operation":"CONVERT","engineInfo":"Apache-Spark/4.0.0 Delta-Lake/4.0.0"}}` + "\n"
+		oneFile   = `{"numFiles":1,"tableSizeBytes":1}`
+	)
+	commit := deltalog.CommitName(0)
+	sum := fmt.Sprintf("%s/%020d.crc", deltalog.Dir, 0)
+	stored := deltalog.Dir + "/" + checkpoint.Name{UUID: "80a083e8-7026-4e79-81be-64bd76c43a11", JSON: true}.String()
+	damaged := strings.Replace(add, `"modificationTime":1`, `"modificationTime":[]`, 1)
+	type files = map[string]string
+	for _, tt := range []struct {
+		name  string
+		files files
+		want  string // empty for no finding
+	}{
+		{"no table", nil, ""},
+		{"healthy", files{commit: table + add, stored: table + add, sum: oneFile}, ""},
+		{"lost file", files{commit: table + add, stored: table, sum: oneFile}, "The checkpoint is wrong"},
+		{"wrong count", files{commit: table, stored: table, sum: oneFile}, "The checksum file is wrong"},
+		{"undecided", files{stored: table, sum: oneFile}, "maintenance has stopped"},
+		{"damaged", files{commit: table + add, stored: table + damaged}, "Older files of the log can replace it"},
+		{"converted", files{commit: byDeltaRS + table + add}, "converted up to 1 of"},
+		{"converted and rewritten", files{commit: byDeltaRS + table + add, deltalog.CommitName(1): remove}, ""},
+		{"converted by Spark", files{commit: bySpark + table + add}, ""},
+	} {
+		store := &storetest.Mem{}
+		for name, text := range tt.files {
+			if err := store.Put(t.Context(), name, []byte(text)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		log := deltalog.Open(store, deltalog.Options{})
+		found := slices.Collect(ExamineLog(t.Context(), log, time.Now().Add(time.Hour)))
+		if len(found) != min(len(tt.want), 1) || !strings.Contains(fmt.Sprint(found), tt.want) {
+			t.Errorf("%s: %+v, want %q", tt.name, found, tt.want)
+		}
+	}
+}
