@@ -125,6 +125,9 @@ func shortNumber(s []byte, i int) (v uint64, places int, negative bool, end int)
 
 // eightDigits returns the number that eight digits spell. The first digit is in the lowest byte. Bytes may be 0 instead
 // of '0'.
+//
+// Each multiplication joins neighbors: 1 2 3 4 5 6 7 8 becomes 12 34 56 78, then 1234 5678, and then 12345678. The
+// method is from Johnny Lee, "Fast numeric string to int".
 func eightDigits(w uint64) uint64 {
 	w &= 0x0f0f0f0f0f0f0f0f
 	w = w * (10<<8 + 1) >> 8 & 0x00ff00ff00ff00ff

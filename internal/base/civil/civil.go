@@ -10,25 +10,37 @@ func FloorDiv(a, b int64) int64 {
 	return q
 }
 
-// Date is the proleptic Gregorian date of a day since 1970-01-01, for every int64 that a date or timestamp holds
-// (Howard Hinnant, "chrono-compatible low-level date algorithms").
+// Years begin in March here, so that a leap day is the last day of its period. The idea and the formula for months are
+// from Howard Hinnant, "chrono-compatible low-level date algorithms".
+const (
+	yearDays      = 365
+	fourYearsDays = 4*yearDays + 1
+	centuryDays   = 25*fourYearsDays - 1
+	eraDays       = 4*centuryDays + 1
+	epochDays     = 719468 // from 0000-03-01 to 1970-01-01
+	// From March on, the lengths 31, 30, 31, 30, 31 repeat.
+	fiveMonthsDays = 153
+)
+
+// daysBefore returns the days from the first of March to the first of a month. March is month 0.
+func daysBefore(month uint) uint { return (fiveMonthsDays*month + 2) / 5 }
+
+// Date is the proleptic Gregorian date of a day since 1970-01-01, for every int64 that a date or timestamp holds.
 func Date(days int64) (year int64, month, day int) {
-	z := days + 719468
-	era := FloorDiv(z, 146097)
-	doe := z - era*146097
-	yoe := (doe - doe/1460 + doe/36524 - doe/146096) / 365
-	doy := doe - (365*yoe + yoe/4 - yoe/100)
-	mp := (5*doy + 2) / 153
-	day = int(doy - (153*mp+2)/5 + 1)
-	month = int(mp) + 3
-	if month > 12 {
-		month -= 12
-	}
-	year = yoe + era*400
-	if month <= 2 {
-		year++
-	}
-	return year, month, day
+	eras := FloorDiv(days+epochDays, eraDays)
+	left := uint(days + epochDays - eras*eraDays)
+	centuries := min(left/centuryDays, 3) // the fourth is a day longer
+	left -= centuries * centuryDays
+	fours := left / fourYearsDays
+	left -= fours * fourYearsDays
+	years := min(left/yearDays, 3) // likewise
+	left -= years * yearDays
+	months := (5*left + 2) / fiveMonthsDays // the inverse of daysBefore
+	left -= daysBefore(months)
+
+	sinceJanuary := months + 2
+	years += 100*centuries + 4*fours + sinceJanuary/12
+	return 400*eras + int64(years), int(sinceJanuary%12) + 1, int(left) + 1
 }
 
 // Days is the inverse of [Date]. The date must exist.
@@ -39,8 +51,8 @@ func Days(year int64, month, day int) int64 {
 	const eras = 1 << 50 // of 400 years; they make every year positive, and unsigned division is cheaper
 	y, mp := uint64(year+400*eras), uint(month+9)%12
 	centuries := y / 100
-	days := y*365 + y/4 - centuries + centuries/4 + uint64((153*mp+2)/5)
-	return int64(days-146097*eras%(1<<64)) + int64(day) - 1 - 719468
+	days := y*365 + y/4 - centuries + centuries/4 + uint64(daysBefore(mp))
+	return int64(days-eraDays*eras%(1<<64)) + int64(day) - 1 - epochDays
 }
 
 // DaysIn returns how many days a month has.

@@ -48,11 +48,28 @@ func stringLength(s []byte) int {
 
 // escapedBytes marks the bytes of a block that a backslash escapes. carry is 1 if the first byte is escaped, and next
 // is 1 if the byte after the block is.
+//
+// A backslash escapes the next byte, unless it is escaped itself. So the function assumes that every backslash escapes,
+// and looks for backslashes among the bytes that this marks. The first one of each run is really escaped, because no
+// backslash precedes the one before it. It becomes an ordinary byte, and the function tries again:
+//
+//	text        a\"b\\\"c\\"
+//	backslash   .1..111..11.
+//	escaped     ..1..111..11
+//	doubtful    .....11...1.
+//	backslash   .1..1.1..1..   without the first doubtful one of each run
+//	escaped     ..1..1.1..1.   none is doubtful, and the last quote ends the string
+//
+// Statistics rarely have two backslashes in a row, so one round is usual. The idea of finding escapes in a bitmap of
+// backslashes is from simdjson (Langdale and Lemire, VLDB Journal 2019).
 func escapedBytes(backslash, carry uint64) (escaped, next uint64) {
-	const even = 0x5555555555555555
-	backslash &^= carry
-	follows := backslash<<1 | carry
-	odd := backslash &^ even &^ follows              // runs of backslashes that start at an odd index
-	sequences, next := bits.Add64(odd, backslash, 0) // such a run ends at an even index if its length is odd
-	return (even ^ sequences<<1) & follows, next
+	for {
+		escaped = backslash<<1 | carry
+		doubtful := escaped & backslash
+		if doubtful == 0 {
+			return escaped, backslash >> (blockBytes - 1)
+		}
+		firstOfRun := doubtful &^ (doubtful << 1)
+		backslash &^= firstOfRun
+	}
 }

@@ -1,6 +1,7 @@
 package jsonindex
 
 import (
+	"math/bits"
 	"strings"
 	"testing"
 
@@ -26,6 +27,27 @@ func TestLongCharacters(t *testing.T) {
 		start := rapid.IntRange(0, min(len(text), 70)).Draw(t, "start")
 		checkCharacters(t, text, start)
 	})
+}
+
+// The patterns wrap around both ends of the block. Their complements have long runs.
+func TestEscapedBytesFollowTheRule(t *testing.T) {
+	check := func(backslash, carry uint64) {
+		var want uint64
+		pending := carry
+		for i := range blockBytes {
+			want |= pending << i
+			pending = backslash >> i & 1 &^ pending
+		}
+		if got, next := escapedBytes(backslash, carry); got != want || next != pending {
+			t.Fatalf("%064b after %d: got %064b and %d, want %064b and %d", backslash, carry, got, next, want, pending)
+		}
+	}
+	for pattern := range uint64(1 << 16) {
+		for carry := range uint64(2) {
+			check(bits.RotateLeft64(pattern, -8), carry)
+			check(^bits.RotateLeft64(pattern, -8), carry)
+		}
+	}
 }
 
 func FuzzLongCharacters(f *testing.F) {
