@@ -51,6 +51,30 @@ func TestSearchInAGridTestsFewRows(t *testing.T) {
 	}
 }
 
+// A slab of the grid costs the tree more tests than its list has rows. The tree gives up, and the list must take over.
+func TestNoRowIsLostWhenTheTreeGivesUp(t *testing.T) {
+	const axes, side, at = 3, 16, 70
+	x, corners := gridIndex(axes, side)
+	x.scanned.Store(math.MaxInt32) // enough to pay for the tree
+	for thin := range axes {
+		var ranges []Range
+		for _, term := range x.Terms {
+			if term.Axis == thin {
+				ranges = append(ranges, term.Numbers(at, at))
+			} else {
+				ranges = append(ranges, term.Numbers(0, math.MaxInt32))
+			}
+		}
+		found := make([]bool, len(corners))
+		x.Each(ranges, func(row int32) { found[row] = true })
+		for cell, corner := range corners {
+			if found[cell] != (corner[thin] == at) {
+				t.Fatalf("axis %d, cell %v: found is %t", thin, corner, found[cell])
+			}
+		}
+	}
+}
+
 // rowsByTree returns the rows within some ranges in ascending order, as the tree of an index finds them.
 func rowsByTree(x *Index, ranges []Range) (rows []int32) {
 	if x.Empty() || slices.ContainsFunc(ranges, Range.Empty) {

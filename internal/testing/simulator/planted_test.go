@@ -13,7 +13,7 @@ import (
 )
 
 var plantedFlag = flag.Bool("planted",
-	false, "plant bugs in the project, one after another, and see that the simulator finds each: takes minutes")
+	false, "plant bugs in the project, one after another, and see that the tests find each: takes minutes")
 
 // A bug is a bug to plant. It replaces a text that occurs exactly once in a file.
 type bug struct {
@@ -21,6 +21,7 @@ type bug struct {
 	file     string // relative to the module's root
 	old, new string
 	mode     string // the mode in which the bug shows; empty for a bug of shared versions
+	test     string // a test beside the file that finds the bug; empty if the simulator does
 }
 
 var bugs = []bug{
@@ -179,9 +180,45 @@ var bugsOfVacuums = []bug{
 	},
 }
 
+// bugsOfIndexes show only with more reads than the simulator's transactions have.
+var bugsOfIndexes = []bug{
+	{
+		name: "index: a tree that gives up has the last word", test: "TestNoRowIsLostWhenTheTreeGivesUp",
+		file: "internal/base/boxes/index.go", old: "if found || tested < len(list) {", new: "if true {",
+	},
+	{
+		name: "index: a box with an upper limit stands for NaN", test: "TestIndexKeepsFilesWithNaN",
+		file: "vectorized/index.go", old: "case n.test.nan && !toGreatest:", new: "case false:",
+	},
+	{
+		name: "index: undecided files are skipped", test: "TestIndexLeavesUndecidedFilesToTheKernels",
+		file: "vectorized/index.go", old: "todo[w] = undecided", new: "todo[w] = 0",
+	},
+}
+
+var allBugs = slices.Concat(bugs, bugsOfBundles, bugsOfVacuums, bugsOfIndexes)
+
+// finder returns the arguments of go test that find the bug, and a text that the failure prints.
+func (b bug) finder() (args []string, found string) {
+	simulate := func(test string) []string {
+		return []string{"./internal/testing/simulator", "-run", test, "-runs", "3000", "-seed", fmt.Sprint(*seedFlag)}
+	}
+	switch {
+	case b.test != "":
+		return []string{"./" + filepath.Dir(b.file), "-run", b.test}, "--- FAIL: " + b.test
+	case slices.Contains(bugsOfBundles, b):
+		return simulate("TestCallersOfOneProcess"), "anomaly:"
+	case slices.Contains(bugsOfVacuums, b):
+		return simulate("TestVacuums$"), "anomaly:"
+	case b.mode == "":
+		return simulate("TestSharedVersions"), "anomaly:"
+	}
+	return simulate("TestSimulator/" + b.mode + "$"), "without transactions"
+}
+
 // Planting the bugs takes minutes, so it is done seldom. This test notices at once that the source has changed.
 func TestBugsMatchTheSource(t *testing.T) {
-	for _, b := range slices.Concat(bugs, bugsOfBundles, bugsOfVacuums) {
+	for _, b := range allBugs {
 		text, err := os.ReadFile(filepath.Join("../../..", filepath.FromSlash(b.file)))
 		if n := strings.Count(string(text), b.old); err != nil || n != 1 {
 			t.Errorf("%s: the text to replace stands %d times in %s: %v", b.name, n, b.file, err)
@@ -189,7 +226,7 @@ func TestBugsMatchTheSource(t *testing.T) {
 	}
 }
 
-// TestPlantedBugs plants each bug, without touching the module's files, and runs the simulator on it.
+// TestPlantedBugs plants each bug, without touching the module's files, and runs the test that has to find it.
 //
 //	go test ./internal/testing/simulator -run TestPlantedBugs -planted -v -timeout 60m
 func TestPlantedBugs(t *testing.T) {
@@ -200,7 +237,7 @@ func TestPlantedBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, b := range slices.Concat(bugs, bugsOfBundles, bugsOfVacuums) {
+	for _, b := range allBugs {
 		t.Run(b.name, func(t *testing.T) {
 			path := filepath.Join(root, filepath.FromSlash(b.file))
 			text, err := os.ReadFile(path)
@@ -223,17 +260,9 @@ func TestPlantedBugs(t *testing.T) {
 			if err := os.WriteFile(list, overlay, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			test, found := "TestSimulator/"+b.mode+"$", "without transactions"
-			if slices.Contains(bugsOfBundles, b) {
-				test, found = "TestCallersOfOneProcess", "anomaly:"
-			} else if slices.Contains(bugsOfVacuums, b) {
-				test, found = "TestVacuums$", "anomaly:"
-			} else if b.mode == "" {
-				test, found = "TestSharedVersions", "anomaly:"
-			}
-			cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", list, "-vet=off",
-				"./internal/testing/simulator",
-				"-run", test, "-runs", "3000", "-seed", fmt.Sprint(*seedFlag))
+			args, found := b.finder()
+			cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", list, "-vet=off")
+			cmd.Args = append(cmd.Args, args...)
 			cmd.Dir = root
 			out, err := cmd.CombinedOutput()
 			switch {
