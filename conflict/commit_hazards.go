@@ -161,13 +161,19 @@ func (h *hazards) chosen(written time.Time) bool {
 	return slices.ContainsFunc(h.marks, func(m sweepMark) bool { return m.chooses(written) })
 }
 
-// findSweep searches the commits that the committer hasn't seen for those of VACUUMs. That takes a request for each
-// commit, so it is done only if an ordinary VACUUM may choose the member's files, or if one seems to be running whose
-// end may have been skipped.
-func (c *Committer) findSweep(ctx context.Context, m *member) error {
+// needsSweepSearch reports whether an ordinary VACUUM may choose a member's files, or whether one seems to be running
+// whose end may have been skipped.
+func (c *Committer) needsSweepSearch(m *member) bool {
 	kept, _ := property.FilesKept(m.candidate.metadata.Configuration) // 0 if it is invalid
 	expired := time.Since(m.written) >= max(kept, longestSweep)
-	if _, swept := c.hazards.sweeping(m.written); !swept && !expired && !m.candidate.txn.restores() {
+	_, swept := c.hazards.sweeping(m.written)
+	return swept || expired || m.candidate.txn.restores()
+}
+
+// findSweep searches the commits that the committer hasn't seen for those of VACUUMs, if the member needs that. It
+// takes a request for each commit.
+func (c *Committer) findSweep(ctx context.Context, m *member) error {
+	if !c.needsSweepSearch(m) {
 		return nil
 	}
 	alive := moment{time.Now().Add(-longestSweep), m.candidate.next - 1}

@@ -55,11 +55,11 @@ func transactAll(ctx context.Context, t Target, calls []*call) (answers []answer
 			answers = slices.Repeat([]answer{{err: err}}, len(calls))
 		}
 	}()
-	b.queue.lastBundle.overtake(ctx, calls)
-	b.queue.lastBundle = nil
+	t.group.queue.lastBundle.overtake(ctx, calls)
+	t.group.queue.lastBundle = nil
 	result, err := b.x.run(ctx, b.attempt)
 	if err == nil && b.active.Load() > int64(len(calls)) {
-		b.queue.lastBundle = &committedBundle{result.Version, b.snapshot.definition, b.writes}
+		t.group.queue.lastBundle = &committedBundle{result.Version, b.snapshot.definition, b.writes}
 	}
 	if ctx.Err() == nil && b.endedByLosing(err) {
 		return b.sendBackCauses(ctx)

@@ -22,11 +22,16 @@ type footprint struct {
 
 	// Comparing the rows of a large append would take too long. It disturbs the readers that have lost to an append.
 	appendsUnknown, lostToAppend bool
+	// Under WriteSerializable, a blind append can't make a change lose, so it needn't wait for that change.
+	blindAppend, ignoresAppends bool
 }
 
 // disturbs reports whether the call is likely to change a row that another one reads.
 func (f *footprint) disturbs(reader *footprint) (likely bool) {
 	if len(reader.reads) == 0 || !f.view.definition.Same(reader.view.definition) {
+		return false
+	}
+	if f.blindAppend && reader.ignoresAppends {
 		return false
 	}
 	if f.appendsUnknown {

@@ -31,6 +31,9 @@ const (
 	maxGroupPredicates = 1000
 )
 
+// stalledAfter is after which time a group no longer holds up other calls. It is far longer than a healthy group takes.
+const stalledAfter = time.Minute
+
 // A Queue lets the upserts, deletes by keys and appends of one process share versions. A call that finds the queue idle
 // starts at once. Calls that arrive meanwhile form a group, which costs one search, one data file for each partition,
 // and one commit. The result is that of running them in order of arrival. Each caller gets its own [Result], and a call
@@ -41,6 +44,9 @@ const (
 // A call runs by itself if it has more than 10,000 rows or 8 MiB, or if its [Options] have OwnVersion, Progress, Clock
 // or Random.
 //
+// A group may hang for most of an hour, because a lost upload looks like a slow one. After a minute, the calls behind
+// it move to a spare queue, where they still share versions. Numbered batches don't, because they must stay in order.
+//
 // If a caller's context ends while the call waits, nothing is written for it. Once its group has begun, the caller
 // waits for up to a second more, and gets the group's outcome. After that second, the group begins again without the
 // call. If the commit is being written by then, the outcome is unknown to that caller alone: see [gather.Share].
@@ -49,14 +55,24 @@ type Queue struct {
 	calls  gather.Queue[*call]
 	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
 
+	spare      *Queue                    // nil in the spare queue itself
+	groupBegan atomic.Pointer[time.Time] // nil between groups
+
 	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
 	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
 }
 
 // NewQueue returns a queue of changes to a table. The caller must close it.
 func NewQueue(t *live.Table) *Queue {
-	q := &Queue{target: On(t)}
-	q.target.reservations = &reservations{closed: make(chan struct{}), commits: map[<-chan struct{}]bool{}}
+	target := On(t)
+	target.reservations = &reservations{closed: make(chan struct{}), commits: map[<-chan struct{}]bool{}}
+	q := newQueue(target)
+	q.spare = newQueue(target)
+	return q
+}
+
+func newQueue(t Target) *Queue {
+	q := &Queue{target: t}
 	q.calls = gather.Queue[*call]{Begin: q.newGroup, Commit: q.commit}
 	return q
 }
@@ -65,6 +81,13 @@ func NewQueue(t *live.Table) *Queue {
 func (q *Queue) Close() {
 	q.target.reservations.close(q.target.table.Life)
 	q.calls.Close()
+	q.spare.calls.Close()
+}
+
+// stalled reports whether the group that is being committed has held up the queue for too long.
+func (q *Queue) stalled() bool {
+	began := q.groupBegan.Load()
+	return began != nil && time.Since(*began) >= stalledAfter
 }
 
 // Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and

@@ -122,10 +122,18 @@ func (q *Queue) stay(c *call) answer {
 	if c.isAppend() { // it can commit at once by itself, however long the groups before it take
 		leave = time.After(gather.LeaveDelay)
 	}
+	mayMove := q.spare != nil && len(c.actions) == 0
+	recheck := time.NewTicker(stalledAfter)
+	defer recheck.Stop()
 	for {
+		if mayMove && q.stalled() && q.calls.Leave(c) {
+			return q.spare.stay(c)
+		}
 		select {
 		case <-c.done:
 			return c.answer
+		case <-recheck.C:
+			continue
 		case r := <-c.reruns:
 			c.t.runAgain(c.ctx, r)
 			continue

@@ -22,6 +22,8 @@ import (
 func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	defer q.target.reservations.beginCommit()()
 	began := time.Now()
+	q.groupBegan.Store(&began)
+	defer q.groupBegan.Store(nil)
 	answers, split := q.answers(group)
 	if split {
 		return gather.Outcome[*call]{Split: true}
@@ -57,6 +59,7 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 
 // A groupRun is what the queue and the change of a group tell each other. Only the queue's goroutine uses it.
 type groupRun struct {
+	queue     *Queue
 	began     time.Time
 	preparing time.Duration // from then until the last commit began; 0 if none has
 	again     bool          // the group has begun before, with more calls
@@ -83,7 +86,7 @@ func (q *Queue) answers(calls []*call) (answers map[*call]answer, split bool) {
 		if len(calls) == 0 {
 			return nil, false
 		}
-		results, split := q.carryOut(calls, &groupRun{began: time.Now(), again: again})
+		results, split := q.carryOut(calls, &groupRun{queue: q, began: time.Now(), again: again})
 		if split {
 			return nil, true
 		}

@@ -44,11 +44,11 @@ func appendPrint(v *View, batches []arrow.RecordBatch) *footprint {
 		rows += batch.NumRows()
 		bytes += (&datafile.Rows{RecordBatch: batch}).Bytes()
 	}
-	unknown := &footprint{view: v, appendsUnknown: true}
+	unknown := &footprint{view: v, blindAppend: true, appendsUnknown: true}
 	if batches == nil || rows > maxCallRows || bytes > maxCallBytes {
 		return unknown
 	}
-	f := &footprint{view: v}
+	f := &footprint{view: v, blindAppend: true}
 	for _, batch := range batches {
 		if err := guard.Call(func() error { return f.addAppended(batch) }); err != nil {
 			return unknown

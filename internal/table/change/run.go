@@ -152,6 +152,8 @@ func (x *execution) reserveReads(ctx context.Context) (release func()) {
 	}
 	reads := footprintOfReads(x.view, x.lastReads)
 	reads.lostToAppend = lostToAppend(x.result.Conflicts)
+	loss := x.result.Conflicts[0]
+	reads.ignoresAppends = loss.Isolation.Level == conflict.WriteSerializable && !loss.Winner.BlindAppend
 	r := x.reservations.ask(reads)
 	if r.await(ctx, x.budget) == nil {
 		r.limitTo(took)
