@@ -262,7 +262,7 @@ func TestInferredTypesChangeNoValue(t *testing.T) {
 		{`false "TRUE"`, `the string "TRUE"`},
 		{`[{"n":3}] [{"n":"03"}]`, "v.element.n"},
 		{`99999999999999.99`, "a double can't hold"},
-		{`0.5 0.10000000000000001`, "a double can't hold"},
+		{`0.5 0.10000000000000004`, "a double can't hold"},
 		{`0.5 4e-324`, "a double can't hold"},
 		{`0.5 1152921504606847000`, "a double can't hold"},
 		{`1152921504606847000 0.5`, "column v"},

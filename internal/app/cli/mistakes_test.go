@@ -81,3 +81,15 @@ func TestVacuumKeepsWhatTheRetentionKeeps(t *testing.T) {
 	s.run("vacuum t --yes", exitDone, "recent data: deleted 1 file,")
 	s.run("read t --version 1", exitDone, "ann")
 }
+
+func TestFailedDownloadsReplaceNothing(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.csv": "id\n1\n", "b.csv": "Too many requests\nTry later\n", "c.json": `{"error":"denied"}`,
+		"d.parquet": "Not Found\n",
+	})
+	s.run("append t a.csv --create", exitDone)
+	s.run("overwrite t b.csv --add-columns --yes", exitError, "none of the table's columns")
+	s.run("overwrite t c.json --add-columns --yes", exitError, "none of the table's columns")
+	s.run("append u d.parquet --create", exitError, "Not Found")
+	s.run("overwrite t c.json --add-columns --yes --schema 'error string'", exitDone, "version 2")
+}

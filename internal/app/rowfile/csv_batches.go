@@ -48,7 +48,11 @@ func (d *csvDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error)
 		}
 		return p
 	}
-	return d.inBlocks(d.cutter(), func(b *block) part { return parse(d.decoderOf(b), b) }, emit)
+	err = d.inBlocks(d.cutter(), func(b *block) part { return parse(d.decoderOf(b), b) }, emit)
+	if err == nil {
+		d.noteDateOrders()
+	}
+	return err
 }
 
 // isText reports whether "" is a value of the type.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,6 +21,8 @@ const (
 var typedTime = regexp.MustCompile(
 	`^(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?)(?:,?[ T](\d\d?)(:[\d:.]+)(?:\pZ?((?i)[ap]m))?(.*))?$`)
 
+const dateSeparators = "-/."
+
 const dateOrderAdvice = "add --date-order dmy or --date-order mdy"
 
 var errDateOrder = errors.New("may begin with the day or the month: " + dateOrderAdvice)
@@ -30,6 +33,7 @@ func (d *dialect) time(text string) (string, error) {
 		(n == 10 || n > 13 && text[13] == ':' && !strings.ContainsAny(text[n-1:], "mM")) {
 		return text, nil
 	}
+	text = d.withCentury(text)
 	m := typedTime.FindStringSubmatch(text)
 	if m == nil && d.columnOrder != nil {
 		text = withoutMonthName(text)
@@ -42,7 +46,7 @@ func (d *dialect) time(text string) (string, error) {
 	month := m[2]
 	day := m[3]
 	if len(year) != 4 {
-		order, err := d.orderFor(m[1], m[2])
+		order, err := d.orderFor(m[1], text[len(m[1])], m[2])
 		if err != nil {
 			return "", err
 		}
@@ -87,8 +91,8 @@ func withoutMonthName(text string) string {
 	return text
 }
 
-// orderFor returns the order of a date that ends with its year, given its first two numbers.
-func (d *dialect) orderFor(first, second string) (string, error) {
+// orderFor returns the order of a date that ends with its year, given its first two numbers and their separator.
+func (d *dialect) orderFor(first string, separator byte, second string) (string, error) {
 	own := onlyOrder(first, second)
 	switch {
 	case d.dateOrder != "" && own != "" && own != d.dateOrder:
@@ -98,15 +102,16 @@ func (d *dialect) orderFor(first, second string) (string, error) {
 	case d.columnOrder == nil:
 		return "", errDateOrder
 	}
-	switch column := d.columnOrder(); {
-	case column.order != "" && own != "" && own != column.order:
-		return "", fmt.Errorf("has day and month in another order than line %d: write all dates alike", column.line)
-	case column.order != "":
-		return column.order, nil
+	switch shown := d.columnOrder(separator); {
+	case shown != nil && own != "" && own != shown.order:
+		return "", fmt.Errorf("has day and month in another order than line %d: write all dates alike", shown.line)
 	case own != "":
 		return own, nil
 	case digitsValue(first) == digitsValue(second) || digitsValue(first) > months:
 		return dayFirst, nil // both orders give the same date, or neither gives one
+	case shown != nil:
+		shown.used.Store(true)
+		return shown.order, nil
 	}
 	return "", errDateOrder
 }
@@ -126,25 +131,41 @@ func onlyOrder(first, second string) string {
 	return monthFirst
 }
 
-// dateEvidence describes the first date of a column that has only one reading. Without one, order is empty.
-type dateEvidence struct {
-	order string
-	line  int
+// A spelling is a way to write the dates of a column. 6/28/2019 says nothing about 1.2.2019, which another program or
+// person has written.
+type spelling struct {
+	column    int // its position in the header
+	separator byte
 }
 
-// findDateOrders returns the evidence in the remaining rows, by the position of a column. The first date is enough,
-// because a later one in the other order rejects the input. Errors are left to the pass that converts the rows.
-func (d *csvDecoder) findDateOrders() map[int]dateEvidence {
-	found := map[int]dateEvidence{}
+// dateEvidence describes the first date of a spelling that has only one reading.
+type dateEvidence struct {
+	example
+	order string
+	used  atomic.Bool // it has decided a date with two readings
+}
+
+// findDateOrders returns the evidence in the remaining rows. The first date is enough, because a later one in the other
+// order rejects the input. Errors are left to the pass that converts the rows.
+func (d *csvDecoder) findDateOrders() map[spelling]*dateEvidence {
+	found := map[spelling]*dateEvidence{}
 	for more, _ := d.next(); more; more, _ = d.next() {
 		for i, f := range d.fields {
 			text, null := d.value(f)
-			digits, _ := cutDigits(text)
-			if null || digits == "" || len(digits) > 2 || len(text) < len("1/13/2026") || found[i].order != "" {
+			digits, rest := cutDigits(text)
+			if null || digits == "" || len(digits) > 2 || len(text) < len("1/13/26") {
 				continue
 			}
-			if m := typedTime.FindStringSubmatch(text); m != nil && len(m[3]) == 4 {
-				found[i] = dateEvidence{onlyOrder(m[1], m[2]), d.line}
+			s := spelling{i, rest[0]}
+			if found[s] != nil || !strings.ContainsAny(rest[1:], dateSeparators) {
+				continue
+			}
+			m := typedTime.FindStringSubmatch(d.values.withCentury(text))
+			if m == nil || len(m[3]) != 4 {
+				continue
+			}
+			if order := onlyOrder(m[1], m[2]); order != "" {
+				found[s] = &dateEvidence{example: example{strings.Clone(text), d.name, d.line}, order: order}
 			}
 		}
 	}
@@ -155,24 +176,38 @@ func (d *csvDecoder) findDateOrders() map[int]dateEvidence {
 // waits until a date needs it. In a pipe that isn't kept, it covers only the text that came with the header.
 func (d *csvDecoder) prepareDateOrders(known names) {
 	start := d.decoderOf(&block{text: d.text, lines: d.lines})
-	d.dateOrders = sync.OnceValue(func() (found map[int]dateEvidence) {
+	d.dateOrders = sync.OnceValue(func() map[spelling]*dateEvidence {
 		if d.readAgain == nil {
-			return start.findDateOrders()
+			d.evidence = start.findDateOrders()
+			return d.evidence
 		}
 		_ = d.readAgain(func(all *csvDecoder) error { // without evidence, ambiguous dates are rejected
 			if err := all.readHeader(known); err != nil {
 				return err
 			}
-			found = all.findDateOrders()
+			d.evidence = all.findDateOrders()
 			return nil
 		})
-		return found
+		return d.evidence
 	})
+}
+
+// noteDateOrders says how the dates with two readings were read. Call it after the last row.
+func (d *csvDecoder) noteDateOrders() {
+	first := map[string]string{dayFirst: "day", monthFirst: "month"}
+	for i, name := range d.header {
+		for _, separator := range []byte(dateSeparators) {
+			if e := d.evidence[spelling{i, separator}]; e != nil && e.used.Load() {
+				d.o.Note(fmt.Sprintf("Dates with %q in column %s are read with the %s first (%s), because %s.",
+					separator, name, first[e.order], e.order, e.example))
+			}
+		}
+	}
 }
 
 // dialectOf returns the dialect for the column at a position of the header.
 func (d *csvDecoder) dialectOf(column int) *dialect {
 	values := d.values
-	values.columnOrder = func() dateEvidence { return d.dateOrders()[column] }
+	values.columnOrder = func(separator byte) *dateEvidence { return d.dateOrders()[spelling{column, separator}] }
 	return &values
 }

@@ -18,6 +18,8 @@ func TestOrderOfDates(t *testing.T) {
 		{name: "all ambiguous", rows: "1/2/2026,6/28/2019\n", want: "--date-order"},
 		{name: "equal readings", rows: "1/1/2026,\n", want: "2026-01-01"},
 		{name: "both orders", rows: "1/2/2026,\n6/28/2019,\n28/6/2019,\n", want: "alike"},
+		{name: "another spelling", rows: "1.2.2026,\n6/28/2019,\n", want: "--date-order"},
+		{name: "each spelling decides", rows: "6/28/2019,\n1.2.2026,\n28.6.2019,\n", want: "2026-02-01"},
 		{name: "late evidence", rows: far + "13/1/2026,\n", want: "2026-02-01", fromPipe: "--date-order"},
 		{name: "names of months", rows: "\"Jan. 2, 2026\",3-MARCH-2026\n", want: `{"a":"2026-01-02","b":"2026-03-03"}`},
 	} {
@@ -54,7 +56,7 @@ func TestDatesInTheHeaderAreNames(t *testing.T) {
 
 func TestNoAdviceOfFlagsThatDoNotHelp(t *testing.T) {
 	for value, o := range map[string]CSVOptions{
-		"6/28/2019": {DateOrder: dayFirst}, "6/28/19": {}, "13/13/2019": {}, "1.5": {DecimalMark: ','}, "$5": {},
+		"6/28/2019": {DateOrder: dayFirst}, "13/13/2019": {}, "1.5": {DecimalMark: ','}, "$5": {},
 	} {
 		_, err := pipes(t, Options{CSV: o}, nil, "id,v\n1,"+value+"\n").Columns(t.Context(), nil)
 		if err == nil || strings.Count(err.Error(), "--") != 1 || !strings.Contains(err.Error(), "--schema") {

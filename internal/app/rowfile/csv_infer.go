@@ -33,6 +33,7 @@ const (
 	ambiguousDate // it may begin with the day or the month
 	reversedDate  // day and month are in another order than in the rest of its column
 	localDate     // a date in a form that isn't read
+	unlikelyDate  // it may be a date, or an account, a version or a time slot
 	missing       // n/a and the like
 	longFraction  // a fraction that a double would change
 	code          // digits that a number would change: 007, or too many
@@ -124,20 +125,11 @@ func (d *dialect) classifyAny(text string) kind {
 			return classifyNumber(plain, n)
 		}
 	}
-	switch iso, err := d.time(text); {
-	case errors.Is(err, errDateOrder):
-		return ambiguousDate
-	case err != nil:
-		return reversedDate
-	default:
-		if _, err := time.Parse(time.DateOnly, iso); err == nil {
-			return date
-		}
-		if m := isoTime.FindStringSubmatch(iso); m != nil && m[1] != "" {
-			return instant
-		} else if m != nil {
-			return localTime
-		}
+	switch k, ok := d.classifyTime(text); {
+	case ok && d.isUnlikelyDate(text):
+		return unlikelyDate
+	case ok:
+		return k
 	}
 	switch word := strings.ToLower(text); {
 	case word == "true" || word == "false":
@@ -152,6 +144,25 @@ func (d *dialect) classifyAny(text string) kind {
 		return localDate
 	}
 	return freeText
+}
+
+// classifyTime reports false unless a text is a date or a timestamp in a form that is read.
+func (d *dialect) classifyTime(text string) (kind, bool) {
+	iso, err := d.time(text)
+	switch {
+	case errors.Is(err, errDateOrder):
+		return ambiguousDate, true
+	case err != nil:
+		return reversedDate, true
+	}
+	if _, err := time.Parse(time.DateOnly, iso); err == nil {
+		return date, true
+	}
+	m := isoTime.FindStringSubmatch(iso)
+	if m != nil && m[1] != "" {
+		return instant, true
+	}
+	return localTime, m != nil
 }
 
 func classifyNumber(text string, n number) kind {
@@ -173,15 +184,19 @@ func classifyNumber(text string, n number) kind {
 	return integer
 }
 
-// survivesDouble reports whether the double that is nearest to a number is printed with the same digits.
+// survivesDouble reports whether the double that is nearest to a number is printed with the same digits: in its
+// shortest form, or at the length of the number, as %.17g prints it.
 func survivesDouble(text string, n number) bool {
 	v, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		return false
 	}
-	mantissa, _, _ := strings.Cut(strconv.FormatFloat(math.Abs(v), 'e', -1, 64), "e")
-	printed := strings.Replace(mantissa, ".", "", 1)
-	return strings.Trim(printed, "0") == strings.Trim(n.whole+n.fraction, "0")
+	digits := strings.Trim(n.whole+n.fraction, "0")
+	printsAlike := func(precision int) bool {
+		mantissa, _, _ := strings.Cut(strconv.FormatFloat(math.Abs(v), 'e', precision, 64), "e")
+		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "0") == digits
+	}
+	return printsAlike(-1) || printsAlike(len(digits)-1)
 }
 
 // A guess has the evidence for the type of a column.
@@ -349,7 +364,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 		return nil, &unclearType{name, g.examples[k], advice}
 	}
 	onlyNumbers := g.only(integer, bigInteger, fraction, localNumber, missing)
-	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, missing)
+	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, unlikelyDate, missing)
 	switch {
 	case g.only(missing): // also a column without values
 	case g.only(boolean):
@@ -369,7 +384,9 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	case g.counts[localNumber] > 0 && onlyNumbers:
 		return refuse(localNumber, cmp.Or(o.decimalMarkAdvice(g.examples[localNumber].text), "write plain numbers"))
 	case g.counts[localDate] > 0 && onlyDates:
-		return refuse(localDate, "write dates as 2026-01-31")
+		return refuse(localDate, cmp.Or(o.centuryAdvice(g.examples[localDate].text), "write dates as 2026-01-31"))
+	case g.counts[unlikelyDate] > 0 && onlyDates:
+		return refuse(unlikelyDate, "that may not be a date: if it is one, declare the column as date or timestamp")
 	case g.counts[reversedDate] > 0 && onlyDates && o.CSV.DateOrder != "":
 		return refuse(reversedDate, "that is not a date in the order "+o.CSV.DateOrder+", so correct one of them")
 	case g.counts[reversedDate] > 0 && onlyDates:

@@ -16,6 +16,8 @@ type CSVOptions struct {
 	Null        []string // texts that mean NULL, besides an empty field without quotes; "" also means ""
 	DecimalMark byte     // '.' or ','; if it is set, digits may be in groups of three
 	DateOrder   string   // "dmy" or "mdy", for dates that end with the year; "" means that each column decides
+	FirstYear   int      // of the hundred years that two digits stand for; 0 means that years need four digits
+	PadRows     bool     // a row may lack its last fields, which are then NULL
 	Trim        bool     // drop the spaces around text without quotes
 	// Verbatim takes the file as it is: it keeps the guards of formulas, rows without values and a row of totals.
 	Verbatim bool
@@ -32,7 +34,8 @@ type csvDecoder struct {
 	trim   bool
 
 	readAgain  func(use func(*csvDecoder) error) error // reads the source from its start; nil for a pipe
-	dateOrders func() map[int]dateEvidence             // see prepareDateOrders
+	dateOrders func() map[spelling]*dateEvidence       // see prepareDateOrders
+	evidence   map[spelling]*dateEvidence              // its result; nil if no date has needed it
 
 	notes     []note          // the first of each topic
 	noted     map[string]bool // their topics
@@ -56,8 +59,8 @@ const (
 func newCSVDecoder(r reading, in io.Reader, name string, o *Options) *csvDecoder {
 	return &csvDecoder{
 		splitter: splitter{in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter}, reading: r, name: name, o: o,
-		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder}, trim: o.CSV.Trim,
-		noted: map[string]bool{},
+		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder, firstYear: o.CSV.FirstYear},
+		trim:   o.CSV.Trim, noted: map[string]bool{},
 	}
 }
 
@@ -143,6 +146,10 @@ func (d *csvDecoder) nextRow(allText bool) (bool, error) {
 			d.note("has no values. Such lines are skipped; --verbatim keeps them as rows of NULLs.")
 			continue
 		}
+		for d.o.CSV.PadRows && d.count < len(d.header) {
+			d.fields = append(d.fields, field{})
+			d.count++
+		}
 		if err := d.checkFields(); err != nil {
 			return false, fmt.Errorf("line %d %w", d.line, err)
 		}
@@ -169,9 +176,10 @@ func isTotal(text string) bool {
 func (d *csvDecoder) checkFields() error {
 	switch have, want := d.count, len(d.header); {
 	case have < want && d.unended:
-		return fmt.Errorf("has only %d of %d fields, and no line end: the input is cut off", have, want)
+		return fmt.Errorf("has only %d of %d fields, and no line end: the input is cut off. "+
+			"If it is complete, add --pad-rows", have, want)
 	case have < want:
-		return fmt.Errorf("has only %d of %d fields", have, want)
+		return fmt.Errorf("has only %d of %d fields: if the last ones are empty, add --pad-rows", have, want)
 	case have > want:
 		return fmt.Errorf("has %d fields, not %d: a value that contains %q needs quotes", have, want, d.delimiter)
 	}

@@ -17,10 +17,11 @@ type dialect struct {
 	decimalMark   byte   // 0 if the user gave none
 	pointMayGroup bool   // the file may come from a country that writes a thousand as 1.000
 	dateOrder     string // "" if the user gave none
+	firstYear     int    // 0 if the user gave none
 
-	// columnOrder returns the order that the dates of a column show. It is nil for text outside a column, such as a
-	// header, where 6/28/2019 is a name.
-	columnOrder func() dateEvidence
+	// columnOrder returns the order that the column's dates with a separator show, or nil. It is nil itself for text
+	// outside a column, such as a header, where 6/28/2019 is a name.
+	columnOrder func(separator byte) *dateEvidence
 }
 
 // pointIsDecimal reports whether the point in a number such as 1.234 always comes before its fraction.
@@ -157,6 +158,8 @@ func (o *Options) advice(text string, t arrow.DataType) string {
 		return nullAdvice(text)
 	case isNumber(t) && groupMarks.MatchString(text):
 		return o.decimalMarkAdvice(text)
+	case t.ID() == arrow.DATE32, t.ID() == arrow.TIMESTAMP:
+		return o.centuryAdvice(text)
 	}
 	return ""
 }

@@ -17,7 +17,7 @@
 // Invariants:
 //
 //  1. A value is read exactly or refused. Text that has two readings, such as 01/02/2026, needs an option,
-//     unless another date in its column and file has only one. A type that was inferred changes no value.
+//     unless a date of the same spelling, column and file has only one. A type that was inferred changes no value.
 //  2. Input that was cut off is an error, wherever its format shows the cut.
 //  3. Rows that were written in any format but Table are read back equal. NULL and the empty string stay apart.
 //  4. Text stays text: no CSV field begins a formula, and no cell of a table has a control character.

@@ -79,9 +79,13 @@ func namedJSON(name string) bool {
 var (
 	arrayOfObjects = regexp.MustCompile(`^\[\s*(?:\{|\]\s*$)`) // unlike a header such as [id],[name]
 	laterObject    = regexp.MustCompile(`\n[\s\[]*\{\s*"[^"\n]+"\s*:`)
+	// webPage matches the usual beginnings of HTML and XML, but not a header such as <DATE>,<OPEN> or <title>,<year>.
+	webPage = regexp.MustCompile(
+		`^(?i)<(?:!doctype|!--|\?xml|(?:html|head|body|title|meta|script|div|center|h1|pre|p|a|error)(?:\s|>[^,;|\t]))`)
 )
 
-// detect returns the format of input that begins with head. The name only keeps malformed JSON from being read as CSV.
+// detect returns the format of input that begins with head. Any text would pass for CSV of one column, so it
+// rejects what failed downloads leave. The name only keeps a malformed file from being read as CSV.
 func detect(head []byte, name string) (Format, error) {
 	text := textOf(head)
 	switch {
@@ -93,6 +97,14 @@ func detect(head []byte, name string) (Format, error) {
 		return "", errors.New("it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive")
 	case begins(text, "{"), arrayOfObjects.Match(text):
 		return JSONL, nil
+	case webPage.Match(text):
+		return "", errors.New("it is HTML or XML, perhaps the error page of a download: get the file again, " +
+			"or add --format csv if it is CSV")
+	case begins(text, "version https://git-lfs."):
+		return "", errors.New("it is only a pointer of Git LFS: get the file with git lfs pull")
+	case ByExtension(name).Binary() && !bytes.ContainsAny(text, delimiters):
+		return "", fmt.Errorf("it begins with %.40q, and not like the format %s: get the file again, "+
+			"or add --format csv if it is CSV", text, ByExtension(name))
 	case begins(text, "```"):
 		return "", errors.New("line 1 is a Markdown code fence: remove the lines with ```")
 	case namedJSON(name) && laterObject.Match(text):

@@ -30,18 +30,32 @@ func TestJSONArrays(t *testing.T) {
 	}
 }
 
-// FuzzJSONArray checks that exactly the valid arrays are read, with a line for each element.
+// FuzzJSONArray checks that exactly the valid arrays of objects become valid lines, one for each element.
 func FuzzJSONArray(f *testing.F) {
-	for _, rest := range []string{"]", "{},\n[1,\n2]] ", "{},]", "{},", "1}", "]]", `{"a":"01"}]`} {
+	for _, rest := range []string{
+		"]", "{},\n{\"a\": [1,\n2]}] ", "{},]", "{},", "1}", "]]", `{"a":"01"}]`, `{"a":1 2}]`, `{"\\":"\" }"}]`,
+	} {
 		f.Add(rest)
 	}
 	f.Fuzz(func(t *testing.T, rest string) {
 		text := "[" + rest[:min(len(rest), 5000)] // too short for the library's limit of depth
 		var elements []json.RawMessage
-		wantErr := json.Unmarshal([]byte(text), &elements)
+		wantValid := json.Unmarshal([]byte(text), &elements) == nil
+		var want bytes.Buffer
+		for _, element := range elements {
+			wantValid = wantValid && element[0] == '{' && json.Compact(&want, element) == nil
+			want.WriteByte('\n')
+		}
 		lines, err := io.ReadAll(newArrayReader(strings.NewReader(text), len(text)))
-		if (err == nil) != (wantErr == nil) || err == nil && bytes.Count(lines, []byte("\n")) != len(elements) {
-			t.Errorf("got %q, %v, want %d lines, %v", lines, err, len(elements), wantErr)
+		valid := err == nil
+		for line := range bytes.Lines(lines) {
+			valid = valid && json.Valid(line)
+		}
+		if valid != wantValid || valid && !bytes.Equal(lines, want.Bytes()) {
+			t.Errorf("got %q, %v, want %q, valid: %t", lines, err, &want, wantValid)
+		}
+		if !valid {
+			return
 		}
 		for _, v := range findPadded(string(lines), namesOf(schemaOf(t, "a int"))) {
 			if !hasLeadingZero(v.text) {

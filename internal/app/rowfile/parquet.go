@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -75,6 +76,10 @@ func (d *parquetDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) er
 		}
 		if err := checkTypes(node); err != nil {
 			return err
+		}
+		if slices.ContainsFunc(leavesOf(node), isGeospatial) {
+			d.o.Note("The shapes in column " + node.Name + " are stored as binary values (WKB), " +
+				"without their coordinate reference system.")
 		}
 		t, stored := fieldOf(node, storedType)
 		c, err := f.Values(node, t, stored.Type, node.Name)

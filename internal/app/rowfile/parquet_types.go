@@ -97,9 +97,14 @@ func isHalfFloat(node *leaf.Node) bool {
 		!endian.IsBigEndian
 }
 
+// isGeospatial reports whether a leaf has shapes in well-known binary (WKB).
+func isGeospatial(node *leaf.Node) bool {
+	return (node.Annotation == "GEOMETRY" || node.Annotation == "GEOGRAPHY") && node.Physical == leaf.ByteArray
+}
+
 // isStoredAsBytes reports whether a leaf has a type that Delta lacks, and whose bytes are the whole value.
 func isStoredAsBytes(node *leaf.Node) bool {
-	return isHalfFloat(node) ||
+	return isHalfFloat(node) || isGeospatial(node) ||
 		node.Annotation == "UUID" && node.Physical == leaf.FixedLenByteArray && node.Width == uuidBytes
 }
 

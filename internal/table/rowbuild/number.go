@@ -134,19 +134,20 @@ func (n number) equals(text []byte) bool {
 	return other.exponent == n.exponent && bytes.Equal(withoutPoint(other.digits), withoutPoint(n.digits))
 }
 
-// survivesDouble reports whether a double gives the number back as it was written. This is stricter than
-// [number.float]: 0.10000000000000001 comes back as 0.1, and 1152921504606847000 is stored as 1152921504606846976.
+// survivesDouble reports whether a double gives the number back as it was written: in its shortest form, or at the
+// length of a fraction, as %.17g prints it. This is stricter than [number.float]: 99999999999999.99 comes back with
+// .98, and 1152921504606847000 is stored as 1152921504606846976.
 func (n number) survivesDouble(text []byte) bool {
 	v, err := strconv.ParseFloat(View(text), 64)
 	if err != nil {
 		return false
 	}
 	var buffer [32]byte
-	if !n.equals(strconv.AppendFloat(buffer[:0], v, 'e', -1, 64)) {
-		return false
+	isShortest := n.equals(strconv.AppendFloat(buffer[:0], v, 'e', -1, 64))
+	if isInteger := n.plain && n.exponent >= 0; isInteger {
+		return isShortest && n.equals(govalue.AppendFloatDigits(buffer[:0], v, 64))
 	}
-	isInteger := n.plain && n.exponent >= 0
-	return !isInteger || n.equals(govalue.AppendFloatDigits(buffer[:0], v, 64))
+	return isShortest || n.equals(strconv.AppendFloat(buffer[:0], v, 'e', n.count-1, 64))
 }
 
 // ExactFloat returns the float from which [govalue.AppendFloatDigits] gives an integer or a decimal back, if there

@@ -54,6 +54,9 @@ func (in *rowInput) addTo(cmd *cobra.Command) {
 		"CSV: `.|,` comes before the fraction of a number, and digits may be in groups of three")
 	flags.StringVar(&in.CSV.DateOrder, "date-order", "",
 		"CSV: read dates such as 01/02/2026 as `dmy|mdy`; by default, the other dates of the column decide")
+	flags.IntVar(&in.CSV.FirstYear, "first-year", 0,
+		"CSV: the two digits that end a date such as 6/28/19 mean this `YEAR` or one of the next 99")
+	flags.BoolVar(&in.CSV.PadRows, "pad-rows", false, "CSV: a row may lack its last fields, which are then NULL")
 	flags.BoolVar(&in.CSV.Trim, "trim", false, "CSV: drop the spaces around text that has no quotes")
 	flags.BoolVar(&in.CSV.Verbatim, "verbatim", false,
 		"CSV: keep apostrophes before formulas, lines without values, and a last row of totals")
@@ -80,6 +83,8 @@ func (in *rowInput) check(a *app) (err error) {
 		return base.Usagef("--decimal-mark %q: give . or ,", in.decimalMark)
 	case !slices.Contains([]string{"", "dmy", "mdy"}, in.CSV.DateOrder):
 		return base.Usagef("--date-order %q: give dmy or mdy", in.CSV.DateOrder)
+	case in.CSV.FirstYear != 0 && (in.CSV.FirstYear < 1000 || in.CSV.FirstYear > 9900):
+		return base.Usagef("--first-year %d: give a year from 1000 to 9900, such as 1950", in.CSV.FirstYear)
 	case in.CSV.SkipLines < 0:
 		return base.Usagef("--skip-lines %d: give a number of lines", in.CSV.SkipLines)
 	}

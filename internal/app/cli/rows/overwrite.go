@@ -88,6 +88,9 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 	if err := l.prepare(ctx, parse); err != nil {
 		return err
 	}
+	if err := l.checkRelated(); err != nil {
+		return err
+	}
 	if l.DryRun {
 		return f.try(ctx, l, cmp.Or(where, "true"))
 	}
@@ -139,6 +142,22 @@ func (a *app) replacedRows(table *schema.Table, where string) (string, predicate
 	}
 	_, err = a.bindCertain(c, table, zone)
 	return c.Text, c.Expr, err
+}
+
+// checkRelated refuses to replace rows with an input that has only unexpected columns, such as a server's error
+// message.
+func (l *load) checkRelated() error {
+	if l.table == nil || l.columns.NumFields() == 0 { // checkEmpty decides about an input without columns
+		return nil
+	}
+	expected := slices.Concat(l.tableColumns(), l.declared)
+	for _, f := range l.columns.Fields() {
+		if base.HasColumn(expected, f.Name) {
+			return nil
+		}
+	}
+	return fmt.Errorf("the input has none of the table's columns, and begins with the column %.60q: "+
+		"if it is the right input, name a new column with --schema", l.columns.Field(0).Name)
 }
 
 // checkEmpty refuses to replace rows with nothing. An export that failed often leaves only a header.

@@ -1,0 +1,53 @@
+package rowfile
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// Invariant 1.
+func TestInferenceInventsNothing(t *testing.T) {
+	shapes, err := os.ReadFile("testdata/point.parquet") // POINT (1 2) as a GEOMETRY, by DuckDB
+	if err != nil {
+		t.Fatal(err)
+	}
+	const unlikely = "may not be a date"
+	from1950 := CSVOptions{FirstYear: 1950}
+	for _, tt := range []struct {
+		name, text string
+		o          CSVOptions
+		want       string // in the rows, the notes or the error
+	}{
+		{name: "accounts", text: "v\n11-30-2000\n03-04-5100\n", want: unlikely},
+		{name: "year first", text: "v\n5100.3.4\n", want: unlikely},
+		{name: "despite an order", text: "v\n5.1.2600\n", o: CSVOptions{DateOrder: dayFirst}, want: unlikely},
+		{name: "time slot", text: "v\n31.1.2026 8:15-09:45\n", want: unlikely},
+		{name: "offset", text: "v\n1/31/2026 8:15:00 -05:00\n", want: "2026-01-31T13:15:00"},
+		{name: "placeholder", text: "v\n1/31/2026\n12/31/9999\n", want: "9999-12-31"},
+		{name: "name of a month", text: "v\n14 Oct 1066\n", want: "1066-10-14"},
+		{name: "order", text: "v\n3/4/2026\n30/4/2026\n", want: `day first (dmy), because in has "30/4/2026"`},
+		{name: "centuries", text: "a,b\n31.12.49,1-Jan-50\n", o: from1950, want: `"2049-12-31","b":"1950-01-01"`},
+		{name: "versions", text: "v\n14.2.10\n", o: from1950, want: unlikely},
+		{name: "short row", text: "a,b,c\n1,2,x\n3\n", o: CSVOptions{PadRows: true}, want: `3,"b":null,"c":null`},
+		{name: "names like tags", text: "<title>,<year>\nx,1\n", want: `:1}`},
+		{name: "17 digits", text: "v\n0.69999999999999996\n", want: `{"v":0.7}`},
+		{name: "19 digits in JSON", text: `{"v":6.999999999999999556e-01}`, want: `{"v":0.7}`},
+		{name: "digits of no double", text: "v\n0.69999999999999997\n", want: "a double would round"},
+		{name: "NaN in an array", text: `[{"v": NaN}, {"v": -Infinity}, {"v": 0.5}]`, want: `{"v":0.5}`},
+		{name: "GeoParquet", text: string(shapes), want: "AQEAAAAAAAAAAADwPwAAAAAAAABA\"}\nThe shapes"},
+	} {
+		var got, notes string
+		r := pipes(t, Options{CSV: tt.o}, &notes, tt.text)
+		s, err := r.Columns(t.Context(), nil)
+		if err == nil {
+			got, err = asJSON(r.Rows(t.Context(), s))
+		}
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got+notes, tt.want) {
+			t.Errorf("%s: got %s%s, want %s", tt.name, got, notes, tt.want)
+		}
+	}
+}
