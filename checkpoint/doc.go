@@ -39,7 +39,7 @@
 //
 // [Write] collects actions in blocks, converts them to Arrow on several cores, and passes them to package encoder
 // (write_blocks.go). It reuses the sidecars and row groups of the previous checkpoint that haven't changed
-// (write_reuse.go).
+// (write_reuse.go), and converts those of other writers (write_convert.go).
 //
 // Speed:
 //

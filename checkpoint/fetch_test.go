@@ -22,6 +22,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -253,4 +254,29 @@ func TestReadAddsEndsWithItsContext(t *testing.T) {
 			t.Errorf("the next call: %v", err)
 		}
 	})
+}
+
+func TestReadAddsSurvivesADamagedPageIndex(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(3, 4))
+	checkpoint.SmallPages(true)
+	defer checkpoint.SmallPages(false)
+	state := checkpoint.State{Adds: each(testAdds(rnd, 40))}
+	good := fileOf(t, state, checkpoint.WriteOptions{Stats: checkpoint.StatsAsJSON})
+	file, err := leaf.Open(bytes.NewReader(good), int64(len(good)), leaf.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	add := file.Root.Child("add")
+	chunks, err := file.Chunks(file.RowGroups()-1, add.Child("path"), add.Find("partitionValues", "key_value", "value"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range chunks {
+		index := file.OffsetIndexRange(&c)
+		for at := range min(index.Bytes, 40) {
+			bad := bytes.Clone(good)
+			bad[index.Offset+at] ^= 2 // changes a number by one
+			checkRandomAdds(t, rnd, opened(t, storeWith(t, bad)), nil)
+		}
+	}
 }

@@ -1,6 +1,8 @@
 package checkpoint
 
 import (
+	"unicode/utf8"
+
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -16,6 +18,7 @@ type emitter struct {
 
 	again *leaf.Node   // the repeated node of a list or map
 	stats *columnGroup // of a field stats: replaces a missing text
+	text  []byte       // scratch: JSON made from stats
 }
 
 type shape uint8
@@ -89,7 +92,7 @@ func (e *emitter) addStatistics(stats *columnGroup) {
 		return
 	}
 	for _, child := range e.children {
-		if string(child.name) == `"stats":` && child.shape == single {
+		if child.isStats() {
 			child.shape, child.stats = statistics, stats
 			return
 		}
@@ -244,28 +247,46 @@ func orNull(dst []byte, e *emitter) ([]byte, error) {
 	return dst, err
 }
 
-// statistics appends the statistics as a JSON string: the text if there is one, else JSON made from the struct.
+// statistics appends the statistics as a JSON string.
 func (e *emitter) statistics(dst []byte) ([]byte, error) {
-	if e.first != nil {
-		there, err := e.first.there()
-		if err != nil {
-			return dst, err
-		}
-		if there {
-			dst = e.first.appendJSON(dst)
-			e.stats.behind++
-		}
-		e.first.next()
-		if there {
-			return dst, nil
-		}
-	}
-	if err := e.stats.catchUp(); err != nil {
-		return dst, err
-	}
-	text, err := e.stats.root.value(nil)
-	if err != nil || len(text) == 0 {
+	text, err := e.statsText()
+	if err != nil || text == nil {
 		return dst, err
 	}
 	return jsonscan.Quote(dst, string(text)), nil
+}
+
+// isStats reports whether e is the field stats of an action.
+func (e *emitter) isStats() bool {
+	return string(e.name) == `"stats":` && (e.shape == single || e.shape == statistics)
+}
+
+// statsText returns the statistics of the current row: the text if there is one, else JSON made from the struct. It
+// returns nil if there are none, or if they aren't a valid string. The result is valid until the next row is read.
+func (e *emitter) statsText() (text []byte, err error) {
+	there := false
+	if c := e.first; c != nil {
+		if there, err = c.there(); err != nil {
+			return nil, err
+		}
+		if there && c.node.Physical == leaf.ByteArray && utf8.Valid(c.bytes()) {
+			text = c.bytes()
+		}
+		c.next()
+	}
+	switch {
+	case e.stats == nil:
+		return text, nil
+	case there:
+		e.stats.behind++
+		return text, nil
+	}
+	if err := e.stats.catchUp(); err != nil {
+		return nil, err
+	}
+	e.text, err = e.stats.root.value(e.text[:0])
+	if len(e.text) == 0 {
+		return nil, err
+	}
+	return e.text, err
 }

@@ -26,6 +26,9 @@ type rowReader struct {
 	path, storageType, pathOrInlineDV, offset *cursor
 
 	line, vector []byte // returned to callers, and reused for the next row
+
+	split     *emitter // the field stats, if lines leave it out
+	statsText []byte   // its value in the last row
 }
 
 // A columnGroup is a subtree of the schema whose columns advance together, and only when a value is needed.
@@ -176,6 +179,15 @@ func rowReaderOf(root *leaf.Node) *rowReader {
 	return r
 }
 
+// splitStats makes the reader put the statistics into r.statsText instead of the line.
+func (r *rowReader) splitStats() {
+	root := r.action.root
+	if i := slices.IndexFunc(root.children, (*emitter).isStats); i >= 0 {
+		r.split = root.children[i]
+		root.children = slices.Delete(root.children, i, i+1)
+	}
+}
+
 // cursors returns the cursors of all columns.
 func (r *rowReader) cursors() []*cursor {
 	if r.stats == nil {
@@ -240,7 +252,13 @@ func (r *rowReader) next(seen Seen) ([]byte, error) {
 		}
 	}
 	r.line = append(r.line[:0], '{')
-	if r.line, err = r.action.root.member(r.line); err != nil || dead {
+	if r.line, err = r.action.root.member(r.line); err != nil {
+		return nil, err
+	}
+	if r.split != nil {
+		r.statsText, err = r.split.statsText()
+	}
+	if err != nil || dead {
 		return nil, err
 	}
 	r.line = append(r.line, '}')

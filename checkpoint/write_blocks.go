@@ -168,7 +168,7 @@ type converter struct {
 // convert replaces the actions of a block by a record batch.
 func (c *converter) convert(b *block) error {
 	var facts *colstats.Batch // facts from the partition values of adds
-	if c.tree != nil && b.kind == addRows {
+	if c.tree != nil && len(c.tree.partitions) > 0 && b.kind == addRows {
 		var err error
 		if facts, err = c.tree.facts(b.actions,
 			colstats.Options{Allocator: c.o.Allocator, Zone: c.o.Zone}); err != nil {
@@ -180,9 +180,7 @@ func (c *converter) convert(b *block) error {
 	defer builder.Release()
 	builder.Reserve(b.rows)
 	if c.json && b.kind == addRows {
-		adds := builder.Field(0).(*array.StructBuilder)
-		stats, _ := adds.Type().(*arrow.StructType).FieldIdx("stats")
-		adds.FieldBuilder(stats).(*array.StringBuilder).ReserveData(b.statsBytes)
+		addFieldBuilder(builder, "stats").(*array.StringBuilder).ReserveData(b.statsBytes)
 	}
 	for i, a := range b.actions {
 		at := c.schema.FieldIndices(a.Name())
@@ -209,9 +207,19 @@ func (c *converter) convert(b *block) error {
 			r.domainMetadata(a)
 		}
 	}
+	if c.tree != nil && b.kind == addRows {
+		c.tree.append(addFieldBuilder(builder, "stats_parsed"), b.actions)
+	}
 	for _, column := range builder.Fields() {
 		column.AppendNulls(b.rows - column.Len())
 	}
 	b.actions, b.record = nil, builder.NewRecordBatch()
 	return nil
+}
+
+// addFieldBuilder returns the builder of a field of the adds.
+func addFieldBuilder(b *array.RecordBuilder, name string) array.Builder {
+	column := b.Schema().FieldIndices("add")[0]
+	field, _ := b.Schema().Field(column).Type.(*arrow.StructType).FieldIdx(name)
+	return b.Field(column).(*array.StructBuilder).FieldBuilder(field)
 }

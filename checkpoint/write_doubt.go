@@ -1,14 +1,11 @@
 package checkpoint
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/schema"
@@ -46,53 +43,55 @@ func (d doubt) covers(t arrow.DataType) bool {
 	return d == boundDoubt || d == floatDoubt && arrow.IsFloating(t.ID())
 }
 
-// A source identifies the add that statistics belong to, and what is doubtful about them.
+// A source has the statistics of an add, and says what is doubtful about them.
 type source struct {
-	row        int    // number of the add, from 1
-	text       string // the statistics; its substrings cost no allocation
-	numRecords []byte // as JSON
+	text       string
+	duplicates bool // some values were left out because of a duplicate key
 	doubt
 }
 
-// A bound is the minimum or maximum of a column that was appended last.
-type bound struct {
-	value    leafValue
-	row      int // of value
-	builder  array.Builder
-	other    *bound // the maximum if this is a minimum, and vice versa
-	inverted int    // last row whose minimum is above the maximum; set in the maximum only
-}
-
-// add records a bound that was appended to a builder. A minimum above the maximum proves nothing, so both become null.
-// The least minimum and the greatest maximum of a row group would hide the contradiction.
-func (b *bound) add(v leafValue, builder array.Builder, row int) {
-	b.value = v
-	b.row = row
-	b.builder = builder
-	if least := b.other; least.row == row && least.value.above(v) {
-		b.inverted = row
-		for _, side := range []*bound{least, b} {
-			side.builder.SetNull(side.builder.Len() - 1)
+// dropDoubts makes the doubtful values of a column null.
+func (c *statsColumn) dropDoubts(sources []source, numRecords *statsNode) {
+	for row := range sources {
+		from := &sources[row]
+		inverted := c.least != nil && c.dropBounds(row, from)
+		count := c.nulls.spans[row].in(from.text)
+		if !c.nulls.valid[row] || count == "0" {
+			continue
+		}
+		// Readers of the text don't believe that all rows are NULL if there are bounds. A reader of the struct would.
+		allNull := count == numRecords.spans[row].in(from.text)
+		if inverted || allNull && c.mayHaveLostBounds(row, from) {
+			c.nulls.valid[row] = false
 		}
 	}
 }
 
-// A leafValue is a value from statistics, in the field that fits its type.
-type leafValue struct {
-	integer int64 // also a date, an instant or a boolean
-	float   float64
-	decimal decimal128.Num
-	text    string
+// dropBounds makes both bounds of a row null if they are in doubt, or if the minimum is above the maximum. The least
+// minimum and the greatest maximum of a row group would hide that contradiction.
+func (c *statsColumn) dropBounds(row int, from *source) (inverted bool) {
+	doubted := from.covers(c.least.typ)
+	inverted = !doubted && c.least.valid[row] && c.greatest.valid[row] && c.least.values.above(c.greatest.values, row)
+	if doubted || inverted {
+		c.least.valid[row] = false
+		c.greatest.valid[row] = false
+	}
+	return inverted
 }
 
-// above reports whether a minimum is greater than a maximum. A truncated maximum may end in U+FFFD, which stands for
-// every possible continuation.
-func (v leafValue) above(greatest leafValue) bool {
-	if stem, cut := strings.CutSuffix(greatest.text, "\uFFFD"); cut {
-		greatest.text = strings.TrimRight(stem, "\uFFFD\uFFFE\uFFFF") + colstats.MaxString
+// mayHaveLostBounds reports whether the text of a row may have bounds, although the struct has none.
+func (c *statsColumn) mayHaveLostBounds(row int, from *source) bool {
+	exists := func(value string) bool { return value != "" && value != "null" }
+	if c.least == nil {
+		stats := colstats.Statistics(readOnly(from.text))
+		_, readable := stats.NumRecords()
+		return !readable || exists(string(stats.Value("minValues", c.column.Physical...))) ||
+			exists(string(stats.Value("maxValues", c.column.Physical...)))
 	}
-	return cmp.Or(cmp.Compare(v.integer, greatest.integer), cmp.Compare(v.float, greatest.float),
-		v.decimal.Cmp(greatest.decimal), cmp.Compare(v.text, greatest.text)) > 0
+	if c.least.valid[row] || c.greatest.valid[row] {
+		return false
+	}
+	return from.duplicates || exists(c.least.spans[row].in(from.text)) || exists(c.greatest.spans[row].in(from.text))
 }
 
 // mayBeLocal reports whether the values of a partition column may be local times in an unknown zone. Such a column is

@@ -27,20 +27,19 @@ func newLoader() *loader {
 // weight returns the share of maxLoaded that a row group takes. More row groups are loaded ahead from a distant store,
 // but encoding one again needs as much memory as loading it.
 func (g *reusedGroup) weight() int64 {
-	if g.file.far != nil && g.drop == nil {
-		return 1
+	weight := int64(1)
+	if g.file.far == nil {
+		weight *= 2
 	}
-	return maxLoaded / 2
+	if g.drop != nil {
+		weight *= 2
+	}
+	return weight
 }
 
 // load fills the fields stored and buffer of a block. The caller has acquired the block's weight.
 func (l *loader) load(ctx context.Context, b *block) (err error) {
 	g := b.reused
-	if g.file.far == nil && g.drop != nil { // it is decoded page by page
-		l.buffer(0, maxLoaded) // drops the spare buffers, because the encoder needs the memory
-		b.stored, err = encoder.Verify(g.file.File, g.group)
-		return err
-	}
 	chunks, err := g.file.Chunks(g.group, g.file.Leaves...)
 	if err != nil {
 		return err

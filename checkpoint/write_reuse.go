@@ -18,7 +18,7 @@ import (
 //	a sidecar without obsolete rows      is named again, unless it is small
 //	a row group without obsolete rows    is copied as bytes, unless it is small
 //	other row groups                     are decoded and encoded column by column, and merged if they fit
-//	files of other writers or recipes    are converted action by action
+//	files of other writers or recipes    are converted: see write_convert.go
 //
 // Small means less than half full. Merging keeps the number of sidecars and row groups proportional to the table's
 // files.
@@ -210,39 +210,4 @@ func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, er
 		}
 	}
 	return true
-}
-
-// withPrevious yields the actions of one kind that have to be converted from the previous checkpoint, then the later
-// ones.
-func withPrevious[A action.Action](
-	ctx context.Context, w *writer, kind string, later iter.Seq2[A, error],
-) iter.Seq2[A, error] {
-	if w.s.Previous == nil {
-		return later
-	}
-	return func(yield func(A, error) bool) {
-		for line, err := range w.s.Previous.lines(ctx, w.reuse.converted, []string{kind}, w.s.Seen) {
-			var a A
-			if err == nil {
-				a, err = parseAs[A](line)
-			}
-			if !yield(a, err) || err != nil {
-				return
-			}
-		}
-		later(yield)
-	}
-}
-
-// parseAs parses an action of the previous checkpoint that must have type A.
-func parseAs[A action.Action](line []byte) (A, error) {
-	a, err := action.Parse(line)
-	typed, ok := a.(A)
-	switch {
-	case err != nil:
-		return typed, fmt.Errorf("the previous checkpoint: %w: %w", ErrCorrupt, err)
-	case !ok:
-		return typed, corrupt("the previous checkpoint has an action of another kind: %s", a.Name())
-	}
-	return typed, nil
 }

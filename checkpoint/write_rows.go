@@ -153,7 +153,7 @@ func (r *row) vector(v *action.DeletionVector) {
 	g.long(v.Cardinality)
 }
 
-// add appends an add. Row i of facts has the facts from its partition values.
+// add appends an add, except for stats_parsed. Row i of facts has the facts from its partition values.
 func (c *converter) add(r *row, a *action.Add, facts *colstats.Batch, i int) error {
 	r.string(a.Path)
 	r.mapping(a.PartitionValues)
@@ -168,13 +168,8 @@ func (c *converter) add(r *row, a *action.Add, facts *colstats.Batch, i int) err
 	if c.json {
 		r.text(a.Stats)
 	}
-	if c.tree != nil {
-		if len(c.tree.partitions) > 0 {
-			if err := c.tree.appendPartitions(r.group(), a, facts, i); err != nil {
-				return err
-			}
-		}
-		c.tree.append(r.builder().(*array.StructBuilder), a.Stats)
+	if c.tree != nil && len(c.tree.partitions) > 0 {
+		return c.tree.appendPartitions(r.group(), a, facts, i)
 	}
 	return nil
 }
