@@ -8,7 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/table/upkeep"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
 const (

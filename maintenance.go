@@ -10,8 +10,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
-	"github.com/deltaskip/deltaskip/internal/table/upkeep"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
-	"github.com/deltaskip/deltaskip/internal/table/upkeep"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
 const (

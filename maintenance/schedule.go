@@ -5,7 +5,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/table/upkeep"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
 // A Schedule writes the checkpoints of one table by the rule that an open table uses. A checkpoint is due once the

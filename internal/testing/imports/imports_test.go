@@ -27,9 +27,9 @@ var layers = []struct {
 	{"parquet", []string{"internal/parquet"}},
 	{"engine", []string{
 		"internal/engine", "colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict",
-		"interop",
+		"interop", "maintenance",
 	}},
-	{"table", []string{"internal/table", ".", "records", "datafile", "definition", "maintenance", "catalog", "params"}},
+	{"table", []string{"internal/table", ".", "records", "datafile", "definition", "catalog", "params"}},
 	{"app", []string{"internal/app", "cmd", "bench", "examples"}},
 	{"deprecated", []string{
 		"change", "scan", "feed", "compaction", "history", "clustering",

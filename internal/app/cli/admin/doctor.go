@@ -9,7 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/doctor"
-	"github.com/deltaskip/deltaskip/internal/table/upkeep"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
 // DoctorJSON is the answer of deltaskip doctor.

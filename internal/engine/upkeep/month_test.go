@@ -28,7 +28,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/table/upkeep"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -58,8 +58,8 @@ type load struct {
 // A month takes too long, so the retention is an hour. [figures.month] has the arithmetic for the sink's retention. The
 // manual has its results for
 //
-//	go test ./internal/table/upkeep -v -timeout 0 -run TestMonth/quiet -retention 24h
-//	go test ./internal/table/upkeep -v -timeout 0 -run TestMonth -full
+//	go test ./internal/engine/upkeep -v -timeout 0 -run TestMonth/quiet -retention 24h
+//	go test ./internal/engine/upkeep -v -timeout 0 -run TestMonth -full
 //
 // Without -full, the other two loads are smaller.
 func TestMonth(t *testing.T) {
