@@ -26,6 +26,7 @@ func (c *committer) commit(ctx context.Context, txn *conflict.Transaction) error
 	for attempt := 0; result.Outcome == conflict.Clear; attempt++ {
 		failure := c.table.write(result) // creates result.Version, unless it exists
 		if failure == nil {
+			c.table.checkpointIfDue(result.Version)
 			return nil
 		}
 		var winners []*conflict.Winner
@@ -39,6 +40,7 @@ func (c *committer) commit(ctx context.Context, txn *conflict.Transaction) error
 	}
 	switch result.Outcome {
 	case conflict.AlreadyCommitted: // the response to a write was lost
+		c.table.checkpointIfDue(result.Version)
 		return nil
 	case conflict.Conflicting:
 		return result.Conflict

@@ -65,6 +65,10 @@ func TestRace(t *testing.T) {
 			if aborts < tt.leastAborts || aborts > 0 && tt.leastAborts == 0 {
 				t.Errorf("%d aborts, want %d or more, and none if that is 0", aborts, tt.leastAborts)
 			}
+			table.background.Wait()
+			if _, err := os.Stat(table.path("_delta_log/_last_checkpoint")); err != nil {
+				t.Errorf("no checkpoint was written: %v", err)
+			}
 			want := map[int64]int64{}
 			for id := range int64(committers * idsEach) {
 				want[id] = 0

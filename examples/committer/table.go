@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"io/fs"
+	"log"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
@@ -15,18 +17,22 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// A table is a Delta table in a local folder. To stay short, it writes no checkpoints, doesn't sync its files, and
+// A table is a Delta table in a local folder. To stay short, it writes no checksum files, doesn't sync its files, and
 // leaves those of lost attempts to VACUUM.
 type table struct {
 	dir      string
-	store    *logstore.Local // only for reading
+	store    *logstore.Local // for reading, and for checkpoints
 	log      *deltalog.Log
 	index    *conflict.Index // all committers share it
 	metadata *action.Metadata
 	link     func(old, new string) error // os.Link, unless a test makes it fail
 	memory   memory.Allocator
+
+	schedule   maintenance.Schedule
+	background sync.WaitGroup
 }
 
 const schema = `{"type":"struct","fields":[` +
@@ -77,6 +83,7 @@ func createTable(ctx context.Context, dir string, ids []int64) (*table, error) {
 }
 
 func (t *table) close() error {
+	t.background.Wait()
 	t.index.Close()
 	return t.store.Close()
 }
@@ -100,6 +107,16 @@ func (t *table) write(r conflict.Result) error {
 		return err
 	}
 	return t.link(temporary, t.path(deltalog.CommitName(r.Version)))
+}
+
+// checkpointIfDue writes the checkpoint of a committed version in the background, if the schedule asks for one. A
+// failure affects no commit, and a later version gets the checkpoint.
+func (t *table) checkpointIfDue(version int64) {
+	t.background.Go(func() {
+		if _, err := t.schedule.After(context.Background(), t.log, t.metadata, version); err != nil {
+			log.Printf("version %d has no checkpoint: %v", version, err)
+		}
+	})
 }
 
 // writeVectors writes files of deletion vectors. It leaves those of an earlier attempt alone, because that attempt may
