@@ -26,8 +26,8 @@
 //
 // Invariants:
 //  1. Log order is the checkpoint's adds in the order of its files, then the commits by version, line by line. Batches,
-//     Adds and Removes yield actions in this order, whatever runs in parallel. A damaged checkpoint can change the order
-//     between two reads, except within [Snapshot.WithFallback]. No read yields a file twice.
+//     Adds and Removes yield actions in this order, whatever runs in parallel. A damaged checkpoint can change the
+//     order between two reads, except within [Snapshot.WithFallback]. No read yields a file twice.
 //  2. The files of a snapshot have distinct keys (path, deletion vector). If several actions have the same key, the
 //     last one counts, by version and then by line. Paths are compared by [action.ReplayPath].
 //  3. All commits after the checkpoint are read from their commit files. If one is missing, the error is a [GapError].

@@ -60,7 +60,8 @@ var fileReads = map[string]func(*testing.T, *deltalog.Snapshot) string{
 	"actions": func(t *testing.T, s *deltalog.Snapshot) string { return describeSnapshot(t, s) },
 	"size":    func(t *testing.T, s *deltalog.Snapshot) string { return fmt.Sprint(s.Size(t.Context())) },
 	"announced paths": func(t *testing.T, s *deltalog.Snapshot) string {
-		got := batchPaths(t, s, deltalog.BatchOptions{Paths: true, Prune: func(*colstats.Batch) []uint64 { return nil }})
+		keepAll := func(*colstats.Batch) []uint64 { return nil }
+		got := batchPaths(t, s, deltalog.BatchOptions{Paths: true, Prune: keepAll})
 		slices.Sort(got)
 		return fmt.Sprint(got)
 	},
