@@ -59,11 +59,7 @@ func (s *State) BeginChange(ctx context.Context, reads ...conflict.Read) (*confl
 // BeginWhere returns a transaction that reads the rows for which one of the predicates is TRUE, and the files that may
 // have such rows.
 func (s *State) BeginWhere(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
-	where, err := expressions(reads)
-	if err != nil {
-		return nil, nil, err
-	}
-	txn, matches, err := s.choose(ctx, where)
+	txn, matches, err := s.choose(ctx, reads)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -78,17 +74,17 @@ func (s *State) BeginWhere(ctx context.Context, reads ...conflict.Read) (*confli
 }
 
 // choose begins a transaction and finds the files of its version.
-func (s *State) choose(ctx context.Context, where []predicate.Expr) (*conflict.Transaction, []fileindex.Match, error) {
+func (s *State) choose(ctx context.Context, reads []conflict.Read) (*conflict.Transaction, []fileindex.Match, error) {
 	for refreshed := false; ; refreshed = true {
 		txn, err := s.Begin(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
 		txn.Env = s.Env()
-		if len(where) == 0 {
+		if len(reads) == 0 {
 			return txn, nil, nil
 		}
-		matches, err := s.find(ctx, VersionOf(txn), where)
+		matches, err := s.find(ctx, VersionOf(txn), reads)
 		if errors.Is(err, deltalog.ErrReplaced) && !refreshed {
 			if err = s.Refresh(ctx); err == nil {
 				continue
@@ -103,29 +99,10 @@ func (s *State) choose(ctx context.Context, where []predicate.Expr) (*conflict.T
 
 // FilesAt implements [Versions].
 func (s *State) FilesAt(ctx context.Context, txn *conflict.Transaction, reads ...conflict.Read) ([]params.File, error) {
-	where, err := expressions(reads)
-	if err != nil {
-		return nil, err
-	}
-	files, err := s.Files(ctx, VersionOf(txn), where...)
+	s.rows.inUse.Store(true)
+	matches, err := s.find(ctx, VersionOf(txn), reads)
 	if err != nil {
 		return nil, errtext.Errorf("deltaskip: finding the files that may match: %w", err)
 	}
-	return files, nil
-}
-
-// expressions parses the predicates of reads.
-func expressions(reads []conflict.Read) ([]predicate.Expr, error) {
-	where := make([]predicate.Expr, len(reads))
-	for i, r := range reads {
-		where[i] = r.Expr
-		if r.Expr != nil {
-			continue
-		}
-		var err error
-		if where[i], err = predicate.Parse(r.SQL, predicate.ParseOptions{}); err != nil {
-			return nil, errtext.Errorf("deltaskip: the predicate %q: %w", r.SQL, err)
-		}
-	}
-	return where, nil
+	return filesOf(matches), nil
 }

@@ -52,7 +52,6 @@ type State struct {
 	memory  *budget.Table
 	winners *conflict.WinnerCache // nil if the caller has one
 	files   *fileindex.Index
-	schema  atomic.Pointer[parsedSchema]
 	rows    rowCache
 	rules   rules
 	looks   looks
