@@ -130,9 +130,26 @@ func (d *Draft) RenameColumn(column, name string) error {
 		}
 		d.moveStatistics(at.path, renamed)
 		d.renameKey(at.path, name)
-		at.field().Name = name
+		renameField(at.field(), name)
 		return fields, nil
 	})
+}
+
+// renameField also renames the paths under which a field's metadata lists its collations, such as "tags.element".
+func renameField(f *schema.Field, name string) {
+	const collationsKey = "__COLLATIONS"
+	if collations, ok := f.Metadata[collationsKey].(map[string]any); ok {
+		renamed := map[string]any{}
+		for path, collation := range collations {
+			if strings.HasPrefix(path+".", f.Name+".") {
+				path = name + path[len(f.Name):]
+			}
+			renamed[path] = collation
+		}
+		f.Metadata = maps.Clone(f.Metadata)
+		f.Metadata[collationsKey] = renamed
+	}
+	f.Name = name
 }
 
 // DropColumns removes columns, or fields inside them. The table needs column mapping. Files keep the values.

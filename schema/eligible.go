@@ -14,6 +14,7 @@ func (c *Column) BoundsUsable() (ok bool, reason string) {
 	switch t := c.Type; t.Kind {
 	case Boolean:
 		// Few writers write these bounds and Spark never reads them, so wrong ones would have gone unnoticed.
+		// Package colstats uses them only in the commits of writers that it knows.
 		if !c.Partition {
 			return false, "bounds of boolean values are not relied on: most writers write none"
 		}

@@ -292,25 +292,50 @@ func (f *Field) applyCollations() {
 	if !ok {
 		return
 	}
+	stray := ""
 	for path, v := range collations {
 		provided, _ := v.(string)
-		t := &f.Type
-		rest, ok := strings.CutPrefix(path, f.Name)
-		for ok && rest != "" {
-			switch {
-			case strings.HasPrefix(rest, ".element") && t.Kind == Array:
-				rest, t = rest[len(".element"):], &t.Nested.Elem
-			case strings.HasPrefix(rest, ".key") && t.Kind == Map:
-				rest, t = rest[len(".key"):], &t.Nested.Key
-			case strings.HasPrefix(rest, ".value") && t.Kind == Map:
-				rest, t = rest[len(".value"):], &t.Nested.Elem
-			default:
-				ok = false
-			}
-		}
-		if ok && t.Kind == String {
+		if t := f.typeAt(path); t != nil && t.Kind == String {
 			t.Collation = collationName(provided)
+		} else {
+			stray = max(stray, collationName(provided)) // the same in any order of the map
 		}
+	}
+	// A writer may have renamed the field, but not the paths. Any of its strings may then have the collation.
+	f.Type.assumeCollation(stray)
+}
+
+// typeAt returns the type of f, or of its elements, that a path such as "c.element" names. It returns nil if there is
+// none.
+func (f *Field) typeAt(path string) *Type {
+	rest, ok := strings.CutPrefix(path, f.Name)
+	if !ok {
+		return nil
+	}
+	t := &f.Type
+	for rest != "" {
+		switch {
+		case strings.HasPrefix(rest, ".element") && t.Kind == Array:
+			rest, t = rest[len(".element"):], &t.Nested.Elem
+		case strings.HasPrefix(rest, ".key") && t.Kind == Map:
+			rest, t = rest[len(".key"):], &t.Nested.Key
+		case strings.HasPrefix(rest, ".value") && t.Kind == Map:
+			rest, t = rest[len(".value"):], &t.Nested.Elem
+		default:
+			return nil
+		}
+	}
+	return t
+}
+
+// assumeCollation gives a collation to the strings in t that have none. Fields of structs have their own metadata.
+func (t *Type) assumeCollation(name string) {
+	switch t.Kind {
+	case String:
+		t.Collation = cmp.Or(t.Collation, name)
+	case Array, Map:
+		t.Nested.Key.assumeCollation(name)
+		t.Nested.Elem.assumeCollation(name)
 	}
 }
 
@@ -318,7 +343,8 @@ func (f *Field) applyCollations() {
 // name for the default collation. An unreadable collation gets a non-empty name, so that the column counts as collated.
 func collationName(provided string) string {
 	name := provided
-	if provider, rest, ok := strings.Cut(provided, "."); ok && (provider == "spark" || provider == "icu") {
+	provider, rest, ok := strings.Cut(provided, ".")
+	if ok && (strings.EqualFold(provider, "spark") || strings.EqualFold(provider, "icu")) {
 		name, _, _ = strings.Cut(rest, ".")
 	}
 	switch name {

@@ -49,7 +49,20 @@ func ParseColumns(flag, ddl string) ([]arrow.Field, error) {
 		return nil, InputError{Err: fmt.Errorf("%s: %w: give columns such as 'id bigint, `unit price` decimal(9,2)'",
 			flag, err)}
 	}
+	if hasCollation(t) {
+		return nil, Usagef("%s %q: deltaskip can't create a column with a collation: leave out COLLATE, "+
+			"or add the column with Spark", flag, ddl)
+	}
 	return columns, nil
+}
+
+// hasCollation reports whether a type has a string with a collation, at any depth. Arrow's types would lose it.
+func hasCollation(t schema.Type) bool {
+	if t.Nested == nil {
+		return t.Collation != ""
+	}
+	return hasCollation(t.Nested.Key) || hasCollation(t.Nested.Elem) ||
+		slices.ContainsFunc(t.Nested.Fields, func(f *schema.Field) bool { return hasCollation(f.Type) })
 }
 
 // pathAndRest splits text at the first blank outside back quotes.
