@@ -15,8 +15,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -79,6 +81,10 @@ func decimalText(v decimal128.Num, t schema.Type) string {
 func partitionText(a arrow.Array, t schema.Type, i int) (*string, error) {
 	if a.IsNull(i) {
 		return nil, nil
+	}
+	if t.Kind == schema.Interval {
+		text, err := datacolumn.IntervalText(t, cell.At(a, t, i).I)
+		return &text, err
 	}
 	var text string
 	switch a := a.(type) {

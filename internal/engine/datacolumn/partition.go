@@ -61,6 +61,10 @@ func UndisputedPartitionValue(
 	if !ok {
 		return nil, nil, errors.New("the add action has no partition value")
 	}
+	if c.Type.Kind == schema.Interval {
+		value, err = intervalArray(c.Type, text, mem)
+		return value, nil, err
+	}
 	// The text of a string is its value. Bounds would lack it if it is long, or has a collation.
 	if c.Type.Kind == schema.String && c.Field.Char == 0 && text != nil && *text != "" {
 		texts := array.NewStringBuilder(mem)

@@ -54,6 +54,9 @@ func TestEveryCallTakesPartitionValuesOfOtherWriters(t *testing.T) {
 		{"binary", "", `\u0061`, "p = X'5C7530303631'", "XHUwMDYx"},
 		{"double", "", "-inf", "p < -1e308", "-Inf"},
 		{"double", widened, "0.1", "p = 0.1D", "0.1"},
+		{"interval year to month", "", "INTERVAL '-1-2' YEAR TO MONTH", "p IS NOT NULL", "-14"},
+		{"interval day to second", "", "INTERVAL '0 00:01:00.5' DAY TO SECOND", "id > 0", "60500000"},
+		{"interval day", "", "", "id > 0 AND p IS NULL", array.NullValueStr},
 	} {
 		for _, vectors := range []bool{false, true} {
 			t.Run(fmt.Sprint(tt.where, " ", vectors), func(t *testing.T) {
