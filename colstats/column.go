@@ -110,14 +110,20 @@ func (t *text) truncate(row int) {
 	t.bytes, t.ends[row] = t.bytes[:start], int32(start)
 }
 
-func newColumn(d Demand, table *schema.Table) columnBuilder {
+// newColumn returns the builder for a demand. trust is the most that any row has.
+func newColumn(d Demand, table *schema.Table, trust Trust) columnBuilder {
 	c := columnBuilder{demand: d, exact: d.Column.Partition, sharedNulls: sharesNullCount(table, d.Column)}
 	for _, t := range d.Column.StatisticsTypes() {
 		c.maybeFloat = c.maybeFloat || t.Kind == schema.Float
 		c.maybeDate = c.maybeDate || t.Kind == schema.Date
 	}
+	usable, _ := d.Column.BoundsUsable()
+	if c.isBooleanData() && trust&BooleanBounds != 0 {
+		usable = true
+		c.demand.Bounds = true
+	}
 	// A partition value must be parsed to know whether it is valid.
-	if usable, _ := d.Column.BoundsUsable(); usable && (d.Bounds || c.exact) {
+	if usable && (c.demand.Bounds || c.exact) {
 		c.arrow, _ = ArrowType(d.Column.Type)
 		switch d.Column.Type.Kind {
 		case schema.Float, schema.Double:
@@ -145,6 +151,11 @@ func newColumn(d Demand, table *schema.Table) columnBuilder {
 		}
 	}
 	return c
+}
+
+// isBooleanData reports whether the column's bounds count only with the trust [BooleanBounds].
+func (c *columnBuilder) isBooleanData() bool {
+	return !c.exact && c.demand.Column.Type.Kind == schema.Boolean
 }
 
 // beyondLong reports whether a type has only whole numbers, some of which don't fit in a 64-bit integer.

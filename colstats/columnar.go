@@ -100,7 +100,7 @@ func (c *columnBuilder) takesAsIs(least, greatest arrow.Array) bool {
 	if c.class == texts {
 		return c.arrow.ID() == arrow.STRING && arePlainStrings(least) && arePlainStrings(greatest)
 	}
-	if c.class != integers && c.class != floats || least == nil || greatest == nil {
+	if c.class != integers && c.class != floats || c.isBooleanData() || least == nil || greatest == nil {
 		return false
 	}
 	if c.maybeFloat && c.arrow.ID() == arrow.FLOAT64 {

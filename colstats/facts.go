@@ -55,6 +55,10 @@ func (r *reader) conclude(from, n int) {
 		if c.idle {
 			continue
 		}
+		var needed Trust // for bounds to count
+		if c.isBooleanData() {
+			needed = BooleanBounds
+		}
 		var bounded, noNull, allNull, mayNaN, open uint64
 		for row := from; row < from+n; row++ {
 			x := c.cell(row)
@@ -65,7 +69,7 @@ func (r *reader) conclude(from, n int) {
 			} else {
 				k = c.statistics(x, r.records[row], r.hull, trust)
 			}
-			if k&boundsCount != 0 {
+			if k&boundsCount != 0 && trust&needed == needed {
 				k |= c.close(x, row, r.hull, trust)
 			}
 			bit := row % 64
@@ -224,7 +228,7 @@ func (x *cell) hasNaN() bool {
 // bounds isn't empty. If no bounds are demanded, or writers keep none for the column, nothing supports the claim, so it
 // isn't believed.
 func (c *columnBuilder) empty(x *cell) bool {
-	return c.demand.Bounds && c.class != noBounds && x.known&(hasLower|hasUpper) == 0
+	return c.demand.Bounds && c.class != noBounds && !c.isBooleanData() && x.known&(hasLower|hasUpper) == 0
 }
 
 // partition draws conclusions from a partition value.

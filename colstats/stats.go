@@ -113,7 +113,7 @@ func newReader(layout *Layout, o Options) *reader {
 	r.trustAll, r.trustOwn = o.trust()
 	cells := make([]cell, ringRows*len(layout.Demands))
 	for i, d := range layout.Demands {
-		r.columns = append(r.columns, newColumn(d, layout.Table))
+		r.columns = append(r.columns, newColumn(d, layout.Table, r.trustOwn))
 		c := &r.columns[i]
 		c.cells = cells
 		c.first = i

@@ -49,13 +49,17 @@ const (
 
 	// FullTrust is all of the above.
 	FullTrust = NaNCounts | ExactDecimals | OwnNulls
+
+	// BooleanBounds means that bounds of booleans are right. They cost two bits for each file, so a batch then has them
+	// for each boolean column of its layout, whatever Demand.Bounds is.
+	BooleanBounds Trust = OwnNulls << 1
 )
 
 // trusted lists the writers whose statistics are known to lack certain faults. It identifies them by the start of their
 // engineInfo, and by a text that it contains.
 //
-// The version of delta-rs doesn't help: Daft and others commit through delta-rs, under its name, with statistics of
-// their own. Databricks, Trino and Delta Kernel have not been examined.
+// The version of delta-rs rules out no other fault: Daft and others commit through delta-rs, under its name, with
+// statistics of their own. Databricks, Trino and Delta Kernel have not been examined.
 var trusted = []struct {
 	begins, contains string
 	trust            Trust
@@ -63,6 +67,9 @@ var trusted = []struct {
 	// All versions of Delta on Spark compute statistics with Spark's own min and max over the rows being written. If
 	// they take them from a file's footer instead, the statistics show it: see FromFooter.
 	{"Apache-Spark/", " Delta-Lake/", FullTrust},
+	// delta-rs takes the bounds of booleans from the Parquet footer, and its own conflict check relies on them. Unlike
+	// numbers and strings, they leave nothing to round or to truncate.
+	{"delta-rs:", "", BooleanBounds},
 }
 
 // TrustOf returns what is known about statistics that a commit computed itself, given the engineInfo and operation of

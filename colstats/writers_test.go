@@ -23,7 +23,8 @@ func TestTrustOf(t *testing.T) {
 		{"Apache-Spark/4.1.0 Delta-Lake/4.4.0", "CLONE", 0},
 		{"Apache-Spark/4.1.0 Delta-Lake/4.4.0", "RESTORE", 0},
 		{"Databricks-Runtime/15.4.x-scala2.12", "WRITE", 0},
-		{"delta-rs:py-1.6.6", "WRITE", 0},
+		{"delta-rs:py-1.6.6", "WRITE", BooleanBounds},
+		{"delta-rs:py-1.6.6", "RESTORE", 0},
 		{"Trino-Delta Lake/480", "WRITE", 0},
 		{"", "", 0},
 	} {
