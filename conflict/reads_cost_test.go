@@ -154,3 +154,23 @@ func TestSelectFilesListsEachFileOnce(t *testing.T) {
 	txn.ReadFiles = []ReadFile{{Path: "x"}, {Path: "y"}}
 	selects("id = 2", 2, 4)
 }
+
+func TestBatchTooLargeToRepeatCoversMore(t *testing.T) {
+	mem := arrowtest.Allocator(t)
+	txn := readsOnly(t, "")
+	for sql, rows := range map[string]int{
+		"id = ? AND id + ? > 0": 150_000,
+		// This one is too large only when its functions are written out.
+		"id = ? AND " + strings.Repeat("coalesce(", 5) + "?" + strings.Repeat(", id)", 5) + " > 0": 8000,
+	} {
+		tens := func(i int64) int64 { return 10 * i }
+		batch := batchOf(t, mem, numbersOf(mem, rows, tens), numbersOf(mem, rows, tens))
+		txn.Reads = []Read{mustPrepare(t, txn.Metadata, sql).WithBatch(batch)}
+		apart := mustParseWinner(t, 2, add("v", ids(11, 19)))
+		matching := mustParseWinner(t, 3, add("w", ids(20, 20)))
+		r, err := Check(t.Context(), txn, apart, matching)
+		if r.Outcome != Conflicting || r.Conflict.Path != "w" {
+			t.Errorf("%s: %v, %v", sql, r.Conflict, err)
+		}
+	}
+}

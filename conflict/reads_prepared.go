@@ -142,7 +142,8 @@ func (p *PreparedRead) expression(values []any) (_ predicate.Expr, err error) {
 // columns: see [predicate.BothCoercions].
 //
 // A predicate that compares columns with its parameters, joined by AND, OR and NOT, is compiled once for any number of
-// rows. Any other costs as much as a read for each row.
+// rows. Any other costs as much as a read for each row, and so does an AND of many ORs. If that is too large, the read
+// leaves out the conjuncts that are in the way, and covers more files.
 //
 // If a column is missing or has no SQL type with an order, the check of the transaction reports it.
 func (p *PreparedRead) WithBatch(batches ...arrow.RecordBatch) Read {

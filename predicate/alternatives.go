@@ -86,7 +86,7 @@ func Gather(reads []*Predicate) *Alternatives {
 
 // GatherBoxes returns the groups for bound conjunctions of comparisons with constants, in no particular order. Unlike
 // [Gather], it takes any left side, which must be the same pointer wherever it occurs, so a group may raise errors
-// that its members don't. It is for this module's evaluators.
+// that its members don't. A conjunction may begin with a bound [Batch]. It is for this module's evaluators.
 func GatherBoxes(boxes []Expr, t *schema.Table, env Env) []Group {
 	g := gatherer{table: t, env: env, bound: true, functions: map[Expr]int{}}
 	g.addAll(boxes)

@@ -76,6 +76,9 @@ func (c *coercer) expr(e Expr) Expr {
 	if slices.Equal(converted, children) {
 		return e
 	}
+	if or, ok := e.(*Or); ok && or.wider != nil {
+		return &Or{Args: converted, wider: c.expr(or.wider)}
+	}
 	return WithChildren(e, converted)
 }
 

@@ -127,11 +127,7 @@ func (b *binder) node(e Expr) (Expr, error) {
 		}
 		return b.allOf(args), nil
 	case *Or:
-		args, err := b.junction(e.Args, "OR", b.bind)
-		if err != nil {
-			return nil, err
-		}
-		return b.anyOf(args), nil
+		return b.or(e)
 	case *IsNull:
 		x, err := b.bind(e.X)
 		if err == nil && neverNull(x) { // even if a constant in x would raise an error
@@ -175,6 +171,19 @@ func (b *binder) node(e Expr) (Expr, error) {
 		return b.batch(e)
 	}
 	return nil, bindError("INTERNAL_ERROR", "nodes of type %T cannot be bound", e)
+}
+
+func (b *binder) or(e *Or) (Expr, error) {
+	nodes, depth := b.nodes, b.depth
+	args, err := b.junction(e.Args, "OR", b.bind)
+	if err == nil {
+		return b.anyOf(args), nil
+	}
+	if e.wider == nil || b.nodes <= maxNodes {
+		return nil, err
+	}
+	b.nodes, b.depth = nodes, depth
+	return b.bind(e.wider)
 }
 
 // mayBeBoolean reports whether an operand of AND, OR or NOT is boolean, or Spark casts it to boolean.

@@ -17,6 +17,8 @@ func widerType(a, b schema.Type) (schema.Type, bool) {
 		return b, true
 	case b.Kind == schema.Void:
 		return a, true
+	case a.Kind == schema.Unknown || b.Kind == schema.Unknown:
+		return schema.Type{Kind: schema.Unknown, Nested: &schema.Nested{}}, true // can't be decided for an unknown type
 	case numeric(a.Kind) && numeric(b.Kind):
 		return widerNumeric(a, b), true
 	case datetime(a.Kind) && datetime(b.Kind):
@@ -42,8 +44,6 @@ func widerType(a, b schema.Type) (schema.Type, bool) {
 		return schema.Type{Kind: schema.Map, Nested: &schema.Nested{Key: key, Elem: elem}}, okKey && okElem
 	case a.Kind == b.Kind && a.Kind == schema.Struct:
 		return widerStruct(a, b)
-	case a.Kind == schema.Unknown || b.Kind == schema.Unknown:
-		return schema.Type{Kind: schema.Unknown, Nested: &schema.Nested{}}, true // can't be decided for an unknown type
 	}
 	return schema.Type{}, false
 }

@@ -38,6 +38,8 @@ type (
 	Or  struct {
 		Args []Expr
 		keys *Keys // see [Or.Keys]
+		// wider is bound instead if Args are too large; nil for most nodes. See [Statement.WithBatch].
+		wider Expr
 	}
 	Not struct{ X Expr }
 	// IsNull is X IS NULL. Use Not for IS NOT NULL.

@@ -40,12 +40,13 @@ type shape struct {
 	reads    []int32 // by row
 }
 
-// A readTerm compares an operand with a constant, or with each member of a list.
+// A readTerm compares an operand with a constant, with each member of a list, or with each row of a batch.
 type readTerm struct {
 	operand int // in gatherer.operands
 	op      CompareOp
 	value   Expr
 	list    []Expr
+	column  *boxes.Column
 }
 
 // An operand is the left side of terms.
@@ -96,7 +97,7 @@ func (g *gatherer) split(read Expr) bool {
 	for _, e := range g.conjuncts {
 		if in, ok := e.(*In); ok && longest > 1 && len(in.List) == longest && g.addList(in) {
 			longest = 0 // a second list would multiply the rows
-		} else if !g.addComparisons(e) {
+		} else if !g.addBatch(e) && !g.addComparisons(e) {
 			g.others = append(g.others, e)
 		}
 	}
@@ -155,6 +156,23 @@ func (g *gatherer) addList(in *In) bool {
 		}
 	}
 	g.terms = append(g.terms, readTerm{operand: x, op: EQ, list: in.List})
+	return true
+}
+
+// addBatch adds the terms of the batch with which a box begins: see [GatherBoxes].
+func (g *gatherer) addBatch(e Expr) bool {
+	batch, ok := e.(*Batch)
+	if !ok || g.functions == nil || len(g.terms) > 0 {
+		return false
+	}
+	for i, t := range batch.terms {
+		x := g.operand(batch.operands[i])
+		if x < 0 {
+			g.terms = g.terms[:0]
+			return false
+		}
+		g.terms = append(g.terms, readTerm{operand: x, op: t.op, column: t.values})
+	}
 	return true
 }
 
@@ -254,11 +272,20 @@ func (g *gatherer) add(read int32) {
 	rows := 1
 	for _, t := range g.terms {
 		rows = max(rows, len(t.list))
+		if t.column != nil {
+			rows = t.column.Rows()
+		}
 	}
 	var v Value
 	for i, t := range g.terms {
 		typ := s.operands[i].Type()
 		s.values[i].Expected = rows
+		if t.column != nil {
+			for row := range int32(rows) {
+				s.values[i].AddRow(t.column, row)
+			}
+			continue
+		}
 		if t.list == nil {
 			setExactly(&v, t.value, typ)
 		}

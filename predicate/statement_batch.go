@@ -15,6 +15,8 @@ import (
 //
 // If each ? is one side of a comparison, of BETWEEN or of IN, and these are joined by AND, OR and NOT, the result has a
 // [Batch] in their place. Any other statement is repeated for each row, which takes as long as parsing and binding it.
+// If that is too large to be bound, the conjuncts that fit no Batch become one [Opaque]. Such a filter still excludes
+// files and rows, but can't tell that a row matches.
 func (s *Statement) WithBatch(batches ...arrow.RecordBatch) (Expr, error) {
 	if len(s.offsets) == 0 {
 		return nil, errors.New("predicate: the statement has no ? for the values of a batch")
@@ -28,15 +30,50 @@ func (s *Statement) WithBatch(batches ...arrow.RecordBatch) (Expr, error) {
 		if t.rows == 0 {
 			continue
 		}
-		e, ok := s.overColumns(t)
-		if !ok {
-			if e, err = s.forEachRow(t); err != nil {
-				return nil, err
-			}
+		e, err := s.withTable(t)
+		if err != nil {
+			return nil, err
 		}
 		alternatives = append(alternatives, e)
 	}
 	return AnyOf(alternatives...), nil
+}
+
+// maxSafeNodes is the size up to which an expression stays within maxNodes, although binding writes out its functions,
+// and [BothCoercions] repeats it.
+const maxSafeNodes = maxNodes / 64
+
+// withTable is WithBatch for values that have one type in each column.
+func (s *Statement) withTable(t *valueTable) (_ Expr, err error) {
+	n := s.normalizer(t)
+	exact, ok := n.exact()
+	if !ok && t.rows > maxNodes/countNodes(s.tree) {
+		return n.wider(), nil
+	}
+	if !ok {
+		if exact, err = s.forEachRow(t); err != nil {
+			return nil, err
+		}
+	}
+	if countNodes(exact) <= maxSafeNodes {
+		return exact, nil
+	}
+	wider := n.wider()
+	conjuncts := Conjuncts(exact)
+	for i, e := range conjuncts {
+		if or, ok := e.(*Or); ok {
+			conjuncts[i] = &Or{Args: or.Args, wider: wider}
+		}
+	}
+	return AllOf(conjuncts...), nil
+}
+
+func countNodes(e Expr) (n int) {
+	anyNode(e, func(Expr) bool {
+		n++
+		return false
+	})
+	return n
 }
 
 // A columnValue is a value of an Arrow column as an argument of [Statement.With].

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
@@ -16,8 +17,33 @@ import (
 // maxCopies limits in how many batches a comparison occurs, because an AND of ORs multiplies them.
 const maxCopies = 64
 
-// overColumns returns the statement with batches in place of its comparisons, or false if it has another form.
-func (s *Statement) overColumns(t *valueTable) (Expr, bool) {
+// exact returns the statement with batches in place of its comparisons. It returns false if the statement has another
+// form, or if the result would be too large to be bound.
+func (n normalizer) exact() (Expr, bool) {
+	if n.hidesParameter() {
+		return nil, false
+	}
+	n.nodes = new(0)
+	return n.someRow(Conjuncts(n.tree))
+}
+
+// wider is like exact, but has an unknown condition in place of the conjuncts that fit no batch.
+func (n normalizer) wider() Expr {
+	conjuncts := Conjuncts(n.tree)
+	if n.hidesParameter() {
+		conjuncts = slices.DeleteFunc(conjuncts, func(e Expr) bool { return !isPlain(e) })
+	}
+	n.nodes = new(0)
+	n.widens = true
+	rest := unknownFilter("the batch has too many rows to repeat the whole predicate for each")
+	if e, ok := n.someRow(conjuncts); ok {
+		return AllOf(e, rest)
+	}
+	return rest
+}
+
+// hidesParameter reports whether a ? is in the text of a node, such as a subquery.
+func (s *Statement) hidesParameter() bool {
 	inNodes := make([]bool, len(s.holes))
 	anyNode(s.tree, func(e Expr) bool {
 		if i, ok := s.holes[e]; ok {
@@ -25,9 +51,11 @@ func (s *Statement) overColumns(t *valueTable) (Expr, bool) {
 		}
 		return false
 	})
-	if slices.Contains(inNodes, false) { // a ? is in the text of a node, such as a subquery
-		return nil, false
-	}
+	return slices.Contains(inNodes, false)
+}
+
+// normalizer sorts the values of each parameter.
+func (s *Statement) normalizer(t *valueTable) normalizer {
 	builders := make([]boxes.Builder, len(t.types))
 	for i := range builders {
 		builders[i].Expected = t.rows
@@ -45,7 +73,7 @@ func (s *Statement) overColumns(t *valueTable) (Expr, bool) {
 			n.columns = append(n.columns, builders[i].Column())
 		}
 	}
-	return n.someRow(Conjuncts(s.tree))
+	return n
 }
 
 // anyNode reports whether f is true for a parsed expression or a part of it.
@@ -62,6 +90,8 @@ type normalizer struct {
 	*Statement
 	table   *valueTable
 	columns []*boxes.Column // by parameter
+	nodes   *int            // in the boxes of all alternatives so far
+	widens  bool            // it drops the conjuncts that fit no batch, instead of failing
 
 	rows      []int32 // for which the alternative may be TRUE; nil means all
 	mayBeNull []bool  // in these rows, by parameter
@@ -87,11 +117,39 @@ func (n normalizer) someRow(conjuncts []Expr) (Expr, bool) {
 		if _, ok := e.(*Or); ok {
 			return n.distribute(conjuncts, i)
 		}
-		if simpler := n.expand(e); simpler != nil {
+		if simpler := cmp.Or(unwrapped(e), n.expand(e)); simpler != nil {
 			return n.someRow(replaced(conjuncts, i, simpler))
 		}
 	}
 	return n.box(conjuncts)
+}
+
+// without is someRow if conjunct i fits no batch. No NOT is above it, so the result is only TRUE for more rows.
+func (n normalizer) without(conjuncts []Expr, i int) (Expr, bool) {
+	if !n.widens {
+		return nil, false
+	}
+	return n.someRow(slices.Concat(conjuncts[:i], conjuncts[i+1:]))
+}
+
+// unwrapped returns the condition c of `c IS TRUE` and coalesce(c, false), and nil for other expressions. They are TRUE
+// for the same rows as c, but differ from it below a NOT.
+func unwrapped(e Expr) Expr {
+	is := func(e Expr, value bool) bool {
+		l, ok := e.(*Literal)
+		return ok && l.Value == BoolOf(value)
+	}
+	switch e := e.(type) {
+	case *Compare:
+		if e.Op == NullSafe && e.L.Type() == booleanType && is(e.R, true) {
+			return e.L
+		}
+	case *Call:
+		if e.Name == "coalesce" && len(e.Args) == 2 && e.Args[0].Type() == booleanType && is(e.Args[1], false) {
+			return e.Args[0]
+		}
+	}
+	return nil
 }
 
 // replaced returns a copy of some conjuncts, with those of e in place of conjunct i.
@@ -142,6 +200,9 @@ func (n normalizer) opposite(e Expr) Expr {
 		if op, ok := e.Op.negated(); ok {
 			return &Compare{Op: op, L: e.L, R: e.R}
 		}
+		onlyLeft := AllOf(Negate(Null(e.L)), Null(e.R))
+		onlyRight := AllOf(Null(e.L), Negate(Null(e.R)))
+		return AnyOf(Lt(e.L, e.R), Gt(e.L, e.R), onlyLeft, onlyRight) // IS DISTINCT FROM
 	}
 	if simpler := n.expand(e); simpler != nil {
 		return Negate(simpler)
@@ -154,9 +215,10 @@ func (n normalizer) distribute(conjuncts []Expr, i int) (_ Expr, ok bool) {
 	args := slices.Clone(conjuncts[i].Children())
 	before, after := n.varying(conjuncts[:i]), n.varying(conjuncts[i+1:])
 	if len(before)+len(after) > 0 {
-		if n.copies *= len(args); n.copies > maxCopies {
-			return nil, false
+		if n.copies*len(args) > maxCopies {
+			return n.without(conjuncts, i)
 		}
+		n.copies *= len(args)
 	}
 	for j, a := range args {
 		if args[j], ok = n.someRow(slices.Concat(before, Conjuncts(a), after)); !ok {
@@ -192,6 +254,13 @@ func (n normalizer) splitRows(conjuncts []Expr, i int) (Expr, bool) {
 	parameter := n.holes[hole]
 	nulls, values := n, n
 	nulls.rows, values.rows = n.columns[parameter].SplitNulls(n.rows)
+	if n.widens && len(nulls.rows) > 0 && len(values.rows) > 0 { // each column may double the number of batches
+		if 2*n.copies > maxCopies {
+			return n.without(conjuncts, i)
+		}
+		nulls.copies *= 2
+		values.copies *= 2
+	}
 	values.mayBeNull = slices.Clone(n.mayBeNull)
 	values.mayBeNull[parameter] = false
 
@@ -216,19 +285,21 @@ func (n normalizer) box(conjuncts []Expr) (Expr, bool) {
 	for _, e := range n.varying(conjuncts) {
 		c, ok := n.comparison(e)
 		if !ok {
-			return nil, false
+			return n.without(conjuncts, slices.Index(conjuncts, e))
 		}
 		i := n.holes[c.value]
 		values := n.columns[i].Pick(n.rows)
 		batch.add(c.x, term{op: c.op, typ: n.table.types[i], values: values, origin: &n.table.origins[i]})
 	}
-	switch {
-	case len(batch.terms) == 0:
+	if len(batch.terms) == 0 {
 		return AllOf(conjuncts...), true
-	case batch.rows() <= fewRows:
-		return n.withRemainder(conjuncts, batch.writtenOut()), true
 	}
-	return n.withRemainder(conjuncts, newBatch(batch.operands, batch.terms)), true
+	var filter Expr = newBatch(batch.operands, batch.terms)
+	if batch.rows() <= fewRows {
+		filter = batch.writtenOut()
+	}
+	*n.nodes += countNodes(filter)
+	return n.withRemainder(conjuncts, filter), *n.nodes <= maxNodes
 }
 
 // comparison returns false unless e compares a parameter with something that has none.

@@ -22,6 +22,7 @@ var (
 		"# = ?", "# IS NOT NULL AND # = ?", "isnotnull(#) AND ? <= # AND ? >= #", "# <=> ?", "# BETWEEN ? AND ?",
 		"# IN (?, ?)", "(# = ? OR # = ?)", "NOT (# < ? OR # > ?)", "# + 1 = ?", "abs(#) = ?", "# = ? AND # % 3 > 0",
 		"(# = ? OR # IS NULL)", "(# = ? OR (# IS NULL AND ? IS NULL))",
+		"(# = ?) IS TRUE", "# = ? AND # IS DISTINCT FROM ?",
 	}
 	wideConditions = []string{"# >= 0", "# <> ?", "(# < ? OR # IS NULL)", "# NOT BETWEEN ? AND ?", "# + ? > 9"}
 )
@@ -172,5 +173,79 @@ func TestWorkGrowsWithReadsPlusFiles(t *testing.T) {
 				before[way] = tests
 			}
 		}
+	}
+}
+
+// Each of these reads limits a column to a few values, in a form that hides it. Invariants 1 and 8.
+func TestHiddenRangesAreSearched(t *testing.T) {
+	const reads, files, compared = 400, 2000, 60
+	l, i, p := testColumn("l"), testColumn("i"), testColumn("p")
+	var rows []testRow
+	for n := range int64(files) {
+		rows = append(rows, testRow{
+			l: {Type: l.Type, I: 20 * n},
+			i: {Type: i.Type, I: n % 7, Null: n%11 == 0},
+			p: {Type: p.Type, I: n % 3},
+		})
+	}
+	forms := map[string][]predicate.Expr{}
+	for _, format := range []string{
+		"(l = %[1]d AND i < %[2]d) IS TRUE",
+		"coalesce(l = %[1]d AND i < %[2]d, false)",
+		"if(l <> %[1]d OR i > %[2]d, false, true) AND l IS NOT NULL",
+		"(l > %[1]d OR l = %[1]d AND i >= 4) AND (l < %[2]d OR l = %[2]d AND i < 2)",
+		"(l > %[1]d OR l = %[1]d AND i >= 2) AND (l < %[1]d OR l = %[1]d AND i < 5)",
+	} {
+		for n := range reads {
+			e, err := predicate.Parse(fmt.Sprintf(format, 100*n, 100*n+20), predicate.ParseOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			forms[format] = append(forms[format], e)
+		}
+	}
+	for _, f := range []form{
+		{[]*schema.Column{l}, []string{"l = ?"}},
+		{[]*schema.Column{l, i}, []string{"l = ?", "i > 2"}},
+		{[]*schema.Column{l, p}, []string{"l = ?", "p = ?"}},
+	} {
+		for n := range int64(reads) { // a read for each batch, of which only the first key may be in a file
+			keys := make([]testRow, maxBoxes+1)
+			for k := range int64(len(keys)) {
+				keys[k] = testRow{l: {Type: l.Type, I: 100*(n+k) + min(k, 1)}, p: {Type: p.Type, I: k % 3}}
+			}
+			_, batch := f.reads(t, keys)
+			forms[f.String()] = append(forms[f.String()], batch)
+		}
+	}
+	for name, list := range forms {
+		may, tests := keptRows(t, list, rows)
+		for n, match := range slowAnswers(t, list, rows[:compared]) {
+			if colstats.IsSet(may, n) != match {
+				t.Errorf("%s: may match is %t for row %d", name, !match, n)
+			}
+		}
+		if tests > reads*files/10 {
+			t.Errorf("%s: %d tests", name, tests)
+		}
+	}
+}
+
+func TestListOfLocalTimesIsOneStep(t *testing.T) {
+	var members []string
+	for year := range manyAlternatives {
+		members = append(members, fmt.Sprintf("TIMESTAMP '%d-01-01 00:00:00'", 1970+year))
+	}
+	sql := "ts IN (" + strings.Join(members, ", ") + ")"
+	p, err := CompileSQL(testTable, []string{sql}, Options{})
+	if err != nil || p.nodes[p.may].kind != planStep {
+		t.Fatalf("the program is not one step: %v", err)
+	}
+	const hour = 3600e6
+	ts := testColumn("ts")
+	e, _ := predicate.Parse(sql, predicate.ParseOptions{})
+	files := []testRow{{ts: {Type: ts.Type, I: 17 * hour}}, {ts: {Type: ts.Type, I: 19 * hour}}}
+	if may, _ := keptRows(t, []predicate.Expr{e}, files); may[0] != 0b01 {
+		t.Errorf("kept %b", may[0])
 	}
 }

@@ -21,9 +21,6 @@ const (
 	maxBoxes = 256
 )
 
-// A box is an AND of comparisons with constants.
-type box []predicate.Expr
-
 // A boxIndex has boxes of one shape, which belong to the alternatives of an OR.
 type boxIndex struct {
 	batch *node
@@ -115,62 +112,17 @@ func (c *compiler) boxesAround(id int32) (around []box) {
 		if n.bit != canTrue {
 			return nil
 		}
-		for _, row := range n.expr.expr.(*predicate.Batch).Comparisons(maxBoxes) {
+		batch := n.expr.expr.(*predicate.Batch)
+		for _, row := range batch.Comparisons(maxBoxes) {
 			around = append(around, row)
+		}
+		if around == nil {
+			return []box{{batch}}
 		}
 	case planScalar:
 		return c.boxesOfScalar(n)
 	}
 	return around
-}
-
-// intersect returns boxes around what is both within a and within b.
-func intersect(a, b []box) (both []box) {
-	if len(a) < len(b) {
-		a, b = b, a
-	}
-	if b == nil || len(a)*len(b) > maxBoxes {
-		return a // without b, the boxes are only larger
-	}
-	for _, x := range a {
-		for _, y := range b {
-			both = append(both, x.narrowedBy(y))
-		}
-	}
-	return both
-}
-
-// narrowedBy returns b with the comparisons of another box, unless they may contradict b. A search would
-// notice the contradiction and the kernels wouldn't, but both must give the same bits (invariant 3).
-func (b box) narrowedBy(other box) box {
-	both := slices.Grow(slices.Clip(b), len(other))
-	for _, y := range other {
-		clashes := func(x predicate.Expr) bool { return mayContradict(x.(*predicate.Compare), y.(*predicate.Compare)) }
-		if !slices.ContainsFunc(b, clashes) {
-			both = append(both, y)
-		}
-	}
-	return both
-}
-
-// mayContradict reports whether a file may pass each of two comparisons, although no value of it can pass both.
-func mayContradict(x, y *predicate.Compare) bool {
-	if !sameOperand(x.L, y.L) {
-		return false
-	}
-	if x.Op == predicate.LE {
-		x, y = y, x
-	}
-	if x.Op != predicate.GE || y.Op != predicate.LE || isFloat(x.L.Type()) {
-		return true
-	}
-	return x.R.(*predicate.Literal).Value.Compare(y.R.(*predicate.Literal).Value) > 0
-}
-
-func sameOperand(x, y predicate.Expr) bool {
-	a, _ := x.(*predicate.Column)
-	b, _ := y.(*predicate.Column)
-	return x == y || a != nil && b != nil && a.Col == b.Col
 }
 
 // boxesOfStep returns a box for each interval in which a step gives its answer, and one for NULL.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A planNode computes one bit per file. Its arguments are earlier nodes.
@@ -126,6 +125,9 @@ func (c *compiler) planAnew(n *node, bit tri, given *premise) int32 {
 			return c.askStep(s, bit, given)
 		}
 	}
+	if w, ok := wrapperOf(n); ok {
+		return c.planWrapper(w, bit, given)
+	}
 	switch e := n.expr.(type) {
 	case *predicate.Not:
 		return c.plan(n.args[0], bit.not(), given)
@@ -140,16 +142,6 @@ func (c *compiler) planAnew(n *node, bit tri, given *premise) int32 {
 		return c.conjunction(n, bit, canFalse, canTrue, given)
 	case *predicate.Batch:
 		return c.planBatch(n, bit)
-	case *predicate.IsNull:
-		if x := n.args[0]; x.typ().Kind == schema.Boolean {
-			switch bit {
-			case canTrue:
-				return c.plan(x, canNull, given)
-			case canFalse:
-				return c.any(c.plan(x, canTrue, given), c.plan(x, canFalse, given))
-			}
-			return never
-		}
 	case *predicate.Compare:
 		if id, ok := c.planPair(n, e.Op, bit); ok {
 			return id

@@ -53,8 +53,37 @@ func forStatistics(e predicate.Expr) predicate.Expr {
 		if e.Keys() != nil {
 			return e.Keys().Batch()
 		}
+	case *predicate.In:
+		if _, ok := e.X.(*predicate.Column); ok && slices.ContainsFunc(e.List, isRange) {
+			return equalities(e)
+		}
 	}
 	return e
+}
+
+// isRange reports whether e is a constant of which only a range is known, such as a time in an unknown zone.
+func isRange(e predicate.Expr) (ok bool) {
+	if o, opaque := e.(*predicate.Opaque); opaque {
+		_, _, ok = o.Range()
+	}
+	return ok
+}
+
+// equalities returns an IN as an OR, with an equality for each range in its list. A list can't be searched for ranges,
+// but the steps of the equalities merge into one.
+func equalities(in *predicate.In) predicate.Expr {
+	var args, rest []predicate.Expr
+	for _, member := range in.List {
+		if isRange(member) {
+			args = append(args, predicate.Eq(in.X, member))
+		} else {
+			rest = append(rest, member)
+		}
+	}
+	if len(rest) > 0 {
+		args = append(args, predicate.OneOf(in.X, rest...))
+	}
+	return predicate.AnyOf(args...)
 }
 
 // arguments returns the children of an expression that become nodes. These are all children except the constants of an

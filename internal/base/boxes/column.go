@@ -55,6 +55,18 @@ func (b *Builder) AddText(v string) {
 // AddNull adds a row without a value.
 func (b *Builder) AddNull() { b.nulls = append(b.nulls, int32(b.rows())) }
 
+// AddRow adds a row of a column.
+func (b *Builder) AddRow(c *Column, row int32) {
+	switch code := c.Code(row); {
+	case code == Null:
+		b.AddNull()
+	case len(c.texts) > 0:
+		b.AddText(c.texts[code])
+	default:
+		b.AddNumber(c.numbers[code])
+	}
+}
+
 func (b *Builder) rows() int { return len(b.numbers) + len(b.texts) + len(b.nulls) }
 
 // Set returns a column with one row for each distinct value, in ascending order. It takes less time and memory than
@@ -238,14 +250,7 @@ func (c *Column) Pick(rows []int32) *Column {
 	}
 	b := Builder{Expected: len(rows)}
 	for _, row := range rows {
-		switch code := c.Code(row); {
-		case code == Null:
-			b.AddNull()
-		case len(c.texts) > 0:
-			b.AddText(c.texts[code])
-		default:
-			b.AddNumber(c.numbers[code])
-		}
+		b.AddRow(c, row)
 	}
 	return b.Column()
 }
