@@ -22,7 +22,7 @@ var defaultChecker = Engine{}.checker()
 type Engine struct {
 	// Open opens a data file or a file of deletion vectors, by its name below the table's directory, such as
 	// "day=1/part-0.parquet". If it is set, two transactions may both delete rows of one file: see Options.RowLevel.
-	// Transaction.ByRows also needs it. A file that can't be opened leaves the conflict in place, with a Note.
+	// Transaction.ByRows also needs it. A file that can't be read leaves the conflict in place, with a Cause.
 	Open func(ctx context.Context, name string) (File, error)
 	// PartitionsOnly ignores statistics, as Delta's own check does: it is mode [Off].
 	PartitionsOnly bool
@@ -61,7 +61,10 @@ type Engine struct {
 //
 //   - [ErrAlreadyCommitted], with the outcome [AlreadyCommitted]: the transaction is in the log.
 //   - [ErrOutcomeUnknown]: it may be in the log, now or later. Don't redo the work, and don't delete its files. To find
-//     out, remove the cause, call Check with the same transaction and all winners, and act on its result.
+//     out, remove the cause, call Check with the same transaction and all winners, and act on its result. But the
+//     write may still land until the winners include the version that it tried to create. Until then, a conflict only
+//     means that a file couldn't be read this time (Conflict.Cause): check again. Without a txnId, Check can't find
+//     out: compare that version with the commit yourself.
 //   - Any other: the call was wrong, or ctx has ended, and no winner is the transaction. Resume never returns such an
 //     error. Check doesn't know of earlier writes, so an outcome that was unknown stays unknown.
 func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, error) {
@@ -152,8 +155,8 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 // The checks and rebasing steps for each winner, in Delta's order. They run before and after the check of its files.
 var (
 	beforeFiles = []func(*candidate, *winner) error{
-		checkOperation, checkProtocol, checkMetadata, checkAddedFeatures, checkDomains, rebaseDomains, checkTxn,
-		rebaseBackfill, rebaseRowIDs, rebaseTypeWidening, matchAbsoluteReads,
+		checkOperation, checkProtocol, checkHiddenFiles, checkMetadata, checkAddedFeatures, checkDomains,
+		rebaseDomains, checkTxn, rebaseBackfill, rebaseRowIDs, rebaseTypeWidening, matchAbsoluteReads,
 	}
 	afterFiles = []func(*candidate, *winner) error{rebaseTimestamp}
 )
@@ -206,6 +209,7 @@ var goMemory memory.Allocator = memory.NewGoAllocator()
 // lock, and most checks need no workers.
 func (e Engine) checker() *Checker {
 	c := &Checker{snapshots: caller{}, features: featureSet(e.Features), strict: !e.ForeignReads}
+	c.opened = &openedFiles{open: e.Open}
 	c.o = Options{
 		Mode:          Stats,
 		RowLevel:      e.Open != nil,
@@ -213,7 +217,7 @@ func (e Engine) checker() *Checker {
 		Observer:      e.Observer,
 		Memory:        goMemory,
 		PartitionZone: e.PartitionZone,
-		DataFiles:     openedFiles(e.Open),
+		DataFiles:     c.opened,
 	}
 	if e.PartitionsOnly {
 		c.o.Mode = Off

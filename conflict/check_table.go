@@ -30,6 +30,15 @@ func checkOperation(t *candidate, w *winner) error {
 	return t.conflict(w, ConcurrentWrite, WholeTableWrite)
 }
 
+// checkHiddenFiles conflicts with a winner that has a checkpoint action. Such a commit may change files, the metadata
+// and the protocol through a manifest, which no other check sees.
+func checkHiddenFiles(t *candidate, w *winner) error {
+	if slices.ContainsFunc(w.Unknown, func(a *action.Unknown) bool { return a.Key == "checkpoint" }) {
+		return t.featureConflict(w, UnsupportedFeature, FeatureUnknown, "adaptiveMetadata")
+	}
+	return nil
+}
+
 // checkProtocol compares the winner's protocol with the one that was read, and adopts it. It ignores features that only
 // work through metadata: see checkMetadata.
 func checkProtocol(t *candidate, w *winner) error {

@@ -32,6 +32,7 @@ const Newest = math.MaxInt64
 type Checker struct {
 	snapshots
 	log      *deltalog.Log // nil for an Engine
+	opened   *openedFiles  // o.DataFiles of an Engine; otherwise nil
 	o        Options
 	features map[string]bool
 	partial  bool // as CommitOptions.PartialCompaction

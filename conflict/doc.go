@@ -37,10 +37,12 @@
 //
 //	winner, err := conflict.ParseWinner(8, commit8)
 //	…
-//	result, err := conflict.Check(ctx, &conflict.Transaction{
+//	txn := &conflict.Transaction{
 //		ReadVersion: 7, Protocol: protocol, Metadata: metadata,
 //		Reads: []conflict.Read{{SQL: "id < 500"}}, Actions: actions,
-//	}, winner)
+//	}
+//	txn.Describe("DELETE", "loader/1.2") // sets the txnId, by which a check recognizes this commit
+//	result, err := conflict.Check(ctx, txn, winner)
 //	switch {
 //	case errors.Is(err, conflict.ErrAlreadyCommitted): // the winner is this transaction: done
 //	case err != nil: // neither commit nor redo the work: see Engine.Check

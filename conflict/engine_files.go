@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -18,45 +19,74 @@ type File interface {
 }
 
 // openedFiles presents Engine.Open as the store of a table's data files. Checks only call its method Open.
-type openedFiles func(ctx context.Context, name string) (File, error)
+type openedFiles struct {
+	open    func(ctx context.Context, name string) (File, error)
+	failure atomic.Pointer[error] // the first one since takeFailure
+}
 
-func (open openedFiles) Open(ctx context.Context, name string) (logstore.File, error) {
-	if open == nil {
+// failed records an error of the caller's store, and returns it. ctx is the one with which the file was opened.
+func (o *openedFiles) failed(ctx context.Context, err error) error {
+	if ctx.Err() == nil { // a check cancels the reads that it no longer needs
+		o.failure.CompareAndSwap(nil, &err)
+	}
+	return err
+}
+
+// takeFailure returns the first error of the caller's store since the last call, or nil.
+func (o *openedFiles) takeFailure() error {
+	if o.failure.Load() == nil { // all checks of the zero Engine share o, and shouldn't write to it
+		return nil
+	}
+	return *o.failure.Swap(nil)
+}
+
+func (o *openedFiles) Open(ctx context.Context, name string) (logstore.File, error) {
+	if o.open == nil {
 		return nil, fmt.Errorf("%s can't be read, because Engine.Open is nil", name)
 	}
 	if err := logstore.CheckName(name); err != nil { // the name comes from the log, and must not leave the table
 		return nil, err
 	}
-	f, err := open(ctx, name)
+	f, err := o.open(ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, o.failed(ctx, err)
 	}
 	if f == nil {
 		return nil, fmt.Errorf("%s: Engine.Open returned neither a file nor an error", name)
 	}
-	opened := &openedFile{File: f, entry: logstore.Entry{Name: name}}
+	opened := &openedFile{File: f, ctx: ctx, files: o, entry: logstore.Entry{Name: name}}
 	if opened.entry.Size, err = f.Seek(0, io.SeekEnd); err != nil {
-		return nil, errors.Join(err, opened.Close())
+		return nil, errors.Join(o.failed(ctx, err), opened.Close())
 	}
 	return opened, nil
 }
 
-func (openedFiles) List(context.Context, string, string) iter.Seq2[logstore.Entry, error] {
+func (*openedFiles) List(context.Context, string, string) iter.Seq2[logstore.Entry, error] {
 	return func(yield func(logstore.Entry, error) bool) { yield(logstore.Entry{}, errors.ErrUnsupported) }
 }
 
-func (openedFiles) Get(context.Context, string, int64) ([]byte, logstore.Entry, error) {
+func (*openedFiles) Get(context.Context, string, int64) ([]byte, logstore.Entry, error) {
 	return nil, logstore.Entry{}, errors.ErrUnsupported
 }
 
-func (openedFiles) PutIfAbsent(context.Context, string, []byte) error { return errors.ErrUnsupported }
-func (openedFiles) Put(context.Context, string, []byte) error         { return errors.ErrUnsupported }
-func (openedFiles) Delete(context.Context, string) error              { return errors.ErrUnsupported }
+func (*openedFiles) PutIfAbsent(context.Context, string, []byte) error { return errors.ErrUnsupported }
+func (*openedFiles) Put(context.Context, string, []byte) error         { return errors.ErrUnsupported }
+func (*openedFiles) Delete(context.Context, string) error              { return errors.ErrUnsupported }
 
 // An openedFile is a File as a [logstore.File].
 type openedFile struct {
 	File
+	ctx   context.Context // of the call of Open
+	files *openedFiles
 	entry logstore.Entry
+}
+
+func (f *openedFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.File.ReadAt(p, offset)
+	if err != nil && offset+int64(n) < f.Size() { // even io.EOF is a failure before the end
+		return n, f.files.failed(f.ctx, err)
+	}
+	return n, err
 }
 
 func (f *openedFile) Size() int64           { return f.entry.Size }

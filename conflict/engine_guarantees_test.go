@@ -200,12 +200,16 @@ func TestCaveatsNameWhatWasNotVerified(t *testing.T) {
 			func(txn *Transaction, _ *Engine) { txn.selected = map[string]string{"a%20b": ""} }},
 		"set Reads": {race{table: partitionedTable(), loser: []string{remove("f")}},
 			func(txn *Transaction, _ *Engine) { txn.Reads = []Read{{SQL: "p = 1"}} }},
+		"txnId": {race{loser: []string{add("n")}}, func(txn *Transaction, _ *Engine) { txn.Describe("WRITE", "test") }},
 		"manifest": {
 			race{table: table("delta.compatibility.symlinkFormatManifest.enabled=true"), loser: []string{add("n")}},
 			func(_ *Transaction, e *Engine) { e.Features = append(KnownFeatures(), manifestFeature) }},
 	} {
 		var e Engine
 		txn := tt.race.transaction(t)
+		if want != "txnId" {
+			txn.Describe("WRITE", "test")
+		}
 		r := mustBeClear(t)(mustBeClear(t)(e.Check(t.Context(), txn)).Resume(t.Context()))
 		if len(r.Caveats) != 1 || !strings.Contains(r.Caveats[0], want) {
 			t.Errorf("%q, want %q", r.Caveats, want)

@@ -74,8 +74,8 @@ func (o callerCommit) find(checked error, winners []*Winner) (err error) {
 // suspects reports whether a winner may be the commit, although no write of that version is known.
 func (o callerCommit) suspects(w *winner, checked error) bool {
 	switch {
-	case o.id != "" && w.Info == nil: // the caller may have left out the commitInfo, and the id with it
-		return true
+	case o.id != "" && (w.Info == nil || w.Info.TxnID() == ""):
+		return true // the caller may have left out the commitInfo, or have set the id only after the write
 	case errors.Is(checked, ErrConflict): // two inserts of the same rows may well be two transactions
 		return len(w.Removes) > 0
 	}
@@ -107,7 +107,8 @@ func (o callerCommit) resembles(w *winner) error {
 		return nil
 	}
 	const doubt = "conflict: version %d adds this transaction's new %s %s, and may be its own commit: " +
-		"set txnId in CommitInfo, and pass whole commits"
+		"if only this transaction wrote that file, it is committed, so don't check or write it again. " +
+		"For later transactions, set txnId in CommitInfo before the first Check, and pass whole commits"
 	if add := o.newFile(); add != nil {
 		if w.addOf(add.Path) != nil {
 			return fmt.Errorf(doubt, w.Version, "file", add.Path)

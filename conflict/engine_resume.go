@@ -94,6 +94,10 @@ func (p *progress) follow(ctx context.Context, start time.Time, own callerCommit
 	if err := own.resolve(cmp.Or(err, result.Err), winners); err != nil {
 		result = t.result(err)
 	}
+	failure := c.opened.takeFailure()
+	if result.Outcome == Conflicting {
+		result.Conflict.Cause = failure
+	}
 	if result.Outcome == Clear {
 		result.Caveats = p.caveats
 		result.progress = p

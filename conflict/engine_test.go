@@ -586,7 +586,25 @@ func TestEngineMergesDeletionVectors(t *testing.T) {
 			t.Errorf("%v, %v; want a conflict with the note %q", result.Conflict, err, want)
 		}
 	}
+
+	// The write of the merged commit may still land, so the caller must see that the store has failed.
+	contents := bytes.NewReader(make([]byte, 99))
+	stalled := func(context.Context, string) (File, error) { return stalledFile{contents}, nil }
+	unopened := func(context.Context, string) (File, error) { return nil, context.DeadlineExceeded }
+	for _, engine := range []Engine{{Open: stalled}, {Open: unopened}} {
+		result, err := engine.Check(t.Context(), txn, winner)
+		if err != nil || !errors.Is(result.Conflict, context.DeadlineExceeded) {
+			t.Errorf("%v, %v; want a conflict with a cause", result.Conflict, err)
+		}
+	}
+	if result, _ := engine.Check(t.Context(), same, winner); result.Conflict.Cause != nil {
+		t.Errorf("a real conflict has the cause %v", result.Conflict.Cause)
+	}
 }
+
+type stalledFile struct{ *bytes.Reader }
+
+func (stalledFile) ReadAt([]byte, int64) (int, error) { return 0, context.DeadlineExceeded }
 
 func TestEngineHeedsTheContextAndReportsEvents(t *testing.T) {
 	txn := readsOnly(t, "", Read{SQL: "id < 5"})

@@ -139,6 +139,10 @@ func (t *candidate) caveats() (list []string) {
 		list = append(list, "the table has a symlink manifest: update it after the commit, and add "+
 			manifestFeature+" to Engine.Features")
 	}
+	if len(t.txn.Actions) > 0 && len(t.ids) == 0 {
+		list = append(list, "the transaction has no txnId, so a check can't recognize its commit if the response to "+
+			"the write gets lost: call Describe before the first Check")
+	}
 	return list
 }
 

@@ -149,6 +149,9 @@ type Conflict struct {
 	Ranges    string // known value ranges of the file's columns, as text for people
 	Rows      string // ROWS_MATCH, SAME_ROWS: positions of the rows in the file, as text for people
 	Note      string // why comparing rows did not rule out the conflict, if that was tried
+	// Cause is the error with which a file of Engine.Open failed during the check, or nil. If it is set, another check
+	// may be clear, and an earlier one may have been. So don't redo the work while an earlier write may still land.
+	Cause error `json:"-"`
 
 	Feature string // FEATURE_…: the table feature
 	App     string // APPLICATION_ADVANCED, BATCH_COMMITTED: the application id
@@ -184,6 +187,9 @@ func (c *Conflict) ErrorClass() string {
 func (c *Conflict) Is(target error) bool {
 	return target == ErrConflict || target == c.Kind || target == ErrAlreadyCommitted && c.Reason == BatchCommitted
 }
+
+// Unwrap returns c.Cause.
+func (c *Conflict) Unwrap() error { return c.Cause }
 
 // Error describes the conflict, both transactions and what to do, in terms that people search for.
 func (c *Conflict) Error() string {
@@ -354,6 +360,10 @@ func quoteShort(s string) string {
 
 // Hint returns advice on how to resolve the conflict.
 func (c *Conflict) Hint() string {
+	if c.Cause != nil {
+		return "A file could not be read, so there may be no conflict. Check again. Redo the work only if no earlier " +
+			"write of this transaction can still land."
+	}
 	hint := hints[c.Reason]
 	if c.Marked && (c.Reason == RangesOverlap || c.Reason == UnpartitionedTable || c.Reason == PartitionsOverlap) {
 		hint = "The file is not new: the winner only deleted rows of it by a deletion vector. With Options.RowLevel " +
@@ -392,7 +402,8 @@ var hints = map[Reason]string{
 		"them one after the other. For commits by deltaskip, use mode stats, which also compares column statistics.",
 	PredicateNotUsable: "Nothing in the read predicate can exclude a file. Add a comparison of a column with " +
 		"literals, such as t.site IN ('a', 'b'); a comparison with source columns (t.k = s.k) can't exclude files. " +
-		"Delta on Spark only uses comparisons of partition columns.",
+		"For a MERGE, add the source's keys, as in t.k IN (1, 5, 9), or their range, as in t.k BETWEEN 1 AND 9; " +
+		"in Go, ReadKeys makes that read. Delta on Spark only uses comparisons of partition columns.",
 	StatisticsMissing: "The file has no bounds for a column that the predicate needs. Bounds count only if the " +
 		"statistics have numRecords, and the column's minValues, maxValues and nullCount. By default, writers keep " +
 		"statistics for the first 32 columns (see delta.dataSkippingStatsColumns). Some writers keep none.",

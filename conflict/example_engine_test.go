@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // The table at version 7, and the commit that became version 8. It added a file with the ids from 1000 to 1999.
@@ -27,6 +28,25 @@ func ExampleCheck() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	txn := &conflict.Transaction{
+		ReadVersion: 7, Protocol: protocol, Metadata: metadata,
+		Reads: []conflict.Read{{SQL: "id < 500"}}, Actions: actions,
+	}
+	txn.Describe("DELETE", "loader/1.2") // sets the txnId, by which a check recognizes this commit
+	result, err := conflict.Check(ctx, txn, winner)
+	fmt.Println(result.Outcome, result.Version, err) // clear 9 <nil>: write result.Commit() as version 9
+	// Output: clear 9 <nil>
+}
+
+// Without a txnId the check is clear, too, but has a caveat: no later check could recognize this commit.
+func ExampleCheck_caveats() {
+	ctx := context.Background()
+	actions := []action.Action{&action.Remove{Path: "a.parquet", DataChange: true}}
+
+	winner, err := conflict.ParseWinner(8, commit8) // the bytes of the commit that got in first
+	if err != nil {
+		log.Fatal(err)
+	}
 	result, err := conflict.Check(ctx, &conflict.Transaction{
 		ReadVersion: 7, Protocol: protocol, Metadata: metadata,
 		Reads: []conflict.Read{{SQL: "id < 500"}}, Actions: actions,
@@ -34,10 +54,28 @@ func ExampleCheck() {
 	fmt.Println(result.Outcome, result.Version, err) // clear 9 <nil>: write result.Commit() as version 9
 
 	fmt.Printf("%s", result.Commit())
+	fmt.Printf("%.28s\n", result.Caveats[0])
 	// Output:
 	// clear 9 <nil>
 	// {"commitInfo":{}}
 	// {"remove":{"path":"a.parquet","dataChange":true}}
+	// the transaction has no txnId
+}
+
+// In a MERGE, a comparison with the source excludes no file. The range of the source's keys does.
+func ExampleCheck_merge() {
+	winner, err := conflict.ParseWinner(8, commit8)
+	if err != nil {
+		log.Fatal(err)
+	}
+	txn := &conflict.Transaction{ReadVersion: 7, Protocol: protocol, Metadata: metadata}
+	txn.Env = predicate.Env{Alias: "t", Joined: true}
+	txn.Reads = []conflict.Read{{SQL: "t.id = s.id AND t.id BETWEEN 17 AND 420"}} // the source's range of ids
+	txn.Actions = []action.Action{&action.Remove{Path: "a.parquet", DataChange: true}}
+	txn.Describe("MERGE", "loader/1.2")
+	result, err := conflict.Check(context.Background(), txn, winner)
+	fmt.Println(result.Outcome, err)
+	// Output: clear <nil>
 }
 
 // A read is prepared once, and a winner is parsed once. Both serve any number of transactions.

@@ -28,7 +28,7 @@ type feature struct {
 // features are the known table features. Each comment names the party that honours the feature when a transaction is
 // committed: the committer, or the caller, which wrote the data files.
 //
-// adaptiveMetadata is left out on purpose. Its commits can change files through manifests, which no check would see.
+// adaptiveMetadata is left out on purpose. Its commits can change files through manifests: see checkHiddenFiles.
 var features = map[string]feature{
 	"appendOnly":       {writer: 2}, // the committer: see checkAppendOnly
 	"invariants":       {writer: 2}, // the caller
@@ -56,6 +56,7 @@ var features = map[string]feature{
 	"materializePartitionColumns": {bindsWriters: true}, // the caller
 	"rowTracking":                 {},                   // the committer
 	"timestampNtz":                {readers: true},      // the caller
+	"timestampWithoutTimezone":    {readers: true},      // an older name of timestampNtz
 	"typeWidening":                {readers: true},      // the caller
 	"typeWidening-preview":        {readers: true},      // the caller
 	"v2Checkpoint":                {readers: true},      // binds checkpoints

@@ -24,6 +24,9 @@ var widening = need{feature: "typeWidening"}
 
 // lacks reports whether a protocol supports a feature under none of its names.
 func (n need) lacks(p *action.Protocol) bool {
+	if n.feature == "timestampNtz" && supports(p, "timestampWithoutTimezone") {
+		return false
+	}
 	return !supports(p, n.feature) && !supports(p, n.feature+"-preview") && !supports(p, n.feature+"-dev")
 }
 

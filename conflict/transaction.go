@@ -98,7 +98,7 @@ type Transaction struct {
 	Members int `json:"-"`
 	// Env is the environment in which the read predicates were evaluated: the session's time zone and clock, and the
 	// name by which the predicates refer to the table. Names with any other qualifier are columns of other tables, as
-	// in the condition of a MERGE, and restrict nothing.
+	// in the condition of a MERGE, and restrict nothing. [Check] and SelectFiles reject them unless Env.Joined is set.
 	//
 	// Without Env.Zone, a local time in a predicate stands for any instant within 18 hours of that time in UTC. Without
 	// Env.Now, the query is taken to have run at some time between ReadTimestamp and the check, give or take an hour:

@@ -16,6 +16,7 @@ var readerFeatures = []string{
 	"deletionVectors",          // part of a file's key
 	"geospatial",               // no statistics are used
 	"timestampNtz",             //
+	"timestampWithoutTimezone", // an older name of timestampNtz
 	"typeWidening",             // statistics may have an earlier type
 	"typeWidening-preview",     //
 	"v2Checkpoint",             // package checkpoint

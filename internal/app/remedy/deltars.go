@@ -90,6 +90,10 @@ func (s *situation) onDeltaRS() []Remedy {
 	if columns := slices.Concat(s.partitions, s.reads.keys); len(columns) > 0 {
 		text += fmt.Sprintf(", such as one of %s with the values that the job changes", s.alias+columns[0])
 	}
+	if len(s.reads.keys) > 0 {
+		text += fmt.Sprintf(". The source's keys are enough: add %[1]s IN (…) with all of them, "+
+			"or %[1]s BETWEEN … AND … with the smallest and the greatest", s.alias+s.reads.keys[0])
+	}
 	list = append(list, Remedy{Text: text + "."})
 	if s.Removed > 0 {
 		list = append(list, Remedy{Text: "The winner rewrote files, so that may not be enough. " + separateFiles})
