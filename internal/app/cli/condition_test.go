@@ -52,7 +52,19 @@ func TestConditionsAsPeopleHaveThem(t *testing.T) {
 		{where: "[site=berlin, day=2026-01-31]", code: exitConflict},
 		{where: "site=berlin/day=2026-01-31", code: exitConflict},
 		{where: "day=2026-01-31", code: exitConflict},
+		{where: `"site" = 'berlin'`, code: exitConflict},
+		{where: `["\"site\" = 'berlin'"]`, code: exitConflict},
+		{where: "((site#1 = site#7) AND (id#2L > id#8L))", code: exitConflict, says: "MERGE that"},
+		{where: "site#1 = 'berlin' AND id#2L > id#8L", code: exitConflict},
+		{where: "WITH s AS (SELECT 1) MERGE INTO events USING s ON id = new_id WHEN MATCHED THEN DELETE",
+			code: exitConflict},
 		// Understood: the condition selects file b alone.
+		{where: `site = "New York"`, code: exitDone},
+		{where: `"site" = 'New York'`, code: exitDone},
+		{where: `["id > 0","site = 'New York'"]`, code: exitDone},
+		{where: "(spark_catalog.shop.events.site = 'New York')", code: exitDone},
+		{where: "((id#2L = id#8L) AND (site#1 = New York))", code: exitDone},
+		{where: "day = arrow_cast('2026-02-01', 'Date32')", code: exitDone},
 		{where: "DELETE FROM events WHERE site = 'New York';", code: exitDone},
 		{where: "site=New%20York", code: exitDone},
 		{where: "[site=New York]", code: exitDone},
@@ -60,6 +72,7 @@ func TestConditionsAsPeopleHaveThem(t *testing.T) {
 		{where: "MERGE INTO events t USING s ON t.id = s.id AND t.site = 'New York' WHEN MATCHED THEN DELETE",
 			code: exitDone},
 		// Refused.
+		{where: `"id" < 5`, code: exitUsage, says: "write `id` for the column"},
 		{where: "idd < 5", code: exitUsage, says: "did you mean id"},
 		{where: "site = ‘berlin’", code: exitUsage, says: "write site = 'berlin'"},
 		{where: "site = “berlin”", code: exitUsage, says: "write site = 'berlin'"},
@@ -120,12 +133,13 @@ func FuzzParseCondition(f *testing.F) {
 		"id < 5;", "DELETE FROM t AS e WHERE e.id < 5", "MERGE INTO t USING (SELECT 1) s ON t.id = s.id WHEN MATCHED",
 		"UPDATE t SET a = 1",
 		"site#1 = a", `["(id#1L < 5)"]`, "[site=a, b=c]", "site=New%20York", "site = ‘a’", "WHERE", "WHERE WHERE",
+		`"site" = 'a'`, "(id#1 = id#2)", "arrow_cast(id, 'Int64') = get_field(site, 'a')", "WITH s AS () MERGE",
 		"MERGE INTO USING ON", "--", "'", "`",
 	} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		c, err := base.ParseCondition(text, table, predicate.Env{})
+		c, err := base.ParseRead(text, table, predicate.Env{})
 		if err != nil {
 			return
 		}
@@ -169,5 +183,13 @@ func TestLongConditions(t *testing.T) {
 	c, err := base.ParseCondition("/* ( */ DELETE -- (\nFROM `a`` WHERE` WHERE "+condition, table, predicate.Env{})
 	if err != nil || c.Text != condition || c.Alias != "a` WHERE" {
 		t.Errorf("a long DELETE: %v", err)
+	}
+}
+
+func TestColumnsWithCollationsAreRejected(t *testing.T) {
+	for _, ddl := range []string{"a string collate UTF8_LCASE", "a int, b array<struct<c: string collate UNICODE>>"} {
+		if _, err := base.ParseColumns("--schema", ddl); err == nil || !strings.Contains(err.Error(), "COLLATE") {
+			t.Errorf("%s: %v", ddl, err)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -22,8 +23,31 @@ var catalystID = regexp.MustCompile(`#\d+L?`)
 // sqlOnly is what Catalyst never prints but inside literals: quotes, escapes, comments.
 var sqlOnly = regexp.MustCompile("['\"`\\\\]|--|/\\*")
 
-// qualifier is how Spark writes the table in front of a column in some versions.
-var qualifier = regexp.MustCompile("\\bspark_catalog\\.(?:`[^`]+`|\\w+)\\.(?:`[^`]+`|\\w+)\\.")
+// withoutTableName removes the name of the table, which some versions of Spark write in front of each column:
+// spark_catalog.shop.events.id. It returns e itself unless all columns have the same such name.
+func withoutTableName(e predicate.Expr) predicate.Expr {
+	const parts = 3
+	tables := map[[parts]string]bool{}
+	allNamed := true
+	bare := rewritten(e, func(e predicate.Expr) predicate.Expr {
+		c, ok := e.(*predicate.Column)
+		if !ok {
+			return e
+		}
+		if len(c.Name) <= parts || c.Name[0] != sparkCatalog {
+			allNamed = false
+			return e
+		}
+		tables[[parts]string(c.Name)] = true
+		return predicate.Col(c.Name[parts:]...)
+	})
+	if !allNamed || len(tables) != 1 {
+		return e
+	}
+	return bare
+}
+
+const sparkCatalog = "spark_catalog"
 
 // parseConjunct reads one text of an operation's predicate and returns its conjuncts: those that count, and those that
 // are dropped because they cannot be read, or not in one way only.
@@ -36,14 +60,11 @@ func parseConjunct(text string, table *schema.Table, env predicate.Env) (usable 
 		c := newCatalyst(table)
 		text := c.quoteLiterals(text)
 		sql, marked = c.rename(text, byName), c.rename(text, byNameAndID)
-	} else if !strings.Contains(text, "'") {
-		sql = qualifier.ReplaceAllString(text, "")
 	}
 	e, err := predicate.Parse(sql, predicate.ParseOptions{})
 	if err != nil {
 		return nil, []string{text}
 	}
-	conjuncts := predicate.Conjuncts(e)
 	var marks []predicate.Expr
 	if marked != "" {
 		m, err := predicate.Parse(marked, predicate.ParseOptions{})
@@ -51,8 +72,9 @@ func parseConjunct(text string, table *schema.Table, env predicate.Env) (usable 
 			return nil, []string{text}
 		}
 		marks = predicate.Conjuncts(m)
+		e = withFloats(e, table)
 	}
-	for i, conjunct := range conjuncts {
+	for i, conjunct := range predicate.Conjuncts(withoutTableName(e)) {
 		_, err := predicate.Bind(conjunct, table, env)
 		if err != nil || marks != nil && !(reading{table}).truth(marks[i]) {
 			dropped = append(dropped, conjunct.String())
@@ -259,10 +281,19 @@ func Printed(text string) bool { return catalystID.MatchString(text) }
 
 // ParsePrinted reads a predicate as Spark prints it in logs, plans and errors: "(id#1503L = 2)", "(site#40 = New
 // York)", or a JSON list of them. It returns an error if a part can't be read back, or has more than one meaning,
-// because Spark leaves out the quotes around strings.
+// because Spark leaves out the quotes around strings. It also fails if two columns have the same name.
 func ParsePrinted(text string, table *schema.Table, env predicate.Env) (predicate.Expr, error) {
+	parts := conjunctsOf(strings.TrimSpace(text))
+	if newJoin(parts, table).repeatsName() {
+		return nil, errors.New("the condition has two columns of the same name with different ids, so one belongs " +
+			"to another table: write it as SQL")
+	}
+	return parsePrinted(parts, table, env)
+}
+
+func parsePrinted(parts []string, table *schema.Table, env predicate.Env) (predicate.Expr, error) {
 	var usable []predicate.Expr
-	for _, conjunct := range conjunctsOf(strings.TrimSpace(text)) {
+	for _, conjunct := range parts {
 		if strings.Contains(conjunct, "'") { // with quotes, it is SQL but for the ids
 			conjunct = withoutIDs(conjunct)
 		}

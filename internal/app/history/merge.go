@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/predicate"
@@ -9,7 +10,7 @@ import (
 
 // readsOfMerge returns what a MERGE read of its target. That is the part of its condition that compares the target's
 // columns with constants. A comparison with the source restricts nothing, and neither do columns of the source.
-func readsOfMerge(parameters map[string]string, table *schema.Table, env predicate.Env) Reads {
+func readsOfMerge(parameters map[string]string, d dialect, table *schema.Table, env predicate.Env) Reads {
 	if clauses := parameters["notMatchedBySourcePredicates"]; clauses != "" && clauses != "[]" {
 		return Reads{Source: Whole} // it looks for rows that the source doesn't have
 	}
@@ -25,19 +26,10 @@ func readsOfMerge(parameters map[string]string, table *schema.Table, env predica
 			if !Printed(text) {
 				return Reads{Note: "it is unknown which columns in the condition of this MERGE are those of the table"}
 			}
-			parts = append(parts, splitAnd(text)...)
 		}
+		parts = newJoin(printed, table).targetParts()
 	}
-	var usable []predicate.Expr
-	var dropped []string
-	for _, text := range parts {
-		if comparesWithSource(text, table) {
-			continue
-		}
-		ok, not := parseConjunct(text, table, env)
-		usable = append(usable, ok...)
-		dropped = append(dropped, not...)
-	}
+	usable, dropped := d.parse(parts, table, env)
 	reads := Reads{Source: Predicate, Predicate: predicate.AllOf(usable...).String()}
 	if len(usable) == 0 {
 		reads = Reads{Source: Whole}
@@ -72,13 +64,78 @@ func splitAnd(text string) []string {
 	return []string{text}
 }
 
-// comparesWithSource reports whether a part of a condition has columns of the source: columns with several ids, or with
-// a name that the table doesn't have.
-func comparesWithSource(text string, table *schema.Table) bool {
-	ids := map[string]bool{}
-	for _, id := range catalystID.FindAllString(text, -1) {
-		ids[id] = true
+// A join is a condition that Catalyst printed, and that may have columns of another table. Only their ids tell columns
+// of the same name apart, and nothing says which of them is the table's.
+type join struct {
+	*catalyst
+	parts []string            // the conjuncts
+	ids   map[string][]string // by the names of the table's columns, in lower case
+	keys  []string            // the names whose two columns must be equal
+}
+
+func newJoin(printed []string, table *schema.Table) *join {
+	j := &join{catalyst: newCatalyst(table), ids: map[string][]string{}}
+	for _, text := range printed {
+		j.parts = append(j.parts, splitAnd(text)...)
 	}
-	known := newCatalyst(table).column.FindAllString(text, -1)
-	return len(ids) > 1 || len(ids) > 0 && len(known) == 0
+	for _, part := range j.parts {
+		columns := j.columnsOf(part)
+		for _, c := range columns {
+			if !slices.Contains(j.ids[c.name], c.id) {
+				j.ids[c.name] = append(j.ids[c.name], c.id)
+			}
+		}
+		if len(columns) == 2 && equates(part, columns[0], columns[1]) {
+			j.keys = append(j.keys, columns[0].name)
+		}
+	}
+	return j
+}
+
+// A printedColumn is a name that the table has, in lower case, with an id such as #8L.
+type printedColumn struct{ name, id string }
+
+func (j *join) columnsOf(part string) (columns []printedColumn) {
+	for _, m := range j.column.FindAllStringSubmatch(strings.ReplaceAll(part, "`", ""), -1) {
+		columns = append(columns, printedColumn{name: strings.ToLower(m[2]), id: m[3]})
+	}
+	return columns
+}
+
+// equates reports whether a part says that two columns of the same name are equal.
+func equates(part string, a, b printedColumn) bool {
+	equality := "(" + a.name + a.id + " = " + a.name + b.id + ")"
+	return a.id != b.id && strings.EqualFold(strings.Replace(part, " <=> ", " = ", 1), equality)
+}
+
+// repeatsName reports whether two columns have the same name, so that one of them belongs to another table.
+func (j *join) repeatsName() bool {
+	for _, ids := range j.ids {
+		if len(ids) > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSource reports whether the condition shows that there is another table.
+func (j *join) hasSource() bool {
+	return j.repeatsName() || slices.ContainsFunc(j.parts, func(part string) bool {
+		known := len(j.columnsOf(part))
+		return known > 0 && known < len(catalystID.FindAllString(part, -1)) && !sqlOnly.MatchString(part)
+	})
+}
+
+// targetParts returns the conjuncts that are about one column of the table. A name that has only one id counts as the
+// table's.
+func (j *join) targetParts() []string {
+	return slices.DeleteFunc(slices.Clone(j.parts), func(part string) bool {
+		ids := slices.Compact(catalystID.FindAllString(part, -1))
+		columns := j.columnsOf(part)
+		if len(ids) > 1 || len(columns) == 0 {
+			return len(ids) > 0
+		}
+		name := columns[0].name
+		return len(j.ids[name]) > 1 && !slices.Contains(j.keys, name)
+	})
 }

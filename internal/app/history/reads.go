@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-json"
 
@@ -88,7 +89,7 @@ func estimate(c *deltalog.Commit, table *schema.Table, env predicate.Env) (Reads
 	case blind != nil && *blind && len(c.Removes) == 0:
 		return Reads{Source: Nothing}, nil
 	case operation == "MERGE":
-		return readsOfMerge(parameters, table, env), nil
+		return readsOfMerge(parameters, dialectOf(c.Info), table, env), nil
 	case len(conjuncts) > 0 && (changes || files == 0): // a DELETE that found nothing has still read
 	case operation == "DELETE", operation == "UPDATE", operation == "TRUNCATE", operation == "ADD CONSTRAINT":
 		return Reads{Source: Whole}, nil
@@ -103,13 +104,7 @@ func estimate(c *deltalog.Commit, table *schema.Table, env predicate.Env) (Reads
 	default:
 		return Reads{Note: fmt.Sprintf("the log doesn't show what this %s read", c.Info.Operation())}, nil
 	}
-	var usable []predicate.Expr
-	var dropped []string
-	for _, text := range conjuncts {
-		ok, not := parseConjunct(text, table, env)
-		usable = append(usable, ok...)
-		dropped = append(dropped, not...)
-	}
+	usable, dropped := dialectOf(c.Info).parse(conjuncts, table, env)
 	reads := Reads{Source: Predicate, Predicate: predicate.AllOf(usable...).String()}
 	if len(dropped) > 0 {
 		reads.Note = "can't be reconstructed from the log: " + strings.Join(dropped, "; ")
@@ -166,6 +161,9 @@ func transaction(c *deltalog.Commit, r Reads, env predicate.Env) (*conflict.Tran
 		txn.ReadWholeTable = true
 	case Predicate:
 		txn.Reads = []conflict.Read{{SQL: r.Predicate}}
+		if dialectOf(c.Info) == deltaRSDialect { // it has no session zone
+			txn.Env.Zone = time.UTC
+		}
 	}
 	if c.Metadata != nil {
 		txn.Actions = append(txn.Actions, c.Metadata)

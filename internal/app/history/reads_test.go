@@ -87,7 +87,8 @@ func TestParseConjunct(t *testing.T) {
 		{text: "((`id` % CAST(2 AS BIGINT)) = CAST(0 AS BIGINT))",
 			usable: "(id % CAST(2 AS bigint)) = CAST(0 AS bigint)"},
 		{text: "(spark_catalog.delta.`/tmp/t`.id IN (0, 9))", usable: "id IN (0, 9)"},
-		{text: "(spark_catalog.delta.`/tmp/t`.name = 'spark_catalog.a.b.c')", dropped: true},
+		{text: "(spark_catalog.delta.`/tmp/t`.name = 'spark_catalog.a.b.c')", usable: "name = 'spark_catalog.a.b.c'"},
+		{text: "(spark_catalog.a.t.id > spark_catalog.a.s.id)", dropped: true},
 		{text: "true", usable: "TRUE"},
 		{text: "id > 5 AND gone = 3", usable: "id > 5", dropped: true},
 		{text: "id > ", dropped: true},
@@ -279,4 +280,77 @@ func FuzzReadsOf(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDialects(t *testing.T) {
+	const utc = `'Timestamp(Microsecond, Some("UTC"))'`
+	table := testSchema(t)
+	bound := func(e predicate.Expr) string {
+		p, err := predicate.Bind(e, table, predicate.Env{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p.Root.String()
+	}
+	for _, tt := range []struct {
+		dialect    dialect
+		text, want string
+	}{
+		{sparkDialect, `name = "name"`, "name = 'name'"},
+		{anyDialect, `"name" = 'a'`, "name = 'a'"},
+		{anyDialect, `"name" > 'a'`, "true"},
+		{deltaRSDialect, `"name" > 'a' AND "the x" = 1`, "name > 'a' AND `the x` = 1"},
+		{deltaRSDialect, `name = 'it''s "a\b" #1'`, `name = 'it\'s "a\\b" #1'`},
+		{deltaRSDialect, "at < arrow_cast('2026-01-02T03:00:00.000000', " + utc + ")", "at < '2026-01-02 03:00:00Z'"},
+		{deltaRSDialect, "at < arrow_cast('2026-01-02T03:00:00.000000001', " + utc + ")", "true"},
+		{deltaRSDialect, "arrow_cast(at, 'Date32') = '2026-01-02'::date", "CAST(at AS date) = DATE '2026-01-02'"},
+		{deltaRSDialect, "arrow_cast(x, 'Int64') = 5 AND arrow_cast(at, 'Int64') = 5", "x = 5"},
+		{deltaRSDialect, "amount > '-150'::decimal(10, 2)", "amount > -1.50"},
+		{deltaRSDialect, "amount > '1.50'::decimal(10, 2)", "amount > 1.50"},
+		{deltaRSDialect, "arrow_cast(f, 'Float32') = 0.1", "CAST(f AS float) = 0.1F"},
+		{deltaRSDialect, "get_field(a, 'b') = 1", "a.b = 1"},
+		{deltaRSDialect, "id / 2 = 1 AND id - x - 1 = 0 AND concat(name, 'a') = 'a' AND flag", "flag"},
+	} {
+		want, err := predicate.Parse(tt.want, predicate.ParseOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		usable, _ := tt.dialect.parse([]string{tt.text}, table, predicate.Env{})
+		if got := bound(predicate.AllOf(usable...)); got != bound(want) {
+			t.Errorf("%s was read as %s, want %s", tt.text, got, bound(want))
+		}
+	}
+}
+
+func TestPrintedMergeHasTwoTables(t *testing.T) {
+	for text, want := range map[string]string{
+		"((id#1L = id#7L) AND (x#2 > x#8))":     "whole table",
+		"((x#2 > x#8) AND (x#8 < 5))":           "whole table",
+		"((name#3 = a) AND (name#9 = b))":       "whole table",
+		"((id#1L = id#7L) AND (id#7L < 5))":     "id < 5",
+		"((id#1L = id#7L) AND (name#3 = east))": "name = 'east'",
+	} {
+		reads := readsOfMerge(map[string]string{"predicate": text}, sparkDialect, testSchema(t), predicate.Env{})
+		if reads.String() != want {
+			t.Errorf("%s: %s, want %s", text, reads, want)
+		}
+		if e, err := ParsePrinted(text, testSchema(t), predicate.Env{}); err == nil {
+			t.Errorf("%s counts as exactly %s", text, e)
+		}
+	}
+}
+
+func TestPastedDecimalHasBothMeanings(t *testing.T) {
+	table := testSchema(t)
+	logged, err := ParseLogged("amount = '150'::decimal(10, 2)", table, predicate.Env{})
+	if logged == nil {
+		t.Fatalf("not recognized: %v", err)
+	}
+	p, err := predicate.Bind(logged.Expr, table, predicate.Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := p.Root.String(); !strings.Contains(text, "150.00") || !strings.Contains(text, "1.50") {
+		t.Error(text)
+	}
 }

@@ -21,6 +21,7 @@ type Condition struct {
 	Target    string         // of a DELETE, as in [statement]
 	Alias     string         // by which the predicate refers to the table
 	Whole     bool           // the statement reads the whole table
+	Widened   bool           // Expr may match more rows than were read: see [ParseRead]
 	Filter    predicate.Expr // as in [statement]; nil if there is none
 }
 

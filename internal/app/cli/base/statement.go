@@ -120,10 +120,25 @@ func (c *clauses) alias(i, j int) string {
 	return strings.ReplaceAll(strings.Trim(c.sql[last.start:last.end], "`"), "``", "`")
 }
 
+// skipWith drops the named queries in front of a MERGE, a DELETE or an UPDATE.
+func (c *clauses) skipWith() {
+	if !c.is(0, "WITH") {
+		return
+	}
+	for i := range c.words {
+		// Each query is in parentheses, so the word before the statement is AS.
+		if c.is(i, "AS") && (c.is(i+1, "MERGE") || c.is(i+1, "DELETE") || c.is(i+1, "UPDATE")) {
+			c.words = c.words[i+1:]
+			return
+		}
+	}
+}
+
 // parseStatement takes apart a DELETE, UPDATE or MERGE. It returns nil for any other text, and an error that says which
 // part to give for statements that it doesn't understand.
 func parseStatement(sql string) (*statement, error) {
 	c := &clauses{sql, words(sql)}
+	c.skipWith()
 	where := c.find(0, "WHERE")
 	s := &statement{}
 	if where >= 0 {
@@ -166,6 +181,9 @@ func (c *clauses) merge() (*statement, error) {
 		return nil, fmt.Errorf("give only the condition of the MERGE, which is the part after ON")
 	}
 	when := c.find(on, "WHEN")
+	for when >= 0 && !c.is(when+1, "MATCHED") && !c.is(when+2, "MATCHED") { // it belongs to a CASE
+		when = c.find(when+1, "WHEN")
+	}
 	s := &statement{operation: "MERGE", alias: c.alias(into+1, using), condition: c.between(on, when)}
 	if c.find(on, "NOT", "MATCHED", "BY", "SOURCE") >= 0 {
 		s.condition, s.filter = "", s.condition

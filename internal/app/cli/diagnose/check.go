@@ -378,7 +378,7 @@ func (f *checkFlags) addReads(ctx context.Context, txn *conflict.Transaction, re
 		return err
 	}
 	for _, sql := range f.wheres.sql {
-		c, err := base.ParseCondition(sql, table, txn.Env)
+		c, err := base.ParseRead(sql, table, txn.Env)
 		if err != nil {
 			return base.InputError{Err: fmt.Errorf("--where: %w", err)}
 		}

@@ -133,7 +133,7 @@ type search struct {
 }
 
 func newSearch(t *table, reads []*predicate.Predicate, f filesFlags) (*search, error) {
-	program, err := vectorized.Compile(reads, vectorized.Options{Workers: f.workers, Verdicts: f.verdict})
+	program, err := vectorized.Compile(reads, vectorized.Options{Workers: f.workers, Verdicts: f.verdict && !t.widened})
 	if err != nil {
 		return nil, err
 	}

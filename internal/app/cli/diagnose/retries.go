@@ -36,7 +36,7 @@ func (f *checkFlags) skipRetries(
 func (f *checkFlags) isAttempt(commit *deltalog.Commit, table *schema.Table, env predicate.Env) bool {
 	var own []string
 	for _, sql := range f.wheres.sql {
-		c, err := base.ParseCondition(sql, table, env)
+		c, err := base.ParseRead(sql, table, env)
 		if err != nil {
 			return false // the check reports the error
 		}

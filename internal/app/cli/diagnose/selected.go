@@ -109,7 +109,7 @@ func comparesConstants(e predicate.Expr) bool {
 	case *predicate.IsNull:
 		return column(e.X)
 	case *predicate.Compare:
-		return column(e.L) && base.Constant(e.R) || base.Constant(e.L) && column(e.R)
+		return column(e.L) && base.Constant(e.R) || base.Constant(e.L) && (column(e.R) || base.Constant(e.R))
 	case *predicate.In:
 		return column(e.X) && !slices.ContainsFunc(e.List, func(c predicate.Expr) bool { return !base.Constant(c) })
 	case *predicate.Call:

@@ -19,6 +19,7 @@ type table struct {
 	zone     *time.Location // of the session
 	writers  *time.Location // of partition values; nil if it is not known
 	assumed  string         // the session's zone, if a predicate depends on it and --zone is not set
+	widened  bool           // a predicate may match more rows than its text, so the verdict All would prove nothing
 }
 
 // openTable opens the table in folder dir at a moment.

@@ -128,10 +128,11 @@ func (t *table) bind(sql string) (*predicate.Predicate, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := base.ParseCondition(sql, table, t.env())
+	c, err := base.ParseRead(sql, table, t.env())
 	if err != nil {
 		return nil, err
 	}
+	t.widened = t.widened || c.Widened
 	bound, err := t.bound(c.Bind(table, t.env()))
 	if err == nil {
 		bound.SQL = c.Text

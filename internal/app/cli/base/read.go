@@ -1,0 +1,89 @@
+package base
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/app/history"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// ParseRead is like [ParseCondition], for what another job has read. It also takes the predicates of a table's history.
+// The result may match more rows than the job did, so it must not select rows to print or to change.
+func ParseRead(text string, table *schema.Table, env predicate.Env) (*Condition, error) {
+	c, err := parseLogged(text, table, env)
+	if c == nil && err == nil {
+		c, err = ParseCondition(text, table, env)
+	}
+	if err != nil {
+		return nil, err
+	}
+	env = c.Env(env)
+	env.Joined = true
+	e := c.Expr
+	if c.Operation == "MERGE" {
+		e = withSource(e, table, env)
+	}
+	if ambiguous := predicate.CheckQuotes(e, table); ambiguous != nil {
+		if _, err := predicate.Bind(e, table, env); err != nil { // the quotes are the likely cause
+			return nil, ambiguous
+		}
+		e = predicate.BothQuotings(e, table, env)
+	}
+	if e != c.Expr {
+		c.Expr = e
+		c.Text = e.String()
+		c.Widened = true
+	}
+	return c, nil
+}
+
+// parseLogged returns nil unless a text needs [history.ParseLogged].
+func parseLogged(text string, table *schema.Table, env predicate.Env) (*Condition, error) {
+	if len(text) > maxPastedBytes {
+		return nil, nil
+	}
+	logged, err := history.ParseLogged(strings.TrimSpace(text), table, env)
+	if logged == nil {
+		return nil, err
+	}
+	var conjuncts []predicate.Expr
+	for _, key := range logged.Keys { // they exclude nothing, but remedies name them
+		conjuncts = append(conjuncts, predicate.Eq(predicate.Col(key), ofSource(key, table, env)))
+	}
+	e := predicate.AllOf(append(conjuncts, logged.Expr)...)
+	c := &Condition{Text: e.String(), Expr: e, Widened: true}
+	if logged.Merge {
+		c.Operation = "MERGE"
+	}
+	return c, nil
+}
+
+// withSource qualifies the names in the condition of a MERGE that the table doesn't have: they are the source's. If
+// there are none, it returns e itself.
+func withSource(e predicate.Expr, table *schema.Table, env predicate.Env) predicate.Expr {
+	if c, ok := e.(*predicate.Column); ok && len(c.Name) == 1 {
+		_, err := predicate.BindValue(c, table, env)
+		if strings.HasPrefix(predicate.ErrorClass(err), "UNRESOLVED_COLUMN") {
+			return ofSource(c.Name[0], table, env)
+		}
+	}
+	children := slices.Clone(e.Children())
+	for i, child := range children {
+		children[i] = withSource(child, table, env)
+	}
+	if slices.Equal(children, e.Children()) {
+		return e
+	}
+	return predicate.WithChildren(e, children)
+}
+
+// ofSource returns a column of a MERGE's source. Its qualifier is neither the table's alias nor one of its columns.
+func ofSource(name string, table *schema.Table, env predicate.Env) predicate.Expr {
+	source := "source"
+	for strings.EqualFold(source, env.Alias) || has(table, &predicate.Column{Name: []string{source}}) {
+		source += "_"
+	}
+	return predicate.Col(source, name)
+}
