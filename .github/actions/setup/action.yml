@@ -6,7 +6,7 @@ inputs:
     required: true
   go:
     description: The version of Go, of which the newest patch is installed.
-    default: "1.26"
+    default: oldstable # govulncheck needs a Go that is still supported
   servers:
     description: Whether the job needs Python, Java, Node.js and micromamba.
     default: "false"
