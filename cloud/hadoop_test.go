@@ -25,6 +25,9 @@ type hadoop struct {
 
 // startHadoop starts a cluster whose listings have pages of the given number of files.
 func startHadoop(t *testing.T, page int) *hadoop {
+	if testing.Short() {
+		t.Skip("SKIPPED: short tests don't start Hadoop")
+	}
 	jars := filepath.Join(".servers", "hadoop")
 	if _, err := os.Stat(jars); err != nil {
 		t.Skipf("SKIPPED, HDFS is only checked against a fake: %v; \"servers.sh hadoop\" installs Hadoop, if there "+

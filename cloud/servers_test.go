@@ -158,7 +158,7 @@ func once(start func() (*url.URL, error)) func(t *testing.T) *url.URL {
 		t.Helper()
 		base, err := run()
 		if err != nil {
-			if os.Getenv("CI") != "" {
+			if os.Getenv("CI") != "" && !testing.Short() {
 				t.Fatal(err)
 			}
 			t.Skipf("SKIPPED, not checked against this store: %v; servers.sh brings the servers", err)
@@ -222,6 +222,9 @@ func command(argv ...string) (*url.URL, error) { return commandWith(nil, "/", ar
 // the path health with a status below 500. PORT in the arguments becomes the server's port, and PORT2 to PORT9 other
 // free ones.
 func commandWith(env []string, health string, argv ...string) (*url.URL, error) {
+	if testing.Short() {
+		return nil, &os.PathError{Op: "short tests ignore", Path: argv[0], Err: os.ErrNotExist}
+	}
 	if _, err := os.Stat(argv[0]); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// An effect is what some changed files do to a checkout. Its sets have the directories of packages.
+type effect struct {
+	*checkout
+	code     map[string]bool // the package or one of its dependencies has changed
+	tests    map[string]bool // its tests or their data have changed
+	uncached map[string]bool // its tests read a changed file outside their module
+}
+
+func newEffect(c *checkout) *effect {
+	return &effect{checkout: c, code: map[string]bool{}, tests: map[string]bool{}, uncached: map[string]bool{}}
+}
+
+// settings are the files that apply to all packages below them.
+var settings = []string{"go.mod", "go.sum", "go.work", "go.work.sum", "staticcheck.conf"}
+
+// addFile goes by the name alone, because the file may have been deleted, or even its package.
+func (e *effect) addFile(name string) {
+	dir := path.Dir(name)
+	owner, below, isTestdata := strings.Cut("./"+name, "/testdata/")
+	switch {
+	case isTestdata:
+		e.tests[path.Clean(owner)] = true
+		entry, _, _ := strings.Cut(below, "/")
+		e.addData(name, "testdata/"+entry)
+	case strings.HasSuffix(name, "_test.go"):
+		e.tests[dir] = true
+	case slices.Contains([]string{".go", ".s", ".h"}, path.Ext(name)):
+		e.addCode(dir)
+	case slices.Contains(settings, path.Base(name)):
+		for _, p := range e.packages {
+			if within(p.dir, dir) {
+				e.addCode(p.dir)
+			}
+		}
+	default:
+		e.tests[dir] = true
+		e.addData(name, name)
+	}
+}
+
+// addCode adds a package and all that import it.
+func (e *effect) addCode(dir string) {
+	if e.code[dir] {
+		return
+	}
+	e.code[dir] = true
+	for _, p := range e.packages {
+		if slices.Contains(p.code.imports, dir) {
+			e.addCode(p.dir)
+		}
+	}
+}
+
+// addData adds the packages that may embed a file, and those whose strings have the given part of its path.
+func (e *effect) addData(name, part string) {
+	part = "/" + part + "/" // whole elements only: a message that refers to the manual doesn't read it
+	for _, p := range e.packages {
+		if p.embeds && within(name, p.dir) || strings.Contains(p.code.literals, part) {
+			e.addCode(p.dir)
+		}
+		if !strings.Contains(p.tests.literals, part) {
+			continue
+		}
+		e.tests[p.dir] = true
+		if !within(name, p.module) {
+			e.uncached[p.dir] = true
+		}
+	}
+}
+
+// reaches reports whether the tests of a package may notice the change.
+func (e *effect) reaches(p *pkg) bool {
+	changed := func(dir string) bool { return e.code[dir] }
+	return changed(p.dir) || e.tests[p.dir] || slices.ContainsFunc(p.tests.imports, changed)
+}

@@ -1,0 +1,53 @@
+// Command affected prints the packages whose tests may notice some changed files. It runs at the top of the checkout,
+// covers all modules, and reads the names of the files from standard input, each followed by a NUL.
+//
+//	git diff -z --name-only --no-renames | affected github.com/deltaskip/deltaskip
+//
+// Each line has the directory of a module, an import path, and "cached" or "uncached". Go doesn't track the files that
+// a test reads outside its module. After a change of such a file, a cached result proves nothing.
+package main
+
+import (
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"path"
+	"strings"
+)
+
+func main() {
+	log.SetFlags(0)
+	if len(os.Args) != 2 {
+		log.Fatal("usage: affected IMPORT_PATH_OF_THE_CHECKOUT <FILES")
+	}
+	if err := run(os.Args[1], os.Stdin, os.Stdout); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(root string, in io.Reader, out io.Writer) error {
+	names, err := io.ReadAll(in)
+	if err != nil {
+		return err
+	}
+	c, err := readCheckout(root)
+	if err != nil {
+		return err
+	}
+	e := newEffect(c)
+	for name := range strings.SplitSeq(string(names), "\x00") {
+		if name != "" {
+			e.addFile(name)
+		}
+	}
+	for _, p := range c.packages {
+		switch {
+		case e.uncached[p.dir]:
+			fmt.Fprintln(out, p.module, path.Join(root, p.dir), "uncached")
+		case e.reaches(p):
+			fmt.Fprintln(out, p.module, path.Join(root, p.dir), "cached")
+		}
+	}
+	return nil
+}

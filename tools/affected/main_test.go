@@ -1,0 +1,54 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestAffected(t *testing.T) {
+	files := fstest.MapFS{}
+	for name, text := range map[string]string{
+		"go.mod":              "module m",
+		"top.go":              `package top; import "m/base"`,
+		"base/base.go":        "package base\nimport _ \"embed\"\n//go:embed web/page.html\nvar page string",
+		"base/testdata/x.go":  "no Go",
+		"helper/helper.go":    `package helper; var dir = join("testdata", "tables")`,
+		"tested/tested.go":    `package tested; const advice = "see docs/page.md"`,
+		"tested/a_test.go":    `package tested_test; import "m/helper"; const file = "../base/testdata/x.go"`,
+		"user/user.go":        `package user; import ("m/tested"; "m/deleted")`,
+		"nested/go.mod":       "module m/nested",
+		"nested/in/in.go":     `package in; import "m"`,
+		"nested/in/a_test.go": `package in; const manual = "../../docs/page.md"`,
+	} {
+		files[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	t.Chdir(t.TempDir())
+	if err := os.CopyFS(".", files); err != nil {
+		t.Fatal(err)
+	}
+	const importersOfBase = ". m, . m/base, nested m/nested/in"
+	for changed, want := range map[string]string{
+		"":                            "",
+		"base/base.go":                importersOfBase,
+		"base/kernel_amd64.s":         importersOfBase,
+		"base/web/page.html":          importersOfBase,
+		"base/a_test.go\x00user/b.go": ". m/base, . m/user",
+		"helper/helper.go":            ". m/helper, . m/tested",
+		"deleted/deleted.go":          ". m/user",
+		"tested/testdata/a/b":         ". m/tested",
+		"base/testdata/x.go":          importersOfBase + ", . m/tested",
+		"testdata/tables/t/0.json":    ". m, . m/helper, . m/tested",
+		"docs/page.md":                "nested m/nested/in uncached",
+		"nested/go.sum":               "nested m/nested/in",
+		"go.mod":                      ". m, . m/base, . m/helper, nested m/nested/in, . m/tested, . m/user",
+	} {
+		var out strings.Builder
+		err := run("m", strings.NewReader(changed), &out)
+		got := strings.NewReplacer(" cached", "", "\n", ", ").Replace(strings.TrimSpace(out.String()))
+		if err != nil || got != want {
+			t.Errorf("%q: got %q, %v, want %q", changed, got, err, want)
+		}
+	}
+}
