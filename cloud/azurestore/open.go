@@ -70,6 +70,11 @@ func New(client *container.Client, path string) (*Store, error) {
 	return objects.Open(&backend{client}, path, nil, nil)
 }
 
+// NewTransport returns the HTTP transport that [Open] uses, for a client that you pass to [New]. With it, the retry of
+// a request that got no response takes a new connection. Other transports try their idle ones, which may all be dead.
+// It adds no credentials.
+func NewTransport() http.RoundTripper { return objects.NewTransport() }
+
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials.
 // parameters may have endpoint=URL, which replaces the address of the account. Others are ignored.
 func Storage(parameters string) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {

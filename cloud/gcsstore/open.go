@@ -65,6 +65,11 @@ func New(bucket *storage.BucketHandle, path string) (*Store, error) {
 	return objects.Open(newBackend(bucket), path, nil, nil)
 }
 
+// NewTransport returns the HTTP transport that [Open] uses, for a client that you pass to [New]. With it, the retry of
+// a request that got no response takes a new connection. Other transports try their idle ones, which may all be dead.
+// It adds no credentials.
+func NewTransport() http.RoundTripper { return objects.NewTransport() }
+
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials.
 // parameters may have user_project and universe_domain, as for [Open]. Others are ignored.
 func Storage(parameters string) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"cloud.google.com/go/storage"
@@ -28,8 +29,11 @@ type parts struct {
 }
 
 const (
-	// chunkPatience is for how long a chunk is repeated, including the time to send it.
+	// chunkPatience is for how long a chunk is repeated after an error.
 	chunkPatience = 2 * time.Minute
+	// A chunk without a response is sent again after chunkPatience, plus its time at slowestRate, in bytes a second.
+	// That cancels the first copy, so an upload on a slower line would never end.
+	slowestRate = 32 << 10
 	// refusedTokens is how often an upload goes on after its token was refused. The next request may get a new one.
 	refusedTokens = 3
 )
@@ -41,17 +45,10 @@ func (b *backend) Begin(ctx context.Context, plan objects.Plan) (objects.Parts, 
 		p.temp = objects.TemporaryName(plan.Key)
 		key = p.temp
 	}
-	refusals := 0
-	passing := func(err error) bool {
-		if status(err) == http.StatusUnauthorized {
-			refusals++
-			return refusals <= refusedTokens
-		}
-		return storage.ShouldRetry(err)
-	}
+	failures := &failures{}
 	// Without a condition, the library would not repeat the request that starts the upload.
 	p.writer = b.bucket.Object(key).Retryer(
-		storage.WithPolicy(storage.RetryAlways), storage.WithErrorFunc(passing),
+		storage.WithPolicy(storage.RetryAlways), storage.WithErrorFunc(failures.mayPass),
 		storage.WithMaxAttempts(int(objects.Writes.Tries)),
 		storage.WithBackoff(gax.Backoff{Initial: objects.Writes.First, Max: objects.Writes.Longest}),
 	).NewWriter(ctx)
@@ -59,9 +56,34 @@ func (b *backend) Begin(ctx context.Context, plan objects.Plan) (objects.Parts, 
 		return nil, errAppendable
 	}
 	p.writer.ChunkSize = plan.ChunkBytes
-	p.writer.ChunkRetryDeadline = chunkPatience
+	p.writer.ChunkTransferTimeout = chunkPatience + time.Duration(plan.ChunkBytes/slowestRate)*time.Second
+	p.writer.ChunkRetryDeadline = 2*p.writer.ChunkTransferTimeout + chunkPatience // allows three tries
+	p.writer.ProgressFunc = func(int64) { failures.since.Store(nil) }
 	p.writer.Metadata = map[string]string{objects.UploadIDKey: plan.ID}
 	return p, nil
+}
+
+// failures limits the retries of an upload after errors. The library's deadline is too long for that, because it has to
+// outlast a timeout.
+type failures struct {
+	refusals int
+	since    atomic.Pointer[time.Time] // the first error of the current chunk
+}
+
+// mayPass reports whether to repeat a request.
+func (f *failures) mayPass(err error) bool {
+	if status(err) == http.StatusUnauthorized {
+		f.refusals++
+		return f.refusals <= refusedTokens
+	}
+	if !storage.ShouldRetry(err) {
+		return false
+	}
+	if first := f.since.Load(); first != nil {
+		return time.Since(*first) < chunkPatience
+	}
+	f.since.Store(new(time.Now()))
+	return true
 }
 
 func (p *parts) Send(_ context.Context, _ int, data []byte) error {

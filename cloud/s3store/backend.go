@@ -35,6 +35,8 @@ type backend struct {
 	endpoint  string // of the URL, for error messages
 	directory bool   // a directory bucket, as in S3 Express One Zone
 
+	connections reconnecting
+
 	requesterPays bool
 	equalParts    bool // see [objects.Traits]
 
@@ -76,7 +78,8 @@ func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
 		client.Retryer = quickRetryer{client.Retryer}
 	}
 	if client.HTTPClient != nil {
-		client.HTTPClient = &reconnecting{client: client.HTTPClient}
+		b.connections.client = client.HTTPClient
+		client.HTTPClient = &b.connections
 	}
 	b.client = s3.New(client)
 	return b, nil
@@ -88,6 +91,13 @@ type markedCredentials struct{ aws.CredentialsProvider }
 func (p markedCredentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	c, err := p.CredentialsProvider.Retrieve(ctx)
 	return c, objects.NoCredential(err)
+}
+
+// InvalidateCredentials is called by Amazon's library when the server says that credentials have expired.
+func (p markedCredentials) InvalidateCredentials(rejected aws.Credentials) {
+	if cache, ok := p.CredentialsProvider.(interface{ InvalidateCredentials(aws.Credentials) }); ok {
+		cache.InvalidateCredentials(rejected)
+	}
 }
 
 func (b *backend) setEncryption(o Options) error {

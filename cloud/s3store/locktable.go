@@ -75,8 +75,11 @@ func WithLockTable(ctx context.Context, store *Store, lock LockTable) (*Store, e
 	if lock.Credentials != nil {
 		c.Credentials = lock.Credentials
 	}
+	connections := &reconnecting{}
 	client := dynamodb.NewFromConfig(c, func(o *dynamodb.Options) {
-		o.HTTPClient = &reconnecting{client: o.HTTPClient}
+		connections.client = o.HTTPClient
+		connections.own()
+		o.HTTPClient = connections
 		// By default, the library waits for seconds while other writers wait for an unfinished commit. It also stops
 		// repeating requests after many failures, and then hides their cause.
 		o.Retryer = retry.NewStandard(func(o *retry.StandardOptions) {
@@ -109,7 +112,8 @@ func WithLockTable(ctx context.Context, store *Store, lock LockTable) (*Store, e
 		report = func(err error) { slog.ErrorContext(ctx, err.Error()) }
 	}
 	entries := &locktable.Entries{Client: client, Table: cmp.Or(lock.Name, "delta_log"), Path: path}
-	return objects.Wrap(locktable.New(o, entries, report), store.Close), nil
+	release := func() error { return errors.Join(connections.Close(), store.Close()) }
+	return objects.Wrap(locktable.New(o, entries, report), release), nil
 }
 
 // cutLockTable removes the parameters of a lock table from the URL of a Delta table. It returns nil if the URL has

@@ -67,7 +67,7 @@ func Open(ctx context.Context, table string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cloud: %s: %w", u.Redacted(), err)
 	}
-	store, err := objects.Open(b, u.Path, nil, nil)
+	store, err := objects.Open(b, u.Path, nil, b.connections.Close)
 	if err != nil || lock == nil {
 		return store, err
 	}
@@ -84,7 +84,7 @@ func New(client *s3.Client, bucket, path string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cloud: bucket %s: %w", bucket, err)
 	}
-	return objects.Open(b, path, nil, nil)
+	return objects.Open(b, path, nil, b.connections.Close)
 }
 
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials. A catalog
@@ -106,7 +106,7 @@ func Storage(parameters string) func(context.Context, string, *catalog.Credentia
 		if err != nil {
 			return nil, err
 		}
-		return objects.Open(b, u.Path, keys, nil)
+		return objects.Open(b, u.Path, keys, b.connections.Close)
 	})
 }
 
@@ -170,6 +170,7 @@ func fromParameters(ctx context.Context, bucket string, q url.Values, o Options)
 	if err != nil {
 		return nil, err
 	}
+	b.connections.own()
 	b.endpoint = endpoint
 	b.equalParts = b.equalParts || isR2(endpoint)
 	return b, nil

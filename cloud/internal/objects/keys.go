@@ -65,7 +65,11 @@ func (k *Keys) Refused(c catalog.Credential) { k.source.Refused(c) }
 // one. A refused request had no effect, so repeating it is safe for commits, too. k may be nil.
 func (k *Keys) authorize(ctx context.Context, request func(context.Context) error) error {
 	if k == nil {
-		return request(ctx)
+		err := request(ctx)
+		if refused(err) && errors.Is(err, ErrExpired) { // the vendor's library now renews its own credentials
+			return request(ctx)
+		}
+		return err
 	}
 	var own used
 	err := request(context.WithValue(ctx, usedKey{}, &own))

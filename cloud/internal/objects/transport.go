@@ -51,6 +51,9 @@ func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
+// CloseIdleConnections is called by the method of [http.Client] that has this name.
+func (t Transport) CloseIdleConnections() { t.base.CloseIdleConnections() }
+
 // Close closes the idle connections.
 func (t Transport) Close() error {
 	t.base.CloseIdleConnections()

@@ -45,13 +45,14 @@ func TemporaryName(key string) string {
 // own while the caller fills the next one. The memory limit bounds how many parts are under way. A file that fits into
 // one part is written by a single request.
 type upload struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	folder *Folder
-	traits Traits
-	name   string
-	plan   Plan
-	limit  int64
+	ctx       context.Context
+	cancel    context.CancelFunc
+	folder    *Folder
+	traits    Traits
+	name      string
+	plan      Plan
+	limit     int64
+	firstPart int // bytes
 
 	begun    chan struct{} // closed when the store has answered the first request; nil before the first part is full
 	parts    Parts         // set before begun is closed; nil if that request has failed, and after the end
@@ -72,7 +73,8 @@ func (f *Folder) Create(ctx context.Context, name string) (logstore.Upload, erro
 	if err := ready(ctx, name); err != nil {
 		return nil, err
 	}
-	u := &upload{folder: f, traits: f.backend.Traits(), name: name, limit: DefaultLimit}
+	u := &upload{folder: f, traits: f.backend.Traits(), name: name, firstPart: PartBytes}
+	u.Limit(DefaultLimit)
 	u.plan = Plan{Key: f.prefix + name, ID: fmt.Sprintf("%016x", rand.Uint64())}
 	u.ctx, u.cancel = context.WithCancel(ctx)
 	u.sent.L = &u.mu
@@ -87,7 +89,23 @@ func (u *upload) Held() int {
 }
 
 // Limit implements [logstore.PartUpload].
-func (u *upload) Limit(bytes int64) { u.limit = bytes }
+func (u *upload) Limit(bytes int64) {
+	u.limit = bytes
+	if !u.traits.Chunks || u.begun != nil {
+		return
+	}
+	// The library gets a chunk while the first part is still in memory, so each has half of the limit.
+	half := int(min(max(bytes, 0)/2, DefaultLimit))
+	chunk := max(half&^(1<<20-1), PartBytes) // Google wants multiples of 256 KiB
+	// Package hedge writes once the file exceeds the first part, so the part must not grow after that.
+	if len(u.buffer) == 0 || chunk < u.firstPart {
+		u.firstPart = chunk
+	}
+}
+
+// FirstPartBytes returns the size up to which a file is written by one request. Package hedge keeps such a file, so
+// that it can retry the request. On Google, it is a whole chunk: the library never times out a file of only one.
+func (u *upload) FirstPartBytes() int { return u.firstPart }
 
 // Unconditional implements [logstore.PartUpload].
 func (u *upload) Unconditional() { u.plan.Unconditional = true }
@@ -95,18 +113,13 @@ func (u *upload) Unconditional() { u.plan.Unconditional = true }
 // partSize returns the size at which the buffer is full.
 func (u *upload) partSize() int {
 	switch {
-	case u.traits.Chunks && u.flushed == 0:
-		return u.besideChunk()
+	case u.flushed == 0:
+		return u.firstPart
 	case u.traits.Streams, u.traits.EqualParts:
 		return PartBytes
 	}
 	return PartSize(u.flushed + 1)
 }
-
-// besideChunk returns how much of the limit is left for parts if the library has a buffer for chunks. The line is idle
-// for a round trip after each chunk, so that buffer gets most of it. With less than a quarter for the parts, the
-// next chunk has to wait for the caller.
-func (u *upload) besideChunk() int { return int(max(min(u.limit, 2*DefaultLimit)/4, PartBytes)) }
 
 func (u *upload) Write(p []byte) (written int, err error) {
 	if err := u.failure(); err != nil {
@@ -183,8 +196,7 @@ func (u *upload) flush() error {
 // begin asks the store for an upload in parts. The caller goes on writing meanwhile.
 func (u *upload) begin() {
 	if u.traits.Chunks {
-		rest := int(min(max(u.limit, 0), 2*DefaultLimit)) - u.besideChunk()
-		u.plan.ChunkBytes = max(rest&^(1<<20-1), PartBytes) // Google wants multiples of 256 KiB
+		u.plan.ChunkBytes = u.firstPart
 	}
 	u.begun = make(chan struct{})
 	u.previous = u.begun

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -146,4 +147,40 @@ func TestSilentEndOfAnUploadIsRepeated(t *testing.T) {
 			t.Errorf("after %d tries: %v", b.finishes, err)
 		}
 	})
+}
+
+// silentPut is a backend that doesn't answer its first request with a whole file.
+type silentPut struct {
+	slowParts
+	puts atomic.Int64
+}
+
+func (s *silentPut) Put(ctx context.Context, _ string, _ []byte, c Condition) (string, error) {
+	if c != IfAbsent {
+		return "", errors.New("a late copy could replace the file")
+	}
+	if s.puts.Add(1) == 1 {
+		<-ctx.Done()
+	}
+	return "", ctx.Err()
+}
+
+func TestSilentFileOfOneChunkIsSentAgain(t *testing.T) {
+	for _, size := range []int{PartBytes + 1, DefaultLimit / 2} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer cancel()
+			b := &silentPut{}
+			b.traits = Traits{Streams: true, Chunks: true}
+			store := hedge.Store(&Folder{backend: b}).(logstore.Creator)
+			u, err := store.Create(ctx, "part-6f1c2a9e-3b7d-4c58-9a10-5e2f8d4b7c36.parquet")
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = u.Write(make([]byte, size)) // Commit returns the error
+			if err := u.Commit(); err != nil || b.puts.Load() != 2 {
+				t.Errorf("%d bytes, after %d tries: %v", size, b.puts.Load(), err)
+			}
+		})
+	}
 }

@@ -12,8 +12,8 @@ const (
 	// uploadBuffer is how much of a file is passed to the store at a time. A smaller file is still in memory at its
 	// commit, and is written by one request, which can be hedged.
 	uploadBuffer = 1 << 20
-	// firstPart is how much is collected at first for a store that uploads in parts. Such a store would keep that much
-	// in memory, too.
+	// firstPart is how much is collected at first for a store that uploads in parts, unless its upload has a method
+	// FirstPartBytes. Such a store would keep that much in memory, too.
 	firstPart = 5 << 20
 	// mostUnsent is how much of an upload a store is assumed to hold while a Write waits for it.
 	mostUnsent = 64 << 20
@@ -118,10 +118,13 @@ func (u *upload) Write(p []byte) (written int, err error) {
 
 // bufferSize returns the size at which the buffer is full.
 func (u *upload) bufferSize() int {
-	if _, parts := u.inner.(logstore.PartUpload); parts && u.sent == 0 {
-		return firstPart
+	if _, parts := u.inner.(logstore.PartUpload); !parts || u.sent > 0 {
+		return uploadBuffer
 	}
-	return uploadBuffer
+	if inner, ok := u.inner.(interface{ FirstPartBytes() int }); ok {
+		return max(inner.FirstPartBytes(), len(u.buffer)) // a lower limit may have made the part smaller
+	}
+	return firstPart
 }
 
 func (u *upload) failure() error {
