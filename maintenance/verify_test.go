@@ -47,7 +47,7 @@ func (t *testTable) play(test *testing.T, script string) {
 			err = t.store.Put(test.Context(), name, fmt.Appendf(nil, `{"numFiles":%d,"tableSizeBytes":%[1]d}`, n))
 		case "brokenSum":
 			t.put(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version))
-		case "copy", "lose", "swap":
+		case "copy", "lose", "swap", "textOnly":
 			err = t.foreignCheckpoint(test.Context(), word)
 		case "add.path", "add.size", "add.stats":
 			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
@@ -88,7 +88,11 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 			}
 		}
 	}
-	_, err = checkpoint.Write(ctx, t.store, state, checkpoint.WriteOptions{})
+	var o checkpoint.WriteOptions
+	if fault == "textOnly" { // the next checkpoint has to convert its rows
+		o.Stats = checkpoint.StatsAsJSON
+	}
+	_, err = checkpoint.Write(ctx, t.store, state, o)
 	return err
 }
 
@@ -148,6 +152,9 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 		"copy expire commit lowSum copy",
 		"lowSum copy commit lowSum copy",
 		"copy add.path",
+		"copy add.stats remove",
+		"textOnly add.stats",
+		"textOnly add.size remove",
 		"sum copy add.size",
 		"copy expire commit copy add.stats",
 	} {
