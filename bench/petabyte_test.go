@@ -29,6 +29,9 @@ import (
 //	first=start, middle, never   OR_i(p = i AND id BETWEEN …): the time to the first survivor, or to the proof of none
 //	count=ranges                 OR_i(id BETWEEN …): the time to count the survivors
 //
+// Its cases named transaction keep a conflict.Index with the default limit instead. An operation begins, selects the
+// files of random keys, replaces them, checks and commits. first-ms is the time for opening and the first transaction.
+//
 // columns=32 has a million files, or $DELTASKIP_BENCH_ADDS, and no partitions. All its cases are like count=ranges:
 //
 //	stats=unordered   JSON with a new order of keys in each object, as delta-rs writes it
@@ -55,6 +58,7 @@ func benchmarkPartitioned(b *testing.B, form string) {
 			b.Run(fmt.Sprintf("alternatives=%d/%s", n, c.name), func(b *testing.B) { c.run(b, dir) })
 		}
 	}
+	benchmarkTransactions(b, dir, known)
 }
 
 // useFirstCPU sets GOMAXPROCS to the first number of the flag -cpu. Package testing takes its first measurement of a

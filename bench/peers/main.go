@@ -53,6 +53,8 @@ var steps = []step{
 	{"cold json", "checkpoint on disk to answer, JSON statistics", 2, "adds", adds, true},
 	{"cold deltars", "delta-rs's checkpoint on disk to answer", 2, "adds", deltaRSAdds, true},
 	{"texts deltars", "delta-rs's statistics in memory to answer", 1, "adds", deltaRSAdds, true},
+	{"transaction deltars", "ten keys in an open table, delta-rs's checkpoint", 2, "transactions", one, true},
+	{"transaction spark", "ten keys in an open table, Spark's checkpoint", 2, "transactions", one, true},
 	{"commit", "one JSON commit on disk to answer", 2, "adds", commitAdds, true},
 	{"first struct", "first file that may match, struct statistics", 2, "answers", answers, true},
 	{"first json", "first file that may match, JSON statistics", 2, "answers", answers, true},
@@ -120,10 +122,8 @@ func (c *comparison) run() error {
 		if !c.Steps.MatchString(st.name) {
 			continue
 		}
-		if strings.HasSuffix(st.name, "deltars") {
-			if err := c.makeDeltaRS(); err != nil {
-				return err
-			}
+		if err := c.makeByOthers(st); err != nil {
+			return err
 		}
 		log.Printf("%s, %d threads", st.name, st.threads)
 		all, err := c.compare(st)
@@ -140,7 +140,19 @@ func (c *comparison) run() error {
 	return removeAppends(c.dir)
 }
 
-// removeAppends deletes the tables of the steps that append.
+// makeByOthers lets delta-rs and Spark write the tables that a step needs.
+func (c *comparison) makeByOthers(st step) error {
+	bySpark := strings.HasSuffix(st.name, "spark")
+	if !bySpark && !strings.HasSuffix(st.name, "deltars") {
+		return nil
+	}
+	if err := c.makeDeltaRS(); err != nil || !bySpark {
+		return err
+	}
+	return c.makeSpark()
+}
+
+// removeAppends deletes the tables of the steps that commit.
 func removeAppends(dir string) error {
 	left, err := filepath.Glob(filepath.Join(dir, "append-*"))
 	for _, name := range left {

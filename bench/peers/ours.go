@@ -39,6 +39,9 @@ func (o *engine) steps() map[string]preparation {
 	}
 	idIn := func(b [2]int64) string { return fmt.Sprintf("id BETWEEN %d AND %d", b[0], b[1]) }
 	return map[string]preparation{
+		"transaction deltars": func() (task, error) { return o.transaction("deltars") },
+		"transaction spark":   func() (task, error) { return o.transaction(sparkTable) },
+
 		"kernel range": kernel("struct", idIn(s.Range)),
 		"kernel large": kernel("large", idIn(s.Range)),
 		"kernel pairs": kernel("struct", fmt.Sprintf("(p = 3 AND country = 'DE' AND quantity < 100000) OR "+

@@ -8,6 +8,7 @@ import json
 import multiprocessing
 import os
 import pathlib
+import random
 import shutil
 import sys
 import tempfile
@@ -52,7 +53,44 @@ def moment(text):
     return datetime.datetime.fromisoformat(text)
 
 
-class DuckDB:
+class OpenTable:
+    """A contestant that keeps a table open, and finds the files of random keys. Unlike deltaskip, it commits nothing."""
+
+    KEYS = 10
+    IDS_PER_FILE = 1_000_000
+
+    def open_table(self, form: str) -> None:
+        raise NotImplementedError
+
+    def find(self, ids: list[int]) -> int:
+        raise NotImplementedError
+
+    def prepare_transaction_deltars(self) -> None:
+        self.open_table("deltars")
+
+    def prepare_transaction_spark(self) -> None:
+        self.open_table("spark/both")
+
+    def transaction_deltars(self) -> int:
+        files = random.sample(range(STEPS["deltars"]), self.KEYS)
+        return self.find([file * self.IDS_PER_FILE for file in files])
+
+    transaction_spark = transaction_deltars
+
+
+class DuckDB(OpenTable):
+    def open_table(self, form: str) -> None:
+        self.c = self.connect()
+        bound = "CAST(json_extract(add.stats, '$.{}Values.id') AS BIGINT)"
+        self.c.execute(
+            f"CREATE TABLE adds AS SELECT add.path, add.size, add.stats, {bound.format('min')} AS min_id,"
+            f" {bound.format('max')} AS max_id FROM '{checkpoint(form)}' WHERE add IS NOT NULL"
+        )
+
+    def find(self, ids: list[int]) -> int:
+        where = " OR ".join(f"min_id <= {i} AND max_id >= {i}" for i in ids)
+        return len(self.c.execute(f"SELECT * FROM adds WHERE {where}").fetchall())
+
     def connect(self):
         import duckdb
 
@@ -293,7 +331,16 @@ class LogReader:
         return self.files("commit", STEPS["in_commit"])
 
 
-class DeltaRS(LogReader):
+class DeltaRS(LogReader, OpenTable):
+    def open_table(self, form: str) -> None:
+        from deltalake import DeltaTable
+
+        self.t = DeltaTable(f"{DIR}/{form}")
+
+    def find(self, ids: list[int]) -> int:
+        where = " OR ".join(f"id = {i}" for i in ids)
+        return len(self.t.file_uris(file_pruning_predicate=where))
+
     def files(self, form, bounds):
         import pyarrow.compute as pc
         import pyarrow

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
 )
 
@@ -13,12 +14,15 @@ import (
 // the Go contestants. Each run of the command checks the others.
 func TestContestantsAgree(t *testing.T) {
 	dir := t.TempDir()
-	s := &settings{Adds: 2000, Large: 3000, Commit: 500, Winners: 5, Appends: 8}
+	s := &settings{Adds: 2000, Large: 3000, Commit: 500, DeltaRS: transactionKeys, Winners: 5, Appends: 8}
 	if err := s.make(dir, t.Logf); err != nil {
 		t.Fatal(err)
 	}
 	likeDeltaRS := workload.Workload{Adds: 1000, Wide: true, UnorderedKeys: true} // the real one needs Python
 	if _, err := likeDeltaRS.WriteLog(filepath.Join(dir, "deltars"), 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := harness.Link(filepath.Join(dir, "deltars"), filepath.Join(dir, sparkTable)); err != nil {
 		t.Fatal(err)
 	}
 	if err := writeTexts(dir); err != nil {
