@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // This file is for callers that keep facts longer than their batches, and across changes of the table's metadata.
@@ -32,6 +34,17 @@ func (l *Layout) Covers(i int, other *Layout, j int) bool {
 	// What statistics prove depends on the column's own definition, and on two properties of the columns beside it.
 	hadNested, _ := nestedBeside(l.Table, have.Column)
 	hasNested, _ := nestedBeside(other.Table, want.Column)
-	return reflect.DeepEqual(have.Column, want.Column) && hadNested == hasNested &&
+	return sameDefinition(have.Column, want.Column) && hadNested == hasNested &&
 		sharesNullCount(l.Table, have.Column) == sharesNullCount(other.Table, want.Column)
+}
+
+// sameDefinition compares two columns without the free-form metadata of their fields. What affects statistics has been
+// parsed from it, and the rest may change with each commit, like the high-water mark of an identity column.
+func sameDefinition(a, b *schema.Column) bool {
+	bare := func(c schema.Column) schema.Column {
+		c.Field = new(*c.Field)
+		c.Field.Metadata = nil
+		return c
+	}
+	return reflect.DeepEqual(bare(*a), bare(*b))
 }

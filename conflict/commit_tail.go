@@ -48,6 +48,8 @@ type tail struct {
 	latest   *deltalog.Head
 	latestAt time.Time
 
+	restarts int // see [GroupCommitter.Restarts]
+
 	moves []*deltalog.Commit // that the committer has yet to tell; nil entries are gaps
 }
 
@@ -100,6 +102,7 @@ func (t *tail) begin(s *deltalog.Head) bool {
 	same := len(t.versions) == 0 || t.table == s.Metadata.ID
 	switch {
 	case s.NewestAt.After(t.movedAt) && (!same || s.Version < t.newest() || t.differs(s)):
+		t.restarts++
 	case !same:
 		return false
 	case s.Version <= t.newest():
@@ -195,7 +198,14 @@ func (t *tail) forget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.clear()
+	t.restarts++
 	t.end = logEnd{version: -1, at: instant{machine: time.Now()}} // refutes every earlier one
+}
+
+func (t *tail) restartCount() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.restarts
 }
 
 // add moves the tail on by a commit that was just read from the log, or written. It ignores commits that are known.

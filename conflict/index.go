@@ -15,8 +15,8 @@ import (
 
 // IndexOptions configure an [Index]. The zero value works.
 type IndexOptions struct {
-	// MaxBytes limits what the index keeps in memory; 0 means 256 MiB, and a negative number means nothing. It affects
-	// only speed. While the index takes up a newer checkpoint in the background, it may hold twice as much.
+	// MaxBytes limits what the index keeps in memory; 0 means 256 MiB. With a negative limit, it keeps no files. The
+	// limit affects only speed. While the index takes up a newer checkpoint, it may hold twice as much.
 	MaxBytes int64
 }
 
@@ -31,8 +31,8 @@ type Index struct {
 
 	mu       sync.Mutex
 	head     *deltalog.Head
-	jumps    int                        // how often head was read from the log instead of moved on by commits
-	supplied map[int64]*deltalog.Commit // by version, all after head
+	jumps    int   // how often head was read from the log instead of moved on by commits
+	supplied int64 // the newest version that Supply has named
 }
 
 // OpenIndex reads the newest version of a table, without its files. Once it has returned, canceling ctx doesn't affect
@@ -42,7 +42,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if log == nil {
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
-	x := &Index{log: log, memory: budget.New(0, o.MaxBytes).Files, supplied: map[int64]*deltalog.Commit{}}
+	x := &Index{log: log, memory: budget.New(0, o.MaxBytes).Files}
 	if x.head, err = x.readHead(ctx); err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
@@ -63,10 +63,24 @@ func (x *Index) Head() *deltalog.Head {
 // Bytes returns about how much memory the index keeps.
 func (x *Index) Bytes() int64 { return x.memory.Used() }
 
+// An origin names a stretch of commits that an index has followed one by one.
+type origin struct {
+	index *Index
+	jumps int
+}
+
+func (x *Index) origin() origin {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return origin{index: x, jumps: x.jumps}
+}
+
 // Begin returns a transaction that reads the newest version, filled in as by [Transaction.ReadFrom]. It takes one round
-// trip, and a second one if the log has new commits that weren't supplied.
+// trip, and a second one if the log has new commits that weren't supplied. After dozens of them, it opens the log
+// again.
 func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	defer recoverTo(&err)
+	origin := x.origin()
 	newest, err := x.refresh(ctx)
 	if err != nil {
 		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
@@ -75,7 +89,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	if err := txn.readHead(newest); err != nil {
 		return nil, err
 	}
-	txn.begunBy = x
+	txn.origin = origin
 	return txn, nil
 }
 
@@ -83,7 +97,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 // one, but a version from before the index's checkpoint takes a scan of the log.
 //
 // The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then looks at the log
-// first. The error matches [deltalog.ErrReplaced] if the log now has another table.
+// first. The error matches [deltalog.ErrReplaced] if the table has been recreated, or restored from a backup.
 func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_ []*action.Add, err error) {
 	defer recoverTo(&err)
 	if txn == nil || txn.head == nil || txn.Metadata == nil || txn.ReadVersion != txn.head.Version {
@@ -91,11 +105,15 @@ func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_
 	}
 	at := txn.head
 	return txn.selectFiles(at.Metadata, read, func(p *vectorized.Program) ([]fileindex.Match, error) {
-		if txn.begunBy != x {
+		if txn.origin.index != x {
 			if _, err := x.refresh(ctx); err != nil {
 				return nil, err
 			}
 		}
-		return x.files.Select(ctx, fileindex.Version{Number: at.Version, TableID: at.Metadata.ID}, p)
+		matches, err := x.files.Select(ctx, fileindex.Version{Number: at.Version, TableID: at.Metadata.ID}, p)
+		if err == nil && txn.origin != x.origin() { // the index may have another history with the same numbers
+			err = x.log.CheckNotReplaced(ctx, at)
+		}
+		return matches, err
 	})
 }

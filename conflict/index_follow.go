@@ -2,11 +2,8 @@ package conflict
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -16,16 +13,14 @@ import (
 // cheaper.
 const maxFollowed = 32
 
-// Supply gives the index commits that the caller has anyway, so that the next Begin need not wait for them: the winners
-// of a race, and the caller's own commit once it is written. They must be as they are in the log, and may come in any
-// order. Supply makes no request, and calling it is optional.
+// Supply tells the index of commits that the caller already has: the winners of a race, and its own commit once that is
+// written. The next Begin then confirms them while it lists the log, which saves a round trip. Only the log's own text
+// counts, so supplying an attempt that has lost does no harm. Supply makes no request, and calling it is optional.
 func (x *Index) Supply(commits ...*Winner) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, w := range commits {
-		if ahead := w.Version() - x.head.Version; ahead > 0 && ahead <= maxFollowed {
-			x.supplied[w.Version()] = w.parsed.Commit
-		}
+		x.supplied = max(x.supplied, w.Version())
 	}
 }
 
@@ -35,27 +30,24 @@ func (x *Index) refresh(ctx context.Context) (*deltalog.Head, error) {
 	x.mu.Lock()
 	head := x.head
 	jumps := x.jumps
-	supplied := maps.Clone(x.supplied)
+	supplied := x.supplied
 	x.mu.Unlock()
 
 	began := time.Now()
-	var comparing errgroup.Group
-	comparing.Go(func() error { return x.compareNewest(ctx, supplied) })
+	var confirmed map[int64]*deltalog.Commit
+	var confirming sync.WaitGroup
+	confirming.Go(func() { confirmed = x.confirm(ctx, head.Version+1, supplied) })
 	files, continued, err := x.log.Following(ctx, head)
-	if comparing.Wait() != nil {
-		supplied = nil
-	}
+	confirming.Wait()
 	if err != nil {
 		return nil, err
 	}
 	if !continued || len(files) > maxFollowed {
-		return x.jump(ctx)
+		return x.jump(ctx, continued)
 	}
 	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
-		if c := supplied[f.Version]; c != nil && c.Entry.Size == f.Entry.Size {
-			listed := *c
-			listed.Entry = f.Entry
-			return &listed, nil
+		if c := confirmed[f.Version]; c != nil {
+			return c, nil
 		}
 		return x.log.Commit(ctx, f.Version)
 	}
@@ -64,7 +56,7 @@ func (x *Index) refresh(ctx context.Context) (*deltalog.Head, error) {
 			head, err = head.After(c)
 		}
 		if err != nil { // the commit may have been cleaned up, or a checkpoint may replace it
-			return x.jump(ctx)
+			return x.jump(ctx, continued)
 		}
 		x.move(jumps, head, c)
 	}
@@ -74,22 +66,31 @@ func (x *Index) refresh(ctx context.Context) (*deltalog.Head, error) {
 	return &newest, nil
 }
 
-// compareNewest fails if the log has another transaction in place of the newest supplied commit. That catches the
-// likely mistake: supplying an attempt that has lost its race.
-func (x *Index) compareNewest(ctx context.Context, supplied map[int64]*deltalog.Commit) (err error) {
-	defer recoverTo(&err)
-	if len(supplied) == 0 {
+// confirm reads the commits of some versions at once, up to the first failure.
+func (x *Index) confirm(ctx context.Context, first, last int64) map[int64]*deltalog.Commit {
+	if last < first || last-first >= maxFollowed {
 		return nil
 	}
-	c := supplied[slices.Max(slices.Collect(maps.Keys(supplied)))]
-	if c.Info == nil || c.Info.TxnID() == "" {
-		return nil
+	var versions []int64
+	for version := first; version <= last; version++ {
+		versions = append(versions, version)
 	}
-	return x.log.CheckNotReplaced(ctx, &deltalog.Head{Version: c.Version, Entry: c.Entry, TxnID: c.Info.TxnID()})
+	read := func(ctx context.Context, version int64) (_ *deltalog.Commit, err error) {
+		defer recoverTo(&err)
+		return x.log.Commit(ctx, version)
+	}
+	commits := map[int64]*deltalog.Commit{}
+	for c, err := range ordered.Map(ctx, maxFollowed, ordered.Items(versions), read, nil) {
+		if err != nil {
+			break
+		}
+		commits[c.Version] = c
+	}
+	return commits
 }
 
-// move makes a head the newest, unless other goroutines have moved further or jumped. c is its commit, or nil if the
-// files have that already.
+// move makes a head the newest, unless other goroutines have moved further or jumped. c is its commit, or nil if that
+// has been applied.
 func (x *Index) move(jumps int, head *deltalog.Head, c *deltalog.Commit) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -97,15 +98,14 @@ func (x *Index) move(jumps int, head *deltalog.Head, c *deltalog.Commit) {
 		return
 	}
 	x.head = head
-	delete(x.supplied, head.Version)
 	if c != nil {
 		x.files.Apply(c)
 	}
 }
 
-// jump reads the newest version without the commits before it. The files find out by themselves whether they still fit
-// the log.
-func (x *Index) jump(ctx context.Context) (*deltalog.Head, error) {
+// jump reads the newest version without the commits before it. continued says whether the log has just been seen to
+// continue the old head.
+func (x *Index) jump(ctx context.Context, continued bool) (*deltalog.Head, error) {
 	head, err := x.readHead(ctx)
 	if err != nil {
 		return nil, err
@@ -114,8 +114,11 @@ func (x *Index) jump(ctx context.Context) (*deltalog.Head, error) {
 	defer x.mu.Unlock()
 	x.jumps++
 	x.head = head
-	clear(x.supplied)
+	x.supplied = 0
 	x.files.Apply(nil)
+	if !continued {
+		x.files.Reset()
+	}
 	return head, nil
 }
 

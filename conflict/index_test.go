@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/uuid"
 
@@ -204,10 +205,10 @@ func TestIndexFollowsTheLog(t *testing.T) {
 				other.rewrite(5)
 			}
 			t.compare("in a new table with as many versions")
-		}
-		_, err = t.index.SelectFiles(t.Context(), old, conflict.Read{SQL: "true"})
-		if !errors.Is(err, deltalog.ErrReplaced) || old.Reads != nil {
-			t.Errorf("a transaction of the old table has the reads %v: %v", old.Reads, err)
+			_, err = t.index.SelectFiles(t.Context(), old, conflict.Read{SQL: "true"})
+			if !errors.Is(err, deltalog.ErrReplaced) || old.Reads != nil {
+				t.Errorf("a transaction of the old table has the reads %v: %v", old.Reads, err)
+			}
 		}
 		t.index.Close()
 		t.compare("after Close")
@@ -239,6 +240,23 @@ func TestIndexRejectsMistakes(t *testing.T) {
 		for sql, txn := range mistakes {
 			if files, err := t.index.SelectFiles(t.Context(), txn, conflict.Read{SQL: sql}); err == nil {
 				t.Errorf("%s: %d files, and no error", sql, len(files))
+			}
+		}
+	})
+}
+
+func TestRoundTripsOfATransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := indexedTable{T: t, store: &storetest.Mem{}}
+		table.create("large", 40_000)
+		remote := storetest.Distant(table.store)
+		table.store = remote
+		table = table.opened()
+		table.rewrite(1, 10_001, 20_001, 39_001)
+		for _, want := range []int{3, 2} { // the second time, the adds are in memory
+			trips, sent := remote.Trips(func() { table.rewrite(5000, 15_000, 25_000, 35_000) })
+			if trips != want {
+				t.Errorf("%d round trips, want %d: %v", trips, want, sent)
 			}
 		}
 	})

@@ -34,7 +34,7 @@ type Transaction struct {
 	// it has seen the end of the log within the last minute.
 	ReadTimestamp *int64
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
-	begunBy       *Index         // that has seen head in the log; nil if none has
+	origin        origin         // of head; zero unless an Index has begun the transaction
 	// filledMark and filledTimestamp show whether the caller has changed these fields since.
 	filledMark, filledTimestamp filledValue
 	// selected has the id of the deletion vector of each file that SelectFiles returned, by path. It is nil before the
@@ -414,7 +414,7 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.RowIDHighWaterMark = nil
 	t.ReadTimestamp = h.Timestamp()
 	t.head, t.Txns = h, nil
-	t.begunBy = nil
+	t.origin = origin{}
 	if batches, complete := h.Txns(); complete {
 		t.Txns = maps.Collect(batches)
 	}

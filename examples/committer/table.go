@@ -147,7 +147,7 @@ func (t *table) commitsFrom(version int64) (winners []*conflict.Winner, err erro
 		if err != nil {
 			return nil, err
 		}
-		t.index.Supply(winner) // so that the next transaction need not read it again
+		t.index.Supply(winner) // saves the next Begin a round trip
 		winners = append(winners, winner)
 	}
 }

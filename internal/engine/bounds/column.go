@@ -18,9 +18,6 @@ type Column struct {
 	tree  *tree           // may be nil
 }
 
-// Len returns the number of files.
-func (c *Column) Len() int { return c.n }
-
 // Bytes returns how much memory the column takes, without its tree.
 func (c *Column) Bytes() int64 {
 	words := cap(c.bounded) + cap(c.noNull) + cap(c.allNull) + cap(c.mayNaN)
@@ -109,8 +106,15 @@ func (b *Builder) Append(f *colstats.Facts, from, to int) bool {
 	return max(len(c.lower.data), len(c.upper.data)) < math.MaxInt32
 }
 
-// Bytes returns how much memory the builder takes.
-func (b *Builder) Bytes() int64 { return b.c.Bytes() }
+// Bytes returns about how much memory the column would take now.
+func (b *Builder) Bytes() int64 {
+	const bitmaps = 4
+	bytes := bitmaps * int64(b.c.n) / 8
+	if b.c.lower != nil {
+		bytes += b.c.lower.usedBytes() + b.c.upper.usedBytes()
+	}
+	return bytes
+}
 
 // Column returns the column. The builder must not be used afterwards.
 func (b *Builder) Column() *Column {

@@ -14,6 +14,7 @@
 //
 // Invariants:
 //
-//  1. A hull proves only what is proven for each file below it. So Search returns the same files with and without trees.
+//  1. A hull proves only what is proven for each file below it. So Search finds the same files with and without trees.
+//     But as with pruning, a partition predicate raises no error for a file that a tree excludes.
 //  2. Columns are immutable, and their memory belongs to the garbage collector.
 package bounds

@@ -110,6 +110,8 @@ func (v *values) equal(w *values) bool {
 
 func (v *values) bytes() int64 { return int64(cap(v.data)) + 4*int64(cap(v.offsets)) }
 
+func (v *values) usedBytes() int64 { return int64(len(v.data)) + 4*int64(len(v.offsets)) }
+
 // trim frees the spare capacity.
 func (v *values) trim() {
 	v.data = trimmed(v.data)

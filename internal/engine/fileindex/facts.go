@@ -127,8 +127,8 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 	builders := make([]columnBuilder, len(layout.Demands))
 	for i := range builders {
 		builders[i].column = &column{layout: layout, demand: i}
-		// Room for more files than the limit allows would be wasted.
-		builders[i].expected = int(min(int64(f.mostFiles), max(room, 0)/int64(bytesPerBounds*len(builders))))
+		builders[i].mostFiles = f.mostFiles
+		builders[i].reserved = int(min(int64(runFiles), max(room, 0)/int64(bytesPerBounds*len(builders))))
 	}
 	for b, err := range f.batches(ctx, layout) {
 		if err != nil {
@@ -153,16 +153,17 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 	return d, nil
 }
 
-// bytesPerBounds is the size of the two bounds of a file in the widest type of a fixed size.
-const bytesPerBounds = 32
+// bytesPerBounds is the size of the two bounds of a file in a column of longs.
+const bytesPerBounds = 16
 
 // A columnBuilder cuts the facts of batches into runs.
 type columnBuilder struct {
-	column   *column
-	expected int // files
-	files    int
-	open     *bounds.Builder // of the last run, unless that has ended
-	ended    int64           // bytes of the other runs
+	column    *column
+	mostFiles int
+	reserved  int // the most files of a run to make room for in advance; more might exceed the limit
+	files     int
+	open      *bounds.Builder // of the last run, unless that has ended
+	ended     int64           // bytes of the other runs
 }
 
 // append adds the facts about n files. It returns false if their bounds are too long.
@@ -170,7 +171,7 @@ func (b *columnBuilder) append(f *colstats.Facts, n int) bool {
 	for from := 0; from < n; {
 		if b.open == nil {
 			demand := b.column.layout.Demands[b.column.demand]
-			b.open = bounds.NewBuilder(demand, min(b.expected, runFiles))
+			b.open = bounds.NewBuilder(demand, min(b.reserved, max(b.mostFiles-b.files, 0)))
 		}
 		to := min(n, from+runFiles-b.files%runFiles)
 		if !b.open.Append(f, from, to) {

@@ -21,20 +21,65 @@ const (
 	filesPerCommit = 256
 )
 
-// apply adds a commit. A new generation lacks the commits that arrived while it was built. Until these are read, it
-// keeps a few later ones, or it would stay behind a busy writer for good.
-func (g *generation) apply(c *deltalog.Commit) error {
-	g.earlyMu.Lock()
-	defer g.earlyMu.Unlock()
+// A commitID tells apart the commits that different histories of a table have under one version.
+type commitID struct {
+	txnID           string
+	timestamp, size int64
+}
+
+func idOf(c *deltalog.Commit) commitID {
+	id := commitID{size: c.Entry.Size}
+	if c.Info == nil {
+		return id
+	}
+	id.txnID = c.Info.TxnID()
+	if t := c.Info.Timestamp(); t != nil {
+		id.timestamp = *t
+	}
+	return id
+}
+
+// applyTold adds a commit from the owner. The owner can't notice that the log was restored to its own version. So if
+// the generation has read further, it compares the commits.
+func (g *generation) applyTold(c *deltalog.Commit) error {
+	g.applying.Lock()
+	defer g.applying.Unlock()
+	if read, ok := g.untold[c.Version]; ok && read != idOf(c) {
+		return errStale
+	}
+	maps.DeleteFunc(g.untold, func(version int64, _ commitID) bool { return version <= c.Version })
+	// A new generation lacks the commits that arrived while it was built. Until these are read, it keeps a few later
+	// ones, or it would stay behind a busy writer for good.
 	if ahead := c.Version - g.recent.version(); ahead > 1 && ahead <= maxBehind {
 		g.early[c.Version] = c
 	}
+	return g.apply(c)
+}
+
+// applyRead adds a commit from the log.
+func (g *generation) applyRead(c *deltalog.Commit) error {
+	g.applying.Lock()
+	defer g.applying.Unlock()
+	g.untold[c.Version] = idOf(c)
+	return g.apply(c)
+}
+
+// apply adds a commit if it is the next one, and the early ones after it. The caller holds applying.
+func (g *generation) apply(c *deltalog.Commit) error {
 	for ; c != nil; c = g.early[g.recent.version()+1] {
 		if err := g.recent.apply(c); err != nil {
 			return err
 		}
 	}
-	maps.DeleteFunc(g.early, func(version int64, _ *deltalog.Commit) bool { return version <= g.recent.version() })
+	var bytes int64
+	for version, early := range g.early {
+		if version <= g.recent.version() {
+			delete(g.early, version)
+		} else {
+			bytes += early.Entry.Size
+		}
+	}
+	g.earlyBytes.Store(bytes)
 	return g.shrink()
 }
 
@@ -76,9 +121,9 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	if !continued {
 		return errStale
 	}
-	g.earlyMu.Lock()
+	g.applying.Lock()
 	clear(g.early) // the log may no longer have them
-	g.earlyMu.Unlock()
+	g.applying.Unlock()
 	return g.read(ctx, commits)
 }
 
@@ -106,7 +151,7 @@ func (g *generation) read(ctx context.Context, commits []deltalog.CommitFile) er
 		if err != nil {
 			return err
 		}
-		if err := g.apply(c); err != nil {
+		if err := g.applyRead(c); err != nil {
 			return err
 		}
 	}

@@ -3,13 +3,11 @@ package fileindex
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -34,48 +32,36 @@ type generation struct {
 
 	catchingUp *semaphore.Weighted // held while commits are read
 	gaps       atomic.Int64        // Index.gaps when the generation was last known to agree with the log
-	earlyMu    sync.Mutex
-	early      map[int64]*deltalog.Commit // by version: commits that have arrived before an earlier one
 
-	// The recent changes and their bytes when the log last had no newer checkpoint.
+	applying   sync.Mutex                 // protects the two maps, which are by version
+	early      map[int64]*deltalog.Commit // commits that have arrived before an earlier one
+	untold     map[int64]commitID         // commits that were read from the log before the owner told of them
+	earlyBytes atomic.Int64
+
+	// The recent changes and their bytes when the generation was built, or last tried to find a successor.
 	knownChanges, knownBytes atomic.Int64
 }
 
 // checkpointVersion returns the version of the checkpoint, or -1 if there is none.
 func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p.Commits)) }
 
-// openGeneration opens the newest checkpoint, and lists the commits after it. head may save the listing, or be nil.
-// Once it has returned, canceling ctx doesn't affect the generation. The caller releases it.
-func openGeneration(
-	ctx context.Context, log *deltalog.Log, head *deltalog.Head, stats colstats.Options, limit int64,
-) (*generation, []deltalog.CommitFile, error) {
-	reading, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, cancel)
-	parts, err := log.PartsAfterHead(reading, head)
-	if !stop() {
-		if err == nil {
-			parts.Close() // only read: nothing is lost when closing fails
-		}
-		err = ctx.Err()
-	}
-	if err != nil {
-		cancel()
-		return nil, nil, err
-	}
+// newGeneration returns the generation of a checkpoint, without the commits after it. The caller releases it.
+func newGeneration(log *deltalog.Log, parts *deltalog.Parts, o Options, cancel context.CancelFunc) *generation {
 	g := &generation{
 		log:        log,
-		limit:      limit,
+		limit:      o.Memory.Limit(),
 		base:       checkpointVersion(parts),
-		recent:     newRecent(parts, stats),
+		recent:     newRecent(parts, o.Stats),
 		cancel:     cancel,
 		catchingUp: semaphore.NewWeighted(1),
 		early:      map[int64]*deltalog.Commit{},
+		untold:     map[int64]commitID{},
 	}
 	g.refs.Store(1)
 	if parts.Checkpoint != nil {
-		g.stored = newStored(parts.Checkpoint, stats, limit)
+		g.stored = newStored(parts.Checkpoint, o.Stats, g.limit)
 	}
-	return g, parts.Commits, nil
+	return g
 }
 
 // release drops a reference. g may be nil.
@@ -103,11 +89,9 @@ func (g *generation) find(
 	ctx context.Context, at Version, p *vectorized.Program,
 ) (matches []Match, doubtful bool, err error) {
 	v := g.recent.view.Load()
-	if at.Number < v.oldest || at.Number > v.head.Version {
+	m := v.head.Metadata
+	if at.Number < v.oldest || at.Number > v.head.Version || m == nil || m.ID != at.TableID {
 		return nil, false, errVersion
-	}
-	if m := v.head.Metadata; m == nil || m.ID != at.TableID {
-		return nil, false, fmt.Errorf("%w: it has another table", errStale)
 	}
 	var survivors []survivor
 	if g.stored != nil {

@@ -108,7 +108,8 @@ func (h *history) metadata() *action.Metadata {
 		if i == 0 && !h.widened {
 			kind = "integer"
 		}
-		fields = append(fields, fmt.Sprintf(`{"name":"c%d","type":%q,"nullable":true,"metadata":{}}`, i, kind))
+		const field = `{"name":"c%d","type":%q,"nullable":true,"metadata":{"comment":"%d"}}`
+		fields = append(fields, fmt.Sprintf(field, i, kind, h.version))
 	}
 	return &action.Metadata{
 		ID: h.id, Format: action.Format{Provider: "parquet"}, PartitionColumns: []string{"p"},

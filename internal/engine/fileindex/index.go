@@ -2,7 +2,6 @@ package fileindex
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -59,8 +58,8 @@ func (x *Index) Close() {
 
 // Apply moves the index on by a commit that is in the log. It makes no request, and ignores commits that the index has.
 //
-// A nil commit means that the owner has skipped some, and that the log may have been replaced meanwhile. The next
-// selection finds out.
+// A nil commit means that the owner has skipped some. The next selection reads them, if the log still continues the
+// index.
 func (x *Index) Apply(c *deltalog.Commit) {
 	if c == nil {
 		x.gaps.Add(1)
@@ -71,7 +70,7 @@ func (x *Index) Apply(c *deltalog.Commit) {
 	if g == nil || g.gaps.Load() != x.gaps.Load() {
 		return
 	}
-	if err := g.apply(c); err != nil {
+	if err := g.applyTold(c); err != nil {
 		x.abandon(g, 0) // a newer checkpoint may help
 	}
 	x.mu.Lock()
@@ -79,7 +78,7 @@ func (x *Index) Apply(c *deltalog.Commit) {
 	x.account()
 }
 
-// Reset forgets all files, because the log no longer has a commit that was applied.
+// Reset forgets all files, because the log may no longer have the commits that were applied.
 func (x *Index) Reset() {
 	x.mu.Lock()
 	x.resets++
@@ -146,77 +145,4 @@ func (x *Index) abandon(g *generation, selections int64) {
 	x.swap(nil)
 	x.mu.Unlock()
 	g.release()
-}
-
-// A condition says when a generation is replaced.
-type condition int
-
-const (
-	always  condition = iota // there is none, or it can't answer
-	ifNewer                  // it can answer, and stays unless the log has a newer checkpoint
-)
-
-// replace builds the successor of a generation, which may be nil. It does nothing if another goroutine was faster.
-func (x *Index) replace(ctx context.Context, old *generation, when condition) error {
-	if err := x.building.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer x.building.Release(1)
-	x.mu.Lock()
-	replaced := x.current != old
-	resets := x.resets
-	x.mu.Unlock()
-	if replaced || x.paused.Load() > 0 {
-		return nil
-	}
-	g, err := x.build(ctx, old, when)
-	if errors.Is(err, errTooLarge) {
-		x.abandon(old, retryAfter)
-		return nil
-	}
-	if g == nil {
-		return err
-	}
-	x.mu.Lock()
-	if x.resets == resets && x.life.Err() == nil {
-		g = x.swap(g)
-	}
-	x.mu.Unlock()
-	g.release()
-	return nil
-}
-
-// build returns a generation of the newest version, or nil if the old one stays.
-func (x *Index) build(ctx context.Context, old *generation, when condition) (built *generation, err error) {
-	gaps := x.gaps.Load() // before the log is read
-	var head *deltalog.Head
-	if old == nil { // otherwise the head's listing may be the one that has become wrong
-		head = x.o.Head()
-	}
-	g, commits, err := openGeneration(ctx, x.log, head, x.o.Stats, x.o.Memory.Limit())
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if built == nil {
-			g.release()
-		}
-	}()
-	if when == ifNewer && g.base <= old.base {
-		return nil, nil
-	}
-	g.gaps.Store(gaps)
-	if err := g.read(ctx, commits); err != nil {
-		return nil, err
-	}
-	if when == ifNewer {
-		if err := g.succeed(ctx, old); err != nil {
-			return nil, err
-		}
-	}
-	if err := g.shrink(); err != nil {
-		return nil, err
-	}
-	g.resetWear()
-	return g, nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -226,4 +227,56 @@ func TestRemovedFilesAreFreed(t *testing.T) {
 	if oldest := o.generation().recent.view.Load().oldest; oldest > h.version-keptVersions {
 		t.Errorf("version %d of %d is the oldest in memory", oldest, h.version)
 	}
+}
+
+func TestRestoreToTheOwnersVersion(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(3)
+	o := newOwner(h, 0)
+	h.grow(3)
+	o.check(h.question(o.version, "true")) // the index reads one commit more than its owner
+	if err := h.store.Delete(t.Context(), deltalog.CommitName(h.version)); err != nil {
+		t.Fatal(err)
+	}
+	h.version--
+	h.grow(3)
+	o.follow()
+	o.requests("true")
+}
+
+// The rebuild has listed the log before Trino's checkpoint, so its generation proves nothing about the removed file.
+func TestTrinoOptimizesDuringARebuild(t *testing.T) {
+	lower(t, &minWorn, 30)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHistory(t, 1)
+		o := newOwner(h, 0)
+		o.requests("true")
+		for range 60 {
+			h.step()
+		}
+		h.checkpoint()
+		h.grow(1)
+		o.follow()
+		release := make(chan struct{})
+		last := deltalog.CommitName(h.version)
+		o.faults.Store(new(func(c storetest.Call) storetest.Fault {
+			if c.Name == last {
+				return storetest.Delay(release)
+			}
+			return nil
+		}))
+		o.requests("true")
+		synctest.Wait()
+		h.optimizeLikeTrino()
+		if h.version == o.version {
+			t.Error("no file has a deletion vector")
+		}
+		h.checkpoint()
+		o.follow()
+		var caller sync.WaitGroup
+		caller.Go(func() { o.requests("true") })
+		synctest.Wait()
+		close(release)
+		caller.Wait()
+	})
 }

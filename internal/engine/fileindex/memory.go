@@ -18,7 +18,7 @@ type usage struct {
 func (u usage) total() int64 { return u.needed + u.trees + u.cache }
 
 func (g *generation) usage() usage {
-	u := usage{needed: g.recent.view.Load().bytes}
+	u := usage{needed: g.recent.view.Load().bytes + g.earlyBytes.Load()}
 	if s := g.stored; s != nil {
 		u.cache = s.cache.bytes()
 		u.needed += s.checkpoint.Bytes()

@@ -11,7 +11,7 @@ import (
 )
 
 // Transactions go on reading their version while others commit, and finding its files in the log would take a scan. So
-// a removed file stays until both numbers have passed.
+// a removed file stays for keptVersions versions, and for keptRemovals later removals.
 const (
 	keptVersions = 16
 	keptRemovals = 1024
@@ -65,7 +65,7 @@ func newRecent(parts *deltalog.Parts, stats colstats.Options) *recent {
 // version returns the newest version that was applied.
 func (r *recent) version() int64 { return r.view.Load().head.Version }
 
-// apply adds the next commit. It ignores any other (invariant 3).
+// apply adds the next commit. It ignores any other (invariant 3). Calls must not overlap.
 func (r *recent) apply(c *deltalog.Commit) error {
 	if c.Version != r.version()+1 {
 		return nil
@@ -77,9 +77,6 @@ func (r *recent) apply(c *deltalog.Commit) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := *r.view.Load()
-	if c.Version != v.head.Version+1 { // another goroutine was faster
-		return nil
-	}
 	v.moveHead(c)
 	removed := 0
 	for i, f := range added { // in the order of the lines (invariant 2)

@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -61,10 +62,11 @@ func newSegment(files []*file, stats colstats.Options) *segment {
 }
 
 // batches decodes all files.
-func (s *segment) batches(_ context.Context, layout *colstats.Layout) batches {
+func (s *segment) batches(ctx context.Context, layout *colstats.Layout) batches {
 	return func(yield func(*colstats.Batch, error) bool) {
 		for files := range slices.Chunk(s.files, colstats.MaxBatchLen) {
 			b, err := s.decode(layout, files)
+			err = cmp.Or(err, ctx.Err())
 			more := yield(b, err)
 			b.Release()
 			if !more || err != nil {

@@ -26,13 +26,14 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	old := x.acquire()
 	defer old.release()
 	matches, doubtful, err := x.find(ctx, old, at, p)
+	var newest int64
 	switch {
 	case err == nil && !doubtful:
 		return matches, nil
 	case err == nil:
-		err = x.replace(ctx, old, ifNewer)
+		newest, err = x.replace(ctx, old, ifNewer)
 	case needsSuccessor(err) && ctx.Err() == nil:
-		err = x.replace(ctx, old, always)
+		newest, err = x.replace(ctx, old, always)
 	default:
 		// The version is too old, or the program has failed. It may have failed for a file that the version lacks.
 		return x.scanLog(ctx, at, p)
@@ -43,7 +44,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	if err != nil {
 		return nil, err
 	}
-	return x.selectAgain(ctx, at, p, doubtful)
+	return x.selectAgain(ctx, at, p, newest)
 }
 
 // needsSuccessor reports whether a new generation may do what has failed. Checkpoints get deleted and rewritten, and
@@ -53,16 +54,15 @@ func needsSuccessor(err error) bool {
 	return inCheckpoint || errors.Is(err, errStale) || errors.Is(err, errTooLarge)
 }
 
-// selectAgain is Select for a generation that has just been built. If newest is set, the call has seen that the log has
-// no newer checkpoint.
-func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Program, newest bool) ([]Match, error) {
+// selectAgain is Select after [Index.replace], which has returned newest.
+func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Program, newest int64) ([]Match, error) {
 	g := x.acquire()
 	defer g.release()
 	matches, doubtful, err := x.find(ctx, g, at, p)
 	if errors.Is(err, checkpoint.ErrCorrupt) { // the next generation would have the same checkpoint
 		x.abandon(g, retryAfter)
 	}
-	if err != nil || doubtful && !newest {
+	if err != nil || doubtful && g.base < newest {
 		return x.scanLog(ctx, at, p)
 	}
 	return matches, nil

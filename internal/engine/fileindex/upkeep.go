@@ -34,8 +34,8 @@ func (x *Index) startUpkeep(g *generation) {
 	g.refs.Add(1)
 	go func() {
 		defer close(done)
-		defer g.release()
 		x.keepUp(g)
+		g.release()
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.upkeep = nil
@@ -62,7 +62,7 @@ func (x *Index) keepUp(g *generation) {
 	g.buildTrees(x.life, treeUses)
 	if g.worn() {
 		g.resetWear() // if this attempt fails, the next one follows after as many changes
-		_ = x.replace(x.life, g, ifNewer)
+		_, _ = x.replace(x.life, g, ifReached)
 	}
 }
 
@@ -114,7 +114,7 @@ func (g *generation) succeed(ctx context.Context, old *generation) error {
 			return err
 		}
 	}
-	return nil
+	return g.shrink()
 }
 
 // layoutsInUse returns the columns that programs have used, by the schemas for which they were decoded.

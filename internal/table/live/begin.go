@@ -85,7 +85,8 @@ func (s *State) choose(ctx context.Context, reads []conflict.Read) (*conflict.Tr
 			return txn, nil, nil
 		}
 		matches, err := s.find(ctx, VersionOf(txn), reads)
-		if errors.Is(err, deltalog.ErrReplaced) && !refreshed {
+		_, cleanedUp := errors.AsType[*deltalog.VersionError](err)
+		if (cleanedUp || errors.Is(err, deltalog.ErrReplaced)) && !refreshed {
 			if err = s.Refresh(ctx); err == nil {
 				continue
 			}

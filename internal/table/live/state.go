@@ -56,6 +56,8 @@ type State struct {
 	rules   rules
 	looks   looks
 
+	restarts int // of the committer, as moved has last seen them
+
 	reporter   reporter
 	background background
 	abort      context.CancelFunc // ends table.Life
@@ -229,6 +231,10 @@ func (s *State) Now() time.Time {
 
 // moved moves the caches on by a commit. See [conflict.CommitOptions].Moved.
 func (s *State) moved(c *deltalog.Commit) {
+	if c == nil && s.group.Restarts() != s.restarts {
+		s.restarts = s.group.Restarts()
+		s.files.Reset()
+	}
 	s.files.Apply(c)
 	removed := sync.OnceValue(func() removals { return removalsOf(c) }) // it parses all adds, so only on demand
 	s.rows.moved(c, removed)
@@ -245,7 +251,6 @@ type observer struct{ s *State }
 func (o observer) Observe(_ context.Context, e conflict.Event) {
 	switch e := e.(type) {
 	case *conflict.OverwrittenError:
-		o.s.files.Reset()
 		o.s.Report(e)
 	case conflict.Collected:
 		o.s.background.after(e.Version)

@@ -1,0 +1,106 @@
+package fileindex
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+// A condition says when a generation is replaced.
+type condition int
+
+const (
+	always  condition = iota // there is none, or it can't answer
+	ifNewer                  // it can answer, and stays unless the log has a newer checkpoint
+	// ifReached is like ifNewer, but leaves a checkpoint that is ahead of the owner. The owner's transactions would
+	// have to scan the log.
+	ifReached
+)
+
+// replace builds the successor of a generation, which may be nil. It does nothing if another goroutine was faster. It
+// returns the version of the newest checkpoint, or unlisted if this call hasn't seen it.
+func (x *Index) replace(ctx context.Context, old *generation, when condition) (newest int64, err error) {
+	if err := x.building.Acquire(ctx, 1); err != nil {
+		return unlisted, err
+	}
+	defer x.building.Release(1)
+	x.mu.Lock()
+	replaced := x.current != old
+	resets := x.resets
+	x.mu.Unlock()
+	if replaced || x.paused.Load() > 0 || x.life.Err() != nil {
+		return unlisted, nil
+	}
+	g, commits, err := x.open(ctx, old)
+	if err != nil {
+		return unlisted, err
+	}
+	defer g.release()
+	if when != always && g.base <= old.base || when == ifReached && g.base > old.recent.version() {
+		return g.base, nil
+	}
+	err = g.read(ctx, commits)
+	if err == nil && when != always {
+		err = g.succeed(ctx, old)
+	}
+	if errors.Is(err, errTooLarge) {
+		x.abandon(old, retryAfter)
+		return unlisted, nil
+	}
+	if err != nil {
+		return unlisted, err
+	}
+	g.resetWear()
+	x.install(g, resets)
+	if old == nil { // the listing may have been that of the owner's head
+		return unlisted, nil
+	}
+	return g.base, nil
+}
+
+// unlisted is newer than any checkpoint.
+const unlisted = math.MaxInt64
+
+// install makes a generation the current one, unless the index was reset or closed while it was built.
+func (x *Index) install(g *generation, resets int) {
+	var old *generation
+	x.mu.Lock()
+	if x.resets == resets && x.life.Err() == nil {
+		g.refs.Add(1)
+		old = x.swap(g)
+	}
+	x.mu.Unlock()
+	old.release()
+}
+
+// open opens the newest checkpoint, and lists the commits after it. Once it has returned, canceling ctx doesn't affect
+// the generation, but Close does. The caller releases the generation.
+func (x *Index) open(ctx context.Context, old *generation) (*generation, []deltalog.CommitFile, error) {
+	gaps := x.gaps.Load() // before the log is read
+	var head *deltalog.Head
+	if old == nil { // otherwise the head's listing may be the one that has become wrong
+		head = x.o.Head()
+	}
+	reading, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, cancel)
+	parts, err := x.log.PartsAfterHead(reading, head)
+	if !stop() {
+		if err == nil {
+			parts.Close() // only read: nothing is lost when closing fails
+		}
+		err = ctx.Err()
+	}
+	if err != nil {
+		cancel()
+		return nil, nil, err
+	}
+	detach := context.AfterFunc(x.life, cancel)
+	g := newGeneration(x.log, parts, x.o, func() {
+		detach()
+		cancel()
+	})
+	g.gaps.Store(gaps)
+	return g, parts.Commits, nil
+}
