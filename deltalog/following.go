@@ -55,7 +55,7 @@ func (l *Log) continues(ctx context.Context, known *Head) (bool, error) {
 // clean-ups delete old commits in any order.
 func (l *Log) mayProbe(known *Head) bool {
 	age := time.Since(known.NewestAt.Round(0)) // by the wall clock, which goes on while the machine is suspended
-	return known.Entry.Name != "" && age >= 0 && age < freshListing && !l.arbitrated && logstore.IsLocal(l.given)
+	return known.Entry.Name != "" && age >= 0 && age < freshListing && !l.arbitrated && !logstore.IsRemote(l.given)
 }
 
 // probe finds the commits after a version by their names.
