@@ -59,7 +59,6 @@ func SqlName(table string) string {
 // namePart matches a word of a table's name, or a quoted one.
 const namePart = "(?:[\\pL\\pN_]+|`(?:[^`]|``)+`|\"[^\"]+\")"
 
-// These patterns are compiled when they are needed, because their Unicode classes would slow the start of each command.
 var (
 	namePartPattern = regexp.MustCompile(namePart)
 	// TargetPattern matches a table's name with an optional alias, and nothing else: no second table, no join, no
