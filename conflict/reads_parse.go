@@ -46,7 +46,10 @@ func (r Read) parse(table *schema.Table, env predicate.Env) parsedRead {
 	if err != nil {
 		return parsedRead{err: err}
 	}
-	e := predicate.BothQuotings(written, table, env)
+	e := written
+	if r.prepared == nil || r.prepared.table != table { // otherwise Prepare has rejected ambiguous quotes
+		e = predicate.BothQuotings(e, table, env)
+	}
 	if r.batch {
 		e = predicate.BothCoercions(e, table, env)
 	}

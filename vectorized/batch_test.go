@@ -48,6 +48,7 @@ func drawBatch(t *rapid.T, columns []*schema.Column, group []string) drawnBatch 
 			forms = []string{
 				"(%s = ? OR %[1]s IS NULL)", "%s <> ?", "%s IS NOT NULL AND %[1]s >= ?", "%s NOT IN (?, ?)",
 				"%s NOT BETWEEN ? AND ?", "(? IS NULL OR %s < ?)", "NOT (%s > ? AND ? IS NOT NULL)",
+				"%s IS DISTINCT FROM ?", "(%s < ?) IS TRUE", "(%s < ?) IS NOT TRUE", "NOT coalesce(%s = ?, false)",
 			}
 		}
 		form := rapid.SampledFrom(forms).Draw(t, "form")
