@@ -1,6 +1,7 @@
 package diskcache
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ type file struct {
 
 	opening *semaphore.Weighted // protects distant. It is held during a request, so readers must be able to give up
 	distant logstore.File       // nil until a block is missing
+	cancel  context.CancelFunc  // ends the context of distant, if open has made one
 }
 
 func (s *Store) file(ctx context.Context, e logstore.Entry, distant logstore.File) *file {
@@ -45,6 +47,9 @@ func (f *file) Close() error {
 	if f.distant == nil {
 		return nil
 	}
+	if f.cancel != nil {
+		defer f.cancel()
+	}
 	return f.distant.Close()
 }
 
@@ -57,24 +62,31 @@ func (f *file) open(ctx context.Context) (logstore.File, error) {
 	if f.distant != nil {
 		return f.distant, nil
 	}
-	d, err := f.reopen()
+	// The file serves later reads, so this read's context ends only the request that opens it.
+	lasting, cancel := context.WithCancel(f.ctx)
+	stop := context.AfterFunc(ctx, cancel)
+	d, err := f.reopen(lasting)
+	inTime := stop()
 	if err != nil {
-		return nil, err
+		cancel()
+		return nil, cmp.Or(ctx.Err(), err)
 	}
-	if f.store.key(d.Entry()) != f.key {
+	if !inTime || f.store.key(d.Entry()) != f.key {
 		d.Close()
-		return nil, fmt.Errorf("diskcache: %s: %w", f.entry.Name, errReplaced)
+		cancel()
+		return nil, fmt.Errorf("diskcache: %s: %w", f.entry.Name, cmp.Or(ctx.Err(), errReplaced))
 	}
 	f.distant = d
+	f.cancel = cancel
 	return d, nil
 }
 
 // reopen opens a data file without a request, if the store can. Its reads then fail if the file has changed.
-func (f *file) reopen() (logstore.File, error) {
+func (f *file) reopen(ctx context.Context) (logstore.File, error) {
 	if f.store.isData(f.entry.Name) {
-		return logstore.Reopen(f.ctx, f.store.Store, f.entry)
+		return logstore.Reopen(ctx, f.store.Store, f.entry)
 	}
-	return f.store.Store.Open(f.ctx, f.entry.Name)
+	return f.store.Store.Open(ctx, f.entry.Name)
 }
 
 // ReadAt implements [io.ReaderAt].
@@ -90,8 +102,16 @@ func (f *file) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, 
 		if d, ok := d.(logstore.ContextReaderAt); ok {
 			return d.ReadAtContext(ctx, p, offset)
 		}
+		if d, ok := d.(guardedReader); ok {
+			return d.ReadAtUntil(ctx, p, offset)
+		}
 		return d.ReadAt(p, offset)
 	})
+}
+
+// A guardedReader is a file whose plain reads can be abandoned: see package hedge.
+type guardedReader interface {
+	ReadAtUntil(ctx context.Context, p []byte, offset int64) (int, error)
 }
 
 // A readFunc reads the distant file.
