@@ -177,6 +177,53 @@ func TestReadAddsMixesTextsStructsAndCommits(t *testing.T) {
 	}
 }
 
+// Spark orders its rows by path, whatever their kind.
+func TestReadAddsBetweenTombstones(t *testing.T) {
+	defer checkpoint.ReadInSmallPieces(10 << 10)()
+	str := arrow.BinaryTypes.String
+	parsed := group("numRecords", arrow.PrimitiveTypes.Int64)
+	add := group("path", str, "tags", arrow.MapOf(str, str), "stats", str, "stats_parsed", parsed)
+	columns := group("add", add, "remove", group("path", str))
+	encodings := []parquet.Encoding{parquet.Encodings.Plain, parquet.Encodings.DeltaByteArray}
+	for seed := range uint64(12) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			rnd := rand.New(rand.NewPCG(seed, 8))
+			store := byArrow(t, storeWith(t, parquetFile(t, columns, mixedRows(rnd))), 200+rnd.Int64N(500),
+				parquet.WithCompression(compress.Codecs.Snappy),
+				parquet.WithEncodingFor("add.path", encodings[seed%2]),
+				parquet.WithPageIndexEnabled(seed%3 > 0),
+				parquet.WithDictionaryDefault(rnd.IntN(3) == 0),
+				parquet.WithBatchSize(1+rnd.Int64N(30)),
+				parquet.WithDataPageSize(50<<rnd.IntN(8)))
+			checkRandomAdds(t, rnd, opened(t, store), nil)
+			remote := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
+			checkRandomAdds(t, rnd, opened(t, remote), endsInSeven)
+		})
+	}
+}
+
+// mixedRows returns tombstones and adds as JSON. Some adds lack the text of statistics, and some have long maps.
+func mixedRows(rnd *rand.Rand) string {
+	rows := make([]string, 600)
+	for i := range rows {
+		if rnd.IntN(3) == 0 {
+			rows[i] = fmt.Sprintf(`{"remove":{"path":"%d.parquet"}}`, i)
+			continue
+		}
+		var tags []string
+		for key := range rnd.IntN(1 << rnd.IntN(7)) {
+			tags = append(tags, fmt.Sprintf(`{"key":"%d","value":"%d"}`, key, i))
+		}
+		text := "null"
+		if rnd.IntN(4) > 0 {
+			text = fmt.Sprintf(`"{\"numRecords\": %d}"`, i)
+		}
+		rows[i] = fmt.Sprintf(`{"add":{"path":"%d.parquet","tags":[%s],"stats":%s,"stats_parsed":{"numRecords":%d}}}`,
+			i, strings.Join(tags, ","), text, i)
+	}
+	return "[" + strings.Join(rows, ",") + "]"
+}
+
 // largeCheckpoint returns a checkpoint of 6 MB, which is much more than is read with the footer.
 func largeCheckpoint(t *testing.T) logstore.Store {
 	t.Helper()
