@@ -29,8 +29,9 @@ type Scan struct {
 	// excludes are left out. Calls never overlap, but come from other goroutines than the caller's.
 	Prune func(rowGroups *colstats.Batch) []uint64
 
-	// Paths announces that the caller asks for the path of every add that Prune keeps. Prune then also receives the
-	// batches, and these paths are read ahead. Damage to them then fails the scan instead of Batch.Path.
+	// Paths announces that the caller asks for the path of every add that Prune keeps, or of all adds if Prune is
+	// nil. Prune then also receives the batches, and these paths are read ahead. Damage to them then fails the scan
+	// instead of Batch.Path.
 	Paths bool
 
 	Left *Left // optional: receives the adds that Prune excluded
@@ -119,7 +120,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	if s.Layout == nil {
 		s.Layout = &colstats.Layout{}
 	}
-	s.Paths = s.Paths && s.Prune != nil && s.Seen == nil
+	s.Paths = s.Paths && s.Seen == nil
 	if prune := s.Prune; prune != nil {
 		turn := make(chan struct{}, 1) // no mutex, because the callback may read paths from a distant file
 		s.Prune = func(b *colstats.Batch) []uint64 {

@@ -143,7 +143,10 @@ func (s *Scan) hasSurvivor(b *colstats.Batch) bool {
 
 // survivors calls Prune, and yields the adds of a batch that it keeps.
 func (s *Scan) survivors(b *colstats.Batch) iter.Seq[int] {
-	keep := s.Prune(b)
+	var keep []uint64
+	if s.Prune != nil {
+		keep = s.Prune(b)
+	}
 	if keep == nil {
 		keep = valid(nil, b.Len())
 	}

@@ -40,7 +40,8 @@ func newNamedReads(
 	if err != nil {
 		return nil, err
 	}
-	batches := read.Batches(ctx, program.Layout(), deltalog.BatchOptions{Stats: colstats.Options{Zone: o.Zone}})
+	wanted := deltalog.BatchOptions{Stats: colstats.Options{Zone: o.Zone}, Prune: program.Prune(), Paths: true}
+	batches := read.Batches(ctx, program.Layout(), wanted)
 	_, err = program.Scan(ctx, batches, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
 		for i := range b.Len() {
 			if r.May[i/64]>>(i%64)&1 == 0 {

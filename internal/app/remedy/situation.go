@@ -201,7 +201,7 @@ func (s *situation) findPartitions(ctx context.Context, table *schema.Table) {
 		return
 	}
 	seen := map[string]bool{}
-	o := deltalog.BatchOptions{Stats: colstats.Options{Zone: s.Zone}, Prune: program.Prune()}
+	o := deltalog.BatchOptions{Stats: colstats.Options{Zone: s.Zone}, Prune: program.Prune(), Paths: true}
 	batches := s.Snapshot.Batches(ctx, program.Layout(), o)
 	_, err = program.Scan(ctx, batches, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
 		for row := range colstats.EachSet(r.May) {

@@ -168,7 +168,7 @@ func (d *DisjointJSON) compare(ctx context.Context, t *table, reads []*predicate
 	survivors := make([][]uint64, len(reads))
 	var scratch vectorized.Scratch
 	for b, err := range t.snapshot.Batches(ctx, program.Layout(),
-		deltalog.BatchOptions{Stats: colstats.Options{Zone: t.writers}}) {
+		deltalog.BatchOptions{Stats: colstats.Options{Zone: t.writers}, Paths: true}) {
 		if err != nil {
 			return err
 		}

@@ -146,12 +146,14 @@ func newSearch(t *table, reads []*predicate.Predicate, f filesFlags) (*search, e
 
 // batches yields the files, except those that the footers of a checkpoint exclude. The census counts the excluded
 // files; it may be nil.
-func (s *search) batches(ctx context.Context, census *vectorized.Census) iter.Seq2[*colstats.Batch, error] {
+func (s *search) batches(
+	ctx context.Context, snapshot *deltalog.Snapshot, census *vectorized.Census,
+) iter.Seq2[*colstats.Batch, error] {
 	o := deltalog.BatchOptions{Stats: s.stats, Prune: s.program.Prune(), Paths: s.paths}
 	if census != nil {
 		o.Left = &checkpoint.Left{Layout: census.Layout(), Take: census.Count}
 	}
-	return s.table.snapshot.Batches(ctx, s.program.Layout(), o)
+	return snapshot.Batches(ctx, s.program.Layout(), o)
 }
 
 // each calls fn for every file that may match, in log order.
@@ -169,7 +171,7 @@ func (s *search) scan(
 	ctx context.Context, fn func(*colstats.Batch, vectorized.Result) error,
 ) (vectorized.Stats, error) {
 	census := s.program.Census()
-	stats, err := s.program.Scan(ctx, s.batches(ctx, census),
+	stats, err := s.program.Scan(ctx, s.batches(ctx, s.table.snapshot, census),
 		func(b *colstats.Batch, _ int64, r vectorized.Result) error {
 			s.steps.Add(b.Len())
 			return fn(b, r)
@@ -208,14 +210,23 @@ func (s *search) candidates(ctx context.Context) ([]string, vectorized.Stats, er
 	return paths, stats, err
 }
 
+// firstHit returns the first file that may match, or nil, and the counts up to it.
+func (s *search) firstHit(ctx context.Context) (hit *vectorized.Hit, stats vectorized.Stats, err error) {
+	err = s.table.snapshot.WithFallback(ctx, func(snapshot *deltalog.Snapshot) (err error) {
+		census := s.program.Census()
+		hit, stats, err = s.program.First(ctx, s.batches(ctx, snapshot, census))
+		if hit == nil && err == nil { // after a hit, the census depends on how far the reader was ahead
+			stats.Add(census.Stats())
+		}
+		return err
+	})
+	return hit, stats, err
+}
+
 func (a *app) printFirst(ctx context.Context, s *search) error {
-	census := s.program.Census()
-	hit, stats, err := s.program.First(ctx, s.batches(ctx, census))
+	hit, stats, err := s.firstHit(ctx)
 	if err != nil {
 		return err
-	}
-	if hit == nil { // after a hit, the census depends on how far the reader was ahead
-		stats.Add(census.Stats())
 	}
 	if a.WantsJSON() {
 		out := struct {
@@ -305,7 +316,7 @@ func (a *app) printFilesJSON(ctx context.Context, s *search) error {
 // needs the paths.
 func (s *search) verdicts(ctx context.Context, out *FilesJSON) (vectorized.Stats, error) {
 	out.Verdicts = map[string]string{}
-	all := s.table.snapshot.Batches(ctx, s.program.Layout(), deltalog.BatchOptions{Stats: s.stats})
+	all := s.table.snapshot.Batches(ctx, s.program.Layout(), deltalog.BatchOptions{Stats: s.stats, Paths: true})
 	stats, err := s.program.Scan(ctx, all, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
 		s.steps.Add(b.Len())
 		for row := range b.Len() {
@@ -501,7 +512,11 @@ func answerOne(ctx context.Context, t *table, sql string, f filesFlags) (AnswerJ
 		stats, err := s.count(ctx)
 		return AnswerJSON{Count: new(kept(stats))}, err
 	case f.first:
-		hit, _, err := s.program.First(ctx, s.batches(ctx, nil))
+		var hit *vectorized.Hit
+		err := s.table.snapshot.WithFallback(ctx, func(snapshot *deltalog.Snapshot) (err error) {
+			hit, _, err = s.program.First(ctx, s.batches(ctx, snapshot, nil))
+			return err
+		})
 		if hit == nil {
 			return AnswerJSON{Candidates: []string{}}, err
 		}

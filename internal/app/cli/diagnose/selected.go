@@ -66,7 +66,7 @@ func selectAmong(
 	if err != nil {
 		return s, err
 	}
-	batches := read.Batches(ctx, program.Layout(), deltalog.BatchOptions{Stats: o})
+	batches := read.Batches(ctx, program.Layout(), deltalog.BatchOptions{Stats: o, Paths: true})
 	s.stats, err = program.Scan(ctx, batches, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
 		return eachBit(r.May, func(row int) error {
 			file, err := b.Path(row)
