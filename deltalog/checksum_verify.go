@@ -29,6 +29,11 @@ func (m *Mismatch) String() string {
 		m.version, m.got.text(), m.Checkpoint, m.want.text(), m.Checksum)
 }
 
+func (m *Mismatch) undecided() error {
+	return fmt.Errorf("deltalog: %v, and %w: if rows are missing, restore the older files of the log from a "+
+		"backup; otherwise stop the writers and delete %s/*.crc", m, ErrMismatch, Dir)
+}
+
 // Verified is like [Snapshot.WithFallback], for work that can't be undone. It first verifies the snapshot's checkpoint
 // by [Log.VerifyCheckpoint]. If the checkpoint is wrong, read gets the version as older files of the log describe it.
 // read also gets the mismatch, or nil. Its snapshot is valid only during the call.
@@ -42,6 +47,9 @@ func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch)
 			return read(s, m)
 		}
 		right, err := s.rebuild(ctx, m.reference)
+		if errors.Is(err, errStrayRemove) { // the checksum file may come from a replay with the same fault
+			return m.undecided()
+		}
 		if err != nil {
 			return errtext.Errorf("deltalog: %v: %w", m, err)
 		}
@@ -115,8 +123,7 @@ func (l *Log) decide(ctx context.Context, suspect checkpointSet, m *Mismatch) er
 	}
 	// A third result decides nothing, because commits can be wrong, too: see [Log.continued].
 	if way == nil || size != m.got && !size.matches(m.want) {
-		return fmt.Errorf("deltalog: %v, and %w: if rows are missing, restore the older files of the log from a "+
-			"backup; otherwise stop the writers and delete %s/*.crc", m, ErrMismatch, Dir)
+		return m.undecided()
 	}
 	m.CheckpointWrong = size != m.got
 	m.reference = way.checkpoint.version

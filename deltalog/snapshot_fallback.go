@@ -129,15 +129,11 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapsh
 			continue
 		}
 		way.newestAt = s.segment.newestAt
-		other, err := s.log.build(ctx, way, s.log.newReplay(s.lowMemory), nil, nil)
+		other, err := s.buildSubstitute(ctx, way)
 		if avoidable(err) {
 			continue
 		}
 		if err != nil {
-			return nil, err
-		}
-		if err := s.log.CheckNotReplaced(ctx, s.Head()); err != nil {
-			other.Close()
 			return nil, err
 		}
 		other.table = s.table // layouts refer to its columns
@@ -147,6 +143,23 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapsh
 		return other, nil
 	}
 	return nil, errNoOtherWay
+}
+
+// buildSubstitute builds the version of s in another way. It fails if the result may have other files than the table.
+func (s *Snapshot) buildSubstitute(ctx context.Context, way *segment) (*Snapshot, error) {
+	other, err := s.log.build(ctx, way, s.log.newReplay(s.lowMemory), nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	err = s.log.CheckNotReplaced(ctx, s.Head())
+	if err == nil {
+		err = other.checkReplaces(ctx, s.segment.checkpoint.version)
+	}
+	if err != nil {
+		other.Close()
+		return nil, err
+	}
+	return other, nil
 }
 
 // A noteFile receives the identity of a file, like [checkpoint.Seen].

@@ -65,6 +65,11 @@ var fileReads = map[string]func(*testing.T, *deltalog.Snapshot) string{
 		slices.Sort(got)
 		return fmt.Sprint(got)
 	},
+	"all paths": func(t *testing.T, s *deltalog.Snapshot) string {
+		got := batchPaths(t, s, deltalog.BatchOptions{Paths: true})
+		slices.Sort(got)
+		return fmt.Sprint(got)
+	},
 	"paths on demand": func(t *testing.T, s *deltalog.Snapshot) string {
 		var got []string
 		demanded := layout(t, s)
@@ -181,6 +186,47 @@ func TestFailedRequestIsNoDamage(t *testing.T) {
 		failing.Store(true)
 		if _, err := paths(s.Adds(t.Context())); !errors.Is(err, failure) || errors.Is(err, checkpoint.ErrCorrupt) {
 			t.Errorf("%v: got %v", failure, err)
+		}
+	}
+}
+
+// compactedTable gives the file "old" a deletion vector in version 1, and compacts it with the given remove in version
+// 2. The checkpoint of that version has only the file "new".
+func compactedTable(t *testing.T, remove string, olderCheckpoint bool) *storetest.Mem {
+	mem := newTable(t,
+		[]string{addLine("old")},
+		[]string{withVector(addLine("old"), "v"), removeLine("old")},
+		[]string{withVector(removeLine("old"), "v"), addLine("new")})
+	if olderCheckpoint {
+		checkpointOf(t, mem, snapshot(t, mem, at(1)))
+	}
+	checkpointOf(t, mem, snapshot(t, mem, at(2)))
+	put(t, mem, deltalog.CommitName(2), remove, addLine("new"))
+	return mem
+}
+
+func TestRemoveWithoutItsVectorBringsNoFileBack(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		mem := compactedTable(t, removeLine("old"), older)
+		put(t, mem, fmt.Sprintf("%s/%020d.crc", deltalog.Dir, 2), `{"numFiles":2,"tableSizeBytes":2}`)
+		accept := func(*deltalog.Snapshot, *deltalog.Mismatch) error { return nil }
+		if err := snapshot(t, mem, at(2)).Verified(t.Context(), accept); !errors.Is(err, deltalog.ErrMismatch) {
+			t.Errorf("with the checksum file of a replay: %v", err)
+		}
+		parquettest.DamagePage(t, mem, classicName(2), 1, "add.path")
+		if got, err := paths(snapshot(t, mem, at(2)).Adds(t.Context())); !errors.Is(err, checkpoint.ErrCorrupt) {
+			t.Errorf("with a damaged page: %v, %v", got, err)
+		}
+	}
+}
+
+func TestFallbackAcceptsOrdinaryVectors(t *testing.T) {
+	mem := compactedTable(t, withVector(removeLine("old"), "v"), true)
+	for version, want := range map[int64]string{1: "old", 2: "new"} {
+		parquettest.DamagePage(t, mem, classicName(version), 1, "add.path")
+		got, err := paths(snapshot(t, mem, at(version)).Adds(t.Context()))
+		if err != nil || len(got) != 1 || !strings.HasPrefix(got[0], want) {
+			t.Errorf("version %d: %v, %v", version, got, err)
 		}
 	}
 }
