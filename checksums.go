@@ -109,7 +109,12 @@ func (t *Table) count(ctx context.Context) error {
 		return err
 	}
 	defer snapshot.Close()
-	size, err := snapshot.Size(ctx)
+	// A count from a wrong checkpoint would later confirm every copy of that checkpoint.
+	var size deltalog.Size
+	err = snapshot.Verified(ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {
+		size, err = s.Size(ctx)
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		pace.watch(ctx, u.closing)
 		cancel()
 	}()
-	_, err := maintenance.Checkpoint(ctx, u.log, maintenance.CheckpointOptions{
+	done, err := maintenance.Checkpoint(ctx, u.log, maintenance.CheckpointOptions{
 		Version: &version, Zone: u.zone, Now: t.state.Now(), Workers: u.workers, Progress: &pace.done,
 	})
 	dropped := err != nil && ctx.Err() != nil
@@ -109,6 +109,9 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		return false, nil
 	case err != nil:
 		return false, errtext.Errorf("deltaskip: the checkpoint of version %d: %w", version, err)
+	}
+	if done.Corrected {
+		t.state.ForgetFiles()
 	}
 	u.took = time.Since(pace.began)
 	return true, nil

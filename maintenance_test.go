@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	parquetfile "github.com/apache/arrow-go/v18/parquet/file"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -254,4 +255,55 @@ func TestTheWaitForFilesEndsWithItsContext(t *testing.T) {
 		close(gate)
 		first.Wait()
 	})
+}
+
+// storeWithLostFile has one file, which the checkpoint of version 2 lacks. Only version 1 has a checksum file.
+func storeWithLostFile(t *testing.T) logstore.Store {
+	store := newStore(t)
+	table := open(t, store, Options{})
+	mustAppend(t, table, 0)
+	table.Close()
+	if err := store.Put(t.Context(), deltalog.CommitName(2), []byte(`{"commitInfo":{}}`)); err != nil {
+		t.Fatal(err)
+	}
+	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	state, err := s.State(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	state.Adds = nil
+	if _, err := checkpoint.Write(t.Context(), store, state, checkpoint.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
+func TestChecksumsDoNotCopyAWrongCheckpoint(t *testing.T) {
+	table := open(t, storeWithLostFile(t), Options{})
+	mustAppend(t, table, 10)
+	table.Close()
+	if size := table.Head().Size; size == nil || size.Files != 2 {
+		t.Errorf("the size is %v, want 2 files", size)
+	}
+}
+
+func TestTableSeesTheFilesThatItsCheckpointRecovers(t *testing.T) {
+	table := open(t, storeWithLostFile(t), Options{})
+	var rows int64
+	for version := 3; version <= 10; version++ {
+		mustAppend(t, table, version*10)
+		table.jobs.maintenance.Wait()
+		var err error
+		rows, err = table.Count(t.Context(), Query{Where: "id >= 0"})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if rows != 90 {
+		t.Errorf("the table has %d rows, want 90", rows)
+	}
 }

@@ -44,6 +44,8 @@ type Written struct {
 	Existed bool  // the version had a checkpoint, so none was written. The fields below are then 0.
 	Files   int64 // in the table
 	Bytes   int64
+	// Corrected means that the previous checkpoint had the wrong files. Open tables and indexes may have them, too.
+	Corrected bool
 }
 
 // Checkpoint writes a checkpoint of a version, unless the version has one. Table properties decide on its kind
@@ -87,7 +89,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	if kept, err := property.FilesKept(s.Metadata.Configuration); err == nil {
 		form.TombstonesSince = clock(o.Now).Add(-kept)
 	}
-	last, err := writeVerified(ctx, log, s, form)
+	last, corrected, err := writeVerified(ctx, log, s, form)
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
 		return done, nil
@@ -96,26 +98,28 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
 	done.Files, done.Bytes = last.NumAdds, last.SizeInBytes
+	done.Corrected = corrected
 	return done, nil
 }
 
 // writeVerified is like writeIfAbsent, but copies no fault of the snapshot's own checkpoint.
 func writeVerified(
 	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, o checkpoint.WriteOptions,
-) (last *checkpoint.LastCheckpoint, err error) {
+) (last *checkpoint.LastCheckpoint, corrected bool, err error) {
 	if o.Progress == nil {
 		o.Progress = new(atomic.Int64)
 	}
 	before := o.Progress.Load()
 	err = s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) (err error) {
 		o.Progress.Store(before)
+		corrected = m != nil && m.CheckpointWrong
 		last, err = writeIfAbsent(ctx, log.Guarded(), s, o)
 		if err == nil && m != nil {
 			_ = correctChecksum(ctx, log, s) // it only shortens the next search, and needs the permission to delete
 		}
 		return err
 	})
-	return last, err
+	return last, corrected, err
 }
 
 // writeIfAbsent writes a checkpoint of a snapshot, or fails with [logstore.ErrExists].
@@ -155,7 +159,7 @@ func ensureClassic(ctx context.Context, log *deltalog.Log, version int64) error 
 	if checkSupported(s.Protocol, s.Metadata) != nil {
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
-	if _, err = writeVerified(ctx, log, s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
+	if _, _, err = writeVerified(ctx, log, s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
 		return nil
 	}
 	return err

@@ -41,6 +41,9 @@ func (s *State) FileCount(version int64) int64 {
 	return s.files.Count(version)
 }
 
+// ForgetFiles drops the files in memory, because they may come from a wrong checkpoint.
+func (s *State) ForgetFiles() { s.files.Reset() }
+
 // find returns the files of a version in which one of the predicates may be TRUE.
 func (s *State) find(ctx context.Context, v Version, reads []conflict.Read) ([]fileindex.Match, error) {
 	program, err := s.compile(v.Metadata, v.Env, reads)
