@@ -73,11 +73,14 @@ func (c *coercer) expr(e Expr) Expr {
 			}
 		}
 	}
-	if slices.Equal(converted, children) {
-		return e
+	unchanged := slices.Equal(converted, children)
+	if or, ok := e.(*Or); ok && or.wider != nil { // it has values even if the arguments have none
+		if wider := c.expr(or.wider); wider != or.wider || !unchanged {
+			return &Or{Args: converted, wider: wider}
+		}
 	}
-	if or, ok := e.(*Or); ok && or.wider != nil {
-		return &Or{Args: converted, wider: c.expr(or.wider)}
+	if unchanged {
+		return e
 	}
 	return WithChildren(e, converted)
 }
