@@ -17,6 +17,8 @@ import (
 //	arrow_cast('2026-01-31T00:00:00.000000', '…')     a constant or a cast, with a type of Arrow
 //	'150'::decimal(9, 2)                              1.50: the digits lack their point
 //	a - b - 1                                         may have been a - (b - 1)
+//	(- a + b)                                         was -(a + b)
+//	a = 1 AND b = 2 IS NULL                           may have been (a = 1 AND b = 2) IS NULL
 
 // parseDeltaRS is [parseConjunct] for a predicate of delta-rs.
 func parseDeltaRS(text string, table *schema.Table, env predicate.Env) (usable []predicate.Expr, dropped []string) {
@@ -24,13 +26,17 @@ func parseDeltaRS(text string, table *schema.Table, env predicate.Env) (usable [
 	if err != nil {
 		return nil, []string{text}
 	}
-	for _, conjunct := range predicate.Conjuncts(e) {
+	for i, conjunct := range predicate.Conjuncts(e) {
 		understood := true
 		inSpark := rewritten(conjunct, func(e predicate.Expr) predicate.Expr {
 			translated, ok := fromDeltaRS(e, table)
 			understood = understood && ok
 			return translated
 		})
+		isFirst := i == 0 && !strings.HasPrefix(text, "NOT ")
+		if mayLackParentheses(inSpark, isFirst, table) { // then the other conjuncts may be none
+			return nil, []string{text}
+		}
 		inSpark = withFloats(inSpark, table)
 		if _, err := predicate.Bind(inSpark, table, env); err == nil && understood {
 			usable = append(usable, inSpark)
@@ -39,6 +45,52 @@ func parseDeltaRS(text string, table *schema.Table, env predicate.Env) (usable [
 		}
 	}
 	return usable, dropped
+}
+
+// mayLackParentheses reports whether an operator in e may apply to more of the text than SQL says. delta-rs prints no
+// parentheses around the operand of IS, IN and NOT. isFirst means that no text precedes e's first operand.
+func mayLackParentheses(e predicate.Expr, isFirst bool, table *schema.Table) bool {
+	if not, ok := e.(*predicate.Not); ok {
+		// A simplified predicate has no NOT before a comparison. In any other, it may have stood before an AND.
+		if c, ok := not.X.(*predicate.Compare); ok && c.Op != predicate.NullSafe {
+			return true
+		}
+	}
+	if x := testedOperand(e); x != nil && !isFirst && mayBeCondition(x, table) {
+		return true
+	}
+	for i, child := range e.Children() {
+		if mayLackParentheses(child, isFirst && i == 0, table) {
+			return true
+		}
+	}
+	return false
+}
+
+// testedOperand returns what e tests with IS or IN, or nil. It leaves out a plain IS TRUE, which keeps no more rows if
+// it applies to more of the text.
+func testedOperand(e predicate.Expr) predicate.Expr {
+	not, negated := e.(*predicate.Not)
+	if negated {
+		e = not.X
+	}
+	switch e := e.(type) {
+	case *predicate.IsNull:
+		return e.X
+	case *predicate.In:
+		return e.X
+	case *predicate.Compare:
+		l, ok := e.R.(*predicate.Literal)
+		if ok && e.Op == predicate.NullSafe && (negated || l.Value != predicate.BoolOf(true)) {
+			return e.L
+		}
+	}
+	return nil
+}
+
+func mayBeCondition(e predicate.Expr, table *schema.Table) bool {
+	kind := kindOf(e, table)
+	return kind == schema.Boolean || kind == schema.Invalid
 }
 
 // standardQuotes matches a text or a quoted name of standard SQL.
@@ -60,9 +112,14 @@ func quotedForSpark(quoted string) string {
 // another way.
 func fromDeltaRS(e predicate.Expr, table *schema.Table) (_ predicate.Expr, ok bool) {
 	switch e := e.(type) {
-	case *predicate.Arith: // DataFusion divides integers without a fraction
+	case *predicate.Arith: // DataFusion divides integers without a fraction, and doesn't widen floats to doubles
 		_, nested := e.L.(*predicate.Arith)
-		return e, !nested && e.Op != predicate.Div
+		call, isCall := e.L.(*predicate.Call)
+		negated := isCall && call.Name == "negative"
+		if nested || negated || e.Op == predicate.Div {
+			return e, false
+		}
+		return e, kindOf(e.L, table) != schema.Float && kindOf(e.R, table) != schema.Float
 	case *predicate.Cast:
 		digits := textOf(e.X)
 		if e.To.Kind == schema.Decimal && digits != "" && !strings.Contains(digits, ".") {
@@ -72,6 +129,13 @@ func fromDeltaRS(e predicate.Expr, table *schema.Table) (_ predicate.Expr, ok bo
 		switch {
 		case e.Name == "concat": // DataFusion skips NULLs
 			return e, false
+		case e.Name == "log": // its base is 10
+			return e, false
+		case e.Name == "date_part" && len(e.Args) == 2: // Sunday is day 0
+			return e, !strings.EqualFold(textOf(e.Args[0]), "dow")
+		case (e.Name == "substr" || e.Name == "substring") && len(e.Args) >= 2: // positions below 1 precede the text
+			start, ok := e.Args[1].(*predicate.Literal)
+			return e, ok && start.Value.I > 0
 		case e.Name == "arrow_cast" && len(e.Args) == 2:
 			return arrowCast(e.Args[0], textOf(e.Args[1]), table)
 		case e.Name == "get_field" && len(e.Args) >= 2:

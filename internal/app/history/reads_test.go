@@ -310,6 +310,17 @@ func TestDialects(t *testing.T) {
 		{deltaRSDialect, "arrow_cast(f, 'Float32') = 0.1", "CAST(f AS float) = 0.1F"},
 		{deltaRSDialect, "get_field(a, 'b') = 1", "a.b = 1"},
 		{deltaRSDialect, "id / 2 = 1 AND id - x - 1 = 0 AND concat(name, 'a') = 'a' AND flag", "flag"},
+		{deltaRSDialect, "(- id + x) < -3 AND arrow_cast(f, 'Float32') * 3 <= 0.3 AND flag", "flag"},
+		{deltaRSDialect, "log(x) < 1 AND substr(name, 0, 2) = 'a' AND date_part('dow', day) = 4 AND flag", "flag"},
+		{deltaRSDialect, "substr(name, 1, 2) = 'ab'", "substr(name, 1, 2) = 'ab'"},
+		{deltaRSDialect, "id = 1 AND x = 1 IS NOT TRUE", "true"},
+		{deltaRSDialect, "id = 1 AND x = 1 IS NULL", "true"},
+		{deltaRSDialect, "id = 1 AND flag IS FALSE", "true"},
+		{deltaRSDialect, "id = 1 AND x = Int64(1) IN (flag, false)", "true"},
+		{deltaRSDialect, "NOT flag IS NULL", "true"},
+		{deltaRSDialect, "NOT id = 1 AND x = 1", "true"},
+		{deltaRSDialect, "NOT flag AND x IS NULL", "NOT flag AND x IS NULL"},
+		{deltaRSDialect, "flag IS NOT NULL AND x = 1 IS TRUE", "flag IS NOT NULL AND x = 1 IS TRUE"},
 	} {
 		want, err := predicate.Parse(tt.want, predicate.ParseOptions{})
 		if err != nil {
