@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -190,5 +192,20 @@ func TestReadsMeanTheSameOnEveryRoute(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestAmbiguousQueryKeepsTheVerdictsOfOthers(t *testing.T) {
+	const plain = `{"id":1,"predicate":"id = 5"}` + "\n"
+	const ambiguous = `{"id":1,"predicate":"\"site\" = 'oslo'"}` + "\n"
+	queries := filepath.Join(t.TempDir(), "queries.jsonl")
+	if err := os.WriteFile(queries, []byte(plain+ambiguous+plain), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	j := newJourney(t, conflict.Read{})
+	out, stderr, _ := deltaskip(t, "files", j.dir, "--queries", queries, "--verdict")
+	answers := strings.Split(strings.TrimSpace(out), "\n")
+	if len(answers) != 3 || answers[0] == answers[1] || answers[0] != answers[2] {
+		t.Error(out, stderr)
 	}
 }

@@ -499,6 +499,7 @@ func (a *app) answerQueries(ctx context.Context, t *table, f filesFlags) error {
 
 // answerOne answers a query as the flags ask.
 func answerOne(ctx context.Context, t *table, sql string, f filesFlags) (AnswerJSON, error) {
+	t.widened = false // by an earlier query
 	read, err := t.bind(sql)
 	if err != nil {
 		return AnswerJSON{}, err
