@@ -95,7 +95,7 @@ func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
 
 // MarkRows returns the actions that delete rows of a file by a deletion vector. rows are positions in the data file,
 // counted from 0, whatever is deleted already. Call it once for each file, with the add that
-// [Transaction.SelectFiles] returned. An add of another version than txn.ReadVersion would duplicate the file's rows.
+// SelectFiles returned. An add of another version than txn.ReadVersion would duplicate the file's rows.
 //
 // The actions are the file's remove, and its add with the new vector, wide bounds and the same row ids. If no row is
 // left, there is only the remove. If all the rows were deleted before, there is no action.

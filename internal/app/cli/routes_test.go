@@ -119,6 +119,14 @@ var routes = []struct {
 		files, err := txn.SelectFiles(ctx, j.newest, j.read)
 		return len(files) > 0, err
 	}},
+	{name: "Index", rejectsQuotes: true, covers: func(ctx context.Context, j *journey) (bool, error) {
+		index := orPanic(conflict.OpenIndex(ctx, j.log, conflict.IndexOptions{}))
+		defer index.Close()
+		txn := orPanic(index.Begin(ctx))
+		txn.Env = j.loser().Env
+		files, err := index.SelectFiles(ctx, txn, j.read)
+		return len(files) > 0, err
+	}},
 	{name: "BeginWhere", covers: func(ctx context.Context, j *journey) (bool, error) {
 		table := orPanic(library.Open(ctx, j.store, library.Options{Zone: journeyZone}))
 		defer table.Close()
