@@ -46,6 +46,9 @@ func (c *Column) take(files []int32) *Column {
 	}
 	if c.lower != nil {
 		taken.lower = c.lower.take(files)
+		taken.upper = taken.lower
+	}
+	if c.upper != c.lower {
 		taken.upper = c.upper.take(files)
 	}
 	return taken

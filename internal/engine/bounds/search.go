@@ -37,6 +37,7 @@ func Search(ctx context.Context, p *vectorized.Program, columns []*Column, n int
 	for i := range hits {
 		hits[i].File = int(files[hits[i].File])
 	}
+	slices.SortFunc(hits, func(a, b Hit) int { return a.File - b.File })
 	return hits, err
 }
 
@@ -50,7 +51,7 @@ type descent struct {
 // scanShare is the share of the files, as a divisor, beyond which scanning all is faster than gathering the candidates.
 const scanShare = 8
 
-// candidates returns the files that one of the trees can't exclude, in order. It returns false if no tree helps.
+// candidates returns the files that one of the trees can't exclude. It returns false if no tree helps.
 //
 // It isn't known in advance which column excludes most. So each step continues the descent with the fewest nodes, and
 // a useless tree costs no more than the best one.
@@ -69,7 +70,6 @@ func candidates(ctx context.Context, p *vectorized.Program, columns []*Column) (
 			break
 		}
 		if d.level < 0 || len(d.nodes) == 0 {
-			slices.Sort(d.nodes)
 			return d.nodes, true
 		}
 		if err := d.step(ctx, p, c.tree); err != nil {

@@ -78,11 +78,28 @@ func (v *values) at(i int) []byte {
 
 // take returns the values of the given files.
 func (v *values) take(files []int32) *values {
+	switch v.width {
+	case 4:
+		return gather[uint32](v, files)
+	case 8:
+		return gather[uint64](v, files)
+	}
 	taken := newValues(v.typ, len(files))
 	for _, file := range files {
 		taken.append(v.at(int(file)))
 	}
 	return taken
+}
+
+// gather is take for values of the size of T. Nearly each load misses the cache, and only a loop this short lets the
+// processor wait for many at once.
+func gather[T uint32 | uint64](v *values, files []int32) *values {
+	all := arrow.GetData[T](v.data)
+	taken := make([]T, len(files))
+	for i, file := range files {
+		taken[i] = all[file]
+	}
+	return &values{typ: v.typ, width: v.width, data: arrow.GetBytes(taken)}
 }
 
 // array returns a range of the values. It shares their memory, and needs no release.
