@@ -332,11 +332,14 @@ func load(t *testing.T, dir string) (*reading, []string) {
 
 // An answer is the complete content of a snapshot, or the error that reading it ended with.
 type answer struct {
-	sum       [sha256.Size]byte
+	sum       sums
 	version   int64
 	err       error
 	allocated uint64 // bytes
 }
+
+// sums are the digests of the files of a snapshot, and of the rest of its state.
+type sums struct{ files, rest [sha256.Size]byte }
 
 // ask reads everything that can be read from a table at a version.
 func ask(ctx context.Context, store logstore.Store, o deltalog.SnapshotOptions) (a answer) {
@@ -406,14 +409,14 @@ func ask(ctx context.Context, store logstore.Store, o deltalog.SnapshotOptions) 
 		}
 	}
 	slices.Sort(lines)
-	fmt.Fprintln(h, strings.Join(lines, "\n"))
 	if err := s.Validate(ctx); err != nil {
 		var differs *deltalog.ChecksumError
 		if !errors.As(err, &differs) {
 			return answer{err: err}
 		}
 	}
-	a.sum, a.version = [sha256.Size]byte(h.Sum(nil)), s.Version
+	a.sum = sums{files: sha256.Sum256([]byte(strings.Join(lines, "\n"))), rest: [sha256.Size]byte(h.Sum(nil))}
+	a.version = s.Version
 	return a
 }
 
@@ -589,6 +592,9 @@ func damageFile(
 				result = 1
 			case want.err == nil && got.sum == want.sum:
 			case without.err == nil && got.sum == without.sum && without.version == want.version:
+			case without.err == nil && want.err == nil && without.version == want.version &&
+				got.sum == sums{files: without.sum.files, rest: want.sum.rest}:
+				// The checkpoint could be opened, and only its files came from the commits.
 			default:
 				result = 2
 			}
