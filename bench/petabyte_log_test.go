@@ -33,7 +33,7 @@ const (
 	oldPartitions = 200 // only these have files without statistics
 
 	// logRevision is part of a log's name. Raise it if the generator or the checkpoint writer make other bytes.
-	logRevision = 1
+	logRevision = 2
 	answersName = "answers.json"
 )
 
