@@ -93,8 +93,8 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	return txn, nil
 }
 
-// SelectFiles is like [Transaction.SelectFiles], for the version that the transaction reads. That need not be the newest
-// one, but a version from before the index's checkpoint takes a scan of the log.
+// SelectFiles is like [Transaction.SelectFiles], for the version that the transaction reads. That need not be the
+// newest one, but a version from before the index's checkpoint takes a scan of the log.
 //
 // The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then looks at the log
 // first. The error matches [deltalog.ErrReplaced] if the table has been recreated, or restored from a backup.
