@@ -25,7 +25,8 @@ func (t *Table) Delete(ctx context.Context, where string) (ChangeResult, error) 
 // [ErrOutcomeUnknown], call [Table.Resolve]. After any other error the table is unchanged.
 //
 // While other deletes, updates or transactions of the Table are in progress, a small delete shares a version with them,
-// as in [Table.TransactWith]. The history calls that version a MERGE. ChangeOptions.OwnVersion prevents this.
+// as in [Table.TransactWith]. The history calls that version a MERGE, unless it has only deletes.
+// ChangeOptions.OwnVersion prevents this.
 func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (ChangeResult, error) {
 	defer t.beginCall().End()
 	return t.changes.Delete(ctx, where, o)
@@ -97,10 +98,10 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // them in order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than
 // 10,000 rows or 8 MiB, or if its options have OwnVersion or Progress.
 //
-// Other writers may change the table meanwhile. Upserts of other keys never conflict, and of two concurrent upserts of
-// one key, the later one replaces the row of the other. The batch has to fit the table, as in [Table.AppendWith]. Rows
-// whose keys can't be used are a [*KeyError]. After an error that matches [ErrOutcomeUnknown], call
-// [Table.Resolve]. After any other error the table is unchanged.
+// Other writers may change the table meanwhile. If they change the same rows, or the same file of a table without
+// deletion vectors, the work is done again. Of two concurrent upserts of one key, the later one replaces the row of the
+// other. The batch has to fit the table, as in [Table.AppendWith]. Rows whose keys can't be used are a [*KeyError].
+// After an error that matches [ErrOutcomeUnknown], call [Table.Resolve]. After any other error the table is unchanged.
 func (t *Table) UpsertWith(
 	ctx context.Context, o UpsertOptions, batch arrow.RecordBatch,
 ) (ChangeResult, error) {

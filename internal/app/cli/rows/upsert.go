@@ -35,7 +35,7 @@ func (a *app) upsertCommand() *cobra.Command {
 		Use:   "upsert TABLE [--key NAMES] [FILE …]",
 		Short: "Replace the rows that have the same key, and add the others",
 		Long: `upsert replaces the rows of a table that have the same key as a row of the input, and inserts the
-others, in one commit. Upserts of other keys never conflict with it. The rows of the input stay in
+others, in one commit. If another writer conflicts, it tries again. The rows of the input stay in
 memory, up to the limit MaxUpsertBytes.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
   deltaskip upsert ./customers --create --keyed-by id customers.csv
