@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ const (
 
 func doubtOf(stats string) doubt {
 	switch {
-	case colstats.FromFooter([]byte(stats)):
+	case colstats.FromFooter(readOnly(stats)):
 		return boundDoubt
 	case strings.Contains(stats, "NaN"):
 		return floatDoubt
@@ -45,8 +46,8 @@ func (d doubt) covers(t arrow.DataType) bool {
 
 // A source has the statistics of an add, and says what is doubtful about them.
 type source struct {
-	text       string
-	duplicates bool // some values were left out because of a duplicate key
+	text       []byte // read-only
+	duplicates bool   // some values were left out because of a duplicate key
 	doubt
 }
 
@@ -56,11 +57,11 @@ func (c *statsColumn) dropDoubts(sources []source, numRecords *statsNode) {
 		from := &sources[row]
 		inverted := c.least != nil && c.dropBounds(row, from)
 		count := c.nulls.spans[row].in(from.text)
-		if !c.nulls.valid[row] || count == "0" {
+		if !c.nulls.valid[row] || string(count) == "0" {
 			continue
 		}
 		// Readers of the text don't believe that all rows are NULL if there are bounds. A reader of the struct would.
-		allNull := count == numRecords.spans[row].in(from.text)
+		allNull := bytes.Equal(count, numRecords.spans[row].in(from.text))
 		if inverted || allNull && c.mayHaveLostBounds(row, from) {
 			c.nulls.valid[row] = false
 		}
@@ -81,17 +82,16 @@ func (c *statsColumn) dropBounds(row int, from *source) (inverted bool) {
 
 // mayHaveLostBounds reports whether the text of a row may have bounds, although the struct has none.
 func (c *statsColumn) mayHaveLostBounds(row int, from *source) bool {
-	exists := func(value string) bool { return value != "" && value != "null" }
 	if c.least == nil {
-		stats := colstats.Statistics(readOnly(from.text))
+		stats := colstats.Statistics(from.text)
 		_, readable := stats.NumRecords()
-		return !readable || exists(string(stats.Value("minValues", c.column.Physical...))) ||
-			exists(string(stats.Value("maxValues", c.column.Physical...)))
+		return !readable || isValue(stats.Value("minValues", c.column.Physical...)) ||
+			isValue(stats.Value("maxValues", c.column.Physical...))
 	}
 	if c.least.valid[row] || c.greatest.valid[row] {
 		return false
 	}
-	return from.duplicates || exists(c.least.spans[row].in(from.text)) || exists(c.greatest.spans[row].in(from.text))
+	return from.duplicates || isValue(c.least.spans[row].in(from.text)) || isValue(c.greatest.spans[row].in(from.text))
 }
 
 // mayBeLocal reports whether the values of a partition column may be local times in an unknown zone. Such a column is

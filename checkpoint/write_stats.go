@@ -23,6 +23,7 @@ type statsTree struct {
 	partitions []*schema.Column
 
 	layout *colstats.Layout // of partitions
+	index  jsonindex.Index  // scratch for one text
 }
 
 // A statsNode is a struct or a leaf of stats_parsed.
@@ -32,7 +33,7 @@ type statsNode struct {
 	children []*statsNode
 	keys     *jsonindex.Keys // the positions of the children, by name
 
-	// Scratch for one block.
+	// Scratch for one tile.
 	spans   []span // where the node's value is in the text of each row
 	lastRow int    // the last row that has the node's key
 	valid   []bool

@@ -17,20 +17,33 @@ import (
 // A span says where a value is in a text. The zero span means that the value is absent.
 type span struct{ from, to int }
 
-func (s span) in(text string) string { return text[s.from:s.to] }
+func (s span) in(text []byte) []byte { return text[s.from:s.to] }
 
 // readOnly returns the bytes of a string without copying them.
 func readOnly(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
+// tileRows is how many adds are converted together. Each column visits all their texts, so these have to stay in the
+// processor's cache.
+const tileRows = 48
+
 // append fills an empty builder with a row for each add. The row is null if the statistics aren't a JSON object.
 func (t *statsTree) append(b array.Builder, adds []action.Action) {
+	for tile := range slices.Chunk(adds, tileRows) {
+		t.appendTile(b, tile)
+	}
+}
+
+func (t *statsTree) appendTile(b array.Builder, adds []action.Action) {
 	t.root.reset(len(adds))
 	sources := make([]source, len(adds))
 	for row, a := range adds {
 		text := a.(*action.Add).Stats
 		f := valueFinder{data: readOnly(text), row: row}
+		if t.index.Build(f.data, jsonscan.Plain) {
+			f.index = &t.index
+		}
 		f.findAll(t.root)
-		sources[row] = source{text: text, doubt: doubtOf(text), duplicates: f.duplicates}
+		sources[row] = source{text: f.data, doubt: doubtOf(text), duplicates: f.duplicates}
 	}
 	t.root.parse(sources)
 	for i := range t.columns {
@@ -60,6 +73,7 @@ func (n *statsNode) forget(row int) {
 // A valueFinder sets the spans of one row.
 type valueFinder struct {
 	data       []byte
+	index      *jsonindex.Index // of data; nil if it declines the text
 	row        int
 	duplicates bool // an object of data has a wanted key twice
 }
@@ -83,19 +97,30 @@ func (f *valueFinder) findObject(n *statsNode, at, depth int) (end int) {
 		if c.typ == nil && !twice && jsonscan.At(f.data, at) == '{' {
 			return f.findObject(c, at, depth-1)
 		}
-		end := jsonscan.SkipValue(f.data, at, jsonscan.Plain, depth-1)
+		end := f.skipValue(at, depth-1)
 		if c.typ != nil {
 			c.spans[f.row] = span{at, end}
 		}
 		return end
 	}
-	end = jsonindex.Members(f.data, at, n.keys, depth, member)
+	if f.index != nil {
+		end = f.index.Members(f.data, at, n.keys, depth, member)
+	} else {
+		end = jsonindex.Members(f.data, at, n.keys, depth, member)
+	}
 	n.spans[f.row] = span{at, end}
 	if twice { // duplicate key: ambiguous, so treat the object as missing
 		n.forget(f.row)
 		f.duplicates = true
 	}
 	return end
+}
+
+func (f *valueFinder) skipValue(at, depth int) (end int) {
+	if f.index != nil && jsonscan.At(f.data, at) != '{' {
+		return f.index.SkipScalar(at)
+	}
+	return jsonscan.SkipValue(f.data, at, jsonscan.Plain, depth)
 }
 
 // parse sets the values and their validity at and below n.

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -235,7 +236,7 @@ const (
 // setJSON stores a scalar from the statistics. value is the text of a number or literal, or the characters of a string.
 func (c *columnBuilder) setJSON(row int, s side, value []byte, quoted bool) {
 	if s == nullCount {
-		if n, ok := parseInt(value); ok && !quoted && n >= 0 {
+		if n, ok := valuetext.Int(value); ok && !quoted && n >= 0 {
 			c.cell(row).nulls = n
 		}
 		return
@@ -276,7 +277,7 @@ func (c *columnBuilder) setNumber(row int, s side, negative bool, v uint64, plac
 		}
 		c.cell(row).nulls = int64(v)
 	case c.floatSize > 0:
-		f := quotient(v, places, c.floatSize)
+		f := valuetext.Quotient(v, places, c.floatSize)
 		if negative {
 			f = -f
 		}
@@ -375,7 +376,7 @@ func (c *columnBuilder) readInteger(value []byte, quoted bool) (lo, hi int64, ok
 		if !quoted {
 			return 0, 0, false
 		}
-		days, _, rest, ok := parseDate(value)
+		days, _, rest, ok := valuetext.Date(value)
 		return days, days, ok && len(rest) == 0 && days == int64(int32(days))
 	case schema.Timestamp, schema.TimestampNTZ:
 		if !quoted {
@@ -392,7 +393,7 @@ func (c *columnBuilder) readInteger(value []byte, quoted bool) (lo, hi int64, ok
 		if quoted {
 			return 0, 0, false
 		}
-		v, ok := parseInt(value)
+		v, ok := valuetext.Int(value)
 		return v, v, ok && inRange(kind, v)
 	}
 }
@@ -423,17 +424,17 @@ func inRange(kind schema.Kind, v int64) bool {
 // printed from a float. Then it stands for another double than the one that it spells.
 func (c *columnBuilder) readFloat(value []byte, quoted bool) (lo, hi float64, ok bool) {
 	if quoted {
-		lo, ok = parseNamedFloat(value)
+		lo, ok = valuetext.NamedFloat(value)
 		return lo, lo, ok
 	}
 	if c.demand.Column.Type.Kind == schema.Float {
-		lo, ok = parseFloat(value, 32)
+		lo, ok = valuetext.Float(value, 32)
 		return lo, lo, ok
 	}
-	if lo, ok = parseFloat(value, 64); !ok || !c.maybeFloat {
+	if lo, ok = valuetext.Float(value, 64); !ok || !c.maybeFloat {
 		return lo, lo, ok
 	}
-	printed, ok := parseFloat(value, 32)
+	printed, ok := valuetext.Float(value, 32)
 	if !ok {
 		return lo, lo, true // no float is printed like this
 	}
@@ -442,7 +443,7 @@ func (c *columnBuilder) readFloat(value []byte, quoted bool) (lo, hi float64, ok
 
 // readDecimal parses the JSON scalar of a decimal column. Trino writes a string, so that JSON readers don't round it.
 func (c *columnBuilder) readDecimal(value []byte, quoted bool) (lo, hi decimal128.Num, ok bool) {
-	return parseDecimal(value, int(c.demand.Column.Type.Scale))
+	return valuetext.Decimal(value, int(c.demand.Column.Type.Scale))
 }
 
 // setPartition stores a partition value, given as its text in partitionValues (Delta protocol, "Partition Value
@@ -469,7 +470,7 @@ func (c *columnBuilder) setPartition(row int, value []byte, zone *time.Location)
 		}
 	case decimals:
 		// A writer with this schema would not have written a decimal of another scale.
-		if lo, hi, ok := parseDecimal(value, int(c.demand.Column.Type.Scale)); ok && lo == hi {
+		if lo, hi, ok := valuetext.Decimal(value, int(c.demand.Column.Type.Scale)); ok && lo == hi {
 			c.setDecimal(row, minimum, lo, hi)
 			c.setDecimal(row, maximum, lo, hi)
 		}
@@ -509,19 +510,19 @@ func partitionInteger(kind schema.Kind, value []byte, zone *time.Location) (lo, 
 		}
 		return 0, 0, false
 	case schema.Date:
-		days, _, rest, ok := parseDate(value)
+		days, _, rest, ok := valuetext.Date(value)
 		return days, days, ok && len(rest) == 0 && inRange(kind, days)
 	case schema.Timestamp, schema.TimestampNTZ:
 		t, ok := parseTimestamp(value, kind == schema.TimestampNTZ, zone)
 		return t.lo, t.hi, ok
 	}
-	v, ok := parseInt(value)
+	v, ok := valuetext.Int(value)
 	return v, v, ok && inRange(kind, v)
 }
 
 func (c *columnBuilder) partitionFloat(value []byte) (lo, hi float64, ok bool) {
 	// Spark writes Infinity, delta-rs inf, Go +Inf and C++ -nan. Spark and delta-rs read them in any letter case.
-	switch negative, name := sign(value); {
+	switch negative, name := valuetext.Sign(value); {
 	case bytes.EqualFold(name, []byte("nan")):
 		return math.NaN(), math.NaN(), true
 	case !bytes.EqualFold(name, []byte("inf")) && !bytes.EqualFold(name, []byte("infinity")):

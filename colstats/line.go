@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // A LineKind is the kind of action that a line of a commit contains.
@@ -239,7 +240,7 @@ func (l *Line) vectorAt(s []byte, i int) int {
 		offset = nil
 		if end >= 0 && jsonscan.At(s, i) != 'n' {
 			offset = s[i:end]
-			if n, ok := parseInt(offset); !ok || n < 0 {
+			if n, ok := valuetext.Int(offset); !ok || n < 0 {
 				return l.fail(i, "a deletion vector's offset that is not a count of bytes")
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // The reference parses JSON with the standard library, in the slow and obvious way: complete trees, with keys compared
@@ -169,7 +170,7 @@ func referenceStatistics(r *reader, text string) {
 	}
 	if n, ok := find(tree, "numRecords"); ok {
 		if n, ok := n.(json.Number); ok {
-			if v, ok := parseInt([]byte(n)); ok && v >= 0 {
+			if v, ok := valuetext.Int([]byte(n)); ok && v >= 0 {
 				r.records[r.row] = v
 			}
 		}
@@ -480,7 +481,7 @@ func referenceVector(v any) (id string, ok bool) {
 			if !ok {
 				return "", false
 			}
-			v, ok := parseInt([]byte(n))
+			v, ok := valuetext.Int([]byte(n))
 			if !ok || v < 0 {
 				return "", false
 			}

@@ -1,6 +1,9 @@
 package colstats
 
-import "github.com/deltaskip/deltaskip/internal/base/jsonscan"
+import (
+	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+)
 
 // The shape of a text of statistics is the text without its numbers and the characters of its string values. Most texts
 // have the shape of an earlier one, because a writer puts the same keys in the same order into all of them. Such a text
@@ -113,10 +116,11 @@ func natural(s []byte) (v uint64, ok bool) {
 	first, second := jsonscan.Load(s, 0), jsonscan.Load(s, 8)
 	n := leadingDigits(first)
 	if n < 8 {
-		return eightDigits(first << ((64 - 8*n) % 64)), s[n] == ','
+		return valuetext.EightDigits(first << ((64 - 8*n) % 64)), s[n] == ','
 	}
 	m := leadingDigits(second) % 8
-	return eightDigits(first)*powers[m] + eightDigits(second<<8<<((56-8*m)%64)), s[8+m] == ','
+	rest := valuetext.EightDigits(second << 8 << ((56 - 8*m) % 64))
+	return valuetext.EightDigits(first)*valuetext.Powers[m] + rest, s[8+m] == ','
 }
 
 // leadingDigits returns how many digits a word begins with. Counting trailing zeros takes longer on processors of AMD.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 const (
@@ -167,7 +168,7 @@ func (l *learner) scalar(from, to int) (lead int) {
 		l.separator(from+1, beforeCharacters)
 		l.at = to - 1
 		return len(l.quote)
-	case c == '-' || isDigit(c):
+	case c == '-' || valuetext.IsDigit(c):
 		l.separator(from, beforeNumber)
 		l.at = to
 		return 0

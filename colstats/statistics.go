@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // Statistics is the JSON text of one add's statistics, for callers that need a few of its values. For predicates over
@@ -35,7 +36,7 @@ func (s Statistics) NullCount(column ...string) (n int64, ok bool) {
 }
 
 func count(value []byte) (n int64, ok bool) {
-	n, ok = parseInt(value)
+	n, ok = valuetext.Int(value)
 	return n, ok && n >= 0
 }
 

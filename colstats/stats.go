@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // A node is an object of columns: minValues, maxValues, nullCount, or a struct inside them. Its fields are the demanded
@@ -276,7 +277,7 @@ func (r *reader) members(s []byte, i int, keys *jsonindex.Keys, depth int, membe
 func (r *reader) recordsAt(s []byte, i int, quote byte) int {
 	end := jsonscan.SkipValue(s, i, quote, jsonscan.MaxDepth-1)
 	if end >= 0 {
-		if n, ok := parseInt(s[i:end]); ok && n >= 0 {
+		if n, ok := valuetext.Int(s[i:end]); ok && n >= 0 {
 			r.records[r.row] = n
 		}
 	}
@@ -308,7 +309,7 @@ func (r *reader) valueAt(f *field, sd side, s []byte, i int, quote byte, depth i
 	if c == quote {
 		return r.stringAt(f, sd, s, i, quote)
 	}
-	if v, places, negative, end := shortNumber(s, i); end > 0 && len(f.columns) == 1 &&
+	if v, places, negative, end := valuetext.ShortNumber(s, i); end > 0 && len(f.columns) == 1 &&
 		r.columns[f.columns[0]].setNumber(r.row, sd, negative, v, places) {
 		return end
 	}
