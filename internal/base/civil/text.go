@@ -21,7 +21,6 @@ func AppendDate(dst []byte, days int64) []byte {
 // AppendTime appends a date, the separator, and a time of day with all digits of its fraction. v counts from 1970-01-01
 // in units of which perSecond, a power of ten, make a second.
 func AppendTime(dst []byte, v, perSecond int64, separator byte) []byte {
-	const secondsPerDay = 24 * 60 * 60
 	seconds := FloorDiv(v, perSecond)
 	days := FloorDiv(seconds, secondsPerDay)
 	inDay := seconds - days*secondsPerDay
