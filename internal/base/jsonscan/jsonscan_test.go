@@ -89,6 +89,22 @@ func FuzzText(f *testing.F) {
 	})
 }
 
+func TestQuoteAtEveryPlaceOfAWord(t *testing.T) {
+	for text, escaped := range map[string]string{
+		"": "", `"!`: `\"!`, `\]`: `\\]`, "\n\r\t": `\n\r\t`, "\x00\b\x1f ": `\u0000\u0008\u001f `,
+		"<\x7f/": "<\x7f/", "¢\u0700\"": "¢\u0700\\\"", "\xff\xc3\"": "\ufffd\ufffd\\\"",
+	} {
+		for i := range 20 {
+			before := strings.Repeat("a", i)
+			after := strings.Repeat("z", 19-i)
+			want := `:"` + before + escaped + after + `"`
+			if got := Quote([]byte(":"), before+text+after); string(got) != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	}
+}
+
 func BenchmarkText(b *testing.B) {
 	text := []byte(
 		`{"add":{"path":"part-00000-6a24d0ea-5e59-4bc3-a3c5-d1ba5cf3a1c5-c000.snappy.parquet",` +

@@ -65,6 +65,7 @@ const (
 
 // notPlain sets the high bit of the first quote, backslash, control character or non-ASCII byte in w. Bits above that
 // one may be wrong. Flipping bit 1 makes the quote the successor of the control characters, so one test finds both.
+// Finding a byte by the borrow of a subtraction is Alan Mycroft's idea (Warren, Hacker's Delight, 6-1).
 func notPlain(w uint64) uint64 {
 	return (((w ^ 2*lowBits) - '!'*lowBits) | ((w ^ '\\'*lowBits) - lowBits) | w) & highBits
 }
@@ -205,7 +206,8 @@ func decimalDigits(s []byte, i int) int {
 	return i
 }
 
-// NonDigits sets the high bit of each byte of w that is not a digit, and clears all other bits.
+// NonDigits sets the high bit of each byte of w that is not a digit, and clears all other bits. It adds to
+// seven bits of each byte, so that nothing carries into the next (Warren, Hacker's Delight, 6-1).
 func NonDigits(w uint64) uint64 {
 	w ^= '0' * lowBits // digits become 0 to 9
 	return (w&^highBits + (0x7f-9)*lowBits | w) & highBits

@@ -2,9 +2,13 @@ package jsonscan
 
 import (
 	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math/bits"
 	"slices"
 	"unicode/utf16"
 	"unicode/utf8"
+	"unsafe"
 )
 
 // Unquote appends the characters of the string literal data[start:end] to dst. The span includes the quotes, and
@@ -85,42 +89,57 @@ var plain = func() (t [256]bool) {
 	return t
 }()
 
+// controlEscapes has the spelling of each control character (RFC 8259, section 7).
+var controlEscapes = func() [' ']string {
+	all := [' ']string{'\n': `\n`, '\r': `\r`, '\t': `\t`}
+	for c, short := range all {
+		if short == "" {
+			all[c] = fmt.Sprintf(`\u%04x`, c)
+		}
+	}
+	return all
+}()
+
 // Quote appends s to dst as a string literal. It escapes only what JSON requires, so the output is deterministic and
 // readable in a log. s should be valid UTF-8; invalid bytes become U+FFFD.
 func Quote(dst []byte, s string) []byte {
-	const digits = "0123456789abcdef"
 	dst = append(dst, '"')
-	from := 0
-	for i := 0; i < len(s); {
-		c := s[i]
-		if plain[c] {
-			i++
-			continue
+	for i := range len(s) {
+		if !plain[s[i]] {
+			return append(appendEscaped(dst, s), '"')
 		}
-		if c >= utf8.RuneSelf {
-			r, n := utf8.DecodeRuneInString(s[i:])
-			if r == utf8.RuneError && n == 1 {
-				dst = append(append(dst, s[from:i]...), string(utf8.RuneError)...)
-				from = i + 1
+	}
+	return append(append(dst, s...), '"')
+}
+
+// appendEscaped appends the characters of a string literal.
+func appendEscaped(dst []byte, s string) []byte {
+	if !utf8.ValidString(s) {
+		s = string([]rune(s)) // replaces each invalid byte
+	}
+	text := unsafe.Slice(unsafe.StringData(s), len(s))
+	for i := 0; i < len(text); {
+		if len(text)-i >= 8 { // copy a word, and keep its bytes up to the first that needs an escape
+			w := Load(text, i)
+			dst = binary.LittleEndian.AppendUint64(dst, w)
+			marks := special(w)
+			if marks == 0 {
+				i += 8
+				continue
 			}
-			i += n
-			continue
+			kept := bits.TrailingZeros64(marks) / 8
+			dst = dst[:len(dst)-8+kept]
+			i += kept
 		}
-		dst = append(dst, s[from:i]...)
-		switch c {
-		case '"', '\\':
+		switch c := text[i]; {
+		case c == '"' || c == '\\':
 			dst = append(dst, '\\', c)
-		case '\n':
-			dst = append(dst, '\\', 'n')
-		case '\r':
-			dst = append(dst, '\\', 'r')
-		case '\t':
-			dst = append(dst, '\\', 't')
+		case c < ' ':
+			dst = append(dst, controlEscapes[c]...)
 		default:
-			dst = append(dst, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
+			dst = append(dst, c)
 		}
 		i++
-		from = i
 	}
-	return append(append(dst, s[from:]...), '"')
+	return dst
 }
