@@ -114,13 +114,15 @@ func ShortNumber(s []byte, i int) (v uint64, places int, negative bool, end int)
 // EightDigits returns the number that eight digits spell. The first digit is in the lowest byte. Bytes may be 0 instead
 // of '0'.
 //
-// Each multiplication joins neighbors: 1 2 3 4 5 6 7 8 becomes 12 34 56 78, then 1234 5678, and then 12345678. The
-// method is from Johnny Lee, "Fast numeric string to int".
+// Each half of the word has four digits abcd, and their value fits 16 bits. So a and c get 16 bits each, and one
+// multiplication leaves 1000a + 10c in the place of c. Another leaves 100b + d there. No place exceeds 9999, so nothing
+// carries. The idea of joining digits by multiplying a word is from Johnny Lee, "Fast numeric string to int".
 func EightDigits(w uint64) uint64 {
-	w &= 0x0f0f0f0f0f0f0f0f
-	w = w * (10<<8 + 1) >> 8 & 0x00ff00ff00ff00ff
-	w = w * (100<<16 + 1) >> 16 & 0x0000ffff0000ffff
-	return w * (10_000<<32 + 1) >> 32
+	const everyOther = 0x000f000f000f000f
+	ac := w & everyOther
+	bd := w >> 8 & everyOther
+	halves := ac*(1000<<16+10) + bd*(100<<16+1)
+	return 10_000*uint64(uint32(halves)>>16) + halves>>48
 }
 
 // Float parses a decimal floating-point number, and rounds it to the nearest one of the given size in bits.
