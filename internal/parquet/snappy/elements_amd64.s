@@ -45,7 +45,7 @@ TEXT ·elements(SB), NOSPLIT, $0-88
 	MOVQ dst_len+8(FP), R9
 	MOVQ src_base+24(FP), SI
 	MOVQ src_len+32(FP), R10
-	LEAQ -176(DI)(R9*1), R9   // the last position with room for three usual elements, and 80 bytes for another
+	LEAQ -192(DI)(R9*1), R9   // the last position with room for three usual elements, and 96 bytes for another
 	LEAQ -168(SI)(R10*1), R10 // the same in src: 69 bytes for another element and the next tag
 	MOVQ DI, R15
 	ADDQ d+56(FP), DI
@@ -78,41 +78,38 @@ unusual:
 	OFFSETBYTES
 	CMOVLEQ CX, R8
 	CMOVQEQ SI, DX
-	CMPL    CX, R12
-	JHI     repeat
 	VMOVDQU (DX), Y0
 	VMOVDQU 32(DX), Y1
 	VMOVDQU Y0, (DI)
 	VMOVDQU Y1, 32(DI)
+	CMPL    CX, R12
+	JHI     repeat
 	ADDQ    CX, DI
 	ADDQ    R8, SI
 	JMP     tag
 
 repeat:
-	// Source and destination overlap, so the bytes from DX to DI are repeated.
-	TESTL R12, R12
-	JZ    done
-	ADDQ  R8, SI
-	ADDQ  DI, CX
+	// Source and destination overlap, so the result repeats with the period R12. Only the first period is right so far.
+	// Y0 is stored at the start of each period, and the next store overwrites its wrong end. If a period is longer than
+	// Y0, the element ends within the second store. A short period first fills Y0: "abc" becomes a period of 30 bytes.
+	TESTL       R12, R12
+	JZ          done
+	ADDQ        R8, SI
+	MOVQ        DI, DX
+	ADDQ        CX, DI
+	CMPL        R12, $const_shortPeriod
+	JHI         period
+	IMUL3L      $cycle__size, R12, AX
+	VINSERTI128 $1, X0, Y0, Y0
+	VPSHUFB     (tagTable_cycles+cycle_indexes)(R11)(AX*1), Y0, Y0
+	MOVBLZX     (tagTable_cycles+cycle_whole)(R11)(AX*1), R12
 
-double:
-	CMPL R12, $8
-	JCC  eight
-	MOVQ (DX), AX
-	MOVQ AX, (DI)
-	ADDQ R12, DI
-	ADDL R12, R12
-	JMP  double
-
-eight:
-	MOVQ (DX), AX
-	MOVQ AX, (DI)
-	ADDQ $8, DX
-	ADDQ $8, DI
-	CMPQ DI, CX
-	JLT  eight
-	MOVQ CX, DI
-	JMP  tag
+period:
+	VMOVDQU Y0, (DX)
+	ADDQ    R12, DX
+	CMPQ    DX, DI
+	JLT     period
+	JMP     tag
 
 done:
 	SUBQ R15, DI

@@ -4,7 +4,8 @@
 // their time on mispredicted branches. This decoder handles all usual elements without such branches. It is only worth
 // its assembly while it keeps its line in bench/ratios.txt. Other processors than amd64 use klauspost's library.
 //
-// Source: google/snappy, format_description.txt.
+// Source: google/snappy, format_description.txt. Two ideas are from its decoder: one path for literals and copies, and
+// a shuffle that repeats a few bytes.
 package snappy
 
 import (
@@ -34,6 +35,17 @@ type tagTable struct {
 	usual  [256]uint32 // the length if it is at most 32, or else a number above all offsets
 	length [256]uint8
 	size   [256]uint64 // of the encoded element
+
+	cycles [shortPeriod + 1]cycle // by the offset of a copy
+}
+
+// shortPeriod is the number of bytes that a shuffle can choose from.
+const shortPeriod = 16
+
+// A cycle fills a vector by repeating its first bytes.
+type cycle struct {
+	indexes [32]uint8 // the source of each byte
+	whole   uint8     // the bytes in whole periods
 }
 
 var tags = func() (t tagTable) {
@@ -58,6 +70,13 @@ var tags = func() (t tagTable) {
 		if length > 32 {
 			t.usual[tag] = math.MaxUint32
 		}
+	}
+	for period := 1; period <= shortPeriod; period++ {
+		c := &t.cycles[period]
+		for i := range c.indexes {
+			c.indexes[i] = uint8(i % period)
+		}
+		c.whole = uint8(len(c.indexes) / period * period)
 	}
 	return t
 }()

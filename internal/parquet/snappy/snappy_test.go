@@ -2,6 +2,7 @@ package snappy
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -90,6 +91,30 @@ func TestDecodeElements(t *testing.T) {
 		made += rapid.SampledFrom([]int{0, 0, 0, 0, 1, -1}).Draw(t, "off by")
 		check(t, append([]byte{byte(made | 0x80), byte(made>>7 | 0x80), byte(made >> 14)}, block...))
 	})
+}
+
+// A copy that overlaps its source writes furthest. It comes after the three longest elements that share its check for
+// room, and the block ends at every distance at which that matters.
+func TestDecodeEveryPeriod(t *testing.T) {
+	const literals = 5
+	var front []byte
+	for range literals {
+		front = append(front, 31<<2|literal)
+		for range 32 {
+			front = append(front, byte(len(front)))
+		}
+	}
+	for period := range 66 {
+		for length := 1; length <= 64; length += 3 {
+			for after := 10; after < 100; after += 3 {
+				block := binary.AppendUvarint(nil, uint64(32*literals+length+after))
+				block = append(block, front...)
+				block = append(block, byte((length-1)<<2|copy2), byte(period), 0)
+				block = append(block, bytes.Repeat([]byte{copy4, 70, 0, 0, 0}, after)...)
+				check(t, block)
+			}
+		}
+	}
 }
 
 func FuzzDecode(f *testing.F) {
