@@ -92,6 +92,7 @@ func hashBytes(v Value) []byte {
 }
 
 // murmur3 is Spark's variant of Murmur3_x86_32: each byte after the last full word is mixed in as a word of its own.
+// The steps and constants define the hash (Austin Appleby, MurmurHash3, in the public domain).
 func murmur3(v Value, seed uint32) uint32 {
 	const c1, c2 = 0xcc9e2d51, 0x1b873593
 	b := hashBytes(v)

@@ -633,12 +633,10 @@ func conv(_ *Env, a []Value, t schema.Type) (Value, error) {
 		return NullOf(t), nil
 	}
 	digits, negative := strings.CutPrefix(digits, "-")
+	const numerals = "0123456789abcdefghijklmnopqrstuvwxyz" + "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	var n uint64
 	for _, c := range []byte(digits) {
-		d := strings.IndexByte("0123456789abcdefghijklmnopqrstuvwxyz", c|0x20)
-		if c >= '0' && c <= '9' {
-			d = int(c - '0')
-		}
+		d := strings.IndexByte(numerals, c) % 36
 		if d < 0 || int64(d) >= from {
 			break
 		}
@@ -649,21 +647,23 @@ func conv(_ *Env, a []Value, t schema.Type) (Value, error) {
 		}
 		n = sum
 	}
-	if negative && to > 0 {
-		if int64(n) < 0 {
-			n = math.MaxUint64
-		} else {
-			n = -n
-		}
+	return StringOf(strings.ToUpper(inBase(n, negative, int(to)))), nil
+}
+
+// inBase writes the result of [conv] for digits with the value n, which may follow a minus sign.
+func inBase(n uint64, minus bool, base int) string {
+	fitsLong := n <= math.MaxInt64
+	switch {
+	case base < 0 && minus && fitsLong:
+		return "-" + strconv.FormatUint(n, -base) // also for 0
+	case base < 0:
+		return strconv.FormatInt(int64(n), -base) // the highest bit is a sign, and two signs don't cancel out
+	case !minus:
+		return strconv.FormatUint(n, base)
+	case fitsLong:
+		return strconv.FormatUint(-n, base) // two's complement
 	}
-	if to < 0 && int64(n) < 0 {
-		n, negative = -n, true
-	}
-	text := strings.ToUpper(strconv.FormatUint(n, int(max(to, -to))))
-	if negative && to < 0 {
-		text = "-" + text
-	}
-	return StringOf(text), nil
+	return strconv.FormatUint(math.MaxUint64, base)
 }
 
 // unbase64 decodes Base64 in the MIME format, which ignores other characters and allows missing padding at the end.
@@ -750,38 +750,41 @@ func split(v Value) []string {
 	return units
 }
 
+// soundexDigits has the digit of each consonant in American Soundex, and 0 for all other bytes.
+var soundexDigits = func() (digits [256]byte) {
+	sounds := map[byte]string{'1': "BFPV", '2': "CGJKQSXZ", '3': "DT", '4': "L", '5': "MN", '6': "R"}
+	for digit, letters := range sounds {
+		for _, c := range letters + strings.ToLower(letters) {
+			digits[c] = digit
+		}
+	}
+	return digits
+}()
+
 // soundex returns the Soundex code of a string that begins with an ASCII letter. It returns any other string unchanged.
+//
+// The code is the first letter, and the digits of the next three sounds. A sound is a run of consonants with the same
+// digit, which H and W don't interrupt. "Ashcraft" has the sounds shc, r, f and t, so its code is A261.
 func soundex(s string) string {
-	const codes = "01230127022455012623017202" // codes of A to Z; letters with code 7 are ignored
-	letter := func(b byte) (byte, bool) {
-		b &^= 0x20
-		return b, b >= 'A' && b <= 'Z'
-	}
-	if s == "" {
+	const lowercase = 'a' - 'A'
+	if s == "" || s[0]|lowercase < 'a' || s[0]|lowercase > 'z' {
 		return s
 	}
-	first, ok := letter(s[0])
-	if !ok {
-		return s
+	code := []byte{s[0] &^ lowercase, '0', '0', '0'}
+	for place := 1; place < len(code); place++ {
+		sound := soundexDigits[s[0]]
+		for s != "" && (soundexDigits[s[0]] == sound || s[0]|lowercase == 'h' || s[0]|lowercase == 'w') {
+			s = s[1:]
+		}
+		for s != "" && soundexDigits[s[0]] == 0 {
+			s = s[1:]
+		}
+		if s == "" {
+			break
+		}
+		code[place] = soundexDigits[s[0]]
 	}
-	out := []byte{first}
-	last := codes[first-'A']
-	for i := 1; i < len(s) && len(out) < 4; i++ {
-		b, ok := letter(s[i])
-		if !ok {
-			last = '0'
-			continue
-		}
-		code := codes[b-'A']
-		if code == '7' {
-			continue
-		}
-		if code != '0' && code != last {
-			out = append(out, code)
-		}
-		last = code
-	}
-	return (string(out) + "000")[:4]
+	return string(code)
 }
 
 // luhn reports whether s is a number with a valid Luhn check digit.

@@ -355,3 +355,13 @@ func TestInexactFunctions(t *testing.T) {
 		}
 	}
 }
+
+// These control characters differ from digits only in the bit that makes letters lowercase.
+func TestConvStopsAtControlCharacters(t *testing.T) {
+	for c := '\x10'; c <= '\x19'; c++ {
+		got, err := conv(nil, []Value{StringOf("7" + string(c)), integer(10), integer(10)}, stringType)
+		if err != nil || got.S != "7" {
+			t.Errorf("with %q: got %q, %v, want 7", c, got.S, err)
+		}
+	}
+}
