@@ -22,6 +22,7 @@ type checkout struct {
 type pkg struct {
 	dir, module string
 	embeds      bool
+	program     bool
 	code, tests sources
 }
 
@@ -31,6 +32,10 @@ type sources struct {
 	// literals has all strings, joined by slashes. So it also has a path that is given element by element.
 	literals string
 }
+
+// mention reports whether the strings have a part of a path. Only whole elements count, because a message that refers
+// to the manual doesn't read it.
+func (s sources) mention(part string) bool { return strings.Contains(s.literals, "/"+part+"/") }
 
 func readCheckout(root string) (*checkout, error) {
 	c := &checkout{root: root}
@@ -55,7 +60,7 @@ func (c *checkout) readPackage(dir string) error {
 	if err != nil {
 		return err
 	}
-	p := &pkg{dir: dir, module: moduleOf(dir), embeds: len(found.EmbedPatterns) > 0}
+	p := &pkg{dir: dir, module: moduleOf(dir), embeds: len(found.EmbedPatterns) > 0, program: found.IsCommand()}
 	c.packages = append(c.packages, p)
 	p.code, err = c.readSources(dir, found.GoFiles, found.Imports)
 	if err != nil {

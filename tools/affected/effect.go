@@ -11,7 +11,7 @@ type effect struct {
 	*checkout
 	code     map[string]bool // the package or one of its dependencies has changed
 	tests    map[string]bool // its tests or their data have changed
-	uncached map[string]bool // its tests read a changed file outside their module
+	uncached map[string]bool // its tests use a changed file that Go's cache doesn't track
 }
 
 func newEffect(c *checkout) *effect {
@@ -34,6 +34,8 @@ func (e *effect) addFile(name string) {
 		e.tests[dir] = true
 	case slices.Contains([]string{".go", ".s", ".h"}, path.Ext(name)):
 		e.addCode(dir)
+		e.addReaders(name, name)
+		e.addBuilders(dir)
 	case slices.Contains(settings, path.Base(name)):
 		for _, p := range e.packages {
 			if within(p.dir, dir) {
@@ -61,16 +63,36 @@ func (e *effect) addCode(dir string) {
 
 // addData adds the packages that may embed a file, and those whose strings have the given part of its path.
 func (e *effect) addData(name, part string) {
-	part = "/" + part + "/" // whole elements only: a message that refers to the manual doesn't read it
 	for _, p := range e.packages {
-		if p.embeds && within(name, p.dir) || strings.Contains(p.code.literals, part) {
+		if p.embeds && within(name, p.dir) || p.code.mention(part) {
 			e.addCode(p.dir)
 		}
-		if !strings.Contains(p.tests.literals, part) {
+	}
+	e.addReaders(name, part)
+}
+
+// addReaders adds the tests whose strings have the given part of a file's path.
+func (e *effect) addReaders(name, part string) {
+	for _, p := range e.packages {
+		if !p.tests.mention(part) {
 			continue
 		}
 		e.tests[p.dir] = true
-		if !within(name, p.module) {
+		if !within(name, p.module) || path.Ext(name) == ".py" { // another process reads a script
+			e.uncached[p.dir] = true
+		}
+	}
+}
+
+// addBuilders adds the tests that name the program in a directory, if there is one. They may build and run it.
+func (e *effect) addBuilders(dir string) {
+	i := slices.IndexFunc(e.packages, func(p *pkg) bool { return p.dir == dir && p.program })
+	if i < 0 {
+		return
+	}
+	module := e.packages[i].module
+	for _, p := range e.packages {
+		if p.module == module && p.tests.mention(strings.TrimPrefix(dir, module+"/")) {
 			e.uncached[p.dir] = true
 		}
 	}

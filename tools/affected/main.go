@@ -4,7 +4,11 @@
 //	git diff -z --name-only --no-renames | affected github.com/deltaskip/deltaskip
 //
 // Each line has the directory of a module, an import path, and "cached" or "uncached". Go doesn't track the files that
-// a test reads outside its module. After a change of such a file, a cached result proves nothing.
+// a test reads outside its module, or through another process. After a change of such a file, a cached result proves
+// nothing.
+//
+// A test that builds a program counts for the program's own files, but not for its imports. Otherwise, most changes
+// would run all tests of the cloud stores without the cache.
 package main
 
 import (

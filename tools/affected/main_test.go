@@ -21,6 +21,8 @@ func TestAffected(t *testing.T) {
 		"nested/go.mod":       "module m/nested",
 		"nested/in/in.go":     `package in; import "m"`,
 		"nested/in/a_test.go": `package in; const manual = "../../docs/page.md"`,
+		"nested/cmd/x/x.go":   `package main`,
+		"nested/a_test.go":    `package nested; var uses = []string{"./cmd/x", "../demo/main.go", "testdata/read.py"}`,
 	} {
 		files[name] = &fstest.MapFile{Data: []byte(text)}
 	}
@@ -29,6 +31,7 @@ func TestAffected(t *testing.T) {
 		t.Fatal(err)
 	}
 	const importersOfBase = ". m, . m/base, nested m/nested/in"
+	const allNested = "nested m/nested, nested m/nested/cmd/x, nested m/nested/in"
 	for changed, want := range map[string]string{
 		"":                            "",
 		"base/base.go":                importersOfBase,
@@ -41,8 +44,11 @@ func TestAffected(t *testing.T) {
 		"base/testdata/x.go":          importersOfBase + ", . m/tested",
 		"testdata/tables/t/0.json":    ". m, . m/helper, . m/tested",
 		"docs/page.md":                "nested m/nested/in uncached",
-		"nested/go.sum":               "nested m/nested/in",
-		"go.mod":                      ". m, . m/base, . m/helper, nested m/nested/in, . m/tested, . m/user",
+		"nested/go.sum":               allNested,
+		"go.mod":                      ". m, . m/base, . m/helper, " + allNested + ", . m/tested, . m/user",
+		"nested/cmd/x/x.go":           "nested m/nested uncached, nested m/nested/cmd/x",
+		"demo/main.go":                "nested m/nested uncached",
+		"nested/testdata/read.py":     "nested m/nested uncached",
 	} {
 		var out strings.Builder
 		err := run("m", strings.NewReader(changed), &out)
