@@ -73,7 +73,7 @@ func mayHavePair(path []byte) bool {
 	const ones = 0x0101010101010101
 	pairs := func(b []byte) uint64 {
 		other := (binary.LittleEndian.Uint64(b) ^ '.'*ones | (binary.LittleEndian.Uint64(b[1:]) ^ '.'*ones)) &^ ones
-		return (other - ones) &^ other // a highest bit is set if a byte is 0
+		return (other - ones) &^ other // a highest bit is set if a byte is 0 (Warren, Hacker's Delight, 6-1)
 	}
 	found := pairs(path[len(path)-9:])
 	for ; len(path) > 9; path = path[8:] {

@@ -18,7 +18,8 @@
 
 // STORE turns the results of comparisons in V4 to V7 into a field of the block at R0. NEON has no instruction that
 // gathers one bit of each byte. But lane i of the four registers stands for the bytes 4i to 4i+3. So each lane becomes
-// four bits, and two lanes become a byte.
+// four bits, and two lanes become a byte. The method is aqrit's, from a comment on Geoff Langdale, "Fitting my head
+// through the ARM holes".
 #define STORE(FIELD) \
 	VSRI  $1, V4.B16, V5.B16; \
 	VSRI  $1, V6.B16, V7.B16; \

@@ -68,6 +68,9 @@ func (b *block) hide(bytes uint64) {
 
 // findStrings marks the bytes outside strings, and keeps only the opening quotes. It returns false if a string doesn't
 // end, or if the text has a control character.
+//
+// A byte is in a string if an odd number of quotes precede it. Computing that by a prefix XOR, whose highest bit
+// carries into the next block, is the method of simdjson (Langdale and Lemire, VLDB Journal 2019).
 func findStrings(blocks []block) bool {
 	var open uint64 // all ones if the previous block ends inside a string
 	var control uint64
@@ -87,7 +90,8 @@ func findStrings(blocks []block) bool {
 	return open|control == 0
 }
 
-// prefixXOR marks the positions up to which w has an odd number of bits.
+// prefixXOR marks the positions up to which w has an odd number of bits. Each step doubles the number of bits that a
+// position covers (Warren, Hacker's Delight, 5-2).
 func prefixXOR(w uint64) uint64 {
 	w ^= w << 1
 	w ^= w << 2

@@ -176,7 +176,8 @@ func mixAll[T ~int8 | ~int16 | ~int32 | ~int64](hashes []uint64, values []T) {
 	}
 }
 
-// mix adds a value to a hash. The high bits of the result depend on all bits of both.
+// mix adds a value to a hash. The high bits of the result depend on all bits of both. The idea of folding a
+// product of 128 bits is from the hashes MUM and wyhash.
 func mix(hash, v uint64) uint64 {
 	high, low := bits.Mul64(hash^v^0x9e3779b97f4a7c15, 0xd6e8feb86659fd93)
 	return high ^ low

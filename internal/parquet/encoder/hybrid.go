@@ -72,6 +72,7 @@ func appendPacked[T packable](dst []byte, src []T, width uint) []byte {
 			binary.LittleEndian.PutUint64(out, low|high<<w4)
 		}
 	}
+	// The rest collects in a word, as in the bit writers of Impala and Arrow. What overflows it begins the next.
 	var word uint64
 	var used uint
 	for _, v := range src {

@@ -38,7 +38,8 @@ func unpackMany(dst []uint32, src []byte, width uint) int {
 	return 8 * groups
 }
 
-// unpackGroups decodes one or more groups of eight values.
+// unpackGroups decodes one or more groups of eight values. The idea of a shuffle, a shift and a mask is from Willhalm
+// et al., "SIMD-Scan", VLDB 2009.
 //
 //go:noescape
 func unpackGroups(dst *uint32, src *byte, groups int, width uint, layout *bitLayout)

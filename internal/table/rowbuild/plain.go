@@ -161,7 +161,8 @@ const ones, highBits = 0x0101010101010101, 0x8080808080808080
 // It copies eight bytes at a time, and looks for the end in the same word. (x-ones)&^x has the high bit of the first
 // zero byte of x, so with x = w^stop that is the first delimiter or quote. (w-below)&^w does the same for the first
 // control character. A borrow may also mark later bytes, so only the lowest mark counts. In "ab,cd,ef" it is in byte 2:
-// two bytes stay in the column, and the next value overwrites the other six.
+// two bytes stay in the column, and the next value overwrites the other six. The test for a zero byte is Alan Mycroft's
+// (Warren, Hacker's Delight, 6-1).
 func (c *Column) plainString(s []byte, i, end int, delimiter byte) int {
 	stop, below := uint64(delimiter)*ones, uint64(' '*ones) // the scan stops at this byte, and at all below that one
 	quoted := s[i] == '"'
