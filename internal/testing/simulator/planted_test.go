@@ -264,6 +264,7 @@ func TestPlantedBugs(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", list, "-vet=off")
 			cmd.Args = append(cmd.Args, args...)
 			cmd.Dir = root
+			cmd.Env = append(cmd.Environ(), "RAPID_NOFAILFILE=true") // later runs would replay such a file
 			out, err := cmd.CombinedOutput()
 			switch {
 			case err == nil:
