@@ -67,8 +67,8 @@ func New(bucket *storage.BucketHandle, path string) (*Store, error) {
 
 // NewTransport returns the HTTP transport that [Open] uses, for a client that you pass to [New]. With it, the retry of
 // a request that got no response takes a new connection. Other transports try their idle ones, which may all be dead.
-// It adds no credentials.
-func NewTransport() http.RoundTripper { return objects.NewTransport() }
+// It also retries the start of a large upload. It adds no credentials.
+func NewTransport() http.RoundTripper { return newTransport() }
 
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials.
 // parameters may have user_project and universe_domain, as for [Open]. Others are ignored.
@@ -142,7 +142,7 @@ func (s *settings) useDefaultCredentials(ctx context.Context) error {
 
 // open creates a client, and opens the folder of a URL with it.
 func (s *settings) open(ctx context.Context, u *url.URL) (*Store, error) {
-	transport := objects.NewTransport()
+	transport := newTransport()
 	client, err := s.newClient(ctx, transport)
 	if err != nil {
 		return nil, err
