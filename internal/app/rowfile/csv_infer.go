@@ -34,6 +34,7 @@ const (
 	reversedDate  // day and month are in another order than in the rest of its column
 	localDate     // a date in a form that isn't read
 	unlikelyDate  // it may be a date, or an account, a version or a time slot
+	slotOrInstant // 2026-01-31 10:00-11:00; the other values of its column decide
 	missing       // n/a and the like
 	longFraction  // a fraction that a double would change
 	code          // digits that a number would change: 007, or too many
@@ -128,6 +129,8 @@ func (d *dialect) classifyAny(text string) kind {
 	switch k, ok := d.classifyTime(text); {
 	case ok && d.isUnlikelyDate(text):
 		return unlikelyDate
+	case k == instant:
+		return classifyOffset(text)
 	case ok:
 		return k
 	}
@@ -363,6 +366,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 		}
 		return nil, &unclearType{name, g.examples[k], advice}
 	}
+	g.settleSlots()
 	onlyNumbers := g.only(integer, bigInteger, fraction, localNumber, missing)
 	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, unlikelyDate, missing)
 	switch {

@@ -1,9 +1,11 @@
 package rowfile
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -54,7 +56,7 @@ var (
 // inference: a column of dates takes such a text.
 func (d *dialect) isUnlikelyDate(text string) bool {
 	if _, isISO := cutForm(text, "0000-00-00"); isISO {
-		return false
+		return timeSlot.MatchString(text) && !isoTime.MatchString(text) // classifyOffset judges the others
 	}
 	if timeSlot.MatchString(text) || versionLike.MatchString(text) {
 		return true
@@ -69,4 +71,32 @@ func (d *dialect) isUnlikelyDate(text string) bool {
 	}
 	iso, err := d.time(text)
 	return err != nil || !slices.Contains(placeholderDates, iso[:min(len(iso), len(time.DateOnly))])
+}
+
+// classifyOffset returns the kind of a text that can be read as an instant. Programs write 2026-01-31 10:00-05:00 for
+// an instant, and people write a time slot in the same form.
+func classifyOffset(text string) kind {
+	if _, ok := cutForm(text, "0000-00-00 00:00-00:00"); !ok {
+		return instant
+	}
+	const westernmost = "12:00"
+	_, times, _ := strings.Cut(text, " ")
+	switch start, end, _ := strings.Cut(times, "-"); {
+	case end > westernmost:
+		return unlikelyDate
+	case end > start:
+		return slotOrInstant
+	}
+	return instant
+}
+
+// settleSlots counts the values that may be time slots as instants if the column has a clear instant.
+func (g *guess) settleSlots() {
+	k := unlikelyDate
+	if g.counts[instant] > 0 {
+		k = instant
+	}
+	g.counts[k] += g.counts[slotOrInstant]
+	g.counts[slotOrInstant] = 0
+	g.examples[k] = cmp.Or(g.examples[k], g.examples[slotOrInstant])
 }
