@@ -61,12 +61,16 @@ func (one *collected) answer(committed Committed, err error) {
 	}
 }
 
+func sameSource(a, b *collected) bool {
+	return a.batch != nil && b.batch != nil && a.batch.AppID == b.batch.AppID
+}
+
 func notAppended(ctx context.Context) error {
 	return fmt.Errorf("deltaskip: the rows were not appended: %w", ctx.Err())
 }
 
 // Append appends rows together with those of other callers, and returns when they are committed. Rows that can't be
-// committed don't affect those of other callers.
+// committed don't affect those of other callers. If a write takes over a minute, later rows no longer wait for it.
 //
 // A source that numbers its batches can send one again until it is acknowledged: the table gets it once. Afterwards the
 // error matches [ErrAlreadyCommitted]. This holds after every error, also after [ErrOutcomeUnknown],
@@ -95,7 +99,10 @@ func (c *Collector) Append(
 	if source != "" {
 		own.batch = &Txn{AppID: source, Version: batch, LastUpdated: new(time.Now().UnixMilli())}
 	}
-	c.setUp.Do(func() { c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit} })
+	c.setUp.Do(func() {
+		c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit, InOrder: sameSource}
+		c.queue.Spare = &gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit}
+	})
 	deadline, limited := ctx.Deadline()
 	if limited {
 		var cancel context.CancelFunc

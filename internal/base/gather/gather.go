@@ -6,7 +6,7 @@
 //	            └── the second half, or Outcome.Again ─┘
 //
 // One group is committed at a time. So under load, groups become larger instead of more. [Share] lets a caller leave a
-// group that has begun.
+// group that has begun. If a group hangs, the calls behind it can move to a spare queue.
 //
 // Invariants:
 //
@@ -31,10 +31,17 @@ type Queue[T comparable] struct {
 	Commit func(group []T) Outcome[T]
 	Clock  retry.Clock // nil means the machine's
 
+	// Spare takes the calls that would wait behind a stalled group. It may be nil. Use it only through this queue.
+	Spare *Queue[T]
+	// InOrder reports whether two calls must keep their order. A queue with a spare needs it.
+	InOrder func(a, b T) bool
+
 	mu      sync.Mutex
 	waiting []T           // Admit has yet to see them
 	members []T           // of the group that is forming
 	leftOut []T           // of that group
+	current []T           // of the group that is being committed
+	began   time.Time     // when that group began
 	since   time.Time     // when the oldest call arrived
 	wake    chan struct{} // receives something when a call joins or the queue is closed
 	idle    chan struct{} // closed when the serving goroutine ends; nil if there is none
@@ -75,6 +82,9 @@ func (q *Queue[T]) Join(call T) bool {
 	if q.closed {
 		return false
 	}
+	if q.divert(call) {
+		return true
+	}
 	if len(q.waiting)+len(q.members)+len(q.leftOut) == 0 {
 		q.since = q.clock().Now()
 	}
@@ -98,7 +108,7 @@ func (q *Queue[T]) Leave(call T) bool {
 			return true
 		}
 	}
-	return false
+	return q.Spare != nil && q.Spare.Leave(call)
 }
 
 // Hurry ends the delay of the next group, unless the call's own group has begun.
@@ -108,6 +118,8 @@ func (q *Queue[T]) Hurry(call T) {
 	if slices.Contains(q.waiting, call) || slices.Contains(q.members, call) || slices.Contains(q.leftOut, call) {
 		q.hurried = true
 		q.signal()
+	} else if q.Spare != nil {
+		q.Spare.Hurry(call)
 	}
 }
 
@@ -120,6 +132,9 @@ func (q *Queue[T]) Close() {
 	q.mu.Unlock()
 	if idle != nil {
 		<-idle
+	}
+	if q.Spare != nil {
+		q.Spare.Close()
 	}
 }
 
@@ -140,12 +155,10 @@ func (q *Queue[T]) serve() {
 		if len(group) == 0 { // all of its callers have left
 			continue
 		}
-		outcome := q.Commit(group)
+		outcome := q.commit(group)
 		for outcome.Split {
-			half := len(group) / 2
-			q.putBack(group[half:])
-			group = group[:half]
-			outcome = q.Commit(group)
+			group = q.halve()
+			outcome = q.commit(group)
 		}
 		waiting := q.rejoin(outcome.Again)
 		q.returning.note(waiting+len(group)-len(outcome.Again), outcome.Took, outcome.Away, q.clock().Now())
@@ -167,19 +180,24 @@ func (q *Queue[T]) stillBusy() bool {
 	return false
 }
 
-// putBack returns calls to the head of the queue.
-func (q *Queue[T]) putBack(calls []T) {
+// halve puts the second half of the current group back at the head of the queue, and returns the first half.
+func (q *Queue[T]) halve() []T {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.waiting = slices.Concat(calls, q.waiting)
+	half := len(q.current) / 2
+	q.waiting = slices.Concat(q.current[half:], q.waiting)
 	q.since = time.Time{} // they have had their delay
+	q.current = q.current[:half]
+	q.began = time.Now()
+	return q.current
 }
 
-// rejoin adds calls to the end of the queue, and returns how many calls wait. At its head, they could keep calls that
-// don't fit with them waiting for ever.
+// rejoin ends the current group, adds calls to the end of the queue, and returns how many calls wait. At its head, they
+// could keep calls that don't fit with them waiting for ever.
 func (q *Queue[T]) rejoin(calls []T) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.current = nil
 	q.waiting = append(q.waiting, calls...)
 	return len(q.waiting)
 }
@@ -197,12 +215,13 @@ func (q *Queue[T]) nextGroup() []T {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	group := q.members
+	q.current = q.members
+	q.began = time.Now()
 	q.waiting = append(q.leftOut, q.waiting...)
 	q.members = nil
 	q.leftOut = nil
 	q.hurried = false
-	return group
+	return q.current
 }
 
 // linger lets a group wait for the callers of the last one, as long as they keep arriving.

@@ -31,9 +31,6 @@ const (
 	maxGroupPredicates = 1000
 )
 
-// stalledAfter is after which time a group no longer holds up other calls. It is far longer than a healthy group takes.
-const stalledAfter = time.Minute
-
 // A Queue lets the upserts, deletes by keys and appends of one process share versions. A call that finds the queue idle
 // starts at once. Calls that arrive meanwhile form a group, which costs one search, one data file for each partition,
 // and one commit. The result is that of running them in order of arrival. Each caller gets its own [Result], and a call
@@ -44,8 +41,8 @@ const stalledAfter = time.Minute
 // A call runs by itself if it has more than 10,000 rows or 8 MiB, or if its [Options] have OwnVersion, Progress, Clock
 // or Random.
 //
-// A group may hang for most of an hour, because a lost upload looks like a slow one. After a minute, the calls behind
-// it move to a spare queue, where they still share versions. Numbered batches don't, because they must stay in order.
+// If a group hangs for a minute, the calls behind it move to a spare queue, where they still share versions. A numbered
+// batch stays behind the earlier ones of its application.
 //
 // If a caller's context ends while the call waits, nothing is written for it. Once its group has begun, the caller
 // waits for up to a second more, and gets the group's outcome. After that second, the group begins again without the
@@ -54,9 +51,6 @@ type Queue struct {
 	target Target
 	calls  gather.Queue[*call]
 	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
-
-	spare      *Queue                    // nil in the spare queue itself
-	groupBegan atomic.Pointer[time.Time] // nil between groups
 
 	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
 	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
@@ -67,7 +61,8 @@ func NewQueue(t *live.Table) *Queue {
 	target := On(t)
 	target.reservations = &reservations{closed: make(chan struct{}), commits: map[<-chan struct{}]bool{}}
 	q := newQueue(target)
-	q.spare = newQueue(target)
+	q.calls.Spare = &newQueue(target).calls
+	q.calls.InOrder = (*call).sharesApp
 	return q
 }
 
@@ -81,13 +76,6 @@ func newQueue(t Target) *Queue {
 func (q *Queue) Close() {
 	q.target.reservations.close(q.target.table.Life)
 	q.calls.Close()
-	q.spare.calls.Close()
-}
-
-// stalled reports whether the group that is being committed has held up the queue for too long.
-func (q *Queue) stalled() bool {
-	began := q.groupBegan.Load()
-	return began != nil && time.Since(*began) >= stalledAfter
 }
 
 // Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and
@@ -206,9 +194,9 @@ func (q *Queue) newGroup() gather.Group[*call] {
 
 func (g *admission) admit(c *call) (joins, complete bool) {
 	g.first = cmp.Or(g.first, c)
-	repeats := slices.ContainsFunc(c.actions, func(a action.Action) bool { return g.apps[a.(*action.Txn).AppID] })
-	for _, a := range c.actions { // also of calls that are skipped, so that skipping changes no order of batches
-		g.apps[a.(*action.Txn).AppID] = true
+	repeats := slices.ContainsFunc(c.apps, func(app string) bool { return g.apps[app] })
+	for _, app := range c.apps { // also of calls that are skipped, so that skipping changes no order of batches
+		g.apps[app] = true
 	}
 	if (c.request == nil) != (g.first.request == nil) {
 		return false, g.full

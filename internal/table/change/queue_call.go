@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -22,6 +23,7 @@ type call struct {
 	budget      *retry.Budget
 	options     Options         // without Actions; all calls of a group have the same, except for appends
 	actions     []action.Action // numbered batches
+	apps        []string        // their applications; a caller that has left may change its actions
 	rows, bytes int64
 	predicates  int
 	preparing   time.Duration // how long the caller has worked before it joined
@@ -60,7 +62,18 @@ var goOn = answer{route: backToCaller}
 // newCall must be called by the caller's goroutine.
 func (q *Queue) newCall(ctx context.Context, o Options, actions []action.Action, budget *retry.Budget) *call {
 	o.Actions = nil
-	return &call{ctx: ctx, budget: budget, options: o, actions: actions, nested: q.target.table.NoteCall()}
+	c := &call{ctx: ctx, budget: budget, options: o, actions: actions, nested: q.target.table.NoteCall()}
+	for _, a := range actions {
+		if txn, _ := a.(*action.Txn); txn != nil {
+			c.apps = append(c.apps, txn.AppID)
+		}
+	}
+	return c
+}
+
+// sharesApp reports whether two calls have numbered batches of the same application.
+func (c *call) sharesApp(other *call) bool {
+	return slices.ContainsFunc(c.apps, func(app string) bool { return slices.Contains(other.apps, app) })
 }
 
 func (c *call) isAppend() bool { return c.request != nil && c.request.kind == appendRows }
@@ -122,18 +135,10 @@ func (q *Queue) stay(c *call) answer {
 	if c.isAppend() { // it can commit at once by itself, however long the groups before it take
 		leave = time.After(gather.LeaveDelay)
 	}
-	mayMove := q.spare != nil && len(c.actions) == 0
-	recheck := time.NewTicker(stalledAfter)
-	defer recheck.Stop()
 	for {
-		if mayMove && q.stalled() && q.calls.Leave(c) {
-			return q.spare.stay(c)
-		}
 		select {
 		case <-c.done:
 			return c.answer
-		case <-recheck.C:
-			continue
 		case r := <-c.reruns:
 			c.t.runAgain(c.ctx, r)
 			continue

@@ -22,8 +22,6 @@ import (
 func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 	defer q.target.reservations.beginCommit()()
 	began := time.Now()
-	q.groupBegan.Store(&began)
-	defer q.groupBegan.Store(nil)
 	answers, split := q.answers(group)
 	if split {
 		return gather.Outcome[*call]{Split: true}

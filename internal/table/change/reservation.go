@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
 
@@ -157,17 +158,24 @@ func (s *reservations) close(life context.Context) {
 	}
 }
 
-// beginCommit records that a group or an append is in flight, until end is called.
+// beginCommit records that a group or an append is in flight, until end is called or it stalls. Otherwise a slow
+// function would spend its whole budget on waiting for a lost upload of other rows.
 func (s *reservations) beginCommit() (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ended := make(chan struct{})
 	s.commits[ended] = true
-	return func() {
+	forget := func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.commits, ended)
 		close(ended)
+	}
+	stall := time.AfterFunc(gather.StalledAfter, forget)
+	return func() {
+		if stall.Stop() {
+			forget()
+		}
 	}
 }
 

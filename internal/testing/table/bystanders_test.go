@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
+	"github.com/deltaskip/deltaskip/records"
 )
 
 // These tests hold one call up, and check that other calls of the table go on.
@@ -46,25 +47,93 @@ func checkAppendGoesOn(t *testing.T, table *deltaskip.Table) {
 	}
 }
 
+// hangingTable returns a table whose next data file hangs until release is closed, and a parcel for that file. The
+// parcel is so large that its upload doesn't time out soon.
+func hangingTable(t *testing.T, release chan struct{}) (*deltaskip.Table, parcel) {
+	var hung atomic.Value // the name of the first data file
+	store := storetest.Faulty(parcelStore(t, nil), func(c storetest.Call) storetest.Fault {
+		writes := c.Op == storetest.Put || c.Op == storetest.PutIfAbsent
+		if writes && strings.HasSuffix(c.Name, ".parquet") {
+			hung.CompareAndSwap(nil, c.Name)
+		}
+		if writes && hung.Load() == c.Name {
+			return storetest.Delay(release)
+		}
+		return nil
+	})
+	table := openQuiet(t, storetest.Distant(store), deltaskip.Options{})
+	large := parcel{ID: 1, Content: make([]byte, 2<<20)}
+	must(rand.Read(large.Content))
+	return table, large
+}
+
+func TestNumberedBatchesWaitOnlyForTheirOwnSource(t *testing.T) {
+	for _, collects := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			release := make(chan struct{})
+			table, large := hangingTable(t, release)
+			collector := &deltaskip.Collector{Table: table}
+			send := func(source string, number int64, p parcel) {
+				rows := must(records.Batch([]parcel{p}))
+				defer rows.Release()
+				if collects {
+					must(collector.Append(t.Context(), source, number, rows))
+					return
+				}
+				batch := &deltaskip.Txn{AppID: source, Version: number}
+				o := deltaskip.UpsertOptions{Keys: []string{"id"}, Actions: []deltaskip.Action{batch}}
+				must(table.UpsertWith(t.Context(), o, rows))
+			}
+			var calls sync.WaitGroup
+			calls.Go(func() { send("hung", 1, large) })
+			time.Sleep(2 * time.Second)
+			calls.Go(func() { send("hung", 2, parcel{ID: 2}) })
+			calls.Go(func() {
+				send("other", 1, parcel{ID: 3})
+				send("other", 2, parcel{ID: 4})
+			})
+			time.Sleep(70 * time.Second)
+			if passed := table.Head().Version - 1; passed != 2 {
+				t.Errorf("collects=%t: %d batches have passed, want 2", collects, passed)
+			}
+			close(release)
+			calls.Wait()
+		})
+	}
+}
+
+func TestAReservationPassesAGroupThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const run = 10 * time.Second
+		release := make(chan struct{})
+		table, large := hangingTable(t, release)
+		var others sync.WaitGroup
+		defer others.Wait()
+		defer close(release)
+		others.Go(func() { must(deltaskip.UpsertRows(t.Context(), table, []parcel{large}, "id")) })
+		time.Sleep(time.Minute)
+		others.Go(func() {
+			time.Sleep(run / 2)
+			must(deltaskip.UpsertRows(t.Context(), table, []parcel{{Content: []byte("new")}}, "id"))
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 3*run)
+		defer cancel()
+		result, err := table.Update(ctx, "id = 0", func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
+			time.Sleep(run)
+			return old, nil
+		})
+		if err != nil || result.Attempts != 2 {
+			t.Errorf("%d attempts: %v", result.Attempts, err)
+		}
+	})
+}
+
 func TestChangesPassAGroupThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const callers = 20
 		ctx := t.Context()
 		release := make(chan struct{})
-		var hung atomic.Value // the name of the first data file
-		store := storetest.Faulty(parcelStore(t, nil), func(c storetest.Call) storetest.Fault {
-			writes := c.Op == storetest.Put || c.Op == storetest.PutIfAbsent
-			if writes && strings.HasSuffix(c.Name, ".parquet") {
-				hung.CompareAndSwap(nil, c.Name)
-			}
-			if writes && hung.Load() == c.Name {
-				return storetest.Delay(release)
-			}
-			return nil
-		})
-		table := openQuiet(t, storetest.Distant(store), deltaskip.Options{})
-		large := parcel{ID: 1, Content: make([]byte, 2<<20)}
-		must(rand.Read(large.Content))
+		table, large := hangingTable(t, release)
 		var first, others sync.WaitGroup
 		first.Go(func() { must(deltaskip.UpsertRows(ctx, table, []parcel{large}, "id")) })
 		time.Sleep(time.Second)

@@ -1,0 +1,45 @@
+package gather
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestTheSpareQueueKeepsEachSourceInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		takes := map[string]time.Duration{"a1": 2 * StalledAfter, "b1": 3 * StalledAfter}
+		committed := make(chan string, 10)
+		begin := func() Group[string] {
+			return Group[string]{Admit: func(string) (bool, bool) { return true, true }}
+		}
+		commit := func(group []string) Outcome[string] {
+			time.Sleep(takes[group[0]])
+			committed <- strings.Join(group, "+")
+			return Outcome[string]{}
+		}
+		q := &Queue[string]{Begin: begin, Commit: commit, InOrder: func(a, b string) bool { return a[0] == b[0] }}
+		q.Spare = &Queue[string]{Begin: begin, Commit: commit}
+		q.Join("a1")
+		synctest.Wait()
+		q.Join("a2")
+		q.Join("b1")
+		time.Sleep(3 * StalledAfter) // the stall is over, but b1 is still in the spare queue
+		q.Join("b2")
+		q.Join("b3")
+		q.Join("c1")
+		if !q.Leave("b3") {
+			t.Error("a call can't leave the spare queue")
+		}
+		q.Close()
+		close(committed)
+		var order []string
+		for group := range committed {
+			order = append(order, group)
+		}
+		if got, want := strings.Join(order, " "), "a1 a2 c1 b1 b2"; got != want {
+			t.Errorf("committed %s, want %s", got, want)
+		}
+	})
+}
