@@ -85,14 +85,22 @@ func (v *typedValues[T]) above(maxima leafValues, row int) bool {
 
 func (v *typedValues[T]) appendTo(b array.Builder, valid []bool) {
 	if texts, ok := any(v.values).([]string); ok {
-		size := 0
-		for _, text := range texts {
-			size += len(text)
-		}
-		b.(*array.StringBuilder).ReserveData(size)
+		reserveTexts(b.(*array.StringBuilder), texts)
 	}
 	b.(interface{ AppendValues([]T, []bool) }).AppendValues(v.values, valid)
 	clear(v.values) // strings would keep the texts of the adds in memory
+}
+
+// reserveTexts doubles a buffer that is too small. Arrow adds only what is missing, so each tile would copy
+// all earlier ones.
+func reserveTexts(b *array.StringBuilder, texts []string) {
+	size := 0
+	for _, text := range texts {
+		size += len(text)
+	}
+	if b.DataLen()+size > b.DataCap() {
+		b.ReserveData(size + b.DataLen())
+	}
 }
 
 // isValue reports whether a value is neither absent nor null.
