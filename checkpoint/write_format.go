@@ -93,7 +93,7 @@ func (c *columns) format(s *State, o WriteOptions) (*encoder.Format, error) {
 
 // recipeVersion must be raised whenever an action becomes another row than before, for example because a statistic
 // turns out to be in doubt. Otherwise checkpoints would go on copying the old rows.
-const recipeVersion = 1
+const recipeVersion = 2
 
 // recipe sums up what the rows of a file depend on, besides its columns. The history of a column's type is part of the
 // table's schema.
