@@ -25,7 +25,8 @@ func partOf(a action.Action, parts int) int {
 const sparkSeed = 42
 
 // sparkHash is Spark's function hash for a string: Murmur3, except that each of the last one to three bytes is mixed in
-// like a whole word, with its sign.
+// like a whole word, with its sign. The steps and constants define the hash (Austin Appleby, MurmurHash3, in the
+// public domain).
 func sparkHash(s string) int32 {
 	h, length := uint32(sparkSeed), uint32(len(s))
 	mix := func(word uint32) {
