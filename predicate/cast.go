@@ -272,7 +272,7 @@ func castToFloat(v Value, to schema.Type) (Value, error) {
 
 // parseFloat parses a float like Java, and accepts Spark's names for infinity and NaN.
 func parseFloat(s string, size int) (float64, bool) {
-	s = trimAll(s)
+	s = trimJava(s)
 	if s == "+NaN" || s == "-NaN" {
 		return math.NaN(), true
 	}
@@ -328,11 +328,11 @@ func toDecimal(v Value, to schema.Type) (Value, error) {
 			return Value{}, decimalOverflow(v.SQL(), to)
 		}
 	case k == schema.String:
-		if strings.ContainsFunc(v.S, func(r rune) bool { return r >= utf8.RuneSelf && unicode.IsDigit(r) }) {
+		if hasOtherDigits(v.S) {
 			return Value{}, &UnsupportedError{Reason: "a decimal in digits of another script"}
 		}
 		var ok bool
-		if n, scale, ok = parseDecimal(trimAll(v.S)); !ok {
+		if n, scale, ok = parseDecimal(trimJava(v.S)); !ok {
 			return Value{}, castInvalid(v, to)
 		}
 		if n.Sign() != 0 && decimalDigits(n)-scale > maxPrecision {
@@ -356,6 +356,11 @@ func toDecimal(v Value, to schema.Type) (Value, error) {
 		return Value{}, decimalOverflow(v.SQL(), to)
 	}
 	return out, nil
+}
+
+// hasOtherDigits reports whether s has digits beyond ASCII. Java reads such digits as numbers.
+func hasOtherDigits(s string) bool {
+	return strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf && unicode.IsDigit(r) })
 }
 
 // parseDecimal parses a number like java.math.BigDecimal: digits with an optional sign, point and exponent. The result
@@ -567,7 +572,7 @@ func numberToTimestamp(v Value, to schema.Type) (Value, error) {
 
 // specialDatetime binds a cast of 'today' and similar words.
 func (b *binder) specialDatetime(cast *Cast, s string) Expr {
-	word := strings.ToLower(trimAll(s))
+	word := strings.ToLower(trimJava(s))
 	if word == "epoch" {
 		return &Literal{Value: Value{Type: cast.To}} // UTC, whatever the session time zone
 	}

@@ -82,16 +82,21 @@ func instantMicros(local int64, zone *time.Location) int64 {
 	return saturatingAdd(local, -before*microsPerSecond)
 }
 
-// trimAll removes white space and control characters from both ends, like UTF8String.trimAll.
+// trimAll removes spaces and the control characters of ASCII from both ends, like UTF8String.trimAll.
 func trimAll(s string) string {
-	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || 0x7F <= r && r <= 0x9F })
+	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r == '\x7f' })
+}
+
+// trimJava is like trimAll, but keeps DEL, like Java's String.trim.
+func trimJava(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' })
 }
 
 // isSpecialDatetime reports whether Spark replaces a word by the current time, a day relative to it, or the epoch.
 // Spark does so in typed literals, and in constants where it expects a date or timestamp. In values of rows, these
 // words have no special meaning.
 func isSpecialDatetime(s string) bool {
-	switch strings.ToLower(trimAll(s)) {
+	switch strings.ToLower(trimJava(s)) {
 	case "epoch", "now", "today", "tomorrow", "yesterday":
 		return true
 	}
@@ -215,7 +220,7 @@ func parseWallClock(s string) (w wallClock, ok bool) {
 			s = s[1:]
 		}
 	}
-	w.zone = trimAll(s)
+	w.zone = trimJava(s)
 	return w, true
 }
 

@@ -74,11 +74,9 @@ func widerDecimal(a, b schema.Type) schema.Type {
 
 // adjusted returns a result type. It drops fraction digits if the precision exceeds the maximum.
 func adjusted(precision, scale int) schema.Type {
-	if precision <= maxPrecision {
-		return decimalType(precision, scale)
-	}
-	whole := precision - scale
-	return decimalType(maxPrecision, max(maxPrecision-whole, min(scale, minAdjustedScale)))
+	excess := max(precision-maxPrecision, 0)
+	spare := max(scale-minAdjustedScale, 0)
+	return decimalType(precision-excess, scale-min(excess, spare))
 }
 
 // decimalResult returns the result type of an arithmetic operation on two decimals.

@@ -621,20 +621,24 @@ func timestampDiff(env *Env, a []Value, t schema.Type) (Value, error) {
 		}
 		return Value{Type: t, I: diff / unit.micros}, nil
 	}
-	// Count whole months. The last day counts only if its time of day has been reached.
-	fromDay, toDay := civil.FloorDiv(from, microsPerDay), civil.FloorDiv(to, microsPerDay)
-	fromTime, toTime := from-fromDay*microsPerDay, to-toDay*microsPerDay
-	switch {
-	case toDay > fromDay && toTime < fromTime:
-		toDay--
-	case toDay < fromDay && toTime > fromTime:
-		toDay++
+	// Only whole days count, so the end moves toward the start until both have the same time of day.
+	start := civil.FloorDiv(from, microsPerDay)
+	days := int64(uint64(max(from, to)-min(from, to)) / microsPerDay) // the distance may need all 64 bits
+	if to < from {
+		return Value{Type: t, I: -wholeMonths(start-days, start) / unit.months}, nil
 	}
-	packed := func(days int64) int64 {
-		year, month, day := civil.Date(days)
-		return (year*12+int64(month-1))*32 + int64(day)
+	return Value{Type: t, I: wholeMonths(start, start+days) / unit.months}, nil
+}
+
+// wholeMonths counts the months from a date to a later one. From January 31, a month is complete on March 1.
+func wholeMonths(first, last int64) int64 {
+	firstYear, firstMonth, firstDay := civil.Date(first)
+	lastYear, lastMonth, lastDay := civil.Date(last)
+	months := 12*(lastYear-firstYear) + int64(lastMonth-firstMonth)
+	if lastDay < firstDay {
+		return months - 1
 	}
-	return Value{Type: t, I: (packed(toDay) - packed(fromDay)) / 32 / unit.months}, nil
+	return months
 }
 
 func outOfBounds(what string) error {

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -41,23 +42,16 @@ func splitFormat(format string) ([]formatItem, error) {
 		c := rest[0]
 		switch {
 		case c == '\'':
-			end := 1
-			for ; ; end++ { // a doubled quote stands for one quote
-				n := strings.IndexByte(rest[end:], '\'')
-				if n < 0 {
+			var pieces []string // quoted pieces that touch have a quote between them: 'o''clock'
+			for strings.HasPrefix(rest, "'") {
+				piece, after, closed := strings.Cut(rest[1:], "'")
+				if !closed {
 					return nil, unsupported("an open quote")
 				}
-				if end += n; !strings.HasPrefix(rest[end:], "''") {
-					break
-				}
-				end++
+				pieces = append(pieces, piece)
+				rest = after
 			}
-			text := strings.ReplaceAll(rest[1:end], "''", "'")
-			if text == "" {
-				text = "'"
-			}
-			literal(text)
-			rest = rest[end+1:]
+			literal(cmp.Or(strings.Join(pieces, "'"), "'")) // an empty piece alone is a quote, too
 		case strings.IndexByte("[]{}#", c) >= 0:
 			return nil, unsupported(rest[:1])
 		case c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':

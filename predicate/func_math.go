@@ -318,13 +318,10 @@ func resolveScale(number param, args []Expr) ([]schema.Type, schema.Type, error)
 		}
 		scale = int(max(min(v.I, maxPrecision), -maxPrecision))
 	}
-	// Rounding may add a digit before the point: 9.9 becomes 10.
-	whole := int(t.Precision-t.Scale) + 1
-	if scale < 0 {
-		return types, decimalType(min(max(whole, 1-scale), maxPrecision), 0), nil
-	}
-	scale = min(scale, int(t.Scale))
-	return types, decimalType(min(whole+scale, maxPrecision), scale), nil
+	// The type has the digits that remain after the point, those that stay or become zeros before it, and a carry.
+	fraction := min(max(scale, 0), int(t.Scale))
+	whole := max(int(t.Precision-t.Scale), -scale)
+	return types, decimalType(min(fraction+whole+1, maxPrecision), fraction), nil
 }
 
 // toWhole is the Eval of ceil and floor. Like casts in Java, it converts NaN to 0 and saturates on overflow.
@@ -452,26 +449,27 @@ func roundFloat(v Value, scale int64, mode rounding) (Value, error) {
 	return Value{Type: v.Type, F: f}, nil
 }
 
+// widthBucket divides a range into equal buckets, numbered from 1, and returns the bucket of a value. The range
+// excludes its end. One more bucket lies on each side of it.
 func widthBucket(a []Value) Value {
-	x := a[0].F
-	from, to := a[1].F, a[2].F
+	direction := math.Copysign(1, a[2].F-a[1].F) // mirrors a falling range, which rounds nothing
+	x := direction * a[0].F
+	start := direction * a[1].F
+	end := direction * a[2].F
 	buckets := a[3].I
-	if buckets <= 0 || buckets == math.MaxInt64 || math.IsNaN(x) || from == to ||
-		math.IsNaN(from) || math.IsInf(from, 0) || math.IsNaN(to) || math.IsInf(to, 0) {
-		return NullOf(longType)
+	isRange := math.Inf(-1) < start && start < end && end < math.Inf(1)
+	if isRange && 0 < buckets && buckets < math.MaxInt64 {
+		switch { // NaN is in no bucket
+		case start <= x && x < end:
+			before := float64(buckets) * (x - start) / (end - start) // this order rounds as Spark does
+			return IntOf(schema.Long, saturate(before)+1)
+		case x < start:
+			return IntOf(schema.Long, 0)
+		case x >= end:
+			return IntOf(schema.Long, buckets+1)
+		}
 	}
-	low, high := min(from, to), max(from, to)
-	covered, past := x-low, x < low // distance from the start of the first bucket, and whether x is before it
-	if from > to {
-		covered, past = high-x, x > high
-	}
-	switch {
-	case past:
-		return IntOf(schema.Long, 0)
-	case from < to && x >= high, from > to && x <= low:
-		return IntOf(schema.Long, buckets+1)
-	}
-	return IntOf(schema.Long, saturate(float64(buckets)*covered/(high-low))+1)
+	return NullOf(longType)
 }
 
 // resolvePmod resolves pmod, with the types of the remainder operator.

@@ -277,9 +277,13 @@ var stringFunctions = []Function{
 		Eval: pure(func(a []Value) Value {
 			return StringOf(soundex(a[0].S))
 		})},
-	{Name: "luhn_check", NullIn: true, Resolve: signature(toBoolean, 0, aString), Eval: pure(func(a []Value) Value {
-		return BoolOf(luhn(a[0].S))
-	})},
+	{Name: "luhn_check", NullIn: true, Resolve: signature(toBoolean, 0, aString),
+		Eval: func(_ *Env, a []Value, _ schema.Type) (Value, error) {
+			if hasOtherDigits(a[0].S) {
+				return Value{}, &UnsupportedError{Reason: "luhn_check of digits of another script"}
+			}
+			return BoolOf(luhn(a[0].S)), nil
+		}},
 }
 
 // pure returns the Eval of a function that never fails and depends only on its arguments.
@@ -440,26 +444,26 @@ func substringIndex(s, delim string, n int64) string {
 	if delim == "" || n == 0 {
 		return ""
 	}
-	if n > 0 {
-		at := -1
-		for ; n > 0; n-- {
-			next := strings.Index(s[at+1:], delim)
-			if next < 0 {
-				return s
-			}
-			at += 1 + next
+	// The result grows from its end of s, until a delimiter is next to it for the n-th time.
+	missing := max(n, -n)
+	for size := range len(s) {
+		var result string
+		var delimited bool
+		if n > 0 {
+			result = s[:size]
+			delimited = strings.HasPrefix(s[size:], delim)
+		} else {
+			result = s[len(s)-size:]
+			delimited = strings.HasSuffix(s[:len(s)-size], delim)
 		}
-		return s[:at]
-	}
-	end := len(s) // the next occurrence must end at or before this offset
-	at := 0
-	for ; n < 0; n++ {
-		if at = strings.LastIndex(s[:max(end, 0)], delim); at < 0 {
-			return s
+		if delimited {
+			missing--
 		}
-		end = at + len(delim) - 1
+		if missing == 0 {
+			return result
+		}
 	}
-	return s[at+len(delim):]
+	return s
 }
 
 func overlay(a []Value) Value {

@@ -365,3 +365,57 @@ func TestConvStopsAtControlCharacters(t *testing.T) {
 		}
 	}
 }
+
+// Spark reads these Arabic digits as 18, which is valid. FALSE would skip a row that matches.
+func TestLuhnCheckDoubtsOtherDigits(t *testing.T) {
+	got, err := registry["luhn_check"].Eval(nil, []Value{StringOf("\u0661\u0668")}, booleanType)
+	if _, ok := err.(*UnsupportedError); !ok {
+		t.Errorf("got %v, %v, want an UnsupportedError", got, err)
+	}
+}
+
+func TestTimestampDiffCountsMonthsOfWholeDays(t *testing.T) {
+	for _, tt := range []struct {
+		from, to string
+		want     int64
+	}{
+		{"2023-01-31 10:00", "2023-03-01 09:00", 0},
+		{"2023-01-31 10:00", "2023-03-01 10:00", 1},
+		{"2023-03-01 09:00", "2023-01-31 10:00", -1},
+		{"2023-03-01 09:00", "2023-02-01 10:00", 0},
+		{"-200000-01-01", "200000-01-01", 4_800_000},
+	} {
+		from, _ := parseTimestampNTZ(tt.from)
+		to, _ := parseTimestampNTZ(tt.to)
+		args := []Value{StringOf("MONTH"), IntOf(schema.Timestamp, from), IntOf(schema.Timestamp, to)}
+		if got, err := timestampDiff(nil, args, longType); err != nil || got.I != tt.want {
+			t.Errorf("from %s to %s: got %d, %v, want %d", tt.from, tt.to, got.I, err, tt.want)
+		}
+	}
+}
+
+// The expected results are those of Spark 4.1.
+func TestCastsIgnoreOnlySomeControlCharacters(t *testing.T) {
+	for _, tt := range []struct {
+		format, ignored string
+		to              schema.Type
+	}{
+		{"1%c", "\x01\x7f", longType},
+		{"1%c", "\x01\x7f", booleanType},
+		{"1%c", "\x01", doubleType},
+		{"1%c", "\x01", decimalType(5, 0)},
+		{"2020-01-01%c", "\x01\x7f", schema.Type{Kind: schema.Date}},
+		{"2020-01-01 01:01:01%cZ", "\x01", schema.Type{Kind: schema.Timestamp}},
+	} {
+		for _, c := range "\x01\x7f\u0085" {
+			text := fmt.Sprintf(tt.format, c)
+			want := "CAST_INVALID_INPUT"
+			if strings.ContainsRune(tt.ignored, c) {
+				want = ""
+			}
+			if _, err := CastValue(StringOf(text), tt.to, nil); ErrorClass(err) != want {
+				t.Errorf("%q as %s: got %v, want the class %q", text, tt.to, err, want)
+			}
+		}
+	}
+}
