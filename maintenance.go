@@ -99,6 +99,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 	}()
 	done, err := maintenance.Checkpoint(ctx, u.log, maintenance.CheckpointOptions{
 		Version: &version, Zone: u.zone, Now: t.state.Now(), Workers: u.workers, Progress: &pace.done,
+		VerifySidecars: t.log.NoticedDamage(), NoChecksum: t.o.NoChecksums,
 	})
 	dropped := err != nil && ctx.Err() != nil
 	cancel()

@@ -63,6 +63,8 @@ type parquetFile struct {
 	r    logstore.File
 	far  *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
 
+	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
+
 	streams *streams // if set, column chunks are read as streams
 }
 
@@ -208,6 +210,7 @@ func (c *Checkpoint) newParquetFile(
 		r.Close()
 		return nil, &Error{File: name, RowGroup: -1, Err: err}
 	}
+	p.sizes = make([]atomic.Pointer[addSizes], p.RowGroups())
 	c.bytes.Add(p.Memory())
 	return p, nil
 }
@@ -423,5 +426,6 @@ func (c *Checkpoint) groupLines(
 			}
 		}
 	}
+	g.keepSizes()
 	return true, nil
 }

@@ -25,6 +25,9 @@ type rowReader struct {
 	// These identify the file of an add or remove. A cursor is nil if there is no such leaf.
 	path, storageType, pathOrInlineDV, offset *cursor
 
+	size    *cursor  // of an add; nil if it isn't read
+	counted addSizes // the adds so far, including those that were seen
+
 	line, vector []byte // returned to callers, and reused for the next row
 
 	split     *emitter // the field stats, if lines leave it out
@@ -171,6 +174,9 @@ func rowReaderOf(root *leaf.Node) *rowReader {
 	if kind == "add" || kind == "remove" {
 		r.path = r.action.lead
 	}
+	if kind == "add" {
+		r.size = r.action.cursor(root.Child("size"))
+	}
 	r.storageType, r.pathOrInlineDV = r.action.cursor(vector.Child("storageType")),
 		r.action.cursor(vector.Child("pathOrInlineDv"))
 	if n := vector.Child("offset"); n != nil && (n.Physical == leaf.Int32 || n.Physical == leaf.Int64) {
@@ -244,6 +250,9 @@ func (r *rowReader) next(seen Seen) ([]byte, error) {
 		if err := action.CheckInside(r.path.bytes()); err != nil {
 			return nil, r.path.fail(err)
 		}
+	}
+	if err := r.countAdd(); err != nil {
+		return nil, err
 	}
 	dead := false
 	if seen != nil {

@@ -2,23 +2,66 @@ package checkpoint
 
 import (
 	"context"
-	"iter"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// AddSizes is like [Checkpoint.BriefAdds], but reads only the column add.size, which is tiny. It yields a line for each
-// row that has a size. In a valid checkpoint, these rows are the adds.
-func (c *Checkpoint) AddSizes(ctx context.Context) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		if c.text != nil && !c.text.lines(ctx, []string{"add"}, nil, yield) {
-			return
-		}
-		err := eachGroup(ctx, c.files, c.sizeGroups, func(ctx context.Context, g *actionGroup) (bool, error) {
-			return c.groupLines(ctx, g, nil, yield)
-		})
+// addSizes is the number of some adds, and the total size of their files.
+type addSizes struct{ files, bytes int64 }
+
+// CountAdds returns the number of adds, and the total size of their files. After a complete pass over the adds, it
+// makes no request. Otherwise it reads only the column add.size.
+func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err error) {
+	for line, err := range c.lines(ctx, nil, []string{"add"}, nil) { // of a top level in JSON
 		if err != nil {
-			yield(nil, err)
+			return 0, 0, err
+		}
+		a, err := parseAs[*action.Add](line)
+		if err != nil {
+			return 0, 0, &Error{File: c.text.name, RowGroup: -1, Err: corrupt("%v", err)}
+		}
+		files++
+		bytes += max(a.Size, 0)
+	}
+	err = eachGroup(ctx, c.files, c.sizeGroups, func(ctx context.Context, g *actionGroup) (bool, error) {
+		return c.groupLines(ctx, g, nil, func([]byte, error) bool { return true })
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	for _, p := range c.files {
+		for group := range p.sizes {
+			if sizes := p.sizes[group].Load(); sizes != nil {
+				files += sizes.files
+				bytes += sizes.bytes
+			}
+		}
+	}
+	return files, bytes, nil
+}
+
+// countAdd counts the action of the current row, if the reader reads the sizes of adds.
+func (r *rowReader) countAdd() error {
+	if r.size == nil {
+		return nil
+	}
+	there, err := r.size.there()
+	if err != nil {
+		return err
+	}
+	r.counted.files++
+	if physical := r.size.node.Physical; there && (physical == leaf.Int32 || physical == leaf.Int64) {
+		r.counted.bytes += max(r.size.bits(), 0)
+	}
+	return nil
+}
+
+// keepSizes records what was counted in a row group that has been read to its end.
+func (g *actionGroup) keepSizes() {
+	for _, r := range g.readers {
+		if r.size != nil {
+			g.file.sizes[g.group].Store(new(r.counted))
 		}
 	}
 }
@@ -37,8 +80,11 @@ func (c *Checkpoint) sizeGroups(yield func(*actionGroup, error) bool) {
 	}
 }
 
-// sizeGroup plans to read the sizes in a row group. It returns nil if there are none.
+// sizeGroup plans to read the sizes in a row group. It returns nil if there are none, or if they are known.
 func (p *parquetFile) sizeGroup(group int) (*actionGroup, error) {
+	if p.sizes[group].Load() != nil {
+		return nil, nil
+	}
 	add := p.Root.Child("add")
 	kinds, err := p.kindsIn(group, []string{"add"})
 	if len(kinds) == 0 || !add.Child("size").FlatLeaf() {

@@ -37,6 +37,9 @@ type State struct {
 	// the same way.
 	Previous *Checkpoint
 	Seen     Seen
+	// Check is optional. [Write] calls it before it creates a file, and stops if it fails. By then,
+	// [Checkpoint.CountAdds] of Previous needs no request for the rows that are reused.
+	Check func() error
 }
 
 // A StatsForm selects how a checkpoint stores the statistics of adds.
@@ -65,6 +68,10 @@ type WriteOptions struct {
 	// with an error that matches [logstore.ErrExists]. If _last_checkpoint names a newer version, it stays as it is.
 	// IfAbsent can't be combined with Parts, because the parts of a writer that crashed would never be completed.
 	IfAbsent bool
+
+	// VerifySidecars reads the sidecars that are reused completely. Otherwise Write reads only a few columns of them,
+	// and passes on damage in the others.
+	VerifySidecars bool
 
 	Stats StatsForm
 
@@ -108,12 +115,7 @@ func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) 
 	if err != nil {
 		return nil, err
 	}
-	if w.o.V2 {
-		err = w.writeV2(ctx)
-	} else {
-		err = w.writeClassic(ctx)
-	}
-	if err != nil {
+	if err := w.write(ctx); err != nil {
 		return nil, fmt.Errorf("checkpoint: writing version %d: %w", s.Version, err)
 	}
 	if o.IfAbsent && hintsAt(ctx, store) > s.Version {
@@ -214,11 +216,23 @@ func (w *writer) discard() {
 	w.files = nil
 }
 
-func (w *writer) writeClassic(ctx context.Context) error {
-	defer w.discard()
+func (w *writer) write(ctx context.Context) error {
 	if err := w.planReuse(ctx); err != nil {
 		return err
 	}
+	if w.s.Check != nil {
+		if err := w.s.Check(); err != nil {
+			return err
+		}
+	}
+	if w.o.V2 {
+		return w.writeV2(ctx)
+	}
+	return w.writeClassic(ctx)
+}
+
+func (w *writer) writeClassic(ctx context.Context) error {
+	defer w.discard()
 	name := Name{Version: w.s.Version}
 	if w.o.Parts > 1 {
 		name.Parts, w.last.Parts = w.o.Parts, w.o.Parts
@@ -248,9 +262,6 @@ func (w *writer) writeClassic(ctx context.Context) error {
 }
 
 func (w *writer) writeV2(ctx context.Context) error {
-	if err := w.planReuse(ctx); err != nil {
-		return err
-	}
 	sidecars, err := w.writeSidecars(ctx)
 	if err != nil {
 		return err

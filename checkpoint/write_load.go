@@ -38,11 +38,17 @@ func (g *reusedGroup) weight() int64 {
 }
 
 // load fills the fields stored and buffer of a block. The caller has acquired the block's weight.
-func (l *loader) load(ctx context.Context, b *block) (err error) {
+func (l *loader) load(ctx context.Context, b *block) error {
+	_, err := l.loadFile(ctx, b)
+	return err
+}
+
+// loadFile is like load. It also returns the block's file, which reads the row group from the block's buffer.
+func (l *loader) loadFile(ctx context.Context, b *block) (*parquetFile, error) {
 	g := b.reused
 	chunks, err := g.file.Chunks(g.group, g.file.Leaves...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	from, to := chunks[0].Offset, int64(0)
 	for _, c := range chunks {
@@ -55,10 +61,12 @@ func (l *loader) load(ctx context.Context, b *block) (err error) {
 	}
 	pages := ahead.NewPartial(file)
 	if err := pages.LoadInto(ctx, from, b.buffer); err != nil && err != io.EOF { // Load explains a file that is cut off
-		return err
+		return nil, err
 	}
-	b.stored, err = encoder.Load(g.file.Through(pages), g.group)
-	return err
+	loaded := *g.file
+	loaded.File = g.file.Through(pages)
+	b.stored, err = encoder.Load(loaded.File, g.group)
+	return &loaded, err
 }
 
 // buffer returns n bytes for a row group. It keeps only as many spare buffers as row groups of that weight can use.
@@ -77,9 +85,14 @@ func (l *loader) buffer(n, weight int64) (buffer []byte) {
 
 // unload frees the room of a block that has been written.
 func (l *loader) unload(b *block) {
+	l.recycle(b)
+	l.room.Release(b.reused.weight())
+}
+
+// recycle takes back the buffer of a block.
+func (l *loader) recycle(b *block) {
 	if b.buffer != nil {
 		l.spare <- b.buffer // there are never more than maxLoaded buffers
 	}
 	b.stored, b.buffer = nil, nil
-	l.room.Release(b.reused.weight())
 }

@@ -60,7 +60,7 @@ func (w *writer) planReuse(ctx context.Context) error {
 	loadIndexes(ctx, own)
 	w.reuse.loader = newLoader()
 	groups := map[*parquetFile][]*reusedGroup{}
-	err := eachGroup(ctx, own, keyGroups(own), func(ctx context.Context, g *actionGroup) (bool, error) {
+	err := eachGroup(ctx, own, w.keyGroups(own), func(ctx context.Context, g *actionGroup) (bool, error) {
 		reused, err := w.findObsolete(ctx, g)
 		groups[g.file] = append(groups[g.file], reused)
 		return true, err
@@ -75,7 +75,7 @@ func (w *writer) planReuse(ctx context.Context) error {
 	for _, p := range own {
 		e, exists := stored[p.name]
 		changed := slices.ContainsFunc(groups[p], func(g *reusedGroup) bool { return g.drop != nil })
-		if !exists || e.Size != p.r.Size() || changed || p.Rows < int64(w.o.SidecarRows+1)/2 {
+		if !exists || e.Size != p.r.Size() || changed || !w.isLargeSidecar(p) {
 			w.reuse.groups = append(w.reuse.groups, groups[p]...)
 			continue
 		}
@@ -93,8 +93,17 @@ func (w *writer) planReuse(ctx context.Context) error {
 	return nil
 }
 
-// keyGroups yields the row groups with adds or removes. Of adds, it only reads what identifies their files.
-func keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] {
+// isLargeSidecar reports whether the new checkpoint names a file again, provided that it hasn't changed.
+func (w *writer) isLargeSidecar(p *parquetFile) bool {
+	return w.o.V2 && path.Dir(p.name) == sidecarDir && p.Rows >= int64(w.o.SidecarRows+1)/2
+}
+
+// verifies reports whether planning reads the whole row groups of a file. Those of other files are verified when they
+// are copied.
+func (w *writer) verifies(p *parquetFile) bool { return w.o.VerifySidecars && w.isLargeSidecar(p) }
+
+// keyGroups yields the row groups with adds or removes. It reads only the identities and sizes of added files.
+func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] {
 	return func(yield func(*actionGroup, error) bool) {
 		for _, p := range files {
 			for group := range p.RowGroups() {
@@ -110,7 +119,11 @@ func keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] {
 					yield(nil, err)
 					return
 				}
-				if !yield(&actionGroup{file: p, group: group, readers: []*rowReader{r}, ranges: r.ranges(nil)}, nil) {
+				g := &actionGroup{file: p, group: group, readers: []*rowReader{r}}
+				if !w.verifies(p) {
+					g.ranges = r.ranges(nil)
+				}
+				if !yield(g, nil) {
 					return
 				}
 			}
@@ -118,7 +131,8 @@ func keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] {
 	}
 }
 
-// keyColumns returns the columns that show whether the actions of a row group are obsolete.
+// keyColumns returns the columns that show whether the actions of a row group are obsolete. The sizes lie beside
+// the paths, and save [Checkpoint.CountAdds] a request.
 func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 	root := p.Root.Child(kind)
 	if kind != "add" {
@@ -127,7 +141,7 @@ func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 	chunks, err := p.Chunks(group, root.Find("deletionVector", "storageType"))
 	hasVectors := err != nil || chunks[0].Nulls != chunks[0].Entries // the reader reports the error
 	return without(root, func(n *leaf.Node) bool {
-		return n.Parent == root && n.Name != "path" && (n.Name != "deletionVector" || !hasVectors)
+		return n.Parent == root && n.Name != "path" && n.Name != "size" && (n.Name != "deletionVector" || !hasVectors)
 	})
 }
 
@@ -137,6 +151,16 @@ func (w *writer) findObsolete(ctx context.Context, g *actionGroup) (*reusedGroup
 	reused := &reusedGroup{file: g.file, group: g.group, kind: removeRows}
 	if g.readers[0].action.root.node.Name == "add" {
 		reused.kind = addRows
+	}
+	if w.verifies(g.file) {
+		g.held.Release() // it is empty
+		whole := &block{reused: reused}
+		loaded, err := w.reuse.loader.loadFile(ctx, whole)
+		defer w.reuse.loader.recycle(whole)
+		if err != nil {
+			return nil, g.file.fail(g.group, nil, err)
+		}
+		g = &actionGroup{file: loaded, group: g.group, readers: g.readers}
 	}
 	var drop []bool
 	seen := func(path, vector []byte) bool { // is called for every action

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -258,6 +259,101 @@ func TestDamageIsNotCopied(t *testing.T) {
 			_, err := g.checkpoint(g.store, checkpoint.WriteOptions{RowGroupRows: 20})
 			if !errors.Is(err, checkpoint.ErrCorrupt) {
 				t.Errorf("a damaged row group, change %d, distant %t: %v", i, g.distant, err)
+			}
+		}
+	}
+}
+
+func TestDamagedSidecarIsReplaced(t *testing.T) {
+	g := newGrowingTable(t, rand.New(rand.NewPCG(1, 1)), 50)
+	o := checkpoint.WriteOptions{V2: true, RowGroupRows: 10, SidecarRows: 20, VerifySidecars: true}
+	var first []string
+	for i, files := range []int{40, 1, 1} {
+		g.add(files)
+		g.distant = i%2 == 0
+		last, err := g.checkpoint(g.store, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		first = append(first, g.sidecars(last)[0])
+	}
+	if first[0] != first[2] {
+		t.Fatalf("a sound sidecar wasn't reused: %v", first)
+	}
+	parquettest.DamagePage(t, g.store, "_delta_log/_sidecars/"+first[0], 1, "add.stats")
+	g.add(1)
+	attempts := 0
+	var last *checkpoint.LastCheckpoint
+	err := snapshot(t, g.store).WithFallback(t.Context(), func(s *deltalog.Snapshot) error {
+		attempts++
+		state, err := s.StateSinceCheckpoint(t.Context())
+		if err == nil {
+			last, err = checkpoint.Write(t.Context(), g.store, state, o)
+		}
+		return err
+	})
+	if err != nil || attempts != 2 || slices.Contains(g.sidecars(last), first[0]) {
+		t.Fatalf("after %d attempts: %v", attempts, err)
+	}
+	g.check(last, 0)
+}
+
+func TestPlanningCountsTheAdds(t *testing.T) {
+	g := newGrowingTable(t, rand.New(rand.NewPCG(1, 1)), 50)
+	o := checkpoint.WriteOptions{RowGroupRows: 10}
+	g.add(40)
+	var want int64
+	for _, a := range g.live {
+		want += a.Size
+	}
+	if _, err := g.checkpoint(g.store, o); err != nil {
+		t.Fatal(err)
+	}
+	g.remove(3)
+	state, err := snapshot(t, g.store).StateSinceCheckpoint(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop := errors.New("stop")
+	state.Check = func() error {
+		noReads, cancel := context.WithCancel(t.Context())
+		cancel()
+		if files, bytes, err := state.Previous.CountAdds(noReads); files != 40 || bytes != want {
+			t.Errorf("%d files of %d bytes, want 40 of %d: %v", files, bytes, want, err)
+		}
+		return stop
+	}
+	if _, err := checkpoint.Write(t.Context(), g.store, state, o); !errors.Is(err, stop) {
+		t.Errorf("after a failed check: %v", err)
+	}
+}
+
+func TestCheckedActionsFindDamageInAnyColumn(t *testing.T) {
+	for _, column := range []string{"", "add.stats", "add.stats_parsed.numRecords", "remove.size"} {
+		g := newGrowingTable(t, rand.New(rand.NewPCG(1, 1)), 20)
+		g.add(20)
+		last, err := g.checkpoint(g.store, checkpoint.WriteOptions{RowGroupRows: 10})
+		if err != nil {
+			t.Fatal(err)
+		}
+		name := topLevel(t, g.store)
+		if column != "" {
+			parquettest.DamagePage(t, g.store, name, 2, column)
+		}
+		remote := storetest.Faulty(g.store, func(storetest.Call) storetest.Fault { return nil })
+		for _, store := range []logstore.Store{g.store, remote} {
+			o := checkpoint.Options{Allocator: arrowtest.Allocator(t)}
+			c, err := checkpoint.Open(t.Context(), store, []string{name}, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var actions int64
+			for _, err = range c.CheckedActions(t.Context()) {
+				actions++
+			}
+			c.Close()
+			if errors.Is(err, checkpoint.ErrCorrupt) != (column != "") || column == "" && actions != last.Size {
+				t.Errorf("damage in %q: %d of %d actions, %v", column, actions, last.Size, err)
 			}
 		}
 	}

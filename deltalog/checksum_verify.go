@@ -39,14 +39,14 @@ func (m *Mismatch) undecided() error {
 // read also gets the mismatch, or nil. Its snapshot is valid only during the call.
 func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	return s.WithFallback(ctx, func(s *Snapshot) error {
-		m, err := s.verify(ctx)
+		m, _, err := s.verify(ctx)
 		if err != nil {
 			return err
 		}
 		if m == nil || !m.CheckpointWrong {
 			return read(s, m)
 		}
-		right, err := s.rebuild(ctx, m.reference)
+		right, err := s.rebuild(ctx, m.reference, "")
 		if errors.Is(err, errStrayRemove) { // the checksum file may come from a replay with the same fault
 			return m.undecided()
 		}
@@ -58,18 +58,36 @@ func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch)
 	})
 }
 
-func (s *Snapshot) verify(ctx context.Context) (*Mismatch, error) {
-	if s.state == nil {
-		return nil, nil
+// Verify is the first step of [Snapshot.Verified], without a fallback. If a checksum file confirms the checkpoint and
+// the snapshot's version has none, Verify also returns the head for [Log.WriteChecksum]. That head is nil unless the
+// commits show the size of the table.
+func (s *Snapshot) Verify(ctx context.Context) (*Mismatch, *Head, error) {
+	m, confirmed, err := s.verify(ctx)
+	if confirmed == nil || s.segment.checksum != nil {
+		return m, nil, err
 	}
-	return s.log.verify(ctx, s.segment.checkpoint, func() (size Size, _ error) {
-		for line, err := range s.state.AddSizes(ctx) {
-			if err != nil {
-				return Size{}, errtext.Errorf("deltalog: %w", err)
-			}
-			size.count(line)
+	head := s.Head()
+	head.Size, err = s.log.sizeAfter(ctx, *confirmed, s.segment.commits, s.replay.tallies)
+	if head.Size == nil || head.Size.Bytes == unknownBytes {
+		return nil, nil, err
+	}
+	return nil, head, nil
+}
+
+// verify is [Log.verify] for the snapshot's checkpoint.
+func (s *Snapshot) verify(ctx context.Context) (_ *Mismatch, confirmed *Size, _ error) {
+	if s.state == nil {
+		if s.segment.shortcut != nil { // the table has checksum files, and every table starts empty
+			confirmed = &Size{}
 		}
-		return size, nil
+		return nil, confirmed, nil
+	}
+	return s.log.verify(ctx, s.segment.checkpoint, s.replay.tallies, func() (Size, error) {
+		files, bytes, err := s.state.CountAdds(ctx)
+		if err != nil {
+			return Size{}, errtext.Errorf("deltalog: %w", err)
+		}
+		return Size{files, bytes}, nil
 	})
 }
 
@@ -86,38 +104,45 @@ func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (
 		return nil, fmt.Errorf("deltalog: %s is not the name of a checkpoint", names[0])
 	}
 	set := checkpointSet{version: name.Version, names: names}
-	return l.verify(ctx, set, func() (Size, error) { return size, nil })
+	m, _, err := l.verify(ctx, set, nil, func() (Size, error) { return size, nil })
+	return m, err
 }
 
-// verify is like VerifyCheckpoint. It calls count only if there is something to compare with.
-func (l *Log) verify(ctx context.Context, set checkpointSet, count func() (Size, error)) (*Mismatch, error) {
+// verify is like VerifyCheckpoint. It calls count only if there is something to compare with, and returns the result if
+// a checksum file confirms it. known has the tallies of the first commits after the checkpoint, or none.
+func (l *Log) verify(
+	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
+) (_ *Mismatch, confirmed *Size, _ error) {
 	w, err := l.findWitness(ctx, set)
 	if w == nil {
-		return nil, err
+		return nil, nil, err
 	}
 	size, err := count()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	derived, err := l.sizeAfter(ctx, size, w.commits)
-	if err != nil || derived != nil && derived.matches(w.size) {
-		return nil, err
+	derived, err := l.sizeAfter(ctx, size, w.commits, known)
+	if err != nil {
+		return nil, nil, err
+	}
+	if derived != nil && derived.matches(w.size) {
+		return nil, &size, nil
 	}
 	// Sums of adds and removes are wrong after unusual commits, so only a replay counts against the checkpoint.
 	size, err = l.sizeOf(ctx, &segment{checkpoint: set, commits: w.commits})
 	if err != nil || size.matches(w.size) {
-		return nil, err
+		return nil, nil, err
 	}
 	m := &Mismatch{Checkpoint: set.names[0], Checksum: w.name, version: w.version, got: size, want: w.size}
 	if err := l.decide(ctx, set, m); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return m, nil
+	return m, nil, nil
 }
 
 // decide finds out which side of a mismatch is wrong.
 func (l *Log) decide(ctx context.Context, suspect checkpointSet, m *Mismatch) error {
-	way, size, err := l.reference(ctx, suspect, m.version)
+	way, size, err := l.reference(ctx, suspect, m)
 	if err != nil {
 		return err
 	}
@@ -130,11 +155,13 @@ func (l *Log) decide(ctx context.Context, suspect checkpointSet, m *Mismatch) er
 	return nil
 }
 
-// reference returns the most credible way to a version that avoids a checkpoint, or nil, and the size that it leads to.
+// reference returns the most credible way to the version of a mismatch that avoids a checkpoint, or nil, and the size
+// that it leads to.
 //
 // Each checkpoint copies the one before it, so the previous one may have the same loss. The best way starts at a
 // checkpoint that a checksum file confirms, or at the first commit. Failing that, it starts as early as possible.
-func (l *Log) reference(ctx context.Context, suspect checkpointSet, version int64) (*segment, Size, error) {
+func (l *Log) reference(ctx context.Context, suspect checkpointSet, m *Mismatch) (*segment, Size, error) {
+	version := m.version
 	ls, err := l.listBetween(ctx, 0, version)
 	if err != nil {
 		return nil, Size{}, err
@@ -161,9 +188,15 @@ func (l *Log) reference(ctx context.Context, suspect checkpointSet, version int6
 		}
 	}
 	for _, way := range slices.Backward(unchecked) {
-		if size, err := l.sizeOf(ctx, way); !avoidable(err) {
-			return way, size, err
+		size, err := l.sizeOf(ctx, way)
+		if avoidable(err) {
+			continue
 		}
+		// The suspect may be a copy of this checkpoint, so their agreement can't disprove that files are missing.
+		if err == nil && size == m.got && !size.hasSurplusOver(m.want) {
+			break
+		}
+		return way, size, err
 	}
 	return nil, Size{}, nil
 }

@@ -24,6 +24,9 @@ func (s Size) matches(other Size) bool {
 	return s.Files == other.Files && (s.Bytes == other.Bytes || s.Bytes == unknownBytes || other.Bytes == unknownBytes)
 }
 
+// hasSurplusOver reports whether s has more files than other, and no fewer bytes.
+func (s Size) hasSurplusOver(other Size) bool { return s.Files > other.Files && s.Bytes >= other.Bytes }
+
 func (s Size) text() string {
 	if s.Bytes == unknownBytes {
 		return fmt.Sprintf("%d files", s.Files)
@@ -73,7 +76,7 @@ func (l *Log) earlierWitness(ctx context.Context, ls *listing, version int64) (*
 		if w == nil {
 			continue
 		}
-		size, err := l.sizeAfter(ctx, w.size, commits)
+		size, err := l.sizeAfter(ctx, w.size, commits, nil)
 		if size == nil {
 			return nil, err
 		}
@@ -118,15 +121,25 @@ func (l *Log) readWitness(ctx context.Context, file CommitFile) (*witness, error
 	return w, nil
 }
 
-// sizeAfter adds up the adds and removes of some commits. It returns nil if only a replay can tell the size.
-func (l *Log) sizeAfter(ctx context.Context, size Size, commits []CommitFile) (*Size, error) {
-	changes, err := l.changes(ctx, commits)
+// A commitTally has what decides how a commit changes the size of a table.
+type commitTally struct {
+	tally
+	operation string
+}
+
+// sizeAfter adds up the adds and removes of some commits. It returns nil if only a replay can tell the size. known has
+// the tallies from the first commit on, as far as the caller has them.
+func (l *Log) sizeAfter(ctx context.Context, size Size, commits []CommitFile, known []commitTally) (*Size, error) {
+	tallies := slices.Clone(known[:min(len(known), len(commits))])
+	changes, err := l.changes(ctx, commits[len(tallies):])
 	if err != nil {
 		return nil, failedRequest(err)
 	}
 	for _, c := range changes {
-		operation := operationOf(c.commit.Info)
-		if next := size.after(c.tally, operation); next != nil && size.Bytes != unknownBytes {
+		tallies = append(tallies, commitTally{c.tally, operationOf(c.commit.Info)})
+	}
+	for _, c := range tallies {
+		if next := size.after(c.tally, c.operation); next != nil && size.Bytes != unknownBytes {
 			size = *next
 			continue
 		}
@@ -135,7 +148,7 @@ func (l *Log) sizeAfter(ctx context.Context, size Size, commits []CommitFile) (*
 			adds: Size{Files: c.tally.adds.Files}, removes: Size{Files: c.tally.removes.Files},
 			rewrites: c.tally.rewrites,
 		}
-		next := (&Size{Files: size.Files}).after(counts, operation)
+		next := (&Size{Files: size.Files}).after(counts, c.operation)
 		if next == nil {
 			return nil, nil
 		}

@@ -3,6 +3,7 @@ package deltalog
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
@@ -45,13 +46,17 @@ type Log struct {
 	store      logstore.Store // given, with a guard against slow requests
 	o          Options
 	arbitrated bool // the store is a [logstore.Arbiter]
+
+	damage *atomic.Bool // see [Log.NoticedDamage]
 }
 
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
 // progress, and sends stragglers again, so keep it for as long as you use the table.
 func Open(store logstore.Store, o Options) *Log {
 	arbitrated := logstore.ArbiterOf(store) != nil
-	return &Log{given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated}
+	return &Log{
+		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated, damage: new(atomic.Bool),
+	}
 }
 
 // Store returns the store that contains the log, as it was passed to [Open].

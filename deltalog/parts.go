@@ -20,6 +20,9 @@ type Parts struct {
 	Commits    []CommitFile           // after the checkpoint, in order; none of them was read
 	Entry      logstore.Entry         // the commit of Version; its name is empty if the commit is gone
 
+	// NewestCheckpoint is the version of the newest checkpoint, even if it is unusable, or -1.
+	NewestCheckpoint int64
+
 	release context.CancelFunc // frees the checkpoint's context
 }
 
@@ -60,7 +63,7 @@ func (l *Log) PartsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 }
 
 func (l *Log) parts(ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint]) (*Parts, error) {
-	p := &Parts{Version: way.version, Commits: way.commits}
+	p := &Parts{Version: way.version, Commits: way.commits, NewestCheckpoint: way.newestCheckpoint()}
 	if way.head != nil {
 		p.Entry = way.head.Entry
 	}

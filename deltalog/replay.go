@@ -29,6 +29,8 @@ type replay struct {
 	shared []bool
 	cache  commitCache
 	prints []fingerprint // for each commit
+	// tallies has an element for each commit if the replay is for maintenance, and is nil otherwise.
+	tallies []commitTally
 
 	filtering sync.Once
 	filter    []uint64 // see makeFilter
@@ -38,6 +40,9 @@ type replay struct {
 func (l *Log) newReplay(lowMemory bool) *replay {
 	r := &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
 	r.last = new(keyIndex)
+	if lowMemory {
+		r.tallies = []commitTally{}
+	}
 	if !lowMemory {
 		r.cache.room = cacheBytes
 	} else if _, remote := l.store.(logstore.TailOpener); remote {
@@ -56,6 +61,9 @@ func (r *replay) next(commits []CommitFile) *replay {
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
 	next.prints = append(make([]fingerprint, 0, n), r.prints...)[:n]
+	if r.tallies != nil {
+		next.tallies = append(make([]commitTally, 0, n), r.tallies...)[:n]
+	}
 	next.cache = r.cache.next(commits)
 	return next
 }
@@ -94,12 +102,14 @@ type found struct {
 	keys    []keyAt
 	actions []action.Action // actions that aren't about files
 	infos   []infoAt
+	sizes   []changingLine // only if the replay has tallies
 }
 
-// An infoAt is what a commit's commitInfo says about its statistics.
+// An infoAt is what a commit's commitInfo says about its statistics and its files.
 type infoAt struct {
-	commit int32
-	trust  colstats.Trust
+	commit    int32
+	trust     colstats.Trust
+	operation string
 }
 
 type keyAt struct {
@@ -130,6 +140,12 @@ func (l *Log) replay(
 		}
 		for _, i := range f.infos {
 			r.trust[i.commit] = i.trust
+			if r.tallies != nil {
+				r.tallies[i.commit].operation = i.operation
+			}
+		}
+		for _, line := range f.sizes {
+			r.tallies[line.commit].count(line.kind, line.size, line.dataChange)
 		}
 	}
 	return r, nil
@@ -190,9 +206,14 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 				return f, corrupt(file, int(at.line), err)
 			}
 			f.keys = append(f.keys, keyAt{r.key(line.Path, line.DeletionVector), at, line.Kind == colstats.AddLine})
+			if r.tallies != nil {
+				f.sizes = append(f.sizes,
+					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
+			}
 		case colstats.CommitInfoLine:
 			if info, err := parse[*action.CommitInfo](text); err == nil {
-				f.infos = append(f.infos, infoAt{at.commit, colstats.TrustOf(info.EngineInfo(), info.Operation())})
+				operation := info.Operation()
+				f.infos = append(f.infos, infoAt{at.commit, colstats.TrustOf(info.EngineInfo(), operation), operation})
 			}
 			if int(at.commit) < len(commits)-1 {
 				continue // only the commitInfo of the newest commit is part of a snapshot

@@ -151,6 +151,14 @@ type segment struct {
 	offered []checkpointSet
 }
 
+// newestCheckpoint returns the version of the newest checkpoint that the log had, even if it is unusable, or -1.
+func (s *segment) newestCheckpoint() int64 {
+	if len(s.offered) == 0 {
+		return s.checkpoint.version
+	}
+	return s.offered[0].version
+}
+
 // A shortcut leads to a version without a checkpoint, for callers that don't need the files.
 type shortcut struct {
 	checksum CommitFile

@@ -81,7 +81,15 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	head := l.openCommitEarly(ctx, h, version)
 	defer head.discard()
 	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) {
-		return l.build(ctx, way, l.newReplay(o.LowMemory), hinted, head)
+		s, err := l.build(ctx, way, l.newReplay(o.LowMemory), hinted, head)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.checkReplaces(ctx, way.newestCheckpoint()); err != nil {
+			s.Close() // err explains more than an error from Close
+			return nil, errtext.Errorf("deltalog: %w", err)
+		}
+		return s, nil
 	})
 	if err == nil && o.LowMemory {
 		s.lowMemory = true
@@ -134,6 +142,9 @@ func nearestListed[T any](
 	var first error
 	for _, way := range ways {
 		state, err := build(ctx, way)
+		if first != nil && errors.Is(err, errStrayRemove) {
+			return state, errtext.Errorf("%w; restore it from a backup: %w", first, err)
+		}
 		if err == nil || !avoidable(err) {
 			return state, err
 		}

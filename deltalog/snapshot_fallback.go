@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"path"
 	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
@@ -52,6 +54,10 @@ func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error)
 	}
 }
 
+// NoticedDamage reports whether a snapshot of this log has met a damaged page since the last call. The next checkpoint
+// should then verify the sidecars that it reuses.
+func (l *Log) NoticedDamage() bool { return l.damage.Swap(false) }
+
 // current returns the snapshot from which a read should start.
 func (s *Snapshot) current() *Snapshot {
 	if spare := s.fallback.snapshot.Load(); spare != nil && !s.pinned {
@@ -71,7 +77,12 @@ func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, erro
 	if !avoidable(failure) {
 		return nil, failure
 	}
-	spare, err := s.openFallback(ctx)
+	damaged := ""
+	if e, ok := errors.AsType[*checkpoint.Error](failure); ok && errors.Is(e, checkpoint.ErrCorrupt) {
+		damaged = e.File
+		s.log.damage.Store(true)
+	}
+	spare, err := s.openFallback(ctx, damaged)
 	if errors.Is(err, errNoOtherWay) {
 		return nil, failure
 	}
@@ -82,7 +93,7 @@ func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, erro
 }
 
 // openFallback returns the fallback's snapshot. The first caller opens it.
-func (s *Snapshot) openFallback(ctx context.Context) (*Snapshot, error) {
+func (s *Snapshot) openFallback(ctx context.Context, damaged string) (*Snapshot, error) {
 	if err := s.fallback.opening.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
@@ -93,7 +104,7 @@ func (s *Snapshot) openFallback(ctx context.Context) (*Snapshot, error) {
 	// The fallback outlives this call, so ctx only bounds the opening.
 	lasting, cancel := context.WithCancel(s.state.opened)
 	stop := context.AfterFunc(ctx, cancel)
-	spare, err := s.rebuild(lasting, s.Version)
+	spare, err := s.rebuild(lasting, s.Version, damaged)
 	if !stop() {
 		if err == nil {
 			spare.Close()
@@ -116,8 +127,9 @@ func (s *Snapshot) openFallback(ctx context.Context) (*Snapshot, error) {
 
 var errNoOtherWay = errors.New("the log has no other checkpoint or commits that lead to this version")
 
-// rebuild builds the version of s without its checkpoint, and without checkpoints after the given version.
-func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapshot, error) {
+// rebuild builds the version of s without its checkpoint, and without checkpoints after the given version. damaged
+// is the name of a file to avoid, or empty.
+func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64, damaged string) (*Snapshot, error) {
 	ls, err := s.log.listBetween(ctx, 0, s.Version)
 	if err != nil {
 		return nil, err
@@ -126,6 +138,9 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapsh
 	ways, _ := ls.segments(&s.Version) // an error means that there is no way
 	for _, way := range ways {
 		if way.checkpoint.version > newestCheckpoint || slices.ContainsFunc(rejected, way.checkpoint.equal) {
+			continue
+		}
+		if s.log.hasSidecar(ctx, way.checkpoint, damaged) { // hundreds of checkpoints may share it
 			continue
 		}
 		way.newestAt = s.segment.newestAt
@@ -145,6 +160,23 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64) (*Snapsh
 	return nil, errNoOtherWay
 }
 
+// hasSidecar reports whether a file is known to be a sidecar of a checkpoint.
+func (l *Log) hasSidecar(ctx context.Context, set checkpointSet, name string) bool {
+	if path.Dir(name) != Dir+"/_sidecars" {
+		return false
+	}
+	for text, err := range checkpoint.ReadActions(ctx, l.store, set.names, l.o.Checkpoint) {
+		if err != nil { // opening the checkpoint reports it
+			return false
+		}
+		sidecar, err := parse[*action.Sidecar](text)
+		if err == nil && path.Base(action.CanonicalPath(sidecar.Path)) == path.Base(name) {
+			return true
+		}
+	}
+	return false
+}
+
 // buildSubstitute builds the version of s in another way. It fails if the result may have other files than the table.
 func (s *Snapshot) buildSubstitute(ctx context.Context, way *segment) (*Snapshot, error) {
 	other, err := s.log.build(ctx, way, s.log.newReplay(s.lowMemory), nil, nil)
@@ -153,7 +185,7 @@ func (s *Snapshot) buildSubstitute(ctx context.Context, way *segment) (*Snapshot
 	}
 	err = s.log.CheckNotReplaced(ctx, s.Head())
 	if err == nil {
-		err = other.checkReplaces(ctx, s.segment.checkpoint.version)
+		err = other.checkReplaces(ctx, s.segment.newestCheckpoint())
 	}
 	if err != nil {
 		other.Close()

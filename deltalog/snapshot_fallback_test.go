@@ -217,6 +217,11 @@ func TestRemoveWithoutItsVectorBringsNoFileBack(t *testing.T) {
 		if got, err := paths(snapshot(t, mem, at(2)).Adds(t.Context())); !errors.Is(err, checkpoint.ErrCorrupt) {
 			t.Errorf("with a damaged page: %v, %v", got, err)
 		}
+		put(t, mem, classicName(2), "no Parquet")
+		_, err := deltalog.Open(mem, deltalog.Options{}).Snapshot(t.Context(), at(2))
+		if !errors.Is(err, checkpoint.ErrCorrupt) || !strings.Contains(err.Error(), "backup") {
+			t.Errorf("with a damaged footer: %v", err)
+		}
 	}
 }
 
@@ -228,5 +233,22 @@ func TestFallbackAcceptsOrdinaryVectors(t *testing.T) {
 		if err != nil || len(got) != 1 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("version %d: %v, %v", version, got, err)
 		}
+	}
+}
+
+func TestLogNoticesDamageOnce(t *testing.T) {
+	mem := shuffledTable(t, rand.New(rand.NewPCG(1, 0)))
+	parquettest.DamagePage(t, mem, classicName(2), 3, "add.stats")
+	log := deltalog.Open(mem, deltalog.Options{})
+	s, err := log.Snapshot(t.Context(), at(2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	before := log.NoticedDamage()
+	_, err = paths(s.Adds(t.Context()))
+	got := []bool{before, log.NoticedDamage(), log.NoticedDamage()}
+	if err != nil || !slices.Equal(got, []bool{false, true, false}) {
+		t.Errorf("before the read, and twice after it: %v, %v", got, err)
 	}
 }

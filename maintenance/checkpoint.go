@@ -36,6 +36,12 @@ type CheckpointOptions struct {
 
 	Workers  int           // as in [checkpoint.WriteOptions]
 	Progress *atomic.Int64 // as in [checkpoint.WriteOptions]
+
+	// VerifySidecars is as in [checkpoint.WriteOptions]. It also applies if [deltalog.Log.NoticedDamage] is true.
+	VerifySidecars bool
+	// NoChecksum leaves out the version's checksum file. By default, a table that has such files gets one beside each
+	// checkpoint, so that later maintenance can verify the checkpoint with one request.
+	NoChecksum bool
 }
 
 // A Written describes a checkpoint.
@@ -84,12 +90,13 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	}
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
+	form.VerifySidecars = log.NoticedDamage() || o.VerifySidecars
 	// If the retention is invalid, all tombstones stay. Readers need checkpoints, and the clean-up reports the
 	// property.
 	if kept, err := property.FilesKept(s.Metadata.Configuration); err == nil {
 		form.TombstonesSince = clock(o.Now).Add(-kept)
 	}
-	last, corrected, err := writeVerified(ctx, log, s, form)
+	w, err := writeVerified(ctx, log, s, form)
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
 		return done, nil
@@ -97,60 +104,82 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
-	done.Files, done.Bytes = last.NumAdds, last.SizeInBytes
-	done.Corrected = corrected
+	// The size is a sum over commits, which is wrong if one of them has added a file again.
+	if !o.NoChecksum && w.head != nil && w.head.Size.Files == w.last.NumAdds {
+		_ = log.WriteChecksum(ctx, w.head) // without it, the next verification starts from an earlier file
+	}
+	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
+	done.Corrected = w.corrected
 	return done, nil
 }
+
+// A verifiedWrite is the result of writeVerified.
+type verifiedWrite struct {
+	last      *checkpoint.LastCheckpoint
+	head      *deltalog.Head // see [deltalog.Snapshot.Verify]
+	corrected bool           // the previous checkpoint was wrong
+}
+
+// errDisputed stops a write that has assumed that the previous checkpoint agrees with its checksum file.
+var errDisputed = errors.New("the previous checkpoint contradicts a checksum file")
 
 // writeVerified is like writeIfAbsent, but copies no fault of the snapshot's own checkpoint.
 func writeVerified(
 	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, o checkpoint.WriteOptions,
-) (last *checkpoint.LastCheckpoint, corrected bool, err error) {
+) (w verifiedWrite, err error) {
 	if o.Progress == nil {
 		o.Progress = new(atomic.Int64)
 	}
 	before := o.Progress.Load()
-	err = s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) (err error) {
+	write := func(s *deltalog.Snapshot, check func() error) (err error) {
 		o.Progress.Store(before)
-		corrected = m != nil && m.CheckpointWrong
-		last, err = writeIfAbsent(ctx, log.Guarded(), s, o)
-		if err == nil && m != nil {
-			_ = correctChecksum(ctx, log, s) // it only shortens the next search, and needs the permission to delete
-		}
+		w.last, err = writeIfAbsent(ctx, log.Guarded(), s, o, check)
+		o.VerifySidecars = true // another attempt means that the log isn't healthy
 		return err
+	}
+	// The writer's first pass counts the files, so verifying after it saves a request for each row group.
+	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
+		return write(s, func() error {
+			m, head, err := s.Verify(ctx)
+			w.head = head
+			if m != nil {
+				return errDisputed
+			}
+			return err
+		})
 	})
-	return last, corrected, err
+	if !errors.Is(err, errDisputed) {
+		return w, err
+	}
+	err = s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
+		w.corrected = m != nil && m.CheckpointWrong
+		if err := write(s, nil); err != nil {
+			return err
+		}
+		_ = correctChecksum(ctx, log, s) // it only shortens the next search, and needs the permission to delete
+		return nil
+	})
+	return w, err
 }
 
-// writeIfAbsent writes a checkpoint of a snapshot, or fails with [logstore.ErrExists].
+// writeIfAbsent writes a checkpoint of a snapshot, or fails with [logstore.ErrExists]. check is that of
+// [checkpoint.State].
 func writeIfAbsent(
-	ctx context.Context, store logstore.Store, s *deltalog.Snapshot, o checkpoint.WriteOptions,
+	ctx context.Context, store logstore.Store, s *deltalog.Snapshot, o checkpoint.WriteOptions, check func() error,
 ) (*checkpoint.LastCheckpoint, error) {
 	state, err := s.StateSinceCheckpoint(ctx)
 	if err != nil {
 		return nil, err
 	}
 	state.Removes = thenCheck(state.Removes, func() error { return stillThere(ctx, store, s.Head().Entry) })
+	state.Check = check
 	o.IfAbsent = true
 	return checkpoint.Write(ctx, store, state, o)
 }
 
-// ensureClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
+// addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
 // Once the first commits are gone, they need the classic one to find the protocol, and so to fail with a clear error.
-func ensureClassic(ctx context.Context, log *deltalog.Log, version int64) error {
-	for e, err := range log.Guarded().List(ctx, deltalog.Dir, fmt.Sprintf("%s/%020d", deltalog.Dir, version)) {
-		if err != nil {
-			return err
-		}
-		base := path.Base(e.Name)
-		if n, ok := checkpoint.ParseName(base); ok && n.Version == version &&
-			(n.Parts > 0 || strings.HasSuffix(base, ".checkpoint.parquet")) {
-			return nil
-		}
-		if f, ok := parseLogFile(base); ok && f.version > version {
-			break
-		}
-	}
+func addClassic(ctx context.Context, log *deltalog.Log, version int64) error {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
 	if err != nil {
 		return err
@@ -159,7 +188,7 @@ func ensureClassic(ctx context.Context, log *deltalog.Log, version int64) error 
 	if checkSupported(s.Protocol, s.Metadata) != nil {
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
-	if _, _, err = writeVerified(ctx, log, s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
+	if _, err = writeVerified(ctx, log, s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
 		return nil
 	}
 	return err

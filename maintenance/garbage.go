@@ -118,16 +118,19 @@ func latest(a, b time.Time) time.Time {
 
 // keepSnapshot keeps the files of a version, and those that it has removed since the cutoff.
 func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error {
-	return s.Verified(ctx, func(right *deltalog.Snapshot, m *deltalog.Mismatch) error {
-		if m != nil && m.CheckpointWrong { // readers use it anyway, and it may have additional files
-			if err := g.needed.addFiles(ctx, s); err != nil {
-				return err
-			}
-		}
-		if err := g.needed.addFiles(ctx, right); err != nil {
+	return s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
+		// Readers use even a wrong checkpoint, so its files stay. This pass also counts them for the verification.
+		if err := g.needed.addFiles(ctx, s); err != nil {
 			return err
 		}
-		return g.noteTombstones(ctx, right)
+		return s.Verified(ctx, func(right *deltalog.Snapshot, m *deltalog.Mismatch) error {
+			if m != nil && m.CheckpointWrong {
+				if err := g.needed.addFiles(ctx, right); err != nil {
+					return err
+				}
+			}
+			return g.noteTombstones(ctx, right)
+		})
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
@@ -103,16 +104,17 @@ type logCleaner struct {
 func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalog.Head) error {
 	oldest, err := c.newestAtCutoff(ctx, head.Metadata)
 	oldest = min(oldest, c.upTo)
+	hasClassic := false
 	if err == nil && oldest > 0 {
-		c.done.Oldest, err = c.checkpointFor(ctx, log, oldest)
+		c.done.Oldest, hasClassic, err = c.checkpointFor(ctx, log, oldest)
 	}
 	protected, invalid := protectedBefore(head)
 	if c.done.Oldest < protected || invalid != nil {
 		c.done.Oldest = 0
 		return errors.Join(err, invalid)
 	}
-	if err == nil && c.done.Oldest > 0 && !c.o.DryRun {
-		if err = ensureClassic(ctx, log, c.done.Oldest); isCleanedUp(err) { // another process is further
+	if err == nil && c.done.Oldest > 0 && !hasClassic && !c.o.DryRun {
+		if err = addClassic(ctx, log, c.done.Oldest); isCleanedUp(err) { // another process is further
 			return nil
 		}
 	}
@@ -189,8 +191,10 @@ func (c *logCleaner) oldestKept(ctx context.Context) (int64, error) {
 }
 
 // checkpointFor returns the version of the newest checkpoint, at or before a version, that is sound. It returns 0 if
-// there is none.
-func (c *logCleaner) checkpointFor(ctx context.Context, log *deltalog.Log, version int64) (int64, error) {
+// there is none. hasClassic is false if that version has only V2 checkpoints.
+func (c *logCleaner) checkpointFor(
+	ctx context.Context, log *deltalog.Log, version int64,
+) (_ int64, hasClassic bool, _ error) {
 	const tries = 8 // checkpoints that may be damaged
 	type stored struct {
 		version int64
@@ -198,12 +202,18 @@ func (c *logCleaner) checkpointFor(ctx context.Context, log *deltalog.Log, versi
 	}
 	var newest []stored
 	var sets checkpointSets
+	classic := map[int64]bool{}
+	first := version // the oldest version that has a file
 	for e, f := range c.logFiles(ctx) {
 		if f.err != nil {
-			return 0, f.err
+			return 0, false, f.err
 		}
 		if f.version > version && !f.hidden {
 			break
+		}
+		first = min(first, f.version)
+		if n, ok := checkpoint.ParseName(path.Base(e.Name)); ok && n.UUID == "" {
+			classic[n.Version] = true
 		}
 		if names := sets.add(e.Name, f.logFile); names != nil {
 			newest = append(newest, stored{f.version, slices.Clone(names)})
@@ -211,18 +221,21 @@ func (c *logCleaner) checkpointFor(ctx context.Context, log *deltalog.Log, versi
 		}
 	}
 	for _, s := range slices.Backward(newest) {
+		if s.version == first && classic[s.version] { // no deletion relies on it
+			return s.version, true, nil
+		}
 		sound, m, err := inspect(ctx, log, s.names, nil)
 		if sound && m != nil && !c.o.DryRun { // the files that show the checksum to be wrong are about to be deleted
 			err = correctChecksumAt(ctx, log, s.version)
 		}
 		if err != nil {
-			return 0, err
+			return 0, false, err
 		}
 		if sound {
-			return s.version, nil
+			return s.version, classic[s.version], nil
 		}
 	}
-	return 0, nil
+	return 0, false, nil
 }
 
 // deleteBefore deletes the chosen files of all versions before that of a checkpoint.

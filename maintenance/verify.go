@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -30,7 +29,7 @@ func inspect(
 }
 
 // readCheckpoint counts the files of a checkpoint, and adds them to needed. If needed is nil, the checkpoint is to
-// replace other files of the log, so all of its other actions have to be readable, too.
+// replace other files of the log, so all of its actions and pages have to be readable, too.
 func readCheckpoint(
 	ctx context.Context, store logstore.Store, names []string, needed *fileNames,
 ) (size deltalog.Size, _ error) {
@@ -39,26 +38,24 @@ func readCheckpoint(
 		return size, err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
-	passes := []iter.Seq2[[]byte, error]{c.Adds(ctx, nil)}
+	lines := c.Adds(ctx, nil)
 	if needed == nil {
-		passes = append(passes, c.Actions(ctx), c.Removes(ctx, nil))
+		lines = c.CheckedActions(ctx)
 	}
-	for _, lines := range passes {
-		for line, err := range lines {
-			var a action.Action
-			if err == nil {
-				a, err = action.Parse(line)
-			}
-			if err == nil && needed != nil {
-				err = needed.addAction(a)
-			}
-			if err != nil {
-				return size, err
-			}
-			if add, ok := a.(*action.Add); ok {
-				size.Files++
-				size.Bytes += add.Size
-			}
+	for line, err := range lines {
+		var a action.Action
+		if err == nil {
+			a, err = action.Parse(line)
+		}
+		if err == nil && needed != nil {
+			err = needed.addAction(a)
+		}
+		if err != nil {
+			return size, err
+		}
+		if add, ok := a.(*action.Add); ok {
+			size.Files++
+			size.Bytes += add.Size
 		}
 	}
 	return size, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -38,6 +39,10 @@ func (t *testTable) play(test *testing.T, script string) {
 			t.commit()
 		case "remove":
 			t.commit(t.remove(fmt.Sprint("f", version)))
+		case "sizedRemove":
+			r := t.remove(fmt.Sprint("f", version))
+			r.Size = new(int64(1))
+			t.commit(r)
 		case "sum", "lowSum":
 			n := len(t.versions[version].files)
 			if word == "lowSum" {
@@ -49,7 +54,7 @@ func (t *testTable) play(test *testing.T, script string) {
 			t.put(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version))
 		case "copy", "lose", "swap", "textOnly":
 			err = t.foreignCheckpoint(test.Context(), word)
-		case "add.path", "add.size", "add.stats":
+		case "add.path", "add.size", "add.stats", "add.stats_parsed.numRecords":
 			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
 		case "expire":
 			err = t.store.Delete(test.Context(), deltalog.CommitName(0))
@@ -152,6 +157,7 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 		"copy expire commit lowSum copy",
 		"lowSum copy commit lowSum copy",
 		"copy add.path",
+		"copy add.stats_parsed.numRecords", // only queries need it
 		"copy add.stats remove",
 		"textOnly add.stats",
 		"textOnly add.size remove",
@@ -194,7 +200,13 @@ func TestWrongChecksumsNeverStopMaintenance(t *testing.T) {
 
 // Invariant 7.
 func TestUndecidedMismatchChangesNothing(t *testing.T) {
-	for _, script := range []string{"sum lose expire", "sum lose expire commit sum copy", "lowSum swap"} {
+	for _, script := range []string{
+		"sum lose expire",
+		"sum lose expire commit sum copy",
+		"lowSum swap",
+		"lose expire commit sum copy",
+		"swap expire commit sum copy",
+	} {
 		for name, step := range irreversibleSteps {
 			table := scriptedTable(t, script)
 			table.expireAll()
@@ -235,6 +247,56 @@ func TestThinningKeepsTheChecksumOfACheckpoint(t *testing.T) {
 	for version, want := range map[int]bool{2: false, 3: true, 4: false, 5: true} {
 		if table.has(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version)) != want {
 			t.Errorf("version %d should have a checksum file: %t\n%s", version, want, table.names())
+		}
+	}
+}
+
+func TestCheckpointGetsAChecksumFile(t *testing.T) {
+	for _, tt := range []struct {
+		script         string
+		optOut, wanted bool
+	}{
+		{script: "sum commit sizedRemove", wanted: true},
+		{script: "sum commit copy sizedRemove commit", wanted: true},
+		{script: "copy commit sum commit", wanted: true},
+		{script: "sum copy commit", optOut: true},
+		{script: "sum commit remove"}, // the size is unknown
+		{script: "commit"},
+		{script: "lose commit"}, // the file would confirm the loss
+	} {
+		table := newTable(t, nil)
+		table.play(t, tt.script)
+		o := maintenance.CheckpointOptions{NoChecksum: tt.optOut}
+		if _, err := maintenance.Checkpoint(t.Context(), table.log, o); err != nil {
+			t.Fatal(err)
+		}
+		s, err := table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum, err := s.Checksum(t.Context())
+		if err := errors.Join(err, s.Validate(t.Context()), s.Close()); err != nil || (sum != nil) != tt.wanted {
+			t.Errorf("%+v: %v\n%s", tt, err, table.names())
+		}
+	}
+}
+
+func TestDistantChecksumFileCostsNoRequests(t *testing.T) {
+	commits := strings.Repeat(" commit ", 10)
+	for step := range irreversibleSteps {
+		requests := func(script string) int64 {
+			table := newTable(t, map[string]string{"deltaskip.autoVacuum": "true"})
+			table.play(t, script)
+			table.doSteps("checkpoint")
+			table.expireAll()
+			counted := bucket.Over(table.store)
+			table.log = deltalog.Open(counted.Connect(bucket.Line{}), deltalog.Options{})
+			table.doSteps(step)
+			writes, reads := counted.Requests()
+			return writes + reads
+		}
+		if far, near := requests("sum"+commits), requests(commits+"sum"); far > near {
+			t.Errorf("%s: %d requests, but %d with a checksum file beside the checkpoint", step, far, near)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func examineCheckpoint(ctx context.Context, s *deltalog.Snapshot) (Finding, bool
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
 		err := s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
 			mismatch = m
-			return cmp.Or(readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
+			return readCheckpoint(ctx, s)
 		})
 		damage = cmp.Or(damage, err)
 		return err
@@ -71,6 +71,15 @@ func examineCheckpoint(ctx context.Context, s *deltalog.Snapshot) (Finding, bool
 		return Finding{name, Skipped, "it was not read to its end: " + errtext.Cause(err)}, true
 	}
 	return Finding{name, Warning, detail}, detail != ""
+}
+
+// readCheckpoint reads all actions and pages of a snapshot's checkpoint, as a clean-up of the log does.
+func readCheckpoint(ctx context.Context, s *deltalog.Snapshot) error {
+	state, err := s.StateSinceCheckpoint(ctx)
+	if err != nil || state.Previous == nil {
+		return err
+	}
+	return cmp.Or(readAll(state.Previous.CheckedActions(ctx)), readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
 }
 
 func readAll[A any](actions iter.Seq2[A, error]) error {

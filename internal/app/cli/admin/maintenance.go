@@ -45,7 +45,8 @@ Spark. Use this command for tables to which only other programs commit.`,
 				return err
 			}
 			a.Changed = "the checkpoint may not have been written; no row has changed"
-			done, err := a.Checkpoint(cmd.Context(), log, maintenance.CheckpointOptions{Zone: a.Writers(zone)})
+			o := maintenance.CheckpointOptions{Zone: a.Writers(zone), VerifySidecars: true}
+			done, err := a.Checkpoint(cmd.Context(), log, o)
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
