@@ -24,11 +24,14 @@ type generation struct {
 	log    *deltalog.Log
 	limit  int64   // bytes
 	base   int64   // the version of the checkpoint; -1 if there is none
+	newest int64   // like base, but includes checkpoints that couldn't be opened
 	stored *stored // nil if there is no checkpoint
 	recent *recent
 
 	cancel context.CancelFunc // ends reads of the checkpoint
 	refs   atomic.Int64       // the last one closes the checkpoint
+
+	lacking atomic.Bool // the last result of [generation.lacksFiles]
 
 	catchingUp *semaphore.Weighted // held while commits are read
 	gaps       atomic.Int64        // Index.gaps when the generation was last known to agree with the log
@@ -51,6 +54,7 @@ func newGeneration(log *deltalog.Log, parts *deltalog.Parts, o Options, cancel c
 		log:        log,
 		limit:      o.Memory.Limit(),
 		base:       checkpointVersion(parts),
+		newest:     parts.NewestCheckpoint,
 		recent:     newRecent(parts, o.Stats),
 		cancel:     cancel,
 		catchingUp: semaphore.NewWeighted(1),
@@ -81,6 +85,29 @@ func (g *generation) storedRows() int64 {
 		return 0
 	}
 	return int64(g.stored.facts.mostFiles)
+}
+
+// count returns the number of files in a view, if a selection has read the checkpoint: see [Index.Count].
+func (g *generation) count(v *view) (files int64, known bool) {
+	if g.stored == nil {
+		return v.net, true
+	}
+	sources := g.stored.sources.Load()
+	if sources == nil {
+		return 0, false
+	}
+	return int64(sources.files) + v.net, true
+}
+
+// lacksFiles reports whether the checkpoint has fewer files than the owner's head implies, whose size comes from a
+// checksum file. If the two can't be compared, the last result stands. head may be nil.
+func (g *generation) lacksFiles(head *deltalog.Head) bool {
+	v := g.recent.view.Load()
+	files, known := g.count(v)
+	if known && g.stored != nil && head != nil && head.Size != nil && head.Version == v.head.Version {
+		g.lacking.Store(files < head.Size.Files)
+	}
+	return g.lacking.Load()
 }
 
 // find returns the files of a version that a program keeps. If doubtful is set, a newer checkpoint may lack one of

@@ -17,6 +17,7 @@ type Options struct {
 	Memory *budget.Account  // has the limit, and is told what the index uses
 	Stats  colstats.Options // how statistics are decoded
 	// Head returns the newest version that the caller knows. It may save a listing: see [deltalog.Log.PartsAfterHead].
+	// Its size reveals a checkpoint that lacks files.
 	Head func() *deltalog.Head
 }
 
@@ -96,15 +97,11 @@ func (x *Index) Count(version int64) int64 {
 		return 0
 	}
 	v := g.recent.view.Load()
-	switch {
-	case v.head.Version != version:
-		return 0
-	case g.stored == nil:
-		return v.net
-	case g.stored.sources.Load() == nil:
+	if v.head.Version != version {
 		return 0
 	}
-	return int64(g.stored.sources.Load().files) + v.net
+	files, _ := g.count(v)
+	return files
 }
 
 // acquire returns the current generation, or nil. The caller releases it.

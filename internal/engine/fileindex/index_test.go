@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -279,4 +281,66 @@ func TestTrinoOptimizesDuringARebuild(t *testing.T) {
 		close(release)
 		caller.Wait()
 	})
+}
+
+// eachCheckpointFile calls change with the names of all files of checkpoints.
+func (h *history) eachCheckpointFile(change func(name string) error) {
+	for e, err := range h.store.List(h.t.Context(), deltalog.Dir, "") {
+		if err == nil && strings.HasSuffix(e.Name, ".parquet") {
+			err = change(e.Name)
+		}
+		if err != nil {
+			h.t.Fatal(err)
+		}
+	}
+}
+
+// Invariant 1.
+func TestIndexLeavesACheckpointThatLacksFiles(t *testing.T) {
+	for _, healed := range []string{"superseded", "deleted", "rewritten"} {
+		h := newHistory(t, 1)
+		h.grow(6)
+		all := h.live
+		h.live = all[2:]
+		h.checkpoint()
+		h.live = all
+		o := newOwner(h, 0)
+		o.o.Head = func() *deltalog.Head {
+			return &deltalog.Head{Version: h.version, Size: &deltalog.Size{Files: int64(len(h.live))}}
+		}
+		o.requests("true")
+		if healed == "superseded" {
+			h.grow(1)
+			o.follow()
+		} else {
+			h.eachCheckpointFile(func(name string) error { return h.store.Delete(t.Context(), name) })
+		}
+		if healed != "deleted" {
+			h.checkpoint()
+		}
+		o.requests("true")
+		if n := o.requests("true"); n != 0 || o.Count(h.version) != int64(len(h.live)) {
+			t.Errorf("%s: %d files, and %d requests for each selection", healed, o.Count(h.version), n)
+		}
+	}
+}
+
+// Invariant 1.
+func TestUnreadableCheckpointOfTrinoBringsNoFileBack(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(2)
+	marked := new(*h.live[0])
+	marked.DeletionVector = &action.DeletionVector{StorageType: "i", PathOrInlineDV: "v", Cardinality: 1}
+	h.commit(remove(h.live[0]), marked)
+	h.live[0] = marked
+	h.optimizeLikeTrino()
+	h.checkpoint()
+	q := h.question(h.version, "true")
+	h.eachCheckpointFile(func(name string) error { return h.store.Put(t.Context(), name, []byte("no Parquet")) })
+	o := newOwner(h, 0)
+	for range 2 { // without a generation, and with one
+		if matches, err := o.Select(t.Context(), q.at, q.program); !errors.Is(err, checkpoint.ErrCorrupt) {
+			t.Errorf("%v, %v", describe(matches), err)
+		}
+	}
 }

@@ -13,11 +13,22 @@ type condition int
 
 const (
 	always  condition = iota // there is none, or it can't answer
-	ifNewer                  // it can answer, and stays unless the log has a newer checkpoint
-	// ifReached is like ifNewer, but leaves a checkpoint that is ahead of the owner. The owner's transactions would
+	ifOther                  // it can answer, and stays unless the log leads to another checkpoint
+	// ifReached needs a newer checkpoint, and leaves one that is ahead of the owner. The owner's transactions would
 	// have to scan the log.
 	ifReached
 )
+
+// holds reports whether a generation that has just been opened should replace the old one.
+func (c condition) holds(old, g *generation) bool {
+	switch c {
+	case ifOther: // a wrong checkpoint may also have been deleted, or rewritten
+		return g.base != old.base || g.storedRows() != old.storedRows()
+	case ifReached:
+		return g.base > old.base && g.base <= old.recent.version()
+	}
+	return true
+}
 
 // replace builds the successor of a generation, which may be nil. It does nothing if another goroutine was faster. It
 // returns the version of the newest checkpoint, or unlisted if this call hasn't seen it.
@@ -38,11 +49,11 @@ func (x *Index) replace(ctx context.Context, old *generation, when condition) (n
 		return unlisted, err
 	}
 	defer g.release()
-	if when != always && g.base <= old.base || when == ifReached && g.base > old.recent.version() {
-		return g.base, nil
+	if !when.holds(old, g) {
+		return g.newest, nil
 	}
 	err = g.read(ctx, commits)
-	if err == nil && when != always {
+	if err == nil && when != always && g.stored != nil {
 		err = g.succeed(ctx, old)
 	}
 	if errors.Is(err, errTooLarge) {
@@ -57,7 +68,7 @@ func (x *Index) replace(ctx context.Context, old *generation, when condition) (n
 	if old == nil { // the listing may have been that of the owner's head
 		return unlisted, nil
 	}
-	return g.base, nil
+	return g.newest, nil
 }
 
 // unlisted is newer than any checkpoint.

@@ -28,10 +28,10 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	matches, doubtful, err := x.find(ctx, old, at, p)
 	var newest int64
 	switch {
-	case err == nil && !doubtful:
+	case err == nil && !doubtful && !old.lacksFiles(x.o.Head()):
 		return matches, nil
-	case err == nil:
-		newest, err = x.replace(ctx, old, ifNewer)
+	case err == nil: // another checkpoint may have the right files
+		newest, err = x.replace(ctx, old, ifOther)
 	case needsSuccessor(err) && ctx.Err() == nil:
 		newest, err = x.replace(ctx, old, always)
 	default:
