@@ -71,7 +71,7 @@ func TestBusyTablesGetFewerCheckpointsAndChecksums(t *testing.T) {
 	}{
 		{"busy", "", time.Second, []int64{100}, 4},
 		{"quiet", "", time.Minute, []int64{100, 110, 120}, 26},
-		{"as the owner says", "12", time.Second, []int64{108, 120}, 4},
+		{"as the owner says", "12", time.Second, []int64{108, 120}, 5}, // each checkpoint has a checksum file
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
