@@ -31,8 +31,6 @@ type generation struct {
 	cancel context.CancelFunc // ends reads of the checkpoint
 	refs   atomic.Int64       // the last one closes the checkpoint
 
-	lacking atomic.Bool // the last result of [generation.lacksFiles]
-
 	catchingUp *semaphore.Weighted // held while commits are read
 	gaps       atomic.Int64        // Index.gaps when the generation was last known to agree with the log
 
@@ -100,14 +98,17 @@ func (g *generation) count(v *view) (files int64, known bool) {
 }
 
 // lacksFiles reports whether the checkpoint has fewer files than the owner's head implies, whose size comes from a
-// checksum file. If the two can't be compared, the last result stands. head may be nil.
-func (g *generation) lacksFiles(head *deltalog.Head) bool {
-	v := g.recent.view.Load()
-	files, known := g.count(v)
-	if known && g.stored != nil && head != nil && head.Size != nil && head.Version == v.head.Version {
-		g.lacking.Store(files < head.Size.Files)
+// checksum file. known is false if the two can't be compared. head may be nil.
+func (g *generation) lacksFiles(head *deltalog.Head) (lacks, known bool) {
+	if g.stored == nil {
+		return false, true
 	}
-	return g.lacking.Load()
+	v := g.recent.view.Load()
+	files, counted := g.count(v)
+	if !counted || head == nil || head.Size == nil || head.Version != v.head.Version {
+		return false, false
+	}
+	return files < head.Size.Files, true
 }
 
 // find returns the files of a version that a program keeps. If doubtful is set, a newer checkpoint may lack one of

@@ -35,6 +35,7 @@ type Index struct {
 
 	gaps     atomic.Int64        // how often the owner has skipped commits
 	paused   atomic.Int64        // for how many more selections no generation is built
+	lacking  atomic.Int64        // for how many selections in a row files have seemed to be missing
 	building *semaphore.Weighted // held while a generation is built, which takes requests
 
 	mu      sync.Mutex    // protects the fields below

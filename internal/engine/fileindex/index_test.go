@@ -325,6 +325,30 @@ func TestIndexLeavesACheckpointThatLacksFiles(t *testing.T) {
 	}
 }
 
+func TestHeadThatCountsAFileTwiceCostsFewRequests(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(2)
+	again := new(*h.live[0])
+	again.DataChange = true
+	h.commit(again)
+	head := must(h.log.Head(t.Context()))
+	if head.Size == nil || head.Size.Files != int64(len(h.live))+1 {
+		t.Fatalf("the head has the size %v, and the table %d files", head.Size, len(h.live))
+	}
+	h.checkpoint()
+	o := newOwner(h, 0)
+	o.o.Head = func() *deltalog.Head { return &deltalog.Head{Version: head.Version, Size: head.Size} }
+	looks := 0
+	for i := range 2 * retryAfter {
+		if o.requests("true") > 0 && i > retryAfter {
+			looks++
+		}
+	}
+	if looks != 1 {
+		t.Errorf("%d of the later selections have made requests, want 1", looks)
+	}
+}
+
 // Invariant 1.
 func TestUnreadableCheckpointOfTrinoBringsNoFileBack(t *testing.T) {
 	h := newHistory(t, 1)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -28,7 +29,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	matches, doubtful, err := x.find(ctx, old, at, p)
 	var newest int64
 	switch {
-	case err == nil && !doubtful && !old.lacksFiles(x.o.Head()):
+	case err == nil && !doubtful && !x.suspects(old):
 		return matches, nil
 	case err == nil: // another checkpoint may have the right files
 		newest, err = x.replace(ctx, old, ifOther)
@@ -45,6 +46,22 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 		return nil, err
 	}
 	return x.selectAgain(ctx, at, p, newest)
+}
+
+// suspects reports whether a selection should look for another checkpoint, because files seem to be missing. The head
+// may be wrong instead, and for good: it counts a file twice that a commit has added again. So after the first
+// selections, the distance between two looks doubles.
+func (x *Index) suspects(g *generation) bool {
+	lacks, known := g.lacksFiles(x.o.Head())
+	if known && !lacks {
+		x.lacking.Store(0)
+		return false
+	}
+	if !known && x.lacking.Load() == 0 {
+		return false
+	}
+	n := x.lacking.Add(1)
+	return n <= retryAfter || bits.OnesCount64(uint64(n)) == 1
 }
 
 // needsSuccessor reports whether a new generation may do what has failed. Checkpoints get deleted and rewritten, and
