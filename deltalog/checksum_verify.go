@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // ErrMismatch means that a checkpoint contradicts a checksum file, and that the log doesn't show which one is wrong.
@@ -194,11 +195,28 @@ func (l *Log) reference(ctx context.Context, suspect checkpointSet, m *Mismatch)
 		}
 		// The suspect may be a copy of this checkpoint, so their agreement can't disprove that files are missing.
 		if err == nil && size == m.got && !size.hasSurplusOver(m.want) {
-			break
+			if confirmed, err := l.confirmsOnTheWay(ctx, m.Checksum, way); !confirmed {
+				return nil, Size{}, err
+			}
 		}
 		return way, size, err
 	}
 	return nil, Size{}, nil
+}
+
+// confirmsOnTheWay reports whether a checksum file from before the end of a way agrees with a replay of its own
+// version. Then the file misses nothing, and a mismatch comes from the sum over the later commits.
+func (l *Log) confirmsOnTheWay(ctx context.Context, checksum string, way *segment) (bool, error) {
+	version, _ := versionOf(path.Base(checksum), ".crc")
+	if version < way.checkpoint.version || version >= way.version {
+		return false, nil
+	}
+	w, err := l.readWitness(ctx, CommitFile{version, logstore.Entry{Name: checksum}})
+	if w == nil {
+		return false, err
+	}
+	size, err := l.sizeOf(ctx, &segment{checkpoint: way.checkpoint, commits: between(way.commits, 0, version)})
+	return err == nil && size.matches(w.size), err
 }
 
 // compareStart compares the start of a way with a checksum file of its version or an earlier one.

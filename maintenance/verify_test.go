@@ -43,6 +43,8 @@ func (t *testTable) play(test *testing.T, script string) {
 			r := t.remove(fmt.Sprint("f", version))
 			r.Size = new(int64(1))
 			t.commit(r)
+		case "addAgain":
+			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1, DataChange: true})
 		case "sum", "lowSum":
 			n := len(t.versions[version].files)
 			if word == "lowSum" {
@@ -155,6 +157,7 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 		"lowSum copy",
 		"copy commit lowSum",
 		"copy expire commit lowSum copy",
+		"copy expire commit sum addAgain copy", // no file is wrong, only the sum over the commits
 		"lowSum copy commit lowSum copy",
 		"copy add.path",
 		"copy add.stats_parsed.numRecords", // only queries need it
@@ -205,6 +208,7 @@ func TestUndecidedMismatchChangesNothing(t *testing.T) {
 		"sum lose expire commit sum copy",
 		"lowSum swap",
 		"lose expire commit sum copy",
+		"lose expire commit sum commit copy",
 		"swap expire commit sum copy",
 	} {
 		for name, step := range irreversibleSteps {
