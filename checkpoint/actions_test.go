@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -57,7 +58,8 @@ func mixed(tb testing.TB, adds, groupRows int) *checkpoint.Checkpoint {
 
 // TestMixedRowGroups checks that every action of every kind is found, wherever row groups begin and end.
 func TestMixedRowGroups(t *testing.T) {
-	for _, c := range []struct{ adds, rows int }{{100, 3}, {3000, 1023}, {3000, 1024}, {3000, 1025}, {3000, 1 << 20}} {
+	cases := []struct{ adds, rows int }{{100, 3}, {3000, 1023}, {3000, 1024}, {3000, 1025}, {3000, 1 << 20}}
+	for _, c := range allcases.Sample(3, cases) {
 		read := mixed(t, c.adds, c.rows)
 		counts := []int{
 			len(collect(t, read.Actions(t.Context()))), len(collect(t, read.Adds(t.Context(), nil))),

@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -42,7 +43,7 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 				"q < TIMESTAMP'2024-01-05 00:00:00'", "id = 12345",
 			}
 			if testing.Short() {
-				questions = questions[1:3] // one with a partition column, one without
+				questions = questions[2:3] // it has a partition column and another one
 			}
 			want := map[string][]string{}
 			for _, sql := range questions {
@@ -197,6 +198,7 @@ func TestRoundTrips(t *testing.T) {
 
 // A piece of one large page must not be read as a stream, which would run on into the next pieces.
 func TestLargePagesAreRequestedOnce(t *testing.T) {
+	allcases.SkipIfShort(t)
 	defer checkpoint.ReadInSmallPieces(1 << 10)()
 	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 60_000)
 	_, table, near := written(t, memory.DefaultAllocator, adds,

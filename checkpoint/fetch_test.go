@@ -23,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -111,7 +112,7 @@ func opened(t *testing.T, store logstore.Store) *checkpoint.Checkpoint {
 
 func TestReadAddsInEveryEncoding(t *testing.T) {
 	defer checkpoint.ReadInSmallPieces(10 << 10)()
-	for seed := range uint64(24) {
+	for seed := range allcases.Share[uint64](6, 24) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 7))
 			adds := testAdds(rnd, 500)

@@ -30,6 +30,7 @@ func TestLostRenames(t *testing.T) {
 		"another writer was first, no status": {exists: true, blind: true, want: logstore.ErrExists},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel() // the retries wait for seconds
 			hdfs := &fakeHDFS{files: map[string]*fakeFile{}}
 			lost := 0
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -212,6 +213,7 @@ func TestLargeFileOfAnotherWriter(t *testing.T) {
 
 // Invariant 3.
 func TestReadsOfABusyServerEnd(t *testing.T) {
+	allcases.SkipIfShort(t)
 	eachVendor(t, func(t *testing.T, s *server) {
 		var requests atomic.Int64
 		store := s.open(t, planned(t, s.start(t), func(*http.Request) fault {

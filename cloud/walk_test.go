@@ -53,10 +53,12 @@ func TestUnusedFilesAreDeleted(t *testing.T) {
 		); err != nil {
 			t.Fatal(err)
 		}
-		out, err := exec.Command(buildCommand(t), "clean", s.table(base, folder), "--files",
-			"--dry-run").CombinedOutput()
-		if err != nil {
-			t.Errorf("the command: %v, %s", err, out)
+		if !testing.Short() { // linking the command takes seconds
+			out, err := exec.Command(buildCommand(t), "clean", s.table(base, folder), "--files",
+				"--dry-run").CombinedOutput()
+			if err != nil {
+				t.Errorf("the command: %v, %s", err, out)
+			}
 		}
 		log := deltalog.Open(store, deltalog.Options{})
 		u, err := maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: time.Now().AddDate(0, 0, 30)})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // TestPartitionFilters compares mode Off with the results of Delta's own partition filter, for predicates over
@@ -49,7 +50,7 @@ func TestPartitionFilters(t *testing.T) {
 				}
 				c := checker(t, logOf(t, 2, []string{string(action.Append(nil, add))}),
 					Options{PartitionZone: time.UTC})
-				for _, filter := range recorded.Filters {
+				for _, filter := range allcases.Sample(4, recorded.Filters) {
 					txn := race{loser: []string{remove("f")}, reads: where(filter.SQL)}.transaction(t)
 					txn.Metadata, txn.Env.Zone = m, time.UTC
 					got, err := c.Check(context.Background(), txn, Newest)

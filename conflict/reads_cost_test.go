@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -156,6 +157,7 @@ func TestSelectFilesListsEachFileOnce(t *testing.T) {
 }
 
 func TestBatchTooLargeToRepeatCoversMore(t *testing.T) {
+	allcases.SkipIfShort(t)
 	mem := arrowtest.Allocator(t)
 	txn := readsOnly(t, "")
 	for sql, rows := range map[string]int{

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/rows"
@@ -126,7 +127,8 @@ func TestPatchedFileEqualsOneThatIsWrittenAnew(t *testing.T) {
 	first, rest := changed.NewSlice(0, 1), changed.NewSlice(1, 4)
 	defer first.Release()
 	defer rest.Release()
-	for _, names := range [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}, {"i", "x", "d", "r", "m"}} {
+	columns := [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}, {"i", "x", "d", "r", "m"}}
+	for _, names := range allcases.Sample(3, columns) {
 		w := table.NewMover(t.Context(), store, Options{Allocator: arrowtest.Allocator(t)}, add)
 		patch := Patch{deletionvector.Of(positions...), names, []arrow.RecordBatch{first, rest}}
 		written, err := w.Patch(source, add, patch)

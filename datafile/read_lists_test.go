@@ -235,7 +235,7 @@ func (f listFile) copied(t *testing.T) listFile {
 }
 
 func TestListsAreFoundByThePageIndex(t *testing.T) {
-	for seed := range allcases.Share[uint64](4, 8) {
+	for seed := range allcases.Share[uint64](2, 8) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			random := randomrows.New(seed)
 			own := randomLists(t, random, Options{})

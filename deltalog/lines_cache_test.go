@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -37,7 +38,7 @@ func TestScansRequestOnlyUncachedCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer local.Close()
-	for _, tt := range []struct {
+	for _, tt := range allcases.Sample(4, []struct {
 		name      string
 		store     logstore.Store
 		adds      []int // of each commit; an add has 10 KB
@@ -49,7 +50,7 @@ func TestScansRequestOnlyUncachedCommits(t *testing.T) {
 		{name: "a long tail", store: &storetest.Mem{}, adds: []int{1, 1200, 1200, 1200, 1}, reads: 5},
 		{name: "LowMemory", store: &storetest.Mem{}, adds: []int{1, 1}, lowMemory: true, reads: 2},
 		{name: "large local files", store: local, adds: []int{1, 70, 1, 5}, reads: 2},
-	} {
+	}) {
 		t.Run(tt.name, func(t *testing.T) {
 			store := &readCounter{Store: tt.store}
 			put(t, store, deltalog.CommitName(0), protocolLine, metadataLine)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestNetworkFailureInLargeCommitIsNotCorruption(t *testing.T) {
 	mem := largeCommitTable(t)
 	for _, down := range []error{errors.New("connection reset"), io.ErrUnexpectedEOF} {
-		for n := int64(1); ; n++ {
+		for n := int64(1); ; n += allcases.Share(2*n, 1) {
 			var reads atomic.Int64
 			store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
 				if c.Op == storetest.ReadAt && reads.Add(1) >= n {

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -111,7 +112,7 @@ var fileReads = map[string]func(*testing.T, *deltalog.Snapshot) string{
 // Invariant 1.
 func TestDamagedPagesChangeNoFiles(t *testing.T) {
 	columns := []string{"add.path", "add.size", "add.stats", "add.stats_parsed.minValues.x"}
-	for seed := range uint64(32) {
+	for seed := range allcases.Share[uint64](8, 32) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			mem := shuffledTable(t, r)

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/kafka"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -341,6 +342,7 @@ func TestOffsetsMustNotExpire(t *testing.T) {
 
 // Invariant 4.
 func TestNullsOfAWideTableFillABatch(t *testing.T) {
+	allcases.SkipIfShort(t)
 	r := newRig(t, 1)
 	var wide []string
 	for i := range 500 {

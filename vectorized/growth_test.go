@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -148,7 +149,7 @@ func slowAnswers(t *testing.T, reads []predicate.Expr, rows []testRow) []bool {
 func TestWorkGrowsWithReadsPlusFiles(t *testing.T) {
 	const few, many, compared = 100, 1000, 30
 	rng := rand.New(rand.NewPCG(1, 2))
-	for _, first := range narrowConditions {
+	for _, first := range allcases.Sample(4, narrowConditions) {
 		f := drawForm(rng, first)
 		before := map[string]int64{}
 		for _, n := range []int{few, many} {

@@ -5,11 +5,12 @@ import (
 	"log"
 	"os"
 
-	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
+// This caches what the engine reads of a log. deltaskip.Open takes such a store, too.
 func ExampleNew() {
 	ctx := context.Background()
 	url, store := "s3://lake/events", &storetest.Mem{} // a program calls cloud.Open
@@ -24,10 +25,10 @@ func ExampleNew() {
 		log.Fatal(err)
 	}
 	defer cached.Close()
-	table, err := deltaskip.Open(ctx, cached, deltaskip.Options{})
+	snapshot, err := deltalog.Open(cached, deltalog.Options{}).Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
 		log.Println(err) // this store is empty
 		return
 	}
-	defer table.Close()
+	defer snapshot.Close()
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -152,6 +153,7 @@ func FuzzParseCondition(f *testing.F) {
 // TestLongConditions: megabytes of bad SQL get a short error in bounded memory, and a long statement is taken
 // apart.
 func TestLongConditions(t *testing.T) {
+	allcases.SkipIfShort(t)
 	table, err := schema.Parse(strings.ReplaceAll(sitesSchema, `\"`, `"`), []string{"site"}, nil)
 	if err != nil {
 		t.Fatal(err)

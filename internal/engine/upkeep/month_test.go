@@ -29,6 +29,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -63,6 +64,7 @@ type load struct {
 //
 // Without -full, the other two loads are smaller.
 func TestMonth(t *testing.T) {
+	allcases.SkipIfShort(t)
 	for _, tt := range []struct {
 		name        string
 		full, small load

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -37,6 +38,7 @@ func (p *peak) Reallocate(n int, b []byte) []byte {
 
 // TestMemoryDoesNotGrowWithRows updates 160 MB. Invariant 5.
 func TestMemoryDoesNotGrowWithRows(t *testing.T) {
+	allcases.SkipIfShort(t)
 	store, err := logstore.OpenLocal(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -187,7 +188,7 @@ func TestTheSpellingDoesNotDecideTheCost(t *testing.T) {
 				if want.rows != fmt.Sprint(ids) && want.rows != fmt.Sprint(len(ids)) || want.bytes == 0 {
 					t.Fatalf("%v, %s of the keys %v: %+v", tt, name, ids, want)
 				}
-				for _, q := range spellings(ids) {
+				for _, q := range allcases.Sample(4, spellings(ids)) {
 					if tt.key != "id" {
 						q.Where = "queue = 7 AND (" + q.Where + ")"
 					}

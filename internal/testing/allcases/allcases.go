@@ -32,7 +32,7 @@ func ShortByDefault() {
 }
 
 // Share returns how many cases a test runs: few in a short run, and otherwise usual.
-func Share[N int | uint64](few, usual N) N {
+func Share[N int | int64 | uint64](few, usual N) N {
 	if testing.Short() {
 		return few
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -44,8 +45,9 @@ type cost struct {
 }
 
 func TestProgramsCostWhatTheirWorkNeeds(t *testing.T) {
-	for _, p := range programs {
-		for _, c := range conditions {
+	for i, p := range programs {
+		first := allcases.Share(i%4, 0) // so that a short run has each program and each condition
+		for _, c := range allcases.Sample(4, conditions[first:]) {
 			t.Run(p.name+"/"+c.name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					got := c.measure(t, p)

@@ -54,7 +54,7 @@ func TestEveryCall(t *testing.T) {
 		t.Run(call.Name, func(t *testing.T) {
 			fixture, want, cases := rehearse(t, call)
 			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-			for _, c := range cases[:allcases.Share(len(Kinds), len(cases))] {
+			for _, c := range cases[:allcases.Share(2, len(cases))] {
 				inBubble(t, c, func(ctx context.Context) error { return stageFor(fixture, c).Play(ctx, call, want) })
 			}
 		})
@@ -64,7 +64,7 @@ func TestEveryCall(t *testing.T) {
 // Calls share reads, caches and commits. A call must not inherit the patience of the one that it shares them with.
 func TestEveryCallBehindAPatientOne(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 1))
-	for _, call := range Calls {
+	for _, call := range allcases.Sample(3, Calls) {
 		if call.opens || call.creates || call.closes {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -410,7 +411,7 @@ func TestAChangeOfTypeHasItsEffectOrIsRefused(t *testing.T) {
 	}
 	types := slices.Sorted(maps.Keys(values))
 	spelled := func(s stock) string { return must(s.Schema()).Field(1).Type.String() }
-	for i, from := range types {
+	for i, from := range allcases.Sample(4, types) {
 		for j, to := range types {
 			if strings.Contains(to, "char") { // Arrow has no such type
 				continue

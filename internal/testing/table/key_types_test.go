@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -22,6 +23,7 @@ type keyedRow[K any] struct {
 
 // Statistics have no usable bounds for these types.
 func TestKeysWithoutStatisticsCostOneFileAndOnePage(t *testing.T) {
+	allcases.SkipIfShort(t)
 	t.Run("binary", func(t *testing.T) {
 		key := func(n int) []byte { return binary.BigEndian.AppendUint64(make([]byte, 8), uint64(n)) }
 		checkCostOfKeys(t, arrow.Field{Type: arrow.BinaryTypes.Binary}, key, key)

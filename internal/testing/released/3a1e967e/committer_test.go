@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -41,7 +42,7 @@ func newTable(t *testing.T) *table {
 }
 
 func TestRace(t *testing.T) {
-	for _, tt := range []struct {
+	for _, tt := range allcases.Sample(3, []struct {
 		name           string
 		partitionsOnly bool
 		link           func(old, new string) error
@@ -52,7 +53,7 @@ func TestRace(t *testing.T) {
 		{"the engine", false, os.Link, idsEach, 0},
 		{"the engine, and answers get lost", false, unreliable(), idsEach, 0},
 		{"neighbors share a row, and answers get lost", false, unreliable(), idsAtOnce - 1, rounds},
-	} {
+	}) {
 		t.Run(tt.name, func(t *testing.T) {
 			table := newTable(t)
 			table.link = tt.link
