@@ -91,9 +91,10 @@ func (c *columns) format(s *State, o WriteOptions) (*encoder.Format, error) {
 	return encoder.NewFormat(c.schema.Fields(), e)
 }
 
-// recipeVersion must be raised whenever an action becomes another row than before, for example because a statistic
-// turns out to be in doubt. Otherwise checkpoints would go on copying the old rows.
-const recipeVersion = 2
+// recipeVersion must be raised whenever the rows of earlier releases are no longer good, for example because a
+// statistic turns out to be in doubt. Otherwise checkpoints would go on copying them. Writers with different versions
+// convert each other's checkpoints in full.
+const recipeVersion = 1
 
 // recipe sums up what the rows of a file depend on, besides its columns. The history of a column's type is part of the
 // table's schema.
