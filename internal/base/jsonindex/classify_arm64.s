@@ -15,17 +15,19 @@
 #define MINUS        V25.B16
 #define POINT        V26.B16
 #define NINE         V27.B16
+#define ODD_BITS     V28.B16
+#define ODD_PAIRS    V29.B16
 
 // STORE turns the results of comparisons in V4 to V7 into a field of the block at R0. NEON has no instruction that
-// gathers one bit of each byte. But lane i of the four registers stands for the bytes 4i to 4i+3. So each lane becomes
-// four bits, and two lanes become a byte. The method is aqrit's, from a comment on Geoff Langdale, "Fitting my head
-// through the ARM holes".
+// gathers one bit of each byte. But lane i of the four registers stands for the bytes 4i to 4i+3, and all bits of a
+// result are equal. So bit k of a lane is selected from register k%4. Both halves of the lane then have the four
+// results, and the middle of two lanes has eight. The idea of the interleaved load is from Geoff Langdale, "Fitting my
+// head through the ARM holes", and that of taking the middle from aqrit's comment on it.
 #define STORE(FIELD) \
-	VSRI  $1, V4.B16, V5.B16; \
-	VSRI  $1, V6.B16, V7.B16; \
-	VSRI  $2, V5.B16, V7.B16; \
-	VSRI  $4, V7.B16, V7.B16; \
-	VUSHR $4, V7.H8, V7.H8; \
+	VBIT  ODD_BITS, V5.B16, V4.B16; \
+	VBIT  ODD_BITS, V7.B16, V6.B16; \
+	VBIT  ODD_PAIRS, V6.B16, V4.B16; \
+	VUSHR $4, V4.H8, V7.H8; \
 	VUZP1 V7.B16, V7.B16, V7.B16; \
 	FMOVD F7, FIELD(R0)
 
@@ -68,6 +70,8 @@ TEXT ·classifyVectors(SB), NOSPLIT, $0-57
 	VMOVI $0x2d, MINUS
 	VMOVI $0x2e, POINT
 	VMOVI $9, NINE
+	VMOVI $0xaa, ODD_BITS
+	VMOVI $0xcc, ODD_PAIRS
 	VMOVI $0, V8.B16 // the bits of all bytes
 	CBZ   R1, done
 
