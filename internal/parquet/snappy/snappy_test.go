@@ -99,7 +99,7 @@ func TestDecodeEveryPeriod(t *testing.T) {
 	const literals = 5
 	var front []byte
 	for range literals {
-		front = append(front, 31<<2|literal)
+		front = append(front, 31<<2+literal)
 		for range 32 {
 			front = append(front, byte(len(front)))
 		}
