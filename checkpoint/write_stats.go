@@ -23,7 +23,6 @@ type statsTree struct {
 	partitions []*schema.Column
 
 	layout *colstats.Layout // of partitions
-	index  jsonindex.Index  // scratch for one text
 }
 
 // A statsNode is a struct or a leaf of stats_parsed.

@@ -39,9 +39,6 @@ func (t *statsTree) appendTile(b array.Builder, adds []action.Action) {
 	for row, a := range adds {
 		text := a.(*action.Add).Stats
 		f := valueFinder{data: readOnly(text), row: row}
-		if t.index.Build(f.data, jsonscan.Plain) {
-			f.index = &t.index
-		}
 		f.findAll(t.root)
 		sources[row] = source{text: f.data, doubt: doubtOf(text), duplicates: f.duplicates}
 	}
@@ -73,7 +70,6 @@ func (n *statsNode) forget(row int) {
 // A valueFinder sets the spans of one row.
 type valueFinder struct {
 	data       []byte
-	index      *jsonindex.Index // of data; nil if it declines the text
 	row        int
 	duplicates bool // an object of data has a wanted key twice
 }
@@ -97,30 +93,19 @@ func (f *valueFinder) findObject(n *statsNode, at, depth int) (end int) {
 		if c.typ == nil && !twice && jsonscan.At(f.data, at) == '{' {
 			return f.findObject(c, at, depth-1)
 		}
-		end := f.skipValue(at, depth-1)
+		end := jsonscan.SkipValue(f.data, at, jsonscan.Plain, depth-1)
 		if c.typ != nil {
 			c.spans[f.row] = span{at, end}
 		}
 		return end
 	}
-	if f.index != nil {
-		end = f.index.Members(f.data, at, n.keys, depth, member)
-	} else {
-		end = jsonindex.Members(f.data, at, n.keys, depth, member)
-	}
+	end = jsonindex.Members(f.data, at, n.keys, depth, member)
 	n.spans[f.row] = span{at, end}
 	if twice { // duplicate key: ambiguous, so treat the object as missing
 		n.forget(f.row)
 		f.duplicates = true
 	}
 	return end
-}
-
-func (f *valueFinder) skipValue(at, depth int) (end int) {
-	if f.index != nil && jsonscan.At(f.data, at) != '{' {
-		return f.index.SkipScalar(at)
-	}
-	return jsonscan.SkipValue(f.data, at, jsonscan.Plain, depth)
 }
 
 // parse sets the values and their validity at and below n.

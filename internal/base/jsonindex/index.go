@@ -106,18 +106,6 @@ func (x *Index) seek(s []byte, i int, keys *Keys) int {
 	return -1
 }
 
-// SkipScalar returns the position after the string, number or literal that starts at i.
-func (x *Index) SkipScalar(i int) int {
-	ahead := ^uint64(0) << (uint(i) % blockBytes)
-	for k := uint(i) / blockBytes; ; k++ { // the padding of the last block ends the loop
-		b := &x.blocks[k]
-		if ends := (b.comma | b.close | b.space&b.outside) & ahead; ends != 0 {
-			return int(k*blockBytes) + bits.TrailingZeros64(ends)
-		}
-		ahead = ^uint64(0)
-	}
-}
-
 // skipObject returns the position after the object that starts at i. It returns -1 if the object doesn't end, or is
 // nested deeper than depth.
 func (x *Index) skipObject(i, depth int) int {

@@ -124,21 +124,8 @@ func checkPlain(t rapid.TB, x *Index, text string) (indexed bool) {
 	indexed = x.Build(s, jsonscan.Plain)
 	if indexed {
 		check(found(x.Members, s, jsonscan.Space(s, 0), jsonscan.Plain, standardDepth))
-		checkScalarEnds(t, x, s)
 	}
 	return indexed
-}
-
-// checkScalarEnds compares SkipScalar with jsonscan, at each value of an indexed text.
-func checkScalarEnds(t rapid.TB, x *Index, s []byte) {
-	for i, c := range s {
-		if x.blocks[i/blockBytes].values>>(i%blockBytes)&1 == 0 || c == '{' {
-			continue
-		}
-		if got, want := x.SkipScalar(i), jsonscan.SkipValue(s, i, jsonscan.Plain, 0); got != want {
-			t.Fatalf("%q: the value at %d ends at %d, want %d", s, i, got, want)
-		}
-	}
 }
 
 // checkEscaped does the same for the characters of a string, and reports whether the index found an object in them.
