@@ -144,11 +144,12 @@ func exactInt[T int8 | int16 | int32](raw []byte) (T, bool) {
 	return T(v), ok && int64(T(v)) == v
 }
 
-// exactDate accepts only years of four digits, which every reader can convert.
+// exactDate accepts only YYYY-MM-DD. Other programs may take a text such as 2020-1-2 for no date at all.
 func exactDate(raw []byte) (arrow.Date32, bool) {
 	text, isString := unquoted(raw)
-	days, year, rest, ok := valuetext.Date(text)
-	return arrow.Date32(days), isString && ok && len(rest) == 0 && 0 <= year && year <= 9999
+	days, _, rest, ok := valuetext.Date(text)
+	isISO := len(text) == len(time.DateOnly) && text[len("2006")] == '-' && len(rest) == 0
+	return arrow.Date32(days), isString && ok && isISO
 }
 
 // exactMicros parses an instant, or a time without a zone. It rejects old instants with an offset. Some writers dropped
