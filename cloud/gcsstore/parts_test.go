@@ -62,18 +62,25 @@ func TestChunksAreRetriedForALimitedTime(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			created, err := store.Create(ctx, "x")
-			if err != nil {
-				t.Fatal(err)
-			}
-			u := created.(logstore.PartUpload)
-			u.Unconditional()
-			u.Limit(0)
-			_, _ = u.Write(make([]byte, objects.PartBytes+1)) // Commit returns the error
+			u := largeUpload(ctx, t, store)
 			err = u.Commit()
 			if (err != nil) != rejects || ctx.Err() != nil || server.chunks < 3 {
 				t.Errorf("rejects=%t: after %d requests: %v", rejects, server.chunks, err)
 			}
 		})
 	}
+}
+
+// largeUpload returns an upload of two chunks that is ready to commit.
+func largeUpload(ctx context.Context, t *testing.T, store *Store) logstore.PartUpload {
+	t.Helper()
+	created, err := store.Create(ctx, "x")
+	if err != nil {
+		t.Fatal(err)
+	}
+	u := created.(logstore.PartUpload)
+	u.Unconditional()
+	u.Limit(0)
+	_, _ = u.Write(make([]byte, objects.PartBytes+1)) // Commit returns the error
+	return u
 }

@@ -11,9 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // serveUpload responds to one request of a resumable upload.
@@ -51,14 +48,7 @@ func TestTheLostStartOfAnUploadIsRetried(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer store.Close()
-		created, err := store.Create(ctx, "x")
-		if err != nil {
-			t.Fatal(err)
-		}
-		u := created.(logstore.PartUpload)
-		u.Unconditional()
-		u.Limit(0)
-		_, _ = u.Write(make([]byte, objects.PartBytes+1)) // Commit returns the error
+		u := largeUpload(ctx, t, store)
 		const starts, chunks = 2, 2
 		if err := u.Commit(); err != nil || requests.Load() != starts+chunks {
 			t.Errorf("after %d requests: %v", requests.Load(), err)
