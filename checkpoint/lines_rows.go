@@ -26,7 +26,7 @@ type rowReader struct {
 	path, storageType, pathOrInlineDV, offset *cursor
 
 	size    *cursor  // of an add; nil if it isn't read
-	counted addSizes // the adds so far, including those that were seen
+	counted addSizes // all adds so far, even if a later commit replaces them
 
 	line, vector []byte // returned to callers, and reused for the next row
 

@@ -120,7 +120,7 @@ func unquoted(raw []byte) ([]byte, bool) {
 
 func exactString(raw []byte) (string, bool) {
 	inner, ok := unquoted(raw)
-	text := unsafe.String(unsafe.SliceData(inner), len(inner)) // part of a string, or a copy that nobody else has
+	text := unsafe.String(unsafe.SliceData(inner), len(inner)) // these bytes never change
 	// The greatest maximum of a row group would hide what this ending means: see hulls.
 	return text, ok && !strings.HasSuffix(text, "?\uFFFD")
 }

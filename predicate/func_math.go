@@ -318,7 +318,7 @@ func resolveScale(number param, args []Expr) ([]schema.Type, schema.Type, error)
 		}
 		scale = int(max(min(v.I, maxPrecision), -maxPrecision))
 	}
-	// The type has the digits that remain after the point, those that stay or become zeros before it, and a carry.
+	// Rounding up may add a digit, as from 9.9 to 10. A negative scale needs room for its zeros.
 	fraction := min(max(scale, 0), int(t.Scale))
 	whole := max(int(t.Precision-t.Scale), -scale)
 	return types, decimalType(min(fraction+whole+1, maxPrecision), fraction), nil
