@@ -132,7 +132,7 @@ func (c *call[T]) await(ctx context.Context, delay time.Duration) (value T, err 
 			runtime.Gosched() // a response may be waiting for a processor
 			switch {
 			case len(c.results) > 0:
-				timer.Reset(0)
+				timer.Reset(instant) // the result goes first, and may not end the call
 				continue
 			case leaving:
 				return value, c.abandoned(ctx.Err())

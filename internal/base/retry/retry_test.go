@@ -55,6 +55,19 @@ func TestRepeat(t *testing.T) {
 	})
 }
 
+func TestSleepOfNoTimeReportsTheContext(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for d := time.Duration(0); d > -50; d-- { // a select between a due timer and the context would choose at random
+		if err := Machine.Sleep(t.Context(), d); err != nil {
+			t.Fatalf("%s with a live context: %v", d, err)
+		}
+		if err := Machine.Sleep(ended, d); err != context.Canceled {
+			t.Fatalf("%s with a canceled context: %v", d, err)
+		}
+	}
+}
+
 func TestDefinitionsAreComparedByValue(t *testing.T) {
 	with := func(value string) Definition {
 		return Definition{

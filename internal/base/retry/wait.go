@@ -22,6 +22,9 @@ type machine struct{}
 func (machine) Now() time.Time { return time.Now() }
 
 func (machine) Sleep(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return ctx.Err()
+	}
 	select {
 	case <-time.After(d):
 		return nil

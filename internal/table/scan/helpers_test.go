@@ -20,6 +20,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -170,10 +171,8 @@ type farStore struct {
 var errStore = errors.New("the store failed")
 
 func (s *farStore) request(ctx context.Context, bytes int) error {
-	select {
-	case <-time.After(s.trip):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := retry.Machine.Sleep(ctx, s.trip); err != nil {
+		return err
 	}
 	if s.bytes.Add(int64(bytes)); s.requests.Add(1) == s.failAt {
 		return errStore
