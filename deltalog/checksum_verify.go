@@ -114,6 +114,19 @@ func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (
 func (l *Log) verify(
 	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
 ) (_ *Mismatch, confirmed *Size, _ error) {
+	m, confirmed, err := l.verifyOnce(ctx, set, known, count)
+	if !errors.Is(err, logstore.ErrNotFound) && !errors.Is(err, ErrMismatch) {
+		return m, confirmed, err
+	}
+	// A clean-up may have deleted the older files meanwhile. Before its first deletion, it gives the checkpoint that
+	// stays a right checksum file, so one more attempt is enough.
+	set.lacksChecksum = false
+	return l.verifyOnce(ctx, set, known, count)
+}
+
+func (l *Log) verifyOnce(
+	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
+) (_ *Mismatch, confirmed *Size, _ error) {
 	w, err := l.findWitness(ctx, set)
 	if w == nil {
 		return nil, nil, err

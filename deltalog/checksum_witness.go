@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -44,17 +45,24 @@ type witness struct {
 
 // findWitness returns the witness for a checkpoint, or nil. It prefers earlier checksum files, because the writer of a
 // later one may have counted the checkpoint's adds.
+//
+// Without a witness, callers trust the checkpoint. So a file that is deleted during the search is an error.
 func (l *Log) findWitness(ctx context.Context, set checkpointSet) (*witness, error) {
 	version := set.version
 	if !set.lacksChecksum {
 		own := CommitFile{version, logstore.Entry{Name: checksumName(version)}}
-		if w, err := l.readWitness(ctx, own); w != nil || err != nil {
+		w, err := l.readWitness(ctx, own)
+		if w != nil || err != nil && !errors.Is(err, logstore.ErrNotFound) {
 			return w, err
 		}
 	}
 	ls, err := l.listBetween(ctx, version-nearVersions, version+min(tailVersions, math.MaxInt64-version))
 	if err != nil {
 		return nil, err
+	}
+	// An open checkpoint may stay readable after a clean-up has deleted it together with its witness.
+	if len(checkpointsBetween(ls.checkpoints, version, version)) == 0 {
+		return nil, &checkpoint.Error{File: set.names[0], RowGroup: -1, Err: logstore.ErrNotFound}
 	}
 	if w, err := l.earlierWitness(ctx, ls, version); w != nil || err != nil {
 		return w, err
@@ -108,7 +116,7 @@ func (l *Log) laterWitness(ctx context.Context, ls *listing, version int64) (*wi
 	return nil, nil
 }
 
-// readWitness reads a checksum file. It returns nil if the file is gone or invalid, or has no number of files.
+// readWitness reads a checksum file. It returns nil if the file is invalid, or has no number of files.
 func (l *Log) readWitness(ctx context.Context, file CommitFile) (*witness, error) {
 	sum, err := l.checksum(ctx, file)
 	if err != nil || sum.NumFiles == nil {
@@ -157,9 +165,9 @@ func (l *Log) sizeAfter(ctx context.Context, size Size, commits []CommitFile, kn
 	return &size, nil
 }
 
-// failedRequest returns err, unless it is about a file that is gone or invalid. Such a file proves nothing.
+// failedRequest returns err, unless it is about an invalid file. Such a file proves nothing.
 func failedRequest(err error) error {
-	if errors.Is(err, logstore.ErrNotFound) || errors.Is(err, logstore.ErrTooLarge) || errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, logstore.ErrTooLarge) || errors.Is(err, ErrCorrupt) {
 		return nil
 	}
 	return err

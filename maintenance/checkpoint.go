@@ -40,7 +40,8 @@ type CheckpointOptions struct {
 	// VerifySidecars is as in [checkpoint.WriteOptions]. It also applies if [deltalog.Log.NoticedDamage] is true.
 	VerifySidecars bool
 	// NoChecksum leaves out the version's checksum file. By default, a table that has such files gets one beside each
-	// checkpoint, so that later maintenance can verify the checkpoint with one request.
+	// checkpoint, so that later maintenance can verify the checkpoint with one request. After a mismatch, the file is
+	// written in any case, because it records the decision.
 	NoChecksum bool
 }
 
@@ -143,6 +144,7 @@ func writeVerified(
 			m, head, err := s.Verify(ctx)
 			w.head = head
 			if m != nil {
+				w.corrected = m.CheckpointWrong
 				return errDisputed
 			}
 			return err
@@ -152,8 +154,11 @@ func writeVerified(
 		return w, err
 	}
 	err = s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
+		if m == nil && w.corrected { // the checkpoint is no better for having lost its witness
+			return fmt.Errorf("%w, and the log was cleaned up in the meantime", errDisputed)
+		}
 		w.corrected = m != nil && m.CheckpointWrong
-		if err := write(s, nil); err != nil {
+		if err := write(s, nil); err != nil || m == nil {
 			return err
 		}
 		_ = correctChecksum(ctx, log, s) // it only shortens the next search, and needs the permission to delete

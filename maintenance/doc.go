@@ -22,4 +22,5 @@
 //  6. Tidy deletes only files that the log has removed, or that were provably written for the table.
 //  7. No deletion and no new checkpoint relies on a checkpoint that contradicts a checksum file, unless older files of
 //     the log show that the checksum file is wrong.
+//  8. Before a clean-up deletes the files that have verified a checkpoint, it gives that checkpoint a checksum file.
 package maintenance

@@ -51,7 +51,8 @@ type CleanedLog struct {
 // CleanLog deletes the files of the log that no version needs which was the newest within delta.logRetentionDuration
 // (30 days if it isn't set). Like Delta, it counts whole days in UTC. It keeps the newest checkpoint at or before the
 // oldest of these versions, and everything since. It first reads that checkpoint to its end, and compares it with a
-// checksum file: see [deltalog.Log.VerifyCheckpoint]. After an error or a crash, the next call goes on.
+// checksum file: see [deltalog.Log.VerifyCheckpoint]. If that file expires, the checkpoint gets one of its own. After
+// an error or a crash, the next call goes on.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
 	head, err := log.Head(ctx)
 	if err != nil {
@@ -107,6 +108,9 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 	hasClassic := false
 	if err == nil && oldest > 0 {
 		c.done.Oldest, hasClassic, err = c.checkpointFor(ctx, log, oldest)
+		if isCleanedUp(err) { // another process is further
+			return nil
+		}
 	}
 	protected, invalid := protectedBefore(head)
 	if c.done.Oldest < protected || invalid != nil {
@@ -199,10 +203,13 @@ func (c *logCleaner) checkpointFor(
 	type stored struct {
 		version int64
 		names   []string
+		// losesChecksum means that the log has checksum files up to the version, but only earlier ones.
+		losesChecksum bool
 	}
 	var newest []stored
 	var sets checkpointSets
 	classic := map[int64]bool{}
+	hasChecksums := false
 	first := version // the oldest version that has a file
 	for e, f := range c.logFiles(ctx) {
 		if f.err != nil {
@@ -215,8 +222,14 @@ func (c *logCleaner) checkpointFor(
 		if n, ok := checkpoint.ParseName(path.Base(e.Name)); ok && n.UUID == "" {
 			classic[n.Version] = true
 		}
+		if f.isChecksum() { // listed after the checkpoints of its version
+			hasChecksums = true
+			for i := len(newest) - 1; i >= 0 && newest[i].version == f.version; i-- {
+				newest[i].losesChecksum = false
+			}
+		}
 		if names := sets.add(e.Name, f.logFile); names != nil {
-			newest = append(newest, stored{f.version, slices.Clone(names)})
+			newest = append(newest, stored{f.version, slices.Clone(names), hasChecksums})
 			newest = newest[max(0, len(newest)-tries):]
 		}
 	}
@@ -225,8 +238,8 @@ func (c *logCleaner) checkpointFor(
 			return s.version, true, nil
 		}
 		sound, m, err := inspect(ctx, log, s.names, nil)
-		if sound && m != nil && !c.o.DryRun { // the files that show the checksum to be wrong are about to be deleted
-			err = correctChecksumAt(ctx, log, s.version)
+		if sound && (m != nil || s.losesChecksum) && !c.o.DryRun { // invariant 8
+			err = keepVerdict(ctx, log, s.version)
 		}
 		if err != nil {
 			return 0, false, err

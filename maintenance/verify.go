@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -61,15 +62,34 @@ func readCheckpoint(
 	return size, nil
 }
 
-// correctChecksumAt is like correctChecksum, for a version.
-func correctChecksumAt(ctx context.Context, log *deltalog.Log, version int64) error {
+// keepVerdict gives the version of a checkpoint a checksum file with what the older files of the log prove about it.
+// Once those are deleted, this checkpoint and the next ones are verified by that file. If they prove nothing, it writes
+// none.
+func keepVerdict(ctx context.Context, log *deltalog.Log, version int64) error {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
+	if _, ok := errors.AsType[*deltalog.UnsupportedError](err); ok {
+		return nil // the version has a feature that was dropped later
+	}
 	if err != nil {
 		return err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
-	return s.Verified(ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) error {
-		return correctChecksum(ctx, log, s)
+	return s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
+		m, head, err := s.Verify(ctx)
+		if m != nil && !m.CheckpointWrong {
+			return correctChecksum(ctx, log, s)
+		}
+		if head == nil {
+			return err
+		}
+		if err := stillThere(ctx, log.Guarded(), head.Entry); err != nil {
+			return err
+		}
+		err = log.WriteChecksum(ctx, head)
+		if errors.Is(err, fs.ErrPermission) || isDiskFull(err) { // the deletion itself is safe, and may be the remedy
+			return nil
+		}
+		return err
 	})
 }
 

@@ -39,9 +39,12 @@ func (t *testTable) play(test *testing.T, script string) {
 			t.commit()
 		case "remove":
 			t.commit(t.remove(fmt.Sprint("f", version)))
-		case "sizedRemove":
+		case "sizedRemove", "missizedRemove":
 			r := t.remove(fmt.Sprint("f", version))
 			r.Size = new(int64(1))
+			if word == "missizedRemove" {
+				*r.Size = 0
+			}
 			t.commit(r)
 		case "addAgain":
 			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1, DataChange: true})
@@ -159,6 +162,7 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 		"copy expire commit lowSum copy",
 		"copy expire commit sum addAgain copy", // no file is wrong, only the sum over the commits
 		"lowSum copy commit lowSum copy",
+		"sum copy missizedRemove", // the next checksum file gets a wrong size
 		"copy add.path",
 		"copy add.stats_parsed.numRecords", // only queries need it
 		"copy add.stats remove",
