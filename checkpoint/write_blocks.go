@@ -64,7 +64,8 @@ func (w *writer) blocks(ctx context.Context) iter.Seq2[*block, error] {
 		trees := sync.Pool{New: func() any { return w.columns.newTree() }}
 		prepare := func(ctx context.Context, b *block) (*block, error) {
 			if g := b.reused; g != nil {
-				return b, g.file.fail(g.group, nil, w.reuse.loader.load(ctx, b))
+				_, err := w.reuse.loader.load(ctx, b)
+				return b, g.file.fail(g.group, nil, err)
 			}
 			c := converter{columns: w.columns, tree: trees.Get().(*statsTree), o: &w.o}
 			defer trees.Put(c.tree)

@@ -37,14 +37,9 @@ func (g *reusedGroup) weight() int64 {
 	return weight
 }
 
-// load fills the fields stored and buffer of a block. The caller has acquired the block's weight.
-func (l *loader) load(ctx context.Context, b *block) error {
-	_, err := l.loadFile(ctx, b)
-	return err
-}
-
-// loadFile is like load. It also returns the block's file, which reads the row group from the block's buffer.
-func (l *loader) loadFile(ctx context.Context, b *block) (*parquetFile, error) {
+// load fills the fields stored and buffer of a block. The caller has acquired the block's weight. It returns the
+// block's file, which reads the row group from the buffer.
+func (l *loader) load(ctx context.Context, b *block) (*parquetFile, error) {
 	g := b.reused
 	chunks, err := g.file.Chunks(g.group, g.file.Leaves...)
 	if err != nil {

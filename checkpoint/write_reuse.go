@@ -155,7 +155,7 @@ func (w *writer) findObsolete(ctx context.Context, g *actionGroup) (*reusedGroup
 	if w.verifies(g.file) {
 		g.held.Release() // it is empty
 		whole := &block{reused: reused}
-		loaded, err := w.reuse.loader.loadFile(ctx, whole)
+		loaded, err := w.reuse.loader.load(ctx, whole)
 		defer w.reuse.loader.recycle(whole)
 		if err != nil {
 			return nil, g.file.fail(g.group, nil, err)
