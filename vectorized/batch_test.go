@@ -26,15 +26,36 @@ type drawnBatch struct {
 	rows      [][]predicate.Value
 	// plain means that each column is compared as it is, with values of its own type, and only with the batch.
 	plain bool
+	// openRanges has the places in a row at which an exclusive lower limit stands before an exclusive upper one.
+	openRanges []int
+}
+
+// asksBetweenNeighbors reports whether a row asks for the values between two neighboring floats or decimals. A step
+// knows that there are none. The keys of a batch have room between them, so it keeps the file.
+func (b drawnBatch) asksBetweenNeighbors() bool {
+	for _, i := range b.openRanges {
+		if !isFloat(b.types[i]) && b.types[i].Kind != schema.Decimal {
+			continue
+		}
+		d := domainOf(b.types[i])
+		for _, row := range b.rows {
+			lower, upper := row[i], row[i+1]
+			if !lower.Null && !upper.Null && d.ordinal(lower).next() == d.ordinal(upper) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // drawBatch draws a statement over the columns. Most rows repeat a few others, so that many files match none.
 func drawBatch(t *rapid.T, columns []*schema.Column, group []string) drawnBatch {
 	b := drawnBatch{plain: true}
+	const openRange = "%s > ? AND %[1]s < ?"
 	var conjuncts []string
 	for _, c := range columns {
 		forms := []string{
-			"%s = ?", "%s = ?", "%s BETWEEN ? AND ?", "%s > ? AND %[1]s < ?", "%s >= ? AND %[1]s < ?", "? < %s",
+			"%s = ?", "%s = ?", "%s BETWEEN ? AND ?", openRange, "%s >= ? AND %[1]s < ?", "? < %s",
 			"%s <= ?", "%s <=> ?", "%s IN (?)",
 		}
 		name, typ := "`"+c.Path[0]+"`", c.Type
@@ -52,6 +73,9 @@ func drawBatch(t *rapid.T, columns []*schema.Column, group []string) drawnBatch 
 			}
 		}
 		form := rapid.SampledFrom(forms).Draw(t, "form")
+		if form == openRange {
+			b.openRanges = append(b.openRanges, len(b.types))
+		}
 		conjuncts = append(conjuncts, fmt.Sprintf(form, name))
 		b.types = append(b.types, slices.Repeat([]schema.Type{typ}, strings.Count(form, "?"))...)
 	}
@@ -192,7 +216,7 @@ func checkBatch(t *rapid.T, group []string) (searched int) {
 			bounded := !slices.ContainsFunc(columns, func(c *schema.Column) bool {
 				return !colstats.IsSet(facts[c].Bounded, i)
 			})
-			if batch.plain && bounded && got.may[i] && !separately[i] {
+			if batch.plain && bounded && got.may[i] && !separately[i] && !batch.asksBetweenNeighbors() {
 				t.Fatalf("%s: file %d may match, but not read by read: %v", way, i, file)
 			}
 			for _, row := range file {
