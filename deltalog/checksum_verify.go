@@ -35,15 +35,25 @@ func (m *Mismatch) undecided() error {
 		"backup; otherwise stop the writers and delete %s/*.crc", m, ErrMismatch, Dir)
 }
 
+// A Verification is the result of [Log.VerifyCheckpoint]. It is zero if no checksum file is near.
+type Verification struct {
+	Mismatch *Mismatch // nil unless the checkpoint contradicts a checksum file
+	// UsedOlderFiles means that the result rests on files of the log from before the checkpoint's version.
+	UsedOlderFiles bool
+
+	confirmed *Size // of the checkpoint, if a checksum file confirms it
+}
+
 // Verified is like [Snapshot.WithFallback], for work that can't be undone. It first verifies the snapshot's checkpoint
 // by [Log.VerifyCheckpoint]. If the checkpoint is wrong, read gets the version as older files of the log describe it.
 // read also gets the mismatch, or nil. Its snapshot is valid only during the call.
 func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	return s.WithFallback(ctx, func(s *Snapshot) error {
-		m, _, err := s.verify(ctx)
+		v, err := s.verify(ctx)
 		if err != nil {
 			return err
 		}
+		m := v.Mismatch
 		if m == nil || !m.CheckpointWrong {
 			return read(s, m)
 		}
@@ -63,12 +73,12 @@ func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch)
 // the snapshot's version has none, Verify also returns the head for [Log.WriteChecksum]. That head is nil unless the
 // commits show the size of the table.
 func (s *Snapshot) Verify(ctx context.Context) (*Mismatch, *Head, error) {
-	m, confirmed, err := s.verify(ctx)
-	if confirmed == nil || s.segment.checksum != nil {
-		return m, nil, err
+	v, err := s.verify(ctx)
+	if v.confirmed == nil || s.segment.checksum != nil {
+		return v.Mismatch, nil, err
 	}
 	head := s.Head()
-	head.Size, err = s.log.sizeAfter(ctx, *confirmed, s.segment.commits, s.replay.tallies)
+	head.Size, err = s.log.sizeAfter(ctx, *v.confirmed, s.segment.commits, s.replay.tallies)
 	if head.Size == nil || head.Size.Bytes == unknownBytes {
 		return nil, nil, err
 	}
@@ -76,12 +86,12 @@ func (s *Snapshot) Verify(ctx context.Context) (*Mismatch, *Head, error) {
 }
 
 // verify is [Log.verify] for the snapshot's checkpoint.
-func (s *Snapshot) verify(ctx context.Context) (_ *Mismatch, confirmed *Size, _ error) {
+func (s *Snapshot) verify(ctx context.Context) (v Verification, _ error) {
 	if s.state == nil {
 		if s.segment.shortcut != nil { // the table has checksum files, and every table starts empty
-			confirmed = &Size{}
+			v.confirmed = &Size{}
 		}
-		return nil, confirmed, nil
+		return v, nil
 	}
 	return s.log.verify(ctx, s.segment.checkpoint, s.replay.tallies, func() (Size, error) {
 		files, bytes, err := s.state.CountAdds(ctx)
@@ -92,31 +102,29 @@ func (s *Snapshot) verify(ctx context.Context) (_ *Mismatch, confirmed *Size, _ 
 	})
 }
 
-// VerifyCheckpoint compares a checkpoint with the nearest checksum file. names are those of [checkpoint.Open], and size
-// is what the caller has counted in its adds. It returns nil if the two agree, which usually takes one request, or if
-// no checksum file is near. Otherwise an older checkpoint and the commits decide. If they can't, the error matches
-// [ErrMismatch].
-func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (*Mismatch, error) {
+// VerifyCheckpoint compares a checkpoint with the nearest checksum file, which usually takes one request. names are
+// those of [checkpoint.Open], and size is what the caller has counted in its adds. If the two differ, an older
+// checkpoint and the commits decide. If they can't, the error matches [ErrMismatch].
+func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (Verification, error) {
 	if len(names) == 0 {
-		return nil, errors.New("deltalog: a checkpoint needs at least one file")
+		return Verification{}, errors.New("deltalog: a checkpoint needs at least one file")
 	}
 	name, ok := checkpoint.ParseName(path.Base(names[0]))
 	if !ok {
-		return nil, fmt.Errorf("deltalog: %s is not the name of a checkpoint", names[0])
+		return Verification{}, fmt.Errorf("deltalog: %s is not the name of a checkpoint", names[0])
 	}
 	set := checkpointSet{version: name.Version, names: names}
-	m, _, err := l.verify(ctx, set, nil, func() (Size, error) { return size, nil })
-	return m, err
+	return l.verify(ctx, set, nil, func() (Size, error) { return size, nil })
 }
 
-// verify is like VerifyCheckpoint. It calls count only if there is something to compare with, and returns the result if
-// a checksum file confirms it. known has the tallies of the first commits after the checkpoint, or none.
+// verify is like VerifyCheckpoint. It calls count only if there is something to compare with. known has the tallies of
+// the first commits after the checkpoint, or none.
 func (l *Log) verify(
 	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
-) (_ *Mismatch, confirmed *Size, _ error) {
-	m, confirmed, err := l.verifyOnce(ctx, set, known, count)
+) (Verification, error) {
+	v, err := l.verifyOnce(ctx, set, known, count)
 	if !errors.Is(err, logstore.ErrNotFound) && !errors.Is(err, ErrMismatch) {
-		return m, confirmed, err
+		return v, err
 	}
 	// A clean-up may have deleted the older files meanwhile. Before its first deletion, it gives the checkpoint that
 	// stays a right checksum file, so one more attempt is enough.
@@ -126,32 +134,33 @@ func (l *Log) verify(
 
 func (l *Log) verifyOnce(
 	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
-) (_ *Mismatch, confirmed *Size, _ error) {
+) (Verification, error) {
 	w, err := l.findWitness(ctx, set)
 	if w == nil {
-		return nil, nil, err
+		return Verification{}, err
 	}
 	size, err := count()
 	if err != nil {
-		return nil, nil, err
+		return Verification{}, err
 	}
 	derived, err := l.sizeAfter(ctx, size, w.commits, known)
 	if err != nil {
-		return nil, nil, err
+		return Verification{}, err
 	}
 	if derived != nil && derived.matches(w.size) {
-		return nil, &size, nil
+		older := w.name < checksumName(set.version) // names sort by version
+		return Verification{UsedOlderFiles: older, confirmed: &size}, nil
 	}
 	// Sums of adds and removes are wrong after unusual commits, so only a replay counts against the checkpoint.
 	size, err = l.sizeOf(ctx, &segment{checkpoint: set, commits: w.commits})
 	if err != nil || size.matches(w.size) {
-		return nil, nil, err
+		return Verification{}, err
 	}
 	m := &Mismatch{Checkpoint: set.names[0], Checksum: w.name, version: w.version, got: size, want: w.size}
 	if err := l.decide(ctx, set, m); err != nil {
-		return nil, nil, err
+		return Verification{}, err
 	}
-	return m, nil, nil
+	return Verification{Mismatch: m, UsedOlderFiles: true}, nil
 }
 
 // decide finds out which side of a mismatch is wrong.

@@ -67,7 +67,13 @@ func (l *Log) findWitness(ctx context.Context, set checkpointSet) (*witness, err
 	if w, err := l.earlierWitness(ctx, ls, version); w != nil || err != nil {
 		return w, err
 	}
-	return l.laterWitness(ctx, ls, version)
+	if w, err := l.laterWitness(ctx, ls, version); w != nil || err != nil {
+		return w, err
+	}
+	if earlier := between(ls.checksums, 0, version-1); len(earlier) > 0 {
+		return l.replayedWitness(ctx, earlier[len(earlier)-1], version)
+	}
+	return nil, nil
 }
 
 // earlierWitness derives the size of a version from the newest checksum file up to that version. It may return nil.
@@ -93,6 +99,31 @@ func (l *Log) earlierWitness(ctx context.Context, ls *listing, version int64) (*
 	return nil, nil
 }
 
+// replayedWitness is like earlierWitness, for commits that can't be added up. It replays them from a state that the
+// checksum file confirms, which takes two passes over an older checkpoint.
+func (l *Log) replayedWitness(ctx context.Context, file CommitFile, version int64) (*witness, error) {
+	ls, err := l.listBetween(ctx, 0, version)
+	if err != nil {
+		return nil, err
+	}
+	if len(between(ls.checksums, file.Version, file.Version)) == 0 {
+		return nil, fmt.Errorf("deltalog: %s: %w", file.Entry.Name, logstore.ErrNotFound)
+	}
+	ways, _ := ls.segments(&version) // an error means that there is no way
+	i := slices.IndexFunc(ways, func(way *segment) bool { return way.checkpoint.version <= file.Version })
+	if i < 0 {
+		return nil, nil
+	}
+	if confirmed, err := l.confirmsOnTheWay(ctx, file.Entry.Name, ways[i]); !confirmed {
+		return nil, failedRequest(err)
+	}
+	size, err := l.sizeOf(ctx, ways[i])
+	if err != nil {
+		return nil, failedRequest(err)
+	}
+	return &witness{name: file.Entry.Name, version: version, size: size}, nil
+}
+
 // laterWitness returns the first checksum file after a version, or nil.
 func (l *Log) laterWitness(ctx context.Context, ls *listing, version int64) (*witness, error) {
 	for _, file := range ls.checksums {
@@ -114,6 +145,12 @@ func (l *Log) laterWitness(ctx context.Context, ls *listing, version int64) (*wi
 		}
 	}
 	return nil, nil
+}
+
+// CanVerifyBy reads a checksum file, and reports whether [Log.VerifyCheckpoint] can use it.
+func (l *Log) CanVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
+	w, err := l.readWitness(ctx, CommitFile{Entry: checksum})
+	return w != nil, err
 }
 
 // readWitness reads a checksum file. It returns nil if the file is invalid, or has no number of files.
@@ -167,7 +204,7 @@ func (l *Log) sizeAfter(ctx context.Context, size Size, commits []CommitFile, kn
 
 // failedRequest returns err, unless it is about an invalid file. Such a file proves nothing.
 func failedRequest(err error) error {
-	if errors.Is(err, logstore.ErrTooLarge) || errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, logstore.ErrTooLarge) || errors.Is(err, ErrCorrupt) || errors.Is(err, checkpoint.ErrCorrupt) {
 		return nil
 	}
 	return err

@@ -161,7 +161,10 @@ func writeVerified(
 		if err := write(s, nil); err != nil || m == nil {
 			return err
 		}
-		_ = correctChecksum(ctx, log, s) // it only shortens the next search, and needs the permission to delete
+		// The correction only shortens the next search, and needs the permission to delete.
+		if size, err := s.Size(ctx); err == nil {
+			_ = correctChecksum(ctx, log, s, size)
+		}
 		return nil
 	})
 	return w, err

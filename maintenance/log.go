@@ -203,13 +203,10 @@ func (c *logCleaner) checkpointFor(
 	type stored struct {
 		version int64
 		names   []string
-		// losesChecksum means that the log has checksum files up to the version, but only earlier ones.
-		losesChecksum bool
 	}
 	var newest []stored
 	var sets checkpointSets
 	classic := map[int64]bool{}
-	hasChecksums := false
 	first := version // the oldest version that has a file
 	for e, f := range c.logFiles(ctx) {
 		if f.err != nil {
@@ -222,14 +219,8 @@ func (c *logCleaner) checkpointFor(
 		if n, ok := checkpoint.ParseName(path.Base(e.Name)); ok && n.UUID == "" {
 			classic[n.Version] = true
 		}
-		if f.isChecksum() { // listed after the checkpoints of its version
-			hasChecksums = true
-			for i := len(newest) - 1; i >= 0 && newest[i].version == f.version; i-- {
-				newest[i].losesChecksum = false
-			}
-		}
 		if names := sets.add(e.Name, f.logFile); names != nil {
-			newest = append(newest, stored{f.version, slices.Clone(names), hasChecksums})
+			newest = append(newest, stored{f.version, slices.Clone(names)})
 			newest = newest[max(0, len(newest)-tries):]
 		}
 	}
@@ -237,14 +228,14 @@ func (c *logCleaner) checkpointFor(
 		if s.version == first && classic[s.version] { // no deletion relies on it
 			return s.version, true, nil
 		}
-		sound, m, err := inspect(ctx, log, s.names, nil)
-		if sound && (m != nil || s.losesChecksum) && !c.o.DryRun { // invariant 8
-			err = keepVerdict(ctx, log, s.version)
+		found, err := inspect(ctx, log, s.names, nil)
+		if found.sound && found.UsedOlderFiles && !c.o.DryRun { // invariant 8
+			err = found.record(ctx, log, s.version)
 		}
 		if err != nil {
 			return 0, false, err
 		}
-		if sound {
+		if found.sound {
 			return s.version, classic[s.version], nil
 		}
 	}

@@ -25,8 +25,6 @@ type logFile struct {
 	hidden    bool // begins with a dot: a checksum by Hadoop, or a temporary file
 }
 
-func (f logFile) isChecksum() bool { return f.kind == otherFile && !f.compacted && !f.hidden }
-
 // parseLogFile parses a file name without its folder. It returns false for names of an unknown kind.
 func parseLogFile(base string) (f logFile, ok bool) {
 	name, hidden := strings.CutPrefix(base, ".")

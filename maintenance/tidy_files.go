@@ -52,8 +52,8 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 			}
 			g.logger, g.yields = r.logger, true
 		}
-		sound, _, err := inspect(ctx, r.log, c.names, g.needed)
-		if err == nil && !sound {
+		found, err := inspect(ctx, r.log, c.names, g.needed)
+		if err == nil && !found.sound {
 			continue
 		}
 		if err == nil {

@@ -89,9 +89,11 @@ func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) er
 		}
 		spared := kept != nil && next.version > protected && r.canReplace(*kept, next)
 		if spared && !sound {
-			if sound, _, err = inspect(ctx, r.log, kept.names, nil); err != nil {
+			found, err := inspect(ctx, r.log, kept.names, nil)
+			if err != nil {
 				return err
 			}
+			sound = found.sound
 		}
 		if spared && sound {
 			spare = append(spare, next.entry)
@@ -100,22 +102,35 @@ func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) er
 			staying = append(staying, next.version)
 		}
 	}
-	sums := s.spareChecksums(append(staying, base))
+	sums, err := r.spareChecksums(ctx, s.checksums, append(staying, base))
+	if err != nil {
+		return err
+	}
 	return c.delete(ctx, append(spare, slices.DeleteFunc(sums, c.isYoung)...))
 }
 
-// spareChecksums returns the checksum files before the last of some checkpoints, whose versions ascend. The newest file
-// up to each checkpoint stays, because a later clean-up verifies the checkpoint by it.
-func (s *span) spareChecksums(checkpoints []int64) (spare []logstore.Entry) {
-	sums := s.checksums
+// spareChecksums returns the checksum files before the last of some checkpoints, whose versions ascend. The newest
+// valid file up to each checkpoint stays, because a later clean-up verifies the checkpoint by it.
+func (r *round) spareChecksums(
+	ctx context.Context, sums []deltalog.CommitFile, checkpoints []int64,
+) (spare []logstore.Entry, _ error) {
 	for _, version := range checkpoints {
+		var files []logstore.Entry
 		for ; len(sums) > 0 && sums[0].Version <= version; sums = sums[1:] {
-			if len(sums) > 1 && sums[1].Version <= version {
-				spare = append(spare, sums[0].Entry)
+			files = append(files, sums[0].Entry)
+		}
+		for i := len(files) - 1; i > 0; i-- {
+			valid, err := r.log.CanVerifyBy(ctx, files[i])
+			if err != nil {
+				return nil, err
+			}
+			if valid {
+				spare = append(spare, files[:i]...)
+				break
 			}
 		}
 	}
-	return spare
+	return spare, nil
 }
 
 // canReplace reports whether readers can do without a checkpoint as long as an earlier one stays.

@@ -12,21 +12,26 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// inspect reports whether a deletion may rely on a checkpoint. It reads the checkpoint, and compares it with a checksum
-// file. A mismatch beside a sound checkpoint means that the checksum file is wrong. needed is that of readCheckpoint.
-func inspect(
-	ctx context.Context, log *deltalog.Log, names []string, needed *fileNames,
-) (sound bool, m *deltalog.Mismatch, err error) {
-	size, err := readCheckpoint(ctx, log.Guarded(), names, needed)
+// An inspection is what is known about a checkpoint that was read to its end.
+type inspection struct {
+	deltalog.Verification
+	size  deltalog.Size
+	sound bool // a deletion may rely on the checkpoint. A mismatch then means that the checksum file is wrong.
+}
+
+// inspect reads a checkpoint, and compares it with a checksum file. needed is that of readCheckpoint.
+func inspect(ctx context.Context, log *deltalog.Log, names []string, needed *fileNames) (found inspection, err error) {
+	found.size, err = readCheckpoint(ctx, log.Guarded(), names, needed)
 	if err == nil {
-		m, err = log.VerifyCheckpoint(ctx, names, size)
+		found.Verification, err = log.VerifyCheckpoint(ctx, names, found.size)
 	}
 	for _, unusable := range []error{checkpoint.ErrCorrupt, action.ErrCorrupt, action.ErrLimit, logstore.ErrNotFound} {
 		if errors.Is(err, unusable) {
-			return false, nil, nil
+			return inspection{}, nil
 		}
 	}
-	return err == nil && (m == nil || !m.CheckpointWrong), m, err
+	found.sound = err == nil && (found.Mismatch == nil || !found.Mismatch.CheckpointWrong)
+	return found, err
 }
 
 // readCheckpoint counts the files of a checkpoint, and adds them to needed. If needed is nil, the checkpoint is to
@@ -62,49 +67,33 @@ func readCheckpoint(
 	return size, nil
 }
 
-// keepVerdict gives the version of a checkpoint a checksum file with what the older files of the log prove about it.
-// Once those are deleted, this checkpoint and the next ones are verified by that file. If they prove nothing, it writes
-// none.
-func keepVerdict(ctx context.Context, log *deltalog.Log, version int64) error {
+// record writes the size of a sound checkpoint to the checksum file of its version. Once the older files of the log are
+// deleted, this checkpoint and the next ones are verified by that file.
+func (found inspection) record(ctx context.Context, log *deltalog.Log, version int64) error {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
-	if _, ok := errors.AsType[*deltalog.UnsupportedError](err); ok {
-		return nil // the version has a feature that was dropped later
+	if err == nil {
+		defer s.Close() // only read: nothing is lost when closing fails
+		err = correctChecksum(ctx, log, s, found.size)
 	}
-	if err != nil {
-		return err
+	// The deletion itself is safe, so an obstacle that won't pass doesn't stop it. But a wrong checksum file must not
+	// outlast the files that disprove it.
+	_, unsupported := errors.AsType[*deltalog.UnsupportedError](err)
+	droppedFeature := unsupported || errors.Is(err, deltalog.ErrCatalogManaged)
+	if found.Mismatch == nil && (droppedFeature || errors.Is(err, fs.ErrPermission) || isDiskFull(err)) {
+		return nil
 	}
-	defer s.Close() // only read: nothing is lost when closing fails
-	return s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		m, head, err := s.Verify(ctx)
-		if m != nil && !m.CheckpointWrong {
-			return correctChecksum(ctx, log, s)
-		}
-		if head == nil {
-			return err
-		}
-		if err := stillThere(ctx, log.Guarded(), head.Entry); err != nil {
-			return err
-		}
-		err = log.WriteChecksum(ctx, head)
-		if errors.Is(err, fs.ErrPermission) || isDiskFull(err) { // the deletion itself is safe, and may be the remedy
-			return nil
-		}
-		return err
-	})
+	return err
 }
 
-// correctChecksum gives the version of a verified snapshot a checksum file with the right size. Writers derive each
-// checksum file from the previous one, so a wrong count comes back. With this file, the version's checkpoint can decide
-// the next mismatch, even after the older files of the log have expired.
-func correctChecksum(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) error {
-	size, err := s.Size(ctx)
-	if err != nil {
-		return err
-	}
+// correctChecksum gives the version of a snapshot a checksum file with a verified size. Writers derive each checksum
+// file from the previous one, so a wrong count comes back. With this file, the version's checkpoint can decide the next
+// mismatch, even after the older files of the log have expired.
+func correctChecksum(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, size deltalog.Size) error {
 	sum, err := s.Checksum(ctx)
 	if err != nil && !errors.Is(err, deltalog.ErrCorrupt) && !errors.Is(err, logstore.ErrNotFound) {
 		return err
 	}
+	listed := sum != nil || err != nil
 	is := func(stated *int64, n int64) bool { return stated != nil && *stated == n }
 	if sum != nil && is(sum.NumFiles, size.Files) && is(sum.TableSizeBytes, size.Bytes) {
 		return nil
@@ -113,7 +102,11 @@ func correctChecksum(ctx context.Context, log *deltalog.Log, s *deltalog.Snapsho
 		return err
 	}
 	// In a local folder, Hadoop keeps a hidden checksum of each file, and would reject the new content.
-	for _, format := range []string{"%s/.%020d.crc.crc", "%s/%020d.crc"} {
+	stale := []string{"%s/.%020d.crc.crc"}
+	if listed { // otherwise the name may by now belong to the right file of another process
+		stale = append(stale, "%s/%020d.crc")
+	}
+	for _, format := range stale {
 		err := log.Guarded().Delete(ctx, fmt.Sprintf(format, deltalog.Dir, s.Version))
 		if err != nil && !errors.Is(err, logstore.ErrNotFound) {
 			return err

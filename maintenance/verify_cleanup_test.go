@@ -55,6 +55,9 @@ func (t *testTable) wantNoLoss(when string) {
 func TestCleanUpLeavesAChecksumFile(t *testing.T) {
 	for _, script := range []string{
 		"sum commit copy | commit lose commit",
+		"sum restate copy | commit lose commit",
+		"sum commit copy brokenSum | commit lose commit",
+		"sum commit brokenSum commit copy | commit lose commit",
 		"sum remove copy | commit lose commit",
 		"sum commit copy | commit lose commit lowSum commit",
 	} {
@@ -78,20 +81,22 @@ func TestCleanUpConfirmsNoUnverifiedCheckpoint(t *testing.T) {
 }
 
 func TestCleanUpToAVersionWithADroppedFeature(t *testing.T) {
-	table := scriptedTable(t, "sum commit")
-	s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
-	defer s.Close()
-	state := must(s.State(t.Context()))
-	features := []string{"unknown"}
-	state.Protocol = &action.Protocol{
-		MinReaderVersion: 3, MinWriterVersion: 7, ReaderFeatures: features, WriterFeatures: features,
-	}
-	must(checkpoint.Write(t.Context(), table.store, state, checkpoint.WriteOptions{}))
-	table.at(table.now.AddDate(0, 2, 0))
-	table.commit(s.Protocol)
-	table.doSteps("log")
-	if table.has(deltalog.CommitName(2)) {
-		t.Errorf("expired commits are left:\n%s", table.names())
+	for _, feature := range []string{"unknown", "catalogManaged"} {
+		table := scriptedTable(t, "sum commit")
+		s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+		defer s.Close()
+		state := must(s.State(t.Context()))
+		features := []string{feature}
+		state.Protocol = &action.Protocol{
+			MinReaderVersion: 3, MinWriterVersion: 7, ReaderFeatures: features, WriterFeatures: features,
+		}
+		must(checkpoint.Write(t.Context(), table.store, state, checkpoint.WriteOptions{}))
+		table.at(table.now.AddDate(0, 2, 0))
+		table.commit(s.Protocol)
+		table.doSteps("log")
+		if table.has(deltalog.CommitName(2)) {
+			t.Errorf("%s: expired commits are left:\n%s", feature, table.names())
+		}
 	}
 }
 

@@ -48,6 +48,8 @@ func (t *testTable) play(test *testing.T, script string) {
 			t.commit(r)
 		case "addAgain":
 			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1, DataChange: true})
+		case "restate": // an add that changes no data, so that only a replay can tell the size
+			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1})
 		case "sum", "lowSum":
 			n := len(t.versions[version].files)
 			if word == "lowSum" {
@@ -57,7 +59,7 @@ func (t *testTable) play(test *testing.T, script string) {
 			err = t.store.Put(test.Context(), name, fmt.Appendf(nil, `{"numFiles":%d,"tableSizeBytes":%[1]d}`, n))
 		case "brokenSum":
 			t.put(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version))
-		case "copy", "lose", "swap", "textOnly":
+		case "copy", "lose", "loseV2", "swap", "textOnly":
 			err = t.foreignCheckpoint(test.Context(), word)
 		case "add.path", "add.size", "add.stats", "add.stats_parsed.numRecords":
 			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
@@ -86,7 +88,7 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 	state.Adds = func(yield func(*action.Add, error) bool) {
 		for a, err := range s.Adds(ctx) {
 			hit := err == nil && a.Path == "f0"
-			if hit && fault == "lose" {
+			if hit && strings.HasPrefix(fault, "lose") {
 				continue
 			}
 			if hit && fault == "swap" {
@@ -98,7 +100,7 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 			}
 		}
 	}
-	var o checkpoint.WriteOptions
+	o := checkpoint.WriteOptions{V2: fault == "loseV2"}
 	if fault == "textOnly" { // the next checkpoint has to convert its rows
 		o.Stats = checkpoint.StatsAsJSON
 	}
@@ -149,6 +151,11 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 		"sum lose",
 		"sum swap",
 		"sum remove commit lose",
+		"sum restate lose",
+		"sum copy expire restate lose",
+		"sum restate copy",
+		"sum copy add.path restate copy",
+		"sum commit copy loseV2",
 		"lose remove commit sum",
 		"sum commit brokenSum lose",
 		"sum commit lose commit lowSum", // a writer has counted the files of the checkpoint
