@@ -92,7 +92,12 @@ func content(a action.Action) (value []byte) {
 }
 
 // WriteChecksum writes the version checksum file of a head. Call it only after the version has been committed, because
-// such a file is never replaced. It does nothing if there is one, or if [Head.Checksum] returns nil.
+// such a file is never replaced.
+//
+// It writes nothing and returns nil if the version has such a file, or if [Head.Checksum] returns nil. The usual reason
+// is that Head.Size is nil: a head has a size only if it was derived from a checksum file or from the first commit. So
+// this call alone never gives a table with a checkpoint its first checksum file. maintenance.Schedule does that. Or set
+// Size to the result of [Snapshot.Size].
 func (l *Log) WriteChecksum(ctx context.Context, h *Head) error {
 	text := h.Checksum()
 	if text == nil {

@@ -68,6 +68,12 @@ type Written struct {
 // A store without [logstore.Creator] needs memory for a whole file: for all of a classic checkpoint, or for 131,072
 // files of one by the policy v2.
 func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*Written, error) {
+	return writeCheckpoint(ctx, log, o, false)
+}
+
+// writeCheckpoint is [Checkpoint]. With mustChecksum, the version gets a checksum file even if that takes a count of
+// the table's files.
+func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions, mustChecksum bool) (*Written, error) {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, LowMemory: true})
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)
@@ -105,13 +111,33 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
-	// The size is a sum over commits, which is wrong if one of them has added a file again.
-	if !o.NoChecksum && w.head != nil && w.head.Size.Files == w.last.NumAdds {
-		_ = log.WriteChecksum(ctx, w.head) // without it, the next verification starts from an earlier file
-	}
 	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
 	done.Corrected = w.corrected
+	switch {
+	case o.NoChecksum, w.corrected:
+	case w.head != nil && w.head.Size.Files == w.last.NumAdds: // the sum is wrong if a commit has added a file again
+		_ = log.WriteChecksum(ctx, w.head) // without it, the next verification starts from an earlier file
+	case mustChecksum:
+		if err := writeCounted(ctx, log, s); err != nil {
+			return done, errtext.Errorf("maintenance: version %d got a checkpoint, but no checksum file: %w",
+				s.Version, err)
+		}
+	}
 	return done, nil
+}
+
+// writeCounted counts the files of a snapshot and writes its checksum file, unless the version has one.
+func writeCounted(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) error {
+	if sum, err := s.Checksum(ctx); sum != nil || err != nil {
+		return err
+	}
+	size, err := s.Size(ctx)
+	if err != nil {
+		return err
+	}
+	head := s.Head()
+	head.Size = &size
+	return log.WriteChecksum(ctx, head)
 }
 
 // A verifiedWrite is the result of writeVerified.

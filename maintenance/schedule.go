@@ -12,6 +12,9 @@ import (
 // newer commits take longer to read than the last checkpoint, or after about 1,000 commits or a day. The property
 // delta.checkpointInterval replaces that rule. In both cases, slow checkpoints get only a tenth of the time.
 //
+// Each checkpoint gets a checksum file, unless Options.NoChecksum is set. Later checkpoints, clean-ups and vacuums
+// compare the log with that file. If the table has no such file yet, the schedule counts its files once.
+//
 // The zero value works. A Schedule is safe for concurrent use, and writes one checkpoint at a time.
 type Schedule struct {
 	// Options apply to every checkpoint, except for Version. Set them before the first call.
@@ -28,7 +31,7 @@ func (s *Schedule) After(
 	o := s.Options
 	o.Version = &version
 	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(upkeep.Last) (err error) {
-		written, err = Checkpoint(ctx, log, o)
+		written, err = writeCheckpoint(ctx, log, o, true)
 		return err
 	})
 	return written, err

@@ -3,6 +3,7 @@ package maintenance_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,7 +29,7 @@ func TestSchedule(t *testing.T) {
 			m := &action.Metadata{Configuration: map[string]string{"delta.checkpointInterval": tt.interval}}
 			table := newTable(t, nil)
 			store := storetest.Faulty(table.store, func(c storetest.Call) storetest.Fault {
-				if c.Op != storetest.PutIfAbsent {
+				if c.Op != storetest.PutIfAbsent || !strings.Contains(c.Name, ".checkpoint.") {
 					return nil
 				}
 				return func(_ context.Context, do func() error) error {
@@ -56,5 +57,47 @@ func TestSchedule(t *testing.T) {
 				t.Errorf("%s: checkpoints of %v, want %v", tt.name, got, tt.want)
 			}
 		})
+	}
+}
+
+func TestEveryScheduledCheckpointGetsAChecksumFile(t *testing.T) {
+	for _, script := range []string{
+		"commit",                  // no checkpoint and no checksum file
+		"copy commit",             // like the tables of delta-rs
+		"sum copy commit",         // the size is a sum over the commits
+		"sum copy commit remove",  // the remove has no size
+		"sum copy addAgain",       // the sum counts a file twice
+		"sum copy commit restate", // only a replay can tell the size
+	} {
+		for _, optOut := range []bool{false, true} {
+			table := newTable(t, nil)
+			table.play(t, script)
+			m := &action.Metadata{Configuration: map[string]string{"delta.checkpointInterval": "1"}}
+			schedule := maintenance.Schedule{Options: maintenance.CheckpointOptions{NoChecksum: optOut}}
+			version := int64(len(table.versions) - 1)
+			if written, err := schedule.After(t.Context(), table.log, m, version); written == nil || err != nil {
+				t.Fatalf("%s: %+v, %v", script, written, err)
+			}
+			s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+			defer s.Close()
+			if sum := must(s.Checksum(t.Context())); (sum == nil) != optOut {
+				t.Errorf("%s, NoChecksum %t:\n%s", script, optOut, table.names())
+			}
+			if err := s.Validate(t.Context()); err != nil {
+				t.Errorf("%s: %v", script, err)
+			}
+		}
+	}
+}
+
+func TestScheduleProtectsAVacuum(t *testing.T) {
+	table := scriptedTable(t, "copy commit")
+	m := &action.Metadata{Configuration: map[string]string{"delta.checkpointInterval": "1"}}
+	must(new(maintenance.Schedule).After(t.Context(), table.log, m, 3))
+	table.play(t, "commit lose")
+	table.expireAll()
+	err := irreversibleSteps["vacuum"](t.Context(), table)
+	if !table.has("f0") {
+		t.Errorf("a live file was deleted; error: %v", err)
 	}
 }
