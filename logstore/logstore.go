@@ -40,6 +40,9 @@ var ErrNotDurable = fmt.Errorf("the file is visible, but may not survive a power
 type Store interface {
 	// List yields the files directly in folder dir whose names are greater than startAfter, in ascending order. It
 	// omits subfolders. A missing folder counts as empty. startAfter is a full name or empty.
+	//
+	// If the service sends the earlier names, too, give the store a method ListsWholeLog() bool. Where it returns true,
+	// a reader that follows the log asks for the next commits by their names.
 	List(ctx context.Context, dir, startAfter string) iter.Seq2[Entry, error]
 	// Get reads a whole file of at most limit bytes, and returns the entry of the contents that it read. A larger file
 	// is ErrTooLarge.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/naming"
@@ -18,6 +19,8 @@ type Folder struct {
 	prefix  string       // of the keys; empty, or ends with a slash
 	keys    *Keys        // nil unless the credentials come from a catalog
 	parts   hedge.Sender // looks after the requests that uploads send in the background
+
+	listsWholeLog atomic.Bool
 }
 
 // NewFolder returns the folder with a path in a bucket. keys is nil unless the backend gets its credentials from them.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -79,7 +80,13 @@ func (f *Folder) list(ctx context.Context, dir, startAfter string, yield func(lo
 			// Some stores list the folder's own empty object. Names that CheckName rejects are never files of a table.
 			base := e.Name[len(q.Prefix):]
 			e = f.relative(e)
-			if e.Name <= startAfter || logstore.CheckName(base) != nil || strings.Contains(base, "/") {
+			if logstore.CheckName(base) != nil || strings.Contains(base, "/") {
+				continue
+			}
+			if e.Name < startAfter && dir == deltalog.Dir {
+				f.listsWholeLog.Store(true)
+			}
+			if e.Name <= startAfter {
 				continue
 			}
 			if e.Name <= last {
@@ -93,6 +100,10 @@ func (f *Folder) list(ctx context.Context, dir, startAfter string, yield func(lo
 	}
 	return nil
 }
+
+// ListsWholeLog reports whether the service has sent files of the log from before the start of a listing. S3 Express
+// always does, and so do some servers for Azure's protocol. See [logstore.Store].
+func (f *Folder) ListsWholeLog() bool { return f.listsWholeLog.Load() }
 
 // sorted joins all pages to a single one, and sorts it.
 func sorted(pages iter.Seq2[Page, error]) iter.Seq2[Page, error] {
