@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -28,11 +29,14 @@ type Index struct {
 	log    *deltalog.Log
 	memory *budget.Account
 	files  *fileindex.Index
+	looks  gather.Reads[struct{}, seen] // at the log
 
 	mu       sync.Mutex
 	head     *deltalog.Head
 	jumps    int   // how often head was read from the log instead of moved on by commits
 	supplied int64 // the newest version that Supply has named
+	// How many commits the last look has found, and the look before it.
+	foundLast, foundBefore int
 }
 
 // OpenIndex reads the newest version of a table, without its files. Once it has returned, canceling ctx doesn't affect
@@ -46,6 +50,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if x.head, err = x.readHead(ctx); err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
+	x.looks.Read = x.look
 	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head})
 	return x, nil
 }
@@ -76,20 +81,24 @@ func (x *Index) origin() origin {
 }
 
 // Begin returns a transaction that reads the newest version, filled in as by [Transaction.ReadFrom]. It takes one round
-// trip, and a second one if the log has new commits that weren't supplied. After dozens of them, it opens the log
-// again.
+// trip, and a second one if the log has new commits that the index didn't expect.
+//
+// Calls that wait together share one look at the log. That look begins after the calls, so a transaction sees every
+// commit that was acknowledged before its Begin. A call may first have to wait for the look that is under way.
+//
+// The transaction's Protocol, its Metadata and the values of its Txns are the index's own objects, which all its
+// transactions share. Don't change them: to alter the table, put a changed copy into Actions.
 func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	defer recoverTo(&err)
-	origin := x.origin()
-	newest, err := x.refresh(ctx)
+	newest, err := x.looks.Do(ctx, struct{}{})
 	if err != nil {
 		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
 	}
 	txn := &Transaction{}
-	if err := txn.readHead(newest); err != nil {
+	if err := txn.readHead(newest.head); err != nil {
 		return nil, err
 	}
-	txn.origin = origin
+	txn.origin = origin{index: x, jumps: newest.jumps}
 	return txn, nil
 }
 
@@ -106,7 +115,7 @@ func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_
 	at := txn.head
 	return txn.selectFiles(at.Metadata, read, func(p *vectorized.Program) ([]fileindex.Match, error) {
 		if txn.origin.index != x {
-			if _, err := x.refresh(ctx); err != nil {
+			if _, err := x.looks.Do(ctx, struct{}{}); err != nil {
 				return nil, err
 			}
 		}

@@ -7,11 +7,14 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 )
 
-// maxFollowed limits how many commits are read to get from a known version to another. For more commits, a snapshot is
-// cheaper.
+// maxFollowed limits how many commits are read by their names to get from a known version to another.
 const maxFollowed = 32
+
+// maxExpected limits the requests that a look wastes if a table has become quiet.
+const maxExpected = 4
 
 // Supply tells the index of commits that the caller already has: the winners of a race, and its own commit once that is
 // written. The next Begin then confirms them while it lists the log, which saves a round trip. Only the log's own text
@@ -24,26 +27,33 @@ func (x *Index) Supply(commits ...*Winner) {
 	}
 }
 
-// refresh moves the index on, and returns a version that was the newest during the call. It holds no lock during
-// requests, so a silent one delays no other caller.
-func (x *Index) refresh(ctx context.Context) (*deltalog.Head, error) {
+// seen is the result of a look at the log.
+type seen struct {
+	head  *deltalog.Head // was the newest during the look
+	jumps int            // of the index, when it had that head
+}
+
+// look moves the index on. Looks overlap only if one is slow, so that a silent request doesn't stop later callers.
+func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
+	defer recoverTo(&err)
 	x.mu.Lock()
 	head := x.head
 	jumps := x.jumps
-	supplied := x.supplied
+	expected := x.expected()
 	x.mu.Unlock()
 
 	began := time.Now()
 	var confirmed map[int64]*deltalog.Commit
 	var confirming sync.WaitGroup
-	confirming.Go(func() { confirmed = x.confirm(ctx, head.Version+1, supplied) })
+	confirming.Go(func() { confirmed = x.confirm(ctx, head.Version+1, expected) })
 	files, continued, err := x.log.Following(ctx, head)
 	confirming.Wait()
 	if err != nil {
-		return nil, err
+		return seen{}, err
 	}
-	if !continued || len(files) > maxFollowed {
-		return x.jump(ctx, continued)
+	x.noteFound(len(files))
+	if !continued || x.files.PrefersCheckpoint(ctx, head.Version, len(files)) {
+		return x.jump(ctx, forgetFiles)
 	}
 	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
 		if c := confirmed[f.Version]; c != nil {
@@ -51,19 +61,33 @@ func (x *Index) refresh(ctx context.Context) (*deltalog.Head, error) {
 		}
 		return x.log.Commit(ctx, f.Version)
 	}
-	for c, err := range ordered.Map(ctx, maxFollowed, ordered.Items(files), read, nil) {
+	for c, err := range ordered.Map(ctx, fileindex.ReadAhead(files), ordered.Items(files), read, nil) {
 		if err == nil {
 			head, err = head.After(c)
 		}
 		if err != nil { // the commit may have been cleaned up, or a checkpoint may replace it
-			return x.jump(ctx, continued)
+			return x.jump(ctx, keepFiles)
 		}
 		x.move(jumps, head, c)
 	}
 	newest := *head
 	newest.NewestAt = began
 	x.move(jumps, &newest, nil)
-	return &newest, nil
+	return seen{head: &newest, jumps: jumps}, nil
+}
+
+// expected returns the newest version that a look reads without waiting for its listing. A busy table has about as many
+// new commits as before. Two looks count, because commits may come at half their rate. The caller holds mu.
+func (x *Index) expected() int64 {
+	commits := min(max(x.foundLast, x.foundBefore), maxExpected)
+	return max(x.supplied, x.head.Version+int64(commits))
+}
+
+func (x *Index) noteFound(commits int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.foundBefore = x.foundLast
+	x.foundLast = commits
 }
 
 // confirm reads the commits of some versions at once, up to the first failure.
@@ -103,12 +127,17 @@ func (x *Index) move(jumps int, head *deltalog.Head, c *deltalog.Commit) {
 	}
 }
 
-// jump reads the newest version without the commits before it. continued says whether the log has just been seen to
-// continue the old head.
-func (x *Index) jump(ctx context.Context, continued bool) (*deltalog.Head, error) {
+// A jump forgets the files in memory unless the log has just been seen to continue them, and they are worth keeping.
+const (
+	keepFiles   = true
+	forgetFiles = false
+)
+
+// jump reads the newest version without the commits before it.
+func (x *Index) jump(ctx context.Context, keep bool) (seen, error) {
 	head, err := x.readHead(ctx)
 	if err != nil {
-		return nil, err
+		return seen{}, err
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -116,10 +145,10 @@ func (x *Index) jump(ctx context.Context, continued bool) (*deltalog.Head, error
 	x.head = head
 	x.supplied = 0
 	x.files.Apply(nil)
-	if !continued {
+	if !keep {
 		x.files.Reset()
 	}
-	return head, nil
+	return seen{head: head, jumps: x.jumps}, nil
 }
 
 // readHead reads the newest version with the batches of all applications, because [Check] can't look them up.

@@ -96,14 +96,19 @@ func (t indexedTable) snapshot() *deltalog.Snapshot {
 	return s
 }
 
-// checkpoint writes a checkpoint, and deletes the log before it.
-func (t indexedTable) checkpoint() {
+// writeCheckpoint returns the version of the checkpoint.
+func (t indexedTable) writeCheckpoint() int64 {
 	s := t.snapshot()
 	state, err := s.State(t.Context())
 	t.ok(err)
 	_, err = checkpoint.Write(t.Context(), t.store, state, checkpoint.WriteOptions{})
 	t.ok(errors.Join(err, s.Close()))
-	t.deleteBefore(strings.TrimSuffix(deltalog.CommitName(s.Version), ".json"))
+	return s.Version
+}
+
+// checkpoint writes a checkpoint, and deletes the log before it.
+func (t indexedTable) checkpoint() {
+	t.deleteBefore(strings.TrimSuffix(deltalog.CommitName(t.writeCheckpoint()), ".json"))
 }
 
 func (t indexedTable) check(txn *conflict.Transaction) conflict.Result {

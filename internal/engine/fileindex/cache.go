@@ -45,6 +45,21 @@ func (c *addCache) get(hits []bounds.Hit) (survivors []survivor, missing []int) 
 	return survivors, missing
 }
 
+// split returns the adds that are cached at some positions, and the other positions.
+func (c *addCache) split(files []int) (cached map[int]storedAdd, missing []int) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	cached = map[int]storedAdd{}
+	for _, file := range files {
+		if add, ok := c.adds[file]; ok {
+			cached[file] = add
+		} else {
+			missing = append(missing, file)
+		}
+	}
+	return cached, missing
+}
+
 // put keeps adds, unless they alone exceed the limit: one wide read must not evict what the narrow ones use.
 func (c *addCache) put(adds map[int]storedAdd) {
 	var bytes int64

@@ -9,6 +9,7 @@
 // The checkpoint has most files. The bounds of a column take about 20 bytes a file, and a whole add a thousand or more.
 // So the index decodes a column when a program first uses it, and reads a whole add when a program first selects it. It
 // never searches the checkpoint for a file that a commit removed. A removed file is recognized when it is selected.
+// Selections that run together fetch their adds together.
 //
 // A goroutine in the background builds a search tree for each column that is used again. Once many files have changed,
 // it also builds the next generation from a newer checkpoint. Callers use the old generation meanwhile.

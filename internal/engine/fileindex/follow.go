@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -19,6 +20,8 @@ const (
 	maxBehind = 32
 	// filesPerCommit is how many files of a checkpoint cost about as much to read as one commit.
 	filesPerCommit = 256
+	// maxHintBytes limits the size of _last_checkpoint.
+	maxHintBytes = 16 << 20
 )
 
 // A commitID tells apart the commits that different histories of a table have under one version.
@@ -100,7 +103,11 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 	if verified() && version-g.recent.version() <= maxBehind {
 		return g.readUpTo(ctx, version)
 	}
+	if g.stale {
+		return errStale
+	}
 	if err := g.bridge(ctx, version); err != nil {
+		g.stale = errors.Is(err, errStale)
 		return err
 	}
 	g.gaps.Store(max(gaps, g.gaps.Load()))
@@ -111,7 +118,7 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 // errStale if the log doesn't provably continue the generation, or if a new generation costs less.
 func (g *generation) bridge(ctx context.Context, version int64) error {
 	head := &g.recent.view.Load().head
-	if head.Entry.Name == "" || max(version-head.Version, maxBehind) > g.storedRows()/filesPerCommit {
+	if head.Entry.Name == "" || prefersCheckpoint(ctx, g.log, g.storedRows(), head.Version, version-head.Version) {
 		return errStale
 	}
 	commits, continued, err := g.log.Following(ctx, head)
@@ -125,6 +132,33 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	clear(g.early) // the log may no longer have them
 	g.applying.Unlock()
 	return g.read(ctx, commits)
+}
+
+// PrefersCheckpoint reports whether starting over with the newest checkpoint costs less than reading some commits after
+// a version. It makes a request if the commits are many.
+func (x *Index) PrefersCheckpoint(ctx context.Context, version int64, commits int) bool {
+	var rows int64
+	if g := x.acquire(); g != nil {
+		rows = g.storedRows()
+		g.release()
+	}
+	return prefersCheckpoint(ctx, x.log, rows, version, int64(commits))
+}
+
+// prefersCheckpoint is [Index.PrefersCheckpoint] for a checkpoint with about the given rows. The commits after the
+// checkpoint have to be read either way, so only those before it count.
+func prefersCheckpoint(ctx context.Context, log *deltalog.Log, rows, version, commits int64) bool {
+	cost := maxBehind + rows/filesPerCommit
+	if commits <= cost {
+		return false
+	}
+	// The hint only affects speed, so all errors mean that there is no newer checkpoint.
+	data, _, err := log.Guarded().Get(ctx, deltalog.Dir+"/_last_checkpoint", maxHintBytes)
+	if err != nil {
+		return false
+	}
+	hint, err := checkpoint.ParseLastCheckpoint(data)
+	return err == nil && hint.Version-version > cost
 }
 
 // readUpTo reads the missing commits up to a version by their names.
@@ -144,7 +178,7 @@ func (g *generation) read(ctx context.Context, commits []deltalog.CommitFile) er
 	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
 		return g.log.Commit(ctx, f.Version)
 	}
-	for c, err := range ordered.Map(ctx, readAhead(commits), ordered.Items(commits), read, nil) {
+	for c, err := range ordered.Map(ctx, ReadAhead(commits), ordered.Items(commits), read, nil) {
 		if errors.Is(err, logstore.ErrNotFound) { // cleaned up
 			return fmt.Errorf("%w: %w", errStale, err)
 		}
@@ -158,9 +192,9 @@ func (g *generation) read(ctx context.Context, commits []deltalog.CommitFile) er
 	return nil
 }
 
-// readAhead returns how many commits are read at once. A remote store takes as long for one as for many, so small
+// ReadAhead returns how many commits are read at once. A remote store takes as long for one as for many, so small
 // commits are limited by their bytes.
-func readAhead(commits []deltalog.CommitFile) int {
+func ReadAhead(commits []deltalog.CommitFile) int {
 	var largest int64
 	for _, c := range commits {
 		largest = max(largest, c.Entry.Size)

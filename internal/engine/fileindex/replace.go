@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 )
@@ -90,6 +91,7 @@ func (x *Index) install(g *generation, resets int) {
 // the generation, but Close does. The caller releases the generation.
 func (x *Index) open(ctx context.Context, old *generation) (*generation, []deltalog.CommitFile, error) {
 	gaps := x.gaps.Load() // before the log is read
+	began := time.Now()
 	var head *deltalog.Head
 	if old == nil { // otherwise the head's listing may be the one that has become wrong
 		head = x.o.Head()
@@ -113,5 +115,8 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 		cancel()
 	})
 	g.gaps.Store(gaps)
+	if g.stored != nil {
+		g.stored.expectFetches(began)
+	}
 	return g, parts.Commits, nil
 }

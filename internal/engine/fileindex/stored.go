@@ -3,11 +3,15 @@ package fileindex
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/bounds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -20,6 +24,10 @@ type stored struct {
 	sources    atomic.Pointer[sources] // set by the first complete pass over the files
 	cache      addCache
 	streaming  atomic.Int64 // for how many more selections no column is decoded, because one didn't fit
+
+	// Selections that wait together fetch their adds together, so that a page is read and decoded once for all of
+	// them. Those that need many adds keep to themselves, because they would delay the others.
+	fewAdds, manyAdds gather.Reads[[]int, map[int]storedAdd]
 }
 
 // sources say where the whole adds are.
@@ -40,12 +48,15 @@ func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *s
 	s.stats.Lines = true
 	s.facts = newFacts(int(min(c.Rows(), math.MaxInt32)), s.batches)
 	s.cache.limit = limit / cacheShare
+	s.fewAdds.Read = s.fetch
+	s.manyAdds.Read = s.fetch
 	return s
 }
 
 // batches decodes all files, and notes where their adds are.
 func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
 	return func(yield func(*colstats.Batch, error) bool) {
+		began := time.Now()
 		var all sources
 		for b, err := range s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats}) {
 			if !yield(b, err) || err != nil {
@@ -57,7 +68,15 @@ func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
 			all.bytes += adds.Bytes()
 		}
 		s.sources.CompareAndSwap(nil, &all)
+		s.expectFetches(began)
 	}
+}
+
+// expectFetches is called at the end of work for which other selections may have waited. Their fetches follow at once.
+func (s *stored) expectFetches(began time.Time) {
+	took := time.Since(began)
+	s.fewAdds.Expect(took)
+	s.manyAdds.Expect(took)
 }
 
 // survivors returns the files that a program keeps, including removed ones. room returns the bytes for more columns.
@@ -116,17 +135,37 @@ func (s *stored) adds(ctx context.Context, hits []bounds.Hit) ([]survivor, error
 	if len(missing) == 0 {
 		return survivors, nil
 	}
-	read, err := s.read(ctx, s.withNeighbors(missing))
+	fetches := &s.fewAdds
+	if len(missing) > neighbors {
+		fetches = &s.manyAdds
+	}
+	read, err := fetches.Do(ctx, missing)
 	if err != nil {
 		return nil, err
 	}
-	s.cache.put(read)
 	for i, hit := range hits {
 		if add, ok := read[hit.File]; ok {
 			survivors[i] = add.survivor(hit)
 		}
 	}
 	return survivors, nil
+}
+
+// fetch returns the adds that some selections lack, by position. The fetch before it may have cached some of them.
+func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, error) {
+	files := slices.Concat(wanted...)
+	slices.Sort(files)
+	cached, missing := s.cache.split(slices.Compact(files))
+	if len(missing) == 0 {
+		return cached, nil
+	}
+	adds, err := s.read(ctx, s.withNeighbors(missing))
+	if err != nil {
+		return nil, err
+	}
+	s.cache.put(adds)
+	maps.Copy(adds, cached)
+	return adds, nil
 }
 
 const (

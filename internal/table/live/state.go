@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
@@ -54,7 +55,7 @@ type State struct {
 	files   *fileindex.Index
 	rows    rowCache
 	rules   rules
-	looks   looks
+	looks   gather.Reads[struct{}, struct{}] // at the log
 
 	restarts int // of the committer, as moved has last seen them
 
@@ -70,7 +71,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.files = fileindex.New(ctx, log, fileindex.Options{Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head})
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
-	s.looks.refresh = func(ctx context.Context) error { return s.group.Refresh(ctx) }
+	s.looks.Read = s.look
 	s.rows.store = s.rows.cache.Store(log.Guarded())
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
@@ -167,7 +168,15 @@ func (s *State) Head() *deltalog.Head { return s.group.Head() }
 func (s *State) Domains() map[string]*action.DomainMetadata { return s.Head().Domains }
 
 // Refresh implements [Versions].
-func (s *State) Refresh(ctx context.Context) error { return s.looks.do(ctx) }
+func (s *State) Refresh(ctx context.Context) error {
+	_, err := s.looks.Do(ctx, struct{}{})
+	return err
+}
+
+// look is Refresh for all callers that wait together.
+func (s *State) look(ctx context.Context, _ []struct{}) (struct{}, error) {
+	return struct{}{}, guard.Call(func() error { return s.group.Refresh(ctx) })
+}
 
 // Pause is [conflict.GroupCommitter.Pause].
 func (s *State) Pause(ctx context.Context, work func(context.Context) error) error {

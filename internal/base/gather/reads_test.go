@@ -1,0 +1,112 @@
+package gather
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const readTime = 50 * time.Millisecond
+
+// slowReads returns reads whose result is their requests. A read whose first request is negative hangs.
+func slowReads() *Reads[int, []int] {
+	return &Reads[int, []int]{Read: func(ctx context.Context, requests []int) ([]int, error) {
+		answered := time.After(readTime)
+		if requests[0] < 0 {
+			answered = nil
+		}
+		select {
+		case <-answered:
+			return requests, nil
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}}
+}
+
+// An answer is what a call of Do has returned, and how long it took.
+type answer struct {
+	requests []int
+	err      error
+	took     time.Duration
+}
+
+// start begins a call, and returns a function that waits for its answer.
+func start(ctx context.Context, reads *Reads[int, []int], request int) func() answer {
+	answered := make(chan answer, 1)
+	go func() {
+		began := time.Now()
+		requests, err := reads.Do(ctx, request)
+		answered <- answer{requests, err, time.Since(began)}
+	}()
+	synctest.Wait()
+	return sync.OnceValue(func() answer { return <-answered })
+}
+
+func expectAnswer(t *testing.T, call func() answer, want answer) {
+	t.Helper()
+	if got := call(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestCallsShareTheNextRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reads := slowReads()
+		first := start(t.Context(), reads, 1)
+		second := start(t.Context(), reads, 2)
+		third := start(t.Context(), reads, 3)
+		expectAnswer(t, first, answer{requests: []int{1}, took: readTime})
+		expectAnswer(t, second, answer{requests: []int{2, 3}, took: 2 * readTime})
+		expectAnswer(t, third, second())
+
+		// The callers of that read come back together.
+		second = start(t.Context(), reads, 2)
+		third = start(t.Context(), reads, 3)
+		expectAnswer(t, second, answer{requests: []int{2, 3}, took: maxGathering + readTime})
+		expectAnswer(t, third, second())
+
+		start(t.Context(), reads, 4)()
+		expectAnswer(t, start(t.Context(), reads, 5), answer{requests: []int{5}, took: readTime})
+	})
+}
+
+func TestCallerThatLeavesAReadFailsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reads := slowReads()
+		reads.Expect(readTime)
+		hasty, cancel := context.WithTimeout(t.Context(), readTime/2)
+		defer cancel()
+		first := start(hasty, reads, 1)
+		second := start(t.Context(), reads, 2)
+		expectAnswer(t, first, answer{err: context.DeadlineExceeded, took: readTime / 2})
+		expectAnswer(t, second, answer{requests: []int{1, 2}, took: maxGathering + readTime})
+	})
+}
+
+func TestHangingReadDelaysLaterCallsOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reads := slowReads()
+		ctx, cancel := context.WithCancel(t.Context())
+		hanging := start(ctx, reads, -1)
+		expectAnswer(t, start(t.Context(), reads, 2), answer{requests: []int{2}, took: patience + readTime})
+		cancel()
+		if err := hanging().err; !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestPanicOfAReadReachesItsCaller(t *testing.T) {
+	reads := Reads[int, int]{Read: func(context.Context, []int) (int, error) { panic("bug") }}
+	defer func() {
+		if got := recover(); got != "bug" {
+			t.Errorf("recovered %v", got)
+		}
+	}()
+	_, _ = reads.Do(t.Context(), 1)
+}
