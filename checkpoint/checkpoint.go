@@ -47,8 +47,8 @@ type Checkpoint struct {
 	plans planCache
 }
 
-// Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, and a top level in JSON. It grows
-// as reads load page indexes. It takes constant time.
+// Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and files that
+// the store has read whole. It grows as reads load page indexes. It takes constant time.
 func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() }
 
 // Seen reports whether a newer commit has already added or removed a file, which makes the checkpoint's action for it
@@ -211,7 +211,7 @@ func (c *Checkpoint) newParquetFile(
 		return nil, &Error{File: name, RowGroup: -1, Err: err}
 	}
 	p.sizes = make([]atomic.Pointer[addSizes], p.RowGroups())
-	c.bytes.Add(p.Memory())
+	c.bytes.Add(p.Memory() + hedge.KeptBytes(r))
 	return p, nil
 }
 

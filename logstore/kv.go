@@ -137,6 +137,9 @@ func (f *memoryFile) ReadAt(p []byte, offset int64) (int, error) {
 	return f.Reader.ReadAt(p, offset)
 }
 
+// KeptBytes returns the memory that the open file keeps alive. Caches that keep a file open count it.
+func (f *memoryFile) KeptBytes() int64 { return f.Size() }
+
 // Entry implements [File].
 func (f *memoryFile) Entry() Entry { return f.entry }
 

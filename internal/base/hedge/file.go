@@ -160,6 +160,17 @@ func (f *file) Entry() logstore.Entry { return f.entry }
 // Near is for [logstore.Near].
 func (f *file) Near() bool { return f.near }
 
+// KeptBytes passes on how much memory the open file keeps alive.
+func (f *file) KeptBytes() int64 { return KeptBytes(f.File) }
+
+// KeptBytes returns the size of a file that its store has read whole, and 0 for other files.
+func KeptBytes(f logstore.File) int64 {
+	if whole, ok := f.(interface{ KeptBytes() int64 }); ok {
+		return whole.KeptBytes()
+	}
+	return 0
+}
+
 // ReadNear fills p if that takes no request, and reports whether it did.
 func (f *file) ReadNear(p []byte, offset int64) bool {
 	if cached, ok := f.File.(interface{ ReadNear([]byte, int64) bool }); ok {

@@ -115,8 +115,14 @@ func (m *Store) Open(ctx context.Context, name string) (logstore.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return logstore.NewFile(ctx, f.entry, f.data), nil
+	return openFile{logstore.NewFile(ctx, f.entry, f.data)}, nil
 }
+
+// An openFile hides the method KeptBytes. Its contents belong to the store, so closing it frees nothing.
+type openFile struct{ logstore.File }
+
+// Near is for [logstore.Near].
+func (openFile) Near() bool { return true }
 
 func (m *Store) find(ctx context.Context, name string) (memFile, error) {
 	if err := check(ctx, name); err != nil {
