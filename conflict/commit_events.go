@@ -103,6 +103,7 @@ type Counters struct {
 	Attempts, Commits, Unknown, Failed  atomic.Int64
 	Members, VersionsPassed, SleepNanos atomic.Int64
 	Overwritten                         atomic.Int64
+	Scans, ScanNanos                    atomic.Int64
 	Offers, OffersRefused, OfferNanos   atomic.Int64
 	VersionsCollected, OffersCollected  atomic.Int64
 
@@ -150,6 +151,9 @@ func (c *Counters) Observe(_ context.Context, e Event) {
 		}
 	case *OverwrittenError:
 		c.Overwritten.Add(1)
+	case Scanned:
+		c.Scans.Add(1)
+		c.ScanNanos.Add(int64(e.Duration))
 	case Offered:
 		c.Offers.Add(1)
 		c.OfferNanos.Add(int64(e.Duration))
@@ -222,6 +226,8 @@ func (l logger) Observe(ctx context.Context, e Event) {
 			"refused", e.Refused, "waiting", e.Waiting)
 	case CollectorFailed:
 		l.WarnContext(ctx, "stopped collecting offers", "err", e.Err)
+	case Scanned:
+		l.WarnContext(ctx, e.String(), "version", e.Version, "reason", e.Reason, "duration", e.Duration)
 	case StormSeen:
 		l.WarnContext(ctx, e.String())
 	case SparkSeen:

@@ -18,7 +18,12 @@ import (
 type IndexOptions struct {
 	// MaxBytes limits what the index keeps in memory; 0 means 256 MiB. With a negative limit, it keeps no files. The
 	// limit affects only speed. While the index takes up a newer checkpoint, it may hold twice as much.
+	//
+	// A store that reads files whole, such as one from [logstore.FromKV], also needs room for the checkpoint's files.
 	MaxBytes int64
+	// Observer receives a [Scanned] for each selection that had to scan. Without one, the index logs a single warning
+	// to slog if MaxBytes is too low.
+	Observer Observer
 }
 
 // An Index follows the log of a table, begins transactions, and selects their files. It keeps the bounds of the columns
@@ -51,7 +56,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
 	x.looks.Read = x.look
-	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head})
+	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter()})
 	return x, nil
 }
 

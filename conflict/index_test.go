@@ -50,9 +50,12 @@ func onEachStore(t *testing.T, test func(indexedTable)) {
 }
 
 // opened returns the table with an index of its own.
-func (t indexedTable) opened() indexedTable {
+func (t indexedTable) opened() indexedTable { return t.with(conflict.IndexOptions{}) }
+
+// with is like opened, with options.
+func (t indexedTable) with(o conflict.IndexOptions) indexedTable {
 	var err error
-	t.index, err = conflict.OpenIndex(t.Context(), deltalog.Open(t.store, deltalog.Options{}), conflict.IndexOptions{})
+	t.index, err = conflict.OpenIndex(t.Context(), deltalog.Open(t.store, deltalog.Options{}), o)
 	t.ok(err)
 	t.Cleanup(t.index.Close)
 	return t

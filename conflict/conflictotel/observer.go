@@ -35,6 +35,7 @@ type Observer struct {
 	checkTime, writeTime, waits, commitTime metric.Float64Histogram
 	sharedVersions, sharedMembers, storms   metric.Int64Counter
 	offerWait                               metric.Float64Histogram
+	scanTime                                metric.Float64Histogram
 }
 
 // New returns an observer that creates its instruments with provider, such as otel.GetMeterProvider().
@@ -77,6 +78,7 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	counter(&o.storms, "deltaskip.commit.storm_seen", "{committer}",
 		"Committers that lost many races in a table without shared versions.")
 	histogram(&o.offerWait, "deltaskip.shared.offer.wait", "Waits for the decision on an offer, by outcome.")
+	histogram(&o.scanTime, "deltaskip.select.scan.duration", "Selections of files that had to scan, by reason.")
 	histogram(&o.checkTime, "deltaskip.check.duration", "Duration of checks.")
 	histogram(&o.writeTime, "deltaskip.commit.write.duration", "Duration of writes of commits.")
 	histogram(&o.waits, "deltaskip.commit.wait", "Waits between attempts.")
@@ -134,6 +136,10 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 	case conflict.Collected:
 		o.sharedVersions.Add(ctx, 1)
 		o.sharedMembers.Add(ctx, int64(e.Members))
+	case conflict.Scanned:
+		reason := attribute.String("reason", e.Reason)
+		o.scanTime.Record(ctx, e.Duration.Seconds(), metric.WithAttributes(reason))
+		span.AddEvent("deltaskip.scanned", trace.WithAttributes(attribute.Int64("version", e.Version), reason))
 	case conflict.StormSeen:
 		o.storms.Add(ctx, 1)
 	case conflict.Waited:

@@ -49,6 +49,7 @@ func TestObserver(t *testing.T) {
 		conflict.Offered{Duration: time.Second},
 		conflict.Collected{Members: 4},
 		conflict.StormSeen{},
+		conflict.Scanned{Reason: "memory", Duration: time.Second},
 		conflict.Waited{Duration: time.Second},
 		conflict.Finished{Version: 9, Passed: 2},
 		conflict.Finished{Err: lost},
@@ -84,6 +85,7 @@ func TestObserver(t *testing.T) {
 		"deltaskip.commit.storm_seen": 1,
 		"deltaskip.check.winners":     2, "deltaskip.check.bytes": 1000, "deltaskip.check.duration": 1,
 		"deltaskip.check.files partition": 2, "deltaskip.check.files statistics": 6, "deltaskip.check.files rows": 1,
+		"deltaskip.select.scan.duration":               1,
 		"deltaskip.check.files nothing":                1,
 		"deltaskip.check.fallbacks CAST_INVALID_INPUT": 1, "deltaskip.check.avoided stats": 1,
 		"deltaskip.commit.attempts written": 1, "deltaskip.commit.attempts taken": 1,
@@ -104,7 +106,7 @@ func TestObserver(t *testing.T) {
 		events = append(events, e.Name)
 	}
 	want := []string{"deltaskip.fallback", "deltaskip.noConflict", "deltaskip.conflict", "deltaskip.sparkSeen",
-		"deltaskip.overwritten", "deltaskip.notCompared",
+		"deltaskip.overwritten", "deltaskip.notCompared", "deltaskip.scanned",
 		"deltaskip.finished", "deltaskip.finished", "deltaskip.finished", "deltaskip.finished"}
 	if !slices.Equal(events, want) {
 		t.Errorf("span events %v, want %v", events, want)

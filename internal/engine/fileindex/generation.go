@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -17,11 +18,15 @@ var (
 	errTooLarge = errors.New("the files of the table need more memory than allowed")
 	errStale    = errors.New("the log no longer continues the files in memory")
 	errVersion  = errors.New("the files of the version aren't in memory")
+	errDoubtful = errors.New("a newer checkpoint may lack one of the files")
+	errClosed   = errors.New("the index is closed")
+	errPanicked = errors.New("the work in the background has panicked")
 )
 
 // A generation is one checkpoint, and the commits after it. It is safe for concurrent use.
 type generation struct {
 	log    *deltalog.Log
+	o      *Options
 	limit  int64   // bytes
 	base   int64   // the version of the checkpoint; -1 if there is none
 	newest int64   // like base, but includes checkpoints that couldn't be opened
@@ -48,9 +53,10 @@ type generation struct {
 func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p.Commits)) }
 
 // newGeneration returns the generation of a checkpoint, without the commits after it. The caller releases it.
-func newGeneration(log *deltalog.Log, parts *deltalog.Parts, o Options, cancel context.CancelFunc) *generation {
+func newGeneration(log *deltalog.Log, parts *deltalog.Parts, o *Options, cancel context.CancelFunc) *generation {
 	g := &generation{
 		log:        log,
+		o:          o,
 		limit:      o.Memory.Limit(),
 		base:       checkpointVersion(parts),
 		newest:     parts.NewestCheckpoint,
@@ -112,6 +118,23 @@ func (g *generation) lacksFiles(head *deltalog.Head) (lacks, known bool) {
 	return files < head.Size.Files, true
 }
 
+// storedSurvivors returns the files of the checkpoint that a program keeps, including removed ones.
+func (g *generation) storedSurvivors(ctx context.Context, at Version, p *vectorized.Program) ([]survivor, error) {
+	columns, err := g.stored.columnsFor(ctx, p.Layout(), g.roomForColumns)
+	if errors.Is(err, errTooLarge) {
+		defer g.o.reportScan(ctx, at, err, time.Now())
+		return g.stored.stream(ctx, p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	hits, err := columns.search(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return g.stored.adds(ctx, hits)
+}
+
 // find returns the files of a version that a program keeps. If doubtful is set, a newer checkpoint may lack one of
 // them: see [recent.removedWithoutVector].
 func (g *generation) find(
@@ -124,7 +147,7 @@ func (g *generation) find(
 	}
 	var survivors []survivor
 	if g.stored != nil {
-		if survivors, err = g.stored.survivors(ctx, p, g.roomForColumns); err != nil {
+		if survivors, err = g.storedSurvivors(ctx, at, p); err != nil {
 			return nil, false, err
 		}
 		survivors = g.recent.dropReplaced(survivors, at.Number)

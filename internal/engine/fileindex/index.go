@@ -1,6 +1,7 @@
 package fileindex
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,8 @@ type Options struct {
 	// Head returns the newest version that the caller knows. It may save a listing: see [deltalog.Log.PartsAfterHead].
 	// Its size reveals a checkpoint that lacks files.
 	Head func() *deltalog.Head
+	// Scanned is told of each selection that had to scan. It may be nil.
+	Scanned func(context.Context, ScanReport)
 }
 
 // retryAfter is how many selections do without the files or columns that didn't fit, before the next attempt.
@@ -41,6 +44,7 @@ type Index struct {
 	mu      sync.Mutex    // protects the fields below
 	current *generation   // nil if there is none
 	resets  int           // how often Reset was called
+	dropped error         // why the last generation was abandoned; nil if there is a newer one
 	upkeep  chan struct{} // closed when the work in the background ends; nil if there is none
 }
 
@@ -73,7 +77,7 @@ func (x *Index) Apply(c *deltalog.Commit) {
 		return
 	}
 	if err := g.applyTold(c); err != nil {
-		x.abandon(g, 0) // a newer checkpoint may help
+		x.abandon(g, err, 0) // a newer checkpoint may help
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -119,6 +123,7 @@ func (x *Index) acquire() *generation {
 func (x *Index) swap(g *generation) (old *generation) {
 	old = x.current
 	x.current = g
+	x.dropped = nil
 	x.account()
 	return old
 }
@@ -133,7 +138,7 @@ func (x *Index) account() {
 }
 
 // abandon drops a generation if it is the current one. The given number of selections then scan the log.
-func (x *Index) abandon(g *generation, selections int64) {
+func (x *Index) abandon(g *generation, cause error, selections int64) {
 	x.mu.Lock()
 	if x.current != g {
 		x.mu.Unlock()
@@ -141,6 +146,20 @@ func (x *Index) abandon(g *generation, selections int64) {
 	}
 	x.paused.Store(selections)
 	x.swap(nil)
+	x.dropped = cause
 	x.mu.Unlock()
 	g.release()
+}
+
+// whyAbsent returns why there is no generation.
+func (x *Index) whyAbsent() error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	switch {
+	case x.life.Err() != nil:
+		return errClosed
+	case x.o.Memory.Limit() == 0:
+		return errTooLarge
+	}
+	return cmp.Or(x.dropped, errStale)
 }

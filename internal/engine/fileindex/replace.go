@@ -58,7 +58,7 @@ func (x *Index) replace(ctx context.Context, old *generation, when condition) (n
 		err = g.succeed(ctx, old)
 	}
 	if errors.Is(err, errTooLarge) {
-		x.abandon(old, retryAfter)
+		x.abandon(old, err, retryAfter)
 		return unlisted, nil
 	}
 	if err != nil {
@@ -110,7 +110,7 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 		return nil, nil, err
 	}
 	detach := context.AfterFunc(x.life, cancel)
-	g := newGeneration(x.log, parts, x.o, func() {
+	g := newGeneration(x.log, parts, &x.o, func() {
 		detach()
 		cancel()
 	})

@@ -1,10 +1,12 @@
 package fileindex
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/bits"
+	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -22,7 +24,7 @@ type Version struct {
 // table.
 func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
 	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.paused.Add(-1) >= 0 {
-		return x.scanLog(ctx, at, p)
+		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
 	old := x.acquire()
 	defer old.release()
@@ -37,10 +39,10 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 		newest, err = x.replace(ctx, old, always)
 	default:
 		// The version is too old, or the program has failed. It may have failed for a file that the version lacks.
-		return x.scanLog(ctx, at, p)
+		return x.scanLog(ctx, at, p, err)
 	}
 	if errors.Is(err, errStale) || errors.Is(err, checkpoint.ErrCorrupt) { // a snapshot knows other ways
-		return x.scanLog(ctx, at, p)
+		return x.scanLog(ctx, at, p, err)
 	}
 	if err != nil {
 		return nil, err
@@ -75,12 +77,15 @@ func needsSuccessor(err error) bool {
 func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Program, newest int64) ([]Match, error) {
 	g := x.acquire()
 	defer g.release()
+	if g == nil {
+		return x.scanLog(ctx, at, p, x.whyAbsent())
+	}
 	matches, doubtful, err := x.find(ctx, g, at, p)
 	if errors.Is(err, checkpoint.ErrCorrupt) { // the next generation would have the same checkpoint
-		x.abandon(g, retryAfter)
+		x.abandon(g, err, retryAfter)
 	}
 	if err != nil || doubtful && g.base < newest {
-		return x.scanLog(ctx, at, p)
+		return x.scanLog(ctx, at, p, cmp.Or(err, errDoubtful))
 	}
 	return matches, nil
 }
@@ -96,8 +101,8 @@ func (x *Index) find(
 		return nil, false, err
 	}
 	matches, doubtful, err = g.find(ctx, at, p)
-	if g.shrink() != nil {
-		x.abandon(g, retryAfter)
+	if err := g.shrink(); err != nil {
+		x.abandon(g, err, retryAfter)
 	}
 	x.startUpkeep(g)
 	x.mu.Lock()
@@ -106,11 +111,12 @@ func (x *Index) find(
 	return matches, doubtful, err
 }
 
-// scanLog is Select without the files in memory.
-func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
+// scanLog is Select without the files in memory. cause says why they can't answer.
+func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program, cause error) ([]Match, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	defer x.o.reportScan(ctx, at, cause, time.Now())
 	s, err := x.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &at.Number})
 	if gone, ok := errors.AsType[*deltalog.VersionError](err); ok && gone.Newest < at.Number {
 		return nil, fmt.Errorf("%w: %w", err, deltalog.ErrReplaced)

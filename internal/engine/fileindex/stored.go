@@ -79,23 +79,8 @@ func (s *stored) expectFetches(began time.Time) {
 	s.manyAdds.Expect(took)
 }
 
-// survivors returns the files that a program keeps, including removed ones. room returns the bytes for more columns.
-func (s *stored) survivors(ctx context.Context, p *vectorized.Program, room func() int64) ([]survivor, error) {
-	columns, err := s.columnsFor(ctx, p.Layout(), room)
-	if errors.Is(err, errTooLarge) {
-		return s.stream(ctx, p)
-	}
-	if err != nil {
-		return nil, err
-	}
-	hits, err := columns.search(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	return s.adds(ctx, hits)
-}
-
-// columnsFor is like [facts.load], but doesn't try again for a while after columns didn't fit.
+// columnsFor is like [facts.load], but doesn't try again for a while after columns didn't fit. room returns the bytes
+// for more columns.
 func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room func() int64) (*decoded, error) {
 	if columns := s.facts.decoded.Load().lookUp(layout); columns != nil {
 		return columns, nil
@@ -113,7 +98,8 @@ func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room f
 	return columns, err
 }
 
-// stream is like survivors, but keeps nothing. Unlike the scan of a snapshot, it reads neither paths nor commits.
+// stream returns the files that a program keeps, without a column in memory. Unlike the scan of a snapshot, it reads
+// neither paths nor commits.
 func (s *stored) stream(ctx context.Context, p *vectorized.Program) ([]survivor, error) {
 	files := s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: p.Layout(), Stats: s.stats, Prune: p.Prune()})
 	survivors, err := readSurvivors(ctx, p, files)

@@ -56,7 +56,7 @@ func (x *Index) Wait() {
 func (x *Index) keepUp(g *generation) {
 	defer func() {
 		if recover() != nil { // a bug must not end the caller's program, and the log has the same answers
-			x.abandon(g, retryAfter)
+			x.abandon(g, errPanicked, retryAfter)
 		}
 	}()
 	g.buildTrees(x.life, treeUses)

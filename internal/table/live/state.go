@@ -68,7 +68,9 @@ type State struct {
 func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s := &State{o: o, log: log, memory: budget.New(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
-	s.files = fileindex.New(ctx, log, fileindex.Options{Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head})
+	s.files = fileindex.New(ctx, log, fileindex.Options{
+		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan,
+	})
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
 	s.looks.Read = s.look
@@ -220,12 +222,21 @@ func (s *State) Report(err error) { s.reporter.report(err) }
 // ObserveConflict tells the program's observer of a conflict that was found without the committer. from is the first
 // version that the loser had not seen.
 func (s *State) ObserveConflict(ctx context.Context, from int64, c *conflict.Conflict) {
+	s.observe(ctx, conflict.Checked{From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c})
+}
+
+func (s *State) observeScan(ctx context.Context, r fileindex.ScanReport) {
+	s.observe(ctx, conflict.Scanned(r))
+}
+
+// observe passes an event to the program's observer, if there is one.
+func (s *State) observe(ctx context.Context, e conflict.Event) {
 	o := s.o.Commit.Observer
 	if o == nil {
 		return
 	}
 	s.Report(guard.Call(func() error {
-		o.Observe(ctx, conflict.Checked{From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c})
+		o.Observe(ctx, e)
 		return nil
 	}))
 }
