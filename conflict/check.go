@@ -23,6 +23,7 @@ type Engine struct {
 	// Open opens a data file or a file of deletion vectors, by its name below the table's directory, such as
 	// "day=1/part-0.parquet". If it is set, two transactions may both delete rows of one file: see Options.RowLevel.
 	// Transaction.ByRows also needs it. A file that can't be read leaves the conflict in place, with a Cause.
+	// If you have a store, use [OpenFrom].
 	Open func(ctx context.Context, name string) (File, error)
 	// PartitionsOnly ignores statistics, as Delta's own check does: it is mode [Off].
 	PartitionsOnly bool
@@ -115,7 +116,7 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 		}()
 	}
 	defer recoverTo(&err)
-	if id, own := heldBy(w.Commit, t.ids); own {
+	if id, own := w.holds(t.ids); own {
 		return &landedError{w.Commit, id}
 	}
 	t.counts.Winners++

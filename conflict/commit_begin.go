@@ -142,10 +142,14 @@ func (c *Committer) atReadVersion(ctx context.Context, txn *Transaction) (*Trans
 	if txn.head == nil || txn.ReadVersion < 0 {
 		return txn, nil
 	}
-	c.jumpTo(txn.head)
 	if txn.ReadVersion == txn.head.Version {
+		// A jump ahead forgets the commits that waiting transactions still need. So it is left to the unit.
+		if !c.tail.isBehind(txn.head) {
+			c.jumpTo(txn.head)
+		}
 		return txn, nil
 	}
+	c.jumpTo(txn.head)
 	t := *txn
 	state, err := c.stateAt(ctx, txn.tableID(), txn.ReadVersion)
 	if err == nil {

@@ -105,25 +105,28 @@ func (u *unit) answerFound(ctx context.Context, m *member, found *landedError) {
 		}
 	}
 	on(foundOwn)
-	version := found.commit.Version
+	version, id := found.commit.Version, found.id
+	if found.commit.Info.TxnID() == u.id {
+		id = u.id
+	}
 	justWritten := u.offer == nil && u.attempts > 0 && version == u.tried
 	place, err := u.locate(ctx, version)
 	switch {
 	case err != nil:
-		m.err = &OutcomeUnknownError{Version: version, TxnID: found.id, Err: err}
+		m.err = &OutcomeUnknownError{Version: version, TxnID: id, Err: err}
 	case place == deltalog.Buried && justWritten:
 		on(buried)
 		m.err = u.deleteBuried(ctx, version)
 	case place == deltalog.Buried: // the table may have been copied since, which changes the times of its files
-		m.err = &OutcomeUnknownError{Version: version, TxnID: found.id, Err: errReused}
+		m.err = &OutcomeUnknownError{Version: version, TxnID: id, Err: errReused}
 	default:
 		on(inForce)
 		if u.c.watch != nil && (justWritten || u.offer != nil) {
 			u.c.watch.add(&ownCommit{
-				version: version, table: u.table, txn: found.id, operation: m.candidate.info.Operation(),
+				version: version, table: u.table, txn: id, operation: m.candidate.info.Operation(),
 			})
 		}
-		u.succeed(ctx, m, Committed{Version: version, TxnID: found.id, Written: found.commit})
+		u.succeed(ctx, m, Committed{Version: version, TxnID: id, Written: found.commit})
 		return
 	}
 	u.answer(ctx, m)

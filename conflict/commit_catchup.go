@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -31,10 +32,10 @@ func (u *unit) checkKnown(ctx context.Context) error {
 		}
 	}
 	commits, _ := u.c.tail.since(u.table, from)
+	u.prefetch(ctx, commits)
 	if len(commits) == 0 {
 		return nil
 	}
-	u.c.checker.prefetchVectors(ctx, u.members[0].candidate, commits) // a transaction that reads is the only member
 	return u.follow(ctx, from, u.remembered(ctx, commits))
 }
 
@@ -131,7 +132,7 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 			commits = append(commits, a.w.Commit)
 		}
 	}
-	u.c.checker.prefetchVectors(ctx, u.members[0].candidate, commits)
+	u.prefetch(ctx, commits)
 	err = u.follow(ctx, from, u.recording(func(yield func(*winner, error) bool) {
 		for len(rest) > 0 && !errors.Is(rest[0].err, logstore.ErrNotFound) {
 			a := rest[0]
@@ -156,7 +157,8 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 
 // holds reports whether a commit is one of the unit's own.
 func (u *unit) holds(c *deltalog.Commit) bool {
-	return slices.ContainsFunc(u.members, func(m *member) bool { _, own := heldBy(c, m.candidate.ids); return own })
+	w := newWinner(c)
+	return slices.ContainsFunc(u.members, func(m *member) bool { _, own := w.holds(m.candidate.ids); return own })
 }
 
 // listNext checks the members against the commits after those that are known, which it lists.
@@ -247,7 +249,8 @@ func (u *unit) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*winner, e
 // the winners, get their answers. The returned error is about reading the winners.
 func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner, error]) error {
 	start := u.c.o.Clock.Now()
-	reading := u.c.checker.follow(ctx, u.runs(), winners)
+	var reading time.Duration
+	u.c.checker.labelled(ctx, "check", func(ctx context.Context) { reading = u.c.checker.follow(ctx, u.runs(), winners) })
 	duration := u.c.o.Clock.Now().Sub(start)
 	var failure error
 	for _, m := range slices.Clone(u.members) {

@@ -21,7 +21,7 @@ type Attempted struct {
 	// Err is nil if the version was written. It matches [logstore.ErrExists] if the version was taken, and
 	// [logstore.ErrOutcomeUnknown] if the outcome is unknown.
 	Err      error
-	Members  int           // transactions in the commit
+	Members  int           // transactions in the version
 	Duration time.Duration // of the write
 }
 

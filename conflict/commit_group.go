@@ -1,29 +1,32 @@
 package conflict
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"maps"
-	"slices"
-	"strconv"
-	"strings"
-	"sync"
 	"time"
 
-	"github.com/goccy/go-json"
-
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// GroupOptions configure how transactions of one process are committed together. The zero GroupOptions is valid.
+// GroupOptions configure how transactions of one process are committed together. The zero GroupOptions is valid, but
+// decides as Delta does: on an unpartitioned table, a transaction that reads then conflicts with any new file. Most
+// programs want Mode [Stats], and RowLevel if they write deletion vectors.
 type GroupOptions struct {
 	CommitOptions
 
-	// MaxDelay is how long a group of appends waits for more appends. 0 means no wait: appends that arrive while a
-	// commit is being written form the next group. Clock measures the delay.
+	// ShareVersions lets all transactions of this committer that don't conflict share versions, not only blind appends.
+	// A table with [SharedVersionsProperty] has that anyway. Unlike the property, the option makes no offers to other
+	// processes.
+	ShareVersions bool
+
+	// MaxDelay is how long a group waits for more members. 0 means no wait: transactions that arrive while a commit is
+	// being written form the next group. Clock measures the delay.
 	MaxDelay   time.Duration
 	MaxMembers int // per group; 0 means 1000
 	MaxBytes   int // per commit of a group with more than one member; 0 means 8 MiB
@@ -32,23 +35,27 @@ type GroupOptions struct {
 // ErrClosed is returned by a [GroupCommitter] that has been closed.
 var ErrClosed = errors.New("conflict: the committer is closed")
 
-// A GroupCommitter commits the transactions of one process one after another, so that they don't race with each other.
-// Many goroutines may call Commit. Blind appends that wait together become one version; every other transaction gets a
-// version of its own. Transactions are served in order of arrival. Each is checked in memory against those before it,
-// and against other writers as by a [Committer].
+// A GroupCommitter commits the transactions of one process, so that they don't race with each other. Many goroutines may
+// call Commit. Blind appends that wait together become one version. With [SharedVersionsProperty] or
+// GroupOptions.ShareVersions, so do other changes of rows. The result is that of committing the members in order: each
+// is checked in memory against those before it, and against other writers as by a [Committer].
 //
-//	Commit ─► prepared by its caller ─► queue ─► append, append, append ─► one version
-//	                                             DELETE                 ─► the next one
-//	                                             append, …
+//	Commit ─► prepared by its caller ─► queue ─► MERGE, MERGE, MERGE ─► one version
+//	                                             OPTIMIZE            ─► the next one
+//	                                             append, append      ─► the one after that
 //
 // An invalid or conflicting member doesn't affect the other members of its group. If a caller leaves early, its
 // transaction is removed from the queue. If the transaction is being written at that moment, its outcome is unknown to
 // the caller.
+//
+// Unless Options.DataFiles is set, the committer caches the deletion vectors and data files that its checks read from a
+// remote store, if their names contain a UUID.
 type GroupCommitter struct {
 	c       *Committer
 	o       GroupOptions
 	queue   gather.Queue[*member]
 	absence gather.Absence
+	files   *filecache.Cache // empty if the caller has set Options.DataFiles
 
 	life     context.Context // of the units; ends when Shutdown has run out of time
 	abort    context.CancelCauseFunc
@@ -66,6 +73,10 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	if o.MaxMembers < 0 || o.MaxBytes < 0 || o.MaxDelay < 0 {
 		return nil, errors.New("conflict: the limits in GroupOptions must not be negative")
 	}
+	files := filecache.New(budget.New(0, 0).Rows)
+	if o.DataFiles == nil && log != nil && !logstore.IsLocal(log.Guarded()) {
+		o.DataFiles = files.Store(log.Guarded())
+	}
 	c, err := NewCommitter(ctx, log, o.CommitOptions)
 	if err != nil {
 		return nil, err
@@ -73,7 +84,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	if c.watch != nil {
 		c.watch.patient = true
 	}
-	g := &GroupCommitter{c: c, o: o}
+	g := &GroupCommitter{c: c, o: o, files: files}
 	g.life, g.abort = context.WithCancelCause(context.Background())
 	g.cleanups = cleanup.NewOwner(g.life)
 	g.queue = gather.Queue[*member]{Begin: g.newGroup, Commit: g.commit, Clock: c.o.Clock}
@@ -98,6 +109,7 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 	g.queue.Close()
 	g.cleanups.Wait()
 	g.c.Close()
+	g.files.Clear()
 }
 
 // Commit is like [Committer.Commit]. If ctx ends while the transaction is being written, the error is an
@@ -160,90 +172,76 @@ func (g *GroupCommitter) Resolve(ctx context.Context, e *OutcomeUnknownError) (F
 	return g.c.Resolve(ctx, e)
 }
 
-// A ticket coordinates a caller with the unit that its transaction is in.
-type ticket struct {
-	ctx   context.Context
-	done  chan struct{} // closed when the member has its answer
-	bytes int           // size of the member's own commit
-
-	mu      sync.Mutex
-	left    bool
-	unknown *OutcomeUnknownError // about the write or offer that has the member; nil if none can take effect
-}
-
-// beginWrite marks the member as about to be written. It returns false if the caller has left.
-func (t *ticket) beginWrite(write OutcomeUnknownError) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.left {
-		return false
-	}
-	t.unknown = &write
-	return true
-}
-
-// endWrite records that no write of the member can take effect any more.
-func (t *ticket) endWrite() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unknown = nil
-}
-
-// deliver passes the answer to the caller, if the caller is still waiting.
-func (t *ticket) deliver() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	close(t.done)
-}
-
-// leave ends the caller's wait, unless the answer has arrived. No further version or offer will have the member. It
-// still gets its answer if it is being written.
-func (t *ticket) leave() (err error, left bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	select {
-	case <-t.done:
-		return nil, false
-	default:
-	}
-	t.left = true
-	if t.unknown != nil {
-		t.unknown.Err = t.ctx.Err()
-		return t.unknown, true
-	}
-	return notCommitted(t.ctx.Err()), true
-}
-
-// newGroup admits a transaction that must be committed alone, or a run of appends.
+// newGroup admits a transaction that must be committed alone, or the transactions that may share a version.
 func (g *GroupCommitter) newGroup() gather.Group[*member] {
 	g.AwaitInterval(0)
-	var f folding
-	var ended bool
-	admit := func(m *member) (joins, complete bool) {
-		if ended || !f.takes(m, g.o.MaxBytes) {
-			ended = true
-			return false, true
-		}
-		f.add(m)
-		ended = len(f.members) == g.o.MaxMembers || !foldable(m)
-		return true, ended
+	a := &admission{g: g}
+	return gather.Group[*member]{Admit: a.admit, Delay: g.o.MaxDelay}
+}
+
+// An admission decides which of the waiting transactions form a group.
+type admission struct {
+	g      *GroupCommitter
+	first  *member
+	roster roster
+	bytes  int
+	ended  bool
+}
+
+// admit implements [gather.Group].Admit. A transaction that needs a version of its own ends the group, so that none
+// overtakes it. One that only doesn't fit is left out, and comes first in the next group.
+func (a *admission) admit(m *member) (joins, complete bool) {
+	if a.ended {
+		return false, true
 	}
-	return gather.Group[*member]{Admit: admit, Delay: g.o.MaxDelay}
+	alone := !a.g.mayShare(m.candidate)
+	switch {
+	case a.first == nil:
+		a.first = m
+	case alone || a.bytes+m.ticket.bytes > a.g.o.MaxBytes:
+		a.ended = true
+		return false, true
+	case !alike(a.first, m) || !a.roster.fits(m.candidate):
+		a.roster.reserveBatches(m.candidate)
+		return false, false
+	}
+	a.roster.enter(m.candidate)
+	a.bytes += m.ticket.bytes
+	a.ended = alone || a.roster.size == a.g.o.MaxMembers
+	return true, a.ended
+}
+
+// mayShare reports whether a transaction may be in a group.
+func (g *GroupCommitter) mayShare(t *candidate) bool {
+	return t.shareable() && (t.blind || g.o.ShareVersions || g.c.shares(t.protocol, t.metadata))
+}
+
+// alike reports whether two transactions can go through the commit loop together.
+func alike(a, b *member) bool {
+	if a.candidate.txn.tableID() != b.candidate.txn.tableID() || a.outdated != b.outdated {
+		return false
+	}
+	// A group of appends has room for one text. Other groups record that of each member.
+	const text = "userMetadata"
+	return !a.candidate.blind || bytes.Equal(a.candidate.info.Get(text), b.candidate.info.Get(text))
 }
 
 // commit commits a group. Only the committer limits how long it tries, not a caller's context, because a unit belongs
 // to many callers.
+//
+// Most postponed members conflict with the version that was just written, so their unit ends without a write.
 func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
-	id := members[0].candidate.info.TxnID()
-	if len(members) > 1 {
-		id = g.c.o.NewID()
-		for _, m := range members {
-			m.candidate.ids = append(m.candidate.ids, id)
+	var took time.Duration
+	for waiting := members; len(waiting) > 0; {
+		id := waiting[0].candidate.info.TxnID()
+		if len(waiting) > 1 {
+			id = g.c.o.NewID()
 		}
+		u := g.c.unit(id, waiting...)
+		u.commit(g.cleanups.Adopt(g.life))
+		took = max(took, u.pacer.WriteTime)
+		waiting = u.postponed
 	}
-	u := g.c.unit(id, members...)
-	u.commit(g.cleanups.Adopt(g.life))
-	took := u.pacer.WriteTime
 	return gather.Outcome[*member]{Took: took, Away: g.absence.Answered(len(members), took, g.c.o.Clock.Now())}
 }
 
@@ -252,192 +250,4 @@ func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 func (g *GroupCommitter) Validate(ctx context.Context, txn *Transaction) error {
 	_, err := g.c.prepare(ctx, txn)
 	return err
-}
-
-// foldable reports whether a transaction may share a version with others. It must be a blind append of new data that
-// changes nothing else.
-func foldable(m *member) bool {
-	t := m.candidate
-	return t.blind && !t.txn.OwnVersion && !slices.ContainsFunc(t.actions, func(a action.Action) bool {
-		switch a := a.(type) {
-		case *action.Add:
-			return !a.DataChange // one commit must not mix true and false
-		case *action.Txn:
-			return false
-		case *action.DomainMetadata:
-			return a.Domain != rowTrackingDomain
-		}
-		return true
-	})
-}
-
-// A folding describes the members that a group has so far.
-type folding struct {
-	members  []*member
-	table    string            // id of the table
-	outdated bool              // the same for every member
-	paths    map[dataFile]bool // paths of the added files
-	appIDs   map[string]bool
-	bytes    int
-}
-
-// takes reports whether a member may join the group. The group must remain valid as one commit, and the member must not
-// miss a change by an earlier member.
-func (f *folding) takes(m *member, maxBytes int) bool {
-	if len(f.members) == 0 {
-		return true
-	}
-	if !foldable(f.members[0]) || !foldable(m) || m.candidate.txn.tableID() != f.table || m.outdated != f.outdated ||
-		f.bytes+m.ticket.bytes > maxBytes {
-		return false
-	}
-	if string(m.candidate.info.Get("userMetadata")) != string(f.members[0].candidate.info.Get("userMetadata")) {
-		return false // the commit has room for one text
-	}
-	if slices.ContainsFunc(m.candidate.appIDs, func(id string) bool { return f.appIDs[id] }) {
-		return false
-	}
-	return !slices.ContainsFunc(m.candidate.actions, func(a action.Action) bool {
-		switch a := a.(type) {
-		case *action.Add:
-			return f.paths[dataFileOf(a.Path)]
-		case *action.Txn:
-			return f.appIDs[a.AppID]
-		}
-		return false
-	})
-}
-
-func (f *folding) add(m *member) {
-	if f.paths == nil {
-		f.paths, f.appIDs = map[dataFile]bool{}, map[string]bool{}
-	}
-	f.table, f.outdated = m.candidate.txn.tableID(), m.outdated
-	f.members = append(f.members, m)
-	f.bytes += m.ticket.bytes
-	for _, a := range m.candidate.actions {
-		switch a := a.(type) {
-		case *action.Add:
-			f.paths[dataFileOf(a.Path)] = true
-		case *action.Txn:
-			f.appIDs[a.AppID] = true
-		}
-	}
-}
-
-// foldMembers combines blind appends into one transaction. A member may be behind, because a listing was. Its next
-// version then exists already: that version is tried, and then read.
-func foldMembers(id string, members []*member) (*candidate, error) {
-	// Any member's view of the table would do, but the one with the latest read version is the most recent.
-	newest := members[0].candidate
-	for _, m := range members {
-		if m.candidate.txn.ReadVersion > newest.txn.ReadVersion {
-			newest = m.candidate
-		}
-	}
-	t := *newest
-	t.next = nextOf(members)
-	t.info, t.actions = &action.CommitInfo{}, nil
-	t.ids, t.appIDs = []string{id}, nil
-	var all []*candidate
-	records := map[string]int64{}
-	for _, m := range members {
-		all = append(all, m.candidate)
-		t.appIDs = append(t.appIDs, m.candidate.appIDs...)
-		t.mark = max(t.mark, m.candidate.mark)
-		t.ids = append(t.ids, m.candidate.ids[0])
-		maps.Copy(records, m.candidate.records)
-		for _, a := range m.candidate.actions {
-			if d, ok := a.(*action.DomainMetadata); !ok || d.Domain != rowTrackingDomain {
-				t.actions = append(t.actions, a)
-			}
-		}
-	}
-	describeGroup(t.info, t.ids[1:], all)
-	t.info.SetString("txnId", id)
-	t.records = records
-	return &t, t.countRows()
-}
-
-// describeGroup writes the commitInfo of several transactions: the fields on which all agree, the sums of their
-// operationMetrics, and the given transaction ids.
-func describeGroup(info *action.CommitInfo, ids []string, members []*candidate) {
-	for _, f := range members[0].info.Fields {
-		if !slices.ContainsFunc(members, func(t *candidate) bool {
-			return string(t.info.Get(f.Name)) != string(f.Value)
-		}) {
-			info.Set(f.Name, f.Value)
-		}
-	}
-	pick := func(name string, get func(*action.CommitInfo) *int64, of func([]int64) int64) {
-		var values []int64
-		for _, t := range members {
-			if v := get(t.info); v != nil {
-				values = append(values, *v)
-			}
-		}
-		if values != nil {
-			info.SetInt(name, of(values))
-		}
-	}
-	pick("timestamp", (*action.CommitInfo).Timestamp, slices.Max)
-	pick("inCommitTimestamp", (*action.CommitInfo).InCommitTimestamp, slices.Max)
-	pick("readVersion", (*action.CommitInfo).ReadVersion, slices.Min)
-	switch {
-	case info.Operation() != "":
-	case members[0].blind:
-		info.SetString("operation", "WRITE")
-	default:
-		info.SetString("operation", "MERGE") // the operation that may do anything to rows
-		info.Set("operationParameters", nil)
-	}
-	if info.Get("operationParameters") == nil {
-		info.Set("operationParameters", []byte("{}"))
-	}
-	// Readers rely on the tag being true only if it holds for every member.
-	for _, value := range []string{"true", "false"} {
-		n := 0
-		for _, t := range members {
-			if t.info.Tags()[rowTrackingPreservedTag] == value {
-				n++
-			}
-		}
-		if n == len(members) || n > 0 && value == "false" {
-			setTag(info, rowTrackingPreservedTag, value)
-		}
-	}
-	if len(members) > 1 {
-		info.Set("operationMetrics", sumMetrics(members))
-	}
-	list, _ := json.Marshal(ids) // strings always marshal
-	info.Set(membersKey, list)
-}
-
-// sumMetrics returns the operationMetrics of a group, or nil if there are none. It has the sums of the counts that all
-// members report. Other metrics, such as times, don't add up.
-func sumMetrics(members []*candidate) []byte {
-	var sums map[string]string
-	for i, t := range members {
-		var metrics map[string]string
-		if json.Unmarshal(t.info.Get("operationMetrics"), &metrics) != nil {
-			return nil
-		}
-		if i == 0 {
-			sums = maps.Clone(metrics)
-		}
-		for name := range sums {
-			n, err := strconv.ParseUint(metrics[name], 10, 50) // small enough for the sum to fit
-			if err != nil || !strings.HasPrefix(name, "num") {
-				delete(sums, name)
-			} else if i > 0 {
-				sum, _ := strconv.ParseUint(sums[name], 10, 64)
-				sums[name] = strconv.FormatUint(sum+n, 10)
-			}
-		}
-	}
-	if len(sums) == 0 {
-		return nil
-	}
-	text, _ := json.Marshal(sums) // strings always marshal
-	return text
 }

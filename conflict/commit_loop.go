@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -27,6 +28,10 @@ type unit struct {
 	table   string    // id of the table that the members read
 	members []*member // those that have no answer yet
 	told    int       // how many members it had when callers were last told its id
+	// postponed are former members that can't share this version, and need another unit. No write or offer that has
+	// them can take effect.
+	postponed []*member
+	folded    *candidate // what the last write had
 
 	state      writeState
 	doubt      doubtLimit
@@ -55,7 +60,7 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 		pacer:         newPacer(&c.o, nextOf(members)),
 		id:            id,
 		table:         members[0].candidate.txn.tableID(),
-		members:       members,
+		members:       slices.Clone(members),
 		vectorsStored: map[string]bool{},
 	}
 }
@@ -78,6 +83,7 @@ func (u *unit) commit(ctx context.Context) {
 		u.failAll(ctx.Err())
 		return
 	}
+	u.joinTail()
 	for next := firstCheck; len(u.members) > 0; {
 		if u.prefersOffer() && u.tryOffer(ctx) {
 			next = nextAttempt
@@ -135,14 +141,29 @@ func (u *unit) beforeFirstAttempt(ctx context.Context) {
 	if len(u.members) > 0 {
 		u.retryReading(ctx, u.checkKnown(ctx))
 	}
-	if len(u.members) > 0 && !u.end.observed() && !u.mayWrite(nextOf(u.members)) {
+	if len(u.members) == 0 {
+		return
+	}
+	next := nextOf(u.members)
+	knowsEnd := u.end.observed() || u.mayWrite(next)
+	taken := slices.ContainsFunc(u.members, func(m *member) bool { return m.candidate.next > next })
+	if !knowsEnd || taken {
 		u.retryReading(ctx, u.catchUp(ctx))
+	}
+}
+
+// joinTail moves the tail on to the oldest version that a member has read, if it is behind: see
+// [Committer.atReadVersion].
+func (u *unit) joinTail() {
+	oldest := slices.MinFunc(u.members, func(a, b *member) int { return cmp.Compare(a.candidate.next, b.candidate.next) })
+	if read := oldest.candidate.txn.head; read != nil && u.c.tail.isBehind(read) {
+		u.c.jumpTo(read)
 	}
 }
 
 // attempt writes the next version. It returns the step for the members that are left.
 func (u *unit) attempt(ctx context.Context) raceStep {
-	t, err := u.fold()
+	t, err := u.fold(ctx)
 	if err != nil {
 		u.failAll(err)
 	}
@@ -181,49 +202,9 @@ func (u *unit) attempt(ctx context.Context) raceStep {
 // calls returns how many calls of the program the members stand for.
 func (u *unit) calls() (n int) {
 	for _, m := range u.members {
-		n += max(m.candidate.txn.Members, 1)
+		n += m.calls()
 	}
 	return n
-}
-
-// fold returns the transaction to write: the only member, or all members folded into one. Members whose callers have
-// left are dropped, but only while the unit is idle: all writes of one version must have the same members.
-func (u *unit) fold() (*candidate, error) {
-	if u.state == idle {
-		u.refuseRuleBreakers()
-		u.publishIDToCallers()
-	}
-	switch {
-	case len(u.members) == 0:
-		return nil, nil
-	case len(u.members) == 1 && u.members[0].candidate.info.TxnID() == u.id: // callers look for the commit by that id
-		return u.members[0].candidate, nil
-	}
-	return foldMembers(u.id, u.members)
-}
-
-// publishIDToCallers tells the callers what to resolve if they leave during the next write or offer, and drops those
-// that have left. A caller that left knows the unit's id, and takes any commit with that id for its own. So a group
-// that has lost a member since its callers were told goes on under a new id.
-func (u *unit) publishIDToCallers() {
-	for len(u.members) > 0 {
-		if len(u.members) < u.told {
-			u.id = u.c.o.NewID()
-			for _, m := range u.members {
-				m.candidate.ids = append(m.candidate.ids, u.id)
-			}
-		}
-		u.told = len(u.members)
-		for _, m := range slices.Clone(u.members) {
-			if m.ticket != nil && !m.ticket.beginWrite(u.unknownAt(m.candidate.next)) {
-				m.err = notCommitted(m.ticket.ctx.Err())
-				u.answer(m.ticket.ctx, m)
-			}
-		}
-		if len(u.members) == u.told {
-			return
-		}
-	}
 }
 
 // write writes the unit's commit if its version is free. Without an error, the unit is committed. The number of
@@ -326,23 +307,24 @@ func nextOf(members []*member) int64 {
 func (u *unit) failAll(err error) {
 	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	err = u.doubt.explain(err)
-	if u.state != idle {
-		unknown := u.unknownAt(u.tried)
-		unknown.Err = err
-		err = &unknown
-	} else if interrupted {
+	if u.state == idle && interrupted {
 		err = notCommitted(err)
 	}
 	for _, m := range slices.Clone(u.members) {
 		m.err = err
+		if u.state != idle {
+			unknown := u.unknownAt(m, u.tried)
+			unknown.Err = err
+			m.err = &unknown
+		}
 		u.answer(context.Background(), m)
 	}
 }
 
-// unknownAt returns what Resolve needs to know about the unit's offer, or else about its write of a version.
-func (u *unit) unknownAt(version int64) OutcomeUnknownError {
+// unknownAt returns what Resolve needs to know about a member: the unit's offer, or else its write of a version.
+func (u *unit) unknownAt(m *member, version int64) OutcomeUnknownError {
 	if u.offer != nil {
-		return OutcomeUnknownError{Version: u.offer.from, TxnID: u.id, Offer: u.offer.String()}
+		return OutcomeUnknownError{Version: u.offer.from, TxnID: u.offeredAs(m), Offer: u.offer.String()}
 	}
 	return OutcomeUnknownError{Version: version, TxnID: u.id}
 }
@@ -362,7 +344,7 @@ func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
 
 // answer removes a member from the unit once its answer is known, and notifies its caller.
 func (u *unit) answer(ctx context.Context, m *member) {
-	u.members = slices.DeleteFunc(slices.Clone(u.members), func(o *member) bool { return o == m })
+	u.remove(m)
 	u.c.checker.observe(ctx, Finished{
 		TxnID: m.candidate.info.TxnID(), Version: m.committed.Version, Err: m.err, Attempts: u.attempts,
 		Passed: m.committed.Passed, Duration: u.pacer.elapsed(), Slept: u.pacer.slept,
@@ -370,6 +352,12 @@ func (u *unit) answer(ctx context.Context, m *member) {
 	if m.ticket != nil {
 		m.ticket.deliver()
 	}
+}
+
+// remove removes a member. A loop that does so must range over a copy of the members.
+func (u *unit) remove(m *member) {
+	i := slices.Index(u.members, m)
+	u.members = slices.Delete(u.members, i, i+1)
 }
 
 // refuseRuleBreakers answers the members that may not be committed in their current form, or at all. The other members

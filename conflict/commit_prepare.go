@@ -33,6 +33,9 @@ type member struct {
 	confirmed bool
 }
 
+// calls returns how many calls of the program the member stands for.
+func (m *member) calls() int { return max(m.candidate.txn.Members, 1) }
+
 // prepare prepares a transaction for its first attempt.
 func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, error) {
 	txn, err := c.atReadVersion(ctx, txn)

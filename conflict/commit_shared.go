@@ -28,13 +28,16 @@ import (
 //	commit_shared_timing.go    when to offer, and how to wait
 //	commit_shared_collect.go   the loop of a collector, which lists, reads and deletes offers
 //	commit_shared_check.go     an offer against the log
-//	commit_shared_version.go   offers against each other, and folding them into one version
+//	commit_shared_assemble.go  the version that decides the offers
+//
+// An offer has one transaction, or all of a process's group. The version that decides it may accept only some of them.
 //
 // Safety doesn't depend on who collects, on how many do, or on any timeout. The writer of a version has read every
 // version in which an offer may have been decided, and put-if-absent lets only one writer have the version. So the
 // first version that names an offer decides it for good. Everything else here only affects speed.
 
-// SharedVersionsProperty is the table property that lets processes share versions, if it is "true".
+// SharedVersionsProperty is the table property that lets transactions share versions, if it is "true": those of a
+// [GroupCommitter], and those of different processes.
 const SharedVersionsProperty = "deltaskip.sharedVersions"
 
 // Times, in round trips to the store.
@@ -93,29 +96,6 @@ func (c *Committer) checkSharing(t *candidate) error {
 			"table property %s cannot be true, because %s: remove the property", SharedVersionsProperty, obstacle)}
 	}
 	return nil
-}
-
-// shareable reports whether a transaction may be a member of a shared version. It must change nothing but data and the
-// progress of applications. Maintenance is left out, because one commit must not mix dataChange true and false.
-func (t *candidate) shareable() bool {
-	operation := t.txn.operation()
-	if t.txn.OwnVersion || t.txn.lacksReadFiles() || t.compacted != nil || takesOverFiles(operation) ||
-		replacesTable(operation) {
-		return false
-	}
-	return !slices.ContainsFunc(t.actions, func(a action.Action) bool {
-		switch a := a.(type) {
-		case *action.Add:
-			return !a.DataChange
-		case *action.Remove:
-			return !a.DataChange
-		case *action.Txn, *action.CDC:
-			return false
-		case *action.DomainMetadata:
-			return a.Domain != rowTrackingDomain
-		}
-		return true
-	})
 }
 
 // sharing is a committer's part in shared versions: the offers that its transactions wait for, and its collector.
@@ -229,7 +209,8 @@ const (
 	collectingKey = "deltaskip.collecting"
 )
 
-// A SharedVersion is what a version records about the offers that it decided.
+// A SharedVersion is what a version records about its members, and about the offers that it decided. An offer of a
+// group is listed once for each accepted member, and also as refused if any member was left out.
 type SharedVersion struct {
 	Collector string          `json:"collector,omitempty"` // random, and the same for all versions of one committer
 	Accepted  []AcceptedOffer `json:"accepted,omitempty"`  // in the order in which they take effect
@@ -238,7 +219,7 @@ type SharedVersion struct {
 
 // An AcceptedOffer is a member of a shared version.
 type AcceptedOffer struct {
-	Offer        string `json:"offer"`
+	Offer        string `json:"offer"` // empty if the member's own process wrote the version without an offer
 	TxnID        string `json:"txnId"`
 	Operation    string `json:"operation"`
 	ReadVersion  int64  `json:"readVersion"`
@@ -251,7 +232,7 @@ type RefusedOffer struct {
 	Reason string `json:"reason"` // for people
 }
 
-// SharedVersionOf returns what a commit records about offers, or nil if it has no such record.
+// SharedVersionOf returns what a commit records about members and offers, or nil if it has no such record.
 func SharedVersionOf(c *deltalog.Commit) *SharedVersion {
 	var s SharedVersion
 	if c.Info == nil || json.Unmarshal(c.Info.Get(offersKey), &s) != nil {
@@ -266,7 +247,7 @@ func (s *SharedVersion) writeTo(info *action.CommitInfo) {
 	info.Set(offersKey, text)
 }
 
-// decides reports whether a commit accepts or refuses an offer. refusal is the reason, and empty if it accepts it.
+// decides reports whether a commit accepts or refuses an offer. refusal is empty if it accepts all of it.
 func decides(c *deltalog.Commit, offer offerName) (refusal string, decided bool) {
 	if c.Info == nil || !bytes.Contains(c.Info.Get(offersKey), []byte(offer.id)) { // ids need no escapes
 		return "", false

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,13 +21,29 @@ const (
 
 // refuse makes the next version refuse the offer.
 func (p *pendingOffer) refuse(reason error) {
+	p.refusal = refusalOf(reason)
+	p.members = nil
+}
+
+// refusalOf returns a reason as it is written to the log.
+func refusalOf(reason error) string {
 	text := reason.Error()
 	if c := (*Conflict)(nil); errors.As(reason, &c) {
 		// Without values of rows.
 		text = fmt.Sprintf("%s with version %d: %s", c.Kind.Exception(), c.Winner.Version, c.Reason)
 	}
-	p.refusal = strings.ToValidUTF8(text[:min(len(text), maxRefusalBytes)], "")
-	p.candidate = nil
+	return strings.ToValidUTF8(text[:min(len(text), maxRefusalBytes)], "")
+}
+
+// dropFailed forgets the transactions that can't be accepted, and refuses the offer if none is left.
+func (p *pendingOffer) dropFailed() {
+	p.members = slices.DeleteFunc(p.members, func(m *offeredMember) bool {
+		p.failure = cmp.Or(p.failure, m.err)
+		return m.err != nil
+	})
+	if len(p.members) == 0 && p.refusal == "" {
+		p.refuse(p.failure)
+	}
 }
 
 // ready reports whether the version after head may decide the offer: all versions that may have done so were searched.
@@ -50,26 +67,60 @@ func (k *collector) checkOffers(ctx context.Context, head *deltalog.Head) {
 	}
 	k.dropDecided(ctx)
 	commits := k.c.commitsUpTo(ctx, head, oldest)
-	definition := definitionHash(head.Protocol, head.Metadata)
-	eachAtOnce(k.pending, func(p *pendingOffer) {
+	var reached []*pendingOffer // undecided, and all versions since they were last searched are known
+	for _, p := range k.pending {
 		missed := next - p.searched
 		// It has read a version that this log lacks, or commits are missing.
 		if missed < 0 || missed > int64(len(commits)) {
-			return
+			continue
 		}
-		unseen := commits[int64(len(commits))-missed:]
-		p.decided = slices.ContainsFunc(unseen, func(c *deltalog.Commit) bool {
+		p.decided = slices.ContainsFunc(commits[int64(len(commits))-missed:], func(c *deltalog.Commit) bool {
 			_, ok := decides(c, p.offerName)
 			return ok
 		})
-		if !p.decided && p.refusal == "" {
-			if err := k.check(ctx, p, head, definition, unseen); err != nil {
+		if !p.decided {
+			reached = append(reached, p)
+		}
+	}
+	k.checkMembers(ctx, reached, head, commits)
+	for _, p := range reached {
+		p.dropFailed()
+		p.searched, p.checkedAt = next, head
+	}
+	k.dropDecided(ctx)
+}
+
+// checkMembers checks the transactions of some offers against the commits that lead to head, and rebases them.
+func (k *collector) checkMembers(
+	ctx context.Context, offers []*pendingOffer, head *deltalog.Head, commits []*deltalog.Commit,
+) {
+	definition := definitionHash(head.Protocol, head.Metadata)
+	eachAtOnce(offers, func(p *pendingOffer) {
+		if p.offered == 0 && p.refusal == "" {
+			if err := k.c.open(p, head, definition); err != nil {
 				p.refuse(err)
 			}
 		}
-		p.searched, p.checkedAt = next, head
 	})
-	k.dropDecided(ctx)
+	var members []*offeredMember
+	var contenders []contender
+	for _, p := range offers {
+		for _, m := range p.members {
+			if m.err == nil {
+				members = append(members, m)
+				contenders = append(contenders, m.contender)
+			}
+		}
+	}
+	limit := k.c.sharing.timeout(checkTime)
+	reading, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	k.c.checker.prefetch(reading, contenders, commits)
+	eachAtOnce(members, func(m *offeredMember) {
+		checking, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		m.err = m.check(checking, head, commits)
+	})
 }
 
 // commitsUpTo returns the commits from a version up to head. If they can't all be read, it returns the last ones, as
@@ -101,79 +152,95 @@ var errRedefined = errors.New("the table's protocol or metadata has changed")
 // writer runs, but a dead or waiting one may have left an offer.
 var errVacuumed = errors.New("a VACUUM may have deleted its files")
 
-// check checks an offer against the commits that lead to head, and rebases it. Any error is a reason to refuse it.
-func (k *collector) check(
-	ctx context.Context, p *pendingOffer, head *deltalog.Head, definition string, commits []*deltalog.Commit,
-) (err error) {
+// check checks a transaction against those of the commits that are new to it, and rebases it. Any error is a reason to
+// refuse it.
+func (m *offeredMember) check(ctx context.Context, head *deltalog.Head, commits []*deltalog.Commit) (err error) {
 	defer recoverTo(&err)
-	if p.candidate == nil {
-		if p.checker, p.candidate, err = k.c.candidateOf(p, head, definition); err != nil {
-			return err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, k.c.sharing.timeout(checkTime))
-	defer cancel()
-	if others := len(k.pending) > 1; others || len(commits) > 0 {
-		defer p.checker.prefetchWritten(ctx, p.candidate, others)()
-	}
-	p.checker.prefetchVectors(ctx, p.candidate, commits)
 	for _, commit := range commits {
+		if commit.Version < m.candidate.next {
+			continue
+		}
 		if commit.Protocol != nil || commit.Metadata != nil {
 			return errRedefined
 		}
 		if isVacuum(commit) || claims.AnnouncesPause(commit.Info) {
 			return errVacuumed
 		}
-		w, err := p.checker.keep(ctx, newWinner(commit))
+		w, err := m.checker.keep(ctx, newWinner(commit))
 		if err != nil {
 			return err
 		}
-		err = p.checker.against(ctx, p.candidate, w) // also finds the transaction if another call has committed it
+		err = m.checker.against(ctx, m.candidate, w) // also finds the transaction if another call has committed it
 		w.release()
 		if err != nil {
 			return err
 		}
 	}
-	if p.candidate.txn.tableID() != head.Metadata.ID {
+	switch {
+	case m.candidate.txn.tableID() != head.Metadata.ID:
 		return errReplaced
+	case m.candidate.next != head.Version+1:
+		return errors.New("the transaction has read a version that the collector doesn't know")
 	}
 	return nil
 }
 
-// candidateOf prepares the transaction of an offer for its first winner, and returns the checker for it.
-func (c *Committer) candidateOf(p *pendingOffer, head *deltalog.Head, definition string) (*Checker, *candidate, error) {
-	f, err := decodeOffer(p.data)
+// open decodes an offer, and prepares its transactions for their first winners. An error is about the whole offer.
+func (c *Committer) open(p *pendingOffer, head *deltalog.Head, definition string) (err error) {
+	defer recoverTo(&err)
+	all, err := decodeOffer(p.data)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
+	oldest := slices.MinFunc(all, func(a, b *offeredTxn) int { return cmp.Compare(a.ReadVersion, b.ReadVersion) })
+	if oldest.ReadVersion != p.from-1 {
+		return errors.New("the name of the offer doesn't match its read version")
+	}
+	p.offered = len(all)
+	for i, f := range all {
+		m := &offeredMember{calls: 1}
+		if p.own != nil {
+			m.calls = p.own.calls[i]
+		}
+		m.contender, m.err = c.contenderOf(f, head, definition)
+		p.members = append(p.members, m)
+	}
+	return nil
+}
+
+// contenderOf prepares an offered transaction for its first winner.
+func (c *Committer) contenderOf(f *offeredTxn, head *deltalog.Head, definition string) (x contender, err error) {
+	defer recoverTo(&err)
 	read := c.tail.at(f.TableID, f.ReadVersion)
 	restored := read != nil && read.TxnID != "" && f.ReadTxnID != "" && read.TxnID != f.ReadTxnID
 	switch {
-	case f.ReadVersion != p.from-1:
-		return nil, nil, errors.New("the name of the offer doesn't match its read version")
 	case f.TableID != head.Metadata.ID, restored:
-		return nil, nil, errors.New("the offer is for another table, or for one that was restored from a backup since")
+		return x, errors.New("the offer is for another table, or for one that was restored from a backup since")
 	case f.Definition != definition || !c.shares(head.Protocol, head.Metadata):
-		return nil, nil, errRedefined
+		return x, errRedefined
 	}
 	checker := *c.checker
 	if checker.o, err = f.Check.apply(checker.o); err != nil {
-		return nil, nil, err
+		return x, err
 	}
 	txn, err := f.transaction(head)
 	if err != nil {
-		return nil, nil, err
+		return x, err
 	}
 	t, err := checker.newCandidate(txn)
 	if err != nil {
-		return nil, nil, err
+		return x, err
 	}
 	t.ids = f.TxnIDs
 	if !t.shareable() {
-		return nil, nil, errors.New("the transaction needs a version of its own")
+		return x, errors.New("the transaction needs a version of its own")
 	}
 	if err := t.number(); err != nil {
-		return nil, nil, err
+		return x, err
 	}
-	return &checker, t, t.checkInvariants()
+	if err := t.checkInvariants(); err != nil {
+		return x, err
+	}
+	_, err = unwrittenWinner(t.next, t.commit()) // after an error, the version would be unreadable
+	return contender{&checker, t}, err
 }

@@ -26,7 +26,7 @@ const (
 	maxBytesHeld    = 64 << 20
 	// offersAtOnce is how many offers are read, checked or deleted at once.
 	offersAtOnce = 64
-	// maxSingles is after how many versions in a row with a single member sharing no longer pays, and writers race
+	// maxSingles is after how many versions in a row with a single offer sharing no longer pays, and writers race
 	// again.
 	maxSingles = 16
 	// restEvery is after how many versions a collector rests, for writers that make no claims, such as Spark.
@@ -49,7 +49,7 @@ type collector struct {
 
 	pending []*pendingOffer    // in order of arrival
 	settled map[offerName]bool // decided offers that listings may still show
-	singles int                // versions in a row with a single member; from maxSingles on, writers race again
+	singles int                // versions in a row with a single offer; from maxSingles on, writers race again
 	lost    bool               // the last round has lost a race
 
 	active     time.Time               // when the last version was written, or the collector began
@@ -68,10 +68,19 @@ type pendingOffer struct {
 
 	searched  int64          // the first version that has not been searched for a decision
 	checkedAt *deltalog.Head // the version that this round has brought it up to; nil if it could not
-	checker   *Checker       // with the writer's options
-	candidate *candidate     // rebased over the versions before searched; nil before the first check
-	refusal   string         // why the next version refuses it; empty if there is no reason so far
+	refusal   string         // why the next version refuses all of it; empty if there is no reason so far
 	decided   bool
+
+	offered int              // how many transactions it has; 0 before the first check
+	members []*offeredMember // those that may still be accepted, rebased over the versions before searched
+	failure error            // why the first of the others can't
+}
+
+// An offeredMember is a transaction of an offer.
+type offeredMember struct {
+	contender
+	calls int   // see [unit.calls]; a transaction of another process counts as one
+	err   error // why it can't be accepted
 }
 
 // startCollector starts a collector, unless one is running. It ends by itself when no offers arrive. singles is as
@@ -190,8 +199,11 @@ func (k *collector) round(ctx context.Context) error {
 		return err
 	}
 	began := c.now()
-	k.checkOffers(ctx, head)
-	v, err := k.assemble(ctx, head)
+	var v *collection
+	c.checker.labelled(ctx, "check", func(ctx context.Context) {
+		k.checkOffers(ctx, head)
+		v, err = k.assemble(ctx, head)
+	})
 	switch {
 	case err != nil:
 		return err
@@ -278,7 +290,7 @@ func (k *collector) rivalSince(version int64) error {
 // write writes a version. A unit does the write, so the rules for clean-ups and for deletion vectors are those of any
 // commit. Its outcome may stay unknown: the next round then builds another version of that number, and at most one of
 // the two gets into the log.
-func (k *collector) write(ctx context.Context, v *sharedVersion) error {
+func (k *collector) write(ctx context.Context, v *collection) error {
 	c, t := k.c, v.folded
 	u := c.unit(t.info.TxnID(), &member{run: run{candidate: t}})
 	defer k.background.Go(func() { u.deleteUnusedVectors(ctx) })
@@ -293,7 +305,7 @@ func (k *collector) write(ctx context.Context, v *sharedVersion) error {
 		k.startListing(ctx)
 	}
 	k.background.Go(c.lookForClaims(ctx, true))
-	_, err := u.write(ctx, t, max(v.calls(), 1))
+	_, err := u.write(ctx, t, max(v.calls, 1))
 	if errors.Is(err, logstore.ErrExists) ||
 		errors.Is(err, logstore.ErrOutcomeUnknown) && !errors.Is(err, logstore.ErrNotDurable) {
 		failure := k.catchUp(ctx)
@@ -314,12 +326,12 @@ func (k *collector) write(ctx context.Context, v *sharedVersion) error {
 	k.wrote = c.o.Clock.Now()
 	k.active, k.held = k.wrote, 0
 	k.singles = v.singles
-	for _, p := range slices.Concat(v.members, v.refused) {
+	for _, p := range v.decided() {
 		p.decided = true
 	}
 	k.dropDecided(ctx)
 	c.checker.observe(ctx, Collected{
-		Version: t.next, Collector: c.sharing.name, Members: len(v.members), Refused: len(v.refused),
+		Version: t.next, Collector: c.sharing.name, Members: len(v.accepted), Refused: len(v.refused),
 		Waiting: len(k.pending),
 	})
 	if k.leads() && t.next%restEvery == 0 {

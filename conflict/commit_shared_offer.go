@@ -25,8 +25,9 @@ import (
 // subfolders there, and VACUUM leaves them alone.
 const offersDir = deltalog.Dir + "/_deltaskip/offers"
 
-// The format and its limits. [offerName] and [offerFile] describe an offer, whose file never changes. A collector
-// refuses an offer that is damaged or too large, or has another format or an unknown member.
+// The format and its limits. The file of an offer never changes. It has an [offerSeal] on its first line, and then one
+// [offeredTxn] or more. A collector refuses an offer that is damaged or too large, or has another format or an unknown
+// member.
 const (
 	offerFormat = 1
 	// offerWindow is in how many versions an offer may be accepted. It is a part of the format: after them, the writer
@@ -64,8 +65,8 @@ func parseOfferName(base string) (n offerName, ok bool) {
 // turnRequestPrefix begins the names of the files by which the first release asked for a turn. They are deleted.
 const turnRequestPrefix = "turn-"
 
-// An offerFile has an offerSeal on its first line, an offerHeader on its second, and then the lines of a commit.
-type offerFile struct {
+// An offeredTxn has an offerHeader on its first line, and then the lines of a commit.
+type offeredTxn struct {
 	offerHeader
 	info    *action.CommitInfo
 	actions []action.Action
@@ -82,7 +83,7 @@ type offerSeal struct {
 type offerHeader struct {
 	TableID    string   `json:"tableId"`
 	Definition string   `json:"definition"` // see definitionHash
-	TxnIDs     []string `json:"txnIds"`     // its own, and then those of its members if it is a group
+	TxnIDs     []string `json:"txnIds"`     // its own, and then those of its members if it is a group of appends
 
 	ReadVersion   int64  `json:"readVersion"`
 	ReadTxnID     string `json:"readTxnId,omitempty"` // of the commit of ReadVersion, if known
@@ -99,6 +100,10 @@ type offerHeader struct {
 	// SameKindOnly changes nothing for this collector, which never mixes kinds: see [memberKind]. Collectors that would
 	// mix them don't know the field, so they reject the offer, and its writer commits the transaction itself.
 	SameKindOnly bool `json:"sameKindOnly,omitempty"`
+
+	// Bytes is the size of the commit's lines if the offer has several transactions. Otherwise they reach to the end
+	// of the file. Collectors that know only single transactions reject the field, and the writer commits its group.
+	Bytes int `json:"groupMemberBytes,omitempty"`
 
 	Env   offeredEnv   `json:"env,omitzero"`
 	Check offeredCheck `json:"check"`
@@ -176,9 +181,9 @@ func definitionHash(p *action.Protocol, m *action.Metadata) string {
 
 // offerOf describes a transaction for other processes. A blind append is offered as rebased so far, since it read
 // nothing. Any other transaction is offered as the caller gave it, and the collector does all the rebasing.
-func (c *Committer) offerOf(t *candidate) (*offerFile, error) {
+func (c *Committer) offerOf(t *candidate) (*offeredTxn, error) {
 	txn, o := t.txn, c.checker.checks(t.txn).o
-	f := &offerFile{info: t.info, actions: txn.Actions, offerHeader: offerHeader{
+	f := &offeredTxn{info: t.info, actions: txn.Actions, offerHeader: offerHeader{
 		TableID: txn.tableID(), Definition: definitionHash(t.protocol, t.metadata), TxnIDs: t.ids,
 		ReadVersion: t.offeredFrom() - 1, ReadTimestamp: txn.ReadTimestamp, RowIDMark: txn.RowIDHighWaterMark,
 		ReadWholeTable: txn.ReadWholeTable, ReadAppIDs: t.appIDs, ReadDomains: txn.ReadDomains,
@@ -275,22 +280,27 @@ func sameExpr(a, b predicate.Expr) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// encode returns the content of the file.
-func (f *offerFile) encode() ([]byte, error) {
-	body, err := json.Marshal(f.offerHeader)
+// encode returns the transaction's part of an offer. inGroup says that the offer may have others.
+func (f *offeredTxn) encode(inGroup bool) ([]byte, error) {
+	commit := encode(&candidate{info: f.info, actions: f.actions})
+	header := f.offerHeader
+	if inGroup {
+		header.Bytes = len(commit)
+	}
+	line, err := json.Marshal(header)
 	if err != nil {
 		return nil, err
 	}
-	if bytes.Contains(body, []byte(`\ufffd`)) { // JSON has replaced bytes, so the collector would check something else
+	if bytes.Contains(line, []byte(`\ufffd`)) { // JSON has replaced bytes, so the collector would check something else
 		return nil, errors.New("what the transaction read isn't described in UTF-8")
 	}
-	data := sealOffer(append(append(body, '\n'), encode(&candidate{info: f.info, actions: f.actions})...))
-	if len(data) > maxOfferBytes {
-		return nil, offerTooLarge(int64(len(data)))
-	}
-	return data, nil
+	return slices.Concat(line, []byte{'\n'}, commit), nil
 }
 
+// maxOfferBody is how many bytes of transactions an offer has room for, beside the longest seal.
+const maxOfferBody = maxOfferBytes - len(`{"deltaskipOffer":1,"crc32":4294967295}`+"\n")
+
+// sealOffer returns the file for some encoded transactions.
 func sealOffer(body []byte) []byte {
 	seal, _ := json.Marshal(offerSeal{offerFormat, crc32.ChecksumIEEE(body)}) // numbers always marshal
 	return slices.Concat(seal, []byte{'\n'}, body)
@@ -302,7 +312,7 @@ func offerTooLarge(size int64) error {
 
 // decodeOffer parses the file of an offer. It refuses members that it doesn't know, because they may restrict when the
 // transaction can commit.
-func decodeOffer(data []byte) (*offerFile, error) {
+func decodeOffer(data []byte) (all []*offeredTxn, _ error) {
 	line, body, _ := bytes.Cut(data, []byte{'\n'})
 	var seal offerSeal
 	switch err := json.Unmarshal(line, &seal); {
@@ -313,15 +323,34 @@ func decodeOffer(data []byte) (*offerFile, error) {
 	case seal.CRC32 != crc32.ChecksumIEEE(body):
 		return nil, errors.New("the offer is damaged: its checksum is wrong")
 	}
-	line, body, _ = bytes.Cut(body, []byte{'\n'})
-	f, header := &offerFile{}, json.NewDecoder(bytes.NewReader(line))
+	for len(all) == 0 || len(body) > 0 {
+		f, rest, err := decodeOfferedTxn(body)
+		if err != nil {
+			return nil, err
+		}
+		all, body = append(all, f), rest
+	}
+	return all, nil
+}
+
+// decodeOfferedTxn parses the first transaction in the body of an offer.
+func decodeOfferedTxn(body []byte) (f *offeredTxn, rest []byte, err error) {
+	line, commit, _ := bytes.Cut(body, []byte{'\n'})
+	f = &offeredTxn{}
+	header := json.NewDecoder(bytes.NewReader(line))
 	header.DisallowUnknownFields()
 	if err := header.Decode(&f.offerHeader); err != nil {
-		return nil, fmt.Errorf("the header of the offer: %w", err)
+		return nil, nil, fmt.Errorf("the header of the offer: %w", err)
 	}
-	for a, err := range action.All(bytes.NewReader(body), maxOfferBytes) {
+	if f.Bytes < 0 || f.Bytes > len(commit) {
+		return nil, nil, fmt.Errorf("the header of the offer announces %d bytes, and %d follow", f.Bytes, len(commit))
+	}
+	if f.Bytes > 0 {
+		commit, rest = commit[:f.Bytes], commit[f.Bytes:]
+	}
+	for a, err := range action.All(bytes.NewReader(commit), maxOfferBytes) {
 		if err != nil {
-			return nil, fmt.Errorf("the actions of the offer: %w", err)
+			return nil, nil, fmt.Errorf("the actions of the offer: %w", err)
 		}
 		if info, ok := a.(*action.CommitInfo); ok && f.info == nil {
 			f.info = info
@@ -330,13 +359,13 @@ func decodeOffer(data []byte) (*offerFile, error) {
 		}
 	}
 	if f.info == nil || len(f.TxnIDs) == 0 || slices.Contains(f.TxnIDs, "") || f.info.TxnID() != f.TxnIDs[0] {
-		return nil, errors.New("the offer lacks the id of its transaction")
+		return nil, nil, errors.New("the offer lacks the id of its transaction")
 	}
-	return f, nil
+	return f, rest, nil
 }
 
 // transaction returns the offered transaction, for a table whose definition is still the one that it read.
-func (f *offerFile) transaction(table *deltalog.Head) (*Transaction, error) {
+func (f *offeredTxn) transaction(table *deltalog.Head) (*Transaction, error) {
 	level, err := ParseLevel(f.Check.Isolation)
 	if err != nil {
 		return nil, err

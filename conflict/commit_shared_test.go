@@ -68,11 +68,11 @@ func (o office) file(txn *Transaction, options Options) (offerName, []byte) {
 	if err != nil {
 		o.Fatal(err)
 	}
-	data, err := f.encode()
+	body, err := f.encode(false)
 	if err != nil {
 		o.Fatal(err)
 	}
-	return offerName{txn.ReadVersion + 1, uuid.NewString()}, data
+	return offerName{txn.ReadVersion + 1, uuid.NewString()}, sealOffer(body)
 }
 
 func (o office) offer(txn *Transaction) offerName {
@@ -282,6 +282,7 @@ func TestABadOfferCostsOnlyItself(t *testing.T) {
 		"its read version":  edit(`"readVersion":0`, `"readVersion":7`),
 		"unknown mode":      edit(`"mode":"off"`, `"mode":"magic"`),
 		"lacks the id":      edit(`["bad"]`, `[]`),
+		"announces 999":     edit(`"tableId"`, `"groupMemberBytes":999,"tableId"`),
 		"the actions":       edit(`{"add":`, `{"add"`),
 		"added twice":       edit(`"path":"y"`, `"path":"x"`),
 		"table's directory": edit(`"path":"y"`, `"path":"../y"`),
@@ -501,7 +502,8 @@ func TestOffersCoverTheirReads(t *testing.T) {
 			t.Errorf("%s is offered as %q, %v", tt.read, got, err)
 		}
 	}
-	if _, err := (&offerFile{offerHeader: offerHeader{Reads: []string{"s = '\xff'"}}}).encode(); err == nil {
+	binary := &offeredTxn{offerHeader: offerHeader{Reads: []string{"s = '\xff'"}}, info: &action.CommitInfo{}}
+	if _, err := binary.encode(false); err == nil {
 		t.Error("a read that isn't UTF-8 is offered")
 	}
 }
@@ -516,6 +518,9 @@ func FuzzOffer(f *testing.F) {
 	}, "\n"))
 	f.Add(header + "\n" + `{"commitInfo":{"txnId":"x","deltaskip.offers":5,"inCommitTimestamp":"x"}}` +
 		"\n" + add("good"))
+	member := `{"commitInfo":{"txnId":"x"}}` + "\n" + add("new") + "\n"
+	inGroup := strings.Replace(header, `"check"`, fmt.Sprintf(`"groupMemberBytes":%d,"check"`, len(member)), 1)
+	f.Add(inGroup + "\n" + member + strings.ReplaceAll(inGroup+"\n"+member, `"x"`, `"y"`))
 	f.Add("")
 	f.Fuzz(func(t *testing.T, body string) {
 		synctest.Test(t, func(t *testing.T) {
@@ -626,7 +631,7 @@ func TestATransactionThatWantsItsOwnVersionIsNotOffered(t *testing.T) {
 		if err != nil || got.Shared || got.Written.NumAdds() != 1 {
 			t.Errorf("%+v, %v", got, err)
 		}
-		if m, err := c.prepare(t.Context(), txn); err != nil || foldable(m) {
+		if m, err := c.prepare(t.Context(), txn); err != nil || m.candidate.shareable() {
 			t.Errorf("it may be in a group of its own process: %v", err)
 		}
 	})

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,8 @@ import (
 type ownOffer struct {
 	offerName
 	data   []byte
-	calls  int         // see [unit.calls]
+	txnIDs []string    // of its transactions
+	calls  []int       // for each of them: see [unit.calls]
 	raced  bool        // the transaction has lost races, so other writers are at work
 	stored atomic.Bool // the store may have the file
 }
@@ -37,8 +39,17 @@ func (u *unit) mayOffer() bool {
 	return u.refusals < maxRefusals && u.sharesVersions() && !slices.ContainsFunc(u.members, func(m *member) bool {
 		t := m.candidate
 		return !t.shareable() || t.metadata != t.txn.Metadata || t.protocol != t.txn.Protocol ||
-			len(u.members) > 1 && len(t.txn.ReadDomains) > 0
+			t.blind && len(u.members) > 1 && len(t.txn.ReadDomains) > 0
 	})
+}
+
+// offeredAs returns the id under which a version accepts a member. Appends are folded into one transaction. Other
+// members are offered side by side, so that the conflict of one doesn't fail the others.
+func (u *unit) offeredAs(m *member) string {
+	if m.candidate.blind {
+		return u.id
+	}
+	return m.candidate.info.TxnID()
 }
 
 // tryOffer offers the members if they can be offered, and waits for the decision. It reports whether it did, or
@@ -60,18 +71,20 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 	u.attempts++
 	u.on(makeOffer)
 	began := u.c.o.Clock.Now()
-	d, err := u.c.await(ctx, o, u.id, u.table, u.pacer)
+	d, err := u.c.await(ctx, o, u.table, u.pacer)
 	u.c.checker.observe(ctx, Offered{
 		TxnID: u.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: u.c.o.Clock.Now().Sub(began),
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		u.failAll(err)
-	case d.commit != nil:
-		for _, m := range slices.Clone(u.members) {
-			u.answerFound(ctx, m, &landedError{d.commit, u.id})
+		return true
+	}
+	for _, m := range slices.Clone(u.members) {
+		if commit := d.commits[u.offeredAs(m)]; commit != nil {
+			u.answerFound(ctx, m, &landedError{commit, u.offeredAs(m)})
 		}
-	default:
+	}
+	if len(u.members) > 0 {
 		// A refusal only ends the offer. The writer's own check decides whether there is a conflict, and describes it.
 		u.on(returned)
 		u.offer = nil
@@ -83,39 +96,80 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 
 // newOffer makes the offer of the members, and sets u.offer. It returns nil if they cannot be offered now.
 func (u *unit) newOffer(ctx context.Context) *ownOffer {
-	from, newest := u.members[0].candidate.offeredFrom(), u.c.tail.newestState()
+	from, newest := u.offeredFrom(), u.c.tail.newestState()
 	// The writer must be able to follow the log from there, and the offer needs versions in which to be accepted.
 	if _, known := u.c.tail.since(u.table, from); !known || newest == nil || newest.Version-from > offerWindow/2 {
 		return nil
 	}
-	readAnother := func(m *member) bool { return m.candidate.offeredFrom() != from }
-	if !u.mayOffer() || !u.mayWrite(newest.Version+1) || slices.ContainsFunc(u.members, readAnother) {
+	if !u.mayOffer() || !u.mayWrite(newest.Version+1) {
 		return nil
 	}
 	if slices.ContainsFunc(u.members, u.c.inDanger) { // a collector looks for no files
 		return nil
 	}
 	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: u.attempts > 0}
-	u.offer = o // before fold, which tells callers what to resolve if they leave
-	t, err := u.fold()
-	if err == nil && t != nil && u.c.watch != nil {
+	u.offer = o // before callers are told what to resolve if they leave
+	err := u.fillOffer(ctx, o)
+	if err == nil && len(u.members) > 0 && u.c.watch != nil {
 		err = u.c.watch.refuse(ctx, newest.Version+1)
-	}
-	var f *offerFile
-	if err == nil && t != nil {
-		f, err = u.c.offerOf(t)
-	}
-	if f != nil {
-		o.calls = u.calls()
-		o.data, err = f.encode()
 	}
 	if err != nil { // too large, for example. Other errors occur again when the members are written
 		u.refusals = maxRefusals
 	}
-	if o.data == nil || ctx.Err() != nil {
+	if err != nil || len(u.members) == 0 || ctx.Err() != nil || u.offeredFrom() != from {
 		u.offer = nil
 	}
 	return u.offer
+}
+
+// offeredFrom returns the first version that a collector has to check any member against.
+func (u *unit) offeredFrom() int64 {
+	from := u.members[0].candidate.offeredFrom()
+	for _, m := range u.members {
+		from = min(from, m.candidate.offeredFrom())
+	}
+	return from
+}
+
+// fillOffer puts the members into an offer. It postpones those after the first that can't be in it.
+func (u *unit) fillOffer(ctx context.Context, o *ownOffer) error {
+	var body []byte
+	include := func(t *candidate, calls int, inGroup bool) error {
+		f, err := u.c.offerOf(t)
+		if err != nil {
+			return err
+		}
+		part, err := f.encode(inGroup)
+		if err != nil {
+			return err
+		}
+		if size := len(body) + len(part); size > maxOfferBody {
+			return offerTooLarge(int64(size))
+		}
+		body = append(body, part...)
+		o.txnIDs = append(o.txnIDs, t.info.TxnID())
+		o.calls = append(o.calls, calls)
+		return nil
+	}
+	defer func() { o.data = sealOffer(body) }()
+	if u.blind() {
+		t, err := u.fold(ctx)
+		if t == nil || err != nil {
+			return err
+		}
+		return include(t, u.calls(), false)
+	}
+	u.refuseRuleBreakers()
+	u.publishIDToCallers()
+	inGroup := len(u.members) > 1
+	for i, m := range slices.Clone(u.members) {
+		if err := include(m.candidate, m.calls(), inGroup); err != nil && i == 0 {
+			return err
+		} else if err != nil {
+			u.postpone(m)
+		}
+	}
+	return nil
 }
 
 // readWithoutChecking reads the versions after a lost race, but doesn't check the members against them: that may take
@@ -140,38 +194,27 @@ func (u *unit) readWithoutChecking(ctx context.Context) (atEnd bool) {
 
 // A decision is the end of an offer.
 type decision struct {
-	commit  *deltalog.Commit // the one that has the transaction; nil if the offer was refused
-	refusal string
+	commits map[string]*deltalog.Commit // those that have its transactions, by transaction id
+	refusal string                      // why no commit has the others; empty if there are none
 }
 
-// decision searches some versions for the one that decides an offer. It must be the first: a later version may refuse
-// an offer because the transaction is already in the log. If these versions don't decide it, the result is nil.
-func (c *Committer) decision(
-	ctx context.Context, offer offerName, txnID, table string, from, to int64,
-) (*decision, error) {
-	for commit, err := range c.commitsBetween(ctx, table, from, min(to, offer.last())) {
-		if err != nil {
-			return nil, err
-		}
-		if Holds(commit, txnID) {
-			return &decision{commit: commit}, nil
-		}
-		if refusal, _ := decides(commit, offer); refusal != "" {
-			return &decision{refusal: refusal}, nil
-		}
-	}
-	if to >= offer.last() {
-		return &decision{refusal: fmt.Sprintf("no version up to %d has accepted it", offer.last())}, nil
-	}
-	return nil, nil
-}
-
-// An offerSearch searches each version once for the decision of an offer.
+// An offerSearch searches each version once for the decision of an offer. That is the first version that names the
+// offer: a later one may refuse it because its transactions are already in the log.
 type offerSearch struct {
-	c            *Committer
-	offer        offerName
-	txnID, table string
-	next         int64 // the first version that has not been searched
+	c       *Committer
+	offer   offerName
+	table   string
+	next    int64           // the first version that has not been searched
+	missing map[string]bool // the ids of the transactions that no version so far has
+	found   decision
+}
+
+func (c *Committer) newOfferSearch(offer offerName, table string, txnIDs ...string) *offerSearch {
+	s := &offerSearch{c: c, offer: offer, table: table, next: offer.from}
+	for _, id := range txnIDs {
+		put(&s.missing, id, true)
+	}
+	return s
 }
 
 // advance searches the versions that have become known. The result is nil if they don't decide the offer.
@@ -182,21 +225,43 @@ func (s *offerSearch) advance(ctx context.Context) (*decision, error) {
 		return nil, nil
 	case newest.Metadata.ID != s.table:
 		return nil, errReplaced
-	case newest.Version < s.next:
-		return nil, nil
 	}
-	d, err := s.c.decision(ctx, s.offer, s.txnID, s.table, s.next, newest.Version)
-	if err == nil {
-		s.next = newest.Version + 1
+	return s.advanceTo(ctx, newest.Version)
+}
+
+// advanceTo is like advance, for the versions up to a given one.
+func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, error) {
+	for commit, err := range s.c.commitsBetween(ctx, s.table, s.next, min(version, s.offer.last())) {
+		if err != nil {
+			return nil, err
+		}
+		s.next = commit.Version + 1
+		for _, id := range idsIn(commit) {
+			if id != "" && s.missing[id] {
+				delete(s.missing, id)
+				put(&s.found.commits, id, commit)
+			}
+		}
+		if len(s.missing) == 0 {
+			return &s.found, nil
+		}
+		if refusal, decided := decides(commit, s.offer); decided {
+			s.found.refusal = cmp.Or(refusal, "the offer doesn't have the transaction")
+			return &s.found, nil
+		}
 	}
-	return d, err
+	if version >= s.offer.last() {
+		s.found.refusal = fmt.Sprintf("no version up to %d has accepted it", s.offer.last())
+		return &s.found, nil
+	}
+	return nil, nil
 }
 
 // await makes an offer and waits for its decision, until the budget of the pacer's transaction is used up. After an
 // error the offer may still be accepted.
-func (c *Committer) await(ctx context.Context, o *ownOffer, txnID, table string, p *pacer) (decision, error) {
+func (c *Committer) await(ctx context.Context, o *ownOffer, table string, p *pacer) (decision, error) {
 	defer c.sharing.wait(o)()
-	s := &offerSearch{c: c, offer: o.offerName, txnID: txnID, table: table, next: o.from}
+	s := c.newOfferSearch(o.offerName, table, o.txnIDs...)
 	w := c.newWaiter(o, p)
 	for {
 		w.noteCollector()
@@ -246,7 +311,7 @@ func (c *Committer) fateOfOffer(ctx context.Context, offer offerName, txnID stri
 		return StillOpen, err
 	}
 	newest := c.Head()
-	d, err := c.decision(ctx, offer, txnID, newest.Metadata.ID, offer.from, newest.Version)
+	d, err := c.newOfferSearch(offer, newest.Metadata.ID, txnID).advanceTo(ctx, newest.Version)
 	var gap *deltalog.GapError
 	switch {
 	case errors.As(err, &gap) && gap.CleanedUp:
@@ -262,8 +327,8 @@ func (c *Committer) fateOfOffer(ctx context.Context, offer offerName, txnID stri
 		return c.fate(ctx, s.Commit.Version)
 	case err != nil || d == nil:
 		return StillOpen, err
-	case d.commit == nil:
+	case d.commits[txnID] == nil:
 		return Lost, nil
 	}
-	return c.fate(ctx, d.commit.Version)
+	return c.fate(ctx, d.commits[txnID].Version)
 }

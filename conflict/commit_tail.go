@@ -76,6 +76,13 @@ func after(s *deltalog.Head, c *deltalog.Commit) *deltalog.Head {
 // newest returns the number of the newest version, or -1 if none is known.
 func (t *tail) newest() int64 { return t.first + int64(len(t.versions)) - 1 }
 
+// isBehind reports whether the tail has versions of a table, and all are older than a given one.
+func (t *tail) isBehind(s *deltalog.Head) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.versions) > 0 && t.table == s.Metadata.ID && t.newest() < s.Version
+}
+
 // jumpTo moves the tail to a version that the committer has read from the log, as [tail.begin] describes. Followers
 // are notified of a gap.
 func (t *tail) jumpTo(s *deltalog.Head) {

@@ -64,8 +64,8 @@
 // # Let the package read and write the log
 //
 // A [Checker] runs the same checks on winners that it reads from a store. A [Committer] also writes the commit and
-// retries, and a [GroupCommitter] does that for many goroutines. Unlike Check, they use statistics only if Options.Mode
-// says so.
+// retries. A [GroupCommitter] does that for many goroutines, and can put hundreds of their transactions into one
+// version, which makes it the fastest way to commit. Unlike Check, they use statistics only if Options.Mode says so.
 package conflict
 
 // How the package works, for maintainers:
@@ -117,6 +117,8 @@ package conflict
 //	│                                     (retry)    or accepted       │
 //	└──────────────── buried in the log's cleaned-up past ─────────────┘
 //
+// A unit with several members folds them into one transaction for each attempt (commit_fold.go, commit_version.go).
+//
 // In a table with shared versions, an idle transaction may also be offered to other processes (commit_shared.go):
 //
 //	idle ── offer ──► offered ── a version has it ──► written
@@ -154,8 +156,8 @@ package conflict
 //  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. If the store
 //     rejects the next version, if the log was last polled more than a minute ago, and always in a local directory, it
 //     first checks that the log still has the commit of the version that it continues from.
-//  12. A shared version has the result of its members one after the other. An offer is accepted at most once, and never
-//     after a version has rejected it. This holds whichever processes collect, and wherever they stop.
+//  12. A shared version has the result of its members one after the other. The first version that names an offer
+//     decides all of its transactions. This holds whichever processes collect, and wherever they stop.
 //  13. An offer is input: one that is damaged, too large or of an unknown format is rejected, and affects no other.
 //  14. Streams and readers of changes get every row from a shared version that they would have got from its members
-//     one by one (commit_shared_version.go).
+//     one by one (commit_version_kind.go).

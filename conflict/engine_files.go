@@ -18,6 +18,23 @@ type File interface {
 	io.Seeker
 }
 
+// OpenFrom returns an Engine.Open that opens the files of a table's store.
+func OpenFrom(store logstore.Store) func(ctx context.Context, name string) (File, error) {
+	return func(ctx context.Context, name string) (File, error) {
+		f, err := store.Open(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		return storedFile{io.NewSectionReader(f, 0, f.Size()), f}, nil
+	}
+}
+
+// A storedFile is a [logstore.File] as a File.
+type storedFile struct {
+	*io.SectionReader
+	io.Closer
+}
+
 // openedFiles presents Engine.Open as the store of a table's data files. Checks only call its method Open.
 type openedFiles struct {
 	open    func(ctx context.Context, name string) (File, error)

@@ -60,7 +60,7 @@ func (o callerCommit) find(checked error, winners []*Winner) (err error) {
 		}
 		w := given.parsed
 		if checked != nil && o.id != "" { // a clear check has compared the ids
-			if _, held := heldBy(w.Commit, []string{o.id}); held {
+			if _, held := w.holds([]string{o.id}); held {
 				return o.confirm(w)
 			}
 		}

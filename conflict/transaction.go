@@ -90,8 +90,8 @@ type Transaction struct {
 	// Isolation overrides the table's isolation level; nil means the table's. A transaction that only rearranges
 	// rows runs at SnapshotIsolation regardless, see [Isolation.For].
 	Isolation *Isolation
-	// OwnVersion gives the transaction a version that has no other. By default, it may share one: with blind appends of
-	// a [GroupCommitter], and with transactions of other processes if the table has [SharedVersionsProperty].
+	// OwnVersion gives the transaction a version that has no other. By default, it may share one: with others of a
+	// [GroupCommitter], and with those of other processes if the table has [SharedVersionsProperty].
 	OwnVersion bool `json:",omitempty"`
 	// Members is how many calls the program has joined in this transaction; 0 means one. It is only counted, in
 	// [Attempted].

@@ -28,6 +28,7 @@ type winner struct {
 	collected bool              // the garbage collector frees the batches, and no cache limits them
 	kept      atomic.Int64      // estimated bytes that the winner keeps in addition to the commit
 
+	members     lazy[map[string]bool] // see [Members]
 	removed     lazy[*removedFiles]
 	added       lazy[*addedFiles]
 	changesData lazy[bool]
@@ -186,20 +187,33 @@ func Members(c *deltalog.Commit) (ids []string) {
 // Holds reports whether a commit contains a transaction: as its own commit, or as a member of a group or of a
 // shared version.
 func Holds(c *deltalog.Commit, txnID string) bool {
-	_, ok := heldBy(c, []string{txnID})
-	return ok
+	return txnID != "" && slices.Contains(idsIn(c), txnID)
 }
 
-// heldBy returns which of the given transactions a commit contains, if any.
-func heldBy(c *deltalog.Commit, ids []string) (id string, ok bool) {
-	if c.Info == nil || len(ids) == 0 {
+// idsIn returns the ids of all transactions that a commit contains: its own, and those of its members.
+func idsIn(c *deltalog.Commit) []string {
+	if c.Info == nil {
+		return nil
+	}
+	return append(Members(c), c.Info.TxnID())
+}
+
+// holds returns which of the given transactions the winner contains, if any.
+func (w *winner) holds(ids []string) (id string, ok bool) {
+	if w.Info == nil || len(ids) == 0 {
 		return "", false
 	}
-	if id := c.Info.TxnID(); id != "" && slices.Contains(ids, id) {
+	if id := w.Info.TxnID(); id != "" && slices.Contains(ids, id) {
 		return id, true
 	}
-	for _, id := range Members(c) {
-		if slices.Contains(ids, id) {
+	members := w.members.must(func() (members map[string]bool) {
+		for _, id := range Members(w.Commit) {
+			put(&members, id, true)
+		}
+		return members
+	})
+	for _, id := range ids {
+		if members[id] {
 			return id, true
 		}
 	}

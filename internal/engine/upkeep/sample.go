@@ -242,7 +242,7 @@ func (s *Sample) countWriters(c *deltalog.Commit) {
 			unknown++
 		}
 	}
-	if shared := conflict.SharedVersionOf(c); shared != nil {
+	if shared := conflict.SharedVersionOf(c); shared != nil && shared.Collector != "" {
 		s.writers += float64(min(unknown, len(shared.Accepted)))
 		for _, offer := range shared.Accepted {
 			s.offers++

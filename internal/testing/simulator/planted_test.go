@@ -98,13 +98,12 @@ var bugs = []bug{
 		}`,
 	},
 	{
-		name: "shared: members are not checked against each other", file: "conflict/commit_shared_version.go",
-		old: "	if !t.blind {\n		v.winners", new: "	if false {\n		v.winners",
+		name: "shared: members are not checked against each other", file: "conflict/commit_version.go",
+		old: "	if t.blind { //", new: "	if true { //",
 	},
 	{
-		name: "shared: an offer is rebased over members of a version that may lose",
-		file: "conflict/commit_shared_version.go",
-		old:  "t := p.candidate.clone()", new: "t := p.candidate",
+		name: "shared: a member is rebased over members of a version that may lose", file: "conflict/commit_version.go",
+		old: "	t = t.clone()\n", new: "",
 	},
 	{
 		name: "shared: a collector doesn't look for earlier decisions", file: "conflict/commit_shared_check.go",
@@ -112,11 +111,11 @@ var bugs = []bug{
 	},
 	{
 		name: "shared: a collector skips a winner", file: "conflict/commit_shared_check.go",
-		old: "err = p.checker.against(ctx, p.candidate, w)", new: "p.candidate.next = w.Version + 1",
+		old: "err = m.checker.against(ctx, m.candidate, w)", new: "m.candidate.next = w.Version + 1",
 	},
 	{
-		name: "shared: an insert shares a version with a delete", file: "conflict/commit_shared_version.go",
-		old: "case t.kind() != v.kind:", new: "case t.blind != v.kind.blind:",
+		name: "shared: an insert shares a version with a delete", file: "conflict/commit_version_kind.go",
+		old: "case t.kind() != r.kind:", new: "case t.blind != r.kind.blind:",
 	},
 	{
 		name: "shared: giving up takes an offer back", file: "conflict/commit_state.go",
@@ -125,6 +124,41 @@ var bugs = []bug{
 	{
 		name: "shared: Resolve calls an offer lost without withdrawing it", file: "conflict/commit_shared_writer.go",
 		old: "	txn, err := c.Begin(ctx)\n", new: "	if true {\n		return Lost, nil\n	}\n	txn, err := c.Begin(ctx)\n",
+	},
+}
+
+// bugsOfGroups are found by TestGroupsOfChanges, unless they name a test.
+var bugsOfGroups = []bug{
+	{
+		name: "group: a joined span lacks its older half", file: "conflict/commit_version.go",
+		old: "		last.from = before.from\n", new: "",
+	},
+	{
+		name: "group: a member that conflicts with an earlier one is told that it is committed",
+		file: "conflict/commit_fold.go",
+		old:  "			case joined:\n", new: "			case joined || len(v.members) > 0:\n",
+	},
+	{
+		name: "group: an offer that is accepted in part counts as accepted", file: "conflict/commit_shared_writer.go",
+		old: "commit := d.commits[u.offeredAs(m)]; commit != nil {",
+		new: "commit := cmp.Or(d.commits[u.offeredAs(m)], d.commits[o.txnIDs[0]]); commit != nil {",
+	},
+	{
+		name: "group: a caller that leaves an offer is told the id of its group", file: "conflict/commit_loop.go",
+		old: "TxnID: u.offeredAs(m),", new: "TxnID: u.id,",
+	},
+	{
+		name: "group: the transaction of a caller that has left stays in the version", file: "conflict/commit_fold.go",
+		old: "for v != nil && len(v.members) > len(u.members) {", new: "for false {",
+		test: "TestTheMarksOfACallerWhoLeftAreNotWritten",
+	},
+	{
+		name: "group: a write in doubt is repeated with other vectors", file: "conflict/commit_fold.go",
+		old: "	if u.state != idle {", new: "	if false {", test: "TestAGroupInDoubtWritesTheSameCommitAgain",
+	},
+	{
+		name: "group: a later batch overtakes one that is left out", file: "conflict/commit_group.go",
+		old: "		a.roster.reserveBatches(m.candidate)\n", new: "", test: "TestNoBatchOvertakesAnEarlierOne",
 	},
 }
 
@@ -196,7 +230,7 @@ var bugsOfIndexes = []bug{
 	},
 }
 
-var allBugs = slices.Concat(bugs, bugsOfBundles, bugsOfVacuums, bugsOfIndexes)
+var allBugs = slices.Concat(bugs, bugsOfGroups, bugsOfBundles, bugsOfVacuums, bugsOfIndexes)
 
 // finder returns the arguments of go test that find the bug, and a text that the failure prints.
 func (b bug) finder() (args []string, found string) {
@@ -206,6 +240,8 @@ func (b bug) finder() (args []string, found string) {
 	switch {
 	case b.test != "":
 		return []string{"./" + filepath.Dir(b.file), "-run", b.test}, "--- FAIL: " + b.test
+	case slices.Contains(bugsOfGroups, b):
+		return simulate("TestGroupsOfChanges"), "anomaly:"
 	case slices.Contains(bugsOfBundles, b):
 		return simulate("TestCallersOfOneProcess"), "anomaly:"
 	case slices.Contains(bugsOfVacuums, b):

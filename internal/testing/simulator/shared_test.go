@@ -37,6 +37,17 @@ import (
 //
 // A seed fixes the plan of a run. Goroutines that wake at the same instant may still run in any order.
 func TestSharedVersions(t *testing.T) {
+	playCrowds(t, false, "versions with several changes", "offers refused")
+}
+
+// TestGroupsOfChanges is like TestSharedVersions, for a few processes whose many callers wait in a group committer. Some
+// processes offer their groups, and others only share versions among their own callers.
+func TestGroupsOfChanges(t *testing.T) {
+	playCrowds(t, true, "groups of changes written", "groups accepted in part")
+}
+
+// playCrowds plays the runs of a test. Each of the wanted things must happen in some run.
+func playCrowds(t *testing.T, groups bool, wanted ...string) {
 	runs := cmp.Or(*runsFlag, 40)
 	if testing.Short() && *runsFlag == 0 {
 		runs = 5
@@ -47,17 +58,19 @@ func TestSharedVersions(t *testing.T) {
 		seed := *seedFlag + uint64(i)
 		synctest.Test(t, func(t *testing.T) {
 			c := newCrowd(seed)
+			c.groups = groups
 			if err := c.play(t.Context()); err != nil {
-				t.Errorf(
-					"anomaly: go test ./internal/testing/simulator -run TestSharedVersions -seed %d -runs 1\n%v\n%s",
-					seed, err, c.history())
+				t.Errorf("anomaly: go test ./internal/testing/simulator -run %s -seed %d -runs 1\n%v\n%s",
+					t.Name(), seed, err, c.history())
 			}
 			total.add(c.counts)
 		})
 	}
 	t.Logf("%d runs: %s", runs, total)
-	if runs >= 40 && !t.Failed() && (total["versions with several changes"] == 0 || total["offers refused"] == 0) {
-		t.Error("the runs hardly share versions")
+	for _, what := range wanted {
+		if runs >= 40 && !t.Failed() && total[what] == 0 {
+			t.Errorf("the runs have no %s", what)
+		}
 	}
 }
 
@@ -81,7 +94,8 @@ func TestCleanUpWhileAnAnswerIsLate(t *testing.T) {
 // A crowd is a table with shared versions, and the processes that write to it.
 type crowd struct {
 	*run
-	late sync.WaitGroup // requests, and the writes that the store makes after it has answered
+	groups bool           // the callers are in few processes
+	late   sync.WaitGroup // requests, and the writes that the store makes after it has answered
 	// spoilers is how many more versions with several members a foreign writer takes away at the last moment.
 	spoilers atomic.Int64
 
@@ -121,7 +135,11 @@ func (c *crowd) play(ctx context.Context) error {
 	d := newDice(c.Seed, 12)
 	c.spoilers.Store(pick[int64](newDice(c.Seed, 17), 0, maxSpoilers))
 	var processes, janitor sync.WaitGroup
-	for i := range 3 + d.IntN(maxProcesses-2) {
+	n := 3 + d.IntN(maxProcesses-2)
+	if c.groups {
+		n = 1 + d.IntN(maxProcesses*maxCallers/groupCallers)
+	}
+	for i := range n {
 		processes.Go(func() { c.newProcess(i).play(ctx) })
 	}
 	tidying, stop := context.WithCancel(ctx)
@@ -265,6 +283,9 @@ func (c *crowd) spoil(ctx context.Context, n int64) {
 // Limits of a crowd.
 const maxProcesses, maxCallers, callsEach = 7, 3, 4
 
+// groupCallers is how many callers each process has in TestGroupsOfChanges.
+const groupCallers = 7
+
 // A process has a committer, and some goroutines that call it.
 type process struct {
 	*crowd
@@ -289,6 +310,7 @@ func (c *crowd) newProcess(number int) *process {
 	if c.faulty && d.once(2) {
 		p.fateful, p.dies = 5+d.IntN(60), d.once(2)
 	}
+	p.foreign = p.foreign || c.groups && d.once(4)
 	return p
 }
 
@@ -356,21 +378,25 @@ func (p *process) play(ctx context.Context) {
 		deltalog.Options{Workers: 1})
 	var c anyCommitter
 	var err error
-	if d.once(2) {
+	if d.once(2) && !p.groups {
 		c, err = conflict.NewCommitter(ctx, log, o)
 	} else {
-		c, err = conflict.NewGroupCommitter(ctx, log, conflict.GroupOptions{CommitOptions: o})
+		c, err = conflict.NewGroupCommitter(ctx, log, conflict.GroupOptions{CommitOptions: o, ShareVersions: p.groups})
 	}
 	if err != nil {
 		p.note("errors", err)
 		return
 	}
 	defer c.Close()
+	count, room, maxPause := pick(d, 1, 1, maxCallers), maxCallers, 150*time.Millisecond
+	if p.groups {
+		count, room, maxPause = groupCallers, groupCallers, 15*time.Millisecond
+	}
 	var callers sync.WaitGroup
-	for caller := range pick(d, 1, 1, maxCallers) {
+	for caller := range count {
 		callers.Go(func() {
 			for n := range callsEach {
-				p.transaction(ctx, c, int64((p.number*maxCallers+caller)*callsEach+n+1), 150*time.Millisecond)
+				p.transaction(ctx, c, int64((p.number*room+caller)*callsEach+n+1), maxPause)
 			}
 		})
 	}
@@ -504,13 +530,8 @@ func (c *crowd) verifyShared(ctx context.Context) error {
 			}
 			in[w.name] = v.number
 		}
-		var record struct{ Accepted, Refused []struct{ Offer string } }
-		_ = json.Unmarshal(v.info.Get("deltaskip.offers"), &record) // most versions have none
-		for i, o := range slices.Concat(record.Accepted, record.Refused) {
-			if decided[o.Offer] && i < len(record.Accepted) {
-				return fmt.Errorf("version %d accepts %s, which was decided before", v.number, o.Offer)
-			}
-			decided[o.Offer] = true
+		if err := c.verifyOffers(v, decided); err != nil {
+			return err
 		}
 		if err := c.verifyMembers(v, members); err != nil {
 			return err
@@ -529,6 +550,30 @@ func (c *crowd) verifyShared(ctx context.Context) error {
 					"version %d",
 				name, there, version, may, must, ackedAs)
 		}
+	}
+	return nil
+}
+
+// verifyOffers checks that a version accepts no offer that was decided before, and adds those that it decides.
+func (c *crowd) verifyOffers(v *version, decided map[string]bool) error {
+	type named struct{ Offer string }
+	var record struct{ Accepted, Refused []named }
+	_ = json.Unmarshal(v.info.Get("deltaskip.offers"), &record) // most versions have none
+	if len(record.Accepted) > 1 && record.Accepted[0].Offer == "" {
+		c.counts["groups of changes written"]++
+	}
+	for _, o := range record.Accepted {
+		if o.Offer != "" && decided[o.Offer] {
+			return fmt.Errorf("version %d accepts %s, which was decided before", v.number, o.Offer)
+		}
+	}
+	for _, o := range record.Refused {
+		if slices.Contains(record.Accepted, o) {
+			c.counts["groups accepted in part"]++
+		}
+	}
+	for _, o := range slices.Concat(record.Accepted, record.Refused) {
+		decided[o.Offer] = true
 	}
 	return nil
 }

@@ -1,0 +1,226 @@
+package conflict
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/naming"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Checks by rows go through winners and members one by one. With a round trip for each file, they would be slower than
+// a busy log grows. So their files are first read all at once, into the cache that Options.DataFiles is. This affects
+// only speed: errors occur again in the checks.
+
+// These limit what is read ahead, so that the cache still has it when it is needed.
+const (
+	maxPrefetchedBytes = 16 << 20
+	leastFileBytes     = 8 << 10 // the least that a file counts as
+)
+
+// A contender is a transaction for the next version, with the checker that has its writer's options.
+type contender struct {
+	checker   *Checker
+	candidate *candidate
+}
+
+// options returns the options of the contender's checks.
+func (x contender) options() *Options { return &x.checker.checks(x.candidate.txn).o }
+
+// readsVectors reports whether the contender's checks may read deletion vectors or data files.
+func (x contender) readsVectors() bool {
+	o := x.options()
+	return !x.candidate.blind && (o.RowLevel || o.Compaction || o.Mode == Exact)
+}
+
+// readsAddedRows reports whether the contender's checks read the rows that a winner adds.
+func (x contender) readsAddedRows() bool {
+	return x.options().Mode == Exact && x.candidate.txn.FindRow == nil
+}
+
+// readsMarkedRows reports whether the contender's checks read the rows that a winner marks.
+func (x contender) readsMarkedRows() bool {
+	return !x.candidate.txn.MarksRowsRead && x.candidate.txn.FindRow == nil
+}
+
+// prefetch reads what the members' checks need, against some commits and against each other.
+func (u *unit) prefetch(ctx context.Context, commits []*deltalog.Commit) {
+	contenders := make([]contender, len(u.members))
+	for i, m := range u.members {
+		contenders[i] = contender{u.c.checker, m.candidate}
+	}
+	u.c.checker.prefetch(ctx, contenders, commits)
+}
+
+// prefetch reads what the checks of some contenders need, against some commits and against each other.
+func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit) {
+	defer recoverTo(new(error))
+	if c.o.DataFiles == nil || logstore.IsLocal(c.log.Guarded()) {
+		return
+	}
+	contenders = slices.DeleteFunc(slices.Clone(contenders), func(x contender) bool { return !x.readsVectors() })
+	if len(contenders) == 0 {
+		return
+	}
+	p := &prefetching{c: c, reads: map[string]func(context.Context){}}
+	for _, commit := range commits {
+		p.againstCommit(ctx, contenders, commit)
+	}
+	if len(contenders) > 1 {
+		p.marksOfEachOther(contenders)
+		p.rowsOfEachOther(ctx, contenders)
+	}
+	eachAtOnce(slices.Collect(maps.Values(p.reads)), func(read func(context.Context)) { read(ctx) })
+}
+
+// A prefetching lists the files that are to be read.
+type prefetching struct {
+	c     *Checker
+	reads map[string]func(context.Context) // by file; one file of vectors often serves many data files
+	bytes int64
+}
+
+func (p *prefetching) want(file string, bytes int64, read func(context.Context)) {
+	bytes = max(bytes, leastFileBytes)
+	if p.reads[file] == nil && p.bytes+bytes <= maxPrefetchedBytes {
+		p.reads[file] = read
+		p.bytes += bytes
+	}
+}
+
+func (p *prefetching) wantVector(d *action.DeletionVector) {
+	if d != nil {
+		p.want(d.PathOrInlineDV, int64(d.SizeInBytes), func(ctx context.Context) { _, _ = p.c.source().Vector(ctx, d, -1) })
+	}
+}
+
+// wantData opens a data file, which reads its end, and so all of a small one.
+func (p *prefetching) wantData(a *action.Add) {
+	if !naming.Unique(a.Path) { // the cache wouldn't keep it
+		return
+	}
+	p.want(a.Path, min(a.Size, filecache.TailBytes), func(ctx context.Context) {
+		if _, closeFile, err := p.c.source().Open(ctx, &action.Add{Path: a.Path}); err == nil {
+			_ = closeFile()
+		}
+	})
+}
+
+// wantOwnMarks wants the vectors before and after a transaction's marks in a file, unless they are in memory.
+func (p *prefetching) wantOwnMarks(t *candidate, file dataFile) {
+	if r := t.read.removes.get(file); r != nil {
+		p.wantVector(r.DeletionVector)
+	}
+	if a := t.read.adds.get(file); a != nil && t.vectors[file] == nil {
+		p.wantVector(a.DeletionVector)
+	}
+}
+
+// againstCommit wants the files for the checks against a winner.
+func (p *prefetching) againstCommit(ctx context.Context, contenders []contender, commit *deltalog.Commit) {
+	w, err := p.c.keep(ctx, newWinner(commit))
+	if err != nil {
+		return
+	}
+	defer w.release()
+	for _, x := range contenders {
+		if w.Version >= x.candidate.next {
+			p.marksOf(x, w)
+			p.rowsOf(ctx, x, w)
+		}
+	}
+}
+
+// marksOf wants the vectors of the files that a winner has changed, if they can lift a contender's conflict.
+func (p *prefetching) marksOf(x contender, w *winner) {
+	t, o := x.candidate, x.options()
+	for _, file := range t.knownAmong(w.removedFiles().byFile) {
+		place, marked := w.addedFiles().byFile[file]
+		merges := o.RowLevel && marked && t.read.adds.get(file) != nil
+		if !merges && !o.RemovedRows && !o.Compaction {
+			continue
+		}
+		p.wantVector(w.removeOf(file).DeletionVector)
+		p.wantOwnMarks(t, file)
+		if !marked {
+			continue
+		}
+		if theirs, err := w.Add(place); err == nil {
+			p.wantVector(theirs.DeletionVector)
+			if x.readsMarkedRows() {
+				p.wantData(theirs)
+			}
+		}
+	}
+}
+
+// rowsOf wants the files of a winner that statistics don't exclude for a contender.
+func (p *prefetching) rowsOf(ctx context.Context, x contender, w *winner) {
+	t := x.candidate
+	if !x.readsAddedRows() || !t.countsAdds(w) {
+		return
+	}
+	q := x.checker.asks(t)
+	if q == nil {
+		return
+	}
+	kept, _, _ := w.survivors(ctx, q, x.checker.colstats(), nil)
+	for _, s := range kept {
+		if t.knows(dataFileOf(s.path)) { // it is the contender's own, or one that the winner has only marked
+			continue
+		}
+		if a, err := w.Add(int(s.index)); err == nil {
+			p.wantVector(a.DeletionVector)
+			p.wantData(a)
+		}
+	}
+}
+
+// marksOfEachOther wants the vectors of the files that one contender marks, and another one has read.
+func (p *prefetching) marksOfEachOther(contenders []contender) {
+	readers := map[dataFile]int{}
+	rowsAreRead := map[dataFile]bool{}
+	for _, x := range contenders {
+		for file := range x.candidate.read.files {
+			readers[file]++
+			rowsAreRead[file] = rowsAreRead[file] || x.readsMarkedRows()
+		}
+	}
+	for _, x := range contenders {
+		for file, a := range x.candidate.read.adds.all {
+			if readers[file] > 1 {
+				p.wantOwnMarks(x.candidate, file)
+				if rowsAreRead[file] {
+					p.wantData(a)
+				}
+			}
+		}
+	}
+}
+
+// rowsOfEachOther wants the new files of contenders that statistics don't exclude for another one.
+func (p *prefetching) rowsOfEachOther(ctx context.Context, contenders []contender) {
+	if !slices.ContainsFunc(contenders, contender.readsAddedRows) {
+		return
+	}
+	var added []action.Action
+	for _, x := range contenders {
+		for file, a := range x.candidate.read.adds.all {
+			if x.candidate.isNew(file) {
+				added = append(added, a)
+			}
+		}
+	}
+	w, err := unwrittenWinner(contenders[0].candidate.next, added)
+	if err != nil {
+		return
+	}
+	defer w.release()
+	for _, x := range contenders {
+		p.rowsOf(ctx, x, w)
+	}
+}

@@ -1,0 +1,60 @@
+package conflict
+
+import (
+	"context"
+	"sync"
+)
+
+// A ticket coordinates a caller with the unit that its transaction is in.
+type ticket struct {
+	ctx   context.Context
+	done  chan struct{} // closed when the member has its answer
+	bytes int           // size of the member's own commit
+
+	mu      sync.Mutex
+	left    bool
+	unknown *OutcomeUnknownError // about the write or offer that has the member; nil if none can take effect
+}
+
+// beginWrite marks the member as about to be written. It returns false if the caller has left.
+func (t *ticket) beginWrite(write OutcomeUnknownError) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.left {
+		return false
+	}
+	t.unknown = &write
+	return true
+}
+
+// endWrite records that no write of the member can take effect any more.
+func (t *ticket) endWrite() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unknown = nil
+}
+
+// deliver passes the answer to the caller, if the caller is still waiting.
+func (t *ticket) deliver() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	close(t.done)
+}
+
+// leave ends the caller's wait, unless the answer has arrived. No further version or offer will have the member. It
+// still gets its answer if it is being written.
+func (t *ticket) leave() (err error, left bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	select {
+	case <-t.done:
+		return nil, false
+	default:
+	}
+	t.left = true
+	if t.unknown != nil {
+		t.unknown.Err = t.ctx.Err()
+		return t.unknown, true
+	}
+	return notCommitted(t.ctx.Err()), true
+}

@@ -1,0 +1,125 @@
+package conflict
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-json"
+
+	"github.com/deltaskip/deltaskip/action"
+)
+
+// describe returns the commitInfo of a version that has members, without a txnId.
+func (v *sharedVersion) describe() *action.CommitInfo {
+	info := &action.CommitInfo{}
+	describeGroup(info, v.ids(), v.members)
+	blind := v.members[0].blind
+	info.SetBool("isBlindAppend", blind)
+	if len(v.members) > 1 && !blind {
+		info.Set("readVersion", nil) // no single version was read; the record has that of each member
+	}
+	if info.EngineInfo() == "" {
+		info.SetString("engineInfo", "deltaskip") // not the committer's own: readers trust statistics by their engine
+	}
+	return info
+}
+
+// ids returns the transaction ids of the members.
+func (v *sharedVersion) ids() (ids []string) {
+	for _, t := range v.members {
+		ids = append(ids, t.ids...)
+	}
+	return ids
+}
+
+// recordOf returns what a version records about a member. offer is empty if the member wasn't offered.
+func recordOf(t *candidate, offer string) AcceptedOffer {
+	a := AcceptedOffer{Offer: offer, TxnID: t.ids[0], Operation: t.info.Operation(), ReadVersion: t.txn.ReadVersion}
+	_ = json.Unmarshal(t.info.Get("userMetadata"), &a.UserMetadata) // there may be none
+	return a
+}
+
+// describeGroup writes the commitInfo of several transactions: the fields on which all agree, the sums of their
+// operationMetrics, and the given transaction ids.
+func describeGroup(info *action.CommitInfo, ids []string, members []*candidate) {
+	for _, f := range members[0].info.Fields {
+		if !slices.ContainsFunc(members, func(t *candidate) bool {
+			return string(t.info.Get(f.Name)) != string(f.Value)
+		}) {
+			info.Set(f.Name, f.Value)
+		}
+	}
+	pick := func(name string, get func(*action.CommitInfo) *int64, of func([]int64) int64) {
+		var values []int64
+		for _, t := range members {
+			if v := get(t.info); v != nil {
+				values = append(values, *v)
+			}
+		}
+		if values != nil {
+			info.SetInt(name, of(values))
+		}
+	}
+	pick("timestamp", (*action.CommitInfo).Timestamp, slices.Max)
+	pick("inCommitTimestamp", (*action.CommitInfo).InCommitTimestamp, slices.Max)
+	pick("readVersion", (*action.CommitInfo).ReadVersion, slices.Min)
+	switch {
+	case info.Operation() != "":
+	case members[0].blind:
+		info.SetString("operation", "WRITE")
+	default:
+		info.SetString("operation", "MERGE") // the operation that may do anything to rows
+		info.Set("operationParameters", nil)
+	}
+	if info.Get("operationParameters") == nil {
+		info.Set("operationParameters", []byte("{}"))
+	}
+	// Readers rely on the tag being true only if it holds for every member.
+	for _, value := range []string{"true", "false"} {
+		n := 0
+		for _, t := range members {
+			if t.info.Tags()[rowTrackingPreservedTag] == value {
+				n++
+			}
+		}
+		if n == len(members) || n > 0 && value == "false" {
+			setTag(info, rowTrackingPreservedTag, value)
+		}
+	}
+	if len(members) > 1 {
+		info.Set("operationMetrics", sumMetrics(members))
+	}
+	list, _ := json.Marshal(ids) // strings always marshal
+	info.Set(membersKey, list)
+}
+
+// sumMetrics returns the operationMetrics of a group, or nil if there are none. It has the sums of the counts that all
+// members report. Other metrics, such as times, don't add up.
+func sumMetrics(members []*candidate) []byte {
+	var sums map[string]string
+	for i, t := range members {
+		var metrics map[string]string
+		if json.Unmarshal(t.info.Get("operationMetrics"), &metrics) != nil {
+			return nil
+		}
+		if i == 0 {
+			sums = maps.Clone(metrics)
+		}
+		for name := range sums {
+			n, err := strconv.ParseUint(metrics[name], 10, 50) // small enough for the sum to fit
+			if err != nil || !strings.HasPrefix(name, "num") {
+				delete(sums, name)
+			} else if i > 0 {
+				sum, _ := strconv.ParseUint(sums[name], 10, 64)
+				sums[name] = strconv.FormatUint(sum+n, 10)
+			}
+		}
+	}
+	if len(sums) == 0 {
+		return nil
+	}
+	text, _ := json.Marshal(sums) // strings always marshal
+	return text
+}
