@@ -339,6 +339,9 @@ func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
 	c.Counts = m.candidate.counts
 	c.Shared = u.offer != nil
 	m.committed, m.err = c, nil
+	if index := m.candidate.txn.origin.index; index != nil {
+		index.supply(c.Version)
+	}
 	u.answer(ctx, m)
 }
 

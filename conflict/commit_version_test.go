@@ -466,3 +466,27 @@ func TestAMemberThatCannotBeOfferedHoldsUpNoOther(t *testing.T) {
 		}
 	})
 }
+
+func TestBeginAfterACommitTakesOneRoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(newTable(t))
+		index, err := OpenIndex(t.Context(), deltalog.Open(store, deltalog.Options{}), IndexOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer index.Close()
+		g := newGroup(t, store, GroupOptions{})
+		defer g.Close()
+		for version := range int64(2) {
+			var txn *Transaction
+			trips, _ := store.Trips(func() { txn, err = index.Begin(t.Context()) })
+			if err != nil || txn.ReadVersion != version || trips != 1 {
+				t.Fatalf("%d round trips for version %d: %v", trips, version, err)
+			}
+			txn.Actions = parse(t, add(fmt.Sprint(version)))
+			if _, err := g.Commit(t.Context(), txn); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}

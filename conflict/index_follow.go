@@ -19,12 +19,19 @@ const maxExpected = 4
 // Supply tells the index of commits that the caller already has: the winners of a race, and its own commit once that is
 // written. The next Begin then confirms them while it lists the log, which saves a round trip. Only the log's own text
 // counts, so supplying an attempt that has lost does no harm. Supply makes no request, and calling it is optional.
+//
+// It is for programs that write their commits themselves. A [Committer] or a [GroupCommitter] supplies each of its
+// commits to the index that began the transaction.
 func (x *Index) Supply(commits ...*Winner) {
+	for _, w := range commits {
+		x.supply(w.Version())
+	}
+}
+
+func (x *Index) supply(version int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	for _, w := range commits {
-		x.supplied = max(x.supplied, w.Version())
-	}
+	x.supplied = max(x.supplied, version)
 }
 
 // seen is the result of a look at the log.

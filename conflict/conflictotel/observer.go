@@ -35,6 +35,7 @@ type Observer struct {
 	checkTime, writeTime, waits, commitTime metric.Float64Histogram
 	sharedVersions, sharedMembers, storms   metric.Int64Counter
 	offerWait                               metric.Float64Histogram
+	versionMembers                          metric.Int64Histogram
 	scanTime                                metric.Float64Histogram
 }
 
@@ -83,7 +84,10 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	histogram(&o.writeTime, "deltaskip.commit.write.duration", "Duration of writes of commits.")
 	histogram(&o.waits, "deltaskip.commit.wait", "Waits between attempts.")
 	histogram(&o.commitTime, "deltaskip.commit.duration", "Duration of commits, including waits.")
-	return o, errors.Join(failures...)
+	var err error
+	o.versionMembers, err = meter.Int64Histogram("deltaskip.commit.version.members", metric.WithUnit("{transaction}"),
+		metric.WithDescription("Transactions in each version that this process has written."))
+	return o, errors.Join(append(failures, err)...)
 }
 
 // Observe implements [conflict.Observer].
@@ -108,6 +112,7 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 		o.writeTime.Record(ctx, e.Duration.Seconds())
 		if e.Err == nil {
 			o.members.Add(ctx, int64(e.Members))
+			o.versionMembers.Record(ctx, int64(e.Members))
 		}
 	case *conflict.OverwrittenError:
 		o.overwritten.Add(ctx, 1)

@@ -77,6 +77,8 @@ func TestObserver(t *testing.T) {
 			}
 		case metricdata.Histogram[float64]:
 			got[m.Name] = int64(d.DataPoints[0].Count)
+		case metricdata.Histogram[int64]:
+			got[m.Name] = d.DataPoints[0].Sum
 		}
 	}
 	for key, want := range map[string]int64{
@@ -91,8 +93,8 @@ func TestObserver(t *testing.T) {
 		"deltaskip.commit.attempts written": 1, "deltaskip.commit.attempts taken": 1,
 		"deltaskip.commit.attempts unknown": 1, "deltaskip.commit.attempts failed": 1,
 		"deltaskip.commit.attempts notWritten": 1, "deltaskip.commit.spark_seen": 1, "deltaskip.commit.overwritten": 1,
-		"deltaskip.commit.not_compared": 3,
-		"deltaskip.commit.members":      3, "deltaskip.commit.passed": 2, "deltaskip.commit.wait": 1,
+		"deltaskip.commit.not_compared": 3, "deltaskip.commit.version.members": 3,
+		"deltaskip.commit.members": 3, "deltaskip.commit.passed": 2, "deltaskip.commit.wait": 1,
 		"deltaskip.commit.duration":        4,
 		"deltaskip.commit.count committed": 1, "deltaskip.commit.count conflict": 1,
 		"deltaskip.commit.count unknown": 1, "deltaskip.commit.count failed": 1,
