@@ -35,7 +35,8 @@ type Queue[T comparable] struct {
 
 	// Spare takes the calls that would wait behind a stalled group. It may be nil. Use it only through this queue.
 	Spare *Queue[T]
-	// InOrder reports whether two calls must keep their order. A queue with a spare needs it.
+	// InOrder reports whether two calls must keep their order. A queue with a spare needs it, and its groups must leave
+	// out the later of two such calls.
 	InOrder func(a, b T) bool
 
 	mu      sync.Mutex
@@ -275,7 +276,12 @@ func (q *Queue[T]) fill(g Group[T], limit time.Duration, enough int) (arrived in
 func (q *Queue[T]) admit(g Group[T], enough int) (arrived int, complete bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, call := range q.waiting {
+	waiting := q.waiting
+	q.waiting = nil
+	for _, call := range waiting {
+		if q.divert(call) { // it had predecessors in both queues, and only those in the spare queue are left
+			continue
+		}
 		joins, full := g.Admit(call)
 		if joins {
 			q.members = append(q.members, call)
@@ -284,7 +290,6 @@ func (q *Queue[T]) admit(g Group[T], enough int) (arrived int, complete bool) {
 		}
 		complete = complete || full
 	}
-	q.waiting = nil
 	arrived = len(q.members) + len(q.leftOut)
 	return arrived, complete || q.hurried || q.closed || enough > 0 && arrived >= enough
 }

@@ -29,8 +29,9 @@ func (q *Queue[T]) divertWaiting() {
 	}
 }
 
-// divert adds a call to the spare queue if it belongs there, and reports whether it did. Calls that must keep their
-// order use the same queue, also after the stall. The caller holds mu.
+// divert adds a call to the spare queue if it belongs there, and reports whether it did. A call stays in this queue
+// until its predecessors here are done. Then it follows those in the spare queue, also after the stall. The caller
+// holds mu, and q.waiting has only earlier calls.
 func (q *Queue[T]) divert(call T) bool {
 	if q.Spare == nil {
 		return false

@@ -43,3 +43,46 @@ func TestTheSpareQueueKeepsEachSourceInOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestACallWaitsForItsPredecessorsInBothQueues(t *testing.T) {
+	for _, spareTakes := range []time.Duration{StalledAfter / 2, 5 * StalledAfter} {
+		synctest.Test(t, func(t *testing.T) {
+			// The letters of a call are its sources.
+			takes := map[string]time.Duration{"a1": 2 * StalledAfter, "b1": spareTakes}
+			committed := make(chan string, 10)
+			begin := func() Group[string] {
+				admitted := 0
+				return Group[string]{Admit: func(string) (bool, bool) {
+					admitted++
+					return admitted == 1, true
+				}}
+			}
+			commit := func(group []string) Outcome[string] {
+				time.Sleep(takes[group[0]])
+				committed <- group[0]
+				return Outcome[string]{}
+			}
+			shareSource := func(a, b string) bool { return strings.ContainsAny(a, strings.TrimRight(b, "1234")) }
+			q := &Queue[string]{Begin: begin, Commit: commit, InOrder: shareSource}
+			q.Spare = &Queue[string]{Begin: begin, Commit: commit}
+			for _, call := range []string{"a1", "b1", "a2", "ab3", "a4", "b4"} {
+				q.Join(call)
+				synctest.Wait()
+			}
+			q.Close()
+			close(committed)
+			var order []string
+			for call := range committed {
+				for _, earlier := range order {
+					if shareSource(earlier, call) && earlier[len(earlier)-1] > call[len(call)-1] {
+						t.Errorf("%s overtook %s", earlier, call)
+					}
+				}
+				order = append(order, call)
+			}
+			if len(order) != 6 {
+				t.Errorf("committed %v", order)
+			}
+		})
+	}
+}
