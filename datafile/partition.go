@@ -83,8 +83,7 @@ func partitionText(a arrow.Array, t schema.Type, i int) (*string, error) {
 		return nil, nil
 	}
 	if t.Kind == schema.Interval {
-		text, err := datacolumn.IntervalText(t, cell.At(a, t, i).I)
-		return &text, err
+		return new(datacolumn.IntervalText(t, cell.At(a, t, i).I)), nil
 	}
 	var text string
 	switch a := a.(type) {

@@ -189,10 +189,15 @@ func splitInterval(p intervalPart) ([]intervalPart, error) {
 func (p intervalPart) amount() (months, micros int64, err error) {
 	invalid := badInterval("%q is not an interval of %s", p.value, p.unit)
 	text := strings.TrimSpace(p.value)
-	negative := p.sign == "-"
-	if text != "" && (text[0] == '-' || text[0] == '+') {
-		negative = negative != (text[0] == '-')
-		text = text[1:]
+	sign := int64(1) // of each term, because the range reaches one further below zero than above
+	if p.sign == "-" {
+		sign = -1
+	}
+	text, negated := strings.CutPrefix(text, "-")
+	if negated {
+		sign = -sign
+	} else {
+		text = strings.TrimPrefix(text, "+")
 	}
 	fields, units := []string{text}, []string{unitName(p.unit)}
 	if p.to != "" {
@@ -215,9 +220,9 @@ func (p intervalPart) amount() (months, micros int64, err error) {
 		}
 		var ok bool
 		if word.months != 0 {
-			months, ok = mulAdd(int64(n), word.months, months)
+			months, ok = mulAdd(sign*int64(n), word.months, months)
 		} else {
-			micros, ok = mulAdd(int64(n), word.micros, micros)
+			micros, ok = mulAdd(sign*int64(n), word.micros, micros)
 		}
 		if !ok {
 			return 0, 0, invalid
@@ -227,11 +232,10 @@ func (p intervalPart) amount() (months, micros int64, err error) {
 			if err != nil {
 				return 0, 0, invalid
 			}
-			micros += int64(f)
+			if micros, ok = mulAdd(sign, int64(f), micros); !ok {
+				return 0, 0, invalid
+			}
 		}
-	}
-	if negative {
-		months, micros = -months, -micros
 	}
 	return months, micros, nil
 }

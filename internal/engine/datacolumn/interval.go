@@ -15,12 +15,19 @@ import (
 // The partition value of an interval is its literal in SQL, such as INTERVAL '1-6' YEAR TO MONTH.
 
 // IntervalText returns the partition value for the months or microseconds of an interval of type t.
-func IntervalText(t schema.Type, amount int64) (string, error) {
+//
+// The units of a type don't limit its values: an "interval year" may hold 18 months. Such a value gets all units.
+func IntervalText(t schema.Type, amount int64) string {
 	text := predicate.Value{Type: t, I: amount}.SQL()
-	if parsed, ok := parseInterval(t, text); !ok || parsed != amount {
-		return "", fmt.Errorf("an %s can't hold the value %d exactly", t, amount)
+	if parsed, ok := parseInterval(t, text); ok && parsed == amount {
+		return text
 	}
-	return text, nil
+	widest := "interval day to second"
+	if Storage(t).Kind == schema.Integer {
+		widest = "interval year to month"
+	}
+	t.Nested = &schema.Nested{Name: widest}
+	return predicate.Value{Type: t, I: amount}.SQL()
 }
 
 // parseInterval returns the months or microseconds of a partition value.

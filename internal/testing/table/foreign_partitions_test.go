@@ -56,6 +56,8 @@ func TestEveryCallTakesPartitionValuesOfOtherWriters(t *testing.T) {
 		{"double", widened, "0.1", "p = 0.1D", "0.1"},
 		{"interval year to month", "", "INTERVAL '-1-2' YEAR TO MONTH", "p IS NOT NULL", "-14"},
 		{"interval day to second", "", "INTERVAL '0 00:01:00.5' DAY TO SECOND", "id > 0", "60500000"},
+		{"interval year", "", "INTERVAL '1-6' YEAR TO MONTH", "id > -1", "18"},
+		{"interval hour", "", "INTERVAL '-1 00:00:01' DAY TO SECOND", "id > -2", "-86401000000"},
 		{"interval day", "", "", "id > 0 AND p IS NULL", array.NullValueStr},
 	} {
 		for _, vectors := range []bool{false, true} {
