@@ -27,6 +27,7 @@ type (
 		Value  Value
 		text   string  // as written; only set by the parser
 		origin *origin // only set for a value of an Arrow column
+		isUnit bool    // see markUnit
 	}
 	// Compare is L op R.
 	Compare struct {

@@ -114,6 +114,7 @@ func (p *parser) functionCall(start int, qualified []string) (Expr, error) {
 		to, err := schema.ParseType(name)
 		return &Cast{X: c.Args[0], To: to}, err
 	}
+	markUnit(c)
 	return c, p.unitArgument(c, start)
 }
 

@@ -14,7 +14,8 @@ var ErrAmbiguousQuotes = errors.New("ambiguous double quotes")
 
 // CheckQuotes returns an error if a parsed expression has the name of a column in double quotes. Spark reads "day" as
 // text, but standard SQL reads it as the column. So "day" >= '2026-01-03' is TRUE for every row, which is hardly
-// meant. Call CheckQuotes before an expression changes rows.
+// meant. Call CheckQuotes before an expression changes rows. It accepts a unit, as in date_trunc("day", ts), unless
+// the column of that name is a string.
 func CheckQuotes(e Expr, t *schema.Table) (err error) {
 	anyNode(e, func(e Expr) bool {
 		column := quotedColumn(e, t)
@@ -76,19 +77,49 @@ func withQuotedColumns(e Expr, t *schema.Table) Expr {
 	return WithChildren(e, children)
 }
 
-// quotedColumn returns the column whose name e has in double quotes, or nil.
+// unitPositions has the argument by which a function takes a unit of time, a weekday or a pattern of a date.
+var unitPositions = map[string]int{
+	"date_trunc": 0, "date_part": 0, "datepart": 0, "extract": 0, "trunc": 1, "next_day": 1, "date_format": 1,
+}
+
+// markUnit marks the literal that a call takes as its unit. In every dialect, that argument is text.
+func markUnit(c *Call) {
+	position, ok := unitPositions[c.Name]
+	if !ok || len(c.Args) != 2 {
+		return
+	}
+	l, ok := c.Args[position].(*Literal)
+	if !ok {
+		return
+	}
+	// Other dialects also have trunc(number, digits).
+	l.isUnit = c.Name != "trunc" || truncationUnits[strings.ToUpper(l.Value.S)] != noUnit
+}
+
+// quotedColumn returns the column that e may stand for, because it has its name in double quotes, or nil.
 func quotedColumn(e Expr, t *schema.Table) *Column {
 	l, ok := e.(*Literal)
 	if !ok || !l.inDoubleQuotes() {
 		return nil
 	}
-	if strings.Contains(l.text, `\`) { // a name has no escapes
-		name := strings.ReplaceAll(l.text[1:len(l.text)-1], `""`, `"`)
+	column := l.namedColumn(t)
+	if column != nil && l.isUnit {
+		if c, err := t.Lookup(column.Name...); err == nil && c.Type.Kind != schema.String {
+			return nil
+		}
+	}
+	return column
+}
+
+// namedColumn returns the column whose name is between the literal's quotes, or nil.
+func (e *Literal) namedColumn(t *schema.Table) *Column {
+	if strings.Contains(e.text, `\`) { // a name has no escapes
+		name := strings.ReplaceAll(e.text[1:len(e.text)-1], `""`, `"`)
 		if column := columnNamed(name, t); column != nil {
 			return column
 		}
 	}
-	return columnNamed(l.Value.S, t)
+	return columnNamed(e.Value.S, t)
 }
 
 func (e *Literal) inDoubleQuotes() bool { return strings.HasPrefix(e.text, `"`) }
