@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -21,7 +22,11 @@ import (
 )
 
 // A backend implements [objects.Backend].
-type backend struct{ container *container.Client }
+type backend struct {
+	container *container.Client
+	// startsAtKeys is set once a listing has proved that the server omits no names after startFrom: see startsThere.
+	startsAtKeys atomic.Bool
+}
 
 // Traits lacks ReadsEarly, because a caller's client may speak HTTP/2.
 func (*backend) Traits() objects.Traits { return objects.Traits{} }
@@ -57,7 +62,10 @@ func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page,
 		o.StartFrom = &q.StartAfter
 	}
 	out, err := b.container.NewListBlobsHierarchyPager("/", o).NextPage(quickly(ctx))
-	misread := err == nil && !startsThere(out.Segment, q.Prefix, q.StartAfter)
+	if o.StartFrom != nil && err == nil && startsThere(out.Segment, q.Prefix, q.StartAfter) {
+		b.startsAtKeys.Store(true)
+	}
+	misread := err == nil && !b.startsAtKeys.Load()
 	if o.StartFrom != nil && (misread || status(err) == http.StatusBadRequest) {
 		return b.List(ctx, objects.Query{Prefix: q.Prefix})
 	}

@@ -58,7 +58,7 @@ func Open(_ context.Context, table string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cloud: %s: %w", u.Redacted(), err)
 	}
-	return objects.Open(&backend{client}, u.Path, nil, transport.Close)
+	return objects.Open(&backend{container: client}, u.Path, nil, transport.Close)
 }
 
 // New returns the folder with a path in a container. All requests use the settings of the client, except that
@@ -67,7 +67,7 @@ func New(client *container.Client, path string) (*Store, error) {
 	if client == nil {
 		return nil, errors.New("cloud: azurestore.New needs a client")
 	}
-	return objects.Open(&backend{client}, path, nil, nil)
+	return objects.Open(&backend{container: client}, path, nil, nil)
 }
 
 // NewTransport returns the HTTP transport that [Open] uses, for a client that you pass to [New]. With it, the retry of
@@ -92,7 +92,7 @@ func Storage(parameters string) func(context.Context, string, *catalog.Credentia
 		if err != nil {
 			return nil, err
 		}
-		return objects.Open(&backend{client}, u.Path, keys, transport.Close)
+		return objects.Open(&backend{container: client}, u.Path, keys, transport.Close)
 	})
 }
 

@@ -32,7 +32,7 @@ func TestBlocksThatTheWinnerHasDiscarded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		upload, err := (&backend{client}).Begin(t.Context(), objects.Plan{Key: "checkpoint", ID: "own"})
+		upload, err := (&backend{container: client}).Begin(t.Context(), objects.Plan{Key: "checkpoint", ID: "own"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,7 +71,7 @@ func TestDataFileIsCommittedOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		upload, err := (&backend{client}).Begin(t.Context(), plan)
+		upload, err := (&backend{container: client}).Begin(t.Context(), plan)
 		if err != nil {
 			t.Fatal(err)
 		}

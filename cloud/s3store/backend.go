@@ -6,6 +6,7 @@ import (
 	"crypto/fips140"
 	"crypto/md5"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -93,10 +94,26 @@ func (p markedCredentials) Retrieve(ctx context.Context) (aws.Credentials, error
 	return c, objects.NoCredential(err)
 }
 
+// A credentialsCache is a provider that can renew credentials before their time.
+type credentialsCache interface {
+	InvalidateCredentials(rejected aws.Credentials)
+}
+
 // InvalidateCredentials is called by Amazon's library when the server says that credentials have expired.
 func (p markedCredentials) InvalidateCredentials(rejected aws.Credentials) {
-	if cache, ok := p.CredentialsProvider.(interface{ InvalidateCredentials(aws.Credentials) }); ok {
+	if cache, ok := p.CredentialsProvider.(credentialsCache); ok {
 		cache.InvalidateCredentials(rejected)
+	}
+}
+
+// invalidateCurrent makes a cache renew the credentials that it has now.
+func (p markedCredentials) invalidateCurrent(ctx context.Context) {
+	cache, ok := p.CredentialsProvider.(credentialsCache)
+	if !ok {
+		return
+	}
+	if current, err := p.Retrieve(ctx); err == nil { // the next request reports an error
+		cache.InvalidateCredentials(current)
 	}
 }
 
@@ -157,7 +174,14 @@ func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page,
 
 func (b *backend) head(ctx context.Context, key string) (*s3.HeadObjectOutput, error) {
 	h, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b.bucket, Key: &key})
-	return h, b.readError(err)
+	err = b.readError(err)
+	if errors.Is(err, objects.ErrExpired) {
+		// Amazon's library renews credentials only after an error code, and the response to a HEAD has none.
+		if credentials, ok := b.client.Options().Credentials.(markedCredentials); ok {
+			credentials.invalidateCurrent(ctx)
+		}
+	}
+	return h, err
 }
 
 func (b *backend) Stat(ctx context.Context, key string) (logstore.Entry, error) {

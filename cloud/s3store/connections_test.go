@@ -70,3 +70,20 @@ func TestCommitSurvivesASessionThatEndsEarly(t *testing.T) {
 		t.Errorf("%d requests were accepted: %v", accepted.Load(), err)
 	}
 }
+
+func TestHeadRenewsASessionThatEndsEarly(t *testing.T) {
+	s := openWithSessions(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodHead {
+			t.Errorf("a %s would renew the session by itself", r.Method)
+		}
+		if r.Header.Get("X-Amz-Security-Token") == "1" {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
+	defer s.Close()
+	f, err := s.Open(t.Context(), "part-0.parquet")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Close()
+}
