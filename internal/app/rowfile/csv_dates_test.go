@@ -48,9 +48,10 @@ func TestOrderOfDates(t *testing.T) {
 }
 
 func TestDatesInTheHeaderAreNames(t *testing.T) {
-	s, err := pipes(t, Options{}, nil, "land,1/22/2020,Jan 23 2020\nx,1,2\n").Columns(t.Context(), nil)
-	if err != nil || s.NumFields() != 3 {
-		t.Errorf("got %v, %v", s, err)
+	var notes string
+	s, err := pipes(t, Options{}, &notes, "land,1/22/2020,Jan 23 2020\nx,1,2\n").Columns(t.Context(), nil)
+	if err != nil || s.NumFields() != 3 || notes != "" {
+		t.Errorf("got %v, %v: %s", s, err, notes)
 	}
 }
 

@@ -153,11 +153,45 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 	}
 	for _, name := range d.header {
 		if seen[key(name)] && name != "" {
-			return fmt.Errorf("line %d: the header has the column %.60q twice", d.line, name)
+			return fmt.Errorf("line %d: the header has the column %.60q twice: rename one, or add --no-header "+
+				"if the file has no header", d.line, name)
 		}
 		seen[key(name)] = true
 	}
 	return nil
+}
+
+// noteMissingHeader warns if a new name is a number above a number, or a date above a date. That is no error, because
+// years are usual names.
+func (d *csvDecoder) noteMissingHeader(known names) {
+	if d.o.CSV.NoHeader || d.o.CSV.Verbatim || countKnown(d.fields, known) > 0 {
+		return
+	}
+	for i, name := range d.header {
+		for _, kinds := range [][]kind{numberKinds, dateKinds} {
+			if slices.Contains(kinds, d.values.classify(name)) && slices.Contains(kinds, d.firstKind(i)) {
+				d.o.Note(fmt.Sprintf("Warning: %s: line %d is read as the header, but the name %.60q looks like a "+
+					"value of its column. If the file has no header, use --no-header with --schema.",
+					d.name, d.line, name))
+				return
+			}
+		}
+	}
+}
+
+// firstKind returns the kind of a column's first value, among the rows that came with the header.
+func (d *csvDecoder) firstKind(column int) kind {
+	rows := d.preview()
+	for more, _ := rows.next(); more; more, _ = rows.next() { // errors are left to the pass over the rows
+		if column >= len(rows.fields) {
+			continue
+		}
+		text, null := d.value(rows.fields[column])
+		if k := d.values.classify(text); !null && k != missing {
+			return k
+		}
+	}
+	return missing
 }
 
 // titleLines is the number of lines in which a header is looked for below a title.

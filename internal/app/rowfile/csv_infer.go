@@ -33,8 +33,9 @@ const (
 	ambiguousDate // it may begin with the day or the month
 	reversedDate  // day and month are in another order than in the rest of its column
 	localDate     // a date in a form that isn't read
-	unlikelyDate  // it may be a date, or an account, a version or a time slot
-	slotOrInstant // 2026-01-31 10:00-11:00; the other values of its column decide
+	unlikelyDate  // a date, or an account or a version; the other values of its column decide
+	slotOrInstant // 2026-01-31 10:00-11:00; they decide this, too
+	timeSlot      // 2026-01-31 10:00-13:00, whose end is no offset
 	missing       // n/a and the like
 	longFraction  // a fraction that a double would change
 	code          // digits that a number would change: 007, or too many
@@ -55,6 +56,14 @@ const monthName = `(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\.?`
 
 // isoTime matches a timestamp of ISO 8601.
 var isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? ?([Zz]|UTC|[-+][\d:]{2,5})?$`)
+
+// The kinds of numbers and of dates, in any spelling.
+var (
+	numberKinds = []kind{integer, bigInteger, fraction, localNumber, longFraction, code}
+	dateKinds   = []kind{
+		date, localTime, instant, ambiguousDate, reversedDate, localDate, unlikelyDate, slotOrInstant, timeSlot,
+	}
+)
 
 // safeDigits is the number of decimal digits that a double always keeps.
 const safeDigits = 15
@@ -215,6 +224,7 @@ func (d *csvDecoder) describe(c *columns) error {
 	if err := d.readHeader(c.known); err != nil {
 		return err
 	}
+	d.noteMissingHeader(c.known)
 	d.prepareDateOrders(c.known)
 	guesses := make([]*guess, len(d.header))
 	open := false
@@ -366,7 +376,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 		}
 		return nil, &unclearType{name, g.examples[k], advice}
 	}
-	g.settleSlots()
+	g.settleDoubts()
 	onlyNumbers := g.only(integer, bigInteger, fraction, localNumber, missing)
 	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, unlikelyDate, missing)
 	switch {

@@ -185,7 +185,8 @@ func (d *csvDecoder) checkFields() error {
 	}
 	for i, name := range d.header {
 		if name == "" && !d.o.IgnoreExtra && strings.TrimSpace(d.fields[i].text) != "" {
-			return fmt.Errorf("has a value in column %d, which has no name: name it, or add --ignore-extra", i+1)
+			return fmt.Errorf("has a value in column %d, which has no name: name it, add --ignore-extra to drop it, "+
+				"or add --no-header if the file has no header", i+1)
 		}
 	}
 	return nil

@@ -79,10 +79,10 @@ func namedJSON(name string) bool {
 var (
 	arrayOfObjects = regexp.MustCompile(`^\[\s*(?:\{|\]\s*$)`) // unlike a header such as [id],[name]
 	laterObject    = regexp.MustCompile(`\n[\s\[]*\{\s*"[^"\n]+"\s*:`)
-	// webPage matches the usual beginnings of HTML and XML, but not a header such as <DATE>,<OPEN> or <title>,<year>.
+	// webPage matches the usual beginnings of HTML and XML, but not a header such as <title>,<year> or <Error Code>,n.
 	webPage = regexp.MustCompile(`^(?i)<(?:!doctype|!--|\?xml|\?php|` +
 		`(?:html|head|body|title|meta|link|style|script|div|table|center|h[1-6]|br|pre|p|a|error|errorresponse)` +
-		`(?:\s|/?>[^,;|\t]))`)
+		`(?:\s[^>]*|/)?(?:> *[^ ,;|\t]|>?$))`)
 )
 
 // detect returns the format of input that begins with head. Any text would pass for CSV of one column, so it
