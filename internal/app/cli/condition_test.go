@@ -188,10 +188,50 @@ func TestLongConditions(t *testing.T) {
 	}
 }
 
-func TestColumnsWithCollationsAreRejected(t *testing.T) {
-	for _, ddl := range []string{"a string collate UTF8_LCASE", "a int, b array<struct<c: string collate UNICODE>>"} {
-		if _, err := base.ParseColumns("--schema", ddl); err == nil || !strings.Contains(err.Error(), "COLLATE") {
+func TestTypesThatArrowWouldLoseAreRejected(t *testing.T) {
+	for ddl, says := range map[string]string{
+		"a string collate UTF8_LCASE":                       "COLLATE",
+		"a int, b array<struct<c: string collate UNICODE>>": "COLLATE",
+		"a struct<b: int, c: void>":                         "void",
+		"a interval day to second":                          "intervals",
+		"a map<string, struct<b: interval year>>":           "intervals",
+	} {
+		if _, err := base.ParseColumns("--schema", ddl); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", ddl, err)
 		}
 	}
+}
+
+func TestAnswersNameTheirAssumptions(t *testing.T) {
+	table := writeTable(t, sites(`"site"`, ``), siteAdd("a", "x", 0, 9), lines(info("DELETE"), testRemove("a")))
+	const lostParentheses = "site = 'y' AND id = arrow_cast(3, 'Int64') IS NOT TRUE"
+	for _, tt := range []struct {
+		where string
+		code  int
+		says  string // "" if nothing is assumed
+	}{
+		{"((id#2L = id#8L) AND (site#1 = y))", exitDone, "columns of the table: site."},
+		{"((id#2L = uid#8L) AND (site#1 = y))", exitDone, "columns of the table: site."},
+		{"((site#1 = site#9) AND (site#9 = y))", exitDone, ""},
+		{"(site#1 = y)", exitDone, ""},
+		{"site = 'y' AND id = arrow_cast(3, 'Int64')", exitDone, ""},
+		{lostParentheses, exitConflict, "read of the whole table"},
+	} {
+		for _, format := range []string{"text", "json"} {
+			out, stderr, code := deltaskip(t,
+				"check", table, "--read-version", "1", "--where", tt.where, "--format", format)
+			out = strings.Join(strings.Fields(out), " ")
+			wrongList := format == "json" && strings.Contains(out, `"assumptions"`) != (tt.says != "")
+			if code != tt.code || !strings.Contains(out, tt.says) || wrongList {
+				t.Errorf("%s: exit %d, want %d and %q: %s%s", tt.where, code, tt.code, tt.says, out, stderr)
+			}
+		}
+	}
+	if _, stderr, code := deltaskip(t, "check", table, "--where", "x"+lostParentheses); code != exitUsage {
+		t.Errorf("a misspelled column: exit %d: %s", code, stderr)
+	}
+	out, _, _ := deltaskip(t, "disjoint", table, "--where", "((id#2L = id#8L) AND (site#1 = y))", "--where", "id > 0")
+	checkSays(t, out, "columns of the table: site.")
+	out, _, _ = deltaskip(t, "check", eventsTable, "--where", "(id#1L = amount#2)") // a join of two different names
+	checkSays(t, out, "columns of the table: id, amount.")
 }

@@ -13,6 +13,10 @@ type Logged struct {
 	Expr  predicate.Expr // TRUE for all rows that were read, and maybe for more
 	Merge bool           // it had columns of another table, which Expr leaves out
 	Keys  []string       // the columns that must equal the other table's columns of the same name
+	// Assumed has the columns that count as the table's, although they may be those of a MERGE's source.
+	Assumed []string
+	// Unreadable says that no part of a text of delta-rs has only one meaning, so that Expr is TRUE for all rows.
+	Unreadable bool
 }
 
 // deltaRSCall matches a call that only delta-rs logs.
@@ -22,7 +26,7 @@ var deltaRSCall = regexp.MustCompile(`\b(arrow_cast|get_field)\(`)
 var deltaRSDecimal = regexp.MustCompile(`'-?\d+'::decimal\(\d+, [1-9]`)
 
 // ParseLogged reads the parameter predicate of a commit by any writer. It returns nil for plain SQL, for what
-// [ParsePrinted] reads exactly, and for a text that has no form of a log.
+// [ParsePrinted] reads without an assumption, and for a text that has no form of a log.
 func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, error) {
 	parts := conjunctsOf(text)
 	if len(parts) == 0 {
@@ -44,15 +48,15 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 	if len(conjuncts) == 0 {
 		return nil, nil
 	}
-	if slices.ContainsFunc(parts, isOfDeltaRS) {
-		if usable, _ := deltaRSDialect.parse(parts, table, env); len(usable) > 0 {
+	e := predicate.AllOf(conjuncts...)
+	certain := slices.ContainsFunc(parts, isOfDeltaRS)
+	if certain || deltaRSDecimal.MatchString(text) {
+		usable, _ := deltaRSDialect.parse(parts, table, env)
+		if certain && len(usable) > 0 {
 			return &Logged{Expr: predicate.AllOf(usable...)}, nil
 		}
-	}
-	e := predicate.AllOf(conjuncts...)
-	if deltaRSDecimal.MatchString(text) {
-		usable, _ := deltaRSDialect.parse(parts, table, env)
-		return &Logged{Expr: predicate.AnyOf(e, predicate.AllOf(usable...))}, nil
+		// Without a usable part, this is TRUE. It still has e, so that a misspelled name is an error.
+		return &Logged{Expr: predicate.AnyOf(e, predicate.AllOf(usable...)), Unreadable: len(usable) == 0}, nil
 	}
 	if bare := withoutTableName(e); isList || bare != e {
 		return &Logged{Expr: bare}, nil
@@ -64,15 +68,19 @@ func isOfDeltaRS(sql string) bool {
 	return deltaRSCall.MatchString(stringOrID.ReplaceAllString(sql, ""))
 }
 
-// parseLoggedMerge is ParseLogged for the condition of a MERGE as Catalyst prints it.
+// parseLoggedMerge is ParseLogged for a condition as Catalyst prints it, which may be that of a MERGE.
 func parseLoggedMerge(printed []string, table *schema.Table, env predicate.Env) (*Logged, error) {
 	j := newJoin(printed, table)
-	if !j.hasSource() {
+	isMerge := j.hasSource()
+	parts := j.parts
+	if isMerge {
+		parts = j.targetParts()
+	} else if !j.comparesColumns() {
 		return nil, nil
 	}
-	e, err := parsePrinted(j.targetParts(), table, env)
+	e, err := parsePrinted(parts, table, env)
 	if err != nil {
 		return nil, err
 	}
-	return &Logged{Expr: e, Merge: true, Keys: j.keys}, nil
+	return &Logged{Expr: e, Merge: isMerge, Keys: j.keys, Assumed: j.unprovenColumns(parts)}, nil
 }

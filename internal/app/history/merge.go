@@ -126,6 +126,25 @@ func (j *join) hasSource() bool {
 	})
 }
 
+// comparesColumns reports whether a conjunct has several columns, as the condition of a MERGE does.
+func (j *join) comparesColumns() bool {
+	return slices.ContainsFunc(j.parts, func(part string) bool {
+		return len(slices.Compact(j.columnsOf(part))) > 1
+	})
+}
+
+// unprovenColumns returns the names in some conjuncts that may be the source's. A key is equal in both tables.
+func (j *join) unprovenColumns(parts []string) (names []string) {
+	for _, part := range parts {
+		for _, c := range j.columnsOf(part) {
+			if !slices.Contains(j.keys, c.name) && !slices.Contains(names, c.name) {
+				names = append(names, c.name)
+			}
+		}
+	}
+	return names
+}
+
 // targetParts returns the conjuncts that are about one column of the table. A name that has only one id counts as the
 // table's.
 func (j *join) targetParts() []string {

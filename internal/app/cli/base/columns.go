@@ -49,20 +49,31 @@ func ParseColumns(flag, ddl string) ([]arrow.Field, error) {
 		return nil, InputError{Err: fmt.Errorf("%s: %w: give columns such as 'id bigint, `unit price` decimal(9,2)'",
 			flag, err)}
 	}
-	if hasCollation(t) {
+	// Arrow's types would lose these.
+	if hasType(t, func(t schema.Type) bool { return t.Collation != "" }) {
 		return nil, Usagef("%s %q: deltaskip can't create a column with a collation: leave out COLLATE, "+
 			"or add the column with Spark", flag, ddl)
+	}
+	if hasType(t, func(t schema.Type) bool { return t.Kind == schema.Interval }) {
+		return nil, Usagef("%s %q: deltaskip can't create a column of intervals: use int for months or bigint for "+
+			"microseconds, or add the column with Spark", flag, ddl)
+	}
+	if hasType(t, func(t schema.Type) bool { return t.Kind == schema.Void }) {
+		return nil, Usagef("%s %q: deltaskip can't create a field of the type void: leave it out", flag, ddl)
 	}
 	return columns, nil
 }
 
-// hasCollation reports whether a type has a string with a collation, at any depth. Arrow's types would lose it.
-func hasCollation(t schema.Type) bool {
-	if t.Nested == nil {
-		return t.Collation != ""
+// hasType reports whether a type, or one at any depth in it, matches.
+func hasType(t schema.Type, matches func(schema.Type) bool) bool {
+	if matches(t) {
+		return true
 	}
-	return hasCollation(t.Nested.Key) || hasCollation(t.Nested.Elem) ||
-		slices.ContainsFunc(t.Nested.Fields, func(f *schema.Field) bool { return hasCollation(f.Type) })
+	if t.Nested == nil {
+		return false
+	}
+	return hasType(t.Nested.Key, matches) || hasType(t.Nested.Elem, matches) ||
+		slices.ContainsFunc(t.Nested.Fields, func(f *schema.Field) bool { return hasType(f.Type, matches) })
 }
 
 // pathAndRest splits text at the first blank outside back quotes.

@@ -23,6 +23,8 @@ type Condition struct {
 	Whole     bool           // the statement reads the whole table
 	Widened   bool           // Expr may match more rows than were read: see [ParseRead]
 	Filter    predicate.Expr // as in [statement]; nil if there is none
+	// Assumption says how [ParseRead] took a text that has several meanings. It is empty for all others.
+	Assumption string
 }
 
 // Env returns the environment in which to bind the predicate.

@@ -1,6 +1,7 @@
 package base
 
 import (
+	"bufio"
 	"slices"
 	"strings"
 
@@ -53,11 +54,39 @@ func parseLogged(text string, table *schema.Table, env predicate.Env) (*Conditio
 		conjuncts = append(conjuncts, predicate.Eq(predicate.Col(key), ofSource(key, table, env)))
 	}
 	e := predicate.AllOf(append(conjuncts, logged.Expr)...)
-	c := &Condition{Text: e.String(), Expr: e, Widened: true}
+	c := &Condition{Text: e.String(), Expr: e, Widened: true, Assumption: assumption(logged)}
 	if logged.Merge {
 		c.Operation = "MERGE"
 	}
 	return c, nil
+}
+
+// assumption returns the sentences that say how a logged predicate was read, or "".
+func assumption(logged *history.Logged) string {
+	switch {
+	case logged.Unreadable:
+		return "The predicate counts as a read of the whole table, because its text from delta-rs may have several " +
+			"meanings. Give it as the job wrote it."
+	case len(logged.Assumed) > 0:
+		return "These names were taken for columns of the table: " + strings.Join(logged.Assumed, ", ") +
+			". If one is a column of a MERGE's source, the answer may be wrong: give the statement instead."
+	}
+	return ""
+}
+
+// AddAssumption adds the condition's assumption to a list, unless it has none or the list has it.
+func (c *Condition) AddAssumption(list []string) []string {
+	if c.Assumption == "" || slices.Contains(list, c.Assumption) {
+		return list
+	}
+	return append(list, c.Assumption)
+}
+
+// NoteAssumptions prints how predicates with several meanings were read.
+func NoteAssumptions(w *bufio.Writer, list []string) {
+	for _, text := range list {
+		Wrap(w, 0, 0, text)
+	}
 }
 
 // withSource qualifies the names in the condition of a MERGE that the table doesn't have: they are the source's. If

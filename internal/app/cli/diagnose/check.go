@@ -47,6 +47,8 @@ type checkFlags struct {
 	retries   []int64                // newest first: the commits that are later attempts of the job itself
 	filter    predicate.Expr         // the ON condition of a MERGE that reads the whole table
 	selecting []*predicate.Predicate // the predicates of the flags, bound to the version that was read
+
+	assumptions []string // about those predicates
 }
 
 func (a *app) checkCommand() *cobra.Command {
@@ -270,6 +272,7 @@ func (a *app) printCheck(c *checking, f *checkFlags, result conflict.Result, err
 		out := newCheckJSON(result, err, c.seen)
 		out.explain(c)
 		out.AssumedZone = c.assumed
+		out.Assumptions = f.assumptions
 		if c.loss != nil {
 			out.Reported = c.loss.json(result, c.options.Mode)
 		}
@@ -278,6 +281,7 @@ func (a *app) printCheck(c *checking, f *checkFlags, result conflict.Result, err
 		err = base.Buffered(a.Stdout, func(w *bufio.Writer) error {
 			c.print(w, result, f.verbose, a.Coloured)
 			base.NoteZone(w, c.assumed)
+			base.NoteAssumptions(w, f.assumptions)
 			if f.txn == "" && c.loss == nil {
 				f.printStart(w)
 			}
@@ -394,6 +398,7 @@ func (f *checkFlags) addReads(ctx context.Context, txn *conflict.Transaction, re
 		case err != nil:
 			return base.InputError{Err: fmt.Errorf("--where: %w", err)}
 		}
+		f.assumptions = c.AddAssumption(f.assumptions)
 		txn.Env.Alias = bound.Env.Alias
 		if c.Operation != "" && txn.CommitInfo.Operation() == "" {
 			txn.CommitInfo.SetString("operation", c.Operation)
@@ -555,6 +560,8 @@ type CheckJSON struct {
 	Events     []any              `json:"events"`
 	// AssumedZone is the time zone of local times in predicates, if they depend on it and --zone is not set.
 	AssumedZone string `json:"assumedZone,omitempty"`
+	// Assumptions say how predicates with several meanings were read.
+	Assumptions []string `json:"assumptions,omitempty"`
 }
 
 // A vectorFile is a file of deletion vectors that the actions refer to.

@@ -87,6 +87,8 @@ type DisjointJSON struct {
 	Meetings   []meeting   `json:"meetings"`
 	// AssumedZone is the time zone of local times in predicates, if they depend on it and --zone is not set.
 	AssumedZone string `json:"assumedZone,omitempty"`
+	// Assumptions say how predicates with several meanings were read.
+	Assumptions []string `json:"assumptions,omitempty"`
 }
 
 func (a *app) disjoint(ctx context.Context, dir string, f disjointFlags) error {
@@ -100,6 +102,7 @@ func (a *app) disjoint(ctx context.Context, dir string, f disjointFlags) error {
 		return err
 	}
 	out := DisjointJSON{Version: t.snapshot.Version, Predicates: contenders, AssumedZone: t.assumed}
+	out.Assumptions = t.assumptions
 	if err := out.compare(ctx, t, reads); err != nil {
 		return err
 	}
@@ -109,6 +112,7 @@ func (a *app) disjoint(ctx context.Context, dir string, f disjointFlags) error {
 	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
 		out.print(w)
 		base.NoteZone(w, t.assumed)
+		base.NoteAssumptions(w, t.assumptions)
 		return nil
 	})
 }

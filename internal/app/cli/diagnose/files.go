@@ -287,12 +287,14 @@ type FilesJSON struct {
 	Verdicts   map[string]string `json:"verdicts,omitempty"` // of every file, with --verdict
 	// AssumedZone is the time zone of local times in predicates, if they depend on it and --zone is not set.
 	AssumedZone string `json:"assumedZone,omitempty"`
+	// Assumptions say how predicates with several meanings were read.
+	Assumptions []string `json:"assumptions,omitempty"`
 }
 
 func (a *app) printFilesJSON(ctx context.Context, s *search) error {
 	out := FilesJSON{
 		Version: s.table.snapshot.Version, AssumedZone: s.table.assumed, Candidates: []string{},
-		Unusable: []unusableJSON{},
+		Unusable: []unusableJSON{}, Assumptions: s.table.assumptions,
 	}
 	var stats vectorized.Stats
 	var err error
@@ -370,6 +372,7 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 			fmt.Fprintln(w, base.OnOneLine(fmt.Sprintf("not usable: %s: %s", u.Conjunct, u.Reason)))
 		}
 		base.NoteZone(w, s.table.assumed)
+		base.NoteAssumptions(w, s.table.assumptions)
 		return nil
 	})
 }
@@ -500,6 +503,7 @@ func (a *app) answerQueries(ctx context.Context, t *table, f filesFlags) error {
 // answerOne answers a query as the flags ask.
 func answerOne(ctx context.Context, t *table, sql string, f filesFlags) (AnswerJSON, error) {
 	t.widened = false // by an earlier query
+	t.assumptions = nil
 	read, err := t.bind(sql)
 	if err != nil {
 		return AnswerJSON{}, err

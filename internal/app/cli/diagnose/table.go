@@ -20,6 +20,8 @@ type table struct {
 	writers  *time.Location // of partition values; nil if it is not known
 	assumed  string         // the session's zone, if a predicate depends on it and --zone is not set
 	widened  bool           // a predicate may match more rows than its text, so the verdict All would prove nothing
+
+	assumptions []string // about predicates with several meanings
 }
 
 // openTable opens the table in folder dir at a moment.

@@ -133,6 +133,7 @@ func (t *table) bind(sql string) (*predicate.Predicate, error) {
 		return nil, err
 	}
 	t.widened = t.widened || c.Widened
+	t.assumptions = c.AddAssumption(t.assumptions)
 	bound, err := t.bound(c.Bind(table, t.env()))
 	if err == nil {
 		bound.SQL = c.Text
