@@ -1,5 +1,5 @@
-// Package corpus finds the corpora that tests read. "conflicts" and "skipping" are in testdata/spark. The others are
-// optional, and are looked for in ../shared/corpus next to the checkout.
+// Package corpus finds the corpora that tests read. "conflicts" and "skipping" are in testdata/spark. The others
+// aren't published, so their tests are skipped where they are missing.
 package corpus
 
 import (
