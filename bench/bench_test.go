@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -218,6 +219,7 @@ func BenchmarkCheck(b *testing.B) {
 		}
 		b.Run(fmt.Sprintf("winners=%d/adds=%d/cache=cold", shape.winners, shape.adds), func(b *testing.B) {
 			b.ReportAllocs()
+			cputime.Report(b)
 			for b.Loop() {
 				check(b, newChecker(b))
 			}
@@ -227,6 +229,7 @@ func BenchmarkCheck(b *testing.B) {
 			c := newChecker(b)
 			check(b, c)
 			b.ReportAllocs()
+			cputime.Report(b)
 			for b.Loop() {
 				check(b, c)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -28,6 +29,7 @@ func BenchmarkCheckpointLeaves(b *testing.B) {
 		program := compile(b, s, p.sql, vectorized.Options{})
 		b.Run("columns="+p.name+"/reader=ours", func(b *testing.B) {
 			b.ReportAllocs()
+			cputime.Report(b)
 			for b.Loop() {
 				n := 0
 				for batch, err := range s.Batches(context.Background(), program.Layout(), deltalog.BatchOptions{}) {
@@ -51,6 +53,7 @@ func BenchmarkCheckpointLeaves(b *testing.B) {
 			}
 			paths = append(paths, "add.stats_parsed.numRecords")
 			b.ReportAllocs()
+			cputime.Report(b)
 			for b.Loop() {
 				if n := readColumns(b, dir+"/_delta_log/00000000000000000001.checkpoint.parquet",
 					paths); n != int64(adds)+2 {

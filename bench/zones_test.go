@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -40,6 +41,7 @@ func BenchmarkZones(b *testing.B) {
 	for _, order := range []string{"clustered", "shuffled"} {
 		batches := idBatches(b, p.Layout(), adds, order == "shuffled")
 		b.Run("order="+order+"/build", func(b *testing.B) {
+			cputime.Report(b)
 			for b.Loop() {
 				z, err := colstats.NewZones(batches, nil)
 				if err != nil {
@@ -71,6 +73,7 @@ func BenchmarkZones(b *testing.B) {
 		} {
 			b.Run("order="+order+"/scan="+way.name, func(b *testing.B) {
 				b.ReportAllocs()
+				cputime.Report(b)
 				for b.Loop() {
 					stats, err := way.scan()
 					if err != nil || stats.Considered != int64(adds) || stats.SkippedByStats != int64(adds)-1 {

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -93,6 +94,7 @@ func BenchmarkActionLine(b *testing.B) {
 	b.Logf("%d bytes a line, for instance %s", w.bytes/int64(len(w.lines)), w.lines[0])
 	b.Run("columns=0", func(b *testing.B) {
 		var l colstats.Line
+		cputime.Report(b)
 		for b.Loop() {
 			for _, line := range w.lines {
 				if err := l.Scan(line); err != nil {
@@ -106,6 +108,7 @@ func BenchmarkActionLine(b *testing.B) {
 		b.Run("columns="+set.name, func(b *testing.B) {
 			builder := colstats.NewBuilder(w.layout(b, set.columns...), colstats.Options{})
 			var l colstats.Line
+			cputime.Report(b)
 			for b.Loop() {
 				for _, line := range w.lines {
 					if err := builder.AppendLine(line, &l); err != nil {
@@ -177,6 +180,7 @@ func BenchmarkActionLinePeers(b *testing.B) {
 }
 
 func benchmarkPeer[S any](b *testing.B, w *sample, unmarshal func([]byte, any) error) {
+	cputime.Report(b)
 	for b.Loop() {
 		for _, line := range w.lines {
 			var a peerAction

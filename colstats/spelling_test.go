@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/internal/testing/spelling"
 )
 
@@ -144,6 +145,7 @@ func BenchmarkSpelling(b *testing.B) {
 			b.Run(fmt.Sprintf("texts=%s/in=%s/shapes=%t", c.name, source, withShapes), func(b *testing.B) {
 				defer func(was bool) { shaped = was }(shaped)
 				shaped = shaped && withShapes
+				cputime.Report(b)
 				for b.Loop() {
 					read(b).Release()
 				}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 )
 
 // benchRows is the number of rows in the benchmarks' data file.
@@ -89,6 +91,7 @@ func BenchmarkOverlap(b *testing.B) {
 func BenchmarkClashFromBytes(b *testing.B) {
 	eachPair(b, func(b *testing.B, x, y *Vector) {
 		p, q := x.AppendBlob(nil), y.AppendBlob(nil)
+		cputime.Report(b)
 		for b.Loop() {
 			v, err := Decode(p)
 			if err != nil {
@@ -131,6 +134,7 @@ func BenchmarkClashFromBytesFound(b *testing.B) {
 func BenchmarkClashFromBytesRoaring(b *testing.B) {
 	eachPair(b, func(b *testing.B, x, y *Vector) {
 		p, q := bitmapOf(x), bitmapOf(y)
+		cputime.Report(b)
 		for b.Loop() {
 			v, w := roaring.New(), roaring.New()
 			if _, err := v.FromUnsafeBytes(p); err != nil {

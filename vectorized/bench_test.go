@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -101,6 +102,7 @@ func BenchmarkEval(b *testing.B) {
 				partition := make([]uint64, chunkWords)
 				b.SetBytes(int64(bytes))
 				b.ReportAllocs()
+				cputime.Report(b)
 				for b.Loop() {
 					for _, facts := range batches {
 						r.facts = append(r.facts[:0], facts...)

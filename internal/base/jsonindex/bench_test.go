@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/internal/testing/spelling"
 )
 
@@ -26,6 +27,7 @@ func BenchmarkMembers(b *testing.B) {
 			}
 			value := func(_, i int) int { return jsonscan.SkipNumber(s, i) }
 			side := func(_, i int) int { return members(s, i, columns, 1, value) }
+			cputime.Report(b)
 			for i := 0; b.Loop(); i++ {
 				s = texts[i%len(texts)]
 				if by == "index" && !x.Build(s, jsonscan.Plain) || members(s, 0, sides, 2, side) != len(s) {
@@ -42,6 +44,7 @@ func BenchmarkClassify(b *testing.B) {
 	run := func(name string, classifier func([]block, []byte, classes) bool) {
 		b.Run("by="+name, func(b *testing.B) {
 			b.SetBytes(int64(len(blocks) * blockBytes))
+			cputime.Report(b)
 			for b.Loop() {
 				classifier(blocks, text, allClasses)
 			}

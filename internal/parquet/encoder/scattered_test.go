@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 )
 
 // scatteredColumns returns columns of random integers: of 12, 17, 30 and 40 bits with other bits above them, some with
@@ -96,6 +97,7 @@ func BenchmarkScattered(b *testing.B) {
 	for name, level := range map[string]*int{"ours": nil, "library": new(1)} {
 		b.Run("frames="+name, func(b *testing.B) {
 			o := Options{Column: Column{Codec: leaf.CodecZstd, Level: level, Dictionary: NoDictionary}}
+			cputime.Report(b)
 			for b.Loop() {
 				encode(b, fields, o, columns)
 			}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/snappy"
+
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 )
 
 // statistics returns n bytes that compress to elements of all kinds.
@@ -82,6 +84,7 @@ func BenchmarkDecode(b *testing.B) {
 	for name, decode := range map[string]func(dst, src []byte) error{"ours": Decode, "library": library} {
 		b.Run("decoder="+name, func(b *testing.B) {
 			b.SetBytes(int64(len(text)))
+			cputime.Report(b)
 			for b.Loop() {
 				if err := decode(text, block); err != nil {
 					b.Fatal(err)
