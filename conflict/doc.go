@@ -59,7 +59,7 @@
 //	txn.Reads = []conflict.Read{inRange.With(first, last)}
 //
 // An [Engine] has the options of the call, such as the function that opens files to merge deletion vectors. An [Index]
-// begins transactions, and selects their files. The program examples/committer has a whole commit loop.
+// begins transactions, and selects their files. The program examples/resume has a whole commit loop.
 //
 // # Let the package read and write the log
 //

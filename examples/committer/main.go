@@ -1,9 +1,8 @@
-// Command committer is a small Delta writer that links only deltaskip's engine. It writes its own Parquet files
-// (rows.go) and its own commits (table.go), and has its own MERGE (merge.go) and its own commit loop (commit.go).
-// docs/engine.md explains it.
+// Command committer is a small service on the engine's fastest route: a conflict.Index and a conflict.GroupCommitter.
+// It commits (service.go), has its own MERGE with deletion vectors (merge.go), reads and writes rows (rows.go), and
+// maintains the log (maintain.go). docs/engine.md explains it.
 //
-// Eight committers update their own rows of one file in a clustered table, all at once. They race twice: first the
-// conflict check compares partition values alone, as Delta on Spark does, and then it compares statistics, too.
+// Many goroutines count visits to random ids in a new table. Then the program verifies the rows, and prints its rate.
 //
 //	go run ./examples/committer
 package main
@@ -12,90 +11,120 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"maps"
+	"math/rand/v2"
 	"os"
-	"sync/atomic"
+	"sync"
+	"time"
 
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 const (
-	writerName = "example-committer/1"
-
-	committers = 8
-	rounds     = 10
-	idsEach    = 100 // that belong to a committer
-	idsAtOnce  = 50  // that it updates in a round
+	callers    = 32
+	mergesEach = 10
+	loadedIDs  = 20_000
+	visitedIDs = 22_000 // so that some MERGEs insert rows
 )
 
 func main() {
-	for _, partitionsOnly := range []bool{true, false} {
-		if err := report(context.Background(), partitionsOnly); err != nil {
-			log.Fatal(err)
-		}
+	if err := run(context.Background()); err != nil {
+		log.Fatal(err)
 	}
 }
 
-// report runs the race on a new table, and prints how it went.
-func report(ctx context.Context, partitionsOnly bool) error {
+func run(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "committer")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	t, err := createTable(ctx, dir, idsFrom(0, committers*idsEach))
+	store, err := logstore.OpenLocal(dir) // for an object store: cloud.Open
 	if err != nil {
 		return err
 	}
-	defer t.close()
-	aborts, err := race(ctx, t, partitionsOnly, idsEach)
+	defer store.Close()
+	s, err := openService(ctx, store, memory.DefaultAllocator)
 	if err != nil {
 		return err
 	}
-	check := "with the engine:"
-	if partitionsOnly {
-		check = "partition values alone:"
+	defer s.close()
+
+	sent := &tally{visits: visits{}}
+	if err := sent.load(ctx, s, loadedIDs); err != nil {
+		return err
 	}
-	fmt.Printf("%-23s %d commits, %d aborts\n", check, committers*rounds, aborts)
+	loadedVersion := s.committer.Head().Version
+	began := time.Now()
+	if err := sent.visit(ctx, s, mergesEach, visitedIDs); err != nil {
+		return err
+	}
+	elapsed := time.Since(began)
+	if err := sent.verify(ctx, s); err != nil {
+		return err
+	}
+
+	const merges = callers * mergesEach
+	versions := s.committer.Head().Version - loadedVersion
+	fmt.Printf("%d MERGEs by %d callers: %.0f a second, %.1f members a version, %d redos\n",
+		merges, callers, merges/elapsed.Seconds(), merges/float64(versions), s.redos.Load())
+	fmt.Printf("all %d rows are correct\n", len(sent.visits))
 	return nil
 }
 
-// race lets each committer update some of its rows in each round, and moves on by one id for the next. The first ids of
-// two neighbors are distance apart.
-func race(ctx context.Context, t *table, partitionsOnly bool, distance int64) (aborts int64, err error) {
-	c, err := newCommitter(t, partitionsOnly)
-	if err != nil {
-		return 0, err
-	}
-	var total atomic.Int64
-	for round := range int64(rounds) {
-		var txns [committers]*conflict.Transaction
-		for i := range txns { // all begin at one version, so all but one of them lose
-			if txns[i], err = t.index.Begin(ctx); err != nil {
-				return 0, err
-			}
-		}
-		var group errgroup.Group
-		for i := range int64(committers) {
-			group.Go(func() error {
-				aborts, err := c.countVisits(ctx, txns[i], idsFrom(i*distance+round, idsAtOnce))
-				total.Add(int64(aborts))
-				return err
-			})
-		}
-		if err := group.Wait(); err != nil {
-			return 0, err
-		}
-	}
-	return total.Load(), nil
+// A tally calls the service, and counts the visits that the service has acknowledged.
+type tally struct {
+	mu     sync.Mutex
+	visits visits
 }
 
-// idsFrom returns n consecutive ids.
-func idsFrom(first int64, n int) []int64 {
-	ids := make([]int64, n)
-	for i := range ids {
-		ids[i] = first + int64(i)
+// send makes one call.
+func (t *tally) send(ctx context.Context, s *service, more visits) error {
+	if err := s.count(ctx, more); err != nil {
+		return err
 	}
-	return ids
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.visits.add(more)
+	return nil
+}
+
+// load inserts the ids below n, without visits.
+func (t *tally) load(ctx context.Context, s *service, n int64) error {
+	all := visits{}
+	for id := range n {
+		all[id] = 0
+	}
+	return t.send(ctx, s, all)
+}
+
+// visit lets all callers send their MERGEs at the same time. Each MERGE has two random ids below n.
+func (t *tally) visit(ctx context.Context, s *service, merges int, n int64) error {
+	var group errgroup.Group
+	for range callers {
+		group.Go(func() error {
+			for range merges {
+				if err := t.send(ctx, s, visits{rand.N(n): 1, rand.N(n): 1}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// verify compares the table with the tally.
+func (t *tally) verify(ctx context.Context, s *service) error {
+	stored, err := s.readTable(ctx)
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(stored, t.visits) {
+		return fmt.Errorf("the table's %d rows differ from the %d acknowledged ones", len(stored), len(t.visits))
+	}
+	return nil
 }

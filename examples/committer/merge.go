@@ -2,106 +2,124 @@ package main
 
 import (
 	"context"
-	"errors"
+	"maps"
+	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
-// A committer changes the rows of a table. Goroutines can share it.
-type committer struct {
-	table  *table
-	engine conflict.Engine
-	byID   *conflict.PreparedRead
-}
+const (
+	writerName = "example-committer/2"
 
-func newCommitter(t *table, partitionsOnly bool) (*committer, error) {
-	byID, err := conflict.Prepare(t.metadata, "id = ?")
+	filesAtOnce = 32   // that one MERGE reads or writes
+	idsPerFile  = 1000 // the widest range of ids in a new file
+)
+
+// merge returns a transaction that adds visits, with all its files written. It marks the old rows of the ids as
+// deleted, and adds files with the sums.
+func (s *service) merge(ctx context.Context, more visits) (*conflict.Transaction, error) {
+	ids := slices.Collect(maps.Keys(more))
+	txn, err := s.index.Begin(ctx)
 	if err != nil {
 		return nil, err
 	}
-	engine := conflict.Engine{Open: t.open, PartitionsOnly: partitionsOnly}
-	return &committer{table: t, engine: engine, byID: byID}, nil
-}
-
-// countVisits adds one visit to each of the ids. After a conflict it does the work again, in a new transaction.
-func (c *committer) countVisits(ctx context.Context, txn *conflict.Transaction, ids []int64) (aborts int, err error) {
-	for ; ; aborts++ {
-		if err := c.merge(ctx, txn, ids); err != nil {
-			return aborts, err
-		}
-		if err := c.commit(ctx, txn); !errors.Is(err, conflict.ErrConflict) {
-			return aborts, err
-		}
-		if err := backOff(ctx, aborts); err != nil {
-			return aborts, err
-		}
-		if txn, err = c.table.index.Begin(ctx); err != nil {
-			return aborts, err
-		}
-	}
-}
-
-// merge marks the rows with some ids as deleted, and writes them again with one more visit.
-func (c *committer) merge(ctx context.Context, txn *conflict.Transaction, ids []int64) error {
+	txn.ByRows = true        // where bounds overlap, the rows decide
 	txn.MarksRowsRead = true // it depends on no row but those that it replaces
-	keys := batchOf(c.table.memory, ids)
-	defer keys.Release()
-	files, err := c.table.index.SelectFiles(ctx, txn, c.byID.WithBatch(keys))
+	files, err := s.index.SelectFiles(ctx, txn, s.byID.With(ids))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	visits := map[int64]int64{}
-	for _, id := range ids {
-		visits[id] = 1
+	table, err := datafile.NewTable(txn.Protocol, txn.Metadata)
+	if err != nil {
+		return nil, err
 	}
-	for _, file := range files {
-		if err := c.replaceRows(ctx, txn, file, visits); err != nil {
+
+	// Each request to an object store takes a round trip, so all files are read at once, and then written at once.
+	marks := make([]mark, len(files))
+	var group errgroup.Group
+	group.SetLimit(filesAtOnce)
+	for i, file := range files {
+		group.Go(func() (err error) {
+			marks[i], err = s.markRows(ctx, txn, table, file, more)
 			return err
-		}
+		})
 	}
-	added, err := c.table.writeRows(visits)
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	sums := maps.Clone(more)
+	var vectors []deletionvector.PackedFile
+	for _, m := range marks {
+		sums.add(m.old)
+		vectors = append(vectors, m.vectors...)
+		txn.Actions = append(txn.Actions, m.actions...)
+	}
+	added, err := s.writeFiles(ctx, table, sums, vectors)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	txn.Actions = append(txn.Actions, added)
+	for _, add := range added {
+		txn.Actions = append(txn.Actions, add)
+	}
 	txn.Describe("MERGE", writerName)
-	return nil
+	return txn, nil
 }
 
-// replaceRows marks the rows of a file whose ids are in visits, and adds their counts to it.
-func (c *committer) replaceRows(
-	ctx context.Context, txn *conflict.Transaction, file *action.Add, visits map[int64]int64,
-) error {
-	rows, err := c.table.readRows(ctx, file)
+// A mark deletes some rows of one file.
+type mark struct {
+	old     visits // in those rows
+	actions []action.Action
+	vectors []deletionvector.PackedFile // not written yet
+}
+
+// markRows marks the rows of a file whose ids are in wanted.
+func (s *service) markRows(
+	ctx context.Context, txn *conflict.Transaction, table *datafile.Table, file *action.Add, wanted visits,
+) (mark, error) {
+	rows, err := s.readRows(ctx, table, file)
 	if err != nil {
-		return err
+		return mark{}, err
 	}
-	var replaced []int64
+	m := mark{old: visits{}}
+	var positions []int64
 	for _, r := range rows {
-		if _, ok := visits[r.id]; ok {
-			visits[r.id] += r.visits
-			replaced = append(replaced, r.position)
+		if _, ok := wanted[r.id]; ok {
+			m.old[r.id] = r.visits
+			positions = append(positions, r.position)
 		}
 	}
-	actions, vectors, err := c.engine.MarkRows(ctx, txn, file, deletionvector.Of(replaced...))
-	if err != nil {
-		return err
+	if len(positions) == 0 { // the ids are within the file's bounds, but not in the file
+		return mark{}, nil
 	}
-	txn.Actions = append(txn.Actions, actions...)
-	return c.table.writeVectors(vectors)
+	m.actions, m.vectors, err = s.engine.MarkRows(ctx, txn, file, deletionvector.Of(positions...))
+	return m, err
 }
 
-// batchOf returns a batch with one column. The caller releases it.
-func batchOf(mem memory.Allocator, ids []int64) arrow.RecordBatch {
-	fields := []arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}
-	b := array.NewRecordBuilder(mem, arrow.NewSchema(fields, nil))
-	defer b.Release()
-	b.Field(0).(*array.Int64Builder).AppendValues(ids, nil)
-	return b.NewRecordBatch()
+// writeFiles writes deletion vectors and new rows. Distant ids get separate data files, because every later MERGE has
+// to read a file whose bounds include one of its ids.
+func (s *service) writeFiles(
+	ctx context.Context, table *datafile.Table, rows visits, vectors []deletionvector.PackedFile,
+) ([]*action.Add, error) {
+	var group errgroup.Group
+	group.SetLimit(filesAtOnce)
+	for _, v := range vectors {
+		group.Go(func() error { return s.store.Put(ctx, v.Path, v.Data) })
+	}
+	parts := rows.split(idsPerFile)
+	added := make([][]*action.Add, len(parts))
+	for i, part := range parts {
+		group.Go(func() (err error) {
+			added[i], err = s.writeRows(ctx, table, part)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.Concat(added...), nil
 }

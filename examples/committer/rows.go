@@ -1,73 +1,66 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"time"
 
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/file"
-	parquetschema "github.com/apache/arrow-go/v18/parquet/schema"
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
-// parquetSchema returns a new schema for each file, because a writer changes its nodes.
-func parquetSchema() *parquetschema.GroupNode {
-	return parquetschema.MustGroup(parquetschema.NewGroupNode("schema", parquet.Repetitions.Required,
-		parquetschema.FieldList{
-			parquetschema.NewInt64Node("id", parquet.Repetitions.Required, -1),
-			parquetschema.NewInt64Node("visits", parquet.Repetitions.Required, -1),
-		}, -1))
+var schema = arrow.NewSchema([]arrow.Field{
+	{Name: "id", Type: arrow.PrimitiveTypes.Int64},
+	{Name: "visits", Type: arrow.PrimitiveTypes.Int64},
+}, nil)
+
+const (
+	idColumn = iota
+	visitsColumn
+)
+
+// visits are counts by id.
+type visits map[int64]int64
+
+func (v visits) add(more visits) {
+	for id, n := range more {
+		v[id] += n
+	}
 }
 
-// writeRows writes the visits of some ids as a Parquet file. The statistics in its add are all that the engine needs.
-func (t *table) writeRows(visits map[int64]int64) (*action.Add, error) {
-	ids := slices.Sorted(maps.Keys(visits))
-	counts := make([]int64, len(ids))
-	for i, id := range ids {
-		counts[i] = visits[id]
+// split returns one part for each range of ids that has any. Each range is width ids wide.
+func (v visits) split(width int64) []visits {
+	parts := map[int64]visits{}
+	for id, n := range v {
+		if parts[id/width] == nil {
+			parts[id/width] = visits{}
+		}
+		parts[id/width][id] = n
 	}
-	data, err := encodeColumns(ids, counts)
-	if err != nil {
-		return nil, err
-	}
-	add := &action.Add{
-		Path:             "part-" + rand.Text() + ".parquet",
-		Size:             int64(len(data)),
-		ModificationTime: time.Now().UnixMilli(),
-		DataChange:       true,
-		Stats: fmt.Sprintf(`{"numRecords":%d,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`,
-			len(ids), ids[0], ids[len(ids)-1]),
-	}
-	return add, os.WriteFile(t.path(add.Path), data, 0o666)
+	return slices.Collect(maps.Values(parts))
 }
 
-func encodeColumns(columns ...[]int64) ([]byte, error) {
-	var out bytes.Buffer
-	writer := file.NewParquetWriter(&out, parquetSchema())
-	rowGroup, err := writer.AppendRowGroupChecked()
-	if err != nil {
+// writeRows writes a data file. Its add has the statistics that the engine needs.
+func (s *service) writeRows(ctx context.Context, table *datafile.Table, v visits) ([]*action.Add, error) {
+	builder := array.NewRecordBuilder(s.memory, schema)
+	defer builder.Release()
+	for _, id := range slices.Sorted(maps.Keys(v)) {
+		builder.Field(idColumn).(*array.Int64Builder).Append(id)
+		builder.Field(visitsColumn).(*array.Int64Builder).Append(v[id])
+	}
+	batch := builder.NewRecordBatch()
+	defer batch.Release()
+	writer := table.NewWriter(ctx, s.store, datafile.Options{Allocator: s.memory})
+	if err := writer.Write(batch); err != nil {
 		return nil, err
 	}
-	for _, values := range columns {
-		column, err := rowGroup.NextColumn()
-		if err != nil {
-			return nil, err
-		}
-		if _, err := column.(*file.Int64ColumnChunkWriter).WriteBatch(values, nil, nil); err != nil {
-			return nil, err
-		}
-	}
-	err = errors.Join(rowGroup.Close(), writer.Close())
-	return out.Bytes(), err
+	return writer.Close()
 }
 
 // A row has the visits of one id.
@@ -76,37 +69,48 @@ type row struct {
 	id, visits int64
 }
 
-// readRows returns the rows of a file that writeRows wrote, except for the deleted ones.
-func (t *table) readRows(ctx context.Context, add *action.Add) (rows []row, err error) {
-	const memoryMapped = false
-	reader, err := file.OpenParquetFile(t.path(add.Path), memoryMapped)
-	if err != nil {
-		return nil, err
-	}
-	defer reader.Close()
-	ids := make([]int64, reader.NumRows())
-	counts := make([]int64, reader.NumRows())
-	for i, values := range [][]int64{ids, counts} {
-		column, err := reader.RowGroup(0).Column(i)
+// readRows returns the rows of a data file, except for the deleted ones.
+func (s *service) readRows(ctx context.Context, table *datafile.Table, file *action.Add) (live []row, err error) {
+	options := datafile.ReadOptions{Allocator: s.memory, Positions: true}
+	for batch, err := range table.Read(ctx, rows.Source{Table: s.store}, file, options) {
 		if err != nil {
 			return nil, err
 		}
-		numbers := column.(*file.Int64ColumnChunkReader)
-		if _, _, err := numbers.ReadBatch(reader.NumRows(), values, nil, nil); err != nil {
-			return nil, err
+		ids := batch.Column(idColumn).(*array.Int64)
+		counts := batch.Column(visitsColumn).(*array.Int64)
+		for i := range ids.Len() {
+			live = append(live, row{position: batch.Positions.Value(i), id: ids.Value(i), visits: counts.Value(i)})
 		}
 	}
-	open := func(ctx context.Context, name string, _ bool) (deletionvector.File, error) {
-		return t.store.Open(ctx, name)
-	}
-	deleted, err := deletionvector.Load(ctx, add.DeletionVector, reader.NumRows(), deletionvector.Limits{}, open)
+	return live, nil
+}
+
+// readTable returns all visits, as a reader without the index sees them.
+func (s *service) readTable(ctx context.Context) (visits, error) {
+	snapshot, err := s.log.Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
 		return nil, err
 	}
-	for position := range reader.NumRows() {
-		if !deleted.Contains(position) {
-			rows = append(rows, row{position: position, id: ids[position], visits: counts[position]})
+	defer snapshot.Close()
+	table, err := datafile.NewTable(snapshot.Protocol, snapshot.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	all := visits{}
+	for file, err := range snapshot.Adds(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		live, err := s.readRows(ctx, table, file)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range live {
+			if _, twice := all[r.id]; twice {
+				return nil, fmt.Errorf("two rows have id %d", r.id)
+			}
+			all[r.id] = r.visits
 		}
 	}
-	return rows, nil
+	return all, nil
 }
