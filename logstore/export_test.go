@@ -7,7 +7,7 @@ import (
 
 // PutIfAbsentNamed is PutIfAbsent for systems without unnamed files.
 func (l *Local) PutIfAbsentNamed(ctx context.Context, name string, data []byte) error {
-	return l.write(ctx, name, func(dir, base string) error {
+	return l.write(ctx, name, ifAbsent, func(dir, base string) error {
 		return l.viaTemp(ctx, dir, base, data, func(*os.File) error { return nil }, l.link)
 	})
 }

@@ -25,6 +25,8 @@ import (
 // Local follows symbolic links only inside the table. A link that leads out of the table is an error that matches
 // [ErrOutside], so a hostile table can't make deltaskip read or write other files of the machine. The root itself may
 // be a link.
+//
+// Before it writes a file NAME, Local deletes Hadoop's checksum file .NAME.crc, which would make Spark reject it.
 type Local struct {
 	root    *os.Root
 	escapes error // the error that root returns for a link that leads out of it
@@ -272,7 +274,7 @@ func (l *Local) CreateEntry(ctx context.Context, name string, data []byte) (e En
 		}
 		return err
 	}
-	err = l.write(ctx, name, func(dir, base string) error {
+	err = l.write(ctx, name, ifAbsent, func(dir, base string) error {
 		if _, err := l.root.Lstat(name); err == nil {
 			return ErrExists // linking would fail too, but only after writing and syncing the data
 		}
@@ -298,20 +300,28 @@ func linked(err error) error {
 
 // Put implements [Store].
 func (l *Local) Put(ctx context.Context, name string, data []byte) error {
-	return l.write(ctx, name, func(dir, base string) error {
+	return l.write(ctx, name, replacing, func(dir, base string) error {
 		return l.viaTemp(ctx, dir, base, data, func(*os.File) error { return nil }, l.root.Rename)
 	})
 }
 
+// A writeMode says what a write does if its name exists.
+type writeMode uint8
+
+const (
+	ifAbsent writeMode = iota
+	replacing
+)
+
 // write calls create to produce dir/base, and does what all write paths share: checking the name, creating the folder,
 // and syncing it.
-func (l *Local) write(ctx context.Context, name string, create func(dir, base string) error) error {
+func (l *Local) write(ctx context.Context, name string, mode writeMode, create func(dir, base string) error) error {
 	if err := errors.Join(CheckName(name), ctx.Err()); err != nil {
 		return l.wrap(name, err)
 	}
 	dir, base := path.Dir(name), path.Base(name)
 	return l.inDirOf(name, func() error {
-		return l.named(name, func() error { return create(dir, base) })
+		return l.named(name, mode, func() error { return create(dir, base) })
 	})
 }
 
@@ -334,13 +344,16 @@ func (l *Local) inDirOf(name string, create func() error) (err error) {
 
 // named calls create, which gives a file its name, and then syncs the folder so that the name survives a crash. It also
 // syncs if the outcome of create is unknown, because the file may have its name.
-func (l *Local) named(name string, create func() error) error {
+func (l *Local) named(name string, mode writeMode, create func() error) error {
 	folder, err := l.root.Open(path.Dir(name)) // opened first, so that a failure here leaves nothing behind
 	if err != nil {
 		return l.wrap(name, err)
 	}
 	defer folder.Close()
-	err = create()
+	err = l.dropHadoopChecksum(name, mode)
+	if err == nil {
+		err = create()
+	}
 	if err != nil && !errors.Is(err, ErrOutcomeUnknown) {
 		return l.wrap(name, err)
 	}
@@ -351,6 +364,23 @@ func (l *Local) named(name string, create func() error) error {
 	}
 	if err != nil {
 		return l.wrap(name, err)
+	}
+	return nil
+}
+
+// dropHadoopChecksum deletes the hidden file in which Hadoop keeps the checksums of a name that is about to be written.
+// Spark rejects a file that differs from them, and accepts one that has none. The hidden file goes first, so that
+// neither a reader nor a crash finds it beside the new content. It may also have outlived a file that was moved away.
+func (l *Local) dropHadoopChecksum(name string, mode writeMode) error {
+	hidden := path.Join(path.Dir(name), "."+path.Base(name)+".crc")
+	if info, err := l.root.Lstat(hidden); err != nil || info.IsDir() {
+		return nil
+	}
+	if _, err := l.root.Lstat(name); err == nil && mode == ifAbsent { // the write will fail, so the checksums are right
+		return nil
+	}
+	if err := l.root.Remove(hidden); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	return nil
 }

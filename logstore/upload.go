@@ -65,13 +65,13 @@ func (u *localUpload) awaitSync() {
 	}
 }
 
-func (u *localUpload) Commit() error { return u.commit(u.l.root.Rename) }
+func (u *localUpload) Commit() error { return u.commit(replacing, u.l.root.Rename) }
 
 // CommitIfAbsent implements [AbsentUpload].
-func (u *localUpload) CommitIfAbsent() error { return u.commit(u.l.link) }
+func (u *localUpload) CommitIfAbsent() error { return u.commit(ifAbsent, u.l.link) }
 
 // commit calls publish (link or rename) to give the temporary file its final name.
-func (u *localUpload) commit(publish func(temp, name string) error) error {
+func (u *localUpload) commit(mode writeMode, publish func(temp, name string) error) error {
 	defer u.l.root.Remove(u.temp) // after a rename it no longer exists
 	f := u.file
 	u.file = nil
@@ -80,7 +80,7 @@ func (u *localUpload) commit(publish func(temp, name string) error) error {
 	if err := errors.Join(err, u.syncErr, f.Close(), u.ctx.Err()); err != nil {
 		return u.l.wrap(u.name, err)
 	}
-	return u.l.named(u.name, func() error { return published(publish(u.temp, u.name)) })
+	return u.l.named(u.name, mode, func() error { return published(publish(u.temp, u.name)) })
 }
 
 func (u *localUpload) Discard() {
