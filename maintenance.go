@@ -90,18 +90,21 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		return false, nil
 	}
 	t.mentionLarge(last)
-	ctx, cancel := context.WithCancel(ctx)
+	if t.log.NoticedDamage() {
+		u.log.NoteDamage()
+	}
+	writing, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
-		pace.watch(ctx, u.closing)
+		pace.watch(writing, u.closing)
 		cancel()
 	}()
-	done, err := maintenance.Checkpoint(ctx, u.log, maintenance.CheckpointOptions{
+	done, err := maintenance.Checkpoint(writing, u.log, maintenance.CheckpointOptions{
 		Version: &version, Zone: u.zone, Now: t.state.Now(), Workers: u.workers, Progress: &pace.done,
-		VerifySidecars: t.log.NoticedDamage(), NoChecksum: t.o.NoChecksums,
+		NoChecksum: t.o.NoChecksums,
 	})
-	dropped := err != nil && ctx.Err() != nil
+	dropped := err != nil && writing.Err() != nil
 	cancel()
 	<-watched
 	switch {
@@ -115,6 +118,10 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		t.state.ForgetFiles()
 	}
 	u.took = time.Since(pace.began)
+	t.state.Report(done.Warning)
+	if done.Warning != nil && !t.o.NoChecksums { // the next checksum files would copy a wrong sum
+		t.state.Report(t.count(ctx))
+	}
 	return true, nil
 }
 

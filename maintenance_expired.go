@@ -52,6 +52,9 @@ func (t *Table) tidy(ctx context.Context) error {
 	done, err := maintenance.Tidy(ctx, u.log, maintenance.TidyOptions{
 		Now: now, InUse: s.Pending.InUse, Reading: s.Readers.Oldest, Writing: s.Readers.Writing, Logger: t.o.logger(),
 	})
+	if done != nil {
+		s.Report(done.Warning)
+	}
 	if err != nil {
 		u.tidyAt = now.Add(tidyPause)
 		return err
@@ -80,7 +83,10 @@ func (t *Table) cleanLog(ctx context.Context) error {
 	if version, ok := t.state.Readers.Oldest(); ok {
 		o.Keep = &version
 	}
-	_, err = maintenance.CleanLog(ctx, u.log, o)
+	done, err := maintenance.CleanLog(ctx, u.log, o)
+	if done != nil {
+		t.state.Report(done.Warning)
+	}
 	return err
 }
 

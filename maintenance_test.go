@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
 // checkpoints returns the versions that have a checkpoint.
@@ -257,16 +258,30 @@ func TestTheWaitForFilesEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// storeWithLostFile has one file, which the checkpoint of version 2 lacks. Only version 1 has a checksum file.
-func storeWithLostFile(t *testing.T) logstore.Store {
+// storeWithLostFile has one file, which the checkpoint of version 2 lacks. Version 1 has a checksum file. If provable
+// is true, so has version 2.
+func storeWithLostFile(t *testing.T, provable bool) logstore.Store {
 	store := newStore(t)
 	table := open(t, store, Options{})
-	mustAppend(t, table, 0)
-	table.Close()
-	if err := store.Put(t.Context(), deltalog.CommitName(2), []byte(`{"commitInfo":{}}`)); err != nil {
+	lost := file(0)
+	if _, err := appendFile(t.Context(), table, lost); err != nil {
 		t.Fatal(err)
 	}
-	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	table.Close()
+	for name, text := range map[string]string{lost.Path: "", deltalog.CommitName(2): `{"commitInfo":{}}`} {
+		if err := store.Put(t.Context(), name, []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	log := deltalog.Open(store, deltalog.Options{})
+	head, err := log.Head(t.Context())
+	if err == nil && provable {
+		err = log.WriteChecksum(t.Context(), head)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := log.Snapshot(t.Context(), deltalog.SnapshotOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -282,18 +297,15 @@ func storeWithLostFile(t *testing.T) logstore.Store {
 	return store
 }
 
-func TestChecksumsDoNotCopyAWrongCheckpoint(t *testing.T) {
-	table := open(t, storeWithLostFile(t), Options{})
-	mustAppend(t, table, 10)
-	table.Close()
-	if size := table.Head().Size; size == nil || size.Files != 2 {
-		t.Errorf("the size is %v, want 2 files", size)
-	}
-}
-
-func TestTableSeesTheFilesThatItsCheckpointRecovers(t *testing.T) {
-	table := open(t, storeWithLostFile(t), Options{})
-	var rows int64
+// appendToVersion10 appends 10 rows in each version from 3 on, and waits for the maintenance. It returns the number of
+// rows, and all that OnError was told.
+func appendToVersion10(t *testing.T, store logstore.Store) (rows int64, reported error) {
+	var mu sync.Mutex
+	table := open(t, store, Options{OnError: func(err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		reported = errors.Join(reported, err)
+	}})
 	for version := 3; version <= 10; version++ {
 		mustAppend(t, table, version*10)
 		table.jobs.maintenance.Wait()
@@ -303,7 +315,49 @@ func TestTableSeesTheFilesThatItsCheckpointRecovers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if rows != 90 {
-		t.Errorf("the table has %d rows, want 90", rows)
+	table.Close()
+	return rows, reported
+}
+
+func TestTableSeesAndReportsTheFilesThatItsCheckpointRecovers(t *testing.T) {
+	rows, reported := appendToVersion10(t, storeWithLostFile(t, true))
+	if rows != 90 || !errors.Is(reported, maintenance.ErrInconsistent) {
+		t.Errorf("the table has %d rows, want 90; reported: %v", rows, reported)
+	}
+}
+
+func TestStoppedMaintenanceLeavesWritesWorking(t *testing.T) {
+	store := storeWithLostFile(t, false)
+	rows, reported := appendToVersion10(t, store)
+	if rows != 80 || !errors.Is(reported, deltalog.ErrMismatch) {
+		t.Errorf("the table has %d rows, want 80; reported: %v", rows, reported)
+	}
+	for e, err := range store.List(t.Context(), deltalog.Dir, deltalog.CommitName(2)) {
+		if err != nil || !strings.HasSuffix(e.Name, ".json") && !strings.HasSuffix(e.Name, "_last_checkpoint") {
+			t.Errorf("%s confirms the loss: %v", e.Name, err)
+		}
+	}
+}
+
+func TestTableStopsCopyingAWrongSum(t *testing.T) {
+	store := newStore(t)
+	table := open(t, store, Options{})
+	mustAppend(t, table, 0)
+	table.Close()
+	text, _, err := store.Get(t.Context(), deltalog.CommitName(1), 1<<20)
+	if err == nil {
+		err = store.Put(t.Context(), deltalog.CommitName(2), text) // adds the file again
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	table = open(t, store, Options{OnError: func(error) {}})
+	for version := 3; version <= 21; version++ { // the second checkpoint finds that the first has fewer files
+		mustAppend(t, table, version*10)
+		table.jobs.checksums.Wait()
+		table.jobs.maintenance.Wait()
+	}
+	if size := table.Head().Size; size == nil || size.Files != 20 {
+		t.Errorf("the size is %v, want 20 files", size)
 	}
 }

@@ -5,107 +5,88 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// ErrMismatch means that a checkpoint contradicts a checksum file, and that the log doesn't show which one is wrong.
-var ErrMismatch = errors.New("no older checkpoint or commits show which is right")
-
-// A Mismatch is a checkpoint that contradicts a checksum file. Older files of the log have shown which one is wrong.
-type Mismatch struct {
-	Checkpoint, Checksum string // file names, relative to the table's root
-	CheckpointWrong      bool   // otherwise the checksum file is wrong
-
-	version   int64 // at which the two were compared
-	got, want Size  // by the checkpoint, and by the checksum file
-	reference int64 // the version of the checkpoint that has decided; -1 for the commits alone
-}
-
-func (m *Mismatch) String() string {
-	return fmt.Sprintf("version %d has %s according to %s, but %s according to %s",
-		m.version, m.got.text(), m.Checkpoint, m.want.text(), m.Checksum)
-}
-
-func (m *Mismatch) undecided() error {
-	return fmt.Errorf("deltalog: %v, and %w: if rows are missing, restore the older files of the log from a "+
-		"backup; otherwise stop the writers and delete %s/*.crc", m, ErrMismatch, Dir)
-}
-
-// A Verification is the result of [Log.VerifyCheckpoint]. It is zero if no checksum file is near.
+// A Verification is the result of [Snapshot.Compare]. The zero value means that nothing was verified.
 type Verification struct {
-	Mismatch *Mismatch // nil unless the checkpoint contradicts a checksum file
+	// Verified is false if no checksum file could be compared. Nothing then speaks for or against the log.
+	Verified bool
+	Mismatch *Mismatch // nil unless a checksum file disagrees
 	// UsedOlderFiles means that the result rests on files of the log from before the checkpoint's version.
 	UsedOlderFiles bool
-
-	confirmed *Size // of the checkpoint, if a checksum file confirms it
+	// Head is for [Log.WriteChecksum]. It is nil unless a snapshot's version lacks a checksum file. Its Size is a sum
+	// over the commits, and is nil unless the checkpoint is confirmed and these can be added up.
+	Head *Head
 }
 
-// Verified is like [Snapshot.WithFallback], for work that can't be undone. It first verifies the snapshot's checkpoint
-// by [Log.VerifyCheckpoint]. If the checkpoint is wrong, read gets the version as older files of the log describe it.
-// read also gets the mismatch, or nil. Its snapshot is valid only during the call.
-func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
-	return s.WithFallback(ctx, func(s *Snapshot) error {
-		v, err := s.verify(ctx)
-		if err != nil {
-			return err
-		}
-		m := v.Mismatch
-		if m == nil || !m.CheckpointWrong {
-			return read(s, m)
-		}
-		right, err := s.rebuild(ctx, m.reference, "")
-		if errors.Is(err, errStrayRemove) { // the checksum file may come from a replay with the same fault
-			return m.undecided()
-		}
-		if err != nil {
-			return errtext.Errorf("deltalog: %v: %w", m, err)
-		}
-		defer right.Close() // only read: nothing is lost when closing fails
-		return right.Verified(ctx, func(s *Snapshot, _ *Mismatch) error { return read(s, m) })
-	})
-}
-
-// Verify is the first step of [Snapshot.Verified], without a fallback. If a checksum file confirms the checkpoint and
-// the snapshot's version has none, Verify also returns the head for [Log.WriteChecksum]. That head is nil unless the
-// commits show the size of the table.
-func (s *Snapshot) Verify(ctx context.Context) (*Mismatch, *Head, error) {
-	v, err := s.verify(ctx)
-	if v.confirmed == nil || s.segment.checksum != nil {
-		return v.Mismatch, nil, err
+// Compare compares the snapshot with checksum files, before work that can't be undone. It compares the number of files,
+// their total size, the protocol and the metadata. That usually takes two requests: the newest checksum file up to the
+// checkpoint tests the checkpoint, and the newest one after it tests the commits.
+//
+// If they differ, the version is replayed from an older checkpoint or from the first commit:
+//
+//	the checksum files          the replay                                result
+//	--------------------------  ----------------------------------------  -----------------------------------
+//	are missing or unusable     isn't needed, or isn't possible           not Verified
+//	agree                       isn't needed                              Verified
+//	differ by a sum of commits  agrees with them and with the checkpoint  Verified
+//	equal the sum over the      agrees with the checkpoint                Mismatch: the checksum file is wrong
+//	  replay's commits
+//	all differ, and one is not  agrees with them, and only adds files     Mismatch: CheckpointWrong
+//	  before the checkpoint       that the checkpoint doesn't name
+//	differ                      shows anything else, or isn't possible    [ErrMismatch]
+//
+// The last row includes a checksum file that differs from both the checkpoint and the replay. It may be the only sign
+// that a commit has lost a line. It also includes an earlier checksum file alone against the checkpoint: the sum from
+// that file and the replay read the same commits, so they are one witness.
+//
+// Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
+func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
+	c := s.comparison(ctx)
+	v, err := c.run(ctx)
+	if err != nil || s.segment.checksum != nil {
+		return v, err
 	}
-	head := s.Head()
-	head.Size, err = s.log.sizeAfter(ctx, *v.confirmed, s.segment.commits, s.replay.tallies)
-	if head.Size == nil || head.Size.Bytes == unknownBytes {
-		return nil, nil, err
-	}
-	return nil, head, nil
-}
-
-// verify is [Log.verify] for the snapshot's checkpoint.
-func (s *Snapshot) verify(ctx context.Context) (v Verification, _ error) {
-	if s.state == nil {
-		if s.segment.shortcut != nil { // the table has checksum files, and every table starts empty
-			v.confirmed = &Size{}
-		}
+	v.Head = s.Head()
+	if !v.Verified || v.Mismatch != nil {
 		return v, nil
 	}
-	return s.log.verify(ctx, s.segment.checkpoint, s.replay.tallies, func() (Size, error) {
-		files, bytes, err := s.state.CountAdds(ctx)
-		if err != nil {
-			return Size{}, errtext.Errorf("deltalog: %w", err)
-		}
-		return Size{files, bytes}, nil
-	})
+	sum, err := c.summed(ctx, s.segment.commits)
+	if err != nil {
+		return Verification{}, err
+	}
+	if sum.size != nil && sum.size.Bytes != unknownBytes {
+		v.Head.Size = sum.size
+	}
+	return v, nil
 }
 
-// VerifyCheckpoint compares a checkpoint with the nearest checksum file, which usually takes one request. names are
-// those of [checkpoint.Open], and size is what the caller has counted in its adds. If the two differ, an older
-// checkpoint and the commits decide. If they can't, the error matches [ErrMismatch].
-func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (Verification, error) {
+func (s *Snapshot) comparison(ctx context.Context) *comparison {
+	stored := sync.OnceValues(func() (summary, error) { return s.checkpointSummary(ctx) })
+	return &comparison{log: s.log, way: s.segment, stored: stored, known: s.replay.tallies}
+}
+
+// checkpointSummary counts the files of the snapshot's checkpoint.
+func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
+	if s.state == nil {
+		return summary{size: &Size{}}, nil // every table starts empty
+	}
+	files, bytes, err := s.state.CountAdds(ctx)
+	if err != nil {
+		return summary{}, errtext.Errorf("deltalog: %w", err)
+	}
+	return summary{size: &Size{files, bytes}, protocol: s.state.protocol, metadata: s.state.metadata}, nil
+}
+
+// CompareCheckpoint is like [Snapshot.Compare], for a checkpoint that the caller has read. It usually takes one
+// request. names are those of [checkpoint.Open]. found has the Size of the checkpoint's adds. Its Protocol and Metadata
+// are compared unless they are nil, and its other fields are ignored.
+func (l *Log) CompareCheckpoint(ctx context.Context, names []string, found *Head) (Verification, error) {
 	if len(names) == 0 {
 		return Verification{}, errors.New("deltalog: a checkpoint needs at least one file")
 	}
@@ -113,159 +94,155 @@ func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (
 	if !ok {
 		return Verification{}, fmt.Errorf("deltalog: %s is not the name of a checkpoint", names[0])
 	}
-	set := checkpointSet{version: name.Version, names: names}
-	return l.verify(ctx, set, nil, func() (Size, error) { return size, nil })
+	if found == nil || found.Size == nil {
+		return Verification{}, errors.New("deltalog: comparing a checkpoint needs the size of its adds")
+	}
+	way := &segment{version: name.Version, checkpoint: checkpointSet{version: name.Version, names: names}}
+	stored := summary{size: found.Size, protocol: found.Protocol, metadata: found.Metadata}
+	c := &comparison{log: l, way: way, stored: func() (summary, error) { return stored, nil }}
+	return c.run(ctx)
 }
 
-// verify is like VerifyCheckpoint. It calls count only if there is something to compare with. known has the tallies of
-// the first commits after the checkpoint, or none.
-func (l *Log) verify(
-	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
-) (Verification, error) {
-	v, err := l.verifyOnce(ctx, set, known, count)
+// A comparison compares a checkpoint, and the commits after it, with checksum files.
+type comparison struct {
+	log    *Log
+	way    *segment
+	stored func() (summary, error) // of the checkpoint; called only if there is something to compare with
+	known  []commitTally           // of the commits after the checkpoint, as far as the caller has read them
+}
+
+// A test is the result of comparing one checksum file.
+type test struct {
+	witness   *witness
+	version   int64   // of the checksum file or the checkpoint, whichever is later
+	got, want summary // of that version: by the checkpoint, and by the checksum file
+}
+
+func (t test) passed() bool { return t.got.agrees(t.want) }
+
+// failed is not the opposite of passed, because some commits can't be added up.
+func (t test) failed() bool { return t.got.contradicts(t.want) }
+
+func (c *comparison) run(ctx context.Context) (Verification, error) {
+	v, err := c.attempt(ctx, !c.way.checkpoint.lacksChecksum)
 	if !errors.Is(err, logstore.ErrNotFound) && !errors.Is(err, ErrMismatch) {
 		return v, err
 	}
 	// A clean-up may have deleted the older files meanwhile. Before its first deletion, it gives the checkpoint that
 	// stays a right checksum file, so one more attempt is enough.
-	set.lacksChecksum = false
-	return l.verifyOnce(ctx, set, known, count)
+	return c.attempt(ctx, true)
 }
 
-func (l *Log) verifyOnce(
-	ctx context.Context, set checkpointSet, known []commitTally, count func() (Size, error),
-) (Verification, error) {
-	w, err := l.findWitness(ctx, set)
-	if w == nil {
+// attempt compares once. tryOwn says whether the checkpoint's own version may have a checksum file.
+func (c *comparison) attempt(ctx context.Context, tryOwn bool) (Verification, error) {
+	tests, err := c.tests(ctx, tryOwn)
+	if err != nil || len(tests) == 0 {
 		return Verification{}, err
 	}
-	size, err := count()
-	if err != nil {
-		return Verification{}, err
-	}
-	derived, err := l.sizeAfter(ctx, size, w.commits, known)
-	if err != nil {
-		return Verification{}, err
-	}
-	if derived != nil && derived.matches(w.size) {
-		older := w.name < checksumName(set.version) // names sort by version
-		return Verification{UsedOlderFiles: older, confirmed: &size}, nil
-	}
-	// Sums of adds and removes are wrong after unusual commits, so only a replay counts against the checkpoint.
-	size, err = l.sizeOf(ctx, &segment{checkpoint: set, commits: w.commits})
-	if err != nil || size.matches(w.size) {
-		return Verification{}, err
-	}
-	m := &Mismatch{Checkpoint: set.names[0], Checksum: w.name, version: w.version, got: size, want: w.size}
-	if err := l.decide(ctx, set, m); err != nil {
-		return Verification{}, err
-	}
-	return Verification{Mismatch: m, UsedOlderFiles: true}, nil
-}
-
-// decide finds out which side of a mismatch is wrong.
-func (l *Log) decide(ctx context.Context, suspect checkpointSet, m *Mismatch) error {
-	way, size, err := l.reference(ctx, suspect, m)
-	if err != nil {
-		return err
-	}
-	// A third result decides nothing, because commits can be wrong, too: see [Log.continued].
-	if way == nil || size != m.got && !size.matches(m.want) {
-		return m.undecided()
-	}
-	m.CheckpointWrong = size != m.got
-	m.reference = way.checkpoint.version
-	return nil
-}
-
-// reference returns the most credible way to the version of a mismatch that avoids a checkpoint, or nil, and the size
-// that it leads to.
-//
-// Each checkpoint copies the one before it, so the previous one may have the same loss. The best way starts at a
-// checkpoint that a checksum file confirms, or at the first commit. Failing that, it starts as early as possible.
-func (l *Log) reference(ctx context.Context, suspect checkpointSet, m *Mismatch) (*segment, Size, error) {
-	version := m.version
-	ls, err := l.listBetween(ctx, 0, version)
-	if err != nil {
-		return nil, Size{}, err
-	}
-	ways, _ := ls.segments(&version) // an error means that there is no way
-	var unchecked []*segment
-	for _, way := range ways {
-		if way.checkpoint.version > suspect.version || slices.Equal(way.checkpoint.names, suspect.names) {
-			continue
-		}
-		checked, agrees, err := l.compareStart(ctx, ls, way.checkpoint)
+	var passed, failed, open []test
+	for _, t := range tests {
 		switch {
-		case avoidable(err):
-		case err != nil:
-			return nil, Size{}, err
-		case agrees:
-			if size, err := l.sizeOf(ctx, way); !avoidable(err) {
-				return way, size, err
-			}
-		case checked:
-			unchecked = nil // they may be copies of this one
-		case way.checkpoint.version < suspect.version:
-			unchecked = append(unchecked, way)
+		case t.passed():
+			passed = append(passed, t)
+		case t.failed():
+			failed = append(failed, t)
+		default:
+			open = append(open, t)
 		}
 	}
-	for _, way := range slices.Backward(unchecked) {
-		size, err := l.sizeOf(ctx, way)
-		if avoidable(err) {
-			continue
-		}
-		// The suspect may be a copy of this checkpoint, so their agreement can't disprove that files are missing.
-		if err == nil && size == m.got && !size.hasSurplusOver(m.want) {
-			if confirmed, err := l.confirmsOnTheWay(ctx, m.Checksum, way); !confirmed {
-				return nil, Size{}, err
-			}
-		}
-		return way, size, err
+	switch {
+	case len(failed) > 0:
+		return c.decide(ctx, failed, len(passed) > 0)
+	case len(passed) > 0:
+		return Verification{Verified: true, UsedOlderFiles: passed[0].witness.version < c.way.checkpoint.version}, nil
 	}
-	return nil, Size{}, nil
+	return c.decide(ctx, open, false)
 }
 
-// confirmsOnTheWay reports whether a checksum file from before the end of a way agrees with a replay of its own
-// version. Then the file misses nothing, and a mismatch comes from the sum over the later commits.
-func (l *Log) confirmsOnTheWay(ctx context.Context, checksum string, way *segment) (bool, error) {
-	version, _ := versionOf(path.Base(checksum), ".crc")
-	if version < way.checkpoint.version || version >= way.version {
-		return false, nil
+// tests compares up to two checksum files: first one up to the checkpoint's version, and then a later one. The later
+// one alone isn't enough, because its writer may have counted the adds of the checkpoint.
+func (c *comparison) tests(ctx context.Context, tryOwn bool) (tests []test, _ error) {
+	search := &witnessSearch{log: c.log, way: c.way}
+	settled := false // a checksum file from beyond the segment would add nothing
+	w, err := search.earlier(ctx, tryOwn)
+	if err != nil {
+		return nil, err
 	}
-	w, err := l.readWitness(ctx, CommitFile{version, logstore.Entry{Name: checksum}})
+	if w != nil {
+		t, err := c.testEarlier(ctx, w)
+		if err != nil {
+			return nil, err
+		}
+		tests = append(tests, t)
+		settled = t.passed() || w.version == c.way.checkpoint.version
+	}
+	w, err = search.newest(ctx)
+	if w == nil && err == nil && !settled {
+		w, err = search.beyond(ctx)
+	}
 	if w == nil {
-		return false, err
+		return tests, err
 	}
-	size, err := l.sizeOf(ctx, &segment{checkpoint: way.checkpoint, commits: between(way.commits, 0, version)})
-	return err == nil && size.matches(w.size), err
+	t, err := c.testLater(ctx, w)
+	return append(tests, t), err
 }
 
-// compareStart compares the start of a way with a checksum file of its version or an earlier one.
-func (l *Log) compareStart(ctx context.Context, ls *listing, set checkpointSet) (checked, agrees bool, _ error) {
-	if len(set.names) == 0 {
-		return true, true, nil // every table starts empty
+// testEarlier adds the commits up to the checkpoint to a checksum file.
+func (c *comparison) testEarlier(ctx context.Context, w *witness) (t test, err error) {
+	t = test{witness: w, version: c.way.checkpoint.version}
+	if t.got, err = c.stored(); err != nil {
+		return t, err
 	}
-	w, err := l.earlierWitness(ctx, ls, set.version)
-	if w == nil {
-		return false, false, err
-	}
-	size, err := l.sizeOf(ctx, &segment{checkpoint: set})
-	return true, size.matches(w.size), err
+	t.want, err = c.log.addUp(ctx, w.summary, w.commits, nil)
+	return t, err
 }
 
-// sizeOf counts the files of a segment, without a fallback.
-func (l *Log) sizeOf(ctx context.Context, way *segment) (Size, error) {
-	s := l.newSnapshot()
-	defer s.Close() // only read: nothing is lost when closing fails
-	s.segment = way
-	if err := s.open(ctx, way.checkpoint, nil); err != nil {
-		return Size{}, err
+// testLater adds the commits up to a checksum file to the checkpoint.
+func (c *comparison) testLater(ctx context.Context, w *witness) (t test, err error) {
+	t = test{witness: w, version: w.version, want: w.summary}
+	if t.got, err = c.summed(ctx, w.commits); err != nil || t.passed() {
+		return t, err
 	}
-	t := l.tail(ctx, way, l.newReplay(false), nil)
-	if t.err != nil {
-		return Size{}, t.err
+	// A sum is wrong or unknown after unusual commits, so only a replay counts against the checksum file.
+	t.got, err = c.log.replaySummary(ctx, &segment{checkpoint: c.way.checkpoint, commits: w.commits})
+	return t, err
+}
+
+// summed adds the first commits after the checkpoint to it.
+func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary, error) {
+	stored, err := c.stored()
+	if err != nil {
+		return summary{}, err
 	}
-	s.replay = t.replay
-	return s.size(ctx)
+	return c.log.addUp(ctx, stored, commits, c.known)
+}
+
+// Verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
+// [Snapshot.Compare] does. read gets the snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
+func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
+	return s.WithFallback(ctx, func(s *Snapshot) error {
+		v, err := s.comparison(ctx).run(ctx)
+		if err != nil {
+			return err
+		}
+		return s.WithCorrection(ctx, v.Mismatch, func(s *Snapshot) error { return read(s, v.Mismatch) })
+	})
+}
+
+// Verify returns the Mismatch of [Snapshot.Compare], and its Head if that has a size.
+//
+// Deprecated: Use [Snapshot.Compare], which also reports whether there was anything to compare with.
+func (s *Snapshot) Verify(ctx context.Context) (*Mismatch, *Head, error) {
+	v, err := s.Compare(ctx)
+	if v.Head == nil || v.Head.Size == nil {
+		return v.Mismatch, nil, err
+	}
+	return v.Mismatch, v.Head, err
+}
+
+// VerifyCheckpoint is like [Log.CompareCheckpoint], but compares only the size.
+//
+// Deprecated: Use [Log.CompareCheckpoint].
+func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (Verification, error) {
+	return l.CompareCheckpoint(ctx, names, &Head{Size: &size})
 }

@@ -7,6 +7,7 @@
 //	                 │                          │        adds and removes: one bit per line that is still valid
 //	                 ├─ Batches ◄── checkpoint.Batches(Seen), then the valid lines of the commits ──► colstats.Batch
 //	                 ├─ Adds, Removes ◄─ the same as whole actions
+//	                 ├─ Compare ◄── checksum files, and a replay if they differ ──► Verification
 //	                 └─ Next ◄── the commits since ──► the newest Snapshot
 //	            Log.Head ◄── N.crc or the checkpoint, and the commits after it ──► the state without files, for writers
 //	                 └─ After ◄── the next Commit ──► the next Head ──► Log.WriteChecksum

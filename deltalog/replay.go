@@ -102,7 +102,7 @@ type found struct {
 	keys    []keyAt
 	actions []action.Action // actions that aren't about files
 	infos   []infoAt
-	sizes   []changingLine // only if the replay has tallies
+	changes []changingLine // only if the replay has tallies
 }
 
 // An infoAt is what a commit's commitInfo says about its statistics and its files.
@@ -144,8 +144,8 @@ func (l *Log) replay(
 				r.tallies[i.commit].operation = i.operation
 			}
 		}
-		for _, line := range f.sizes {
-			r.tallies[line.commit].count(line.kind, line.size, line.dataChange)
+		for _, line := range f.changes {
+			r.tallies[line.commit].note(line)
 		}
 	}
 	return r, nil
@@ -207,7 +207,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 			}
 			f.keys = append(f.keys, keyAt{r.key(line.Path, line.DeletionVector), at, line.Kind == colstats.AddLine})
 			if r.tallies != nil {
-				f.sizes = append(f.sizes,
+				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
 			}
 		case colstats.CommitInfoLine:
@@ -228,6 +228,9 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 				return f, corrupt(file, int(at.line), err)
 			}
 			f.actions = append(f.actions, a)
+			if r.tallies != nil {
+				f.changes = append(f.changes, changingLine{commit: at.commit, action: a})
+			}
 		}
 	}
 	return f, nil

@@ -144,6 +144,7 @@ type segment struct {
 	commits    []CommitFile  // commits after the checkpoint, up to version
 	head       *CommitFile   // commit of version itself; nil if it is gone
 	checksum   *CommitFile   // nil if there is none
+	checksums  []CommitFile  // checksum files after the checkpoint, up to version
 	newestAt   time.Time     // see [Snapshot.NewestAt]
 	shortcut   *shortcut     // nil if there is none
 
@@ -240,6 +241,7 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 		}
 		set.lacksChecksum = len(between(ls.checksums, set.version, set.version)) == 0
 		way := &segment{version: target, checkpoint: set, commits: commits, shortcut: short}
+		way.checksums = between(ls.checksums, set.version+1, target)
 		way.offered = checkpointsBetween(ls.checkpoints, set.version, target)
 		if newest, _ := ls.newest(); newest == target {
 			way.newestAt = ls.began

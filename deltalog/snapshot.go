@@ -211,6 +211,7 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *early[*c
 		}
 		s.apply(a)
 	}
+	s.state.protocol, s.state.metadata = s.Protocol, s.Metadata
 	return nil
 }
 
@@ -310,6 +311,9 @@ func (s *Snapshot) Timestamp() *int64 {
 	millis := s.segment.head.Entry.ModTime.UnixMilli()
 	return &millis
 }
+
+// HasCheckpoint reports whether the log had a complete checkpoint of the snapshot's version, even a damaged one.
+func (s *Snapshot) HasCheckpoint() bool { return s.segment.newestCheckpoint() == s.Version }
 
 // Table returns the schema. It always returns the same value.
 func (s *Snapshot) Table() (*schema.Table, error) { return s.table() }

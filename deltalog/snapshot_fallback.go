@@ -55,8 +55,11 @@ func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error)
 }
 
 // NoticedDamage reports whether a snapshot of this log has met a damaged page since the last call. The next checkpoint
-// should then verify the sidecars that it reuses.
+// should then verify the sidecars that it reuses. If it isn't written after all, call [Log.NoteDamage].
 func (l *Log) NoticedDamage() bool { return l.damage.Swap(false) }
+
+// NoteDamage makes the next call of [Log.NoticedDamage] return true.
+func (l *Log) NoteDamage() { l.damage.Store(true) }
 
 // current returns the snapshot from which a read should start.
 func (s *Snapshot) current() *Snapshot {
@@ -80,7 +83,7 @@ func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, erro
 	damaged := ""
 	if e, ok := errors.AsType[*checkpoint.Error](failure); ok && errors.Is(e, checkpoint.ErrCorrupt) {
 		damaged = e.File
-		s.log.damage.Store(true)
+		s.log.NoteDamage()
 	}
 	spare, err := s.openFallback(ctx, damaged)
 	if errors.Is(err, errNoOtherWay) {

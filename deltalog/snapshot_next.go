@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 )
 
@@ -82,6 +83,9 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 		way.version, way.head = commits[n-1].Version, &commits[n-1]
 		way.commits = slices.Concat(before.commits, commits)
 	}
+	if sums := between(ls.checksums, way.checkpoint.version+1, way.version); len(sums) > 0 {
+		way.checksums = sums
+	}
 	way.checksum = nil
 	if sum := between(ls.checksums, way.version, way.version); len(sum) == 1 {
 		way.checksum = &sum[0]
@@ -120,6 +124,10 @@ type openCheckpoint struct {
 	failed  atomic.Bool        // a read has failed, maybe because a file was replaced after it had been opened
 	mu      sync.Mutex
 	users   int
+
+	// These are the checkpoint's own, which later commits may have replaced. They are nil if it lacks them.
+	protocol *action.Protocol
+	metadata *action.Metadata
 }
 
 // use returns a function that ends the use, or false if the checkpoint can't be read any more.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -51,16 +50,18 @@ type Written struct {
 	Existed bool  // the version had a checkpoint, so none was written. The fields below are then 0.
 	Files   int64 // in the table
 	Bytes   int64
-	// Corrected means that the previous checkpoint had the wrong files. Open tables and indexes may have them, too.
+	// Corrected means that the previous checkpoint lacked files, which this one has again. Open tables and indexes may
+	// lack them, too.
 	Corrected bool
+	Findings
 }
 
 // Checkpoint writes a checkpoint of a version, unless the version has one. Table properties decide on its kind
 // (delta.checkpointPolicy), and on the form of its statistics (delta.checkpoint.writeStatsAsJson and
 // writeStatsAsStruct). It never replaces a checkpoint, so several processes may call it at once.
 //
-// If the previous checkpoint is damaged or wrong, Checkpoint starts from an older one: see
-// [deltalog.Snapshot.Verified].
+// Checkpoint first compares the version with checksum files: see [deltalog.Snapshot.Compare]. If the previous
+// checkpoint is damaged or lacks files, it starts from an older one.
 //
 // In a catalog-managed table, Checkpoint first publishes the commits that the catalog has accepted.
 //
@@ -91,19 +92,23 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	if err != nil {
 		return nil, err
 	}
-	done := &Written{Version: s.Version}
-	if done.Existed, err = hasCheckpoint(ctx, log.Guarded(), s.Version); err != nil || done.Existed {
-		return done, err
+	done := &Written{Version: s.Version, Existed: s.HasCheckpoint()}
+	if done.Existed {
+		return done, nil
 	}
+	damaged := log.NoticedDamage()
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
-	form.VerifySidecars = log.NoticedDamage() || o.VerifySidecars
+	form.VerifySidecars = damaged || o.VerifySidecars
 	// If the retention is invalid, all tombstones stay. Readers need checkpoints, and the clean-up reports the
 	// property.
 	if kept, err := property.FilesKept(s.Metadata.Configuration); err == nil {
 		form.TombstonesSince = clock(o.Now).Add(-kept)
 	}
 	w, err := writeVerified(ctx, log, s, form)
+	if err != nil && damaged { // the next checkpoint has to look for it
+		log.NoteDamage()
+	}
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
 		return done, nil
@@ -112,42 +117,30 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
 	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
-	done.Corrected = w.corrected
-	switch {
-	case o.NoChecksum, w.corrected:
-	case w.head != nil && w.head.Size.Files == w.last.NumAdds: // the sum is wrong if a commit has added a file again
-		_ = log.WriteChecksum(ctx, w.head) // without it, the next verification starts from an earlier file
-	case mustChecksum:
-		if err := writeCounted(ctx, log, s); err != nil {
-			return done, errtext.Errorf("maintenance: version %d got a checkpoint, but no checksum file: %w",
-				s.Version, err)
-		}
+	done.Corrected = w.Mismatch != nil && w.Mismatch.CheckpointWrong
+	done.note(w.Verification)
+	if done.Corrected {
+		done.warn("the checkpoint of version %d has these files again. Changes that were made in between have missed "+
+			"their rows, so check these changes, and reopen the table in other programs", s.Version)
+	}
+	if o.NoChecksum && w.Mismatch == nil {
+		return done, nil
+	}
+	// Without the file, the next verification starts from an earlier one.
+	if err := w.writeChecksum(ctx, log, s, mustChecksum, &done.Findings); err != nil && mustChecksum {
+		return done, errtext.Errorf("maintenance: version %d got a checkpoint, but no checksum file: %w",
+			s.Version, err)
 	}
 	return done, nil
 }
 
-// writeCounted counts the files of a snapshot and writes its checksum file, unless the version has one.
-func writeCounted(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) error {
-	if sum, err := s.Checksum(ctx); sum != nil || err != nil {
-		return err
-	}
-	size, err := s.Size(ctx)
-	if err != nil {
-		return err
-	}
-	head := s.Head()
-	head.Size = &size
-	return log.WriteChecksum(ctx, head)
-}
-
-// A verifiedWrite is the result of writeVerified.
+// A verifiedWrite is the result of writeVerified. After a mismatch, its Head has the counted size.
 type verifiedWrite struct {
-	last      *checkpoint.LastCheckpoint
-	head      *deltalog.Head // see [deltalog.Snapshot.Verify]
-	corrected bool           // the previous checkpoint was wrong
+	deltalog.Verification
+	last *checkpoint.LastCheckpoint
 }
 
-// errDisputed stops a write that has assumed that the previous checkpoint agrees with its checksum file.
+// errDisputed stops a write that has assumed that the previous checkpoint agrees with the checksum files.
 var errDisputed = errors.New("the previous checkpoint contradicts a checksum file")
 
 // writeVerified is like writeIfAbsent, but copies no fault of the snapshot's own checkpoint.
@@ -164,36 +157,61 @@ func writeVerified(
 		o.VerifySidecars = true // another attempt means that the log isn't healthy
 		return err
 	}
-	// The writer's first pass counts the files, so verifying after it saves a request for each row group.
 	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		return write(s, func() error {
-			m, head, err := s.Verify(ctx)
-			w.head = head
-			if m != nil {
-				w.corrected = m.CheckpointWrong
+		// The writer's first pass counts the files, so comparing after it saves a request for each row group.
+		err := write(s, func() (err error) {
+			w.Verification, err = s.Compare(ctx)
+			if w.Mismatch != nil {
 				return errDisputed
 			}
 			return err
 		})
-	})
-	if !errors.Is(err, errDisputed) {
-		return w, err
-	}
-	err = s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
-		if m == nil && w.corrected { // the checkpoint is no better for having lost its witness
-			return fmt.Errorf("%w, and the log was cleaned up in the meantime", errDisputed)
-		}
-		w.corrected = m != nil && m.CheckpointWrong
-		if err := write(s, nil); err != nil || m == nil {
+		if !errors.Is(err, errDisputed) {
 			return err
 		}
-		// The correction only shortens the next search, and needs the permission to delete.
-		if size, err := s.Size(ctx); err == nil {
-			_ = correctChecksum(ctx, log, s, size)
-		}
-		return nil
+		return s.WithCorrection(ctx, w.Mismatch, func(s *deltalog.Snapshot) (err error) {
+			if w.Head, err = countedHead(ctx, s); err != nil {
+				return err
+			}
+			if err := write(s, nil); err != nil { // the checkpoint may exist even so
+				return errtext.Errorf("correcting the log, in which %v: %w", w.Mismatch, err)
+			}
+			return nil
+		})
 	})
 	return w, err
+}
+
+// writeChecksum gives the checkpoint's version a checksum file, if its size is known or must be counted.
+func (w verifiedWrite) writeChecksum(
+	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, mustCount bool, found *Findings,
+) error {
+	switch {
+	case w.Mismatch != nil:
+		return recordChecksum(ctx, log, s, w.Head, w.Mismatch, found)
+	case w.Head == nil: // the version has one
+		return nil
+	case w.Head.Size != nil && w.Head.Size.Files == w.last.NumAdds: // the sum is wrong if a file was added twice
+		return log.WriteChecksum(ctx, w.Head)
+	case !mustCount:
+		return nil
+	}
+	head, err := countedHead(ctx, s)
+	if err != nil {
+		return err
+	}
+	return log.WriteChecksum(ctx, head)
+}
+
+// countedHead returns the head of a snapshot with its size.
+func countedHead(ctx context.Context, s *deltalog.Snapshot) (*deltalog.Head, error) {
+	size, err := s.Size(ctx)
+	if err != nil {
+		return nil, err
+	}
+	head := s.Head()
+	head.Size = &size
+	return head, nil
 }
 
 // writeIfAbsent writes a checkpoint of a snapshot, or fails with [logstore.ErrExists]. check is that of
@@ -213,7 +231,7 @@ func writeIfAbsent(
 
 // addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
 // Once the first commits are gone, they need the classic one to find the protocol, and so to fail with a clear error.
-func addClassic(ctx context.Context, log *deltalog.Log, version int64) error {
+func addClassic(ctx context.Context, log *deltalog.Log, version int64, found *Findings) error {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
 	if err != nil {
 		return err
@@ -222,7 +240,11 @@ func addClassic(ctx context.Context, log *deltalog.Log, version int64) error {
 	if checkSupported(s.Protocol, s.Metadata) != nil {
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
-	if _, err = writeVerified(ctx, log, s, checkpoint.WriteOptions{}); errors.Is(err, logstore.ErrExists) {
+	w, err := writeVerified(ctx, log, s, checkpoint.WriteOptions{})
+	if err == nil {
+		found.note(w.Verification)
+	}
+	if errors.Is(err, logstore.ErrExists) {
 		return nil
 	}
 	return err
@@ -275,22 +297,4 @@ func stillThere(ctx context.Context, store logstore.Store, commit logstore.Entry
 		}
 	}
 	return fmt.Errorf("%s was deleted or replaced in the meantime", commit.Name)
-}
-
-// hasCheckpoint reports whether a version has a complete checkpoint.
-func hasCheckpoint(ctx context.Context, store logstore.Store, version int64) (bool, error) {
-	var sets checkpointSets
-	for e, err := range store.List(ctx, deltalog.Dir, fmt.Sprintf("%s/%020d", deltalog.Dir, version)) {
-		if err != nil {
-			return false, errtext.Errorf("maintenance: listing the log: %w", err)
-		}
-		f, ok := parseLogFile(path.Base(e.Name))
-		if ok && f.version > version {
-			break
-		}
-		if sets.add(e.Name, f) != nil {
-			return true, nil
-		}
-	}
-	return false, nil
 }

@@ -20,7 +20,7 @@
 //  5. No data file or deletion vector is deleted that a version needs which was the newest within
 //     delta.deletedFileRetentionDuration, or that is being committed. garbage.go has the one rule for that.
 //  6. Tidy deletes only files that the log has removed, or that were provably written for the table.
-//  7. No deletion and no new checkpoint relies on a checkpoint that contradicts a checksum file, unless older files of
-//     the log show that the checksum file is wrong.
+//  7. No deletion and no new checkpoint relies on a checkpoint or commits that contradict a checksum file, unless the
+//     commits explain that file's numbers. [deltalog.Snapshot.Compare] has the cases, and [Findings] report them.
 //  8. Before a clean-up deletes the files that have verified a checkpoint, it gives that checkpoint a checksum file.
 package maintenance

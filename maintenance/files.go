@@ -71,6 +71,8 @@ type Unused struct {
 	Waiting   int
 	WaitUntil time.Time // zero if there are none
 
+	Findings
+
 	garbage    *garbage
 	partitions directories
 }
@@ -85,49 +87,46 @@ type Unused struct {
 // subfolders.
 // Temporary files of killed writers go after a day. A file that the table reaches through a symbolic link stays.
 //
+// It compares the log with checksum files: see [deltalog.Snapshot.Compare]. Even without them, a file stays if a commit
+// that the search reads has added it, and none has removed it since.
+//
 // It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
 	if _, ok := log.Guarded().(logstore.Walker); !ok {
 		return nil, errors.New("maintenance: this store can't list the files in subdirectories")
 	}
-	head, err := log.Head(ctx)
-	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
-	}
-	if err := checkCleanable(head.Protocol, head.Metadata); err != nil {
-		return nil, err
-	}
-	u, err := search(ctx, log, head, clock(o.Now), o)
-	if err == nil {
-		err = u.traceForeign(ctx)
-	}
+	u, err := findUnused(ctx, log, o)
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: finding unused files: %w", err)
 	}
 	return u, nil
 }
 
-// search searches the table's folder for the files that have expired at a time.
-func search(
-	ctx context.Context, log *deltalog.Log, head *deltalog.Head, now time.Time, o FilesOptions,
-) (*Unused, error) {
-	kept, err := filesKept(head.Metadata)
+func findUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (_ *Unused, err error) {
+	u := &Unused{}
+	if u.garbage, err = newGarbage(ctx, log, nil, clock(o.Now), o, &u.Findings); err != nil {
+		return nil, err
+	}
+	g := u.garbage
+	versions := &logCleaner{store: g.store, now: g.now, cutoff: g.cutoff}
+	retained, err := versions.newestAtCutoff(ctx, g.head.Metadata)
 	if err != nil {
 		return nil, err
 	}
-	versions := &logCleaner{store: log.Guarded(), now: now, cutoff: now.Add(-kept)}
-	retained, err := versions.newestAtCutoff(ctx, head.Metadata)
-	if err != nil {
+	if err := u.search(ctx, min(retained, g.head.Version)); err != nil {
 		return nil, err
 	}
-	g, err := newGarbage(ctx, log, head, versions.cutoff, o)
-	if err != nil {
-		return nil, err
+	return u, u.trace(ctx)
+}
+
+// search searches the table's folder for garbage. retained is the version that was the newest at the cutoff, or -1.
+func (u *Unused) search(ctx context.Context, retained int64) error {
+	g := u.garbage
+	if err := g.keepVersion(ctx, max(g.caller.keeping(retained), 0)); err != nil {
+		return err
 	}
-	if err := g.keepVersion(ctx, max(o.keeping(retained), 0)); err != nil {
-		return nil, err
-	}
-	u := &Unused{Version: head.Version, garbage: g, partitions: directories{}}
+	u.Version = g.head.Version
+	u.partitions = directories{}
 	skip := func(dir string) bool {
 		skipped := g.folder.skip(dir)
 		if !skipped && g.folder.isPartition(path.Base(dir)) {
@@ -135,30 +134,32 @@ func search(
 		}
 		return skipped
 	}
-	for e, err := range log.Guarded().(logstore.Walker).Walk(ctx, skip) {
+	for e, err := range g.store.(logstore.Walker).Walk(ctx, skip) {
 		if err != nil {
-			return nil, fmt.Errorf("listing the table's files: %w", err)
+			return fmt.Errorf("listing the table's files: %w", err)
 		}
+		g.needed.see(e.Name)
 		if g.waiting.has(e.Name) {
 			u.Waiting++
-			u.WaitUntil = g.lastRemoved.Add(kept)
+			u.WaitUntil = g.lastRemoved.Add(g.now.Sub(g.cutoff))
 		}
-		abandoned := incomplete.MatchString(path.Base(e.Name)) && e.ModTime.Before(now.Add(-day))
+		abandoned := incomplete.MatchString(path.Base(e.Name)) && e.ModTime.Before(g.now.Add(-day))
 		if g.has(e) || abandoned {
 			u.Files = append(u.Files, e)
 		}
 	}
 	if slices.ContainsFunc(u.Files, mayBeChangeData) {
 		if err := g.keepChangeData(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	maps.DeleteFunc(u.partitions, func(dir string, _ bool) bool { return g.folder.isInOtherTable(dir) })
 	slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
 	u.spare(func(e logstore.Entry) bool {
-		return g.needed.has(e.Name) || g.folder.isInOtherTable(e.Name) || o.mayBeWriting(e) && !g.removed.has(e.Name)
+		uncommitted := g.caller.mayBeWriting(e) && !g.removed.has(e.Name)
+		return uncommitted || g.needed.has(e.Name) || g.folder.isInOtherTable(e.Name)
 	})
-	return u, nil
+	return nil
 }
 
 // mayBeChangeData judges by a file's name. With random prefixes, Spark puts change data among the data files.

@@ -13,40 +13,56 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// traceForeign searches the commits for the files that seem foreign. Their tombstones may have expired, or they may be
-// change data under an unusual name. [Tidy] skips this: it reads the expired commits anyway, and spares the rest.
-func (u *Unused) traceForeign(ctx context.Context) error {
+// trace searches the commits for the files that the log isn't known to have removed. Their tombstones may have expired,
+// they may be change data under an unusual name, or a checkpoint may have lost them.
+//
+// Files with the table's own names cause no search, because failed writers leave such files in healthy tables. That
+// changes if a live file is missing from the folder, because its path in the checkpoint may be damaged.
+func (u *Unused) trace(ctx context.Context) error {
 	g := u.garbage
-	written := map[string]time.Time{}
+	unexplained := map[string]bool{}
+	sought := map[string]time.Time{} // when they were written
 	earliest := g.cutoff
 	for _, e := range u.Files {
-		if ending := path.Ext(e.Name); ending != ".parquet" && ending != ".bin" || g.isOwn(e) {
+		if g.removed.has(e.Name) {
 			continue
 		}
-		written[e.Name] = e.ModTime
+		unexplained[e.Name] = true
+		if ending := path.Ext(e.Name); ending != ".parquet" && ending != ".bin" {
+			continue
+		}
+		if g.isOwn(e) && g.needed.unseen == 0 {
+			continue
+		}
+		sought[e.Name] = e.ModTime
 		if e.ModTime.Before(earliest) {
 			earliest = e.ModTime
 		}
 	}
-	if len(written) == 0 {
+	if len(sought) == 0 {
 		return nil
 	}
+	lost := newUnremoved(func(name string) bool { return unexplained[name] })
 	for c, err := range g.expiredCommits(ctx, earliest.Add(-tombstoneSlack)) {
+		if err == nil {
+			err = lost.follow(c)
+		}
 		if err != nil {
 			return err
 		}
 		for _, name := range released(c) {
 			// A file that is younger than the commit only has the name of the removed one.
-			if at, ok := written[name]; ok && at.Sub(c.Entry.ModTime) < tombstoneSlack {
+			if at, ok := sought[name]; ok && at.Sub(c.Entry.ModTime) < tombstoneSlack {
 				g.removed.put(name)
-				delete(written, name)
+				delete(sought, name)
 			}
 		}
-		if len(written) == 0 {
+		if len(sought) == 0 && len(lost.files) == 0 {
 			break
 		}
 	}
-	if len(written) > 0 && g.head.Metadata.Enabled(property.ChangeDataFeed) {
+	g.keepLost(lost.names())
+	if len(sought) > 0 && g.head.Metadata.Enabled(property.ChangeDataFeed) {
 		if err := g.keepChangeData(ctx); err != nil {
 			return err
 		}

@@ -17,13 +17,14 @@ import (
 // that could be deleted.
 type fileNames struct {
 	seed   maphash.Seed
-	hashes map[uint64]struct{}
+	hashes map[uint64]bool // true if the file is expected, and hasn't been seen yet
+	unseen int             // how many are true
 
 	resolve func(name string) (string, error) // see [logstore.Linker]; nil if links don't matter
 }
 
 func newFileNames() *fileNames {
-	return &fileNames{seed: maphash.MakeSeed(), hashes: map[uint64]struct{}{}}
+	return &fileNames{seed: maphash.MakeSeed(), hashes: map[uint64]bool{}}
 }
 
 // newFilesInUse returns a set that also gets the targets of symbolic links. A walk finds only these targets.
@@ -77,7 +78,32 @@ func (n *fileNames) addLog(ctx context.Context, store logstore.Store) error {
 	return nil
 }
 
-func (n *fileNames) put(name string) { n.hashes[maphash.String(n.seed, name)] = struct{}{} }
+func (n *fileNames) put(name string) {
+	hash := maphash.String(n.seed, name)
+	if _, ok := n.hashes[hash]; !ok {
+		n.hashes[hash] = false
+	}
+}
+
+// expect adds the file of an action's path, and notes that a walk of the table's folder should see it.
+func (n *fileNames) expect(path string) {
+	name, err := action.FileName(path)
+	if err != nil { // it may be somewhere else
+		return
+	}
+	if hash := maphash.String(n.seed, name); !n.hashes[hash] {
+		n.hashes[hash] = true
+		n.unseen++
+	}
+}
+
+// see notes that a walk has seen a file.
+func (n *fileNames) see(name string) {
+	if hash := maphash.String(n.seed, name); n.hashes[hash] {
+		n.hashes[hash] = false
+		n.unseen--
+	}
+}
 
 // addPath adds the file of an action's path, in all ways in which the path may be meant: writers differ in what they
 // escape. A path with a scheme may lead into the table's folder, whose own address is unknown here. So it counts with
@@ -158,19 +184,6 @@ func (n *fileNames) addAdded(c *deltalog.Commit) error {
 	}
 	for _, a := range c.CDC {
 		if err := n.addFile(a.Path); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addFiles adds the files of a version.
-func (n *fileNames) addFiles(ctx context.Context, s *deltalog.Snapshot) error {
-	for a, err := range s.Adds(ctx) {
-		if err == nil {
-			err = n.addAction(a)
-		}
-		if err != nil {
 			return err
 		}
 	}

@@ -48,7 +48,8 @@ var errOutdated = errors.New("the table has changed since the files were found: 
 //   - it was written after the cutoff, or at an unknown time;
 //   - a version names it that was the newest at the cutoff or later;
 //   - a version names it that the caller is reading, or a later one;
-//   - a commit names it that is under way, in this process or, by its notice, in another.
+//   - a commit names it that is under way, in this process or, by its notice, in another;
+//   - the vacuum reads a commit that has added it, and none that has removed it since: see [unremoved].
 //
 // A remove proves nothing by itself. The data file may have stayed with another deletion vector, a file of vectors
 // serves many data files, and a restore adds old files again. A vacuum that nobody has asked for also needs proof that
@@ -58,11 +59,13 @@ type garbage struct {
 	store  logstore.Store
 	head   *deltalog.Head // the newest version whose files are in needed
 	caller FilesOptions
+	found  *Findings
 	logger *slog.Logger // may be nil
 	// yields makes the vacuum end if the caller begins to read an older version. Otherwise it spares those files.
 	yields bool
 
-	cutoff  time.Time
+	now     time.Time
+	cutoff  time.Time // now, minus the retention
 	horizon time.Time // the newest version has tombstones for the files that were added after this time
 	oldest  int64     // needed has the files of this version and of all later ones
 	read    int64     // the commits after oldest were read up to this version
@@ -81,25 +84,34 @@ func filesKept(m *action.Metadata) (time.Duration, error) {
 	return max(kept, minAge), err
 }
 
-// newGarbage notes what the newest version needs. The caller goes on with keepVersion or keepCommits.
+// newGarbage notes what a version needs at a time. nil means the newest version. The caller goes on with keepVersion or
+// keepCommits.
 func newGarbage(
-	ctx context.Context, log *deltalog.Log, head *deltalog.Head, cutoff time.Time, o FilesOptions,
+	ctx context.Context, log *deltalog.Log, version *int64, now time.Time, o FilesOptions, found *Findings,
 ) (*garbage, error) {
 	began := time.Now()
-	newest, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &head.Version, LowMemory: true})
+	newest, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: version, LowMemory: true})
 	if err != nil {
 		return nil, err
 	}
 	defer newest.Close() // only read: nothing is lost when closing fails
+	head := newest.Head()
+	if err := checkCleanable(head.Protocol, head.Metadata); err != nil {
+		return nil, err
+	}
 	// A checkpoint drops the tombstones that had expired when it was written, which may have been a moment ago.
 	tombstonesKept, err := property.FilesKept(head.Metadata.Configuration)
 	if err != nil {
 		return nil, err
 	}
+	kept, err := filesKept(head.Metadata)
+	if err != nil {
+		return nil, err
+	}
 	opened := latest(clock(o.Now).Add(time.Since(began)), head.Entry.ModTime)
 	g := &garbage{
-		log: log, store: log.Guarded(), head: head, caller: o, oldest: head.Version,
-		cutoff: cutoff, horizon: opened.Add(tombstoneSlack - tombstonesKept),
+		log: log, store: log.Guarded(), head: head, caller: o, found: found, oldest: head.Version,
+		now: now, cutoff: now.Add(-kept), horizon: opened.Add(tombstoneSlack - tombstonesKept),
 		needed: newFilesInUse(log.Guarded()), removed: newFileNames(), waiting: newFileNames(),
 		folder: tableFolder{partitions: partitionPrefixes(newest)},
 	}
@@ -119,13 +131,18 @@ func latest(a, b time.Time) time.Time {
 // keepSnapshot keeps the files of a version, and those that it has removed since the cutoff.
 func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error {
 	return s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		// Readers use even a wrong checkpoint, so its files stay. This pass also counts them for the verification.
-		if err := g.needed.addFiles(ctx, s); err != nil {
+		// Readers use even a wrong checkpoint, so its files stay. This pass also counts them for the comparison.
+		if err := g.keepFiles(ctx, s); err != nil {
 			return err
 		}
-		return s.Verified(ctx, func(right *deltalog.Snapshot, m *deltalog.Mismatch) error {
-			if m != nil && m.CheckpointWrong {
-				if err := g.needed.addFiles(ctx, right); err != nil {
+		v, err := s.Compare(ctx)
+		if err != nil {
+			return err
+		}
+		g.found.note(v)
+		return s.WithCorrection(ctx, v.Mismatch, func(right *deltalog.Snapshot) error {
+			if right != s {
+				if err := g.keepFiles(ctx, right); err != nil {
 					return err
 				}
 			}
@@ -134,13 +151,29 @@ func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error 
 	})
 }
 
+// keepFiles keeps the files of a version. Those of the newest one are expected in the table's folder.
+func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
+	for a, err := range s.Adds(ctx) {
+		if err == nil {
+			err = g.needed.addAction(a)
+		}
+		if err != nil {
+			return err
+		}
+		if s.Version == g.head.Version {
+			g.needed.expect(a.Path)
+		}
+	}
+	return nil
+}
+
 // noteTombstones keeps the files that a version has removed since the cutoff.
 func (g *garbage) noteTombstones(ctx context.Context, s *deltalog.Snapshot) error {
 	for r, err := range s.Removes(ctx) {
 		if err != nil {
 			return err
 		}
-		for _, name := range releasedBy(r) {
+		for _, name := range namedBy(r.Path, r.DeletionVector) {
 			g.removed.put(name)
 		}
 		if r.DeletionTimestamp != nil && *r.DeletionTimestamp < g.cutoff.UnixMilli() {
@@ -177,14 +210,17 @@ func (g *garbage) keepVersion(ctx context.Context, version int64) error {
 	}
 	g.oldest = version
 	// The changes of the version belong to it, and no snapshot names their files.
+	if !s.Head().Entry.ModTime.After(g.cutoff) {
+		return nil
+	}
 	c, err := g.log.Commit(ctx, s.Version)
 	if errors.Is(err, logstore.ErrNotFound) {
 		return nil
 	}
-	if err == nil && c.Entry.ModTime.After(g.cutoff) {
-		err = g.needed.addAdded(c)
+	if err != nil {
+		return err
 	}
-	return err
+	return g.needed.addAdded(c)
 }
 
 // keepCommits keeps the files of the versions after one whose own files are kept already. A file that was added since

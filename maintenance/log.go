@@ -46,12 +46,13 @@ type CleanedLog struct {
 	Oldest   int64 // the log was cleaned up to this version; 0 if nothing has expired
 	Files    int64 // deleted
 	Bytes    int64
+	Findings
 }
 
 // CleanLog deletes the files of the log that no version needs which was the newest within delta.logRetentionDuration
 // (30 days if it isn't set). Like Delta, it counts whole days in UTC. It keeps the newest checkpoint at or before the
 // oldest of these versions, and everything since. It first reads that checkpoint to its end, and compares it with a
-// checksum file: see [deltalog.Log.VerifyCheckpoint]. If that file expires, the checkpoint gets one of its own. After
+// checksum file: see [deltalog.Log.CompareCheckpoint]. If that file expires, the checkpoint gets one of its own. After
 // an error or a crash, the next call goes on.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
 	head, err := log.Head(ctx)
@@ -71,7 +72,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
 	now := clock(o.Now)
-	c := &logCleaner{store: log.Guarded(), o: o, now: now, done: done, upTo: math.MaxInt64}
+	c := &logCleaner{store: log.Guarded(), o: o, now: now, done: done, found: &done.Findings, upTo: math.MaxInt64}
 	if o.Keep != nil {
 		c.upTo = *o.Keep
 	}
@@ -97,6 +98,7 @@ type logCleaner struct {
 	now    time.Time
 	cutoff time.Time // the version that was the newest at this time is the oldest one to keep
 	done   *CleanedLog
+	found  *Findings
 
 	from int64 // listings begin at this version
 	upTo int64 // this version is kept even if it has expired
@@ -118,7 +120,7 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 		return errors.Join(err, invalid)
 	}
 	if err == nil && c.done.Oldest > 0 && !hasClassic && !c.o.DryRun {
-		if err = addClassic(ctx, log, c.done.Oldest); isCleanedUp(err) { // another process is further
+		if err = addClassic(ctx, log, c.done.Oldest, c.found); isCleanedUp(err) { // another process is further
 			return nil
 		}
 	}
@@ -228,14 +230,14 @@ func (c *logCleaner) checkpointFor(
 		if s.version == first && classic[s.version] { // no deletion relies on it
 			return s.version, true, nil
 		}
-		found, err := inspect(ctx, log, s.names, nil)
-		if found.sound && found.UsedOlderFiles && !c.o.DryRun { // invariant 8
-			err = found.record(ctx, log, s.version)
+		i, err := inspect(ctx, log, s.names, nil, c.found)
+		if i.sound && i.UsedOlderFiles && !c.o.DryRun { // invariant 8
+			err = i.record(ctx, log, s.version, c.found)
 		}
 		if err != nil {
 			return 0, false, err
 		}
-		if found.sound {
+		if i.sound {
 			return s.version, classic[s.version], nil
 		}
 	}

@@ -96,7 +96,7 @@ func TestScheduleProtectsAVacuum(t *testing.T) {
 	must(new(maintenance.Schedule).After(t.Context(), table.log, m, 3))
 	table.play(t, "commit lose")
 	table.expireAll()
-	err := irreversibleSteps["vacuum"](t.Context(), table)
+	err := irreversibleSteps["vacuum"].run(t.Context(), table)
 	if !table.has("f0") {
 		t.Errorf("a live file was deleted; error: %v", err)
 	}

@@ -41,6 +41,7 @@ type Tidied struct {
 	Files, Bytes int64         // deleted, from the log and from the data
 	Wait         time.Duration // until the next round
 	Log          CleanedLog    // the part that was deleted from the log
+	Findings
 }
 
 // Tidy deletes what has expired in a table with the property deltaskip.autoVacuum. Writers call it after their commits.
@@ -52,6 +53,9 @@ type Tidied struct {
 //   - It cleans the log as [CleanLog] does, but doesn't wait for the end of a day.
 //   - Once a day, if the store is a [logstore.Walker], it deletes the files of [FindUnused] that are over a week old,
 //     except for the foreign ones. Only this step deletes files that were never committed.
+//
+// If a checkpoint lacks a file that the expired commits have added and not removed, Tidy keeps the file and these
+// commits, and warns in every round.
 //
 // Like VACUUM, it knows nothing of shallow clones of the table. After an error or a crash, the next round goes on.
 func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error) {
@@ -66,6 +70,7 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 	err = r.run(ctx)
 	done := &Tidied{Files: r.dataFiles + r.cleaned.Files, Bytes: r.dataBytes + r.cleaned.Bytes}
 	done.Wait, done.Log = r.wait, r.cleaned
+	done.Findings = r.found
 	if o.Logger != nil && r.cleaned.Files > 0 {
 		o.Logger.Info("deltaskip: deleted expired files of the log ("+property.AutoVacuum+")",
 			"table", head.Metadata.ID, "files", r.cleaned.Files, "bytes", r.cleaned.Bytes)
@@ -91,6 +96,8 @@ type round struct {
 	wait                  time.Duration
 	cleaned               CleanedLog
 	dataFiles, dataBytes  int64 // deleted
+	found                 Findings
+	lostFiles             bool // a checkpoint lacks files, which a search of the folder would take for strays
 
 	oldest int64 // the oldest version whose files are kept; -1 if the log doesn't reach back to fileCutoff
 	tidied int64 // the version of the mark
@@ -147,14 +154,17 @@ func (r *round) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if _, ok := r.store.(logstore.Walker); ok && !last.Truncate(day).Equal(r.now.Truncate(day)) {
+	_, walks := r.store.(logstore.Walker)
+	if walks && !r.lostFiles && !last.Truncate(day).Equal(r.now.Truncate(day)) {
 		return r.deleteStrays(ctx)
 	}
 	return nil
 }
 
 func (r *round) cleaner(cutoff time.Time) *logCleaner {
-	return &logCleaner{store: r.store, now: r.now, cutoff: cutoff, done: &r.cleaned, upTo: r.head.Version}
+	return &logCleaner{
+		store: r.store, now: r.now, cutoff: cutoff, done: &r.cleaned, found: &r.found, upTo: r.head.Version,
+	}
 }
 
 // readMark sets r.tidied, and returns the time of the last round. A mark that makes no sense counts as missing.
@@ -193,7 +203,7 @@ func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
 	if v == nil {
 		return err
 	}
-	if err := v.run(ctx); err != nil {
+	if err := v.run(ctx); err != nil || r.lostFiles {
 		return err
 	}
 	if cleansLog(r.head.Metadata) {
@@ -211,25 +221,30 @@ func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
 // log has been cleaned beyond that version.
 func (r *round) markForSpark(ctx context.Context) error {
 	const (
-		name     = deltalog.Dir + "/_last_vacuum_info"
-		checksum = deltalog.Dir + "/._last_vacuum_info.crc"
-		format   = `{"latestCommitVersionOutsideOfRetentionWindow":%d}` + "\n"
+		name   = deltalog.Dir + "/_last_vacuum_info"
+		format = `{"latestCommitVersionOutsideOfRetentionWindow":%d}` + "\n"
 	)
-	_ = r.store.Delete(ctx, checksum) // Hadoop keeps one in a local folder, and would refuse the new content
 	return r.store.Put(ctx, name, fmt.Appendf(nil, format, r.tidied))
 }
 
 // deleteStrays searches the folder for the table's own files that the commits don't lead to: those of writers that
 // failed, and those whose commits another engine has cleaned up.
 func (r *round) deleteStrays(ctx context.Context) error {
-	u, err := search(ctx, r.log, r.head, r.now, r.caller)
+	g, err := newGarbage(ctx, r.log, &r.head.Version, r.now, r.caller, &r.found)
 	if err != nil {
 		return err
 	}
-	u.SpareForeign()
+	g.logger = r.logger
+	u := &Unused{garbage: g}
+	if err := u.search(ctx, r.oldest); err != nil {
+		return err
+	}
+	u.SpareForeign() // before the trace, which would read the expired commits for them every day
 	u.spare(func(e logstore.Entry) bool { return r.now.Sub(e.ModTime) < strayAge })
-	u.garbage.logger = r.logger
-	return r.deleteData(ctx, u.garbage, u.Files)
+	if err := u.trace(ctx); err != nil {
+		return err
+	}
+	return r.deleteData(ctx, g, u.Files)
 }
 
 func (r *round) deleteData(ctx context.Context, g *garbage, files []logstore.Entry) error {

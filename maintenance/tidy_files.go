@@ -47,13 +47,13 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 			continue
 		}
 		if g == nil {
-			if g, err = newGarbage(ctx, r.log, r.head, r.fileCutoff, r.caller); err != nil {
+			if g, err = newGarbage(ctx, r.log, &r.head.Version, r.now, r.caller, &r.found); err != nil {
 				return nil, err
 			}
 			g.logger, g.yields = r.logger, true
 		}
-		found, err := inspect(ctx, r.log, c.names, g.needed)
-		if err == nil && !found.sound {
+		i, err := inspect(ctx, r.log, c.names, g.needed, &r.found)
+		if err == nil && !i.sound {
 			continue
 		}
 		if err == nil {
@@ -67,36 +67,58 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 	return nil, nil
 }
 
+// run deletes the files. It also notes in the round whether the checkpoint has lost any.
 func (v *vacuum) run(ctx context.Context) error {
 	candidates := map[string]bool{}
+	unneeded := func(name string) bool { return !v.garbage.needed.has(name) && !v.garbage.folder.isHidden(name) }
+	lost := newUnremoved(unneeded)
+	flush := func() error {
+		for _, name := range lost.names() { // added again; another remove makes it a candidate again
+			delete(candidates, name)
+		}
+		defer clear(candidates)
+		return v.delete(ctx, candidates)
+	}
+	began := v.tidied
 	after := max(v.tidied, v.span.firstOfRun(v.base)-1) // another engine may have cleaned the log
 	for c, err := range readCommits(ctx, v.log, after, v.base) {
+		if err == nil {
+			err = lost.follow(c)
+		}
 		if err != nil {
 			return err
 		}
 		for _, name := range released(c) {
-			if !v.garbage.needed.has(name) && !v.garbage.folder.isHidden(name) { // saves requests
+			if unneeded(name) { // saves requests
 				candidates[name] = true
 			}
 		}
 		if len(candidates) < batchFiles && c.Version-v.tidied < batchCommits {
 			continue
 		}
-		if err := v.delete(ctx, candidates); err != nil {
+		if err := flush(); err != nil {
 			return err
 		}
-		clear(candidates)
 		if err := v.mark(ctx, c.Version); err != nil {
 			return err
 		}
 	}
-	return v.delete(ctx, candidates)
+	if err := flush(); err != nil {
+		return err
+	}
+	files, err := v.oldFiles(ctx, lost.names())
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	v.garbage.keepLost(namesOf(files))
+	v.lostFiles = true
+	return v.mark(ctx, began) // so that the next round reads the same commits, and no clean-up deletes them
 }
 
 // released returns the files in the table's folder that may be of no use after a commit.
 func released(c *deltalog.Commit) (names []string) {
 	for _, r := range c.Removes {
-		names = append(names, releasedBy(r)...)
+		names = append(names, namedBy(r.Path, r.DeletionVector)...)
 	}
 	for _, changes := range c.CDC {
 		if name, err := action.FileName(changes.Path); err == nil {
@@ -106,16 +128,16 @@ func released(c *deltalog.Commit) (names []string) {
 	return names
 }
 
-// releasedBy returns the files in the table's folder that a remove names. An absolute path may be a file of another
-// table, as in a shallow clone, so it is never among them.
-func releasedBy(r *action.Remove) (names []string) {
-	if name, err := action.FileName(r.Path); err == nil {
+// namedBy returns the files in the table's folder that an add or remove names. An absolute path may be a file of
+// another table, as in a shallow clone, so it is never among them.
+func namedBy(path string, vector *action.DeletionVector) (names []string) {
+	if name, err := action.FileName(path); err == nil {
 		names = append(names, name)
 	}
-	if r.DeletionVector == nil {
+	if vector == nil {
 		return names
 	}
-	if name, absolute, err := deletionvector.Path(r.DeletionVector); err == nil && !absolute {
+	if name, absolute, err := deletionvector.Path(vector); err == nil && !absolute {
 		names = append(names, name)
 	}
 	return names

@@ -89,11 +89,11 @@ func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) er
 		}
 		spared := kept != nil && next.version > protected && r.canReplace(*kept, next)
 		if spared && !sound {
-			found, err := inspect(ctx, r.log, kept.names, nil)
+			i, err := inspect(ctx, r.log, kept.names, nil, &r.found)
 			if err != nil {
 				return err
 			}
-			sound = found.sound
+			sound = i.sound
 		}
 		if spared && sound {
 			spare = append(spare, next.entry)

@@ -15,39 +15,48 @@ import (
 // An inspection is what is known about a checkpoint that was read to its end.
 type inspection struct {
 	deltalog.Verification
-	size  deltalog.Size
+	size  *deltalog.Size
 	sound bool // a deletion may rely on the checkpoint. A mismatch then means that the checksum file is wrong.
 }
 
-// inspect reads a checkpoint, and compares it with a checksum file. needed is that of readCheckpoint.
-func inspect(ctx context.Context, log *deltalog.Log, names []string, needed *fileNames) (found inspection, err error) {
-	found.size, err = readCheckpoint(ctx, log.Guarded(), names, needed)
+// inspect reads a checkpoint, compares it with a checksum file, and notes the result in found. needed is that of
+// readCheckpoint.
+func inspect(
+	ctx context.Context, log *deltalog.Log, names []string, needed *fileNames, found *Findings,
+) (inspection, error) {
+	var v deltalog.Verification
+	content, err := readCheckpoint(ctx, log.Guarded(), names, needed)
 	if err == nil {
-		found.Verification, err = log.VerifyCheckpoint(ctx, names, found.size)
+		v, err = log.CompareCheckpoint(ctx, names, content)
 	}
 	for _, unusable := range []error{checkpoint.ErrCorrupt, action.ErrCorrupt, action.ErrLimit, logstore.ErrNotFound} {
 		if errors.Is(err, unusable) {
 			return inspection{}, nil
 		}
 	}
-	found.sound = err == nil && (found.Mismatch == nil || !found.Mismatch.CheckpointWrong)
-	return found, err
+	if err != nil {
+		return inspection{}, err
+	}
+	found.note(v)
+	return inspection{Verification: v, size: content.Size, sound: v.Mismatch == nil || !v.Mismatch.CheckpointWrong}, nil
 }
 
 // readCheckpoint counts the files of a checkpoint, and adds them to needed. If needed is nil, the checkpoint is to
-// replace other files of the log, so all of its actions and pages have to be readable, too.
+// replace other files of the log. Then all of its actions and pages have to be readable, and the result also has its
+// protocol and metadata.
 func readCheckpoint(
 	ctx context.Context, store logstore.Store, names []string, needed *fileNames,
-) (size deltalog.Size, _ error) {
+) (*deltalog.Head, error) {
 	c, err := checkpoint.Open(ctx, store, names, checkpoint.Options{Workers: 1})
 	if err != nil {
-		return size, err
+		return nil, err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
 	lines := c.Adds(ctx, nil)
 	if needed == nil {
 		lines = c.CheckedActions(ctx)
 	}
+	content := &deltalog.Head{Size: &deltalog.Size{}}
 	for line, err := range lines {
 		var a action.Action
 		if err == nil {
@@ -57,62 +66,71 @@ func readCheckpoint(
 			err = needed.addAction(a)
 		}
 		if err != nil {
-			return size, err
+			return nil, err
 		}
-		if add, ok := a.(*action.Add); ok {
-			size.Files++
-			size.Bytes += add.Size
+		switch a := a.(type) {
+		case *action.Add:
+			content.Size.Files++
+			content.Size.Bytes += a.Size
+		case *action.Protocol:
+			content.Protocol = a
+		case *action.Metadata:
+			content.Metadata = a
 		}
 	}
-	return size, nil
+	if needed == nil && (content.Protocol == nil || content.Metadata == nil) {
+		return nil, fmt.Errorf("%s lacks the protocol or the metadata: %w", names[0], checkpoint.ErrCorrupt)
+	}
+	return content, nil
 }
 
 // record writes the size of a sound checkpoint to the checksum file of its version. Once the older files of the log are
 // deleted, this checkpoint and the next ones are verified by that file.
-func (found inspection) record(ctx context.Context, log *deltalog.Log, version int64) error {
+func (i inspection) record(ctx context.Context, log *deltalog.Log, version int64, found *Findings) error {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
 	if err == nil {
 		defer s.Close() // only read: nothing is lost when closing fails
-		err = correctChecksum(ctx, log, s, found.size)
+		head := s.Head()
+		head.Size = i.size
+		err = recordChecksum(ctx, log, s, head, i.Mismatch, found)
 	}
 	// The deletion itself is safe, so an obstacle that won't pass doesn't stop it. But a wrong checksum file must not
-	// outlast the files that disprove it.
+	// outlast the commits that explain it.
 	_, unsupported := errors.AsType[*deltalog.UnsupportedError](err)
 	droppedFeature := unsupported || errors.Is(err, deltalog.ErrCatalogManaged)
-	if found.Mismatch == nil && (droppedFeature || errors.Is(err, fs.ErrPermission) || isDiskFull(err)) {
+	if i.Mismatch == nil && (droppedFeature || errors.Is(err, fs.ErrPermission) || isDiskFull(err)) {
 		return nil
 	}
 	return err
 }
 
-// correctChecksum gives the version of a snapshot a checksum file with a verified size. Writers derive each checksum
-// file from the previous one, so a wrong count comes back. With this file, the version's checkpoint can decide the next
-// mismatch, even after the older files of the log have expired.
-func correctChecksum(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, size deltalog.Size) error {
+// recordChecksum gives the version of a snapshot the checksum file of a verified head. An existing file is evidence. It
+// is replaced only if it has no number of files, or if m has found it wrong. m may be nil.
+func recordChecksum(
+	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, head *deltalog.Head, m *deltalog.Mismatch,
+	found *Findings,
+) error {
+	name := fmt.Sprintf("%s/%020d.crc", deltalog.Dir, s.Version)
 	sum, err := s.Checksum(ctx)
-	if err != nil && !errors.Is(err, deltalog.ErrCorrupt) && !errors.Is(err, logstore.ErrNotFound) {
+	invalid := errors.Is(err, deltalog.ErrCorrupt) || sum != nil && sum.NumFiles == nil
+	if err != nil && !invalid && !errors.Is(err, logstore.ErrNotFound) {
 		return err
 	}
-	listed := sum != nil || err != nil
-	is := func(stated *int64, n int64) bool { return stated != nil && *stated == n }
-	if sum != nil && is(sum.NumFiles, size.Files) && is(sum.TableSizeBytes, size.Bytes) {
+	wrong := sum != nil && m != nil && !m.CheckpointWrong && m.Checksum == name
+	replaces := invalid || wrong
+	text := head.Checksum()
+	if text == nil || sum != nil && !replaces {
 		return nil
 	}
-	if err := stillThere(ctx, log.Guarded(), s.Head().Entry); err != nil {
+	if err := stillThere(ctx, log.Guarded(), head.Entry); err != nil {
 		return err
 	}
-	// In a local folder, Hadoop keeps a hidden checksum of each file, and would reject the new content.
-	stale := []string{"%s/.%020d.crc.crc"}
-	if listed { // otherwise the name may by now belong to the right file of another process
-		stale = append(stale, "%s/%020d.crc")
+	if !replaces {
+		return log.WriteChecksum(ctx, head)
 	}
-	for _, format := range stale {
-		err := log.Guarded().Delete(ctx, fmt.Sprintf(format, deltalog.Dir, s.Version))
-		if err != nil && !errors.Is(err, logstore.ErrNotFound) {
-			return err
-		}
+	if err := log.Guarded().Put(ctx, name, text); err != nil {
+		return err
 	}
-	head := s.Head()
-	head.Size = &size
-	return log.WriteChecksum(ctx, head)
+	found.warn("%s was wrong or unreadable, and has been replaced", name)
+	return nil
 }

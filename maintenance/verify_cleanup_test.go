@@ -54,12 +54,12 @@ func (t *testTable) wantNoLoss(when string) {
 // Invariant 8.
 func TestCleanUpLeavesAChecksumFile(t *testing.T) {
 	for _, script := range []string{
-		"sum commit copy | commit lose commit",
-		"sum restate copy | commit lose commit",
-		"sum commit copy brokenSum | commit lose commit",
-		"sum commit brokenSum commit copy | commit lose commit",
-		"sum remove copy | commit lose commit",
-		"sum commit copy | commit lose commit lowSum commit",
+		"sum commit copy | commit",
+		"sum restate copy | commit",
+		"sum commit copy brokenSum | commit",
+		"sum commit brokenSum commit copy | commit",
+		"sum remove copy | commit",
+		"addAgain highSum copy | commit",
 	} {
 		for _, step := range []string{"log", "tidy"} {
 			table, _ := partlyExpired(t, script)
@@ -67,7 +67,14 @@ func TestCleanUpLeavesAChecksumFile(t *testing.T) {
 			if table.has(deltalog.CommitName(2)) {
 				t.Errorf("%s has left expired commits:\n%s", step, table.names())
 			}
-			table.wantNoLoss(script + ", " + step)
+			found, err := irreversibleSteps["vacuum"](t.Context(), table)
+			if err != nil || found != (maintenance.Findings{}) {
+				t.Errorf("%s, %s: %+v, %v", script, step, found, err)
+			}
+			table.play(t, "lose commit")
+			if err := irreversibleSteps["checkpoint"].run(t.Context(), table); !errors.Is(err, deltalog.ErrMismatch) {
+				t.Errorf("%s, %s: after a wrong checkpoint: %v", script, step, err)
+			}
 		}
 	}
 }
@@ -75,7 +82,7 @@ func TestCleanUpLeavesAChecksumFile(t *testing.T) {
 func TestCleanUpConfirmsNoUnverifiedCheckpoint(t *testing.T) {
 	table, last := partlyExpired(t, "brokenSum commit lose | commit")
 	table.doSteps("log")
-	if table.has(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, last)) {
+	if table.has(checksumName(last)) {
 		t.Errorf("a checksum file confirms the loss:\n%s", table.names())
 	}
 }
@@ -105,7 +112,7 @@ func TestCleanUpThatCannotWriteAChecksumFile(t *testing.T) {
 		logstore.ErrDenied: true, syscall.ENOSPC: true, logstore.ErrNotWritten: false,
 	} {
 		table, _ := partlyExpired(t, "sum commit copy | commit")
-		err := irreversibleSteps["log"](t.Context(), table.withFaults(func(c storetest.Call) storetest.Fault {
+		err := irreversibleSteps["log"].run(t.Context(), table.withFaults(func(c storetest.Call) storetest.Fault {
 			if c.Op == storetest.PutIfAbsent {
 				return storetest.Fail(failure)
 			}
@@ -120,9 +127,9 @@ func TestCleanUpThatCannotWriteAChecksumFile(t *testing.T) {
 // Invariants 7 and 8.
 func TestVerificationBesideACleanUp(t *testing.T) {
 	for _, script := range []string{
-		"sum commit copy | commit lose commit",           // the only checksum file expires
-		"sum commit lose commit | commit",                // the wrong checkpoint expires with it
-		"lowSum copy commit lowSum copy | commit lowSum", // the files that decide the mismatch expire
+		"sum commit copy | commit lose commit sum",           // the earlier checksum file expires
+		"sum commit lose commit sum | commit",                // the wrong checkpoint expires with its checksum files
+		"addAgain highSum copy commit highSum copy | commit", // the commits that explain the mismatch expire
 	} {
 		for _, step := range []string{"checkpoint", "log", "vacuum"} {
 			t.Run(script+"/"+step, func(t *testing.T) {
@@ -141,7 +148,7 @@ func overtakeAt(t *testing.T, script, step string, request int) bool {
 	table, last := partlyExpired(t, script)
 	var mu sync.Mutex
 	made := 0
-	err := irreversibleSteps[step](t.Context(), table.withFaults(func(storetest.Call) storetest.Fault {
+	err := irreversibleSteps[step].run(t.Context(), table.withFaults(func(storetest.Call) storetest.Fault {
 		mu.Lock()
 		defer mu.Unlock()
 		made++
@@ -149,7 +156,7 @@ func overtakeAt(t *testing.T, script, step string, request int) bool {
 			return nil
 		}
 		_, err := maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{Version: &last})
-		if err := errors.Join(err, irreversibleSteps["log"](t.Context(), table)); err != nil {
+		if err := errors.Join(err, irreversibleSteps["log"].run(t.Context(), table)); err != nil {
 			t.Errorf("the other process, before request %d: %v", request, err)
 		}
 		return nil

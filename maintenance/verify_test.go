@@ -9,167 +9,179 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
-	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// scriptedTable has the live file f0 and the removed file f1. Each word of the script adds a version or a file to it.
-func scriptedTable(t *testing.T, script string) *testTable {
-	table := newTable(t, map[string]string{"deltaskip.autoVacuum": "true"})
-	table.put("f0")
-	table.put("f1")
-	table.commit()
-	table.commit(table.remove("f1"))
-	table.play(t, script)
-	return table
-}
+// These are the results in the table of [deltalog.Snapshot.Compare].
+const (
+	unverified      = "unverified"
+	verified        = "verified"
+	checksumWrong   = "checksum file wrong"
+	checkpointWrong = "checkpoint wrong"
+	undecided       = "undecided"
+)
 
-func (t *testTable) play(test *testing.T, script string) {
-	for word := range strings.FieldsSeq(script) {
-		version := int64(len(t.versions) - 1)
-		var err error
-		switch word {
-		case "commit":
-			t.commit()
-		case "remove":
-			t.commit(t.remove(fmt.Sprint("f", version)))
-		case "sizedRemove", "missizedRemove":
-			r := t.remove(fmt.Sprint("f", version))
-			r.Size = new(int64(1))
-			if word == "missizedRemove" {
-				*r.Size = 0
-			}
-			t.commit(r)
-		case "addAgain":
-			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1, DataChange: true})
-		case "restate": // an add that changes no data, so that only a replay can tell the size
-			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1})
-		case "sum", "lowSum":
-			n := len(t.versions[version].files)
-			if word == "lowSum" {
-				n--
-			}
-			name := fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version)
-			err = t.store.Put(test.Context(), name, fmt.Appendf(nil, `{"numFiles":%d,"tableSizeBytes":%[1]d}`, n))
-		case "brokenSum":
-			t.put(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version))
-		case "copy", "lose", "loseV2", "swap", "textOnly":
-			err = t.foreignCheckpoint(test.Context(), word)
-		case "add.path", "add.size", "add.stats", "add.stats_parsed.numRecords":
-			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
-		case "expire":
-			err = t.store.Delete(test.Context(), deltalog.CommitName(0))
-		default:
-			test.Fatalf("unknown word %q", word)
-		}
-		if err != nil {
-			test.Fatal(err)
-		}
-	}
-}
-
-// foreignCheckpoint writes a checkpoint without verifying anything. It may lose f0, or swap it for another file.
-func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
-	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{})
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	state, err := s.State(ctx)
-	if err != nil {
-		return err
-	}
-	state.Adds = func(yield func(*action.Add, error) bool) {
-		for a, err := range s.Adds(ctx) {
-			hit := err == nil && a.Path == "f0"
-			if hit && strings.HasPrefix(fault, "lose") {
-				continue
-			}
-			if hit && fault == "swap" {
-				a.Path = "stale"
-				a.Size++
-			}
-			if !yield(a, err) {
-				return
-			}
-		}
-	}
-	o := checkpoint.WriteOptions{V2: fault == "loseV2"}
-	if fault == "textOnly" { // the next checkpoint has to convert its rows
-		o.Stats = checkpoint.StatsAsJSON
-	}
-	_, err = checkpoint.Write(ctx, t.store, state, o)
-	return err
-}
-
-// expireAll lets the retentions of all versions pass, and adds a version.
-func (t *testTable) expireAll() {
-	t.at(t.now.AddDate(0, 2, 0))
-	t.commit()
-}
-
-var irreversibleSteps = map[string]func(context.Context, *testTable) error{
-	"checkpoint": func(ctx context.Context, t *testTable) error {
-		_, err := maintenance.Checkpoint(ctx, t.log, maintenance.CheckpointOptions{Now: t.now})
-		return err
-	},
-	"log": func(ctx context.Context, t *testTable) error {
-		_, err := maintenance.CleanLog(ctx, t.log, maintenance.LogOptions{Now: t.now})
-		return err
-	},
-	"vacuum": func(ctx context.Context, t *testTable) error {
-		unused, err := maintenance.FindUnused(ctx, t.log, maintenance.FilesOptions{Now: t.now})
-		if err == nil {
-			_, _, err = unused.Delete(ctx)
-		}
-		return err
-	},
-	"tidy": func(ctx context.Context, t *testTable) error {
-		_, err := maintenance.Tidy(ctx, t.log, maintenance.TidyOptions{Now: t.now})
-		return err
-	},
-}
-
-func (t *testTable) doSteps(steps ...string) {
-	t.t.Helper()
-	for _, step := range steps {
-		if err := irreversibleSteps[step](context.Background(), t); err != nil {
-			t.t.Fatalf("%s: %v\n%s", step, err, t.names())
-		}
-	}
-}
-
-// Invariant 7.
-func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
-	for _, script := range []string{
-		"sum lose",
-		"sum swap",
-		"sum remove commit lose",
-		"sum restate lose",
-		"sum copy expire restate lose",
+// comparisons has the rows of that table, in its order.
+var comparisons = []struct {
+	name, want string
+	scripts    []string
+}{
+	{"no usable checksum file", unverified, []string{
+		"commit",
+		"copy commit",
+		"brokenSum copy commit brokenSum",
+		"sum restate copy expire", // no sum, and no start for a replay
+	}},
+	{"all agree", verified, []string{
+		"sum commit",
+		"sum copy",
+		"sum remove copy commit sum",
+		"copy commit sum",
+		"sum commit brokenSum commit copy commit sum commit brokenSum",
+		"fullSum alter copy alter fullSum alter",
+		"fullSum respell commit",
+	}},
+	{"only a sum of commits differs", verified, []string{
 		"sum restate copy",
+		"sum copy restate sum",
 		"sum copy add.path restate copy",
-		"sum commit copy loseV2",
+		"sum copy addAgain sum",
+		"copy expire commit sum addAgain copy",
+	}},
+	{"the commits explain the checksum file", checksumWrong, []string{
+		"addAgain highSum copy",
+		"copy expire addAgain highSum copy commit highSum copy",
+		"addAgain highSum copy commit highSum copy commit highSum copy",
+		"addAgain highSum commit copy",
+	}},
+	{"the checkpoint lacks files", checkpointWrong, []string{
+		"sum lose",
 		"lose remove commit sum",
-		"sum commit brokenSum lose",
-		"sum commit lose commit lowSum", // a writer has counted the files of the checkpoint
+		"sum commit lose commit sum",
+		"sum restate lose commit sum",
 		"sum lose commit sum copy commit sum copy",
 		"lose commit sum copy",
 		"copy expire commit sum lose",
-		"sum copy expire commit sum lose",
 		"sum copy add.path commit sum lose",
+	}},
+	{"a commit has lost a line", undecided, []string{
+		"sum cutAdd copy",
+		"sum cutAdd commit copy",
+		"sum commit copy cutLastAdd",
+		"sum commit copy cutLastAdd commit sum",
+		"sum commit copy cutLastAdd commit lowSum", // the later file comes from that commit
+		"copy cutRemove commit highSum",            // likewise
+		"copy cutAdd commit lowSum",                // likewise
+	}},
+	{"the commits are the only witness", undecided, []string{
+		"sum commit lose",
+		"sum remove commit lose",
+		"sum restate lose",
+		"sum commit brokenSum lose",
+	}},
+	{"nothing explains the checksum file", undecided, []string{
 		"lowSum copy",
+		"highSum copy",
 		"copy commit lowSum",
-		"copy expire commit lowSum copy",
-		"copy expire commit sum addAgain copy", // no file is wrong, only the sum over the commits
-		"lowSum copy commit lowSum copy",
-		"sum copy missizedRemove", // the next checksum file gets a wrong size
+		"lowSum swap",
+	}},
+	{"the older files are gone", undecided, []string{
+		"sum lose expire",
+		"lose expire commit sum copy",
+		"addAgain highSum copy expire",
+		"sum copy expire commit sum lose previousStats",
+	}},
+	{"the checkpoint has more faults than lacking files", undecided, []string{
+		"sum swap",
+		"fullSum schema",
+		"fullSum protocol",
+		"fullSum commit schema",
+	}},
+}
+
+// compared plays a script, lets its versions expire, and compares the next one.
+func compared(t *testing.T, script string) (table *testTable, result string) {
+	table = scriptedTable(t, script)
+	table.expireAll()
+	s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	v, err := s.Compare(t.Context())
+	switch {
+	case errors.Is(err, deltalog.ErrMismatch):
+		return table, undecided
+	case err != nil:
+		return table, err.Error()
+	case !v.Verified:
+		return table, unverified
+	case v.Mismatch == nil:
+		return table, verified
+	case v.Mismatch.CheckpointWrong:
+		return table, checkpointWrong
+	}
+	return table, checksumWrong
+}
+
+// Invariant 7.
+func TestComparisons(t *testing.T) {
+	for _, row := range comparisons {
+		for _, script := range row.scripts {
+			for name, step := range irreversibleSteps {
+				t.Run(row.name+"/"+script+"/"+name, func(t *testing.T) {
+					table, got := compared(t, script)
+					if got != row.want {
+						t.Fatalf("%s, want %s\n%s", got, row.want, table.names())
+					}
+					before := table.names()
+					found, err := step(t.Context(), table)
+					if got == undecided {
+						if !errors.Is(err, deltalog.ErrMismatch) || table.names() != before || !table.has("f1") {
+							t.Errorf("%v\n%s", err, table.names())
+						}
+						return
+					}
+					if err != nil {
+						t.Fatal(err)
+					}
+					warns := got == checksumWrong || got == checkpointWrong
+					if errors.Is(found.Warning, maintenance.ErrInconsistent) != warns {
+						t.Errorf("warning: %v", found.Warning)
+					}
+					if name == "checkpoint" && found.Unverified != (got == unverified) {
+						t.Errorf("unverified: %t", found.Unverified)
+					}
+					table.wantHealed()
+				})
+			}
+		}
+	}
+}
+
+// wantHealed checks that a checkpoint, a vacuum and a clean-up work, and leave a healthy table with the right files.
+func (t *testTable) wantHealed() {
+	t.t.Helper()
+	t.doSteps("checkpoint")
+	t.expireAll()
+	t.doSteps("vacuum", "log")
+	newest := len(t.versions) - 1
+	if got, err := t.files(int64(newest)); !slices.Equal(got, t.versions[newest].files) {
+		t.t.Errorf("files %v, %v, want %v", got, err, t.versions[newest].files)
+	}
+	if !t.has("f0") || t.has("f1") || t.has(deltalog.CommitName(2)) {
+		t.t.Errorf("f0 exists: %t, f1 exists: %t, log:\n%s", t.has("f0"), t.has("f1"), t.names())
+	}
+	if found, err := irreversibleSteps["checkpoint"](context.Background(), t); err != nil || found.Warning != nil {
+		t.t.Errorf("afterwards: %v, %v", err, found.Warning)
+	}
+}
+
+func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
+	for _, script := range []string{
+		"sum copy missizedRemove",    // the next checksum file gets a wrong size
+		"sum commit sum copy loseV2", // one of two checkpoints of a version
 		"copy add.path",
 		"copy add.stats_parsed.numRecords", // only queries need it
 		"copy add.stats remove",
@@ -182,55 +194,107 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 			t.Run(script+"/"+step, func(t *testing.T) {
 				table := scriptedTable(t, script)
 				table.expireAll()
-				table.doSteps(step, "checkpoint")
-				table.expireAll()
-				table.doSteps("vacuum", "log")
-				newest := len(table.versions) - 1
-				if got, err := table.files(int64(newest)); !slices.Equal(got, table.versions[newest].files) {
-					t.Errorf("files %v, %v, want %v", got, err, table.versions[newest].files)
-				}
-				if !table.has("f0") || table.has("f1") || table.has(deltalog.CommitName(2)) {
-					t.Errorf("f0 exists: %t, f1 exists: %t, log:\n%s", table.has("f0"), table.has("f1"), table.names())
-				}
+				table.doSteps(step)
+				table.wantHealed()
 			})
 		}
 	}
 }
 
-func TestWrongChecksumsNeverStopMaintenance(t *testing.T) {
-	for _, clean := range []string{"log", "tidy"} {
-		table := scriptedTable(t, "")
-		for range 3 {
-			table.play(t, "commit lowSum copy commit lowSum copy")
+// A clean-up looks only at the checkpoint that is to stay, and may go on. It deletes no commit after that checkpoint.
+func TestMismatchAfterASoundCheckpoint(t *testing.T) {
+	for _, script := range []string{
+		"commit sum cutLastAdd", // there is no checkpoint
+		"sum copy commit sum cutLastAdd commit",
+		"sum copy commit cutLastAdd commit sum commit brokenSum",
+		"sum lose commit lowSum", // the later file has counted the checkpoint's adds
+		"sum lose vacuumed",      // nobody could scan the corrected table
+	} {
+		for _, name := range []string{"checkpoint", "vacuum"} {
+			table := scriptedTable(t, script)
 			table.expireAll()
-			table.play(t, "lowSum")
-			table.doSteps(clean, "vacuum")
-			if table.has(deltalog.CommitName(int64(len(table.versions) - 3))) {
-				t.Fatalf("%s has left expired commits:\n%s", clean, table.names())
+			before := table.names()
+			err := irreversibleSteps[name].run(t.Context(), table)
+			if !errors.Is(err, deltalog.ErrMismatch) || table.names() != before || !table.has("f1") {
+				t.Errorf("%s, %s: %v\n%s", script, name, err, table.names())
 			}
 		}
 	}
 }
 
-// Invariant 7.
-func TestUndecidedMismatchChangesNothing(t *testing.T) {
-	for _, script := range []string{
-		"sum lose expire",
-		"sum lose expire commit sum copy",
-		"lowSum swap",
-		"lose expire commit sum copy",
-		"lose expire commit sum commit copy",
-		"swap expire commit sum copy",
+func TestMismatchSaysWhatToDo(t *testing.T) {
+	table := scriptedTable(t, "sum commit lose commit")
+	err := irreversibleSteps["checkpoint"].run(t.Context(), table)
+	for _, want := range []string{
+		"version 3 has 2 files of 2 bytes according to _delta_log/00000000000000000003.checkpoint.parquet",
+		"3 files of 3 bytes according to _delta_log/00000000000000000002.crc and the commits after it",
+		"look for a commit up to version 3", "move it out of the log, which discards", "*.crc, which discards",
 	} {
-		for name, step := range irreversibleSteps {
-			table := scriptedTable(t, script)
-			table.expireAll()
-			before := table.names()
-			err := step(t.Context(), table)
-			if !errors.Is(err, deltalog.ErrMismatch) || table.names() != before || !table.has("f0") {
-				t.Errorf("%s, %s: %v\n%s", script, name, err, table.names())
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v\nlacks %q", err, want)
+		}
+	}
+}
+
+func TestCheckpointReplacesAnExplainedChecksumFile(t *testing.T) {
+	table := scriptedTable(t, "addAgain copy commit highSum")
+	done := must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{}))
+	if done.Corrected || !strings.Contains(fmt.Sprint(done.Warning), checksumName(4)+" was wrong") {
+		t.Errorf("%+v", done)
+	}
+	s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	if err := s.Validate(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCorrectionReplacesNoChecksumFile(t *testing.T) {
+	table := scriptedTable(t, "sum lose commit sum")
+	before := table.names()
+	table.at(table.now.Add(time.Hour))
+	done := must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{}))
+	if !done.Corrected || !strings.Contains(fmt.Sprint(done.Warning), "have missed their rows") {
+		t.Errorf("%+v", done)
+	}
+	for line := range strings.Lines(before) {
+		if strings.Contains(line, ".crc") && !strings.Contains(table.names(), line) {
+			t.Errorf("%s was replaced", line)
+		}
+	}
+}
+
+func TestCleanUpNeedsTheProtocolAndMetadataOfItsCheckpoint(t *testing.T) {
+	for _, lost := range []string{`{"protocol"`, `{"metaData"`} {
+		table := scriptedTable(t, "loseV2")
+		for e := range table.store.List(t.Context(), deltalog.Dir, "") {
+			if strings.Contains(e.Name, ".checkpoint.") {
+				if err := table.cutLine(t.Context(), e.Name, lost); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
+		table.at(table.now.AddDate(0, 2, 0))
+		s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{Version: new(int64(1))}))
+		defer s.Close()
+		table.commit(s.Protocol, s.Metadata)
+		table.doSteps("log")
+		if !table.has(deltalog.CommitName(0)) {
+			t.Errorf("without %s, the commits were deleted:\n%s", lost, table.names())
+		}
+	}
+}
+
+func TestFailedCheckpointRemembersDamage(t *testing.T) {
+	table := scriptedTable(t, "copy commit").withFaults(func(c storetest.Call) storetest.Fault {
+		if c.Op == storetest.PutIfAbsent {
+			return storetest.Fail(logstore.ErrDenied)
+		}
+		return nil
+	})
+	table.log.NoteDamage()
+	if err := irreversibleSteps["checkpoint"].run(t.Context(), table); err == nil || !table.log.NoticedDamage() {
+		t.Errorf("the damage is forgotten after the error %v", err)
 	}
 }
 
@@ -239,7 +303,7 @@ func TestUnreadChecksumIsNotAMissingOne(t *testing.T) {
 		table := scriptedTable(t, "sum lose")
 		table.expireAll()
 		table.log = deltalog.Open(deniedChecksums{&table.store.Mem}, deltalog.Options{})
-		if err := step(t.Context(), table); !errors.Is(err, logstore.ErrDenied) {
+		if err := step.run(t.Context(), table); !errors.Is(err, logstore.ErrDenied) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -260,7 +324,7 @@ func TestThinningKeepsTheChecksumOfACheckpoint(t *testing.T) {
 	table.commit()
 	table.doSteps("tidy")
 	for version, want := range map[int]bool{2: false, 3: true, 4: false, 5: true} {
-		if table.has(fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version)) != want {
+		if table.has(checksumName(int64(version))) != want {
 			t.Errorf("version %d should have a checksum file: %t\n%s", version, want, table.names())
 		}
 	}

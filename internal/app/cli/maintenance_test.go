@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 )
 
@@ -91,5 +92,52 @@ func TestCommandsRunTheAutomaticVacuum(t *testing.T) {
 	makeOld(t, dir)
 	if out := run("append", dir, rows); !strings.Contains(out, "Also deleted 1 unused data file") {
 		t.Error(out)
+	}
+}
+
+// tableWithLostFile has the file a.parquet, which the checkpoint of version 0 lacks.
+func tableWithLostFile(t *testing.T, withChecksum bool) string {
+	const (
+		table = `{"protocol":{"minReaderVersion":1,"minWriterVersion":2}}` + "\n" +
+			`{"metaData":{"id":"t","format":{"provider":"parquet"},"partitionColumns":[],"configuration":{},` +
+			`"schemaString":"{\"type\":\"struct\",\"fields\":[{\"name\":\"id\",\"type\":\"long\",` +
+			`\"nullable\":true,\"metadata\":{}}]}"}}` + "\n"
+		add   = `{"add":{"path":"a.parquet","partitionValues":{},"size":1,"modificationTime":1,"dataChange":true}}`
+		first = "_delta_log/00000000000000000000"
+	)
+	files := fstest.MapFS{
+		"a.parquet":     {},
+		first + ".json": {Data: []byte(table + add)},
+		first + ".checkpoint.80a083e8-7026-4e79-81be-64bd76c43a11.json": {Data: []byte(table)},
+		"_delta_log/00000000000000000001.json":                          {Data: []byte(`{"commitInfo":{}}`)},
+	}
+	if withChecksum {
+		files[first+".crc"] = &fstest.MapFile{Data: []byte(`{"numFiles":1,"tableSizeBytes":1}`)}
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestCheckpointReportsACorrection(t *testing.T) {
+	out, stderr, code := deltaskip(t, "checkpoint", tableWithLostFile(t, true), "--json")
+	if code != exitDone || !strings.Contains(out, `"corrected":true`) || !strings.Contains(stderr, "lacks files") {
+		t.Errorf("exit %d, %s%s", code, out, stderr)
+	}
+}
+
+func TestCleanKeepsALostFileAndItsCommits(t *testing.T) {
+	for _, withChecksum := range []bool{false, true} {
+		dir := tableWithLostFile(t, withChecksum)
+		makeOld(t, dir)
+		out, stderr, code := deltaskip(t, "clean", dir, "--files", "--yes")
+		if code != exitDone || !strings.Contains(out, "log: nothing is deleted") || !strings.Contains(stderr, "lacks") {
+			t.Errorf("exit %d, %s%s", code, out, stderr)
+		}
+		if _, err := os.Stat(filepath.Join(dir, "a.parquet")); err != nil {
+			t.Error(err)
+		}
 	}
 }

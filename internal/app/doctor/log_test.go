@@ -22,12 +22,20 @@ func TestExamineLog(t *testing.T) {
 		remove    = `{"remove":{"path":"a","dataChange":true}}`
 		byDeltaRS = `{"commitInfo":{"operation":"CONVERT","engineInfo":"delta-rs:py-1.7.0"}}` + "\n"
 		bySpark   = `{"commitInfo":{"operation":"CONVERT","engineInfo":"Apache-Spark/4.0.0 Delta-Lake/4.0.0"}}` + "\n"
+		byOlder   = `{"commitInfo":{"operation":"CREATE TABLE","engineInfo":"delta-rs:py-1.6.1"}}` + "\n"
+		byOldest  = `{"commitInfo":{"operation":"CREATE OR REPLACE TABLE","clientVersion":"delta-rs.0.25.0"}}` + "\n"
+		twoFiles  = `{"numFiles":2,"tableSizeBytes":2}`
 		oneFile   = `{"numFiles":1,"tableSizeBytes":1}`
 	)
 	commit := deltalog.CommitName(0)
 	sum := fmt.Sprintf("%s/%020d.crc", deltalog.Dir, 0)
 	stored := deltalog.Dir + "/" + checkpoint.Name{UUID: "80a083e8-7026-4e79-81be-64bd76c43a11", JSON: true}.String()
 	damaged := strings.Replace(add, `"modificationTime":1`, `"modificationTime":[]`, 1)
+	classic := deltalog.Dir + "/" + checkpoint.Name{}.String()
+	protocol, metadata, _ := strings.Cut(table, "\n")
+	sidecar := `{"sidecar":{"path":"gone.parquet","sizeInBytes":1,"modificationTime":1}}`
+	byPyArrow := strings.Replace(add, `"a"`, `"0-80a083e8-7026-4e79-81be-64bd76c43a11-0.parquet"`, 1)
+	const move = "move _delta_log/00000000000000000000.checkpoint.* out of the log"
 	type files = map[string]string
 	for _, tt := range []struct {
 		name  string
@@ -36,12 +44,25 @@ func TestExamineLog(t *testing.T) {
 	}{
 		{"no table", nil, ""},
 		{"healthy", files{commit: table + add, stored: table + add, sum: oneFile}, ""},
-		{"lost file", files{commit: table + add, stored: table, sum: oneFile}, "The checkpoint is wrong"},
-		{"wrong count", files{commit: table, stored: table, sum: oneFile}, "The checksum file is wrong"},
+		{"lost file", files{commit: table + add, stored: table, sum: oneFile, "a": ""}, "The checkpoint is wrong"},
+		{"lost and deleted file", files{commit: table + add, stored: table, sum: oneFile}, "can't be found"},
+		{"added twice", files{commit: table + add + add, stored: table + add, sum: twoFiles}, "checksum file is wrong"},
+		{"cut commit", files{commit: table, stored: table, sum: oneFile}, "maintenance has stopped"},
+		{"cut commit without a checkpoint", files{commit: table, sum: oneFile}, "maintenance has stopped"},
+		{"empty checkpoint", files{commit: table + add, classic: ""}, move},
+		{"empty checkpoint beside a good one", files{commit: table + add, stored: table + add, classic: ""}, move},
+		{"empty checkpoint without commits", files{classic: ""}, "restore the file from a backup"},
+		{"missing sidecar", files{commit: table + add, stored: table + sidecar}, move},
+		{"no metadata", files{commit: table, stored: protocol}, move},
+		{"no protocol", files{commit: table, stored: metadata}, move},
 		{"undecided", files{stored: table, sum: oneFile}, "maintenance has stopped"},
 		{"damaged", files{commit: table + add, stored: table + damaged}, "Older files of the log can replace it"},
 		{"converted", files{commit: byDeltaRS + table + add}, "converted up to 1 of"},
 		{"converted and rewritten", files{commit: byDeltaRS + table + add, deltalog.CommitName(1): remove}, ""},
+		{"converted by 1.6", files{commit: byOlder + table + add}, "converted up to 1 of"},
+		{"converted by 0.25", files{commit: byOldest + table + add}, "converted up to 1 of"},
+		{"created empty", files{commit: byOlder + table, deltalog.CommitName(1): add}, ""},
+		{"written with PyArrow", files{commit: byOldest + table + byPyArrow}, ""},
 		{"converted by Spark", files{commit: bySpark + table + add}, ""},
 	} {
 		store := &storetest.Mem{}

@@ -23,6 +23,8 @@ type checkpointJSON struct {
 	Written bool  `json:"written"` // false if the version had a checkpoint; files and bytes are then 0
 	Files   int64 `json:"files"`
 	Bytes   int64 `json:"bytes"`
+	// Corrected means that the previous checkpoint lacked files, which this one has again.
+	Corrected bool `json:"corrected,omitempty"`
 }
 
 func (a *app) checkpointCommand() *cobra.Command {
@@ -50,8 +52,12 @@ Spark. Use this command for tables to which only other programs commit.`,
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
+			a.Warn(done.Warning)
 			if a.WantsJSON() {
-				return base.PrintJSON(a.Stdout, checkpointJSON{done.Version, !done.Existed, done.Files, done.Bytes})
+				return base.PrintJSON(a.Stdout, checkpointJSON{
+					Version: done.Version, Written: !done.Existed, Files: done.Files, Bytes: done.Bytes,
+					Corrected: done.Corrected,
+				})
 			}
 			if done.Existed {
 				_, err = fmt.Fprintf(a.Stdout, "version %d already has a checkpoint\n", done.Version)
@@ -69,6 +75,8 @@ type cleanJSON struct {
 	DryRun bool         `json:"dryRun"`
 	Log    base.LogJSON `json:"log"`
 	Data   dataJSON     `json:"data"`
+	// LogKept means that the log wasn't cleaned, because the search for data files has found it inconsistent.
+	LogKept bool `json:"logKept,omitempty"`
 }
 
 type dataJSON struct {
@@ -128,7 +136,7 @@ files that no Delta writer would make, such as report.docx, and names them.`,
 				return base.PrintJSON(a.Stdout, out)
 			}
 			return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
-				printCleanedLog(w, &out.Log, out.verb())
+				out.printLog(w)
 				if f.DryRun {
 					out.Data.printForeign(w)
 				}
@@ -152,6 +160,7 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 		if unused, err = maintenance.FindUnused(ctx, log, maintenance.FilesOptions{}); err != nil {
 			return nil, err
 		}
+		a.Warn(unused.Warning)
 		var kept []string
 		if !f.DryRun && !f.Yes && a.Answers == nil {
 			kept = keepUserFiles(unused)
@@ -173,11 +182,15 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 	if !f.DryRun && ctx.Err() == nil {
 		a.Changed = "some expired files may have been deleted; no row has changed"
 	}
-	cleaned, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{DryRun: f.DryRun})
-	if err != nil {
-		return nil, err
+	out.LogKept = unused.Warning != nil // the expired commits may be all that can mend the table
+	if !out.LogKept {
+		cleaned, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{DryRun: f.DryRun})
+		if err != nil {
+			return nil, err
+		}
+		a.Warn(cleaned.Warning)
+		out.Log = *base.NewLogJSON(cleaned)
 	}
-	out.Log = base.LogJSON(*cleaned)
 	if !f.DryRun && len(unused.Files) > 0 {
 		out.Data.Files, out.Data.Bytes, err = unused.Delete(ctx)
 	}
@@ -222,14 +235,16 @@ func (c *cleanJSON) verb() string {
 	return "deleted"
 }
 
-func printCleanedLog(w *bufio.Writer, l *base.LogJSON, verb string) {
-	switch {
+func (c *cleanJSON) printLog(w *bufio.Writer) {
+	switch l := c.Log; {
+	case c.LogKept:
+		fmt.Fprintln(w, "log: nothing is deleted, because it is inconsistent; clean without --files goes on anyway")
 	case l.Disabled:
 		fmt.Fprintln(w, "log: nothing is deleted, because delta.enableExpiredLogCleanup is false")
 	case l.Files == 0:
 		fmt.Fprintln(w, "log: nothing has expired that a checkpoint replaces")
 	default:
-		fmt.Fprintf(w, "log: %s %s, %s\n", verb, base.Count(l.Files, "file"), megabytes(l.Bytes))
+		fmt.Fprintf(w, "log: %s %s, %s\n", c.verb(), base.Count(l.Files, "file"), megabytes(l.Bytes))
 	}
 }
 

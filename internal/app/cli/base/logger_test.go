@@ -10,7 +10,7 @@ func TestAWarningOfTheLibraryNamesTheCommandOnce(t *testing.T) {
 	var said strings.Builder
 	a := &App{}
 	a.Stderr = &said
-	slog.New(warningHandler{a.warn}).Warn("deltaskip: compact the table")
+	slog.New(warningHandler{a.Warn}).Warn("deltaskip: compact the table")
 	if got := said.String(); got != "deltaskip: compact the table\n" {
 		t.Errorf("got %q", got)
 	}

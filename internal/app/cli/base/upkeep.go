@@ -43,30 +43,32 @@ func (a *App) Upkeep(ctx context.Context, t *Writable, first, last int64) (done 
 	}
 	written, err := a.Checkpoint(ctx, t.Log, maintenance.CheckpointOptions{Version: &last, Zone: a.Writers(zone)})
 	if err != nil {
-		a.warn(fmt.Errorf("the change is committed, but version %d got no checkpoint: %w", last, err))
+		a.Warn(fmt.Errorf("the change is committed, but version %d got no checkpoint: %w", last, err))
 		return done
 	}
+	a.Warn(written.Warning)
 	if !written.Existed {
 		done.Checkpoint = &last
 	}
 	if t.Head().Metadata.Enabled(property.AutoVacuum) {
-		if err := t.tidy(ctx, &done); err != nil {
-			a.warn(fmt.Errorf("the change is committed, but the automatic vacuum failed: %w", err))
+		if err := a.tidy(ctx, t, &done); err != nil {
+			a.Warn(fmt.Errorf("the change is committed, but the automatic vacuum failed: %w", err))
 		}
-	} else if done.CleanedLog, err = t.cleanLog(ctx); err != nil {
-		a.warn(fmt.Errorf("the change is committed, but cleaning the log failed: %w", err))
+	} else if done.CleanedLog, err = a.cleanLog(ctx, t); err != nil {
+		a.Warn(fmt.Errorf("the change is committed, but cleaning the log failed: %w", err))
 	}
 	return done
 }
 
 // tidy does a round of the automatic vacuum if one is due, and notes what it has deleted, also after an error.
-func (t *Writable) tidy(ctx context.Context, done *UpkeepJSON) error {
+func (a *App) tidy(ctx context.Context, t *Writable, done *UpkeepJSON) error {
 	tidied, err := maintenance.Tidy(ctx, t.Log, maintenance.TidyOptions{})
 	if tidied == nil {
 		return err
 	}
+	a.Warn(tidied.Warning)
 	if tidied.Log.Files > 0 {
-		done.CleanedLog = new(LogJSON(tidied.Log))
+		done.CleanedLog = NewLogJSON(&tidied.Log)
 	}
 	if files := tidied.Files - tidied.Log.Files; files > 0 {
 		done.Vacuumed = &VacuumJSON{Files: files, Bytes: tidied.Bytes - tidied.Log.Bytes}
@@ -94,7 +96,7 @@ func (a *App) Checkpoint(
 }
 
 // cleanLog deletes the expired files of the log, right after a commit. It returns nil if there are none.
-func (t *Writable) cleanLog(ctx context.Context) (*LogJSON, error) {
+func (a *App) cleanLog(ctx context.Context, t *Writable) (*LogJSON, error) {
 	head, err := t.Log.Head(ctx)
 	if err != nil {
 		return nil, err
@@ -104,10 +106,13 @@ func (t *Writable) cleanLog(ctx context.Context) (*LogJSON, error) {
 		now = committed
 	}
 	cleaned, err := maintenance.CleanLog(ctx, t.Log, maintenance.LogOptions{Now: now})
+	if cleaned != nil {
+		a.Warn(cleaned.Warning)
+	}
 	if err != nil || cleaned.Files == 0 {
 		return nil, err
 	}
-	return new(LogJSON(*cleaned)), nil
+	return NewLogJSON(cleaned), nil
 }
 
 func (u *UpkeepJSON) Print(w *bufio.Writer) {
@@ -133,4 +138,9 @@ type LogJSON struct {
 	Oldest   int64 `json:"oldest"`
 	Files    int64 `json:"files"`
 	Bytes    int64 `json:"bytes"`
+}
+
+// NewLogJSON describes a clean-up.
+func NewLogJSON(c *maintenance.CleanedLog) *LogJSON {
+	return &LogJSON{Disabled: c.Disabled, Oldest: c.Oldest, Files: c.Files, Bytes: c.Bytes}
 }

@@ -115,8 +115,12 @@ func (a *App) ShowRows(ctx context.Context, t *Writable, q live.Query, n int64) 
 	return t.Count(ctx, live.Query{Version: q.Version})
 }
 
-// warn reports an error that changes no result.
-func (a *App) warn(err error) { fmt.Fprintf(a.Stderr, "deltaskip: %s\n", OneLine(err)) }
+// Warn reports an error that changes no result, unless it is nil.
+func (a *App) Warn(err error) {
+	if err != nil {
+		fmt.Fprintf(a.Stderr, "deltaskip: %s\n", OneLine(err))
+	}
+}
 
 // A Writable is a table that is open for work on its rows.
 type Writable struct {
@@ -192,8 +196,8 @@ func (a *App) OpenWriting(ctx context.Context, name string, w Writing) (*Writabl
 		return nil, errors.Join(err, store.Close())
 	}
 	// The command does the upkeep itself, so that it can report it.
-	o := live.Options{Zone: zone, NoMaintenance: w.DryRun || !InCatalog(name), Log: a.logOptions(), OnError: a.warn}
-	o.Logger = slog.New(warningHandler{a.warn})
+	o := live.Options{Zone: zone, NoMaintenance: w.DryRun || !InCatalog(name), Log: a.logOptions(), OnError: a.Warn}
+	o.Logger = slog.New(warningHandler{a.Warn})
 	if a.cacheRows {
 		o.CacheDir = filepath.Join(a.CacheDir, "rows") // a folder has one limit
 	}

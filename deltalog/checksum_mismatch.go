@@ -1,0 +1,180 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// ErrMismatch means that a checksum file contradicts a checkpoint or the commits, and that a person has to decide which
+// is right. The error's message says how.
+var ErrMismatch = errors.New("the log doesn't show which is right")
+
+// A Mismatch is a checksum file that contradicts a checkpoint. Older files of the log have shown which one is wrong.
+type Mismatch struct {
+	Checkpoint, Checksum string // file names, relative to the table's root
+	// CheckpointWrong means that the checkpoint lacks files. Otherwise the checksum file is wrong: it has a sum over
+	// commits that can't be added up, as when a file was added twice.
+	CheckpointWrong bool
+
+	version    int64  // at which the two were compared
+	difference string // a clause that names both sides
+	reference  int64  // the version of the checkpoint from which the replay started; -1 for the first commit
+}
+
+// String says what differs.
+func (m *Mismatch) String() string { return fmt.Sprintf("version %d has %s", m.version, m.difference) }
+
+// mismatch describes a test that hasn't passed.
+func (c *comparison) mismatch(t test) *Mismatch {
+	const andCommits = " and the commits after it"
+	set := c.way.checkpoint
+	m := &Mismatch{Checksum: t.witness.name, version: t.version}
+	ours, theirs := "the commits", m.Checksum
+	if len(set.names) > 0 {
+		m.Checkpoint = set.names[0]
+		ours = m.Checkpoint
+		if set.version < t.version {
+			ours += andCommits
+		}
+	}
+	if t.witness.version < t.version {
+		theirs += andCommits
+	}
+	got, want := t.got.difference(t.want)
+	m.difference = fmt.Sprintf("%s according to %s, but %s according to %s", got, ours, want, theirs)
+	return m
+}
+
+// undecided returns the error that leaves the mismatch to a person. detail may be nil.
+func (m *Mismatch) undecided(detail error) error {
+	reason := ErrMismatch
+	if detail != nil {
+		reason = fmt.Errorf("%w (%v)", ErrMismatch, detail)
+	}
+	moveCheckpoint := ""
+	if m.Checkpoint != "" {
+		moveCheckpoint = "If the checkpoint is wrong and the log has the commits before it, move it out of the log, " +
+			"which discards the files that only it names. "
+	}
+	return fmt.Errorf("deltalog: %v, and %w. Compare the table's rows with their source, and look for a commit up to "+
+		"version %d that was cut off or replaced. Restore such a commit from a backup, which discards nothing. %s"+
+		"To accept the table as it reads now, stop the writers and delete %s/*.crc, which discards the evidence: a "+
+		"vacuum then deletes the data files that the table lacks",
+		m, reason, m.version, moveCheckpoint, Dir)
+}
+
+// decide replays the log without the checkpoint, for one or two tests that haven't passed. It implements the table of
+// [Snapshot.Compare]. supported says whether another checksum file agrees with the checkpoint.
+func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (Verification, error) {
+	last := tests[len(tests)-1]
+	r, err := c.findReference(ctx, tests)
+	switch {
+	case err != nil:
+		return Verification{}, err
+	case r == nil && !last.failed():
+		return Verification{}, nil
+	case r == nil:
+		return Verification{}, c.mismatch(last).undecided(nil)
+	}
+	v := Verification{Verified: true, UsedOlderFiles: true}
+	if r.summary.agrees(last.got) {
+		if r.setAside != nil && r.setAside.failed() { // otherwise it never contradicted the checkpoint
+			v.Mismatch = c.mismatch(*r.setAside)
+		}
+		return v, nil
+	}
+	if !last.failed() { // the replay takes the place of the sum
+		last.want = r.summary
+	}
+	m := c.mismatch(last)
+	oneWitness := last.witness.version < c.way.checkpoint.version
+	unanimous := !supported && r.setAside == nil
+	lacksFiles := last.got.size.Files < r.summary.size.Files && last.got.sameDefinition(r.summary)
+	if oneWitness || !unanimous || !lacksFiles {
+		return Verification{}, m.undecided(nil)
+	}
+	suspect := &segment{checkpoint: c.way.checkpoint, commits: last.witness.commits}
+	err = c.log.checkOnlyLacksFiles(ctx, suspect, r.way, m)
+	if err != nil && failedRequest(err) == nil { // a fallback would restore the files without any check or report
+		err = m.undecided(err)
+	}
+	if err != nil {
+		return Verification{}, err
+	}
+	m.CheckpointWrong = true
+	m.reference = r.way.checkpoint.version
+	v.Mismatch = m
+	return v, nil
+}
+
+// A reference is a replay that avoids the checkpoint, and that accounts for the checksum files of some tests.
+type reference struct {
+	way      *segment // to the version of the last test
+	summary  summary  // of that version
+	setAside *test    // the last one whose checksum file equals the sum over the commits, but not their replay
+}
+
+// findReference returns a reference, or nil if the log has none. It tries the nearest start, which is the cheapest.
+// That checkpoint may have the same fault, because each one copies the one before it. So it then tries the oldest
+// start.
+func (c *comparison) findReference(ctx context.Context, tests []test) (*reference, error) {
+	version := tests[len(tests)-1].version
+	ls, err := c.log.listBetween(ctx, 0, version)
+	if err != nil {
+		return nil, err
+	}
+	first := tests[0].witness
+	if len(between(ls.checksums, first.version, first.version)) == 0 { // see [comparison.run]
+		return nil, fmt.Errorf("deltalog: %s: %w", first.name, logstore.ErrNotFound)
+	}
+	suspect := c.way.checkpoint
+	ways, _ := ls.segments(&version) // an error means that there is no way
+	ways = slices.DeleteFunc(ways, func(way *segment) bool {
+		start := way.checkpoint
+		return start.version > min(first.version, suspect.version) || slices.Equal(start.names, suspect.names)
+	})
+	if len(ways) > 2 {
+		ways = []*segment{ways[0], ways[len(ways)-1]}
+	}
+	for _, way := range ways {
+		r, err := c.log.accountFor(ctx, way, tests)
+		if err = failedRequest(err); r != nil || err != nil {
+			return r, err
+		}
+	}
+	return nil, nil
+}
+
+// accountFor returns a way as a reference, or nil if a checksum file equals neither its replay nor its sum.
+func (l *Log) accountFor(ctx context.Context, way *segment, tests []test) (_ *reference, err error) {
+	r := &reference{way: way}
+	var replayed int64 // the version of r.summary
+	for _, t := range tests {
+		replayed = t.witness.version
+		commits := between(way.commits, 0, replayed)
+		if r.summary, err = l.replaySummary(ctx, &segment{checkpoint: way.checkpoint, commits: commits}); err != nil {
+			return nil, err
+		}
+		if r.summary.agrees(t.witness.summary) {
+			continue
+		}
+		sum, err := l.replaySummary(ctx, &segment{checkpoint: way.checkpoint})
+		if err == nil {
+			sum, err = l.addUp(ctx, sum, commits, nil)
+		}
+		if err != nil || !sum.agrees(t.witness.summary) {
+			return nil, err
+		}
+		r.setAside = &t
+	}
+	if replayed < way.version {
+		if r.summary, err = l.replaySummary(ctx, way); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}

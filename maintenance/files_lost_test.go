@@ -1,0 +1,98 @@
+package maintenance_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/maintenance"
+)
+
+// lossyCheckpoint writes a checkpoint without tombstones. It has another path in place of a file's, or lacks the file
+// if that path is empty.
+func (t *testTable) lossyCheckpoint(test *testing.T, file, instead string) {
+	s := must(t.log.Snapshot(test.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	state := must(s.State(test.Context()))
+	state.Removes = nil
+	state.Adds = func(yield func(*action.Add, error) bool) {
+		for a, err := range s.Adds(test.Context()) {
+			if err == nil && a.Path == file {
+				a.Path = instead
+			}
+			if (err != nil || a.Path != "") && !yield(a, err) {
+				return
+			}
+		}
+	}
+	must(checkpoint.Write(test.Context(), t.store, state, checkpoint.WriteOptions{}))
+}
+
+func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
+	own := filename.New("t", "", 0)
+	for _, tt := range []struct {
+		name, file, instead string
+		restored            bool // the file was removed, and added again
+		steps               string
+	}{
+		{name: "another writer's file", file: "a.parquet", steps: "vacuum tidy"},
+		{name: "a damaged path", file: own, instead: "x" + own, steps: "vacuum tidy"},
+		// FindUnused has no reason to read the commits that have added these.
+		{name: "a restored file", file: "a.parquet", restored: true, steps: "tidy"},
+		{name: "an own file", file: own, steps: "tidy"},
+	} {
+		for step := range strings.FieldsSeq(tt.steps) {
+			t.Run(tt.name+"/"+step, func(t *testing.T) {
+				table := newTable(t, map[string]string{"deltaskip.autoVacuum": "true"})
+				add := func(name string) *action.Add {
+					table.put(name)
+					return &action.Add{Path: name, PartitionValues: map[string]*string{}, Size: 1, DataChange: true}
+				}
+				table.commit(add(tt.file), add("removed.parquet"))
+				table.commit(table.remove("removed.parquet"))
+				if tt.restored {
+					table.commit(table.remove(tt.file))
+					table.commit(add(tt.file))
+				}
+				table.lossyCheckpoint(t, tt.file, tt.instead)
+				for range 3 { // later rounds must not forget it
+					table.expireAll()
+					found, err := irreversibleSteps[step](t.Context(), table)
+					if err != nil || !errors.Is(found.Warning, maintenance.ErrInconsistent) {
+						t.Fatalf("%v, %v", found.Warning, err)
+					}
+					if !table.has(tt.file) || table.has("removed.parquet") {
+						t.Fatalf("the lost file exists: %t, the removed one: %t",
+							table.has(tt.file), table.has("removed.parquet"))
+					}
+				}
+				if err := table.store.Delete(t.Context(), tt.file); err != nil { // a person gives its rows up
+					t.Fatal(err)
+				}
+				table.expireAll()
+				if found, err := irreversibleSteps[step](t.Context(), table); err != nil || found.Warning != nil {
+					t.Errorf("afterwards: %v, %v", found.Warning, err)
+				}
+			})
+		}
+	}
+}
+
+func TestStrayFileIsNotALostOne(t *testing.T) {
+	for _, step := range []string{"vacuum", "tidy"} {
+		table := scriptedTable(t, "copy")
+		stray := filename.New("t", "", 0)
+		table.put(stray)
+		table.at(table.now.Add(10 * 24 * time.Hour))
+		table.commit()
+		found, err := irreversibleSteps[step](t.Context(), table)
+		if err != nil || found.Warning != nil || table.has(stray) {
+			t.Errorf("%s: %v, %v; the file exists: %t", step, found.Warning, err, table.has(stray))
+		}
+	}
+}

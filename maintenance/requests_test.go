@@ -1,0 +1,32 @@
+package maintenance_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/bucket"
+)
+
+func TestRequestsForAHealthyTable(t *testing.T) {
+	type limits = map[string]int64 // deletions are free
+	for script, limits := range map[string]limits{
+		"copy commit | commit copy commit":                    {"checkpoint": 9, "log": 13, "tidy": 52, "vacuum": 19},
+		"sum commit sum | commit sum":                         {"checkpoint": 12, "log": 13, "tidy": 38, "vacuum": 23},
+		"sum copy commit sum | commit sum copy commit sum":    {"checkpoint": 10, "log": 13, "tidy": 54, "vacuum": 21},
+		"sum commit copy commit sum | commit copy commit sum": {"checkpoint": 12, "log": 22, "tidy": 71, "vacuum": 25},
+	} {
+		for step, limit := range limits {
+			table, _ := partlyExpired(t, script)
+			for version := 2; version < len(table.versions); version++ {
+				table.put(fmt.Sprint("f", version))
+			}
+			counted := bucket.Over(table.store)
+			table.log = deltalog.Open(counted.Connect(bucket.Line{}), deltalog.Options{})
+			table.doSteps(step)
+			if writes, reads := counted.Requests(); writes+reads > limit {
+				t.Errorf("%s, %s: %d requests, want at most %d", script, step, writes+reads, limit)
+			}
+		}
+	}
+}
