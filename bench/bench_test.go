@@ -177,63 +177,69 @@ func BenchmarkFiles(b *testing.B) {
 // it reads the winners from disk. With a warm cache the checker has read them before.
 func BenchmarkCheck(b *testing.B) {
 	for _, shape := range []struct{ winners, adds int }{{1, 100}, {1000, 100}, {1, 100_000}} {
-		adds := size(shape.winners * shape.adds)
-		log := writeLog(b, workload.Workload{Adds: adds, Seed: 1, Shuffled: true}, max(1, adds/shape.winners))
-		at := int64(0)
-		s, err := log.Snapshot(context.Background(), deltalog.SnapshotOptions{Version: &at})
+		b.Run(fmt.Sprintf("winners=%d/adds=%d", shape.winners, shape.adds), func(b *testing.B) {
+			benchmarkCheck(b, shape.winners, shape.adds)
+		})
+	}
+}
+
+func benchmarkCheck(b *testing.B, winners, addsEach int) {
+	adds := size(winners * addsEach)
+	log := writeLog(b, workload.Workload{Adds: adds, Seed: 1, Shuffled: true}, max(1, adds/winners))
+	at := int64(0)
+	s, err := log.Snapshot(context.Background(), deltalog.SnapshotOptions{Version: &at})
+	if err != nil {
+		b.Fatal(err)
+	}
+	txn := &conflict.Transaction{
+		Reads: []conflict.Read{{SQL: "id < 0"}},
+		Actions: []action.Action{
+			&action.Add{Path: "new.parquet", PartitionValues: map[string]*string{}, DataChange: true},
+		},
+		CommitInfo: &action.CommitInfo{},
+	}
+	txn.CommitInfo.SetBool("isBlindAppend", false)
+	if err := txn.ReadFrom(s); err != nil {
+		b.Fatal(err)
+	}
+	if err := s.Close(); err != nil {
+		b.Fatal(err)
+	}
+	check := func(b *testing.B, c *conflict.Checker) {
+		r, err := c.Check(context.Background(), txn, conflict.Newest)
+		if err != nil || r.Outcome != conflict.Clear {
+			b.Fatal(r.Outcome, err, r.Conflict)
+		}
+	}
+	newChecker := func(b *testing.B) *conflict.Checker {
+		c, err := conflict.NewChecker(log, conflict.Options{
+			Mode: conflict.Stats, Cache: conflict.NewWinnerCache(1 << 30),
+		})
 		if err != nil {
 			b.Fatal(err)
 		}
-		txn := &conflict.Transaction{
-			Reads: []conflict.Read{{SQL: "id < 0"}},
-			Actions: []action.Action{
-				&action.Add{Path: "new.parquet", PartitionValues: map[string]*string{}, DataChange: true},
-			},
-			CommitInfo: &action.CommitInfo{},
-		}
-		txn.CommitInfo.SetBool("isBlindAppend", false)
-		if err := txn.ReadFrom(s); err != nil {
-			b.Fatal(err)
-		}
-		if err := s.Close(); err != nil {
-			b.Fatal(err)
-		}
-		check := func(b *testing.B, c *conflict.Checker) {
-			r, err := c.Check(context.Background(), txn, conflict.Newest)
-			if err != nil || r.Outcome != conflict.Clear {
-				b.Fatal(r.Outcome, err, r.Conflict)
-			}
-		}
-		newChecker := func(b *testing.B) *conflict.Checker {
-			c, err := conflict.NewChecker(log, conflict.Options{
-				Mode: conflict.Stats, Cache: conflict.NewWinnerCache(1 << 30),
-			})
-			if err != nil {
-				b.Fatal(err)
-			}
-			return c
-		}
-		perSecond := func(b *testing.B) {
-			report(b, adds)
-			b.ReportMetric(float64(shape.winners)*float64(b.N)/b.Elapsed().Seconds(), "winners/s")
-		}
-		b.Run(fmt.Sprintf("winners=%d/adds=%d/cache=cold", shape.winners, shape.adds), func(b *testing.B) {
-			b.ReportAllocs()
-			cputime.Report(b)
-			for b.Loop() {
-				check(b, newChecker(b))
-			}
-			perSecond(b)
-		})
-		b.Run(fmt.Sprintf("winners=%d/adds=%d/cache=warm", shape.winners, shape.adds), func(b *testing.B) {
-			c := newChecker(b)
-			check(b, c)
-			b.ReportAllocs()
-			cputime.Report(b)
-			for b.Loop() {
-				check(b, c)
-			}
-			perSecond(b)
-		})
+		return c
 	}
+	perSecond := func(b *testing.B) {
+		report(b, adds)
+		b.ReportMetric(float64(winners)*float64(b.N)/b.Elapsed().Seconds(), "winners/s")
+	}
+	b.Run("cache=cold", func(b *testing.B) {
+		b.ReportAllocs()
+		cputime.Report(b)
+		for b.Loop() {
+			check(b, newChecker(b))
+		}
+		perSecond(b)
+	})
+	b.Run("cache=warm", func(b *testing.B) {
+		c := newChecker(b)
+		check(b, c)
+		b.ReportAllocs()
+		cputime.Report(b)
+		for b.Loop() {
+			check(b, c)
+		}
+		perSecond(b)
+	})
 }

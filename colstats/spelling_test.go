@@ -128,7 +128,6 @@ func TestShapesRestWhileNoneMatches(t *testing.T) {
 
 // BenchmarkSpelling reads one of 32 columns, with and without shapes.
 func BenchmarkSpelling(b *testing.B) {
-	const files = 4096
 	for _, c := range []struct {
 		name   string
 		writer spelling.Writer
@@ -138,24 +137,29 @@ func BenchmarkSpelling(b *testing.B) {
 		{"mapped", spelling.Writer{Shuffled: true, Mapped: true}},
 		{"escapes", spelling.Writer{Escapes: true}},
 	} {
-		layout := spelledLayout(b, c.writer, 0)
-		texts, lines := spelledFiles(c.writer, 0, files)
-		builder := NewBuilder(layout, Options{})
-		run := func(source string, withShapes bool, read func(b *testing.B) *Batch) {
-			b.Run(fmt.Sprintf("texts=%s/in=%s/shapes=%t", c.name, source, withShapes), func(b *testing.B) {
-				defer func(was bool) { shaped = was }(shaped)
-				shaped = shaped && withShapes
-				cputime.Report(b)
-				for b.Loop() {
-					read(b).Release()
-				}
-				b.ReportMetric(float64(b.Elapsed())/float64(b.N*files), "ns/file")
-			})
-		}
-		for _, withShapes := range []bool{false, true} {
-			run("commit", withShapes, func(b *testing.B) *Batch { return batchOfLines(b, builder, lines) })
-			run("page", withShapes, func(b *testing.B) *Batch { return batchOfTexts(b, layout, texts, true) })
-			run("turn", withShapes, func(b *testing.B) *Batch { return batchOfTexts(b, layout, texts, false) })
-		}
+		b.Run("texts="+c.name, func(b *testing.B) { benchmarkSpelling(b, c.writer) })
+	}
+}
+
+func benchmarkSpelling(b *testing.B, w spelling.Writer) {
+	const files = 4096
+	layout := spelledLayout(b, w, 0)
+	texts, lines := spelledFiles(w, 0, files)
+	builder := NewBuilder(layout, Options{})
+	run := func(source string, withShapes bool, read func(b *testing.B) *Batch) {
+		b.Run(fmt.Sprintf("in=%s/shapes=%t", source, withShapes), func(b *testing.B) {
+			defer func(was bool) { shaped = was }(shaped)
+			shaped = shaped && withShapes
+			cputime.Report(b)
+			for b.Loop() {
+				read(b).Release()
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*files), "ns/file")
+		})
+	}
+	for _, withShapes := range []bool{false, true} {
+		run("commit", withShapes, func(b *testing.B) *Batch { return batchOfLines(b, builder, lines) })
+		run("page", withShapes, func(b *testing.B) *Batch { return batchOfTexts(b, layout, texts, true) })
+		run("turn", withShapes, func(b *testing.B) *Batch { return batchOfTexts(b, layout, texts, false) })
 	}
 }

@@ -38,15 +38,15 @@ func benchPair(n int, runs bool) (a, b *Vector) {
 type namedPair struct {
 	name string
 	rows int
-	x, y *Vector
+	get  func() (x, y *Vector)
 }
 
-// benchPairs takes seconds, so all benchmarks share its vectors.
+// Making all pairs takes seconds, so each is made when the first benchmark needs it.
 var benchPairs = sync.OnceValue(func() (pairs []namedPair) {
 	for _, shape := range []string{"random", "runs"} {
 		for _, n := range []int{10, 1000, 100_000, 1_000_000} {
-			x, y := benchPair(n, shape == "runs")
-			pairs = append(pairs, namedPair{fmt.Sprintf("shape=%s/rows=%d", shape, n), n, x, y})
+			get := sync.OnceValues(func() (x, y *Vector) { return benchPair(n, shape == "runs") })
+			pairs = append(pairs, namedPair{fmt.Sprintf("shape=%s/rows=%d", shape, n), n, get})
 		}
 	}
 	return pairs
@@ -55,8 +55,10 @@ var benchPairs = sync.OnceValue(func() (pairs []namedPair) {
 func eachPair(b *testing.B, f func(b *testing.B, x, y *Vector)) {
 	for _, pair := range benchPairs() {
 		b.Run(pair.name, func(b *testing.B) {
+			x, y := pair.get()
+			b.ResetTimer()
 			b.ReportAllocs()
-			f(b, pair.x, pair.y)
+			f(b, x, y)
 			b.ReportMetric(float64(2*pair.rows)*float64(b.N)/b.Elapsed().Seconds(), "rows/s")
 		})
 	}

@@ -29,6 +29,7 @@ func compile(dir, scratch string) (*suite, error) {
 func (s *suite) output(program string, args ...string) ([]byte, error) {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = s.dir
+	cmd.Env = append(cmd.Environ(), "DELTASKIP_BENCH_DIR="+filepath.Dir(s.program)) // the rounds share their tables
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
