@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -28,11 +29,12 @@ func (m *maintainer) after(log *deltalog.Log, metadata *action.Metadata, version
 	}
 	m.background.Go(func() {
 		if err := m.maintain(context.Background(), log, metadata, version); err != nil {
-			slog.Error("maintenance failed", "version", version, "error", err)
+			slog.Error("maintenance of the log", "version", version, "error", err)
 		}
 	})
 }
 
+// maintain returns a failure, or the warning that files of the log disagree.
 func (m *maintainer) maintain(ctx context.Context, log *deltalog.Log, metadata *action.Metadata, version int64) error {
 	written, err := m.schedule.After(ctx, log, metadata, version)
 	if written == nil || err != nil {
@@ -40,10 +42,13 @@ func (m *maintainer) maintain(ctx context.Context, log *deltalog.Log, metadata *
 	}
 	today := time.Now().UTC().Format(time.DateOnly)
 	if m.cleanedOn.Swap(today) == today { // only whole days expire
-		return nil
+		return written.Warning
 	}
-	_, err = maintenance.CleanLog(ctx, log, maintenance.LogOptions{})
-	return err
+	cleaned, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{})
+	if err != nil {
+		return errors.Join(written.Warning, err)
+	}
+	return errors.Join(written.Warning, cleaned.Warning)
 }
 
 func (m *maintainer) wait() { m.background.Wait() }
