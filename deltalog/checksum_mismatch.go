@@ -28,10 +28,9 @@ type Mismatch struct {
 // String says what differs.
 func (m *Mismatch) String() string { return fmt.Sprintf("version %d has %s", m.version, m.difference) }
 
-// mismatch describes a test that hasn't passed.
-func (c *comparison) mismatch(t test) *Mismatch {
+// newMismatch describes a test that has failed. set is the checkpoint from which its got comes, if there is one.
+func newMismatch(set checkpointSet, t test) *Mismatch {
 	const andCommits = " and the commits after it"
-	set := c.way.checkpoint
 	m := &Mismatch{Checksum: t.witness.name, version: t.version}
 	ours, theirs := "the commits", m.Checksum
 	if len(set.names) > 0 {
@@ -70,34 +69,37 @@ func (m *Mismatch) undecided(detail error) error {
 // decide replays the log without the checkpoint, for one or two tests that haven't passed. It implements the table of
 // [Snapshot.Compare]. supported says whether another checksum file agrees with the checkpoint.
 func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (Verification, error) {
+	set := c.way.checkpoint
 	last := tests[len(tests)-1]
 	r, err := c.findReference(ctx, tests)
 	switch {
 	case err != nil:
 		return Verification{}, err
-	case r == nil && !last.failed():
-		return Verification{}, nil
+	case last.failed() && (r == nil || r.unexplained != nil):
+		return Verification{}, newMismatch(set, last).undecided(nil)
 	case r == nil:
-		return Verification{}, c.mismatch(last).undecided(nil)
+		return Verification{Verified: false}, nil
+	case r.unexplained != nil:
+		return Verification{}, r.unexplained.undecided(nil)
 	}
 	v := Verification{Verified: true, UsedOlderFiles: true}
 	if r.summary.agrees(last.got) {
 		if r.setAside != nil && r.setAside.failed() { // otherwise it never contradicted the checkpoint
-			v.Mismatch = c.mismatch(*r.setAside)
+			v.Mismatch = newMismatch(set, *r.setAside)
 		}
 		return v, nil
 	}
 	if !last.failed() { // the replay takes the place of the sum
 		last.want = r.summary
 	}
-	m := c.mismatch(last)
-	oneWitness := last.witness.version < c.way.checkpoint.version
+	m := newMismatch(set, last)
+	oneWitness := last.witness.version < set.version
 	unanimous := !supported && r.setAside == nil
 	lacksFiles := last.got.size.Files < r.summary.size.Files && last.got.sameDefinition(r.summary)
 	if oneWitness || !unanimous || !lacksFiles {
 		return Verification{}, m.undecided(nil)
 	}
-	suspect := &segment{checkpoint: c.way.checkpoint, commits: last.witness.commits}
+	suspect := &segment{checkpoint: set, commits: last.witness.commits}
 	err = c.log.checkOnlyLacksFiles(ctx, suspect, r.way, m)
 	if err != nil && failedRequest(err) == nil { // a fallback would restore the files without any check or report
 		err = m.undecided(err)
@@ -111,16 +113,18 @@ func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (
 	return v, nil
 }
 
-// A reference is a replay that avoids the checkpoint, and that accounts for the checksum files of some tests.
+// A reference is a replay that avoids the checkpoint, compared with the checksum files of some tests.
 type reference struct {
 	way      *segment // to the version of the last test
 	summary  summary  // of that version
 	setAside *test    // the last one whose checksum file equals the sum over the commits, but not their replay
+	// unexplained is about a checksum file that equals neither. If it is set, the fields above are incomplete.
+	unexplained *Mismatch
 }
 
-// findReference returns a reference, or nil if the log has none. It tries the nearest start, which is the cheapest.
-// That checkpoint may have the same fault, because each one copies the one before it. So it then tries the oldest
-// start.
+// findReference returns a reference, or nil if no replay is possible. It tries the nearest start, which is the
+// cheapest. That checkpoint may have the same fault, because each one copies the one before it. So if a checksum file
+// stays unexplained, it tries the oldest start.
 func (c *comparison) findReference(ctx context.Context, tests []test) (*reference, error) {
 	version := tests[len(tests)-1].version
 	ls, err := c.log.listBetween(ctx, 0, version)
@@ -140,17 +144,24 @@ func (c *comparison) findReference(ctx context.Context, tests []test) (*referenc
 	if len(ways) > 2 {
 		ways = []*segment{ways[0], ways[len(ways)-1]}
 	}
+	var found *reference
 	for _, way := range ways {
-		r, err := c.log.accountFor(ctx, way, tests)
-		if err = failedRequest(err); r != nil || err != nil {
-			return r, err
+		r, err := c.log.newReference(ctx, way, tests)
+		switch {
+		case failedRequest(err) != nil:
+			return nil, err
+		case err != nil: // a file on this way is invalid
+		case r.unexplained == nil:
+			return r, nil
+		default:
+			found = r
 		}
 	}
-	return nil, nil
+	return found, nil
 }
 
-// accountFor returns a way as a reference, or nil if a checksum file equals neither its replay nor its sum.
-func (l *Log) accountFor(ctx context.Context, way *segment, tests []test) (_ *reference, err error) {
+// newReference replays a way up to the checksum file of each test, and then to its end.
+func (l *Log) newReference(ctx context.Context, way *segment, tests []test) (_ *reference, err error) {
 	r := &reference{way: way}
 	var replayed int64 // the version of r.summary
 	for _, t := range tests {
@@ -166,8 +177,13 @@ func (l *Log) accountFor(ctx context.Context, way *segment, tests []test) (_ *re
 		if err == nil {
 			sum, err = l.addUp(ctx, sum, commits, nil)
 		}
-		if err != nil || !sum.agrees(t.witness.summary) {
+		if err != nil {
 			return nil, err
+		}
+		if !sum.agrees(t.witness.summary) {
+			failed := test{witness: t.witness, version: replayed, got: r.summary, want: t.witness.summary}
+			r.unexplained = newMismatch(way.checkpoint, failed)
+			return r, nil
 		}
 		r.setAside = &t
 	}

@@ -71,6 +71,7 @@ var comparisons = []struct {
 	{"a commit has lost a line", undecided, []string{
 		"sum cutAdd copy",
 		"sum cutAdd commit copy",
+		"sum cutAdd restate copy",
 		"sum commit copy cutLastAdd",
 		"sum commit copy cutLastAdd commit sum",
 		"sum commit copy cutLastAdd commit lowSum", // the later file comes from that commit
