@@ -3,6 +3,7 @@ package bench
 import (
 	"os"
 	"syscall"
+	"time"
 )
 
 // maxResident returns the peak resident set size of a process that has ended, in bytes.
@@ -11,4 +12,11 @@ func maxResident(s *os.ProcessState) int64 {
 		return int64(usage.Maxrss) << 10
 	}
 	return 0
+}
+
+// processorTime returns how much processor time this process has used.
+func processorTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // can't fail with these arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
