@@ -205,25 +205,49 @@ func TestColumnsThatDontFitAreStreamed(t *testing.T) {
 	}
 }
 
+// replaceAll commits a new file for each live one.
+func (h *history) replaceAll() {
+	var actions []action.Action
+	for i, old := range h.live {
+		h.live[i] = h.add()
+		actions = append(actions, remove(old), h.live[i])
+	}
+	h.commit(actions...)
+}
+
+// Invariant 4.
+func TestNewestVersionsAreFreedLast(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(50)
+	whole := newOwner(h, 0)
+	whole.requests(narrow)
+	const room = 20 // versions
+	o := newOwner(h, room*whole.generation().usage().needed)
+	o.requests(narrow)
+	for range 3 * room {
+		h.replaceAll()
+		o.follow()
+		g := o.generation()
+		if oldest := g.recent.view.Load().oldest; oldest > max(h.version-room/4, 0) || g.usage().total() > g.limit {
+			t.Fatalf("version %d of %d is the oldest in memory, which is %+v", oldest, h.version, g.usage())
+		}
+	}
+}
+
 func TestRemovedFilesAreFreed(t *testing.T) {
 	h := newHistory(t, 1)
-	const files = 50
+	const files = 20
 	h.grow(files)
 	o := newOwner(h, 0)
 	o.requests(narrow)
-	for range 200 {
-		var actions []action.Action
-		for i, old := range h.live {
-			h.live[i] = h.add()
-			actions = append(actions, remove(old), h.live[i])
-		}
-		h.commit(actions...)
+	for range 4 * keptVersions {
+		h.replaceAll()
 		o.follow()
 	}
-	if n := len(o.generation().recent.histories); n > 3*keptRemovals || o.Count(h.version) != files {
+	if n := len(o.generation().recent.histories); n > 3*keptVersions*files || o.Count(h.version) != files {
 		t.Errorf("the index knows %d files, and counts %d", n, o.Count(h.version))
 	}
-	for _, age := range []int64{0, keptVersions, 30, 50, 150} {
+	for _, age := range []int64{0, keptVersions, 2 * keptVersions, 3 * keptVersions} {
 		o.check(h.question(h.version-age, "true"))
 	}
 	if oldest := o.generation().recent.view.Load().oldest; oldest > h.version-keptVersions {

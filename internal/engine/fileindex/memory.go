@@ -70,6 +70,15 @@ func (g *generation) spare() int64 {
 	return g.limit - u.needed - u.trees
 }
 
+// forgetOldVersions frees removed files, until there is some room. The newest versions go last, because transactions
+// that have just begun read them.
+func (g *generation) forgetOldVersions() {
+	slack := g.limit / slackShare
+	for kept := int64(keptVersions); g.spare() < slack && g.recent.view.Load().deadBytes > slack; kept /= 2 {
+		g.recent.forgetRemoved(kept)
+	}
+}
+
 // shrink frees memory until the generation is within its limit. It frees first what costs least to be without: cached
 // adds, then the files of older versions, the trees, and the checkpoint's columns. It returns errTooLarge if the recent
 // commits alone don't fit.
@@ -80,8 +89,8 @@ func (g *generation) shrink() error {
 	if g.stored != nil {
 		g.stored.cache.shrinkTo(g.spare())
 	}
-	if g.spare() < 0 && g.recent.view.Load().deadBytes > g.limit/slackShare {
-		g.recent.forgetRemoved()
+	if g.spare() < 0 {
+		g.forgetOldVersions()
 	}
 	for _, r := range g.runs() {
 		if c := r.Load(); c.HasTree() && g.spare() < 0 {

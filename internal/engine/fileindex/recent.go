@@ -11,9 +11,10 @@ import (
 )
 
 // Transactions go on reading their version while others commit, and finding its files in the log would take a scan. So
-// a removed file stays for keptVersions versions, and for keptRemovals later removals.
+// a removed file stays for keptVersions versions, and for keptRemovals later removals. A single shared version may have
+// that many removals, and takes one round trip. So the versions alone must last for several seconds.
 const (
-	keptVersions = 16
+	keptVersions = 128
 	keptRemovals = 1024
 )
 
@@ -159,14 +160,14 @@ func (r *recent) addSegment(v *view, files []*file) {
 	v.segments = append(v.segments[:kept:kept], newSegment(files, r.stats))
 }
 
-// forgetRemoved frees all files that the newest version lacks.
-func (r *recent) forgetRemoved() {
+// forgetRemoved frees the files that were removed at least some versions ago.
+func (r *recent) forgetRemoved(versions int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := *r.view.Load()
 	var segments []*segment
 	for _, s := range v.segments {
-		switch files := r.forget(&v, s.files, v.head.Version); {
+		switch files := r.forget(&v, s.files, v.head.Version-versions); {
 		case len(files) == len(s.files):
 			segments = append(segments, s)
 		case len(files) > 0:
