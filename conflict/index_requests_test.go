@@ -149,6 +149,16 @@ func TestColdSelectionsShareTheirPages(t *testing.T) {
 	})
 }
 
+func TestSmallAddsAreFetchedWithTheirNeighbors(t *testing.T) {
+	onDistantTable(t, &storetest.Mem{}, 40_000, func(t *distantTable) {
+		t.find(1, 1) // shows how small they are
+		t.find(2, 1)
+		if trips, sent := t.remote.Trips(func() { t.find(3, 1) }); trips != 1 {
+			t.Errorf("%d round trips: %v", trips, sent)
+		}
+	})
+}
+
 func TestIndexFarBehindReadsWhatItMissedOnce(t *testing.T) {
 	const tail, missed = 300, 100
 	onDistantTable(t, &storetest.Mem{}, 10, func(t *distantTable) {

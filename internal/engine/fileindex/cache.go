@@ -83,6 +83,20 @@ func (c *addCache) put(adds map[int]storedAdd) {
 	}
 }
 
+// largeAddBytes is the size of an add with the statistics of 32 columns, rounded up.
+const largeAddBytes = 4 << 10
+
+// canHold reports whether a number of adds fit, if they are like the cached ones. An empty cache assumes large ones.
+func (c *addCache) canHold(adds int) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	size := int64(largeAddBytes)
+	if len(c.adds) > 0 {
+		size = c.used / int64(len(c.adds))
+	}
+	return int64(adds)*size <= c.limit
+}
+
 func (c *addCache) shrinkTo(bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -125,7 +125,7 @@ func (s *stored) adds(ctx context.Context, hits []bounds.Hit) ([]survivor, error
 	if len(missing) > neighbors {
 		fetches = &s.manyAdds
 	}
-	read, err := fetches.Do(ctx, missing)
+	read, err := fetches.Do(ctx, s.withNeighbors(missing))
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, 
 	if len(missing) == 0 {
 		return cached, nil
 	}
-	adds, err := s.read(ctx, s.withNeighbors(missing))
+	adds, err := s.read(ctx, missing)
 	if err != nil {
 		return nil, err
 	}
@@ -154,18 +154,14 @@ func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, 
 	return adds, nil
 }
 
-const (
-	// neighbors is how many adds of a small table are read at once. They mostly share their pages.
-	neighbors = 512
-	// largeAddBytes is the size of an add with the statistics of 32 columns, rounded up.
-	largeAddBytes = 4 << 10
-)
+// neighbors is how many adds of a small table are read at once. They mostly share their pages.
+const neighbors = 512
 
 // withNeighbors adds the files around the given ones, if the cache can hold the whole checkpoint. Such a table soon
 // needs no more requests. In a larger one, neighbors would mostly be evicted before their first use.
 func (s *stored) withNeighbors(files []int) []int {
 	total := s.sources.Load().files
-	if int64(total)*largeAddBytes > s.cache.limit {
+	if !s.cache.canHold(total) {
 		return files
 	}
 	length := max(1, neighbors/len(files))
