@@ -27,6 +27,10 @@ import (
 // lengthVariable is the environment variable for the length of a run of BenchmarkMerges, such as 10m.
 const lengthVariable = "DELTASKIP_BENCH_LENGTH"
 
+// indexBytes has room for all 200,000 adds. An index keeps the adds since the last checkpoint whole, and the callers
+// replace most files between two checkpoints.
+const indexBytes = 768 << 20
+
 // BenchmarkMerges runs many callers of one Index and one GroupCommitter in real time, for a minute. The table has
 // 200,000 files of 32 columns, its store is 50 ms away, and checkpoints are written by the usual schedule.
 //
@@ -88,7 +92,8 @@ func openMerger(b *testing.B, dir string, counters int) *merger {
 	count := func(bucket.Op, string, int64) { m.requests.Add(1) }
 	store := bucket.Over(folder).Connect(bucket.Line{Trip: storetest.Trip, Timing: bucket.Exact, Sent: count})
 	m.log = deltalog.Open(store, deltalog.Options{})
-	m.index = must(conflict.OpenIndex(b.Context(), m.log, conflict.IndexOptions{Observer: &m.events}))
+	indexing := conflict.IndexOptions{MaxBytes: indexBytes, Observer: &m.events}
+	m.index = must(conflict.OpenIndex(b.Context(), m.log, indexing))
 	b.Cleanup(m.index.Close)
 	m.byIDs = must(conflict.Prepare(m.index.Head().Metadata, "id IN (?)"))
 
