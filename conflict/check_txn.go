@@ -16,9 +16,14 @@ func checkTxn(c *candidate, w *winner) error {
 	if len(w.Txns) == 0 {
 		return nil
 	}
-	there := map[string]*action.Txn{}
-	for _, t := range w.Txns {
-		there[t.AppID] = t
+	there := w.batches.must(func() (byApp map[string]*action.Txn) {
+		for _, t := range w.Txns {
+			put(&byApp, t.AppID, t)
+		}
+		return byApp
+	})
+	if !slices.ContainsFunc(c.appIDs, func(app string) bool { return there[app] != nil }) {
+		return nil
 	}
 	if batch, all := c.committedBatch(there); all {
 		return c.batchCommitted(batch, w.Commit)

@@ -78,8 +78,9 @@ func (c *Committer) Close() {
 
 // Committed describes a transaction that was committed.
 type Committed struct {
-	Version  int64
-	TxnID    string // id of the commit; for a member of a group, the id of the group's commit
+	Version int64
+	// TxnID is the transaction's id, or that of its group if it is a blind append. [Holds] finds it in the commit.
+	TxnID    string
 	Attempts int
 	Passed   int64         // versions that others committed between the first attempt and this one
 	Slept    time.Duration // total wait between attempts

@@ -143,7 +143,7 @@ func (c *Committer) atReadVersion(ctx context.Context, txn *Transaction) (*Trans
 		return txn, nil
 	}
 	if txn.ReadVersion == txn.head.Version {
-		// A jump ahead forgets the commits that waiting transactions still need. So it is left to the unit.
+		// A jump ahead forgets the commits that waiting transactions still need. So the unit calls joinTail.
 		if !c.tail.isBehind(txn.head) {
 			c.jumpTo(txn.head)
 		}
@@ -165,6 +165,13 @@ func (c *Committer) atReadVersion(ctx context.Context, txn *Transaction) (*Trans
 				"transaction read: %w", txn.ReadVersion, err)
 	}
 	return &t, nil
+}
+
+// joinTail moves the tail on to the version that a member has read, if it is behind.
+func (c *Committer) joinTail(m *member) {
+	if read := m.candidate.txn.head; read != nil && c.tail.isBehind(read) {
+		c.jumpTo(read)
+	}
 }
 
 // stateAt returns the state of the table at a version.

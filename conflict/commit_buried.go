@@ -19,11 +19,12 @@ var errReused = errors.New(
 // locate finds out whether one of the unit's own commits, which is in the log's folder, is a part of the table. It asks
 // the store only if the log's end was not known when the commit was written, and no catalog has accepted the commit.
 func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error) {
-	if u.c.arbiter != nil || u.keepsLog() && u.end.before(version, u.c.now()) {
-		return deltalog.InForce, nil
-	}
-	if place, ok := u.places[version]; ok { // looked up for the previous member
+	if place, ok := u.places[version]; ok { // found for the previous member
 		return place, nil
+	}
+	if u.c.arbiter != nil || u.keepsLog() && u.end.before(version, u.c.now()) {
+		put(&u.places, version, deltalog.InForce)
+		return deltalog.InForce, nil
 	}
 	for {
 		place, err := u.c.log.Locate(ctx, version)
@@ -39,7 +40,7 @@ func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error
 				version)
 		}
 		if err == nil {
-			u.places = map[int64]deltalog.Place{version: place}
+			put(&u.places, version, place)
 			return place, nil
 		}
 		if temporary(err) {
@@ -107,7 +108,7 @@ func (u *unit) answerFound(ctx context.Context, m *member, found *landedError) {
 	on(foundOwn)
 	version, id := found.commit.Version, found.id
 	if found.commit.Info.TxnID() == u.id {
-		id = u.id
+		id = u.idOf(m)
 	}
 	justWritten := u.offer == nil && u.attempts > 0 && version == u.tried
 	place, err := u.locate(ctx, version)

@@ -38,7 +38,7 @@ func (u *unit) fold(ctx context.Context) (_ *candidate, err error) {
 }
 
 // isAlone reports whether the unit's commit is that of its only member. The last member of a group is still written
-// under the group's id, because its caller looks for that.
+// under the group's id, because its caller may look for that.
 func (u *unit) isAlone() bool {
 	return len(u.members) == 1 && u.members[0].candidate.info.TxnID() == u.id
 }
@@ -64,10 +64,10 @@ func (u *unit) assemble(ctx context.Context) *sharedVersion {
 			joined, err := v.add(ctx, u.c.checker, m.candidate)
 			switch {
 			case joined:
-			case len(v.members) > 0:
+			case err == nil || len(v.members) > 0:
 				u.postpone(m)
 			default: // no other member is to blame, so another unit would fail in the same way
-				m.err = cmp.Or(err, error(invalid("its actions can't be one commit")))
+				m.err = err
 				u.answer(ctx, m)
 			}
 		}
@@ -79,19 +79,19 @@ func (u *unit) assemble(ctx context.Context) *sharedVersion {
 func (u *unit) postpone(m *member) {
 	u.remove(m)
 	m.ticket.endWrite()
+	if m.confirmed { // this unit will withdraw the notice that protects its files
+		m.existed, m.confirmed = moment{m.written, m.candidate.txn.ReadVersion}, false
+	}
 	u.postponed = append(u.postponed, m)
 }
 
 // foldVersion returns the transaction that commits all members.
 func (u *unit) foldVersion(v *sharedVersion) (*candidate, error) {
-	// All members have been rebased to one version, so any member's view of the table would do.
-	newest := slices.MaxFunc(v.members, func(a, b *candidate) int {
-		return cmp.Compare(a.txn.ReadVersion, b.txn.ReadVersion)
-	})
+	first := v.members[0] // all members have been rebased to one version, so they agree about the table
 	highest := slices.MaxFunc(v.members, func(a, b *candidate) int { return cmp.Compare(a.mark, b.mark) })
 	info := v.describe()
 	info.SetString("txnId", u.id)
-	if !newest.blind {
+	if !first.blind {
 		var record SharedVersion
 		for _, t := range v.members {
 			record.Accepted = append(record.Accepted, recordOf(t, ""))
@@ -99,14 +99,14 @@ func (u *unit) foldVersion(v *sharedVersion) (*candidate, error) {
 		record.writeTo(info)
 	}
 	return v.fold(u.c.checker, &Transaction{
-		ReadVersion: newest.next - 1, Protocol: newest.protocol, Metadata: newest.metadata,
+		ReadVersion: first.next - 1, Protocol: first.protocol, Metadata: first.metadata,
 		RowIDHighWaterMark: &highest.mark, CommitInfo: info,
 	})
 }
 
 // publishIDToCallers tells the callers what to resolve if they leave during the next write or offer, and drops those
-// that have left. A caller that left knows the unit's id, and takes any commit with that id for its own. So a group
-// that has lost a member since its callers were told goes on under a new id.
+// that have left. A caller that left may know the unit's id, and take any commit with that id for its own. So a
+// group that has lost a member since its callers were told goes on under a new id.
 func (u *unit) publishIDToCallers() {
 	for len(u.members) > 0 {
 		if len(u.members) < u.told {

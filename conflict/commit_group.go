@@ -123,8 +123,11 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 		return Committed{}, err
 	}
 	// All callers wait for a unit, so a long search comes before the queue. The unit then reads only newer commits.
-	if g.c.needsSweepSearch(m) && g.c.inDanger(m) {
-		_ = g.c.findSweep(ctx, m) // after an error, the unit searches again and reports it
+	if g.c.needsSweepSearch(m) {
+		g.c.joinTail(m)
+		if g.c.inDanger(m) {
+			_ = g.c.findSweep(ctx, m) // after an error, the unit searches again and reports it
+		}
 	}
 	m.ticket = &ticket{ctx: ctx, done: make(chan struct{}), bytes: len(encode(m.candidate))}
 	g.absence.Called(g.c.o.Clock.Now())
@@ -188,32 +191,31 @@ type admission struct {
 	ended  bool
 }
 
-// admit implements [gather.Group].Admit. A transaction that needs a version of its own ends the group, so that none
-// overtakes it. One that only doesn't fit is left out, and comes first in the next group.
+// admit implements [gather.Group].Admit. Transactions are served in order of arrival, with one exception. Where changes
+// share versions, their kinds may alternate. So one that doesn't fit is only left out, and comes first in the next
+// group. No transaction overtakes one that needs a version of its own.
 func (a *admission) admit(m *member) (joins, complete bool) {
 	if a.ended {
 		return false, true
 	}
-	alone := !a.g.mayShare(m.candidate)
+	t := m.candidate
+	sharesChanges := a.g.o.ShareVersions || a.g.c.shares(t.protocol, t.metadata)
+	alone := !t.shareable() || !t.blind && !sharesChanges
 	switch {
 	case a.first == nil:
 		a.first = m
 	case alone || a.bytes+m.ticket.bytes > a.g.o.MaxBytes:
 		a.ended = true
 		return false, true
-	case !alike(a.first, m) || !a.roster.fits(m.candidate):
-		a.roster.reserveBatches(m.candidate)
-		return false, false
+	case !alike(a.first, m) || !a.roster.fits(t):
+		a.roster.reserveBatches(t)
+		a.ended = !sharesChanges
+		return false, a.ended
 	}
-	a.roster.enter(m.candidate)
+	a.roster.enter(t)
 	a.bytes += m.ticket.bytes
 	a.ended = alone || a.roster.size == a.g.o.MaxMembers
 	return true, a.ended
-}
-
-// mayShare reports whether a transaction may be in a group.
-func (g *GroupCommitter) mayShare(t *candidate) bool {
-	return t.shareable() && (t.blind || g.o.ShareVersions || g.c.shares(t.protocol, t.metadata))
 }
 
 // alike reports whether two transactions can go through the commit loop together.

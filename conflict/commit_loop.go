@@ -30,8 +30,9 @@ type unit struct {
 	told    int       // how many members it had when callers were last told its id
 	// postponed are former members that can't share this version, and need another unit. No write or offer that has
 	// them can take effect.
-	postponed []*member
-	folded    *candidate // what the last write had
+	postponed    []*member
+	folded       *candidate // what the last write had
+	hasReadAhead bool       // for the checks of the members against each other
 
 	state      writeState
 	doubt      doubtLimit
@@ -40,7 +41,7 @@ type unit struct {
 	lastAnswer error  // of the store, to that write
 	setback    error  // why the unit last had to look for winners
 	end        logEnd // the latest observation that a write relied on, or will rely on
-	// places are the places of the unit's own commits that were looked up in the log.
+	// places are the places of the unit's own commits as far as they are known.
 	places map[int64]deltalog.Place
 
 	offer    *ownOffer // the one that is being made or waited for; nil if there is none
@@ -65,8 +66,8 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 	}
 }
 
-// commit commits the members. Every member gets an answer. Each step may answer members, and so remove them: the unit
-// is done when none is left.
+// commit commits the members. Every member gets an answer, or is postponed. Each step may do either, which removes the
+// member: the unit is done when none is left.
 func (u *unit) commit(ctx context.Context) {
 	defer u.deleteUnusedVectors(ctx)
 	defer u.withdrawNotices(ctx)
@@ -83,7 +84,8 @@ func (u *unit) commit(ctx context.Context) {
 		u.failAll(ctx.Err())
 		return
 	}
-	u.joinTail()
+	byNext := func(a, b *member) int { return cmp.Compare(a.candidate.next, b.candidate.next) }
+	u.c.joinTail(slices.MinFunc(u.members, byNext))
 	for next := firstCheck; len(u.members) > 0; {
 		if u.prefersOffer() && u.tryOffer(ctx) {
 			next = nextAttempt
@@ -152,15 +154,6 @@ func (u *unit) beforeFirstAttempt(ctx context.Context) {
 	}
 }
 
-// joinTail moves the tail on to the oldest version that a member has read, if it is behind: see
-// [Committer.atReadVersion].
-func (u *unit) joinTail() {
-	oldest := slices.MinFunc(u.members, func(a, b *member) int { return cmp.Compare(a.candidate.next, b.candidate.next) })
-	if read := oldest.candidate.txn.head; read != nil && u.c.tail.isBehind(read) {
-		u.c.jumpTo(read)
-	}
-}
-
 // attempt writes the next version. It returns the step for the members that are left.
 func (u *unit) attempt(ctx context.Context) raceStep {
 	t, err := u.fold(ctx)
@@ -181,7 +174,7 @@ func (u *unit) attempt(ctx context.Context) raceStep {
 			u.lookForOffers(t.next)
 		}
 		for _, m := range slices.Clone(u.members) {
-			u.succeed(ctx, m, Committed{Version: t.next, TxnID: u.id, Written: commit})
+			u.succeed(ctx, m, Committed{Version: t.next, TxnID: u.idOf(m), Written: commit})
 		}
 	case errors.Is(err, logstore.ErrNotDurable): // reading the log doesn't show whether the commit will stay there
 		u.failAll(err)
@@ -324,9 +317,18 @@ func (u *unit) failAll(err error) {
 // unknownAt returns what Resolve needs to know about a member: the unit's offer, or else its write of a version.
 func (u *unit) unknownAt(m *member, version int64) OutcomeUnknownError {
 	if u.offer != nil {
-		return OutcomeUnknownError{Version: u.offer.from, TxnID: u.offeredAs(m), Offer: u.offer.String()}
+		return OutcomeUnknownError{Version: u.offer.from, TxnID: u.idOf(m), Offer: u.offer.String()}
 	}
-	return OutcomeUnknownError{Version: version, TxnID: u.id}
+	return OutcomeUnknownError{Version: version, TxnID: u.idOf(m)}
+}
+
+// idOf returns the id by which a member's caller finds its transaction in the log. Appends become one transaction, and
+// released programs compare its id with that of the commit. Other members keep their own ids.
+func (u *unit) idOf(m *member) string {
+	if m.candidate.blind {
+		return u.id
+	}
+	return m.candidate.info.TxnID()
 }
 
 func notCommitted(err error) error { return errtext.Errorf("conflict: not committed: %w", err) }

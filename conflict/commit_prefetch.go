@@ -53,11 +53,13 @@ func (u *unit) prefetch(ctx context.Context, commits []*deltalog.Commit) {
 	for i, m := range u.members {
 		contenders[i] = contender{u.c.checker, m.candidate}
 	}
-	u.c.checker.prefetch(ctx, contenders, commits)
+	u.c.checker.prefetch(ctx, contenders, commits, !u.hasReadAhead)
+	u.hasReadAhead = true
 }
 
-// prefetch reads what the checks of some contenders need, against some commits and against each other.
-func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit) {
+// prefetch reads what the checks of some contenders need, against some commits, and if eachOther is set, against each
+// other.
+func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit, eachOther bool) {
 	defer recoverTo(new(error))
 	if c.o.DataFiles == nil || logstore.IsLocal(c.log.Guarded()) {
 		return
@@ -70,7 +72,7 @@ func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits 
 	for _, commit := range commits {
 		p.againstCommit(ctx, contenders, commit)
 	}
-	if len(contenders) > 1 {
+	if eachOther && len(contenders) > 1 {
 		p.marksOfEachOther(contenders)
 		p.rowsOfEachOther(ctx, contenders)
 	}

@@ -108,9 +108,9 @@ func (v *collection) take(ctx context.Context, p *pendingOffer) {
 	}
 	v.accepted = append(v.accepted, p)
 	v.bytes += len(p.data)
-	if left := p.offered - taken; left > 0 {
+	if left := len(p.offered) - taken; left > 0 {
 		reason := fmt.Sprintf("%d of its %d transactions, such as: %s",
-			left, p.offered, refusalOf(cmp.Or(failure, errMisfit)))
+			left, len(p.offered), refusalOf(cmp.Or(failure, errMisfit)))
 		v.record.Refused = append(v.record.Refused, RefusedOffer{p.String(), reason})
 	}
 }

@@ -96,10 +96,8 @@ func (k *collector) checkMembers(
 ) {
 	definition := definitionHash(head.Protocol, head.Metadata)
 	eachAtOnce(offers, func(p *pendingOffer) {
-		if p.offered == 0 && p.refusal == "" {
-			if err := k.c.open(p, head, definition); err != nil {
-				p.refuse(err)
-			}
+		if p.members == nil && p.refusal == "" {
+			k.c.prepareMembers(p, head, definition)
 		}
 	})
 	var members []*offeredMember
@@ -115,7 +113,8 @@ func (k *collector) checkMembers(
 	limit := k.c.sharing.timeout(checkTime)
 	reading, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	k.c.checker.prefetch(reading, contenders, commits)
+	const eachOther = true
+	k.c.checker.prefetch(reading, contenders, commits, eachOther)
 	eachAtOnce(members, func(m *offeredMember) {
 		checking, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -180,32 +179,48 @@ func (m *offeredMember) check(ctx context.Context, head *deltalog.Head, commits 
 	case m.candidate.txn.tableID() != head.Metadata.ID:
 		return errReplaced
 	case m.candidate.next != head.Version+1:
-		return errors.New("the transaction has read a version that the collector doesn't know")
+		return errors.New("the transaction has read a version that the log lacks")
 	}
 	return nil
 }
 
-// open decodes an offer, and prepares its transactions for their first winners. An error is about the whole offer.
-func (c *Committer) open(p *pendingOffer, head *deltalog.Head, definition string) (err error) {
-	defer recoverTo(&err)
+// decode decodes a new offer, or refuses it.
+func (p *pendingOffer) decode() {
+	if p.offered != nil || p.refusal != "" {
+		return
+	}
 	all, err := decodeOffer(p.data)
 	if err != nil {
-		return err
+		p.refuse(err)
+		return
 	}
 	oldest := slices.MinFunc(all, func(a, b *offeredTxn) int { return cmp.Compare(a.ReadVersion, b.ReadVersion) })
 	if oldest.ReadVersion != p.from-1 {
-		return errors.New("the name of the offer doesn't match its read version")
+		p.refuse(errors.New("the name of the offer doesn't match its read version"))
+		return
 	}
-	p.offered = len(all)
-	for i, f := range all {
-		m := &offeredMember{calls: 1}
+	p.offered = all
+}
+
+// newestRead returns the newest version that a transaction of the offer has read.
+func (p *pendingOffer) newestRead() int64 {
+	version := p.from - 1
+	for _, f := range p.offered {
+		version = max(version, f.ReadVersion)
+	}
+	return version
+}
+
+// prepareMembers prepares the transactions of an offer for their first winners.
+func (c *Committer) prepareMembers(p *pendingOffer, head *deltalog.Head, definition string) {
+	for i, f := range p.offered {
+		m := &offeredMember{calls: max(len(f.TxnIDs)-1, 1)} // a group of appends lists its members
 		if p.own != nil {
 			m.calls = p.own.calls[i]
 		}
 		m.contender, m.err = c.contenderOf(f, head, definition)
 		p.members = append(p.members, m)
 	}
-	return nil
 }
 
 // contenderOf prepares an offered transaction for its first winner.

@@ -71,15 +71,15 @@ type pendingOffer struct {
 	refusal   string         // why the next version refuses all of it; empty if there is no reason so far
 	decided   bool
 
-	offered int              // how many transactions it has; 0 before the first check
-	members []*offeredMember // those that may still be accepted, rebased over the versions before searched
+	offered []*offeredTxn    // nil until it is decoded
+	members []*offeredMember // those that may still be accepted, rebased up to searched; nil before the first check
 	failure error            // why the first of the others can't
 }
 
 // An offeredMember is a transaction of an offer.
 type offeredMember struct {
 	contender
-	calls int   // see [unit.calls]; a transaction of another process counts as one
+	calls int   // see [unit.calls]
 	err   error // why it can't be accepted
 }
 
@@ -194,6 +194,7 @@ func (k *collector) round(ctx context.Context) error {
 		return k.waitForOffers(ctx)
 	}
 	k.endRound() // the transactions of this process stop racing with their own collector
+	eachAtOnce(k.pending, (*pendingOffer).decode)
 	head, err := k.newest(ctx)
 	if err != nil {
 		return err
@@ -250,7 +251,7 @@ func (k *collector) waitForOffers(ctx context.Context) error {
 func (k *collector) newest(ctx context.Context) (*deltalog.Head, error) {
 	head := k.c.tail.newestState()
 	// A new offer that has read a later version shows that the tail is behind.
-	readLater := func(p *pendingOffer) bool { return p.from > head.Version+1 && p.searched == 0 }
+	readLater := func(p *pendingOffer) bool { return p.searched == 0 && p.newestRead() > head.Version }
 	if head != nil && k.c.isNewest(head) && !slices.ContainsFunc(k.pending, readLater) {
 		return head, nil
 	}

@@ -312,7 +312,8 @@ func offerTooLarge(size int64) error {
 
 // decodeOffer parses the file of an offer. It refuses members that it doesn't know, because they may restrict when the
 // transaction can commit.
-func decodeOffer(data []byte) (all []*offeredTxn, _ error) {
+func decodeOffer(data []byte) (all []*offeredTxn, err error) {
+	defer recoverTo(&err)
 	line, body, _ := bytes.Cut(data, []byte{'\n'})
 	var seal offerSeal
 	switch err := json.Unmarshal(line, &seal); {

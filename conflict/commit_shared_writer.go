@@ -38,18 +38,8 @@ func (u *unit) sharesVersions() bool {
 func (u *unit) mayOffer() bool {
 	return u.refusals < maxRefusals && u.sharesVersions() && !slices.ContainsFunc(u.members, func(m *member) bool {
 		t := m.candidate
-		return !t.shareable() || t.metadata != t.txn.Metadata || t.protocol != t.txn.Protocol ||
-			t.blind && len(u.members) > 1 && len(t.txn.ReadDomains) > 0
+		return !t.shareable() || t.metadata != t.txn.Metadata || t.protocol != t.txn.Protocol
 	})
-}
-
-// offeredAs returns the id under which a version accepts a member. Appends are folded into one transaction. Other
-// members are offered side by side, so that the conflict of one doesn't fail the others.
-func (u *unit) offeredAs(m *member) string {
-	if m.candidate.blind {
-		return u.id
-	}
-	return m.candidate.info.TxnID()
 }
 
 // tryOffer offers the members if they can be offered, and waits for the decision. It reports whether it did, or
@@ -80,8 +70,8 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 		return true
 	}
 	for _, m := range slices.Clone(u.members) {
-		if commit := d.commits[u.offeredAs(m)]; commit != nil {
-			u.answerFound(ctx, m, &landedError{commit, u.offeredAs(m)})
+		if commit := d.commits[u.idOf(m)]; commit != nil {
+			u.answerFound(ctx, m, &landedError{commit, u.idOf(m)})
 		}
 	}
 	if len(u.members) > 0 {
@@ -104,7 +94,9 @@ func (u *unit) newOffer(ctx context.Context) *ownOffer {
 	if !u.mayOffer() || !u.mayWrite(newest.Version+1) {
 		return nil
 	}
-	if slices.ContainsFunc(u.members, u.c.inDanger) { // a collector looks for no files
+	// A collector looks for no files. Whether they are in danger depends on all versions that a member has read.
+	unsure := func(m *member) bool { return u.c.o.ConfirmFiles && m.candidate.txn.ReadVersion > newest.Version }
+	if slices.ContainsFunc(u.members, unsure) || slices.ContainsFunc(u.members, u.c.inDanger) {
 		return nil
 	}
 	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: u.attempts > 0}
@@ -131,7 +123,9 @@ func (u *unit) offeredFrom() int64 {
 	return from
 }
 
-// fillOffer puts the members into an offer. It postpones those after the first that can't be in it.
+// fillOffer puts the members into an offer. Appends are folded into one transaction. Other members are offered side by
+// side, so that the conflict of one doesn't fail the others. One that can't be offered is postponed, unless it is the
+// first: that is an error.
 func (u *unit) fillOffer(ctx context.Context, o *ownOffer) error {
 	var body []byte
 	include := func(t *candidate, calls int, inGroup bool) error {
@@ -163,9 +157,11 @@ func (u *unit) fillOffer(ctx context.Context, o *ownOffer) error {
 	u.publishIDToCallers()
 	inGroup := len(u.members) > 1
 	for i, m := range slices.Clone(u.members) {
-		if err := include(m.candidate, m.calls(), inGroup); err != nil && i == 0 {
+		err := include(m.candidate, m.calls(), inGroup)
+		if err != nil && i == 0 {
 			return err
-		} else if err != nil {
+		}
+		if err != nil {
 			u.postpone(m)
 		}
 	}

@@ -99,19 +99,27 @@ func (v *sharedVersion) rebase(ctx context.Context, c *Checker, t *candidate) (*
 
 // winnerOf returns the members of a span as one commit.
 func (v *sharedVersion) winnerOf(s *span, version int64) (_ *winner, err error) {
-	if s.winner == nil {
-		var part composition
-		for _, t := range v.members[s.from:s.to] {
-			part.add(t)
-		}
-		s.winner, err = unwrittenWinner(version, part.list())
+	if s.winner != nil {
+		return s.winner, nil
 	}
+	var part composition
+	engine := v.members[s.from].info.EngineInfo() // decides how far their statistics are trusted
+	for _, t := range v.members[s.from:s.to] {
+		part.add(t)
+		if t.info.EngineInfo() != engine {
+			engine = ""
+		}
+	}
+	info := &action.CommitInfo{}
+	info.SetString("engineInfo", engine)
+	s.winner, err = unwrittenWinner(version, append(part.list(), info))
 	return s.winner, err
 }
 
 // unwrittenWinner returns a winner that has some actions, and is in no log.
 func unwrittenWinner(version int64, actions []action.Action) (*winner, error) {
-	commit, err := deltalog.ParseCommit(version, logstore.Entry{Name: deltalog.CommitName(version)}, encodeActions(actions))
+	entry := logstore.Entry{Name: deltalog.CommitName(version)}
+	commit, err := deltalog.ParseCommit(version, entry, encodeActions(actions))
 	if err != nil {
 		return nil, err
 	}
@@ -150,14 +158,15 @@ func (v *sharedVersion) release() {
 // members' new files get their row ids as those of any transaction that read that version.
 func (v *sharedVersion) fold(c *Checker, txn *Transaction) (*candidate, error) {
 	txn.Actions = v.composed.list()
+	for _, member := range v.members { // a group of appends may be offered, and checked again
+		txn.ReadAppIDs = append(txn.ReadAppIDs, member.appIDs...)
+		txn.ReadDomains = append(txn.ReadDomains, member.txn.ReadDomains...)
+	}
 	t, err := c.newCandidate(txn)
 	if err != nil {
 		return nil, err
 	}
 	t.ids = append([]string{t.info.TxnID()}, v.ids()...)
-	for _, member := range v.members {
-		t.appIDs = append(t.appIDs, member.appIDs...)
-	}
 	t.vectors, t.stale = v.composed.vectors, len(v.composed.vectors) > 0
 	if err := t.number(); err != nil {
 		return nil, err

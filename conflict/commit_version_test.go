@@ -1,7 +1,6 @@
 package conflict
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +97,7 @@ func TestAConflictInAGroupCostsOnlyItsCaller(t *testing.T) {
 			t.Fatalf("%+v", a)
 		}
 		for _, name := range []string{"same file", "misses a row"} {
-			if f, ok := errors.AsType[*Conflict](q.err(name)); !ok || f.Winner.Version != 1 || f.Winner.TxnID != a.TxnID {
+			if f, ok := errors.AsType[*Conflict](q.err(name)); !ok || f.Winner.Version != 1 || f.Winner.TxnID != a.Written.Info.TxnID() {
 				t.Errorf("%s: %v", name, f)
 			}
 		}
@@ -286,7 +285,7 @@ func TestAGroupInDoubtWritesTheSameCommitAgain(t *testing.T) {
 		got := <-q.answers["a"]
 		q.version("b")
 		q.g.Close() // deletes the vectors that it takes for unused
-		if got.err != nil || got.TxnID != got.Written.Info.TxnID() || m.lacks(got.Written) != positions(1, 2) {
+		if got.err != nil || !Holds(got.Written, got.TxnID) || m.lacks(got.Written) != positions(1, 2) {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -364,109 +363,6 @@ func TestAGroupReadsTheVersionsBetweenItsMembersOnce(t *testing.T) {
 	})
 }
 
-// offering returns a table in which a collector seems to be at work, and a queue whose groups are offered to it.
-func offering(t *testing.T) (office, *queue) {
-	o := newOffice(t)
-	q := gathering(t, o.store, sharingChanges())
-	if err := q.g.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	o.put(deltalog.CommitName(1),
-		fmt.Sprintf(`{"commitInfo":{"timestamp":%d,%q:true}}`, time.Now().UnixMilli(), collectingKey))
-	if err := q.g.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return o, q
-}
-
-// awaitOffer waits until the group of a queue is offered, and returns the only offer.
-func (o office) awaitOffer() (name string, data []byte) {
-	time.Sleep(time.Second + time.Millisecond)
-	for e := range o.store.List(o.Context(), offersDir, "") {
-		if data != nil {
-			o.Fatal("there are several offers")
-		}
-		name = e.Name
-		data, _, _ = o.store.Get(o.Context(), name, maxOfferBytes)
-	}
-	return name, data
-}
-
-// Invariant 12.
-func TestARefusedMemberOfAnOfferFailsNoOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o, q := offering(t)
-		rival := replacing(t, o.store, "rival", 2)
-		for id, name := range []string{"a", "b", "loses", "c"} {
-			q.submit(t.Context(), name, replacing(t, o.store, name, id))
-		}
-		ctx, leave := context.WithCancel(t.Context())
-		q.submit(ctx, "leaves and wins", replacing(t, o.store, "d", 4))
-		q.submit(ctx, "leaves and loses", replacing(t, o.store, "e", 0))
-		name, _ := o.awaitOffer()
-		leave()
-		o.offer(rival)
-		o.store.SetModTime(name, time.Now().Add(time.Millisecond)) // so that the rival comes first
-		o.wantVersions("[rival a b c d]-1")
-
-		for _, name := range []string{"a", "b", "c"} {
-			if got := <-q.answers[name]; got.err != nil || got.Version != 2 || got.TxnID != name || !got.Shared {
-				t.Errorf("%s: %+v", name, got)
-			}
-		}
-		if err := q.err("loses"); !errors.Is(err, ErrConflict) {
-			t.Errorf("loses: %v", err)
-		}
-		for name, want := range map[string]Fate{"leaves and wins": Landed, "leaves and loses": Lost} {
-			unknown, ok := errors.AsType[*OutcomeUnknownError](q.err(name))
-			if !ok {
-				t.Fatalf("%s: the outcome is known", name)
-			}
-			if fate, err := q.g.Resolve(t.Context(), unknown); fate != want || err != nil {
-				t.Errorf("%s: %v, %v", name, fate, err)
-			}
-		}
-	})
-}
-
-// Earlier collectors know only offers of one transaction. They must refuse a group, and not commit its first member
-// with the actions of all.
-func TestAGroupIsCommittedIfTheCollectorDoesNotKnowGroups(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o, q := offering(t)
-		q.submit(t.Context(), "a", replacing(t, o.store, "a", 1))
-		q.submit(t.Context(), "b", replacing(t, o.store, "b", 2))
-		name, data := o.awaitOffer()
-		seal, body, _ := bytes.Cut(data, []byte("\n"))
-		header, _, _ := bytes.Cut(body, []byte("\n"))
-		const member = `"groupMemberBytes"`
-		if !bytes.Contains(seal, []byte(`Offer":1,`)) || !bytes.Contains(header, []byte(member)) {
-			t.Fatalf("the offer is %s", data)
-		}
-		o.put(name, string(sealOffer(bytes.ReplaceAll(body, []byte(member), []byte(`"unknown"`)))))
-		o.wantVersions("[]-1", "[a b]-0") // the writer has tried again
-		if a, b := q.version("a"), q.version("b"); a != 3 || b != 3 {
-			t.Errorf("versions %d and %d", a, b)
-		}
-	})
-}
-
-func TestAMemberThatCannotBeOfferedHoldsUpNoOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o, q := offering(t)
-		binary := replacing(t, o.store, "binary", 2)
-		binary.ReadDomains = []string{"\xff"}
-		q.submit(t.Context(), "a", replacing(t, o.store, "a", 1))
-		q.submit(t.Context(), "binary", binary)
-		q.submit(t.Context(), "b", replacing(t, o.store, "b", 3))
-		o.awaitOffer()
-		o.wantVersions("[a b]-0")
-		if q.version("a") != 2 || q.version("b") != 2 || q.version("binary") != 3 {
-			t.Error("the versions are wrong")
-		}
-	})
-}
-
 func TestBeginAfterACommitTakesOneRoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := storetest.Distant(newTable(t))
@@ -489,4 +385,88 @@ func TestBeginAfterACommitTakesOneRoundTrip(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A postponed member's files are safe only while a notice names them.
+func TestAPostponedMemberPostsItsNoticeAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, o := newTable(t), sharingChanges()
+		o.ConfirmFiles = true
+		noticed := false
+		q := gathering(t, storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+			if strings.Contains(c.Name, "/keep-") {
+				noticed = c.Op != storetest.Delete
+			}
+			if c.Op == storetest.PutIfAbsent && c.Name == deltalog.CommitName(2) && !noticed {
+				t.Error("the old file is committed without a notice")
+			}
+			return nil
+		}), o)
+		loser, old := replacing(t, store, "a", 1), replacing(t, store, "b", 1)
+		loser.Reads = []Read{{SQL: "id IN (1, 9)"}}
+		old.WrittenSince = time.Now().Add(-40 * time.Minute)
+		q.submit(t.Context(), "loser", loser)
+		q.submit(t.Context(), "old", old)
+		err := errors.Join(store.Put(t.Context(), "b", []byte("rows")),
+			store.Put(t.Context(), deltalog.CommitName(1), []byte(add("w", statsOfID(9)))))
+		if err != nil || q.err("loser") == nil || q.version("old") != 2 {
+			t.Errorf("the outcomes are wrong: %v", err)
+		}
+	})
+}
+
+// Invariant 6. The caller leaves the write of its group, and commits the transaction through another committer.
+func TestAChangeIsResolvedByItsOwnID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, gate := newTable(t), make(chan struct{})
+		defer close(gate)
+		slow := storetest.Faulty(store, storetest.OnCall(storetest.PutIfAbsent, 1, storetest.Delay(gate)))
+		q := gathering(t, slow, sharingChanges())
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second+time.Millisecond)
+		defer cancel()
+		txn := replacing(t, store, "a", 1)
+		q.submit(ctx, "a", txn)
+		q.submit(t.Context(), "b", replacing(t, store, "b", 2))
+		unknown, _ := errors.AsType[*OutcomeUnknownError](q.err("a"))
+		other := newCommitter(t, store, CommitOptions{})
+		if _, err := other.Commit(t.Context(), txn); err != nil {
+			t.Fatal(err)
+		}
+		if fate, err := other.Resolve(t.Context(), unknown); fate != Landed {
+			t.Errorf("%v, %v", fate, err)
+		}
+	})
+}
+
+// Only Spark's maximum of a double proves that there is no NaN.
+func TestMembersTrustTheStatisticsOfTheirEngine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := tableOf(t, basicProtocol,
+			metadataLine(`{"type":"struct","fields":[{"name":"id","type":"double","nullable":true,"metadata":{}}]}`))
+		q := gathering(t, store, sharingChanges())
+		for id := range 4 {
+			txn := replacing(t, store, fmt.Sprint("m", id), id)
+			txn.Reads = []Read{{SQL: fmt.Sprint("id >= ", id)}}
+			txn.CommitInfo.SetString("engineInfo", "Apache-Spark/4.0.0 Delta-Lake/4.0.0")
+			q.submit(t.Context(), fmt.Sprint(id), txn)
+		}
+		if last := q.version("3"); last != 1 {
+			t.Errorf("four members took %d versions", last)
+		}
+	})
+}
+
+func TestAppendsKeepTheirOrderUnlessChangesShareVersions(t *testing.T) {
+	for shares, want := range map[bool]int64{false: 3, true: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newTable(t)
+			q := gathering(t, store, GroupOptions{ShareVersions: shares})
+			q.submit(t.Context(), "a", readTxn(t, store, add("a")))
+			q.submit(t.Context(), "b", readTxn(t, store, add("b"), `{"commitInfo":{"userMetadata":"other"}}`))
+			q.submit(t.Context(), "c", readTxn(t, store, add("c")))
+			if got := q.version("c"); got != want {
+				t.Errorf("version %d, want %d", got, want)
+			}
+		})
+	}
 }

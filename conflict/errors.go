@@ -479,7 +479,7 @@ var ErrOutcomeUnknown = errors.New("commit outcome unknown: the transaction may 
 // [logstore.ErrNotDurable], the commit is visible in the log, but a power failure may undo it.
 type OutcomeUnknownError struct {
 	Version int64  // the version that was tried
-	TxnID   string // commitInfo.txnId of the commit
+	TxnID   string // commitInfo.txnId of the commit, or of a member if it is a shared version: see [Holds]
 	Err     error  // why the outcome is unknown
 	// Offer names the offer if the transaction was offered for a shared version. Version is then the first of the
 	// versions that may have it, and TxnID is among the members of that commit.

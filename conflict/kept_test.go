@@ -65,6 +65,7 @@ func TestARepeatedBatchOfAKeptTransactionIsAConflict(t *testing.T) {
 			s.others(t, 1)
 			k.mustAppend(t, add(fmt.Sprint("between", i)))
 		}
+		synctest.Wait() // a group committer may still be looking for claims
 		s.asked = nil
 		k.mustAppend(t, batch("s", 4), add("s4"))
 		if got := strings.Join(s.asked, " "); got != "PUT" {

@@ -28,7 +28,8 @@ type winner struct {
 	collected bool              // the garbage collector frees the batches, and no cache limits them
 	kept      atomic.Int64      // estimated bytes that the winner keeps in addition to the commit
 
-	members     lazy[map[string]bool] // see [Members]
+	members     lazy[map[string]bool]        // see [Members]
+	batches     lazy[map[string]*action.Txn] // by application id
 	removed     lazy[*removedFiles]
 	added       lazy[*addedFiles]
 	changesData lazy[bool]

@@ -140,12 +140,12 @@ var bugsOfGroups = []bug{
 	},
 	{
 		name: "group: an offer that is accepted in part counts as accepted", file: "conflict/commit_shared_writer.go",
-		old: "commit := d.commits[u.offeredAs(m)]; commit != nil {",
-		new: "commit := cmp.Or(d.commits[u.offeredAs(m)], d.commits[o.txnIDs[0]]); commit != nil {",
+		old: "commit := d.commits[u.idOf(m)]; commit != nil {",
+		new: "commit := cmp.Or(d.commits[u.idOf(m)], d.commits[o.txnIDs[0]]); commit != nil {",
 	},
 	{
 		name: "group: a caller that leaves an offer is told the id of its group", file: "conflict/commit_loop.go",
-		old: "TxnID: u.offeredAs(m),", new: "TxnID: u.id,",
+		old: "TxnID: u.idOf(m), Offer:", new: "TxnID: u.id, Offer:",
 	},
 	{
 		name: "group: the transaction of a caller that has left stays in the version", file: "conflict/commit_fold.go",
@@ -158,7 +158,7 @@ var bugsOfGroups = []bug{
 	},
 	{
 		name: "group: a later batch overtakes one that is left out", file: "conflict/commit_group.go",
-		old: "		a.roster.reserveBatches(m.candidate)\n", new: "", test: "TestNoBatchOvertakesAnEarlierOne",
+		old: "		a.roster.reserveBatches(t)\n", new: "", test: "TestNoBatchOvertakesAnEarlierOne",
 	},
 }
 
