@@ -4,8 +4,9 @@ usage: engines.py JARS PORT
 
 It needs pyspark, deltalake and pyarrow. JARS is a folder with the jars of Delta on Spark.
 
-A POST to /spark runs a statement. A POST to /delta-rs reads the table in a folder, and a POST to /delta-rs-append
-appends a copy of one of its rows. The answer has one row of JSON per line. After an error, the status is 500.
+A POST to /spark runs a statement. A POST to /delta-rs reads the table in a folder, /delta-rs-changes reads its change
+data, and /delta-rs-append appends a copy of one of its rows. The answer has one row of JSON per line. After an error,
+the status is 500.
 """
 
 import glob
@@ -55,6 +56,8 @@ def answer(path: str, body: str) -> list[Any]:
     if path == "/delta-rs-append":
         deltalake.write_deltalake(body, read(body).slice(0, 1), mode="append")
         return []
+    if path == "/delta-rs-changes":
+        return list(pyarrow.table(deltalake.DeltaTable(body).load_cdf(starting_version=0).read_all()).to_pylist())
     return list(read(body).to_pylist())
 
 
