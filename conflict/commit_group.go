@@ -16,7 +16,8 @@ import (
 
 // GroupOptions configure how transactions of one process are committed together. The zero GroupOptions is valid, but
 // decides as Delta does: on an unpartitioned table, a transaction that reads then conflicts with any new file. Most
-// programs want Mode [Stats], and RowLevel if they write deletion vectors.
+// programs want Mode [Stats]. If they write deletion vectors, or files with distant keys, they also want
+// Transaction.ByRows.
 type GroupOptions struct {
 	CommitOptions
 
@@ -55,7 +56,7 @@ type GroupCommitter struct {
 	o       GroupOptions
 	queue   gather.Queue[*member]
 	absence gather.Absence
-	files   *filecache.Cache // empty if the caller has set Options.DataFiles
+	files   *filecache.Cache // nil for a local folder, or if the caller has set Options.DataFiles
 
 	life     context.Context // of the units; ends when Shutdown has run out of time
 	abort    context.CancelCauseFunc
@@ -73,8 +74,9 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	if o.MaxMembers < 0 || o.MaxBytes < 0 || o.MaxDelay < 0 {
 		return nil, errors.New("conflict: the limits in GroupOptions must not be negative")
 	}
-	files := filecache.New(budget.New(0, 0).Rows)
-	if o.DataFiles == nil && log != nil && !logstore.IsLocal(log.Guarded()) {
+	var files *filecache.Cache
+	if o.DataFiles == nil && !logstore.IsLocal(log.Guarded()) {
+		files = filecache.New(budget.New(0, 0).Rows)
 		o.DataFiles = files.Store(log.Guarded())
 	}
 	c, err := NewCommitter(ctx, log, o.CommitOptions)
@@ -109,7 +111,9 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 	g.queue.Close()
 	g.cleanups.Wait()
 	g.c.Close()
-	g.files.Clear()
+	if g.files != nil {
+		g.files.Clear()
+	}
 }
 
 // Commit is like [Committer.Commit]. If ctx ends while the transaction is being written, the error is an
@@ -129,6 +133,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 			_ = g.c.findSweep(ctx, m) // after an error, the unit searches again and reports it
 		}
 	}
+	g.keepMarks(txn)
 	m.ticket = &ticket{ctx: ctx, done: make(chan struct{}), bytes: len(encode(m.candidate))}
 	g.absence.Called(g.c.o.Clock.Now())
 	if !g.queue.Join(m) { // another goroutine goes on with commit
@@ -149,7 +154,18 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	return m.committed, m.err
 }
 
-// Begin is like [Committer.Begin].
+// keepMarks puts the deletion vectors that MarkRows has made for a transaction into the cache. Merging them with those
+// of other members would otherwise cost each version a round trip.
+func (g *GroupCommitter) keepMarks(txn *Transaction) {
+	if g.files == nil || txn.marked == nil {
+		return
+	}
+	for name, data := range txn.marked.Range {
+		g.files.KeepVectors(name.(string), data.([]byte))
+	}
+}
+
+// Begin is like [Committer.Begin]. To select files, too, begin with an [Index] instead.
 func (g *GroupCommitter) Begin(ctx context.Context) (*Transaction, error) { return g.c.Begin(ctx) }
 
 // Refresh is like [Committer.Refresh].

@@ -239,6 +239,36 @@ func TestTheMarksOfAGroupBecomeOneVector(t *testing.T) {
 	})
 }
 
+func TestAGroupDoesNotReadTheVectorsThatItsCallersHaveMade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newOneFileTable(t)
+		distant := storetest.Distant(m.store)
+		q := gathering(t, distant, sharingChanges())
+		index, err := OpenIndex(t.Context(), deltalog.Open(m.store, deltalog.Options{}), IndexOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer index.Close()
+		for id := range int64(3) {
+			txn, _ := index.Begin(t.Context())
+			files, _ := index.SelectFiles(t.Context(), txn, Read{SQL: fmt.Sprint("id = ", id)})
+			actions, vectors, err := Engine{}.MarkRows(t.Context(), txn, files[0], deletionvector.Of(id))
+			if err != nil {
+				t.Fatal(err)
+			}
+			m.put(vectors[0].Path, vectors[0].Data)
+			clear(vectors[0].Data) // the caller may reuse it
+			txn.Actions, txn.MarksRowsRead = actions, true
+			q.submit(t.Context(), fmt.Sprint(id), txn)
+		}
+		var got answer
+		_, sent := distant.Trips(func() { got = <-q.answers["2"] })
+		if got.err != nil || m.lacks(got.Written) != positions(0, 1, 2) || len(sent) != 2 {
+			t.Errorf("%v, after the requests %v", got.err, sent)
+		}
+	})
+}
+
 // Invariant 6. The caller leaves while a later member is checked against its transaction.
 func TestTheMarksOfACallerWhoLeftAreNotWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/internal/base/smallfile"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -21,7 +22,7 @@ type File interface {
 // OpenFrom returns an Engine.Open that opens the files of a table's store.
 func OpenFrom(store logstore.Store) func(ctx context.Context, name string) (File, error) {
 	return func(ctx context.Context, name string) (File, error) {
-		f, err := store.Open(ctx, name)
+		f, err := smallfile.Open(ctx, store, name)
 		if err != nil {
 			return nil, err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -60,6 +61,7 @@ func (t *Transaction) selectFiles(
 	t.Reads = append(t.Reads, read)
 	if t.selected == nil {
 		t.selected = make(map[string]string, len(files))
+		t.marked = &sync.Map{}
 	}
 	for _, f := range files {
 		t.selected[f.Path] = f.DeletionVector.UniqueID()
@@ -101,7 +103,7 @@ func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
 // left, there is only the remove. If all the rows were deleted before, there is no action.
 //
 // Append the actions to txn.Actions, and write the returned files before the check. MarkRows needs Engine.Open to read
-// the vector that the file has.
+// the vector that the file has. Several goroutines may call it for one transaction, if none of them changes it.
 func (e Engine) MarkRows(
 	ctx context.Context, txn *Transaction, file *action.Add, rows *deletionvector.Vector,
 ) (_ []action.Action, _ []deletionvector.PackedFile, err error) {
@@ -127,6 +129,9 @@ func (e Engine) MarkRows(
 	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{deleted}, o)
 	if err != nil {
 		return nil, nil, errtext.Errorf("conflict: marking rows of %s: %w", file.Path, err)
+	}
+	if txn.marked != nil {
+		txn.marked.Store(files[0].Path, slices.Clone(files[0].Data))
 	}
 	remove, add := marks.Actions(file, &descriptors[0], numRecords, now)
 	return []action.Action{remove, add}, files, nil

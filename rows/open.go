@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/smallfile"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -51,7 +52,7 @@ func (s Source) Vector(
 		if absolute {
 			return s.open(ctx, path)
 		}
-		return hedge.Store(s.Table).Open(ctx, path)
+		return smallfile.Open(ctx, hedge.Store(s.Table), path)
 	}
 	limits := deletionvector.Limits{MaxVectorBytes: s.MaxVectorBytes, MaxVectorRows: s.MaxVectorRows}
 	return deletionvector.Load(ctx, d, numRecords, limits, open)

@@ -133,6 +133,14 @@ func (s store) keep(name string, data []byte, err error) error {
 	return err
 }
 
+// KeepVectors keeps a file of deletion vectors that was written past the cache. Its name must be unique, and the caller
+// must not change the data.
+func (c *Cache) KeepVectors(name string, data []byte) {
+	if len(data) <= maxVectorFile {
+		c.put(name, contentsKey, data, len(data))
+	}
+}
+
 // Delete implements [logstore.Store].
 func (s store) Delete(ctx context.Context, name string) error {
 	s.cache.Forget(name)
