@@ -164,6 +164,7 @@ def polars(action: str, at: Location, data: Path) -> Callable[[], object]:
 def duck(action: str, at: Location, data: Path) -> Callable[[], object]:
     """The package lacks the extension for S3, so s3fs makes the requests."""
     db = connect()
+    db.execute("SET preserve_insertion_order = false")
     if at.options:
         from s3fs import S3FileSystem
 

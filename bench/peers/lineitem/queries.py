@@ -80,6 +80,7 @@ def duck(endpoint: str, table: str) -> Callable[[], Query]:
 
     db = duckdb.connect(config={"autoinstall_known_extensions": False, "autoload_known_extensions": False})
     db.execute("SET enable_progress_bar = false; SET parquet_metadata_cache = true")
+    db.execute("SET preserve_insertion_order = false")
     if endpoint:
         from s3fs import S3FileSystem
 
