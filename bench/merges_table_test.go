@@ -51,7 +51,9 @@ func must[T any](v T, err error) T {
 
 // sparkSchema has the columns of a checkpoint that the table needs.
 var sparkSchema = func() *arrow.Schema {
-	field := func(name string, t arrow.DataType) arrow.Field { return arrow.Field{Name: name, Type: t, Nullable: true} }
+	field := func(name string, t arrow.DataType) arrow.Field {
+		return arrow.Field{Name: name, Type: t, Nullable: true}
+	}
 	text := arrow.BinaryTypes.String
 	texts := arrow.MapOf(text, text)
 	return arrow.NewSchema([]arrow.Field{

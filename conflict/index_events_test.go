@@ -112,6 +112,6 @@ func TestIndexCountsACheckpointThatWasReadWhole(tt *testing.T) {
 	limited := t.with(conflict.IndexOptions{MaxBytes: file.Size, Observer: &reasons})
 	limited.plan(1)
 	if limited.index.Bytes() != 0 || !slices.Equal(reasons, []string{"memory"}) {
-		t.Errorf("with room for nothing else, it keeps %d bytes, and has scanned for %q", limited.index.Bytes(), reasons)
+		t.Errorf("with no more room, it keeps %d bytes, and has scanned for %q", limited.index.Bytes(), reasons)
 	}
 }
