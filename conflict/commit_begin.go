@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -98,7 +99,9 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 		return false, nil
 	case err != nil || replaced != nil:
 		return false, errtext.Errorf("conflict: reading the newest version: %w", cmp.Or(err, replaced))
-	case len(files) > maxFollowed:
+	case len(files) > maxFollowed && state.Size != nil: // the table has checksum files, so a head costs little
+		return false, nil
+	case fileindex.PrefersCheckpoint(ctx, c.log, 0, state.Version, int64(len(files))):
 		return false, nil
 	}
 	switch err := c.follow(ctx, state.Metadata.ID, state.Version+1, state.Version+int64(len(files))); {

@@ -179,6 +179,22 @@ func TestIndexFarBehindReadsWhatItMissedOnce(t *testing.T) {
 	})
 }
 
+func TestCommitterFarBehindReadsWhatItMissed(t *testing.T) {
+	const tail, missed = 300, 40
+	onDistantTable(t, &storetest.Mem{}, 10, func(t *distantTable) {
+		t.append(tail)
+		log := deltalog.Open(t.remote, deltalog.Options{})
+		c, err := conflict.NewCommitter(t.Context(), log, conflict.CommitOptions{})
+		t.ok(err)
+		t.ok(c.Refresh(t.Context()))
+		t.append(missed)
+		_, sent := t.remote.Trips(func() { t.ok(c.Refresh(t.Context())) })
+		if len(sent) > missed+5 || c.Head().Version != t.version {
+			t.Errorf("%d requests for %d commits, up to version %d", len(sent), missed, c.Head().Version)
+		}
+	})
+}
+
 // A wholeLister is a store whose listings can't start at a name.
 type wholeLister struct{ *storetest.Mem }
 

@@ -118,7 +118,7 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 // errStale if the log doesn't provably continue the generation, or if a new generation costs less.
 func (g *generation) bridge(ctx context.Context, version int64) error {
 	head := &g.recent.view.Load().head
-	if head.Entry.Name == "" || prefersCheckpoint(ctx, g.log, g.storedRows(), head.Version, version-head.Version) {
+	if head.Entry.Name == "" || PrefersCheckpoint(ctx, g.log, g.storedRows(), head.Version, version-head.Version) {
 		return errStale
 	}
 	commits, continued, err := g.log.Following(ctx, head)
@@ -142,12 +142,12 @@ func (x *Index) PrefersCheckpoint(ctx context.Context, version int64, commits in
 		rows = g.storedRows()
 		g.release()
 	}
-	return prefersCheckpoint(ctx, x.log, rows, version, int64(commits))
+	return PrefersCheckpoint(ctx, x.log, rows, version, int64(commits))
 }
 
-// prefersCheckpoint is [Index.PrefersCheckpoint] for a checkpoint with about the given rows. The commits after the
-// checkpoint have to be read either way, so only those before it count.
-func prefersCheckpoint(ctx context.Context, log *deltalog.Log, rows, version, commits int64) bool {
+// PrefersCheckpoint is [Index.PrefersCheckpoint] for a caller that would read about the given rows of the checkpoint.
+// The commits after the checkpoint have to be read either way, so only those before it count.
+func PrefersCheckpoint(ctx context.Context, log *deltalog.Log, rows, version, commits int64) bool {
 	cost := maxBehind + rows/filesPerCommit
 	if commits <= cost {
 		return false
