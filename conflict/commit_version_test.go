@@ -269,6 +269,24 @@ func TestAGroupDoesNotReadTheVectorsThatItsCallersHaveMade(t *testing.T) {
 	})
 }
 
+// Invariant 12. The version loses to a writer that conflicts with its first member.
+func TestAMemberKeepsNoMarksOfAVersionThatHasLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newOneFileTable(t)
+		q := gathering(t, m.store, sharingChanges())
+		q.submit(t.Context(), "conflicts", m.update(1))
+		q.submit(t.Context(), "stays", m.update(2))
+		m.put(deltalog.CommitName(1), []byte(text([]action.Action{m.rowTable.file("winner", 1)})))
+		if err := q.err("conflicts"); !errors.Is(err, ConcurrentAppend) {
+			t.Errorf("conflicts: %v", err)
+		}
+		got := <-q.answers["stays"]
+		if got.err != nil || m.lacks(got.Written) != positions(2) || got.Written.Removes[0].DeletionVector != nil {
+			t.Errorf("%v: %s", got.err, lines(t, m.store, 2))
+		}
+	})
+}
+
 // Invariant 6. The caller leaves while a later member is checked against its transaction.
 func TestTheMarksOfACallerWhoLeftAreNotWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -103,7 +103,7 @@ var bugs = []bug{
 	},
 	{
 		name: "shared: a member is rebased over members of a version that may lose", file: "conflict/commit_version.go",
-		old: "	t = t.clone()\n", new: "",
+		old: "	t = t.clone()\n", new: "", test: "TestAMemberKeepsNoMarksOfAVersionThatHasLost",
 	},
 	{
 		name: "shared: a collector doesn't look for earlier decisions", file: "conflict/commit_shared_check.go",
