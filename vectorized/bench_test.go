@@ -30,6 +30,10 @@ func benchFacts(c *schema.Column, n int, gaps bool, rng *rand.Rand) *colstats.Fa
 			array.Builder
 			v int64
 		}{{lower, lo}, {upper, lo + 1000}} {
+			if longs, ok := b.Builder.(*array.Int64Builder); ok { // parsing would take seconds
+				longs.Append(b.v)
+				continue
+			}
 			text := fmt.Sprint(b.v)
 			if c.Type.Kind == schema.String {
 				text = fmt.Sprintf("key-%010d", b.v)
