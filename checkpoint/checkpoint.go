@@ -49,6 +49,8 @@ type Checkpoint struct {
 
 // Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and files that
 // the store has read whole. It grows as reads load page indexes. It takes constant time.
+//
+// It serves the index of files. Most programs need only conflict.Index.
 func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() }
 
 // Seen reports whether a newer commit has already added or removed a file, which makes the checkpoint's action for it
@@ -246,6 +248,8 @@ func (c *Checkpoint) Close() error {
 }
 
 // Rows returns the number of actions of all kinds, by the footers. Most of them are usually adds.
+//
+// It serves the index of files. Most programs need only conflict.Index.
 func (c *Checkpoint) Rows() (n int64) {
 	if c.text != nil {
 		n = int64(len(c.text.actions))

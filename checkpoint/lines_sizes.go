@@ -12,6 +12,8 @@ type addSizes struct{ files, bytes int64 }
 
 // CountAdds returns the number of adds, and the total size of their files. After a complete pass over the adds, it
 // makes no request. Otherwise it reads only the column add.size.
+//
+// It serves package deltalog, whose snapshots do this for most programs.
 func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err error) {
 	for line, err := range c.lines(ctx, nil, []string{"add"}, nil) { // of a top level in JSON
 		if err != nil {

@@ -10,6 +10,8 @@ import (
 
 // Delivered records which parts of a checkpoint a scan has passed to its caller. If the scan fails, the caller can get
 // the other files from elsewhere: see [Checkpoint.EachDelivered]. The zero value is empty.
+//
+// It serves package deltalog, whose snapshots do this for most programs.
 type Delivered struct{ extents []extent }
 
 // An extent is the place of a piece: some lines, or some rows of a row group.
@@ -36,6 +38,8 @@ func (d *Delivered) add(c chunk) {
 
 // EachDelivered reads the identities of the adds that a scan has delivered, and calls visit with the arguments of a
 // [Seen]. It may include adds that the scan's Seen or Prune excluded. Calls never overlap.
+//
+// It serves package deltalog, whose snapshots do this for most programs.
 func (c *Checkpoint) EachDelivered(ctx context.Context, d *Delivered, visit func(path, deletionVector []byte)) error {
 	var mu sync.Mutex
 	s := &Scan{Layout: &colstats.Layout{}, Report: new(Report), memory: c.o.Allocator}

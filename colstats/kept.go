@@ -13,6 +13,8 @@ import (
 
 // BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
 // uphold the invariants of [Facts]. The batch takes over the caller's references to the arrays.
+//
+// It serves the index of files. Most programs need only conflict.Index.
 func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {
 	b := &Batch{layout: layout, n: n, facts: facts, mem: memory.DefaultAllocator}
 	b.refs.Store(1)
@@ -21,6 +23,8 @@ func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {
 
 // Covers reports whether the facts for demand i of l also serve demand j of another layout. That layout may belong to
 // another version of the same table.
+//
+// It serves the index of files. Most programs need only conflict.Index.
 func (l *Layout) Covers(i int, other *Layout, j int) bool {
 	have, want := l.Demands[i], other.Demands[j]
 	switch {

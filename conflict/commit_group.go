@@ -177,6 +177,8 @@ func (g *GroupCommitter) Start(newest *deltalog.Head) { g.c.Start(newest) }
 // Restarts returns how often the committer has found that the log doesn't continue the versions that it knew. It
 // distinguishes two kinds of gaps for CommitOptions.Moved, which may call it: unless the number has grown, the
 // committer has only skipped commits.
+//
+// It serves deltaskip.Table, which keeps its files in step with the committer.
 func (g *GroupCommitter) Restarts() int { return g.c.tail.restartCount() }
 
 // Head is like [Committer.Head].

@@ -219,6 +219,8 @@ func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary,
 
 // Verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
 // [Snapshot.Compare] does. read gets the snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
+//
+// It serves package maintenance, whose functions do this for most programs.
 func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	return s.WithFallback(ctx, func(s *Snapshot) error {
 		v, err := s.comparison(ctx).run(ctx)

@@ -110,6 +110,8 @@ func (s *witnessSearch) beyond(ctx context.Context) (*witness, error) {
 }
 
 // CanVerifyBy reads a checksum file, and reports whether [Snapshot.Compare] can use it.
+//
+// It serves package maintenance, whose functions do this for most programs.
 func (l *Log) CanVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
 	w, err := l.readWitness(ctx, CommitFile{Entry: checksum}, nil)
 	return w != nil, err

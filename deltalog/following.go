@@ -17,6 +17,8 @@ import (
 //
 // If continued is false, the caller has to read the table again: commits were cleaned up, or the log may have been
 // replaced. This is stricter than [Log.CheckNotReplaced]: if the head had a commit, the log must still have that one.
+//
+// It serves the index of files. Most programs need only conflict.Index.
 func (l *Log) Following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
 	if l.mayProbe(known) && !logstore.IsRemote(l.given) {
 		// The head's commit is compared last. A clean-up that has freed a later name has deleted that commit, too.

@@ -106,4 +106,6 @@ func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
 
 // RemovesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
 // which the protocol forbids, the later line counts.
+//
+// It serves the index of files. Most programs need only conflict.Index.
 func (c *Commit) RemovesBefore(i int) int { return int(c.adds[i].removes) }

@@ -56,6 +56,8 @@ func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error)
 
 // NoticedDamage reports whether a snapshot of this log has met a damaged page since the last call. The next checkpoint
 // should then verify the sidecars that it reuses. If it isn't written after all, call [Log.NoteDamage].
+//
+// It serves package maintenance, whose functions do this for most programs.
 func (l *Log) NoticedDamage() bool { return l.damage.Swap(false) }
 
 // NoteDamage makes the next call of [Log.NoticedDamage] return true.

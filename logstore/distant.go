@@ -48,6 +48,8 @@ type EarlyReader interface {
 
 // IsRemote reports whether requests to s should be planned as round trips over a network. That holds for every store
 // but a [Local] folder and its wrappers. A [Wrapper] that is a [TailOpener] makes a folder remote, too.
+//
+// It serves package deltalog and the command, which plan their requests by it.
 func IsRemote(s Store) bool {
 	_, opensTails := find[TailOpener](s)
 	return opensTails || !IsLocal(s)
