@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -66,21 +67,37 @@ func (m *Mismatch) undecided(detail error) error {
 		m, reason, m.version, moveCheckpoint, Dir)
 }
 
-// decide replays the log without the checkpoint, for one or two tests that haven't passed. It implements the table of
-// [Snapshot.Compare]. supported says whether another checksum file agrees with the checkpoint.
+// decideOpen replays the log without the checkpoint, in place of the sum that an open test lacks. supported says
+// whether a later checksum file agrees with the checkpoint. That isn't enough, because its writer may have counted the
+// adds of the checkpoint.
+func (c *comparison) decideOpen(ctx context.Context, t test, supported bool) (Verification, error) {
+	r, err := c.findReference(ctx, []test{t})
+	switch {
+	case err != nil:
+		return Verification{}, err
+	case r == nil:
+		return Verification{Verified: supported}, nil
+	case r.unexplained != nil:
+		return Verification{}, r.unexplained.undecided(nil)
+	case r.summary.agrees(t.got):
+		return Verification{Verified: true, UsedOlderFiles: true}, nil
+	}
+	t.want = r.summary
+	return Verification{}, newMismatch(c.way.checkpoint, t).undecided(nil) // the commits are the only witness
+}
+
+// decide replays the log without the checkpoint, for one or two tests that haven't passed. The last one has failed.
+// supported says whether another checksum file agrees with the checkpoint.
 func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (Verification, error) {
 	set := c.way.checkpoint
 	last := tests[len(tests)-1]
 	r, err := c.findReference(ctx, tests)
-	switch {
-	case err != nil:
+	if err != nil {
 		return Verification{}, err
-	case last.failed() && (r == nil || r.unexplained != nil):
-		return Verification{}, newMismatch(set, last).undecided(nil)
-	case r == nil:
-		return Verification{Verified: false}, nil
-	case r.unexplained != nil:
-		return Verification{}, r.unexplained.undecided(nil)
+	}
+	m := newMismatch(set, last)
+	if r == nil || r.unexplained != nil {
+		return Verification{}, m.undecided(nil)
 	}
 	v := Verification{Verified: true, UsedOlderFiles: true}
 	if r.summary.agrees(last.got) {
@@ -89,22 +106,21 @@ func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (
 		}
 		return v, nil
 	}
-	if !last.failed() { // the replay takes the place of the sum
-		last.want = r.summary
-	}
-	m := newMismatch(set, last)
 	oneWitness := last.witness.version < set.version
 	unanimous := !supported && r.setAside == nil
 	lacksFiles := last.got.size.Files < r.summary.size.Files && last.got.sameDefinition(r.summary)
 	if oneWitness || !unanimous || !lacksFiles {
 		return Verification{}, m.undecided(nil)
 	}
-	suspect := &segment{checkpoint: set, commits: last.witness.commits}
-	err = c.log.checkOnlyLacksFiles(ctx, suspect, r.way, m)
-	if err != nil && failedRequest(err) == nil { // a fallback would restore the files without any check or report
-		err = m.undecided(err)
+	if r.outlastsTombstones() && tests[0].witness.version != set.version {
+		// A commit may have lost a remove, and a later checksum file may have been derived from that commit.
+		return Verification{}, m.undecided(errors.New("the checkpoint may have dropped the tombstones of these files"))
 	}
-	if err != nil {
+	suspect := &segment{checkpoint: set, commits: last.witness.commits}
+	if err := c.log.checkOnlyLacksFiles(ctx, suspect, r.way, m); err != nil {
+		if failedRequest(err) == nil { // a fallback would restore the files without any check or report
+			err = m.undecided(err)
+		}
 		return Verification{}, err
 	}
 	m.CheckpointWrong = true
@@ -120,6 +136,25 @@ type reference struct {
 	setAside *test    // the last one whose checksum file equals the sum over the commits, but not their replay
 	// unexplained is about a checksum file that equals neither. If it is set, the fields above are incomplete.
 	unexplained *Mismatch
+
+	avoided []checkpointSet // of the suspect's version, with their times
+}
+
+// outlastsTombstones reports whether a replayed commit was so old when the checkpoint was written that its tombstones
+// may have expired.
+func (r *reference) outlastsTombstones() bool {
+	if r.summary.metadata == nil {
+		return true
+	}
+	kept, err := property.FilesKept(r.summary.metadata.Configuration)
+	for _, set := range r.avoided {
+		for _, c := range between(r.way.commits, 0, set.version) {
+			if err != nil || set.time.Sub(c.Entry.ModTime) > kept {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // findReference returns a reference, or nil if no replay is possible. It tries the nearest start, which is the
@@ -152,6 +187,7 @@ func (c *comparison) findReference(ctx context.Context, tests []test) (*referenc
 			return nil, err
 		case err != nil: // a file on this way is invalid
 		case r.unexplained == nil:
+			r.avoided = checkpointsBetween(ls.checkpoints, suspect.version, suspect.version)
 			return r, nil
 		default:
 			found = r
@@ -180,7 +216,9 @@ func (l *Log) newReference(ctx context.Context, way *segment, tests []test) (_ *
 		if err != nil {
 			return nil, err
 		}
-		if !sum.agrees(t.witness.summary) {
+		// Adding a file twice only raises the sum. A lower sum means that a remove has missed its file, as it does if
+		// its path is damaged. The checksum file may then be right.
+		if !sum.agrees(t.witness.summary) || sum.size.Files < r.summary.size.Files {
 			failed := test{witness: t.witness, version: replayed, got: r.summary, want: t.witness.summary}
 			r.unexplained = newMismatch(way.checkpoint, failed)
 			return r, nil

@@ -67,11 +67,10 @@ func (s Size) text() string {
 	return fmt.Sprintf("%d files of %d bytes", s.Files, s.Bytes)
 }
 
-// sameProtocol ignores the order of features, and whether a list is missing or empty.
+// sameProtocol ignores the order of features, repeated ones, and whether a list is missing or empty.
 func sameProtocol(a, b *action.Protocol) bool {
-	same := func(a, b []string) bool {
-		return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
-	}
+	set := func(features []string) []string { return slices.Compact(slices.Sorted(slices.Values(features))) }
+	same := func(a, b []string) bool { return slices.Equal(set(a), set(b)) }
 	return a.MinReaderVersion == b.MinReaderVersion && a.MinWriterVersion == b.MinWriterVersion &&
 		same(a.ReaderFeatures, b.ReaderFeatures) && same(a.WriterFeatures, b.WriterFeatures)
 }
@@ -176,6 +175,11 @@ func (l *Log) replaySummary(ctx context.Context, way *segment) (summary, error) 
 		return summary{}, err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
+	return s.summary(ctx)
+}
+
+// summary counts the files of the snapshot.
+func (s *Snapshot) summary(ctx context.Context) (summary, error) {
 	size, err := s.size(ctx)
 	return summary{size: &size, protocol: s.Protocol, metadata: s.Metadata}, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"sync"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -32,18 +33,24 @@ type Verification struct {
 //
 //	the checksum files          the replay                                result
 //	--------------------------  ----------------------------------------  -----------------------------------
-//	are missing or unusable     isn't needed, or isn't possible           not Verified
+//	are missing, unusable or    isn't needed, or isn't possible           not Verified
+//	  too far away
 //	agree                       isn't needed                              Verified
 //	differ by a sum of commits  agrees with them and with the checkpoint  Verified
-//	equal the sum over the      agrees with the checkpoint                Mismatch: the checksum file is wrong
-//	  replay's commits
+//	equal the sum over the      agrees with the checkpoint, and has no    Mismatch: the checksum file is wrong
+//	  replay's commits            more files than they have
 //	all differ, and one is not  agrees with them, and only adds files     Mismatch: CheckpointWrong
 //	  before the checkpoint       that the checkpoint doesn't name
+//	likewise                    likewise, but such a file is gone         [ErrMismatch] from WithCorrection
 //	differ                      shows anything else, or isn't possible    [ErrMismatch]
 //
 // The last row includes a checksum file that differs from both the checkpoint and the replay. It may be the only sign
 // that a commit has lost a line. It also includes an earlier checksum file alone against the checkpoint: the sum from
-// that file and the replay read the same commits, so they are one witness.
+// that file and the replay read the same commits, so they are one witness. And it includes a later file alone, if the
+// replay reads commits whose tombstones the checkpoint may have dropped: one of them may have lost a remove.
+//
+// A checksum file is too far away if it is over 100 versions before the checkpoint. Only the newest file after the
+// checkpoint is compared. If its writer has counted the files of a damaged log, the ones before it aren't noticed.
 //
 // Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
 func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
@@ -68,7 +75,7 @@ func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
 
 func (s *Snapshot) comparison(ctx context.Context) *comparison {
 	stored := sync.OnceValues(func() (summary, error) { return s.checkpointSummary(ctx) })
-	return &comparison{log: s.log, way: s.segment, stored: stored, known: s.replay.tallies}
+	return &comparison{log: s.log, way: s.segment, stored: stored, known: s.replay.tallies, snapshot: s}
 }
 
 // checkpointSummary counts the files of the snapshot's checkpoint.
@@ -109,6 +116,8 @@ type comparison struct {
 	way    *segment
 	stored func() (summary, error) // of the checkpoint; called only if there is something to compare with
 	known  []commitTally           // of the commits after the checkpoint, as far as the caller has read them
+
+	snapshot *Snapshot // of the way; nil if the way has no commits
 }
 
 // A test is the result of comparing one checksum file.
@@ -120,7 +129,8 @@ type test struct {
 
 func (t test) passed() bool { return t.got.agrees(t.want) }
 
-// failed is not the opposite of passed, because some commits can't be added up.
+// failed is not the opposite of passed. The test of an earlier checksum file stays open if the commits after that file
+// can't be added up.
 func (t test) failed() bool { return t.got.contradicts(t.want) }
 
 func (c *comparison) run(ctx context.Context) (Verification, error) {
@@ -130,7 +140,29 @@ func (c *comparison) run(ctx context.Context) (Verification, error) {
 	}
 	// A clean-up may have deleted the older files meanwhile. Before its first deletion, it gives the checkpoint that
 	// stays a right checksum file, so one more attempt is enough.
+	if err := c.forgetDeletedChecksums(ctx); err != nil {
+		return Verification{}, err
+	}
 	return c.attempt(ctx, true)
+}
+
+// forgetDeletedChecksums lists the checksum files after the checkpoint again.
+func (c *comparison) forgetDeletedChecksums(ctx context.Context) error {
+	if len(c.way.checksums) == 0 {
+		return nil
+	}
+	first := c.way.checkpoint.version + 1
+	ls, err := c.log.listBetween(ctx, first, c.way.version)
+	if err != nil {
+		return err
+	}
+	if len(between(ls.commits, first, first)) == 0 { // the way has expired, and must not pass as one without evidence
+		return nil
+	}
+	way := *c.way
+	way.checksums = between(ls.checksums, first, way.version)
+	c.way = &way
+	return nil
 }
 
 // attempt compares once. tryOwn says whether the checkpoint's own version may have a checksum file.
@@ -139,24 +171,15 @@ func (c *comparison) attempt(ctx context.Context, tryOwn bool) (Verification, er
 	if err != nil || len(tests) == 0 {
 		return Verification{}, err
 	}
-	var passed, failed, open []test
-	for _, t := range tests {
-		switch {
-		case t.passed():
-			passed = append(passed, t)
-		case t.failed():
-			failed = append(failed, t)
-		default:
-			open = append(open, t)
-		}
-	}
+	doubtful := slices.DeleteFunc(slices.Clone(tests), test.passed)
+	supported := len(doubtful) < len(tests)
 	switch {
-	case len(failed) > 0:
-		return c.decide(ctx, failed, len(passed) > 0)
-	case len(passed) > 0:
-		return Verification{Verified: true, UsedOlderFiles: passed[0].witness.version < c.way.checkpoint.version}, nil
+	case len(doubtful) == 0:
+		return Verification{Verified: true, UsedOlderFiles: tests[0].witness.version < c.way.checkpoint.version}, nil
+	case slices.ContainsFunc(doubtful, test.failed):
+		return c.decide(ctx, doubtful, supported)
 	}
-	return c.decide(ctx, open, false)
+	return c.decideOpen(ctx, doubtful[0], supported)
 }
 
 // tests compares up to two checksum files: first one up to the checkpoint's version, and then a later one. The later
@@ -204,6 +227,10 @@ func (c *comparison) testLater(ctx context.Context, w *witness) (t test, err err
 		return t, err
 	}
 	// A sum is wrong or unknown after unusual commits, so only a replay counts against the checksum file.
+	if w.version == c.way.version {
+		t.got, err = c.snapshot.summary(ctx)
+		return t, err
+	}
 	t.got, err = c.log.replaySummary(ctx, &segment{checkpoint: c.way.checkpoint, commits: w.commits})
 	return t, err
 }

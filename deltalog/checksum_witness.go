@@ -75,8 +75,8 @@ func (s *witnessSearch) listAround(ctx context.Context) (err error) {
 	return nil
 }
 
-// newest returns the newest witness among the segment's commits. Writers derive each checksum file from the previous
-// one, so it also shows a loss in an earlier commit.
+// newest returns the newest witness among the segment's commits. It also shows a loss in an earlier commit, but
+// only if each checksum file since was derived from the previous one. After a gap, a writer counts the files again.
 func (s *witnessSearch) newest(ctx context.Context) (*witness, error) {
 	for _, file := range slices.Backward(s.way.checksums) {
 		if w, err := s.log.readWitness(ctx, file, between(s.way.commits, 0, file.Version)); w != nil || err != nil {
