@@ -47,7 +47,7 @@ type CheckpointOptions struct {
 // A Written describes a checkpoint.
 type Written struct {
 	Version int64
-	Existed bool  // the version had a checkpoint, so none was written. The fields below are then 0.
+	Existed bool  // the version had a checkpoint, so none was written. Files and Bytes are then 0.
 	Files   int64 // in the table
 	Bytes   int64
 	// Corrected means that the previous checkpoint lacked files, which this one has again. Open tables and indexes may
@@ -111,6 +111,9 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	}
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
+		if w.Mismatch != nil {
+			done.note(w.Verification)
+		}
 		return done, nil
 	}
 	if err != nil {
@@ -122,6 +125,12 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	if done.Corrected {
 		done.warn("the checkpoint of version %d has these files again. Changes that were made in between have missed "+
 			"their rows, so check these changes, and reopen the table in other programs", s.Version)
+	}
+	if w.Head != nil && w.Head.Size != nil && w.Head.Size.Files < done.Files {
+		done.warn("version %d has %d files, but the adds and removes of its commits leave %d. A remove names a file "+
+			"that the table lacks. If its path is damaged, deleted rows are back: restore that commit from a backup, "+
+			"and move the checkpoint of this version out of the log", s.Version, done.Files, w.Head.Size.Files)
+		return done, nil // a checksum file would confirm the count
 	}
 	if o.NoChecksum && w.Mismatch == nil {
 		return done, nil
@@ -241,7 +250,7 @@ func addClassic(ctx context.Context, log *deltalog.Log, version int64, found *Fi
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
 	w, err := writeVerified(ctx, log, s, checkpoint.WriteOptions{})
-	if err == nil {
+	if err == nil || w.Mismatch != nil {
 		found.note(w.Verification)
 	}
 	if errors.Is(err, logstore.ErrExists) {

@@ -88,7 +88,8 @@ type Unused struct {
 // Temporary files of killed writers go after a day. A file that the table reaches through a symbolic link stays.
 //
 // It compares the log with checksum files: see [deltalog.Snapshot.Compare]. Even without them, a file stays if a commit
-// that the search reads has added it, and none has removed it since.
+// that the search reads has added it, and none has removed it since. If there is such a file, only files that the log
+// has removed are listed.
 //
 // It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {

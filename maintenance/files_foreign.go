@@ -67,7 +67,10 @@ func (u *Unused) trace(ctx context.Context) error {
 			return err
 		}
 	}
-	u.spare(func(e logstore.Entry) bool { return g.needed.has(e.Name) })
+	// A checkpoint that has lost some files may have lost others, whose commits the search hasn't read.
+	u.spare(func(e logstore.Entry) bool {
+		return g.needed.has(e.Name) || len(lost.files) > 0 && !g.removed.has(e.Name)
+	})
 	return nil
 }
 

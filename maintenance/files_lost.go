@@ -11,12 +11,17 @@ import (
 // If the checkpoint lacks such a file, it has lost the file. This needs no checksum file, and no further request.
 type unremoved struct {
 	matters func(name string) bool // chooses the files that the checkpoint lacks
-	files   map[string][]string    // by data file: the names that matter among it and its deletion vector
+	files   map[string]addedFile   // by path
 	next    int64                  // the version that continues the commits so far
 }
 
+type addedFile struct {
+	version int64
+	names   []string // those that matter, among the data file and its deletion vector
+}
+
 func newUnremoved(matters func(name string) bool) *unremoved {
-	return &unremoved{matters: matters, files: map[string][]string{}}
+	return &unremoved{matters: matters, files: map[string]addedFile{}}
 }
 
 // follow moves on to a later commit. It goes by paths alone, because Trino removes a file without naming its deletion
@@ -37,7 +42,7 @@ func (u *unremoved) follow(c *deltalog.Commit) error {
 		delete(u.files, key)
 		for _, name := range namedBy(a.Path, a.DeletionVector) {
 			if u.matters(name) {
-				u.files[key] = append(u.files[key], name)
+				u.files[key] = addedFile{c.Version, append(u.files[key].names, name)}
 			}
 		}
 	}
@@ -47,11 +52,20 @@ func (u *unremoved) follow(c *deltalog.Commit) error {
 // names returns the sorted names of the files.
 func (u *unremoved) names() []string {
 	var names []string
-	for _, some := range u.files {
-		names = append(names, some...)
+	for _, f := range u.files {
+		names = append(names, f.names...)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// settled returns the version up to which the commits have added none of the files.
+func (u *unremoved) settled() int64 {
+	first := u.next
+	for _, f := range u.files {
+		first = min(first, f.version)
+	}
+	return first - 1
 }
 
 // keepLost keeps and reports files that a checkpoint has lost.

@@ -2,6 +2,7 @@ package maintenance_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -33,6 +36,12 @@ func (t *testTable) lossyCheckpoint(test *testing.T, file, instead string) {
 	must(checkpoint.Write(test.Context(), t.store, state, checkpoint.WriteOptions{}))
 }
 
+// written creates a data file, and returns its add.
+func (t *testTable) written(name string) *action.Add {
+	t.put(name)
+	return &action.Add{Path: name, PartitionValues: map[string]*string{}, Size: 1, DataChange: true}
+}
+
 func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 	own := filename.New("t", "", 0)
 	for _, tt := range []struct {
@@ -49,15 +58,11 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 		for step := range strings.FieldsSeq(tt.steps) {
 			t.Run(tt.name+"/"+step, func(t *testing.T) {
 				table := newTable(t, map[string]string{"deltaskip.autoVacuum": "true"})
-				add := func(name string) *action.Add {
-					table.put(name)
-					return &action.Add{Path: name, PartitionValues: map[string]*string{}, Size: 1, DataChange: true}
-				}
-				table.commit(add(tt.file), add("removed.parquet"))
+				table.commit(table.written(tt.file), table.written("removed.parquet"))
 				table.commit(table.remove("removed.parquet"))
 				if tt.restored {
 					table.commit(table.remove(tt.file))
-					table.commit(add(tt.file))
+					table.commit(table.written(tt.file))
 				}
 				table.lossyCheckpoint(t, tt.file, tt.instead)
 				for range 3 { // later rounds must not forget it
@@ -80,6 +85,50 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestOneLostFileSparesAllUnexplainedOnes(t *testing.T) {
+	table := newTable(t, nil)
+	own := filename.New("t", "", 0)
+	table.commit(table.written(own))
+	table.lossyCheckpoint(t, own, "")
+	table.at(table.now.Add(time.Hour)) // the search for the next file doesn't reach the first commit
+	table.commit(table.written("a.parquet"))
+	table.lossyCheckpoint(t, "a.parquet", "")
+	for version := range table.versions {
+		table.put(fmt.Sprint("f", version))
+	}
+	table.at(table.now.AddDate(0, 0, 9))
+	table.doSteps("vacuum")
+	if !table.has(own) || !table.has("a.parquet") {
+		t.Errorf("the own file exists: %t, the foreign one: %t", table.has(own), table.has("a.parquet"))
+	}
+}
+
+func TestFailedRoundDoesNotForgetALostFile(t *testing.T) {
+	table := scriptedTable(t, "")
+	table.commit(table.written("a.parquet"))
+	var removes []action.Action
+	for i := range 2000 { // so that the round writes its mark on the way
+		removes = append(removes, table.remove(fmt.Sprint("gone", i)))
+	}
+	table.commit(removes...)
+	table.lossyCheckpoint(t, "a.parquet", "")
+	table.expireAll()
+	failing := table.withFaults(func(c storetest.Call) storetest.Fault {
+		if c.Op == storetest.Open && c.Name == "a.parquet" {
+			return storetest.Fail(logstore.ErrDenied)
+		}
+		return nil
+	})
+	if err := irreversibleSteps["tidy"].run(t.Context(), failing); !errors.Is(err, logstore.ErrDenied) {
+		t.Fatal(err)
+	}
+	table.expireAll()
+	found, err := irreversibleSteps["tidy"](t.Context(), table)
+	if err != nil || found.Warning == nil || !table.has(deltalog.CommitName(3)) {
+		t.Errorf("%v, %v\n%s", found.Warning, err, table.names())
 	}
 }
 

@@ -52,7 +52,8 @@ type CleanedLog struct {
 // CleanLog deletes the files of the log that no version needs which was the newest within delta.logRetentionDuration
 // (30 days if it isn't set). Like Delta, it counts whole days in UTC. It keeps the newest checkpoint at or before the
 // oldest of these versions, and everything since. It first reads that checkpoint to its end, and compares it with a
-// checksum file: see [deltalog.Log.CompareCheckpoint]. If that file expires, the checkpoint gets one of its own. After
+// checksum file: see [deltalog.Log.CompareCheckpoint]. If that file expires, the checkpoint gets one of its own. If it
+// has a wrong sum that later ones may have copied, the log stays until a checkpoint with a right one has expired. After
 // an error or a crash, the next call goes on.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
 	head, err := log.Head(ctx)
@@ -226,22 +227,44 @@ func (c *logCleaner) checkpointFor(
 			newest = newest[max(0, len(newest)-tries):]
 		}
 	}
+	var choice baseChoice
 	for _, s := range slices.Backward(newest) {
 		if s.version == first && classic[s.version] { // no deletion relies on it
 			return s.version, true, nil
 		}
 		i, err := inspect(ctx, log, s.names, nil, c.found)
-		if i.sound && i.UsedOlderFiles && !c.o.DryRun { // invariant 8
-			err = i.record(ctx, log, s.version, c.found)
-		}
 		if err != nil {
 			return 0, false, err
 		}
-		if i.sound {
-			return s.version, classic[s.version], nil
+		if !choice.accepts(i) {
+			continue
 		}
+		if i.Mismatch != nil { // later checksum files copy the wrong sum, and only the expired commits explain it
+			if copied, err := c.hasChecksumAfter(ctx, s.version); copied || err != nil {
+				return 0, false, err
+			}
+		}
+		if i.UsedOlderFiles && !c.o.DryRun { // invariant 8
+			if err := i.record(ctx, log, s.version, c.found); err != nil {
+				return 0, false, err
+			}
+		}
+		return s.version, classic[s.version], nil
 	}
 	return 0, false, nil
+}
+
+// hasChecksumAfter reports whether a later version has a checksum file.
+func (c *logCleaner) hasChecksumAfter(ctx context.Context, version int64) (bool, error) {
+	for _, f := range (&logCleaner{store: c.store, from: version + 1}).logFiles(ctx) {
+		if f.err != nil {
+			return false, f.err
+		}
+		if f.kind == otherFile && !f.hidden && !f.compacted {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // deleteBefore deletes the chosen files of all versions before that of a checkpoint.

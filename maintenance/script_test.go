@@ -78,6 +78,15 @@ func (t *testTable) play(test *testing.T, script string) {
 			err = t.cutLine(ctx, deltalog.CommitName(version), `{"add"`)
 		case "cutRemove":
 			err = t.cutLine(ctx, deltalog.CommitName(2), `{"remove"`)
+		case "flipRemove": // in the newest commit
+			name := deltalog.CommitName(version)
+			text, _, _ := t.store.Get(ctx, name, 1<<20)
+			const before = `{"remove":{"path":"`
+			err = t.store.Put(ctx, name, bytes.Replace(text, []byte(before+"f"), []byte(before+"g"), 1))
+		case "nextWeek": // tombstones expire
+			t.at(t.now.AddDate(0, 0, 8))
+		case "prune":
+			t.lossyCheckpoint(test, "", "")
 		case "expire":
 			err = t.store.Delete(ctx, deltalog.CommitName(0))
 		case "vacuumed":
@@ -146,7 +155,7 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 	case "respell": // no fault
 		m.SchemaString = strings.ReplaceAll(m.SchemaString, `:`, `: `)
 		m.Description = new("")
-		p.WriterFeatures = slices.Sorted(slices.Values(p.WriterFeatures))
+		p.WriterFeatures = slices.Sorted(slices.Values(slices.Concat(p.WriterFeatures, p.ReaderFeatures)))
 	case "protocol":
 		p.WriterFeatures = p.ReaderFeatures
 	}

@@ -40,7 +40,7 @@ type TidyOptions struct {
 type Tidied struct {
 	Files, Bytes int64         // deleted, from the log and from the data
 	Wait         time.Duration // until the next round
-	Log          CleanedLog    // the part that was deleted from the log
+	Log          CleanedLog    // the part that was deleted from the log, with the Findings of the whole call
 	Findings
 }
 
@@ -71,6 +71,7 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 	done := &Tidied{Files: r.dataFiles + r.cleaned.Files, Bytes: r.dataBytes + r.cleaned.Bytes}
 	done.Wait, done.Log = r.wait, r.cleaned
 	done.Findings = r.found
+	done.Log.Findings = r.found
 	if o.Logger != nil && r.cleaned.Files > 0 {
 		o.Logger.Info("deltaskip: deleted expired files of the log ("+property.AutoVacuum+")",
 			"table", head.Metadata.ID, "files", r.cleaned.Files, "bytes", r.cleaned.Bytes)
@@ -224,6 +225,7 @@ func (r *round) markForSpark(ctx context.Context) error {
 		name   = deltalog.Dir + "/_last_vacuum_info"
 		format = `{"latestCommitVersionOutsideOfRetentionWindow":%d}` + "\n"
 	)
+	dropHadoopChecksum(ctx, r.store, name)
 	return r.store.Put(ctx, name, fmt.Appendf(nil, format, r.tidied))
 }
 

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// batchCommits is after how many commits the mark moves on at the latest.
+	// batchCommits is after how many commits the mark is written at the latest.
 	batchCommits = 5000
 	// clockSlack is by how much the clocks of a writer and of the store may differ without an effect. A checkpoint must
 	// be that much older than the cutoff: a file whose remove has a time after the cutoff is kept, and no later round
@@ -38,6 +38,7 @@ type vacuum struct {
 // last round.
 func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 	var g *garbage
+	var choice baseChoice
 	first := s.firstOfRun(r.oldest)
 	for _, c := range slices.Backward(s.checkpoints) {
 		if c.version <= r.tidied || c.version+1 < first { // without the commits after it, the files in use are unknown
@@ -53,7 +54,7 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 			g.logger, g.yields = r.logger, true
 		}
 		i, err := inspect(ctx, r.log, c.names, g.needed, &r.found)
-		if err == nil && !i.sound {
+		if err == nil && !choice.accepts(i) {
 			continue
 		}
 		if err == nil {
@@ -79,7 +80,7 @@ func (v *vacuum) run(ctx context.Context) error {
 		defer clear(candidates)
 		return v.delete(ctx, candidates)
 	}
-	began := v.tidied
+	flushed := v.tidied
 	after := max(v.tidied, v.span.firstOfRun(v.base)-1) // another engine may have cleaned the log
 	for c, err := range readCommits(ctx, v.log, after, v.base) {
 		if err == nil {
@@ -93,13 +94,15 @@ func (v *vacuum) run(ctx context.Context) error {
 				candidates[name] = true
 			}
 		}
-		if len(candidates) < batchFiles && c.Version-v.tidied < batchCommits {
+		if len(candidates) < batchFiles && c.Version-flushed < batchCommits {
 			continue
 		}
 		if err := flush(); err != nil {
 			return err
 		}
-		if err := v.mark(ctx, c.Version); err != nil {
+		flushed = c.Version
+		// The mark stays before the commit of a lost file, so the next round reads it again and no clean-up deletes it.
+		if err := v.mark(ctx, lost.settled()); err != nil {
 			return err
 		}
 	}
@@ -112,7 +115,7 @@ func (v *vacuum) run(ctx context.Context) error {
 	}
 	v.garbage.keepLost(namesOf(files))
 	v.lostFiles = true
-	return v.mark(ctx, began) // so that the next round reads the same commits, and no clean-up deletes them
+	return nil
 }
 
 // released returns the files in the table's folder that may be of no use after a commit.

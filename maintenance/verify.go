@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -39,6 +40,18 @@ func inspect(
 	}
 	found.note(v)
 	return inspection{Verification: v, size: content.Size, sound: v.Mismatch == nil || !v.Mismatch.CheckpointWrong}, nil
+}
+
+// A baseChoice chooses the checkpoint on which a deletion relies. It is offered the newest one first.
+type baseChoice struct {
+	sawLoss bool // a newer checkpoint lacks files, and may have copied that fault from an older one
+}
+
+func (b *baseChoice) accepts(i inspection) bool {
+	if i.Mismatch != nil && i.Mismatch.CheckpointWrong {
+		b.sawLoss = true
+	}
+	return i.sound && (i.Verified || !b.sawLoss)
 }
 
 // readCheckpoint counts the files of a checkpoint, and adds them to needed. If needed is nil, the checkpoint is to
@@ -125,6 +138,7 @@ func recordChecksum(
 	if err := stillThere(ctx, log.Guarded(), head.Entry); err != nil {
 		return err
 	}
+	dropHadoopChecksum(ctx, log.Guarded(), name)
 	if !replaces {
 		return log.WriteChecksum(ctx, head)
 	}
@@ -133,4 +147,10 @@ func recordChecksum(
 	}
 	found.warn("%s was wrong or unreadable, and has been replaced", name)
 	return nil
+}
+
+// dropHadoopChecksum deletes the hidden file by which Spark would reject new content under a name. [logstore.Local]
+// does that by itself, but a user's own store over a local folder may not.
+func dropHadoopChecksum(ctx context.Context, store logstore.Store, name string) {
+	_ = store.Delete(ctx, path.Join(path.Dir(name), "."+path.Base(name)+".crc")) // most stores have no such file
 }

@@ -87,6 +87,55 @@ func TestCleanUpConfirmsNoUnverifiedCheckpoint(t *testing.T) {
 	}
 }
 
+func TestCleanUpKeepsTheProofOfALoss(t *testing.T) {
+	for _, step := range []string{"log", "tidy"} {
+		table := scriptedTable(t, "lose"+strings.Repeat(" commit", 101)+" sum copy")
+		table.expireAll()
+		table.doSteps(step)
+		if !table.has(deltalog.CommitName(0)) {
+			t.Fatalf("%s has deleted the commit of the lost file", step)
+		}
+		table.wantNoLoss(step)
+	}
+}
+
+func TestCleanUpKeepsWhatExplainsLaterChecksumFiles(t *testing.T) {
+	for _, script := range []string{
+		"addAgain highSum copy | commit highSum",
+		"addAgain copy | commit highSum",
+		"addAgain highSum copy | commit highSum copy commit sum copy",
+	} {
+		for _, step := range []string{"log", "tidy"} {
+			table, _ := partlyExpired(t, script)
+			table.doSteps(step, step, "vacuum")
+			if !table.has(deltalog.CommitName(3)) {
+				t.Errorf("%s, %s: the second add is gone", script, step)
+			}
+			table.wantHealed()
+		}
+	}
+}
+
+func TestTidyReportsItsFindingsWithTheLog(t *testing.T) {
+	table, _ := partlyExpired(t, "copy | commit")
+	done := must(maintenance.Tidy(t.Context(), table.log, maintenance.TidyOptions{Now: table.now}))
+	if done.Log.Files == 0 || !done.Log.Unverified {
+		t.Errorf("%+v", done)
+	}
+}
+
+func TestHadoopsChecksumsGoInAnyStore(t *testing.T) {
+	table, last := partlyExpired(t, "addAgain highSum copy | commit")
+	hidden := []string{deltalog.Dir + "/._last_vacuum_info.crc", fmt.Sprintf("%s/.%020d.crc.crc", deltalog.Dir, last)}
+	for _, name := range hidden {
+		table.put(name)
+	}
+	table.doSteps("tidy")
+	if slices.ContainsFunc(hidden, table.has) {
+		t.Error(table.names())
+	}
+}
+
 func TestCleanUpToAVersionWithADroppedFeature(t *testing.T) {
 	for _, feature := range []string{"unknown", "catalogManaged"} {
 		table := scriptedTable(t, "sum commit")

@@ -35,6 +35,7 @@ var comparisons = []struct {
 		"copy commit",
 		"brokenSum copy commit brokenSum",
 		"sum restate copy expire", // no sum, and no start for a replay
+		"sum" + strings.Repeat(" commit", 101) + " copy",
 	}},
 	{"all agree", verified, []string{
 		"sum commit",
@@ -48,6 +49,8 @@ var comparisons = []struct {
 	{"only a sum of commits differs", verified, []string{
 		"sum restate copy",
 		"sum copy restate sum",
+		"sum restate copy commit sum",
+		"sum restate copy expire commit sum",
 		"sum copy add.path restate copy",
 		"sum copy addAgain sum",
 		"copy expire commit sum addAgain copy",
@@ -65,6 +68,7 @@ var comparisons = []struct {
 		"sum restate lose commit sum",
 		"sum lose commit sum copy commit sum copy",
 		"lose commit sum copy",
+		"nextWeek commit sum lose",
 		"copy expire commit sum lose",
 		"sum copy add.path commit sum lose",
 	}},
@@ -77,11 +81,15 @@ var comparisons = []struct {
 		"sum commit copy cutLastAdd commit lowSum", // the later file comes from that commit
 		"copy cutRemove commit highSum",            // likewise
 		"copy cutAdd commit lowSum",                // likewise
+		"flipRemove commit sum copy",
+		"flipRemove commit sum copy commit sum",
+		"nextWeek commit prune cutRemove commit highSum", // the checkpoint no longer has the tombstone
 	}},
 	{"the commits are the only witness", undecided, []string{
 		"sum commit lose",
 		"sum remove commit lose",
 		"sum restate lose",
+		"sum restate commit lose commit lowSum", // the later file has counted the checkpoint's adds
 		"sum commit brokenSum lose",
 	}},
 	{"nothing explains the checksum file", undecided, []string{
@@ -247,6 +255,39 @@ func TestCheckpointReplacesAnExplainedChecksumFile(t *testing.T) {
 	defer s.Close()
 	if err := s.Validate(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestCheckpointReportsARemoveThatMissesItsFile(t *testing.T) {
+	table := scriptedTable(t, "sum copy sizedRemove flipRemove")
+	done := must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{}))
+	if !strings.Contains(fmt.Sprint(done.Warning), "A remove names a file") || table.has(checksumName(3)) {
+		t.Errorf("%+v\n%s", done, table.names())
+	}
+}
+
+func TestCheckpointThatLosesTheRaceReportsItsMismatch(t *testing.T) {
+	table := scriptedTable(t, "sum lose commit").withFaults(func(c storetest.Call) storetest.Fault {
+		if c.Op == storetest.PutIfAbsent {
+			return storetest.Fail(logstore.ErrExists)
+		}
+		return nil
+	})
+	done := must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{}))
+	if !done.Existed || !errors.Is(done.Warning, maintenance.ErrInconsistent) {
+		t.Errorf("%+v", done)
+	}
+}
+
+func TestComparisonAfterAChecksumFileWasDeleted(t *testing.T) {
+	table := scriptedTable(t, "sum copy commit sum commit")
+	s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	if err := table.store.Delete(t.Context(), checksumName(3)); err != nil {
+		t.Fatal(err)
+	}
+	if v, err := s.Compare(t.Context()); err != nil || !v.Verified {
+		t.Errorf("%+v, %v", v, err)
 	}
 }
 
