@@ -22,7 +22,7 @@ const checkpointCheck = "checkpoint"
 // examineCheckpoint opens the newest checkpoint. Then it compares a snapshot with checksum files, and reads all of the
 // snapshot's checkpoint.
 func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) (Finding, bool) {
-	newest, damage := openNewest(ctx, log)
+	damaged, damage := openNewest(ctx, log)
 	if damage != nil && !isDamage(damage) {
 		return Finding{checkpointCheck, Skipped, "it was not read: " + errtext.Cause(damage)}, true
 	}
@@ -42,8 +42,15 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 			"have missed these rows, too", mismatch, remedy(mismatch.Checkpoint))
 	case errors.Is(err, deltalog.ErrMismatch):
 		detail = "maintenance has stopped: " + errtext.Cause(err)
+	case err == nil && damage != nil && len(damaged) == 0:
+		detail = errtext.Cause(damage) + ". Other files of the log can replace it"
 	case err == nil && damage != nil:
-		detail = fmt.Sprintf("%s. Older files of the log can replace it: %s", errtext.Cause(damage), remedy(newest))
+		others := "Other"
+		if hasOlderFiles(ctx, log, damaged) {
+			others = "Older"
+		}
+		detail = fmt.Sprintf("%s. %s files of the log can replace it: %s",
+			errtext.Cause(damage), others, remedy(damaged...))
 	case errors.Is(err, checkpoint.ErrCorrupt):
 		detail = errtext.Cause(err) + ": restore the file from a backup"
 	case mismatch != nil:
@@ -58,20 +65,44 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 
 // examineUnopened looks for the cause of a snapshot's failure in the newest checkpoint.
 func examineUnopened(ctx context.Context, log *deltalog.Log) (Finding, bool) {
-	newest, err := openNewest(ctx, log)
+	damaged, err := openNewest(ctx, log)
 	detail := errtext.Cause(err) + ": restore the file from a backup"
-	if errors.Is(err, errIncomplete) { // snapshots have tried the older files after any other damage
-		detail += ". Or, if the log still has the commits before it, " + remedy(newest)
+	switch {
+	case !errors.Is(err, errIncomplete): // snapshots have tried the other files after any other damage
+	case hasOlderFiles(ctx, log, damaged):
+		detail += ". Or, since older files of the log can replace it, " + remedy(damaged...)
+	default:
+		detail += ". Or, only if that version has another checkpoint, " + remedy(damaged...)
 	}
 	return Finding{checkpointCheck, Warning, detail}, isDamage(err)
 }
 
-// remedy says how to replace the checkpoint that has a file. It names no sidecar, because a checkpoint without its
-// sidecar would still keep `deltaskip checkpoint` from writing another.
-func remedy(file string) string {
-	name, _ := checkpoint.ParseName(path.Base(file))
-	return fmt.Sprintf("move %s/%020d.checkpoint.* out of the log, and run `deltaskip checkpoint`",
-		deltalog.Dir, name.Version)
+// hasOlderFiles reports whether the version of some checkpoint files can be read without any of its checkpoints.
+func hasOlderFiles(ctx context.Context, log *deltalog.Log, files []string) bool {
+	name, _ := checkpoint.ParseName(path.Base(files[0]))
+	if name.Version > 0 {
+		s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: new(name.Version - 1), LowMemory: true})
+		if err != nil {
+			return false
+		}
+		s.Close() // only opened: nothing is lost when closing fails
+	}
+	_, err := log.Commit(ctx, name.Version)
+	return err == nil
+}
+
+// remedy says how to replace checkpoints, given one file of each. It spares other checkpoints of their version, which
+// may be the only way to read the table. It names no sidecar, because a checkpoint without its sidecar would still keep
+// `deltaskip checkpoint` from writing another.
+func remedy(files ...string) string {
+	var patterns []string
+	for _, file := range files {
+		if name, _ := checkpoint.ParseName(path.Base(file)); name.Parts > 0 {
+			file = fmt.Sprintf("%s/%020d.checkpoint.*.%010d.parquet", deltalog.Dir, name.Version, name.Parts)
+		}
+		patterns = append(patterns, file)
+	}
+	return fmt.Sprintf("move %s out of the log, and run `deltaskip checkpoint`", strings.Join(patterns, " and "))
 }
 
 var errIncomplete = errors.New("it lacks the protocol or the metadata")
@@ -82,27 +113,33 @@ func isDamage(err error) bool {
 }
 
 // openNewest opens the checkpoints of the newest version that has one, because snapshots skip a damaged checkpoint
-// without a word. It returns the name of one of their files, or "" if there is none.
-func openNewest(ctx context.Context, log *deltalog.Log) (file string, _ error) {
+// without a word. It returns one file of each damaged checkpoint. A version's only checkpoint is returned in any case,
+// because the caller may yet find damage in its pages.
+func openNewest(ctx context.Context, log *deltalog.Log) (damaged []string, damage error) {
 	hinted := upkeep.ReadLast(ctx, log).Version
 	newest, err := listNewest(ctx, log.Guarded(), hinted)
 	if err == nil && len(newest) == 0 && hinted > 0 {
 		newest, err = listNewest(ctx, log.Guarded(), 0)
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
+	several := len(newest) > 1
 	for _, names := range newest {
-		file = names[0]
-		err := open(ctx, log.Guarded(), names)
+		file := names[0]
+		err := open(ctx, log.Guarded(), names, several)
 		if err != nil && !strings.Contains(err.Error(), file) { // such as an error about a sidecar
 			err = errtext.Errorf("%s: %w", file, err)
 		}
-		if err != nil {
-			return file, err
+		if err != nil && !isDamage(err) {
+			return nil, err
 		}
+		if err != nil || !several {
+			damaged = append(damaged, file)
+		}
+		damage = cmp.Or(damage, err)
 	}
-	return file, nil
+	return damaged, damage
 }
 
 // listNewest returns the files of each complete checkpoint of the newest version, if that isn't before from.
@@ -131,15 +168,19 @@ func listNewest(ctx context.Context, store logstore.Store, from int64) (newest [
 	return newest, nil
 }
 
-// open opens a checkpoint with its sidecars, and reads the actions that every reader needs.
-func open(ctx context.Context, store logstore.Store, names []string) error {
+// open opens a checkpoint with its sidecars, and reads the actions that every reader needs. With whole, it reads all.
+func open(ctx context.Context, store logstore.Store, names []string, whole bool) error {
 	c, err := checkpoint.Open(ctx, store, names, checkpoint.Options{})
 	if err != nil {
 		return err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
 	kinds := map[string]bool{}
-	for text, err := range c.Actions(ctx) {
+	lines := c.Actions(ctx)
+	if whole {
+		lines = c.CheckedActions(ctx)
+	}
+	for text, err := range lines {
 		if err != nil {
 			return err
 		}

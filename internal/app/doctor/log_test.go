@@ -35,7 +35,8 @@ func TestExamineLog(t *testing.T) {
 	protocol, metadata, _ := strings.Cut(table, "\n")
 	sidecar := `{"sidecar":{"path":"gone.parquet","sizeInBytes":1,"modificationTime":1}}`
 	byPyArrow := strings.Replace(add, `"a"`, `"0-80a083e8-7026-4e79-81be-64bd76c43a11-0.parquet"`, 1)
-	const move = "move _delta_log/00000000000000000000.checkpoint.* out of the log"
+	move := func(names string) string { return "move " + names + " out of the log" }
+	part := func(n int) string { return deltalog.Dir + "/" + checkpoint.Name{Part: n, Parts: 2}.String() }
 	type files = map[string]string
 	for _, tt := range []struct {
 		name  string
@@ -49,12 +50,18 @@ func TestExamineLog(t *testing.T) {
 		{"added twice", files{commit: table + add + add, stored: table + add, sum: twoFiles}, "checksum file is wrong"},
 		{"cut commit", files{commit: table, stored: table, sum: oneFile}, "maintenance has stopped"},
 		{"cut commit without a checkpoint", files{commit: table, sum: oneFile}, "maintenance has stopped"},
-		{"empty checkpoint", files{commit: table + add, classic: ""}, move},
-		{"empty checkpoint beside a good one", files{commit: table + add, stored: table + add, classic: ""}, move},
+		{"empty checkpoint", files{commit: table + add, classic: ""}, move(classic)},
+		{"empty one beside a good one", files{commit: table + add, stored: table + add, classic: ""}, move(classic)},
+		{"empty one beside the only good one", files{stored: table + add, classic: ""},
+			"Other files of the log can replace it: " + move(classic)},
+		{"two damaged ones", files{commit: table + add, stored: table + damaged, classic: ""},
+			move(stored + " and " + classic)},
+		{"empty parts", files{commit: table + add, part(1): "", part(2): ""}, ".*.0000000002.parquet out of the log"},
 		{"empty checkpoint without commits", files{classic: ""}, "restore the file from a backup"},
-		{"missing sidecar", files{commit: table + add, stored: table + sidecar}, move},
-		{"no metadata", files{commit: table, stored: protocol}, move},
-		{"no protocol", files{commit: table, stored: metadata}, move},
+		{"missing sidecar", files{commit: table + add, stored: table + sidecar}, move(stored)},
+		{"no metadata", files{commit: table, stored: protocol}, "can replace it, " + move(stored)},
+		{"no protocol", files{commit: table, stored: metadata}, move(stored)},
+		{"no protocol and no commits", files{stored: metadata}, "only if that version has another checkpoint"},
 		{"undecided", files{stored: table, sum: oneFile}, "maintenance has stopped"},
 		{"damaged", files{commit: table + add, stored: table + damaged}, "Older files of the log can replace it"},
 		{"converted", files{commit: byDeltaRS + table + add}, "converted up to 1 of"},
