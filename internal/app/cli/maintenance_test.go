@@ -128,6 +128,17 @@ func TestCheckpointReportsACorrection(t *testing.T) {
 	}
 }
 
+func TestJSONSaysIfTheLogWasNotVerified(t *testing.T) {
+	for _, withChecksum := range []bool{false, true} {
+		for _, args := range [][]string{{"checkpoint", "--json"}, {"clean", "--files", "--dry-run", "--json"}} {
+			out, stderr, code := deltaskip(t, append(args, tableWithLostFile(t, withChecksum))...)
+			if code != exitDone || strings.Contains(out, `"unverified":true`) == withChecksum {
+				t.Errorf("%v: exit %d, %s%s", args, code, out, stderr)
+			}
+		}
+	}
+}
+
 func TestCleanKeepsALostFileAndItsCommits(t *testing.T) {
 	for _, withChecksum := range []bool{false, true} {
 		dir := tableWithLostFile(t, withChecksum)

@@ -25,6 +25,8 @@ type checkpointJSON struct {
 	Bytes   int64 `json:"bytes"`
 	// Corrected means that the previous checkpoint lacked files, which this one has again.
 	Corrected bool `json:"corrected,omitempty"`
+	// Unverified means that there was no checksum file to compare the log with.
+	Unverified bool `json:"unverified,omitempty"`
 }
 
 func (a *app) checkpointCommand() *cobra.Command {
@@ -56,7 +58,7 @@ Spark. Use this command for tables to which only other programs commit.`,
 			if a.WantsJSON() {
 				return base.PrintJSON(a.Stdout, checkpointJSON{
 					Version: done.Version, Written: !done.Existed, Files: done.Files, Bytes: done.Bytes,
-					Corrected: done.Corrected,
+					Corrected: done.Corrected, Unverified: done.Unverified,
 				})
 			}
 			if done.Existed {
@@ -77,6 +79,8 @@ type cleanJSON struct {
 	Data   dataJSON     `json:"data"`
 	// LogKept means that the log wasn't cleaned, because the search for data files has found it inconsistent.
 	LogKept bool `json:"logKept,omitempty"`
+	// Unverified means that there was no checksum file to compare the log with.
+	Unverified bool `json:"unverified,omitempty"`
 }
 
 type dataJSON struct {
@@ -182,6 +186,7 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 	if !f.DryRun && ctx.Err() == nil {
 		a.Changed = "some expired files may have been deleted; no row has changed"
 	}
+	out.Unverified = unused.Unverified
 	out.LogKept = unused.Warning != nil // the expired commits may be all that can mend the table
 	if !out.LogKept {
 		cleaned, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{DryRun: f.DryRun})
@@ -189,6 +194,7 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 			return nil, err
 		}
 		a.Warn(cleaned.Warning)
+		out.Unverified = out.Unverified || cleaned.Unverified
 		out.Log = *base.NewLogJSON(cleaned)
 	}
 	if !f.DryRun && len(unused.Files) > 0 {
