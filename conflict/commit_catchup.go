@@ -250,7 +250,9 @@ func (u *unit) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*winner, e
 func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner, error]) error {
 	start := u.c.o.Clock.Now()
 	var reading time.Duration
-	u.c.checker.labelled(ctx, "check", func(ctx context.Context) { reading = u.c.checker.follow(ctx, u.runs(), winners) })
+	u.c.checker.labelled(ctx, "check", func(ctx context.Context) {
+		reading = u.c.checker.follow(ctx, u.runs(), winners)
+	})
 	duration := u.c.o.Clock.Now().Sub(start)
 	var failure error
 	for _, m := range slices.Clone(u.members) {

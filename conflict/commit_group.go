@@ -36,8 +36,8 @@ type GroupOptions struct {
 // ErrClosed is returned by a [GroupCommitter] that has been closed.
 var ErrClosed = errors.New("conflict: the committer is closed")
 
-// A GroupCommitter commits the transactions of one process, so that they don't race with each other. Many goroutines may
-// call Commit. Blind appends that wait together become one version. With [SharedVersionsProperty] or
+// A GroupCommitter commits the transactions of one process, so that they don't race with each other. Many goroutines
+// may call Commit. Blind appends that wait together become one version. With [SharedVersionsProperty] or
 // GroupOptions.ShareVersions, so do other changes of rows. The result is that of committing the members in order: each
 // is checked in memory against those before it, and against other writers as by a [Committer].
 //

@@ -41,7 +41,7 @@ type unit struct {
 	lastAnswer error  // of the store, to that write
 	setback    error  // why the unit last had to look for winners
 	end        logEnd // the latest observation that a write relied on, or will rely on
-	// places are the places of the unit's own commits as far as they are known.
+	// places are the known places of the unit's own commits in the log.
 	places map[int64]deltalog.Place
 
 	offer    *ownOffer // the one that is being made or waited for; nil if there is none

@@ -95,9 +95,10 @@ func (p *prefetching) want(file string, bytes int64, read func(context.Context))
 }
 
 func (p *prefetching) wantVector(d *action.DeletionVector) {
-	if d != nil {
-		p.want(d.PathOrInlineDV, int64(d.SizeInBytes), func(ctx context.Context) { _, _ = p.c.source().Vector(ctx, d, -1) })
+	if d == nil {
+		return
 	}
+	p.want(d.PathOrInlineDV, int64(d.SizeInBytes), func(ctx context.Context) { _, _ = p.c.source().Vector(ctx, d, -1) })
 }
 
 // wantData opens a data file, which reads its end, and so all of a small one.

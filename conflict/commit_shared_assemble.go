@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/google/uuid"
 
@@ -146,6 +145,3 @@ func (v *collection) describe(c *Committer) *action.CommitInfo {
 	v.record.writeTo(info)
 	return info
 }
-
-// decided returns the offers that the version decides.
-func (v *collection) decided() []*pendingOffer { return slices.Concat(v.accepted, v.refused) }

@@ -97,12 +97,14 @@ func TestAConflictInAGroupCostsOnlyItsCaller(t *testing.T) {
 			t.Fatalf("%+v", a)
 		}
 		for _, name := range []string{"same file", "misses a row"} {
-			if f, ok := errors.AsType[*Conflict](q.err(name)); !ok || f.Winner.Version != 1 || f.Winner.TxnID != a.Written.Info.TxnID() {
+			f, ok := errors.AsType[*Conflict](q.err(name))
+			if !ok || f.Winner.Version != 1 || f.Winner.TxnID != a.Written.Info.TxnID() {
 				t.Errorf("%s: %v", name, f)
 			}
 		}
 		want := []AcceptedOffer{
-			{TxnID: "a", Operation: "MERGE", UserMetadata: "by a"}, {TxnID: "b", Operation: "MERGE", UserMetadata: "by b"},
+			{TxnID: "a", Operation: "MERGE", UserMetadata: "by a"},
+			{TxnID: "b", Operation: "MERGE", UserMetadata: "by b"},
 		}
 		if got := SharedVersionOf(a.Written); !slices.Equal(got.Accepted, want) || *a.Written.Info.IsBlindAppend() {
 			t.Errorf("the version is\n%s", lines(t, store, 1))
@@ -177,7 +179,8 @@ func (m oneFileTable) update(id int64) *Transaction {
 	txn := readTxn(m.t, m.store)
 	txn.Reads, txn.ReadFiles = []Read{{SQL: fmt.Sprint("id = ", id)}}, []ReadFile{{Path: m.file.Path}}
 	txn.ByRows = true
-	actions, vectors, err := Engine{Open: OpenFrom(m.store)}.MarkRows(context.Background(), txn, m.file, deletionvector.Of(id))
+	engine := Engine{Open: OpenFrom(m.store)}
+	actions, vectors, err := engine.MarkRows(context.Background(), txn, m.file, deletionvector.Of(id))
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -40,8 +40,8 @@ func TestSharedVersions(t *testing.T) {
 	playCrowds(t, false, "versions with several changes", "offers refused")
 }
 
-// TestGroupsOfChanges is like TestSharedVersions, for a few processes whose many callers wait in a group committer. Some
-// processes offer their groups, and others only share versions among their own callers.
+// TestGroupsOfChanges is like TestSharedVersions, for a few processes whose many callers wait in a group committer.
+// Some processes offer their groups, and others only share versions among their own callers.
 func TestGroupsOfChanges(t *testing.T) {
 	playCrowds(t, true, "groups of changes written", "groups accepted in part")
 }

@@ -132,7 +132,8 @@ func TestSparksDeleteConflictsWithAMemberOfAGroup(t *testing.T) {
 		{"no member does", []int{1, 2}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			f := newForeign(t, deltaskip.Definition{PartitionBy: []string{"part"}, Properties: properties{vectorsOn: "true"}})
+			d := deltaskip.Definition{PartitionBy: []string{"part"}, Properties: properties{vectorsOn: "true"}}
+			f := newForeign(t, d)
 			f.add(stockRow(0, -1), stockRow(1, -1), stockRow(2, -1), stockRow(3, -1), stockRow(4, -1), stockRow(5, -1))
 			var txns []*conflict.Transaction
 			for _, id := range tt.ids {
