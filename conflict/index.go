@@ -34,7 +34,7 @@ type Index struct {
 	log    *deltalog.Log
 	memory *budget.Account
 	files  *fileindex.Index
-	looks  gather.Reads[struct{}, seen] // at the log
+	looks  *gather.Reads[struct{}, seen] // at the log
 
 	mu       sync.Mutex
 	head     *deltalog.Head
@@ -55,7 +55,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if x.head, err = x.readHead(ctx); err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
-	x.looks.Read = x.look
+	x.looks = &gather.Reads[struct{}, seen]{Read: x.look}
 	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter()})
 	return x, nil
 }
