@@ -191,6 +191,14 @@ func TestVerificationBesideACleanUp(t *testing.T) {
 	}
 }
 
+// stopsAlone reports whether a step ends with the same error if no other process interferes. A clean-up beside its last
+// request comes too late to change that.
+func stopsAlone(t *testing.T, script, step string, err error) bool {
+	table, _ := partlyExpired(t, script)
+	alone := irreversibleSteps[step].run(t.Context(), table)
+	return alone != nil && alone.Error() == err.Error()
+}
+
 // overtakeAt runs a step. Before one of its requests, another process writes a checkpoint of the last expired
 // version, and cleans the log. It reports whether the step has made that many requests.
 func overtakeAt(t *testing.T, script, step string, request int) bool {
@@ -216,7 +224,7 @@ func overtakeAt(t *testing.T, script, step string, request int) bool {
 		return false
 	}
 	// The step may miss a file, and leave its work to the next call. But it must not send anybody to a backup.
-	if errors.Is(err, deltalog.ErrMismatch) {
+	if errors.Is(err, deltalog.ErrMismatch) && !stopsAlone(t, script, step, err) {
 		t.Errorf("request %d: %v", request, err)
 	}
 	if err != nil {
