@@ -3,12 +3,12 @@ module github.com/deltaskip/deltaskip/bench/peers
 go 1.26.0
 
 require (
-	github.com/RoaringBitmap/roaring/v2 v2.30.0
+	github.com/RoaringBitmap/roaring/v2 v2.33.3
 	github.com/apache/arrow-go/v18 v18.9.0
 	github.com/deltaskip/deltaskip v0.0.0-20261229223107-e1f6178d5694
 	github.com/goccy/go-json v0.12.0
-	github.com/jedib0t/go-pretty/v6 v6.9.2
-	github.com/parquet-go/parquet-go v0.33.1
+	github.com/jedib0t/go-pretty/v6 v6.9.6
+	github.com/parquet-go/parquet-go v0.34.0
 )
 
 require (
@@ -98,14 +98,14 @@ require (
 	github.com/deltaskip/deltaskip/cloud v0.0.0-20261229223107-e1f6178d5694
 	github.com/google/flatbuffers v25.12.19+incompatible // indirect
 	github.com/google/uuid v1.6.0 // indirect
-	github.com/klauspost/compress v1.20.5 // indirect
+	github.com/klauspost/compress v1.21.0 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.2 // indirect
 	github.com/mattn/go-runewidth v0.0.24 // indirect
 	github.com/mschoch/smat v0.2.0 // indirect
-	github.com/pierrec/lz4/v4 v4.1.35 // indirect
+	github.com/pierrec/lz4/v4 v4.2.0 // indirect
 	github.com/rivo/uniseg v0.4.7 // indirect
 	github.com/valyala/fastjson v1.6.10
-	github.com/zeebo/xxh3 v1.1.0 // indirect
+	github.com/zeebo/xxh3 v1.2.1 // indirect
 	golang.org/x/exp v0.0.0-20261014143641-f0251eb4aa3e // indirect
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/sync v0.25.0
