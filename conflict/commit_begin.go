@@ -301,6 +301,9 @@ func (c *Committer) advance(commit *deltalog.Commit, table string) {
 
 // jumpTo is [tail.jumpTo], and tells the gap.
 func (c *Committer) jumpTo(s *deltalog.Head) {
+	if known := c.Head(); known != nil && known.Version < s.Version {
+		c.line.Suspect() // a skipped version may have announced a pause
+	}
 	c.tail.jumpTo(s)
 	c.tellMoves()
 }

@@ -245,7 +245,8 @@ func (u *unit) sitOut(ctx context.Context, h hold) {
 // process dies, they go on after 20 seconds.
 //
 // The commits of this committer wait, too, unless they use the context that work gets. A pause is no lock: if it fails,
-// transactions conflict as usual. It doesn't hold earlier releases, or a committer that is made during the pause.
+// transactions conflict as usual. It doesn't hold earlier releases, or a committer that first reads the table during
+// the pause.
 func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) error) error {
 	ctx, claim := g.c.line.Pause(ctx)
 	defer claim.End()
