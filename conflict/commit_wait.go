@@ -57,10 +57,22 @@ func (u *unit) retryReading(ctx context.Context, err error) {
 			continue
 		}
 		if !temporary(err) {
+			u.postponeAhead()
 			u.failAll(err)
 			return
 		}
 		err = u.waitAndCatchUp(ctx, err)
+	}
+}
+
+// postponeAhead spares the members that don't need the version at which reading has failed: they have read a later one,
+// or have passed their check against it.
+func (u *unit) postponeAhead() {
+	next := nextOf(u.members)
+	for _, m := range slices.Clone(u.members) {
+		if u.state == idle && m.candidate.next > next {
+			u.postpone(m)
+		}
 	}
 }
 

@@ -1,0 +1,39 @@
+package conflict
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// Invariant 12. Only the first member has to be checked against the commit that can't be read.
+func TestAnUnreadableWinnerFailsOnlyTheMembersThatNeedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newTable(t)
+		q := gathering(t, storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+			if c.Name == deltalog.CommitName(1) && c.Op != storetest.PutIfAbsent {
+				return storetest.Fail(logstore.ErrTooLarge)
+			}
+			return nil
+		}), sharingChanges())
+		q.submit(t.Context(), "early", replacing(t, store, "early", 1))
+		for version := int64(1); version <= 2; version++ {
+			winner := add(fmt.Sprint("w", version), statsOfID(9))
+			if err := store.PutIfAbsent(t.Context(), deltalog.CommitName(version), []byte(winner)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		q.submit(t.Context(), "late", replacing(t, store, "late", 2))
+		if err := q.err("early"); err == nil || errors.Is(err, ErrOutcomeUnknown) {
+			t.Errorf("early: %v", err)
+		}
+		if version := q.version("late"); version != 3 {
+			t.Errorf("late: version %d", version)
+		}
+	})
+}
