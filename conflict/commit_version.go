@@ -54,7 +54,7 @@ func (v *sharedVersion) add(ctx context.Context, c *Checker, t *candidate) (join
 	if err != nil {
 		return false, err
 	}
-	if err := c.checkRules(rebased); err != nil {
+	if err := c.checkRules(rebased); err != nil { // also packs merged vectors, which gives each an id of its own
 		return false, err
 	}
 	if !v.composed.takes(rebased) {
