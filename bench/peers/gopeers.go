@@ -10,9 +10,7 @@ import (
 	"strings"
 
 	"github.com/RoaringBitmap/roaring/v2"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/file"
-	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	goccy "github.com/goccy/go-json"
 	"github.com/valyala/fastjson"
 
@@ -28,7 +26,7 @@ var goPeers = map[string]func(dir string, s *settings) map[string]preparation{
 		return unmarshals(dir, json.Unmarshal)
 	},
 	"fastjson": visits,
-	"pqarrow":  leavesByArrow,
+	"arrow-go": leavesByArrow,
 	"roaring":  clashByRoaring,
 	"fsync":    floor,
 	"as read":  asRead,
@@ -54,31 +52,33 @@ type addLine struct {
 func unmarshals(dir string, unmarshal func([]byte, any) error) map[string]preparation {
 	return map[string]preparation{
 		"json 2": func() (task, error) {
-			return decode(dir, unmarshal, func(s *workload.Statistics[workload.Values2, workload.Nulls2]) bool {
-				return s.MinValues.ID != nil
-			})
+			var s workload.Statistics[workload.Values2, workload.Nulls2]
+			return decode(dir, unmarshal, &s, &s.MinValues.ID)
 		},
 		"json 16": func() (task, error) {
-			return decode(dir, unmarshal, func(s *workload.Statistics[workload.Values16, workload.Nulls16]) bool {
-				return s.MinValues.Sequence != nil
-			})
+			var s workload.Statistics[workload.Values16, workload.Nulls16]
+			return decode(dir, unmarshal, &s, &s.MinValues.Sequence)
 		},
 	}
 }
 
-func decode[S any](dir string, unmarshal func([]byte, any) error, found func(*S) bool) (task, error) {
+// decode counts the lines that set bound, which is a field of statistics. All lines reuse that struct, which spares an
+// allocation for each of its other fields.
+func decode(dir string, unmarshal func([]byte, any) error, statistics any, bound **int64) (task, error) {
 	lines, err := commitLines(dir)
 	return func() (n int64, err error) {
+		var a addLine
+		var text []byte
 		for _, line := range lines {
-			var a addLine
 			if err := unmarshal(line, &a); err != nil {
 				return 0, err
 			}
-			var s S
-			if err := unmarshal([]byte(a.Add.Stats), &s); err != nil {
+			text = append(text[:0], a.Add.Stats...)
+			*bound = nil
+			if err := unmarshal(text, statistics); err != nil {
 				return 0, err
 			}
-			if found(&s) {
+			if *bound != nil {
 				n++
 			}
 		}
@@ -116,36 +116,37 @@ func visits(dir string, _ *settings) map[string]preparation {
 	}
 }
 
-// leavesByArrow reads four leaves of a checkpoint with Arrow's Go reader.
+// leavesByArrow reads four leaves of a checkpoint with the column readers of Arrow's Go library. They return values and
+// definition levels. Package pqarrow would build nested arrays from those, and take five times as long.
 func leavesByArrow(dir string, _ *settings) map[string]preparation {
+	const batchLen = 8 << 10
+	leaves := []string{"minValues.id", "maxValues.id", "nullCount.id", "numRecords"}
+	values := make([]int64, batchLen)
+	levels := make([]int16, batchLen)
 	read := func() (n int64, err error) {
-		f, err := os.Open(filepath.Join(dir, "struct/_delta_log", fmt.Sprintf("%020d.checkpoint.parquet", 1)))
+		name := filepath.Join(dir, "struct/_delta_log", fmt.Sprintf("%020d.checkpoint.parquet", 1))
+		parquet, err := file.OpenParquetFile(name, false)
 		if err != nil {
 			return 0, err
 		}
-		defer f.Close()
-		parquet, err := file.NewParquetReader(f)
-		if err != nil {
-			return 0, err
+		defer parquet.Close()
+		for group := range parquet.NumRowGroups() {
+			for _, leaf := range leaves {
+				index := parquet.MetaData().Schema.ColumnIndexByName("add.stats_parsed." + leaf)
+				column, err := parquet.RowGroup(group).Column(index)
+				if err != nil {
+					return 0, err
+				}
+				for column.HasNext() {
+					_, present, err := column.(*file.Int64ColumnChunkReader).ReadBatch(batchLen, values, levels, nil)
+					if err != nil {
+						return 0, err
+					}
+					n += int64(present)
+				}
+			}
 		}
-		r, err := pqarrow.NewFileReader(parquet, pqarrow.ArrowReadProperties{BatchSize: 64 << 10},
-			memory.DefaultAllocator)
-		if err != nil {
-			return 0, err
-		}
-		var leaves []int
-		for _, leaf := range []string{"minValues.id", "maxValues.id", "nullCount.id", "numRecords"} {
-			leaves = append(leaves, parquet.MetaData().Schema.ColumnIndexByName("add.stats_parsed."+leaf))
-		}
-		records, err := r.GetRecordReader(background, leaves, nil)
-		if err != nil {
-			return 0, err
-		}
-		defer records.Release()
-		for records.Next() {
-			n += records.RecordBatch().NumRows()
-		}
-		return n - 2, nil // without the rows of the protocol and the metadata
+		return n / int64(len(leaves)), nil // each add has all leaves
 	}
 	return map[string]preparation{
 		"leaves": func() (task, error) { return read, nil },

@@ -1,20 +1,24 @@
 """The Python contestants. README.md describes their input and output.
 
-Each class is a contestant, and each step is a pair of methods. prepare_STEP loads the data that the step may assume to be
-in memory, and returns nothing. STEP does the work once and returns its answer. Only STEP is timed.
+Each class is a contestant, and each step has up to three methods. prepare_STEP loads the data that the step may assume
+to be in memory. STEP does the work once and returns its answer. reset_STEP undoes that work for the next run. Only STEP
+is timed, and the contestant's MODULES are imported before it.
 """
 
+import datetime
+import functools
+import importlib
 import json
 import multiprocessing
 import os
 import pathlib
 import random
-import shutil
 import sys
 import tempfile
 import time
 
 DIR, STEPS, THREADS = "", {}, 1
+MILLISECOND = datetime.timedelta(milliseconds=1)
 
 # The leaves that the in-memory steps need. Paths are relative to add.stats_parsed.
 LEAVES = {
@@ -48,9 +52,13 @@ def leaves():
 
 
 def moment(text):
-    import datetime
-
     return datetime.datetime.fromisoformat(text)
+
+
+def delete_loser():
+    """Deletes the commit of the step check_cold, with its checksums."""
+    for name in pathlib.Path(DIR, "winners", "_delta_log").glob(f"*{STEPS['winners'] + 1:020d}*"):
+        name.unlink()
 
 
 class OpenTable:
@@ -79,6 +87,8 @@ class OpenTable:
 
 
 class DuckDB(OpenTable):
+    MODULES = ("duckdb",)
+
     def open_table(self, form: str) -> None:
         self.c = self.connect()
         bound = "CAST(json_extract(add.stats, '$.{}Values.id') AS BIGINT)"
@@ -120,9 +130,10 @@ class DuckDB(OpenTable):
     def kernel_pairs(self):
         lower, upper = STEPS["pair"]
         return self.count(
-            "(p = 3 AND min_country <= 'DE' AND max_country >= 'DE' AND min_quantity < 100000)"
+            "p IN (3, 50, 77) AND"
+            " ((p = 3 AND min_country <= 'DE' AND max_country >= 'DE' AND min_quantity < 100000)"
             " OR (p = 50 AND min_price < 100)"
-            f" OR (p = 77 AND min_id <= {upper} AND max_id >= {lower})"
+            f" OR (p = 77 AND min_id <= {upper} AND max_id >= {lower}))"
         )
 
     def kernel_prefix(self):
@@ -190,6 +201,8 @@ class DuckDB(OpenTable):
 
 
 class PyArrow:
+    MODULES = ("pyarrow.compute", "pyarrow.parquet")
+
     def load(self):
         import pyarrow
 
@@ -198,61 +211,65 @@ class PyArrow:
 
     prepare_kernel_range = prepare_kernel_pairs = prepare_kernel_prefix = prepare_kernel_timestamp = prepare_kernel_isnull = load
 
-    def count(self, mask):
+    def test(self, name, function, value, among=None):
+        """Compares a column with a scalar of its own type. An int would make PyArrow cast the column to int64."""
+        import pyarrow
         import pyarrow.compute as pc
 
-        return pc.sum(mask).as_py()
+        column = self.t[name] if among is None else self.t[name].filter(among)
+        return pc.call_function(function, [column, pyarrow.scalar(value, column.type)])
+
+    def count(self, *masks):
+        """Counts the rows that are true in all masks."""
+        import pyarrow.compute as pc
+
+        return sum(chunk.true_count for chunk in functools.reduce(pc.and_, masks).chunks)
 
     def kernel_range(self):
-        import pyarrow.compute as pc
-
         lower, upper = STEPS["range"]
-        t = self.t
-        return self.count(pc.and_(pc.less_equal(t["min_id"], upper), pc.greater_equal(t["max_id"], lower)))
+        return self.count(self.test("min_id", "less_equal", upper), self.test("max_id", "greater_equal", lower))
 
     def kernel_pairs(self):
-        import pyarrow.compute as pc
-
+        """The partitions are disjoint, so each alternative is counted on the files of its own."""
         lower, upper = STEPS["pair"]
-        t = self.t
-
-        def every(*masks):
-            out = masks[0]
-            for m in masks[1:]:
-                out = pc.and_(out, m)
-            return out
-
-        first = every(pc.equal(t["p"], 3), pc.less_equal(t["min_country"], "DE"), pc.greater_equal(t["max_country"], "DE"),
-                      pc.less(t["min_quantity"], 100000))
-        second = every(pc.equal(t["p"], 50), pc.less(t["min_price"], 100.0))
-        third = every(pc.equal(t["p"], 77), pc.less_equal(t["min_id"], upper), pc.greater_equal(t["max_id"], lower))
-        return self.count(pc.or_(pc.or_(first, second), third))
+        alternatives = {
+            3: [
+                ("min_country", "less_equal", "DE"), ("max_country", "greater_equal", "DE"),
+                ("min_quantity", "less", 100000),
+            ],
+            50: [("min_price", "less", 100)],
+            77: [("min_id", "less_equal", upper), ("max_id", "greater_equal", lower)],
+        }
+        files = 0
+        for p, comparisons in alternatives.items():
+            partition = self.test("p", "equal", p)
+            files += self.count(*(self.test(*comparison, among=partition) for comparison in comparisons))
+        return files
 
     def kernel_prefix(self):
-        import pyarrow.compute as pc
-
-        return self.count(pc.and_(pc.less(self.t["min_user"], "user-001"), pc.greater_equal(self.t["max_user"], "user-000")))
+        return self.count(self.test("min_user", "less", "user-001"), self.test("max_user", "greater_equal", "user-000"))
 
     def kernel_timestamp(self):
-        import datetime
-        import pyarrow.compute as pc
-
         lower, upper = map(moment, STEPS["timestamp"])
-        return self.count(pc.and_(pc.greater(self.t["max_ts"], lower - datetime.timedelta(milliseconds=1)), pc.less(self.t["min_ts"], upper)))
+        return self.count(self.test("max_ts", "greater", lower - MILLISECOND), self.test("min_ts", "less", upper))
 
     def kernel_isnull(self):
-        import pyarrow.compute as pc
-
-        return self.count(pc.greater(self.t["nulls_amount"], 0))
+        return self.count(self.test("nulls_amount", "greater", 0))
 
     def leaves(self):
+        """pq.read_table would decode all leaves of add."""
         import pyarrow.parquet as pq
 
         paths = [f"add.stats_parsed.{p}" for p in ("minValues.id", "maxValues.id", "nullCount.id", "numRecords")]
-        return pq.read_table(checkpoint("struct"), columns=paths, use_threads=THREADS > 1).num_rows - 2
+        file = pq.ParquetFile(checkpoint("struct"), memory_map=True)
+        return file.read(columns=paths, use_threads=THREADS > 1).num_rows - 2
 
 
 class Polars:
+    """In memory, operations on a Series are faster than expressions, which are planned first."""
+
+    MODULES = ("polars",)
+
     def load(self):
         import polars
 
@@ -260,41 +277,31 @@ class Polars:
 
     prepare_kernel_range = prepare_kernel_pairs = prepare_kernel_prefix = prepare_kernel_timestamp = prepare_kernel_isnull = load
 
-    def count(self, mask):
-        return self.t.select(mask.sum()).item()
+    def overlap(self, lower, upper):
+        return (self.t["min_id"] <= upper) & (self.t["max_id"] >= lower)
 
     def kernel_range(self):
-        from polars import col
-
-        lower, upper = STEPS["range"]
-        return self.count((col("min_id") <= upper) & (col("max_id") >= lower))
+        return self.overlap(*STEPS["range"]).sum()
 
     def kernel_pairs(self):
-        from polars import col
-
-        lower, upper = STEPS["pair"]
-        return self.count(
-            ((col("p") == 3) & (col("min_country") <= "DE") & (col("max_country") >= "DE") & (col("min_quantity") < 100000))
-            | ((col("p") == 50) & (col("min_price") < 100))
-            | ((col("p") == 77) & (col("min_id") <= upper) & (col("max_id") >= lower))
-        )
+        """The partitions are disjoint, so strings are compared only in the one that needs them."""
+        t = self.t
+        partition = t["p"] == 3
+        low, high, quantity = (t[name].filter(partition) for name in ("min_country", "max_country", "min_quantity"))
+        first = (low <= "DE") & (high >= "DE") & (quantity < 100000)
+        second = (t["p"] == 50) & (t["min_price"] < 100)
+        third = (t["p"] == 77) & self.overlap(*STEPS["pair"])
+        return first.sum() + second.sum() + third.sum()
 
     def kernel_prefix(self):
-        from polars import col
-
-        return self.count((col("min_user") < "user-001") & (col("max_user") >= "user-000"))
+        return ((self.t["min_user"] < "user-001") & (self.t["max_user"] >= "user-000")).sum()
 
     def kernel_timestamp(self):
-        import datetime
-        from polars import col
-
         lower, upper = map(moment, STEPS["timestamp"])
-        return self.count((col("max_ts") > lower - datetime.timedelta(milliseconds=1)) & (col("min_ts") < upper))
+        return ((self.t["max_ts"] > lower - MILLISECOND) & (self.t["min_ts"] < upper)).sum()
 
     def kernel_isnull(self):
-        from polars import col
-
-        return self.count(col("nulls_amount") > 0)
+        return (self.t["nulls_amount"] > 0).sum()
 
     def cold_struct(self):
         import polars
@@ -339,6 +346,8 @@ class LogReader:
 
 
 class DeltaRS(LogReader, OpenTable):
+    MODULES = ("deltalake", "pyarrow.compute")
+
     def open_table(self, form: str) -> None:
         from deltalake import DeltaTable
 
@@ -371,12 +380,13 @@ class DeltaRS(LogReader, OpenTable):
         from deltalake.transaction import AddAction
 
         add = AddAction("new.parquet", 1, {}, 0, True, "{}")
-        self.t.create_write_transaction([add], "append", self.t.schema(), [])
-        last = max(pathlib.Path(f"{DIR}/winners/_delta_log").glob("*.json"))
-        version = int(last.stem)
-        last.unlink()
+        self.t.create_write_transaction([add], "append", self.t.schema(), [], post_commithook_properties=no_upkeep())
+        commits = [name for name in os.listdir(f"{DIR}/winners/_delta_log") if name.endswith(".json")]
+        return int(max(commits).removesuffix(".json")) - 1
+
+    def reset_check_cold(self):
+        delete_loser()
         self.prepare_check_cold()
-        return version - 1
 
     def prepare_append_1(self):
         self.table = new_table()
@@ -403,6 +413,13 @@ class DeltaRS(LogReader, OpenTable):
         return STEPS["appends"] // 8 * 8
 
 
+def no_upkeep():
+    """Spares delta-rs the checkpoints and the cleanup of the log, which deltaskip's steps don't have either."""
+    from deltalake import PostCommitHookProperties
+
+    return PostCommitHookProperties(create_checkpoint=False, cleanup_expired_logs=False)
+
+
 def new_table():
     import pyarrow
     from deltalake import write_deltalake
@@ -418,8 +435,9 @@ def append(table, n):
 
     row = pyarrow.table({"id": [1]})
     opened = DeltaTable(table)  # with a path, each append would read the log again
+    patient = CommitProperties(max_commit_retries=1000)
     for _ in range(n):
-        write_deltalake(opened, row, mode="append", commit_properties=CommitProperties(max_commit_retries=1000))
+        write_deltalake(opened, row, mode="append", commit_properties=patient, post_commithook_properties=no_upkeep())
     return n
 
 
@@ -429,10 +447,13 @@ def appender(barrier, table, n):
 
     barrier.wait()
     append(table, n)
+    os._exit(0)  # the measured time would include Python's shutdown
 
 
 class Spark(LogReader):
     """Delta on Spark, in an existing session, with empty table caches."""
+
+    MODULES = ("pyspark.sql",)
 
     def session(self):
         from pyspark.sql import SparkSession
@@ -484,14 +505,16 @@ class Spark(LogReader):
         )
         actions = jvm.scala.collection.immutable.List.newBuilder().addOne(add).result()
         operation = getattr(getattr(self.delta, "DeltaOperations$ManualUpdate$"), "MODULE$")
-        version = self.txn.commit(actions, operation)
-        for left in pathlib.Path(f"{DIR}/winners/_delta_log").glob(f"*{version:020d}*"):  # including checksums
-            left.unlink()
+        return self.txn.commit(actions, operation) - 1
+
+    def reset_check_cold(self):
+        delete_loser()
         self.begin()
-        return version - 1
 
 
 class CRoaring:
+    MODULES = ("pyroaring",)
+
     def load(self, name):
         base = pathlib.Path(DIR) / name
         self.blobs = [(base / n).read_bytes() for n in ("a", "b")]
@@ -525,11 +548,14 @@ def main():
             if run is None:
                 reply = {"unsupported": True}
             elif verb == "prepare":
+                for module in contestant.MODULES:
+                    importlib.import_module(module)
                 getattr(contestant, "prepare_" + method, lambda: None)()
             else:
                 contestant.start = time.perf_counter()
                 answer = run()
                 reply = {"seconds": time.perf_counter() - contestant.start, "answer": int(answer)}
+                getattr(contestant, "reset_" + method, lambda: None)()
         except Exception as e:  # every line needs an answer, whatever the error
             reply = {"error": f"{type(e).__name__}: {e}"}
         print(json.dumps(reply), flush=True)
