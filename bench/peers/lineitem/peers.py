@@ -15,13 +15,15 @@ import polars as pl
 import pyarrow as pa
 import pyarrow.dataset as ds
 import pyarrow.parquet as pq
-from deltalake import DeltaTable, QueryBuilder, write_deltalake
+from deltalake import DeltaTable, PostCommitHookProperties, QueryBuilder, WriterProperties, write_deltalake
 from pyarrow import csv, fs
 from pyarrow import json as jsonl
 
 BATCH_ROWS = 50_000
 FILE_ROWS = 100_000
 CHANGED_ROWS = 10_000
+# deltaskip runs without maintenance, so delta-rs doesn't look for expired commits either.
+NO_CLEANUP = {"post_commithook_properties": PostCommitHookProperties(cleanup_expired_logs=False)}
 
 
 class Location:
@@ -122,22 +124,24 @@ def read_file(action: str, data: Path, whole: bool) -> pa.Table | pa.RecordBatch
 
 
 def delta_rs(action: str, at: Location, data: Path, whole: bool = False) -> Callable[[], object]:
+    write = partial(write_deltalake, at.url, storage_options=at.options, **NO_CLEANUP)
     if action.startswith("shell-"):
-        return lambda: write_deltalake(at.url, read_file(action, data, whole))
+        return lambda: write(read_file(action, data, whole))
     if action == "checkpoint":
         return lambda: at.table().create_checkpoint()
     if action == "compact":
-        return lambda: at.table().optimize.compact(target_size=256 << 20)
+        snappy = WriterProperties(compression="SNAPPY")  # as in its other writes; compaction defaults to zstd, level 4
+        return lambda: at.table().optimize.compact(target_size=256 << 20, writer_properties=snappy, **NO_CLEANUP)
     if action == "delete":
-        return lambda: at.table().delete("l_quantity = 7")
+        return lambda: at.table().delete("l_quantity = 7", **NO_CLEANUP)
     if action == "update":
-        return lambda: at.table().update({"l_tax": "0"}, predicate="l_quantity = 7")
+        return lambda: at.table().update({"l_tax": "0"}, predicate="l_quantity = 7", **NO_CLEANUP)
     if action == "upsert":
         changes = load(data / "changes.arrow")
         on = "t.l_orderkey = s.l_orderkey AND t.l_linenumber = s.l_linenumber"
         return lambda: (
             at.table()
-            .merge(changes, predicate=on, source_alias="s", target_alias="t")
+            .merge(changes, predicate=on, source_alias="s", target_alias="t", **NO_CLEANUP)
             .when_matched_update_all()
             .when_not_matched_insert_all()
             .execute()
@@ -147,18 +151,19 @@ def delta_rs(action: str, at: Location, data: Path, whole: bool = False) -> Call
 
         def append_files() -> None:
             for first in range(0, len(rows), FILE_ROWS):
-                write_deltalake(at.url, rows.slice(first, FILE_ROWS), mode="append", storage_options=at.options)
+                write(rows.slice(first, FILE_ROWS), mode="append")
 
         return append_files
     partition_by = ["l_shipmode"] if action == "partition" else None
-    return lambda: write_deltalake(at.url, rows, partition_by=partition_by, storage_options=at.options)
+    return lambda: write(rows, partition_by=partition_by)
 
 
 def polars(action: str, at: Location, data: Path) -> Callable[[], object]:
     rows = pl.DataFrame(load(data / "rows.arrow"))
+    write = partial(rows.write_parquet, compression_level=1, storage_options=at.options)  # deltaskip's level of zstd
     if action == "partition":
-        return lambda: rows.write_parquet(at.url, partition_by="l_shipmode", storage_options=at.options)
-    return lambda: rows.write_parquet(f"{at.url}/rows.parquet", storage_options=at.options)
+        return lambda: write(at.url, partition_by="l_shipmode")
+    return lambda: write(f"{at.url}/rows.parquet")
 
 
 def duck(action: str, at: Location, data: Path) -> Callable[[], object]:

@@ -12,6 +12,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress/zstd"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
@@ -120,15 +122,24 @@ func appendItems(dir, codec string, items []item) error {
 	return err
 }
 
-// writeWithParquetGo writes one Parquet file, without a log.
+// writeWithParquetGo writes Parquet files without a log. A writer uses one core, so each core gets its own file.
 func writeWithParquetGo(dir, codec string, items []item) error {
-	f, err := os.Create(filepath.Join(dir, "items.parquet"))
-	if err != nil {
-		return err
-	}
-	compression := parquet.Compression(&parquet.Zstd)
+	compression := parquet.Compression(&zstd.Codec{Level: zstd.SpeedFastest}) // deltaskip's level
 	if codec == "snappy" {
 		compression = parquet.Compression(&parquet.Snappy)
+	}
+	perFile := len(items)/runtime.GOMAXPROCS(0) + 1
+	var writers errgroup.Group
+	for some := range slices.Chunk(items, perFile) {
+		writers.Go(func() error { return writeFile(dir, compression, some) })
+	}
+	return writers.Wait()
+}
+
+func writeFile(dir string, compression parquet.WriterOption, items []item) error {
+	f, err := os.CreateTemp(dir, "*.parquet")
+	if err != nil {
+		return err
 	}
 	w := parquet.NewGenericWriter[item](f, compression)
 	_, err = w.Write(items)

@@ -33,9 +33,10 @@ const (
 	spark   = "Spark"
 )
 
-// peerProperties has the best table for each of the other programs. delta-rs writes no deletion vectors.
+// peerProperties has the best table for each of the other programs. delta-rs writes no deletion vectors, and by
+// default it looks for expired commits before each call returns.
 var peerProperties = map[string]map[string]string{
-	deltaRS: {},
+	deltaRS: {"delta.enableExpiredLogCleanup": "false"},
 	spark:   {"delta.enableDeletionVectors": "true"},
 }
 
