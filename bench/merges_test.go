@@ -27,12 +27,9 @@ import (
 // lengthVariable is the environment variable for the length of a run of BenchmarkMerges, such as 10m.
 const lengthVariable = "DELTASKIP_BENCH_LENGTH"
 
-// indexBytes has room for all 200,000 adds. An index keeps the adds since the last checkpoint whole, and the callers
-// replace most files between two checkpoints.
-const indexBytes = 768 << 20
-
 // BenchmarkMerges runs many callers of one Index and one GroupCommitter in real time, for a minute. The table has
-// 200,000 files of 32 columns, its store is 50 ms away, and checkpoints are written by the usual schedule.
+// 200,000 files of 32 columns, or $DELTASKIP_BENCH_ADDS. Its store is 50 ms away, and checkpoints are written by the
+// usual schedule. The index has its default limit.
 //
 // A MERGE begins, selects the files of two random keys, waits one round trip as if it wrote data files, and replaces
 // both files. After a conflict it starts again. The processor time includes the checkpoints and the simulated store.
@@ -47,6 +44,9 @@ func BenchmarkMerges(b *testing.B) {
 		files = 5000
 		length = time.Second
 		crowds = []int{40}
+	}
+	if os.Getenv(addsVariable) != "" {
+		files = checkpointAdds(b)
 	}
 	if text := os.Getenv(lengthVariable); text != "" {
 		var err error
@@ -92,8 +92,7 @@ func openMerger(b *testing.B, dir string, counters int) *merger {
 	count := func(bucket.Op, string, int64) { m.requests.Add(1) }
 	store := bucket.Over(folder).Connect(bucket.Line{Trip: storetest.Trip, Timing: bucket.Exact, Sent: count})
 	m.log = deltalog.Open(store, deltalog.Options{})
-	indexing := conflict.IndexOptions{MaxBytes: indexBytes, Observer: &m.events}
-	m.index = must(conflict.OpenIndex(b.Context(), m.log, indexing))
+	m.index = must(conflict.OpenIndex(b.Context(), m.log, conflict.IndexOptions{Observer: &m.events}))
 	b.Cleanup(m.index.Close)
 	m.byIDs = must(conflict.Prepare(m.index.Head().Metadata, "id IN (?)"))
 

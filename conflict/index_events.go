@@ -23,7 +23,7 @@ type Scanned struct {
 	//	closed      the index is closed
 	//	failure     anything else, such as a failed request or a replaced log
 	Reason   string
-	Duration time.Duration
+	Duration time.Duration // including the wait for other scans
 }
 
 func (Scanned) event() {}

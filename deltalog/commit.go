@@ -38,6 +38,7 @@ type Commit struct {
 // An addText is the text of an add in its commit. It is known to be valid JSON.
 type addText struct {
 	text       []byte
+	offset     int64 // in bytes
 	line       int
 	removes    int32 // how many removes come before it
 	dataChange bool
@@ -100,6 +101,7 @@ func parseCommit(
 		parsed = func(yield func(piece, error) bool) { yield(parsePiece(data, maxActionBytes, builder), nil) }
 	}
 	lines := 0
+	var offset int64
 	for p, err := range parsed {
 		if err == nil && p.err != nil {
 			err = corrupt(entry.Name, lines+p.lines, p.err)
@@ -112,6 +114,7 @@ func parseCommit(
 			c.adds = slices.Grow(p.adds, len(p.adds)*(len(data)/pieceBytes)) // most pieces have as many as the first
 		} else {
 			for _, add := range p.adds {
+				add.offset += offset
 				add.line += lines
 				add.removes += int32(len(c.Removes))
 				c.adds = append(c.adds, add)
@@ -120,6 +123,7 @@ func parseCommit(
 		for _, a := range p.actions {
 			c.put(a)
 		}
+		offset += p.bytes
 		lines += p.lines
 	}
 	return c, batch, nil
@@ -148,8 +152,9 @@ func pieces(data []byte) func(context.Context) iter.Seq2[[]byte, error] {
 	}
 }
 
-// A piece is the content of some lines of a commit. Its line numbers start at its first line.
+// A piece is the content of some lines of a commit. Its line numbers and offsets start at its first line.
 type piece struct {
+	bytes   int64
 	lines   int
 	adds    []addText
 	actions []action.Action // all actions except adds
@@ -169,6 +174,7 @@ func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Ac
 		scanners.Put(scanned)
 	}()
 	scan := scanned.Scan
+	p.bytes = int64(len(data))
 	rest := data
 	var removes int32
 	for text := range bytes.Lines(data) {
@@ -207,7 +213,8 @@ func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Ac
 			if p.adds == nil { // lines of adds have similar lengths
 				p.adds = make([]addText, 0, len(data)/len(text)+1)
 			}
-			p.adds = append(p.adds, addText{text, p.lines, removes, scanned.DataChange})
+			offset := int64(cap(data) - cap(text)) // both end where the array does
+			p.adds = append(p.adds, addText{text, offset, p.lines, removes, scanned.DataChange})
 			continue
 		}
 		switch a, err := action.Parse(text); {

@@ -67,7 +67,7 @@ func TestLargeCommits(t *testing.T) {
 			`{"add":{"path":"part-%07d","partitionValues":{},"size":1,"modificationTime":2,"dataChange":true,`+
 				`"tags":{"pad":"%0100d"}}}`+"\n", i, i)
 		if i%1000 == 0 {
-			fmt.Fprintf(&data, `{"remove":{"path":"gone-%d","dataChange":true}}`+"\n\n", i)
+			fmt.Fprintf(&data, `{"remove":{"path":"gone-%d","dataChange":true}}`+"\r\n\n \t", i)
 		}
 	}
 	if data.Len() < 3*pieceBytes {
@@ -79,6 +79,11 @@ func TestLargeCommits(t *testing.T) {
 	}
 	if c.NumAdds() != adds || len(c.Removes) != (adds+999)/1000 || c.Removes[3].Path != "gone-3000" {
 		t.Errorf("%d adds and %d removes", c.NumAdds(), len(c.Removes))
+	}
+	for i := range adds {
+		if !bytes.HasPrefix(data.Bytes()[c.AddOffset(i):], c.AddLine(i)) {
+			t.Fatalf("add %d isn't at offset %d", i, c.AddOffset(i))
+		}
 	}
 	n := 0
 	for b, err := range c.Batches(context.Background(), &colstats.Layout{}, colstats.Options{}) {

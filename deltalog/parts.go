@@ -104,6 +104,11 @@ func metadataOf(ctx context.Context, c *checkpoint.Checkpoint, name string) (*ac
 // AddLine returns the i-th add as a line of JSON. The caller must not change it.
 func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
 
+// AddOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
+//
+// It serves the index of files. Most programs need only conflict.Index.
+func (c *Commit) AddOffset(i int) int64 { return c.adds[i].offset }
+
 // RemovesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
 // which the protocol forbids, the later line counts.
 //

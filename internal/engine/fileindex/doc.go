@@ -11,6 +11,9 @@
 // never searches the checkpoint for a file that a commit removed. A removed file is recognized when it is selected.
 // Selections that run together fetch their adds together.
 //
+// The adds of later commits stay whole while there is room. Then the oldest ones keep only their facts and their place
+// in the commit, from where a selection reads them again. So a busy table fits, even if its checkpoints are far apart.
+//
 // A goroutine in the background builds a search tree for each column that is used again. Once many files have changed,
 // it also builds the next generation from a newer checkpoint. Callers use the old generation meanwhile.
 //

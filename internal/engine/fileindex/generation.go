@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -26,7 +25,7 @@ var (
 // A generation is one checkpoint, and the commits after it. It is safe for concurrent use.
 type generation struct {
 	log    *deltalog.Log
-	o      *Options
+	scans  *scanQueue
 	limit  int64   // bytes
 	base   int64   // the version of the checkpoint; -1 if there is none
 	newest int64   // like base, but includes checkpoints that couldn't be opened
@@ -53,14 +52,14 @@ type generation struct {
 func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p.Commits)) }
 
 // newGeneration returns the generation of a checkpoint, without the commits after it. The caller releases it.
-func newGeneration(log *deltalog.Log, parts *deltalog.Parts, o *Options, cancel context.CancelFunc) *generation {
+func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) *generation {
 	g := &generation{
-		log:        log,
-		o:          o,
-		limit:      o.Memory.Limit(),
+		log:        x.log,
+		scans:      x.scans,
+		limit:      x.o.Memory.Limit(),
 		base:       checkpointVersion(parts),
 		newest:     parts.NewestCheckpoint,
-		recent:     newRecent(parts, o.Stats),
+		recent:     newRecent(x.log, parts, x.o.Stats),
 		cancel:     cancel,
 		catchingUp: semaphore.NewWeighted(1),
 		early:      map[int64]*deltalog.Commit{},
@@ -68,7 +67,7 @@ func newGeneration(log *deltalog.Log, parts *deltalog.Parts, o *Options, cancel 
 	}
 	g.refs.Store(1)
 	if parts.Checkpoint != nil {
-		g.stored = newStored(parts.Checkpoint, o.Stats, g.limit)
+		g.stored = newStored(parts.Checkpoint, x.o.Stats, g.limit)
 	}
 	return g
 }
@@ -122,7 +121,11 @@ func (g *generation) lacksFiles(head *deltalog.Head) (lacks, known bool) {
 func (g *generation) storedSurvivors(ctx context.Context, at Version, p *vectorized.Program) ([]survivor, error) {
 	columns, err := g.stored.columnsFor(ctx, p.Layout(), g.roomForColumns)
 	if errors.Is(err, errTooLarge) {
-		defer g.o.reportScan(ctx, at, err, time.Now())
+		end, err := g.scans.begin(ctx, at, err)
+		if err != nil {
+			return nil, err
+		}
+		defer end()
 		return g.stored.stream(ctx, p)
 	}
 	if err != nil {
@@ -152,11 +155,11 @@ func (g *generation) find(
 		}
 		survivors = g.recent.dropReplaced(survivors, at.Number)
 	}
-	for _, s := range v.segments {
-		if survivors, err = s.appendSurvivors(ctx, survivors, at.Number, p); err != nil {
-			return nil, false, err
-		}
+	added, err := survivorsOf(ctx, g.log, v.segments, at.Number, p)
+	if err != nil {
+		return nil, false, err
 	}
+	survivors = append(survivors, added...)
 	matches, err = parse(survivors)
 	for i, m := range matches {
 		doubtful = doubtful || g.recent.removedWithoutVector(m.Add, survivors[i].added)

@@ -30,8 +30,9 @@ const retryAfter = 100
 // An Index keeps the files of a table in memory, from the first selection on. Its owner tells it of each commit. It is
 // safe for concurrent use.
 type Index struct {
-	log *deltalog.Log
-	o   Options
+	log   *deltalog.Log
+	o     Options
+	scans *scanQueue
 
 	life context.Context // ends with Close
 	end  context.CancelFunc
@@ -50,7 +51,7 @@ type Index struct {
 
 // New returns an index that has read nothing yet. ctx only gives its values to the work in the background.
 func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
-	x := &Index{log: log, o: o, building: semaphore.NewWeighted(1)}
+	x := &Index{log: log, o: o, scans: newScanQueue(o), building: semaphore.NewWeighted(1)}
 	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
 	return x
 }

@@ -23,6 +23,7 @@ const maxMerged = 16 << 10
 
 // recent is what the commits after a checkpoint did to the files. It is safe for concurrent use.
 type recent struct {
+	log           *deltalog.Log
 	stats         colstats.Options
 	hasCheckpoint bool
 
@@ -41,8 +42,9 @@ type view struct {
 
 	changes   int   // adds and removes
 	net       int64 // files added minus files removed
-	bytes     int64 // without the facts of the segments
-	deadBytes int64 // the part of bytes for removed files
+	bytes     int64 // without the lines, and without the facts of the segments
+	lineBytes int64
+	deadBytes int64 // the part of lineBytes for removed files
 }
 
 // A fileHistory is what commits did to a file.
@@ -52,8 +54,8 @@ type fileHistory struct {
 	stray int64 // the last version with a remove that met no add of a commit; 0 if there is none
 }
 
-func newRecent(parts *deltalog.Parts, stats colstats.Options) *recent {
-	r := &recent{stats: stats, hasCheckpoint: parts.Checkpoint != nil, histories: map[key]fileHistory{}}
+func newRecent(log *deltalog.Log, parts *deltalog.Parts, stats colstats.Options) *recent {
+	r := &recent{log: log, stats: stats, hasCheckpoint: parts.Checkpoint != nil, histories: map[key]fileHistory{}}
 	v := &view{oldest: checkpointVersion(parts)}
 	v.head = deltalog.Head{Version: v.oldest, Metadata: parts.Metadata}
 	if len(parts.Commits) == 0 {
@@ -84,7 +86,8 @@ func (r *recent) apply(c *deltalog.Commit) error {
 		r.remove(&v, c.Removes[removed:c.RemovesBefore(i)])
 		removed = c.RemovesBefore(i)
 		r.record(&v, f.key, f)
-		v.bytes += f.bytes()
+		v.bytes += bytesPerEntry
+		v.lineBytes += f.lineBytes()
 	}
 	r.remove(&v, c.Removes[removed:])
 	r.addSegment(&v, added)
@@ -124,7 +127,7 @@ func (r *recent) record(v *view, k key, f *file) {
 	switch {
 	case h.file != nil:
 		h.file.removed.Store(version)
-		v.deadBytes += h.file.bytes()
+		v.deadBytes += h.file.lineBytes()
 		v.net--
 		r.removals = append(r.removals[max(0, len(r.removals)+1-keptRemovals):], version)
 	case f == nil:
@@ -141,37 +144,41 @@ func (r *recent) record(v *view, k key, f *file) {
 }
 
 // addSegment adds files. It merges segments of similar size, so that there are few, and each file takes part in few
-// merges.
+// merges. A segment that has dropped lines stays as it is, because decoding it again would take requests.
 func (r *recent) addSegment(v *view, files []*file) {
 	if len(files) == 0 {
 		return
 	}
 	kept := len(v.segments)
 	for ; kept > 0; kept-- {
-		before := v.segments[kept-1].files
-		if len(before) >= 2*len(files) || len(before)+len(files) > maxMerged {
+		before := v.segments[kept-1]
+		if before.dropped > 0 || len(before.files) >= 2*len(files) || len(before.files)+len(files) > maxMerged {
 			break
 		}
-		files = slices.Concat(before, files)
+		files = slices.Concat(before.files, files)
 	}
 	if len(r.removals) == keptRemovals {
 		files = r.forget(v, files, min(r.removals[0], v.head.Version-keptVersions))
 	}
-	v.segments = append(v.segments[:kept:kept], newSegment(files, r.stats))
+	v.segments = append(v.segments[:kept:kept], newSegment(r.log, files, r.stats))
 }
 
-// forgetRemoved frees the files that were removed at least some versions ago.
+// forgetRemoved frees the files that were removed at least some versions ago, in the segments that have all lines.
 func (r *recent) forgetRemoved(versions int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := *r.view.Load()
 	var segments []*segment
 	for _, s := range v.segments {
+		if s.dropped > 0 {
+			segments = append(segments, s)
+			continue
+		}
 		switch files := r.forget(&v, s.files, v.head.Version-versions); {
 		case len(files) == len(s.files):
 			segments = append(segments, s)
 		case len(files) > 0:
-			segments = append(segments, newSegment(files, r.stats))
+			segments = append(segments, newSegment(r.log, files, r.stats))
 		}
 	}
 	v.segments = segments
@@ -188,8 +195,9 @@ func (r *recent) forget(v *view, files []*file, version int64) []*file {
 			continue
 		}
 		v.oldest = max(v.oldest, removed)
-		v.bytes -= f.bytes()
-		v.deadBytes -= f.bytes()
+		v.bytes -= bytesPerEntry
+		v.lineBytes -= f.lineBytes()
+		v.deadBytes -= f.lineBytes()
 		// With a checkpoint the history stays, because the checkpoint may have the file, too.
 		if h, ok := r.histories[f.key]; ok && h.file == nil && h.stray == 0 && !r.hasCheckpoint {
 			delete(r.histories, f.key)
@@ -197,6 +205,24 @@ func (r *recent) forget(v *view, files []*file, version int64) []*file {
 		}
 	}
 	return left
+}
+
+// dropLines frees the oldest lines, until the others take at most some bytes.
+func (r *recent) dropLines(bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	v := *r.view.Load()
+	for _, s := range v.segments {
+		for ; s.dropped < len(s.files) && v.lineBytes > bytes; s.dropped++ {
+			f := s.files[s.dropped]
+			v.lineBytes -= f.lineBytes()
+			if !f.at(v.head.Version) {
+				v.deadBytes -= f.lineBytes()
+			}
+			f.line.Store(nil)
+		}
+	}
+	r.view.Store(&v)
 }
 
 // dropReplaced drops the files of the checkpoint that commits up to a version have removed, or added again.

@@ -110,7 +110,7 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 		return nil, nil, err
 	}
 	detach := context.AfterFunc(x.life, cancel)
-	g := newGeneration(x.log, parts, &x.o, func() {
+	g := x.newGeneration(parts, func() {
 		detach()
 		cancel()
 	})

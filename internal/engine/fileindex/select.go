@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
-	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -113,10 +112,11 @@ func (x *Index) find(
 
 // scanLog is Select without the files in memory. cause says why they can't answer.
 func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program, cause error) ([]Match, error) {
-	if err := ctx.Err(); err != nil {
+	end, err := x.scans.begin(ctx, at, cause)
+	if err != nil {
 		return nil, err
 	}
-	defer x.o.reportScan(ctx, at, cause, time.Now())
+	defer end()
 	s, err := x.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &at.Number})
 	if gone, ok := errors.AsType[*deltalog.VersionError](err); ok && gone.Newest < at.Number {
 		return nil, fmt.Errorf("%w: %w", err, deltalog.ErrReplaced)

@@ -72,7 +72,7 @@ func (g *generation) worn() bool {
 	v := g.recent.view.Load()
 	changes := int64(v.changes) - g.knownChanges.Load()
 	growth := v.bytes - g.knownBytes.Load()
-	return changes > max(minWorn, g.storedRows()/wornShare) || growth > g.limit/slackShare && growth > g.spare()
+	return changes > max(minWorn, g.storedRows()/wornShare) || growth > g.slack() && growth > g.spare()
 }
 
 func (g *generation) resetWear() {
@@ -83,7 +83,7 @@ func (g *generation) resetWear() {
 
 // nextTree returns a run that needs a tree and has room for it, among the columns with at least the given uses.
 func (g *generation) nextTree(uses int64) *run {
-	room := g.spare() - g.limit/slackShare
+	room := g.spare() - g.slack()
 	for column, r := range g.runs() {
 		if c := r.Load(); c.NeedsTree() && column.uses.Load() >= uses && c.TreeBytes() <= room {
 			return r
@@ -105,6 +105,11 @@ func (g *generation) succeed(ctx context.Context, old *generation) error {
 	for _, layout := range old.layoutsInUse() {
 		if _, err := g.stored.columnsFor(ctx, layout, g.roomForColumns); err != nil && err != errTooLarge {
 			return err
+		}
+		for _, s := range g.recent.view.Load().segments {
+			if _, err := s.columnsFor(ctx, layout); err != nil {
+				return err
+			}
 		}
 	}
 	g.buildTrees(ctx, 0)

@@ -1,0 +1,132 @@
+package fileindex
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"sync/atomic"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// A file is an add of a commit.
+type file struct {
+	key     key
+	trust   colstats.Trust // in the statistics that the commit computed itself
+	added   int64
+	removed atomic.Int64 // the version that removed or replaced the file; math.MaxInt64 if none did
+
+	line atomic.Pointer[[]byte] // nil once it was dropped to free memory
+	// Where the line is in its commit, which has commitBytes. The hash shows whether the log still has that line.
+	offset, end, commitBytes int64
+	hash                     uint64
+}
+
+// at reports whether the file is in a version of the table.
+func (f *file) at(version int64) bool { return f.added <= version && version < f.removed.Load() }
+
+// lineBytes returns the memory of the line.
+func (f *file) lineBytes() int64 {
+	if line := f.line.Load(); line != nil {
+		return int64(cap(*line))
+	}
+	return 0
+}
+
+// addedBy returns the files that a commit adds. Each has a copy of its line, so that it can be freed by itself.
+func addedBy(c *deltalog.Commit) ([]*file, error) {
+	trust := colstats.Trust(0)
+	if c.Info != nil {
+		trust = colstats.TrustOf(c.Info.EngineInfo(), c.Info.Operation())
+	}
+	files := make([]*file, c.NumAdds())
+	var scanner colstats.Line
+	for i := range files {
+		line := c.AddLine(i)
+		k, err := keyOfAdd(line, &scanner)
+		if err != nil {
+			return nil, fmt.Errorf("version %d: %w", c.Version, err)
+		}
+		f := &file{key: k, trust: trust, added: c.Version, commitBytes: c.Entry.Size, hash: xxh3.HashSeed(line, seed)}
+		f.offset = c.AddOffset(i)
+		f.end = f.offset + int64(len(line))
+		f.removed.Store(math.MaxInt64)
+		f.line.Store(new(bytes.Clone(line)))
+		files[i] = f
+	}
+	return files, nil
+}
+
+// linesOf returns the lines of some files, which are in log order. It reads those that were dropped from their commits.
+func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, error) {
+	lines := make([][]byte, len(files))
+	var stretches []stretch
+	for i, f := range files {
+		if line := f.line.Load(); line != nil {
+			lines[i] = *line
+			continue
+		}
+		if len(stretches) == 0 || !stretches[len(stretches)-1].reaches(f) {
+			stretches = append(stretches, nil)
+		}
+		last := &stretches[len(stretches)-1]
+		*last = append(*last, droppedLine{file: f, into: &lines[i]})
+	}
+	if len(stretches) == 0 {
+		return lines, nil
+	}
+	read := func(ctx context.Context, s stretch) (struct{}, error) { return struct{}{}, s.read(ctx, log.Guarded()) }
+	for _, err := range ordered.Map(ctx, maxBehind, ordered.Items(stretches), read, nil) {
+		if err != nil { // stores report in many ways that a commit was cleaned up or replaced
+			return nil, fmt.Errorf("%w: %w", errStale, err)
+		}
+	}
+	return lines, nil
+}
+
+// A droppedLine is a line that has to be read again.
+type droppedLine struct {
+	*file
+	into *[]byte
+}
+
+// A stretch is some lines of a commit that one request reads. It isn't empty.
+type stretch []droppedLine
+
+// reaches reports whether the request can also read the line of a later file.
+func (s stretch) reaches(f *file) bool {
+	return f.added == s[0].added && f.end-s[0].offset <= ahead.RequestBytes
+}
+
+var errChanged = errors.New("the commit has changed")
+
+func (s stretch) read(ctx context.Context, store logstore.Store) error {
+	first, last := s[0], s[len(s)-1]
+	name := deltalog.CommitName(first.added)
+	commit, err := logstore.Reopen(ctx, store, logstore.Entry{Name: name, Size: first.commitBytes})
+	if err != nil {
+		return err
+	}
+	defer commit.Close() // only read: nothing is lost when closing fails
+	text := make([]byte, last.end-first.offset)
+	if _, err := io.ReadFull(io.NewSectionReader(commit, first.offset, int64(len(text))), text); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	for _, d := range s {
+		line := text[d.offset-first.offset : d.end-first.offset]
+		if xxh3.HashSeed(line, seed) != d.hash {
+			return fmt.Errorf("%s: %w", name, errChanged)
+		}
+		*d.into = bytes.Clone(line) // frees the text between the lines
+	}
+	return nil
+}
