@@ -129,6 +129,25 @@ func (l Last) Due(ctx context.Context, log *deltalog.Log, m *action.Metadata, ve
 	return err != nil || cost >= l.Bytes
 }
 
+// pauseAfter returns how long after the start of a version's checkpoint the next one may start. l is the one before.
+//
+// Waiting saves only the work of copying the old files. Each commit has to be read once in any case. If that time
+// counted, too, a longer pause would make the next checkpoint slower, and a busy table's pauses would grow without end.
+func (l Last) pauseAfter(ctx context.Context, log *deltalog.Log, version int64, took time.Duration) time.Duration {
+	if took <= Slow {
+		return 0
+	}
+	commits, _ := log.Since(ctx, l.Version) // after an error, all the time counts
+	var tail int64
+	for _, c := range commits {
+		if c.Version <= version {
+			tail += c.Entry.Size
+		}
+	}
+	old := float64(l.Bytes) + Slow.Seconds()*bytesPerSecond // the round trips of even a small checkpoint take time
+	return time.Duration(Share * float64(took) * old / (old + float64(tail)))
+}
+
 // spacing returns about how many versions [Last.Due] leaves between checkpoints of a size, for a steady load.
 func spacing(m *action.Metadata, commitsPerSecond, commitBytes, checkpointBytes float64) float64 {
 	interval, chosen := Interval(m)

@@ -1,6 +1,8 @@
 package upkeep
 
 import (
+	"context"
+	"iter"
 	"math"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 func TestCheckpointsAreDueWhenTheyPayOff(t *testing.T) {
@@ -39,6 +42,52 @@ func TestCheckpointsAreDueWhenTheyPayOff(t *testing.T) {
 	} {
 		if due := tt.last.Due(t.Context(), log, &action.Metadata{}, tt.version, now); due != tt.due {
 			t.Errorf("%s: due is %t", tt.name, due)
+		}
+	}
+}
+
+// sizedLog lists the same commits after any version.
+type sizedLog struct {
+	logstore.Store
+	commits []logstore.Entry
+}
+
+func (s sizedLog) List(context.Context, string, string) iter.Seq2[logstore.Entry, error] {
+	return func(yield func(logstore.Entry, error) bool) {
+		for _, e := range s.commits {
+			if !yield(e, nil) {
+				return
+			}
+		}
+	}
+}
+
+func TestPausesOfABusyTableDontGrowWithoutEnd(t *testing.T) {
+	const (
+		copying = 10 * time.Second // the old files
+		reading = 10e6             // bytes of commits a second
+	)
+	last := Last{Bytes: 100e6}
+	for _, tt := range []struct {
+		writing     float64 // bytes of commits a second
+		least, most time.Duration
+	}{
+		{0, Share * copying, Share * copying},
+		{1e3, 99 * time.Second, 101 * time.Second},
+		{4e6, 90 * time.Second, 125 * time.Second}, // ten times the time to read them is four times the pause
+	} {
+		var pause time.Duration
+		for range 20 {
+			tail := tt.writing * pause.Seconds()
+			commits := []logstore.Entry{
+				{Name: deltalog.CommitName(1), Size: int64(tail)},
+				{Name: deltalog.CommitName(2), Size: 1e9}, // after the checkpoint
+			}
+			log := deltalog.Open(sizedLog{memstore.New(), commits}, deltalog.Options{})
+			pause = last.pauseAfter(t.Context(), log, 1, copying+time.Duration(tail/reading*float64(time.Second)))
+		}
+		if pause < tt.least || pause > tt.most {
+			t.Errorf("%.0f bytes a second: a checkpoint every %v, want %v to %v", tt.writing, pause, tt.least, tt.most)
 		}
 	}
 }

@@ -32,7 +32,8 @@ func (s *Schedule) Run(
 	if !last.Due(ctx, log, m, version, now) || !s.begin() {
 		return nil
 	}
-	defer s.end(time.Now())
+	began := time.Now()
+	defer func() { s.end(began.Add(last.pauseAfter(ctx, log, version, time.Since(began)))) }()
 	return work(last)
 }
 
@@ -53,11 +54,9 @@ func (s *Schedule) begin() bool {
 	return true
 }
 
-func (s *Schedule) end(began time.Time) {
+func (s *Schedule) end(pause time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running = false
-	if took := time.Since(began); took > Slow {
-		s.pause = began.Add(Share * took)
-	}
+	s.pause = pause
 }
