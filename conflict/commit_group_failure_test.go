@@ -1,10 +1,12 @@
 package conflict
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -34,6 +36,25 @@ func TestAnUnreadableWinnerFailsOnlyTheMembersThatNeedIt(t *testing.T) {
 		}
 		if version := q.version("late"); version != 3 {
 			t.Errorf("late: version %d", version)
+		}
+	})
+}
+
+// The committer's first write is slow, and loses to a collector that has gone since. That write must not set the time
+// after which the writer collects its offer itself.
+func TestASlowFirstWriteDoesNotStrandAnOffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOffice(t)
+		slow := storetest.OnCall(storetest.PutIfAbsent, 1, func(_ context.Context, do func() error) error {
+			time.Sleep(4900 * time.Millisecond)
+			return do()
+		})
+		q := gathering(t, storetest.Distant(storetest.Faulty(o.store, slow)), sharingChanges())
+		q.submit(t.Context(), "a", replacing(t, o.store, "a", 1))
+		o.put(deltalog.CommitName(1),
+			fmt.Sprintf(`{"commitInfo":{"timestamp":%d,%q:true}}`, time.Now().UnixMilli(), collectingKey))
+		if got := <-q.answers["a"]; got.err != nil || !got.Shared {
+			t.Errorf("%+v", got)
 		}
 	})
 }

@@ -84,7 +84,7 @@ type waiter struct {
 	names int // how many to ask for next
 	hits  int // requests in a row that found all their names
 
-	patience time.Duration
+	patience float64   // in round trips, because their estimate may begin with a request that was slow
 	heard    time.Time // when a collector was last seen at work
 	began    time.Time // when the offer was stored, or this process last began to collect
 }
@@ -168,11 +168,12 @@ func (w *waiter) step(ctx context.Context) error {
 		}
 	}
 	if w.patience == 0 {
-		w.patience = w.c.sharing.timeout(minPatience + (maxPatience-minPatience)*w.c.o.Random())
+		w.patience = minPatience + (maxPatience-minPatience)*w.c.o.Random()
 	}
+	patience := w.c.sharing.timeout(w.patience)
 	// A collector that writes versions may still never take this offer: its file may be lost, or unreadable for it.
-	if now := w.c.o.Clock.Now(); now.Sub(w.heard) >= w.patience || now.Sub(w.began) >= 4*w.patience {
-		if now.Sub(w.began) >= 4*w.patience {
+	if now := w.c.o.Clock.Now(); now.Sub(w.heard) >= patience || now.Sub(w.began) >= 4*patience {
+		if now.Sub(w.began) >= 4*patience {
 			w.offer.stored.Store(false)
 		}
 		w.heard, w.began = now, now
