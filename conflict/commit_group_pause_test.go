@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,6 +46,9 @@ func newPausedTable(t *testing.T, writers int, offers bool) *pausedTable {
 		if _, err := q.g.c.readOn(t.Context(), 2); err != nil {
 			t.Fatal(err)
 		}
+		if q.g.c.collectorAtWork() != offers {
+			t.Fatal("the writer has missed the commit of the collector")
+		}
 		p.writers = append(p.writers, q)
 	}
 	return p
@@ -79,17 +83,31 @@ func (p *pausedTable) pause(begin func()) {
 	}
 }
 
-// wantCommitted checks that the log has the updates of some ids once, and no others.
-func (p *pausedTable) wantCommitted(ids ...int64) {
+// commits returns all commits of the log.
+func (p *pausedTable) commits() (all []*deltalog.Commit) {
 	log := deltalog.Open(p.store, deltalog.Options{})
-	newest := readTxn(p.t, p.store).ReadVersion
-	var found []int64
-	lacks := positions()
-	for version := range newest + 1 {
+	for version := range readTxn(p.t, p.store).ReadVersion + 1 {
 		commit, err := log.Commit(p.t.Context(), version)
 		if err != nil {
 			p.t.Fatal(err)
 		}
+		all = append(all, commit)
+	}
+	return all
+}
+
+func (p *pausedTable) countAdds() (n int64) {
+	for _, commit := range p.commits() {
+		n += int64(commit.NumAdds())
+	}
+	return n
+}
+
+// wantCommitted checks that the log has the updates of some ids once, and no others.
+func (p *pausedTable) wantCommitted(ids ...int64) {
+	var found []int64
+	lacks := positions()
+	for _, commit := range p.commits() {
 		for id, name := range p.names {
 			if Holds(commit, name) {
 				found = append(found, int64(id))
@@ -146,6 +164,33 @@ func TestAPauseHoldsGroupsThatBeginDuringIt(t *testing.T) {
 	withAndWithoutOffers(t, "two writers", 2, func(p *pausedTable) {
 		p.pause(func() { p.submit(p.t.Context()) })
 		p.wantAllCommitted()
+	})
+}
+
+// The pause has to win its version against processes that commit all the time.
+func TestAPauseHoldsBusyGroups(t *testing.T) {
+	const callers = 6
+	withAndWithoutOffers(t, "two processes", 0, func(p *pausedTable) {
+		var over atomic.Bool
+		var ids atomic.Int64
+		var running sync.WaitGroup
+		for range 2 {
+			process := newMergingProcess(p.t, storetest.Distant(p.store))
+			for range callers {
+				running.Go(func() {
+					for !over.Load() {
+						process.insert(p.t, 1000+int(ids.Add(1)))
+					}
+				})
+			}
+		}
+		time.Sleep(time.Second)
+		p.pause(func() {})
+		over.Store(true)
+		running.Wait()
+		if inserted := p.countAdds() - 1; inserted != ids.Load() {
+			p.t.Errorf("the log has %d of %d inserts", inserted, ids.Load())
+		}
 	})
 }
 
