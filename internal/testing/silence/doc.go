@@ -9,4 +9,6 @@
 //  2. A call that succeeds has the answer and the effect of the undisturbed run. One that fails has no effect, and one
 //     with an unknown outcome has the effect that Resolve reports. A request that lands later doesn't change that.
 //  3. The next call works, and Close returns in its stated time.
+//
+// group_test.go does the same for the members of a conflict.GroupCommitter, in one process and in two.
 package silence
