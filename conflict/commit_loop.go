@@ -343,6 +343,9 @@ func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
 	m.committed, m.err = c, nil
 	if index := m.candidate.txn.origin.index; index != nil {
 		index.supply(c.Version)
+		if len(u.members) > 1 { // if this caller began a look by itself, the others would wait for two
+			index.looks.Expect(u.pacer.WriteTime)
+		}
 	}
 	u.answer(ctx, m)
 }

@@ -61,7 +61,7 @@ func (u *unit) prefetch(ctx context.Context, commits []*deltalog.Commit) {
 // other.
 func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit, eachOther bool) {
 	defer recoverTo(new(error))
-	if c.o.DataFiles == nil || logstore.IsLocal(c.log.Guarded()) {
+	if !c.prefetches() {
 		return
 	}
 	contenders = slices.DeleteFunc(slices.Clone(contenders), func(x contender) bool { return !x.readsVectors() })
@@ -76,7 +76,24 @@ func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits 
 		p.marksOfEachOther(contenders)
 		p.rowsOfEachOther(ctx, contenders)
 	}
-	eachAtOnce(slices.Collect(maps.Values(p.reads)), func(read func(context.Context)) { read(ctx) })
+	p.read(ctx)
+}
+
+// prefetchMarks returns a function that reads the vectors that a version names, except for those that were merged for
+// it. Where vectors had to be merged, transactions mark the same files, so the next checks are likely to need these.
+func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
+	p := &prefetching{c: c, reads: map[string]func(context.Context){}}
+	for file, a := range version.read.adds.all {
+		if c.prefetches() && version.vectors[file] == nil {
+			p.wantVector(a.DeletionVector)
+		}
+	}
+	return p.read
+}
+
+// prefetches reports whether reading ahead saves time.
+func (c *Checker) prefetches() bool {
+	return c.o.DataFiles != nil && !logstore.IsLocal(c.log.Guarded())
 }
 
 // A prefetching lists the files that are to be read.
@@ -84,6 +101,11 @@ type prefetching struct {
 	c     *Checker
 	reads map[string]func(context.Context) // by file; one file of vectors often serves many data files
 	bytes int64
+}
+
+// read reads the files, all at once.
+func (p *prefetching) read(ctx context.Context) {
+	eachAtOnce(slices.Collect(maps.Values(p.reads)), func(read func(context.Context)) { read(ctx) })
 }
 
 func (p *prefetching) want(file string, bytes int64, read func(context.Context)) {

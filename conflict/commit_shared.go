@@ -117,6 +117,7 @@ type collectorRun struct {
 	leading bool          // other writers rely on this collector, so this process needs no files for its own offers
 	round   chan struct{} // closed and replaced after each round
 	err     error         // why it ended, if trying again won't help
+	wake    func()        // ends its wait for offers; nil before the first wait
 }
 
 // measure records the duration of a request. A single slow one changes little.
@@ -146,11 +147,21 @@ func (s *sharing) wait(o *ownOffer) (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = append(s.waiting, o)
+	if r := s.collector; r != nil && r.wake != nil {
+		r.wake()
+	}
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.waiting = slices.DeleteFunc(s.waiting, func(other *ownOffer) bool { return other == o })
 	}
+}
+
+// onOffer makes the next offer of this process call wake.
+func (s *sharing) onOffer(r *collectorRun, wake func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.wake = wake
 }
 
 // ownOffers returns the offers that this process waits for, and whether the committer is being closed.

@@ -26,8 +26,8 @@ const (
 	maxBytesHeld    = 64 << 20
 	// offersAtOnce is how many offers are read, checked or deleted at once.
 	offersAtOnce = 64
-	// maxSingles is after how many versions in a row with a single offer sharing no longer pays, and writers race
-	// again.
+	// maxSingles is after how many versions in a row with a single offer, and with no other one waiting, sharing no
+	// longer pays, and writers race again.
 	maxSingles = 16
 	// restEvery is after how many versions a collector rests, for writers that make no claims, such as Spark.
 	restEvery = 1024
@@ -49,8 +49,11 @@ type collector struct {
 
 	pending []*pendingOffer    // in order of arrival
 	settled map[offerName]bool // decided offers that listings may still show
-	singles int                // versions in a row with a single offer; from maxSingles on, writers race again
-	lost    bool               // the last round has lost a race
+	singles int                // see maxSingles
+	merged  bool               // the last version had merged deletion vectors
+	// hurried says that the last round has lost a race, or was woken by an offer of this process. Being fast then
+	// matters more than having the newest offers of others.
+	hurried bool
 
 	active     time.Time               // when the last version was written, or the collector began
 	wrote      time.Time               // when the last version was written
@@ -170,17 +173,12 @@ func (k *collector) round(ctx context.Context) error {
 	if h := k.hold().lessBy(prepareTrips * c.sharing.trip()); h.waits() {
 		return k.sitOut(ctx, h)
 	}
-	if k.listing == nil {
-		k.startListing(ctx)
+	if !k.hurried {
+		k.addListedOffers(ctx)
 	}
-	if !k.lost { // after a lost race, being fast matters more than having the newest offers
-		k.readOffers(ctx, k.takeListing())
-	}
-	k.lost = false
-	// Every writer has to read every version, and writers that don't offer need a gap. So the log gets at most one
-	// version in two round trips. Reading offers has usually taken that time.
-	if rest := c.sharing.trip()*3/4 - c.o.Clock.Now().Sub(k.wrote); rest > 0 && k.leads() {
-		if err := c.o.Clock.Sleep(ctx, min(rest, c.sharing.trip())); err != nil {
+	k.hurried = false
+	if !k.merged { // otherwise this version is likely to spend the gap writing its deletion vectors
+		if err := k.leaveGap(ctx); err != nil {
 			return err
 		}
 	}
@@ -218,6 +216,17 @@ func (k *collector) round(ctx context.Context) error {
 	return k.write(ctx, v)
 }
 
+// leaveGap waits if the last version is too recent. Every writer has to read every version, and writers that don't
+// offer need a gap. So the log gets at most one version in two round trips. Reading offers has usually taken that time.
+func (k *collector) leaveGap(ctx context.Context) error {
+	trip := k.c.sharing.trip()
+	rest := trip*3/4 - k.c.o.Clock.Now().Sub(k.wrote)
+	if rest <= 0 || !k.leads() {
+		return nil
+	}
+	return k.c.o.Clock.Sleep(ctx, min(rest, trip))
+}
+
 // hold returns what the next version has to wait for.
 func (k *collector) hold() hold {
 	own, _ := k.c.sharing.ownOffers()
@@ -231,7 +240,7 @@ func (k *collector) sitOut(ctx context.Context, h hold) error {
 	k.held += took
 	if k.held > k.c.sharing.timeout(1) {
 		k.takeListing() // it is outdated
-		k.lost = false
+		k.hurried = false
 	}
 	if k.held > offerLifetime/2 { // offers of this process must not expire: they are taken in again
 		k.pending = nil
@@ -239,12 +248,21 @@ func (k *collector) sitOut(ctx context.Context, h hold) error {
 	return err
 }
 
-// waitForOffers waits between rounds that have nothing to write.
+// waitForOffers waits between rounds that have nothing to write. An offer of this process ends the wait.
 func (k *collector) waitForOffers(ctx context.Context) error {
 	if !k.leads() && len(k.pending) == 0 {
 		return nil
 	}
-	return k.c.o.Clock.Sleep(ctx, k.c.sharing.trip())
+	waiting, wake := context.WithCancel(ctx)
+	defer wake()
+	k.c.sharing.onOffer(k.run, wake)
+	if !k.addOwnOffers() {
+		if err := k.c.o.Clock.Sleep(waiting, k.c.sharing.trip()); waiting.Err() == nil {
+			return err
+		}
+	}
+	k.hurried = true
+	return ctx.Err()
 }
 
 // newest returns the version to build on. It reads the log if the tail may be behind.
@@ -298,7 +316,15 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	if !u.mayWrite(t.next) {
 		return cmp.Or(k.catchUp(ctx), k.waitForOffers(ctx))
 	}
+	k.merged = len(t.packed) > 0
+	if k.merged {
+		read := c.checker.prefetchMarks(t)
+		k.background.Go(func() { read(ctx) })
+	}
 	if err := u.writeVectors(ctx, t.packed); err != nil {
+		return err
+	}
+	if err := k.leaveGap(ctx); err != nil {
 		return err
 	}
 	k.takeListing()                  // of a round that has lost
@@ -316,7 +342,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 		}
 		if !Holds(commit, u.id) {
 			u.on(foundOther)
-			k.singles, k.lost = 0, true
+			k.singles, k.hurried = 0, true
 			return cmp.Or(failure, k.rivalSince(t.next-1))
 		}
 		err = nil
@@ -391,6 +417,19 @@ func (k *collector) takeListing() []logstore.Entry {
 	return listing()
 }
 
+// addListedOffers takes in the offers of other processes.
+func (k *collector) addListedOffers(ctx context.Context) {
+	listedDuringWrite := k.listing != nil
+	if !listedDuringWrite {
+		k.startListing(ctx)
+	}
+	before := len(k.pending)
+	k.readOffers(ctx, k.takeListing())
+	if listedDuringWrite && len(k.pending) > before { // their writers would have raced for the last version
+		k.singles = 0
+	}
+}
+
 // readOffers reads the listed offers that are new, and deletes abandoned offers.
 func (k *collector) readOffers(ctx context.Context, entries []logstore.Entry) {
 	fresh, stale := k.sortOut(entries)
@@ -458,8 +497,8 @@ func (k *collector) sortOut(entries []logstore.Entry) (fresh []*pendingOffer, st
 	return fresh, stale
 }
 
-// addOwnOffers takes in the offers of this process, from memory.
-func (k *collector) addOwnOffers() {
+// addOwnOffers takes in the offers of this process, from memory. It reports whether any was new.
+func (k *collector) addOwnOffers() (added bool) {
 	own, _ := k.c.sharing.ownOffers()
 	for _, o := range own {
 		if !k.settled[o.offerName] &&
@@ -467,6 +506,7 @@ func (k *collector) addOwnOffers() {
 			k.pending = append(k.pending, &pendingOffer{
 				offerName: o.offerName, own: o, data: o.data, expires: k.c.o.Clock.Now().Add(offerLifetime),
 			})
+			added = true
 		}
 	}
 	// A collector that begins with offers of others, or after lost races, has found writers that need it.
@@ -474,6 +514,7 @@ func (k *collector) addOwnOffers() {
 		slices.ContainsFunc(k.pending, func(p *pendingOffer) bool { return p.own == nil || p.own.raced }) {
 		k.singles = 0
 	}
+	return added
 }
 
 // dropDecided forgets the offers that are decided, and deletes their files.

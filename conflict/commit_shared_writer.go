@@ -62,6 +62,7 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 	u.on(makeOffer)
 	began := u.c.o.Clock.Now()
 	d, err := u.c.await(ctx, o, u.table, u.pacer)
+	u.pacer.WriteTime = u.c.sharing.trip() // callers are gathered after an offer as after a write
 	u.c.checker.observe(ctx, Offered{
 		TxnID: u.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: u.c.o.Clock.Now().Sub(began),
 	})
