@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -98,6 +99,34 @@ func TestDroppedLinesThatTheLogNoLongerHas(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Removed files in a segment that has dropped lines can't be forgotten, so they are no reason to forget the others.
+func TestOldRemovedFilesDontDisplaceTheNewestVersions(t *testing.T) {
+	h := newHistory(t, 1)
+	h.columns = 32
+	h.commit(h.metadata())
+	h.grow(1000)
+	o := newOwner(h, 1<<20)
+	o.requests(narrow)
+	g := o.generation()
+	if g.recent.view.Load().segments[0].dropped == 0 {
+		t.Fatal("all lines fit")
+	}
+	var removes []action.Action
+	for len(h.live) > 5 {
+		removes = append(removes, remove(h.take()))
+	}
+	h.commit(removes...)
+	first := h.version
+	for range 20 {
+		h.replaceAll()
+		o.follow()
+	}
+	if oldest := g.recent.view.Load().oldest; oldest > first {
+		t.Errorf("the oldest version is %d of %d, want at most %d", oldest, h.version, first)
+	}
+	o.check(h.question(first, "true"))
 }
 
 func TestScansTakeTurns(t *testing.T) {

@@ -44,7 +44,6 @@ type view struct {
 	net       int64 // files added minus files removed
 	bytes     int64 // without the lines, and without the facts of the segments
 	lineBytes int64
-	deadBytes int64 // the part of lineBytes for removed files
 }
 
 // A fileHistory is what commits did to a file.
@@ -127,7 +126,6 @@ func (r *recent) record(v *view, k key, f *file) {
 	switch {
 	case h.file != nil:
 		h.file.removed.Store(version)
-		v.deadBytes += h.file.lineBytes()
 		v.net--
 		r.removals = append(r.removals[max(0, len(r.removals)+1-keptRemovals):], version)
 	case f == nil:
@@ -161,6 +159,24 @@ func (r *recent) addSegment(v *view, files []*file) {
 		files = r.forget(v, files, min(r.removals[0], v.head.Version-keptVersions))
 	}
 	v.segments = append(v.segments[:kept:kept], newSegment(r.log, files, r.stats))
+}
+
+// deadBytes returns the memory of the lines that [recent.forgetRemoved] can free, now or after more versions.
+func (r *recent) deadBytes() (bytes int64) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	v := r.view.Load()
+	for _, s := range v.segments {
+		if s.dropped > 0 {
+			continue
+		}
+		for _, f := range s.files {
+			if !f.at(v.head.Version) {
+				bytes += f.lineBytes()
+			}
+		}
+	}
+	return bytes
 }
 
 // forgetRemoved frees the files that were removed at least some versions ago, in the segments that have all lines.
@@ -197,7 +213,6 @@ func (r *recent) forget(v *view, files []*file, version int64) []*file {
 		v.oldest = max(v.oldest, removed)
 		v.bytes -= bytesPerEntry
 		v.lineBytes -= f.lineBytes()
-		v.deadBytes -= f.lineBytes()
 		// With a checkpoint the history stays, because the checkpoint may have the file, too.
 		if h, ok := r.histories[f.key]; ok && h.file == nil && h.stray == 0 && !r.hasCheckpoint {
 			delete(r.histories, f.key)
@@ -216,9 +231,6 @@ func (r *recent) dropLines(bytes int64) {
 		for ; s.dropped < len(s.files) && v.lineBytes > bytes; s.dropped++ {
 			f := s.files[s.dropped]
 			v.lineBytes -= f.lineBytes()
-			if !f.at(v.head.Version) {
-				v.deadBytes -= f.lineBytes()
-			}
 			f.line.Store(nil)
 		}
 	}
