@@ -129,18 +129,20 @@ func (l Last) Due(ctx context.Context, log *deltalog.Log, m *action.Metadata, ve
 	return err != nil || cost >= l.Bytes
 }
 
-// pauseAfter returns how long after the start of a version's checkpoint the next one may start. l is the one before.
+// pauseAfter returns how long after the start of a checkpoint the next one may start. l is the one before.
 //
 // Waiting saves only the work of copying the old files. Each commit has to be read once in any case. If that time
 // counted, too, a longer pause would make the next checkpoint slower, and a busy table's pauses would grow without end.
-func (l Last) pauseAfter(ctx context.Context, log *deltalog.Log, version int64, took time.Duration) time.Duration {
+// After a failure the same commits are read again, so all the time counts.
+func (l Last) pauseAfter(ctx context.Context, log *deltalog.Log, took time.Duration) time.Duration {
 	if took <= Slow {
 		return 0
 	}
+	reached := ReadLast(ctx, log).Version
 	commits, _ := log.Since(ctx, l.Version) // after an error, all the time counts
 	var tail int64
 	for _, c := range commits {
-		if c.Version <= version {
+		if c.Version <= reached {
 			tail += c.Entry.Size
 		}
 	}

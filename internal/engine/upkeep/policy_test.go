@@ -68,6 +68,10 @@ func TestPausesOfABusyTableDontGrowWithoutEnd(t *testing.T) {
 		reading = 10e6             // bytes of commits a second
 	)
 	last := Last{Bytes: 100e6}
+	store := memstore.New()
+	if err := store.Put(t.Context(), deltalog.Dir+"/_last_checkpoint", []byte(`{"version":1,"size":1}`)); err != nil {
+		t.Fatal(err)
+	}
 	for _, tt := range []struct {
 		writing     float64 // bytes of commits a second
 		least, most time.Duration
@@ -83,8 +87,8 @@ func TestPausesOfABusyTableDontGrowWithoutEnd(t *testing.T) {
 				{Name: deltalog.CommitName(1), Size: int64(tail)},
 				{Name: deltalog.CommitName(2), Size: 1e9}, // after the checkpoint
 			}
-			log := deltalog.Open(sizedLog{memstore.New(), commits}, deltalog.Options{})
-			pause = last.pauseAfter(t.Context(), log, 1, copying+time.Duration(tail/reading*float64(time.Second)))
+			log := deltalog.Open(sizedLog{store, commits}, deltalog.Options{})
+			pause = last.pauseAfter(t.Context(), log, copying+time.Duration(tail/reading*float64(time.Second)))
 		}
 		if pause < tt.least || pause > tt.most {
 			t.Errorf("%.0f bytes a second: a checkpoint every %v, want %v to %v", tt.writing, pause, tt.least, tt.most)

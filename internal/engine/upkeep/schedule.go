@@ -33,7 +33,7 @@ func (s *Schedule) Run(
 		return nil
 	}
 	began := time.Now()
-	defer func() { s.end(began.Add(last.pauseAfter(ctx, log, version, time.Since(began)))) }()
+	defer func() { s.end(began.Add(last.pauseAfter(ctx, log, time.Since(began)))) }()
 	return work(last)
 }
 

@@ -1,0 +1,39 @@
+package upkeep
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// The next attempt reads the same commits again, so their time counts, too.
+func TestFailedCheckpointsGetOnlyTheirShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		commits := []logstore.Entry{{Name: deltalog.CommitName(1), Size: 1e9}}
+		log := deltalog.Open(sizedLog{memstore.New(), commits}, deltalog.Options{})
+		errFull := errors.New("the disk is full")
+		fail := func(Last) error {
+			time.Sleep(time.Minute)
+			return errFull
+		}
+		var s Schedule
+		run := func() error { return s.Run(t.Context(), log, &action.Metadata{}, deltaInterval, time.Now(), fail) }
+		if err := run(); !errors.Is(err, errFull) {
+			t.Fatalf("the first attempt: %v", err)
+		}
+		time.Sleep((Share - 2) * time.Minute)
+		if err := run(); err != nil {
+			t.Fatalf("an attempt during the pause: %v", err)
+		}
+		time.Sleep(time.Minute)
+		if err := run(); !errors.Is(err, errFull) {
+			t.Errorf("the attempt after the pause: %v", err)
+		}
+	})
+}
