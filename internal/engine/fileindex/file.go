@@ -86,8 +86,11 @@ func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, e
 	}
 	read := func(ctx context.Context, s stretch) (struct{}, error) { return struct{}{}, s.read(ctx, log.Guarded()) }
 	for _, err := range ordered.Map(ctx, maxBehind, ordered.Items(stretches), read, nil) {
-		if err != nil { // stores report in many ways that a commit was cleaned up or replaced
+		if errors.Is(err, logstore.ErrNotFound) { // cleaned up
 			return nil, fmt.Errorf("%w: %w", errStale, err)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 	return lines, nil
@@ -107,8 +110,6 @@ func (s stretch) reaches(f *file) bool {
 	return f.added == s[0].added && f.end-s[0].offset <= ahead.RequestBytes
 }
 
-var errChanged = errors.New("the commit has changed")
-
 func (s stretch) read(ctx context.Context, store logstore.Store) error {
 	first, last := s[0], s[len(s)-1]
 	name := deltalog.CommitName(first.added)
@@ -124,7 +125,7 @@ func (s stretch) read(ctx context.Context, store logstore.Store) error {
 	for _, d := range s {
 		line := text[d.offset-first.offset : d.end-first.offset]
 		if xxh3.HashSeed(line, seed) != d.hash {
-			return fmt.Errorf("%s: %w", name, errChanged)
+			return fmt.Errorf("%w: %s has changed", errStale, name)
 		}
 		*d.into = bytes.Clone(line) // frees the text between the lines
 	}

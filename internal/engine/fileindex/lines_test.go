@@ -3,6 +3,7 @@ package fileindex
 import (
 	"bytes"
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -101,7 +102,46 @@ func TestDroppedLinesThatTheLogNoLongerHas(t *testing.T) {
 	}
 }
 
-// Removed files in a segment that has dropped lines can't be forgotten, so they are no reason to forget the others.
+func TestFailedReadOfALineKeepsTheGeneration(t *testing.T) {
+	o := outgrown(t)
+	g := o.generation()
+	o.scans.report = nil
+	var failed atomic.Bool
+	o.faults.Store(new(func(c storetest.Call) storetest.Fault {
+		if strings.HasSuffix(c.Name, ".json") && !failed.Swap(true) {
+			return storetest.Fail(errInjected)
+		}
+		return nil
+	}))
+	o.requests("true")
+	if !failed.Load() || o.generation() != g {
+		t.Errorf("a read has failed: %t; the generation has stayed: %t", failed.Load(), o.generation() == g)
+	}
+}
+
+// Invariant 4.
+func TestRemovedFilesAreFreedWithoutTheirLines(t *testing.T) {
+	h := newHistory(t, 1)
+	h.columns = 32
+	h.commit(h.metadata())
+	h.grow(400)
+	o := newOwner(h, 1<<19)
+	o.requests(narrow)
+	g := o.generation()
+	if g.recent.view.Load().segments[0].dropped == 0 {
+		t.Fatal("all lines fit")
+	}
+	for range 20 {
+		h.replaceAll()
+		o.follow()
+	}
+	o.requests(narrow)
+	if o.generation() != g {
+		t.Error("the generation was abandoned")
+	}
+}
+
+// Removed files in a segment that has dropped lines wait for its others, so they are no reason to forget newer ones.
 func TestOldRemovedFilesDontDisplaceTheNewestVersions(t *testing.T) {
 	h := newHistory(t, 1)
 	h.columns = 32
@@ -113,6 +153,7 @@ func TestOldRemovedFilesDontDisplaceTheNewestVersions(t *testing.T) {
 	if g.recent.view.Load().segments[0].dropped == 0 {
 		t.Fatal("all lines fit")
 	}
+	h.take() // this file stays in the table
 	var removes []action.Action
 	for len(h.live) > 5 {
 		removes = append(removes, remove(h.take()))

@@ -77,8 +77,9 @@ func (g *generation) spare() int64 {
 
 // shrinkLines fits the lines of the recent commits into the spare memory, and leaves the slack for the next ones.
 //
-// Forgetting removed files costs the newest version no request. But their segments are then decoded again, so they have
-// to take half of the lines. The newest versions go last, because transactions that have just begun read them.
+// Forgetting removed files costs the newest version no request. But their segments are then decoded again, so it is
+// only done if they take half as much memory as all lines. The newest versions go last, because transactions that have
+// just begun read them.
 func (g *generation) shrinkLines() {
 	room := func() int64 { return max(g.spare(), g.slack()) }
 	for kept := int64(keptVersions); kept > 0; kept /= 2 {

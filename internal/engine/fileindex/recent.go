@@ -161,32 +161,32 @@ func (r *recent) addSegment(v *view, files []*file) {
 	v.segments = append(v.segments[:kept:kept], newSegment(r.log, files, r.stats))
 }
 
-// deadBytes returns the memory of the lines that [recent.forgetRemoved] can free, now or after more versions.
+// deadBytes returns the memory that [recent.forgetRemoved] can free, now or after more versions.
 func (r *recent) deadBytes() (bytes int64) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	v := r.view.Load()
 	for _, s := range v.segments {
-		if s.dropped > 0 {
+		if !s.canForget(v.head.Version) {
 			continue
 		}
 		for _, f := range s.files {
 			if !f.at(v.head.Version) {
-				bytes += f.lineBytes()
+				bytes += bytesPerEntry + f.lineBytes()
 			}
 		}
 	}
 	return bytes
 }
 
-// forgetRemoved frees the files that were removed at least some versions ago, in the segments that have all lines.
+// forgetRemoved frees the files that were removed at least some versions ago, where their segments can forget them.
 func (r *recent) forgetRemoved(versions int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := *r.view.Load()
 	var segments []*segment
 	for _, s := range v.segments {
-		if s.dropped > 0 {
+		if !s.canForget(v.head.Version - versions) {
 			segments = append(segments, s)
 			continue
 		}

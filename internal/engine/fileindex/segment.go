@@ -30,7 +30,13 @@ func newSegment(log *deltalog.Log, files []*file, stats colstats.Options) *segme
 	return s
 }
 
-// columnsFor is like [facts.load]. It always has room, because a segment is small, and displaces other memory.
+// canForget reports whether the segment can do without the files that were removed up to a version. The others would be
+// decoded again, which must take no request.
+func (s *segment) canForget(version int64) bool {
+	return s.dropped == 0 || !slices.ContainsFunc(s.files, func(f *file) bool { return f.removed.Load() > version })
+}
+
+// columnsFor is like [facts.load], without a limit. [generation.shrink] makes room for the columns afterwards.
 func (s *segment) columnsFor(ctx context.Context, layout *colstats.Layout) (*decoded, error) {
 	return s.facts.load(ctx, layout, math.MaxInt64)
 }
