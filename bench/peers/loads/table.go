@@ -196,6 +196,7 @@ func commitFiles(ctx context.Context, table *deltaskip.Table, files []*deltaskip
 	for _, f := range files {
 		added := *f
 		added.DataChange = true
+		added.ModificationTime = time.Now().UnixMilli() // the commit would look for old files, which lie elsewhere
 		txn.Actions = append(txn.Actions, &added)
 	}
 	if _, err := table.Commit(ctx, txn); err != nil {
