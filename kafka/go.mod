@@ -10,7 +10,7 @@ require (
 	github.com/deltaskip/deltaskip v0.0.0-20261230012256-2d326015d7d4
 	github.com/deltaskip/deltaskip/cloud v0.0.0-20261230012256-2d326015d7d4
 	github.com/google/uuid v1.6.0
-	github.com/spf13/pflag v1.1.0
+	github.com/spf13/pflag v1.0.9
 	github.com/tidwall/gjson v1.21.3
 	github.com/twmb/avro v1.11.0
 	github.com/twmb/franz-go v1.22.4
