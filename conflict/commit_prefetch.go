@@ -79,8 +79,8 @@ func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits 
 	p.read(ctx)
 }
 
-// prefetchMarks returns a function that reads the vectors that a version names, except for those that were merged for
-// it. Where vectors had to be merged, transactions mark the same files, so the next checks are likely to need these.
+// prefetchMarks returns a function that reads a version's deletion vectors, except the merged ones. If vectors had to
+// be merged, transactions mark the same files. So the next checks are likely to need the other vectors.
 func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
 	p := &prefetching{c: c, reads: map[string]func(context.Context){}}
 	for file, a := range version.read.adds.all {

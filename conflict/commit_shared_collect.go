@@ -257,7 +257,8 @@ func (k *collector) waitForOffers(ctx context.Context) error {
 	defer wake()
 	k.c.sharing.onOffer(k.run, wake)
 	if !k.addOwnOffers() {
-		if err := k.c.o.Clock.Sleep(waiting, k.c.sharing.trip()); waiting.Err() == nil {
+		err := k.c.o.Clock.Sleep(waiting, k.c.sharing.trip())
+		if waiting.Err() == nil {
 			return err
 		}
 	}

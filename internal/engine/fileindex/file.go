@@ -66,7 +66,7 @@ func addedBy(c *deltalog.Commit) ([]*file, error) {
 	return files, nil
 }
 
-// linesOf returns the lines of some files, which are in log order. It reads those that were dropped from their commits.
+// linesOf returns the lines of some files, which must be in log order. A dropped line is read again from its commit.
 func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, error) {
 	lines := make([][]byte, len(files))
 	var stretches []stretch
