@@ -36,11 +36,19 @@
 	VMOVDQU Y0, (DI); \
 	ADDQ    CX, DI
 
+// Looking for pairs pays while there are PAIRED bytes of src for each other element. Otherwise it pauses for PAUSE
+// bytes.
+#define PAIRED 24
+#define PAUSE 8192
+
 // func elements(dst, src []byte, tags *tagTable, d, s int) (dNext, sNext int)
 //
 // An element is a tag, followed by the bytes of a literal or by the offset of a copy. The kind of the next element is
 // unpredictable, and a mispredicted branch costs more than an element. So literals and copies take the same path.
-TEXT ·elements(SB), NOSPLIT, $0-88
+//
+// Numbers are the exception: nearly each is a short literal and a copy. One load has both tags of such a pair, which
+// halves the wait for the next tag. The function looks for pairs while few other elements come between them.
+TEXT ·elements(SB), NOSPLIT, $16-88
 	MOVQ dst_base+0(FP), DI
 	MOVQ dst_len+8(FP), R9
 	MOVQ src_base+24(FP), SI
@@ -53,8 +61,81 @@ TEXT ·elements(SB), NOSPLIT, $0-88
 	MOVQ tags+48(FP), R11
 	MOVL $3, R13
 	MOVL $4, R14
+	MOVQ R10, limit-8(SP)
+
+resume:
+	LEAQ (-4*PAIRED)(SI), AX
+	MOVQ AX, due-16(SP)      // where SI has to be by now
+	MOVQ limit-8(SP), R10
+
+	PCALIGN $32
+
+pair:
+	MOVBLZX (SI), AX
+	CMPQ    SI, R10
+	JGE     last
+	CMPQ    DI, R9
+	JGT     last
+	TESTB   $0xe3, AX
+	JNZ     single                            // no literal of up to eight bytes
+	LEAL    (AX)(AX*1), BX
+	SHRXQ   BX, 2(SI), BX
+	MOVBLZX BX, CX                            // the second tag
+	ANDL    $3, BX                            // the size of its offset, for the usual copies
+	JPS     single                            // a literal, or an offset of four bytes
+	SHRL    $2, AX                            // one less than the length of the literal
+	MOVQ    1(SI), DX
+	MOVQ    DX, (DI)
+	ADDQ    $3, SI
+	ADDQ    AX, SI
+	LEAQ    1(DI)(AX*1), DI
+	MOVL    (SI), R12
+	ANDL    tagTable_mask(R11)(CX*4), R12
+	ADDL    tagTable_offset(R11)(CX*4), R12
+	MOVL    tagTable_usual(R11)(CX*4), R8
+	MOVQ    DI, DX
+	SUBQ    R12, DX
+	CMPQ    DX, R15
+	JLT     done
+	CMPL    R8, R12
+	JHI     second
+	VMOVDQU (DX), Y0
+	VMOVDQU Y0, (DI)
+	ADDQ    BX, SI
+	ADDQ    R8, DI
+	JMP     pair
+
+second:
+	MOVL CX, AX
+	JMP  unusual
+
+last:
+	INCQ SI
+	JMP  done
+
+single:
+	INCQ    SI
+	ADDQ    $PAIRED, due-16(SP)
+	CMPQ    SI, due-16(SP)
+	JLT     pause
+	ELEMENT
+	DECQ    SI
+	JMP     pair
+
+pause:
+	MOVQ    $0, due-16(SP)
+	LEAQ    PAUSE(SI), BX
+	CMPQ    BX, R10
+	CMOVQLT BX, R10
+	JMP     next
+
+paused:
+	DECQ SI
+	JMP  resume
 
 tag:
+	CMPQ    due-16(SP), $0
+	JNE     pair
 	MOVBLZX (SI), AX
 	INCQ    SI
 
@@ -62,7 +143,7 @@ tag:
 
 next:
 	CMPQ SI, R10
-	JGT  done
+	JGT  paused
 	CMPQ DI, R9
 	JGT  done
 	ELEMENT
