@@ -3,12 +3,11 @@ package leaf
 import (
 	"encoding/binary"
 	"math"
-	"math/big"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/endian"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
@@ -128,12 +127,14 @@ func (e *Entries) array(mem memory.Allocator) arrow.Array {
 		bits := memory.NewResizableBuffer(mem)
 		defer bits.Release()
 		bits.Resize(int(bitutil.BytesForBits(int64(e.Len))))
-		memory.Set(bits.Bytes(), 0)
 		e.spread(1)
-		for i, b := range e.buf.Bytes()[:e.Len] {
-			if b != 0 {
-				bitutil.SetBit(bits.Bytes(), i)
+		truth := e.buf.Bytes()[:e.Len]
+		for i := range bits.Len() {
+			var eight byte
+			for j, b := range truth[8*i : min(8*i+8, e.Len)] {
+				eight |= byte(oneIf(b != 0)) << (j & 7)
 			}
+			bits.Bytes()[i] = eight
 		}
 		buffers = []*memory.Buffer{valid, bits}
 	case t.ID() == arrow.DECIMAL128:
@@ -142,7 +143,6 @@ func (e *Entries) array(mem memory.Allocator) arrow.Array {
 		nulls += cleared
 		buffers = []*memory.Buffer{valid, values}
 	case e.node.Physical == Int96:
-		e.spread(12)
 		values, cleared := e.int96s(valid, mem)
 		defer values.Release()
 		nulls += cleared
@@ -178,17 +178,7 @@ func (e *Entries) validity(mem memory.Allocator) *memory.Buffer {
 	}
 	valid := memory.NewResizableBuffer(mem)
 	valid.Resize(int(bitutil.BytesForBits(int64(e.Len))))
-	bits := valid.Bytes()
-	if e.n == e.Len {
-		memory.Set(bits, 0xff)
-		return valid
-	}
-	memory.Set(bits, 0)
-	for i, d := range e.Def {
-		if d == e.node.Def {
-			bits[i>>3] |= 1 << (i & 7)
-		}
-	}
+	markLevels(valid.Bytes(), e.Def, e.node.Def)
 	return valid
 }
 
@@ -198,26 +188,46 @@ func (e *Entries) validity(mem memory.Allocator) *memory.Buffer {
 // It works in place, from the end: with the entries (value, NULL, value), "a b ?" becomes "a b b" and then "a 0 b". A
 // value only ever moves towards the end, so nothing is overwritten before it has moved.
 func (e *Entries) spread(w int) {
-	b := e.buf.Bytes()
+	switch b := e.buf.Bytes(); {
+	case e.n == e.Len:
+	case w == 1:
+		spread(e, b)
+	case w == 4:
+		spread(e, arrow.GetData[uint32](b))
+	case w == 8:
+		spread(e, arrow.GetData[uint64](b))
+	default:
+		for i, from := e.Len-1, e.n-1; i > from; i-- {
+			if e.Def[i] == e.node.Def {
+				copy(b[i*w:(i+1)*w], b[from*w:])
+				from--
+			} else {
+				clear(b[i*w : (i+1)*w])
+			}
+		}
+	}
+}
+
+// spread is the method of that name for numbers. It has no branch that NULLs in random rows would mispredict.
+func spread[T uint8 | uint32 | uint64](e *Entries, values []T) {
+	levels, most := e.Def, e.node.Def
 	from := e.n - 1
 	i := e.Len - 1
 	for ; i > from && from >= 0; i-- { // once i meets from, the remaining values are in place
-		switch {
-		case e.Def[i] != e.node.Def:
-			clear(b[i*w : (i+1)*w])
-			continue
-		case w == 8:
-			*(*[8]byte)(b[i*8:]) = *(*[8]byte)(b[from*8:])
-		case w == 4:
-			*(*[4]byte)(b[i*4:]) = *(*[4]byte)(b[from*4:])
-		default:
-			copy(b[i*w:(i+1)*w], b[from*w:(from+1)*w])
-		}
-		from--
+		has := oneIf(levels[i] == most)
+		values[i] = values[from] & -T(has)
+		from -= has
 	}
 	if from < 0 {
-		clear(b[:(i+1)*w])
+		clear(values[:i+1])
 	}
+}
+
+func oneIf(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 // spreadOffsets gives entries without a value an empty range of bytes.
@@ -229,77 +239,8 @@ func (e *Entries) spreadOffsets() {
 	from := e.n
 	for i := e.Len; i > from; i-- {
 		offsets[i] = offsets[from]
-		if e.Def[i-1] == e.node.Def {
-			from--
-		}
+		from -= oneIf(e.Def[i-1] == e.node.Def)
 	}
-}
-
-// decimals converts densely stored values. Values of more than 128 bits become null.
-func (e *Entries) decimals(valid *memory.Buffer, mem memory.Allocator) (values *memory.Buffer, cleared int) {
-	values = memory.NewResizableBuffer(reused(mem))
-	values.Resize(e.Len * arrow.Decimal128SizeBytes)
-	dst := arrow.Decimal128Traits.CastFromBytes(values.Bytes())
-	if valid == nil { // integers without NULLs
-		b := e.buf.Bytes()
-		if e.node.Physical == Int64 {
-			for i := range dst {
-				v := int64(binary.LittleEndian.Uint64(b[8*i : 8*i+8]))
-				dst[i] = decimal128.New(v>>63, uint64(v))
-			}
-		} else {
-			for i := range dst {
-				dst[i] = decimal128.FromI64(int64(int32(binary.LittleEndian.Uint32(b[4*i:]))))
-			}
-		}
-		return values, 0
-	}
-	from := 0
-	for i := range dst {
-		if !bitutil.BitIsSet(valid.Bytes(), i) {
-			dst[i] = decimal128.Num{}
-			continue
-		}
-		ok := true
-		switch e.node.Physical {
-		case ByteArray, FixedLenByteArray:
-			dst[i], ok = Decimal128(e.Bytes(from))
-		default:
-			dst[i] = decimal128.FromI64(e.Bits(from))
-		}
-		from++
-		if !ok {
-			bitutil.ClearBit(valid.Bytes(), i)
-			cleared++
-		}
-	}
-	return values, cleared
-}
-
-// Decimal128 is like BigEndian, but returns false if the magnitude of the number needs more than 127 bits.
-func Decimal128(b []byte) (decimal128.Num, bool) {
-	var all [16]byte
-	if len(b) > 0 && b[0]&0x80 != 0 {
-		binary.BigEndian.PutUint64(all[:], math.MaxUint64)
-		binary.BigEndian.PutUint64(all[8:], math.MaxUint64)
-	}
-	for ; len(b) > len(all); b = b[1:] {
-		if b[0] != all[0] || (b[1]^all[0])&0x80 != 0 { // the byte is more than an extension of the sign
-			return decimal128.Num{}, false
-		}
-	}
-	copy(all[len(all)-len(b):], b)
-	v := decimal128.New(int64(binary.BigEndian.Uint64(all[:])), binary.BigEndian.Uint64(all[8:]))
-	return v, v != decimal128.New(math.MinInt64, 0)
-}
-
-// BigEndian parses a two's complement number of any length, such as a decimal in a byte array.
-func BigEndian(b []byte) *big.Int {
-	v := new(big.Int).SetBytes(b)
-	if len(b) > 0 && b[0]&0x80 != 0 {
-		v.Sub(v, new(big.Int).Lsh(big.NewInt(1), uint(len(b)*8)))
-	}
-	return v
 }
 
 const (
@@ -308,24 +249,52 @@ const (
 	maxDays         = math.MaxInt64 / microsPerDay // whole days in 64 bits of microseconds
 )
 
-// int96s converts values that spread has already moved. Values that are ambiguous or don't fit 64 bits become null.
+// int96s converts densely stored values. Values that are ambiguous or don't fit 64 bits become null.
 func (e *Entries) int96s(valid *memory.Buffer, mem memory.Allocator) (values *memory.Buffer, cleared int) {
-	values = memory.NewResizableBuffer(mem)
-	values.Resize(e.Len * 8)
-	dst := arrow.Int64Traits.CastFromBytes(values.Bytes())
-	for i := range dst {
-		dst[i] = 0
+	values = memory.NewResizableBuffer(reused(mem))
+	values.Resize(e.Len * arrow.Int64SizeBytes)
+	src := e.buf.Bytes()
+	allFit := denseInt96s(arrow.GetData[int64](values.Bytes())[:e.n], src)
+	spread(e, arrow.GetData[uint64](values.Bytes()))
+	if allFit && !e.node.OldCalendar {
+		return values, 0
+	}
+	for i := range e.Len {
 		if !bitutil.BitIsSet(valid.Bytes(), i) {
 			continue
 		}
-		micros, ok := Int96Micros(e.buf.Bytes()[i*12:])
-		if !ok || e.node.Ambiguous(micros) {
+		if micros, ok := Int96Micros(src); !ok || e.node.Ambiguous(micros) {
 			bitutil.ClearBit(valid.Bytes(), i)
 			cleared++
 		}
-		dst[i] = micros
+		src = src[int96Bytes:]
 	}
 	return values, cleared
+}
+
+const int96Bytes = 12
+
+func asInt96s(b []byte) [][int96Bytes]byte {
+	if len(b) < int96Bytes {
+		return nil
+	}
+	return unsafe.Slice((*[int96Bytes]byte)(b), len(b)/int96Bytes)
+}
+
+// denseInt96s converts values, and reports whether all fit. Inlined, it would run out of registers.
+//
+//go:noinline
+func denseInt96s(dst []int64, src []byte) (allFit bool) {
+	allFit = true
+	values := asInt96s(src)[:len(dst)]
+	for i := range values {
+		micros, ok := Int96Micros(values[i][:])
+		if !ok {
+			allFit = false
+		}
+		dst[i] = micros
+	}
+	return allFit
 }
 
 // Int96Micros converts a timestamp that consists of nanoseconds within the day and a Julian day. It returns

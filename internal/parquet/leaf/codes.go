@@ -46,21 +46,10 @@ func (c *Column) Dictionary() (codes, longest int, err error) {
 
 // ReadCodes appends the codes of the next n rows to c.Codes.
 func (c *Column) ReadCodes(n int) error {
-	if int64(n) > c.chunk.Entries-c.done {
-		return corrupt("the column ends %d rows early", int64(n)-c.chunk.Entries+c.done)
-	}
 	c.Codes = grown(c.Codes, n)
 	e := Entries{node: c.chunk.Node, codes: c.Codes[len(c.Codes)-n:], Def: c.levelBuffer[:0]}
-	for e.Len < n {
-		var err error
-		if c.left == 0 {
-			err = c.nextPage()
-		} else {
-			err = c.readInPage(&e, min(n-e.Len, c.left))
-		}
-		if err != nil {
-			return err
-		}
+	if err := c.readExactly(&e, n); err != nil {
+		return err
 	}
 	for i, from := n-1, e.n-1; i > from; i-- { // once i meets from, the remaining codes are in place
 		if e.Def[i] == e.node.Def {
@@ -71,6 +60,22 @@ func (c *Column) ReadCodes(n int) error {
 		}
 	}
 	c.levelBuffer = e.Def
+	return nil
+}
+
+// readExactly reads the next n entries into e, which takes codes or only levels.
+func (c *Column) readExactly(e *Entries, n int) error {
+	if int64(n) > c.chunk.Entries-c.done {
+		return corrupt("the column ends %d rows early", int64(n)-c.chunk.Entries+c.done)
+	}
+	for e.Len < n {
+		if err := c.needEntries(); err != nil {
+			return err
+		}
+		if err := c.readInPage(e, min(n-e.Len, c.left)); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -103,7 +108,7 @@ func (c *Column) Decode(codes []uint32) (arrow.Array, []uint8, error) {
 		e.n = len(codes)
 		c.gatherFixed(e.buf.Bytes(), codes)
 	} else if len(codes) > 0 {
-		if err := c.copyByteArrays(&e, len(codes), codes); err != nil {
+		if err := c.copyIndexed(&e, codes); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
@@ -20,6 +20,11 @@ type Column struct {
 	*state // nil after Close
 
 	levels bool // only levels are read, not values; see File.Levels
+
+	// NarrowDecimals makes ReadSlots return decimals as Decimal64 if all of an array fit 64 bits.
+	NarrowDecimals bool
+
+	distinct arrow.Array // the dictionary, once ReadEncoded has needed it
 
 	done int64 // number of entries that were read or skipped
 
@@ -66,8 +71,8 @@ func (f *File) Column(c Chunk, mem memory.Allocator) *Column {
 	return &Column{chunk: c, mem: mem, lim: f.lim, state: s}
 }
 
-// Levels returns a reader that only determines which rows have a value. The chunk must hold byte arrays, one entry per
-// row. Read its entries with Lend; they contain levels but no values.
+// Levels returns a reader that only determines which rows have a value. The chunk must have one entry per row. Read it
+// with ReadPresence. If it holds byte arrays, Lend returns entries with levels but without values.
 func (f *File) Levels(c Chunk) *Column {
 	levels := f.Column(c, nil)
 	levels.levels = true
@@ -76,6 +81,10 @@ func (f *File) Levels(c Chunk) *Column {
 
 // Close releases the column's buffers. Arrays that were read remain valid.
 func (c *Column) Close() {
+	if c.distinct != nil {
+		c.distinct.Release()
+		c.distinct = nil
+	}
 	if s := c.state; s != nil {
 		c.state = nil
 		s.dropDictionary()
@@ -272,14 +281,10 @@ func (c *Column) readInPage(e *Entries, k int) error {
 			if err := decodeHybrid(&c.defs, e.Def[e.Len:]); err != nil {
 				return err
 			}
-			values = 0
-			for _, d := range e.Def[e.Len:] {
-				if d == node.Def {
-					values++
-				} else if d > node.Def {
-					return corrupt("definition level %d, the maximum is %d", d, node.Def)
-				}
+			if err := checkLevels("definition", e.Def[e.Len:], node.Def); err != nil {
+				return err
 			}
+			values = bytes.Count(e.Def[e.Len:], []byte{node.Def})
 		}
 	}
 	if node.Rep > 0 {
@@ -288,10 +293,8 @@ func (c *Column) readInPage(e *Entries, k int) error {
 		if err := decodeHybrid(&c.reps, reps); err != nil {
 			return err
 		}
-		for _, r := range reps {
-			if r > node.Rep {
-				return corrupt("repetition level %d, the maximum is %d", r, node.Rep)
-			}
+		if err := checkLevels("repetition", reps, node.Rep); err != nil {
+			return err
 		}
 		c.begun += int64(bytes.Count(reps, []byte{0}))
 	}
@@ -321,11 +324,7 @@ func grown[T any](s []T, n int) []T {
 	return append(s, make([]T, n)...)
 }
 
-func fill(s []uint8, v uint8) {
-	for i := range s {
-		s[i] = v
-	}
-}
+func fill(s []uint8, v uint8) { repeat(s, []byte{v}) }
 
 // readValues appends n values of the current page.
 func (c *Column) readValues(e *Entries, n int) error {
@@ -397,6 +396,10 @@ func (c *Column) gatherFixed(dst []byte, indexes []uint32) {
 		gather(arrow.Uint32Traits.CastFromBytes(dst), arrow.Uint32Traits.CastFromBytes(c.dict.data), indexes)
 	case 8:
 		gather(arrow.Uint64Traits.CastFromBytes(dst), arrow.Uint64Traits.CastFromBytes(c.dict.data), indexes)
+	case 16:
+		gather(arrow.GetData[decimal128.Num](dst), arrow.GetData[decimal128.Num](c.dict.data), indexes)
+	case int96Bytes:
+		gather(asInt96s(dst), asInt96s(c.dict.data), indexes)
 	default:
 		for i, x := range indexes {
 			copy(dst[i*w:(i+1)*w], c.dict.data[int(x)*w:])
@@ -446,102 +449,13 @@ func (c *Column) readByteArrays(e *Entries, n int) error {
 		return c.lendByteArrays(e, n)
 	}
 	if !c.indexed {
-		return c.copyByteArrays(e, n, nil)
+		return c.copyPlain(e, n)
 	}
 	indexes, err := c.readIndexes(n)
 	if err != nil {
 		return err
 	}
-	return c.copyByteArrays(e, n, indexes)
-}
-
-// copyByteArrays appends n values of the dictionary, or of the current page if indexes is nil.
-func (c *Column) copyByteArrays(e *Entries, n int, indexes []uint32) error {
-	// The first pass finds the offsets, so that the second one needs no checks.
-	offsets := arrow.Int32Traits.CastFromBytes(e.offsets.Bytes())[e.n : e.n+1+n]
-	ends, size := offsets[1:], int64(e.size)
-	plain := c.values
-	if indexes != nil {
-		starts := c.dict.offsets
-		for i, x := range indexes {
-			size += int64(starts[x+1] - starts[x])
-			ends[i] = int32(size)
-		}
-	} else {
-		rest := plain
-		for i := range ends {
-			if !hasByteArray(rest) {
-				_, _, err := byteArray(rest)
-				return err
-			}
-			length := binary.LittleEndian.Uint32(rest)
-			rest, size = rest[4+length:], size+int64(length)
-			ends[i] = int32(size)
-		}
-		c.values = rest
-	}
-	if size > math.MaxInt32-shortBytes {
-		return unsupported("%d bytes of values at once", size)
-	}
-	e.size = int(size)
-	e.n += n
-	if e.size+shortBytes > e.buf.Len() {
-		// The values that are still wanted are likely to be as long as those so far.
-		wanted := int64(e.offsets.Len()/arrow.Int32SizeBytes - 1 - e.n)
-		expected := min(size*wanted/int64(e.n), int64(c.lim.RunBytes))
-		e.buf.ResizeNoShrink(int(min(size+expected+expected/8+shortBytes, math.MaxInt32)))
-	}
-	if indexes != nil {
-		c.copyIndexed(e.buf.Bytes(), offsets, indexes)
-	} else {
-		copyPlain(e.buf.Bytes(), offsets, plain)
-	}
-	return nil
-}
-
-// shortBytes is the length up to which a value is copied with whatever follows it, because a copy of a fixed length is
-// several times as fast. The next value overwrites the excess. Destinations and dictionaries have this much room at the
-// end.
-const shortBytes = 64
-
-// copyIndexed copies values of the dictionary to their offsets.
-func (c *Column) copyIndexed(dst []byte, offsets []int32, indexes []uint32) {
-	data, starts := c.dict.data[:len(c.dict.data)+shortBytes], c.dict.offsets
-	offsets = offsets[:len(indexes)]
-	switch {
-	case c.dict.longest <= 16:
-		for i, x := range indexes {
-			*(*[16]byte)(dst[offsets[i]:]) = [16]byte(data[starts[x]:])
-		}
-	case c.dict.longest <= shortBytes:
-		for i, x := range indexes {
-			copyShort(dst[offsets[i]:], data[starts[x]:])
-		}
-	default:
-		for i, x := range indexes {
-			copy(dst[offsets[i]:], data[starts[x]:starts[x+1]])
-		}
-	}
-}
-
-// copyPlain copies PLAIN byte arrays to their offsets.
-func copyPlain(dst []byte, offsets []int32, plain []byte) {
-	for i, end := range offsets[1:] {
-		length := int(end - offsets[i])
-		if plain = plain[4:]; length <= shortBytes && len(plain) >= shortBytes {
-			copyShort(dst[offsets[i]:], plain)
-		} else {
-			copy(dst[offsets[i]:], plain[:length])
-		}
-		plain = plain[length:]
-	}
-}
-
-// copyShort copies shortBytes. The compiler would call memmove for a single assignment of that size.
-func copyShort(dst, src []byte) {
-	to, from := (*[shortBytes]byte)(dst), (*[shortBytes]byte)(src)
-	*(*[16]byte)(to[:]), *(*[16]byte)(to[16:]) = [16]byte(from[:]), [16]byte(from[16:])
-	*(*[16]byte)(to[32:]), *(*[16]byte)(to[48:]) = [16]byte(from[32:]), [16]byte(from[48:])
+	return c.copyIndexed(e, indexes)
 }
 
 func (c *Column) lendByteArrays(e *Entries, n int) error {

@@ -2,7 +2,7 @@ package leaf
 
 import (
 	"cmp"
-	"slices"
+	"encoding/binary"
 )
 
 // Writers stop using a dictionary once it is as large as a page, which happens early for paths and statistics. Pages of
@@ -102,7 +102,6 @@ func (s *state) dropDictionary() {
 // decode reads the values of a page. Their width is 0 for byte arrays. body may share its memory with d.data, because
 // no value moves toward the end.
 func (d *dictionary) decode(body []byte, width int) error {
-	const lengthBytes = 4
 	if d.header.entries*int64(cmp.Or(width, lengthBytes)) > int64(len(body)) {
 		return corrupt("a dictionary of %d values in %d bytes", d.header.entries, len(body))
 	}
@@ -112,17 +111,22 @@ func (d *dictionary) decode(body []byte, width int) error {
 		d.data = append(d.data, body[:d.entries*width]...)
 		return nil
 	}
-	d.longest = 0
-	d.offsets = append(slices.Grow(d.offsets[:0], d.entries+1), 0)
-	for range d.entries {
-		v, rest, err := byteArray(body)
-		if err != nil {
+	d.offsets = grown(d.offsets[:0], d.entries+1)
+	d.offsets[0] = 0
+	data, ends := d.data[:len(body)], d.offsets[1:]
+	size, longest := 0, 0
+	for i := range ends {
+		if !hasByteArray(body) {
+			_, _, err := byteArray(body)
 			return err
 		}
-		body = rest
-		d.data = append(d.data, v...)
-		d.offsets = append(d.offsets, uint32(len(d.data)))
-		d.longest = max(d.longest, len(v))
+		length := int(binary.LittleEndian.Uint32(body))
+		size += copy(data[size:], body[lengthBytes:lengthBytes+length])
+		body = body[lengthBytes+length:]
+		ends[i] = uint32(size)
+		longest = max(longest, length)
 	}
+	d.data = data[:size]
+	d.longest = longest
 	return nil
 }

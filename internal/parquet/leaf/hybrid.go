@@ -163,12 +163,18 @@ func unpack[T uint8 | uint32](dst []T, src []byte, bit int, width uint) {
 	}
 	mask := uint64(1)<<width - 1
 	i := 0
-	if words, ok := any(dst).([]uint32); ok && len(dst) >= 16 {
+	if len(dst) >= 16 {
 		for bit&7 != 0 { // one of eight values begins with a byte
 			unpack(dst[i:i+1], src, bit, width)
 			i, bit = i+1, bit+int(width)
 		}
-		n := unpackMany(words[i:], src[bit>>3:], width)
+		n := 0
+		switch rest := any(dst[i:]).(type) {
+		case []uint32:
+			n = unpackMany(rest, src[bit>>3:], width)
+		case []uint8:
+			n = unpackLevels(rest, src[bit>>3:], width)
+		}
 		i, bit = i+n, bit+n*int(width)
 	}
 	if width <= 14 { // four values fit a word, whichever bit of a byte they begin at

@@ -2,6 +2,7 @@
 package recycle
 
 import (
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 	"math/bits"
 	"slices"
 	"sync"
@@ -23,6 +24,24 @@ type Allocator struct {
 	free   [][]byte // in the order in which they were freed
 	bytes  int      // total size of free
 	closed bool
+
+	inherits bool
+}
+
+// leftovers has the free memory of closed allocators, until the next garbage collection.
+var leftovers freelist.Pool[[][]byte]
+
+// Inheriting returns an allocator that starts with the free memory of an earlier one, and passes its own on when it is
+// closed. So short scans in a row cause no page faults. That only works with Go's allocator, which needs no Free.
+func Inheriting(mem memory.Allocator, maxFreeBytes int) *Allocator {
+	s := &Allocator{Allocator: mem, MaxFreeBytes: maxFreeBytes}
+	if _, s.inherits = mem.(*memory.GoAllocator); s.inherits {
+		s.free = *leftovers.Get()
+		for _, b := range s.free {
+			s.bytes += len(b)
+		}
+	}
+	return s
 }
 
 // rounded returns the size of the memory for n bytes. There are four sizes for each power of two, so that the memory of
@@ -88,5 +107,8 @@ func (s *Allocator) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
+	if s.inherits {
+		leftovers.PutWeak(new(slices.Clone(s.free)))
+	}
 	s.shrink(0)
 }
