@@ -2,7 +2,6 @@ package colstats
 
 import (
 	"encoding/binary"
-	"math"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -10,43 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
-
-// arrays makes Arrow arrays of the bounds of n rows.
-func (c *columnBuilder) arrays(mem memory.Allocator, n int) (lower, upper arrow.Array) {
-	switch c.class {
-	case decimals:
-		return fixedArray(mem, c.arrow, c.bounds128[minimum][:n]), fixedArray(mem, c.arrow, c.bounds128[maximum][:n])
-	case texts:
-		return c.texts[minimum].array(mem, c.arrow, n, nil), c.texts[maximum].array(mem, c.arrow, n, c.open)
-	}
-	return c.narrowed(mem, c.bounds[minimum][:n]), c.narrowed(mem, c.bounds[maximum][:n])
-}
-
-// narrowed makes an array of the column's type from integers, or from the bits of doubles.
-func (c *columnBuilder) narrowed(mem memory.Allocator, v []int64) arrow.Array {
-	switch c.arrow.ID() {
-	case arrow.BOOL:
-		buf := newBuffer(mem, int(bitutil.BytesForBits(int64(len(v)))))
-		clear(buf.Bytes())
-		for i, x := range v {
-			if x == 1 {
-				bitutil.SetBit(buf.Bytes(), i)
-			}
-		}
-		return newArray(c.arrow, len(v), buf)
-	case arrow.INT8:
-		return convertedArray(mem, c.arrow, v, func(x int64) int8 { return int8(x) })
-	case arrow.INT16:
-		return convertedArray(mem, c.arrow, v, func(x int64) int16 { return int16(x) })
-	case arrow.INT32, arrow.DATE32:
-		return convertedArray(mem, c.arrow, v, func(x int64) int32 { return int32(x) })
-	case arrow.FLOAT32:
-		return convertedArray(mem, c.arrow, v, func(x int64) float32 {
-			return float32(math.Float64frombits(uint64(x)))
-		})
-	}
-	return fixedArray(mem, c.arrow, v) // long, timestamps, and doubles as their bits
-}
 
 func newBuffer(mem memory.Allocator, size int) *memory.Buffer {
 	buf := memory.NewResizableBuffer(mem)
@@ -97,55 +59,104 @@ func fixedArray[T arrow.FixedWidthType](mem memory.Allocator, t arrow.DataType, 
 	return newArray(t, len(v), buf)
 }
 
-func convertedArray[F any, T arrow.FixedWidthType](
-	mem memory.Allocator, t arrow.DataType, v []F, convert func(F) T,
-) arrow.Array {
-	buf := newBuffer(mem, len(v)*int(unsafe.Sizeof(*new(T))))
-	to := arrow.GetData[T](buf.Bytes())
-	for i, x := range v {
-		to[i] = convert(x)
-	}
-	return newArray(t, len(v), buf)
+// unfilledArray makes an array of a fixed-width type. The caller sets its values.
+func unfilledArray(mem memory.Allocator, t arrow.DataType, n int) arrow.Array {
+	return newArray(t, n, newBuffer(mem, n*t.(arrow.FixedWidthDataType).Bytes()))
 }
 
-// withValues copies an array without its nulls, and replaces the given rows by the elements of values. Both arrays have
-// the same fixed-width type.
-func withValues(mem memory.Allocator, a arrow.Array, rows []int, values arrow.Array) arrow.Array {
-	width := a.DataType().(arrow.FixedWidthDataType).Bytes()
-	buf := newBuffer(mem, a.Len()*width)
-	bytesOf := func(a arrow.Array) []byte { return a.Data().Buffers()[1].Bytes()[a.Data().Offset()*width:] }
-	to, from := buf.Bytes(), bytesOf(values)
-	copy(to, bytesOf(a))
-	for i, row := range rows {
-		copy(to[row*width:], from[i*width:(i+1)*width])
+// zeroArray makes an array of n zeros or empty strings.
+func zeroArray(mem memory.Allocator, t arrow.DataType, n int) arrow.Array {
+	if isText(t) {
+		empty := text{ends: make([]int32, n)}
+		return empty.array(mem, t, n)
 	}
-	return newArray(a.DataType(), a.Len(), buf)
+	a := unfilledArray(mem, t, n)
+	clear(a.Data().Buffers()[1].Bytes())
+	return a
 }
 
-// array makes a string or binary array of the first n strings. Rows marked in open get MaxString instead.
-func (t *text) array(mem memory.Allocator, dt arrow.DataType, n int, open []uint64) arrow.Array {
-	offsets := newBuffer(mem, (n+1)*4)
+// retyped returns an array with another type of the same layout. It shares the values.
+func retyped(a arrow.Array, t arrow.DataType) arrow.Array {
+	if arrow.TypeEqual(a.DataType(), t) {
+		a.Retain()
+		return a
+	}
+	data := array.NewData(t, a.Len(), a.Data().Buffers(), nil, a.NullN(), a.Data().Offset())
+	defer data.Release()
+	return array.MakeFromData(data)
+}
+
+// fixedValues returns the values of an array whose type has the width of T.
+func fixedValues[T arrow.FixedWidthType](a arrow.Array) []T { return arrow.GetValues[T](a.Data(), 1) }
+
+// store sets values of an unfilled array, starting at a row. They are integers, or the bits of doubles.
+func store(a arrow.Array, row int, values []int64) {
+	switch a.DataType().ID() {
+	case arrow.INT8:
+		convert(fixedValues[int8](a)[row:], values)
+	case arrow.INT16:
+		convert(fixedValues[int16](a)[row:], values)
+	case arrow.INT32, arrow.DATE32:
+		convert(fixedValues[int32](a)[row:], values)
+	case arrow.FLOAT32:
+		convert(fixedValues[float32](a)[row:], arrow.GetData[float64](arrow.GetBytes(values)))
+	default:
+		copy(fixedValues[int64](a)[row:], values)
+	}
+}
+
+type number interface {
+	int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | float32 | float64
+}
+
+// convert converts numbers, and returns the part of dst that has them.
+func convert[To, From number](dst []To, src []From) []To {
+	dst = dst[:len(src)]
+	for i, v := range src {
+		dst[i] = To(v)
+	}
+	return dst
+}
+
+func booleanArray(mem memory.Allocator, truth []uint64, n int) arrow.Array {
+	return newArray(arrow.FixedWidthTypes.Boolean, n, bitsBuffer(mem, truth, 0, n))
+}
+
+// trueRows returns the values of a boolean array as a new bitmap.
+func trueRows(a arrow.Array) []uint64 {
+	rows := bitmap(a.Len())
+	for w := range rows {
+		rows[w] = valid{a.Data().Buffers()[1].Bytes(), a.Data().Offset()}.word(w)
+	}
+	return rows
+}
+
+// textValues are the values of a string or binary array.
+type textValues struct {
+	offsets []int32 // one more than there are values
+	data    []byte
+}
+
+func textsOf(a arrow.Array) (t textValues) {
+	if a.Len() == 0 {
+		return textValues{offsets: []int32{0}}
+	}
+	if data := a.Data().Buffers()[2]; data != nil {
+		t.data = data.Bytes()
+	}
+	t.offsets = arrow.GetOffsets[int32](a.Data(), 1)
+	return t
+}
+
+func (t *textValues) at(i int) string { return asString(t.data[t.offsets[i]:t.offsets[i+1]]) }
+
+// array makes a string or binary array of the first n strings.
+func (t *text) array(mem memory.Allocator, dt arrow.DataType, n int) arrow.Array {
+	offsets := newBuffer(mem, (n+1)*arrow.Int32SizeBytes)
 	to := arrow.GetData[int32](offsets.Bytes())
 	to[0] = 0
 	copy(to[1:], t.ends[:n])
-	more := int32(0)
-	for i := range n {
-		if IsSet(open, i) {
-			more += int32(len(MaxString))
-		}
-		to[i+1] += more
-	}
 	data := newBuffer(mem, int(to[n]))
-	if more == 0 {
-		copy(data.Bytes(), t.bytes)
-		return newArray(dt, n, offsets, data)
-	}
-	for i := range n {
-		value := t.at(i)
-		if IsSet(open, i) {
-			value = []byte(MaxString)
-		}
-		copy(data.Bytes()[to[i]:to[i+1]], value)
-	}
+	copy(data.Bytes(), t.bytes)
 	return newArray(dt, n, offsets, data)
 }

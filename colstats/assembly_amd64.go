@@ -31,3 +31,27 @@ func matchShape(s []byte, root *separator, marks *int32) (shape, end int, ascii 
 //
 //go:noescape
 func passSeparator(all *convoy, p *separator, texts uint64) (others uint64, ascii bool)
+
+// These are [unordered] for 64 pairs.
+
+//go:noescape
+func unorderedInt64(least, greatest *int64) uint64
+
+//go:noescape
+func unorderedInt32(least, greatest *int32) uint64
+
+//go:noescape
+func unorderedFloat64(least, greatest *float64) uint64
+
+//go:noescape
+func unorderedFloat32(least, greatest *float32) uint64
+
+// packIndexes is [renumber] for the entries first, first+1 and so on. It reports whether no index is above last.
+//
+//go:noescape
+func packIndexes(codes *[64]uint16, indexes *[64]int32, first, last int32) (valid bool)
+
+// prefixedKeys is [prefixWords.keys] for one or more texts, and a prefix of skip bytes, at most vectorBytes.
+//
+//go:noescape
+func prefixedKeys(dst []int64, offsets *int32, data []byte, prefix *uint64, skip int) int

@@ -21,10 +21,10 @@ type Batch struct {
 	paths  arrow.Array // a type that isText accepts; nil if paths are read on demand, or not at all
 	late   LatePaths   // nil unless paths are read on demand
 	lines  LateLines   // nil unless whole adds are available
-	facts  []Facts
+	facts  []*Encoded  // by demand; the batch has a reference to each
 	mem    memory.Allocator
 	refs   atomic.Int64
-	owner  *Batch // the batch that owns the arrays, if that is another one
+	owner  *Batch // the batch that owns the paths and lines, if that is another one
 
 	once   sync.Once
 	record arrow.RecordBatch
@@ -37,7 +37,10 @@ func (b *Batch) Len() int { return b.n }
 func (b *Batch) Layout() *Layout { return b.layout }
 
 // Facts returns what is known about the column of demand i. The batch owns it.
-func (b *Batch) Facts(i int) *Facts { return &b.facts[i] }
+func (b *Batch) Facts(i int) *Facts { return b.facts[i].Facts() }
+
+// Encoded is like [Batch.Facts], but returns the form that kernels read.
+func (b *Batch) Encoded(i int) *Encoded { return b.facts[i] }
 
 // Path returns the path of the add in the given row as the log spells it, percent-encoded. It returns "" if the reader
 // left paths out. The caller may keep the string. Only a reader that reads paths on demand (Raw.LatePaths) can cause an
@@ -98,13 +101,13 @@ func (b *Batch) Record() arrow.RecordBatch {
 			add("path", b.ownPaths())
 		}
 		for i := range b.facts {
-			f, name := &b.facts[i], strconv.Itoa(i)
+			f, name := b.Facts(i), strconv.Itoa(i)
 			if f.Lower != nil {
 				add(name+".lower", masked(b.mem, f.Lower, f.Bounded))
 				add(name+".upper", masked(b.mem, f.Upper, f.Bounded))
 			}
-			add(name+".noNull", newArray(arrow.FixedWidthTypes.Boolean, b.n, bitsBuffer(b.mem, f.NoNull, 0, b.n)))
-			add(name+".allNull", newArray(arrow.FixedWidthTypes.Boolean, b.n, bitsBuffer(b.mem, f.AllNull, 0, b.n)))
+			add(name+".noNull", booleanArray(b.mem, f.NoNull, b.n))
+			add(name+".allNull", booleanArray(b.mem, f.AllNull, b.n))
 		}
 		b.record = array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, int64(b.n))
 		for _, a := range columns {
@@ -130,18 +133,8 @@ func (b *Batch) Bytes() (n int64) {
 	if b.paths != nil {
 		n = int64(b.paths.Data().SizeInBytes())
 	}
-	for i := range b.facts {
-		f := &b.facts[i]
-		for _, a := range []arrow.Array{f.Lower, f.Upper} {
-			if a != nil {
-				n += int64(a.Data().SizeInBytes())
-			}
-		}
-		n += 8 * int64(len(f.LowerHeads)+len(f.UpperHeads)+len(f.Bounded)+len(f.NoNull)+len(f.AllNull)+len(f.MayNaN))
-		if s := f.Sketch; s != nil {
-			n += int64(8*len(s.Codes) + 2*(len(s.Lower)+len(s.Upper)+len(s.Ranks)+len(s.Reach)) + len(s.LowerFences) +
-				len(s.UpperFences))
-		}
+	for _, e := range b.facts {
+		n += e.bytes()
 	}
 	return n
 }
@@ -165,6 +158,9 @@ func (b *Batch) Release() {
 	if b.record != nil {
 		b.record.Release()
 	}
+	for _, e := range b.facts {
+		e.release()
+	}
 	if b.owner != nil {
 		b.owner.Release()
 		return
@@ -178,9 +174,6 @@ func (b *Batch) Release() {
 	if b.lines != nil {
 		b.lines.Release()
 	}
-	for i := range b.facts {
-		b.facts[i].release()
-	}
 }
 
 // minSketched is the number of files from which on a search in a sketch is faster than reading all bounds.
@@ -188,18 +181,42 @@ const minSketched = 1024
 
 // sketched returns the batch with sketches of its columns. It shares everything else with b, which it retains.
 func (b *Batch) sketched() *Batch {
+	return b.derived(b.layout, func(i int) *Encoded { return b.facts[i].sketched(b.n) })
+}
+
+// derived returns a batch of the same files with other columns, whose references it takes over. It retains b.
+func (b *Batch) derived(layout *Layout, column func(demand int) *Encoded) *Batch {
 	b.Retain()
-	s := &Batch{
-		layout: b.layout, n: b.n, paths: b.paths, late: b.late, lines: b.lines, facts: slices.Clone(b.facts),
-		mem: b.mem, owner: b,
+	d := &Batch{
+		layout: layout, n: b.n, paths: b.paths, late: b.late, lines: b.lines,
+		facts: make([]*Encoded, len(layout.Demands)), mem: b.mem, owner: b,
 	}
-	s.refs.Store(1)
-	for i := range s.facts {
-		if f := &s.facts[i]; f.Sketch == nil && b.n >= minSketched {
-			f.Sketch = NewSketch(f, b.n)
+	d.refs.Store(1)
+	for i := range d.facts {
+		d.facts[i] = column(i)
+	}
+	return d
+}
+
+// Refined returns the batch with the facts of another one, which has some of its demands and some of its files. rows
+// has the position of each of these files in b, in ascending order, and may be nil if they are all. For these demands,
+// nothing is known about the other files. The caller releases the result.
+//
+// It serves package checkpoint, which reads a column only for the files that earlier columns haven't excluded.
+func (b *Batch) Refined(other *Batch, rows []int) *Batch {
+	return b.derived(b.layout, func(i int) *Encoded {
+		switch j := slices.Index(other.layout.Demands, b.layout.Demands[i]); {
+		case j < 0:
+			return b.facts[i].retained()
+		case other.n == 0:
+			r := newReader(other.layout, Options{})
+			return r.unknown(&r.columns[j], b.n, b.mem)
+		case other.n == b.n:
+			return other.facts[j].retained()
+		default:
+			return other.facts[j].scattered(b.mem, rows, b.n)
 		}
-	}
-	return s
+	})
 }
 
 // Select returns the batch with the columns of another layout of the same table. It shares everything with b, which it
@@ -228,14 +245,5 @@ func (l *Layout) places(of *Layout) []int {
 
 // chosen returns the batch with some of its columns.
 func (b *Batch) chosen(layout *Layout, places []int) *Batch {
-	b.Retain()
-	s := &Batch{
-		layout: layout, n: b.n, paths: b.paths, late: b.late, lines: b.lines, facts: make([]Facts, len(places)),
-		mem: b.mem, owner: b,
-	}
-	s.refs.Store(1)
-	for i, place := range places {
-		s.facts[i] = b.facts[place]
-	}
-	return s
+	return b.derived(layout, func(i int) *Encoded { return b.facts[places[i]].retained() })
 }

@@ -161,8 +161,8 @@ func (b *Builder) Flush() *Batch {
 	batch := &Batch{
 		layout: b.layout,
 		n:      b.n,
-		paths:  b.paths.array(mem, arrow.BinaryTypes.String, b.n, nil),
-		facts:  b.reader.facts(mem, b.n, nil),
+		paths:  b.paths.array(mem, arrow.BinaryTypes.String, b.n),
+		facts:  b.reader.facts(mem, b.n),
 		mem:    mem,
 	}
 	if b.o.Lines {

@@ -69,24 +69,8 @@ const MaxString = "\xff"
 // strings. The string with the smaller head is less. Equal heads prove nothing. Strings shorter than eight bytes are
 // padded with zeros.
 func Heads(a arrow.Array) []int64 {
-	d := a.Data()
-	heads := make([]int64, d.Len())
-	if len(heads) == 0 || d.Buffers()[2] == nil { // all strings are empty
-		for i := range heads {
-			heads[i] = Head("")
-		}
-		return heads
-	}
-	offsets, data := arrow.GetOffsets[int32](d, 1), d.Buffers()[2].Bytes()
-	for i := range heads {
-		from, to := int(offsets[i]), int(offsets[i+1])
-		if from+8 <= len(data) {
-			known := ^(^uint64(0) >> uint(8*(to-from))) // mask for the bytes that belong to this string
-			heads[i] = int64(binary.BigEndian.Uint64(data[from:])&known ^ 1<<63)
-		} else {
-			heads[i] = Head(string(data[from:to]))
-		}
-	}
+	heads := make([]int64, a.Len())
+	new(Keys).ofTexts(heads, a)
 	return heads
 }
 
@@ -99,7 +83,7 @@ func Head(s string) int64 {
 
 // addHeads sets the heads. The bounds must be set already.
 func (f *Facts) addHeads() {
-	if f.Lower == nil || f.Lower.DataType().ID() != arrow.STRING && f.Lower.DataType().ID() != arrow.BINARY {
+	if !f.hasTexts() {
 		return
 	}
 	f.LowerHeads = Heads(f.Lower)

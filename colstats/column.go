@@ -41,7 +41,7 @@ const (
 	exactUpper
 )
 
-// A cell holds what was read about one column in one row, until conclude decides what that proves.
+// A cell holds what was read about one column in one row, until collect turns it into [evidence].
 type cell struct {
 	bounds [2]int64 // minimum and maximum: integers, or the bits of floats
 	nulls  int64    // nullCount, or -1
@@ -52,8 +52,7 @@ type cell struct {
 // dropped after the next row has begun another word.
 const ringRows = 128
 
-// A columnBuilder holds what was read about one demanded column, and what that proves. Its class determines which
-// slices it has.
+// A columnBuilder holds what was read about one demanded column. Its class determines which slices it has.
 type columnBuilder struct {
 	demand Demand
 	arrow  arrow.DataType // type of the bounds; nil if there are none
@@ -70,21 +69,20 @@ type columnBuilder struct {
 	// longEnds is the range of 64-bit integers, if decimal bounds may have been cut to it; else zeros.
 	longEnds   [2]decimal128.Num
 	multiplier multiplier // for the bounds of a decimal
+	rounding   rounding   // likewise
 
 	// The cells of all columns are stored row by row, so that reading a line writes to adjacent memory. This
 	// column's cells start at index `first`, and are `columns` cells apart. There is one for each of the last ringRows
 	// rows.
 	cells          []cell
 	first, columns int
-	decimals       [][2]decimal128.Num // for the same rows as cells
 
-	// These have one entry per row of the batch, up to the last concluded row. Texts are stored here as soon as they
-	// are read.
-	bounded, noNull, allNull, mayNaN []uint64
-	open                             []uint64 // rows whose maximum is missing
-	bounds                           [2][]int64
-	bounds128                        [2][]decimal128.Num
-	texts                            [2]text
+	// These cover the rows of the batch, up to the last collected one. Decimals and texts are stored here as soon as
+	// they are read.
+	words     []evidenceWord
+	bounds    [2][]int64
+	bounds128 [2][]decimal128.Num
+	texts     [2]text
 }
 
 // cell returns what was read about the column in one of the last ringRows rows.
@@ -102,8 +100,6 @@ func (t *text) start(row int) int {
 	}
 	return int(t.ends[row-1])
 }
-
-func (t *text) at(row int) []byte { return t.bytes[t.start(row):t.ends[row]] }
 
 // truncate makes a string empty. It must be the last one.
 func (t *text) truncate(row int) {
@@ -137,6 +133,7 @@ func newColumn(d Demand, table *schema.Table, trust Trust) columnBuilder {
 		case schema.Decimal:
 			c.class = decimals
 			c.multiplier = multiplierOf(d.Column)
+			c.rounding = roundingOf(d.Column.Type)
 			if !c.exact && slices.ContainsFunc(d.Column.StatisticsTypes(), beyondLong) {
 				scale := int32(d.Column.Type.Scale)
 				c.longEnds[minimum] = decimal128.FromI64(math.MinInt64).IncreaseScaleBy(scale)
@@ -166,17 +163,13 @@ func beyondLong(t schema.Type) bool {
 
 // grow makes room for n rows.
 func (c *columnBuilder) grow(n int) {
-	words := (n + 63) / 64
-	for _, b := range []*[]uint64{&c.bounded, &c.noNull, &c.allNull, &c.mayNaN, &c.open} {
-		*b = grown(*b, words)
-	}
+	c.words = grown(c.words, (n+63)/64)
 	for _, s := range []side{minimum, maximum} {
 		switch c.class {
 		case integers, floats:
 			c.bounds[s] = grown(c.bounds[s], n)
 		case decimals:
 			c.bounds128[s] = grown(c.bounds128[s], n)
-			c.decimals = grown(c.decimals, ringRows)
 		case texts:
 			c.texts[s].ends = grown(c.texts[s].ends, n)
 		}
@@ -310,13 +303,21 @@ func (c *columnBuilder) setDecimal(row int, s side, lo, hi decimal128.Num) {
 		lo = hi
 	}
 	if lo.FitsInPrecision(int32(c.demand.Column.Type.Precision)) {
-		c.decimals[row%ringRows][s] = lo
+		c.bounds128[s][row] = lo
 		c.cell(row).known |= hasLower << s
 	}
 }
 
-// setText stores a string bound. It raises an upper bound that the writer may have truncated without raising it.
+// setText stores a string bound.
 func (c *columnBuilder) setText(row int, s side, value []byte) {
+	t := &c.texts[s]
+	t.bytes = c.appendBound(t.bytes[:t.start(row)], s, value)
+	t.ends[row] = int32(len(t.bytes))
+	c.cell(row).known |= hasLower << s
+}
+
+// appendBound appends a string bound. It raises an upper bound that the writer may have truncated without raising it.
+func (c *columnBuilder) appendBound(dst []byte, s side, value []byte) []byte {
 	tail := ""
 	if s == maximum && !c.exact {
 		value, tail = raisedMax(value)
@@ -334,13 +335,11 @@ func (c *columnBuilder) setText(row int, s side, value []byte) {
 			tail = MaxString
 		}
 	}
-	t := &c.texts[s]
-	t.bytes = append(t.bytes[:t.start(row)], value...)
+	dst = append(dst, value...)
 	if tail != "" {
-		t.bytes = append(t.bytes, tail...)
+		dst = append(dst, tail...)
 	}
-	t.ends[row] = int32(len(t.bytes))
-	c.cell(row).known |= hasLower << s
+	return dst
 }
 
 // raisedMax returns the upper bound that a maximum proves, as a prefix and a tail.
@@ -492,6 +491,9 @@ func (c *columnBuilder) setPartition(row int, value []byte, zone *time.Location)
 
 // padded returns a char(n) value as readers see it: padded with spaces, but no further than bounds are kept.
 func padded(value []byte, c *schema.Column) []byte {
+	if c.Field.Char == 0 {
+		return value
+	}
 	missing := min(c.Field.Char-utf8.RuneCount(value), maxTextBytes+1)
 	if missing <= 0 {
 		return value

@@ -1,28 +1,25 @@
 // Package colstats turns the file statistics in a Delta log into proven facts about columns.
 //
-//	{"add":{…,"stats":"{…}"}} ── Builder.AppendLine ──┐
-//	{"numRecords":…} ─────────── Builder.Append ──────┤             conclude
-//	stats_parsed ─┬───────────── NewBatch, leaves.go ─┴──► cells ── (facts.go) ─┐
-//	              └───────────── NewBatch, columnar.go ─────────────────────────┼──► Batch ─┬─ Facts(i): bounds, NULLs
-//	rows of a data file ──────── BatchFromValues ───────────────────────────────┘           └─ Path(row)
+//	{"add":{…,"stats":"{…}"}} ── Builder.AppendLine ─┐                    conclude
+//	{"numRecords":…} ─────────── Builder.Append ─────┴─ cells ─┐          (facts*.go)
+//	stats_parsed, partitions ─── NewBatch, leaves*.go ─────────┴─► evidence ────┬──► Batch ─┬─ Facts(i): bounds, NULLs
+//	rows of a data file ──────── BatchFromValues ───────────────────────────────┘           ├─ Encoded(i): for kernels
+//	                                                                                        └─ Path(row)
 //
-// There are several ways to the same facts because the sources differ in form, and each form has a fast way:
+// The sources differ in form, and each form has a fast way:
 //
 //   - Commits have statistics as JSON inside JSON. AppendLine parses the action and its statistics in a single pass.
 //     Append takes the text alone, from callers that have decoded the action. Both use a structural index (package
 //     jsonindex), whose speed doesn't depend on the order of keys.
-//   - Checkpoints may have statistics as columns (stats_parsed). Then columnar.go compares 64 files at a time, which is
-//     several times faster than file by file. Odd values and types need the closer look of leaves.go. So do row groups,
-//     whose footers stand for many files ([Raw].Hull).
-//   - Some rows of a checkpoint may only have text. NewBatch parses that text, and adds the facts to those of
-//     columnar.go.
+//   - Checkpoints may have statistics as columns (stats_parsed). NewBatch converts a column at a time, and copies it
+//     only if a value has to change. It also takes the footers of row groups, which stand for many files ([Raw].Hull).
+//   - Some rows of a checkpoint may only have text. NewBatch parses that text, and adds the facts to the others.
 //   - Callers may have stats_parsed as an Arrow record. [BatchesFromRecord] finds its leaves by name, and passes them
 //     to NewBatch. [Gaps] lists the leaves that a record lacks.
 //   - Rows of a data file need no proof: the values themselves are the bounds.
 //
 // What statistics prove, by the Delta protocol's "Per-file Statistics" and "Partition Value Serialization", is decided
-// in facts.go. columnar.go has the same rules for the simple cases, and tests compare the two. writers.go lists the
-// faults of writers that these rules allow for.
+// in facts*.go, for 64 files at a time. writers.go lists the faults of writers that these rules allow for.
 //
 // A [Layout] lists what a program needs to know. Readers decode these leaves and nothing else.
 //
@@ -36,6 +33,8 @@
 //     shape of an earlier one instead of being indexed (shape.go).
 //   - In checkpoints, 64 texts are compared with a shape side by side, so that no member waits for the end of the one
 //     before. The text is read in place in its page.
+//   - A batch keeps the dictionary of partition values, and small decimals in 64 bits ([Encoded]). Kernels compare
+//     strings and decimals by their [Keys]. The plain arrays of [Facts] are only made for callers that ask for them.
 //   - The codes of a sketch go by rank, which separates skewed values without a second look. They have 15 bits, so that
 //     processors without vector instructions compare four at once.
 //
@@ -46,7 +45,7 @@
 //  2. Removing one of a file's consistent statistics, setting it to null, or widening a bound can only clear bits or
 //     move bounds outwards.
 //  3. The same statistics give the same facts as JSON text, as an action line, and as struct leaves (if the struct can
-//     hold what the text says), file by file (facts.go) or 64 files at a time (columnar.go).
+//     hold what the text says), with or without a dictionary, whatever else the batch has.
 //  4. Integers and decimals are never converted to floats.
 //  5. A line that isn't JSON is a [*SyntaxError]. Statistics that aren't JSON count as missing.
 //  6. A [Batch] holds at most [MaxBatchLen] files and is immutable. Its arrays come from Options.Allocator.

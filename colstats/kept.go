@@ -12,12 +12,19 @@ import (
 // This file is for callers that keep facts longer than their batches, and across changes of the table's metadata.
 
 // BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
-// uphold the invariants of [Facts]. The batch takes over the caller's references to the arrays.
+// uphold the invariants of [Facts], but needs no heads. The batch takes over the caller's references to the arrays.
 //
 // It serves the index of files. Most programs need only conflict.Index.
 func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {
-	b := &Batch{layout: layout, n: n, facts: facts, mem: memory.DefaultAllocator}
+	return batchOfFacts(layout, n, facts, memory.DefaultAllocator)
+}
+
+func batchOfFacts(layout *Layout, n int, facts []Facts, mem memory.Allocator) *Batch {
+	b := &Batch{layout: layout, n: n, facts: make([]*Encoded, len(facts)), mem: mem}
 	b.refs.Store(1)
+	for i := range facts {
+		b.facts[i] = newEncoded(facts[i], n, mem)
+	}
 	return b
 }
 

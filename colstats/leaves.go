@@ -3,309 +3,246 @@ package colstats
 import (
 	"math"
 	"math/big"
-	"unicode/utf8"
+	"slices"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
-
-	"github.com/deltaskip/deltaskip/internal/base/civil"
-	"github.com/deltaskip/deltaskip/schema"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
-// counts returns a function that reads counts of records or NULLs. It returns -1 if a count is missing, negative or not
-// an integer. An array with one value has that value for all rows.
-func counts(a arrow.Array) func(row int) int64 {
-	read := integersOf(a)
-	return func(row int) int64 {
-		if read == nil {
-			return -1
+// This file and leaves_*.go turn Arrow arrays of any type into evidence, a column at a time.
+
+// statisticsLeaves returns what a column's leaves of stats_parsed prove, or its leaves in a hull.
+func (r *reader) statisticsLeaves(c *columnBuilder, raw *Raw, d *RawDemand, mem memory.Allocator) *Encoded {
+	leaves := [2]arrow.Array{d.Min, d.Max}
+	// Padding changes the order of char values, so the least of them may not be the least after padding.
+	if c.exact && c.demand.Column.Field.Char > 0 {
+		leaves = [2]arrow.Array{}
+	}
+	e := c.evidenceOf(leaves, raw.Len, raw.Hull, mem)
+	records, nulls, leastNulls := countsOf(raw.NumRecords), countsOf(d.NullCount), countsOf(d.LeastNullCount)
+	var counts countWords
+	for w := range e.words {
+		x := &e.words[w]
+		if w == 0 || nulls.load != nil || records.load != nil { // otherwise the result is the same for all words
+			counts = compareCounts(nulls.word(w), records.word(w))
 		}
-		row = min(row, a.Len()-1)
-		if a.IsValid(row) {
-			if n, ok := read(row); ok && n >= 0 {
-				return n
+		x.countWords = counts
+		if raw.Hull {
+			less, greater := compareLongs(leastNulls.word(w), nulls.word(w))
+			x.maybeNull |= less | greater // some adds may have no NULL, but others do
+		}
+		if raw.HasStruct != nil {
+			x.keepOnly(wordOf(raw.HasStruct, w))
+		}
+	}
+	return r.conclude(c, e)
+}
+
+// unknown returns a column of n files about which nothing is known.
+func (r *reader) unknown(c *columnBuilder, n int, mem memory.Allocator) *Encoded {
+	e := r.conclude(c, c.evidenceOf([2]arrow.Array{}, 1, r.hull, mem))
+	e.Codes = firstEntry[:n]
+	return e
+}
+
+// keepOnly forgets the bounds and null counts of all other files, so that nothing is proven about them.
+func (x *evidenceWord) keepOnly(files uint64) {
+	x.has[minimum] &= files
+	x.has[maximum] &= files
+	x.nullsValid &= files
+	x.noNulls &= files
+}
+
+// evidenceOf returns the evidence of n minima and maxima, without counts. A leaf may be nil.
+func (c *columnBuilder) evidenceOf(leaves [2]arrow.Array, n int, hull bool, mem memory.Allocator) *evidence {
+	e := &evidence{n: n, mem: mem, memory: mem.Allocate((n + 63) / 64 * int(unsafe.Sizeof(evidenceWord{})))}
+	clear(e.memory)
+	if n > 0 {
+		e.words = unsafe.Slice((*evidenceWord)(unsafe.Pointer(&e.memory[0])), (n+63)/64)
+	}
+	narrow := !hull && c.areNarrow(leaves)
+	for s, a := range leaves {
+		present := validRows(a, n)
+		v := conversion{columnBuilder: c, side: side(s), hull: hull, mem: mem, usable: slices.Clone(present)}
+		if narrow {
+			a.Retain()
+			e.bounds[s] = a
+		} else if anySet(present) {
+			e.bounds[s] = v.bounds(a)
+		}
+		if e.bounds[s] == nil {
+			clear(v.usable)
+			if c.class != noBounds {
+				e.bounds[s] = zeroArray(mem, c.arrow, n)
 			}
 		}
-		return -1
+		for w, usable := range v.usable {
+			e.words[w].has[s] = usable
+			e.words[w].other |= present[w] &^ usable
+		}
+		if c.exact && c.class == texts {
+			e.markEmpty(side(s))
+		}
+	}
+	return e
+}
+
+// markEmpty marks the empty strings among partition values, which may mean NULL: see setPartition.
+func (e *evidence) markEmpty(s side) {
+	offsets := textsOf(e.bounds[s]).offsets
+	for row := range e.n {
+		if offsets[row] == offsets[row+1] {
+			x := &e.words[row/64]
+			x.maybeNull |= x.has[s] & (1 << (row % 64))
+		}
 	}
 }
 
-// setter returns a function that stores an element of an array as a bound of the column.
-func (c *columnBuilder) setter(a arrow.Array) func(row int, s side) {
-	if a == nil {
-		return nil
-	}
-	var set func(row int, s side)
-	switch c.class {
+// A conversion turns a leaf into one side of a column's bounds. Its methods return an array of the column's type, which
+// shares the leaf's memory if it can. They return nil if the type of the leaf has no meaning for the column.
+type conversion struct {
+	*columnBuilder
+	side   side
+	hull   bool
+	mem    memory.Allocator
+	usable []uint64 // the rows with a value; the methods clear those that can't serve as a bound
+}
+
+func (v *conversion) bounds(a arrow.Array) arrow.Array {
+	switch v.class {
 	case integers:
-		set = c.integerSetter(a)
+		return v.integers(a)
 	case floats:
-		set = c.floatSetter(a)
+		return v.floats(a)
 	case decimals:
-		set = c.decimalSetter(a)
+		return v.decimals(a)
 	case texts:
-		set = c.textSetter(a)
-	}
-	return func(row int, s side) {
-		if a.IsNull(row) {
-			return
-		}
-		if set != nil {
-			set(row, s)
-		}
-		if x := c.cell(row); x.known&(hasLower<<s) == 0 {
-			x.known |= hasOther
-		}
-	}
-}
-
-func (c *columnBuilder) integerSetter(a arrow.Array) func(row int, s side) {
-	kind := c.demand.Column.Type.Kind
-	var read func(row int) (int64, bool)
-	cut := false // timestamps may have been truncated to milliseconds, or to the seconds of their array
-	switch kind {
-	case schema.Boolean:
-		read = booleansOf(a)
-	case schema.Date:
-		read = daysOf(a)
-	case schema.Timestamp, schema.TimestampNTZ:
-		read = microsOf(a)
-		if read != nil {
-			cut = !c.exact
-		} else if kind == schema.TimestampNTZ && c.maybeDate {
-			read = midnightsOf(a)
-		}
-	default:
-		read = integersOf(a)
-	}
-	if read == nil {
-		return nil
-	}
-	times, _ := a.DataType().(*arrow.TimestampType)
-	return func(row int, s side) {
-		v, ok := read(row)
-		if !ok || !inRange(kind, v) {
-			return
-		}
-		lo, hi := v, v
-		switch {
-		case cut && times.Unit == arrow.Second:
-			hi = min(v, math.MaxInt64-microsPerSecond) + microsPerSecond
-		case cut:
-			hi = raisedMillisecond(v)
-		}
-		if cut && v <= 0 && times.Unit < arrow.Microsecond { // Arrow's casts round toward 1970: they raise such times
-			unit := times.Unit.Multiplier().Microseconds()
-			lo = max(v, math.MinInt64+unit) - unit
-		}
-		c.setSide(row, s, lo, hi)
-	}
-}
-
-func booleansOf(a arrow.Array) func(row int) (int64, bool) {
-	booleans, ok := a.(*array.Boolean)
-	if !ok {
-		return nil
-	}
-	return func(row int) (int64, bool) {
-		if booleans.Value(row) {
-			return 1, true
-		}
-		return 0, true
-	}
-}
-
-// integersOf returns a function that reads an array of integers of any width, or nil for other arrays.
-func integersOf(a arrow.Array) func(row int) (int64, bool) {
-	switch a := a.(type) {
-	case *array.Int8:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Int16:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Int32:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Int64:
-		return func(row int) (int64, bool) { return a.Value(row), true }
-	case *array.Uint8:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Uint16:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Uint32:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Uint64:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), a.Value(row) <= math.MaxInt64 }
+		return v.texts(a)
 	}
 	return nil
 }
 
-// daysOf returns a function that reads an array of dates as days, or nil for other arrays.
-func daysOf(a arrow.Array) func(row int) (int64, bool) {
-	switch a := a.(type) {
-	case *array.Date32:
-		return func(row int) (int64, bool) { return int64(a.Value(row)), true }
-	case *array.Date64:
-		return func(row int) (int64, bool) {
-			const millisPerDay = secondsPerDay * 1000
-			v := int64(a.Value(row))
-			return v / millisPerDay, v%millisPerDay == 0
-		}
+func (v *conversion) floats(a arrow.Array) arrow.Array {
+	isFloat := v.arrow.ID() == arrow.FLOAT32
+	if a.DataType().ID() == v.arrow.ID() && (isFloat || !v.maybeFloat) {
+		return retyped(a, v.arrow)
 	}
-	return nil
-}
-
-// midnightsOf returns a function that reads an array of dates as microseconds, at the start of each day, or nil for
-// other arrays.
-func midnightsOf(a arrow.Array) func(row int) (int64, bool) {
-	days := daysOf(a)
-	if days == nil {
+	values := v.doubles(a)
+	if values == nil {
 		return nil
 	}
-	return func(row int) (int64, bool) {
-		const most = maxSeconds / secondsPerDay
-		d, ok := days(row)
-		return d * secondsPerDay * microsPerSecond, ok && -most <= d && d <= most
-	}
-}
-
-// microsOf returns a function that reads an array of timestamps as microseconds, rounded down, or nil for other arrays.
-func microsOf(a arrow.Array) func(row int) (int64, bool) {
-	timestamps, ok := a.(*array.Timestamp)
-	if !ok {
-		return nil
-	}
-	times, divided := int64(1), int64(1)
-	switch timestamps.DataType().(*arrow.TimestampType).Unit {
-	case arrow.Second:
-		times = 1_000_000
-	case arrow.Millisecond:
-		times = 1000
-	case arrow.Nanosecond:
-		divided = 1000
-	}
-	return func(row int) (int64, bool) {
-		v := int64(timestamps.Value(row))
-		return civil.FloorDiv(v, divided) * times, math.MinInt64/times <= v && v <= math.MaxInt64/times
-	}
-}
-
-func (c *columnBuilder) floatSetter(a arrow.Array) func(row int, s side) {
-	var read func(row int) (float64, bool)
-	switch a := a.(type) {
-	case *array.Float32:
-		read = func(row int) (float64, bool) { return float64(a.Value(row)), true }
-	case *array.Float64:
-		read = func(row int) (float64, bool) { return a.Value(row), true }
-	default: // from when the column had an integral type
-		integers := integersOf(a)
-		if integers == nil {
-			return nil
-		}
-		read = func(row int) (float64, bool) {
-			v, ok := integers(row)
-			return float64(v), ok && -1<<53 <= v && v <= 1<<53
-		}
-	}
-	isFloat := c.demand.Column.Type.Kind == schema.Float
 	// A partition value that was parsed before its column was widened has lost digits that readers of the text now see.
-	rounded := c.exact && a.DataType().ID() == arrow.FLOAT32
-	return func(row int, s side) {
-		v, ok := read(row)
-		if !ok {
-			return
-		}
+	rounded := v.exact && a.DataType().ID() == arrow.FLOAT32
+	outward := [...]float32{minimum: float32(math.Inf(-1)), maximum: float32(math.Inf(1))}[v.side]
+	for i, x := range values {
 		// For a float column, the float nearest to a bound encloses the same floats as the bound. For a double column,
 		// the value may come from a text that was printed from a float: see readFloat.
-		lo := v
-		hi := v
-		nearest := float64(float32(v))
-		switch {
-		case isFloat:
-			lo, hi = nearest, nearest
-		case rounded && !math.IsInf(v, 0):
-			lo = float64(math.Nextafter32(float32(v), float32(math.Inf(-1))))
-			hi = float64(math.Nextafter32(float32(v), float32(math.Inf(1))))
-		case c.maybeFloat && !math.IsInf(nearest, 0):
-			lo, hi = min(v, nearest), max(v, nearest)
+		switch nearest := float64(float32(x)); {
+		case isFloat || math.IsInf(nearest, 0):
+		case rounded:
+			values[i] = float64(math.Nextafter32(float32(x), outward))
+		case v.maybeFloat && v.side == minimum:
+			values[i] = min(x, nearest)
+		case v.maybeFloat:
+			values[i] = max(x, nearest)
 		}
-		c.setSide(row, s, int64(math.Float64bits(lo)), int64(math.Float64bits(hi)))
 	}
+	bounds := unfilledArray(v.mem, v.arrow, len(values))
+	store(bounds, 0, arrow.GetData[int64](arrow.GetBytes(values)))
+	return bounds
 }
 
-func (c *columnBuilder) decimalSetter(a arrow.Array) func(row int, s side) {
-	scale := int32(c.demand.Column.Type.Scale)
-	var read func(row int) *big.Int
+// doubles returns a copy of an array of numbers, or nil for other arrays.
+func (v *conversion) doubles(a arrow.Array) []float64 {
 	switch a := a.(type) {
-	case *array.Decimal128:
-		if a.DataType().(arrow.DecimalType).GetScale() == scale {
-			return func(row int, s side) { c.setDecimal(row, s, a.Value(row), a.Value(row)) }
-		}
-		read = func(row int) *big.Int { return a.Value(row).BigInt() }
-	case *array.Decimal256:
-		read = func(row int) *big.Int { return a.Value(row).BigInt() }
-	case *array.Decimal64:
-		read = func(row int) *big.Int { return big.NewInt(int64(a.Value(row))) }
-	case *array.Decimal32:
-		read = func(row int) *big.Int { return big.NewInt(int64(a.Value(row))) }
-	default: // from when the column had an integral type
-		integers := integersOf(a)
-		if integers == nil {
-			return nil
-		}
-		read = func(row int) *big.Int {
-			v, ok := integers(row)
-			if !ok {
-				return nil
-			}
-			return big.NewInt(v)
-		}
+	case *array.Float32:
+		return convert(make([]float64, a.Len()), a.Float32Values())
+	case *array.Float64:
+		return slices.Clone(a.Float64Values())
 	}
-	shift := int64(scale)
-	if t, ok := a.DataType().(arrow.DecimalType); ok {
-		shift -= int64(t.GetScale())
+	const exact = 1 << 53
+	longs := v.longs(a, -exact, exact) // from when the column had an integral type
+	if longs == nil {
+		return nil
 	}
-	if shift > 38 || shift < -76 {
+	return convert(make([]float64, len(longs)), longs)
+}
+
+func (v *conversion) decimals(a arrow.Array) arrow.Array {
+	t := v.demand.Column.Type
+	shift := int64(t.Scale)
+	if from, ok := a.DataType().(arrow.DecimalType); ok {
+		shift -= int64(from.GetScale())
+	}
+	var bounds arrow.Array
+	switch {
+	case shift == 0 && a.DataType().ID() == arrow.DECIMAL128:
+		bounds = retyped(a, v.arrow)
+	case shift == 0 && isNarrow(a):
+		bounds = widened(v.mem, v.arrow, fixedValues[int64](a))
+	default:
+		bounds = v.rescaled(a, shift)
+	}
+	if bounds == nil {
+		return nil
+	}
+	values := fixedValues[decimal128.Num](bounds)
+	greatest := decimal128.GetMaxValue(int32(t.Precision))
+	for w := range v.usable {
+		v.usable[w] &^= beyond(valuesOf(values, w), greatest)
+	}
+	return bounds
+}
+
+// rescaled multiplies decimals or integers by 10^shift, and rounds outwards.
+func (v *conversion) rescaled(a arrow.Array, shift int64) arrow.Array {
+	read := v.bigIntegers(a)
+	if read == nil || shift > 38 || shift < -76 {
 		return nil
 	}
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(max(shift, -shift)), nil)
-	return func(row int, s side) {
-		v := read(row)
-		if v == nil {
-			return
-		}
-		lo, hi := v, v
+	values := make([]decimal128.Num, a.Len())
+	var x, rest big.Int
+	for row := range EachSet(v.usable) {
 		if shift >= 0 {
-			lo = new(big.Int).Mul(v, unit)
-			hi = lo
+			x.Mul(read(row), unit)
 		} else {
-			floor, rest := new(big.Int).DivMod(v, unit, new(big.Int))
-			lo, hi = floor, floor
-			if rest.Sign() != 0 {
-				hi = new(big.Int).Add(floor, big.NewInt(1))
-			}
+			x.DivMod(read(row), unit, &rest)
 		}
-		if lo.BitLen() < 127 && hi.BitLen() < 127 {
-			c.setDecimal(row, s, decimal128.FromBigInt(lo), decimal128.FromBigInt(hi))
+		if v.side == maximum && rest.Sign() != 0 {
+			x.Add(&x, big.NewInt(1))
+		}
+		if x.BitLen() < 127 {
+			values[row] = decimal128.FromBigInt(&x)
+		} else {
+			clearBit(v.usable, row)
 		}
 	}
+	return fixedArray(v.mem, v.arrow, values)
 }
 
-func (c *columnBuilder) textSetter(a arrow.Array) func(row int, s side) {
-	if !isText(a.DataType()) {
+// bigIntegers returns a function that reads unscaled decimals or integers, or nil for other arrays. Its result is valid
+// until the next call.
+func (v *conversion) bigIntegers(a arrow.Array) func(row int) *big.Int {
+	var longs []int64
+	switch a := a.(type) {
+	case *array.Decimal128:
+		return func(row int) *big.Int { return a.Value(row).BigInt() }
+	case *array.Decimal256:
+		return func(row int) *big.Int { return a.Value(row).BigInt() }
+	case *array.Decimal64:
+		longs = fixedValues[int64](a)
+	case *array.Decimal32:
+		longs = convert(make([]int64, a.Len()), fixedValues[int32](a))
+	default: // from when the column had an integral type
+		longs = v.longs(a, math.MinInt64, math.MaxInt64)
+	}
+	if longs == nil {
 		return nil
 	}
-	isString := c.demand.Column.Type.Kind == schema.String
-	return func(row int, s side) {
-		value := asBytes(textAt(a, row))
-		if isString && !utf8.Valid(value) {
-			return
-		}
-		if c.exact {
-			value = padded(value, c.demand.Column)
-			if len(value) == 0 {
-				c.cell(row).known |= maybeNull // see setPartition
-			}
-		}
-		c.setText(row, s, value)
-	}
+	var x big.Int
+	return func(row int) *big.Int { return x.SetInt64(longs[row]) }
 }

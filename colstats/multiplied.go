@@ -32,34 +32,55 @@ func decimalBytes(precision int32) int {
 	return (decimal128.GetMaxValue(precision).BigInt().BitLen() + 8) / 8 // with a sign bit
 }
 
-// undo widens bounds that may have been multiplied, so that they enclose the original values too. A multiplied bound is
-// a multiple of a power of two, apart from being rounded to a double. If one bound was multiplied, so was the other.
-func (m multiplier) undo(c *columnBuilder, bounds [2]decimal128.Num, has [2]bool, hull bool) [2]decimal128.Num {
+// undoMultiplier widens the bounds of some rows of word w if they may have been multiplied, so that they enclose the
+// original values too. A multiplied bound is a multiple of a power of two, apart from being rounded to a double. If one
+// bound was multiplied, so was the other.
+func (c *columnBuilder) undoMultiplier(
+	bounds *[2]editor[decimal128.Num], w int, rows uint64, has [2]uint64, hull bool,
+) {
+	m := c.multiplier
 	if m.most == 0 {
-		return bounds
+		return
 	}
-	for _, s := range []side{minimum, maximum} {
-		if has[s] && !hull && !m.isMultiple(bounds[s], c.slack(bounds[s])) {
-			return bounds
+	for s := range bounds {
+		for row := range eachRow(w, rows&has[s]) {
+			if v := bounds[s].values[row]; !hull && !m.isMultiple(v, c.rounding.slack(v)) {
+				rows &^= 1 << (row % 64)
+			}
 		}
 	}
-	if bounds[minimum].Sign() > 0 {
-		bounds[minimum] = shiftRight(bounds[minimum], m.most)
+	for row := range eachRow(w, rows) {
+		if v := bounds[minimum].values[row]; v.Sign() > 0 {
+			bounds[minimum].set(row, shiftRight(v, m.most))
+		}
+		if v := bounds[maximum].values[row]; v.Sign() < 0 {
+			bounds[maximum].set(row, shiftRight(v.Negate(), m.most).Negate())
+		}
 	}
-	if bounds[maximum].Sign() < 0 {
-		bounds[maximum] = shiftRight(bounds[maximum].Negate(), m.most).Negate()
+}
+
+// mayChange reports whether undoMultiplier may change one of some pairs of bounds, which have no rounding error.
+func (m multiplier) mayChange(least, greatest []int64) bool {
+	if m.most == 0 {
+		return false
 	}
-	return bounds
+	rest := int64(1)<<m.least - 1
+	for i, v := range least {
+		if both := v | greatest[i]; both&rest == 0 && both != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // isMultiple reports whether v is within slack of a multiple of the least power of two.
 func (m multiplier) isMultiple(v, slack decimal128.Num) bool {
 	unit := uint64(1) << m.least
-	rest := v.Abs().LowBits() & (unit - 1)
+	rest := v.LowBits() & (unit - 1) // for -v, it is unit-rest
 	return slack.HighBits() != 0 || min(rest, unit-rest) <= slack.LowBits()
 }
 
-// shiftRight divides v by 2^bits. v must not be negative, and 0 < bits < 64.
+// shiftRight divides v by 2^bits, and rounds down. It requires 0 < bits < 64.
 func shiftRight(v decimal128.Num, bits uint) decimal128.Num {
-	return decimal128.New(v.HighBits()>>bits, v.LowBits()>>bits|uint64(v.HighBits())<<(64-bits))
+	return decimal128.New(v.HighBits()>>(bits&63), v.LowBits()>>(bits&63)|uint64(v.HighBits())<<(-bits&63))
 }

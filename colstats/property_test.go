@@ -466,13 +466,12 @@ func TestColumnarAgrees(t *testing.T) {
 			"p integer, q date, r timestamp", "p", "q", "r")
 	rapid.Check(t, func(t *rapid.T) {
 		layout := &Layout{Table: layout.Table, Demands: slices.Clone(layout.Demands)}
-		if rapid.Bool().Draw(t, "no strings") { // they make all columns read the texts
+		if rapid.Bool().Draw(t, "no strings") {
 			layout.Demands = slices.DeleteFunc(layout.Demands, func(d Demand) bool { return d.Column.Path[0] == "s" })
 		}
 		n := rapid.SampledFrom([]int{1, 63, 64, 65, 130}).Draw(t, "rows")
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
-		// oddity is the chance of a null, a NaN, a negative count and the like. These make NewBatch read a column row
-		// by row.
+		// oddity is the chance of a null, a NaN, a negative count and the like.
 		oddity := rapid.SampledFrom([]float64{0, 0, 0.01, 0.2}).Draw(t, "oddity")
 		odd := func() bool { return rng.Float64() < oddity }
 		arrays := func(dt arrow.DataType, value func(row int) string) arrow.Array {
@@ -584,18 +583,41 @@ func TestColumnarAgrees(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := newReader(layout, o)
-		r.own = raw.WroteItself
-		all := slices.Repeat([]bool{true}, len(layout.Demands))
-		r.readRaw(raw, raw.Demands, all)
-		want := r.facts(o.allocator(), n, nil)
-		for i := range layout.Demands {
-			for row := range n {
-				if g, w := describe(got.Facts(i), row), describe(&want[i], row); g != w {
+		for row := range n {
+			want, err := NewBatch(layout, rowOfRaw(raw, row), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i := range layout.Demands {
+				if g, w := describe(got.Facts(i), row), describe(want.Facts(i), 0); g != w {
 					t.Fatalf("column %s, row %d: %s, row by row %s", layout.Demands[i].Column, row, g, w)
 				}
 			}
 		}
 		_ = got.Record()
 	})
+}
+
+// rowOfRaw returns the leaves of one row.
+func rowOfRaw(raw *Raw, row int) *Raw {
+	one := func(a arrow.Array) arrow.Array {
+		if a == nil || a.Len() == 1 {
+			return a
+		}
+		return array.NewSlice(a, int64(row), int64(row+1))
+	}
+	flag := func(b []uint64) []uint64 { return []uint64{bit(IsSet(b, row))} }
+	r := &Raw{Len: 1, NumRecords: one(raw.NumRecords), WroteItself: flag(raw.WroteItself)}
+	if raw.HasStruct != nil {
+		r.HasStruct = flag(raw.HasStruct)
+	}
+	if raw.StatsText != nil {
+		r.StatsText = func(int) ([]byte, error) { return raw.StatsText(row) }
+	}
+	for _, d := range raw.Demands {
+		r.Demands = append(r.Demands, RawDemand{
+			Min: one(d.Min), Max: one(d.Max), NullCount: one(d.NullCount), Value: one(d.Value),
+		})
+	}
+	return r
 }

@@ -1,11 +1,13 @@
 package colstats
 
 import (
+	"cmp"
 	"fmt"
-	"time"
-	"unicode/utf8"
+	"math/bits"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
 // Raw holds the leaves of consecutive adds, as read by a columnar reader. Every array has length Len, or is nil, which
@@ -52,6 +54,11 @@ type Raw struct {
 	// Value. Bounds of a hull are assumed to ignore NaN. No Max of a string may stand for a maximum that ends in
 	// "?\uFFFD", because that one stands for values far beyond it.
 	Hull bool
+
+	// Recycler is optional. It is an allocator that reuses memory as soon as it is freed, without clearing it. The
+	// leaves of data columns may then come from it, and the batch uses it for what it derives from them. [Batch.Facts]
+	// copies strings out of such memory.
+	Recycler memory.Allocator
 }
 
 // LatePaths reads the paths of a batch's rows on demand. It must be safe for concurrent use.
@@ -80,6 +87,9 @@ type RawDemand struct {
 	// the rows whose partitionValues_parsed has a parsed value, so that null means NULL; nil means none.
 	Value    arrow.Array
 	HasValue []uint64
+
+	// Pending marks a data column without leaves that the reader may still add with [Batch.Refined].
+	Pending bool
 }
 
 // NewBatch converts raw leaves to facts. It borrows raw's arrays, and retains those that it keeps. An error is about
@@ -95,139 +105,99 @@ func NewBatch(layout *Layout, raw *Raw, o Options) (*Batch, error) {
 		}
 		return nil, err
 	}
-	r := newReader(layout, o)
-	r.own, r.hull = raw.WroteItself, raw.Hull
-	demands := r.withoutDotted(raw.Demands)
 	b := &Batch{
 		layout: layout, n: raw.Len, paths: raw.Path, late: raw.LatePaths, lines: raw.LateLines,
-		facts: make([]Facts, len(layout.Demands)), mem: o.allocator(),
+		facts: make([]*Encoded, len(layout.Demands)), mem: o.allocator(),
 	}
 	b.refs.Store(1)
 	if b.paths != nil {
 		b.paths.Retain()
 	}
-	// Each demand tries the columnar way first. If one that fails needs the texts of statistics, all demands are read
-	// row by row. Otherwise addTexts parses the texts, and corrects the rows that have no struct.
-	rest := make([]bool, len(layout.Demands)) // demands whose leaves are read row by row
-	texts := raw.texts()
-	rowByRow, withText := false, false
-	for i := range rest {
-		ok := false
-		if texts == 0 || texts < raw.Len {
-			b.facts[i], ok = r.columns[i].columnar(b.mem, r, raw, &demands[i])
-		}
-		rest[i] = !ok
-		rowByRow = rowByRow || !ok
-		withText = withText || !ok && texts > 0 && !r.columns[i].exact
-	}
-	for i := range rest {
-		if withText && !rest[i] { // the text can't be read a second time
-			b.facts[i].release()
-			b.facts[i], rest[i] = Facts{}, true
-		}
-	}
-	if withText {
-		defer r.returnState(r.borrowState(layout))
-	}
-	if rowByRow {
-		if err := r.readRaw(raw, demands, rest); err != nil {
-			b.Release()
-			return nil, err
-		}
-		for i, f := range r.facts(b.mem, raw.Len, rest) {
-			if rest[i] {
-				b.facts[i] = f
-			}
-		}
-	}
-	if texts > 0 && !withText {
-		if err := b.addTexts(raw, rest, texts, o); err != nil {
-			b.Release()
+	defer b.Release()
+	textRows := raw.textRows(layout)
+	if len(textRows) > 0 {
+		if err := b.parseTexts(raw, textRows, o); err != nil {
 			return nil, err
 		}
 	}
+	r := newReader(layout, o)
+	r.own, r.hull = raw.WroteItself, raw.Hull
+	for i, d := range r.withoutDotted(raw.Demands) {
+		c := &r.columns[i]
+		if c.exact && !raw.Hull {
+			b.facts[i] = r.partitionLeaves(c, raw, &d, o)
+			continue
+		}
+		parsed := b.facts[i]
+		b.facts[i] = r.merge(c, raw, &d, parsed, textRows, b.mem)
+		parsed.release()
+	}
+	b.Retain()
 	return b, nil
 }
 
-// texts counts the rows whose statistics are text.
-func (raw *Raw) texts() (n int) {
-	if raw.HasStruct == nil || raw.StatsText == nil {
-		return 0
+// textRows lists the rows whose statistics are text, if the layout needs statistics.
+func (raw *Raw) textRows(layout *Layout) (rows []int) {
+	isData := func(d Demand) bool { return !d.Column.Partition }
+	if raw.HasStruct == nil || raw.StatsText == nil || !slices.ContainsFunc(layout.Demands, isData) {
+		return nil
 	}
-	for row := range raw.Len {
-		if !IsSet(raw.HasStruct, row) {
-			n++
-		}
+	marked := bitmap(raw.Len)
+	count := 0
+	for w := range marked {
+		marked[w] = rowsOf(w, raw.Len) &^ wordOf(raw.HasStruct, w)
+		count += bits.OnesCount64(marked[w])
 	}
-	return n
+	return slices.AppendSeq(make([]int, 0, count), EachSet(marked))
 }
 
-// addTexts parses the statistics of the n rows that have them as text. It puts the resulting facts into those that
-// columnar made, which are the demands not marked in rest. So a few files without a struct don't slow down the others.
-func (b *Batch) addTexts(raw *Raw, rest []bool, n int, o Options) error {
+// parseTexts parses the statistics of the given rows, and sets the data columns to the facts of only these rows.
+func (b *Batch) parseTexts(raw *Raw, rows []int, o Options) error {
 	r := newReader(b.layout, o)
 	defer r.returnState(r.borrowState(b.layout))
-	r.grow(n)
-	r.own = bitmap(n)
-	rows := make([]int, 0, n)
+	r.hull = raw.Hull
+	r.own = bitmap(len(rows))
+	for i := range r.columns {
+		r.columns[i].idle = r.columns[i].exact
+	}
+	r.grow(len(rows))
 	var texts convoy
-	for row := range raw.Len {
-		if IsSet(raw.HasStruct, row) {
-			continue
-		}
-		setTo(r.own, len(rows), IsSet(raw.WroteItself, row))
-		r.begin(len(rows))
+	for i, row := range rows {
+		setTo(r.own, i, IsSet(raw.WroteItself, row))
+		r.begin(i)
 		if err := r.statisticsOf(raw, row, &texts); err != nil {
 			return err
 		}
-		rows = append(rows, row)
 	}
-	wanted := make([]bool, len(rest))
-	for i := range rest {
-		wanted[i] = !rest[i] && !r.columns[i].exact
-	}
-	for i, f := range r.facts(b.mem, n, wanted) {
-		if wanted[i] {
-			b.facts[i].put(b.mem, rows, &f)
-			f.release()
-		}
-	}
+	b.facts = r.facts(b.mem, len(rows))
 	return nil
 }
 
-// readRaw reads the leaves of the demands marked in wanted, row by row. It also parses the text of the statistics if
-// one of these demands needs it; then all must be wanted.
-func (r *reader) readRaw(raw *Raw, demands []RawDemand, wanted []bool) error {
-	var all []leaves
-	statistics := false
-	for i := range wanted {
-		r.columns[i].idle = !wanted[i]
-		if wanted[i] {
-			all = append(all, r.columns[i].leaves(&demands[i], raw.Hull))
-			statistics = statistics || !r.columns[i].exact
-		}
+// merge returns the facts of a column's leaves, together with those that were parsed for some rows. parsed may be nil.
+func (r *reader) merge(
+	c *columnBuilder, raw *Raw, d *RawDemand, parsed *Encoded, rows []int, mem memory.Allocator,
+) *Encoded {
+	useless := d.NullCount == nil && !c.exact // without this count, the leaves prove nothing
+	switch {
+	case parsed != nil && len(rows) == raw.Len:
+		return parsed.retained()
+	case parsed != nil && useless:
+		return parsed.scattered(mem, rows, raw.Len)
+	case useless:
+		unknown := r.unknown(c, raw.Len, mem)
+		unknown.Pending = d.Pending
+		return unknown
 	}
-	r.grow(raw.Len)
-	records := counts(raw.NumRecords)
-	var texts convoy
-	for row := range raw.Len {
-		r.begin(row)
-		switch {
-		case raw.HasStruct == nil || IsSet(raw.HasStruct, row):
-			r.records[row] = records(row)
-			for i := range all {
-				all[i].statistics(row)
-			}
-		case raw.StatsText != nil && statistics:
-			if err := r.statisticsOf(raw, row, &texts); err != nil {
-				return err
-			}
-		}
-		for i := range all {
-			all[i].partition(row, r.zone)
-		}
+	e := r.statisticsLeaves(c, raw, d, cmp.Or(raw.Recycler, mem))
+	if parsed != nil {
+		defer e.release()
+		e = e.with(e.mem, rows, parsed)
 	}
-	return nil
+	if raw.Recycler != nil {
+		e.lasting = mem
+	}
+	e.Keys() // now, while the bounds are in the processor's cache
+	return e
 }
 
 // check reports what is wrong with raw for the layout.
@@ -264,88 +234,4 @@ func (raw *Raw) check(layout *Layout) error {
 		}
 	}
 	return nil
-}
-
-// leaves are the arrays of one demanded column. Each is a function that reads its element in a row into the column. A
-// function is nil if there is no array, or if its type has no meaning for the column.
-type leaves struct {
-	column            *columnBuilder
-	raw               *RawDemand
-	hull              bool
-	min, max, value   func(row int, s side)
-	nulls, leastNulls func(row int) int64
-}
-
-func (c *columnBuilder) leaves(d *RawDemand, hull bool) leaves {
-	l := leaves{column: c, raw: d, hull: hull, nulls: counts(d.NullCount), leastNulls: counts(d.LeastNullCount)}
-	// Padding changes the order of char values, so the least of them may not be the least after padding.
-	if !c.exact || hull && c.demand.Column.Field.Char == 0 {
-		l.min, l.max = c.setter(d.Min), c.setter(d.Max)
-	}
-	if c.exact {
-		l.value = c.setter(d.Value)
-	}
-	return l
-}
-
-// statistics reads a row of stats_parsed.
-func (l *leaves) statistics(row int) {
-	c := l.column
-	if l.min != nil {
-		l.min(row, minimum)
-	}
-	if l.max != nil {
-		l.max(row, maximum)
-	}
-	x := c.cell(row)
-	x.nulls = l.nulls(row)
-	if !l.hull {
-		return
-	}
-	if l.leastNulls(row) != x.nulls {
-		x.known |= maybeNull // some adds may have no NULL, but others do
-	}
-	if c.class == texts && !c.exact {
-		c.raiseHull(row)
-	}
-}
-
-// raiseHull does for the greatest of many maxima what raisedMax does for one. The greatest maximum may hide another one
-// that ends in the tie-breaker U+FFFD and stands for values beyond it. The greatest maximum then starts like the hidden
-// one, and has a character of at least U+FFFD in the place of the tie-breaker.
-func (c *columnBuilder) raiseHull(row int) {
-	t := &c.texts[maximum]
-	for i, r := range string(t.at(row)) {
-		if r >= utf8.RuneError {
-			t.bytes = append(t.bytes[:t.start(row)+i], MaxString...)
-			t.ends[row] = int32(len(t.bytes))
-			return
-		}
-	}
-}
-
-// partition reads the partition value of a row.
-func (l *leaves) partition(row int, zone *time.Location) {
-	c := l.column
-	if !c.exact || l.hull {
-		return
-	}
-	switch text := l.raw.ValueText; {
-	case text != nil && text.IsValid(row):
-		c.setPartition(row, asBytes(textAt(text, row)), zone)
-		return
-	case IsSet(l.raw.HasValueText, row):
-		c.cell(row).known |= isNull
-		return
-	}
-	switch value := l.raw.Value; {
-	case value == nil:
-	case value.IsNull(row):
-		if IsSet(l.raw.HasValue, row) {
-			c.cell(row).known |= isNull
-		}
-	case l.value != nil:
-		l.value(row, minimum)
-		l.value(row, maximum)
-	}
 }

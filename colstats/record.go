@@ -31,10 +31,9 @@ import (
 // bounds from a footer (see [FromFooter]). Leave out typed values that delta-rs before 1.0 wrote, because it changed
 // some. Package checkpoint takes care of both.
 //
-// Bounds of integers, dates, floats and strings share the record's buffers, if they have the type [ArrowType] and the
-// counts are 64-bit integers. So do the minima of timestamps. Bounds that need a correction are copied: maxima of
-// timestamps, decimals, and a column in which some file has only one bound, a NaN bound, a maximum that ends in U+FFFD,
-// or no rows.
+// Bounds share the record's buffers if they have the type [ArrowType]. Bounds that need a correction are copied:
+// maxima of timestamps, and a column in which some file has only one bound, a NaN bound, a maximum that ends in
+// U+FFFD, or a decimal that may have been rounded.
 //
 // A batch has up to [MaxBatchLen] consecutive rows. It is valid only until the next iteration; call Retain to keep it,
 // also beyond the release of the record. Iteration stops at the first error.
@@ -152,7 +151,7 @@ func (r *recordReader) leaf(f *recordField) arrow.Array {
 	own := validity(a)
 	changed := false
 	for w := range present {
-		valid := own.word(w) & (^uint64(0) >> (64 - min(64, r.n-64*w)))
+		valid := own.word(w) & rowsOf(w, r.n)
 		changed = changed || valid&^present[w] != 0
 		present[w] &= valid
 	}

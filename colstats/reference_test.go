@@ -250,7 +250,7 @@ func referenceFacts(layout *Layout, o Options, read func(r *reader)) []string {
 	r.grow(1)
 	r.begin(0)
 	read(r)
-	b := &Batch{layout: layout, n: 1, facts: r.facts(o.allocator(), 1, nil)}
+	b := &Batch{layout: layout, n: 1, facts: r.facts(o.allocator(), 1)}
 	b.refs.Store(1)
 	return describeBatch(b, 0)
 }

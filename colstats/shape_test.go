@@ -148,7 +148,7 @@ func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, c
 			t.Fatal(err)
 		}
 	}
-	b := &Batch{layout: layout, n: raw.Len, facts: r.facts(arrowtest.Allocator(t), raw.Len, nil)}
+	b := &Batch{layout: layout, n: raw.Len, facts: r.facts(arrowtest.Allocator(t), raw.Len)}
 	for i := range texts {
 		facts := []string{strconv.Itoa(ends[i])}
 		for d := range b.facts {
@@ -220,7 +220,7 @@ func TestTextsBecomeFamiliar(t *testing.T) {
 	if len(r.plainShapes.values) != len(texts) {
 		t.Errorf("%d shapes of %d kinds of texts", len(r.plainShapes.values), len(texts))
 	}
-	for _, f := range r.facts(arrowtest.Allocator(t), 6, nil) {
+	for _, f := range r.facts(arrowtest.Allocator(t), 6) {
 		f.release()
 	}
 }

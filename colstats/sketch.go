@@ -153,11 +153,7 @@ func commonPrefix(files []uint16, text func(file uint16) string) int {
 	first := text(files[0])
 	common := len(first)
 	for _, file := range files {
-		s := text(file)
-		common = min(common, len(s))
-		for s[:common] != first[:common] {
-			common--
-		}
+		common = sharedBytes(first[:common], text(file))
 	}
 	return common
 }

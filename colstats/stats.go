@@ -3,8 +3,6 @@ package colstats
 import (
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow/memory"
-
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/base/valuetext"
@@ -78,7 +76,7 @@ type reader struct {
 	own                []uint64
 	hull               bool // each row stands for many adds: see Raw
 
-	concluded int // number of rows that conclude has processed
+	collected int // number of rows that collect has processed
 
 	root       node // columns with statistics
 	dotted     []dottedColumn
@@ -155,9 +153,9 @@ func (r *reader) grow(n int) {
 
 // begin starts a row, about which nothing is known yet.
 func (r *reader) begin(row int) {
-	if row-r.concluded == ringRows {
-		r.conclude(r.concluded, 64)
-		r.concluded += 64
+	if row-r.collected == ringRows {
+		r.collect(r.collected, 64)
+		r.collected += 64
 	}
 	r.row = row
 	r.visit++
@@ -421,20 +419,4 @@ func (r *reader) drop(sd side) {
 			c.drop(r.row, sd)
 		}
 	}
-}
-
-// facts returns what is proven about the first n rows, for the demands marked in wanted, or for all if it is nil.
-// Afterwards the reader is ready for new rows.
-func (r *reader) facts(mem memory.Allocator, n int, wanted []bool) []Facts {
-	for ; r.concluded < n; r.concluded += 64 {
-		r.conclude(r.concluded, min(64, n-r.concluded))
-	}
-	r.concluded = 0
-	facts := make([]Facts, len(r.columns))
-	for i := range r.columns {
-		if wanted == nil || wanted[i] {
-			facts[i] = r.columns[i].facts(mem, n, r.hull)
-		}
-	}
-	return facts
 }

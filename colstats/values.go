@@ -6,7 +6,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -15,11 +14,21 @@ import (
 // zero is exact. values must have the type ArrowType(c.Type), or any type if the column's type has no bounds. The facts
 // borrow it.
 func FactsFromValues(c *schema.Column, values arrow.Array) (*Facts, error) {
+	f, err := headlessFacts(c, values)
+	if err != nil {
+		return nil, err
+	}
+	f.addHeads()
+	return f, nil
+}
+
+// headlessFacts is FactsFromValues without heads.
+func headlessFacts(c *schema.Column, values arrow.Array) (*Facts, error) {
 	n := values.Len()
 	f := &Facts{Column: c, NoNull: bitmap(n), AllNull: bitmap(n), ExactZero: true}
 	valid := validity(values)
 	for w := range f.NoNull {
-		rows := ^uint64(0) >> max(0, 64*w+64-n)
+		rows := rowsOf(w, n)
 		f.NoNull[w] = valid.word(w) & rows
 		f.AllNull[w] = rows &^ f.NoNull[w]
 	}
@@ -33,7 +42,6 @@ func FactsFromValues(c *schema.Column, values arrow.Array) (*Facts, error) {
 	f.Lower = values
 	f.Upper = values
 	f.Bounded = f.NoNull
-	f.addHeads()
 	switch values := values.(type) {
 	case *array.Float32:
 		f.MayNaN = bitmap(n)
@@ -61,12 +69,12 @@ func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, e
 	if len(values) != len(layout.Demands) || n < 0 || n > MaxBatchLen {
 		return nil, fmt.Errorf("colstats: %d rows of %d columns for %d demands", n, len(values), len(layout.Demands))
 	}
-	b := &Batch{layout: layout, n: n, facts: make([]Facts, len(values)), mem: memory.DefaultAllocator}
+	facts := make([]Facts, len(values))
 	for i, v := range values {
 		if v.Len() != n {
 			return nil, fmt.Errorf("colstats: %d values in a batch of %d rows", v.Len(), n)
 		}
-		f, err := FactsFromValues(layout.Demands[i].Column, v)
+		f, err := headlessFacts(layout.Demands[i].Column, v)
 		if err != nil {
 			return nil, err
 		}
@@ -75,24 +83,17 @@ func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, e
 				return nil, fmt.Errorf("colstats: upper bounds of column %s are not like the lower ones", f.Column)
 			}
 			f.Upper = upper[i]
-			f.addHeads()
 		}
 		if !layout.Demands[i].Bounds {
 			f.Lower = nil
 			f.Upper = nil
 			f.Bounded = nil
 			f.MayNaN = nil
-			f.LowerHeads = nil
-			f.UpperHeads = nil
 		}
-		b.facts[i] = *f
+		facts[i] = *f
 	}
-	for i := range b.facts {
-		if f := &b.facts[i]; f.Lower != nil {
-			f.Lower.Retain()
-			f.Upper.Retain()
-		}
+	for i := range facts {
+		facts[i].retain()
 	}
-	b.refs.Store(1)
-	return b, nil
+	return BatchOfFacts(layout, n, facts), nil
 }

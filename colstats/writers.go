@@ -26,7 +26,7 @@ import (
 //	decimal bounds       delta-rs rounds them to doubles            widened by the rounding error: see slack
 //	bounds of            delta-rs 1.3.0 to 1.6.6 cuts them to the   a bound at the end of that range is missing: see
 //	decimal(19…38, 0)    range of a 64-bit integer                  saturated
-//	float bounds         most writers ignore NaN                    NaN may occur outside any bounds: see closeFloat
+//	float bounds         most writers ignore NaN                    NaN may occur outside any bounds: see closeFloats
 //	bounds of            delta-rs before 0.18 multiplies them by a  widened by that power, if both bounds are
 //	decimal(19…35, s)    power of 256                               multiples of it: see multiplier
 //	string maxima        Delta on Spark before 3.3 ends truncated   raised above everything with the same start: see

@@ -127,34 +127,32 @@ type zone struct {
 
 // newZoneMap makes a batch of zones.
 func newZoneMap(layout *Layout, zones []zone, mem memory.Allocator) *Batch {
-	m := &Batch{layout: layout, n: len(zones), facts: make([]Facts, len(layout.Demands)), mem: mem}
-	m.refs.Store(1)
+	facts := make([]Facts, len(layout.Demands))
 	for d, demand := range layout.Demands {
-		f := &m.facts[d]
+		f := &facts[d]
 		f.Column = demand.Column
-		f.NoNull = bitmap(m.n)
-		f.AllNull = bitmap(m.n)
+		f.NoNull = bitmap(len(zones))
+		f.AllNull = bitmap(len(zones))
 		for i, z := range zones {
-			of := z.batch.Facts(d)
+			of := z.batch.facts[d].byFile()
 			setTo(f.NoNull, i, every(of.NoNull, z.from, z.to))
 			setTo(f.AllNull, i, every(of.AllNull, z.from, z.to))
 			if of.MayNaN != nil {
 				if f.MayNaN == nil {
-					f.MayNaN = bitmap(m.n)
+					f.MayNaN = bitmap(len(zones))
 				}
 				setTo(f.MayNaN, i, some(of.MayNaN, z.from, z.to))
 			}
 		}
 		if want, ordered := ArrowType(demand.Column.Type); demand.Bounds && ordered {
-			f.Bounded = bitmap(m.n)
+			f.Bounded = bitmap(len(zones))
 			f.Lower, f.Upper = hulls(f.Bounded, want, zones, d, mem)
-			f.addHeads()
 		}
 		if f.Lower == nil {
 			f.Bounded = nil
 		}
 	}
-	return m
+	return batchOfFacts(layout, len(zones), facts, mem)
 }
 
 // every reports whether all bits in a range of a bitmap are set.
@@ -246,7 +244,7 @@ func hullsOf[T any](
 	var of *Facts
 	var los, his []T
 	for i, z := range zones {
-		f := z.batch.Facts(demand)
+		f := z.batch.facts[demand].byFile()
 		if f.Lower == nil || f.Bounded == nil {
 			continue
 		}

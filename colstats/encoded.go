@@ -1,0 +1,175 @@
+package colstats
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+)
+
+// Encoded has the facts about one column of a batch, as kernels read them. Files may share an entry, like the rows of
+// a dictionary array. So a partition value is converted and tested once, and files without facts cost nothing.
+//
+// It serves package vectorized. Most programs need only [Batch.Facts].
+type Encoded struct {
+	// Entries has Len rows, and may lack heads. Without Codes, its strings are only valid as long as the batch, and
+	// decimals may have 64 bits.
+	Entries Facts
+	Len     int
+	// Codes has the entry of each file. It is nil if entry i belongs to file i.
+	Codes []uint16
+	// Pending means that the column has not been read yet: see [RawDemand].
+	Pending bool
+
+	refs atomic.Int64
+	mem  memory.Allocator
+	// lasting is the allocator for strings that callers may keep, if the memory of the entries is reused; else nil.
+	lasting memory.Allocator
+
+	codes *memory.Buffer // of Codes; nil if the garbage collector frees them
+
+	keysOnce sync.Once
+	keys     Keys
+
+	factsOnce sync.Once
+	facts     atomic.Pointer[Facts] // nil until needed
+}
+
+// newEncoded returns a column with one reference. It takes over the caller's references to the bounds.
+func newEncoded(entries Facts, n int, mem memory.Allocator) *Encoded {
+	e := &Encoded{Entries: entries, Len: n, mem: mem}
+	e.refs.Store(1)
+	return e
+}
+
+func (e *Encoded) retained() *Encoded {
+	e.refs.Add(1)
+	return e
+}
+
+func (e *Encoded) release() {
+	if e == nil || e.refs.Add(-1) != 0 {
+		return
+	}
+	e.Entries.release()
+	if e.codes != nil {
+		e.codes.Release()
+	}
+	if e.keys.memory != nil {
+		e.mem.Free(e.keys.memory)
+	}
+	if f := e.facts.Load(); f != nil {
+		f.release()
+	}
+}
+
+// Facts returns the facts with a row for each file. The first call may copy them. The batch owns the result.
+func (e *Encoded) Facts() *Facts {
+	if e.isPlain() && (e.Entries.LowerHeads != nil || !e.Entries.hasTexts()) {
+		return &e.Entries
+	}
+	e.factsOnce.Do(func() {
+		f := e.Entries
+		switch {
+		case e.Codes != nil:
+			f = f.gather(e.mem, e.Codes)
+		case isNarrow(f.Lower):
+			t, _ := ArrowType(f.Column.Type)
+			f.Lower = widened(e.mem, t, fixedValues[int64](f.Lower))
+			f.Upper = widened(e.mem, t, fixedValues[int64](f.Upper))
+		case e.lasting != nil:
+			f.Lower = withTexts(e.lasting, f.Lower, nil, nil)
+			f.Upper = withTexts(e.lasting, f.Upper, nil, nil)
+		default:
+			f.retain()
+		}
+		f.addHeads()
+		e.facts.Store(&f)
+	})
+	return e.facts.Load()
+}
+
+// isPlain reports whether the entries are the files, with bounds of the type [ArrowType].
+func (e *Encoded) isPlain() bool { return e.Codes == nil && !isNarrow(e.Entries.Lower) }
+
+// byFile is like Facts, for callers that need no heads and keep no strings.
+func (e *Encoded) byFile() *Facts {
+	if e.isPlain() {
+		return &e.Entries
+	}
+	return e.Facts()
+}
+
+// firstEntry has the codes of files that all share one entry. It is never modified.
+var firstEntry [MaxBatchLen]uint16
+
+// scattered returns a column of n files, in which the given rows have the facts of e's files. There is at least one
+// other row, and nothing is known about these.
+func (e *Encoded) scattered(mem memory.Allocator, rows []int, n int) *Encoded {
+	codes := make([]uint16, n)
+	sources := make([]uint16, 1+len(rows)) // entry 0 is for the other rows
+	for i, row := range rows {
+		codes[row] = uint16(1 + i)
+		sources[1+i] = uint16(i)
+	}
+	s := newEncoded(e.byFile().gather(mem, sources), len(sources), mem)
+	s.Codes = codes
+	for _, b := range s.Entries.bitmaps() {
+		if *b != nil {
+			clearBit(*b, 0)
+		}
+	}
+	return s
+}
+
+// with is [Facts.with] for columns without codes.
+func (e *Encoded) with(mem memory.Allocator, rows []int, other *Encoded) *Encoded {
+	return newEncoded(e.byFile().with(mem, rows, other.byFile()), e.Len, mem)
+}
+
+// sketched returns the column of n files with a sketch. The result must not outlive e, whose keys it shares.
+func (e *Encoded) sketched(n int) *Encoded {
+	if e.Entries.Sketch != nil || n < minSketched {
+		return e.retained()
+	}
+	s := newEncoded(*e.byFile(), n, e.mem)
+	s.lasting = e.lasting
+	s.Entries.retain()
+	s.Entries.Sketch = NewSketch(&s.Entries, n)
+	if e.Codes == nil && e.Entries.hasKeys() {
+		s.keysOnce.Do(func() { s.keys = *e.Keys() })
+		s.keys.memory = nil
+	}
+	return s
+}
+
+// bytes returns how much memory the column takes. It counts keys even before they are made.
+func (e *Encoded) bytes() int64 {
+	n := e.Entries.bytes() + 2*int64(len(e.Codes))
+	if e.Entries.hasKeys() && e.Entries.LowerHeads == nil && !isNarrow(e.Entries.Lower) {
+		n += 16 * int64(e.Len)
+	}
+	switch f := e.facts.Load(); {
+	case f == nil:
+	case f.Lower == e.Entries.Lower:
+		n += 8 * int64(len(f.LowerHeads)+len(f.UpperHeads))
+	default:
+		n += f.bytes()
+	}
+	return n
+}
+
+func (f *Facts) bytes() (n int64) {
+	for _, a := range []arrow.Array{f.Lower, f.Upper} {
+		if a != nil {
+			n += int64(a.Data().SizeInBytes())
+		}
+	}
+	n += 8 * int64(len(f.LowerHeads)+len(f.UpperHeads)+len(f.Bounded)+len(f.NoNull)+len(f.AllNull)+len(f.MayNaN))
+	if s := f.Sketch; s != nil {
+		n += int64(8*len(s.Codes) + 2*(len(s.Lower)+len(s.Upper)+len(s.Ranks)+len(s.Reach)) + len(s.LowerFences) +
+			len(s.UpperFences))
+	}
+	return n
+}
