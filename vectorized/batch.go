@@ -6,11 +6,6 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
-
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -48,92 +43,6 @@ func hasNoKernel(operand *node) bool {
 	return !column || operand.typ().Kind == schema.Boolean
 }
 
-// search evaluates a planBatch for the files in todo. lo is the file of the first bit.
-func (r *run) search(n *planNode, dst, todo []uint64, lo int) {
-	index := n.expr.expr.(*predicate.Batch).Index()
-	for w, files := range todo {
-		first := lo + w*64
-		if n.bit == canFalse {
-			dst[w] = (dst[w] | files) &^ r.covered(n.expr, first, files)
-			continue
-		}
-		left, nan := r.narrowAll(n.expr, first, files)
-		yes := r.withinRanges(index, left)
-		for ; nan != 0; nan &= nan - 1 {
-			i := bits.TrailingZeros64(nan)
-			yes |= b2u(r.ask(n, first+i)) << i
-		}
-		dst[w] = dst[w]&^files | yes
-	}
-}
-
-// withinRanges returns those of some files whose ranges in r.ranges have a row of an index.
-func (r *run) withinRanges(index *boxes.Index, files uint64) (yes uint64) {
-	terms := len(index.Terms)
-	for ; files != 0; files &= files - 1 {
-		i := bits.TrailingZeros64(files)
-		yes |= b2u(index.Any(r.ranges[i*terms:][:terms])) << i
-	}
-	return yes
-}
-
-// covered returns those of some files in which one row of a batch is TRUE for all values.
-func (r *run) covered(batch *node, first int, files uint64) uint64 {
-	index := batch.expr.(*predicate.Batch).Index()
-	r.makeRanges(len(index.Terms))
-	for i, a := range batch.args {
-		f := *r.columns[a.column]
-		files &= wordOf(boundedOf(&f), first) & wordOf(f.NoNull, first)
-		files &^= wordOf(f.AllNull, first) | wordOf(f.MayNaN, first)
-		f.Lower, f.Upper = f.Upper, f.Lower // see [boxes.Term.Numbers]
-		files = r.narrow(r.ranges[i:], len(index.Terms), &index.Terms[i], &f, first, files)
-	}
-	return r.withinRanges(index, files)
-}
-
-// makeRanges makes room for the ranges of one word of files.
-func (r *run) makeRanges(terms int) { r.ranges = slices.Grow(r.ranges[:0], 64*terms)[:64*terms] }
-
-// narrowAll sets r.ranges to the values that pass each term of a batch, for some of the 64 files from first on. It
-// returns the files that have such values, and apart from them the files whose values aren't one range because of NaN.
-func (r *run) narrowAll(batch *node, first int, files uint64) (left, nan uint64) {
-	index := batch.expr.(*predicate.Batch).Index()
-	terms := len(index.Terms)
-	r.makeRanges(terms)
-	left = files
-	for i, a := range batch.args {
-		f := r.columns[a.column]
-		left &^= wordOf(f.AllNull, first)
-		if mayNaN := wordOf(f.MayNaN, first); mayNaN != 0 && admitsNaN(batch, a) {
-			nan |= mayNaN & files
-		}
-		left = r.narrow(r.ranges[i:], terms, &index.Terms[i], f, first, left)
-	}
-	return left &^ nan, nan
-}
-
-// findRows calls accept with the rows of a batch that may be TRUE for file first+i, until it returns true. It does so
-// for each bit i of files.
-func (r *run) findRows(batch *node, first int, files uint64, accept func(i int, row int32) bool) {
-	index := batch.expr.(*predicate.Batch).Index()
-	terms := len(index.Terms)
-	narrowed, others := uint64(0), files
-	if !slices.ContainsFunc(batch.args, hasNoKernel) {
-		narrowed, others = r.narrowAll(batch, first, files)
-	}
-	for ; narrowed != 0; narrowed &= narrowed - 1 {
-		i := bits.TrailingZeros64(narrowed)
-		index.Find(r.ranges[i*terms:][:terms], func(row int32) bool { return accept(i, row) })
-	}
-	for ; others != 0; others &= others - 1 {
-		i := bits.TrailingZeros64(others)
-		found := false
-		r.eachBoxOf(batch, first+i, func(ranges []boxes.Range) {
-			found = found || index.Find(ranges, func(row int32) bool { return accept(i, row) })
-		})
-	}
-}
-
 // eachBoxOf is eachBox for a file. An operand that fails may have any value. That is no error yet, because the reads
 // may never evaluate the operand for this file.
 func (r *run) eachBoxOf(batch *node, file int, f func([]boxes.Range)) {
@@ -141,8 +50,8 @@ func (r *run) eachBoxOf(batch *node, file int, f func([]boxes.Range)) {
 	failed := r.ev.failed
 	spans := r.ev.operands(make([]span, 0, 4), batch)
 	r.ev.failed = failed
-	r.ranges = slices.Grow(r.ranges[:0], len(spans))
-	eachBox(batch, spans, r.ranges, 0, f)
+	r.word.ranges = slices.Grow(r.word.ranges[:0], len(spans))
+	eachBox(batch, spans, r.word.ranges, 0, f)
 }
 
 // wordOf returns the word of a bitmap that has a file. For a nil bitmap, no bits are set.
@@ -163,83 +72,6 @@ func admitsNaN(batch, operand *node) bool {
 		}
 	}
 	return true
-}
-
-// narrow finds the values that pass a term, for some of the 64 files from first on. It stores the range of file first+i
-// in dst[i*stride], and returns the files that have such values.
-func (r *run) narrow(dst []boxes.Range, stride int, t *boxes.Term, f *colstats.Facts, first int, files uint64) uint64 {
-	bounded := files & wordOf(boundedOf(f), first)
-	left := files &^ bounded // without bounds, any value may pass
-	for rest := left; rest != 0; rest &= rest - 1 {
-		dst[bits.TrailingZeros64(rest)*stride] = t.All()
-	}
-	if bounded == 0 {
-		return left
-	}
-	end := min(first+64, r.n)
-	switch f.Column.Type.Kind {
-	case schema.String, schema.Binary, schema.Decimal:
-		for ; bounded != 0; bounded &= bounded - 1 {
-			i := bits.TrailingZeros64(bounded)
-			dst[i*stride] = textRange(t, f, first+i)
-			left |= b2u(!dst[i*stride].Empty()) << i
-		}
-		return left
-	}
-	lowers := numberKeys(r.lowers[:], lowerOf(f), first, end)
-	uppers := numberKeys(r.uppers[:], upperOf(f), first, end)
-	return left | t.EachNumbers(dst, stride, bounded, lowers, uppers)
-}
-
-// textRange returns the values that pass a term for the bounds of a file, which are strings or decimals.
-func textRange(t *boxes.Term, f *colstats.Facts, file int) boxes.Range {
-	if f.Column.Type.Kind == schema.Decimal {
-		lower := values[decimal128.Num](lowerOf(f), file, file+1)[0]
-		upper := values[decimal128.Num](upperOf(f), file, file+1)[0]
-		lo := boxes.WideKey(lower.HighBits(), lower.LowBits())
-		hi := boxes.WideKey(upper.HighBits(), upper.LowBits())
-		return t.Texts(string(lo[:]), string(hi[:]))
-	}
-	return t.Texts(textAt(f.Lower, file), textAt(f.Upper, file))
-}
-
-// textAt returns a value of a string or binary array, without copying it.
-func textAt(a arrow.Array, i int) string {
-	if binary, ok := a.(*array.Binary); ok {
-		return binary.ValueString(i)
-	}
-	return a.(*array.String).Value(i)
-}
-
-// numberKeys returns the bounds of the files lo … hi-1 as package boxes compares them. It may use spare.
-func numberKeys(spare []int64, b bound, lo, hi int) []int64 {
-	switch b.DataType().ID() {
-	case arrow.INT8:
-		return integerKeys(spare, values[int8](b, lo, hi))
-	case arrow.INT16:
-		return integerKeys(spare, values[int16](b, lo, hi))
-	case arrow.INT32, arrow.DATE32:
-		return integerKeys(spare, values[int32](b, lo, hi))
-	case arrow.FLOAT32:
-		return floatKeys(spare, values[float32](b, lo, hi))
-	case arrow.FLOAT64:
-		return floatKeys(spare, values[float64](b, lo, hi))
-	}
-	return values[int64](b, lo, hi)
-}
-
-func integerKeys[T int8 | int16 | int32](dst []int64, values []T) []int64 {
-	for i, v := range values {
-		dst[i] = int64(v)
-	}
-	return dst
-}
-
-func floatKeys[T float32 | float64](dst []int64, values []T) []int64 {
-	for i, v := range values {
-		dst[i] = boxes.FloatKey(float64(v))
-	}
-	return dst
 }
 
 // batch evaluates a batch for one file. It is the scalar equivalent of search.

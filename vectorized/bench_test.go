@@ -85,21 +85,21 @@ func BenchmarkEval(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/files=%d", bench.name, files), func(b *testing.B) {
 				p := mustCompile(b, Options{}, bench.reads...)
 				rng := rand.New(rand.NewPCG(1, 2))
-				var batches [][]*colstats.Facts
+				var batches []*colstats.Batch
 				bytes := 0
 				for range files / colstats.MaxBatchLen {
-					var facts []*colstats.Facts
+					var facts []colstats.Facts
 					for _, d := range p.layout.Demands {
 						f := benchFacts(d.Column, colstats.MaxBatchLen, true, rng)
 						if d.Column.Path[0] == "p" {
 							f = partitionFacts(d.Column, colstats.MaxBatchLen, rng)
 						}
-						facts = append(facts, f)
+						facts = append(facts, *f)
 						if d.Bounds {
 							bytes += f.Lower.Data().Buffers()[len(f.Lower.Data().Buffers())-1].Len() * 2
 						}
 					}
-					batches = append(batches, facts)
+					batches = append(batches, colstats.BatchOfFacts(p.layout, colstats.MaxBatchLen, facts))
 				}
 				var r run
 				may := make([]uint64, chunkWords)
@@ -108,9 +108,8 @@ func BenchmarkEval(b *testing.B) {
 				b.ReportAllocs()
 				cputime.Report(b)
 				for b.Loop() {
-					for _, facts := range batches {
-						r.facts = append(r.facts[:0], facts...)
-						if err := r.begin(p, colstats.MaxBatchLen); err != nil {
+					for _, batch := range batches {
+						if err := r.start(p, batch); err != nil {
 							b.Fatal(err)
 						}
 						for files, ok := r.next(chunkFiles); ok; files, ok = r.next(chunkFiles) {

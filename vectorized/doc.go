@@ -60,8 +60,12 @@
 //
 //   - Memory bandwidth limits a range over batches, so wider vectors and prefetching gain nothing. Lower bounds, upper
 //     bounds and their bitmaps are handled in one pass.
-//   - Strings are compared by their first eight bytes, as numbers. Only equal heads need the strings.
-//   - Many alternatives of one shape are a [predicate.Batch]: one node, which searches its values (batch.go).
+//   - Strings and decimals are compared by 64 bits after their common start. Only equal keys need the values
+//     (edges_keyed.go).
+//   - Each distinct partition value of a batch is evaluated once, also in functions (codes.go).
+//   - Many ranges of one column cost a file one lookup (sieve.go).
+//   - Many alternatives of one shape are a [predicate.Batch]: one node, which searches its values (search.go). If a
+//     partition has few of them, its files are tested against just these (join.go).
 //   - Other alternatives are evaluated only for the files that meet the boxes around them (index.go).
 //   - If at most an eighth of a batch can match, its sketch lists these files, and no codes are read.
 //
@@ -76,7 +80,8 @@
 //     files without rows: these are recognized by missing bounds, and the additional read may be the first one that
 //     needs the bounds.
 //  5. Predicates of different reads are never combined: P_1 AND D_2 does not keep a file.
-//  6. Programs are immutable. Evaluation by kernels allocates only memory that later evaluations reuse.
+//  6. Programs are immutable. Evaluation by kernels allocates only memory that later evaluations reuse: in the
+//     Scratch, or in the batch.
 //  7. Panics never leave the package, and no goroutine outlives the call that started it.
 //  8. If each read limits a column to a few ranges, and each file meets few of these, the work grows with the number of
 //     reads plus the number of files.

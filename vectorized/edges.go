@@ -1,13 +1,12 @@
 package vectorized
 
 import (
-	"sort"
-	"strings"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -58,13 +57,13 @@ func edgesOf(t schema.Type, at []predicate.Value) edges {
 		for i, v := range at {
 			e[i] = v.D
 		}
-		return e
+		return keyedEdges[decimalEdges]{e}
 	case schema.String, schema.Binary:
 		e := make(stringEdges, len(at))
 		for i, v := range at {
-			e[i] = stringEdgeOf(v.S)
+			e[i] = v.S
 		}
-		return e
+		return keyedEdges[stringEdges]{e}
 	}
 	return boolEdges(len(at)) // Boolean has at most one edge; types without order have none
 }
@@ -85,11 +84,11 @@ func floatEdges[T float32 | float64](at []predicate.Value) numberEdges[T] {
 	return e
 }
 
-// setBits sets the bits of the files lo … hi-1 that may give the answer. The result is only valid for files whose bits
-// are set in need. lo must be a multiple of 64. dst and need must be different slices, with one bit per file and at
-// most the words of a chunk. spare must hold the words of two chunks. cuts belong to the batch; they are empty if it
-// has no sketch or if the test is not sketchable.
-func (q *test) setBits(dst, need, spare []uint64, f *colstats.Facts, cuts []int32, lo, hi int) {
+// setBits sets the bits of a column's entries lo … hi-1 that may give the answer. The result is only valid for those
+// whose bits are set in need. lo must be a multiple of 64. dst and need must be different slices, with one bit per
+// entry and at most the words of a chunk. spare must hold the words of a chunk. g must be prepared for the column.
+func (q *test) setBits(dst, need, spare []uint64, c *column, g *register, lo, hi int) {
+	f := &c.Entries
 	var unbounded, nan, null uint64 // all bits set, or none
 	if q.anywhere {
 		unbounded = ^unbounded
@@ -103,8 +102,8 @@ func (q *test) setBits(dst, need, spare []uint64, f *colstats.Facts, cuts []int3
 	mayNaN := window(f.MayNaN, lo, hi)
 	allNull := window(f.AllNull, lo, hi)
 	noNull := window(f.NoNull, lo, hi)
-	if len(cuts) > 0 {
-		q.sketched(dst, spare, f.Sketch, cuts, lo, hi)
+	if len(g.cuts) > 0 {
+		q.sketched(dst, spare, f.Sketch, g.cuts, lo, hi)
 		if q.nan || q.null {
 			for i := range dst {
 				dst[i] |= nan&mayNaN[i]&^allNull[i] | null&^noNull[i]
@@ -115,7 +114,7 @@ func (q *test) setBits(dst, need, spare []uint64, f *colstats.Facts, cuts []int3
 	bounded := noBits[:len(dst)]
 	if q.bounds && boundedOf(f) != nil {
 		bounded = window(f.Bounded, lo, hi)
-		q.within(dst, need, spare, f, lo, hi)
+		q.within(dst, need, spare, c, g, lo, hi)
 	}
 	for i, b := range bounded[:len(dst)] { // a single pass, because this loop and the kernels take most of the time
 		dst[i] = (dst[i]&b|unbounded&^b|nan&mayNaN[i])&^allNull[i] | null&^noNull[i]
@@ -124,17 +123,20 @@ func (q *test) setBits(dst, need, spare []uint64, f *colstats.Facts, cuts []int3
 
 // within is like setBits, for files that have bounds. It sets the bits of the files for which a value between the
 // bounds may give the answer.
-func (q *test) within(dst, need, spare []uint64, f *colstats.Facts, lo, hi int) {
-	lower, upper := lowerOf(f), upperOf(f)
-	if n := q.edges.len(); n > q.edges.few() {
+func (q *test) within(dst, need, spare []uint64, c *column, g *register, lo, hi int) {
+	lower, upper := c.bounds()
+	switch n := q.edges.len(); {
+	case q.sieves(c):
+		g.sieve.crosses(dst, need, q, lower, upper, lo, hi)
+	case n > q.edges.few():
 		q.edges.crosses(dst, lower, upper, lo, hi, q.start)
-	} else {
+	default:
 		// The answer holds from edge i-1 to edge i, for every second i. Without an edge on one side, the interval is
 		// unbounded there.
 		clear(dst)
 		into := dst
 		for i := int(1 - b2u(q.start)); i <= n; i += 2 {
-			q.reach(into, need, spare[chunkWords:][:len(dst)], lower, upper, lo, hi, i)
+			q.reach(into, need, lower, upper, lo, hi, i)
 			if i < 2 {
 				into = spare[:len(dst)]
 				continue
@@ -154,20 +156,18 @@ func (q *test) within(dst, need, spare []uint64, f *colstats.Facts, lo, hi int) 
 }
 
 // reach sets the bits of the files whose range intersects the interval from edge-1 to edge.
-func (q *test) reach(dst, need, over []uint64, lower, upper bound, lo, hi, edge int) {
-	n := q.edges.len()
-	switch {
-	case edge == n:
-		copy(dst, need)
-	case edge > 0 && q.edges.between(dst, lower, upper, lo, hi, edge):
-		return
-	default:
+func (q *test) reach(dst, need []uint64, lower, upper *bound, lo, hi, edge int) {
+	switch n := q.edges.len(); {
+	case n == 0:
+		fill(dst, true)
+	case edge == 0:
 		q.edges.less(dst, need, lower, lo, hi, edge)
-	}
-	if edge > 0 {
-		q.edges.less(over, dst, upper, lo, hi, edge-1)
+	case edge < n:
+		q.edges.between(dst, need, lower, upper, lo, hi, edge)
+	default:
+		q.edges.less(dst, need, upper, lo, hi, edge-1)
 		for w := range dst {
-			dst[w] &^= over[w]
+			dst[w] = ^dst[w]
 		}
 	}
 }
@@ -175,20 +175,11 @@ func (q *test) reach(dst, need, over []uint64, lower, upper bound, lo, hi, edge 
 // cost estimates the cost of a test, for comparison with other tests. Strings and many edges are slow.
 func (q *test) cost() int {
 	cost := min(q.edges.len(), 3)
-	if _, ok := q.edges.(stringEdges); ok {
+	if _, ok := q.edges.(keyedEdges[stringEdges]); ok {
 		cost *= 4
 	}
 	return cost
 }
-
-// A bound is the lower or the upper bound of a column in all files: the array, and the heads of strings.
-type bound struct {
-	arrow.Array
-	heads []int64
-}
-
-func lowerOf(f *colstats.Facts) bound { return bound{f.Lower, f.LowerHeads} }
-func upperOf(f *colstats.Facts) bound { return bound{f.Upper, f.UpperHeads} }
 
 // edges are column values in ascending order, with the physical type of the column's bounds. The methods run the
 // kernels for that type on the files lo … hi-1 of Arrow arrays.
@@ -196,172 +187,108 @@ type edges interface {
 	len() int
 	// Maximum number of edges for which testing them one by one is faster than crosses.
 	few() int
-	less(dst, need []uint64, b bound, lo, hi, edge int) // dst and need must be different slices
-	// between sets the bits of the files whose range intersects the interval from edge-1 to edge. It returns false if
-	// calling less is faster.
-	between(dst []uint64, lower, upper bound, lo, hi, edge int) bool
-	crosses(dst []uint64, lower, upper bound, lo, hi int, start bool)
+	less(dst, need []uint64, b *bound, lo, hi, edge int) // dst and need must be different slices
+	// between sets the bits of the files whose range intersects the interval from edge-1 to edge.
+	between(dst, need []uint64, lower, upper *bound, lo, hi, edge int)
+	// keys appends the edges in the form of [bound.keysOf].
+	keys(dst []int64, b *bound) []int64
+	crosses(dst []uint64, lower, upper *bound, lo, hi int, start bool)
+	crossesOne(lower, upper *bound, file int, start bool) bool
 	// Number of files whose bound is less than the edge; files are in the order of the bound.
-	place(files []uint16, fences []byte, b bound, edge int) int
-	number(dst []uint64, b bound, lo, hi int)
-	lessOther(dst []uint64, a, b bound, lo, hi int)
+	place(files []uint16, fences []byte, b *bound, edge int) int
+	number(dst []uint64, b *bound, lo, hi int)
+	lessOther(dst []uint64, a, b *bound, lo, hi int)
 }
 
 type (
 	numberEdges[T numeric] []T
-	decimalEdges           []decimal128.Num
-	stringEdges            []stringEdge
 	boolEdges              int // 1 for the edge true, or 0
 )
+
+// fewEdges is the result of few for numbers of 64 bits.
+const fewEdges = 12
 
 type numeric interface {
 	int8 | int16 | int32 | int64 | float32 | float64
 }
 
-func values[T arrow.FixedWidthType](b bound, lo, hi int) []T {
-	return arrow.GetValues[T](b.Data(), 1)[lo:hi]
+func values[T arrow.FixedWidthType](b *bound, lo, hi int) []T {
+	return arrow.GetData[T](b.data)[lo:hi]
 }
 
 func (e numberEdges[T]) len() int { return len(e) }
-func (numberEdges[T]) few() int   { return 16 }
 
-func (e numberEdges[T]) less(dst, _ []uint64, b bound, lo, hi, edge int) {
+func (numberEdges[T]) few() int {
+	if unsafe.Sizeof(T(0)) == 4 { // a vector has twice as many of these
+		return 2 * fewEdges
+	}
+	return fewEdges
+}
+
+func (e numberEdges[T]) keys(dst []int64, b *bound) []int64 {
+	for _, v := range e {
+		if arrow.IsFloating(b.DataType().ID()) {
+			dst = append(dst, boxes.FloatKey(float64(v)))
+		} else {
+			dst = append(dst, int64(v))
+		}
+	}
+	return dst
+}
+
+func (e numberEdges[T]) less(dst, _ []uint64, b *bound, lo, hi, edge int) {
 	lessThan(dst, values[T](b, lo, hi), e[edge])
 }
 
-func (e numberEdges[T]) between(dst []uint64, lower, upper bound, lo, hi, edge int) bool {
+func (e numberEdges[T]) between(dst, _ []uint64, lower, upper *bound, lo, hi, edge int) {
 	between(dst, values[T](lower, lo, hi), values[T](upper, lo, hi), e[edge-1], e[edge])
-	return true
 }
 
-func (e numberEdges[T]) crosses(dst []uint64, lower, upper bound, lo, hi int, start bool) {
+func (e numberEdges[T]) crosses(dst []uint64, lower, upper *bound, lo, hi int, start bool) {
 	crosses(dst, values[T](lower, lo, hi), values[T](upper, lo, hi), e, start)
 }
 
-func (e numberEdges[T]) place(files []uint16, fences []byte, b bound, edge int) int {
+func (e numberEdges[T]) crossesOne(lower, upper *bound, file int, start bool) bool {
+	lo, hi := values[T](lower, file, file+1)[0], values[T](upper, file, file+1)[0]
+	k := passed(len(e), func(edge int) bool { return lo < e[edge] })
+	return (k&1 == 1) != start || k < len(e) && !(hi < e[k])
+}
+
+func (e numberEdges[T]) place(files []uint16, fences []byte, b *bound, edge int) int {
 	return place(files, fences, arrow.GetValues[T](b.Data(), 1), func(v T) bool { return v < e[edge] })
 }
 
-func (e numberEdges[T]) lessOther(dst []uint64, a, b bound, lo, hi int) {
+func (e numberEdges[T]) lessOther(dst []uint64, a, b *bound, lo, hi int) {
 	lessThanOther(dst, values[T](a, lo, hi), values[T](b, lo, hi))
 }
 
-func (numberEdges[T]) number(dst []uint64, b bound, lo, hi int) {
+func (numberEdges[T]) number(dst []uint64, b *bound, lo, hi int) {
 	isNumber(dst, values[T](b, lo, hi))
 }
-
-func (e decimalEdges) len() int { return len(e) }
-func (decimalEdges) few() int   { return 6 }
-
-func (decimalEdges) between([]uint64, bound, bound, int, int, int) bool { return false }
-
-func (e decimalEdges) less(dst, _ []uint64, b bound, lo, hi, edge int) {
-	lessThanDecimal(dst, values[decimal128.Num](b, lo, hi), e[edge])
-}
-
-func (e decimalEdges) crosses(dst []uint64, lower, upper bound, lo, hi int, start bool) {
-	lowers, uppers := values[decimal128.Num](lower, lo, hi), values[decimal128.Num](upper, lo, hi)
-	crossesFunc(dst, hi-lo, len(e), start,
-		func(i, edge int) bool { return lowers[i].Less(e[edge]) },
-		func(i, edge int) bool { return uppers[i].Less(e[edge]) })
-}
-
-func (e decimalEdges) place(files []uint16, fences []byte, b bound, edge int) int {
-	return place(files, fences, arrow.GetValues[decimal128.Num](b.Data(), 1), func(v decimal128.Num) bool {
-		return v.Less(e[edge])
-	})
-}
-
-func (decimalEdges) lessOther(dst []uint64, a, b bound, lo, hi int) {
-	lessThanOtherDecimal(dst, values[decimal128.Num](a, lo, hi), values[decimal128.Num](b, lo, hi))
-}
-
-func (decimalEdges) number(dst []uint64, _ bound, lo, hi int) { fill(dst, true) }
-
-// texts returns the offsets of the strings lo … hi-1 of a bound, and the bytes that they refer to.
-func texts(b bound, lo, hi int) (offsets []int32, data []byte) {
-	d := b.Data()
-	if bytes := d.Buffers()[2]; bytes != nil {
-		data = bytes.Bytes()
-	}
-	return arrow.GetOffsets[int32](d, 1)[lo : hi+1], data
-}
-
-func (e stringEdges) len() int { return len(e) }
-func (stringEdges) few() int   { return 4 }
-
-// A stringEdge is an edge with its head; see [colstats.Head].
-type stringEdge struct {
-	text string
-	head int64
-	// decisive means that a string with the same head is never less than the edge.
-	decisive bool
-}
-
-func stringEdgeOf(s string) stringEdge {
-	return stringEdge{s, colstats.Head(s), len(s) <= 8 && !strings.HasSuffix(s, "\x00")}
-}
-
-func (e stringEdges) less(dst, need []uint64, b bound, lo, hi, edge int) {
-	offsets, data := texts(b, lo, hi)
-	lessThanString(dst, need, b.heads[lo:hi], offsets, data, e[edge])
-}
-
-func (e stringEdges) between(dst []uint64, lower, upper bound, lo, hi, edge int) bool {
-	from, below := e[edge-1], e[edge]
-	if from.decisive && below.decisive {
-		between(dst, lower.heads[lo:hi], upper.heads[lo:hi], from.head, below.head)
-		return true
-	}
-	return false
-}
-
-func (e stringEdges) crosses(dst []uint64, lower, upper bound, lo, hi int, start bool) {
-	loOffsets, loData := texts(lower, lo, hi)
-	hiOffsets, hiData := texts(upper, lo, hi)
-	crossesFunc(dst, hi-lo, len(e), start,
-		func(i, edge int) bool { return string(loData[loOffsets[i]:loOffsets[i+1]]) < e[edge].text },
-		func(i, edge int) bool { return string(hiData[hiOffsets[i]:hiOffsets[i+1]]) < e[edge].text })
-}
-
-func (e stringEdges) place(files []uint16, _ []byte, b bound, edge int) int {
-	offsets, data := texts(b, 0, b.Len())
-	return sort.Search(len(files), func(i int) bool {
-		file := int(files[i]) // the array has one more offset than strings, so file+1 is valid
-		return string(data[offsets[file]:offsets[file+1]]) >= e[edge].text
-	})
-}
-
-func (stringEdges) lessOther(dst []uint64, a, b bound, lo, hi int) {
-	aOffsets, aData := texts(a, lo, hi)
-	bOffsets, bData := texts(b, lo, hi)
-	lessThanOtherString(dst, aOffsets, aData, bOffsets, bData)
-}
-
-func (stringEdges) number(dst []uint64, _ bound, lo, hi int) { fill(dst, true) }
 
 func (e boolEdges) len() int { return int(e) }
 func (boolEdges) few() int   { return 1 }
 
-func (boolEdges) between([]uint64, bound, bound, int, int, int) bool { return false }
-
-func (boolEdges) less(dst, _ []uint64, b bound, lo, hi, _ int) {
+func (boolEdges) less(dst, _ []uint64, b *bound, lo, hi, _ int) {
 	d := b.Data()
 	notSet(dst, d.Buffers()[1].Bytes(), d.Offset()+lo, hi-lo)
 }
 
-// crosses is never called, because it is for more edges than booleans have.
-func (boolEdges) crosses(dst []uint64, _, _ bound, _, _ int, _ bool) { fill(dst, true) }
+// These are never called, because they are for more edges than booleans have.
+func (boolEdges) between(dst, _ []uint64, _, _ *bound, _, _, _ int)   { fill(dst, true) }
+func (boolEdges) crossesOne(_, _ *bound, _ int, _ bool) bool          { return true }
+func (boolEdges) keys(dst []int64, _ *bound) []int64                  { return dst }
+func (boolEdges) crosses(dst []uint64, _, _ *bound, _, _ int, _ bool) { fill(dst, true) }
 
 // place is never called, because booleans have no sketches.
-func (boolEdges) place([]uint16, []byte, bound, int) int { return 0 }
+func (boolEdges) place([]uint16, []byte, *bound, int) int { return 0 }
 
-func (boolEdges) lessOther(dst []uint64, a, b bound, lo, hi int) {
+func (boolEdges) lessOther(dst []uint64, a, b *bound, lo, hi int) {
 	x, y := a.Data(), b.Data()
 	lessThanOtherBit(dst, x.Buffers()[1].Bytes(), x.Offset()+lo, y.Buffers()[1].Bytes(), y.Offset()+lo, hi-lo)
 }
 
-func (boolEdges) number(dst []uint64, _ bound, lo, hi int) { fill(dst, true) }
+func (boolEdges) number(dst []uint64, _ *bound, lo, hi int) { fill(dst, true) }
 
 // boundedOf returns the bitmap of the files that have bounds.
 func boundedOf(f *colstats.Facts) []uint64 {

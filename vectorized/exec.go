@@ -9,7 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -32,24 +31,24 @@ type Scratch struct {
 
 // A run evaluates a program on a batch, chunk by chunk.
 type run struct {
-	p     *Program
-	facts []*colstats.Facts // in the order of the layout
-	// columns has the same by number of the column in the compiler; nil for columns that are not in the layout.
-	columns   []*colstats.Facts
-	n         int    // number of files in the batch
-	lo, hi    int    // files of the current chunk; lo is a multiple of 64
-	chunk     uint64 // counts the chunks of all batches
-	batches   uint64 // counts the batches
+	p         *Program
+	columns   []column // by number of the column in the compiler
+	n         int      // number of files in the batch
+	lo, hi    int      // files of the current chunk; lo is a multiple of 64
+	chunk     uint64   // counts the chunks of all batches
+	batches   uint64   // counts the batches
 	files     [chunkWords]uint64
-	spare     [2 * chunkWords]uint64 // temporary memory for the current leaf
-	registers []*register            // by plan node; nil until needed, because an index skips most nodes
+	spare     [chunkWords]uint64 // temporary memory for the current leaf
+	registers []*register        // by plan node; nil until needed, because an index skips most nodes
 	ev        evaluator
 	memo      map[string]bool // results by scalar node and partition values
 	key       []byte
+	// hasty means that only scalar nodes over shared entries are evaluated. The others keep all files.
+	hasty bool
 
-	// Temporary memory of a search in a batch of values, for one word of files.
-	ranges         []boxes.Range // by file, and then by term
-	lowers, uppers [64]int64
+	// Temporary memory of leaves.
+	word   wordSearch
+	paired [2]operand
 }
 
 // A register has the results of a plan node for the current chunk.
@@ -59,39 +58,37 @@ type register struct {
 	chunk uint64             // the run.chunk for which known is valid, so that unused nodes cost nothing
 	todo  [chunkWords]uint64 // files to evaluate now
 	// left has the files that no argument of an AND has excluded yet, or no argument of an OR has accepted yet.
-	left  [chunkWords]uint64
-	cuts  []int32  // of a test: where its edges cut the batch's sketch; empty without a sketch, and until first needed
-	batch []uint64 // of a test: its results for the whole batch, if the sketch lists them; otherwise empty
-	epoch uint64   // the run.batches for which cuts and batch are valid
+	left [chunkWords]uint64
+
+	// The other fields belong to a whole batch: see prepare.
+	epoch    uint64   // the run.batches for which they are valid
+	cuts     []int32  // of a test: where its edges cut the batch's sketch; empty without a sketch
+	batch    []uint64 // of a test: its results, if the sketch lists them; otherwise empty
+	sieve    *sieve   // of a test that sieves
+	entries  codeSet  // of a test on a column with codes: its results
+	answers  []answer // of a scalar node: its results by combination of entries; empty if files share none
+	searches []search // one for a batch of values, and one for each index of an OR
 }
 
 // start prepares a run for a batch.
 func (r *run) start(p *Program, b *colstats.Batch) error {
-	r.facts = r.facts[:0]
-	for i := range p.layout.Demands {
-		r.facts = append(r.facts, b.Facts(i))
-	}
-	return r.begin(p, b.Len())
-}
-
-// begin prepares a run for n files, whose facts are in r.facts.
-func (r *run) begin(p *Program, n int) error {
 	if r.p != p {
 		clear(r.memo)
 	}
 	r.p = p
-	r.n = n
+	r.n = b.Len()
 	r.lo = 0
 	r.hi = 0
 	if len(r.columns) < p.width {
-		r.columns, r.ev.columns = make([]*colstats.Facts, p.width), make([]span, p.width)
+		r.columns, r.ev.columns = make([]column, p.width), make([]span, p.width)
 	}
 	clear(r.columns)
-	for i, f := range r.facts {
-		if err := checkFacts(f, p.layout.Demands[i].Column, p.types[i], n); err != nil {
+	for i, d := range p.layout.Demands {
+		e := b.Encoded(i)
+		if err := checkFacts(&e.Entries, d.Column, p.types[i], e.Len); err != nil {
 			return err
 		}
-		r.columns[p.numbers[i]] = f
+		r.columns[p.numbers[i]].Encoded = e
 	}
 	if len(r.registers) < len(p.nodes) {
 		r.registers = append(r.registers, make([]*register, len(p.nodes)-len(r.registers))...)
@@ -100,7 +97,7 @@ func (r *run) begin(p *Program, n int) error {
 	return nil
 }
 
-// register returns the register of a plan node, without what it had for earlier batches.
+// register returns the register of a plan node, prepared for the batch.
 func (r *run) register(id int32) *register {
 	if r.registers[id] == nil {
 		r.registers[id] = new(register)
@@ -108,9 +105,47 @@ func (r *run) register(id int32) *register {
 	g := r.registers[id]
 	if g.epoch != r.batches {
 		g.epoch = r.batches
-		g.cuts, g.batch = g.cuts[:0], g.batch[:0]
+		r.prepare(r.p.nodes[id], g)
 	}
 	return g
+}
+
+// prepare computes what a node needs for all chunks of the batch.
+func (r *run) prepare(n *planNode, g *register) {
+	g.cuts, g.batch = g.cuts[:0], g.batch[:0]
+	switch n.kind {
+	case planStep:
+		r.prepareTest(&n.test, &r.columns[n.column], g)
+	case planScalar:
+		g.answers = grow(g.answers, r.combinations(n.expr))
+		clear(g.answers)
+	case planBatch:
+		g.searches = grow(g.searches, 1)
+		g.searches[0].reset(r, n.expr, n.bit)
+	case planOr:
+		g.searches = grow(g.searches, len(n.indexes))
+		for i, index := range n.indexes {
+			g.searches[i].reset(r, index.batch, canTrue)
+		}
+	}
+}
+
+func (r *run) prepareTest(q *test, c *column, g *register) {
+	if q.sketchable() && c.Entries.Sketch != nil {
+		g.cuts = q.cut(g.cuts, c)
+		g.batch = q.listed(g.batch, &c.Entries, g.cuts, r.n)
+		return
+	}
+	if q.sieves(c) {
+		if g.sieve == nil {
+			g.sieve = new(sieve)
+		}
+		lower, _ := c.bounds()
+		g.sieve.reset(q, lower)
+	}
+	if c.Codes != nil {
+		r.testEntries(q, c, g)
+	}
 }
 
 // checkFacts returns an error if the facts are too short or of the wrong type, so that kernels never read out of range.
@@ -132,20 +167,23 @@ func checkFacts(f *colstats.Facts, c *schema.Column, want arrow.DataType, n int)
 		return fmt.Errorf("vectorized: the sketch of %v has %d words of codes for %d files",
 			f.Column, len(f.Sketch.Codes), n)
 	}
-	text := want != nil && (want.ID() == arrow.STRING || want.ID() == arrow.BINARY)
-	for _, b := range [...]bound{lowerOf(f), upperOf(f)} {
-		if want == nil || b.Array == nil || b.Len() < n || !sameType(b.DataType(), want) || text && len(b.heads) < n {
+	for _, b := range [...]arrow.Array{f.Lower, f.Upper} {
+		if want == nil || b == nil || b.Len() < n || !sameType(b.DataType(), want) {
 			return fmt.Errorf("vectorized: the bounds of %v are not %d values of type %v", c, n, want)
 		}
 	}
 	return nil
 }
 
-// sameType is like arrow.TypeEqual for the types of bounds, but does not allocate.
+// sameType is like arrow.TypeEqual for the types of bounds, but does not allocate. a may be a narrow decimal.
 func sameType(a, b arrow.DataType) bool {
 	if a, ok := a.(*arrow.Decimal128Type); ok {
 		b, ok := b.(*arrow.Decimal128Type)
 		return ok && *a == *b
+	}
+	if narrow, ok := a.(*arrow.Decimal64Type); ok {
+		b, ok := b.(*arrow.Decimal128Type)
+		return ok && narrow.Scale == b.Scale
 	}
 	return a.ID() == b.ID()
 }
@@ -160,7 +198,7 @@ func (r *run) next(files int) (chunk []uint64, ok bool) {
 	r.chunk++
 	words := (r.hi - r.lo + 63) / 64
 	chunk = r.files[:words]
-	fill(chunk, true)
+	copy(chunk, allBits)
 	chunk[words-1] = lowBits(r.hi - r.lo - (words-1)*64)
 	return chunk, true
 }
@@ -174,10 +212,6 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 	if n.kind == planNever || n.kind == planAlways {
 		fill(bits, n.kind == planAlways)
 		return bits
-	}
-	if n.kind == planStep && len(g.cuts) == 0 && n.test.sketchable() && r.columns[n.column].Sketch != nil {
-		g.cuts = n.test.cut(g.cuts, r.columns[n.column])
-		g.batch = n.test.listed(g.batch, r.columns[n.column], g.cuts, r.n)
 	}
 	if len(g.batch) > 0 {
 		return g.batch[r.lo/64:][:len(need)]
@@ -201,7 +235,7 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 	switch n.kind {
 	case planAnd, planOr:
 		if n.indexes != nil {
-			r.lookUp(n, bits, todo)
+			r.lookUp(n, g.searches, bits, todo)
 		}
 		r.connect(n, bits, todo, g.left[:len(need)])
 	default:
@@ -253,12 +287,24 @@ const gapWords = 3
 // too.
 func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
 	bits := g.bits[:len(todo)]
+	if n.kind == planStep && isSparse(todo) && n.test.byBoundsAlone() && r.columns[n.column].Codes == nil {
+		for w, files := range todo {
+			for i := range eachBit(files) {
+				effort.Tests.Add(1)
+				bits[w] = bits[w]&^(1<<i) | b2u(r.passes(&n.test, &r.columns[n.column], r.lo+64*w+i))<<i
+			}
+		}
+		return
+	}
 	for from := 0; from < len(todo); {
 		if todo[from] == 0 {
 			from++
 			continue
 		}
 		to := from + 1
+		for to < len(todo) && todo[to] != 0 {
+			to++
+		}
 		for next := to; next < len(todo) && next-to <= gapWords; next++ {
 			if todo[next] != 0 {
 				to = next + 1
@@ -266,18 +312,36 @@ func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
 		}
 		lo, hi := r.lo+from*64, min(r.lo+to*64, r.hi)
 		effort.Tests.Add(hi - lo)
-		switch n.kind {
-		case planStep:
-			n.test.setBits(bits[from:to], keep[from:to], r.spare[:], r.columns[n.column], g.cuts, lo, hi)
-		case planPair:
-			r.pair(n, bits[from:to], keep[from:to], lo, hi)
-		case planBatch:
-			r.search(n, bits[from:to], todo[from:to], lo)
+		switch dst := bits[from:to]; {
+		case n.kind == planStep && r.columns[n.column].Codes != nil:
+			g.entries.match(dst, r.columns[n.column].Codes[lo:hi])
+		case n.kind == planStep:
+			n.test.setBits(dst, keep[from:to], r.spare[:], &r.columns[n.column], g, lo, hi)
+		case n.kind == planPair:
+			r.pair(n, dst, keep[from:to], lo, hi)
+		case n.kind == planBatch:
+			r.search(n, &g.searches[0], dst, todo[from:to], lo, hi)
+		case len(g.answers) > 0:
+			r.scalarByCodes(n, g.answers, dst, todo[from:to], lo)
+		case r.hasty:
+			fill(dst, true)
 		default:
-			r.scalar(n, bits[from:to], todo[from:to], lo)
+			r.scalar(n, dst, todo[from:to], lo)
 		}
 		from = to
 	}
+}
+
+// isSparse reports whether so few files are marked that reading their bounds is faster than reading whole words.
+func isSparse(files []uint64) bool {
+	room := len(files) / 2
+	for _, word := range files {
+		room -= bits.OnesCount64(word)
+		if room < 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // scalar evaluates a node file by file. lo is the file of the first bit.
@@ -303,7 +367,7 @@ func (r *run) ask(n *planNode, file int) bool {
 
 func (r *run) load(n *node, file int) {
 	for _, c := range n.columns {
-		r.ev.columns[c] = spanOf(r.columns[c], file)
+		r.ev.columns[c] = r.columns[c].span(file)
 	}
 }
 
@@ -376,7 +440,7 @@ func (r *run) reference(id int32, file int) bool {
 		}
 		return false
 	case planStep:
-		known := spanOf(r.columns[n.column], file)
+		known := r.columns[n.column].span(file)
 		return n.ask.of(&known)
 	}
 	return r.ask(n, file)
@@ -397,6 +461,15 @@ func (r *run) answer(dst []uint64, id int32, need []uint64) {
 	for w, word := range r.eval(id, need) {
 		dst[w] = word & need[w]
 	}
+}
+
+// survivors finds the files that may match, given the result of partitions.
+func (r *run) survivors(dst, partition []uint64) {
+	if r.p.may == r.p.partition {
+		copy(dst, partition)
+		return
+	}
+	r.answer(dst, r.p.may, partition)
 }
 
 // partitions finds the files for which the partition predicate of some read may be TRUE. Spark evaluates these
@@ -432,16 +505,12 @@ func (r *run) partitions(dst, files []uint64) error {
 // exact loads the partition values of a file for partitionRow. It returns false unless all values that p needs are
 // known.
 func (r *run) exact(p *predicate.Predicate, file int) bool {
-	for i, f := range r.columns {
-		if f != nil && f.Column.Partition {
-			r.ev.columns[i] = spanOf(f, file)
-		}
-	}
 	for _, c := range p.Columns() {
-		i := slices.IndexFunc(r.columns, func(f *colstats.Facts) bool { return f != nil && f.Column == c })
+		i := r.numberOf(c)
 		if i < 0 {
 			return false
 		}
+		r.ev.columns[i] = r.columns[i].span(file)
 		if s := &r.ev.columns[i]; !s.empty && (s.null || !s.exact) { // an empty string may be NULL
 			return false
 		}
@@ -449,38 +518,17 @@ func (r *run) exact(p *predicate.Predicate, file int) bool {
 	return true
 }
 
+// numberOf returns the position of a column in r.columns, or -1.
+func (r *run) numberOf(c *schema.Column) int {
+	return slices.IndexFunc(r.columns, func(of column) bool { return of.Encoded != nil && of.Entries.Column == c })
+}
+
 // A partitionRow is a run used as a row that has the partition values of one file.
 type partitionRow run
 
 func (r *partitionRow) Value(c *schema.Column) predicate.Value {
-	for i, f := range r.columns {
-		if f != nil && f.Column == c && r.ev.columns[i].exact {
-			return r.ev.columns[i].lo
-		}
+	if i := (*run)(r).numberOf(c); i >= 0 && r.ev.columns[i].exact {
+		return r.ev.columns[i].lo
 	}
 	return predicate.NullOf(c.Type)
-}
-
-// pair evaluates a comparison of two columns. It uses the bounds if both columns have them, and the scalar evaluator if
-// there may be a NaN outside the bounds. It processes whole words, but the result is only valid for the files in need.
-func (r *run) pair(n *planNode, dst, need []uint64, lo, hi int) {
-	a, b := r.columns[n.expr.args[0].column], r.columns[n.expr.args[1].column]
-	aBounded, bBounded := boundedOf(a), boundedOf(b)
-	bounded := aBounded != nil && bBounded != nil
-	if bounded {
-		n.pair.setBits(dst, r.spare[:], a, b, lo, hi)
-	}
-	word := func(bitmap []uint64, w int) uint64 { return wordOf(bitmap, lo+w*64) }
-	for w := range dst {
-		both := word(aBounded, w) & word(bBounded, w)
-		if !bounded {
-			dst[w] = 0
-		}
-		dst[w] |= ^both
-		dst[w] &^= word(a.AllNull, w) | word(b.AllNull, w)
-		if doubt := need[w] & both & (word(a.MayNaN, w) | word(b.MayNaN, w)); doubt != 0 {
-			r.spare[0] = doubt
-			r.scalar(n, dst[w:w+1], r.spare[:1], lo+w*64)
-		}
-	}
 }

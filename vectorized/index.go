@@ -198,15 +198,15 @@ func (n *node) comparedOperand() *node {
 
 // lookUp evaluates an OR with an index for the files in todo. It sets their bits in dst, and removes them from todo. A
 // file that meets many boxes in vain stays in todo, because the kernels are faster for it.
-func (r *run) lookUp(n *planNode, dst, todo []uint64) {
+func (r *run) lookUp(n *planNode, searches []search, dst, todo []uint64) {
 	most := 1 + len(n.args)/kernelsPerCandidate
 	for w, files := range todo {
 		first := r.lo + w*64
 		var tries [64]int
 		var kept, undecided uint64
-		for _, index := range n.indexes {
+		for k, index := range n.indexes {
 			open := r.withNulls(index.batch, first, files&^(kept|undecided))
-			r.findRows(index.batch, first, open, func(i int, row int32) (done bool) {
+			r.findRows(&searches[k], first, open, func(i int, row int32) (done bool) {
 				switch owner := index.owners[row]; {
 				case tries[i] > most:
 					undecided |= 1 << i
@@ -228,7 +228,8 @@ func (r *run) lookUp(n *planNode, dst, todo []uint64) {
 func (r *run) withNulls(batch *node, first int, files uint64) uint64 {
 	for _, operand := range batch.args {
 		if _, ok := operand.expr.(*predicate.IsNull); ok {
-			files &^= wordOf(r.columns[operand.columns[0]].NoNull, first)
+			c := &r.columns[operand.columns[0]]
+			files &^= c.marked(c.Entries.NoNull, first, files)
 		}
 	}
 	return files
@@ -240,19 +241,27 @@ func (r *run) holds(id int32, file int) bool {
 	if n.kind == planAnd {
 		return !slices.ContainsFunc(n.args, func(a int32) bool { return !r.holds(a, file) })
 	}
-	if n.kind != planStep {
+	if n.kind != planStep || !n.test.byBoundsAlone() {
 		return r.reference(id, file)
 	}
-	q, f := &n.test, r.columns[n.column]
-	if _, boolean := q.edges.(boolEdges); boolean || !q.bounds || q.null || q.nan || q.numbersOnly {
-		return r.reference(id, file)
-	}
+	return r.passes(&n.test, &r.columns[n.column], file)
+}
+
+// byBoundsAlone reports whether neither NULL nor NaN needs a look.
+func (q *test) byBoundsAlone() bool {
+	_, boolean := q.edges.(boolEdges)
+	return !boolean && q.bounds && !q.null && !q.nan && !q.numbersOnly
+}
+
+// passes evaluates a test that goes by bounds alone for one file.
+func (r *run) passes(q *test, c *column, file int) bool {
+	entry := c.entry(file)
 	switch {
-	case colstats.IsSet(f.AllNull, file):
+	case colstats.IsSet(c.Entries.AllNull, entry):
 		return false
-	case !colstats.IsSet(boundedOf(f), file):
+	case !colstats.IsSet(boundedOf(&c.Entries), entry):
 		return q.anywhere
 	}
-	q.edges.crosses(r.spare[:1], lowerOf(f), upperOf(f), file, file+1, q.start)
-	return r.spare[0] != 0
+	lower, upper := c.bounds()
+	return q.edges.crossesOne(lower, upper, entry, q.start)
 }

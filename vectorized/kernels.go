@@ -2,7 +2,7 @@ package vectorized
 
 import (
 	"cmp"
-	"math"
+	"iter"
 	"math/bits"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -71,46 +71,6 @@ func isNumber[T numeric](dst []uint64, values []T) {
 			number |= b2u(v == v) << (i & 63)
 		}
 		dst[w] = number
-	}
-}
-
-// lessThanDecimal is like lessThan, for decimals of the same scale.
-func lessThanDecimal(dst []uint64, values []decimal128.Num, lit decimal128.Num) {
-	hi, lo := uint64(lit.HighBits())^signBit, lit.LowBits()
-	for w := range (len(values) + 63) / 64 {
-		chunk := values[w*64 : min(w*64+64, len(values))]
-		var less uint64
-		for i, v := range chunk {
-			_, borrow := bits.Sub64(v.LowBits(), lo, 0)
-			_, borrow = bits.Sub64(uint64(v.HighBits())^signBit, hi, borrow)
-			less |= borrow << (i & 63)
-		}
-		dst[w] = less
-	}
-}
-
-// lessThanString is like lessThan, for strings in byte order. The result is only valid for the files in need. Value i
-// is data[offsets[i]:offsets[i+1]], and its head is heads[i]; see [colstats.Heads]. dst and need must be different
-// slices.
-//
-// The strings themselves are compared only if the heads are equal, and mostly not even then.
-func lessThanString(dst, need []uint64, heads []int64, offsets []int32, data []byte, lit stringEdge) {
-	lessThan(dst, heads, lit.head)
-	if lit.decisive {
-		return
-	}
-	var most [chunkWords]uint64 // strings that are less or have the same head
-	if lit.head == math.MaxInt64 {
-		fill(most[:], true)
-	} else {
-		lessThan(most[:len(dst)], heads, lit.head+1)
-	}
-	for w, less := range dst {
-		for same := need[w] & most[w] &^ less & lowBits(len(heads)-w*64); same != 0; same &= same - 1 {
-			i := bits.TrailingZeros64(same)
-			text := data[offsets[w*64+i]:offsets[w*64+i+1]]
-			dst[w] |= b2u(string(text) < lit.text) << i
-		}
 	}
 }
 
@@ -212,18 +172,24 @@ func rank[T cmp.Ordered](dst []int32, values, edges []T) {
 	}
 }
 
-// crossesFunc is like crosses, for n files of any type. lowerBelow and upperBelow report whether the lower or upper
-// bound of a file is less than an edge.
-func crossesFunc(dst []uint64, n, edges int, start bool, lowerBelow, upperBelow func(i, edge int) bool) {
-	for w := range (n + 63) / 64 {
-		var yes uint64
-		for i := w * 64; i < min(w*64+64, n); i++ {
-			k := passed(edges, func(edge int) bool { return lowerBelow(i, edge) })
-			here := (k&1 == 1) != start
-			yes |= b2u(here || k < edges && !upperBelow(i, k)) << (i & 63)
-		}
-		dst[w] = yes
+// rankSome is like rank, for those of up to 64 keys that are marked in files. It returns the files whose key equals an
+// edge.
+func rankSome(dst *[64]int32, keys []int64, files uint64, edges []int64) (ties uint64) {
+	var some [64]int64
+	var ranks [64]int32
+	n := 0
+	for i := range eachBit(files) {
+		some[n&63] = keys[i]
+		n++
 	}
+	rank(ranks[:], some[:n], edges)
+	n = 0
+	for i := range eachBit(files) {
+		dst[i] = ranks[n&63]
+		ties |= b2u(dst[i] > 0 && edges[dst[i]-1] == keys[i]) << i
+		n++
+	}
+	return ties
 }
 
 // passed returns how many of n ascending edges are less than or equal to a value. below reports whether the value is
@@ -246,6 +212,17 @@ func b2u(b bool) uint64 {
 		return 1
 	}
 	return 0
+}
+
+// eachBit yields the positions of the bits that are set in a word.
+func eachBit(word uint64) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for ; word != 0; word &= word - 1 {
+			if !yield(bits.TrailingZeros64(word) & 63) {
+				return
+			}
+		}
+	}
 }
 
 // lowBits returns a word with the n lowest bits set. If n is 64 or more, all bits are set.

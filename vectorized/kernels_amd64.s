@@ -1,9 +1,10 @@
 //go:build !purego
 
+#include "go_asm.h"
 #include "textflag.h"
 
-// Each function compares words*64 values with lit and stores a bit for each that is less, LSB first. A step compares one
-// vector of 32 bytes and moves the signs of its lanes to their place in BX.
+// Each function compares words*64 values with lit and stores a bit for each that is less, LSB first. A step compares
+// one vector of 32 bytes and moves the signs of its lanes to their place in BX.
 
 #define COLLECT(MOVE, I, LANES) \
 	MOVE Y1, AX; \
@@ -129,8 +130,8 @@ TEXT ·betweenFloat32AVX2(SB), NOSPLIT, $0-40
 	VBROADCASTSS below+36(FP), Y0
 	WORDS(EIGHT(BETWEENFLOAT32), 256)
 
-// A word of the answer takes four vectors of 16 codes of lower bounds and four of upper ones. Y1 becomes what is less than most+1
-// below and, above, has no code that least exceeds; of that, PLACE keeps the bit where each file belongs.
+// A word of the answer takes four vectors of 16 codes of lower bounds and four of upper ones. Y1 becomes what is less
+// than most+1 below and, above, has no code that least exceeds; of that, PLACE keeps the bit where each file belongs.
 #define MEET(I, PLACE) \
 	VPCMPGTW (I*32)(SI), Y0, Y1; VPCMPGTW (I*32+128)(SI), Y2, Y3; \
 	VPANDN   Y1, Y3, Y1; VPAND PLACE, Y1, Y1
@@ -178,5 +179,101 @@ next:
 	ADDQ         $8, DI
 	DECQ         CX
 	JNZ          next
+	VZEROUPPER
+	RET
+
+#define SPLAT(WORD, X, Y) MOVQ $WORD, AX; VMOVQ AX, X; VPBROADCASTQ X, Y
+
+// A step looks up 32 codes. For each, one shuffle fetches byte code/8 of the set, and another one the mask of bit
+// code%8.
+//
+// func matchAVX2(dst *uint64, codes *uint16, words int, blocks *codeBlock, n int)
+TEXT ·matchAVX2(SB), NOSPLIT, $0-40
+	MOVQ dst+0(FP), DI
+	MOVQ codes+8(FP), SI
+	MOVQ words+16(FP), CX
+	ADDQ CX, CX
+	SPLAT(0x0007000700070007, X8, Y8)
+	SPLAT(0x8040201008040201, X9, Y9)
+	SPLAT(0x7070707070707070, X10, Y10)
+
+next:
+	VMOVDQU (SI), Y0
+	VMOVDQU 32(SI), Y1
+	VPSRLW  $3, Y0, Y2
+	VPSRLW  $3, Y1, Y3
+	VPXOR   Y7, Y7, Y7
+	MOVQ    blocks+24(FP), BX
+	MOVQ    n+32(FP), DX
+
+block:
+	VPBROADCASTW   codeBlock_first(BX), Y4
+	VPXOR          Y4, Y2, Y5
+	VPXOR          Y4, Y3, Y6
+	VPACKUSWB      Y6, Y5, Y5  // below 16 for the codes of this block
+	VPADDUSB       Y10, Y5, Y5 // the others get the highest bit, for which the shuffle gives zero
+	VBROADCASTI128 (BX), Y4
+	VPSHUFB        Y5, Y4, Y4
+	VPOR           Y4, Y7, Y7
+	ADDQ           $codeBlock__size, BX
+	DECQ           DX
+	JNZ            block
+
+	VPAND     Y8, Y0, Y0
+	VPAND     Y8, Y1, Y1
+	VPACKUSWB Y1, Y0, Y0
+	VPSHUFB   Y0, Y9, Y0
+	VPAND     Y0, Y7, Y7
+	VPCMPEQB  Y0, Y7, Y7
+	VPERMQ    $0xd8, Y7, Y7 // packing has interleaved the halves of both vectors
+	VPMOVMSKB Y7, AX
+	MOVL      AX, (DI)
+	ADDQ      $64, SI
+	ADDQ      $4, DI
+	DECQ      CX
+	JNZ       next
+	VZEROUPPER
+	RET
+
+// BUCKETS is bucketOf for four files. It stores the results on the stack.
+#define BUCKETS(I) \
+	VMOVDQU  (I*32)(SI), Y0; \
+	VPCMPGTQ Y0, Y8, Y1; \
+	VPSUBQ   Y8, Y0, Y0; \
+	VPANDN   Y0, Y1, Y0; \
+	VPSRLVQ  Y9, Y0, Y0; \
+	VPANDN   Y0, Y10, Y1; \
+	VPCMPEQQ Y11, Y1, Y1; \
+	VPBLENDVB Y1, Y0, Y10, Y0; \
+	VMOVDQU  Y0, (I*32)(SP)
+
+// SHORT marks those of four files that end before the next interval. A gather is slower on many processors.
+#define SHORT(I) \
+	MOVQ        (I*32)(SP), R8; \
+	MOVQ        (I*32+8)(SP), R9; \
+	MOVQ        (I*32+16)(SP), R10; \
+	MOVQ        (I*32+24)(SP), R11; \
+	VMOVQ       sieve_next(DI)(R8*8), X0; \
+	VMOVHPD     sieve_next(DI)(R9*8), X0, X0; \
+	VMOVQ       sieve_next(DI)(R10*8), X1; \
+	VMOVHPD     sieve_next(DI)(R11*8), X1, X1; \
+	VINSERTI128 $1, X1, Y0, Y0; \
+	VPCMPGTQ    (I*32)(DX), Y0, Y1; \
+	COLLECT(VMOVMSKPD, I, 4)
+
+// func reachingAVX2(s *sieve, lowers, uppers *[64]int64) uint64
+TEXT ·reachingAVX2(SB), 0, $512-32
+	MOVQ         s+0(FP), DI
+	MOVQ         lowers+8(FP), SI
+	MOVQ         uppers+16(FP), DX
+	VPBROADCASTQ sieve_least(DI), Y8
+	VPBROADCASTQ sieve_shift(DI), Y9
+	SPLAT((const_sieveBuckets-1), X10, Y10)
+	VPXOR        Y11, Y11, Y11
+	XORL         BX, BX
+	SIXTEEN(BUCKETS)
+	SIXTEEN(SHORT)
+	NOTQ         BX
+	MOVQ         BX, ret+24(FP)
 	VZEROUPPER
 	RET

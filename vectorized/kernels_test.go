@@ -59,8 +59,11 @@ func (k *harness) check() {
 	facts := &colstats.Facts{Column: &schema.Column{Type: k.typ}}
 	facts.Lower = makeArray(k.typ, append(slices.Clone(pad), k.lower...), offset)
 	facts.Upper = makeArray(k.typ, append(slices.Clone(pad), k.upper...), offset)
-	addHeads(facts)
-	lower, upper := lowerOf(facts), upperOf(facts)
+	facts.Bounded = slices.Repeat([]uint64{^uint64(0)}, (k.n+63)/64)
+	c := &column{Encoded: colstats.BatchOfFacts(nil, k.n, []colstats.Facts{*facts}).Encoded(0)}
+	facts = &c.Entries
+	lower, upper := c.bounds()
+	all := allBits[:(k.n+63)/64]
 
 	var at []predicate.Value
 	for range rapid.IntRange(1, 12).Draw(k.T, "edges") {
@@ -91,10 +94,9 @@ func (k *harness) check() {
 		}, func(i int) bool { return colstats.IsSet(need, i-lo) && k.lower[i].Compare(at[edge]) < 0 })
 	}
 	for edge := 1; edge < len(at); edge++ {
-		if dst := make([]uint64, (k.n-lo+63)/64); !e.between(dst, lower, upper, lo, k.n, edge) {
-			break
-		}
-		k.compare("between", lo, func(dst []uint64) { e.between(dst, lower, upper, lo, k.n, edge) }, func(i int) bool {
+		k.compare("between", lo, func(dst []uint64) {
+			e.between(dst, all, lower, upper, lo, k.n, edge)
+		}, func(i int) bool {
 			return k.lower[i].Compare(at[edge]) < 0 && k.upper[i].Compare(at[edge-1]) >= 0
 		})
 	}
@@ -110,11 +112,18 @@ func (k *harness) check() {
 	if k.typ.Kind == schema.Boolean {
 		return
 	}
-	facts.Bounded = slices.Repeat([]uint64{^uint64(0)}, (k.n+63)/64)
 	facts.Sketch = colstats.NewSketch(facts, k.n)
 	for _, start := range []bool{false, true} {
 		q := &test{start: start, edges: e}
-		cuts := q.cut(nil, facts)
+		cuts := q.cut(nil, c)
+		if got := e.crossesOne(lower, upper, lo, start); got != k.crosses(lo, at, start) {
+			k.Fatalf("crossesOne of [%s, %s]: %t", k.lower[lo].SQL(), k.upper[lo].SQL(), got)
+		}
+		var s sieve
+		s.reset(q, lower)
+		k.compare("sieve", lo, func(dst []uint64) { s.crosses(dst, all, q, lower, upper, lo, k.n) }, func(i int) bool {
+			return k.crosses(i, at, start)
+		})
 		k.compare("sketched", lo, func(dst []uint64) {
 			q.sketched(dst, make([]uint64, len(dst)), facts.Sketch, cuts, lo, k.n)
 		}, func(i int) bool {
@@ -180,14 +189,16 @@ func TestEvaluationAllocatesNothing(t *testing.T) {
 		t.Run(sql, func(t *testing.T) {
 			p := mustCompile(t, Options{}, sql)
 			var r run
+			var facts []colstats.Facts
 			for _, d := range p.layout.Demands {
 				v := predicate.Value{Type: d.Column.Type}
 				files := slices.Repeat([]fileFacts{{bounded: true, noNull: true, lower: v, upper: v}}, 1000)
-				r.facts = append(r.facts, layFacts(d.Column, files, 0, true))
+				facts = append(facts, *layFacts(d.Column, files, 0, true))
 			}
+			batch := colstats.BatchOfFacts(p.layout, 1000, facts)
 			dst := make([]uint64, chunkWords)
 			once := func() {
-				if err := r.begin(p, 1000); err != nil {
+				if err := r.start(p, batch); err != nil {
 					t.Fatal(err)
 				}
 				for files, ok := r.next(chunkFiles); ok; files, ok = r.next(chunkFiles) {

@@ -181,6 +181,9 @@ func (c *compiler) demands(p *Program) []colstats.Demand {
 	if len(p.reads) == 1 { // the halves of a single read are only evaluated as part of p.may
 		asked[p.reads[0].partition]--
 		asked[p.reads[0].data]--
+		if p.may == p.partition { // see run.survivors
+			asked[p.may]--
+		}
 	}
 	ids := make([]int32, len(c.nodes))
 	p.nodes = make([]*planNode, 0, len(c.nodes))

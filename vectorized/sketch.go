@@ -27,13 +27,14 @@ func (q *test) sketchable() bool {
 
 // cut returns for each edge how many files have a bound less than the edge. It uses the upper bounds for edges where
 // the answer starts to hold, and the lower bounds for edges where it ends.
-func (q *test) cut(dst []int32, f *colstats.Facts) []int32 {
-	s := f.Sketch
+func (q *test) cut(dst []int32, c *column) []int32 {
+	s := c.Entries.Sketch
+	lower, upper := c.bounds()
 	for edge := range q.edges.len() {
 		if (edge%2 == 1) == q.start {
-			dst = append(dst, int32(q.edges.place(s.Upper, s.UpperFences, upperOf(f), edge)))
+			dst = append(dst, int32(q.edges.place(s.Upper, s.UpperFences, upper, edge)))
 		} else {
-			dst = append(dst, int32(q.edges.place(s.Lower, s.LowerFences, lowerOf(f), edge)))
+			dst = append(dst, int32(q.edges.place(s.Lower, s.LowerFences, lower, edge)))
 		}
 	}
 	return dst

@@ -73,13 +73,18 @@ type evaluated struct {
 
 // evaluate evaluates a program on facts, with kernels or with the reference.
 func evaluate(t *rapid.T, p *Program, facts map[*schema.Column]*colstats.Facts, n int, reference bool) evaluated {
-	var r run
 	q := *p
 	q.options.Reference = reference
-	for _, d := range p.layout.Demands {
-		r.facts = append(r.facts, facts[d.Column])
+	e := evaluateBatch(t, &q, batchOfFacts(p, facts, n))
+	if !reference {
+		checkEncodings(t, &q, facts, n, e)
 	}
-	if err := r.begin(&q, n); err != nil {
+	return e
+}
+
+func evaluateBatch(t *rapid.T, q *Program, b *colstats.Batch) evaluated {
+	var r run
+	if err := r.start(q, b); err != nil {
 		t.Fatal(err)
 	}
 	var e evaluated

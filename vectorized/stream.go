@@ -104,7 +104,7 @@ func (p *Program) first(b *colstats.Batch, zones uint64) (f firstOf, err error) 
 		if zones>>(r.lo/colstats.ZoneLen)&1 == 0 {
 			clear(may[:])
 		} else {
-			r.answer(may[:len(files)], p.may, partition[:len(files)])
+			r.survivors(may[:len(files)], partition[:len(files)])
 		}
 		for w, word := range may[:len(files)] {
 			if word == 0 {
@@ -194,7 +194,8 @@ var scratches = sync.Pool{New: func() any { return new(Scratch) }}
 
 // put returns s to the pool and drops its references to the batch.
 func (s *Scratch) put() {
-	clear(s.run.facts)
+	s.run.hasty = false
+	clear(s.run.paired[:])
 	clear(s.run.columns)
 	scratches.Put(s)
 }
@@ -251,6 +252,10 @@ func (p *Program) Prune() func(rowGroups *colstats.Batch) []uint64 {
 	return func(rowGroups *colstats.Batch) []uint64 {
 		s := scratches.Get().(*Scratch)
 		defer s.put()
+		// Reading another column costs far less than the scalar evaluator, and may make that needless.
+		for i := range rowGroups.Layout().Demands {
+			s.run.hasty = s.run.hasty || rowGroups.Encoded(i).Pending
+		}
 		r, err := p.Eval(rowGroups, s)
 		if err != nil {
 			return nil

@@ -198,7 +198,7 @@ func (p *Program) eval(b *colstats.Batch, s *Scratch, zones uint64) (result Resu
 		if zones>>(r.lo/colstats.ZoneLen)&1 == 0 {
 			clear(may)
 		} else {
-			r.answer(may, p.may, partition)
+			r.survivors(may, partition)
 		}
 		if result.All != nil {
 			all := window(result.All, r.lo, r.hi)
@@ -248,10 +248,10 @@ func (p *Program) EvalEach(dst [][]uint64, b *colstats.Batch, s *Scratch) (err e
 	return nil
 }
 
-// grow returns a slice of n words. It reuses s if s is large enough.
-func grow(s []uint64, n int) []uint64 {
+// grow returns a slice of n elements. It reuses s if s is large enough.
+func grow[T any](s []T, n int) []T {
 	if cap(s) < n {
-		return make([]uint64, n)
+		return make([]T, n)
 	}
 	return s[:n]
 }

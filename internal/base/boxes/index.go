@@ -125,6 +125,21 @@ func (x *Index) Only(terms []int) *Index {
 // Empty reports whether no row can match anything.
 func (x *Index) Empty() bool { return x.live == 0 }
 
+// Sorted returns the rows in the order of their codes in a term. x must have several terms.
+func (x *Index) Sorted(term int) []int32 { return x.orders[term].rows }
+
+// Positions returns where the rows with some codes of a term are in the order of that term.
+func (x *Index) Positions(term int, codes Range) Range {
+	switch {
+	case codes.Empty():
+		return Range{}
+	case x.orders == nil:
+		return codes
+	}
+	starts := x.orders[term].starts
+	return Range{starts[codes.First], starts[codes.End]}
+}
+
 // Any reports whether some row is within the ranges, of which there is one for each term.
 func (x *Index) Any(ranges []Range) bool {
 	if x.orders == nil {

@@ -20,6 +20,9 @@ type Range struct{ First, End int32 }
 // Empty reports whether the range has no code.
 func (r Range) Empty() bool { return r.First >= r.End }
 
+// Len returns the number of codes. First must not be above End.
+func (r Range) Len() int { return int(r.End - r.First) }
+
 // has reports whether a range that isn't empty has a code.
 func (r Range) has(code int32) bool { return uint32(code-r.First) < uint32(r.End-r.First) }
 

@@ -1,0 +1,173 @@
+package vectorized
+
+import (
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/base/effort"
+)
+
+// A join tests each file against only the rows of its partition. It lists the pairs of a file and such a row, and each
+// other term then removes the pairs that fail it. That takes no search, and hardly a branch.
+//
+//	day = ? AND id = ?     rows by day:  Mon 7 │ Mon 90 │ Tue 12
+//	file a: Mon, id 0 … 50               a       a                  pairs
+//	                                     a                          after id
+type join struct {
+	codes   []uint16      // of the partition column; nil if there is no join
+	lists   []boxes.Range // by entry: the positions of its rows
+	filters []joinFilter
+	exact   bool // the filters leave no pair that fails a term
+}
+
+// A joinFilter is one of the other terms.
+type joinFilter struct {
+	term   *searchTerm
+	values []int64 // by position: codes if the term has ranges, and otherwise keys
+}
+
+// A pair is 64 times the position of a row, plus a file of the current word.
+type pair uint32
+
+// maxJoined is the number of rows from which on a search is faster than testing each.
+const maxJoined = 32
+
+// reset plans the join of a search. There is none unless there are enough files to pay for sorting the values.
+func (j *join) reset(s *search, files int) {
+	j.codes = nil
+	driver := s.mostSelective()
+	if driver < 0 || len(s.terms) < 2 || len(s.index.Sorted(driver)) > files {
+		return
+	}
+	j.codes = s.terms[driver].column.Codes
+	j.lists = j.lists[:0]
+	for _, values := range s.terms[driver].ranges {
+		j.lists = append(j.lists, s.index.Positions(driver, values))
+	}
+	j.exact = true
+	j.filters = grow(j.filters, len(s.terms))[:0]
+	for i := range s.terms {
+		t := &s.terms[i]
+		j.exact = j.exact && len(t.ranges) > 0
+		passesAll := len(t.ranges) == 1 && t.ranges[0] == t.All() || len(t.ranges) == 0 && t.lower == nil
+		if i != driver && !passesAll {
+			j.filters = j.filters[:len(j.filters)+1]
+			j.filters[len(j.filters)-1].reset(t, s.index.Sorted(driver))
+		}
+	}
+}
+
+// mostSelective returns the term with ranges whose entries have the fewest rows, or -1 if all have too many.
+func (s *search) mostSelective() int {
+	best, fewest := -1, float64(maxJoined)
+	for i := range s.terms {
+		ranges := s.terms[i].ranges
+		rows := 0
+		for _, values := range ranges {
+			rows += min(s.index.Positions(i, values).Len(), maxJoined)
+		}
+		if float64(rows) < fewest*float64(len(ranges)) {
+			best, fewest = i, float64(rows)/float64(len(ranges))
+		}
+	}
+	return best
+}
+
+func (f *joinFilter) reset(t *searchTerm, rows []int32) {
+	f.term = t
+	f.values = grow(f.values, len(rows))
+	for i, row := range rows {
+		if code := t.Values.Code(row); len(t.ranges) > 0 {
+			f.values[i] = int64(code)
+		} else {
+			f.values[i] = t.keyOf(code)
+		}
+	}
+}
+
+// join returns those of some of the 64 files from first on that meet a row, and those that need a search to find out.
+func (r *run) join(s *search, first int, files uint64) (yes, open uint64) {
+	j := &s.join
+	if j.codes == nil {
+		return 0, files
+	}
+	for _, f := range j.filters {
+		if t, c := f.term, f.term.column; len(t.ranges) == 0 { // keys only cover the values within bounds
+			open |= files &^ c.marked(c.Entries.Bounded, first, files)
+			if t.nan {
+				open |= c.marked(c.Entries.MayNaN, first, files)
+			}
+		}
+	}
+	r.word.pairs = grow(r.word.pairs, 64*maxJoined)
+	pairs, long := j.pairs(r.word.pairs, first, files&^open)
+	open |= long
+	effort.Tests.Add(len(pairs))
+	for _, f := range j.filters {
+		if t := f.term; len(t.ranges) > 0 {
+			pairs = f.byRanges(pairs, t.column.Codes[first:], t.ranges)
+		} else if len(pairs) > 0 {
+			lowers, uppers := r.keysOf(t, first, files)
+			pairs = f.byKeys(pairs, lowers, uppers)
+		}
+	}
+	for _, p := range pairs {
+		yes |= 1 << (p % 64)
+	}
+	if j.exact {
+		return yes, open
+	}
+	return 0, yes | open
+}
+
+// pairs lists the pairs of some files in dst. It leaves out and returns the files that have too many rows.
+func (j *join) pairs(dst []pair, first int, files uint64) (_ []pair, long uint64) {
+	codes, lists := j.codes[first:], j.lists
+	n := 0
+	for i := range eachBit(files) {
+		list := lists[codes[i]]
+		rows := list.Len()
+		if rows >= maxJoined {
+			long |= 1 << i
+			continue
+		}
+		// Most lists are short, so the branch is predictable if a step writes four pairs. The next file overwrites the
+		// excess.
+		for k := 0; k < rows; k += 4 {
+			p := pair(64*(int(list.First)+k) + i)
+			*(*[4]pair)(dst[n+k : n+k+4]) = [4]pair{p, p + 64, p + 2*64, p + 3*64}
+		}
+		n += rows
+	}
+	return dst[:n], long
+}
+
+// byRanges keeps the pairs whose row has a value that passes for the file's entry.
+func (f joinFilter) byRanges(pairs []pair, codes []uint16, ranges []boxes.Range) []pair {
+	kept := uint64(0)
+	for _, p := range pairs {
+		passing, code := ranges[codes[p%64]], int32(f.values[p/64])
+		pairs[kept] = p
+		kept += b2u(passing.First <= code) & b2u(code < passing.End)
+	}
+	return pairs[:kept]
+}
+
+// byKeys keeps the pairs whose row has a value that may pass for the file's bounds.
+func (f joinFilter) byKeys(pairs []pair, lowers, uppers []int64) []pair {
+	if f.term.Upper {
+		kept := uint64(0)
+		for _, p := range pairs {
+			pairs[kept] = p
+			kept += b2u(lowers[p%64] <= f.values[p/64])
+		}
+		pairs = pairs[:kept]
+	}
+	if f.term.Lower {
+		kept := uint64(0)
+		for _, p := range pairs {
+			pairs[kept] = p
+			kept += b2u(uppers[p%64] >= f.values[p/64])
+		}
+		pairs = pairs[:kept]
+	}
+	return pairs
+}

@@ -1,0 +1,307 @@
+package vectorized
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/predicate"
+)
+
+// A search evaluates a batch of values for one batch of files.
+type search struct {
+	batch *node
+	index *boxes.Index
+	terms []searchTerm // empty if an operand has no kernel
+	join  join
+}
+
+// A searchTerm is a comparison of a search, prepared for the files.
+type searchTerm struct {
+	*boxes.Term
+	column       *column
+	lower, upper *bound // nil without bounds
+	nan          bool   // NaN passes each comparison of the column
+
+	// valueKeys has the keys of strings or decimals, by their codes in the term. It is empty unless there are enough
+	// files to pay for it.
+	valueKeys []int64
+
+	// The other fields are by entry, and only for a column with codes.
+	lowers, uppers []int64       // keys
+	ranges         []boxes.Range // the values that pass; empty unless many files share an entry
+	passing        codeSet       // the entries whose range has a row
+}
+
+// wordSearch is the temporary memory of a search for 64 files.
+type wordSearch struct {
+	ranges         []boxes.Range // by file, and then by term
+	lowers, uppers [64]int64
+	pairs          []pair
+}
+
+// reset prepares a search for the files of a run. For canFalse, it finds the values that pass for all rows of a file.
+func (s *search) reset(r *run, batch *node, bit tri) {
+	s.batch = batch
+	s.index = batch.expr.(*predicate.Batch).Index()
+	if slices.ContainsFunc(batch.args, hasNoKernel) {
+		s.terms = s.terms[:0]
+		return
+	}
+	s.terms = grow(s.terms, len(batch.args))
+	for i, a := range batch.args {
+		t, c := &s.terms[i], &r.columns[a.column]
+		t.reset(&s.index.Terms[i], c, bit, r.n)
+		t.nan = isFloat(a.typ()) && c.Entries.MayNaN != nil && admitsNaN(batch, a)
+		if bit == canTrue && !t.nan && c.Codes != nil && (c.Entries.Column.Partition || c.Len == 1) {
+			t.rangeEntries(s.index, i)
+		}
+	}
+	s.join.reset(s, r.n)
+}
+
+func (t *searchTerm) reset(term *boxes.Term, c *column, bit tri, files int) {
+	t.Term = term
+	t.column = c
+	t.lower, t.upper = nil, nil
+	t.valueKeys = t.valueKeys[:0]
+	t.ranges = t.ranges[:0]
+	if boundedOf(&c.Entries) == nil {
+		return
+	}
+	t.lower, t.upper = c.bounds()
+	if bit == canFalse {
+		t.lower, t.upper = t.upper, t.lower // see [boxes.Term.Numbers]
+	}
+	if c.Codes != nil {
+		t.lowers, t.uppers = grow(t.lowers, c.Len), grow(t.uppers, c.Len)
+		copy(t.lowers, t.lower.keysOf(t.lowers, 0, c.Len))
+		copy(t.uppers, t.upper.keysOf(t.uppers, 0, c.Len))
+	}
+	if t.lower.scale != nil && t.Values.Len() <= files {
+		for code := range int32(t.Values.Len()) {
+			t.valueKeys = append(t.valueKeys, t.keyOf(code))
+		}
+	}
+}
+
+// keyOf returns the key of one of the term's values.
+func (t *searchTerm) keyOf(code int32) int64 {
+	switch {
+	case t.lower.scale == nil:
+		return t.Values.Number(code)
+	case int(code) < len(t.valueKeys):
+		return t.valueKeys[code]
+	case t.lower.offsets == nil:
+		return t.lower.scale.OfDecimal(decimal128.New(boxes.WideOf(t.Values.Text(code))))
+	}
+	return t.lower.scale.OfText(t.Values.Text(code))
+}
+
+// rangeEntries sets ranges and passing for term i of an index.
+func (t *searchTerm) rangeEntries(index *boxes.Index, i int) {
+	f := &t.column.Entries
+	t.passing.reset(t.column.Len)
+	for entry := range t.column.Len {
+		var values boxes.Range
+		switch {
+		case colstats.IsSet(f.AllNull, entry):
+		case !colstats.IsSet(boundedOf(f), entry):
+			values = t.All()
+		case t.lower.scale == nil:
+			values = t.Numbers(t.lowers[entry], t.uppers[entry])
+		default:
+			values = t.wideRange(entry)
+		}
+		t.ranges = append(t.ranges, values)
+		t.passing.bits[entry/64] |= b2u(!index.Positions(i, values).Empty()) << (entry % 64)
+	}
+	t.passing.index()
+}
+
+// wideRange returns the values that pass for the bounds of an entry, which are strings or decimals.
+func (t *searchTerm) wideRange(entry int) boxes.Range {
+	if t.lower.offsets != nil {
+		return t.Texts(t.lower.text(entry), t.upper.text(entry))
+	}
+	lower, upper := t.lower.decimal(entry), t.upper.decimal(entry)
+	lo := boxes.WideKey(lower.HighBits(), lower.LowBits())
+	hi := boxes.WideKey(upper.HighBits(), upper.LowBits())
+	return t.Texts(string(lo[:]), string(hi[:]))
+}
+
+// search evaluates a planBatch for those of the files lo … hi-1 that are in todo.
+func (r *run) search(n *planNode, s *search, dst, todo []uint64, lo, hi int) {
+	if n.bit == canFalse {
+		for w, files := range todo {
+			dst[w] = (dst[w] | files) &^ r.covered(s, lo+64*w, files)
+		}
+		return
+	}
+	var passing [chunkWords]uint64
+	copy(passing[:], todo)
+	for i := range s.terms {
+		if t := &s.terms[i]; len(t.ranges) > 0 {
+			t.passing.match(r.spare[:len(todo)], t.column.Codes[lo:hi])
+			for w := range todo {
+				passing[w] &= r.spare[w]
+			}
+		}
+	}
+	decided := len(s.terms) == 1 && len(s.terms[0].ranges) > 0
+	for w, files := range todo {
+		yes := passing[w]
+		if yes != 0 && !decided {
+			yes = r.matching(n, s, lo+64*w, yes)
+		}
+		dst[w] = dst[w]&^files | yes
+	}
+}
+
+// matching returns those of some of the 64 files from first on for which a row of the batch may be TRUE.
+func (r *run) matching(n *planNode, s *search, first int, files uint64) uint64 {
+	yes, open := r.join(s, first, files)
+	if open == 0 {
+		return yes
+	}
+	left, nan := r.narrowAll(s, first, open)
+	yes |= r.withinRanges(s, left)
+	for i := range eachBit(nan) {
+		yes |= b2u(r.ask(n, first+i)) << i
+	}
+	return yes
+}
+
+// rangesOf returns the ranges that narrow has found for file i of its word.
+func (r *run) rangesOf(s *search, i int) []boxes.Range {
+	return r.word.ranges[i*len(s.terms):][:len(s.terms)]
+}
+
+// withinRanges returns those of some narrowed files whose ranges have a row.
+func (r *run) withinRanges(s *search, files uint64) (yes uint64) {
+	for i := range eachBit(files) {
+		yes |= b2u(s.index.Any(r.rangesOf(s, i))) << i
+	}
+	return yes
+}
+
+// covered returns those of some files in which one row of a batch is TRUE for all values.
+func (r *run) covered(s *search, first int, files uint64) uint64 {
+	for i := range s.terms {
+		c := s.terms[i].column
+		f := &c.Entries
+		files = c.marked(boundedOf(f), first, files) & c.marked(f.NoNull, first, files)
+		files &^= c.marked(f.MayNaN, first, files)
+		files = r.narrow(s, i, first, files)
+	}
+	return r.withinRanges(s, files)
+}
+
+// narrowAll calls narrow for each term. It returns the files that have values in all, and apart from them the files
+// whose values aren't one range because of NaN.
+func (r *run) narrowAll(s *search, first int, files uint64) (left, nan uint64) {
+	left = files
+	for i := range s.terms {
+		if t := &s.terms[i]; t.nan {
+			nan |= t.column.marked(t.column.Entries.MayNaN, first, files)
+		}
+		left = r.narrow(s, i, first, left)
+	}
+	return left &^ nan, nan
+}
+
+// narrow finds the values that pass a term, for some of the 64 files from first on: see rangesOf. It returns the files
+// that have such values.
+func (r *run) narrow(s *search, term, first int, files uint64) (left uint64) {
+	stride := len(s.terms)
+	r.word.ranges = grow(r.word.ranges, 64*stride)
+	dst := r.word.ranges[term:]
+	t := &s.terms[term]
+	c := t.column
+	if len(t.ranges) > 0 {
+		for i := range eachBit(files) {
+			dst[i*stride] = t.ranges[c.Codes[first+i]]
+			left |= b2u(!dst[i*stride].Empty()) << i
+		}
+		return left
+	}
+	files &^= c.marked(c.Entries.AllNull, first, files)
+	bounded := c.marked(boundedOf(&c.Entries), first, files)
+	left = files &^ bounded // without bounds, any value may pass
+	for i := range eachBit(left) {
+		dst[i*stride] = t.All()
+	}
+	if bounded == 0 {
+		return left
+	}
+	lowers, uppers := r.keysOf(t, first, bounded)
+	if t.lower.scale == nil {
+		return left | t.EachNumbers(dst, stride, bounded, lowers, uppers)
+	}
+	return left | t.eachWide(dst, stride, first, bounded, lowers, uppers)
+}
+
+// keysOf returns the keys of a term's bounds in the 64 files from first on. They are only valid for the given files.
+func (r *run) keysOf(t *searchTerm, first int, files uint64) (lowers, uppers []int64) {
+	lowers, uppers = r.word.lowers[:], r.word.uppers[:]
+	if t.column.Codes == nil {
+		end := min(first+64, r.n)
+		return t.lower.keysOf(lowers, first, end), t.upper.keysOf(uppers, first, end)
+	}
+	for i := range eachBit(files) {
+		entry := t.column.Codes[first+i]
+		lowers[i], uppers[i] = t.lowers[entry], t.uppers[entry]
+	}
+	return lowers, uppers
+}
+
+// eachWide is [boxes.Term.EachNumbers] for strings and decimals. A key that no value has shows how many values are less
+// than its bound, and that none is equal.
+func (t *searchTerm) eachWide(
+	dst []boxes.Range, stride, first int, files uint64, lowers, uppers []int64,
+) (left uint64) {
+	var firsts, ends [64]int32
+	var ties uint64
+	if len(t.valueKeys) == 0 {
+		ties = files
+	}
+	if t.Upper {
+		ties |= rankSome(&firsts, lowers, files&^ties, t.valueKeys)
+	}
+	if t.Lower {
+		ties |= rankSome(&ends, uppers, files&^ties, t.valueKeys)
+	}
+	for i := range eachBit(files) {
+		values := boxes.Range{First: firsts[i], End: ends[i]}
+		switch {
+		case ties>>i&1 != 0:
+			values = t.wideRange(t.column.entry(first + i))
+		case !t.Lower:
+			values.End = t.All().End
+		}
+		dst[i*stride] = values
+		left |= b2u(!values.Empty()) << i
+	}
+	return left
+}
+
+// findRows calls accept with the rows of a batch that may be TRUE for file first+i, until it returns true. It does so
+// for each bit i of files.
+func (r *run) findRows(s *search, first int, files uint64, accept func(i int, row int32) bool) {
+	narrowed, others := uint64(0), files
+	if len(s.terms) > 0 {
+		yes, open := r.join(s, first, files)
+		narrowed, others = r.narrowAll(s, first, yes|open)
+	}
+	for i := range eachBit(narrowed) {
+		s.index.Find(r.rangesOf(s, i), func(row int32) bool { return accept(i, row) })
+	}
+	for i := range eachBit(others) {
+		found := false
+		r.eachBoxOf(s.batch, first+i, func(ranges []boxes.Range) {
+			found = found || s.index.Find(ranges, func(row int32) bool { return accept(i, row) })
+		})
+	}
+}
