@@ -29,8 +29,8 @@
 // stay in memory until Close, and so do partition values that many pieces share, up to a hundredth of what a scan
 // reads.
 //
-// The first reader uses cursors as well, for two columns that don't fit an array of one value per row: the text of the
-// statistics (statsTexts) and the map partitionValues (partitionTexts). It reads paths on demand (latePaths), because
+// Two columns don't fit a strip. The first reader reads the text of the statistics with a cursor (statsTexts), and
+// turns the map partitionValues into dictionary arrays (read_map.go). It reads paths on demand (latePaths), because
 // most adds are skipped without anyone looking at their path. [Report] counts the row groups that were read and pruned.
 // A top level in JSON needs neither reader: textFile holds its lines.
 //
@@ -47,6 +47,8 @@
 //     scan.
 //   - Pages that can't matter are not read, nor are null counts that the footer shows to be constant. If statistics are
 //     text, partition values are read first: Spark sorts a checkpoint by path, so whole pages of text are skipped.
+//   - Partition values keep their dictionary. If they or the first columns exclude nearly all adds, the other columns
+//     are only read for the rest (read_late.go).
 //   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice. A local
 //     file without a page index gets one from its page headers. A remote one is read by one worker per row group,
 //     and the paths of a row group are requested as a whole, up to 32 MiB.
@@ -65,7 +67,7 @@
 //     Callers that count adds and don't prune see all of them.
 //  3. Only demanded columns are read. A batch costs its demanded leaves, and a path is read when a caller asks for it.
 //     Only a replay that has seen files needs the paths of all adds that it yields or counts. A count isn't read if the
-//     footer shows that it is the same in all rows.
+//     footer shows that it is the same in all adds, or that its differences don't matter.
 //  4. Bytes from a file never cause a panic, and never allocate more than the limits in [Options]. They fail as an
 //     [*Error]. A failure is never a shorter result.
 //  5. A statistic of an unexpected type, unit or encoding counts as missing. It is not an error.

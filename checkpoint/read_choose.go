@@ -2,8 +2,6 @@ package checkpoint
 
 import (
 	"encoding/binary"
-	"math/bits"
-	"slices"
 	"strconv"
 	"unsafe"
 
@@ -15,25 +13,37 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// choose finds the rows with adds that Seen doesn't report, and reduces the arrays to them.
-func (b *batchReader) choose() error {
-	b.keep = valid(b.arrays[b.g.witness], b.rows)
-	if b.scan.Seen != nil {
-		if err := b.dropSeen(); err != nil {
-			return err
-		}
+// choose finds the rows with adds that Seen doesn't report, and takes their values from the strips of some leaves.
+func (b *batchReader) choose(nodes []*leaf.Node) (err error) {
+	if b.keep, err = b.present(b.g.witness); err != nil {
+		return err
 	}
-	for _, w := range b.keep {
-		b.kept += bits.OnesCount64(w)
-	}
-	if b.kept == 0 || b.kept == b.rows {
+	b.kept = countBits(b.keep)
+	if b.kept == 0 {
 		return nil
 	}
-	b.picked = slices.AppendSeq(slices.Grow(b.picked[:0], b.kept), colstats.EachSet(b.keep))
+	for _, n := range nodes {
+		a, err := b.strips[n].take(b.row, b.rows, b.keep)
+		if err != nil {
+			return err
+		}
+		b.arrays[n] = a
+	}
+	if b.scan.Seen == nil {
+		return nil
+	}
+	if err := b.findUnseen(); err != nil || len(b.unseen) == b.kept {
+		return err
+	}
+	b.kept = len(b.unseen)
+	if b.kept == 0 {
+		return nil
+	}
 	for n, a := range b.arrays {
-		chosen, err := pick(a, b.picked, b.allocator(n))
+		chosen, err := pick(a, b.unseen, b.allocator(n))
 		if err != nil {
 			return b.g.file.fail(b.g.group, n, err)
 		}
@@ -41,6 +51,22 @@ func (b *batchReader) choose() error {
 		b.arrays[n] = chosen
 	}
 	return nil
+}
+
+// present marks the rows in which a leaf has a value, or all rows if it is nil. It decodes only the leaf's levels.
+func (b *batchReader) present(n *leaf.Node) ([]uint64, error) {
+	if n == nil {
+		return valid(nil, b.rows), nil
+	}
+	if s := b.strips[n]; s != nil {
+		return s.present(b.row, b.rows), nil
+	}
+	levels := b.levelsOf(n)
+	if err := levels.Skip(b.row - levels.Done()); err != nil {
+		return nil, b.g.file.fail(b.g.group, n, err)
+	}
+	rows, err := levels.ReadPresence(b.rows)
+	return rows, b.g.file.fail(b.g.group, n, err)
 }
 
 // valid marks the rows in which an array has a value. A nil array counts as having a value in every row.
@@ -65,19 +91,18 @@ func setBits(words []uint64, n int) {
 	}
 }
 
-// dropSeen removes the adds that Seen reports from keep.
-func (b *batchReader) dropSeen() error {
+// findUnseen removes the adds that Seen reports from keep, and lists the others in unseen.
+func (b *batchReader) findUnseen() error {
 	path := b.arrays[b.g.path]
 	storage := b.arrays[b.g.storageType]
 	inline := b.arrays[b.g.pathOrInlineDV]
 	offset := b.arrays[b.g.offset]
 	vectors := storage != nil || inline != nil || offset != nil
-	for i := range b.rows {
-		if !colstats.IsSet(b.keep, i) {
-			continue
-		}
+	b.unseen = b.unseen[:0]
+	i := 0 // index among the adds
+	for row := range colstats.EachSet(b.keep) {
 		if path.IsNull(i) { // the footer is wrong: it says that all rows hold adds
-			return b.g.file.fail(b.g.group, b.g.path, corrupt("row %d has an add without a path", b.row+int64(i)))
+			return b.g.file.fail(b.g.group, b.g.path, corrupt("row %d has an add without a path", b.row+int64(row)))
 		}
 		name := text(path, i)
 		if err := action.CheckInside(name); err != nil {
@@ -90,9 +115,12 @@ func (b *batchReader) dropSeen() error {
 			}
 		}
 		if b.scan.Seen(name, b.vector) {
-			b.keep[i/64] &^= 1 << (i % 64)
+			b.keep[row/64] &^= 1 << (row % 64)
 			b.scan.Report.Dead.Add(1)
+		} else {
+			b.unseen = append(b.unseen, i)
 		}
+		i++
 	}
 	return nil
 }
@@ -130,5 +158,14 @@ func pick(a arrow.Array, rows []int, mem memory.Allocator) (arrow.Array, error) 
 	if end-first == len(rows) {
 		return array.NewSlice(a, int64(first), int64(end)), nil
 	}
-	return datacolumn.Take(a, rows, mem)
+	d, ok := a.(*array.Dictionary)
+	if !ok {
+		return datacolumn.Take(a, rows, mem)
+	}
+	indexes, err := pick(d.Indices(), rows, mem)
+	if err != nil {
+		return nil, err
+	}
+	defer indexes.Release()
+	return array.NewDictionaryArray(d.DataType(), indexes, d.Dictionary()), nil
 }

@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"math/bits"
+	"sync"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -13,26 +14,33 @@ import (
 
 // A lateRows finds the adds of a batch in their row group.
 type lateRows struct {
-	from int64   // row of the group at which the batch begins
-	rows []int32 // row of each add, relative to from; nil if every row holds an add
+	from int64 // row of the group at which the batch begins
+	// rows returns the row of each add, relative to from. It is nil if every row holds an add. Most batches never call
+	// it.
+	rows func() []int32
 }
 
 // lateRows returns where the kept rows are.
 func (b *batchReader) lateRows() lateRows {
 	l := lateRows{from: b.row}
-	if b.kept < b.rows {
-		l.rows = make([]int32, 0, b.kept)
-		for i := range colstats.EachSet(b.keep) {
-			l.rows = append(l.rows, int32(i))
-		}
+	if b.kept == b.rows {
+		return l
 	}
+	keep := b.keep
+	l.rows = sync.OnceValue(func() []int32 {
+		rows := make([]int32, 0, countBits(keep))
+		for i := range colstats.EachSet(keep) {
+			rows = append(rows, int32(i))
+		}
+		return rows
+	})
 	return l
 }
 
 // row returns the row of the i-th add in the group.
 func (l *lateRows) row(i int) int64 {
 	if l.rows != nil {
-		return l.from + int64(l.rows[i])
+		return l.from + int64(l.rows()[i])
 	}
 	return l.from + int64(i)
 }

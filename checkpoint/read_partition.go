@@ -2,8 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
-
-	"github.com/apache/arrow-go/v18/arrow/array"
+	"cmp"
 
 	"github.com/deltaskip/deltaskip/colstats"
 )
@@ -11,10 +10,65 @@ import (
 // maxPartitionText limits the partition values of one batch, in bytes.
 const maxPartitionText = 256 << 20
 
+// readPartitionTexts reads partitionValues for the kept rows that have no usable typed value. The typed value may be
+// absent or null; null may be a NULL, or a text that could not be parsed.
+func (b *batchReader) readPartitionTexts(raw *colstats.Raw) error {
+	if b.g.key == nil {
+		return nil
+	}
+	var columns []*mapColumn
+	for i := range b.g.demands {
+		d, r := &b.g.demands[i], &raw.Demands[i]
+		if d.column.Partition && (r.Value == nil || r.Value.NullN() > 0) {
+			c := newMapColumn(d.column.Physical[0], r, b.rows, b.scan.memory)
+			defer c.buffer.Release()
+			columns = append(columns, c)
+		}
+	}
+	if len(columns) == 0 {
+		return nil
+	}
+	p, err := b.partitionTexts()
+	if err != nil {
+		return err
+	}
+	if err := p.read(b.row-p.row, nil); err != nil {
+		return err
+	}
+	if err := p.read(int64(b.rows), columns); err != nil {
+		return err
+	}
+	size := int64(0)
+	for _, c := range columns {
+		if b.kept < b.rows {
+			c.keepOnly(b.keep)
+		}
+		size += c.finish(b.c.o.Allocator)
+	}
+	return p.checkSize(size)
+}
+
 // partitionTexts reads the map partitionValues of a row group.
 type partitionTexts struct {
-	key, value *cursor
-	row        int64 // current row
+	key, value mapLeaf
+	row        int64 // the row of the next entry, which is its first
+}
+
+// partitionTexts returns the reader of the map partitionValues, and opens it on the first call.
+func (r *pieceReader) partitionTexts() (*partitionTexts, error) {
+	if r.texts != nil {
+		return r.texts, nil
+	}
+	p := &partitionTexts{key: r.mapLeaf(r.g.key), value: r.mapLeaf(r.g.value), row: r.row - r.row%mapStep}
+	r.texts = p
+	if p.key.chunk.Entries != p.value.chunk.Entries {
+		return nil, p.mismatch()
+	}
+	entry, err := r.mapEntry(p.row)
+	if err != nil {
+		return nil, err
+	}
+	return p, cmp.Or(p.key.fail(p.key.col.Skip(entry)), p.value.fail(p.value.col.Skip(entry)))
 }
 
 func (p *partitionTexts) close() {
@@ -22,154 +76,60 @@ func (p *partitionTexts) close() {
 	p.value.close()
 }
 
-// readPartitionTexts reads partitionValues for the kept rows that have no usable typed value. The typed value may be
-// absent or null; null may be a NULL, or a text that could not be parsed.
-func (b *batchReader) readPartitionTexts(raw *colstats.Raw) error {
-	if b.g.key == nil {
-		return nil
+func (p *partitionTexts) mismatch() error {
+	return p.value.fail(corrupt("not as many values as keys in a map"))
+}
+
+func (p *partitionTexts) checkSize(size int64) error {
+	if size > maxPartitionText {
+		return p.value.fail(corrupt("partition values of more than %d bytes in one batch", maxPartitionText))
 	}
-	type wanted struct {
-		demand  *colstats.RawDemand
-		name    []byte
-		builder *array.StringBuilder
-	}
-	var columns []wanted
-	for i := range b.g.demands {
-		d, r := &b.g.demands[i], &raw.Demands[i]
-		if !d.column.Partition || r.Value != nil && r.Value.NullN() == 0 {
-			continue
+	return nil
+}
+
+// read passes the entries of the next rows to some columns.
+func (p *partitionTexts) read(rows int64, columns []*mapColumn) error {
+	p.row += rows
+	for begun := int64(0); ; {
+		if err := cmp.Or(p.key.fill(), p.value.fill()); err != nil {
+			return err
 		}
-		r.HasValueText = make([]uint64, (raw.Len+63)/64)
-		columns = append(columns, wanted{r, []byte(d.column.Physical[0]), array.NewStringBuilder(b.c.o.Allocator)})
-	}
-	if len(columns) == 0 {
-		return nil
-	}
-	defer func() {
-		for _, w := range columns {
-			w.demand.ValueText = w.builder.NewArray()
-			w.builder.Release()
+		available := min(len(p.key.levels), len(p.value.levels))
+		levels := p.key.levels[:available]
+		switch {
+		case available == 0 && begun < rows:
+			return p.key.fail(corrupt("it ends before other columns do"))
+		case available == 0:
+			return nil
+		case !bytes.Equal(levels, p.value.levels[:available]), begun == 0 && levels[0] != 0:
+			return p.mismatch()
 		}
-	}()
-	p, err := b.partitionTexts()
-	if err != nil {
-		return err
-	}
-	if err := p.seek(b.row); err != nil {
-		return err
-	}
-	size, at := 0, 0
-	for i := range b.rows {
-		if !colstats.IsSet(b.keep, i) {
-			if err := p.each(func(_, _ []byte, _ bool) {}); err != nil {
+		n, more := entriesOf(levels, rows-begun)
+		for _, c := range columns {
+			c.take(&p.key, &p.value, n, int(begun))
+			if err := p.checkSize(c.size); err != nil {
 				return err
 			}
-			continue
 		}
-		err := p.each(func(key, value []byte, null bool) {
-			for _, w := range columns {
-				if !bytes.Equal(key, w.name) || colstats.IsSet(w.demand.HasValueText, at) ||
-					w.demand.Value != nil && w.demand.Value.IsValid(at) {
-					continue
-				}
-				w.demand.HasValueText[at/64] |= 1 << (at % 64)
-				if !null && size+len(value) <= maxPartitionText {
-					w.builder.BinaryBuilder.Append(value)
-				} else {
-					w.builder.AppendNull()
-				}
-				size += len(value)
-			}
-		})
-		if err != nil {
-			return err
-		}
-		if size > maxPartitionText {
-			return p.value.fail(corrupt("partition values of more than %d bytes in one batch", maxPartitionText))
-		}
-		at++
-		for _, w := range columns {
-			if w.builder.Len() < at {
-				w.builder.AppendNull()
-			}
-		}
-	}
-	return nil
-}
-
-// partitionTexts returns the reader of the map partitionValues, and opens it on the first call.
-func (r *pieceReader) partitionTexts() (*partitionTexts, error) {
-	if r.texts == nil {
-		p := &partitionTexts{key: &cursor{node: r.g.key}, value: &cursor{node: r.g.value}}
-		p.key.open(r.file, r.g.chunk(r.g.key), r.c.o)
-		p.value.open(r.file, r.g.chunk(r.g.value), r.c.o)
-		r.texts, p.row = p, r.row-r.row%mapStep
-		entry, err := r.mapEntry(p.row)
-		if err != nil {
-			return nil, err
-		}
-		return p, p.start(entry)
-	}
-	return r.texts, nil
-}
-
-// start skips to the first entry of a row.
-func (p *partitionTexts) start(entry int64) error {
-	for _, c := range []*cursor{p.key, p.value} {
-		if err := c.skip(entry); err != nil {
-			return err
-		}
-		if again, err := c.repeats(); err != nil {
-			return err
-		} else if again != 0 || c.chunk.Entries != p.key.chunk.Entries {
-			return c.fail(corrupt("not as many values as keys in a map"))
-		}
-	}
-	return nil
-}
-
-// seek skips to a row.
-func (p *partitionTexts) seek(row int64) error {
-	for p.row < row {
-		if err := p.each(func(_, _ []byte, _ bool) {}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// each calls f for each entry of the map in the current row, and moves on to the next row.
-func (p *partitionTexts) each(f func(key, value []byte, null bool)) error {
-	p.row++
-	for {
-		hasKey, err := p.key.there()
-		if err != nil {
-			return err
-		}
-		hasValue, err := p.value.there()
-		if err != nil {
-			return err
-		}
-		if hasKey {
-			var value []byte
-			if hasValue {
-				value = p.value.bytes()
-			}
-			f(p.key.bytes(), value, !hasValue)
-		}
-		p.key.next()
-		p.value.next()
-		again, err := p.key.repeats()
-		if err != nil {
-			return err
-		}
-		if too, err := p.value.repeats(); err != nil {
-			return err
-		} else if too != again {
-			return p.value.fail(corrupt("not as many values as keys in a map"))
-		}
-		if again == 0 {
+		begun += more
+		p.key.advance(n)
+		p.value.advance(n)
+		if n < available {
 			return nil
 		}
 	}
+}
+
+// entriesOf counts repetition levels, up to the one that begins more than the given number of rows. It also returns how
+// many rows begin among them.
+func entriesOf(levels []uint8, most int64) (entries int, rows int64) {
+	if all := int64(bytes.Count(levels, []byte{0})); all <= most {
+		return len(levels), all
+	}
+	for ; rows < most || levels[entries] != 0; entries++ {
+		if levels[entries] == 0 {
+			rows++
+		}
+	}
+	return entries, rows
 }

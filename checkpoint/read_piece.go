@@ -36,18 +36,25 @@ func (c *Checkpoint) readPiece(ctx context.Context, p piece) (chunk, error) {
 	if p.streams != nil {
 		p.streams.eager = true
 	}
-	got, err := c.readRows(ctx, p)
-	if errors.Is(err, leaf.ErrIndex) { // the page index is only an optimization
-		p.group = p.group.withoutIndex()
-		return c.readRows(ctx, p)
+	indexed := true
+	for {
+		got, err := c.readRows(ctx, p)
+		switch { // both the page index and reading late are only optimizations
+		case errors.Is(err, leaf.ErrIndex) && indexed:
+			p.group = p.group.withoutIndex()
+			indexed = false
+		case errors.Is(err, errTooLate) && !p.eager:
+			p.eager = true
+		default:
+			return got, err
+		}
 	}
-	return got, err
 }
 
 func (c *Checkpoint) readRows(ctx context.Context, p piece) (got chunk, err error) {
 	r := &pieceReader{
 		c: c, scan: p.scan, g: p.group, file: p.group.file.with(p.planned), row: p.from,
-		strips: map[*leaf.Node]*strip{},
+		strips: map[*leaf.Node]*strip{}, levels: map[*leaf.Node]*leaf.Column{}, late: p.lateDemands(),
 	}
 	defer func() {
 		r.close()
@@ -99,12 +106,13 @@ type pieceReader struct {
 	g      *groupPlan
 	file   *parquetFile // of g, with the ranges that were read ahead
 	row    int64        // first row of the next batch
+	late   []int        // see lateDemands
 	strips map[*leaf.Node]*strip
+	levels map[*leaf.Node]*leaf.Column
 	stats  *statsTexts     // nil until needed
-	levels *leaf.Column    // of add.stats; nil until needed
 	texts  *partitionTexts // nil until needed
 	vector []byte          // scratch: id of a deletion vector
-	picked []int           // scratch: the kept rows of a batch
+	unseen []int           // scratch: the adds of a batch that Seen doesn't report
 	paths  []*latePaths    // of the batches so far, unless Scan.Seen is set
 
 	pathPages *ahead.Partial // of a remote file, which these batches share; nil until needed
@@ -117,33 +125,42 @@ func (r *pieceReader) close() {
 	if r.stats != nil {
 		r.stats.close()
 	}
-	if r.levels != nil {
-		r.levels.Close()
+	for _, l := range r.levels {
+		l.Close()
 	}
 	if r.texts != nil {
 		r.texts.close()
 	}
 }
 
-// allocator returns the memory for the arrays of a leaf. Strings that callers get without a copy must never change, so
-// their memory isn't reused.
+// allocator returns the memory for the arrays of a leaf. Callers may get strings of partitions without a copy. These
+// must never change, so their memory isn't reused.
 func (r *pieceReader) allocator(n *leaf.Node) memory.Allocator {
-	if n.Physical == leaf.ByteArray && n != r.g.path {
-		return r.c.o.Allocator
+	if n.Physical == leaf.ByteArray && r.g.isPartition(n) {
+		return &leaf.Allocators{Allocator: r.c.o.Allocator, Reused: r.scan.memory}
 	}
 	return r.scan.memory
+}
+
+// levelsOf returns the reader of a leaf's levels, and opens it if necessary.
+func (r *pieceReader) levelsOf(n *leaf.Node) *leaf.Column {
+	if r.levels[n] == nil {
+		r.levels[n] = r.file.Levels(r.g.chunk(n))
+	}
+	return r.levels[n]
 }
 
 // strip returns the reader of a leaf, and opens it if necessary.
 func (r *pieceReader) strip(n *leaf.Node) *strip {
 	if r.strips[n] == nil {
-		r.strips[n] = &strip{g: r.g, node: n, col: r.file.Column(r.g.chunk(n), r.allocator(n))}
+		mem := r.allocator(n)
+		r.strips[n] = &strip{g: r.g, node: n, col: r.file.Column(r.g.chunk(n), mem), mem: mem}
+		r.strips[n].col.NarrowDecimals = !r.g.isPartition(n)
 	}
 	return r.strips[n]
 }
 
-// A batchReader holds the arrays of the batch being built. At first they have all rows of the range, later only the
-// kept ones.
+// A batchReader holds the arrays of the batch being built. They have only the kept rows.
 type batchReader struct {
 	*pieceReader
 	rows   int
@@ -157,11 +174,12 @@ type batchReader struct {
 func (r *pieceReader) next(n int) (*colstats.Batch, error) {
 	b := &batchReader{pieceReader: r, rows: n, arrays: map[*leaf.Node]arrow.Array{}}
 	defer b.release()
-	if err := b.read(); err != nil {
+	nodes := b.g.flatReads(b.late)
+	if err := b.read(nodes); err != nil {
 		return nil, err
 	}
 	defer func() { r.row += int64(b.rows) }()
-	if err := b.choose(); err != nil || b.kept == 0 {
+	if err := b.choose(nodes); err != nil || b.kept == 0 {
 		return nil, err
 	}
 	b.at = b.lateRows()
@@ -174,32 +192,36 @@ func (b *batchReader) release() {
 	}
 }
 
-// read reads the leaves that every batch needs, except texts that are read row by row.
-func (b *batchReader) read() (err error) {
-	nodes := b.g.flatReads()
+// read fills the strips of some leaves. It shortens the batch if one of them has fewer rows.
+func (b *batchReader) read(nodes []*leaf.Node) (err error) {
 	for _, n := range nodes {
 		b.strip(n) // starts its stream, if any, before the first read waits
+	}
+	if w := b.g.witness; w != nil && !slices.Contains(nodes, w) {
+		b.levelsOf(w) // likewise
 	}
 	for _, n := range nodes {
 		if b.rows, err = b.strip(n).fill(b.row, b.rows); err != nil {
 			return err
 		}
 	}
-	for _, n := range nodes {
-		if b.arrays[n] == nil {
-			b.arrays[n] = b.strips[n].peek(b.row, b.rows)
-		}
-	}
 	return nil
 }
 
-// count returns the kept rows of numRecords or of a null count. If the footer shows one value for all rows, it makes
-// the array from that value.
+// count returns the kept rows of numRecords or of a null count. If one value stands for all rows, it makes the
+// array from that value.
 func (b *batchReader) count(n *leaf.Node) arrow.Array {
 	if b.arrays[n] == nil && b.g.uniform(n) {
 		b.arrays[n] = leaf.Bounds(n, [][]byte{b.g.chunk(n).Min}, b.c.o.Allocator)
 	}
 	return b.arrays[n]
+}
+
+// leaves returns the arrays of a demand.
+func (b *batchReader) leaves(d *demandPlan) colstats.RawDemand {
+	return colstats.RawDemand{
+		Min: b.arrays[d.min], Max: b.arrays[d.max], NullCount: b.count(d.nulls), Value: b.arrays[d.parsed],
+	}
 }
 
 // batch turns the arrays, which hold only kept rows, into facts.
@@ -208,6 +230,7 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		Len:        b.kept,
 		NumRecords: b.count(b.g.numRecords),
 		Demands:    make([]colstats.RawDemand, len(b.g.demands)),
+		Recycler:   b.scan.memory,
 	}
 	// Without numRecords a struct proves next to nothing, and some writers fill a struct with nulls when there are no
 	// statistics.
@@ -226,11 +249,11 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		b.offerTexts(raw)
 	}
 	for i := range b.g.demands {
-		d, r := &b.g.demands[i], &raw.Demands[i]
-		r.Min = b.arrays[d.min]
-		r.Max = b.arrays[d.max]
-		r.NullCount = b.count(d.nulls)
-		r.Value = b.arrays[d.parsed]
+		if slices.Contains(b.late, i) {
+			raw.Demands[i].Pending = true
+		} else {
+			raw.Demands[i] = b.leaves(&b.g.demands[i])
+		}
 	}
 	defer func() {
 		for i := range raw.Demands {
@@ -251,6 +274,9 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		raw.LateLines = b.lateLines()
 	}
 	batch, err := b.newBatch(raw)
+	if err == nil {
+		batch, err = b.addLate(batch)
+	}
 	if l, late := raw.LatePaths.(*latePaths); late && err == nil {
 		b.paths = append(b.paths, l)
 	}

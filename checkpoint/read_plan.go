@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/schema"
@@ -13,8 +15,9 @@ import (
 // A filePlan lists the leaves of a file that a scan needs. A leaf is nil if the file lacks it, or if it can't be read
 // row by row.
 type filePlan struct {
-	file *parquetFile
-	path *leaf.Node
+	file     *parquetFile
+	path     *leaf.Node
+	addLevel uint8 // the definition level from which on a row holds an add
 
 	storageType, pathOrInlineDV, offset *leaf.Node // of the deletion vector
 
@@ -73,6 +76,7 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 	}
 	f := &filePlan{
 		file:           p,
+		addLevel:       add.Def,
 		path:           flat("path"),
 		storageType:    flat("deletionVector", "storageType"),
 		pathOrInlineDV: flat("deletionVector", "pathOrInlineDv"),
@@ -110,7 +114,7 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 	}
 	if n := add.Child("partitionValues"); needsMap && n != nil {
 		if again := repeating(n); again != nil && len(again.Children) == 2 {
-			if k, v := again.Children[0], again.Children[1]; k.Leaf >= 0 && v.Leaf >= 0 && !k.Repeated && !v.Repeated {
+			if k, v := again.Children[0], again.Children[1]; isTextField(k) && isTextField(v) {
 				f.key, f.value = k, v
 			}
 		}
@@ -122,6 +126,10 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 	}
 	f.listNodes()
 	return f, nil
+}
+
+func isTextField(n *leaf.Node) bool {
+	return n.Leaf >= 0 && !n.Repeated && arrow.IsBinaryLike(n.ArrowType().ID())
 }
 
 // listNodes lists the leaves that the scan may read.
@@ -175,7 +183,13 @@ func (f *filePlan) group(group int) (*groupPlan, error) {
 }
 
 func (g *groupPlan) chooseWitness() {
-	switch cheaper := slices.IndexFunc(g.witnesses, g.complete); {
+	cheaper := slices.IndexFunc(g.witnesses, func(n *leaf.Node) bool {
+		return g.complete(n) && (n != g.numRecords || !g.uniform(n)) // numRecords is only cheap if it is read anyway
+	})
+	if cheaper < 0 {
+		cheaper = slices.IndexFunc(g.witnesses, g.complete)
+	}
+	switch {
 	case g.adds == g.rows:
 		g.witness = nil
 	case cheaper >= 0 && !g.seen:
@@ -185,8 +199,8 @@ func (g *groupPlan) chooseWitness() {
 	}
 }
 
-// flatReads lists the leaves that every batch reads as arrays.
-func (g *groupPlan) flatReads() (nodes []*leaf.Node) {
+// flatReads lists the leaves that every batch reads as arrays, without those of the late demands.
+func (g *groupPlan) flatReads(late []int) (nodes []*leaf.Node) {
 	read := func(all ...*leaf.Node) {
 		for _, n := range all {
 			if n != nil && !slices.Contains(nodes, n) {
@@ -194,12 +208,6 @@ func (g *groupPlan) flatReads() (nodes []*leaf.Node) {
 			}
 		}
 	}
-	count := func(n *leaf.Node) {
-		if !g.uniform(n) {
-			read(n)
-		}
-	}
-	read(g.witness)
 	if g.seen {
 		read(g.path)
 		for _, n := range []*leaf.Node{g.storageType, g.pathOrInlineDV, g.offset} {
@@ -212,24 +220,36 @@ func (g *groupPlan) flatReads() (nodes []*leaf.Node) {
 		read(g.storageType)
 	}
 	for i := range g.demands {
-		d := &g.demands[i]
-		if d.bounds || g.mayClaimAllNull(d) {
-			read(d.min, d.max)
-		}
-		if g.trustParsed(d) {
-			read(d.parsed)
+		if !slices.Contains(late, i) {
+			read(g.demandReads(&g.demands[i])...)
 		}
 	}
-	count(g.numRecords)
-	for i := range g.demands {
-		count(g.demands[i].nulls)
+	if !g.uniform(g.numRecords) {
+		read(g.numRecords)
 	}
 	return nodes
 }
 
+// demandReads lists the leaves of a demand that are read as arrays.
+func (g *groupPlan) demandReads(d *demandPlan) (nodes []*leaf.Node) {
+	if d.bounds || g.mayClaimAllNull(d) {
+		nodes = append(nodes, d.min, d.max)
+	}
+	if g.trustParsed(d) {
+		nodes = append(nodes, d.parsed)
+	}
+	if !g.uniform(d.nulls) {
+		nodes = append(nodes, d.nulls)
+	}
+	return slices.DeleteFunc(nodes, func(n *leaf.Node) bool { return n == nil })
+}
+
 // reads lists the leaves that every batch reads. Other batches may need more: the texts of adds without a struct.
 func (g *groupPlan) reads() []*leaf.Node {
-	nodes := g.flatReads()
+	nodes := g.flatReads(nil)
+	if g.witness != nil && !slices.Contains(nodes, g.witness) {
+		nodes = append(nodes, g.witness)
+	}
 	if g.readsTexts() {
 		nodes = append(nodes, g.stats)
 	}
@@ -342,14 +362,24 @@ func (g *groupPlan) complete(n *leaf.Node) bool {
 	return n != nil && g.adds >= 0 && g.nulls(n) == g.rows-g.adds
 }
 
-// uniform reports whether a count is the same in all rows, because the leaf's bounds are equal. Then the leaf need not
-// be read. Most columns have no nulls in most files.
+// uniform reports whether the least value of a count can stand for all adds. Then the leaf need not be read. Most
+// columns have no nulls in most files. And the number of records only matters if it is zero, or not above a null count.
 func (g *groupPlan) uniform(n *leaf.Node) bool {
-	if n == nil || n.Physical != leaf.Int64 || g.nulls(n) != 0 {
+	if n == nil || n.Physical != leaf.Int64 || g.nulls(n) != 0 && !g.complete(n) {
 		return false
 	}
 	c := g.chunk(n)
-	return c.Min != nil && bytes.Equal(c.Min, c.Max)
+	if c.Min == nil || bytes.Equal(c.Min, c.Max) {
+		return c.Min != nil
+	}
+	isLong := func(n *leaf.Node) bool { return n == nil || n.ArrowType().ID() == arrow.INT64 }
+	matters := func(d demandPlan) bool { return !isLong(d.nulls) || g.mayClaimAllNull(&d) }
+	return n == g.numRecords && isLong(n) && !slices.ContainsFunc(g.demands, matters)
+}
+
+// isPartition reports whether a leaf has the typed values of a partition column.
+func (f *filePlan) isPartition(n *leaf.Node) bool {
+	return slices.ContainsFunc(f.demands, func(d demandPlan) bool { return d.parsed == n })
 }
 
 // mayClaimAllNull reports whether some add may count as many NULLs in a column as it has rows.

@@ -23,10 +23,11 @@ type Scan struct {
 	Seen Seen // adds to leave out; if nil, paths are read on demand
 
 	// Prune receives row groups, and ranges of rows within their pages, as if each were one add (colstats.Raw.Hull). It
-	// returns a bitmap, LSB first, of those that may hold a surviving add; nil keeps all. If statistics have to be
-	// parsed from text, it also receives adds of which only the partition values are known. With Seen and without Left,
-	// it also receives the adds of a large checkpoint, if possible before their paths are read, and most adds that it
-	// excludes are left out. Calls never overlap, but come from other goroutines than the caller's.
+	// returns a bitmap, LSB first, of those that may hold a surviving add; nil keeps all. It may also receive adds of
+	// which only some columns are known. If it excludes such an add, the batch that is yielded may have no facts about
+	// its other data columns. With Seen and without Left, it also receives the adds of a large checkpoint, if possible
+	// before their paths are read, and most adds that it excludes are left out. Calls never overlap, but come from
+	// other goroutines than the caller's.
 	Prune func(rowGroups *colstats.Batch) []uint64
 
 	// Paths announces that the caller asks for the path of every add that Prune keeps, or of all adds if Prune is
@@ -41,6 +42,9 @@ type Scan struct {
 	Delivered *Delivered // optional: records what was yielded or given to Left
 
 	memory memory.Allocator // recycles the memory of batches
+	// inVain counts, for each demand, the batches since Prune last made reading it late pay. It is nil if no demand is
+	// read late.
+	inVain []atomic.Uint32
 }
 
 // partitioned reports whether the scan demands a partition column.
@@ -93,6 +97,7 @@ type piece struct {
 	adds     int64  // if positive, the piece is this many adds without any facts, and nothing is read
 	trialOf  *piece // if set, this piece has only the cheap leaves of that one: see Checkpoint.sift
 	untried  bool   // the piece had no trial, so its reader drops batches without survivors
+	eager    bool   // no demand is read late
 
 	planned
 }
@@ -120,6 +125,9 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	if s.Layout == nil {
 		s.Layout = &colstats.Layout{}
 	}
+	if s.Prune != nil && c.isLarge() {
+		s.inVain = make([]atomic.Uint32, len(s.Layout.Demands))
+	}
 	s.Paths = s.Paths && s.Seen == nil
 	if prune := s.Prune; prune != nil {
 		turn := make(chan struct{}, 1) // no mutex, because the callback may read paths from a distant file
@@ -143,7 +151,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		return chunk, err
 	}
 	return func(yield func(*colstats.Batch, error) bool) {
-		pool := &recycle.Allocator{Allocator: c.o.Allocator, MaxFreeBytes: 16 << 20}
+		pool := recycle.Inheriting(c.o.Allocator, 16<<20)
 		defer pool.Close()
 		s.memory = pool
 		caller := ctx

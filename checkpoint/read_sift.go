@@ -23,12 +23,16 @@ var (
 
 // sifts reports whether a scan should read trials. Near files need none for their texts, which are read on demand.
 func (c *Checkpoint) sifts(s *Scan) bool {
+	return s.Prune != nil && len(s.Layout.Demands) > 0 && c.isLarge() &&
+		(s.sparesPaths() || isFar(c.files) && s.partitioned())
+}
+
+func (c *Checkpoint) isLarge() bool {
 	rows := int64(0)
 	for _, p := range c.files {
 		rows += p.Rows
 	}
-	return s.Prune != nil && len(s.Layout.Demands) > 0 && rows >= siftRows &&
-		(s.sparesPaths() || isFar(c.files) && s.partitioned())
+	return rows >= siftRows
 }
 
 // sifted returns a supply of those parts of the pieces in which an add may survive.

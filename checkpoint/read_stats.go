@@ -1,9 +1,6 @@
 package checkpoint
 
-import (
-	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-)
+import "github.com/deltaskip/deltaskip/colstats"
 
 // statsTexts reads the leaf add.stats of a row group. In a checkpoint without structs nearly all bytes are in this
 // leaf, so it is read page by page, and the texts aren't copied.
@@ -67,27 +64,16 @@ func (b *batchReader) markTextless(rows []uint64) error {
 	if b.g.nulls(n) == 0 {
 		return nil
 	}
-	if b.levels == nil {
-		b.levels = b.file.Levels(b.g.chunk(n))
+	hasText, err := b.present(n)
+	if err != nil {
+		return err
 	}
-	if err := b.levels.Skip(b.row - b.levels.Done()); err != nil {
-		return b.g.file.fail(b.g.group, n, err)
-	}
-	var e leaf.Entries
 	at := 0 // index among the kept rows
-	for row := 0; row < b.rows; row += e.Len {
-		if err := b.levels.Lend(&e, b.rows-row); err != nil {
-			return b.g.file.fail(b.g.group, n, err)
+	for row := range colstats.EachSet(b.keep) {
+		if !colstats.IsSet(hasText, row) {
+			rows[at/64] |= 1 << (at % 64)
 		}
-		for i := range e.Len {
-			if !colstats.IsSet(b.keep, row+i) {
-				continue
-			}
-			if len(e.Def) > 0 && e.Def[i] < n.Def {
-				rows[at/64] |= 1 << (at % 64)
-			}
-			at++
-		}
+		at++
 	}
 	return nil
 }
