@@ -18,7 +18,7 @@ import (
 
 // choose finds the rows with adds that Seen doesn't report, and takes their values from the strips of some leaves.
 func (b *batchReader) choose(nodes []*leaf.Node) (err error) {
-	if b.keep, err = b.present(b.g.witness); err != nil {
+	if b.keep, err = b.present(b.g.witnessAmong(nodes)); err != nil {
 		return err
 	}
 	b.kept = countBits(b.keep)

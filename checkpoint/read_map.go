@@ -85,10 +85,9 @@ func (l *mapLeaf) fill() error {
 		l.texts = run
 		l.indexes = l.spare
 	}
+	indexes, most := l.indexes, int32(l.chunk.Node.Def)
 	for i, level := range l.e.Def {
-		if level != l.chunk.Node.Def {
-			l.indexes[i] = nullText
-		}
+		indexes[i] |= (int32(level) - most) >> 31 // nullText for lower levels, without a branch
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func (r *pieceReader) mapEntry(row int64) (int64, error) {
 		return row, nil
 	}
 	if x.marks.Load() == nil { // no lock: its holder could be waiting for the memory of this piece
-		column := r.file.Column(keys, r.c.o.Allocator)
+		column := r.file.Levels(keys)
 		defer column.Close()
 		marks, err := markRows(column, keys.Entries)
 		if err != nil {
@@ -43,18 +43,19 @@ func (r *pieceReader) mapEntry(row int64) (int64, error) {
 func markRows(column *leaf.Column, entries int64) (marks []int64, err error) {
 	var e leaf.Entries
 	defer e.Release()
-	for entry, row := int64(0), 0; entry < entries; entry += int64(e.Len) {
-		if err := column.Lend(&e, cursorRun); err != nil {
+	before := int64(0) // rows that begin before the next mark
+	for entry := int64(0); entry < entries; entry += int64(e.Len) {
+		if err := column.Lend(&e, mapRun); err != nil {
 			return nil, err
 		}
-		for i, level := range e.Rep {
-			if level != 0 {
-				continue
+		for at := 0; at < e.Len; {
+			n, rows := entriesOf(e.Rep[at:], before)
+			at += n
+			before -= rows
+			if at < e.Len {
+				marks = append(marks, entry+int64(at))
+				before = mapStep
 			}
-			if row%mapStep == 0 {
-				marks = append(marks, entry+int64(i))
-			}
-			row++
 		}
 	}
 	return marks, nil

@@ -123,13 +123,13 @@ func (p *partitionTexts) read(rows int64, columns []*mapColumn) error {
 // entriesOf counts repetition levels, up to the one that begins more than the given number of rows. It also returns how
 // many rows begin among them.
 func entriesOf(levels []uint8, most int64) (entries int, rows int64) {
-	if all := int64(bytes.Count(levels, []byte{0})); all <= most {
-		return len(levels), all
+	for rows < most && entries < len(levels) { // an entry begins at most one row, so no step goes too far
+		step := int(min(most-rows, int64(len(levels)-entries)))
+		rows += int64(bytes.Count(levels[entries:entries+step], []byte{0}))
+		entries += step
 	}
-	for ; rows < most || levels[entries] != 0; entries++ {
-		if levels[entries] == 0 {
-			rows++
-		}
+	for entries < len(levels) && levels[entries] != 0 {
+		entries++
 	}
 	return entries, rows
 }

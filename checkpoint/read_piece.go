@@ -197,7 +197,7 @@ func (b *batchReader) read(nodes []*leaf.Node) (err error) {
 	for _, n := range nodes {
 		b.strip(n) // starts its stream, if any, before the first read waits
 	}
-	if w := b.g.witness; w != nil && !slices.Contains(nodes, w) {
+	if w := b.g.witnessAmong(nodes); w != nil && !slices.Contains(nodes, w) {
 		b.levelsOf(w) // likewise
 	}
 	for _, n := range nodes {

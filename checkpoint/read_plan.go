@@ -199,6 +199,14 @@ func (g *groupPlan) chooseWitness() {
 	}
 }
 
+// witnessAmong returns a witness. It is one of some leaves that are read anyway, if possible.
+func (g *groupPlan) witnessAmong(nodes []*leaf.Node) *leaf.Node {
+	if i := slices.IndexFunc(nodes, g.complete); i >= 0 && g.witness != nil && g.witness != g.path {
+		return nodes[i]
+	}
+	return g.witness
+}
+
 // flatReads lists the leaves that every batch reads as arrays, without those of the late demands.
 func (g *groupPlan) flatReads(late []int) (nodes []*leaf.Node) {
 	read := func(all ...*leaf.Node) {
@@ -285,12 +293,17 @@ func (g *groupPlan) locate() error {
 // pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
 // with a page, so that no page of the largest leaf is decompressed twice.
 func (g *groupPlan) pieceEnd(from, rows int64) int64 {
+	const largeDictionary = 256 << 10
 	end := from + min(rows, g.pieceRows())
 	if g.largest == nil {
 		return end
 	}
 	if !g.seekable() {
 		return g.rows
+	}
+	// A large dictionary costs more than the rows that use it, so it should be decoded only once.
+	if size, reach := g.largest.DictionaryReach(); size > largeDictionary && g.file.far == nil {
+		end = max(end, min(reach, from+lastPiece))
 	}
 	return g.largest.PageEnd(end)
 }

@@ -115,7 +115,9 @@ func (k *numbering) addAll(d *RawDemand, s sources, mem memory.Allocator) (typed
 	}
 	dictionary := d.Value.(*array.Dictionary)
 	entries := unnumbered(dictionary)
-	if len(k.rows)+len(entries) <= len(k.codes)/rowsPerEntry {
+	whole := len(k.rows)+len(entries) <= len(k.codes)/rowsPerEntry
+	if whole {
+		k.rows = slices.Grow(k.rows, len(entries))
 		anyTyped := int32(64*w + bits.TrailingZeros64(s.typed[w]))
 		for index := range entries {
 			entries[index] = int32(len(k.rows))
@@ -123,6 +125,10 @@ func (k *numbering) addAll(d *RawDemand, s sources, mem memory.Allocator) (typed
 		}
 	}
 	k.addIndexed(dictionary, s.typed, entries)
+	if whole && len(k.rows) == len(entries) {
+		dictionary.Dictionary().Retain()
+		return dictionary.Dictionary()
+	}
 	indexes := make([]int32, len(k.rows))
 	for index, entry := range entries {
 		if entry >= 0 {
@@ -133,7 +139,7 @@ func (k *numbering) addAll(d *RawDemand, s sources, mem memory.Allocator) (typed
 }
 
 // rowsPerEntry is the ratio from which on converting a whole dictionary is faster than finding its values that occur.
-const rowsPerEntry = 16
+const rowsPerEntry = 2
 
 // unnumbered returns -1 for each value of a dictionary.
 func unnumbered(d *array.Dictionary) []int32 { return slices.Repeat([]int32{-1}, d.Dictionary().Len()) }

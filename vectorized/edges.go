@@ -219,7 +219,7 @@ func values[T arrow.FixedWidthType](b *bound, lo, hi int) []T {
 func (e numberEdges[T]) len() int { return len(e) }
 
 func (numberEdges[T]) few() int {
-	if unsafe.Sizeof(T(0)) == 4 { // a vector has twice as many of these
+	if unsafe.Sizeof(T(0)) <= 4 { // a vector has at least twice as many of these
 		return 2 * fewEdges
 	}
 	return fewEdges

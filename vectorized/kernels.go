@@ -2,6 +2,7 @@ package vectorized
 
 import (
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"math/bits"
 
@@ -238,8 +239,12 @@ func loadBits(packed []byte, offset, n int) uint64 {
 	first, shift := offset/8, offset%8
 	last := (offset + n + 7) / 8
 	var word uint64
-	for i, b := range packed[first:min(last, first+8)] {
-		word |= uint64(b) << (8 * i)
+	if first+8 <= last {
+		word = binary.LittleEndian.Uint64(packed[first:])
+	} else {
+		for i, b := range packed[first:last] {
+			word |= uint64(b) << (8 * i)
+		}
 	}
 	word >>= shift
 	if first+8 < last { // the last bits are in a ninth byte

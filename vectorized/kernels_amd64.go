@@ -20,6 +20,12 @@ func lessInt64AVX2(dst *uint64, values *int64, words int, lit int64)
 func lessInt32AVX2(dst *uint64, values *int32, words int, lit int32)
 
 //go:noescape
+func lessInt16AVX2(dst *uint64, values *int16, words int, lit int16)
+
+//go:noescape
+func lessInt8AVX2(dst *uint64, values *int8, words int, lit int8)
+
+//go:noescape
 func lessFloat64AVX2(dst *uint64, values *float64, words int, lit float64)
 
 //go:noescape
@@ -30,6 +36,12 @@ func betweenInt64AVX2(dst *uint64, lowers, uppers *int64, words int, from, below
 
 //go:noescape
 func betweenInt32AVX2(dst *uint64, lowers, uppers *int32, words int, from, below int32)
+
+//go:noescape
+func betweenInt16AVX2(dst *uint64, lowers, uppers *int16, words int, from, below int16)
+
+//go:noescape
+func betweenInt8AVX2(dst *uint64, lowers, uppers *int8, words int, from, below int8)
 
 //go:noescape
 func betweenFloat64AVX2(dst *uint64, lowers, uppers *float64, words int, from, below float64)
@@ -89,6 +101,10 @@ func betweenFast[T cmp.Ordered](dst []uint64, lowers, uppers []T, from, below T)
 		betweenInt64AVX2(&dst[0], &lowers[0], &any(uppers).([]int64)[0], words, any(from).(int64), any(below).(int64))
 	case []int32:
 		betweenInt32AVX2(&dst[0], &lowers[0], &any(uppers).([]int32)[0], words, any(from).(int32), any(below).(int32))
+	case []int16:
+		betweenInt16AVX2(&dst[0], &lowers[0], &any(uppers).([]int16)[0], words, any(from).(int16), any(below).(int16))
+	case []int8:
+		betweenInt8AVX2(&dst[0], &lowers[0], &any(uppers).([]int8)[0], words, any(from).(int8), any(below).(int8))
 	case []float64:
 		betweenFloat64AVX2(&dst[0], &lowers[0], &any(uppers).([]float64)[0], words, any(from).(float64),
 			any(below).(float64))
@@ -113,6 +129,10 @@ func lessThanFast[T cmp.Ordered](dst []uint64, values []T, lit T) (words int) {
 		lessInt64AVX2(&dst[0], &values[0], words, any(lit).(int64))
 	case []int32:
 		lessInt32AVX2(&dst[0], &values[0], words, any(lit).(int32))
+	case []int16:
+		lessInt16AVX2(&dst[0], &values[0], words, any(lit).(int16))
+	case []int8:
+		lessInt8AVX2(&dst[0], &values[0], words, any(lit).(int8))
 	case []float64:
 		lessFloat64AVX2(&dst[0], &values[0], words, any(lit).(float64))
 	case []float32:

@@ -130,6 +130,53 @@ TEXT ·betweenFloat32AVX2(SB), NOSPLIT, $0-40
 	VBROADCASTSS below+36(FP), Y0
 	WORDS(EIGHT(BETWEENFLOAT32), 256)
 
+// A vector has 32 bytes. Shorts take two vectors, whose results are packed to bytes.
+#define TWO(STEP) STEP(0); STEP(1)
+#define LESS16(I, AT, LIT, Y) \
+	VPCMPGTW (I*64)(AT), LIT, Y; VPCMPGTW (I*64+32)(AT), LIT, Y4; VPACKSSWB Y4, Y, Y; VPERMQ $0xd8, Y, Y
+
+#define INT16(I) LESS16(I, SI, Y0, Y1); COLLECT(VPMOVMSKB, I, 32)
+#define INT8(I) VPCMPGTB (I*32)(SI), Y0, Y1; COLLECT(VPMOVMSKB, I, 32)
+#define BETWEEN16(I) LESS16(I, SI, Y0, Y1); LESS16(I, DX, Y2, Y3); VPANDN Y1, Y3, Y1; COLLECT(VPMOVMSKB, I, 32)
+#define BETWEEN8(I) \
+	VPCMPGTB (I*32)(SI), Y0, Y1; VPCMPGTB (I*32)(DX), Y2, Y3; VPANDN Y1, Y3, Y1; COLLECT(VPMOVMSKB, I, 32)
+
+// func lessInt16AVX2(dst *uint64, values *int16, words int, lit int16)
+TEXT ·lessInt16AVX2(SB), NOSPLIT, $0-26
+	MOVQ         dst+0(FP), DI
+	MOVQ         values+8(FP), SI
+	MOVQ         words+16(FP), CX
+	VPBROADCASTW lit+24(FP), Y0
+	WORDS(TWO(INT16), 128)
+
+// func betweenInt16AVX2(dst *uint64, lowers, uppers *int16, words int, from, below int16)
+TEXT ·betweenInt16AVX2(SB), NOSPLIT, $0-36
+	MOVQ         dst+0(FP), DI
+	MOVQ         lowers+8(FP), SI
+	MOVQ         uppers+16(FP), DX
+	MOVQ         words+24(FP), CX
+	VPBROADCASTW from+32(FP), Y2
+	VPBROADCASTW below+34(FP), Y0
+	WORDS(TWO(BETWEEN16), 128)
+
+// func lessInt8AVX2(dst *uint64, values *int8, words int, lit int8)
+TEXT ·lessInt8AVX2(SB), NOSPLIT, $0-25
+	MOVQ         dst+0(FP), DI
+	MOVQ         values+8(FP), SI
+	MOVQ         words+16(FP), CX
+	VPBROADCASTB lit+24(FP), Y0
+	WORDS(TWO(INT8), 64)
+
+// func betweenInt8AVX2(dst *uint64, lowers, uppers *int8, words int, from, below int8)
+TEXT ·betweenInt8AVX2(SB), NOSPLIT, $0-34
+	MOVQ         dst+0(FP), DI
+	MOVQ         lowers+8(FP), SI
+	MOVQ         uppers+16(FP), DX
+	MOVQ         words+24(FP), CX
+	VPBROADCASTB from+32(FP), Y2
+	VPBROADCASTB below+33(FP), Y0
+	WORDS(TWO(BETWEEN8), 64)
+
 // A word of the answer takes four vectors of 16 codes of lower bounds and four of upper ones. Y1 becomes what is less
 // than most+1 below and, above, has no code that least exceeds; of that, PLACE keeps the bit where each file belongs.
 #define MEET(I, PLACE) \

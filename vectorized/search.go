@@ -5,7 +5,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -104,19 +103,22 @@ func (t *searchTerm) keyOf(code int32) int64 {
 func (t *searchTerm) rangeEntries(index *boxes.Index, i int) {
 	f := &t.column.Entries
 	t.passing.reset(t.column.Len)
-	for entry := range t.column.Len {
-		var values boxes.Range
-		switch {
-		case colstats.IsSet(f.AllNull, entry):
-		case !colstats.IsSet(boundedOf(f), entry):
-			values = t.All()
-		case t.lower.scale == nil:
-			values = t.Numbers(t.lowers[entry], t.uppers[entry])
-		default:
-			values = t.wideRange(entry)
+	t.ranges = grow(t.ranges, t.column.Len)
+	clear(t.ranges)
+	for first := 0; first < len(t.ranges); first += 64 {
+		entries := lowBits(len(t.ranges)-first) &^ wordOf(f.AllNull, first)
+		bounded := entries & wordOf(boundedOf(f), first)
+		dst := t.ranges[first:]
+		left := entries &^ bounded
+		for k := range eachBit(left) {
+			dst[k] = t.All()
 		}
-		t.ranges = append(t.ranges, values)
-		t.passing.bits[entry/64] |= b2u(!index.Positions(i, values).Empty()) << (entry % 64)
+		if bounded != 0 {
+			left |= t.each(dst, 1, bounded, t.lowers[first:], t.uppers[first:], func(k int) int { return first + k })
+		}
+		for k := range eachBit(left) {
+			t.passing.bits[first/64] |= b2u(!index.Positions(i, dst[k]).Empty()) << k
+		}
 	}
 	t.passing.index()
 }
@@ -237,10 +239,7 @@ func (r *run) narrow(s *search, term, first int, files uint64) (left uint64) {
 		return left
 	}
 	lowers, uppers := r.keysOf(t, first, bounded)
-	if t.lower.scale == nil {
-		return left | t.EachNumbers(dst, stride, bounded, lowers, uppers)
-	}
-	return left | t.eachWide(dst, stride, first, bounded, lowers, uppers)
+	return left | t.each(dst, stride, bounded, lowers, uppers, func(i int) int { return c.entry(first + i) })
 }
 
 // keysOf returns the keys of a term's bounds in the 64 files from first on. They are only valid for the given files.
@@ -257,11 +256,14 @@ func (r *run) keysOf(t *searchTerm, first int, files uint64) (lowers, uppers []i
 	return lowers, uppers
 }
 
-// eachWide is [boxes.Term.EachNumbers] for strings and decimals. A key that no value has shows how many values are less
-// than its bound, and that none is equal.
-func (t *searchTerm) eachWide(
-	dst []boxes.Range, stride, first int, files uint64, lowers, uppers []int64,
+// each is [boxes.Term.EachNumbers] for keys of any type. An inexact key that no value has shows how many values are
+// less than its bound, and that none is equal. Otherwise it takes the bounds of the file's entry.
+func (t *searchTerm) each(
+	dst []boxes.Range, stride int, files uint64, lowers, uppers []int64, entry func(i int) int,
 ) (left uint64) {
+	if t.lower.scale == nil {
+		return t.EachNumbers(dst, stride, files, lowers, uppers)
+	}
 	var firsts, ends [64]int32
 	var ties uint64
 	if len(t.valueKeys) == 0 {
@@ -277,7 +279,7 @@ func (t *searchTerm) eachWide(
 		values := boxes.Range{First: firsts[i], End: ends[i]}
 		switch {
 		case ties>>i&1 != 0:
-			values = t.wideRange(t.column.entry(first + i))
+			values = t.wideRange(entry(i))
 		case !t.Lower:
 			values.End = t.All().End
 		}

@@ -71,8 +71,8 @@ func (f *File) Column(c Chunk, mem memory.Allocator) *Column {
 	return &Column{chunk: c, mem: mem, lim: f.lim, state: s}
 }
 
-// Levels returns a reader that only determines which rows have a value. The chunk must have one entry per row. Read it
-// with ReadPresence. If it holds byte arrays, Lend returns entries with levels but without values.
+// Levels returns a reader that only determines which entries have a value. Read it with ReadPresence. If the chunk
+// holds byte arrays, Lend returns entries with levels but without values.
 func (f *File) Levels(c Chunk) *Column {
 	levels := f.Column(c, nil)
 	levels.levels = true
@@ -255,42 +255,14 @@ func (c *Column) readInPage(e *Entries, k int) error {
 		return err
 	}
 	node := c.chunk.Node
-	values := k
-	if node.Def > 0 {
-		same, level, err := c.defs.repeats(k)
-		if err != nil {
-			return err
-		}
-		switch {
-		case same > 0 && level > uint32(node.Def):
-			return corrupt("definition level %d, the maximum is %d", level, node.Def)
-		case same > 0:
-			k, values = same, 0
-			if level == uint32(node.Def) {
-				values = k
-			}
-			if values == 0 || len(e.Def) > 0 {
-				e.highLevels()
-				e.Def = grown(e.Def, k)
-				fill(e.Def[e.Len:], uint8(level))
-			}
-		default:
-			k = min(k, c.defs.packed)
-			e.highLevels()
-			e.Def = grown(e.Def, k)
-			if err := decodeHybrid(&c.defs, e.Def[e.Len:]); err != nil {
-				return err
-			}
-			if err := checkLevels("definition", e.Def[e.Len:], node.Def); err != nil {
-				return err
-			}
-			values = bytes.Count(e.Def[e.Len:], []byte{node.Def})
-		}
+	values, err := c.readDefinitions(e, k)
+	if err != nil {
+		return err
 	}
 	if node.Rep > 0 {
 		e.Rep = grown(e.Rep, k)
 		reps := e.Rep[e.Len:]
-		if err := decodeHybrid(&c.reps, reps); err != nil {
+		if err := c.reps.levels(reps); err != nil {
 			return err
 		}
 		if err := checkLevels("repetition", reps, node.Rep); err != nil {
@@ -305,15 +277,6 @@ func (c *Column) readInPage(e *Entries, k int) error {
 	c.left -= k
 	c.done += int64(k)
 	return nil
-}
-
-// highLevels stores the definition levels of the entries so far. Until now they were omitted because all have the
-// maximum.
-func (e *Entries) highLevels() {
-	if len(e.Def) < e.Len {
-		e.Def = grown(e.Def, e.Len-len(e.Def))
-		fill(e.Def, e.node.Def)
-	}
 }
 
 // grown returns s with n more elements, whose values are arbitrary.
@@ -401,8 +364,13 @@ func (c *Column) gatherFixed(dst []byte, indexes []uint32) {
 	case int96Bytes:
 		gather(asInt96s(dst), asInt96s(c.dict.data), indexes)
 	default:
+		data := c.dict.data[:len(c.dict.data)+shortBytes]
 		for i, x := range indexes {
-			copy(dst[i*w:(i+1)*w], c.dict.data[int(x)*w:])
+			if to := dst[i*w:]; w <= 16 && i+16 < len(indexes) { // as in copyShort
+				*(*[16]byte)(to) = [16]byte(data[int(x)*w:])
+			} else {
+				copy(to[:w], data[int(x)*w:])
+			}
 		}
 	}
 }

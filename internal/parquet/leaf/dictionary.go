@@ -130,3 +130,13 @@ func (d *dictionary) decode(body []byte, width int) error {
 	d.longest = longest
 	return nil
 }
+
+// DictionaryReach returns the size of a located chunk's dictionary in the file, and how many rows the footer expects to
+// use it. These are the first ones.
+func (c *Chunk) DictionaryReach() (bytes, rows int64) {
+	if len(c.pages) == 0 || c.indexed <= 0 {
+		return 0, 0
+	}
+	last := &c.pages[min(int64(c.indexed), int64(len(c.pages)))-1]
+	return c.pages[0].at.Offset - c.Offset, last.First + last.Rows
+}

@@ -1,6 +1,7 @@
 package leaf
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -14,12 +15,95 @@ const (
 	highBits = 0x80 * eachByte
 )
 
+// readDefinitions appends the next n definition levels of the page, and returns how many have a value. It stores none
+// as long as all entries of e have one.
+func (c *Column) readDefinitions(e *Entries, n int) (values int, err error) {
+	most := c.chunk.Node.Def
+	if most == 0 {
+		return n, nil
+	}
+	if len(e.Def) == 0 {
+		if h := &c.defs; h.run == 0 && h.packed == 0 {
+			if err := h.next(); err != nil {
+				return 0, err
+			}
+		}
+		if c.defs.run >= n && c.defs.value == uint32(most) {
+			c.defs.run -= n
+			return n, nil
+		}
+		e.Def = grown(e.Def, e.Len)
+		fill(e.Def, most)
+	}
+	e.Def = grown(e.Def, n)
+	levels := e.Def[e.Len:]
+	if err := c.defs.levels(levels); err != nil {
+		return 0, err
+	}
+	return bytes.Count(levels, []byte{most}), checkLevels("definition", levels, most)
+}
+
+// levels is decodeHybrid for levels. If other actions lie between the adds, most runs have only a few.
+func (h *hybrid) levels(dst []uint8) error {
+	for len(dst) > 0 {
+		if h.run == 0 && h.packed == 0 {
+			n, size := shortRuns(dst, h.buf, h.width)
+			dst, h.buf = dst[n:], h.buf[size:]
+		}
+		n, level, err := h.repeats(len(dst))
+		if err != nil {
+			return err
+		}
+		fill(dst[:n], uint8(level))
+		if n == 0 {
+			n = min(len(dst), h.packed)
+			unpack(dst[:n], h.buf, h.bit, h.width)
+			h.skipPacked(n)
+		}
+		dst = dst[n:]
+	}
+	return nil
+}
+
+// shortRuns decodes runs whose header is one byte, and stops before the ends of both slices. It returns the number of
+// levels, and their size in src.
+func shortRuns(dst []uint8, src []byte, width uint) (n, size int) {
+	const longest = 63 * 8 // levels of such a run, and more than its bytes
+	masks := &levelMasks[width%8]
+	for n+longest < len(dst) && size+longest < len(src) {
+		header := int(src[size])
+		count := header >> 1
+		if header >= 0x80 || count == 0 {
+			break
+		}
+		size++
+		if header&1 == 0 { // the next run overwrites the excess
+			eight := uint64(src[size]) * eachByte
+			to := (*[64]uint8)(dst[n : n+64])
+			for i := 0; i < max(count, 24); i += 8 {
+				binary.LittleEndian.PutUint64(to[i&56:], eight)
+			}
+			n += count
+			size++
+			continue
+		}
+		for range count {
+			packed := binary.LittleEndian.Uint64(src[size : size+8 : size+8])
+			binary.LittleEndian.PutUint64(dst[n:n+8:n+8], masks.unpack(packed))
+			n += 8
+			size += int(width)
+		}
+	}
+	return n, size
+}
+
 // checkLevels returns an error if a level is above the maximum.
 func checkLevels(kind string, levels []uint8, most uint8) error {
 	var above uint64
 	rest := levels
 	for ; len(rest) >= 8; rest = rest[8:] {
-		above |= binary.LittleEndian.Uint64(rest) + uint64(0x7f-most)*eachByte
+		eight := binary.LittleEndian.Uint64(rest)
+		above |= eight | (eight + uint64(0x7f-most)*eachByte)
 	}
 	if above&highBits != 0 || len(rest) > 0 && slices.Max(rest) > most {
 		return corrupt("%s level %d, the maximum is %d", kind, slices.Max(levels), most)
@@ -60,18 +144,34 @@ func markLevels(bitmap []byte, levels []uint8, least uint8) {
 	}
 }
 
+// A levelMask turns eight bit-packed levels of one width into bytes. Each of its three steps halves the groups of
+// levels, and moves the upper halves up to where they belong.
+type levelMask [3]struct{ lower, upper, factor uint64 }
+
+var levelMasks = func() (all [8]levelMask) {
+	for width := range all {
+		for step, groups := range [...]uint64{1, 0x0000_0001_0000_0001, 0x0001_0001_0001_0001} {
+			half := 4 >> step // levels
+			s := &all[width][step]
+			s.lower = (1<<(half*width) - 1) * groups
+			s.upper = s.lower << (half * width)
+			s.factor = 1 << (half * (8 - width))
+		}
+	}
+	return all
+}()
+
+func (m *levelMask) unpack(x uint64) uint64 {
+	x = x&m[0].lower | x&m[0].upper*m[0].factor
+	x = x&m[1].lower | x&m[1].upper*m[1].factor
+	return x&m[2].lower | x&m[2].upper*m[2].factor
+}
+
 // unpackLevels decodes some of the first bit-packed levels of src, and returns their number.
 func unpackLevels(dst []uint8, src []byte, width uint) (n int) {
-	// Each step halves the groups of levels, and moves the upper halves to where they belong.
-	four := uint64(1)<<(4*width) - 1
-	two := (uint64(1)<<(2*width) - 1) * 0x0000_0001_0000_0001
-	one := (uint64(1)<<width - 1) * 0x0001_0001_0001_0001
+	masks := &levelMasks[width]
 	for ; n+8 <= len(dst) && len(src) >= 8; n += 8 {
-		x := binary.LittleEndian.Uint64(src)
-		x = x&four | x>>(4*width&63)&four<<32
-		x = x&two | x>>(2*width&63)&two<<16
-		x = x&one | x>>(width&63)&one<<8
-		binary.LittleEndian.PutUint64(dst[n:n+8], x)
+		binary.LittleEndian.PutUint64(dst[n:n+8], masks.unpack(binary.LittleEndian.Uint64(src)))
 		src = src[width:]
 	}
 	return n
