@@ -187,7 +187,7 @@ func rankSome(dst *[64]int32, keys []int64, files uint64, edges []int64) (ties u
 	n = 0
 	for i := range eachBit(files) {
 		dst[i] = ranks[n&63]
-		ties |= b2u(dst[i] > 0 && edges[dst[i]-1] == keys[i]) << i
+		ties |= b2u(edges[max(dst[i], 1)-1] == keys[i]) << i
 		n++
 	}
 	return ties

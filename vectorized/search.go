@@ -257,7 +257,8 @@ func (r *run) keysOf(t *searchTerm, first int, files uint64) (lowers, uppers []i
 }
 
 // each is [boxes.Term.EachNumbers] for keys of any type. An inexact key that no value has shows how many values are
-// less than its bound, and that none is equal. Otherwise it takes the bounds of the file's entry.
+// less than its bound, and that none is equal. Otherwise it takes the bounds of the file's entry. An empty range may
+// not be stored.
 func (t *searchTerm) each(
 	dst []boxes.Range, stride int, files uint64, lowers, uppers []int64, entry func(i int) int,
 ) (left uint64) {
@@ -271,6 +272,12 @@ func (t *searchTerm) each(
 	}
 	if t.Upper {
 		ties |= rankSome(&firsts, lowers, files&^ties, t.valueKeys)
+	}
+	if t.Upper && t.Lower { // most files have no value: save the second search
+		last := int32(len(t.valueKeys) - 1)
+		for i := range eachBit(files &^ ties) {
+			files &^= (b2u(firsts[i] > last) | b2u(t.valueKeys[min(firsts[i], last)] > uppers[i])) << i
+		}
 	}
 	if t.Lower {
 		ties |= rankSome(&ends, uppers, files&^ties, t.valueKeys)
