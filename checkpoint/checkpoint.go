@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -52,6 +53,13 @@ type Checkpoint struct {
 //
 // It serves the index of files. Most programs need only conflict.Index.
 func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() }
+
+// Uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
+//
+// It serves the index of files. Most programs need only conflict.Index.
+func (c *Checkpoint) Uses(e logstore.Entry) bool {
+	return slices.ContainsFunc(c.files, func(p *parquetFile) bool { return p.r.Entry() == e })
+}
 
 // Seen reports whether a newer commit has already added or removed a file, which makes the checkpoint's action for it
 // obsolete. path is spelled as in the log. deletionVector is the unique id, or empty if the file has none. Both are

@@ -21,7 +21,7 @@ type Scanned struct {
 	//	oldVersion  the index no longer has the files of the version
 	//	checkpoint  the checkpoint is unreadable, or may have wrong files
 	//	closed      the index is closed
-	//	failure     anything else, such as a failed request or a replaced log
+	//	failure     anything else, such as a replaced log
 	Reason   string
 	Duration time.Duration // including the wait for other scans
 }

@@ -27,4 +27,5 @@
 //  5. A selection takes its segments and columns once, and these never change. Later commits only add to what is known
 //     about later versions.
 //  6. Mutexes are held for work in memory alone, never for a read.
+//  7. A selection whose request fails tries once more, and then fails. It doesn't scan, and the generation stays.
 package fileindex

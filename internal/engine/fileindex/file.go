@@ -3,7 +3,6 @@ package fileindex
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -86,11 +85,8 @@ func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, e
 	}
 	read := func(ctx context.Context, s stretch) (struct{}, error) { return struct{}{}, s.read(ctx, log.Guarded()) }
 	for _, err := range ordered.Map(ctx, maxBehind, ordered.Items(stretches), read, nil) {
-		if errors.Is(err, logstore.ErrNotFound) { // cleaned up
-			return nil, fmt.Errorf("%w: %w", errStale, err)
-		}
 		if err != nil {
-			return nil, err
+			return nil, commitFailure(err)
 		}
 	}
 	return lines, nil

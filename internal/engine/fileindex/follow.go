@@ -3,14 +3,12 @@ package fileindex
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // This file moves a generation on by commits.
@@ -123,7 +121,7 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	}
 	commits, continued, err := g.log.Following(ctx, head)
 	if err != nil {
-		return err
+		return commitFailure(err)
 	}
 	if !continued {
 		return errStale
@@ -179,11 +177,8 @@ func (g *generation) read(ctx context.Context, commits []deltalog.CommitFile) er
 		return g.log.Commit(ctx, f.Version)
 	}
 	for c, err := range ordered.Map(ctx, ReadAhead(commits), ordered.Items(commits), read, nil) {
-		if errors.Is(err, logstore.ErrNotFound) { // cleaned up
-			return fmt.Errorf("%w: %w", errStale, err)
-		}
 		if err != nil {
-			return err
+			return commitFailure(err)
 		}
 		if err := g.applyRead(c); err != nil {
 			return err

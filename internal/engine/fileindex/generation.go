@@ -151,7 +151,7 @@ func (g *generation) find(
 	var survivors []survivor
 	if g.stored != nil {
 		if survivors, err = g.storedSurvivors(ctx, at, p); err != nil {
-			return nil, false, err
+			return nil, false, g.checkpointFailure(ctx, err)
 		}
 		survivors = g.recent.dropReplaced(survivors, at.Number)
 	}

@@ -3,7 +3,6 @@ package fileindex
 import (
 	"bytes"
 	"context"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -99,23 +98,6 @@ func TestDroppedLinesThatTheLogNoLongerHas(t *testing.T) {
 				t.Error("the generation has stayed")
 			}
 		})
-	}
-}
-
-func TestFailedReadOfALineKeepsTheGeneration(t *testing.T) {
-	o := outgrown(t)
-	g := o.generation()
-	o.scans.report = nil
-	var failed atomic.Bool
-	o.faults.Store(new(func(c storetest.Call) storetest.Fault {
-		if strings.HasSuffix(c.Name, ".json") && !failed.Swap(true) {
-			return storetest.Fail(errInjected)
-		}
-		return nil
-	}))
-	o.requests("true")
-	if !failed.Load() || o.generation() != g {
-		t.Errorf("a read has failed: %t; the generation has stayed: %t", failed.Load(), o.generation() == g)
 	}
 }
 

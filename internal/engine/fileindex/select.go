@@ -34,6 +34,8 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 		return matches, nil
 	case err == nil: // another checkpoint may have the right files
 		newest, err = x.replace(ctx, old, ifOther)
+	case isRequestError(err):
+		return nil, err
 	case needsSuccessor(err) && ctx.Err() == nil:
 		newest, err = x.replace(ctx, old, always)
 	default:
@@ -65,8 +67,7 @@ func (x *Index) suspects(g *generation) bool {
 	return n <= retryAfter || bits.OnesCount64(uint64(n)) == 1
 }
 
-// needsSuccessor reports whether a new generation may do what has failed. Checkpoints get deleted and rewritten, and
-// stores report that in many ways.
+// needsSuccessor reports whether a new generation may do what has failed.
 func needsSuccessor(err error) bool {
 	_, inCheckpoint := errors.AsType[*checkpoint.Error](err)
 	return inCheckpoint || errors.Is(err, errStale) || errors.Is(err, errTooLarge)
@@ -80,6 +81,9 @@ func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Progr
 		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
 	matches, doubtful, err := x.find(ctx, g, at, p)
+	if isRequestError(err) {
+		return nil, err
+	}
 	if errors.Is(err, checkpoint.ErrCorrupt) { // the next generation would have the same checkpoint
 		x.abandon(g, err, retryAfter)
 	}
@@ -89,8 +93,19 @@ func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Progr
 	return matches, nil
 }
 
-// find is [generation.find], with all that has to happen before and after it. g may be nil.
+// find is [Index.findOnce], with one retry after a failed request. Backing off is left to the store.
 func (x *Index) find(
+	ctx context.Context, g *generation, at Version, p *vectorized.Program,
+) (matches []Match, doubtful bool, err error) {
+	matches, doubtful, err = x.findOnce(ctx, g, at, p)
+	if isRequestError(err) && ctx.Err() == nil {
+		return x.findOnce(ctx, g, at, p)
+	}
+	return matches, doubtful, err
+}
+
+// findOnce is [generation.find], with all that has to happen before and after it. g may be nil.
+func (x *Index) findOnce(
 	ctx context.Context, g *generation, at Version, p *vectorized.Program,
 ) (matches []Match, doubtful bool, err error) {
 	if g == nil {

@@ -25,6 +25,8 @@ type stored struct {
 	cache      addCache
 	streaming  atomic.Int64 // for how many more selections no column is decoded, because one didn't fit
 
+	failedReads atomic.Int64 // since the last one that succeeded
+
 	// Selections that wait together fetch their adds together, so that a page is read and decoded once for all of
 	// them. Those that need many adds keep to themselves, because they would delay the others.
 	fewAdds, manyAdds gather.Reads[[]int, map[int]storedAdd]
@@ -59,6 +61,7 @@ func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
 		began := time.Now()
 		var all sources
 		for b, err := range s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats}) {
+			s.noteRead(err)
 			if !yield(b, err) || err != nil {
 				return
 			}
@@ -103,6 +106,7 @@ func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room f
 func (s *stored) stream(ctx context.Context, p *vectorized.Program) ([]survivor, error) {
 	files := s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: p.Layout(), Stats: s.stats, Prune: p.Prune()})
 	survivors, err := readSurvivors(ctx, p, files)
+	s.noteRead(err)
 	if err != nil {
 		return nil, err
 	}
@@ -190,6 +194,7 @@ func (s *stored) read(ctx context.Context, files []int) (map[int]storedAdd, erro
 		}
 	}
 	lines, err := colstats.ReadAdds(ctx, selections)
+	s.noteRead(err)
 	if err != nil {
 		return nil, err
 	}
