@@ -32,6 +32,7 @@ var kinds = []kind{
 	{"long", func(v int) string { return fmt.Sprint(int64(v) << 48) }},
 	{"float", floatValue},
 	{"double", floatValue},
+	{"decimal(12,2)", func(v int) string { return fmt.Sprintf("%d.25", 2*v+1) }},
 	{"decimal(38,2)", func(v int) string { return fmt.Sprintf("%d00000000000000000000.25", 2*v+1) }},
 	{"string", func(v int) string { return fmt.Sprintf(`"a long prefix %05d"`, v+span) }},
 	{"date", func(v int) string { return day(v).Format(`"2006-01-02"`) }},

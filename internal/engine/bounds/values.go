@@ -51,14 +51,31 @@ func (v *values) appendArray(a arrow.Array, from, to int) {
 			v.data = append(v.data, bit)
 		}
 	case array.BinaryLike:
-		text := a.ValueBytes()
-		first := a.ValueOffset64(0)
-		for i := from; i < to; i++ {
-			v.append(text[a.ValueOffset64(i)-first:][:a.ValueLen(i)])
-		}
+		v.appendTexts(a, from, to)
 	default:
 		data := a.Data().Buffers()[1].Bytes()[a.Data().Offset()*v.width:]
 		v.data = append(v.data, data[from*v.width:to*v.width]...)
+	}
+}
+
+// appendTexts is appendArray for strings and binaries.
+func (v *values) appendTexts(a array.BinaryLike, from, to int) {
+	if from == to {
+		return
+	}
+	offsets := arrow.GetOffsets[int32](a.Data(), 1)
+	text := a.ValueBytes()[offsets[from]-offsets[0] : offsets[to]-offsets[0]]
+	if len(text) > cap(v.data)-len(v.data) { // append would grow by a quarter, and so copy everything five times
+		expected := int64(len(text)) * int64(cap(v.offsets)-len(v.offsets)) / int64(to-from)
+		v.data = slices.Grow(v.data, max(len(text), int(min(expected, int64(len(v.data))))))
+	}
+	shift := int32(len(v.data)) - offsets[from]
+	v.data = append(v.data, text...)
+	before := len(v.offsets)
+	v.offsets = append(v.offsets, offsets[from+1:to+1]...)
+	ends := v.offsets[before:]
+	for i := range ends {
+		ends[i] += shift
 	}
 }
 
@@ -79,10 +96,14 @@ func (v *values) at(i int) []byte {
 // take returns the values of the given files.
 func (v *values) take(files []int32) *values {
 	switch v.width {
+	case 0:
+		return v.takeTexts(files)
 	case 4:
 		return gather[uint32](v, files)
 	case 8:
 		return gather[uint64](v, files)
+	case 16:
+		return gather[decimal128.Num](v, files)
 	}
 	taken := newValues(v.typ, len(files))
 	for _, file := range files {
@@ -91,9 +112,24 @@ func (v *values) take(files []int32) *values {
 	return taken
 }
 
+// takeTexts is take for strings and binaries. Its loops are short for the same reason as that of gather.
+func (v *values) takeTexts(files []int32) *values {
+	starts := make([]int32, len(files))
+	offsets := make([]int32, len(files)+1)
+	for i, file := range files {
+		starts[i] = v.offsets[file]
+		offsets[i+1] = offsets[i] + v.offsets[file+1] - starts[i]
+	}
+	data := make([]byte, offsets[len(files)])
+	for i, start := range starts {
+		copy(data[offsets[i]:offsets[i+1]], v.data[start:])
+	}
+	return &values{typ: v.typ, data: data, offsets: offsets}
+}
+
 // gather is take for values of the size of T. Nearly each load misses the cache, and only a loop this short lets the
 // processor wait for many at once.
-func gather[T uint32 | uint64](v *values, files []int32) *values {
+func gather[T uint32 | uint64 | decimal128.Num](v *values, files []int32) *values {
 	all := arrow.GetData[T](v.data)
 	taken := make([]T, len(files))
 	for i, file := range files {
@@ -159,7 +195,7 @@ func (v *values) sortKeys() (number func(file int) int64, text func(file int) st
 	case arrow.FLOAT64:
 		return floatKeys[float64](v.data), nil
 	case arrow.DECIMAL128:
-		return nil, decimalKeys(v.data)
+		return decimalKeys(v.data)
 	case arrow.STRING, arrow.BINARY:
 		return nil, v.text
 	}
@@ -182,9 +218,14 @@ func floatKeys[T float32 | float64](data []byte) func(int) int64 {
 	return func(file int) int64 { return boxes.FloatKey(float64(floats[file])) }
 }
 
-func decimalKeys(data []byte) func(int) string {
+// decimalKeys returns numbers if all values fit 64 bits, as they usually do. Numbers sort faster.
+func decimalKeys(data []byte) (number func(int) int64, text func(int) string) {
 	decimals := arrow.GetData[decimal128.Num](data)
-	return func(file int) string {
+	isWide := func(d decimal128.Num) bool { return d.HighBits() != int64(d.LowBits())>>63 }
+	if !slices.ContainsFunc(decimals, isWide) {
+		return func(file int) int64 { return int64(decimals[file].LowBits()) }, nil
+	}
+	return nil, func(file int) string {
 		key := boxes.WideKey(decimals[file].HighBits(), decimals[file].LowBits())
 		return string(key[:])
 	}
