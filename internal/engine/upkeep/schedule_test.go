@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,4 +37,29 @@ func TestFailedCheckpointsGetOnlyTheirShare(t *testing.T) {
 			t.Errorf("the attempt after the pause: %v", err)
 		}
 	})
+}
+
+func TestHeavyTailEndsThePauseAfterASuccess(t *testing.T) {
+	const heavyCommits = 500
+	var commits []logstore.Entry
+	for version := range int64(3 * heavyCommits) {
+		commits = append(commits, logstore.Entry{Name: deltalog.CommitName(version), Size: heavyTail/heavyCommits + 1})
+	}
+	for result, want := range map[error][]int{nil: {10, 510, 1010}, errors.New("the disk is full"): {10}} {
+		synctest.Test(t, func(t *testing.T) {
+			var s Schedule
+			var got []int
+			for version := 1; version < len(commits); version++ {
+				log := deltalog.Open(sizedLog{memstore.New(), commits[:version+1]}, deltalog.Options{})
+				_ = s.Run(t.Context(), log, &action.Metadata{}, int64(version), time.Now(), func(Last) error {
+					got = append(got, version)
+					time.Sleep(time.Minute)
+					return result
+				})
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("with the result %v, versions %v got a checkpoint, want %v", result, got, want)
+			}
+		})
+	}
 }
