@@ -46,13 +46,14 @@ type Checkpoint struct {
 
 	bytes atomic.Int64 // memory of text and files
 	plans planCache
+	marks leaf.Bookmarks
 }
 
 // Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and files that
 // the store has read whole. It grows as reads load page indexes. It takes constant time.
 //
 // It serves the index of files. Most programs need only conflict.Index.
-func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() }
+func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
 
 // Uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
 //

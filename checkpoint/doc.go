@@ -35,7 +35,8 @@
 // A top level in JSON needs neither reader: textFile holds its lines.
 //
 // colstats.ReadAdds uses the second reader for selected rows (fetch.go). It reads only their pages, and stats_parsed
-// only for adds without a text. The checkpoint remembers where the pages are, so a call takes one round trip.
+// only for adds without a text. The checkpoint remembers where the pages are, so a call takes one round trip. It
+// also keeps bookmarks in the large pages of other writers, so that later calls read about 64 KiB of a page.
 //
 // [Write] collects actions in blocks, converts them to Arrow on several cores, and passes them to package encoder
 // (write_blocks.go). It reuses the sidecars and row groups of the previous checkpoint that haven't changed

@@ -33,10 +33,14 @@ type wantedAdd struct {
 // A fetchTask reads adds of one row group.
 type fetchTask struct {
 	rowGroup
-	adds []wantedAdd // in the order of their rows
-	plan *fetchPlan
+	adds  []wantedAdd // in the order of their rows
+	plan  *fetchPlan
+	picks bool // the adds are so few that their values are copied out of the pages one by one
 	planned
 }
+
+// pickedShare is the share of a row group, as a divisor, beyond which decoding whole pages is faster than picking.
+const pickedShare = 16
 
 // ReadAll implements [storedadds.Selection].
 func (s *selection) ReadAll(ctx context.Context, all []storedadds.Selection) ([][]byte, error) {
@@ -127,9 +131,10 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 func startTasks(ctx context.Context, w *ahead.Window, groups []*fetchTask) iter.Seq2[*fetchTask, error] {
 	return func(yield func(*fetchTask, error) bool) {
 		for _, g := range groups {
+			picks := int64(len(g.adds)) <= g.file.GroupRows(g.group)/pickedShare
 			for rest := g.adds; len(rest) > 0; {
-				n, ranges := g.plan.cut(rest)
-				t := &fetchTask{rowGroup: g.rowGroup, adds: rest[:n], plan: g.plan}
+				n, ranges := g.plan.cut(rest, picks)
+				t := &fetchTask{rowGroup: g.rowGroup, adds: rest[:n], plan: g.plan, picks: picks}
 				rest = rest[n:]
 				var err error
 				// Streams would read pages that no add needs, so they are only for ranges that are too large to hold.
@@ -142,12 +147,41 @@ func startTasks(ctx context.Context, w *ahead.Window, groups []*fetchTask) iter.
 	}
 }
 
+// fetchRun replaces cursorRun for selected adds, whose neighbors are rarely wanted.
+const fetchRun = 32
+
+// open opens the columns of the plan.
+func (t *fetchTask) open(r *rowReader) error {
+	rows := make([]int64, len(t.adds))
+	for i, add := range t.adds {
+		rows[i] = add.row
+	}
+	rows = slices.Compact(rows)
+	file := t.file.with(t.planned)
+	for i, c := range r.cursors() {
+		if t.picks && t.streams == nil {
+			if err := c.pick(file, t.plan.chunks[i], rows, t.c.o); err != nil {
+				return err
+			}
+		}
+		if c.col == nil {
+			c.open(file, t.plan.chunks[i], t.c.o)
+			c.col.Sparse()
+		}
+		c.run = fetchRun
+	}
+	return nil
+}
+
 // read sets the lines of the task's adds, except of those that need a struct which the plan leaves out.
 func (t *fetchTask) read(ctx context.Context) (err error) {
 	defer t.held.Release()
 	defer recovered(t.file.name, &err)
-	r := t.plan.open(t.file.with(t.planned), t.c.o, t.adds)
+	r := rowReaderOf(t.plan.root)
 	defer r.close()
+	if err := t.open(r); err != nil {
+		return err
+	}
 	text := r.action.cursor(t.plan.requiredText)
 	current := int64(0)
 	for i, add := range t.adds {

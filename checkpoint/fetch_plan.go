@@ -120,6 +120,9 @@ func (k planKey) plan(ctx context.Context, memory *semaphore.Weighted) (*fetchPl
 		return nil, err
 	}
 	for i := range plan.chunks {
+		if !k.file.isOwn() { // our pages are small, and our encoder of Snappy makes no fragments
+			k.c.marks.Attach(k.file.File, &plan.chunks[i])
+		}
 		plan.pageBytes += plan.chunks[i].PageBytes()
 		plan.bytes += plan.chunks[i].Memory()
 	}
@@ -205,7 +208,7 @@ func (p *parquetFile) locateByHeaders(ctx context.Context, chunks []leaf.Chunk, 
 }
 
 // cut returns how many of some adds make up the next task, and the ranges of the file that they need.
-func (f *fetchPlan) cut(adds []wantedAdd) (n int, ranges []ahead.Range) {
+func (f *fetchPlan) cut(adds []wantedAdd, picks bool) (n int, ranges []ahead.Range) {
 	// Each task reads dictionaries and some pages again, so a task must be several times as large as these.
 	const growth = 4
 	var bytes, limit int64
@@ -215,7 +218,10 @@ func (f *fetchPlan) cut(adds []wantedAdd) (n int, ranges []ahead.Range) {
 	for n, add := range adds {
 		needed = needed[:0]
 		for i := range f.chunks {
-			if c := &f.chunks[i]; n == 0 || c.Located() && c.Reach(add.row+1) > ends[i] {
+			switch c := &f.chunks[i]; {
+			case picks:
+				needed = c.PickedRanges(needed, add.row)
+			case n == 0 || c.Located() && c.Reach(add.row+1) > ends[i]:
 				needed = c.Ranges(needed, add.row, add.row+1)
 				ends[i] = c.PageEnd(add.row + 1)
 			}
@@ -234,22 +240,4 @@ func (f *fetchPlan) cut(adds []wantedAdd) (n int, ranges []ahead.Range) {
 		ranges = append(ranges, needed...)
 	}
 	return len(adds), ranges
-}
-
-// fetchRun replaces cursorRun for selected adds, whose neighbors are rarely wanted.
-const fetchRun = 32
-
-// open returns a reader of the plan's columns. The caller closes it.
-func (f *fetchPlan) open(p *parquetFile, o Options, adds []wantedAdd) *rowReader {
-	rows := make([]int64, len(adds))
-	for i, add := range adds {
-		rows[i] = add.row
-	}
-	r := rowReaderOf(f.root)
-	for i, c := range r.cursors() {
-		c.open(p, f.chunks[i], o)
-		c.run = fetchRun
-		c.col.Sparse(rows)
-	}
-	return r
 }

@@ -328,3 +328,34 @@ func TestReadAddsSurvivesADamagedPageIndex(t *testing.T) {
 		}
 	}
 }
+
+// readBytes returns how many bytes it takes to fetch one add of a remote checkpoint again.
+func readBytes(t *testing.T, store logstore.Store, add int) (requested int64) {
+	synctest.Test(t, func(t *testing.T) {
+		remote := storetest.Distant(store)
+		c := opened(t, remote)
+		one := selectEach(t, c, nil)[add : add+1]
+		want := collect(t, c.Adds(t.Context(), nil))[add]
+		read := func() {
+			if got, err := colstats.ReadAdds(t.Context(), one); err != nil || !bytes.Equal(got[0], want) {
+				t.Errorf("got %s, %v", got, err)
+			}
+		}
+		read()
+		trips, sent := remote.Trips(read)
+		if trips != 1 {
+			t.Errorf("%d round trips", trips)
+		}
+		for _, r := range sent {
+			requested += r.Bytes
+		}
+	})
+	return requested
+}
+
+func TestReadAddsRequestsOnlyAPartOfAKnownPage(t *testing.T) {
+	store := byArrow(t, largeCheckpoint(t), 3000, parquet.WithDictionaryDefault(false), parquet.WithDataPageSize(2<<20))
+	if requested := readBytes(t, store, 1000); requested > 1<<20 {
+		t.Errorf("an add takes %d bytes", requested)
+	}
+}

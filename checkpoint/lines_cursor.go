@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -23,6 +24,8 @@ type cursor struct {
 	e     leaf.Entries
 	i, v  int // position in e: entries, values
 	run   int // how many entries are read at once
+
+	picked []int64 // the rows of col; nil if it has all
 }
 
 // open starts reading a column chunk.
@@ -31,6 +34,17 @@ func (c *cursor) open(p *parquetFile, chunk leaf.Chunk, o Options) {
 	c.chunk = chunk
 	c.run = cursorRun
 	c.col = p.Column(chunk, o.Allocator)
+}
+
+// pick is like open, for a caller that seeks only the given rows. If the chunk doesn't allow that, c.col stays nil.
+func (c *cursor) pick(p *parquetFile, chunk leaf.Chunk, rows []int64, o Options) (err error) {
+	c.p = p
+	c.chunk = chunk
+	if c.col, err = p.Pick(&c.chunk, rows, o.Allocator); c.col != nil {
+		c.picked = rows
+		c.chunk.Entries = int64(len(rows))
+	}
+	return c.fail(err)
 }
 
 func (c *cursor) close() {
@@ -56,11 +70,19 @@ func (c *cursor) level() (uint8, error) {
 		}
 		c.i, c.v = 0, 0
 	}
-	if len(c.e.Def) == 0 {
-		return c.node.Def, nil
-	}
-	return c.e.Def[c.i], nil
+	return c.loadedLevel(), nil
 }
+
+// loadedLevel is like level, once that has been called for the current entry.
+func (c *cursor) loadedLevel() uint8 {
+	if len(c.e.Def) == 0 {
+		return c.node.Def
+	}
+	return c.e.Def[c.i]
+}
+
+// has is like there, once level has been called for the current entry. c may be nil.
+func (c *cursor) has() bool { return c != nil && c.loadedLevel() == c.node.Def }
 
 // there reports whether the current entry has a value.
 func (c *cursor) there() (bool, error) {
@@ -116,6 +138,11 @@ func (c *cursor) skip(n int64) error {
 
 // seek advances from the first entry of the current row to that of another row.
 func (c *cursor) seek(current, row int64) error {
+	if c.picked != nil {
+		entry, _ := slices.BinarySearch(c.picked, row)
+		consumed := c.col.Done() - int64(c.e.Len-c.i)
+		return c.skip(int64(entry) - consumed)
+	}
 	for ; c.i < c.e.Len; c.next() {
 		if len(c.e.Rep) > 0 && c.e.Rep[c.i] > 0 {
 			continue

@@ -51,8 +51,8 @@ var pageOptions encoder.Options
 const fetchedPageBytes = 16 << 10
 
 // isFetched reports whether a leaf gets pages of fetchedPageBytes.
-func (c *columns) isFetched(path string, isBound bool) bool {
-	if isBound {
+func (c *columns) isFetched(path string) bool {
+	if strings.HasPrefix(path, "add.stats_parsed.") {
 		return !c.json
 	}
 	return strings.HasPrefix(path, "add.") && !strings.HasPrefix(path, "add.stats") &&
@@ -71,8 +71,11 @@ func (c *columns) format(s *State, o WriteOptions) (*encoder.Format, error) {
 	e.Adjust = func(path string, physical leaf.Physical, column *encoder.Column) {
 		isBound := strings.HasPrefix(path, "add.stats_parsed.minValues.") ||
 			strings.HasPrefix(path, "add.stats_parsed.maxValues.")
-		if c.isFetched(path, isBound) {
+		if c.isFetched(path) {
 			column.PageBytes = fetchedPageBytes
+		}
+		if !c.json && strings.HasPrefix(path, "add.stats_parsed.") { // a single add needs a hundred dictionaries
+			column.DictionaryBytes = fetchedPageBytes
 		}
 		// Their bounds would be most of the page index, and exclude nothing.
 		column.NoPageBounds = path == "add.stats" || path == "add.path"

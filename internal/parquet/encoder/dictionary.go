@@ -2,6 +2,7 @@ package encoder
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math/bits"
 	"slices"
@@ -92,6 +93,7 @@ func (d *dictionary) memory() int {
 // only, and can't index another page.
 func (d *dictionary) index(p *page, s *scratch, limit int) bool {
 	c := p.column
+	limit = cmp.Or(c.DictionaryBytes, limit)
 	n := p.count()
 	before := d.count()
 	s.indexes, _ = extend(s.indexes[:0], n)

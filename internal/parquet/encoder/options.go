@@ -77,6 +77,8 @@ type Column struct {
 	Dictionary DictionaryUse
 	PageBytes  int // ends pages before Options.PageBytes does, unless it is 0
 
+	DictionaryBytes int // replaces Options.DictionaryBytes, unless it is 0
+
 	NoStatistics bool // write no bounds and null counts
 	NoPageIndex  bool
 	NoPageBounds bool // the page index only says where the pages are

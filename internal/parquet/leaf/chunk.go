@@ -26,9 +26,10 @@ type Chunk struct {
 	Min, Max []byte
 
 	offsetIndex, columnIndex section
-	pages                    []location // nil unless the chunk is located
-	expected                 []location // see Expect
-	trust                    rowTrust   // that of the file
+	pages                    []location  // nil unless the chunk is located
+	expected                 []location  // see Expect
+	trust                    rowTrust    // that of the file
+	marks                    *chunkMarks // see Bookmarks.Attach
 }
 
 // A section is a range of the file. It is absent if it has no bytes.

@@ -36,6 +36,14 @@ func (f *File) OffsetIndexRange(c *Chunk) ahead.Range {
 	return c.offsetIndex.Range()
 }
 
+// ColumnIndexRange returns where the statistics of a chunk's pages are. It may be empty.
+func (f *File) ColumnIndexRange(c *Chunk) ahead.Range {
+	if !f.hasSection(c.columnIndex) {
+		return ahead.Range{}
+	}
+	return c.columnIndex.Range()
+}
+
 // Paged reports whether the footer refers to a page index with more than one page. It may return false for an index of
 // two pages.
 func (c *Chunk) Paged() bool {

@@ -151,6 +151,13 @@ func (p *pages) init(f *File, c *Chunk) {
 	p.ready = f.ready
 }
 
+// detach lets go of the file, before the buffers return to their pool.
+func (p *pages) detach() {
+	p.r = nil
+	p.held = nil
+	p.ready = nil
+}
+
 // bytes returns n bytes of the chunk starting at at, or fewer at its end. If it has to access the file, it reads up to
 // ahead bytes.
 func (p *pages) bytes(at int64, n, ahead int) ([]byte, error) {

@@ -6,8 +6,8 @@ package snappy
 // same as their block.
 
 const (
-	// fragmentBytes is the decompressed size of a fragment.
-	fragmentBytes = 64 << 10
+	// FragmentBytes is the decompressed size of a fragment.
+	FragmentBytes = 64 << 10
 	// laneMargin is how many bytes at the end of a lane are left to [lane.finish]: enough for two elements and a tag.
 	//lint:ignore U1000 only the assembly uses it
 	laneMargin = 160
@@ -21,12 +21,12 @@ type lanes [4]lane
 // split divides a block, and reports whether it has found the starts of fragments.
 func (all *lanes) split(block lane) bool {
 	dst, src := block.dst, block.src
-	if len(dst) < len(all)*fragmentBytes {
+	if len(dst) < len(all)*FragmentBytes {
 		return false
 	}
 	for i := range len(all) - 1 {
-		fragments := (len(dst)/(len(all)-i) + fragmentBytes/2) / fragmentBytes
-		d := fragments * fragmentBytes
+		fragments := (len(dst)/(len(all)-i) + FragmentBytes/2) / FragmentBytes
+		d := fragments * FragmentBytes
 		expected := int(int64(len(src)) * int64(d) / int64(len(dst)))
 		doubt := expected / fragments / 16
 		s := fragmentStart(src, expected-doubt, expected+2*doubt)
@@ -71,22 +71,27 @@ func fragmentStart(src []byte, from, to int) int {
 }
 
 // decode reports whether all lanes are valid.
-func (all *lanes) decode() bool { return all.decodeAllButLast() && all[len(all)-1].finish() }
+func (all *lanes) decode() bool {
+	if !all.takeTurns() {
+		return false
+	}
+	for i := range all {
+		if !all[i].finish() {
+			return false
+		}
+	}
+	return true
+}
 
-// decodeAllButLast is like decode, but leaves the last lane unfinished. Taking turns ends with the shortest lane, or if
-// rare elements turn out frequent.
-func (all *lanes) decodeAllButLast() bool {
+// takeTurns decodes the lanes until the shortest one nearly ends, or until rare elements turn out frequent. It reports
+// whether the elements were valid.
+func (all *lanes) takeTurns() bool {
 	for stops := 0; stops < 64+all[0].d/128; stops++ {
 		i := inTurns(all, &tags)
 		if i < 0 {
 			break
 		}
 		if !all[i].step() {
-			return false
-		}
-	}
-	for i := range len(all) - 1 {
-		if !all[i].finish() {
 			return false
 		}
 	}

@@ -43,12 +43,12 @@ func TestLanes(t *testing.T) {
 	const blocks = 20
 	inLanes := 0
 	for range blocks {
-		text := statistics(r, 4*fragmentBytes+r.IntN(8*fragmentBytes))
-		for _, size := range []int{fragmentBytes, fragmentBytes - 1, fragmentBytes + 100, 3000, len(text)} {
+		text := statistics(r, 4*FragmentBytes+r.IntN(8*FragmentBytes))
+		for _, size := range []int{FragmentBytes, FragmentBytes - 1, FragmentBytes + 100, 3000, len(text)} {
 			block, _ := inFragments(text, size)
 			check(t, block)
 		}
-		_, elements := inFragments(text, fragmentBytes)
+		_, elements := inFragments(text, FragmentBytes)
 		var parts lanes
 		if dst := make([]byte, len(text)); parts.split(lane{dst: dst, src: elements}) &&
 			(!assembly || parts.decode() && bytes.Equal(dst, text)) {
@@ -63,7 +63,7 @@ func TestLanes(t *testing.T) {
 // FuzzLanes overwrites a part of a block that is large enough for lanes.
 func FuzzLanes(f *testing.F) {
 	r := rand.New(rand.NewPCG(3, 4))
-	block, _ := inFragments(statistics(r, 4*fragmentBytes), fragmentBytes)
+	block, _ := inFragments(statistics(r, 4*FragmentBytes), FragmentBytes)
 	for i := range 100 { // close to the ends of lanes
 		f.Add(uint32(len(block)*(1+i%4)/4+r.IntN(600)-300), []byte{byte(r.Uint32())})
 	}
@@ -76,7 +76,7 @@ func FuzzLanes(f *testing.F) {
 
 func BenchmarkDecode(b *testing.B) {
 	text := statistics(rand.New(rand.NewPCG(5, 6)), 1<<20)
-	block, _ := inFragments(text, fragmentBytes)
+	block, _ := inFragments(text, FragmentBytes)
 	library := func(dst, src []byte) error {
 		_, err := snappy.Decode(dst, src)
 		return err

@@ -82,13 +82,10 @@ var tags = func() (t tagTable) {
 }()
 
 // Decode decompresses the block src into dst, which must have exactly the decompressed length.
-func Decode(dst, src []byte) error { return DecodeFront(dst, src, len(dst)) }
-
-// DecodeFront is like Decode, but may stop after size bytes of dst. It doesn't notice damage behind them.
-func DecodeFront(dst, src []byte, size int) error {
-	n, s := binary.Uvarint(src)
-	if s <= 0 || s > binary.MaxVarintLen32 || n != uint64(len(dst)) {
-		return ErrCorrupt
+func Decode(dst, src []byte) error {
+	s, err := HeaderBytes(src, len(dst))
+	if err != nil {
+		return err
 	}
 	if !assembly {
 		_, err := snappy.Decode(dst, src)
@@ -96,13 +93,19 @@ func DecodeFront(dst, src []byte, size int) error {
 	}
 	var parts lanes
 	block := lane{dst: dst, src: src[s:]}
-	if size < len(dst) {
-		return block.decodeFront(size)
-	}
 	if parts.split(block) && parts.decode() || block.finish() {
 		return nil
 	}
 	return ErrCorrupt
+}
+
+// HeaderBytes returns where the elements of a block begin. It fails unless the block has the given decompressed length.
+func HeaderBytes(block []byte, length int) (int, error) {
+	n, s := binary.Uvarint(block)
+	if s <= 0 || s > binary.MaxVarintLen32 || n != uint64(length) {
+		return 0, ErrCorrupt
+	}
+	return s, nil
 }
 
 // A lane is a sequence of elements that refers to nothing outside itself.
@@ -122,37 +125,6 @@ func (l *lane) finish() bool {
 		}
 	}
 	return l.d == len(l.dst)
-}
-
-// decodeFront decodes the first bytes of a block.
-func (l lane) decodeFront(size int) error {
-	expected := int(int64(len(l.src)) * int64(size) / int64(len(l.dst)))
-	l.dst = l.dst[:size]
-	var parts lanes
-	if parts.split(lane{dst: l.dst, src: l.src[:expected]}) {
-		last := &parts[len(parts)-1]
-		last.src = l.src[expected-len(last.src):]
-		if parts.decodeAllButLast() && last.fill() {
-			return nil
-		}
-	}
-	if !l.fill() {
-		return ErrCorrupt
-	}
-	return nil
-}
-
-// fill is like finish, but ignores whatever doesn't fit dst.
-func (l *lane) fill() bool {
-	for l.s < len(l.src) && l.d < len(l.dst) {
-		if l.d >= 64 {
-			l.d, l.s = elements(l.dst, l.src, &tags, l.d, l.s)
-		}
-		if l.d, l.s = next(l.dst, l.src, l.d, l.s); l.s == 0 {
-			return false
-		}
-	}
-	return l.d >= len(l.dst)
 }
 
 // step decodes one element of any kind, and reports whether it is valid.
