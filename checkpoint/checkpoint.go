@@ -398,6 +398,17 @@ func (c *Checkpoint) actionGroups(files []*parquetFile, kinds []string) iter.Seq
 func (c *Checkpoint) groupLines(
 	ctx context.Context, g *actionGroup, seen Seen, yield func([]byte, error) bool,
 ) (more bool, err error) {
+	return c.groupRows(ctx, g, func(r *rowReader) (bool, error) {
+		line, err := r.next(seen)
+		return err == nil && (line == nil || yield(line, nil)), err
+	})
+}
+
+// groupRows calls read with each reader of a row group, for each row in which one of them has an action. read must
+// consume that row.
+func (c *Checkpoint) groupRows(
+	ctx context.Context, g *actionGroup, read func(*rowReader) (more bool, err error),
+) (more bool, err error) {
 	defer g.held.Release()
 	p, readers := g.file.with(g.planned), g.readers
 	defer func() {
@@ -430,12 +441,8 @@ func (c *Checkpoint) groupLines(
 			continue
 		}
 		for _, r := range readers {
-			line, err := r.next(seen)
-			if err != nil {
+			if more, err := read(r); err != nil || !more {
 				return false, err
-			}
-			if line != nil && !yield(line, nil) {
-				return false, nil
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
+	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -19,6 +20,25 @@ import (
 //
 // It serves package maintenance and the command deltaskip doctor.
 func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
+	return c.checkedLines(ctx, c.files)
+}
+
+// CheckedLiveActions is like [Checkpoint.CheckedActions], but may leave out tombstones. It still checks their pages.
+//
+// It serves package maintenance and the command deltaskip doctor.
+func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
+	files := slices.Clone(c.files)
+	for i, p := range files {
+		// Our rows were made from actions, and checksums show that they are unchanged. Others may not be valid actions.
+		if p.isOwn() && !encoder.OnlyLoadVerifies(p.File) {
+			files[i] = p.without(func(n *leaf.Node) bool { return n == p.Root.Child("remove") })
+		}
+	}
+	return c.checkedLines(ctx, files)
+}
+
+// checkedLines checks all pages of the checkpoint, and then yields the actions of the given files.
+func (c *Checkpoint) checkedLines(ctx context.Context, files []*parquetFile) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for _, p := range c.files {
 			if err := p.checkColumns(ctx, c.o); err != nil {
@@ -26,7 +46,7 @@ func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error
 				return
 			}
 		}
-		c.lines(ctx, c.files, slices.Sorted(maps.Keys(keyLeaves)), nil)(yield)
+		c.lines(ctx, files, slices.Sorted(maps.Keys(keyLeaves)), nil)(yield)
 	}
 }
 

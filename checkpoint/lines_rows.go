@@ -25,6 +25,8 @@ type rowReader struct {
 	// These identify the file of an add or remove. A cursor is nil if there is no such leaf.
 	path, storageType, pathOrInlineDV, offset *cursor
 
+	deleted *cursor // the time of a remove; nil if it isn't read
+
 	size    *cursor  // of an add; nil if it isn't read
 	counted addSizes // all adds so far, even if a later commit replaces them
 
@@ -40,10 +42,14 @@ type columnGroup struct {
 	cursors []*cursor
 	lead    *cursor // one of cursors that is advanced separately, or nil
 	behind  int64   // rows not skipped yet, in which each column has a single entry
+	flat    bool    // all columns are known to have one entry per row
 }
 
 // catchUp advances the columns to the current row.
 func (l *columnGroup) catchUp() error {
+	if l.flat && l.behind == 0 {
+		return nil
+	}
 	for _, c := range l.cursors {
 		if c != l.lead {
 			if err := c.skip(l.behind); err != nil {
@@ -170,6 +176,8 @@ func rowReaderOf(root *leaf.Node) *rowReader {
 	}
 	r.action.root = r.action.emitter(root, r.stats)
 	r.action.lead = r.action.cursor(key)
+	r.action.flat = !slices.ContainsFunc(r.action.cursors, func(c *cursor) bool { return c.node.Rep > 0 })
+	r.deleted = r.action.cursor(root.Child("deletionTimestamp"))
 	vector := root.Child("deletionVector")
 	if kind == "add" || kind == "remove" {
 		r.path = r.action.lead
@@ -235,43 +243,89 @@ func (r *rowReader) seek(current, row int64) error {
 
 // next reads the next row. It returns nil if the row holds no action of this kind, or if seen reports its file.
 func (r *rowReader) next(seen Seen) ([]byte, error) {
-	there, err := r.action.lead.there()
-	if err != nil {
+	there, dead, err := r.enter(seen)
+	if err != nil || !there {
 		return nil, err
+	}
+	if dead {
+		return nil, r.leave()
+	}
+	return r.emit()
+}
+
+// enter begins the next row. If the row has an action of this kind, the caller goes on with emit or leave. dead means
+// that seen has reported its file.
+func (r *rowReader) enter(seen Seen) (there, dead bool, err error) {
+	if there, err = r.action.lead.there(); err != nil {
+		return false, false, err
 	}
 	if !there {
 		r.pass(1)
-		return nil, nil
+		return false, false, nil
 	}
 	if err := r.action.catchUp(); err != nil {
-		return nil, err
+		return false, false, err
 	}
 	if r.path != nil {
 		if err := action.CheckInside(r.path.bytes()); err != nil {
-			return nil, r.path.fail(err)
+			return false, false, r.path.fail(err)
 		}
 	}
 	if err := r.countAdd(); err != nil {
-		return nil, err
+		return false, false, err
 	}
-	dead := false
 	if seen != nil {
-		if dead, err = r.seen(seen); err != nil {
-			return nil, err
-		}
+		dead, err = r.seen(seen)
 	}
+	return true, dead, err
+}
+
+// emit ends the current row, and returns it as JSON.
+func (r *rowReader) emit() (_ []byte, err error) {
 	r.line = append(r.line[:0], '{')
 	if r.line, err = r.action.root.member(r.line); err != nil {
 		return nil, err
 	}
 	if r.split != nil {
-		r.statsText, err = r.split.statsText()
-	}
-	if err != nil || dead {
-		return nil, err
+		if r.statsText, err = r.split.statsText(); err != nil {
+			return nil, err
+		}
 	}
 	r.line = append(r.line, '}')
 	return r.line, nil
+}
+
+// leave ends the current row.
+func (r *rowReader) leave() error {
+	if !r.action.flat || r.stats != nil { // only the emitters know how far these columns advance
+		_, err := r.emit()
+		return err
+	}
+	if err := r.load(); err != nil {
+		return err
+	}
+	r.advance()
+	return nil
+}
+
+// advance skips the current entries of all columns, after load.
+func (r *rowReader) advance() {
+	for _, c := range r.action.cursors {
+		c.next()
+	}
+}
+
+// load makes the current entries of all columns available.
+func (r *rowReader) load() error {
+	for _, c := range r.action.cursors {
+		if c.i < c.e.Len {
+			continue
+		}
+		if _, err := c.level(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // seen calls the given function for the file of the current row.

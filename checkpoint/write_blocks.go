@@ -40,6 +40,7 @@ type block struct {
 	reused *reusedGroup
 	stored *leaf.StoredGroup // the bytes of reused
 	buffer []byte            // has the pages of stored
+	loaded *parquetFile      // reads the row group from buffer
 }
 
 // A block of actions ends at one of these sizes.
@@ -63,9 +64,8 @@ func (w *writer) blocks(ctx context.Context) iter.Seq2[*block, error] {
 	return func(yield func(*block, error) bool) {
 		trees := sync.Pool{New: func() any { return w.columns.newTree() }}
 		prepare := func(ctx context.Context, b *block) (*block, error) {
-			if g := b.reused; g != nil {
-				_, err := w.reuse.loader.load(ctx, b)
-				return b, g.file.fail(g.group, nil, err)
+			if b.reused != nil {
+				return b, w.loadReused(ctx, b)
 			}
 			c := converter{columns: w.columns, tree: trees.Get().(*statsTree), o: &w.o}
 			defer trees.Put(c.tree)
@@ -124,7 +124,7 @@ func collect[A action.Action](
 		if len(open) > 1 {
 			part = partOf(a, len(open))
 		}
-		if r, ok := any(a).(*action.Remove); ok && kind == removeRows && w.expired(r) {
+		if r, ok := any(a).(*action.Remove); ok && kind == removeRows && w.expired(r.DeletionTimestamp) {
 			continue
 		}
 		if open[part] == nil {
@@ -152,11 +152,11 @@ func collect[A action.Action](
 }
 
 // expired reports whether a tombstone has expired. A tombstone without a time was written long ago, so it has.
-func (w *writer) expired(r *action.Remove) bool {
+func (w *writer) expired(deleted *int64) bool {
 	if w.o.TombstonesSince.IsZero() {
 		return false
 	}
-	return r.DeletionTimestamp == nil || *r.DeletionTimestamp < w.o.TombstonesSince.UnixMilli()
+	return deleted == nil || *deleted < w.o.TombstonesSince.UnixMilli()
 }
 
 // A converter converts actions to rows.

@@ -27,6 +27,9 @@ func withPrevious[A action.Action](
 			var a A
 			if err == nil {
 				a, err = parseAs[A](split.line)
+				if err != nil {
+					err = fmt.Errorf("the previous checkpoint: %w", err)
+				}
 			}
 			if add, ok := any(a).(*action.Add); ok && err == nil && len(split.stats) > 0 {
 				add.Stats = string(split.stats)
@@ -65,15 +68,15 @@ func (c *Checkpoint) splitActions(
 	}
 }
 
-// parseAs parses an action of the previous checkpoint that must have type A.
+// parseAs parses an action of a checkpoint that must have type A.
 func parseAs[A action.Action](line []byte) (A, error) {
 	a, err := action.Parse(line)
 	typed, ok := a.(A)
 	switch {
 	case err != nil:
-		return typed, fmt.Errorf("the previous checkpoint: %w: %w", ErrCorrupt, err)
+		return typed, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	case !ok:
-		return typed, corrupt("the previous checkpoint has an action of another kind: %s", a.Name())
+		return typed, corrupt("an action of another kind: %s", a.Name())
 	}
 	return typed, nil
 }

@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"io"
+	"iter"
 
 	"golang.org/x/sync/semaphore"
 
@@ -31,19 +32,70 @@ func (g *reusedGroup) weight() int64 {
 	if g.file.far == nil {
 		weight *= 2
 	}
-	if g.drop != nil {
+	if !g.late && g.drop != nil { // the weight must not change while it is held
 		weight *= 2
 	}
 	return weight
 }
 
-// load fills the fields stored and buffer of a block. The caller has acquired the block's weight. It returns the
-// block's file, which reads the row group from the buffer.
-func (l *loader) load(ctx context.Context, b *block) (*parquetFile, error) {
+// collect yields a block for each row group of one kind. It returns false if the iteration must stop.
+func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, error) bool) bool {
+	var groups []*reusedGroup
+	var readAhead []*parquetFile
+	for _, g := range r.groups {
+		if g.kind == kind && g.kept > 0 {
+			groups = append(groups, g)
+		}
+		// Row groups of tombstones are small, and there may be thousands. A few at a time would take minutes.
+		if kind == removeRows {
+			readAhead = append(readAhead, g.file)
+		}
+	}
+	more := true
+	rest := groups
+	err := eachGroup(ctx, readAhead, wholeGroups(groups), func(ctx context.Context, read *actionGroup) (bool, error) {
+		defer read.held.Release()
+		g := rest[0]
+		rest = rest[1:]
+		b := &block{kind: kind, rows: g.kept, reused: g}
+		err := r.loader.room.Acquire(ctx, g.weight())
+		if err == nil && read.held != nil {
+			err = g.file.fail(g.group, nil, r.loader.load(ctx, b, read.held))
+		}
+		more = err == nil && yield(b, nil)
+		return more, err
+	})
+	if err != nil {
+		yield(nil, err)
+	}
+	return more && err == nil
+}
+
+// wholeGroups plans to read the pages and the page indexes of row groups.
+func wholeGroups(groups []*reusedGroup) iter.Seq2[*actionGroup, error] {
+	return func(yield func(*actionGroup, error) bool) {
+		for _, g := range groups {
+			chunks, err := g.file.Chunks(g.group, g.file.Leaves...)
+			whole := &actionGroup{file: g.file, group: g.group}
+			for i := range chunks {
+				c := &chunks[i]
+				whole.ranges = c.Ranges(whole.ranges, 0, 1)
+				whole.ranges = append(whole.ranges, g.file.ColumnIndexRange(c), g.file.OffsetIndexRange(c))
+			}
+			if !yield(whole, g.file.fail(g.group, nil, err)) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// load fills the fields stored, buffer and loaded of a block. The caller has acquired the block's weight. held is nil
+// unless the row group was read ahead.
+func (l *loader) load(ctx context.Context, b *block, held *ahead.Buffer) error {
 	g := b.reused
 	chunks, err := g.file.Chunks(g.group, g.file.Leaves...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	from, to := chunks[0].Offset, int64(0)
 	for _, c := range chunks {
@@ -54,14 +106,17 @@ func (l *loader) load(ctx context.Context, b *block) (*parquetFile, error) {
 	if g.file.far != nil {
 		file = g.file.far
 	}
+	if held != nil {
+		file = held
+	}
 	pages := ahead.NewPartial(file)
 	if err := pages.LoadInto(ctx, from, b.buffer); err != nil && err != io.EOF { // Load explains a file that is cut off
-		return nil, err
+		return err
 	}
-	loaded := *g.file
-	loaded.File = g.file.Through(pages)
-	b.stored, err = encoder.Load(loaded.File, g.group)
-	return &loaded, err
+	b.loaded = new(*g.file)
+	b.loaded.File = g.file.Through(pages)
+	b.stored, err = encoder.Load(b.loaded.File, g.group)
+	return err
 }
 
 // buffer returns n bytes for a row group. It keeps only as many spare buffers as row groups of that weight can use.
@@ -90,4 +145,5 @@ func (l *loader) recycle(b *block) {
 		l.spare <- b.buffer // there are never more than maxLoaded buffers
 	}
 	b.stored, b.buffer = nil, nil
+	b.loaded = nil
 }

@@ -38,6 +38,9 @@ type reusedGroup struct {
 	kind  rowKind
 	drop  []bool // marks obsolete rows; nil if there are none
 	kept  int    // number of the other rows
+
+	// late is set if drop and kept are found only when the row group is loaded. That saves reading it twice.
+	late bool
 }
 
 // planReuse fills w.reuse, and counts the reused sidecars in w.last.
@@ -61,7 +64,7 @@ func (w *writer) planReuse(ctx context.Context) error {
 	w.reuse.loader = newLoader()
 	groups := map[*parquetFile][]*reusedGroup{}
 	err := eachGroup(ctx, own, w.keyGroups(own), func(ctx context.Context, g *actionGroup) (bool, error) {
-		reused, err := w.findObsolete(ctx, g)
+		reused, err := w.planGroup(ctx, g)
 		groups[g.file] = append(groups[g.file], reused)
 		return true, err
 	})
@@ -102,7 +105,21 @@ func (w *writer) isLargeSidecar(p *parquetFile) bool {
 // are copied.
 func (w *writer) verifies(p *parquetFile) bool { return w.o.VerifySidecars && w.isLargeSidecar(p) }
 
-// keyGroups yields the row groups with adds or removes. It reads only the identities and sizes of added files.
+// isLate reports whether planning leaves a row group unread. Tombstones aren't counted in advance, so they only matter
+// to the plan if their sidecar may stay.
+func (w *writer) isLate(g *actionGroup) bool {
+	return g.kind() == removeRows && !w.isLargeSidecar(g.file)
+}
+
+// kind returns the kind of a row group from keyGroups.
+func (g *actionGroup) kind() rowKind {
+	if g.readers[0].action.root.node.Name == "add" {
+		return addRows
+	}
+	return removeRows
+}
+
+// keyGroups yields the row groups with adds or removes. It reads only their keyColumns.
 func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] {
 	return func(yield func(*actionGroup, error) bool) {
 		for _, p := range files {
@@ -120,7 +137,7 @@ func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] 
 					return
 				}
 				g := &actionGroup{file: p, group: group, readers: []*rowReader{r}}
-				if !w.verifies(p) {
+				if !w.verifies(p) && !w.isLate(g) {
 					g.ranges = r.ranges(nil)
 				}
 				if !yield(g, nil) {
@@ -135,61 +152,105 @@ func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] 
 // the paths, and save [Checkpoint.CountAdds] a request.
 func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 	root := p.Root.Child(kind)
-	if kind != "add" {
-		return root
-	}
 	chunks, err := p.Chunks(group, root.Find("deletionVector", "storageType"))
 	hasVectors := err != nil || chunks[0].Nulls != chunks[0].Entries // the reader reports the error
 	return without(root, func(n *leaf.Node) bool {
-		return n.Parent == root && n.Name != "path" && n.Name != "size" && (n.Name != "deletionVector" || !hasVectors)
-	})
-}
-
-// findObsolete finds the rows that a later commit has replaced, and the tombstones that have expired.
-func (w *writer) findObsolete(ctx context.Context, g *actionGroup) (*reusedGroup, error) {
-	rows := int(g.file.GroupRows(g.group))
-	reused := &reusedGroup{file: g.file, group: g.group, kind: removeRows}
-	if g.readers[0].action.root.node.Name == "add" {
-		reused.kind = addRows
-	}
-	if w.verifies(g.file) {
-		g.held.Release() // it is empty
-		whole := &block{reused: reused}
-		loaded, err := w.reuse.loader.load(ctx, whole)
-		defer w.reuse.loader.recycle(whole)
-		if err != nil {
-			return nil, g.file.fail(g.group, nil, err)
-		}
-		g = &actionGroup{file: loaded, group: g.group, readers: g.readers}
-	}
-	var drop []bool
-	seen := func(path, vector []byte) bool { // is called for every action
-		drop = append(drop, w.s.Seen != nil && w.s.Seen(path, vector))
-		return drop[len(drop)-1]
-	}
-	var invalid error
-	_, err := w.s.Previous.groupLines(ctx, g, seen, func(line []byte, _ error) bool {
-		if reused.kind == removeRows {
-			var r *action.Remove
-			if r, invalid = parseAs[*action.Remove](line); invalid != nil {
-				return false
-			}
-			drop[len(drop)-1] = w.expired(r)
-		}
-		if !drop[len(drop)-1] {
-			reused.kept++
+		switch n.Name {
+		case "path", "deletionTimestamp", "storageType", "pathOrInlineDv", "offset":
+			return false
+		case "size":
+			return kind != "add"
+		case "deletionVector":
+			return !hasVectors
 		}
 		return true
 	})
-	switch {
-	case err != nil || invalid != nil:
-		return nil, g.file.fail(g.group, nil, cmp.Or(err, invalid))
-	case len(drop) != rows:
-		return nil, g.file.fail(g.group, nil, corrupt("it has %d rows, but %d actions of one kind", rows, len(drop)))
-	case reused.kept < rows:
-		reused.drop = drop
+}
+
+// planGroup decides what becomes of the rows of a row group from keyGroups.
+func (w *writer) planGroup(ctx context.Context, g *actionGroup) (*reusedGroup, error) {
+	reused := &reusedGroup{file: g.file, group: g.group, kind: g.kind(), late: w.isLate(g)}
+	reused.kept = int(g.file.GroupRows(g.group))
+	if !reused.late && !w.verifies(g.file) {
+		return reused, w.findObsolete(reused, g)
 	}
-	return reused, nil
+	g.held.Release() // it is empty
+	if reused.late {
+		return reused, nil
+	}
+	whole := &block{reused: reused}
+	defer w.reuse.loader.recycle(whole)
+	if err := w.reuse.loader.load(ctx, whole, nil); err != nil {
+		return nil, g.file.fail(g.group, nil, err)
+	}
+	return reused, w.findObsolete(reused, &actionGroup{file: whole.loaded, group: g.group, readers: g.readers})
+}
+
+// loadReused loads the row group of a block, and finds its obsolete rows, as far as that is still to do.
+func (w *writer) loadReused(ctx context.Context, b *block) (err error) {
+	g := b.reused
+	defer recovered(g.file.name, &err)
+	if b.loaded == nil {
+		err = w.reuse.loader.load(ctx, b, nil)
+	}
+	if err != nil || !g.late {
+		return g.file.fail(g.group, nil, err)
+	}
+	r, err := newRowReader(b.loaded, g.group, keyColumns(b.loaded, g.group, "remove"))
+	if err != nil {
+		return err
+	}
+	err = w.findObsolete(g, &actionGroup{file: b.loaded, group: g.group, readers: []*rowReader{r}})
+	b.rows = g.kept
+	return err
+}
+
+// findObsolete marks the rows that a later commit has replaced, and the tombstones that have expired.
+func (w *writer) findObsolete(reused *reusedGroup, keys *actionGroup) error {
+	defer keys.held.Release()
+	r := keys.readers[0]
+	r.open(keys.file.with(keys.planned), w.s.Previous.o)
+	defer r.close()
+	rows := int(keys.file.GroupRows(keys.group))
+	for row := range rows {
+		obsolete, err := w.nextIsObsolete(r)
+		if err != nil {
+			return err
+		}
+		if obsolete && reused.drop == nil {
+			reused.drop = make([]bool, row)
+		}
+		if obsolete {
+			reused.kept--
+		}
+		if reused.drop != nil {
+			reused.drop = append(reused.drop, obsolete)
+		}
+	}
+	keys.keepSizes()
+	return nil
+}
+
+// nextIsObsolete consumes a row of keyColumns.
+func (w *writer) nextIsObsolete(r *rowReader) (obsolete bool, err error) {
+	if err := r.load(); err != nil {
+		return false, err
+	}
+	switch {
+	case !r.path.has():
+		err = r.path.fail(corrupt("its rows aren't actions of one kind"))
+	case r.deleted == nil: // an add
+		err = cmp.Or(r.path.fail(action.CheckInside(r.path.bytes())), r.countAdd())
+	case r.deleted.has():
+		obsolete = w.expired(new(r.deleted.bits()))
+	default:
+		obsolete = w.expired(nil)
+	}
+	if err == nil && !obsolete && w.s.Seen != nil {
+		obsolete, err = r.seen(w.s.Seen)
+	}
+	r.advance()
+	return obsolete, err
 }
 
 // storedSidecars lists the sidecars in the store to which a V2 checkpoint is written.
@@ -220,18 +281,4 @@ func (w *writer) checkReusedSidecars(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// collect yields a block for each row group of one kind. It returns false if the iteration must stop.
-func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, error) bool) bool {
-	for _, g := range r.groups {
-		if g.kind != kind || g.kept == 0 {
-			continue
-		}
-		err := r.loader.room.Acquire(ctx, g.weight())
-		if !yield(&block{kind: kind, rows: g.kept, reused: g}, err) || err != nil {
-			return false
-		}
-	}
-	return true
 }

@@ -93,6 +93,7 @@ func (g *growingTable) check(last *checkpoint.LastCheckpoint, tombstonesSince in
 	g.t.Helper()
 	s, plain := snapshot(g.t, g.store), snapshot(g.t, g.plain)
 	got, want := contentOf(g.t, s), contentOf(g.t, plain)
+	checkBriefRemoves(g.t, s.BriefRemoves(g.t.Context()), s.Removes(g.t.Context()))
 	want.Removes = slices.DeleteFunc(want.Removes, func(r *action.Remove) bool {
 		return *r.DeletionTimestamp < tombstonesSince
 	})
@@ -351,7 +352,14 @@ func TestCheckedActionsFindDamageInAnyColumn(t *testing.T) {
 			for _, err = range c.CheckedActions(t.Context()) {
 				actions++
 			}
+			var live error
+			for _, err := range c.CheckedLiveActions(t.Context()) {
+				live = err
+			}
 			c.Close()
+			if errors.Is(live, checkpoint.ErrCorrupt) != (column != "") {
+				t.Errorf("damage in %q, without tombstones: %v", column, live)
+			}
 			if errors.Is(err, checkpoint.ErrCorrupt) != (column != "") || column == "" && actions != last.Size {
 				t.Errorf("damage in %q: %d of %d actions, %v", column, actions, last.Size, err)
 			}

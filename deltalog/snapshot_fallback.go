@@ -12,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 )
 
@@ -231,20 +230,21 @@ func (s *Snapshot) resume(ctx context.Context, failure error, delivered func(not
 	return &rest, nil
 }
 
-// noteFirst notes the files of the first n lines.
-func noteFirst(lines iter.Seq2[[]byte, error], n int64, note noteFile) error {
+// noteFirst notes the files of the first n adds or removes.
+func noteFirst[A action.Action](files iter.Seq2[A, error], n int64, note noteFile) error {
 	if n == 0 {
 		return nil
 	}
-	var line colstats.Line
-	for text, err := range lines {
-		if err == nil {
-			err = line.Scan(text)
-		}
+	for a, err := range files {
 		if err != nil {
 			return err
 		}
-		note(line.Path, line.DeletionVector)
+		switch a := any(a).(type) {
+		case *action.Add:
+			note([]byte(a.Path), []byte(a.DeletionVector.UniqueID()))
+		case *action.Remove:
+			note([]byte(a.Path), []byte(a.DeletionVector.UniqueID()))
+		}
 		n--
 		if n == 0 {
 			break

@@ -113,7 +113,7 @@ func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) 
 
 // Adds parses and yields the adds of the snapshot in log order. The caller may change them.
 func (s *Snapshot) Adds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	return actions[*action.Add](ctx, s, addKind)
+	return actions(ctx, s, addKind)
 }
 
 // State returns the content for a checkpoint of this snapshot. The snapshot must stay open until the checkpoint is
@@ -138,35 +138,60 @@ func (s *Snapshot) State(ctx context.Context) (*checkpoint.State, error) {
 
 // Removes parses and yields the tombstones of the snapshot in log order. The caller may change them.
 func (s *Snapshot) Removes(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return actions[*action.Remove](ctx, s, removeKind)
+	return actions(ctx, s, removeKind)
+}
+
+// BriefRemoves is like Removes, for callers that need only the paths, the times, and the locations of the deletion
+// vectors. The other fields may be unset. It is several times as fast.
+func (s *Snapshot) BriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
+	kind := removeKind
+	kind.stored = (*Snapshot).storedBriefRemoves
+	return actions(ctx, s, kind)
 }
 
 // A fileKind says where a snapshot has its adds, or its removes.
-type fileKind struct {
-	stored func(*checkpoint.Checkpoint, context.Context, checkpoint.Seen) iter.Seq2[[]byte, error]
+type fileKind[A action.Action] struct {
+	stored func(*Snapshot, context.Context) iter.Seq2[A, error]
 	lines  func(*replay) []lineSet
 }
 
 var (
-	addKind    = fileKind{(*checkpoint.Checkpoint).Adds, func(r *replay) []lineSet { return r.adds }}
-	removeKind = fileKind{(*checkpoint.Checkpoint).Removes, func(r *replay) []lineSet { return r.removes }}
+	addKind    = fileKind[*action.Add]{(*Snapshot).storedAdds, func(r *replay) []lineSet { return r.adds }}
+	removeKind = fileKind[*action.Remove]{(*Snapshot).storedRemoves, func(r *replay) []lineSet { return r.removes }}
 )
+
+func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
+	return storedActions[*action.Add](s.state.Adds(ctx, s.seen()), s.segment.checkpoint.names[0])
+}
+
+func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
+	return storedActions[*action.Remove](s.state.Removes(ctx, s.seen()), s.segment.checkpoint.names[0])
+}
+
+func (s *Snapshot) storedBriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
+	return func(yield func(*action.Remove, error) bool) {
+		_, err := forward(s.state.BriefRemoves(ctx, s.seen()), yield)
+		if err != nil && err != errStopped {
+			yield(nil, errtext.Errorf("deltalog: %w", err))
+		}
+	}
+}
 
 // actions yields the file actions of one kind: first those of the checkpoint that no commit overrides, then those of
 // the commits.
-func actions[A action.Action](ctx context.Context, s *Snapshot, kind fileKind) iter.Seq2[A, error] {
+func actions[A action.Action](ctx context.Context, s *Snapshot, kind fileKind[A]) iter.Seq2[A, error] {
 	return func(yield func(A, error) bool) {
 		s := s.current()
 		for s.state != nil {
-			lines := kind.stored(s.state.Checkpoint, ctx, s.seen())
-			delivered, err := forward(storedActions[A](lines, s.segment.checkpoint.names[0]), yield)
+			stored := kind.stored(s, ctx)
+			delivered, err := forward(stored, yield)
 			if err == nil {
 				break
 			}
 			if err == errStopped {
 				return
 			}
-			s, err = s.resume(ctx, err, func(note noteFile) error { return noteFirst(lines, delivered, note) })
+			s, err = s.resume(ctx, err, func(note noteFile) error { return noteFirst(stored, delivered, note) })
 			if err != nil {
 				var none A
 				yield(none, err)
