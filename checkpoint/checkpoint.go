@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,13 +46,21 @@ type Checkpoint struct {
 
 	bytes atomic.Int64 // memory of text and files
 	plans planCache
+	marks leaf.Bookmarks
 }
 
 // Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and files that
 // the store has read whole. It grows as reads load page indexes. It takes constant time.
 //
 // It serves the index of files. Most programs need only conflict.Index.
-func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() }
+func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
+
+// Uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
+//
+// It serves the index of files. Most programs need only conflict.Index.
+func (c *Checkpoint) Uses(e logstore.Entry) bool {
+	return slices.ContainsFunc(c.files, func(p *parquetFile) bool { return p.r.Entry() == e })
+}
 
 // Seen reports whether a newer commit has already added or removed a file, which makes the checkpoint's action for it
 // obsolete. path is spelled as in the log. deletionVector is the unique id, or empty if the file has none. Both are
@@ -389,6 +398,17 @@ func (c *Checkpoint) actionGroups(files []*parquetFile, kinds []string) iter.Seq
 func (c *Checkpoint) groupLines(
 	ctx context.Context, g *actionGroup, seen Seen, yield func([]byte, error) bool,
 ) (more bool, err error) {
+	return c.groupRows(ctx, g, func(r *rowReader) (bool, error) {
+		line, err := r.next(seen)
+		return err == nil && (line == nil || yield(line, nil)), err
+	})
+}
+
+// groupRows calls read with each reader of a row group, for each row in which one of them has an action. read must
+// consume that row.
+func (c *Checkpoint) groupRows(
+	ctx context.Context, g *actionGroup, read func(*rowReader) (more bool, err error),
+) (more bool, err error) {
 	defer g.held.Release()
 	p, readers := g.file.with(g.planned), g.readers
 	defer func() {
@@ -421,12 +441,8 @@ func (c *Checkpoint) groupLines(
 			continue
 		}
 		for _, r := range readers {
-			line, err := r.next(seen)
-			if err != nil {
+			if more, err := read(r); err != nil || !more {
 				return false, err
-			}
-			if line != nil && !yield(line, nil) {
-				return false, nil
 			}
 		}
 	}
