@@ -70,10 +70,9 @@ func (c *Column) facts(from, to int) colstats.Facts {
 		return f
 	}
 	f.Lower = c.lower.array(from, to)
-	f.Upper = c.upper.array(from, to)
-	if c.lower.width == 0 {
-		f.LowerHeads = colstats.Heads(f.Lower)
-		f.UpperHeads = colstats.Heads(f.Upper)
+	f.Upper = f.Lower
+	if c.upper != c.lower {
+		f.Upper = c.upper.array(from, to)
 	}
 	return f
 }
@@ -138,6 +137,10 @@ func (b *Builder) Column() *Column {
 	}
 	if c.n < minTreeFiles {
 		c.whole = new(c.facts(0, c.n))
+		if c.lower != nil && c.lower.width == 0 { // otherwise each search would compute keys
+			c.whole.LowerHeads = colstats.Heads(c.whole.Lower)
+			c.whole.UpperHeads = colstats.Heads(c.whole.Upper)
+		}
 	}
 	return c
 }
