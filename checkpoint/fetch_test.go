@@ -22,6 +22,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -357,5 +358,28 @@ func TestReadAddsRequestsOnlyAPartOfAKnownPage(t *testing.T) {
 	store := byArrow(t, largeCheckpoint(t), 3000, parquet.WithDictionaryDefault(false), parquet.WithDataPageSize(2<<20))
 	if requested := readBytes(t, store, 1000); requested > 1<<20 {
 		t.Errorf("an add takes %d bytes", requested)
+	}
+}
+
+func TestStructOnlyCheckpointHasSmallDictionaries(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 2))
+	adds := testAdds(rnd, 12_000)
+	for _, a := range adds {
+		a.Stats = fmt.Sprintf(`{"numRecords":%d}`, rand.NewPCG(rnd.Uint64N(8000), 1).Uint64()/2)
+	}
+	data := fileOf(t, checkpoint.State{Adds: each(adds)}, checkpoint.WriteOptions{Stats: checkpoint.StatsAsStruct})
+	file, err := leaf.Open(bytes.NewReader(data), int64(len(data)), leaf.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	chunks, err := file.Chunks(file.RowGroups()-1, file.Root.Find("add", "stats_parsed", "numRecords"))
+	if err == nil {
+		err = file.Locate(&chunks[0])
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if needed := ahead.Total(chunks[0].PickedRanges(nil, 5000)); needed > 32<<10 {
+		t.Errorf("one value takes %d bytes", needed)
 	}
 }
