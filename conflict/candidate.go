@@ -57,6 +57,8 @@ type candidate struct {
 	// unwritten has vectors that winners name and the store lacks, by unique id. Only members of a shared version do
 	// that.
 	unwritten map[string]*deletionvector.Vector
+	// drafts are the transaction's own, and earlierDrafts those of the members before it. Only committers set them.
+	drafts, earlierDrafts drafts
 	// compacted records where the rows went if the transaction is a compaction with a record; nil for any other.
 	compacted []*compactionGroup
 	sources   map[dataFile]sourcePlace // indexes compacted; nil until a winner removes files
@@ -151,7 +153,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		if err := t.adoptSortings(); err != nil {
 			return nil, err
 		}
-		c.sortings.remember(t.compacted)
+		c.sortings.remember(t)
 	}
 	return t, nil
 }
@@ -234,9 +236,9 @@ func (t *candidate) ownMetadata() *action.Metadata {
 }
 
 // put sets an entry of a map that may be nil.
-func put[K comparable, V any](m *map[K]V, key K, value V) {
+func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {
-		*m = map[K]V{}
+		*m = M{}
 	}
 	(*m)[key] = value
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -62,6 +63,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
 	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
+	com.tail.files = filecache.Of(o.DataFiles)
 	com.watch = newWatch(com)
 	return com, nil
 }

@@ -234,6 +234,7 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	if err := u.confirmInForce(ctx, t.next); err != nil {
 		return nil, err
 	}
+	t.drafts.commit()
 	commit := u.c.wrote(t, data)
 	u.recordEnd(t.next, start)
 	if u.c.watch != nil {

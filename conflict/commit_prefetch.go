@@ -68,7 +68,10 @@ func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits 
 	if len(contenders) == 0 {
 		return
 	}
-	p := &prefetching{c: c, reads: map[string]func(context.Context){}}
+	p := &prefetching{c: c, reads: map[fileRef]func(context.Context){}}
+	for _, x := range contenders {
+		p.drafts.include(x.candidate.drafts)
+	}
 	for _, commit := range commits {
 		p.againstCommit(ctx, contenders, commit)
 	}
@@ -82,7 +85,7 @@ func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits 
 // prefetchMarks returns a function that reads a version's deletion vectors, except the merged ones. If vectors had to
 // be merged, transactions mark the same files. So the next checks are likely to need the other vectors.
 func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
-	p := &prefetching{c: c, reads: map[string]func(context.Context){}}
+	p := &prefetching{c: c, reads: map[fileRef]func(context.Context){}, drafts: version.drafts}
 	for file, a := range version.read.adds.all {
 		if c.prefetches() && version.vectors[file] == nil {
 			p.wantVector(a.DeletionVector)
@@ -98,17 +101,18 @@ func (c *Checker) prefetches() bool {
 
 // A prefetching lists the files that are to be read.
 type prefetching struct {
-	c     *Checker
-	reads map[string]func(context.Context) // by file; one file of vectors often serves many data files
-	bytes int64
+	c      *Checker
+	reads  map[fileRef]func(context.Context) // by file; one file of vectors often serves many data files
+	bytes  int64
+	drafts drafts // of all contenders
 }
 
 // read reads the files, all at once.
 func (p *prefetching) read(ctx context.Context) {
-	eachAtOnce(slices.Collect(maps.Values(p.reads)), func(read func(context.Context)) { read(ctx) })
+	eachAtOnce(slices.Collect(maps.Keys(p.reads)), func(file fileRef) { p.reads[file](p.drafts[file].Reading(ctx)) })
 }
 
-func (p *prefetching) want(file string, bytes int64, read func(context.Context)) {
+func (p *prefetching) want(file fileRef, bytes int64, read func(context.Context)) {
 	bytes = max(bytes, leastFileBytes)
 	if p.reads[file] == nil && p.bytes+bytes <= maxPrefetchedBytes {
 		p.reads[file] = read
@@ -120,7 +124,7 @@ func (p *prefetching) wantVector(d *action.DeletionVector) {
 	if d == nil {
 		return
 	}
-	p.want(d.PathOrInlineDV, int64(d.SizeInBytes), func(ctx context.Context) { _, _ = p.c.source().Vector(ctx, d, -1) })
+	p.want(vectorsRef(d), int64(d.SizeInBytes), func(ctx context.Context) { _, _ = p.c.source().Vector(ctx, d, -1) })
 }
 
 // wantData opens a data file, which reads its end, and so all of a small one.
@@ -128,7 +132,7 @@ func (p *prefetching) wantData(a *action.Add) {
 	if !naming.Unique(a.Path) { // the cache wouldn't keep it
 		return
 	}
-	p.want(a.Path, min(a.Size, filecache.TailBytes), func(ctx context.Context) {
+	p.want(dataRef(a), min(a.Size, filecache.TailBytes), func(ctx context.Context) {
 		if _, closeFile, err := p.c.source().Open(ctx, &action.Add{Path: a.Path}); err == nil {
 			_ = closeFile()
 		}

@@ -51,6 +51,7 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	if err != nil {
 		return nil, err
 	}
+	t.listDrafts()
 	written := writtenAt(t)
 	return &member{
 		run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp,

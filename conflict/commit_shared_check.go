@@ -247,6 +247,7 @@ func (c *Committer) contenderOf(f *offeredTxn, head *deltalog.Head, definition s
 		return x, err
 	}
 	t.ids = f.TxnIDs
+	t.listDrafts()
 	if !t.shareable() {
 		return x, errors.New("the transaction needs a version of its own")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 )
 
 // maxRemembered limits how many bytes of commits a tail keeps, once for whole commits and once for the rest of older
@@ -48,7 +49,8 @@ type tail struct {
 	latest   *deltalog.Head
 	latestAt time.Time
 
-	restarts int // see [GroupCommitter.Restarts]
+	restarts int              // see [GroupCommitter.Restarts]
+	files    *filecache.Cache // of the checks; may be nil
 
 	moves []*deltalog.Commit // that the committer has yet to tell; nil entries are gaps
 }
@@ -109,7 +111,7 @@ func (t *tail) begin(s *deltalog.Head) bool {
 	same := len(t.versions) == 0 || t.table == s.Metadata.ID
 	switch {
 	case s.NewestAt.After(t.movedAt) && (!same || s.Version < t.newest() || t.differs(s)):
-		t.restarts++
+		t.countRestart()
 	case !same:
 		return false
 	case s.Version <= t.newest():
@@ -205,8 +207,17 @@ func (t *tail) forget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.clear()
-	t.restarts++
+	t.countRestart()
 	t.end = logEnd{version: -1, at: instant{machine: time.Now()}} // refutes every earlier one
+}
+
+// countRestart records that the log doesn't continue the known versions. The writers of lost commits may use the names
+// of their files again.
+func (t *tail) countRestart() {
+	t.restarts++
+	if t.files != nil {
+		t.files.Clear()
+	}
 }
 
 func (t *tail) restartCount() int {

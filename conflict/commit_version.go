@@ -24,6 +24,7 @@ type sharedVersion struct {
 	members  []*candidate // rebased
 	composed composition  // of all members
 	spans    []span       // cover the members, in order
+	drafts   drafts       // of all members
 	// unwritten has the merged deletion vectors that the members name, by unique id. They exist only in memory.
 	unwritten map[string]*deletionvector.Vector
 }
@@ -63,6 +64,7 @@ func (v *sharedVersion) add(ctx context.Context, c *Checker, t *candidate) (join
 	v.enter(t)
 	v.members = append(v.members, rebased)
 	v.composed.add(rebased)
+	v.drafts.include(t.drafts)
 	v.extendSpans()
 	for _, a := range rebased.actions {
 		if add, ok := a.(*action.Add); ok {
@@ -84,6 +86,7 @@ func (v *sharedVersion) rebase(ctx context.Context, c *Checker, t *candidate) (*
 	version := t.next
 	t = t.clone()
 	t.unwritten = v.unwritten
+	t.earlierDrafts = v.drafts
 	for i := range v.spans {
 		w, err := v.winnerOf(&v.spans[i], version)
 		if err != nil {
@@ -167,6 +170,7 @@ func (v *sharedVersion) fold(c *Checker, txn *Transaction) (*candidate, error) {
 		return nil, err
 	}
 	t.ids = append([]string{t.info.TxnID()}, v.ids()...)
+	t.drafts = v.drafts
 	t.vectors, t.stale = v.composed.vectors, len(v.composed.vectors) > 0
 	if err := t.number(); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/goccy/go-json"
+	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -230,25 +231,37 @@ func (t *candidate) checkSorting(s *Sorting) error {
 // concurrent use. A nil one remembers nothing.
 type ownSortings struct {
 	mu     sync.Mutex
-	recent [][]*compactionGroup // the newest first
+	recent []ownSorting // the newest first
 }
+
+// An ownSorting has the groups of one transaction.
+type ownSorting struct {
+	id     string // the JSON of sortingIDKey
+	groups []*compactionGroup
+}
+
+// sortingIDKey is the member of commitInfo by which a checker recognizes a transaction that it remembers. A failed
+// attempt and its redo may have the same txnId and the same names of files, but another order of rows.
+const sortingIDKey = "deltaskip.sortingId"
 
 // keptSortings is the number of transactions that are remembered. Most losers began just before the last one.
 const keptSortings = 4
 
-func (o *ownSortings) remember(groups []*compactionGroup) {
+// remember keeps the groups of a transaction, and marks its commitInfo.
+func (o *ownSortings) remember(t *candidate) {
 	if o == nil {
 		return
 	}
+	t.info.SetString(sortingIDKey, uuid.NewString())
+	own := ownSorting{id: string(t.info.Get(sortingIDKey)), groups: t.compacted}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.recent = slices.Insert(o.recent[:min(len(o.recent), keptSortings-1)], 0, groups)
+	o.recent = slices.Insert(o.recent[:min(len(o.recent), keptSortings-1)], 0, own)
 }
 
-// of returns the groups whose files a winner has added. Names of data files are unique, so the winner is their
-// transaction.
+// of returns the sorted groups that a winner has committed, if it is one of the remembered transactions.
 func (o *ownSortings) of(w *winner) (groups []*compactionGroup) {
-	if o == nil {
+	if o == nil || w.Info == nil {
 		return nil
 	}
 	o.mu.Lock()
@@ -258,8 +271,11 @@ func (o *ownSortings) of(w *winner) (groups []*compactionGroup) {
 		_, added := w.addedFiles().byFile[file]
 		return !added || w.removeOf(file) != nil
 	}
-	for _, some := range o.recent {
-		for _, g := range some {
+	for _, own := range o.recent {
+		if own.id != string(w.Info.Get(sortingIDKey)) {
+			continue
+		}
+		for _, g := range own.groups {
 			if g.sorting != nil && !slices.ContainsFunc(g.sorting.Files, lacks) {
 				groups = append(groups, g)
 			}

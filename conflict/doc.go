@@ -161,3 +161,5 @@ package conflict
 //  13. An offer is input: one that is damaged, too large or of an unknown format is rejected, and affects no other.
 //  14. Streams and readers of changes get every row from a shared version that they would have got from its members
 //     one by one (commit_version_kind.go).
+//  15. A name identifies a file's contents only once it is committed. What a check has read of a transaction's files
+//     serves other readers only after this committer has written that transaction (candidate_drafts.go).

@@ -234,7 +234,7 @@ func (r *rowCheck) vector(ctx context.Context, d *action.DeletionVector) (*delet
 	if v := r.t.unwritten[d.UniqueID()]; v != nil {
 		return v, nil
 	}
-	return r.c.source().Vector(ctx, d, -1)
+	return r.c.source().Vector(r.t.reading(ctx, vectorsRef(d)), d, -1)
 }
 
 // ownVector returns the rows that a file lacks after the loser's commit, which adds the file.

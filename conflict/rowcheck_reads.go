@@ -40,6 +40,7 @@ func (r *rowCheck) read(
 ) (x reading) {
 	x.add = add
 	defer recoverTo(&x.err)
+	ctx = r.t.reading(ctx, dataRef(add))
 	if find := r.t.txn.FindRow; find != nil {
 		wanted := func(row int64) bool { return !deleted.Contains(row) && (among == nil || among.Contains(row)) }
 		x.hit.Row, x.found, x.err = find(ctx, add, wanted)
@@ -173,7 +174,7 @@ func (r *rowCheck) readForAReason(ctx context.Context, file *action.Add) error {
 	if err != nil {
 		return err
 	}
-	f, closeFile, err := r.c.source().Open(ctx, file)
+	f, closeFile, err := r.c.source().Open(r.t.reading(ctx, dataRef(file)), file)
 	if err != nil {
 		return err
 	}

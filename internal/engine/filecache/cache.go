@@ -1,7 +1,7 @@
 // Package filecache keeps what changes of rows and lookups would otherwise read again and again: small data files,
 // files of deletion vectors, indexes that were built from data files, and the footers, page indexes and pages of large
-// ones. These files never change, so nothing in the cache becomes wrong. If an entry is missing, the caller reads the
-// local disk or the store, and gets the same answer.
+// ones. Committed files never change, so nothing in the cache becomes wrong. For other files, see [Draft]. If an entry
+// is missing, the caller reads the local disk or the store, and gets the same answer.
 package filecache
 
 import (

@@ -27,7 +27,8 @@ type file struct {
 	logstore.File
 	ctx   context.Context
 	cache *Cache
-	name  string
+	name  string                 // in the cache
+	draft bool                   // the name is private: see [Draft]
 	state string                 // tells apart the files that have had the name
 	small bool                   // ReadAt gets all of it
 	end   atomic.Pointer[[]byte] // the last bytes of the file; may have none, or all
@@ -38,7 +39,8 @@ type file struct {
 
 // openData opens a data file.
 func (s store) openData(ctx context.Context, name string) (logstore.File, error) {
-	inner, end, err := s.openTail(ctx, name)
+	keptAs := s.cache.NameFor(ctx, name)
+	inner, end, err := s.openTail(ctx, name, keptAs)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +49,7 @@ func (s store) openData(ctx context.Context, name string) (logstore.File, error)
 		inner.Close() // only read: nothing is lost when closing fails
 		inner = logstore.NewFile(ctx, e, end)
 	}
-	f := &file{File: inner, ctx: ctx, cache: s.cache, name: name}
+	f := &file{File: inner, ctx: ctx, cache: s.cache, name: keptAs, draft: keptAs != name}
 	f.small = !s.local && inner.Size() <= leaf.SmallKeptFile
 	f.end.Store(&end)
 	switch {
@@ -69,27 +71,27 @@ type tail struct {
 }
 
 // openTail opens a data file. The first time, it reads the end of a distant file in the same request, and keeps it.
-func (s store) openTail(ctx context.Context, name string) (f logstore.File, end []byte, err error) {
+func (s store) openTail(ctx context.Context, name, keptAs string) (f logstore.File, end []byte, err error) {
 	if s.local {
 		f, err = s.Store.Open(ctx, name)
 		return f, nil, err
 	}
-	if data, ok := s.cache.get(name, contentsKey).([]byte); ok {
+	if data, ok := s.cache.get(keptAs, contentsKey).([]byte); ok {
 		return fileOf(ctx, name, data), nil, nil
 	}
 	if s.maxSize(name) == 0 {
 		return logstore.OpenTail(ctx, s.Store, name, TailBytes)
 	}
-	if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && s.cache.get(name, tailKey) == nil {
+	if e, ok := s.cache.get(keptAs, entryKey).(logstore.Entry); ok && s.cache.get(keptAs, tailKey) == nil {
 		f, err = logstore.Reopen(ctx, s.Store, e)
 		return f, nil, err
 	}
-	value, err := s.cache.load(ctx, name, tailKey, func() (_ any, _ int64, err error) {
+	value, err := s.cache.load(ctx, keptAs, tailKey, func() (_ any, _ int64, err error) {
 		if f, end, err = s.readTail(ctx, name); err != nil || end == nil {
 			return nil, 0, err
 		}
 		if int64(len(end)) < f.Size() {
-			s.cache.put(name, entryKey, f.Entry(), 0)
+			s.cache.put(keptAs, entryKey, f.Entry(), 0)
 		}
 		return tail{f.Entry(), end}, int64(cap(end)), nil
 	})

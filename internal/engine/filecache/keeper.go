@@ -88,7 +88,7 @@ func (r pageReader) ReadAtContext(ctx context.Context, p []byte, offset int64) (
 // throughDisk returns the file behind the local disk, or the file itself if the disk is of no use.
 func (f *file) throughDisk() logstore.File {
 	f.openDisk.Do(func() {
-		if f.cache.Disk == nil || f.Near() || !identifies(f.Entry()) {
+		if f.cache.Disk == nil || f.draft || f.Near() || !identifies(f.Entry()) {
 			return
 		}
 		e := f.Entry()

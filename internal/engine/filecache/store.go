@@ -42,6 +42,17 @@ func (c *Cache) Store(s logstore.Store) logstore.Store {
 	return cached
 }
 
+// Of returns the cache of a store that [Cache.Store] has returned, or nil for any other store.
+func Of(s logstore.Store) *Cache {
+	switch s := s.(type) {
+	case store:
+		return s.cache
+	case streamingStore:
+		return s.cache
+	}
+	return nil
+}
+
 type store struct {
 	logstore.Store
 	cache *Cache
@@ -71,18 +82,19 @@ func (s store) openVectors(ctx context.Context, name string) (logstore.File, err
 	if most == 0 {
 		return s.Store.Open(ctx, name)
 	}
-	if e, ok := s.cache.get(name, entryKey).(logstore.Entry); ok && e.Size > most {
+	keptAs := s.cache.NameFor(ctx, name)
+	if e, ok := s.cache.get(keptAs, entryKey).(logstore.Entry); ok && e.Size > most {
 		return logstore.Reopen(ctx, s.Store, e) // the caller reads only its own vector
 	}
 	// One file has the deletion vectors of many data files, which are searched at the same time. So it is loaded once.
 	var large logstore.File
-	value, err := s.cache.load(ctx, name, contentsKey, func() (any, int64, error) {
+	value, err := s.cache.load(ctx, keptAs, contentsKey, func() (any, int64, error) {
 		f, data, err := s.open(ctx, name, most)
 		if err != nil {
 			return nil, 0, err
 		}
 		if f.Size() > most {
-			s.cache.put(name, entryKey, f.Entry(), 0)
+			s.cache.put(keptAs, entryKey, f.Entry(), 0)
 			large = f
 			return nil, 0, nil
 		}

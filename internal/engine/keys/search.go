@@ -117,7 +117,7 @@ func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, er
 		})
 	}
 	// If the search is likely to take a round trip and to find something, the vector is read meanwhile.
-	early := add.DeletionVector != nil && add.Size >= largeFileBytes && !s.local() && s.keptIndex(add) == nil
+	early := add.DeletionVector != nil && add.Size >= largeFileBytes && !s.local() && s.keptIndex(ctx, add) == nil
 	var reading sync.WaitGroup
 	if early {
 		reading.Go(readVector)
@@ -154,7 +154,7 @@ func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
 
 // find searches a file. Any number of calls may run at once: the table's budget limits their memory.
 func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, err error) {
-	x := s.keptIndex(add)
+	x := s.keptIndex(ctx, add)
 	if x != nil {
 		var certain bool
 		if matches, certain = x.join(s.ownIndex()); certain {
@@ -287,9 +287,9 @@ func (s *Search) indexVariant(add *action.Add) (variant string, ok bool) {
 }
 
 // keptIndex returns the index of a file, or nil if the cache has none.
-func (s *Search) keptIndex(add *action.Add) (x *Index) {
+func (s *Search) keptIndex(ctx context.Context, add *action.Add) (x *Index) {
 	if variant, ok := s.indexVariant(add); ok {
-		x, _ = s.o.Cache.Index(add.Path, variant).(*Index)
+		x, _ = s.o.Cache.Index(s.o.Cache.NameFor(ctx, add.Path), variant).(*Index)
 	}
 	return x
 }
@@ -298,11 +298,12 @@ func (s *Search) keptIndex(add *action.Add) (x *Index) {
 // left to the search that follows, which reads less and may not need the part that failed.
 func (p *keyFile) index(ctx context.Context) *Index {
 	variant, ok := p.indexVariant(p.add)
-	if x := p.keptIndex(p.add); x != nil || !ok || p.file.Rows > math.MaxInt32 {
+	if x := p.keptIndex(ctx, p.add); x != nil || !ok || p.file.Rows > math.MaxInt32 {
 		return x
 	}
 	after := p.searchesBeforeIndex(p.file.Rows)
-	x, _ := p.o.Cache.BuildIndex(p.add.Path, variant, p.file.Rows*p.set.bytesPerRow(), after, func() any {
+	name := p.o.Cache.NameFor(ctx, p.add.Path)
+	x, _ := p.o.Cache.BuildIndex(name, variant, p.file.Rows*p.set.bytesPerRow(), after, func() any {
 		if x, err := p.readIndex(ctx); err == nil {
 			return x
 		}
