@@ -118,9 +118,17 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 
 // Commit is like [Committer.Commit]. If ctx ends while the transaction is being written, the error is an
 // [*OutcomeUnknownError]. If ctx ends earlier, nothing is written.
+//
+// The committer works on a copy. When Commit returns, the caller may reuse the transaction, its slices and its actions.
 func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committed, error) {
 	if err := g.c.line.Admit(ctx); err != nil {
 		return Committed{}, notCommitted(err)
+	}
+	txn = txn.detached()
+	if txn.FindRow != nil {
+		finder := lendFinder(txn.FindRow, g.c.o.Budget)
+		defer finder.takeBack()
+		txn.FindRow = finder.find
 	}
 	m, err := g.c.prepare(ctx, txn)
 	if err != nil {

@@ -163,3 +163,5 @@ package conflict
 //     one by one (commit_version_kind.go).
 //  15. A name identifies a file's contents only once it is committed. What a check has read of a transaction's files
 //     serves other readers only after this committer has written that transaction (candidate_drafts.go).
+//  16. When Commit has returned, nothing that its caller does with the transaction has any effect. A group committer
+//     copies the transaction (transaction_copy.go), and stops calling its FindRow (commit_finder.go).

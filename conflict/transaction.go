@@ -17,7 +17,7 @@ import (
 )
 
 // A Transaction describes what one writer read at a version of a table and what it wants to commit. The caller must not
-// change it while it is being checked or committed. This package never changes it.
+// change it during a call that checks or commits it. This package never changes it.
 type Transaction struct {
 	// ReadVersion is the version that was read, or -1 if there was no table. A program that appends repeatedly may
 	// reuse one Transaction filled in by ReadFrom and set only ReadVersion, to the version of its last commit. A
@@ -112,6 +112,12 @@ type Transaction struct {
 // A RowFinder returns the first row of a data file that a transaction would have read, among the rows for which wanted
 // returns true. It ignores the file's deletion vector. The add action may have no more than a path and partition
 // values. It is called for several files at once. An error counts as a conflict.
+//
+// The file may belong to a transaction that will fail, and whose redo writes the same path. So keep nothing by its path
+// alone.
+//
+// Return as soon as ctx ends. A [GroupCommitter] ends it after CommitOptions.Budget, and when the caller leaves. Commit
+// then waits up to a second for running calls, and no call begins afterwards.
 type RowFinder func(
 	ctx context.Context, add *action.Add, wanted func(row int64) bool,
 ) (row int64, found bool, err error)
