@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/goccy/go-json"
-
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
@@ -44,8 +42,7 @@ func reportOf(c *deltalog.Commit) (r commitReport, err error) {
 			r.BytesRemoved += *remove.Size
 		}
 	}
-	var metrics map[string]string
-	_ = json.Unmarshal(c.Info.Get("operationMetrics"), &metrics) // they are optional
+	metrics := c.Info.OperationMetrics()
 	first := func(names ...string) *int64 {
 		for _, name := range names {
 			if n, err := strconv.ParseInt(metrics[name], 10, 64); err == nil {

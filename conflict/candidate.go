@@ -7,6 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // A candidate is a transaction in the form in which it would be committed next: rebased over the winners checked so
@@ -67,6 +68,8 @@ type candidate struct {
 	compiled *probe           // the reads, compiled for the metadata in bound; nil before the first use
 	bound    *action.Metadata // nil where there was no table
 	counts   Counts
+
+	summarized *operation.Summary // of info; nil before the first use
 }
 
 // A readState describes the version that was read, and what the transaction does to its files.

@@ -1,10 +1,7 @@
 package conflict
 
 import (
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/goccy/go-json"
 
@@ -15,6 +12,9 @@ import (
 func (v *sharedVersion) describe() *action.CommitInfo {
 	info := &action.CommitInfo{}
 	describeGroup(info, v.ids(), v.members)
+	if len(v.members) > 1 {
+		v.summary.Describe(info)
+	}
 	blind := v.members[0].blind
 	info.SetBool("isBlindAppend", blind)
 	if len(v.members) > 1 && !blind {
@@ -41,8 +41,8 @@ func recordOf(t *candidate, offer string) AcceptedOffer {
 	return a
 }
 
-// describeGroup writes the commitInfo of several transactions: the fields on which all agree, the sums of their
-// operationMetrics, and the given transaction ids.
+// describeGroup writes the commitInfo of several transactions: the fields on which all agree, and the given
+// transaction ids.
 func describeGroup(info *action.CommitInfo, ids []string, members []*candidate) {
 	for _, f := range members[0].info.Fields {
 		if !slices.ContainsFunc(members, func(t *candidate) bool {
@@ -65,17 +65,6 @@ func describeGroup(info *action.CommitInfo, ids []string, members []*candidate) 
 	pick("timestamp", (*action.CommitInfo).Timestamp, slices.Max)
 	pick("inCommitTimestamp", (*action.CommitInfo).InCommitTimestamp, slices.Max)
 	pick("readVersion", (*action.CommitInfo).ReadVersion, slices.Min)
-	switch {
-	case info.Operation() != "":
-	case members[0].blind:
-		info.SetString("operation", "WRITE")
-	default:
-		info.SetString("operation", "MERGE") // the operation that may do anything to rows
-		info.Set("operationParameters", nil)
-	}
-	if info.Get("operationParameters") == nil {
-		info.Set("operationParameters", []byte("{}"))
-	}
 	// Readers rely on the tag being true only if it holds for every member.
 	for _, value := range []string{"true", "false"} {
 		n := 0
@@ -88,38 +77,6 @@ func describeGroup(info *action.CommitInfo, ids []string, members []*candidate) 
 			setTag(info, rowTrackingPreservedTag, value)
 		}
 	}
-	if len(members) > 1 {
-		info.Set("operationMetrics", sumMetrics(members))
-	}
 	list, _ := json.Marshal(ids) // strings always marshal
 	info.Set(membersKey, list)
-}
-
-// sumMetrics returns the operationMetrics of a group, or nil if there are none. It has the sums of the counts that all
-// members report. Other metrics, such as times, don't add up.
-func sumMetrics(members []*candidate) []byte {
-	var sums map[string]string
-	for i, t := range members {
-		var metrics map[string]string
-		if json.Unmarshal(t.info.Get("operationMetrics"), &metrics) != nil {
-			return nil
-		}
-		if i == 0 {
-			sums = maps.Clone(metrics)
-		}
-		for name := range sums {
-			n, err := strconv.ParseUint(metrics[name], 10, 50) // small enough for the sum to fit
-			if err != nil || !strings.HasPrefix(name, "num") {
-				delete(sums, name)
-			} else if i > 0 {
-				sum, _ := strconv.ParseUint(sums[name], 10, 64)
-				sums[name] = strconv.FormatUint(sum+n, 10)
-			}
-		}
-	}
-	if len(sums) == 0 {
-		return nil
-	}
-	text, _ := json.Marshal(sums) // strings always marshal
-	return text
 }

@@ -34,10 +34,11 @@ func (t *candidate) shareable() bool {
 
 // A roster records what the members of a version require of further ones. The zero roster has no members.
 type roster struct {
-	size   int
-	kind   memberKind      // of all members
-	txnIDs map[string]bool // of the members
-	appIDs map[string]bool // whose progress they write
+	size    int
+	kind    memberKind        // of all members
+	summary operation.Summary // of the version
+	txnIDs  map[string]bool   // of the members
+	appIDs  map[string]bool   // whose progress they write
 }
 
 // fits reports whether a shareable transaction may be the next member. If not, it waits for a later version.
@@ -47,6 +48,8 @@ func (r *roster) fits(t *candidate) bool {
 		return true
 	case t.kind() != r.kind:
 		return false
+	case t.kindWith(r.summaryWith(t)) != r.kind:
+		return false // readers would conclude something else from the version's commitInfo than from each member's
 	case slices.ContainsFunc(t.ids, func(id string) bool { return r.txnIDs[id] }):
 		return false // it was sent twice, and the next check finds it in the log
 	case slices.ContainsFunc(t.appIDs, func(id string) bool { return r.appIDs[id] }):
@@ -58,11 +61,28 @@ func (r *roster) fits(t *candidate) bool {
 	})
 }
 
+// summaryWith returns the summary that the version has with one more member.
+func (r *roster) summaryWith(t *candidate) operation.Summary {
+	if r.size == 0 {
+		return t.summary()
+	}
+	return r.summary.Plus(t.summary(), t.blind)
+}
+
+// summary returns the summary of the transaction's commitInfo. Rebasing doesn't change it.
+func (t *candidate) summary() operation.Summary {
+	if t.summarized == nil {
+		t.summarized = new(operation.SummaryOf(t.info))
+	}
+	return *t.summarized
+}
+
 // enter records a member.
 func (r *roster) enter(t *candidate) {
 	if r.size == 0 {
 		r.kind = t.kind()
 	}
+	r.summary = r.summaryWith(t)
 	r.size++
 	for _, id := range t.ids {
 		put(&r.txnIDs, id, true)
@@ -111,25 +131,22 @@ type memberKind struct {
 	blind bool
 	// changeData is set if the members have change data files. A reader that finds one ignores all adds and removes.
 	changeData bool
-	// operation is set if readers of changes go by commitInfo, which keeps only what all members agree on.
-	operation string
+	// mergedNothing is set if readers of changes ignore the adds and removes, because the counts show no change.
+	mergedNothing bool
 }
 
 // kind returns the kind of a shareable transaction.
-func (t *candidate) kind() memberKind {
+func (t *candidate) kind() memberKind { return t.kindWith(t.summary()) }
+
+// kindWith returns the kind that the transaction's actions have in a commit with a given summary.
+func (t *candidate) kindWith(s operation.Summary) memberKind {
 	k := memberKind{effect: effectOf(t.actions), blind: t.blind, changeData: first[*action.CDC](t.actions) != nil}
-	if k.effect != rewritesRows || k.changeData {
+	if k.changeData {
 		return k
 	}
-	if operation.ReplacesRows(t.info, t.protocol, t.metadata) {
+	k.mergedNothing = s.MergedNothing()
+	if k.effect == rewritesRows && s.ReplacesRows(t.protocol, t.metadata) {
 		k.effect = replacesRows
-	}
-	// With the change data feed, readers trust a MERGE. So two operations that they distrust must not become one.
-	if k.effect == replacesRows || operation.RecordsChanges(t.protocol, t.metadata) {
-		k.operation = t.info.Operation()
-		if k.operation != "MERGE" { // its metrics decide, and they add up
-			k.operation += string(t.info.Get("operationParameters"))
-		}
 	}
 	return k
 }

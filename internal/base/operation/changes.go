@@ -22,19 +22,22 @@ var copiedRowsMetrics = []string{"numCopiedRows", "numTargetRowsCopied", "num_co
 // commit both removes rows and adds new files, and has no change data files. If the result is false, the new files may
 // have copies of old rows, which are no changes. info may be nil. p and m are in force after the commit.
 func ReplacesRows(info *action.CommitInfo, p *action.Protocol, m *action.Metadata) bool {
-	if info == nil {
-		info = &action.CommitInfo{}
-	}
-	metrics, counted := info.OperationMetrics(), false
+	return SummaryOf(info).ReplacesRows(p, m)
+}
+
+// ReplacesRows is like the function [ReplacesRows].
+func (s Summary) ReplacesRows(p *action.Protocol, m *action.Metadata) bool {
+	counted := false
 	for _, name := range copiedRowsMetrics {
-		if n, ok := metrics[name]; ok {
+		if n, ok := s.metrics[name]; ok {
 			if n != "0" {
 				return false
 			}
 			counted = true
 		}
 	}
-	name, parameters := info.Operation(), info.OperationParameters()
+	name := s.name
+	parameters := s.parsedParameters()
 	hasPredicate := parameters["predicate"] != "" && parameters["predicate"] != "[]"
 
 	if RecordsChanges(p, m) {
@@ -49,11 +52,18 @@ func ReplacesRows(info *action.CommitInfo, p *action.Protocol, m *action.Metadat
 	}
 	switch {
 	case name == "MERGE":
-		return metrics["numTargetRowsUpdated"] == "0" && metrics["numTargetRowsCopied"] == "0"
+		return s.metrics["numTargetRowsUpdated"] == "0" && s.metrics["numTargetRowsCopied"] == "0"
 	case hasPredicate:
 		return false
 	case name == "WRITE":
 		return parameters["mode"] == "Overwrite"
 	}
 	return name == "RESTORE" || strings.Contains(name, "REPLACE TABLE")
+}
+
+// MergedNothing reports whether a commit is a MERGE that changed no row. Spark may rewrite files in such a commit, and
+// writes no change data. So readers of changes ignore its adds and removes.
+func (s Summary) MergedNothing() bool {
+	return s.name == "MERGE" && s.metrics["numTargetRowsInserted"] == "0" &&
+		s.metrics["numTargetRowsUpdated"] == "0" && s.metrics["numTargetRowsDeleted"] == "0"
 }

@@ -120,7 +120,7 @@ func (p *planner) partsOf(c *deltalog.Commit) (parts []part, err error) {
 	for _, f := range c.CDC {
 		parts = append(parts, part{file: &action.Add{Path: f.Path, PartitionValues: f.PartitionValues, Size: f.Size}})
 	}
-	if len(parts) > 0 || mergedNothing(c.Info) {
+	if len(parts) > 0 || operation.SummaryOf(c.Info).MergedNothing() {
 		return parts, nil
 	}
 	var files fileActions
@@ -215,14 +215,4 @@ func removedFile(r *action.Remove, partitions []string) (*action.Add, error) {
 		file.PartitionValues[name] = value
 	}
 	return file, nil
-}
-
-// mergedNothing reports whether a commit is a MERGE that changed no row. Spark may rewrite files in such a commit, and
-// writes no change data.
-func mergedNothing(info *action.CommitInfo) bool {
-	if info == nil || info.Operation() != "MERGE" {
-		return false
-	}
-	m := info.OperationMetrics()
-	return m["numTargetRowsInserted"] == "0" && m["numTargetRowsUpdated"] == "0" && m["numTargetRowsDeleted"] == "0"
 }
