@@ -110,6 +110,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		rowIDs:    rowIDs{mark: noMark},
 		appIDs:    txn.ReadAppIDs,
 	}
+	operation.CutTexts(t.info)
 	if t.compacted, err = newOwnCompaction(txn); err != nil {
 		return nil, err
 	}

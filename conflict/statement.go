@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -208,9 +207,6 @@ func (t *Transaction) shownLevel(name string) (_ Level, ok bool) {
 	return level, level != SnapshotIsolation
 }
 
-// maxPredicateBytes limits the text of the reads in a commitInfo, which is only for people.
-const maxPredicateBytes = 4096
-
 // parameters returns the operationParameters of an operation.
 func (t *Transaction) parameters(name string) map[string]string {
 	if name == "WRITE" && first[*action.Remove](t.Actions) == nil {
@@ -221,13 +217,10 @@ func (t *Transaction) parameters(name string) map[string]string {
 	}
 	text := t.Reads[0].String()
 	for _, read := range t.Reads[1:] {
-		if len(text) > maxPredicateBytes {
+		if len(text) > operation.MaxPredicateBytes { // the rest would be cut
 			break
 		}
-		text += " OR " + read.String() // no operator binds less tightly
-	}
-	if len(text) > maxPredicateBytes {
-		text = strings.ToValidUTF8(text[:maxPredicateBytes], "") + "..."
+		text = operation.EndComment(text) + " OR " + read.String() // no operator binds less tightly
 	}
 	return map[string]string{"predicate": operation.List(text)}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // opening returns an engine that opens the table's files.
@@ -290,7 +291,7 @@ func TestDescribeCutsLongReads(t *testing.T) {
 	txn := &Transaction{Reads: slices.Repeat([]Read{{SQL: "site = 'äöü'"}}, 10_000)}
 	txn.Describe("MERGE", "loader/1")
 	text := txn.CommitInfo.OperationParameters()["predicate"]
-	if len(text) > 2*maxPredicateBytes || !strings.HasSuffix(text, `..."]`) ||
+	if len(text) > 2*operation.MaxPredicateBytes || !strings.HasSuffix(text, `..."]`) ||
 		strings.ContainsRune(text, utf8.RuneError) {
 		t.Errorf("the predicate is %s", text)
 	}

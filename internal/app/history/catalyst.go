@@ -23,6 +23,9 @@ var catalystID = regexp.MustCompile(`#\d+L?`)
 // sqlOnly is what Catalyst never prints but inside literals: quotes, escapes, comments.
 var sqlOnly = regexp.MustCompile("['\"`\\\\]|--|/\\*")
 
+// leftOut is what Spark prints in place of the end of a long list.
+var leftOut = regexp.MustCompile(`\.\.\. \d+ more fields`)
+
 // withoutTableName removes the name of the table, which some versions of Spark write in front of each column:
 // spark_catalog.shop.events.id. It returns e itself unless all columns have the same such name.
 func withoutTableName(e predicate.Expr) predicate.Expr {
@@ -55,6 +58,9 @@ func parseConjunct(text string, table *schema.Table, env predicate.Env) (usable 
 	sql, marked := text, ""
 	if catalystID.MatchString(text) {
 		if sqlOnly.MatchString(text) { // SQL would take it for more than a part of a literal
+			return nil, []string{text}
+		}
+		if leftOut.MatchString(text) { // it would pass for one more string of the list
 			return nil, []string{text}
 		}
 		c := newCatalyst(table)

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -17,6 +18,8 @@ type Logged struct {
 	Assumed []string
 	// Unreadable says that no part of a text of delta-rs has only one meaning, so that Expr is TRUE for all rows.
 	Unreadable bool
+	// Cut says that the log has only a part of the text, so that Expr is TRUE for all rows.
+	Cut bool
 }
 
 // deltaRSCall matches a call that only delta-rs logs.
@@ -31,6 +34,9 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 	parts := conjunctsOf(text)
 	if len(parts) == 0 {
 		return nil, nil
+	}
+	if isCut(parts) {
+		return &Logged{Expr: predicate.Lit(true), Cut: true}, nil
 	}
 	isList := parts[0] != text
 	var conjuncts []predicate.Expr
@@ -63,6 +69,9 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 	}
 	return nil, nil
 }
+
+// isCut reports whether the log has only a part of a predicate.
+func isCut(conjuncts []string) bool { return slices.ContainsFunc(conjuncts, operation.IsCut) }
 
 func isOfDeltaRS(sql string) bool {
 	return deltaRSCall.MatchString(stringOrID.ReplaceAllString(sql, ""))

@@ -88,6 +88,8 @@ func estimate(c *deltalog.Commit, table *schema.Table, env predicate.Env) (Reads
 	switch {
 	case blind != nil && *blind && len(c.Removes) == 0:
 		return Reads{Source: Nothing}, nil
+	case isCut(conjuncts) && (changes || files == 0):
+		return Reads{Note: "the log has only the beginning of its predicate"}, nil
 	case operation == "MERGE":
 		return readsOfMerge(parameters, dialectOf(c.Info), table, env), nil
 	case len(conjuncts) > 0 && (changes || files == 0): // a DELETE that found nothing has still read

@@ -3,6 +3,7 @@ package operation
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,8 +35,12 @@ func SetMetrics(info *action.CommitInfo, metrics map[string]string) {
 	info.Set("operationMetrics", object(metrics))
 }
 
-// SetParameters sets the operationParameters of a commit.
+// SetParameters sets the operationParameters of a commit. It cuts a long predicate.
 func SetParameters(info *action.CommitInfo, parameters map[string]string) {
+	if text := parameters["predicate"]; len(text) > MaxPredicateBytes {
+		parameters = maps.Clone(parameters)
+		parameters["predicate"] = cutPredicate(text)
+	}
 	info.Set("operationParameters", object(parameters))
 }
 

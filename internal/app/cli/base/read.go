@@ -64,6 +64,9 @@ func parseLogged(text string, table *schema.Table, env predicate.Env) (*Conditio
 // assumption returns the sentences that say how a logged predicate was read, or "".
 func assumption(logged *history.Logged) string {
 	switch {
+	case logged.Cut:
+		return "The predicate counts as a read of the whole table, because the log has only its beginning. Give it " +
+			"as the job wrote it."
 	case logged.Unreadable:
 		return "The predicate counts as a read of the whole table, because its text from delta-rs may have several " +
 			"meanings. Give it as the job wrote it."
