@@ -1,13 +1,10 @@
 package simulator
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -36,7 +33,7 @@ type planner struct {
 	actions []action.Action
 	marked  []*action.Add
 	vectors []*deletionvector.Vector
-	written int
+	wrote   fileNames
 }
 
 // plan makes a random transaction that has read a version.
@@ -78,6 +75,7 @@ func (w *world) plan(ctx context.Context, d dice, name string, number int64, at 
 		return nil, err
 	}
 	p.countMarkedFiles()
+	t.wrote = p.wrote
 	t.sorts, t.vectors = p.sorts, map[string]*deletionvector.Vector{}
 	for i, a := range p.marked {
 		t.vectors[a.Path] = p.vectors[i]
@@ -149,8 +147,7 @@ func (p *planner) again(a *action.Add) *action.Add {
 
 // write adds a new file with rows of one partition.
 func (p *planner) write(ctx context.Context, rows []row, sources ...source) error {
-	path := fmt.Sprintf("%s-%d.parquet", p.name, p.written)
-	p.written++
+	path := p.dataName()
 	d, err := p.world.create(ctx, path, rows, sources...)
 	if err != nil {
 		return err
@@ -333,13 +330,7 @@ func (p *planner) writeVectors(ctx context.Context) error {
 	if len(p.vectors) == 0 {
 		return nil
 	}
-	o := deletionvector.PackOptions{NewID: func() (uuid.UUID, error) {
-		var random [16]byte
-		for i := range random {
-			random[i] = byte(p.d.Uint32())
-		}
-		return uuid.NewRandomFromReader(bytes.NewReader(random[:]))
-	}}
+	o := deletionvector.PackOptions{NewID: p.vectorsID}
 	if p.d.once(3) {
 		o.Inline = 1 << 10
 	}
@@ -348,7 +339,7 @@ func (p *planner) writeVectors(ctx context.Context) error {
 		return err
 	}
 	for _, f := range files {
-		if err := p.world.store.PutIfAbsent(ctx, f.Path, f.Data); err != nil {
+		if err := p.world.store.Put(ctx, f.Path, f.Data); err != nil {
 			return err
 		}
 	}

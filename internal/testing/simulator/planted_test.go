@@ -115,7 +115,7 @@ var bugs = []bug{
 	},
 	{
 		name: "shared: an insert shares a version with a delete", file: "conflict/commit_version_kind.go",
-		old: "case t.kind() != r.kind:", new: "case t.blind != r.kind.blind:",
+		old: "effect: effectOf(t.actions), ", new: "",
 	},
 	{
 		name: "shared: giving up takes an offer back", file: "conflict/commit_state.go",
@@ -159,6 +159,14 @@ var bugsOfGroups = []bug{
 	{
 		name: "group: a later batch overtakes one that is left out", file: "conflict/commit_group.go",
 		old: "		a.roster.reserveBatches(t)\n", new: "", test: "TestNoBatchOvertakesAnEarlierOne",
+	},
+	{
+		name: "group: the name of a file identifies it before its commit", file: "conflict/candidate_drafts.go",
+		old: "	if t.blind {", new: "	if true {",
+	},
+	{
+		name: "group: the committer keeps its caller's slices", file: "conflict/commit_group.go",
+		old: "txn = txn.detached()", new: "txn = new(*txn)",
 	},
 }
 

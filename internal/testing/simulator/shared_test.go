@@ -31,7 +31,8 @@ import (
 
 // TestSharedVersions plays processes that share versions, beside writers that don't. Processes die or stall at random
 // requests, callers leave, the store fails, and a janitor cleans the log and tampers with offers. The rows of each
-// version must be what its members make of the version before, one after the other.
+// version must be what its members make of the version before, one after the other. Callers reuse their slices,
+// and the names of files that weren't committed.
 //
 //	go test ./internal/testing/simulator -run TestSharedVersions -runs 20000 -timeout 0 -v
 //
@@ -59,6 +60,7 @@ func playCrowds(t *testing.T, groups bool, wanted ...string) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCrowd(seed)
 			c.groups = groups
+			c.world.reusesNames = true
 			if err := c.play(t.Context()); err != nil {
 				t.Errorf("anomaly: go test ./internal/testing/simulator -run %s -seed %d -runs 1\n%v\n%s",
 					t.Name(), seed, err, c.history())
@@ -435,7 +437,7 @@ func (p *process) transaction(ctx context.Context, c anyCommitter, number int64,
 		if p.faulty && d.once(6) {
 			limited, cancel = context.WithTimeout(ctx, time.Duration(d.IntN(500))*time.Millisecond)
 		}
-		done, err := c.Commit(limited, txn)
+		done, err := commitAndReuse(limited, c, txn)
 		cancel()
 		open := p.record(w, done, err)
 		again = open != nil && txn.CommitInfo.TxnID() != "" && d.once(3)
@@ -443,6 +445,30 @@ func (p *process) transaction(ctx context.Context, c anyCommitter, number int64,
 			p.resolve(ctx, open)
 		}
 	}
+}
+
+// commitAndReuse commits a copy of a transaction, and then overwrites the copy, as a caller that prepares its next one.
+func commitAndReuse(ctx context.Context, c anyCommitter, txn *conflict.Transaction) (conflict.Committed, error) {
+	own := *txn
+	own.Reads = slices.Clone(txn.Reads)
+	own.ReadFiles = slices.Clone(txn.ReadFiles)
+	own.Actions = slices.Clone(txn.Actions)
+	adds := make([]action.Add, len(own.Actions))
+	for i, a := range own.Actions {
+		if add, ok := a.(*action.Add); ok {
+			adds[i] = *add
+			own.Actions[i] = &adds[i]
+		}
+	}
+	done, err := c.Commit(ctx, &own)
+	for i := range adds {
+		adds[i] = action.Add{Path: fmt.Sprint("never-committed-", i), DataChange: true}
+		own.Actions[i] = &adds[i]
+	}
+	clear(own.Reads)
+	clear(own.ReadFiles)
+	own = conflict.Transaction{}
+	return done, err
 }
 
 // prepare fills in a transaction that has begun.
@@ -488,6 +514,9 @@ func (p *process) record(w *work, done conflict.Committed, err error) (open *con
 		what, p.open[w.name] = "unknown", append(p.open[w.name], open)
 	case errors.Is(err, conflict.ErrConflict):
 		what, p.rejections = "conflicts", append(p.rejections, rejected{w, err})
+	}
+	if err != nil && len(p.open[w.name]) == 0 && w.txn.CommitInfo.TxnID() != "" { // others are known by their files
+		p.world.giveBack(w)
 	}
 	p.mu.Unlock()
 	if err != nil && what != "conflicts" && (!p.faulty || errors.As(err, new(*conflict.PanicError))) {

@@ -29,6 +29,8 @@ type work struct {
 	txn     *conflict.Transaction
 	vectors map[string]*deletionvector.Vector // new deletion vectors for existing files, by path
 	sorts   bool                              // a compaction that doesn't keep the order of rows
+
+	wrote fileNames
 }
 
 // reads returns the predicates that the transaction reports as its reads.

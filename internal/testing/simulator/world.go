@@ -82,6 +82,9 @@ type world struct {
 	rewrites    bool // the table has deletion vectors off
 	shared      bool // the table has shared versions
 
+	reusesNames bool      // see giveBack
+	spare       fileNames // of failed transactions
+
 	properties map[string]string // of the table, besides those that the other fields imply
 
 	mu       sync.Mutex
@@ -103,6 +106,9 @@ func (w *world) create(ctx context.Context, path string, rows []row, sources ...
 		d.partition = rows[0].p
 	}
 	w.mu.Lock()
+	if w.data[path] != nil { // the file of a failed transaction
+		_ = w.store.Delete(ctx, path) // it may never have been written
+	}
 	w.data[path] = d
 	w.mu.Unlock()
 	if w.eager {
