@@ -43,7 +43,7 @@ type upkeepState struct {
 	took     time.Duration // the last checkpoint; 0 if there was none
 	cleaned  int64         // the day of the last clean-up of the log
 	tidyAt   time.Time
-	outlook  outlook
+	outlook  upkeep.Outlook
 }
 
 func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location) {
@@ -74,7 +74,8 @@ func (t *Table) checkpointAndClean(ctx context.Context, version int64, last upke
 	if err != nil && ctx.Err() != nil {
 		t.state.Report(fmt.Errorf("deltaskip: %w: expired files are left: run `deltaskip clean`", ErrUnfinished))
 	}
-	t.lookAhead()
+	u := &t.upkeep
+	u.outlook.LookAhead(u.closing, t.o.logger(), u.log, t.state.Now()) // Close doesn't wait for advice
 	return err
 }
 
@@ -89,7 +90,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		t.reportDropped(version)
 		return false, nil
 	}
-	t.mentionLarge(last)
+	u.outlook.MentionLarge(t.o.logger(), last, t.Head().Metadata)
 	if t.log.NoticedDamage() {
 		u.log.NoteDamage()
 	}

@@ -3,58 +3,12 @@ package deltaskip
 import (
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
-
-const (
-	// firstOutlook is for how long a table has to be written before its load counts as lasting.
-	firstOutlook = 5 * time.Minute
-	outlookEvery = 24 * time.Hour
-)
-
-// An outlook is the state of the warnings about what a table is going to cost.
-type outlook struct {
-	next   time.Time // zero before the first checkpoint
-	warned bool
-
-	mentionedLarge bool
-}
-
-// mentionLarge says once that the table's checkpoints are large, and what would help.
-func (t *Table) mentionLarge(last upkeep.Last) {
-	o, m := &t.upkeep.outlook, t.Head().Metadata
-	if last.Large() && !o.mentionedLarge {
-		o.mentionedLarge = true
-		t.o.logger().Warn("deltaskip: "+last.Notice(m), "table", m.ID)
-	}
-}
-
-// lookAhead warns once if the table is on its way to a log that other engines can't use, or to a large bill. Nothing
-// has failed, so the warning is not for Options.OnError.
-func (t *Table) lookAhead() {
-	u, now := &t.upkeep, t.state.Now()
-	o := &u.outlook
-	if o.next.IsZero() {
-		o.next = now.Add(firstOutlook)
-	}
-	if o.warned || now.Before(o.next) || t.arbiter != nil {
-		return
-	}
-	o.next = now.Add(outlookEvery)
-	sample, err := upkeep.Measure(u.closing, u.log, t.Head()) // Close doesn't wait for advice
-	if err != nil {
-		return // the table's own calls report what is wrong with the store
-	}
-	if f := sample.Forecast(t.Head().Metadata); f.Alarming() {
-		o.warned = true
-		t.o.logger().Warn("deltaskip: "+f.String(), "table", t.Head().Metadata.ID, "advice", f.Advice)
-	}
-}
 
 // rewrites is the state of the warning about changes that rewrite whole files.
 type rewrites struct {

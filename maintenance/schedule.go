@@ -1,7 +1,9 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
+	"log/slog"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -20,8 +22,12 @@ import (
 type Schedule struct {
 	// Options apply to every checkpoint, except for Version. Set them before the first call.
 	Options CheckpointOptions
+	// Logger gets one warning if checkpoints are large, and one if the table is on its way to a log that other engines
+	// can't use. nil means [slog.Default].
+	Logger *slog.Logger
 
 	schedule upkeep.Schedule
+	outlook  upkeep.Outlook
 }
 
 // After writes the checkpoint of a version if it is due, and otherwise returns nil. Call it in the background with each
@@ -31,8 +37,13 @@ func (s *Schedule) After(
 ) (written *Written, err error) {
 	o := s.Options
 	o.Version = &version
-	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(upkeep.Last) (err error) {
+	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(last upkeep.Last) (err error) {
+		logger := cmp.Or(s.Logger, slog.Default())
+		s.outlook.MentionLarge(logger, last, m)
 		written, err = writeCheckpoint(ctx, log, o, true)
+		if err == nil {
+			s.outlook.LookAhead(ctx, logger, log, clock(o.Now))
+		}
 		return err
 	})
 	return written, err
