@@ -110,16 +110,14 @@ type Committed struct {
 // caller commits a transaction with a known id again, unchanged and with the same read version, Commit returns the
 // version that it was already committed as.
 func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, error) {
-	if err := c.line.Admit(ctx); err != nil {
-		return Committed{}, notCommitted(err)
-	}
-	m, err := c.prepare(ctx, txn)
+	call := c.beginCall(txn)
+	m, err := call.prepare(ctx, txn)
 	if err != nil {
-		return Committed{}, err
+		return Committed{}, call.finish(ctx, err)
 	}
 	u := c.unit(m.candidate.info.TxnID(), m)
 	u.commit(ctx)
-	return m.committed, m.err
+	return call.finishWith(ctx, m)
 }
 
 // CommitOptions configure how transactions are committed. The zero CommitOptions is valid.

@@ -127,10 +127,10 @@ func (u *unit) answerFound(ctx context.Context, m *member, found *landedError) {
 				version: version, table: u.table, txn: id, operation: m.candidate.info.Operation(),
 			})
 		}
-		u.succeed(ctx, m, Committed{Version: version, TxnID: id, Written: found.commit})
+		u.succeed(m, Committed{Version: version, TxnID: id, Written: found.commit})
 		return
 	}
-	u.answer(ctx, m)
+	u.answer(m)
 }
 
 // deleteBuried deletes one of the unit's own commits from the log's past, where it would be taken for a part of the
@@ -152,7 +152,7 @@ func (u *unit) deleteBuried(ctx context.Context, version int64) error {
 
 // refuseOutdated answers the members that would have to be checked against commits that are gone. It returns false if
 // err doesn't report missing commits.
-func (u *unit) refuseOutdated(ctx context.Context, err error) bool {
+func (u *unit) refuseOutdated(err error) bool {
 	var gap *deltalog.GapError
 	if !errors.As(err, &gap) || !gap.CleanedUp && u.mayWrite(nextOf(u.members)) {
 		return false // a listing that raced with new commits
@@ -174,7 +174,7 @@ func (u *unit) refuseOutdated(ctx context.Context, err error) bool {
 				m.err = fmt.Errorf("%w (if transaction %s had been tried before, it may be in the table)",
 					err, info.TxnID())
 			}
-			u.answer(ctx, m)
+			u.answer(m)
 		}
 	}
 	return true

@@ -268,7 +268,7 @@ func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner
 			if m.candidate.next >= u.tried {
 				u.on(foundOther)
 			}
-			u.answer(ctx, m)
+			u.answer(m)
 		case m.err != nil:
 			failure, m.err = m.err, nil
 		}
@@ -330,7 +330,7 @@ func (u *unit) skipAppends(ctx context.Context, commits []*deltalog.Commit, newe
 		m.candidate.skipsAppends = false
 		if err == nil {
 			if m.err = m.candidate.rebaseOnto(newest); m.err != nil {
-				u.answer(ctx, m)
+				u.answer(m)
 			}
 		}
 	}

@@ -33,16 +33,26 @@ type Waited struct {
 	Paused   bool `json:",omitempty"` // the table is paused: see [GroupCommitter.Pause]
 }
 
-// Finished reports the outcome of a transaction that was to be committed.
+// Finished reports the outcome of a call of Commit, as its caller gets it. Each call has one, with the caller's
+// context. If the caller has left a group that is still at work, Attempts, Slept and Writing are zero.
 type Finished struct {
-	TxnID    string
-	Version  int64 // valid if Err is nil
+	TxnID    string // empty if the call failed before the transaction got one
+	Version  int64  // valid if Err is nil
 	Err      error
 	Attempts int
 	Passed   int64 // versions that others committed meanwhile
+
+	// Duration is the time of the whole call. The other fields are parts of it. The rest went into validating the
+	// transaction, and into reading and checking winners.
 	Duration time.Duration
-	Slept    time.Duration // the part of Duration spent waiting between attempts
+	Queued   time.Duration // behind other transactions of this process, or behind its pause
+	Slept    time.Duration // waiting between attempts
+	Writing  time.Duration // waiting for the store to write commits, or for the decision on offers
 }
+
+// QueueChanged reports that calls have joined or left the queue of a [GroupCommitter]. The sum of all changes is the
+// length of the queue.
+type QueueChanged struct{ By int }
 
 // Offered reports the end of the wait for an offer: see [SharedVersionsProperty].
 type Offered struct {
@@ -86,6 +96,7 @@ func (e StormSeen) String() string {
 func (Attempted) event()       {}
 func (Waited) event()          {}
 func (Finished) event()        {}
+func (QueueChanged) event()    {}
 func (Offered) event()         {}
 func (Collected) event()       {}
 func (CollectorFailed) event() {}
@@ -106,6 +117,10 @@ type Counters struct {
 	Scans, ScanNanos                    atomic.Int64
 	Offers, OffersRefused, OfferNanos   atomic.Int64
 	VersionsCollected, OffersCollected  atomic.Int64
+	CommitNanos, QueueNanos             atomic.Int64
+
+	// QueueLength is how many calls wait now: see [QueueChanged]. Unlike the other fields, it also falls.
+	QueueLength atomic.Int64
 
 	// Requests counts the requests to the store. Repeats counts the hedged requests and retries among them, and
 	// Timeouts the requests that timed out. They stay 0 for a local directory and for a table in memory, and if
@@ -165,7 +180,11 @@ func (c *Counters) Observe(_ context.Context, e Event) {
 		c.OffersCollected.Add(int64(e.Members))
 	case Waited:
 		c.SleepNanos.Add(int64(e.Duration))
+	case QueueChanged:
+		c.QueueLength.Add(int64(e.By))
 	case Finished:
+		c.CommitNanos.Add(int64(e.Duration))
+		c.QueueNanos.Add(int64(e.Queued))
 		c.VersionsPassed.Add(e.Passed)
 		switch {
 		case e.Err == nil:
@@ -245,6 +264,7 @@ func (l logger) Observe(ctx context.Context, e Event) {
 	case Finished:
 		attrs := []any{
 			"txnId", e.TxnID, "attempts", e.Attempts, "passed", e.Passed, "duration", e.Duration, "slept", e.Slept,
+			"queued", e.Queued, "writing", e.Writing,
 		}
 		if e.Err != nil {
 			l.WarnContext(ctx, "not committed", append(attrs, "err", e.Err)...)

@@ -191,7 +191,7 @@ func (u *unit) confirm(ctx context.Context, members []*member) error {
 	for i, m := range members {
 		if err := u.c.lossOf(m, files[i], fates); err != nil {
 			m.err = err
-			u.answer(ctx, m)
+			u.answer(m)
 			continue
 		}
 		m.existed = moment{now, m.candidate.next - 1}

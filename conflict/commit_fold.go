@@ -68,7 +68,7 @@ func (u *unit) assemble(ctx context.Context) *sharedVersion {
 				u.postpone(m)
 			default: // no other member is to blame, so another unit would fail in the same way
 				m.err = err
-				u.answer(ctx, m)
+				u.answer(m)
 			}
 		}
 	})
@@ -116,7 +116,7 @@ func (u *unit) publishIDToCallers() {
 		for _, m := range slices.Clone(u.members) {
 			if m.ticket != nil && !m.ticket.beginWrite(u.unknownAt(m, m.candidate.next)) {
 				m.err = notCommitted(m.ticket.ctx.Err())
-				u.answer(m.ticket.ctx, m)
+				u.answer(m)
 			}
 		}
 		if len(u.members) == u.told {

@@ -121,18 +121,16 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 //
 // The committer works on a copy. When Commit returns, the caller may reuse the transaction, its slices and its actions.
 func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committed, error) {
-	if err := g.c.line.Admit(ctx); err != nil {
-		return Committed{}, notCommitted(err)
-	}
+	call := g.c.beginCall(txn)
 	txn = txn.detached()
 	if txn.FindRow != nil {
 		finder := lendFinder(txn.FindRow, g.c.o.Budget)
 		defer finder.takeBack()
 		txn.FindRow = finder.find
 	}
-	m, err := g.c.prepare(ctx, txn)
+	m, err := call.prepare(ctx, txn)
 	if err != nil {
-		return Committed{}, err
+		return Committed{}, call.finish(ctx, err)
 	}
 	// All callers wait for a unit, so a long search comes before the queue. The unit then reads only newer commits.
 	if g.c.needsSweepSearch(m) {
@@ -143,23 +141,51 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	}
 	g.keepMarks(txn)
 	m.ticket = &ticket{ctx: ctx, done: make(chan struct{}), bytes: len(encode(m.candidate))}
-	g.absence.Called(g.c.o.Clock.Now())
+	joined := g.c.o.Clock.Now()
+	g.absence.Called(joined)
+	err = g.await(ctx, m)
+	call.report.Queued += m.ticket.dequeued.Load().Sub(joined)
+	if err != nil {
+		return Committed{}, call.finish(ctx, err)
+	}
+	return call.finishWith(ctx, m)
+}
+
+// await queues a member, and returns nil when it has its answer. After an error, a unit may still have the member.
+func (g *GroupCommitter) await(ctx context.Context, m *member) error {
+	g.c.observeSafely(ctx, QueueChanged{By: 1})
+	defer g.dequeued(m)
 	if !g.queue.Join(m) { // another goroutine goes on with commit
-		return Committed{}, ErrClosed
+		return ErrClosed
 	}
 	select {
 	case <-m.ticket.done:
+		return nil
 	case <-ctx.Done():
-		err, left := m.ticket.leave()
-		if !left {
-			break
-		}
-		g.queue.Leave(m)
-		if !errors.Is(err, ErrOutcomeUnknown) || !gather.Stay(ctx, err, m.ticket.done) {
-			return Committed{}, err
+	}
+	err, left := m.ticket.leave()
+	if !left {
+		return nil
+	}
+	g.queue.Leave(m)
+	if errors.Is(err, ErrOutcomeUnknown) && gather.Stay(ctx, err, m.ticket.done) {
+		return nil
+	}
+	return err
+}
+
+// dequeued records that some members no longer wait in the queue. Only the first call for a member counts.
+func (g *GroupCommitter) dequeued(members ...*member) {
+	now := g.c.o.Clock.Now()
+	var change QueueChanged
+	for _, m := range members {
+		if m.ticket.dequeued.CompareAndSwap(nil, &now) {
+			change.By--
 		}
 	}
-	return m.committed, m.err
+	if change.By != 0 {
+		g.c.observeSafely(g.life, change)
+	}
 }
 
 // keepMarks puts the deletion vectors that MarkRows has made for a transaction into the cache. Merging them with those
@@ -259,6 +285,7 @@ func alike(a, b *member) bool {
 //
 // Most postponed members conflict with the version that was just written, so their unit ends without a write.
 func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
+	g.dequeued(members...)
 	var took time.Duration
 	for waiting := members; len(waiting) > 0; {
 		id := waiting[0].candidate.info.TxnID()

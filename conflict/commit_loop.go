@@ -174,7 +174,7 @@ func (u *unit) attempt(ctx context.Context) raceStep {
 			u.lookForOffers(t.next)
 		}
 		for _, m := range slices.Clone(u.members) {
-			u.succeed(ctx, m, Committed{Version: t.next, TxnID: u.idOf(m), Written: commit})
+			u.succeed(m, Committed{Version: t.next, TxnID: u.idOf(m), Written: commit})
 		}
 	case errors.Is(err, logstore.ErrNotDurable): // reading the log doesn't show whether the commit will stay there
 		u.failAll(err)
@@ -224,6 +224,7 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	u.lastAnswer = err
 	took := u.c.o.Clock.Now().Sub(start.clock)
 	u.pacer.WriteTime = took
+	u.pacer.writing += took
 	u.c.checker.observe(ctx, Attempted{
 		TxnID: u.id, Version: t.next, Attempt: u.attempts, Err: err, Members: transactions, Duration: took,
 	})
@@ -311,7 +312,7 @@ func (u *unit) failAll(err error) {
 			unknown.Err = err
 			m.err = &unknown
 		}
-		u.answer(context.Background(), m)
+		u.answer(m)
 	}
 }
 
@@ -335,7 +336,7 @@ func (u *unit) idOf(m *member) string {
 func notCommitted(err error) error { return errtext.Errorf("conflict: not committed: %w", err) }
 
 // succeed answers a member that was committed. It completes c with the unit's counts.
-func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
+func (u *unit) succeed(m *member, c Committed) {
 	c.Attempts = u.attempts
 	c.Passed = u.pacer.passed(c.Version)
 	c.Slept = u.pacer.slept
@@ -348,16 +349,12 @@ func (u *unit) succeed(ctx context.Context, m *member, c Committed) {
 			index.looks.Expect(u.pacer.WriteTime)
 		}
 	}
-	u.answer(ctx, m)
+	u.answer(m)
 }
 
 // answer removes a member from the unit once its answer is known, and notifies its caller.
-func (u *unit) answer(ctx context.Context, m *member) {
+func (u *unit) answer(m *member) {
 	u.remove(m)
-	u.c.checker.observe(ctx, Finished{
-		TxnID: m.candidate.info.TxnID(), Version: m.committed.Version, Err: m.err, Attempts: u.attempts,
-		Passed: m.committed.Passed, Duration: u.pacer.elapsed(), Slept: u.pacer.slept,
-	})
 	if m.ticket != nil {
 		m.ticket.deliver()
 	}
@@ -367,6 +364,9 @@ func (u *unit) answer(ctx context.Context, m *member) {
 func (u *unit) remove(m *member) {
 	i := slices.Index(u.members, m)
 	u.members = slices.Delete(u.members, i, i+1)
+	m.spent.attempts += u.attempts
+	m.spent.slept += u.pacer.slept
+	m.spent.writing += u.pacer.writing
 }
 
 // refuseRuleBreakers answers the members that may not be committed in their current form, or at all. The other members
@@ -377,7 +377,7 @@ func (u *unit) refuseRuleBreakers() {
 			m.err = u.c.checker.checkRules(m.candidate)
 		}
 		if m.err != nil {
-			u.answer(context.Background(), m)
+			u.answer(m)
 		}
 	}
 }

@@ -63,8 +63,10 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 	began := u.c.o.Clock.Now()
 	d, err := u.c.await(ctx, o, u.table, u.pacer)
 	u.pacer.WriteTime = u.c.sharing.trip() // callers are gathered after an offer as after a write
+	took := u.c.o.Clock.Now().Sub(began)
+	u.pacer.writing += took
 	u.c.checker.observe(ctx, Offered{
-		TxnID: u.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: u.c.o.Clock.Now().Sub(began),
+		TxnID: u.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: took,
 	})
 	if err != nil {
 		u.failAll(err)

@@ -3,6 +3,8 @@ package conflict
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // A ticket coordinates a caller with the unit that its transaction is in.
@@ -10,6 +12,8 @@ type ticket struct {
 	ctx   context.Context
 	done  chan struct{} // closed when the member has its answer
 	bytes int           // size of the member's own commit
+
+	dequeued atomic.Pointer[time.Time] // when its group began, or its caller left; nil until then
 
 	mu      sync.Mutex
 	left    bool

@@ -49,7 +49,7 @@ func (u *unit) waitAndCatchUp(ctx context.Context, cause error) error {
 // retryReading handles an error of reading the log. It reads the log again until that succeeds or no member is left.
 func (u *unit) retryReading(ctx context.Context, err error) {
 	for err != nil && len(u.members) > 0 {
-		if u.refuseOutdated(ctx, err) {
+		if u.refuseOutdated(err) {
 			err = nil
 			if len(u.members) > 0 {
 				err = u.catchUp(ctx)
@@ -138,6 +138,7 @@ type pacer struct {
 	firstVersion int64 // the version that was tried first
 	firstAttempt time.Time
 	slept        time.Duration // the total time of all waits
+	writing      time.Duration // that of all writes and offers
 }
 
 // newPacer returns the pacer of a transaction that begins now, and wants to be the given version.

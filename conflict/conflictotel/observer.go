@@ -36,6 +36,8 @@ type Observer struct {
 	sharedVersions, sharedMembers, storms   metric.Int64Counter
 	offerWait                               metric.Float64Histogram
 	versionMembers                          metric.Int64Histogram
+	queueWait                               metric.Float64Histogram
+	queueLength                             metric.Int64UpDownCounter
 	scanTime                                metric.Float64Histogram
 }
 
@@ -84,7 +86,11 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	histogram(&o.writeTime, "deltaskip.commit.write.duration", "Duration of writes of commits.")
 	histogram(&o.waits, "deltaskip.commit.wait", "Waits between attempts.")
 	histogram(&o.commitTime, "deltaskip.commit.duration", "Duration of commits, including waits.")
+	histogram(&o.queueWait, "deltaskip.commit.queue.wait", "Waits behind other transactions of the process.")
 	var err error
+	o.queueLength, err = meter.Int64UpDownCounter("deltaskip.commit.queue.length", metric.WithUnit("{transaction}"),
+		metric.WithDescription("Transactions that wait in the queues of group committers."))
+	failures = append(failures, err)
 	o.versionMembers, err = meter.Int64Histogram("deltaskip.commit.version.members", metric.WithUnit("{transaction}"),
 		metric.WithDescription("Transactions in each version that this process has written."))
 	return o, errors.Join(append(failures, err)...)
@@ -149,7 +155,10 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 		o.storms.Add(ctx, 1)
 	case conflict.Waited:
 		o.waits.Record(ctx, e.Duration.Seconds())
+	case conflict.QueueChanged:
+		o.queueLength.Add(ctx, int64(e.By))
 	case conflict.Finished:
+		o.queueWait.Record(ctx, e.Queued.Seconds())
 		o.commits.Add(ctx, 1, metric.WithAttributes(attribute.String("outcome", outcomeOf(e.Err))))
 		o.passed.Add(ctx, e.Passed)
 		o.commitTime.Record(ctx, e.Duration.Seconds())

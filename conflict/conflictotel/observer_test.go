@@ -51,6 +51,8 @@ func TestObserver(t *testing.T) {
 		conflict.StormSeen{},
 		conflict.Scanned{Reason: "memory", Duration: time.Second},
 		conflict.Waited{Duration: time.Second},
+		conflict.QueueChanged{By: 3},
+		conflict.QueueChanged{By: -1},
 		conflict.Finished{Version: 9, Passed: 2},
 		conflict.Finished{Err: lost},
 		conflict.Finished{Err: &conflict.OutcomeUnknownError{}},
@@ -97,6 +99,7 @@ func TestObserver(t *testing.T) {
 		"deltaskip.commit.members": 3, "deltaskip.commit.passed": 2, "deltaskip.commit.wait": 1,
 		"deltaskip.commit.duration":        4,
 		"deltaskip.commit.count committed": 1, "deltaskip.commit.count conflict": 1,
+		"deltaskip.commit.queue.length": 2, "deltaskip.commit.queue.wait": 4,
 		"deltaskip.commit.count unknown": 1, "deltaskip.commit.count failed": 1,
 	} {
 		if got[key] != want {

@@ -1,0 +1,65 @@
+package conflict
+
+import (
+	"context"
+	"time"
+)
+
+// A commitCall measures one call of Commit for [Finished]. Only the caller's goroutine uses it.
+type commitCall struct {
+	c      *Committer
+	began  time.Time
+	report Finished
+}
+
+// A spending is what units have spent on a member.
+type spending struct {
+	attempts       int
+	slept, writing time.Duration
+}
+
+func (c *Committer) beginCall(txn *Transaction) *commitCall {
+	k := &commitCall{c: c, began: c.o.Clock.Now()}
+	if txn.CommitInfo != nil {
+		k.report.TxnID = txn.CommitInfo.TxnID()
+	}
+	return k
+}
+
+// prepare waits while this process has paused the table, and then prepares the transaction.
+func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, error) {
+	err := k.c.line.Admit(ctx)
+	k.report.Queued = k.c.o.Clock.Now().Sub(k.began)
+	if err != nil {
+		return nil, notCommitted(err)
+	}
+	m, err := k.c.prepare(ctx, txn)
+	if err == nil {
+		k.report.TxnID = m.candidate.info.TxnID()
+	}
+	return m, err
+}
+
+// finishWith is finish for a member that has its answer.
+func (k *commitCall) finishWith(ctx context.Context, m *member) (Committed, error) {
+	k.report.Attempts = m.spent.attempts
+	k.report.Slept = m.spent.slept
+	k.report.Writing = m.spent.writing
+	k.report.Version = m.committed.Version
+	k.report.Passed = m.committed.Passed
+	return m.committed, k.finish(ctx, m.err)
+}
+
+// finish reports the end of the call, and returns its error.
+func (k *commitCall) finish(ctx context.Context, err error) error {
+	k.report.Err = err
+	k.report.Duration = k.c.o.Clock.Now().Sub(k.began)
+	k.c.observeSafely(ctx, k.report)
+	return err
+}
+
+// observeSafely reports an event outside of a unit. A panic of the observer must not cost a caller its answer.
+func (c *Committer) observeSafely(ctx context.Context, e Event) {
+	defer recoverTo(new(error))
+	c.checker.observe(ctx, e)
+}
