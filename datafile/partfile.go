@@ -55,6 +55,7 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	if w.into != nil {
 		values, dir = w.into.PartitionValues, folderOf(w.into)
 	}
+	dir = asciiFolder(dir)
 	if prefix := w.t.newPrefix(); prefix != "" { // as in Spark, it takes the place of the partition's folder
 		dir = prefix + "/"
 	}

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -23,7 +24,7 @@ import (
 )
 
 // This file writes partition values (Delta protocol, "Partition Value Serialization"), and names folders after them, as
-// Hive and Spark do.
+// Hive and Spark do, except for characters beyond ASCII.
 
 // partition returns the partition values of a row by physical name, and the folder for them, which ends in a slash
 // unless the table has no partitions.
@@ -175,9 +176,31 @@ func escapeNameOn(system, text string) string {
 	return b.String()
 }
 
+// asciiFolder returns the folder for a new file, given that of its partition. Both are empty, or end in a slash.
+//
+// A remove must spell the path as the add did. Spark leaves bytes beyond ASCII as they are, and delta-rs escapes them
+// in every remove, so the file's name must have none. If their escapes might exceed a limit of the store, a hash takes
+// the folder's place. A truncated name would look like another partition value.
+func asciiFolder(dir string) string {
+	const hashBytes = 8
+	var b strings.Builder
+	for _, c := range []byte(dir) {
+		if c < utf8.RuneSelf {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, "%%%02X", c)
+		}
+	}
+	if b.Len() <= max(len(dir), maxFolderName+len("/")) {
+		return b.String()
+	}
+	sum := sha256.Sum256([]byte(dir))
+	return fmt.Sprintf("%x/", sum[:hashBytes])
+}
+
 // escapePath returns the name of a file as the path of an add action: a URI relative to the table. Like Hadoop, it
-// leaves letters of all alphabets as they are. A colon before the first slash is escaped, because what precedes it
-// would be a scheme.
+// leaves letters of all alphabets as they are: Spark's VACUUM deletes a live file whose path has escapes for them. A
+// colon before the first slash is escaped, because what precedes it would be a scheme.
 func escapePath(name string) string {
 	var b strings.Builder
 	first, _, _ := strings.Cut(name, "/")

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -52,6 +53,29 @@ func TestRandomPrefixesSpreadTheFiles(t *testing.T) {
 		spread := strings.Index(add.Path, "/part-") == 3 && !strings.Contains(add.Path, "=")
 		if !spread || add.PartitionValues["p"] == nil {
 			t.Errorf("%s has the partition values %v", add.Path, add.PartitionValues)
+		}
+	}
+}
+
+func TestNewFilesHaveASCIINames(t *testing.T) {
+	table := tableOf(t, "id:int,ö:string", []string{"ö"}, nil)
+	for value, want := range map[string]string{
+		"a b":  `^%C3%B6=a b/`,
+		"Köln": `^%C3%B6=K%C3%B6ln/`,
+		"%C3":  `^%C3%B6=%25C3/`,
+
+		strings.Repeat("京", 27): `^%C3%B6=(%E4%BA%AC){27}/`,
+		strings.Repeat("京", 84): `^[0-9a-f]{16}/`,
+	} {
+		store, _ := newStore(t)
+		adds, err := table.Write(t.Context(), store, Options{},
+			seq(batchOf(t, table.ArrowSchema(), `[{"ö": "`+value+`"}]`)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		name, err := action.FileName(adds[0].Path)
+		if err != nil || !regexp.MustCompile(want).MatchString(name) || *adds[0].PartitionValues["ö"] != value {
+			t.Errorf("%s is in %s: %v", value, name, err)
 		}
 	}
 }

@@ -250,8 +250,8 @@ func sameTime(a, b string, most time.Duration) bool {
 	return a == b || err == nil && err2 == nil && x.Sub(y).Abs() <= most
 }
 
-// TestFoldersAreThoseOfSpark compares the names of partition folders. Under column mapping, Spark uses random names
-// instead.
+// TestFoldersAreThoseOfSpark compares the names of partition folders, before asciiFolder escapes them further. Under
+// column mapping, Spark uses random names instead.
 func TestFoldersAreThoseOfSpark(t *testing.T) {
 	for _, dir := range folders(t, filepath.Join("testdata", "spark-4.1")) {
 		for _, f := range writtenFiles(t, dir) {

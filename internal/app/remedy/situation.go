@@ -236,7 +236,11 @@ func (s *situation) findPartitions(ctx context.Context, table *schema.Table) {
 // folderValue returns the value of a partition column from the folders of a file, such as site=berlin/part-0.parquet.
 func folderValue(file, column string) (string, bool) {
 	for folder := range strings.SplitSeq(action.CanonicalPath(file), "/") {
-		if name, value, ok := strings.Cut(folder, "="); ok && name == column && value != "__HIVE_DEFAULT_PARTITION__" {
+		name, value, ok := strings.Cut(folder, "=")
+		if unescaped, err := url.PathUnescape(name); err == nil {
+			name = unescaped
+		}
+		if ok && name == column && value != "__HIVE_DEFAULT_PARTITION__" {
 			value, err := url.PathUnescape(value)
 			return value, err == nil
 		}
