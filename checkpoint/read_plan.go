@@ -108,6 +108,7 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 	if f.stats != nil && f.stats.Physical != leaf.ByteArray {
 		f.stats = nil
 	}
+	f.useTextsForKeys(s.Layout.Table)
 	if n := add.Child("partitionValues"); needsMap && n != nil {
 		if again := repeating(n); again != nil && len(again.Children) == 2 {
 			if k, v := again.Children[0], again.Children[1]; k.Leaf >= 0 && v.Leaf >= 0 && !k.Repeated && !v.Repeated {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/clusterby"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -46,11 +48,25 @@ type statsColumn struct {
 	nulls           *statsNode
 }
 
-// newStatsTree makes a tree for the columns that need statistics according to the table, and for the columns in more.
+// statisticsColumns returns the columns for which the state's adds should have statistics. Readers prefer the struct to
+// the text, so the struct needs them all.
+func (s *State) statisticsColumns() []*schema.Column {
+	domains := map[string]*action.DomainMetadata{}
+	for _, a := range s.Others {
+		if d, ok := a.(*action.DomainMetadata); ok && d != nil {
+			domains[d.Domain] = d
+		}
+	}
+	clusterBy, _ := clusterby.Columns(domains) // data files ignore an invalid domain, too
+	return declared.StatisticsColumns(s.Table, clusterBy)
+}
+
+// newStatsTree makes a tree for the columns that need statistics according to the state, and for the columns in more.
 // zone is the time zone of partition values that name none, or nil if it is unknown.
-func newStatsTree(t *schema.Table, more []*schema.Column, zone *time.Location) *statsTree {
+func newStatsTree(s *State, more []*schema.Column, zone *time.Location) *statsTree {
+	t := s.Table
 	tree := &statsTree{root: &statsNode{}, layout: &colstats.Layout{Table: t}}
-	columns := t.StatisticsColumns()
+	columns := s.statisticsColumns()
 	for _, c := range more {
 		if !c.Partition && !slices.Contains(columns, c) {
 			columns = append(columns, c)

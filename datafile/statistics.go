@@ -31,35 +31,6 @@ type node struct {
 	children []*node // of a struct
 }
 
-// indexedColumns returns the columns that get statistics: those of the table's properties, and those by which it is
-// sorted (Delta protocol, "Clustered Table"), given their physical paths.
-func indexedColumns(t *schema.Table, clusterBy [][]string) []*schema.Column {
-	columns := t.StatisticsColumns()
-	for _, physical := range clusterBy {
-		var path []string
-		fields := t.Fields
-		for _, name := range physical {
-			i := slices.IndexFunc(fields, func(f *schema.Field) bool { return f.PhysicalName == name })
-			if i < 0 {
-				break
-			}
-			f := fields[i]
-			path = append(path, f.Name)
-			fields = nil
-			if f.Type.Kind == schema.Struct {
-				fields = f.Type.Nested.Fields
-			}
-		}
-		if len(path) == 0 || len(path) < len(physical) {
-			continue
-		}
-		if c, err := t.Lookup(path...); err == nil && !c.Partition && fields == nil && !slices.Contains(columns, c) {
-			columns = append(columns, c)
-		}
-	}
-	return columns
-}
-
 func (t *Table) newStatistics() *statistics {
 	s := &statistics{tight: t.tightBounds}
 	for _, c := range t.indexed {

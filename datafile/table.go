@@ -116,11 +116,7 @@ func newTableOf(p *action.Protocol, m *action.Metadata, o TableOptions) (*Table,
 	}
 	t := &Table{schema: s, zone: o.Zone, keys: declared.SortedBy(s), stringPrefix: stringPrefix(m.Configuration)}
 	t.id = m.ID
-	sortedBy := slices.Clone(o.ClusterBy)
-	for _, c := range t.keys {
-		sortedBy = append(sortedBy, c.Physical)
-	}
-	t.indexed = indexedColumns(s, sortedBy)
+	t.indexed = declared.StatisticsColumns(s, o.ClusterBy)
 	t.newPrefix = func() string { return deletionvector.PrefixFor(m) }
 	t.tightBounds = slices.Contains(p.WriterFeatures, "deletionVectors")
 	for name := range m.Configuration {

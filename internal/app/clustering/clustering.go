@@ -7,6 +7,8 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/base/clusterby"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -87,7 +89,8 @@ func measure(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, err
 	m := &measurer{
 		snapshot: s, table: table, o: o, report: &Report{Version: s.Version}, indexed: map[*schema.Column]bool{},
 	}
-	for _, c := range table.StatisticsColumns() {
+	clusterBy, _ := clusterby.Columns(s.Domains) // writers ignore an invalid domain, too
+	for _, c := range declared.StatisticsColumns(table, clusterBy) {
 		m.indexed[c] = true
 	}
 	if err := m.run(ctx); err != nil {
