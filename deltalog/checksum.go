@@ -179,7 +179,7 @@ func (s *Snapshot) compare(ctx context.Context, sum *wholeChecksum, about Checks
 		return &e
 	}
 	if sum.Protocol != nil {
-		if err := differs("protocol", sortedFeatures(s.Protocol), sortedFeatures(sum.Protocol)); err != nil {
+		if err := differs("protocol", protocolText(s.Protocol), protocolText(sum.Protocol)); err != nil {
 			return err
 		}
 	}
@@ -225,12 +225,19 @@ func expires(m *action.Metadata) bool {
 	return ok
 }
 
-// sortedFeatures returns a protocol as text with sorted features, because their order has no meaning.
-func sortedFeatures(p *action.Protocol) string {
-	sorted := *p
-	sorted.ReaderFeatures = slices.Sorted(slices.Values(p.ReaderFeatures))
-	sorted.WriterFeatures = slices.Sorted(slices.Values(p.WriterFeatures))
-	return string(action.Append(nil, &sorted))
+// protocolText returns what a protocol means. It ignores the order of features, repeated ones, and whether a list is
+// missing or empty. It also ignores a list below the version that has such lists, because checkpoints leave it out.
+func protocolText(p *action.Protocol) string {
+	const listingReader, listingWriter = 3, 7
+	set := func(features []string) []string { return slices.Compact(slices.Sorted(slices.Values(features))) }
+	plain := &action.Protocol{MinReaderVersion: p.MinReaderVersion, MinWriterVersion: p.MinWriterVersion}
+	if p.MinReaderVersion >= listingReader {
+		plain.ReaderFeatures = set(p.ReaderFeatures)
+	}
+	if p.MinWriterVersion >= listingWriter {
+		plain.WriterFeatures = set(p.WriterFeatures)
+	}
+	return string(action.Append(nil, plain))
 }
 
 // sortedLines returns actions as lines of JSON in alphabetical order.

@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// openedAtOnce is how many restored files are looked for at the same time.
+// openedAtOnce is how many files a verification opens at the same time.
 const openedAtOnce = 32
 
 // WithCorrection calls read with the snapshot, unless m says that its checkpoint is wrong. Then read gets the version

@@ -18,7 +18,7 @@ var ErrMismatch = errors.New("the log doesn't show which is right")
 type Mismatch struct {
 	Checkpoint, Checksum string // file names, relative to the table's root
 	// CheckpointWrong means that the checkpoint lacks files. Otherwise the checksum file is wrong: it has a sum over
-	// commits that can't be added up, as when a file was added twice.
+	// commits that can't be added up, as when a file was added or removed twice.
 	CheckpointWrong bool
 
 	version    int64  // at which the two were compared
@@ -78,7 +78,7 @@ func (c *comparison) decideOpen(ctx context.Context, t test, supported bool) (Ve
 	case r == nil:
 		return Verification{Verified: supported}, nil
 	case r.unexplained != nil:
-		return Verification{}, r.unexplained.undecided(nil)
+		return Verification{}, r.unexplained.undecided(r.stray)
 	case r.summary.agrees(t.got):
 		return Verification{Verified: true, UsedOlderFiles: true}, nil
 	}
@@ -96,8 +96,11 @@ func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (
 		return Verification{}, err
 	}
 	m := newMismatch(set, last)
-	if r == nil || r.unexplained != nil {
+	if r == nil {
 		return Verification{}, m.undecided(nil)
+	}
+	if r.unexplained != nil {
+		return Verification{}, m.undecided(r.stray)
 	}
 	v := Verification{Verified: true, UsedOlderFiles: true}
 	if r.summary.agrees(last.got) {
@@ -136,6 +139,7 @@ type reference struct {
 	setAside *test    // the last one whose checksum file equals the sum over the commits, but not their replay
 	// unexplained is about a checksum file that equals neither. If it is set, the fields above are incomplete.
 	unexplained *Mismatch
+	stray       error // names the remove that makes a sum no explanation; may be nil
 
 	avoided []checkpointSet // of the suspect's version, with their times
 }
@@ -202,23 +206,19 @@ func (l *Log) newReference(ctx context.Context, way *segment, tests []test) (_ *
 	var replayed int64 // the version of r.summary
 	for _, t := range tests {
 		replayed = t.witness.version
-		commits := between(way.commits, 0, replayed)
-		if r.summary, err = l.replaySummary(ctx, &segment{checkpoint: way.checkpoint, commits: commits}); err != nil {
+		if r.summary, err = l.replaySummary(ctx, way.upTo(replayed)); err != nil {
 			return nil, err
 		}
 		if r.summary.agrees(t.witness.summary) {
 			continue
 		}
-		sum, err := l.replaySummary(ctx, &segment{checkpoint: way.checkpoint})
-		if err == nil {
-			sum, err = l.addUp(ctx, sum, commits, nil)
-		}
-		if err != nil {
+		explained, err := l.sumExplains(ctx, way, t.witness, r.summary)
+		if errors.Is(err, errMissedFile) {
+			r.stray = err
+		} else if err != nil {
 			return nil, err
 		}
-		// Adding a file twice only raises the sum. A lower sum means that a remove has missed its file, as it does if
-		// its path is damaged. The checksum file may then be right.
-		if !sum.agrees(t.witness.summary) || sum.size.Files < r.summary.size.Files {
+		if !explained {
 			failed := test{witness: t.witness, version: replayed, got: r.summary, want: t.witness.summary}
 			r.unexplained = newMismatch(way.checkpoint, failed)
 			return r, nil

@@ -67,13 +67,7 @@ func (s Size) text() string {
 	return fmt.Sprintf("%d files of %d bytes", s.Files, s.Bytes)
 }
 
-// sameProtocol ignores the order of features, repeated ones, and whether a list is missing or empty.
-func sameProtocol(a, b *action.Protocol) bool {
-	set := func(features []string) []string { return slices.Compact(slices.Sorted(slices.Values(features))) }
-	same := func(a, b []string) bool { return slices.Equal(set(a), set(b)) }
-	return a.MinReaderVersion == b.MinReaderVersion && a.MinWriterVersion == b.MinWriterVersion &&
-		same(a.ReaderFeatures, b.ReaderFeatures) && same(a.WriterFeatures, b.WriterFeatures)
-}
+func sameProtocol(a, b *action.Protocol) bool { return protocolText(a) == protocolText(b) }
 
 // differingField names the first part of the metadata that differs, or returns "". It compares meanings, because each
 // writer of a checkpoint has its own way to spell JSON and missing values.
@@ -155,17 +149,31 @@ func (s summary) after(c commitTally) summary {
 // is known.
 func (l *Log) addUp(ctx context.Context, s summary, commits []CommitFile, known []commitTally) (summary, error) {
 	known = known[:min(len(known), len(commits))]
-	for _, c := range known {
-		s = s.after(c)
-	}
-	changes, err := l.changes(ctx, commits[len(known):])
+	rest, err := l.tallies(ctx, commits[len(known):])
 	if err != nil {
 		return summary{}, failedRequest(err)
 	}
-	for _, c := range changes {
-		s = s.after(commitTally{c.tally, operationOf(c.commit.Info), c.commit.Protocol, c.commit.Metadata})
+	return s.plus(known).plus(rest), nil
+}
+
+// plus is [summary.after] for consecutive commits.
+func (s summary) plus(commits []commitTally) summary {
+	for _, c := range commits {
+		s = s.after(c)
 	}
-	return s, nil
+	return s
+}
+
+func (l *Log) tallies(ctx context.Context, commits []CommitFile) ([]commitTally, error) {
+	changes, err := l.changes(ctx, commits)
+	if err != nil {
+		return nil, err
+	}
+	tallies := make([]commitTally, len(changes))
+	for i, c := range changes {
+		tallies[i] = commitTally{c.tally, operationOf(c.commit.Info), c.commit.Protocol, c.commit.Metadata}
+	}
+	return tallies, nil
 }
 
 // replaySummary returns the summary at the end of a segment, by replaying it and counting its files.

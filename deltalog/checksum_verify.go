@@ -37,8 +37,8 @@ type Verification struct {
 //	  too far away
 //	agree                       isn't needed                              Verified
 //	differ by a sum of commits  agrees with them and with the checkpoint  Verified
-//	equal the sum over the      agrees with the checkpoint, and has no    Mismatch: the checksum file is wrong
-//	  replay's commits            more files than they have
+//	equal the sum over the      agrees with the checkpoint, and no        Mismatch: the checksum file is wrong
+//	  replay's commits            remove has missed its file
 //	all differ, and one is not  agrees with them, and only adds files     Mismatch: CheckpointWrong
 //	  before the checkpoint       that the checkpoint doesn't name
 //	likewise                    likewise, but such a file is gone         [ErrMismatch] from WithCorrection
@@ -227,11 +227,23 @@ func (c *comparison) testLater(ctx context.Context, w *witness) (t test, err err
 		return t, err
 	}
 	// A sum is wrong or unknown after unusual commits, so only a replay counts against the checksum file.
+	way := &segment{checkpoint: c.way.checkpoint, commits: w.commits, checksums: c.way.checksums}
 	if w.version == c.way.version {
 		t.got, err = c.snapshot.summary(ctx)
+	} else {
+		t.got, err = c.log.replaySummary(ctx, way)
+	}
+	if err != nil || t.passed() {
 		return t, err
 	}
-	t.got, err = c.log.replaySummary(ctx, &segment{checkpoint: c.way.checkpoint, commits: w.commits})
+	// The writer's sum may have begun after such a commit.
+	explained, err := c.log.sumExplains(ctx, way, w, t.got)
+	if explained {
+		t.got = t.want
+	}
+	if errors.Is(err, errMissedFile) {
+		return t, nil
+	}
 	return t, err
 }
 

@@ -117,7 +117,8 @@ func findUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (_ *Unus
 	if err := u.search(ctx, min(retained, g.head.Version)); err != nil {
 		return nil, err
 	}
-	return u, u.trace(ctx)
+	const vectors = true
+	return u, u.trace(ctx, vectors)
 }
 
 // search searches the table's folder for garbage. retained is the version that was the newest at the cutoff, or -1.

@@ -18,20 +18,25 @@ import (
 //
 // Files with the table's own names cause no search, because failed writers leave such files in healthy tables. That
 // changes if a live file is missing from the folder, because its path in the checkpoint may be damaged.
-func (u *Unused) trace(ctx context.Context) error {
+//
+// With vectors, it also searches for all files of deletion vectors. A checkpoint that has lost a vector still has the
+// right number and size of files, and a tombstone accounts for only one of a file's vectors.
+func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	g := u.garbage
 	unexplained := map[string]bool{}
 	sought := map[string]time.Time{} // when they were written
 	earliest := g.cutoff
 	for _, e := range u.Files {
-		if g.removed.has(e.Name) {
+		ending := path.Ext(e.Name)
+		always := vectors && ending == ".bin"
+		if g.removed.has(e.Name) && !always {
 			continue
 		}
 		unexplained[e.Name] = true
-		if ending := path.Ext(e.Name); ending != ".parquet" && ending != ".bin" {
+		if ending != ".parquet" && ending != ".bin" {
 			continue
 		}
-		if g.isOwn(e) && g.needed.unseen == 0 {
+		if g.isOwn(e) && g.needed.unseen == 0 && !always {
 			continue
 		}
 		sought[e.Name] = e.ModTime

@@ -77,6 +77,7 @@ func (g *garbage) keepLost(names []string) {
 		g.needed.put(name)
 	}
 	g.found.warn("a checkpoint lacks files that commits have added and none has removed (%s, %d in all). Readers miss "+
-		"their rows, and the vacuum keeps them until the log is cleaned. To get the rows back, move the checkpoints "+
-		"that lack them out of the log. To give the rows up, delete these files", names[0], len(names))
+		"their rows, or see deleted rows if they are deletion vectors. The vacuum keeps the files until the log is "+
+		"cleaned. To repair the table, move the checkpoints that lack them out of the log. To accept it as it reads "+
+		"now, delete these files", names[0], len(names))
 }

@@ -88,6 +88,55 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 	}
 }
 
+const fileOfVectors = "deletion_vector_00000000-0000-0000-0000-000000000000.bin"
+
+// marked creates fileOfVectors, and returns an add with a vector in it.
+func (t *testTable) marked(name string, offset int32) *action.Add {
+	t.put(fileOfVectors)
+	add := t.written(name)
+	add.DeletionVector = &action.DeletionVector{
+		StorageType: "u", PathOrInlineDV: strings.Repeat("0", 20), Offset: &offset, SizeInBytes: 1, Cardinality: 1,
+	}
+	return add
+}
+
+func TestVacuumKeepsAVectorThatACheckpointLacks(t *testing.T) {
+	for _, step := range []string{"vacuum", "tidy"} {
+		for _, shared := range []bool{false, true} {
+			table := scriptedTable(t, "")
+			m := *must(table.log.Head(t.Context())).Metadata
+			m.CreatedTime = new(int64(0)) // so that the vector counts as the table's own
+			table.commit(&m)
+			table.play(t, "mark")
+			if shared { // a tombstone names the same file of vectors
+				other := table.marked("a.parquet", 10)
+				table.commit(other)
+				table.commit(other.Removal(new(table.now.UnixMilli()), true))
+			}
+			table.play(t, "sum unmark")
+			table.expireAll()
+			for version := range table.versions { // a missing file would cause a search by itself
+				table.put(fmt.Sprint("f", version))
+			}
+			found, err := irreversibleSteps[step](t.Context(), table)
+			if err != nil || !errors.Is(found.Warning, maintenance.ErrInconsistent) || !table.has(fileOfVectors) {
+				t.Errorf("%s, shared=%t: %v, %v", step, shared, found.Warning, err)
+			}
+		}
+	}
+}
+
+func TestTidyKeepsTheFirstCommitOfALostFile(t *testing.T) {
+	table := scriptedTable(t, "lose")
+	for range 3 {
+		table.expireAll()
+		found, err := irreversibleSteps["tidy"](t.Context(), table)
+		if err != nil || found.Warning == nil || !table.has(deltalog.CommitName(0)) || !table.has("f0") {
+			t.Fatalf("%v, %v\n%s", found.Warning, err, table.names())
+		}
+	}
+}
+
 func TestOneLostFileSparesAllUnexplainedOnes(t *testing.T) {
 	table := newTable(t, nil)
 	own := filename.New("t", "", 0)

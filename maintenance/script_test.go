@@ -46,6 +46,19 @@ func (t *testTable) play(test *testing.T, script string) {
 			t.commit(r)
 		case "removeF0":
 			t.commit(t.remove("f0"))
+		case "removeAgain":
+			t.commit(t.remove("f1"))
+		case "removeTwice":
+			t.commit(t.remove("f2"), t.remove("f2"))
+		case "removeEscaped":
+			t.commit(t.remove("%660"))
+		case "mark":
+			t.commit(t.remove("f0"), t.marked("f0", 1))
+		case "earlyFeatures": // the versions have no such lists
+			t.commit(&action.Protocol{
+				MinReaderVersion: 2, MinWriterVersion: 5,
+				ReaderFeatures: []string{"columnMapping"}, WriterFeatures: []string{"columnMapping"},
+			})
 		case "addAgain":
 			t.commit(&action.Add{Path: "f0", PartitionValues: map[string]*string{}, Size: 1, DataChange: true})
 		case "restate": // an add that changes no data, so that only a replay can tell the size
@@ -64,7 +77,7 @@ func (t *testTable) play(test *testing.T, script string) {
 			err = t.log.WriteChecksum(ctx, head)
 		case "brokenSum":
 			t.put(checksumName(version))
-		case "copy", "lose", "loseV2", "swap", "flip", "textOnly", "schema", "respell", "protocol":
+		case "copy", "lose", "loseV2", "swap", "flip", "textOnly", "schema", "respell", "protocol", "unmark":
 			err = t.foreignCheckpoint(ctx, word)
 		case "add.path", "add.size", "add.stats", "add.stats_parsed.numRecords":
 			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
@@ -134,6 +147,8 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 			case hit && fault == "swap":
 				a.Path = "stale"
 				a.Size++
+			case hit && fault == "unmark":
+				a.DeletionVector = nil
 			case hit && fault == "flip":
 				a.Path = "g0"
 			}

@@ -207,7 +207,7 @@ func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
 	if err := v.run(ctx); err != nil || r.lostFiles {
 		return err
 	}
-	if cleansLog(r.head.Metadata) {
+	if cleansLog(r.head.Metadata) && r.found.Warning == nil { // an earlier checksum file may explain a wrong one
 		if err := r.thin(ctx, files, s, v.base); err != nil {
 			return err
 		}
@@ -243,7 +243,8 @@ func (r *round) deleteStrays(ctx context.Context) error {
 	}
 	u.SpareForeign() // before the trace, which would read the expired commits for them every day
 	u.spare(func(e logstore.Entry) bool { return r.now.Sub(e.ModTime) < strayAge })
-	if err := u.trace(ctx); err != nil {
+	const vectors = false // the rounds follow them in the expired commits
+	if err := u.trace(ctx, vectors); err != nil {
 		return err
 	}
 	return r.deleteData(ctx, g, u.Files)

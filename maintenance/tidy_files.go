@@ -81,7 +81,11 @@ func (v *vacuum) run(ctx context.Context) error {
 		return v.delete(ctx, candidates)
 	}
 	flushed := v.tidied
-	after := max(v.tidied, v.span.firstOfRun(v.base)-1) // another engine may have cleaned the log
+	after := v.span.firstOfRun(v.base) - 1 // another engine may have cleaned the log
+	// The mark is 0 before any commit has been read.
+	if v.tidied > 0 {
+		after = max(after, v.tidied)
+	}
 	for c, err := range readCommits(ctx, v.log, after, v.base) {
 		if err == nil {
 			err = lost.follow(c)
@@ -102,7 +106,7 @@ func (v *vacuum) run(ctx context.Context) error {
 		}
 		flushed = c.Version
 		// The mark stays before the commit of a lost file, so the next round reads it again and no clean-up deletes it.
-		if err := v.mark(ctx, lost.settled()); err != nil {
+		if err := v.mark(ctx, max(lost.settled(), 0)); err != nil {
 			return err
 		}
 	}

@@ -45,6 +45,7 @@ var comparisons = []struct {
 		"sum commit brokenSum commit copy commit sum commit brokenSum",
 		"fullSum alter copy alter fullSum alter",
 		"fullSum respell commit",
+		"earlyFeatures fullSum copy",
 	}},
 	{"only a sum of commits differs", verified, []string{
 		"sum restate copy",
@@ -53,6 +54,8 @@ var comparisons = []struct {
 		"sum restate copy expire commit sum",
 		"sum copy add.path restate copy",
 		"sum copy addAgain sum",
+		"restate sum addAgain highSum",
+		"copy expire restate sum removeAgain lowSum",
 		"copy expire commit sum addAgain copy",
 	}},
 	{"the commits explain the checksum file", checksumWrong, []string{
@@ -60,6 +63,12 @@ var comparisons = []struct {
 		"copy expire addAgain highSum copy commit highSum copy",
 		"addAgain highSum copy commit highSum copy commit highSum copy",
 		"addAgain highSum commit copy",
+		"restate sum addAgain highSum copy",
+		"restate sum commit brokenSum addAgain highSum commit highSum copy",
+		"addAgain highSum commit sum copy addAgain highSum copy commit highSum copy",
+		"removeAgain lowSum copy",
+		"copy expire removeAgain lowSum copy",
+		"restate sum removeTwice lowSum copy",
 	}},
 	{"the checkpoint lacks files", checkpointWrong, []string{
 		"sum lose",
@@ -82,8 +91,15 @@ var comparisons = []struct {
 		"copy cutRemove commit highSum",            // likewise
 		"copy cutAdd commit lowSum",                // likewise
 		"flipRemove commit sum copy",
+		"removeAgain sizedRemove flipRemove lowSum copy",
+		"restate sum sizedRemove flipRemove sum copy",
+		"restate sum addAgain highSum commit sum commit sum cutLastAdd copy", // as many files as the repeated add
 		"flipRemove commit sum copy commit sum",
 		"nextWeek commit prune cutRemove commit highSum", // the checkpoint no longer has the tombstone
+	}},
+	{"a remove has missed a live file", undecided, []string{
+		"removeEscaped lowSum copy",
+		"mark removeF0 sum copy", // it repeats the remove of the file without its vector
 	}},
 	{"the commits are the only witness", undecided, []string{
 		"sum commit lose",
@@ -254,6 +270,20 @@ func TestCheckpointReplacesAnExplainedChecksumFile(t *testing.T) {
 	s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
 	defer s.Close()
 	if err := s.Validate(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestRecountExcusesNoRemoveThatMissesItsFile(t *testing.T) {
+	if _, got := compared(t, "restate sum removeEscaped lowSum"); got != undecided {
+		t.Error(got)
+	}
+}
+
+func TestMismatchNamesARemoveThatMissesItsFile(t *testing.T) {
+	table := scriptedTable(t, "removeEscaped lowSum copy commit")
+	err := irreversibleSteps["checkpoint"].run(t.Context(), table)
+	if !strings.Contains(fmt.Sprint(err), "version 3 removes %660,") {
 		t.Error(err)
 	}
 }

@@ -1,0 +1,138 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+)
+
+// This file finds out whether a checksum file differs from a replay only because its writer has added up commits that
+// repeat an add or a remove.
+
+// upTo returns the checkpoint and the commits up to a version.
+func (s *segment) upTo(version int64) *segment {
+	return &segment{checkpoint: s.checkpoint, commits: between(s.commits, 0, version)}
+}
+
+// sumExplains reports whether repeated adds or removes on a way explain why a witness differs from the replay of its
+// version. A lower sum may also mean that a remove has missed its file. The checksum file is then right, and the error
+// is errMissedFile.
+func (l *Log) sumExplains(ctx context.Context, way *segment, w *witness, replayed summary) (bool, error) {
+	start, found, err := l.startOfSum(ctx, way, w)
+	if found && w.summary.size.Files < replayed.size.Files {
+		err = l.checkRemoves(ctx, way.upTo(start), between(way.commits, start+1, w.version))
+	}
+	return found && err == nil, err
+}
+
+// startOfSum looks for a version whose replay, plus the later commits, gives the numbers of a witness. It tries the
+// way's checkpoint, and then the version at which a writer has last counted the files.
+func (l *Log) startOfSum(ctx context.Context, way *segment, w *witness) (start int64, found bool, _ error) {
+	tallies, err := l.tallies(ctx, between(way.commits, 0, w.version))
+	if err != nil {
+		return 0, false, err
+	}
+	first := way.checkpoint.version
+	startsAt := func(version int64) (bool, error) {
+		s, err := l.replaySummary(ctx, way.upTo(version))
+		return err == nil && s.plus(tallies[version-first:]).agrees(w.summary), err
+	}
+	if found, err := startsAt(first); found || err != nil {
+		return first, found, err
+	}
+	// Each checksum file is derived from an earlier one, unless its writer has counted.
+	counted := w
+	files := slices.Clone(between(way.checksums, first+1, w.version-1))
+	slices.Reverse(files)
+	read := func(ctx context.Context, file CommitFile) (*witness, error) { return l.readWitness(ctx, file, nil) }
+	for earlier, err := range readEach(ctx, files, read) {
+		if err != nil {
+			return 0, false, err
+		}
+		if earlier == nil {
+			continue
+		}
+		if !earlier.summary.plus(tallies[earlier.version-first : counted.version-first]).agrees(counted.summary) {
+			break
+		}
+		counted = earlier
+	}
+	if counted == w {
+		return 0, false, nil
+	}
+	found, err = startsAt(counted.version)
+	return counted.version, found, err
+}
+
+var errMissedFile = errors.New("the table has no file with that spelling and deletion vector")
+
+// checkRemoves returns errMissedFile unless each remove in the commits after a way names a live file, or a path that
+// was removed before and is no longer live.
+func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []CommitFile) error {
+	s, err := l.replayed(ctx, before)
+	if err != nil {
+		return err
+	}
+	defer s.Close() // only read: nothing is lost when closing fails
+	key := func(k action.Key) xxh3.Uint128 { return s.replay.key([]byte(k.Path), []byte(k.DV)) }
+	file := func(path string) xxh3.Uint128 { return key(action.Key{Path: action.CanonicalPath(path)}) }
+	var removed xxh3.Uint128
+	keys := map[xxh3.Uint128]xxh3.Uint128{} // for each known file: the key of its live add, or removed
+	addAll := func(adds iter.Seq2[*action.Add, error]) error {
+		for a, err := range adds {
+			if err != nil {
+				return err
+			}
+			keys[file(a.Path)] = key(a.Key())
+		}
+		return nil
+	}
+	for r, err := range s.Removes(ctx) {
+		if err != nil {
+			return err
+		}
+		keys[file(r.Path)] = removed
+	}
+	if err := addAll(s.Adds(ctx)); err != nil {
+		return err
+	}
+	read := func(ctx context.Context, c CommitFile) (*Commit, error) { return l.Commit(ctx, c.Version) }
+	for c, err := range readEach(ctx, commits, read) {
+		if err != nil {
+			return err
+		}
+		for _, r := range c.Removes {
+			if live, known := keys[file(r.Path)]; !known || live != removed && live != key(r.Key()) {
+				return fmt.Errorf("version %d removes %s, but %w", c.Version, r.Path, errMissedFile)
+			}
+			keys[file(r.Path)] = removed
+		}
+		if err := addAll(c.Adds()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readEach reads files concurrently, and yields the results in order.
+func readEach[T any](
+	ctx context.Context, files []CommitFile, read func(context.Context, CommitFile) (T, error),
+) iter.Seq2[T, error] {
+	source := func(context.Context) iter.Seq2[CommitFile, error] {
+		return func(yield func(CommitFile, error) bool) {
+			for _, file := range files {
+				if !yield(file, nil) {
+					return
+				}
+			}
+		}
+	}
+	return ordered.Map(ctx, openedAtOnce, source, read, nil)
+}
