@@ -54,9 +54,9 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 	case errors.Is(err, checkpoint.ErrCorrupt):
 		detail = errtext.Cause(err) + ": restore the file from a backup"
 	case mismatch != nil:
-		detail = fmt.Sprintf("%v. The checksum file is wrong, as after a file was added twice. No row is affected, "+
-			"but Spark may refuse to write checkpoints: stop the writers, and run `deltaskip checkpoint`. If the "+
-			"newest version has one already, first make any commit", mismatch)
+		detail = fmt.Sprintf("%v. The checksum file is wrong, as after a file was added or removed twice. No row is "+
+			"lost, but Spark may refuse to write checkpoints: stop the writers, and run `deltaskip checkpoint`. If "+
+			"the newest version has one already, first make any commit", mismatch)
 	case err != nil:
 		return Finding{checkpointCheck, Skipped, "it was not read to its end: " + errtext.Cause(err)}, true
 	}

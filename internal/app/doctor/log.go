@@ -34,6 +34,9 @@ func ExamineLog(ctx context.Context, log *deltalog.Log, deadline time.Time) iter
 		if found, ok := examineCheckpoint(ctx, log, s); ok && !yield(found) {
 			return
 		}
+		if found, ok := strayRemoves(ctx, s); ok && !yield(found) {
+			return
+		}
 		if n := countLive(ctx, s, converted); n > 0 {
 			yield(Finding{"converted files", Warning, fmt.Sprintf(conversionWarning, n)})
 		}

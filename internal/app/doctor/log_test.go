@@ -37,6 +37,8 @@ func TestExamineLog(t *testing.T) {
 	byPyArrow := strings.Replace(add, `"a"`, `"0-80a083e8-7026-4e79-81be-64bd76c43a11-0.parquet"`, 1)
 	move := func(names string) string { return "move " + names + " out of the log" }
 	part := func(n int) string { return deltalog.Dir + "/" + checkpoint.Name{Part: n, Parts: 2}.String() }
+	at := func(line, path string) string { return strings.Replace(line, `"a"`, `"`+path+`"`, 1) }
+	next := deltalog.CommitName(1)
 	type files = map[string]string
 	for _, tt := range []struct {
 		name  string
@@ -64,6 +66,12 @@ func TestExamineLog(t *testing.T) {
 		{"no protocol and no commits", files{stored: metadata}, "only if that version has another checkpoint"},
 		{"undecided", files{stored: table, sum: oneFile}, "maintenance has stopped"},
 		{"damaged", files{commit: table + add, stored: table + damaged}, "Older files of the log can replace it"},
+		{"stray remove", files{commit: table + at(add, "ö/a"), next: at(remove, "%C3%B6/a")},
+			"names %C3%B6/a, but the table has that file as ö/a"},
+		{"stray remove in a checkpoint", files{commit: table, stored: table + at(add, "ö") + at(remove, "%C3%B6")},
+			"(1 in all)"},
+		{"added again with escapes", files{commit: table + at(remove, "ö%20"), next: at(add, "%C3%B6%20")}, ""},
+		{"two folders of one partition", files{commit: table + at(add, "ö/a"), next: at(remove, "%25C3%25B6/a")}, ""},
 		{"converted", files{commit: byDeltaRS + table + add}, "converted up to 1 of"},
 		{"converted and rewritten", files{commit: byDeltaRS + table + add, deltalog.CommitName(1): remove}, ""},
 		{"converted by 1.6", files{commit: byOlder + table + add}, "converted up to 1 of"},
