@@ -87,6 +87,8 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 			b.columns = append(b.columns, c)
 			b.byField[i] = c
 			b.quick = b.quick && (c.isText || c.rewrite != nil)
+		} else if i < d.index && !d.o.IgnoreExtra {
+			return nil, fmt.Errorf("line %d: column %d has no name, and %w", d.line, i+1, ExtraColumn(name))
 		} else if name != "" && !d.o.IgnoreExtra {
 			return nil, fmt.Errorf("line %d: %w", d.line, ExtraColumn(name))
 		}

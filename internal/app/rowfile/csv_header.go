@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -46,7 +48,27 @@ func (d *csvDecoder) readHeader(known names) error {
 		d.header = append(d.header, d.columnName(f, known))
 	}
 	d.trim = d.trim || spaced > 0 && spaced >= len(d.fields)-1 // the file has a space after each delimiter
-	return d.checkHeader(before, known)
+	if err := d.checkHeader(before, known); err != nil {
+		return err
+	}
+	d.nameIndex(known)
+	return nil
+}
+
+// nameIndex names the leading columns that have values but no name, such as the index of pandas or R. They get the
+// names that Spark gives them.
+func (d *csvDecoder) nameIndex(known names) {
+	for i := 0; i < len(d.header) && d.header[i] == ""; i++ {
+		name := fmt.Sprint("_c", i)
+		for slices.ContainsFunc(d.header, func(other string) bool { return key(other) == name }) {
+			name += "_"
+		}
+		if _, wanted := known.find(name); !wanted && (d.o.IgnoreExtra || d.firstValue(i) == "") {
+			return
+		}
+		d.header[i] = name
+		d.index++
+	}
 }
 
 // skipToHeader skips the lines that --skip-lines names, blank lines, and the line sep=; that Excel understands.
@@ -161,37 +183,75 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 	return nil
 }
 
-// noteMissingHeader warns if a new name is a number above a number, or a date above a date. That is no error, because
-// years are usual names.
+// noteMissingHeader warns if the first line may be a row. That is no error, because years are usual names.
 func (d *csvDecoder) noteMissingHeader(known names) {
 	if d.o.CSV.NoHeader || d.o.CSV.Verbatim || countKnown(d.fields, known) > 0 {
 		return
 	}
+	if sign := d.signOfRow(); sign != "" && !d.hasWordAboveValues() {
+		d.o.Note(fmt.Sprintf("Warning: %s: line %d is read as the header, but %s. If the file has no header, use "+
+			"--no-header with --schema.", d.name, d.line, sign))
+	}
+}
+
+// signOfRow returns a clause that says why the header looks like a row, or "".
+func (d *csvDecoder) signOfRow() string {
 	for i, name := range d.header {
 		for _, kinds := range [][]kind{numberKinds, dateKinds} {
-			if slices.Contains(kinds, d.values.classify(name)) && slices.Contains(kinds, d.firstKind(i)) {
-				d.o.Note(fmt.Sprintf("Warning: %s: line %d is read as the header, but the name %.60q looks like a "+
-					"value of its column. If the file has no header, use --no-header with --schema.",
-					d.name, d.line, name))
+			isOfKind := func(text string) bool { return slices.Contains(kinds, d.values.classify(text)) }
+			if isOfKind(name) && isOfKind(d.firstValue(i)) {
+				return fmt.Sprintf("the name %.60q looks like a value of its column", name)
+			}
+		}
+	}
+	if d.index > 0 && !slices.Contains([]string{"0", "1"}, d.firstValue(0)) { // otherwise it numbers the rows
+		return "its first field is empty"
+	}
+	return ""
+}
+
+// hasWordAboveValues reports whether a word names a column without any text. A row would have no such field.
+func (d *csvDecoder) hasWordAboveValues() bool {
+	for i, name := range d.header {
+		isWord := strings.ContainsFunc(name, unicode.IsLetter) && !strings.ContainsFunc(name, unicode.IsDigit)
+		if !isWord || d.values.classify(name) != freeText || slices.Contains(d.o.CSV.Null, name) {
+			continue
+		}
+		typed := false
+		for text := range d.firstValues(i) {
+			if typed = d.values.classify(text) != freeText; !typed {
+				break
+			}
+		}
+		if typed {
+			return true
+		}
+	}
+	return false
+}
+
+// firstValue returns the first of firstValues, or "".
+func (d *csvDecoder) firstValue(column int) string {
+	for text := range d.firstValues(column) {
+		return text
+	}
+	return ""
+}
+
+// firstValues yields the values of a column that aren't missing, among the rows that came with the header.
+func (d *csvDecoder) firstValues(column int) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		rows := d.preview()
+		for more, _ := rows.next(); more; more, _ = rows.next() { // errors are left to the pass over the rows
+			if column >= len(rows.fields) || rows.unended && d.in != nil { // the rest of the row is yet to come
+				continue
+			}
+			text, null := d.value(rows.fields[column])
+			if !null && !missingValue.MatchString(text) && !yield(text) {
 				return
 			}
 		}
 	}
-}
-
-// firstKind returns the kind of a column's first value, among the rows that came with the header.
-func (d *csvDecoder) firstKind(column int) kind {
-	rows := d.preview()
-	for more, _ := rows.next(); more; more, _ = rows.next() { // errors are left to the pass over the rows
-		if column >= len(rows.fields) {
-			continue
-		}
-		text, null := d.value(rows.fields[column])
-		if k := d.values.classify(text); !null && k != missing {
-			return k
-		}
-	}
-	return missing
 }
 
 // titleLines is the number of lines in which a header is looked for below a title.

@@ -33,9 +33,9 @@ const (
 	ambiguousDate // it may begin with the day or the month
 	reversedDate  // day and month are in another order than in the rest of its column
 	localDate     // a date in a form that isn't read
-	unlikelyDate  // a date, or an account or a version; the other values of its column decide
+	unusualDate   // 12/31/2999; the other values of its column decide
 	slotOrInstant // 2026-01-31 10:00-11:00; they decide this, too
-	timeSlot      // 2026-01-31 10:00-13:00, whose end is no offset
+	dateOrCode    // 10-20-4100, or a time slot whose end is no offset
 	missing       // n/a and the like
 	longFraction  // a fraction that a double would change
 	code          // digits that a number would change: 007, or too many
@@ -61,7 +61,7 @@ var isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\
 var (
 	numberKinds = []kind{integer, bigInteger, fraction, localNumber, longFraction, code}
 	dateKinds   = []kind{
-		date, localTime, instant, ambiguousDate, reversedDate, localDate, unlikelyDate, slotOrInstant, timeSlot,
+		date, localTime, instant, ambiguousDate, reversedDate, localDate, unusualDate, slotOrInstant, dateOrCode,
 	}
 )
 
@@ -136,12 +136,10 @@ func (d *dialect) classifyAny(text string) kind {
 		}
 	}
 	switch k, ok := d.classifyTime(text); {
-	case ok && d.isUnlikelyDate(text):
-		return unlikelyDate
 	case k == instant:
 		return classifyOffset(text)
 	case ok:
-		return k
+		return d.doubtDate(text, k)
 	}
 	switch word := strings.ToLower(text); {
 	case word == "true" || word == "false":
@@ -153,7 +151,7 @@ func (d *dialect) classifyAny(text string) kind {
 	case numberLike.MatchString(text):
 		return localNumber
 	case dateLike.MatchString(text):
-		return localDate
+		return d.doubtDate(text, localDate)
 	}
 	return freeText
 }
@@ -215,9 +213,9 @@ func survivesDouble(text string, n number) bool {
 type guess struct {
 	values   int
 	counts   [kinds]int
-	examples [kinds]example // the first of each kind
-	markers  []string       // the first few distinct values of the kind missing
-	isText   atomic.Bool    // there is enough text, so further values don't count
+	examples [kinds]example  // the first of each kind
+	samples  [kinds][]string // the first few distinct ones: see sample
+	isText   atomic.Bool     // there is enough text, so further values don't count
 }
 
 func (d *csvDecoder) describe(c *columns) error {
@@ -299,17 +297,9 @@ func (g *guess) see(text string, values *dialect, d *csvDecoder) {
 	if g.count(k) {
 		g.examples[k] = example{strings.Clone(text), d.name, d.line}
 	}
-	if k == missing {
-		g.addMarker(text)
-	}
+	g.sample(k, text)
 	if g.counts[freeText] == enoughText {
 		g.isText.Store(true)
-	}
-}
-
-func (g *guess) addMarker(text string) {
-	if len(g.markers) < maxListed && !slices.Contains(g.markers, text) {
-		g.markers = append(g.markers, strings.Clone(text))
 	}
 }
 
@@ -347,12 +337,12 @@ func addGuesses(guesses, block []*guess) bool {
 			continue
 		}
 		g.values += block[i].values
-		for _, text := range block[i].markers {
-			g.addMarker(text)
-		}
 		for k, n := range block[i].counts {
 			g.counts[k] = g.counts[k] + n
 			g.examples[k] = cmp.Or(g.examples[k], block[i].examples[k])
+			for _, text := range block[i].samples[k] {
+				g.addSample(kind(k), text)
+			}
 		}
 	}
 	return true
@@ -371,14 +361,14 @@ func (g *guess) only(allowed ...kind) bool {
 // dates need an option.
 func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	refuse := func(k kind, advice string) (arrow.DataType, *unclearType) {
-		if k != missing && len(g.markers) > 0 {
-			advice += fmt.Sprintf("; %s: %s", g.examples[missing], nullAdvice(g.markers...))
+		if k != missing && len(g.samples[missing]) > 0 {
+			advice += fmt.Sprintf("; %s: %s", g.examples[missing], nullAdvice(g.samples[missing]...))
 		}
 		return nil, &unclearType{name, g.examples[k], advice}
 	}
 	g.settleDoubts()
 	onlyNumbers := g.only(integer, bigInteger, fraction, localNumber, missing)
-	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, unlikelyDate, missing)
+	onlyDates := g.only(date, localTime, instant, ambiguousDate, reversedDate, localDate, dateOrCode, missing)
 	switch {
 	case g.only(missing): // also a column without values
 	case g.only(boolean):
@@ -397,10 +387,10 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 		return refuse(instant, "other values have no time zone, so add --zone")
 	case g.counts[localNumber] > 0 && onlyNumbers:
 		return refuse(localNumber, cmp.Or(o.decimalMarkAdvice(g.examples[localNumber].text), "write plain numbers"))
+	case g.counts[dateOrCode] > 0 && onlyDates:
+		o.Note(g.doubtWarning(name))
 	case g.counts[localDate] > 0 && onlyDates:
 		return refuse(localDate, cmp.Or(o.centuryAdvice(g.examples[localDate].text), "write dates as 2026-01-31"))
-	case g.counts[unlikelyDate] > 0 && onlyDates:
-		return refuse(unlikelyDate, "that may not be a date: if it is one, declare the column as date or timestamp")
 	case g.counts[reversedDate] > 0 && onlyDates && o.CSV.DateOrder != "":
 		return refuse(reversedDate, "that is not a date in the order "+o.CSV.DateOrder+", so correct one of them")
 	case g.counts[reversedDate] > 0 && onlyDates:
@@ -408,7 +398,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	case g.counts[ambiguousDate] > 0 && onlyDates:
 		return refuse(ambiguousDate, dateOrderAdvice)
 	case g.counts[missing] > 0 && (onlyNumbers || g.only(boolean, missing) || onlyDates):
-		return refuse(missing, nullAdvice(g.markers...))
+		return refuse(missing, nullAdvice(g.samples[missing]...))
 	case g.counts[longFraction] > 0 && g.only(integer, bigInteger, fraction, longFraction):
 		o.Note(fmt.Sprintf("Column %s is a string, because %s, which a double would round. "+
 			"For numbers, give a decimal type or double with --schema.", name, g.examples[longFraction]))

@@ -31,6 +31,7 @@ type csvDecoder struct {
 	o      *Options
 	values dialect
 	header []string
+	index  int // number of leading columns that nameIndex has named
 	trim   bool
 
 	readAgain  func(use func(*csvDecoder) error) error // reads the source from its start; nil for a pipe

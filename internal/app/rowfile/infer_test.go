@@ -12,7 +12,7 @@ func TestInferenceInventsNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const unlikely = "may not be a date"
+	const unlikely = "Warning: column v is a string"
 	from1950 := CSVOptions{FirstYear: 1950}
 	for _, tt := range []struct {
 		name, text string
@@ -20,7 +20,21 @@ func TestInferenceInventsNothing(t *testing.T) {
 		want       string // in the rows, the notes or the error
 	}{
 		{name: "accounts", text: "v\n11-30-3000\n03-04-5100\n", want: unlikely},
-		{name: "one clear date", text: "v\n12/31/2999\n1/2/4712\n1/31/2026\n", want: "4712-01-02"},
+		{name: "accounts stay whole", text: "v\n11-30-2010\n11-30-5100\n", want: `{"v":"11-30-2010"}`},
+		{name: "mostly like dates", text: "v\n11-30-1800\n11-30-1900\n11-30-5100\n", want: "--schema 'v date'"},
+		{name: "round accounts", text: "v\n01-01-1000\n01-01-2000\n01-01-2000\n01-01-3000\n", want: unlikely},
+		{name: "accounts with slashes", text: "v\n11/30/2000\n11/30/3100\n11/30/3200\n", want: unlikely},
+		{name: "accounts that are no dates", text: "v\n40-50-2000\n40-50-3100\n", want: unlikely},
+		{name: "builds", text: "v\n15.0.2000\n14.3.2020\n14.3.3456\n", want: unlikely},
+		{name: "mostly never", text: "v\n31.12.4712\n31.12.4712\n31.01.2026\n", want: "4712-12-31"},
+		{name: "lease", text: "v\n30.04.2026\n29.04.2125\n", want: "2125-04-29"},
+		{name: "few distant dates", text: "v\n12/31/2999\n1/2/4712\n1/31/2026\n2/1/2026\n", want: "4712-01-02"},
+		{name: "night shift", text: "v\n2026-01-30 22:00-06:00\n2026-01-31 08:00-11:00\n", want: "'v timestamp'"},
+		{name: "end that no zone has", text: "v\n2026-01-30 22:00-06:15\n", want: unlikely},
+		{name: "index", text: ",a\n2026-01-31,1\n", want: `{"_c0":"2026-01-31","a":1}`},
+		{name: "index of two levels", text: ",,a\nx,y,1\n", want: `{"_c0":"x","_c1":"y","a":1}`},
+		{name: "second index", text: ",_c0\n0,5\n", want: `{"_c0_":0,"_c0":5}`},
+		{name: "empty margin", text: ",a\n,1\n", want: `{"a":1}`},
 		{name: "clear but for its order", text: "v\n1/2/2026\n1/2/2999\n", want: "--date-order"},
 		{name: "distant time of day", text: "v\n1/1/1601 12:00:00 AM\n", want: "1601-01-01T00:00:00"},
 		{name: "offset before the time", text: "v\n1/31/2026 14:30-05:00\n", want: "2026-01-31T19:30:00"},
@@ -70,6 +84,27 @@ func TestInferenceInventsNothing(t *testing.T) {
 		}
 		if !strings.Contains(got+notes, tt.want) {
 			t.Errorf("%s: got %s%s, want %s", tt.name, got, notes, tt.want)
+		}
+	}
+}
+
+func TestWarningOfAMissingHeader(t *testing.T) {
+	for text, want := range map[string]bool{
+		"kind,mean,50%\nx,1.5,2\n":         false,
+		"day,site,2020\n2026-01-31,x,2":    false,
+		",price\nx,1\n":                    false,
+		",name\n0,x\n":                     false,
+		"\"\",\"name\"\n\"1\",\"x\"\n":     false,
+		",x,y\nu,v,w\n":                    true,
+		"x,y,1\nu,v,2\n":                   true,
+		"NA,?,none given,x,1\n1,2,3,u,2\n": true,
+		"A7,x,1\n8,u,2\n":                  true,
+		"AB,x,1\n88,u,2\nCD,v,3\n":         true,
+	} {
+		var notes string
+		r := pipes(t, Options{CSV: CSVOptions{Null: []string{"none given"}}}, &notes, text)
+		if _, err := r.Columns(t.Context(), nil); err != nil || strings.Contains(notes, "--no-header") != want {
+			t.Errorf("%q: %v, %q", text, err, notes)
 		}
 	}
 }

@@ -48,6 +48,10 @@ func (all unclearTypes) Error() string {
 	if len(types) > maxListed {
 		types = append(types[:maxListed], "…")
 	}
-	inShell := strings.ReplaceAll(strings.Join(types, ", "), "'", `'\''`)
-	return fmt.Sprintf("%s; or give the type, such as --schema '%s'", strings.Join(reasons, "; "), inShell)
+	return fmt.Sprintf("%s; or give the type, such as %s", strings.Join(reasons, "; "), schemaFlag(types...))
+}
+
+// schemaFlag returns the flag that declares some columns, quoted for a shell.
+func schemaFlag(columns ...string) string {
+	return "--schema '" + strings.ReplaceAll(strings.Join(columns, ", "), "'", `'\''`) + "'"
 }
