@@ -29,8 +29,8 @@ func (f *Findings) note(v deltalog.Verification) {
 	case m.CheckpointWrong:
 		f.warn("%v. The checkpoint lacks files, so its readers miss rows, and maintenance keeps these files", m)
 	default:
-		f.warn("%v. The checksum file has a wrong sum over the commits, as after a file was added twice. "+
-			"No row is affected", m)
+		f.warn("%v. The checksum file has a wrong sum over the commits, as after a file was added or removed twice. "+
+			"No row is lost", m)
 	}
 }
 
