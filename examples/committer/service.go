@@ -46,7 +46,7 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 	}
 	options := conflict.GroupOptions{ShareVersions: true} // not only for appends
 	options.Mode = conflict.Stats                         // a new file is no conflict if its bounds exclude the reads
-	options.RowLevel = true                               // nor is a mark on another row of the same file
+	options.RowLevel = true                               // deleting different rows of one file is no conflict
 	s.committer, err = conflict.NewGroupCommitter(ctx, s.log, options)
 	if err != nil {
 		s.index.Close()
@@ -86,6 +86,8 @@ func (s *service) count(ctx context.Context, more visits) error {
 			if lost, err := s.resolve(ctx, unknown); !lost {
 				return err // nil if the commit has landed
 			}
+		case errors.Is(err, conflict.ErrAlreadyCommitted): // it also matches ErrConflict
+			return nil // the table has this numbered batch
 		case !errors.Is(err, conflict.ErrConflict):
 			return err
 		}
