@@ -17,12 +17,38 @@ type Pending struct {
 
 // Begin notes that a transaction is being committed.
 func (p *Pending) Begin(txn *conflict.Transaction) {
+	files := namesOnly(txn.Actions)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.active == nil {
 		p.active, p.unknown = map[*conflict.Transaction][]action.Action{}, map[string][]action.Action{}
 	}
-	p.active[txn] = txn.Actions
+	p.active[txn] = files
+}
+
+// namesOnly returns new actions that only name the same files. The caller of Commit may reuse its own actions while a
+// vacuum still needs the names. namesOnly skips nil actions, which the committer rejects.
+func namesOnly(actions []action.Action) []action.Action {
+	files := make([]action.Action, 0, len(actions))
+	for _, a := range actions {
+		if add, _ := a.(*action.Add); add != nil {
+			files = append(files, &action.Add{Path: add.Path, DeletionVector: vectorFileOf(add.DeletionVector)})
+		}
+		if r, _ := a.(*action.Remove); r != nil {
+			files = append(files, &action.Remove{Path: r.Path, DeletionVector: vectorFileOf(r.DeletionVector)})
+		}
+		if cdc, _ := a.(*action.CDC); cdc != nil {
+			files = append(files, &action.CDC{Path: cdc.Path})
+		}
+	}
+	return files
+}
+
+func vectorFileOf(d *action.DeletionVector) *action.DeletionVector {
+	if d == nil {
+		return nil
+	}
+	return &action.DeletionVector{StorageType: d.StorageType, PathOrInlineDV: d.PathOrInlineDV}
 }
 
 // End notes the outcome of a commit.
