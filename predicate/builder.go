@@ -2,13 +2,16 @@ package predicate
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/schema"
 )
 
+// The functions of this file copy their lists. A tree is immutable, and the caller may fill its slice again.
+
 // Col refers to a column by its path, with one name per element.
-func Col(path ...string) Expr { return &Column{Name: path} }
+func Col(path ...string) Expr { return &Column{Name: slices.Clone(path)} }
 
 // Lit is a constant. It accepts a Go boolean, integer, float, string, []byte (binary), time.Time (timestamp), [Value],
 // or nil for NULL. Integers get the SQL type of their size. A Go int becomes an INT if it fits, otherwise a BIGINT. Lit
@@ -66,7 +69,7 @@ func AllOf(args ...Expr) Expr {
 	case 1:
 		return args[0]
 	}
-	return &And{Args: args}
+	return &And{Args: slices.Clone(args)}
 }
 
 // AnyOf is the OR of its arguments. Without arguments it is FALSE.
@@ -77,7 +80,7 @@ func AnyOf(args ...Expr) Expr {
 	case 1:
 		return args[0]
 	}
-	return &Or{Args: args}
+	return &Or{Args: slices.Clone(args)}
 }
 
 // Negate is NOT x.
@@ -87,7 +90,7 @@ func Negate(x Expr) Expr { return &Not{X: x} }
 func Null(x Expr) Expr { return &IsNull{X: x} }
 
 // OneOf is x IN (list).
-func OneOf(x Expr, list ...Expr) Expr { return &In{X: x, List: list} }
+func OneOf(x Expr, list ...Expr) Expr { return &In{X: x, List: slices.Clone(list)} }
 
 // ByOperand returns an expression whose form depends on the type of x. During binding, make is called with the bound x,
 // and its result is bound. If make returns nil, nothing is known about the expression: it may be TRUE, FALSE or NULL
