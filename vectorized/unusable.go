@@ -3,6 +3,7 @@ package vectorized
 import (
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -26,7 +27,8 @@ func (c *compiler) unusable() (list []Unusable) {
 	if c.table == nil {
 		return nil
 	}
-	j := judge{compiler: c, gathered: c.table.StatisticsColumns()}
+	// The schema doesn't show the clustering columns, which are in a domain.
+	j := judge{compiler: c, gathered: declared.StatisticsColumns(c.table, nil)}
 	for _, g := range c.given.Groups {
 		if g.Rows == nil {
 			list = j.appendUnusable(list, g.First, g.Predicate)

@@ -110,3 +110,22 @@ func TestProgramsAreCompiledOnce(t *testing.T) {
 		t.Error("the program has changed")
 	}
 }
+
+func TestADeclaredKeyIsUsableBeyondTheIndexedColumns(t *testing.T) {
+	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"k","type":"long","nullable":true,"metadata":{}}]}`,
+		nil, map[string]string{"delta.dataSkippingNumIndexedCols": "0", "deltaskip.keys": "k"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	bound, err := predicate.Bind(predicate.Eq(predicate.Col("k"), predicate.Lit(1)), table, predicate.Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := Compile([]*predicate.Predicate{bound}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.Unusable(); len(got) > 0 {
+		t.Errorf("got %+v", got)
+	}
+}
