@@ -68,14 +68,14 @@ func classifyOffset(text string) kind {
 	if m == nil {
 		return instant
 	}
-	if _, spaced := cutForm(text, "0000-00-00 00:00-00:00"); !spaced && isoTime.MatchString(text) {
-		return instant
-	}
+	_, spaced := cutForm(text, "0000-00-00 00:00-00:00")
 	start := fmt.Sprintf("%05s", m[1])
 	end := m[3]
 	switch {
 	case !westernOffset.MatchString(end):
 		return dateOrCode
+	case !spaced && isoTime.MatchString(text):
+		return instant
 	case end > start, m[2] != "":
 		return slotOrInstant
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -169,7 +170,7 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 		d.o.Note(fmt.Sprintf("%s: line %d is read as the name of the only column. If line %d is the header, "+
 			"use --skip-lines %d.", d.name, d.line, line, line-1))
 	}
-	if matches == 0 && 2*typed >= len(d.header) && !d.o.CSV.Verbatim {
+	if matches == 0 && 2*typed >= len(d.header) && !d.o.CSV.Verbatim && !d.hasSignOfHeader() {
 		return fmt.Errorf("line %d has values, and no header: add --no-header, or --verbatim if they are names",
 			d.line)
 	}
@@ -188,7 +189,7 @@ func (d *csvDecoder) noteMissingHeader(known names) {
 	if d.o.CSV.NoHeader || d.o.CSV.Verbatim || countKnown(d.fields, known) > 0 {
 		return
 	}
-	if sign := d.signOfRow(); sign != "" && !d.hasWordAboveValues() {
+	if sign := d.signOfRow(); sign != "" && !d.hasSignOfHeader() {
 		d.o.Note(fmt.Sprintf("Warning: %s: line %d is read as the header, but %s. If the file has no header, use "+
 			"--no-header with --schema.", d.name, d.line, sign))
 	}
@@ -210,20 +211,42 @@ func (d *csvDecoder) signOfRow() string {
 	return ""
 }
 
-// hasWordAboveValues reports whether a word names a column without any text. A row would have no such field.
+// hasSignOfHeader reports whether the first line has something that a row would not have.
+func (d *csvDecoder) hasSignOfHeader() bool { return d.numbersColumns() || d.hasWordAboveValues() }
+
+// numbersColumns reports whether the first line is ",0,1,2", as pandas writes it for columns without names.
+func (d *csvDecoder) numbersColumns() bool {
+	if len(d.header) < 2 || d.header[0] != "" && d.index == 0 {
+		return false
+	}
+	for i, name := range d.header[1:] {
+		if name != strconv.Itoa(i) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasWordAboveValues reports whether a word names a column without any text. A word with digits, such as p50, may be
+// a code among numbers, so it takes two of them.
 func (d *csvDecoder) hasWordAboveValues() bool {
-	for i, name := range d.header {
-		isWord := strings.ContainsFunc(name, unicode.IsLetter) && !strings.ContainsFunc(name, unicode.IsDigit)
+	words := 0
+	for i, name := range d.header[d.index:] {
+		isWord := strings.ContainsFunc(name, unicode.IsLetter)
 		if !isWord || d.values.classify(name) != freeText || slices.Contains(d.o.CSV.Null, name) {
 			continue
 		}
 		typed := false
-		for text := range d.firstValues(i) {
+		for text := range d.firstValues(d.index + i) {
 			if typed = d.values.classify(text) != freeText; !typed {
 				break
 			}
 		}
-		if typed {
+		if !typed {
+			continue
+		}
+		words++
+		if words > 1 || !strings.ContainsFunc(name, unicode.IsDigit) {
 			return true
 		}
 	}
