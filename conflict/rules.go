@@ -266,9 +266,8 @@ func checkNewFile(a action.Action, path string, partition map[string]*string) er
 func checkURI(a action.Action, path string) error {
 	if err := action.CheckURI(path); err != nil {
 		return &TransactionError{Path: path, Action: a.Name(), Reason: fmt.Sprintf(
-			"%s: %v: a path in the log has percent escapes: give the file and its directories ASCII names, and pass "+
-				"(&url.URL{Path: name}).String(). Spark's VACUUM deletes a file whose path escapes other letters",
-			a.Name(), err)}
+			"%s: %v: a path in the log is the file's name with percent escapes. Give new files and directories ASCII "+
+				"names: only for these is (&url.URL{Path: name}).String() safe from Spark's VACUUM", a.Name(), err)}
 	}
 	return nil
 }
