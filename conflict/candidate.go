@@ -7,6 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // A candidate is a transaction in the form in which it would be committed next: rebased over the winners checked so
@@ -57,6 +58,8 @@ type candidate struct {
 	// unwritten has vectors that winners name and the store lacks, by unique id. Only members of a shared version do
 	// that.
 	unwritten map[string]*deletionvector.Vector
+	// drafts are the transaction's own, and earlierDrafts those of the members before it. Only committers set them.
+	drafts, earlierDrafts drafts
 	// compacted records where the rows went if the transaction is a compaction with a record; nil for any other.
 	compacted []*compactionGroup
 	sources   map[dataFile]sourcePlace // indexes compacted; nil until a winner removes files
@@ -65,6 +68,8 @@ type candidate struct {
 	compiled *probe           // the reads, compiled for the metadata in bound; nil before the first use
 	bound    *action.Metadata // nil where there was no table
 	counts   Counts
+
+	summarized *operation.Summary // of info; nil before the first use
 }
 
 // A readState describes the version that was read, and what the transaction does to its files.
@@ -105,6 +110,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		rowIDs:    rowIDs{mark: noMark},
 		appIDs:    txn.ReadAppIDs,
 	}
+	operation.CutTexts(t.info)
 	if t.compacted, err = newOwnCompaction(txn); err != nil {
 		return nil, err
 	}
@@ -151,7 +157,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		if err := t.adoptSortings(); err != nil {
 			return nil, err
 		}
-		c.sortings.remember(t.compacted)
+		c.sortings.remember(t)
 	}
 	return t, nil
 }
@@ -234,9 +240,9 @@ func (t *candidate) ownMetadata() *action.Metadata {
 }
 
 // put sets an entry of a map that may be nil.
-func put[K comparable, V any](m *map[K]V, key K, value V) {
+func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {
-		*m = map[K]V{}
+		*m = M{}
 	}
 	(*m)[key] = value
 }

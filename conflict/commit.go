@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -62,6 +63,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
 	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
+	com.tail.files = filecache.Of(o.DataFiles)
 	com.watch = newWatch(com)
 	return com, nil
 }
@@ -108,16 +110,14 @@ type Committed struct {
 // caller commits a transaction with a known id again, unchanged and with the same read version, Commit returns the
 // version that it was already committed as.
 func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, error) {
-	if err := c.line.Admit(ctx); err != nil {
-		return Committed{}, notCommitted(err)
-	}
-	m, err := c.prepare(ctx, txn)
+	call := c.beginCall(txn)
+	m, err := call.prepare(ctx, txn)
 	if err != nil {
-		return Committed{}, err
+		return Committed{}, call.finish(ctx, err)
 	}
 	u := c.unit(m.candidate.info.TxnID(), m)
 	u.commit(ctx)
-	return m.committed, m.err
+	return call.finishWith(ctx, m)
 }
 
 // CommitOptions configure how transactions are committed. The zero CommitOptions is valid.

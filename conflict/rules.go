@@ -266,8 +266,8 @@ func checkNewFile(a action.Action, path string, partition map[string]*string) er
 func checkURI(a action.Action, path string) error {
 	if err := action.CheckURI(path); err != nil {
 		return &TransactionError{Path: path, Action: a.Name(), Reason: fmt.Sprintf(
-			"%s: %v: a path in the log is the file's name with percent escapes, as (&url.URL{Path: name}).String() "+
-				"returns it", a.Name(), err)}
+			"%s: %v: a path in the log is the file's name with percent escapes. Give new files and directories ASCII "+
+				"names: only for these is (&url.URL{Path: name}).String() safe from Spark's VACUUM", a.Name(), err)}
 	}
 	return nil
 }
