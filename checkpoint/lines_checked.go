@@ -18,7 +18,7 @@ import (
 // CheckedActions yields the actions of all kinds as lines of JSON, and fails if any page is damaged. [Checkpoint.Adds]
 // decodes only what its lines need, but queries and other programs depend on other columns, such as stats_parsed.
 //
-// It serves package maintenance and the command deltaskip doctor.
+// It serves the command deltaskip doctor.
 func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
 	return c.checkedLines(ctx, c.files)
 }

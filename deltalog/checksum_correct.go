@@ -118,7 +118,7 @@ func (s *Snapshot) eachLostFile(ctx context.Context, right *Snapshot, m *Mismatc
 		}
 		unmatched[hash(a.Key())] = true
 	}
-	for r, err := range s.Removes(ctx) {
+	for r, err := range s.BriefRemoves(ctx) {
 		if err != nil {
 			return err
 		}

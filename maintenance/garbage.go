@@ -169,7 +169,7 @@ func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
 
 // noteTombstones keeps the files that a version has removed since the cutoff.
 func (g *garbage) noteTombstones(ctx context.Context, s *deltalog.Snapshot) error {
-	for r, err := range s.Removes(ctx) {
+	for r, err := range s.BriefRemoves(ctx) {
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 // A Schedule writes the checkpoints of one table by the rule that an open table uses. A checkpoint is due once the
 // newer commits take longer to read than the last checkpoint, or after about 1,000 commits or a day. The property
 // delta.checkpointInterval replaces that rule. In both cases, a slow checkpoint is followed by a pause, so that copying
-// the old files takes about a tenth of the time.
+// the old files takes about a tenth of the time. The pause ends early if the commits pile up.
 //
 // Each checkpoint gets a checksum file, unless Options.NoChecksum is set. Later checkpoints, clean-ups and vacuums
 // compare the log with that file. If the table has no such file yet, the schedule counts its files once.

@@ -67,7 +67,7 @@ func readCheckpoint(
 	defer c.Close() // only read: nothing is lost when closing fails
 	lines := c.Adds(ctx, nil)
 	if needed == nil {
-		lines = c.CheckedActions(ctx)
+		lines = c.CheckedLiveActions(ctx)
 	}
 	content := &deltalog.Head{Size: &deltalog.Size{}}
 	for line, err := range lines {

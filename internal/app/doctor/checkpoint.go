@@ -178,7 +178,7 @@ func open(ctx context.Context, store logstore.Store, names []string, whole bool)
 	kinds := map[string]bool{}
 	lines := c.Actions(ctx)
 	if whole {
-		lines = c.CheckedActions(ctx)
+		lines = c.CheckedLiveActions(ctx)
 	}
 	for text, err := range lines {
 		if err != nil {

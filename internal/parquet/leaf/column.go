@@ -28,9 +28,6 @@ type Column struct {
 
 	done int64 // number of entries that were read or skipped
 
-	wanted []int64 // see Sparse
-	front  *front  // nil if the current page is decoded as a whole
-
 	// For repeated leaves.
 	begun  int64 // number of rows that begin among those entries
 	jumped bool  // SkipTo has skipped pages, whose entries done lacks until the last page is read
@@ -548,7 +545,7 @@ func (c *Column) load(h *pageHeader) error {
 	if err := c.prepareDictionary(h); err != nil {
 		return err
 	}
-	body, err := c.readFront(h)
+	body, err := c.pages.readBody(h)
 	if err != nil {
 		return err
 	}

@@ -56,9 +56,6 @@ func (p *prefixed) convert(n *Node, bytes int) error {
 
 // prepareValues returns how many of the page's next n entries can be read at once. That is at least one, unless n is 0.
 func (c *Column) prepareValues(n int) (int, error) {
-	if c.front != nil {
-		return c.withinFront(n)
-	}
 	p := c.prefixed
 	if p == nil || len(p.prefixLengths) == 0 || n == 0 {
 		return n, nil
