@@ -23,6 +23,7 @@ class Form(NamedTuple):
     later: int = 0  # commits after the checkpoint
 
 
+JARS = pathlib.Path(__file__).parent / "jars"
 JSON_ALONE = {"delta.checkpoint.writeStatsAsStruct": "false", "delta.checkpoint.writeStatsAsJson": "true"}
 FORMS = {
     "json": Form(JSON_ALONE),
@@ -56,11 +57,10 @@ def link(log, table, configuration):
 
 
 @functools.cache
-def session():
+def session(jars=JARS):
     from pyspark.sql import SparkSession
 
     os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"
-    jars = pathlib.Path(__file__).parent / "jars"
     return (
         SparkSession.builder.master("local[2]")
         .config("spark.jars", ",".join(str(j) for p in ("delta-*", "unitycatalog-*", "jts-*") for j in jars.glob(p)))
@@ -117,4 +117,5 @@ def main(root, names):
         print("wrote", table, flush=True)
 
 
-main(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2:] or FORMS)
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2:] or FORMS)

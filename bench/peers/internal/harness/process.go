@@ -40,14 +40,14 @@ func Measure(step func() error) error {
 	return Profile(func() error {
 		self := os.Getpid()
 		resident := statusKiB(self, "VmRSS:")
-		processor := ownProcessorTime()
+		processor := OwnProcessorTime()
 		began := time.Now()
 		if err := step(); err != nil {
 			return err
 		}
 		return Report(Result{
 			Seconds:   time.Since(began).Seconds(),
-			Processor: (ownProcessorTime() - processor).Seconds(),
+			Processor: (OwnProcessorTime() - processor).Seconds(),
 			PeakKiB:   statusKiB(self, "VmHWM:"),
 			BeforeKiB: resident,
 		})

@@ -54,8 +54,8 @@ func ProcessorSeconds(pid int) float64 {
 	return float64(user+system) / ticksPerSecond
 }
 
-// ownProcessorTime is more exact than ProcessorSeconds.
-func ownProcessorTime() time.Duration {
+// OwnProcessorTime returns the time that this process has used. It is more exact than ProcessorSeconds.
+func OwnProcessorTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // can't fail with these arguments
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())

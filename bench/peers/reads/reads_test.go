@@ -1,0 +1,44 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestReportComparesWithTheFastestSpelling(t *testing.T) {
+	ahead := times{ourName: 0.001, "DuckDB": 0.02}
+	for _, seconds := range []float64{0.03, 0.008, 0.01} {
+		ahead.offer("Polars", seconds)
+	}
+	behind := times{ourName: 0.001, "DuckDB": 0.0005}
+	got := markdown([]row{
+		{"id", map[string]times{disk: ahead, memory: behind}},
+		{"day", map[string]times{disk: behind, memory: behind}},
+	})
+	for _, want := range []string{
+		"| id | 1.0 | 20 | 8.0 | 8.00 | 1.0 | 0.50 |  | 0.50 |",
+		"From disk, the geometric mean of the speedups is 2.00. The worst is 0.50, for `day`.",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the report lacks %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestAgree(t *testing.T) {
+	for _, tt := range []struct {
+		name         string
+		ours, theirs int64
+		want         bool
+	}{
+		{"equal counts", 200, 200, true},
+		{"widened bounds", 203, 200, true},
+		{"too many files", 204, 200, false},
+		{"a missed file", 199, 200, false},
+		{"no file at all", 0, 0, false},
+	} {
+		if got := agree(tt.ours, tt.theirs); got != tt.want {
+			t.Errorf("%s: got %t", tt.name, got)
+		}
+	}
+}
