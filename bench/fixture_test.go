@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 }
 
 // shortenBenchtime lowers the default of -benchtime with -short, so that the cases of BenchmarkPetabyte with
-// -cpu 1,2 take less than a minute.
+// -cpu 1,2 take about a minute.
 func shortenBenchtime() {
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.benchtime" })

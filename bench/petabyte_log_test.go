@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,7 +18,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -33,7 +31,7 @@ const (
 	oldPartitions = 200 // only these have files without statistics
 
 	// logRevision is part of a log's name. Raise it if the generator or the checkpoint writer make other bytes.
-	logRevision = 2
+	logRevision = 3
 	answersName = "answers.json"
 )
 
@@ -53,7 +51,7 @@ func partitionedTable() workload.Workload {
 		files = shortFiles
 	}
 	return workload.Workload{
-		Adds: files, Seed: 1, Columns: 8, Shuffled: true,
+		Adds: files, Seed: 1, Columns: 8 - len(addedKeys), Shuffled: true,
 		Partitions: partitions, OldPartitions: oldPartitions,
 		DVShare: 0.1, NoStatsShare: 0.1,
 	}
@@ -70,7 +68,7 @@ type answers struct {
 type knownFile struct {
 	Index     int64 // position in the log
 	Path      string
-	Partition int
+	Partition int64
 	LeastID   int64
 }
 
@@ -205,7 +203,13 @@ func writeTable(ctx context.Context, dir string, w workload.Workload, form check
 			}
 		}
 	}
-	if err := w.WriteCheckpointOf(ctx, store, checkpoint.WriteOptions{Stats: form}, observed); err != nil {
+	options := checkpoint.WriteOptions{Stats: form}
+	if w.Partitions > 0 {
+		err = writePartitioned(ctx, store, w, options, observed)
+	} else {
+		err = w.WriteCheckpointOf(ctx, store, options, observed)
+	}
+	if err != nil {
 		return err
 	}
 	if w.Wide {
@@ -235,9 +239,7 @@ func (a *answers) observe(add *action.Add, files int64) {
 	if wanted.Path != "" || len(add.PartitionValues) == 0 {
 		return
 	}
-	// The generator writes both numbers. If it didn't, the cases would miss the file and fail.
-	partition, _ := strconv.Atoi(*add.PartitionValues["p"])
-	id, _ := strconv.ParseInt(string(colstats.Statistics(add.Stats).Value("minValues", "id")), 10, 64)
+	partition, id := positionOf(add)
 	if partition >= oldPartitions {
 		*wanted = knownFile{Index: index, Path: add.Path, Partition: partition, LeastID: id}
 	}

@@ -29,6 +29,11 @@ import (
 //	first=start, middle, never   OR_i(p = i AND id BETWEEN …): the time to the first survivor, or to the proof of none
 //	count=ranges                 OR_i(id BETWEEN …): the time to count the survivors
 //
+// Its cases named key ask for the same files by a string partition in place of p, and by another column in place of id:
+//
+//	key=decimal    a decimal(12,2)
+//	key=prefixed   strings such as customer-0000012345
+//
 // Its cases named transaction keep a conflict.Index with the default limit instead. An operation begins, selects the
 // files of random keys, replaces them, checks and commits. first-ms is the time for opening and the first transaction.
 //
@@ -52,12 +57,17 @@ func benchmarkPartitioned(b *testing.B, form string) {
 	if !testing.Short() && known.Bytes < 1e15 {
 		b.Fatalf("the files add up to %d bytes, less than a petabyte", known.Bytes)
 	}
-	for _, n := range []int{1, 10, 1000, 100_000} {
-		for _, c := range known.cases(n) {
-			useFirstCPU()
-			b.Run(fmt.Sprintf("alternatives=%d/%s", n, c.name), func(b *testing.B) { c.run(b, dir) })
+	run := func(prefix string, by, key column, alternatives ...int) {
+		for _, n := range alternatives {
+			for _, c := range known.cases(n, by, key) {
+				useFirstCPU()
+				b.Run(fmt.Sprintf("%salternatives=%d/%s", prefix, n, c.name), func(b *testing.B) { c.run(b, dir) })
+			}
 		}
 	}
+	run("", integerPartition, longKey, 1, 10, 1000, 100_000)
+	run("key=decimal/", stringPartition, decimalKey, 1, 1000)
+	run("key=prefixed/", stringPartition, prefixedKey, 1, 1000)
 	benchmarkTransactions(b, dir, known)
 }
 
@@ -84,13 +94,8 @@ type petabyteResult struct {
 	first                 vectorized.Hit // zero if there is none, and for a count
 }
 
-// idsOf returns the predicate for the ids of one file.
-func idsOf(least int64) string {
-	return fmt.Sprintf("id BETWEEN %d AND %d", least, least+workload.RowsPerFile-1)
-}
-
-// cases returns the cases of the partitioned table with n alternatives.
-func (a answers) cases(n int) []petabyteCase {
+// cases returns the cases of the partitioned table with n alternatives, each on a partition column and a key.
+func (a answers) cases(n int, by, key column) []petabyteCase {
 	// The alternatives ask for scattered partitions, because adjacent ones would merge into a single range.
 	// After a thousand, they ask the same partitions again, for the ids of the next file.
 	const asked = 1000
@@ -100,12 +105,12 @@ func (a answers) cases(n int) []petabyteCase {
 	var misses, ranges []string
 	for i := range n {
 		file := partition(i%asked+1)*a.Files/partitions + int64(i/asked)
-		ids := idsOf(file * workload.RowsPerFile)
+		ids := key.inFile(file * workload.RowsPerFile)
 		ranges = append(ranges, ids)
-		misses = append(misses, fmt.Sprintf("p = %d AND %s", partition(i%asked), ids))
+		misses = append(misses, by.equals(partition(i%asked))+" AND "+ids)
 	}
 	first := func(name string, f knownFile) petabyteCase {
-		hit := fmt.Sprintf("p = %d AND %s", f.Partition, idsOf(f.LeastID))
+		hit := by.equals(f.Partition) + " AND " + key.inFile(f.LeastID)
 		return petabyteCase{
 			name:  name,
 			reads: append(slices.Clone(misses[:n-1]), hit),

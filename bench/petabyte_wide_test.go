@@ -35,7 +35,7 @@ func benchmarkWide(b *testing.B, form string) {
 			}
 			for i := range n {
 				file := (2*i + 1) * known.Files / (2 * n) // evenly spread
-				c.reads = append(c.reads, idsOf(file*workload.RowsPerFile))
+				c.reads = append(c.reads, longKey.inFile(file*workload.RowsPerFile))
 			}
 			useFirstCPU()
 			b.Run(fmt.Sprintf("tail=%d/alternatives=%d", tail, n), func(b *testing.B) { c.run(b, dir) })
