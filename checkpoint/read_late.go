@@ -19,15 +19,15 @@ import (
 // lateShare is the share of a batch's adds, as a divisor, up to which reading single rows is faster than reading all.
 const lateShare = 32
 
-// errTooLate means that the values of a late column are too large for a batch whose length is already decided.
-var errTooLate = errors.New("the values of a batch are too large")
+// errTooLate means that a batch can't have late columns after all: an add needs its text, or their values are too large
+// for the length of the batch.
+var errTooLate = errors.New("a batch needs all columns at once")
 
 // lateDemands returns the demands that are read late, in that order. There are none if some add needs its text, which
 // has all columns, or if a stream would wait for its reader. With Seen, the piece's trial has read late.
 func (p *piece) lateDemands() (late []int) {
 	g := p.group
-	needsTexts := !g.complete(g.numRecords) || g.numRecords.ArrowType().ID() != arrow.INT64 || g.footerBounds
-	if p.scan.inVain == nil || p.eager || p.scan.Seen != nil || p.streams != nil || needsTexts {
+	if p.scan.inVain == nil || p.eager || p.scan.Seen != nil || p.streams != nil || g.expectsTexts() {
 		return nil
 	}
 	sizes := make([]int64, len(g.demands))
@@ -41,7 +41,8 @@ func (p *piece) lateDemands() (late []int) {
 		}
 		late = append(late, i)
 		for _, n := range g.demandReads(d) {
-			sizes[i] += g.chunk(n).Bytes
+			chunk := g.chunk(n)
+			sizes[i] += chunk.UnpackedBytes()
 		}
 	}
 	slices.SortStableFunc(late, func(i, j int) int { return cmp.Compare(sizes[i], sizes[j]) })
@@ -49,6 +50,14 @@ func (p *piece) lateDemands() (late []int) {
 		return late[1:]
 	}
 	return late
+}
+
+// expectsTexts reports whether the footer suggests that some add needs the text of its statistics.
+func (g *groupPlan) expectsTexts() bool {
+	if g.numRecords == nil || g.numRecords.ArrowType().ID() != arrow.INT64 || g.footerBounds {
+		return true
+	}
+	return g.stats != nil && g.nulls(g.stats) < g.nulls(g.numRecords)
 }
 
 // addLate returns a batch with the late demands. It takes over the caller's reference.

@@ -246,6 +246,9 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 				return nil, err
 			}
 		}
+		if len(b.late) > 0 && countBits(raw.HasStruct) < b.kept {
+			return nil, errTooLate
+		}
 		b.offerTexts(raw)
 	}
 	for i := range b.g.demands {

@@ -58,3 +58,6 @@ func (c *Chunk) RowBytes(rows int64) (usual, most int64) {
 	}
 	return usual, usual
 }
+
+// UnpackedBytes returns the size of all pages after decompression, as the footer claims it.
+func (c *Chunk) UnpackedBytes() int64 { return c.uncompressed }
