@@ -13,6 +13,7 @@ import (
 
 // BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
 // uphold the invariants of [Facts], but needs no heads. The batch takes over the caller's references to the arrays.
+// If they are entries, the caller sets Len and Codes of [Batch.Encoded] before any other use.
 //
 // It serves the index of files. Most programs need only conflict.Index.
 func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A Column has what [colstats.Facts] have, for any number of files.
@@ -13,6 +14,10 @@ type Column struct {
 	exactZero    bool
 
 	bounded, noNull, allNull, mayNaN bitmap
+
+	// codes is nil unless files share entries, as in [colstats.Encoded]. The fields above are then by entry, except n.
+	codes   []uint16
+	entries int
 
 	whole *colstats.Facts // of a column that is too short for a tree, and so is always scanned; otherwise nil
 	tree  *tree           // may be nil
@@ -24,7 +29,7 @@ func (c *Column) Bytes() int64 {
 	if c.whole != nil {
 		words += len(c.whole.LowerHeads) + len(c.whole.UpperHeads)
 	}
-	bytes := 8 * int64(words)
+	bytes := 8*int64(words) + 2*int64(cap(c.codes))
 	if c.lower != nil {
 		bytes += c.lower.bytes()
 	}
@@ -36,6 +41,13 @@ func (c *Column) Bytes() int64 {
 
 // take returns the facts about the given files, in the given order.
 func (c *Column) take(files []int32) *Column {
+	if c.codes != nil {
+		entries := make([]int32, len(files))
+		for i, file := range files {
+			entries[i] = int32(c.codes[file])
+		}
+		files = entries
+	}
 	taken := &Column{
 		n:         len(files),
 		exactZero: c.exactZero,
@@ -54,10 +66,14 @@ func (c *Column) take(files []int32) *Column {
 	return taken
 }
 
-// facts returns the facts about one batch of the files: from is a multiple of [colstats.MaxBatchLen].
+// facts returns the facts about one batch of the files: from is a multiple of [colstats.MaxBatchLen]. With codes,
+// it returns all entries.
 func (c *Column) facts(from, to int) colstats.Facts {
 	if c.whole != nil {
 		return *c.whole
+	}
+	if c.codes != nil {
+		from, to = 0, c.entries
 	}
 	f := colstats.Facts{
 		ExactZero: c.exactZero,
@@ -78,21 +94,47 @@ func (c *Column) facts(from, to int) colstats.Facts {
 }
 
 // A Builder copies the facts of batches into a column.
-type Builder struct{ c Column }
+type Builder struct {
+	c      Column
+	demand colstats.Demand
+	room   int // for files
+
+	// While the builder has codes, c has the entries.
+	codes  []uint16
+	codeOf map[entry]uint16 // nil without codes
+}
 
 // NewBuilder returns a builder for the facts of a demand, with room for n files.
 func NewBuilder(d colstats.Demand, n int) *Builder {
-	b := &Builder{Column{exactZero: true}}
-	if typ, ordered := colstats.ArrowType(d.Column.Type); d.Bounds && ordered {
+	b := &Builder{demand: d, room: n}
+	if d.Column.Partition && d.Bounds && d.Column.Type.Kind == schema.String {
+		b.codeOf = map[entry]uint16{}
+		n = 0
+	}
+	b.reset(n)
+	return b
+}
+
+// reset empties b.c, and makes room for n rows.
+func (b *Builder) reset(n int) {
+	b.c = Column{exactZero: true}
+	if typ, ordered := colstats.ArrowType(b.demand.Column.Type); b.demand.Bounds && ordered {
 		b.c.lower = newValues(typ, n)
 		b.c.upper = newValues(typ, n)
 	}
-	return b
 }
 
 // Append appends the facts about a range of a batch's files. It returns false if the bounds then exceed what Arrow's
 // offsets can address. The builder must not be used after that.
-func (b *Builder) Append(f *colstats.Facts, from, to int) bool {
+func (b *Builder) Append(e *colstats.Encoded, from, to int) bool {
+	if b.codeOf != nil && b.appendCodes(e, from, to) {
+		return true
+	}
+	b.dropCodes()
+	return b.appendRows(e.Facts(), from, to)
+}
+
+func (b *Builder) appendRows(f *colstats.Facts, from, to int) bool {
 	c := &b.c
 	c.exactZero = c.exactZero && f.ExactZero
 	c.bounded = c.bounded.appendRange(c.n, f.Bounded, from, to)
@@ -111,7 +153,7 @@ func (b *Builder) Append(f *colstats.Facts, from, to int) bool {
 // Bytes returns about how much memory the column would take now.
 func (b *Builder) Bytes() int64 {
 	const bitmaps = 4
-	bytes := bitmaps * int64(b.c.n) / 8
+	bytes := bitmaps*int64(b.c.n)/8 + 2*int64(len(b.codes))
 	if b.c.lower != nil {
 		bytes += b.c.lower.usedBytes() + b.c.upper.usedBytes()
 	}
@@ -120,7 +162,10 @@ func (b *Builder) Bytes() int64 {
 
 // Column returns the column. The builder must not be used afterwards.
 func (b *Builder) Column() *Column {
-	c := &b.c
+	if len(b.codes) < minTreeFiles {
+		b.dropCodes()
+	}
+	c := b.column()
 	c.bounded = c.bounded.trimmed()
 	c.noNull = c.noNull.trimmed()
 	c.allNull = c.allNull.trimmed()

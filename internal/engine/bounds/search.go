@@ -143,5 +143,11 @@ func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats
 		facts[i] = c.facts(from, to)
 		facts[i].Column = layout.Demands[i].Column
 	}
-	return colstats.BatchOfFacts(layout, to-from, facts)
+	b := colstats.BatchOfFacts(layout, to-from, facts)
+	for i, c := range columns {
+		if e := b.Encoded(i); c.codes != nil {
+			e.Len, e.Codes = c.entries, c.codes[from:to]
+		}
+	}
+	return b
 }

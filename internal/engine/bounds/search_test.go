@@ -150,7 +150,7 @@ func newFiles(t *testing.T, r *rand.Rand, k kind, table *schema.Table, n int, tr
 		builder := NewBuilder(demand, 0)
 		for _, b := range f.batches {
 			cut := r.IntN(b.Len())
-			if !builder.Append(b.Facts(i), 0, cut) || !builder.Append(b.Facts(i), cut, b.Len()) {
+			if !builder.Append(b.Encoded(i), 0, cut) || !builder.Append(b.Encoded(i), cut, b.Len()) {
 				t.Fatal("the bounds are too long")
 			}
 		}

@@ -30,7 +30,13 @@ func (c *Column) HasTree() bool { return c.tree != nil }
 func (c *Column) NeedsTree() bool { return c.tree == nil && c.lower != nil && c.n >= minTreeFiles }
 
 // TreeBytes returns about how much memory a tree for the column takes.
-func (c *Column) TreeBytes() int64 { return 4*int64(c.n) + c.Bytes()/(fanOut-1) }
+func (c *Column) TreeBytes() int64 {
+	plain := c.Bytes()
+	if c.codes != nil && c.lower != nil { // hulls have two bounds, and no codes
+		plain = 2 * c.lower.bytes() / int64(c.entries) * int64(c.n)
+	}
+	return 4*int64(c.n) + plain/(fanOut-1)
+}
 
 // WithoutTree returns the column without its tree.
 func (c *Column) WithoutTree() *Column {
@@ -41,7 +47,7 @@ func (c *Column) WithoutTree() *Column {
 
 // WithTree returns a column that needs a tree, with one. That takes about as long as a hundred scans.
 func (c *Column) WithTree() *Column {
-	ranges := c.withoutNaNBounds()
+	ranges := c.withoutCodes().withoutNaNBounds()
 	t := &tree{order: ranges.byLowerBound()}
 	for level := ranges.take(t.order); level.n > fanOut; {
 		level = level.hulls()

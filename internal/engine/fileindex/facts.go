@@ -137,7 +137,7 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 		d.files += b.Len()
 		var bytes int64
 		for i := range builders {
-			if !builders[i].append(b.Facts(i), b.Len()) {
+			if !builders[i].append(b.Encoded(i), b.Len()) {
 				return nil, errTooLarge
 			}
 			bytes += builders[i].bytes()
@@ -167,7 +167,7 @@ type columnBuilder struct {
 }
 
 // append adds the facts about n files. It returns false if their bounds are too long.
-func (b *columnBuilder) append(f *colstats.Facts, n int) bool {
+func (b *columnBuilder) append(f *colstats.Encoded, n int) bool {
 	for from := 0; from < n; {
 		if b.open == nil {
 			demand := b.column.layout.Demands[b.column.demand]

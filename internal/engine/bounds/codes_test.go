@@ -1,0 +1,80 @@
+package bounds
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// partitionBatch returns a batch with a dictionary of n random values, some of them NULL, empty or unknown.
+func partitionBatch(t *testing.T, r *rand.Rand, layout *colstats.Layout, n, distinct int) *colstats.Batch {
+	mem := arrowtest.Allocator(t)
+	texts := array.NewStringBuilder(mem)
+	defer texts.Release()
+	var hasKey []uint64
+	for range n {
+		hasKey = append(hasKey, r.Uint64())
+		switch r.IntN(100) {
+		case 0:
+			texts.AppendNull()
+		case 1:
+			texts.Append("")
+		default:
+			texts.Append(fmt.Sprint("tenant-", r.IntN(distinct)))
+		}
+	}
+	leaves := colstats.RawDemand{ValueText: texts.NewArray(), HasValueText: hasKey}
+	defer leaves.ValueText.Release()
+	raw := &colstats.Raw{Len: n, Demands: []colstats.RawDemand{leaves}}
+	b, err := colstats.NewBatch(layout, raw, colstats.Options{Allocator: mem})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.Release)
+	return b
+}
+
+// Invariant 1.
+func TestCodesChangeNoResult(t *testing.T) {
+	const batchLen = 3001
+	table := kind{name: "string"}.table(t)
+	for _, tt := range []struct {
+		batches, distinct int
+		coded             bool
+	}{{1, 50, false}, {25, 50, true}, {12, 10 * maxEntries, false}} {
+		for _, sql := range []string{"p = 'tenant-7'", "p IS NULL OR p > 'tenant-8'", "upper(p) LIKE '%T-11%'"} {
+			p, err := vectorized.CompileSQL(table, []string{sql}, vectorized.Options{Verdicts: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := rand.New(rand.NewPCG(1, 2))
+			builder := NewBuilder(p.Layout().Demands[0], 0)
+			var want []Hit
+			for i := range tt.batches {
+				b := partitionBatch(t, r, p.Layout(), batchLen, tt.distinct)
+				result, err := p.Eval(b, new(vectorized.Scratch))
+				if err != nil || !builder.Append(b.Encoded(0), 0, 7) || !builder.Append(b.Encoded(0), 7, batchLen) {
+					t.Fatalf("batch %d isn't appended: %v", i, err)
+				}
+				want = AppendHits(want, i*batchLen, result)
+			}
+			c := builder.Column()
+			if coded := c.codes != nil; coded != tt.coded {
+				t.Errorf("%+v: coded is %t", tt, coded)
+			}
+			for _, c := range []*Column{c, c.WithTree()} {
+				got, err := Search(t.Context(), p, []*Column{c}, c.n)
+				if err != nil || !slices.Equal(got, want) {
+					t.Errorf("%+v, %s, tree %t: %d files, want %d: %v", tt, sql, c.HasTree(), len(got), len(want), err)
+				}
+			}
+		}
+	}
+}
