@@ -587,6 +587,7 @@ func readAll(t testing.TB, data []byte) {
 			if _, err := readOurs(f, g, l, 1<<10, mem); err != nil {
 				known(t, err)
 			}
+			readPartially(t, f, g, f.Leaves[l], mem)
 			if n := f.Leaves[l]; n.FlatLeaf() && n.Physical == ByteArray {
 				readLevels(t, f, g, n)
 			}

@@ -1,0 +1,216 @@
+package leaf
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet"
+
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+)
+
+// appendPrinted appends the values of an array as text, and releases the array.
+func appendPrinted(texts []string, a arrow.Array) []string {
+	defer a.Release()
+	for i := range a.Len() {
+		texts = append(texts, a.ValueStr(i))
+	}
+	return texts
+}
+
+type slotReader func(c *Column, e *Entries, n int, slot uint8) (arrow.Array, error)
+
+// printedSlots reads a whole column, and closes it.
+func printedSlots(c *Column, read slotReader, slot uint8) (texts []string, err error) {
+	defer c.Close()
+	var e Entries
+	for c.Done() < c.chunk.Entries {
+		a, err := read(c, &e, 77, slot)
+		if err != nil {
+			return nil, err
+		}
+		texts = appendPrinted(texts, a)
+	}
+	return texts, nil
+}
+
+// printedRows reads some rows of a column, and closes it.
+func printedRows(c *Column, rows []int64) (texts []string, err error) {
+	defer c.Close()
+	for len(texts) < len(rows) {
+		a, err := c.ReadRows(rows[len(texts):])
+		if err != nil {
+			return nil, err
+		}
+		texts = appendPrinted(texts, a)
+	}
+	return texts, nil
+}
+
+func TestPartialReadsEqualWholeOnes(t *testing.T) {
+	ways := writers()
+	ways["dictionary overflow"] = []parquet.WriterProperty{
+		parquet.WithDictionaryPageSizeLimit(200), parquet.WithDataPageSize(20), parquet.WithBatchSize(7),
+	}
+	for _, name := range []string{"defaults", "small pages", "version 2 pages", "delta", "dictionary overflow"} {
+		t.Run(name, func(t *testing.T) {
+			for _, nulls := range []float64{0, 0.3, 1} {
+				data := oddFile(t, 400, nulls, ways[name]...)
+				f, err := Open(bytes.NewReader(data), int64(len(data)), Limits{RunBytes: 500})
+				if err != nil {
+					t.Fatal(err)
+				}
+				for group := range f.RowGroups() {
+					chunks, err := f.Chunks(group, f.Leaves...)
+					if err != nil {
+						t.Fatal(err)
+					}
+					for _, chunk := range chunks {
+						comparePartialReads(t, f, chunk)
+					}
+				}
+			}
+		})
+	}
+}
+
+func comparePartialReads(t *testing.T, f *File, chunk Chunk) {
+	mem := arrowtest.Allocator(t)
+	n := chunk.Node
+	entries, err := readOurs(f, chunk.Group, n.Leaf, 100, mem)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := printedSlots(f.Column(chunk, mem), (*Column).ReadSlots, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for slot := range n.Def + 1 {
+		var want []string
+		for i, e := range entries {
+			if e.def >= slot {
+				want = append(want, all[i])
+			}
+		}
+		got, err := printedSlots(f.Column(chunk, mem), (*Column).ReadEncoded, slot)
+		if err != nil || !slices.Equal(got, want) {
+			t.Fatalf("%s from level %d on: got %q, %v, want %q", n, slot, got, err, want)
+		}
+	}
+	if !n.FlatLeaf() {
+		return
+	}
+
+	rng := rand.New(rand.NewPCG(1, uint64(n.Leaf)))
+	var rows []int64
+	var want []string
+	for row := rng.IntN(2); row < len(all); row += 1 + rng.IntN(1<<rng.IntN(6)) {
+		rows = append(rows, int64(row))
+		want = append(want, all[row])
+	}
+	if got, err := printedRows(f.Column(chunk, mem), rows); err != nil || !slices.Equal(got, want) {
+		t.Fatalf("%s in rows %v: got %q, %v, want %q", n, rows, got, err, want)
+	}
+
+	levels := f.Levels(chunk)
+	defer levels.Close()
+	for some := range slices.Chunk(entries, 77) {
+		want := make([]uint64, (len(some)+63)/64)
+		for i, e := range some {
+			want[i/64] |= uint64(oneIf(e.def == n.Def)) << (i % 64)
+		}
+		if got, err := levels.ReadPresence(len(some)); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("presence of %s: got %x, %v, want %x", n, got, err, want)
+		}
+	}
+}
+
+// onlyColumn opens the first chunk of a file.
+func onlyColumn(t *testing.T, data []byte) *Column {
+	t.Helper()
+	f, err := Open(bytes.NewReader(data), int64(len(data)), Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	chunks, err := f.Chunks(0, f.Leaves[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := f.Column(chunks[0], arrowtest.Allocator(t))
+	t.Cleanup(c.Close)
+	return c
+}
+
+func TestEncodedArrayEndsWhereTheDictionaryOverflows(t *testing.T) {
+	values := make([]parquet.ByteArray, 1000)
+	for i := range values {
+		values[i] = []byte{'v', byte(i / 10)}
+	}
+	c := onlyColumn(t, stringsFile(t, values,
+		parquet.WithDictionaryPageSizeLimit(200), parquet.WithDataPageSize(20), parquet.WithBatchSize(50)))
+	var e Entries
+	for _, want := range []arrow.Type{arrow.DICTIONARY, arrow.BINARY} {
+		rest := values[c.Done():]
+		a, err := c.ReadEncoded(&e, len(values), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Release()
+		if a.DataType().ID() != want || a.Len() == 0 {
+			t.Fatalf("got %d values of type %s, want %s", a.Len(), a.DataType(), want)
+		}
+		for i := range a.Len() {
+			if got := binaryAt(a, i); !bytes.Equal(got, rest[i]) {
+				t.Fatalf("%s, value %d: got %q, want %q", want, i, got, rest[i])
+			}
+		}
+	}
+}
+
+func binaryAt(a arrow.Array, i int) []byte {
+	if d, ok := a.(*array.Dictionary); ok {
+		return binaryAt(d.Dictionary(), d.GetValueIndex(i))
+	}
+	return a.(*array.Binary).Value(i)
+}
+
+// readPartially reads the codes, some rows and the presence of a leaf that may be damaged.
+func readPartially(t testing.TB, f *File, group int, n *Node, mem memory.Allocator) {
+	chunks, err := f.Chunks(group, n)
+	if err != nil {
+		return // readOurs has reported this error
+	}
+	chunk := chunks[0]
+	encoded := f.Column(chunk, mem)
+	defer encoded.Close()
+	encoded.NarrowDecimals = true
+	var e Entries
+	for range 8 {
+		a, err := encoded.ReadEncoded(&e, 17, min(1, n.Def))
+		if err != nil {
+			known(t, err)
+			break
+		}
+		a.Release()
+	}
+	if !n.FlatLeaf() {
+		return
+	}
+	sparse := f.Column(chunk, mem)
+	defer sparse.Close()
+	if a, err := sparse.ReadRows([]int64{1, 2, chunk.Entries - 1}); err != nil {
+		known(t, err)
+	} else {
+		a.Release()
+	}
+	levels := f.Levels(chunk)
+	defer levels.Close()
+	if _, err := levels.ReadPresence(int(chunk.Entries)); err != nil {
+		known(t, err)
+	}
+}
