@@ -209,7 +209,11 @@ func (b *Batch) Refined(other *Batch, rows []int) *Batch {
 		case j < 0:
 			return b.facts[i].retained()
 		case other.n == 0:
-			r := newReader(other.layout, Options{})
+			var o Options
+			if other.facts[j].Entries.Lower != nil {
+				o.Trust = BooleanBounds // without it, a boolean column would lose its arrays
+			}
+			r := newReader(other.layout, o)
 			return r.unknown(&r.columns[j], b.n, b.mem)
 		case other.n == b.n:
 			return other.facts[j].retained()
