@@ -63,7 +63,7 @@ func (g *groupPlan) expectsTexts() bool {
 // addLate returns a batch with the late demands. It takes over the caller's reference.
 func (b *batchReader) addLate(batch *colstats.Batch) (*colstats.Batch, error) {
 	defer func() { batch.Release() }()
-	var adds []int // those that still matter; nil means all
+	var adds []int // those that still matter; nil means all, and empty means none
 	for _, demand := range b.late {
 		if adds == nil || len(adds) > 0 {
 			adds = b.scan.fewSurvivors(batch, demand)
@@ -84,7 +84,8 @@ func (b *batchReader) addLate(batch *colstats.Batch) (*colstats.Batch, error) {
 // fewSurvivors returns the adds for which a demand has to be read, or nil for all. While asking Prune doesn't pay, it
 // asks less and less often.
 func (s *Scan) fewSurvivors(batch *colstats.Batch, demand int) []int {
-	if bits.OnesCount32(s.inVain[demand].Add(1)) > 1 {
+	isPowerOfTwo := bits.OnesCount32(s.inVain[demand].Add(1)) == 1
+	if !isPowerOfTwo {
 		return nil
 	}
 	adds := []int{}

@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -120,9 +119,11 @@ type mapColumn struct {
 	indexOf map[string]int32
 	size    int64 // of texts
 
-	keys   memo // 0 for the wanted key
+	keys   memo // wantedKey, or nullText for any other
 	values memo // indexes into texts
 }
+
+const wantedKey = 0
 
 func newMapColumn(key string, demand *colstats.RawDemand, rows int, mem memory.Allocator) *mapColumn {
 	c := &mapColumn{key: key, demand: demand, buffer: memory.NewResizableBuffer(mem), indexOf: map[string]int32{}}
@@ -144,9 +145,12 @@ func (c *mapColumn) take(key, value *mapLeaf, n, begun int) {
 		}
 		k := key.indexes[i]
 		if keys[k+1] == absentText {
-			keys[k+1] = int32(bytes.Compare(text(key.texts, int(k)), []byte(c.key)))
+			keys[k+1] = nullText
+			if string(text(key.texts, int(k))) == c.key {
+				keys[k+1] = wantedKey
+			}
 		}
-		if keys[k+1] != 0 || c.indexes[row] != absentText {
+		if keys[k+1] != wantedKey || c.indexes[row] != absentText {
 			continue
 		}
 		v := value.indexes[i]

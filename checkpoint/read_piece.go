@@ -208,8 +208,8 @@ func (b *batchReader) read(nodes []*leaf.Node) (err error) {
 	return nil
 }
 
-// count returns the kept rows of numRecords or of a null count. If one value stands for all rows, it makes the
-// array from that value.
+// count returns the kept rows of numRecords or of a null count. If the least value can stand for all rows (see
+// uniform), the array has only that value.
 func (b *batchReader) count(n *leaf.Node) arrow.Array {
 	if b.arrays[n] == nil && b.g.uniform(n) {
 		b.arrays[n] = leaf.Bounds(n, [][]byte{b.g.chunk(n).Min}, b.c.o.Allocator)

@@ -200,7 +200,7 @@ func (b *Batch) derived(layout *Layout, column func(demand int) *Encoded) *Batch
 
 // Refined returns the batch with the facts of another one, which has some of its demands and some of its files. rows
 // has the position of each of these files in b, in ascending order, and may be nil if they are all. For these demands,
-// nothing is known about the other files. The caller releases the result.
+// nothing is known about the other files. other must come from [NewBatch]. The caller releases the result.
 //
 // It serves package checkpoint, which reads a column only for the files that earlier columns haven't excluded.
 func (b *Batch) Refined(other *Batch, rows []int) *Batch {

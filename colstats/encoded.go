@@ -27,7 +27,7 @@ type Encoded struct {
 	// lasting is the allocator for strings that callers may keep, if the memory of the entries is reused; else nil.
 	lasting memory.Allocator
 
-	codes *memory.Buffer // of Codes; nil if the garbage collector frees them
+	codeMemory *memory.Buffer // nil if the garbage collector frees Codes
 
 	keysOnce sync.Once
 	keys     Keys
@@ -53,8 +53,8 @@ func (e *Encoded) release() {
 		return
 	}
 	e.Entries.release()
-	if e.codes != nil {
-		e.codes.Release()
+	if e.codeMemory != nil {
+		e.codeMemory.Release()
 	}
 	if e.keys.memory != nil {
 		e.mem.Free(e.keys.memory)
@@ -144,18 +144,16 @@ func (e *Encoded) sketched(n int) *Encoded {
 	return s
 }
 
-// bytes returns how much memory the column takes. It counts keys even before they are made.
+// bytes returns how much memory the column takes. It counts keys and heads even before they are made.
 func (e *Encoded) bytes() int64 {
 	n := e.Entries.bytes() + 2*int64(len(e.Codes))
 	if e.Entries.hasKeys() && e.Entries.LowerHeads == nil && !isNarrow(e.Entries.Lower) {
 		n += 16 * int64(e.Len)
 	}
-	switch f := e.facts.Load(); {
-	case f == nil:
-	case f.Lower == e.Entries.Lower:
-		n += 8 * int64(len(f.LowerHeads)+len(f.UpperHeads))
-	default:
+	if f := e.facts.Load(); f != nil && f.Lower != e.Entries.Lower {
 		n += f.bytes()
+	} else if e.Entries.hasTexts() && e.Entries.LowerHeads == nil {
+		n += 16 * int64(e.Len)
 	}
 	return n
 }

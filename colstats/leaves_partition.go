@@ -41,7 +41,7 @@ func (r *reader) partitionLeaves(c *columnBuilder, raw *Raw, d *RawDemand, o Opt
 		defer parsed.release()
 		facts = facts.with(o.allocator(), entries, parsed)
 	}
-	facts.Codes, facts.codes = k.codes, codes
+	facts.Codes, facts.codeMemory = k.codes, codes
 	return facts
 }
 

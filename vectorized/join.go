@@ -24,8 +24,8 @@ type joinFilter struct {
 	values []int64 // by position: codes if the term has ranges, and otherwise keys
 }
 
-// A pair is 64 times the position of a row, plus a file of the current word.
-type pair uint32
+// A joinPair is 64 times the position of a row, plus a file of the current word.
+type joinPair uint32
 
 // maxJoined is the number of rows from which on a search is faster than testing each.
 const maxJoined = 32
@@ -119,7 +119,7 @@ func (r *run) join(s *search, first int, files uint64) (yes, open uint64) {
 }
 
 // pairs lists the pairs of some files in dst. It leaves out and returns the files that have too many rows.
-func (j *join) pairs(dst []pair, first int, files uint64) (_ []pair, long uint64) {
+func (j *join) pairs(dst []joinPair, first int, files uint64) (_ []joinPair, long uint64) {
 	codes, lists := j.codes[first:], j.lists
 	n := 0
 	for i := range eachBit(files) {
@@ -132,8 +132,8 @@ func (j *join) pairs(dst []pair, first int, files uint64) (_ []pair, long uint64
 		// Most lists are short, so the branch is predictable if a step writes four pairs. The next file overwrites the
 		// excess.
 		for k := 0; k < rows; k += 4 {
-			p := pair(64*(int(list.First)+k) + i)
-			*(*[4]pair)(dst[n+k : n+k+4]) = [4]pair{p, p + 64, p + 2*64, p + 3*64}
+			p := joinPair(64*(int(list.First)+k) + i)
+			*(*[4]joinPair)(dst[n+k : n+k+4]) = [4]joinPair{p, p + 64, p + 2*64, p + 3*64}
 		}
 		n += rows
 	}
@@ -141,7 +141,7 @@ func (j *join) pairs(dst []pair, first int, files uint64) (_ []pair, long uint64
 }
 
 // byRanges keeps the pairs whose row has a value that passes for the file's entry.
-func (f joinFilter) byRanges(pairs []pair, codes []uint16, ranges []boxes.Range) []pair {
+func (f joinFilter) byRanges(pairs []joinPair, codes []uint16, ranges []boxes.Range) []joinPair {
 	kept := uint64(0)
 	for _, p := range pairs {
 		passing, code := ranges[codes[p%64]], int32(f.values[p/64])
@@ -152,7 +152,7 @@ func (f joinFilter) byRanges(pairs []pair, codes []uint16, ranges []boxes.Range)
 }
 
 // byKeys keeps the pairs whose row has a value that may pass for the file's bounds.
-func (f joinFilter) byKeys(pairs []pair, lowers, uppers []int64) []pair {
+func (f joinFilter) byKeys(pairs []joinPair, lowers, uppers []int64) []joinPair {
 	if f.term.Upper {
 		kept := uint64(0)
 		for _, p := range pairs {

@@ -38,7 +38,7 @@ type searchTerm struct {
 type wordSearch struct {
 	ranges         []boxes.Range // by file, and then by term
 	lowers, uppers [64]int64
-	pairs          []pair
+	pairs          []joinPair
 }
 
 // reset prepares a search for the files of a run. For canFalse, it finds the values that pass for all rows of a file.

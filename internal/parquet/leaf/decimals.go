@@ -60,11 +60,11 @@ func (e *Entries) denseDecimals(dst []decimal128.Num) (allFit bool) {
 	return allFit
 }
 
-// wideDecimals converts the first numbers if they have 8 to 16 bytes, and returns how many. It stops at one that may be
+// wideDecimals converts the first numbers if they have 9 to 16 bytes, and returns how many. It stops at one that may be
 // unfitDecimal.
 func wideDecimals(dst []decimal128.Num, src []byte, width int) int {
 	for i := range dst {
-		if len(src) <= 16 || width < 8 || width > 16 { // this spares the loads their checks
+		if len(src) <= 16 || width <= 8 || width > 16 { // this spares the loads their checks
 			return i
 		}
 		high := int64(binary.BigEndian.Uint64(src)) >> (8 * (16 - width) & 63)

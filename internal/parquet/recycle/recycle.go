@@ -2,12 +2,13 @@
 package recycle
 
 import (
-	"github.com/deltaskip/deltaskip/internal/base/freelist"
 	"math/bits"
 	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 )
 
 // An Allocator keeps the memory of a released batch for the next one. The memory causes no page faults and no garbage
