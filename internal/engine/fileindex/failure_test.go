@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -81,6 +84,35 @@ func TestBrokenFileOfAnUnchangedCheckpointIsOpenedAgain(t *testing.T) {
 		return nil
 	}))
 	q := o.h.question(o.h.version, "true")
+	for range maxFailedReads {
+		_, _ = o.Select(t.Context(), q.at, q.program)
+	}
+	if o.generation() == g {
+		t.Error("the generation has stayed")
+	}
+}
+
+func TestBrokenLaterPartOfACheckpointIsOpenedAgain(t *testing.T) {
+	h := newHistory(t, 1)
+	h.columns = 32 // much more than is read with the footer
+	h.commit(h.metadata())
+	h.grow(6000)
+	s := must(h.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	must(checkpoint.Write(t.Context(), h.store, must(s.State(t.Context())), checkpoint.WriteOptions{Parts: 2}))
+	o := newOwner(h, 0)
+	o.requests("p = 'none'")
+	g := o.generation()
+	o.faults.Store(new(func(c storetest.Call) storetest.Fault {
+		if c.Op == storetest.Get { // a rebuild has begun
+			o.faults.Store(nil)
+		}
+		if c.Op == storetest.ReadAt && strings.Contains(c.Name, ".checkpoint.0000000002.") {
+			return storetest.Fail(errInjected)
+		}
+		return nil
+	}))
+	q := h.question(h.version, "c1 = 1")
 	for range maxFailedReads {
 		_, _ = o.Select(t.Context(), q.at, q.program)
 	}

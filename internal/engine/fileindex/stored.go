@@ -61,7 +61,9 @@ func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
 		began := time.Now()
 		var all sources
 		for b, err := range s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats}) {
-			s.noteRead(err)
+			if err != nil { // the batches before a broken file don't count as a success
+				s.noteRead(err)
+			}
 			if !yield(b, err) || err != nil {
 				return
 			}
@@ -70,6 +72,7 @@ func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
 			all.files += b.Len()
 			all.bytes += adds.Bytes()
 		}
+		s.noteRead(nil)
 		s.sources.CompareAndSwap(nil, &all)
 		s.expectFetches(began)
 	}
