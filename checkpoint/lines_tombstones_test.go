@@ -1,6 +1,8 @@
 package checkpoint_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"iter"
 	"math/rand/v2"
@@ -132,4 +134,62 @@ func TestClassicCheckpointReadsTombstonesOnce(t *testing.T) {
 			t.Errorf("%d bytes were read of %d, in %d round trips: %v", read, size, trips, err)
 		}
 	})
+}
+
+func countLines(lines iter.Seq2[[]byte, error]) (n int, err error) {
+	for line, err := range lines {
+		if err == nil {
+			_, err = action.Parse(line)
+		}
+		if err != nil {
+			return n, err
+		}
+		n++
+	}
+	return n, nil
+}
+
+func TestCheckedLiveActionsFindDamageInTheSchemaOfTombstones(t *testing.T) {
+	const tombstones = 3
+	g, size := withTombstones(t, tombstones, checkpoint.WriteOptions{})
+	sound := opened(t, g.store)
+	all, _ := countLines(sound.CheckedActions(t.Context()))
+	if live, err := countLines(sound.CheckedLiveActions(t.Context())); err != nil || live != all-tombstones {
+		t.Errorf("%d of %d actions are live: %v", live, all, err)
+	}
+	file, _, err := g.store.Get(t.Context(), topLevel(t, g.store), size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := bytes.Index(file, []byte("remove"))
+	for i := range bytes.Index(file[from:], []byte("partitionValues")) {
+		damaged := bytes.Clone(file)
+		damaged[from+i] ^= 2
+		store := storeWith(t, damaged)
+		c, err := checkpoint.Open(t.Context(), store, topLevels(t, store), checkpoint.Options{})
+		if err != nil {
+			continue
+		}
+		_, want := countLines(c.CheckedActions(t.Context()))
+		if _, err := countLines(c.CheckedLiveActions(t.Context())); err == nil && want != nil {
+			t.Errorf("byte %d: no error, want %v", i, want)
+		}
+		c.Close()
+	}
+}
+
+func TestTombstoneOutsideTheTableIsNotCopied(t *testing.T) {
+	g := newGrowingTable(t, rand.New(rand.NewPCG(1, 1)), 1)
+	state, err := snapshot(t, g.store).State(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	state.Removes = func(yield func(*action.Remove, error) bool) { yield(&action.Remove{Path: "../1.parquet"}, nil) }
+	if _, err := checkpoint.Write(t.Context(), g.store, state, checkpoint.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	g.add(1)
+	if _, err := g.checkpoint(g.store, checkpoint.WriteOptions{}); !errors.Is(err, checkpoint.ErrCorrupt) {
+		t.Errorf("got %v, want a corrupt checkpoint", err)
+	}
 }

@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -236,11 +235,15 @@ func (w *writer) nextIsObsolete(r *rowReader) (obsolete bool, err error) {
 	if err := r.load(); err != nil {
 		return false, err
 	}
+	if !r.path.has() {
+		return false, r.path.fail(corrupt("its rows aren't actions of one kind"))
+	}
+	if err := action.CheckInside(r.path.bytes()); err != nil {
+		return false, r.path.fail(err)
+	}
 	switch {
-	case !r.path.has():
-		err = r.path.fail(corrupt("its rows aren't actions of one kind"))
 	case r.deleted == nil: // an add
-		err = cmp.Or(r.path.fail(action.CheckInside(r.path.bytes())), r.countAdd())
+		err = r.countAdd()
 	case r.deleted.has():
 		obsolete = w.expired(new(r.deleted.bits()))
 	default:
