@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -117,6 +118,25 @@ func TestUnknownOutcomeCountsOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOneCommitDecidesALostWriteForAllMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := start(t, remoteStore(), 10)
+		unknown := &conflict.OutcomeUnknownError{Version: s.committer.Head().Version + 1, TxnID: "lost"}
+		var members sync.WaitGroup
+		for range callers {
+			members.Go(func() {
+				if lost, err := s.resolve(t.Context(), unknown); !lost {
+					t.Errorf("the write isn't lost: %v", err)
+				}
+			})
+		}
+		members.Wait()
+		if newest := s.committer.Head().Version; newest != unknown.Version {
+			t.Errorf("the log ends with version %d, want %d", newest, unknown.Version)
+		}
+	})
 }
 
 // onUnknown is an observer that is called when a commit ends with an unknown outcome.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
@@ -24,6 +25,7 @@ type service struct {
 	memory    memory.Allocator
 
 	maintainer maintainer
+	recovering *semaphore.Weighted // held by takeVersion
 	redos      atomic.Int64
 }
 
@@ -34,6 +36,8 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 		log:    deltalog.Open(store, deltalog.Options{}),
 		engine: conflict.Engine{Open: conflict.OpenFrom(store)},
 		memory: mem,
+
+		recovering: semaphore.NewWeighted(1),
 	}
 	properties := map[string]string{"delta.enableDeletionVectors": "true"}
 	if _, err := definition.Create(ctx, s.log, schema, definition.Options{Properties: properties}); err != nil {
@@ -86,6 +90,8 @@ func (s *service) count(ctx context.Context, more visits) error {
 			if lost, err := s.resolve(ctx, unknown); !lost {
 				return err // nil if the commit has landed
 			}
+		case errors.Is(err, conflict.ErrAlreadyCommitted): // a numbered batch; this also matches ErrConflict
+			return nil
 		case !errors.Is(err, conflict.ErrConflict):
 			return err
 		}
@@ -97,8 +103,7 @@ func (s *service) count(ctx context.Context, more visits) error {
 func (s *service) resolve(ctx context.Context, unknown *conflict.OutcomeUnknownError) (lost bool, err error) {
 	fate, err := s.committer.Resolve(ctx, unknown)
 	if err == nil && fate == conflict.StillOpen {
-		// The write may land until another commit has its version. A pause without work makes such a commit.
-		err = s.committer.Pause(ctx, func(context.Context) error { return nil })
+		err = s.takeVersion(ctx, unknown.Version) // the write may land until another commit has its version
 		if err == nil {
 			fate, err = s.committer.Resolve(ctx, unknown)
 		}
@@ -107,4 +112,17 @@ func (s *service) resolve(ctx context.Context, unknown *conflict.OutcomeUnknownE
 		return false, errors.Join(unknown, err)
 	}
 	return fate == conflict.Lost, nil
+}
+
+// takeVersion makes an empty commit, unless the log has reached a version. All members of a lost write call it, and
+// the commit of the first serves them all.
+func (s *service) takeVersion(ctx context.Context, version int64) error {
+	if err := s.recovering.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.recovering.Release(1)
+	if head := s.committer.Head(); head != nil && head.Version >= version {
+		return nil
+	}
+	return s.committer.Pause(ctx, func(context.Context) error { return nil })
 }
