@@ -130,7 +130,12 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 		files = files[:beyond]
 	}
 	var reading time.Duration
-	c.labelled(ctx, "check", func(ctx context.Context) { reading = c.follow(ctx, runs, c.winners(ctx, runs, files)) })
+	c.labelled(ctx, "check", func(ctx context.Context) {
+		cached, release := c.caching(runs)
+		defer release()
+		p := cached.newPrefetching(cached.contenders(runs))
+		reading = cached.follow(ctx, runs, p.ahead(ctx, c.winners(ctx, runs, files)))
+	})
 	for _, r := range runs {
 		if r.err == nil {
 			r.err = err // error of the listing

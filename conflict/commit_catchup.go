@@ -32,8 +32,8 @@ func (u *unit) checkKnown(ctx context.Context) error {
 		}
 	}
 	commits, _ := u.c.tail.since(u.table, from)
-	u.prefetch(ctx, commits)
 	if len(commits) == 0 {
+		u.prefetching(ctx, u.c.checker).read(ctx)
 		return nil
 	}
 	return u.follow(ctx, from, u.remembered(ctx, commits))
@@ -126,13 +126,6 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 		}
 		return false, replaced
 	}
-	var commits []*deltalog.Commit
-	for _, a := range answers {
-		if a.err == nil {
-			commits = append(commits, a.w.Commit)
-		}
-	}
-	u.prefetch(ctx, commits)
 	err = u.follow(ctx, from, u.recording(func(yield func(*winner, error) bool) {
 		for len(rest) > 0 && !errors.Is(rest[0].err, logstore.ErrNotFound) {
 			a := rest[0]
@@ -251,7 +244,9 @@ func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner
 	start := u.c.o.Clock.Now()
 	var reading time.Duration
 	u.c.checker.labelled(ctx, "check", func(ctx context.Context) {
-		reading = u.c.checker.follow(ctx, u.runs(), winners)
+		checker, release := u.c.checker.caching(u.runs())
+		defer release()
+		reading = checker.follow(ctx, u.runs(), u.prefetching(ctx, checker).ahead(ctx, winners))
 	})
 	duration := u.c.o.Clock.Now().Sub(start)
 	var failure error
@@ -277,6 +272,16 @@ func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner
 		u.on(foundOther)
 	}
 	return failure
+}
+
+// prefetching returns a list of files to read ahead. The first has those for the members' checks against each other.
+func (u *unit) prefetching(ctx context.Context, checker *Checker) *prefetching {
+	p := checker.newPrefetching(checker.contenders(u.runs()))
+	if !u.hasReadAhead {
+		p.againstEachOther(ctx)
+	}
+	u.hasReadAhead = true
+	return p
 }
 
 func (u *unit) runs() []*run {

@@ -113,8 +113,7 @@ func (k *collector) checkMembers(
 	limit := k.c.sharing.timeout(checkTime)
 	reading, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	const eachOther = true
-	k.c.checker.prefetch(reading, contenders, commits, eachOther)
+	k.c.checker.prefetch(reading, contenders, commits)
 	eachAtOnce(members, func(m *offeredMember) {
 		checking, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()

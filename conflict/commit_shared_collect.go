@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -24,8 +23,6 @@ const (
 	maxOffersListed = 10_000
 	maxOffersHeld   = 2000
 	maxBytesHeld    = 64 << 20
-	// offersAtOnce is how many offers are read, checked or deleted at once.
-	offersAtOnce = 64
 	// maxSingles is after how many versions in a row with a single offer, and with no other one waiting, sharing no
 	// longer pays, and writers race again.
 	maxSingles = 16
@@ -539,18 +536,4 @@ func (k *collector) delete(ctx context.Context, names []string) {
 	if len(names) > 0 {
 		k.background.Go(func() { eachAtOnce(names, func(name string) { _ = k.c.log.Guarded().Delete(ctx, name) }) })
 	}
-}
-
-// eachAtOnce calls a function that waits for the store with each item, many at once. It ignores a panic of the store.
-func eachAtOnce[T any](items []T, do func(T)) {
-	var g errgroup.Group
-	g.SetLimit(offersAtOnce)
-	for _, item := range items {
-		g.Go(func() (err error) {
-			defer recoverTo(&err)
-			do(item)
-			return nil
-		})
-	}
-	_ = g.Wait()
 }

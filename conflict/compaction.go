@@ -69,6 +69,10 @@ func CompactionOf(info *action.CommitInfo) ([]CompactedFile, error) {
 				return nil, fmt.Errorf("conflict: the record of a compaction: %s is a source twice, or has %d rows",
 					s.Path, s.NumRecords)
 			}
+			if n := deletedRows(s.DeletionVector); n < 0 || n > s.NumRecords {
+				return nil, fmt.Errorf("conflict: the record of a compaction: %s lacks %d of %d rows",
+					s.Path, n, s.NumRecords)
+			}
 			seen[path] = true
 		}
 	}

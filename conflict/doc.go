@@ -146,7 +146,7 @@ package conflict
 //  7. A file of merged deletion vectors is written before the commit that names it. It is deleted only when no write
 //     that names it took effect or still can.
 //  8. Row-level checks (mode Exact, Options.RowLevel, RemovedRows, Compaction) decide by the contents of the files as
-//     of the winner being checked. Nothing read from a data file is kept from one winner to the next.
+//     of the winner being checked. No result from a data file is kept from one winner to the next.
 //  9. A Committer writes nothing that breaks the rules of the table, and an Engine clears nothing that does. The rules
 //     (rules*.go) cover the protocol, delta.appendOnly, partition values, row ids, a log that readers can parse, and
 //     each batch (txn) only once.

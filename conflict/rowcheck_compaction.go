@@ -41,12 +41,11 @@ func (r *rowCheck) unaffected(removed []*changedFile) bool {
 	return !touched || t.read.removes.len() == 0
 }
 
-// A compactionGroup is a file that a compaction adds, with its sources if they have been read.
+// A compactionGroup is a file that a compaction adds, with its sources. It is immutable.
 type compactionGroup struct {
 	CompactedFile
-	sources []deletionvector.Source // nil until they have been read
-	offsets []int64                 // where the rows of each source begin in the file
-	rows    int64                   // number of rows that went into the file
+	offsets []int64 // where the rows of each source begin in the file
+	rows    int64   // number of rows that went into the file
 
 	// sorting is set if the rows changed their order. The group then has several files, and of the rest only Sources.
 	sorting *Sorting
@@ -64,45 +63,44 @@ func (g *compactionGroup) paths() []string {
 	return paths
 }
 
+// groupsOf returns the groups of a record. Its descriptors have the sizes of the vectors, so no vector is read.
 func groupsOf(files []CompactedFile) []*compactionGroup {
 	groups := make([]*compactionGroup, len(files))
 	for i, f := range files {
-		groups[i] = &compactionGroup{CompactedFile: f}
+		g := &compactionGroup{CompactedFile: f, offsets: make([]int64, len(f.Sources))}
+		for k, s := range f.Sources {
+			g.offsets[k] = g.rows
+			g.rows += s.NumRecords - deletedRows(s.DeletionVector)
+		}
+		groups[i] = g
 	}
 	return groups
 }
 
-// load reads the vectors of a group's sources, and checks that the sources have as many live rows as the file.
-func (g *compactionGroup) load(ctx context.Context, r *rowCheck, added *action.Add) error {
-	if g.sources != nil {
-		return nil
+// leftOut returns the rows of a source that the compacted file lacks. It checks that the sources have as many live rows
+// as that file.
+func (r *rowCheck) leftOut(
+	ctx context.Context, g *compactionGroup, source int, compacted *action.Add,
+) (*deletionvector.Vector, error) {
+	s := g.Sources[source]
+	v, err := r.vector(ctx, s.DeletionVector)
+	if err != nil {
+		return nil, err
 	}
-	sources := make([]deletionvector.Source, len(g.Sources))
-	g.offsets = make([]int64, len(g.Sources))
-	g.rows = 0
-	for i, s := range g.Sources {
-		v, err := r.vector(ctx, s.DeletionVector)
-		if err != nil {
-			return err
-		}
-		if last, ok := v.Max(); ok && last >= s.NumRecords {
-			return fmt.Errorf("the vector of source %s names row %d of %d", s.Path, last, s.NumRecords)
-		}
-		sources[i] = deletionvector.Source{NumRecords: s.NumRecords, Deleted: v}
-		g.offsets[i] = g.rows
-		g.rows += s.NumRecords - v.Cardinality()
+	if last, ok := v.Max(); ok && last >= s.NumRecords {
+		return nil, fmt.Errorf("the vector of source %s names row %d of %d", s.Path, last, s.NumRecords)
 	}
-	if n, ok := colstats.Statistics(added.Stats).NumRecords(); !ok || n != g.rows {
-		return fmt.Errorf("%s has %d rows by its statistics, its sources %d", g.Path, n, g.rows)
+	if n, ok := colstats.Statistics(compacted.Stats).NumRecords(); !ok || n != g.rows {
+		return nil, fmt.Errorf("%s has %d rows by its statistics, its sources %d", g.Path, n, g.rows)
 	}
-	g.sources = sources
-	return nil
+	return v, nil
 }
 
-// locate returns where some rows of a source are in the compacted file. The compaction must have kept them.
-func (g *compactionGroup) locate(source int, rows *deletionvector.Vector) (*deletionvector.Vector, error) {
+// locate returns where some rows of a source are in the compacted file. They must not be among those left out.
+func (g *compactionGroup) locate(source int, left, rows *deletionvector.Vector) (*deletionvector.Vector, error) {
 	earlier := deletionvector.Source{NumRecords: g.offsets[source]} // stands for all sources before this one
-	moved, _, err := deletionvector.Rebase([]deletionvector.Source{earlier, g.sources[source]}, 1, rows)
+	own := deletionvector.Source{NumRecords: g.Sources[source].NumRecords, Deleted: left}
+	moved, _, err := deletionvector.Rebase([]deletionvector.Source{earlier, own}, 1, rows)
 	return moved, err
 }
 
@@ -161,15 +159,15 @@ func (r *rowCheck) taken(
 	if err != nil {
 		return nil, err
 	}
-	if err := g.load(ctx, r, compacted); err != nil {
+	left, err := r.leftOut(ctx, g, source, compacted)
+	if err != nil {
 		return nil, err
 	}
 	// The compacted file must lack exactly the rows that were deleted before: they were left out, or are marked there.
-	left := g.sources[source].Deleted
 	if !left.SubsetOf(before) {
 		return nil, errShrunk
 	}
-	marked, err := g.locate(source, before.AndNot(left))
+	marked, err := g.locate(source, left, before.AndNot(left))
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +175,7 @@ func (r *rowCheck) taken(
 		return nil, errRowsBack
 	}
 	// No overlap: before has all rows that were left out.
-	return g.locate(source, after.AndNot(before))
+	return g.locate(source, left, after.AndNot(before))
 }
 
 // A sourcePlace is the position of a source in its group.
@@ -200,16 +198,16 @@ func placesOf(groups []*compactionGroup) map[dataFile]sourcePlace {
 // loser deleted from a source are deleted from the file that contains the source's rows now.
 func (r *rowCheck) followCompaction(ctx context.Context, removed []*changedFile) error {
 	record, err := r.w.compactionRecord()
-	if err != nil || len(record.files) == 0 && !hasSortings(r.w.Info) {
+	if err != nil || len(record.places) == 0 && !hasSortings(r.w.Info) {
 		for _, f := range removed {
 			f.note = errors.Join(errNoRecord, err).Error()
 		}
 		return nil
 	}
-	places := placesOf(append(record.groupsWith(removed), r.c.sortings.of(r.w)...))
+	sorted := placesOf(r.c.sortings.of(r.w))
 	edits, clash := map[dataFile]edit{}, false
 	for _, f := range removed {
-		p := places[f.path]
+		p := cmp.Or(sorted[f.path], record.places[f.path])
 		switch {
 		case r.t.read.removes.get(f.path) != nil:
 			err = r.moveMarks(ctx, f, p.g, p.source, edits)

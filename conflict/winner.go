@@ -323,35 +323,17 @@ func (w *winner) addsChangeData() bool {
 
 // A compactionRecord is a winner's record of a compaction, with an index.
 type compactionRecord struct {
-	files    []CompactedFile
-	bySource map[dataFile]int // position in files
+	places map[dataFile]sourcePlace // of the sources
 }
 
 // compactionRecord returns what [RecordCompaction] wrote into the winner. It has no files if there is no record.
 func (w *winner) compactionRecord() (*compactionRecord, error) {
 	return w.compaction.get(func() (*compactionRecord, error) {
 		files, err := CompactionOf(w.Info)
-		record := &compactionRecord{files: files}
-		for i, f := range files {
-			for _, s := range f.Sources {
-				put(&record.bySource, dataFileOf(s.Path), i)
-			}
-		}
-		w.grow(indexEntryBytes * int64(len(record.bySource)))
+		record := &compactionRecord{places: placesOf(groupsOf(files))}
+		w.grow(indexEntryBytes * int64(len(record.places)))
 		return record, err
 	})
-}
-
-// groupsWith returns new groups for the compacted files that have one of the given sources.
-func (c *compactionRecord) groupsWith(sources []*changedFile) (groups []*compactionGroup) {
-	seen := map[int]bool{}
-	for _, f := range sources {
-		if i, ok := c.bySource[f.path]; ok && !seen[i] {
-			seen[i] = true
-			groups = append(groups, &compactionGroup{CompactedFile: c.files[i]})
-		}
-	}
-	return groups
 }
 
 // must is like get, for a value that only a bug can keep from being computed. Every call then panics.

@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/smallfile"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -33,15 +34,38 @@ type Root struct {
 // Open opens the data file of an add action and reads its deletion vector. The caller must close the file with the
 // returned function. An error matches [action.ErrOutside] if the location of the file or of its vector is not allowed.
 func (s Source) Open(ctx context.Context, add *action.Add) (*File, func() error, error) {
-	vector, err := s.Vector(ctx, add.DeletionVector, -1)
-	if err != nil {
-		return nil, nil, err
+	awaitVector := s.beginVector(ctx, add.DeletionVector)
+	data, err := s.open(ctx, add.Path, add.Size)
+	vector, unreadable := awaitVector()
+	if unreadable != nil {
+		if err == nil {
+			data.Close() // only opened: nothing is lost when closing fails
+		}
+		return nil, nil, unreadable
 	}
-	data, err := s.open(ctx, add.Path)
 	if err != nil {
 		return nil, nil, errtext.Errorf("rows: %w", err)
 	}
 	return &File{Data: data, PartitionValues: add.PartitionValues, Deleted: vector}, data.Close, nil
+}
+
+// beginVector reads a deletion vector, in the background if the store is remote. Call the result once to get it.
+func (s Source) beginVector(ctx context.Context, d *action.DeletionVector) func() (*deletionvector.Vector, error) {
+	var vector *deletionvector.Vector
+	read := func() (err error) {
+		vector, err = s.Vector(ctx, d, -1)
+		return err
+	}
+	done := make(chan error, 1)
+	if d == nil || logstore.IsLocal(s.Table) {
+		done <- read()
+	} else {
+		go func() { done <- leaf.Guard(read) }()
+	}
+	return func() (*deletionvector.Vector, error) {
+		err := <-done
+		return vector, err
+	}
 }
 
 // Vector reads a deletion vector, like [deletionvector.Load].
@@ -50,7 +74,7 @@ func (s Source) Vector(
 ) (*deletionvector.Vector, error) {
 	open := func(ctx context.Context, path string, absolute bool) (deletionvector.File, error) {
 		if absolute {
-			return s.open(ctx, path)
+			return s.open(ctx, path, int64(d.SizeInBytes))
 		}
 		return smallfile.Open(ctx, hedge.Store(s.Table), path)
 	}
@@ -58,11 +82,11 @@ func (s Source) Vector(
 	return deletionvector.Load(ctx, d, numRecords, limits, open)
 }
 
-// open opens a file by its path in an action.
-func (s Source) open(ctx context.Context, uri string) (logstore.File, error) {
+// open opens a file by its path in an action. size is a hint; 0 means unknown.
+func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File, error) {
 	name, outside := action.FileName(uri)
 	if outside == nil {
-		return hedge.Store(s.Table).Open(ctx, name)
+		return smallfile.OpenSized(ctx, hedge.Store(s.Table), name, size)
 	}
 	path := oneScheme(action.CanonicalPath(uri))
 	for _, root := range s.Roots {
@@ -70,7 +94,7 @@ func (s Source) open(ctx context.Context, uri string) (logstore.File, error) {
 		// The rest of the path has no ".." elements, because the path is canonical. So the file is inside the folder.
 		if name, ok := strings.CutPrefix(path, folder); ok && logstore.CheckName(name) == nil &&
 			strings.IndexByte(name, 0) < 0 {
-			return hedge.Store(root.Store).Open(ctx, name)
+			return smallfile.OpenSized(ctx, hedge.Store(root.Store), name, size)
 		}
 	}
 	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the directory that it is in", outside)

@@ -24,3 +24,12 @@ func Open(ctx context.Context, store logstore.Store, name string) (logstore.File
 	defer f.Close() // only read: nothing is lost when closing fails
 	return logstore.NewFile(ctx, f.Entry(), tail), nil
 }
+
+// OpenSized is like [Open] if a file is expected to be small, and otherwise wastes no bytes. size may be wrong, and is
+// 0 if it is unknown.
+func OpenSized(ctx context.Context, store logstore.Store, name string, size int64) (logstore.File, error) {
+	if size <= 0 || size > maxBytes {
+		return store.Open(ctx, name)
+	}
+	return Open(ctx, store, name)
+}

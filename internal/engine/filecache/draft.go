@@ -11,7 +11,7 @@ import (
 // again for other contents, and this process may never hear of that. So the cache keeps what is read of a draft under a
 // private name, which only readers of the same Draft find.
 //
-// The zero Draft is ready to use. It belongs to one cache, and is safe for concurrent use.
+// The zero Draft is ready to use. It is safe for concurrent use.
 type Draft struct {
 	mu        sync.Mutex
 	cache     *Cache
@@ -29,7 +29,8 @@ func (d *Draft) Reading(ctx context.Context) context.Context {
 	return context.WithValue(ctx, draftKey{}, d)
 }
 
-// Commit passes what was read on to all readers of the file. Call it only if this very transaction was committed.
+// Commit passes what was read on to all readers of the file, in the first cache that has read it. Call it only if this
+// very transaction was committed.
 func (d *Draft) Commit() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -66,7 +66,7 @@ var bugs = []bug{
 	{
 		name: "a compaction's source is taken for untouched before (the base subtraction)", mode: "rearranged",
 		file: "conflict/rowcheck_compaction.go",
-		old:  "g.locate(source, after.AndNot(before))", new: "g.locate(source, after)",
+		old:  "g.locate(source, left, after.AndNot(before))", new: "g.locate(source, left, after)",
 	},
 	{
 		name: "a winner's vector need not have grown (the grown-only rule)", mode: "merged marks",

@@ -2,12 +2,16 @@ package conflict
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/naming"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -44,48 +48,109 @@ func (x contender) readsAddedRows() bool {
 
 // readsMarkedRows reports whether the contender's checks read the rows that a winner marks.
 func (x contender) readsMarkedRows() bool {
-	return !x.candidate.txn.MarksRowsRead && x.candidate.txn.FindRow == nil
+	txn := x.candidate.txn
+	return len(txn.Reads) > 0 && !txn.MarksRowsRead && txn.FindRow == nil
 }
 
-// prefetch reads what the members' checks need, against some commits and against each other.
-func (u *unit) prefetch(ctx context.Context, commits []*deltalog.Commit) {
-	contenders := make([]contender, len(u.members))
-	for i, m := range u.members {
-		contenders[i] = contender{u.c.checker, m.candidate}
+// contenders returns the transactions of some runs.
+func (c *Checker) contenders(runs []*run) []contender {
+	contenders := make([]contender, len(runs))
+	for i, r := range runs {
+		contenders[i] = contender{c, r.candidate}
 	}
-	u.c.checker.prefetch(ctx, contenders, commits, !u.hasReadAhead)
-	u.hasReadAhead = true
+	return contenders
 }
 
-// prefetch reads what the checks of some contenders need, against some commits, and if eachOther is set, against each
-// other.
-func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit, eachOther bool) {
-	defer recoverTo(new(error))
+// caching returns a checker that can read ahead for some runs. If c has no cache, the result has one until release.
+func (c *Checker) caching(runs []*run) (_ *Checker, release func()) {
+	store := c.log.Guarded()
+	needed := c.o.DataFiles == nil && !logstore.IsLocal(store)
+	if !needed || !slices.ContainsFunc(c.contenders(runs), contender.readsVectors) {
+		return c, func() {}
+	}
+	files := filecache.New(budget.New(0, 0).Rows)
+	cached := *c
+	cached.o.DataFiles = files.Store(store)
+	return &cached, files.Clear
+}
+
+// newPrefetching returns an empty list of files for the checks of some contenders.
+func (c *Checker) newPrefetching(contenders []contender) *prefetching {
+	p := &prefetching{c: c}
 	if !c.prefetches() {
-		return
+		return p
 	}
-	contenders = slices.DeleteFunc(slices.Clone(contenders), func(x contender) bool { return !x.readsVectors() })
-	if len(contenders) == 0 {
-		return
-	}
-	p := &prefetching{c: c, reads: map[fileRef]func(context.Context){}}
 	for _, x := range contenders {
-		p.drafts.include(x.candidate.drafts)
+		if x.readsVectors() {
+			p.contenders = append(p.contenders, x)
+			p.drafts.include(x.candidate.drafts)
+		}
+	}
+	return p
+}
+
+// prefetch reads what the checks of some contenders need, against some commits and against each other.
+func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit) {
+	p := c.newPrefetching(contenders)
+	if len(p.contenders) == 0 {
+		return
 	}
 	for _, commit := range commits {
-		p.againstCommit(ctx, contenders, commit)
+		if w, err := c.keep(ctx, newWinner(commit)); err == nil {
+			p.againstWinner(ctx, w)
+			w.release()
+		}
 	}
-	if eachOther && len(contenders) > 1 {
-		p.marksOfEachOther(contenders)
-		p.rowsOfEachOther(ctx, contenders)
-	}
+	p.againstEachOther(ctx)
 	p.read(ctx)
+}
+
+// ahead yields the same as winners. It holds them back until it has read the files for many of them at once.
+func (p *prefetching) ahead(ctx context.Context, winners iter.Seq2[*winner, error]) iter.Seq2[*winner, error] {
+	if len(p.contenders) == 0 {
+		return winners
+	}
+	return func(yield func(*winner, error) bool) {
+		var held []*winner
+		var bytes int64
+		defer func() {
+			for _, w := range held {
+				w.release()
+			}
+		}()
+		flush := func() (more bool) {
+			p.read(ctx)
+			bytes = 0
+			for more = true; more && len(held) > 0; {
+				w := held[0]
+				held = held[1:]
+				more = yield(w, nil)
+			}
+			return more
+		}
+		for w, err := range winners {
+			if err != nil {
+				if flush() {
+					yield(nil, err)
+				}
+				return
+			}
+			held = append(held, w)
+			bytes += heldBytes(w.Entry)
+			p.againstWinner(ctx, w)
+			full := p.bytes >= maxPrefetchedBytes/2 || bytes >= min(maxPrefetchedBytes, p.c.o.MaxMemoryBytes)
+			if (full || len(p.reads) == 0 || p.rowsMove) && !flush() {
+				return
+			}
+		}
+		flush()
+	}
 }
 
 // prefetchMarks returns a function that reads a version's deletion vectors, except the merged ones. If vectors had to
 // be merged, transactions mark the same files. So the next checks are likely to need the other vectors.
 func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
-	p := &prefetching{c: c, reads: map[fileRef]func(context.Context){}, drafts: version.drafts}
+	p := &prefetching{c: c, drafts: version.drafts}
 	for file, a := range version.read.adds.all {
 		if c.prefetches() && version.vectors[file] == nil {
 			p.wantVector(a.DeletionVector)
@@ -101,21 +166,28 @@ func (c *Checker) prefetches() bool {
 
 // A prefetching lists the files that are to be read.
 type prefetching struct {
-	c      *Checker
-	reads  map[fileRef]func(context.Context) // by file; one file of vectors often serves many data files
-	bytes  int64
-	drafts drafts // of all contenders
+	c          *Checker
+	contenders []contender // those whose checks may read files
+	drafts     drafts      // of all contenders
+
+	reads map[fileRef]func(context.Context) // one file of vectors often serves many data files
+	bytes int64
+	// rowsMove is set after a compaction of a contender's files. Only its check shows which files matter from then on.
+	rowsMove bool
 }
 
-// read reads the files, all at once.
+// read reads the files, all at once, and empties the list.
 func (p *prefetching) read(ctx context.Context) {
 	eachAtOnce(slices.Collect(maps.Keys(p.reads)), func(file fileRef) { p.reads[file](p.drafts[file].Reading(ctx)) })
+	clear(p.reads)
+	p.bytes = 0
+	p.rowsMove = false
 }
 
 func (p *prefetching) want(file fileRef, bytes int64, read func(context.Context)) {
 	bytes = max(bytes, leastFileBytes)
 	if p.reads[file] == nil && p.bytes+bytes <= maxPrefetchedBytes {
-		p.reads[file] = read
+		put(&p.reads, file, read)
 		p.bytes += bytes
 	}
 }
@@ -149,17 +221,38 @@ func (p *prefetching) wantOwnMarks(t *candidate, file dataFile) {
 	}
 }
 
-// againstCommit wants the files for the checks against a winner.
-func (p *prefetching) againstCommit(ctx context.Context, contenders []contender, commit *deltalog.Commit) {
-	w, err := p.c.keep(ctx, newWinner(commit))
-	if err != nil {
-		return
-	}
-	defer w.release()
-	for _, x := range contenders {
+// againstWinner wants the files for the checks against a winner.
+func (p *prefetching) againstWinner(ctx context.Context, w *winner) {
+	defer recoverTo(new(error))
+	for _, x := range p.contenders {
 		if w.Version >= x.candidate.next {
 			p.marksOf(x, w)
 			p.rowsOf(ctx, x, w)
+		}
+	}
+}
+
+// againstEachOther wants the files for the checks of the contenders as members of one version.
+func (p *prefetching) againstEachOther(ctx context.Context) {
+	defer recoverTo(new(error))
+	if len(p.contenders) > 1 {
+		p.marksOfEachOther(p.contenders)
+		p.rowsOfEachOther(ctx, p.contenders)
+	}
+}
+
+// wantCompacted wants the vectors by which marks move from a source of a winner's compaction to its new file.
+func (p *prefetching) wantCompacted(w *winner, source dataFile) {
+	p.rowsMove = true
+	record, _ := w.compactionRecord() // an invalid one has no files
+	place, ok := record.places[source]
+	if !ok {
+		return
+	}
+	p.wantVector(place.g.Sources[place.source].DeletionVector)
+	if i, ok := w.addedFiles().byFile[dataFileOf(place.g.Path)]; ok {
+		if a, err := w.Add(i); err == nil {
+			p.wantVector(a.DeletionVector)
 		}
 	}
 }
@@ -175,6 +268,9 @@ func (p *prefetching) marksOf(x contender, w *winner) {
 		}
 		p.wantVector(w.removeOf(file).DeletionVector)
 		p.wantOwnMarks(t, file)
+		if !marked && w.rearranged() {
+			p.wantCompacted(w, file)
+		}
 		if !marked {
 			continue
 		}
@@ -252,4 +348,21 @@ func (p *prefetching) rowsOfEachOther(ctx context.Context, contenders []contende
 	for _, x := range contenders {
 		p.rowsOf(ctx, x, w)
 	}
+}
+
+// requestsAtOnce limits the goroutines of eachAtOnce.
+const requestsAtOnce = 64
+
+// eachAtOnce calls a function that waits for the store with each item, many at once. It ignores a panic of the store.
+func eachAtOnce[T any](items []T, do func(T)) {
+	var g errgroup.Group
+	g.SetLimit(requestsAtOnce)
+	for _, item := range items {
+		g.Go(func() (err error) {
+			defer recoverTo(&err)
+			do(item)
+			return nil
+		})
+	}
+	_ = g.Wait()
 }
