@@ -36,6 +36,9 @@ type CompactionSource struct {
 // transactions that change rows of its sources can then both commit (see [Options].Compaction). The record claims that
 // the rows kept their order.
 //
+// The transaction may have read a later version than the one whose rows were copied. It then removes the sources as
+// that version has them, and its new files have deletion vectors with the rows that the sources have lost meanwhile.
+//
 // The record is the member "deltaskip.compaction" of commitInfo:
 //
 //	{"files":[{"path":"new","sources":[{"path":"old","deletionVector":{…},"numRecords":10}, …]}]}
@@ -105,19 +108,45 @@ func newOwnCompaction(t *Transaction) ([]*compactionGroup, error) {
 			}
 		}
 		seen[path] = true
-		for _, s := range f.Sources {
-			source := dataFileOf(s.Path)
-			if r := removes[source]; r == nil || r.DataChange || adds[source] != nil ||
-				r.Key().DV != s.DeletionVector.UniqueID() {
-				return nil, &TransactionError{
-					Path: s.Path,
-					Reason: "the compaction's record names it, with its deletion vector, as a removed file without " +
-						"data change, which it is not",
-				}
-			}
+		if err := checkSources(f, adds, removes); err != nil {
+			return nil, err
 		}
 	}
 	return groupsOf(files), nil
+}
+
+// checkSources returns an error unless a transaction removes the sources of a compacted file as they were read, or
+// marks as many rows of that file as the sources have lost since.
+func checkSources(f CompactedFile, adds map[dataFile]*action.Add, removes map[dataFile]*action.Remove) error {
+	refuse := func(source string) error {
+		return &TransactionError{
+			Path: source,
+			Reason: "the compaction's record names it, with its deletion vector, as a removed file without " +
+				"data change, which it is not",
+		}
+	}
+	var changed []string
+	var lost int64
+	for _, s := range f.Sources {
+		source := dataFileOf(s.Path)
+		r := removes[source]
+		lacks := s.NumRecords
+		if r != nil {
+			lacks = deletedRows(r.DeletionVector)
+		}
+		if adds[source] != nil || r != nil && r.DataChange || lacks < deletedRows(s.DeletionVector) {
+			return refuse(s.Path)
+		}
+		if r == nil || r.Key().DV != s.DeletionVector.UniqueID() {
+			changed = append(changed, s.Path)
+			lost += lacks - deletedRows(s.DeletionVector)
+		}
+	}
+	marked := deletedRows(adds[dataFileOf(f.Path)].DeletionVector)
+	if len(changed) > 0 && (marked == 0 || marked != lost) {
+		return refuse(changed[0])
+	}
+	return nil
 }
 
 // A Sorting tells where a compaction that changed the order of rows has put them. It does for [Transaction].Sortings

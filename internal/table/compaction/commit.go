@@ -7,23 +7,25 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // commit commits merged groups. After a conflict, it leaves out the groups that can't follow what other writers did to
 // their files, and commits the others.
-func (c *compactor) commit(ctx context.Context, groups []*group) (err error) {
-	at, repeat := c.txn, false
-	if len(c.sortedBy) > 0 {
-		if at, groups, err = c.catchUp(ctx, groups); err != nil || len(groups) == 0 {
-			return err
-		}
+func (c *compactor) commit(ctx context.Context, groups []*group) error {
+	at, groups, err := c.catchUp(ctx, groups)
+	if err != nil || len(groups) == 0 {
+		return err
 	}
+	repeat := false
 	attempt := func() error {
 		repeat = false
 		committed, err := c.call.Commit(ctx, c.transaction(at, groups))
@@ -55,16 +57,21 @@ func (c *compactor) commit(ctx context.Context, groups []*group) (err error) {
 const (
 	// fewMarks are taken over so fast that few versions are committed meanwhile.
 	fewMarks = 20_000
+	// fewVersions cost the committer less than selecting the files again would.
+	fewVersions = 16
 	// maxCatchUps ends the pursuit of writers who mark rows faster than that.
 	maxCatchUps = 5
+	// groupsAtOnce is how many merged groups read and write deletion vectors at once.
+	groupsAtOnce = 16
 )
 
-// catchUp makes sorted groups follow the newest version. It returns a transaction on it, and the groups that are left.
+// catchUp makes groups follow the newest version, at a cost that doesn't depend on the versions in between. It returns
+// the transaction to commit them in, and the groups that are left.
 func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Transaction, []*group, error) {
 	at := c.txn
 	for range maxCatchUps {
-		if err := c.call.Look(ctx); err != nil {
-			return nil, nil, err
+		if !c.isWorthCatchingUp(ctx, at) {
+			break
 		}
 		next, files, err := c.beginWhere(ctx, c.o.Where)
 		if err != nil {
@@ -85,8 +92,20 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 	return at, groups, nil
 }
 
+// isWorthCatchingUp looks at the log. If that fails, the commit goes ahead, because the committer retries its requests.
+func (c *compactor) isWorthCatchingUp(ctx context.Context, at *conflict.Transaction) bool {
+	if c.call.Look(ctx) != nil {
+		return false
+	}
+	if len(c.sortedBy) > 0 { // even one version may have many marks, which take long to follow
+		return true
+	}
+	newest, err := c.call.Begin(ctx)
+	return err == nil && newest.ReadVersion-at.ReadVersion > fewVersions
+}
+
 // follow returns the groups that can be committed on a newer version with the given files, and discards the others.
-// Sorted groups take over the marks of that version, which follow counts. Others need their files as they were.
+// Groups that know where their rows went take over the marks of that version, which follow counts.
 func (c *compactor) follow(
 	ctx context.Context, groups []*group, files []*action.Add,
 ) (left []*group, marks int64, err error) {
@@ -94,17 +113,30 @@ func (c *compactor) follow(
 	for _, f := range files {
 		byPath[f.Path] = f
 	}
-	changed := func(f *action.Add) bool { return byPath[f.Path] == nil || byPath[f.Path].Key() != f.Key() }
-	for _, g := range groups {
-		ok := !slices.ContainsFunc(g.sources, changed)
-		if !ok && g.moves != nil {
-			var taken int64
-			if taken, ok, err = c.takeMarks(ctx, g, byPath); err != nil {
-				return nil, 0, err
-			}
-			marks += taken
-		}
-		if ok {
+	type outcome struct {
+		marks int64
+		ok    bool
+	}
+	outcomes := make([]outcome, len(groups))
+	workers, working := errgroup.WithContext(ctx)
+	workers.SetLimit(groupsAtOnce)
+	if len(c.sortedBy) > 0 { // following trails takes memory
+		workers.SetLimit(1)
+	}
+	for i, g := range groups {
+		workers.Go(func() error {
+			return guard.Call(func() (err error) {
+				outcomes[i].marks, outcomes[i].ok, err = c.takeMarks(working, g, byPath)
+				return err
+			})
+		})
+	}
+	if err := workers.Wait(); err != nil {
+		return nil, 0, err
+	}
+	for i, g := range groups {
+		if outcomes[i].ok {
+			marks += outcomes[i].marks
 			left = append(left, g)
 			continue
 		}

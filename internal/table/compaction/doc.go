@@ -6,7 +6,8 @@
 // Programs call it as github.com/deltaskip/deltaskip.Table.Compact.
 //
 // A merged file has the rows of its sources one after the other, and the commit says so. Then transactions that delete
-// rows of the sources at the same time don't conflict: the rows are deleted from the merged file.
+// rows of the sources at the same time don't conflict: the rows are deleted from the merged file. A compaction that
+// has missed many versions compares its sources with the newest one instead of checking each (marks.go).
 //
 // A table with a declared key or clustering columns gets its rows sorted instead:
 //
@@ -28,7 +29,8 @@
 //
 //  1. A compaction removes exactly the rows of the files that it merges, and adds the same rows.
 //  2. A row keeps its row id and its commit version in a table with row tracking.
-//  3. After an error, the files that were written for it are deleted, unless they may be in the table.
+//  3. After an error, the files that were written for it are deleted, unless they may be in the table. Files of
+//     deletion vectors are left to a vacuum.
 //  4. A file that claims to be sorted by the declared key is, whatever its sources claimed.
 //  5. The memory for sorting doesn't grow with the number of rows.
 //  6. In a table with deletion vectors, rows that others mark during a sort don't make it start again.

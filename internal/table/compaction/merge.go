@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -62,7 +63,7 @@ func (c *compactor) merge(ctx context.Context, g *group) (err error) {
 type input struct {
 	*action.Add
 	source  rows.Source
-	deleted *deletionvector.Vector // only if rows are sorted
+	deleted *deletionvector.Vector // may be missing unless rows are sorted
 }
 
 // vectorOf reads the deletion vector of a file.
@@ -92,7 +93,8 @@ func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2
 		if err != nil {
 			return in, fmt.Errorf("reading %s: %w", f.Path, err)
 		}
-		if len(c.sortedBy) > 0 {
+		// Copying reads the vector by itself, but would wait for one after the other unless they are in the cache.
+		if len(c.sortedBy) > 0 || c.table.Cache != nil && !logstore.IsLocal(c.table.Source.Table) {
 			in.deleted, err = c.vectorOf(ctx, f)
 		}
 		return in, err

@@ -1,7 +1,6 @@
 package compaction
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 )
 
 // moves knows where the rows of a sorted group went. Writers go on marking rows of the sources during the sort. The
@@ -71,19 +69,19 @@ func (m *moves) locate(path string, rows *deletionvector.Vector) ([]*deletionvec
 	return moved, nil
 }
 
-// mark deletes from the new files what a source lacks by now. It returns the number of these rows.
-func (m *moves) mark(path string, now *deletionvector.Vector) (int64, error) {
+// mark deletes from the new files what a source lacks by now.
+func (m *moves) mark(path string, now *deletionvector.Vector) error {
 	s := m.sources[path]
 	rows := now.AndNot(s.marked)
 	moved, err := m.locate(path, rows)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	s.marked = now
 	for i, v := range moved {
 		m.deleted[i] = m.deleted[i].Union(v)
 	}
-	return rows.Cardinality(), nil
+	return nil
 }
 
 // sorting describes a group to the committer.
@@ -99,58 +97,17 @@ func (g *group) sorting() conflict.Sorting {
 	return s
 }
 
-// vectorReads is the number of deletion vectors that are read at once.
-const vectorReads = 32
-
-// takeMarks makes a sorted group stand for its sources as they are in a newer version, whose files are given by path.
-// It returns how many more rows the new files lack, or false if the group has to be given up.
-//
-// If a source has left the table, all its rows are deleted from the new files. That is right whether the rows were
-// deleted or moved, because the group no longer removes the source.
-func (c *compactor) takeMarks(
-	ctx context.Context, g *group, files map[string]*action.Add,
-) (marks int64, ok bool, err error) {
-	var kept, changed, gone []*action.Add
-	var goneRows, keptRows int64
-	for _, old := range g.sources {
-		s, now := g.moves.sources[old.Path], files[old.Path]
-		if now == nil {
-			gone = append(gone, old)
-			goneRows += s.numRecords() - deletedRows(old)
-			continue
-		}
-		kept = append(kept, now)
-		keptRows += s.numRecords() - deletedRows(now)
-		if now.Key() != old.Key() {
-			changed = append(changed, now)
-		}
-	}
-	if keptRows <= goneRows || !c.txn.Metadata.Enabled("delta.enableDeletionVectors") {
-		return 0, false, nil
-	}
-	vectors := map[string]*deletionvector.Vector{}
-	for _, f := range gone {
-		vectors[f.Path] = deletionvector.Range(0, g.moves.sources[f.Path].numRecords())
-	}
-	for v, err := range ordered.Map(ctx, vectorReads, ordered.Items(changed), c.vectorOf, nil) {
-		if err != nil {
-			return 0, false, err
-		}
-		path := changed[len(vectors)-len(gone)].Path
-		if !g.moves.sources[path].marked.SubsetOf(v) { // rows were restored, which the new files lack
-			return 0, false, nil
-		}
-		vectors[path] = v
-	}
+// markAll is like mark for several sources, by path. It returns false if rows were restored, which the new files lack.
+func (m *moves) markAll(vectors map[string]*deletionvector.Vector) (ok bool, err error) {
 	for path, v := range vectors {
-		n, err := g.moves.mark(path, v)
-		if err != nil {
-			return 0, false, err
+		if !m.sources[path].marked.SubsetOf(v) {
+			return false, nil
 		}
-		marks += n
+		if err := m.mark(path, v); err != nil {
+			return false, err
+		}
 	}
-	g.setSources(kept)
-	return marks, true, nil
+	return true, nil
 }
 
 // followTime is for how long after the commit this process's writers can still find the rows that they have marked.

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
 // A group has files that are merged, and the files that come of it.
@@ -21,6 +22,8 @@ type group struct {
 	adds   []*action.Add           // written, and neither committed nor deleted yet
 	record *conflict.CompactedFile // where the rows went; nil if they changed their order
 	rows   int64
+	// marked has the rows of the merged file that each source has lost since it was read, by path.
+	marked map[string]*deletionvector.Vector
 
 	// If rows are sorted:
 	regions   []region // of the large files among the sources
