@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/naming"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
@@ -89,22 +88,6 @@ func (c *Checker) newPrefetching(contenders []contender) *prefetching {
 	return p
 }
 
-// prefetch reads what the checks of some contenders need, against some commits and against each other.
-func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit) {
-	p := c.newPrefetching(contenders)
-	if len(p.contenders) == 0 {
-		return
-	}
-	for _, commit := range commits {
-		if w, err := c.keep(ctx, newWinner(commit)); err == nil {
-			p.againstWinner(ctx, w)
-			w.release()
-		}
-	}
-	p.againstEachOther(ctx)
-	p.read(ctx)
-}
-
 // ahead yields the same as winners. It holds them back until it has read the files for many of them at once.
 func (p *prefetching) ahead(ctx context.Context, winners iter.Seq2[*winner, error]) iter.Seq2[*winner, error] {
 	if len(p.contenders) == 0 {
@@ -145,18 +128,6 @@ func (p *prefetching) ahead(ctx context.Context, winners iter.Seq2[*winner, erro
 		}
 		flush()
 	}
-}
-
-// prefetchMarks returns a function that reads a version's deletion vectors, except the merged ones. If vectors had to
-// be merged, transactions mark the same files. So the next checks are likely to need the other vectors.
-func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
-	p := &prefetching{c: c, drafts: version.drafts}
-	for file, a := range version.read.adds.all {
-		if c.prefetches() && version.vectors[file] == nil {
-			p.wantVector(a.DeletionVector)
-		}
-	}
-	return p.read
 }
 
 // prefetches reports whether reading ahead saves time.
@@ -232,15 +203,6 @@ func (p *prefetching) againstWinner(ctx context.Context, w *winner) {
 	}
 }
 
-// againstEachOther wants the files for the checks of the contenders as members of one version.
-func (p *prefetching) againstEachOther(ctx context.Context) {
-	defer recoverTo(new(error))
-	if len(p.contenders) > 1 {
-		p.marksOfEachOther(p.contenders)
-		p.rowsOfEachOther(ctx, p.contenders)
-	}
-}
-
 // wantCompacted wants the vectors by which marks move from a source of a winner's compaction to its new file.
 func (p *prefetching) wantCompacted(w *winner, source dataFile) {
 	p.rowsMove = true
@@ -302,51 +264,6 @@ func (p *prefetching) rowsOf(ctx context.Context, x contender, w *winner) {
 			p.wantVector(a.DeletionVector)
 			p.wantData(a)
 		}
-	}
-}
-
-// marksOfEachOther wants the vectors of the files that one contender marks, and another one has read.
-func (p *prefetching) marksOfEachOther(contenders []contender) {
-	readers := map[dataFile]int{}
-	rowsAreRead := map[dataFile]bool{}
-	for _, x := range contenders {
-		for file := range x.candidate.read.files {
-			readers[file]++
-			rowsAreRead[file] = rowsAreRead[file] || x.readsMarkedRows()
-		}
-	}
-	for _, x := range contenders {
-		for file, a := range x.candidate.read.adds.all {
-			if readers[file] > 1 {
-				p.wantOwnMarks(x.candidate, file)
-				if rowsAreRead[file] {
-					p.wantData(a)
-				}
-			}
-		}
-	}
-}
-
-// rowsOfEachOther wants the new files of contenders that statistics don't exclude for another one.
-func (p *prefetching) rowsOfEachOther(ctx context.Context, contenders []contender) {
-	if !slices.ContainsFunc(contenders, contender.readsAddedRows) {
-		return
-	}
-	var added []action.Action
-	for _, x := range contenders {
-		for file, a := range x.candidate.read.adds.all {
-			if x.candidate.isNew(file) {
-				added = append(added, a)
-			}
-		}
-	}
-	w, err := unwrittenWinner(contenders[0].candidate.next, added)
-	if err != nil {
-		return
-	}
-	defer w.release()
-	for _, x := range contenders {
-		p.rowsOf(ctx, x, w)
 	}
 }
 
