@@ -59,6 +59,8 @@ const (
 	fewMarks = 20_000
 	// fewVersions cost the committer less than selecting the files again would.
 	fewVersions = 16
+	// briefMerge is a time in which a remote log gets about that many, so a look would waste a round trip.
+	briefMerge = time.Second
 	// maxCatchUps ends the pursuit of writers who mark rows faster than that.
 	maxCatchUps = 5
 	// groupsAtOnce is how many merged groups read and write deletion vectors at once.
@@ -94,6 +96,9 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 
 // isWorthCatchingUp looks at the log. If that fails, the commit goes ahead, because the committer retries its requests.
 func (c *compactor) isWorthCatchingUp(ctx context.Context, at *conflict.Transaction) bool {
+	if len(c.sortedBy) == 0 && time.Since(c.began) < briefMerge {
+		return false
+	}
 	if c.call.Look(ctx) != nil {
 		return false
 	}

@@ -110,6 +110,8 @@ type compactor struct {
 	taken     map[string]bool // the paths of files that another compactor of the process is merging
 	heavyTime time.Duration   // that heavy groups took
 
+	began time.Time // when txn began
+
 	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
 
 	reporting chan struct{} // holds a value while progress is in use. No mutex: Options.Progress may make requests
@@ -238,6 +240,7 @@ func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error)
 		return nil, errNotAllowed
 	}
 	c.txn = txn
+	c.began = time.Now()
 	if c.schema, err = schema.Parse(txn.Metadata.SchemaString, txn.Metadata.PartitionColumns,
 		txn.Metadata.Configuration); err != nil {
 		return nil, err

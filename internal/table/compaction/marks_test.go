@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -17,6 +18,7 @@ import (
 // Another writer marks rows and drops files during the merge, and once more just before the commit. Invariants 1 and 2.
 func TestMergedGroupsSkipTheVersionsThatTheyHaveMissed(t *testing.T) {
 	const files = 40
+	const pause = 20 // round trips that the other writer takes
 	play := func(t *testing.T, tracked bool) {
 		store := &storetest.Mem{}
 		other := appendMany(t, store, definition.Options{Properties: map[string]string{
@@ -36,6 +38,7 @@ func TestMergedGroupsSkipTheVersionsThatTheyHaveMissed(t *testing.T) {
 				remove("id = %d", 2000-i)
 			}
 			remove("id < 20")
+			time.Sleep(pause * storetest.Trip)
 		})
 		last := sync.OnceFunc(func() {
 			remove("id IN (1999, 1038) OR id < 30")
@@ -63,7 +66,7 @@ func TestMergedGroupsSkipTheVersionsThatTheyHaveMissed(t *testing.T) {
 		})
 		got, left := contents(t, store, tracked)
 		sameRows(t, got, want)
-		if checked := counters.Winners.Load(); err != nil || len(left) != 1 || checked != 1 || trips >= files {
+		if checked := counters.Winners.Load(); err != nil || len(left) != 1 || checked != 1 || trips-pause >= files {
 			t.Errorf("%d files are left after %d winners and %d round trips: %v", len(left), checked, trips, err)
 		}
 	}
