@@ -291,48 +291,6 @@ func (g *groupPlan) locate() error {
 	return nil
 }
 
-// pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
-// with a page, so that no page of the largest leaf is decompressed twice.
-func (g *groupPlan) pieceEnd(from, rows int64) int64 {
-	const largeDictionary = 256 << 10
-	end := from + min(rows, g.pieceRows())
-	if g.largest == nil {
-		return end
-	}
-	if !g.seekable() {
-		return g.rows
-	}
-	// A large dictionary costs more than the rows that use it, so it should be decoded only once.
-	if size, reach := g.largest.DictionaryReach(); size > largeDictionary && g.file.far == nil {
-		end = max(end, min(reach, from+lastPiece))
-	}
-	return g.largest.PageEnd(end)
-}
-
-// pieceRows returns the most rows of a piece. Each piece decodes up to a page of the map or of the paths just to find
-// its first row, so such pieces are longer. That costs no memory for a local file, which is read page by page.
-func (g *groupPlan) pieceRows() int64 {
-	const (
-		stretch     = 8
-		leastPieces = 16 // of a row group, so that all workers finish at about the same time
-	)
-	rows := max(firstPiece, pieceBytes/g.rowBytes)
-	switch {
-	case g.file.far != nil:
-		return rows
-	case g.readsMap():
-		return stretch * rows
-	case g.seen && g.readsTexts():
-		return min(max(rows, g.rows/leastPieces), stretch*rows)
-	}
-	return rows
-}
-
-// seekable reports whether a reader of later rows can do without downloading all earlier pages to find its own.
-func (g *groupPlan) seekable() bool {
-	return g.file.far == nil || g.largest == nil || g.largest.Bytes <= wholeChunk || g.largest.Located()
-}
-
 // ranges returns the ranges of the file that every reader of some rows needs.
 func (g *groupPlan) ranges(from, to int64) (ranges []ahead.Range) {
 	for _, n := range g.reads() {

@@ -1,0 +1,71 @@
+package checkpoint
+
+// This file decides how many rows a piece has.
+
+const (
+	// largeDictionary is the size from which on a dictionary costs more than the rows that use it.
+	largeDictionary = 256 << 10
+	// cachedBytes is how much a piece may unpack if its arrays are to stay in the processor's cache.
+	cachedBytes = 3 << 19
+)
+
+// pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
+// with a page, so that no page of the largest leaf is decompressed twice.
+func (g *groupPlan) pieceEnd(from, rows int64) int64 {
+	end := from + min(rows, g.pieceRows())
+	switch {
+	case g.largest == nil:
+		return end
+	case !g.seekable():
+		return g.rows
+	case g.file.far != nil || g.readsMap() || g.readsTexts():
+		return g.largest.PageEnd(end)
+	}
+	return g.localEnd(from, end)
+}
+
+// localEnd moves the end of a piece of arrays, which costs no requests. The piece takes all rows of large dictionaries,
+// so that these are decoded once. Apart from that, it ends early if all leaves have a page that ends there.
+func (g *groupPlan) localEnd(from, end int64) int64 {
+	nodes := g.reads()
+	var indexed, unpacked int64
+	for _, n := range nodes {
+		c := g.chunk(n)
+		unpacked += c.UnpackedBytes()
+		if size, reach := c.DictionaryReach(); size > largeDictionary {
+			indexed = max(indexed, min(reach, from+lastPiece))
+		}
+	}
+	cached := from + max(firstPiece, cachedBytes/max(1, unpacked/g.rows))
+	early := g.largest.PageEnd(max(indexed, min(end, cached)))
+	for _, n := range nodes {
+		if c := g.chunk(n); c.PageEnd(early) != early {
+			return g.largest.PageEnd(max(indexed, end))
+		}
+	}
+	return early
+}
+
+// pieceRows returns the most rows of a piece. Each piece decodes up to a page of the map or of the paths just to find
+// its first row, so such pieces are longer. That costs no memory for a local file, which is read page by page.
+func (g *groupPlan) pieceRows() int64 {
+	const (
+		stretch     = 8
+		leastPieces = 16 // of a row group, so that all workers finish at about the same time
+	)
+	rows := max(firstPiece, pieceBytes/g.rowBytes)
+	switch {
+	case g.file.far != nil:
+		return rows
+	case g.readsMap():
+		return stretch * rows
+	case g.seen && g.readsTexts():
+		return min(max(rows, g.rows/leastPieces), stretch*rows)
+	}
+	return rows
+}
+
+// seekable reports whether a reader of later rows can do without downloading all earlier pages to find its own.
+func (g *groupPlan) seekable() bool {
+	return g.file.far == nil || g.largest == nil || g.largest.Bytes <= wholeChunk || g.largest.Located()
+}
