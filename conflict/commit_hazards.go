@@ -242,14 +242,17 @@ func (h *hazards) since(m moment) (vacuum, pause bool) {
 	return h.last.after(m), h.pause.after(m)
 }
 
-// skippedFor reports whether the committer has skipped commits while the files of a stream were written. Such a
-// transaction begins on its version afterwards, so it never reads them.
+// skippedFor reports whether the committer has skipped commits while the files of a stream or a compaction were
+// written. Such a transaction begins on its version afterwards, so it never reads them.
 func (h *hazards) skippedFor(txn *Transaction) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	since := txn.WrittenSince
-	return !since.IsZero() && h.gap.After(since) && txn.head != nil && txn.head.NewestAt.After(since) &&
-		txn.operation() == "WRITE"
+	if since.IsZero() || !h.gap.After(since) {
+		return false
+	}
+	streamed := txn.operation() == "WRITE" && txn.head != nil && txn.head.NewestAt.After(since)
+	return streamed || txn.operation() == "OPTIMIZE"
 }
 
 func isVacuum(c *deltalog.Commit) bool {

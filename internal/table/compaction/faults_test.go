@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -85,4 +87,54 @@ func parquetFiles(t *testing.T, store *storetest.Mem) (n int) {
 		}
 	}
 	return n
+}
+
+// Another engine's VACUUM deletes the merged file. So many versions follow that the compaction doesn't read them.
+func TestACompactionNoticesAVacuumInTheVersionsThatItSkips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const files = 4
+		mem := &storetest.Mem{}
+		other := appendMany(t, mem, definition.Options{}, files)
+		want, _ := contents(t, mem, false)
+		vacuum := func(name string) {
+			const commit = `{"commitInfo":{"operation":"VACUUM END"}}` + "\n"
+			err := mem.Delete(t.Context(), name)
+			err = errors.Join(err, mem.PutIfAbsent(t.Context(), deltalog.CommitName(files+1), []byte(commit)))
+			for range 40 {
+				_, failed := other.Append(t.Context(), rowsOf(t, `[{"id": 7, "p": "b"}]`, idField, partField))
+				err = errors.Join(err, failed)
+				want = append(want, "7 b")
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		var merged atomic.Pointer[string]
+		store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
+			writes := c.Op == storetest.Put || c.Op == storetest.PutIfAbsent
+			if writes && strings.HasSuffix(c.Name, ".parquet") {
+				merged.Store(&c.Name)
+			}
+			if c.Op != storetest.List {
+				return nil
+			}
+			if name := merged.Swap(nil); name != nil {
+				vacuum(*name)
+			}
+			return nil
+		})
+		table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{NoMaintenance: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer table.Close()
+
+		slowly := func(deltaskip.CompactProgress) { time.Sleep(time.Second) }
+		_, err = table.Compact(t.Context(), deltaskip.CompactOptions{Progress: slowly})
+		if !errors.Is(err, deltaskip.ErrFilesGone) {
+			t.Errorf("got %v, want ErrFilesGone", err)
+		}
+		got, _ := contents(t, mem, false)
+		sameRows(t, got, want)
+	})
 }
