@@ -56,9 +56,7 @@ func (e *Encoded) release() {
 	if e.codeMemory != nil {
 		e.codeMemory.Release()
 	}
-	if e.keys.memory != nil {
-		e.mem.Free(e.keys.memory)
-	}
+	e.keys.release()
 	if f := e.facts.Load(); f != nil {
 		f.release()
 	}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
-	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/base/bytepool"
 )
 
 // Keys are numbers that sort like the bounds of a string, binary or decimal column, so that the kernels for integers
@@ -28,7 +29,7 @@ type Keys struct {
 	shift uint
 	base  decimal128.Num
 
-	memory []byte // of Lower and Upper; nil if they are borrowed
+	memory *[]byte // of Lower and Upper; nil if they are borrowed
 }
 
 func (f *Facts) hasTexts() bool {
@@ -44,11 +45,11 @@ func (e *Encoded) Keys() *Keys {
 	if !e.Entries.hasKeys() {
 		return nil
 	}
-	e.keysOnce.Do(func() { e.keys.make(&e.Entries, e.Len, e.mem) })
+	e.keysOnce.Do(func() { e.keys.make(&e.Entries, e.Len) })
 	return &e.keys
 }
 
-func (k *Keys) make(f *Facts, n int, mem memory.Allocator) {
+func (k *Keys) make(f *Facts, n int) {
 	if len(f.LowerHeads) >= n && len(f.UpperHeads) >= n { // heads are the keys for an empty prefix
 		k.Lower, k.Upper = f.LowerHeads, f.UpperHeads
 		return
@@ -58,8 +59,8 @@ func (k *Keys) make(f *Facts, n int, mem memory.Allocator) {
 		return
 	}
 	sides := 2 - int(bit(f.Lower == f.Upper))
-	k.memory = mem.Allocate(sides * n * arrow.Int64SizeBytes)
-	all := arrow.GetData[int64](k.memory)
+	k.memory = bytepool.Get(int64(sides * n * arrow.Int64SizeBytes))
+	all := arrow.GetData[int64](*k.memory)
 	k.Lower, k.Upper = all[:n], all[len(all)-n:]
 
 	var room [sampleRows]int
@@ -76,6 +77,8 @@ func (k *Keys) make(f *Facts, n int, mem memory.Allocator) {
 		fill(k.Upper, f.Upper)
 	}
 }
+
+func (k *Keys) release() { bytepool.Put(k.memory) }
 
 const sampleRows = 16
 

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
-// A string partition has few distinct values. So its column keeps each once, and takes two bytes for a file.
+// A partition column has few distinct values. So it keeps each once, and takes two bytes for a file.
 
 const (
 	// maxEntries keeps the entries, which a scan tests for each batch, a small share of the files.
@@ -18,10 +19,10 @@ const (
 	maxEntryBytes = 256
 )
 
-// An entry is all that is known about a string column in a file.
+// An entry is all that is known about a column in a file.
 type entry struct {
-	lower, upper             string
-	bounded, noNull, allNull bool
+	lower, upper                     string // as bytes
+	bounded, noNull, allNull, mayNaN bool
 }
 
 func entryOf(f *colstats.Facts, row int) entry {
@@ -29,12 +30,25 @@ func entryOf(f *colstats.Facts, row int) entry {
 		bounded: colstats.IsSet(f.Bounded, row),
 		noNull:  colstats.IsSet(f.NoNull, row),
 		allNull: colstats.IsSet(f.AllNull, row),
+		mayNaN:  colstats.IsSet(f.MayNaN, row),
 	}
 	if f.Lower != nil {
-		e.lower = f.Lower.(*array.String).Value(row)
-		e.upper = f.Upper.(*array.String).Value(row)
+		e.lower = bytesAt(f.Lower, row)
+		e.upper = bytesAt(f.Upper, row)
 	}
 	return e
+}
+
+// bytesAt returns a copy of a bound that isn't a boolean.
+func bytesAt(a arrow.Array, row int) string {
+	switch a := a.(type) {
+	case *array.String:
+		return strings.Clone(a.Value(row))
+	case *array.Binary:
+		return string(a.Value(row))
+	}
+	width := a.DataType().(arrow.FixedWidthDataType).Bytes()
+	return string(a.Data().Buffers()[1].Bytes()[(a.Data().Offset()+row)*width:][:width])
 }
 
 // appendCodes is like Append. It returns false, and appends no file, if the batch doesn't suit a column with codes.
@@ -51,7 +65,6 @@ func (b *Builder) appendCodes(batch *colstats.Encoded, from, to int) bool {
 				return false
 			}
 			code = uint16(b.c.n)
-			e.lower, e.upper = strings.Clone(e.lower), strings.Clone(e.upper)
 			b.codeOf[e] = code
 			b.appendRows(&batch.Entries, row, row+1)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -27,7 +28,7 @@ func partitionBatch(t *testing.T, r *rand.Rand, layout *colstats.Layout, n, dist
 		case 1:
 			texts.Append("")
 		default:
-			texts.Append(fmt.Sprint("tenant-", r.IntN(distinct)))
+			texts.Append(fmt.Sprint(r.IntN(distinct)))
 		}
 	}
 	leaves := colstats.RawDemand{ValueText: texts.NewArray(), HasValueText: hasKey}
@@ -43,13 +44,18 @@ func partitionBatch(t *testing.T, r *rand.Rand, layout *colstats.Layout, n, dist
 
 // Invariant 1.
 func TestCodesChangeNoResult(t *testing.T) {
+	for _, name := range []string{"string", "integer", "double", "decimal(12,2)"} {
+		t.Run(name, func(t *testing.T) { checkCodes(t, kind{name: name}.table(t)) })
+	}
+}
+
+func checkCodes(t *testing.T, table *schema.Table) {
 	const batchLen = 3001
-	table := kind{name: "string"}.table(t)
 	for _, tt := range []struct {
 		batches, distinct int
 		coded             bool
 	}{{1, 50, false}, {25, 50, true}, {12, 10 * maxEntries, false}} {
-		for _, sql := range []string{"p = 'tenant-7'", "p IS NULL OR p > 'tenant-8'", "upper(p) LIKE '%T-11%'"} {
+		for _, sql := range []string{"p = '7'", "p IS NULL OR p > '48'", "CAST(p AS string) LIKE '%11%'"} {
 			p, err := vectorized.CompileSQL(table, []string{sql}, vectorized.Options{Verdicts: true})
 			if err != nil {
 				t.Fatal(err)

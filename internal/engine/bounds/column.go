@@ -107,7 +107,7 @@ type Builder struct {
 // NewBuilder returns a builder for the facts of a demand, with room for n files.
 func NewBuilder(d colstats.Demand, n int) *Builder {
 	b := &Builder{demand: d, room: n}
-	if d.Column.Partition && d.Bounds && d.Column.Type.Kind == schema.String {
+	if d.Column.Partition && d.Bounds && d.Column.Type.Kind != schema.Boolean {
 		b.codeOf = map[entry]uint16{}
 		n = 0
 	}

@@ -119,12 +119,17 @@ func scan(ctx context.Context, p *vectorized.Program, columns []*Column, n int) 
 	if n <= colstats.MaxBatchLen { // too little work for goroutines
 		scratch := scratches.Get().(*vectorized.Scratch)
 		defer scratches.Put(scratch)
-		r, err := p.Eval(batchOf(p.Layout(), columns, 0, n), scratch)
+		b := batchOf(p.Layout(), columns, 0, n)
+		defer b.Release()
+		r, err := p.Eval(b, scratch)
 		return AppendHits(nil, 0, r), err
 	}
 	batches := func(yield func(*colstats.Batch, error) bool) {
 		for from := 0; from < n; from += colstats.MaxBatchLen {
-			if !yield(batchOf(p.Layout(), columns, from, min(from+colstats.MaxBatchLen, n)), nil) {
+			b := batchOf(p.Layout(), columns, from, min(from+colstats.MaxBatchLen, n))
+			more := yield(b, nil)
+			b.Release()
+			if !more {
 				return
 			}
 		}
@@ -136,12 +141,16 @@ func scan(ctx context.Context, p *vectorized.Program, columns []*Column, n int) 
 	return hits, err
 }
 
-// batchOf returns a range of the files as a batch. It needs no release (invariant 2).
+// batchOf returns a range of the files as a batch. Its release lets the next one reuse the memory of its keys.
 func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats.Batch {
 	facts := make([]colstats.Facts, len(columns))
 	for i, c := range columns {
 		facts[i] = c.facts(from, to)
 		facts[i].Column = layout.Demands[i].Column
+		if facts[i].Lower != nil { // the arrays are never freed (invariant 2)
+			facts[i].Lower.Retain()
+			facts[i].Upper.Retain()
+		}
 	}
 	b := colstats.BatchOfFacts(layout, to-from, facts)
 	for i, c := range columns {
