@@ -63,7 +63,7 @@ func (g *groupPlan) expectsTexts() bool {
 // addLate returns a batch with the late demands. It takes over the caller's reference.
 func (b *batchReader) addLate(batch *colstats.Batch) (*colstats.Batch, error) {
 	defer func() { batch.Release() }()
-	var adds []int // those that still matter; nil means all, and empty means none
+	var adds []int // the survivors so far; nil means all, and empty means none
 	for _, demand := range b.late {
 		if adds == nil || len(adds) > 0 {
 			adds = b.scan.fewSurvivors(batch, demand)

@@ -134,7 +134,8 @@ func (k *Keys) ofTexts(dst []int64, a arrow.Array) {
 	t := textsOf(a)
 	p := wordsOf(k.prefix)
 	for i := 0; i < len(dst); i++ {
-		if offsets := t.offsets[i : len(dst)+1]; assembly && p.length <= vectorBytes {
+		offsets := t.offsets[i : len(dst)+1]
+		if assembly && p.length <= vectorBytes {
 			i += prefixedKeys(dst[i:], &offsets[0], t.data, &p.whole[0], int(p.length))
 		} else {
 			i += p.keys(dst[i:], offsets, t.data)

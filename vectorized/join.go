@@ -75,7 +75,8 @@ func (f *joinFilter) reset(t *searchTerm, rows []int32) {
 	f.term = t
 	f.values = grow(f.values, len(rows))
 	for i, row := range rows {
-		if code := t.Values.Code(row); len(t.ranges) > 0 {
+		code := t.Values.Code(row)
+		if len(t.ranges) > 0 {
 			f.values[i] = int64(code)
 		} else {
 			f.values[i] = t.keyOf(code)
@@ -83,7 +84,8 @@ func (f *joinFilter) reset(t *searchTerm, rows []int32) {
 	}
 }
 
-// join returns those of some of the 64 files from first on that meet a row, and those that need a search to find out.
+// join tests some of the 64 files from first on. It returns the files that meet a row, and the files that need a
+// search.
 func (r *run) join(s *search, first int, files uint64) (yes, open uint64) {
 	j := &s.join
 	if j.codes == nil {

@@ -34,7 +34,7 @@ func (q *test) sieves(c *column) bool {
 // reset prepares the sieve for a test, and for the keys of a bound.
 func (s *sieve) reset(q *test, b *bound) {
 	s.edges = q.edges.keys(s.edges[:0], b)
-	inner := s.edges // without those that lack the common start of the keys, which would stretch the buckets
+	inner := s.edges // the outermost keys are left out, because they would stretch the buckets
 	for len(inner) > 1 && inner[0] == math.MinInt64 {
 		inner = inner[1:]
 	}

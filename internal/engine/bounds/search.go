@@ -154,7 +154,8 @@ func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats
 	}
 	b := colstats.BatchOfFacts(layout, to-from, facts)
 	for i, c := range columns {
-		if e := b.Encoded(i); c.codes != nil {
+		if c.codes != nil {
+			e := b.Encoded(i)
 			e.Len, e.Codes = c.entries, c.codes[from:to]
 		}
 	}

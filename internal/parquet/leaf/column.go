@@ -363,7 +363,8 @@ func (c *Column) gatherFixed(dst []byte, indexes []uint32) {
 	default:
 		data := c.dict.data[:len(c.dict.data)+shortBytes]
 		for i, x := range indexes {
-			if to := dst[i*w:]; w <= 16 && i+16 < len(indexes) { // as in copyShort
+			to := dst[i*w:]
+			if w <= 16 && i+16 < len(indexes) { // as in copyShort
 				*(*[16]byte)(to) = [16]byte(data[int(x)*w:])
 			} else {
 				copy(to[:w], data[int(x)*w:])
