@@ -57,6 +57,7 @@ func (b *Builder) appendCodes(batch *colstats.Encoded, from, to int) bool {
 		return false
 	}
 	own := make([]uint16, batch.Len)
+	sizes := make([]int64, batch.Len)
 	for row := range own {
 		e := entryOf(&batch.Entries, row)
 		code, ok := b.codeOf[e]
@@ -69,10 +70,12 @@ func (b *Builder) appendCodes(batch *colstats.Encoded, from, to int) bool {
 			b.appendRows(&batch.Entries, row, row+1)
 		}
 		own[row] = code
+		sizes[row] = int64(len(e.lower) + len(e.upper))
 	}
 	codes := slices.Grow(b.codes, max(to-from, b.room-len(b.codes)))
 	for _, code := range batch.Codes[from:to] {
 		codes = append(codes, own[code])
+		b.c.expandedBytes += sizes[code]
 	}
 	b.codes = codes
 	return true
@@ -110,4 +113,33 @@ func (c *Column) withoutCodes() *Column {
 		files[i] = int32(i)
 	}
 	return c.take(files)
+}
+
+// rows returns the length of the column's bounds and bitmaps.
+func (c *Column) rows() int {
+	if c.codes == nil {
+		return c.n
+	}
+	return c.entries
+}
+
+// row returns the position of a file in the column's bounds and bitmaps.
+func (c *Column) row(file int) int {
+	if c.codes == nil {
+		return file
+	}
+	return int(c.codes[file])
+}
+
+// reordered is like take for all files, but keeps the codes.
+func (c *Column) reordered(files []int32) *Column {
+	if c.codes == nil {
+		return c.take(files)
+	}
+	taken := *c
+	taken.codes = make([]uint16, len(files))
+	for i, file := range files {
+		taken.codes[i] = c.codes[file]
+	}
+	return &taken
 }

@@ -3,7 +3,9 @@ package bounds
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -82,5 +84,46 @@ func checkCodes(t *testing.T, table *schema.Table) {
 				}
 			}
 		}
+	}
+}
+
+func TestLongPartitionValuesAreNotExpanded(t *testing.T) {
+	const files, length = 50_000, 250
+	p, err := vectorized.CompileSQL(kind{name: "string"}.table(t), []string{"p = 'a'"}, vectorized.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	appendFiles := func(to *Builder, n, length int) bool {
+		texts := array.NewStringBuilder(arrowtest.Allocator(t))
+		defer texts.Release()
+		texts.AppendValues(slices.Repeat([]string{strings.Repeat("x", length)}, n), nil)
+		raw := &colstats.Raw{Len: n, Demands: []colstats.RawDemand{{ValueText: texts.NewArray()}}}
+		defer raw.Demands[0].ValueText.Release()
+		b, err := colstats.NewBatch(p.Layout(), raw, colstats.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer b.Release()
+		return to.Append(b.Encoded(0), 0, n)
+	}
+	builder := NewBuilder(p.Layout().Demands[0], 0)
+	builder.MaxBytes = 1 << 20
+	if !appendFiles(builder, files, length) || !appendFiles(builder, 1, 1) {
+		t.Fatal("the codes don't fit")
+	}
+
+	c := builder.column()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	hulls := c.WithTree().tree.levels[0]
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; used > files*length/2 {
+		t.Errorf("building the tree allocates %d bytes", used)
+	}
+	if hulls.Bytes() > c.TreeBytes() {
+		t.Errorf("the hulls take %d bytes, but the tree counts as %d", hulls.Bytes(), c.TreeBytes())
+	}
+	if appendFiles(builder, 1, maxEntryBytes+1) {
+		t.Errorf("the builder has grown to %d bytes", builder.Bytes())
 	}
 }

@@ -16,8 +16,9 @@ type Column struct {
 	bounded, noNull, allNull, mayNaN bitmap
 
 	// codes is nil unless files share entries, as in [colstats.Encoded]. The fields above are then by entry, except n.
-	codes   []uint16
-	entries int
+	codes         []uint16
+	entries       int
+	expandedBytes int64 // of the bounds if each file had its own; 0 without codes
 
 	whole *colstats.Facts // of a column that is too short for a tree, and so is always scanned; otherwise nil
 	tree  *tree           // may be nil
@@ -95,6 +96,9 @@ func (c *Column) facts(from, to int) colstats.Facts {
 
 // A Builder copies the facts of batches into a column.
 type Builder struct {
+	// MaxBytes limits the bounds that one call of Append may make out of the codes of earlier files.
+	MaxBytes int64
+
 	c      Column
 	demand colstats.Demand
 	room   int // for files
@@ -106,7 +110,7 @@ type Builder struct {
 
 // NewBuilder returns a builder for the facts of a demand, with room for n files.
 func NewBuilder(d colstats.Demand, n int) *Builder {
-	b := &Builder{demand: d, room: n}
+	b := &Builder{MaxBytes: math.MaxInt64, demand: d, room: n}
 	if d.Column.Partition && d.Bounds && d.Column.Type.Kind != schema.Boolean {
 		b.codeOf = map[entry]uint16{}
 		n = 0
@@ -125,10 +129,13 @@ func (b *Builder) reset(n int) {
 }
 
 // Append appends the facts about a range of a batch's files. It returns false if the bounds then exceed what Arrow's
-// offsets can address. The builder must not be used after that.
+// offsets can address, or MaxBytes. The builder must not be used after that.
 func (b *Builder) Append(e *colstats.Encoded, from, to int) bool {
 	if b.codeOf != nil && b.appendCodes(e, from, to) {
 		return true
+	}
+	if b.c.expandedBytes > b.MaxBytes {
+		return false
 	}
 	b.dropCodes()
 	return b.appendRows(e.Facts(), from, to)

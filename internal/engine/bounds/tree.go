@@ -32,8 +32,8 @@ func (c *Column) NeedsTree() bool { return c.tree == nil && c.lower != nil && c.
 // TreeBytes returns about how much memory a tree for the column takes.
 func (c *Column) TreeBytes() int64 {
 	plain := c.Bytes()
-	if c.codes != nil && c.lower != nil { // hulls have two bounds, and no codes
-		plain = 2 * c.lower.bytes() / int64(c.entries) * int64(c.n)
+	if c.codes != nil { // hulls have none
+		plain = c.expandedBytes
 	}
 	return 4*int64(c.n) + plain/(fanOut-1)
 }
@@ -47,9 +47,9 @@ func (c *Column) WithoutTree() *Column {
 
 // WithTree returns a column that needs a tree, with one. That takes about as long as a hundred scans.
 func (c *Column) WithTree() *Column {
-	ranges := c.withoutCodes().withoutNaNBounds()
+	ranges := c.withoutNaNBounds()
 	t := &tree{order: ranges.byLowerBound()}
-	for level := ranges.take(t.order); level.n > fanOut; {
+	for level := ranges.reordered(t.order); level.n > fanOut; {
 		level = level.hulls()
 		t.levels = append(t.levels, level)
 	}
@@ -67,9 +67,9 @@ func (c *Column) withoutNaNBounds() *Column {
 	key, _ := c.upper.sortKeys()
 	nan := boxes.FloatKey(math.NaN())
 	ranges := *c
-	ranges.bounded = newBitmap(c.n)
-	for file := range c.n {
-		ranges.bounded.setIf(file, c.bounded.has(file) && key(file) != nan)
+	ranges.bounded = newBitmap(c.rows())
+	for row := range c.rows() {
+		ranges.bounded.setIf(row, c.bounded.has(row) && key(row) != nan)
 	}
 	return &ranges
 }
@@ -77,42 +77,46 @@ func (c *Column) withoutNaNBounds() *Column {
 // byLowerBound returns the files in the order of their lower bounds. Files without bounds come last, so that they
 // spoil few hulls.
 func (c *Column) byLowerBound() []int32 {
-	var bounded, onlyNulls, unknown []int32
-	keys := boxes.Builder{Expected: c.n}
+	keys := boxes.Builder{Expected: c.rows()}
 	number, text := c.lower.sortKeys()
-	for file := range c.n {
-		switch {
-		case c.allNull.has(file):
-			onlyNulls = append(onlyNulls, int32(file))
-		case !c.bounded.has(file):
-			unknown = append(unknown, int32(file))
-		case number != nil:
-			bounded = append(bounded, int32(file))
-			keys.AddNumber(number(file))
+	for row := range c.rows() {
+		if number != nil {
+			keys.AddNumber(number(row))
+		} else {
+			keys.AddText(text(row))
+		}
+	}
+	var bounded, onlyNulls, unknown []int32
+	for file := range int32(c.n) {
+		switch row := c.row(int(file)); {
+		case c.allNull.has(row):
+			onlyNulls = append(onlyNulls, file)
+		case !c.bounded.has(row):
+			unknown = append(unknown, file)
 		default:
-			bounded = append(bounded, int32(file))
-			keys.AddText(text(file))
+			bounded = append(bounded, file)
 		}
 	}
 	order := make([]int32, len(bounded), c.n)
-	sortByCode(order, bounded, keys.Column())
+	c.sortByKey(order, bounded, keys.Column())
 	order = append(order, onlyNulls...)
 	return append(order, unknown...)
 }
 
-// sortByCode copies files to dst by a counting sort. Row i of keys has the key of files[i].
-func sortByCode(dst, files []int32, keys *boxes.Column) {
-	next := make([]int32, len(files)+1) // by code: the place of the next file
-	for i := range files {
-		next[keys.Code(int32(i))+1]++
+// sortByKey copies files to dst by a counting sort. keys has the key of each row.
+func (c *Column) sortByKey(dst, files []int32, keys *boxes.Column) {
+	rankOf := func(file int32) int32 { return keys.Code(int32(c.row(int(file)))) }
+	next := make([]int32, c.rows()+1) // by rank: the place of the next file
+	for _, file := range files {
+		next[rankOf(file)+1]++
 	}
-	for code := range files {
-		next[code+1] += next[code]
+	for rank := range c.rows() {
+		next[rank+1] += next[rank]
 	}
-	for i, file := range files {
-		code := keys.Code(int32(i))
-		dst[next[code]] = file
-		next[code]++
+	for _, file := range files {
+		rank := rankOf(file)
+		dst[next[rank]] = file
+		next[rank]++
 	}
 }
 
@@ -120,24 +124,25 @@ func sortByCode(dst, files []int32, keys *boxes.Column) {
 func (c *Column) hulls() *Column {
 	n := (c.n + fanOut - 1) / fanOut
 	h := &Column{n: n, bounded: newBitmap(n), noNull: newBitmap(n), allNull: newBitmap(n), mayNaN: newBitmap(n)}
-	least := make([]int32, n)    // by hull: the file with the least lower bound
-	greatest := make([]int32, n) // and the file with the greatest upper bound
+	least := make([]int32, n)    // by hull: the row with the least lower bound
+	greatest := make([]int32, n) // and the row with the greatest upper bound
 	lowerLess := c.lower.less()
 	upperLess := c.upper.less()
 	for i := range n {
 		var hasValues, hasNulls, unbounded bool
 		for file := i * fanOut; file < min((i+1)*fanOut, c.n); file++ {
-			hasNulls = hasNulls || !c.noNull.has(file)
-			h.mayNaN.setIf(i, c.mayNaN.has(file))
-			if c.allNull.has(file) { // it has no value that the bounds must include
+			row := c.row(file)
+			hasNulls = hasNulls || !c.noNull.has(row)
+			h.mayNaN.setIf(i, c.mayNaN.has(row))
+			if c.allNull.has(row) { // it has no value that the bounds must include
 				continue
 			}
-			unbounded = unbounded || !c.bounded.has(file)
-			if !hasValues || lowerLess(file, int(least[i])) {
-				least[i] = int32(file)
+			unbounded = unbounded || !c.bounded.has(row)
+			if !hasValues || lowerLess(row, int(least[i])) {
+				least[i] = int32(row)
 			}
-			if !hasValues || upperLess(int(greatest[i]), file) {
-				greatest[i] = int32(file)
+			if !hasValues || upperLess(int(greatest[i]), row) {
+				greatest[i] = int32(row)
 			}
 			hasValues = true
 		}

@@ -128,6 +128,7 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 	for i := range builders {
 		builders[i].column = &column{layout: layout, demand: i}
 		builders[i].mostFiles = f.mostFiles
+		builders[i].room = room
 		builders[i].reserved = int(min(int64(runFiles), max(room, 0)/int64(bytesPerBounds*len(builders))))
 	}
 	for b, err := range f.batches(ctx, layout) {
@@ -163,6 +164,7 @@ type columnBuilder struct {
 	reserved  int // the most files of a run to make room for in advance; more might exceed the limit
 	files     int
 	open      *bounds.Builder // of the last run, unless that has ended
+	room      int64           // bytes for all columns
 	ended     int64           // bytes of the other runs
 }
 
@@ -172,6 +174,7 @@ func (b *columnBuilder) append(f *colstats.Encoded, n int) bool {
 		if b.open == nil {
 			demand := b.column.layout.Demands[b.column.demand]
 			b.open = bounds.NewBuilder(demand, min(b.reserved, max(b.mostFiles-b.files, 0)))
+			b.open.MaxBytes = b.room - b.ended
 		}
 		to := min(n, from+runFiles-b.files%runFiles)
 		if !b.open.Append(f, from, to) {
