@@ -2,10 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
-	"crypto/md5"
-	"encoding/hex"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
@@ -133,82 +130,4 @@ func (l *LastCheckpoint) Append(dst []byte) []byte {
 		panic(err) // a bug: the text was written above
 	}
 	return fmt.Appendf(dst, `,"checksum":"%s"}`, sum)
-}
-
-// jsonChecksum computes the checksum of a JSON object, leaving out its member checksum (protocol, "JSON checksum").
-func jsonChecksum(data []byte) (string, error) {
-	var pairs [][2][]byte // canonical path and value
-	err := canonical(data, 0, nil, &pairs)
-	if err != nil {
-		return "", err
-	}
-	slices.SortFunc(pairs, func(a, b [2][]byte) int { return bytes.Compare(a[0], b[0]) })
-	sum := md5.New()
-	for i, p := range pairs {
-		if i > 0 {
-			if bytes.Equal(pairs[i-1][0], p[0]) {
-				return "", fmt.Errorf("%s appears twice", p[0])
-			}
-			sum.Write([]byte{','})
-		}
-		sum.Write(p[0])
-		sum.Write([]byte{'='})
-		sum.Write(p[1])
-	}
-	return hex.EncodeToString(sum.Sum(nil)), nil
-}
-
-// canonical appends the pairs of the value that begins at data[at]. path is the canonical path of that value.
-func canonical(data []byte, at int, path []byte, pairs *[][2][]byte) error {
-	below := func(name []byte) []byte {
-		if len(path) == 0 {
-			return name
-		}
-		return slices.Concat(path, []byte{'+'}, name)
-	}
-	switch data[at] {
-	case '{':
-		_, err := jsonscan.Object(data, at, func(key []byte, start, _ int) error {
-			if len(path) == 0 && string(key) == "checksum" {
-				return nil
-			}
-			return canonical(data, start, below(urlQuoted(key)), pairs)
-		})
-		return err
-	case '[':
-		i := 0
-		_, err := jsonscan.Array(data, at, func(start, _ int) error {
-			i++
-			return canonical(data, start, below(strconv.AppendInt(nil, int64(i-1), 10)), pairs)
-		})
-		return err
-	}
-	end, err := jsonscan.Value(data, at)
-	if err != nil {
-		return err
-	}
-	value := data[at:end]
-	if data[at] == '"' {
-		text, err := jsonscan.Unquote(nil, data, at, end)
-		if err != nil {
-			return err
-		}
-		value = urlQuoted(text)
-	}
-	*pairs = append(*pairs, [2][]byte{path, value})
-	return nil
-}
-
-// urlQuoted percent-encodes all bytes except unreserved ones, and puts the result in quotes.
-func urlQuoted(s []byte) []byte {
-	dst := []byte{'"'}
-	for _, c := range s {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '.' ||
-			c == '_' || c == '~' {
-			dst = append(dst, c)
-		} else {
-			dst = fmt.Appendf(dst, "%%%02X", c)
-		}
-	}
-	return append(dst, '"')
 }
