@@ -221,6 +221,7 @@ func (c *Checkpoint) newParquetFile(
 		r.Close()
 		return nil, &Error{File: name, RowGroup: -1, Err: err}
 	}
+	p.Near = p.far == nil
 	p.sizes = make([]atomic.Pointer[addSizes], p.RowGroups())
 	c.bytes.Add(p.Memory() + hedge.KeptBytes(r))
 	return p, nil

@@ -5,6 +5,8 @@ package checkpoint
 const (
 	// largeDictionary is the size from which on a dictionary costs more than the rows that use it.
 	largeDictionary = 256 << 10
+	// dictionaryShare is the share of a piece, as a divisor, below which its dictionaries don't justify more memory.
+	dictionaryShare = 16
 	// cachedBytes is how much a piece may unpack if its arrays are to stay in the processor's cache.
 	cachedBytes = 3 << 19
 )
@@ -24,19 +26,22 @@ func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 	return g.localEnd(from, end)
 }
 
-// localEnd moves the end of a piece of arrays, which costs no requests. The piece takes all rows of large dictionaries,
+// localEnd moves the end of a piece of arrays, which costs no requests. The piece takes the rows of large dictionaries,
 // so that these are decoded once. Apart from that, it ends early if all leaves have a page that ends there.
 func (g *groupPlan) localEnd(from, end int64) int64 {
 	nodes := g.reads()
-	var indexed, unpacked int64
+	var indexed, dictionaries, unpacked int64
 	for _, n := range nodes {
 		c := g.chunk(n)
 		unpacked += c.UnpackedBytes()
 		if size, reach := c.DictionaryReach(); size > largeDictionary {
 			indexed = max(indexed, min(reach, from+lastPiece))
+			dictionaries += size
 		}
 	}
-	cached := from + max(firstPiece, cachedBytes/max(1, unpacked/g.rows))
+	rowBytes := max(1, unpacked/g.rows)
+	indexed = min(indexed, from+dictionaryShare*dictionaries/rowBytes)
+	cached := from + max(firstPiece, cachedBytes/rowBytes)
 	early := g.largest.PageEnd(max(indexed, min(end, cached)))
 	for _, n := range nodes {
 		if c := g.chunk(n); c.PageEnd(early) != early {

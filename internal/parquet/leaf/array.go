@@ -128,14 +128,7 @@ func (e *Entries) array(mem memory.Allocator) arrow.Array {
 		defer bits.Release()
 		bits.Resize(int(bitutil.BytesForBits(int64(e.Len))))
 		e.spread(1)
-		truth := e.buf.Bytes()[:e.Len]
-		for i := range bits.Len() {
-			var eight byte
-			for j, b := range truth[8*i : min(8*i+8, e.Len)] {
-				eight |= byte(oneIf(b != 0)) << (j & 7)
-			}
-			bits.Bytes()[i] = eight
-		}
+		markLevels(bits.Bytes(), e.buf.Bytes()[:e.Len], 1)
 		buffers = []*memory.Buffer{valid, bits}
 	case t.ID() == arrow.DECIMAL128:
 		values, cleared := e.decimals(valid, mem)
@@ -274,11 +267,15 @@ func (e *Entries) int96s(valid *memory.Buffer, mem memory.Allocator) (values *me
 
 const int96Bytes = 12
 
-func asInt96s(b []byte) [][int96Bytes]byte {
-	if len(b) < int96Bytes {
+type int96 = [int96Bytes]byte
+
+// fixedSize returns bytes as values of a fixed size, without copying them.
+func fixedSize[T int96 | [16]byte](b []byte) []T {
+	var one T
+	if len(b) < len(one) {
 		return nil
 	}
-	return unsafe.Slice((*[int96Bytes]byte)(b), len(b)/int96Bytes)
+	return unsafe.Slice((*T)(unsafe.Pointer(&b[0])), len(b)/len(one))
 }
 
 // denseInt96s converts values, and reports whether all fit. Inlined, it would run out of registers.
@@ -286,7 +283,7 @@ func asInt96s(b []byte) [][int96Bytes]byte {
 //go:noinline
 func denseInt96s(dst []int64, src []byte) (allFit bool) {
 	allFit = true
-	values := asInt96s(src)[:len(dst)]
+	values := fixedSize[int96](src)[:len(dst)]
 	for i := range values {
 		micros, ok := Int96Micros(values[i][:])
 		if !ok {

@@ -335,10 +335,8 @@ func (c *Column) readValues(e *Entries, n int) error {
 		if c.bit+n > len(c.values)*8 {
 			return corrupt("a page of booleans ends early")
 		}
-		for i := range dst {
-			dst[i] = c.values[c.bit>>3] >> (c.bit & 7) & 1
-			c.bit++
-		}
+		unpack(dst, c.values, c.bit, 1)
+		c.bit += n
 	default:
 		if len(dst) > len(c.values) {
 			return corrupt("a page's values end early")
@@ -359,7 +357,7 @@ func (c *Column) gatherFixed(dst []byte, indexes []uint32) {
 	case 16:
 		gather(arrow.GetData[decimal128.Num](dst), arrow.GetData[decimal128.Num](c.dict.data), indexes)
 	case int96Bytes:
-		gather(asInt96s(dst), asInt96s(c.dict.data), indexes)
+		gather(fixedSize[int96](dst), fixedSize[int96](c.dict.data), indexes)
 	default:
 		data := c.dict.data[:len(c.dict.data)+shortBytes]
 		for i, x := range indexes {
@@ -380,7 +378,11 @@ func repeat(dst, v []byte) {
 	}
 }
 
+// gather looks up indexes. Inlined, it would run out of registers.
+//
+//go:noinline
 func gather[T any](dst, dict []T, indexes []uint32) {
+	dst = dst[:len(indexes)]
 	for i, x := range indexes {
 		dst[i] = dict[x]
 	}

@@ -61,7 +61,9 @@ func (e *Entries) denseDecimals(dst []decimal128.Num) (allFit bool) {
 }
 
 // wideDecimals converts the first numbers if they have 9 to 16 bytes, and returns how many. It stops at one that may be
-// unfitDecimal.
+// unfitDecimal. Inlined, it would run out of registers.
+//
+//go:noinline
 func wideDecimals(dst []decimal128.Num, src []byte, width int) int {
 	for i := range dst {
 		if len(src) <= 16 || width <= 8 || width > 16 { // this spares the loads their checks
@@ -155,12 +157,15 @@ func (e *Entries) longs(mem memory.Allocator) *memory.Buffer {
 // fixedLongs converts big-endian numbers of up to 16 bytes, and reports whether all fit.
 func fixedLongs(dst []int64, src []byte, width int) bool {
 	i := 0
-	if width <= 8 {
+	switch {
+	case width == 16:
+		return fullLongs(dst, fixedSize[[16]byte](src))
+	case width <= 8:
 		for ; i < len(dst) && len(src) > 8; i++ {
 			dst[i] = int64(binary.BigEndian.Uint64(src)) >> (8 * (8 - width) & 63)
 			src = src[width:]
 		}
-	} else {
+	default:
 		extra := (width-9)&7 + 1 // these bytes must repeat the sign
 		mask := ^uint64(0) >> (64 - 8*extra)
 		for ; i < len(dst) && len(src) > 16; i++ {
@@ -179,6 +184,19 @@ func fixedLongs(dst []int64, src []byte, width int) bool {
 			return false
 		}
 		src = src[width:]
+	}
+	return true
+}
+
+// fullLongs is fixedLongs for the width of decimal(38, s). A constant width needs no bounds checks.
+func fullLongs(dst []int64, src [][16]byte) bool {
+	src = src[:len(dst)]
+	for i := range src {
+		v := int64(binary.BigEndian.Uint64(src[i][8:]))
+		if int64(binary.LittleEndian.Uint64(src[i][:8])) != v>>63 {
+			return false
+		}
+		dst[i] = v
 	}
 	return true
 }

@@ -55,6 +55,8 @@ type File struct {
 	Leaves    []*Node
 	Rows      int64
 	CreatedBy string
+	// Near may be set before the first read of a page. It says that a read costs no round trip.
+	Near bool
 
 	r        io.ReaderAt
 	keeper   Keeper               // nil unless r was one

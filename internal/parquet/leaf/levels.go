@@ -97,15 +97,13 @@ func shortRuns(dst []uint8, src []byte, width uint) (n, size int) {
 	return n, size
 }
 
-// checkLevels returns an error if a level is above the maximum.
+// checkLevels returns an error if a level is above the maximum. Counting is vectorized, and few levels occur.
 func checkLevels(kind string, levels []uint8, most uint8) error {
-	var above uint64
-	rest := levels
-	for ; len(rest) >= 8; rest = rest[8:] {
-		eight := binary.LittleEndian.Uint64(rest)
-		above |= eight | (eight + uint64(0x7f-most)*eachByte)
+	left := len(levels) - bytes.Count(levels, []byte{most})
+	for level := uint8(0); level < most && left > 0; level++ {
+		left -= bytes.Count(levels, []byte{level})
 	}
-	if above&highBits != 0 || len(rest) > 0 && slices.Max(rest) > most {
+	if left > 0 {
 		return corrupt("%s level %d, the maximum is %d", kind, slices.Max(levels), most)
 	}
 	return nil
@@ -123,7 +121,7 @@ func (e *Entries) Defined(from, n int, level uint8) []uint64 {
 }
 
 // markLevels overwrites a bitmap with the levels that are at least the given one. Without levels, all are. Bits past
-// the last level are meaningless.
+// the last level are meaningless. It also works for bytes above 127.
 func markLevels(bitmap []byte, levels []uint8, least uint8) {
 	if len(levels) == 0 {
 		fill(bitmap, 0xff)
@@ -132,7 +130,8 @@ func markLevels(bitmap []byte, levels []uint8, least uint8) {
 	const gather = 0x0002_0408_1020_4081 // this factor moves the highest bit of byte i to bit 56+i
 	lift := uint64(0x80-least) * eachByte
 	mark := func(eight []uint8) byte {
-		return byte((binary.LittleEndian.Uint64(eight) + lift) & highBits * gather >> 56)
+		x := binary.LittleEndian.Uint64(eight)
+		return byte((x&^highBits + lift | x) & highBits * gather >> 56)
 	}
 	whole := len(levels) / 8
 	for i := range whole {

@@ -118,6 +118,10 @@ const readAhead = 256 << 10
 // sparseAhead replaces readAhead for a reader of single pages. Reading fewer bytes takes no less time.
 const sparseAhead = 2 << 10
 
+// nearAhead is how far a reader of a near file reads past what it needs. That usually includes the next header. Reading
+// more would push the page out of the processor's cache, and be wasted at the end of the wanted rows.
+const nearAhead = 4 << 10
+
 // A holder is a reader that has parts of the file in memory, such as [ahead.Buffer].
 type holder interface {
 	// View returns n bytes of the file without copying them, or nil if it doesn't hold them in one part.
@@ -131,6 +135,7 @@ type pages struct {
 	codec    Codec
 	maxBytes int
 	sparse   bool // see Column.Sparse
+	near     bool // see File.Near
 
 	ready    map[int64]*readyPage // see File.Hold
 	held     holder               // r, if it holds parts of the file in memory
@@ -146,6 +151,7 @@ func (p *pages) init(f *File, c *Chunk) {
 	p.codec = c.codec
 	p.maxBytes = f.lim.MaxPageBytes
 	p.sparse = false
+	p.near = f.Near
 	p.window = p.window[:0]
 	p.held, _ = f.r.(holder)
 	p.ready = f.ready
@@ -164,6 +170,8 @@ func (p *pages) bytes(at int64, n, ahead int) ([]byte, error) {
 	n = int(min(int64(n), p.end-at))
 	if p.sparse {
 		ahead = sparseAhead
+	} else if p.near {
+		ahead = n + nearAhead
 	}
 	if p.held != nil {
 		if b, err := p.held.View(at, n); b != nil || err != nil {
