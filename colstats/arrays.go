@@ -124,11 +124,10 @@ func booleanArray(mem memory.Allocator, truth []uint64, n int) arrow.Array {
 
 // trueRows returns the values of a boolean array as a new bitmap.
 func trueRows(a arrow.Array) []uint64 {
-	rows := bitmap(a.Len())
-	for w := range rows {
-		rows[w] = valid{a.Data().Buffers()[1].Bytes(), a.Data().Offset()}.word(w)
+	if a.Len() == 0 {
+		return nil
 	}
-	return rows
+	return valid{a.Data().Buffers()[1].Bytes(), a.Data().Offset()}.words(a.Len())
 }
 
 // textValues are the values of a string or binary array.

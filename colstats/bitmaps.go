@@ -54,6 +54,15 @@ func bit(b bool) uint64 {
 // rowsOf marks the rows that word w has, if there are n in all.
 func rowsOf(w, n int) uint64 { return ^uint64(0) >> max(0, 64*w+64-n) }
 
+// rowsBetween returns a bitmap of end rows, of which those from first on are marked.
+func rowsBetween(first, end int) []uint64 {
+	rows := bitmap(end)
+	for w := range rows {
+		rows[w] = rowsOf(w, end) &^ rowsOf(w, first)
+	}
+	return rows
+}
+
 // valuesOf returns the values that belong to word w of a bitmap.
 func valuesOf[T any](values []T, w int) []T { return values[64*w : min(64*w+64, len(values))] }
 
@@ -75,15 +84,24 @@ func anySet(b []uint64) bool {
 }
 
 // validRows marks the rows in which an array of n rows isn't null. A nil array has none.
-func validRows(a arrow.Array, n int) []uint64 {
+func validRows(a arrow.Array, n int) []uint64 { return validity(a).words(n) }
+
+// words returns the first n bits as a new bitmap.
+func (v valid) words(n int) []uint64 {
 	rows := bitmap(n)
-	if a == nil {
+	switch {
+	case n == 0:
 		return rows
+	case v.bitmap == nil:
+		for w := range rows {
+			rows[w] = ^uint64(0)
+		}
+	case len(v.bitmap) > 0:
+		for w := range rows {
+			rows[w] = v.word(w)
+		}
 	}
-	v := validity(a)
-	for w := range rows {
-		rows[w] = v.word(w) & rowsOf(w, n)
-	}
+	rows[len(rows)-1] &= rowsOf(len(rows)-1, n)
 	return rows
 }
 
@@ -109,8 +127,12 @@ func (v valid) word(w int) uint64 {
 	if v.bitmap == nil {
 		return ^uint64(0)
 	}
-	var bytes [9]byte
-	from := v.offset + w*64
-	copy(bytes[:], v.bitmap[min(from/8, len(v.bitmap)):])
-	return binary.LittleEndian.Uint64(bytes[:])>>(from%8) | uint64(bytes[8])<<(64-from%8)
+	from := uint(v.offset + w*64)
+	bytes := v.bitmap[min(int(from/8), len(v.bitmap)):]
+	if len(bytes) < 9 {
+		var padded [9]byte
+		copy(padded[:], bytes)
+		bytes = padded[:]
+	}
+	return binary.LittleEndian.Uint64(bytes)>>(from%8) | uint64(bytes[8])<<(64-from%8)
 }

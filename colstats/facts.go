@@ -44,15 +44,16 @@ func (r *reader) conclude(c *columnBuilder, e *evidence) *Encoded {
 		ExactZero: c.exact && !r.hull,
 	}, e.n, e.mem)
 	f := &result.Entries
+	showsRows, isBooleanData := c.showsRows(), c.isBooleanData()
 	for w := range e.words {
 		x := &e.words[w]
 		var k conclusion
 		if c.exact {
 			k = x.partition()
 		} else {
-			k = x.statistics(r.ownNulls(c, w), c.showsRows(), r.hull)
+			k = x.statistics(r.ownNulls(c, w), showsRows, r.hull)
 		}
-		if c.isBooleanData() {
+		if isBooleanData {
 			k.boundsCount &= r.trusted(c, w, BooleanBounds)
 		}
 		rows := rowsOf(w, e.n)

@@ -50,11 +50,14 @@ func edit[T arrow.FixedWidthType](e *evidence, s side) editor[T] {
 	return editor[T]{values: fixedValues[T](e.bounds[s]), of: e, side: s}
 }
 
-func (d *editor[T]) set(row int, v T) {
+func (d *editor[T]) set(row int, v T) { d.own()[row] = v }
+
+// own returns the values for changing them.
+func (d *editor[T]) own() []T {
 	if d.of != nil {
 		d.copy()
 	}
-	d.values[row] = v
+	return d.values
 }
 
 func (d *editor[T]) copy() {

@@ -29,13 +29,11 @@ func (r *reader) closeDecimals(c *columnBuilder, e *evidence, f *Facts) {
 		f.Bounded[w] = rows
 
 		c.undoMultiplier(&bounds, w, rows&inexact[minimum]&inexact[maximum], has, r.hull)
-		for row := range eachRow(w, rows&has[minimum]&large[minimum]) {
-			v := lower.values[row]
-			lower.set(row, atLeast(v.Sub(c.rounding.slack(v)), least))
+		if rounded := rows & has[minimum] & large[minimum]; rounded != 0 {
+			c.rounding.lower(valuesOf(lower.own(), w), rounded, least)
 		}
-		for row := range eachRow(w, rows&has[maximum]&large[maximum]) {
-			v := upper.values[row]
-			upper.set(row, atMost(v.Add(c.rounding.slack(v)), greatest))
+		if rounded := rows & has[maximum] & large[maximum]; rounded != 0 {
+			c.rounding.raise(valuesOf(upper.own(), w), rounded, greatest)
 		}
 		lower.fill(w, rows&^has[minimum], least)
 		upper.fill(w, rows&^has[maximum], greatest)
@@ -119,6 +117,20 @@ func (r *rounding) slack(v decimal128.Num) decimal128.Num {
 		return decimal128.Num{}
 	}
 	return shiftRight(v, r.shift).Add(decimal128.FromU64(r.more))
+}
+
+// lower subtracts their slack from the marked ones of up to 64 numbers.
+func (r *rounding) lower(values []decimal128.Num, rows uint64, least decimal128.Num) {
+	for i := range eachRow(0, rows) {
+		values[i] = atLeast(values[i].Sub(r.slack(values[i])), least)
+	}
+}
+
+// raise is like lower, but adds the slack.
+func (r *rounding) raise(values []decimal128.Num, rows uint64, greatest decimal128.Num) {
+	for i := range eachRow(0, rows) {
+		values[i] = atMost(values[i].Add(r.slack(values[i])), greatest)
+	}
 }
 
 func atLeast(v, least decimal128.Num) decimal128.Num {

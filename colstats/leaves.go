@@ -65,12 +65,12 @@ func (c *columnBuilder) evidenceOf(leaves [2]arrow.Array, n int, hull bool, mem 
 	}
 	narrow := !hull && c.areNarrow(leaves)
 	for s, a := range leaves {
-		present := validRows(a, n)
-		v := conversion{columnBuilder: c, side: side(s), hull: hull, mem: mem, usable: slices.Clone(present)}
+		present := validity(a)
+		v := conversion{columnBuilder: c, side: side(s), hull: hull, mem: mem, usable: present.words(n)}
 		if narrow {
 			a.Retain()
 			e.bounds[s] = a
-		} else if anySet(present) {
+		} else if anySet(v.usable) {
 			e.bounds[s] = v.bounds(a)
 		}
 		if e.bounds[s] == nil {
@@ -81,7 +81,9 @@ func (c *columnBuilder) evidenceOf(leaves [2]arrow.Array, n int, hull bool, mem 
 		}
 		for w, usable := range v.usable {
 			e.words[w].has[s] = usable
-			e.words[w].other |= present[w] &^ usable
+			if usable != ^uint64(0) {
+				e.words[w].other |= present.word(w) &^ usable
+			}
 		}
 		if c.exact && c.class == texts {
 			e.markEmpty(side(s))

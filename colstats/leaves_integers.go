@@ -172,13 +172,31 @@ func (v *conversion) integers(a arrow.Array) arrow.Array {
 		return nil
 	}
 	bounds := unfilledArray(v.mem, v.arrow, a.Len())
-	var spare [64]int64
-	for w := range v.usable {
-		values, unusable := s.word(&spare, w)
-		v.usable[w] &^= unusable
-		store(bounds, 64*w, values)
+	switch from, to := a.DataType().ID(), v.arrow.ID(); {
+	case from == arrow.INT32 && to == arrow.INT8: // Parquet has no smaller integers
+		shorten(fixedValues[int8](bounds), fixedValues[int32](a), v.usable)
+	case from == arrow.INT32 && to == arrow.INT16:
+		shorten(fixedValues[int16](bounds), fixedValues[int32](a), v.usable)
+	default:
+		var spare [64]int64
+		for w := range v.usable {
+			values, unusable := s.word(&spare, w)
+			v.usable[w] &^= unusable
+			store(bounds, 64*w, values)
+		}
 	}
 	return bounds
+}
+
+// shorten converts integers, and clears the bits of those that don't fit.
+func shorten[T int8 | int16](dst []T, src []int32, usable []uint64) {
+	dst = dst[:len(src)]
+	for row, v := range src {
+		dst[row] = T(v)
+		if int32(T(v)) != v {
+			clearBit(usable, row)
+		}
+	}
 }
 
 // longs returns a copy of an array of integers, or nil for other arrays. Numbers outside the range are unusable.

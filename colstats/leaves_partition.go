@@ -2,7 +2,6 @@ package colstats
 
 import (
 	"cmp"
-	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -21,17 +20,16 @@ func (r *reader) partitionLeaves(c *columnBuilder, raw *Raw, d *RawDemand, o Opt
 	if dictionary, ok := values.(*array.Dictionary); ok && hasPlainValues(dictionary) || !anySet(s.typed) {
 		codes = newBuffer(cmp.Or(raw.Recycler, o.allocator()), n*arrow.Uint16SizeBytes)
 		k.codes = arrow.GetData[uint16](codes.Bytes())
-		values = k.addAll(d, s, o.allocator())
+		values, s = k.addAll(d, s, o.allocator())
 		if values != nil {
 			defer values.Release()
 		}
-		s = s.gather(k.rows)
-		n = len(k.rows)
+		n = k.entries
 	}
 	e := c.evidenceOf([2]arrow.Array{values, values}, n, r.hull, o.allocator())
 	for w := range e.words {
 		e.words[w].keepOnly(s.typed[w])
-		e.words[w].isNull = s.null[w]
+		e.words[w].isNull = wordOf(s.null, w)
 	}
 	facts := r.conclude(c, e)
 	if entries := slices.Collect(EachSet(s.text)); len(entries) > 0 {
@@ -62,11 +60,16 @@ func parsePartitions(d Demand, n int, text func(i int) string, o Options) *Encod
 	return r.facts(o.allocator(), n)[0]
 }
 
-// sources says where the partition value of each row comes from. A row is marked in exactly one bitmap.
-type sources struct{ text, typed, null, unknown []uint64 }
+// sources says where the partition value of each row comes from. A row is marked in at most one bitmap. Nothing is
+// known about the other rows. text and null may be nil.
+type sources struct{ text, typed, null []uint64 }
 
 func sourcesOf(d *RawDemand, n int) sources {
-	s := sources{text: validRows(d.ValueText, n), typed: validRows(d.Value, n), null: bitmap(n), unknown: bitmap(n)}
+	s := sources{typed: validRows(d.Value, n)}
+	if d.ValueText == nil && d.HasValueText == nil && d.HasValue == nil {
+		return s
+	}
+	s.text, s.null = validRows(d.ValueText, n), bitmap(n)
 	for w, text := range s.text {
 		null := wordOf(d.HasValueText, w)
 		if d.Value != nil {
@@ -74,23 +77,30 @@ func sourcesOf(d *RawDemand, n int) sources {
 		}
 		s.null[w] = rowsOf(w, n) & null &^ text
 		s.typed[w] &^= text | null
-		s.unknown[w] = rowsOf(w, n) &^ (text | null | s.typed[w])
 	}
 	return s
 }
 
-func (s sources) gather(rows []int32) sources {
-	return sources{
-		text: gatherBits(s.text, rows), typed: gatherBits(s.typed, rows),
-		null: gatherBits(s.null, rows), unknown: gatherBits(s.unknown, rows),
+// unknown marks those of n rows that have no source. It returns nil if all are typed.
+func (s sources) unknown(n int) (rows []uint64) {
+	for w, typed := range s.typed {
+		if typed == rowsOf(w, n) {
+			continue
+		}
+		if rows == nil {
+			rows = bitmap(n)
+		}
+		rows[w] = rowsOf(w, n) &^ (typed | wordOf(s.text, w) | wordOf(s.null, w))
 	}
+	return rows
 }
 
 // A numbering gives equal values the same entry. There are never more entries than rows. In the zero value, each row
 // is an entry.
 type numbering struct {
-	codes []uint16 // the entry of each row
-	rows  []int32  // for each entry, a row with the same source and text
+	codes   []uint16 // the entry of each row
+	entries int
+	rows    []int32 // for each entry, a row with its value; addTyped may leave out the last entries
 }
 
 func (k *numbering) row(entry int) int {
@@ -100,49 +110,85 @@ func (k *numbering) row(entry int) int {
 	return int(k.rows[entry])
 }
 
-// addAll numbers all rows. Any typed values must have a dictionary. It returns a typed value for each entry, or nil.
-func (k *numbering) addAll(d *RawDemand, s sources, mem memory.Allocator) (typed arrow.Array) {
+// addAll numbers all rows. Any typed values must have a dictionary. It returns a typed value for each entry, or nil,
+// and the sources of the entries.
+func (k *numbering) addAll(d *RawDemand, s sources, mem memory.Allocator) (typed arrow.Array, byEntry sources) {
 	if texts, ok := d.ValueText.(*array.Dictionary); ok {
-		k.addIndexed(texts, s.text, unnumbered(texts))
+		k.addIndexed(texts, s.text)
 	} else {
 		k.addTexts(d.ValueText, s.text)
 	}
+	endOfTexts := len(k.rows)
 	k.addEqual(s.null)
-	k.addEqual(s.unknown)
-	w := slices.IndexFunc(s.typed, func(rows uint64) bool { return rows != 0 })
-	if w < 0 {
-		return nil
+	endOfNulls := len(k.rows)
+	k.addEqual(s.unknown(len(k.codes)))
+	firstTyped := len(k.rows)
+	k.entries = firstTyped
+	if anySet(s.typed) {
+		typed = k.addTyped(d.Value.(*array.Dictionary), s.typed, mem)
+		k.entries = typed.Len()
 	}
-	dictionary := d.Value.(*array.Dictionary)
-	entries := unnumbered(dictionary)
-	whole := len(k.rows)+len(entries) <= len(k.codes)/rowsPerEntry
-	if whole {
-		k.rows = slices.Grow(k.rows, len(entries))
-		anyTyped := int32(64*w + bits.TrailingZeros64(s.typed[w]))
-		for index := range entries {
-			entries[index] = int32(len(k.rows))
-			k.rows = append(k.rows, anyTyped)
+	return typed, sources{
+		text: rowsBetween(0, endOfTexts), null: rowsBetween(endOfTexts, endOfNulls),
+		typed: rowsBetween(firstTyped, k.entries),
+	}
+}
+
+// addTyped numbers the last rows, and returns a value for each entry. Those of earlier entries are meaningless.
+func (k *numbering) addTyped(d *array.Dictionary, marked []uint64, mem memory.Allocator) arrow.Array {
+	first, values := len(k.rows), d.Dictionary()
+	indexes := make([]int32, first)
+	if first+values.Len() > len(k.codes)/rowsPerEntry {
+		k.addIndexed(d, marked)
+		for _, row := range k.rows[first:] {
+			indexes = append(indexes, int32(d.GetValueIndex(int(row))))
+		}
+		return gatherValues(mem, values, indexes)
+	}
+	k.addWhole(d, marked)
+	if first == 0 {
+		values.Retain()
+		return values
+	}
+	for index := range int32(values.Len()) {
+		indexes = append(indexes, index)
+	}
+	return gatherValues(mem, values, indexes)
+}
+
+// addWhole numbers the marked rows of a dictionary array. The next entries are all its values, in their order.
+func (k *numbering) addWhole(d *array.Dictionary, marked []uint64) {
+	indexes := indexesOf(d)
+	first, last := int32(len(k.rows)), int32(d.Dictionary().Len()-1)
+	for w, rows := range marked {
+		if assembly && 64*w+64 <= len(k.codes) && last >= 0 &&
+			packSome((*[64]uint16)(k.codes[64*w:]), (*[64]int32)(indexes[64*w:]), rows, first, last) {
+			continue
+		}
+		for row := range eachRow(w, rows) {
+			if indexes[row] < 0 || indexes[row] > last {
+				panic("colstats: an index beyond its dictionary") // as Arrow's accessors do
+			}
+			k.codes[row] = uint16(first + indexes[row])
 		}
 	}
-	k.addIndexed(dictionary, s.typed, entries)
-	if whole && len(k.rows) == len(entries) {
-		dictionary.Dictionary().Retain()
-		return dictionary.Dictionary()
+}
+
+// packSome is [packIndexes] for the marked rows.
+func packSome(codes *[64]uint16, indexes *[64]int32, rows uint64, first, last int32) (valid bool) {
+	if rows == ^uint64(0) {
+		return packIndexes(codes, indexes, first, last)
 	}
-	indexes := make([]int32, len(k.rows))
-	for index, entry := range entries {
-		if entry >= 0 {
-			indexes[entry] = int32(index)
-		}
+	before := *codes
+	valid = packIndexes(codes, indexes, first, last)
+	for i := range eachRow(0, ^rows) {
+		codes[i] = before[i]
 	}
-	return gatherValues(mem, dictionary.Dictionary(), indexes)
+	return valid
 }
 
 // rowsPerEntry is the ratio from which on converting a whole dictionary is faster than finding its values that occur.
 const rowsPerEntry = 2
-
-// unnumbered returns -1 for each value of a dictionary.
-func unnumbered(d *array.Dictionary) []int32 { return slices.Repeat([]int32{-1}, d.Dictionary().Len()) }
 
 // addEqual gives the marked rows one entry.
 func (k *numbering) addEqual(marked []uint64) {
@@ -170,15 +216,14 @@ func (k *numbering) addTexts(a arrow.Array, marked []uint64) {
 	}
 }
 
-// addIndexed numbers the marked rows of a dictionary array. entries has the entry of each of its values. At first,
-// they are consecutive, or all are -1.
-func (k *numbering) addIndexed(d *array.Dictionary, marked []uint64, entries []int32) {
+// addIndexed numbers the marked rows of a dictionary array. Only the values that occur get entries.
+func (k *numbering) addIndexed(d *array.Dictionary, marked []uint64) {
 	indexes := indexesOf(d)
-	packs := assembly && len(entries) > 0 && entries[0] >= 0
+	entries := slices.Repeat([]int32{-1}, d.Dictionary().Len())
 	for w, rows := range marked {
 		if rows == ^uint64(0) {
 			to, from := (*[64]uint16)(k.codes[64*w:]), (*[64]int32)(indexes[64*w:])
-			if packs && packIndexes(to, from, entries[0], int32(len(entries)-1)) || renumber(to, from, entries) {
+			if renumber(to, from, entries) {
 				continue
 			}
 		}

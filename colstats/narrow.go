@@ -36,10 +36,21 @@ func isNarrow(a arrow.Array) bool { return a != nil && a.DataType().ID() == arro
 
 // within reports whether no number has a magnitude above a limit.
 func within(values []int64, limit uint64) bool {
-	for _, v := range values {
-		if uint64(v)+limit > 2*limit {
-			return false
+	for len(values) > 0 {
+		if len(values) >= 8 { // if the union of the bits is small, so is each number
+			v := (*[8]int64)(values)
+			if uint64(v[0]|v[1]|v[2]|v[3]|v[4]|v[5]|v[6]|v[7]) <= limit {
+				values = values[8:]
+				continue
+			}
 		}
+		n := min(len(values), 64)
+		for _, v := range values[:n] {
+			if uint64(v)+limit > 2*limit {
+				return false
+			}
+		}
+		values = values[n:]
 	}
 	return true
 }

@@ -110,11 +110,9 @@ var statisticsKeys = jsonindex.NewKeys(map[string]int{
 func newReader(layout *Layout, o Options) *reader {
 	r := &reader{limit: o.maxStatsBytes(), zone: o.Zone}
 	r.trustAll, r.trustOwn = o.trust()
-	cells := make([]cell, ringRows*len(layout.Demands))
 	for i, d := range layout.Demands {
 		r.columns = append(r.columns, newColumn(d, layout.Table, r.trustOwn))
 		c := &r.columns[i]
-		c.cells = cells
 		c.first = i
 		c.columns = len(layout.Demands)
 		path := d.Column.Physical
@@ -143,6 +141,12 @@ func newReader(layout *Layout, o Options) *reader {
 
 // grow makes room for n rows.
 func (r *reader) grow(n int) {
+	if len(r.columns) > 0 && r.columns[0].cells == nil { // a reader of arrays never needs them
+		cells := make([]cell, ringRows*len(r.columns))
+		for i := range r.columns {
+			r.columns[i].cells = cells
+		}
+	}
 	r.records = grown(r.records, n)
 	for i := range r.columns {
 		if c := &r.columns[i]; !c.idle {
