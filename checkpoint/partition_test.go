@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // randomPartitions returns an add of lateTable, and its row in a checkpoint. The keys are in random order and may be
@@ -79,6 +80,44 @@ func TestPartitionValuesEqualThoseOfTheAdds(t *testing.T) {
 		scan.Seen = endsInSeven
 		if !slices.Equal(describeAll(c.Batches(t.Context(), scan)), unseen) {
 			t.Errorf("%s: the facts differ with Seen", name)
+		}
+	}
+}
+
+func TestATypedNullIsNULLOnlyIfItsTextIs(t *testing.T) {
+	text := arrow.BinaryTypes.String
+	add := group("path", text, "partitionValues", arrow.MapOf(text, text),
+		"partitionValues_parsed", group("p", text, "q", arrow.PrimitiveTypes.Int32))
+	row := func(textOfP, textOfQ, p, q string) string {
+		return fmt.Sprintf(`{"add":{"path":"f","partitionValues":[{"key":"p","value":%s},{"key":"q","value":%s}],`+
+			`"partitionValues_parsed":{"p":%s,"q":%s}}}`, textOfP, textOfQ, p, q)
+	}
+	usual := []string{row(`"a"`, `"1"`, `"a"`, "1"), removeRow, row("null", "null", "null", "null")}
+	for name, tt := range map[string]struct {
+		last    string
+		matches int
+	}{
+		"all texts are parsed":           {row(`"a"`, `"7"`, `"a"`, "7"), 1},
+		"only NULLs":                     {row(`"a"`, "null", `"a"`, "null"), 0},
+		"a text isn't parsed":            {row(`"a"`, `"7"`, `"a"`, "null"), 1},
+		"beside another column's NULL":   {row("null", `"7"`, "null", "null"), 1},
+		"beside the NULL of a third key": {row(`"a"`, `"7"},{"key":"z","value":null`, `"a"`, "null"), 1},
+	} {
+		c := checkpointOfRows(t, add, append(slices.Repeat(usual, 200), tt.last))
+		program := compile(t, lateTable(t), "q = 7")
+		matches := 0
+		for b, err := range c.Batches(t.Context(), checkpoint.Scan{Layout: program.Layout()}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			result, err := program.Eval(b, new(vectorized.Scratch))
+			if err != nil {
+				t.Fatal(err)
+			}
+			matches += len(slices.Collect(colstats.EachSet(result.May)))
+		}
+		if matches != tt.matches {
+			t.Errorf("%s: %d files may match, want %d", name, matches, tt.matches)
 		}
 	}
 }

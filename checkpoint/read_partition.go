@@ -3,8 +3,10 @@ package checkpoint
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
 // maxPartitionText limits the partition values of one batch, in bytes.
@@ -19,7 +21,11 @@ func (b *batchReader) readPartitionTexts(raw *colstats.Raw) error {
 	var columns []*mapColumn
 	for i := range b.g.demands {
 		d, r := &b.g.demands[i], &raw.Demands[i]
-		if d.column.Partition && (r.Value == nil || r.Value.NullN() > 0) {
+		switch {
+		case !d.column.Partition || r.Value != nil && r.Value.NullN() == 0:
+		case r.Value != nil && b.g.parsedAllTexts() && b.hasAllValues(d.parsed):
+			r.HasValue = valid(nil, b.kept)
+		default:
 			c := newMapColumn(d.column.Physical[0], r, b.rows, b.scan.memory)
 			defer c.buffer.Release()
 			columns = append(columns, c)
@@ -46,6 +52,42 @@ func (b *batchReader) readPartitionTexts(raw *colstats.Raw) error {
 		size += c.finish(b.c.o.Allocator)
 	}
 	return p.checkSize(size)
+}
+
+// parsedAllTexts reports whether the footer proves that each typed null stands for a NULL. A NULL in the map gives a
+// typed null, and so does a missing key, which readers take for NULL. So if the map has as many keys as there are typed
+// values, and as many nulls, no typed null is left for a text that the writer couldn't parse.
+func (g *groupPlan) parsedAllTexts() bool {
+	others := g.rows - g.adds // each leaf has a null for these rows
+	if g.adds < 0 || g.nulls(g.key) != others || g.chunk(g.key).Entries-others != g.adds*int64(len(g.allParsed)) {
+		return false
+	}
+	var nulls int64
+	for _, n := range g.allParsed {
+		if g.nulls(n) < others {
+			return false
+		}
+		nulls += g.nulls(n) - others
+	}
+	return nulls == g.nulls(g.value)-others
+}
+
+// hasAllValues reports whether the nulls of a leaf's array are those of the file. Decoding also turns ambiguous values
+// into nulls, such as dates of another calendar.
+func (b *batchReader) hasAllValues(n *leaf.Node) bool {
+	stored := b.strips[n].present(b.row, b.rows)
+	for w := range stored {
+		stored[w] &= b.keep[w]
+	}
+	return countBits(stored) == b.kept-b.arrays[n].NullN()
+}
+
+// flatChildren returns the fields of a struct, or nil unless all are flat leaves.
+func flatChildren(n *leaf.Node) []*leaf.Node {
+	if n == nil || slices.ContainsFunc(n.Children, func(child *leaf.Node) bool { return !child.FlatLeaf() }) {
+		return nil
+	}
+	return n.Children
 }
 
 // partitionTexts reads the map partitionValues of a row group.

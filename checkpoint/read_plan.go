@@ -23,7 +23,8 @@ type filePlan struct {
 
 	numRecords, stats *leaf.Node
 	demands           []demandPlan
-	key, value        *leaf.Node // of the map partitionValues
+	key, value        *leaf.Node   // of the map partitionValues
+	allParsed         []*leaf.Node // the typed values of all partition columns; nil if the map isn't needed
 
 	witnesses []*leaf.Node // leaves that every add has: see groupPlan.witness
 
@@ -117,6 +118,7 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 		if again := repeating(n); again != nil && len(again.Children) == 2 {
 			if k, v := again.Children[0], again.Children[1]; isTextField(k) && isTextField(v) {
 				f.key, f.value = k, v
+				f.allParsed = flatChildren(add.Child("partitionValues_parsed"))
 			}
 		}
 	}
@@ -138,6 +140,7 @@ func (f *filePlan) listNodes() {
 	all := append([]*leaf.Node{
 		f.path, f.storageType, f.pathOrInlineDV, f.offset, f.numRecords, f.stats, f.key, f.value,
 	}, f.witnesses...)
+	all = append(all, f.allParsed...)
 	for _, d := range f.demands {
 		all = append(all, d.min, d.max, d.nulls, d.parsed)
 	}
