@@ -10,8 +10,8 @@ import (
 )
 
 // Alternatives are the reads of a transaction, bound to a table. Reads that differ only in the constants that they
-// compare columns with are gathered into a [Batch], and so are the members of a long IN list. Alternatives are safe for
-// concurrent use.
+// compare columns with are gathered into a [Batch], and so are the members of a long IN list or OR. Alternatives are
+// safe for concurrent use.
 type Alternatives struct {
 	Table  *schema.Table // nil if all reads are nil
 	Groups []Group       // in the order of their first reads

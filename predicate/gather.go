@@ -31,13 +31,14 @@ type gatherer struct {
 }
 
 // A shape is a conjunction without the constants of its comparisons. It has a row for each read, or for each member of
-// a read's IN list.
+// a read's IN list or OR.
 type shape struct {
 	operands []Expr
 	ops      []CompareOp
 	values   []boxes.Builder
 	others   []Expr  // the other conjuncts, which are the same in all reads
 	reads    []int32 // by row
+	isOr     bool    // the rows are the arguments of one read
 }
 
 // A readTerm compares an operand with a constant, with each member of a list, or with each row of a batch.
@@ -60,16 +61,40 @@ func (g *gatherer) addAll(reads []Expr) {
 	rows := 0
 	for _, e := range reads {
 		rows += mostRows(e)
+		if or, ok := e.(*Or); ok {
+			rows += len(or.Args)
+		}
 	}
 	if rows <= fewRows {
 		return
 	}
 	g.byKey = map[string]*shape{}
 	for i, e := range reads {
-		if e != nil && g.split(e) {
-			g.add(int32(i))
+		if or, ok := e.(*Or); ok {
+			g.addAlternatives(or, int32(i))
+		} else if e != nil && g.split(e) {
+			g.add(g.shape(), int32(i))
 		}
 	}
+}
+
+// addAlternatives gives a long OR a shape of its own, if its arguments have only the same comparisons of several
+// columns. Evaluators have better ways for one column.
+func (g *gatherer) addAlternatives(or *Or, read int32) {
+	if len(or.Args) <= fewRows || !g.split(or.Args[0]) || g.terms[0].operand == g.terms[len(g.terms)-1].operand {
+		return
+	}
+	first := slices.Clone(g.terms)
+	sameTest := func(a, b readTerm) bool { return a.operand == b.operand && a.op == b.op }
+	s := g.newShape()
+	s.isOr = true
+	for _, e := range or.Args {
+		if !g.split(e) || len(g.others) > 0 || !slices.EqualFunc(g.terms, first, sameTest) {
+			return
+		}
+		g.add(s, read)
+	}
+	g.shapes = append(g.shapes, s)
 }
 
 // mostRows returns the number of rows that a read may have in a shape.
@@ -267,8 +292,7 @@ func setExactly(v *Value, e Expr, t schema.Type) bool {
 }
 
 // add adds the rows of the current read to its shape.
-func (g *gatherer) add(read int32) {
-	s := g.shape()
+func (g *gatherer) add(s *shape, read int32) {
 	rows := 1
 	for _, t := range g.terms {
 		rows = max(rows, len(t.list))
@@ -316,13 +340,19 @@ func (g *gatherer) shape() *shape {
 	if s := g.byKey[string(key)]; s != nil {
 		return s
 	}
+	s := g.newShape()
+	g.shapes = append(g.shapes, s)
+	g.byKey[string(key)] = s
+	return s
+}
+
+// newShape returns the shape of the current read, without rows.
+func (g *gatherer) newShape() *shape {
 	s := &shape{values: make([]boxes.Builder, len(g.terms)), others: slices.Clone(g.others)}
 	for _, t := range g.terms {
 		s.operands = append(s.operands, g.operands[t.operand].bound)
 		s.ops = append(s.ops, t.op)
 	}
-	g.shapes = append(g.shapes, s)
-	g.byKey[string(key)] = s
 	return s
 }
 
@@ -349,6 +379,9 @@ func (g *gatherer) group(s *shape) (_ Group, remainder *Filter, ok bool) {
 	rows := newBatch(s.operands, terms)
 	rows.makeIndex()
 	group := Group{First: int(s.reads[0]), Rows: rows, PartitionRows: rows.ofPartition(), Reads: s.reads}
+	if s.isOr && group.PartitionRows != rows { // an OR with a data column is no partition predicate in Delta
+		group.PartitionRows = nil
+	}
 	if group.PartitionRows != nil && group.PartitionRows != rows {
 		conjuncts = append(conjuncts, group.PartitionRows)
 	}

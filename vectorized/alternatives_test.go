@@ -240,3 +240,58 @@ func TestLongORsAreSearched(t *testing.T) {
 		})
 	}
 }
+
+// Invariant 5: gathering the arguments of an OR must not give it a partition predicate that Delta doesn't see.
+func TestAGatheredORIsStillOneRead(t *testing.T) {
+	pairs := [][2]string{{"p", "l"}, {"p", "ps"}, {"ps", "s"}, {"dt", "d"}, {"l", "ts"}}
+	rapid.Check(t, func(t *rapid.T) {
+		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
+		names := rapid.SampledFrom(pairs).Draw(t, "columns")
+		key, ranged := testColumn(names[0]), testColumn(names[1])
+		const files = 200
+		var ofKey, ofRanged []fileFacts
+		for range files {
+			_, ofFile := nearbyFile(rng, []*schema.Column{key, ranged})
+			ofKey = append(ofKey, ofFile[0])
+			ofRanged = append(ofRanged, ofFile[1])
+		}
+		facts := map[*schema.Column]*colstats.Facts{
+			key: makeFacts(t, key, ofKey), ranged: makeFacts(t, ranged, ofRanged),
+		}
+		keys := rapid.SampledFrom([]int{1, ordinals}).Draw(t, "keys")
+		var sqls []string
+		for range 50 {
+			from := 1 + rng.IntN(ordinals)
+			to := from + rng.IntN(20) - 1 // some ranges are empty
+			sqls = append(sqls, fmt.Sprintf("%s = %s AND %s BETWEEN %s AND %s",
+				names[0], nth(key, rng.IntN(keys)).SQL(), names[1], nth(ranged, from).SQL(), nth(ranged, to).SQL()))
+		}
+		oneShape := rapid.Bool().Draw(t, "one shape")
+		if !oneShape {
+			sqls = append(sqls, names[1]+" IS NULL")
+		}
+		gathered, plain := compileBothWays(t, strings.Join(sqls, " OR "))
+		if is := gathered.reads[0].rows != nil; keys > 1 && is != oneShape {
+			t.Errorf("gathered is %t", is)
+		}
+		got, want := evaluate(t, gathered, facts, files, false), evaluate(t, plain, facts, files, true)
+		if !slices.Equal(got.may, want.may) || !slices.Equal(got.partition, want.partition) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
+// compileBothWays compiles a read as usual, and without gathering.
+func compileBothWays(t *rapid.T, sql string) (gathered, plain *Program) {
+	reads, err := bindSQL(sql)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if gathered, err = CompileSQL(reads[0].Table, []string{sql}, Options{}); err != nil {
+		t.Fatal(err)
+	}
+	c := newCompiler()
+	c.table = reads[0].Table
+	c.add(predicate.Group{Predicate: reads[0]})
+	return gathered, c.program(Options{}, wholeReads)
+}

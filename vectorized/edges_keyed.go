@@ -88,7 +88,10 @@ func (e keyedEdges[E]) crossesOne(lower, upper *bound, file int, start bool) boo
 	return (k&1 == 1) != start || k < e.len() && !e.at.below(upper, file, k)
 }
 
-func (e keyedEdges[E]) place(files []uint16, _ []byte, b *bound, edge int) int {
+func (e keyedEdges[E]) place(files []uint16, fences []byte, b *bound, edge int) int {
+	if decimals, ok := any(e.at).(decimalEdges); ok && b.decimals != nil {
+		return place(files, fences, b.decimals, decimals[edge].Greater)
+	}
 	return sort.Search(len(files), func(i int) bool { return !e.at.below(b, int(files[i]), edge) })
 }
 

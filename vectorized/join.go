@@ -1,6 +1,8 @@
 package vectorized
 
 import (
+	"math/bits"
+
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
 )
@@ -124,18 +126,23 @@ func (r *run) join(s *search, first int, files uint64) (yes, open uint64) {
 func (j *join) pairs(dst []joinPair, first int, files uint64) (_ []joinPair, long uint64) {
 	codes, lists := j.codes[first:], j.lists
 	n := 0
-	for i := range eachBit(files) {
+	for ; files != 0; files &= files - 1 {
+		i := bits.TrailingZeros64(files) & 63
 		list := lists[codes[i]]
 		rows := list.Len()
-		if rows >= maxJoined {
-			long |= 1 << i
-			continue
-		}
-		// Most lists are short, so the branch is predictable if a step writes four pairs. The next file overwrites the
-		// excess.
-		for k := 0; k < rows; k += 4 {
-			p := joinPair(64*(int(list.First)+k) + i)
-			*(*[4]joinPair)(dst[n+k : n+k+4]) = [4]joinPair{p, p + 64, p + 2*64, p + 3*64}
+		// Most lists are short, so the branch is predictable if each file writes four pairs. The next file overwrites
+		// the excess.
+		p := joinPair(64*int(list.First) + i)
+		four := dst[n : n+4 : n+4]
+		four[0], four[1], four[2], four[3] = p, p+64, p+2*64, p+3*64
+		if rows > 4 {
+			if rows >= maxJoined {
+				long |= 1 << i
+				continue
+			}
+			for k := 4; k < rows; k++ {
+				dst[n+k] = p + joinPair(64*k)
+			}
 		}
 		n += rows
 	}

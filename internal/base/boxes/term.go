@@ -40,6 +40,8 @@ func (t *Term) Numbers(lo, hi int64) Range {
 		r.First = t.Values.below(lo)
 	}
 	switch {
+	case t.Lower && t.Upper && (r.First == r.End || t.Values.numbers[r.First] > hi): // as in Texts
+		r.End = r.First
 	case t.Lower && t.Strict:
 		r.End = t.Values.below(hi)
 	case t.Lower:
