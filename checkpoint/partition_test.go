@@ -98,6 +98,7 @@ func TestATypedNullIsNULLOnlyIfItsTextIs(t *testing.T) {
 		matches int
 	}{
 		"all texts are parsed":           {row(`"a"`, `"7"`, `"a"`, "7"), 1},
+		"a key is missing":               {strings.Replace(row(`"a"`, "null", `"a"`, "null"), `"q"`, `"z"`, 1), 1},
 		"only NULLs":                     {row(`"a"`, "null", `"a"`, "null"), 0},
 		"a text isn't parsed":            {row(`"a"`, `"7"`, `"a"`, "null"), 1},
 		"beside another column's NULL":   {row("null", `"7"`, "null", "null"), 1},

@@ -23,7 +23,7 @@ func (b *batchReader) readPartitionTexts(raw *colstats.Raw) error {
 		d, r := &b.g.demands[i], &raw.Demands[i]
 		switch {
 		case !d.column.Partition || r.Value != nil && r.Value.NullN() == 0:
-		case r.Value != nil && b.g.parsedAllTexts() && b.hasAllValues(d.parsed):
+		case r.Value != nil && b.typedNullsAreNULL() && b.hasAllValues(d.parsed):
 			r.HasValue = valid(nil, b.kept)
 		default:
 			c := newMapColumn(d.column.Physical[0], r, b.rows, b.scan.memory)
@@ -54,9 +54,17 @@ func (b *batchReader) readPartitionTexts(raw *colstats.Raw) error {
 	return p.checkSize(size)
 }
 
-// parsedAllTexts reports whether the footer proves that each typed null stands for a NULL. A NULL in the map gives a
-// typed null, and so does a missing key, which readers take for NULL. So if the map has as many keys as there are typed
-// values, and as many nulls, no typed null is left for a text that the writer couldn't parse.
+// typedNullsAreNULL reports whether each null in partitionValues_parsed is proven to stand for a NULL.
+func (r *pieceReader) typedNullsAreNULL() bool {
+	if r.exactNulls == nil {
+		r.exactNulls = new(r.g.parsedAllTexts() && r.hasOnlyParsedKeys())
+	}
+	return *r.exactNulls
+}
+
+// parsedAllTexts reports whether the footer proves that each text has a typed value. A NULL in the map gives a
+// typed null, so if the map has as many keys as there are typed values, and as many nulls, no typed null is left for a
+// text that the writer couldn't parse.
 func (g *groupPlan) parsedAllTexts() bool {
 	others := g.rows - g.adds // each leaf has a null for these rows
 	if g.adds < 0 || g.nulls(g.key) != others || g.chunk(g.key).Entries-others != g.adds*int64(len(g.allParsed)) {
@@ -70,6 +78,32 @@ func (g *groupPlan) parsedAllTexts() bool {
 		nulls += g.nulls(n) - others
 	}
 	return nulls == g.nulls(g.value)-others
+}
+
+// hasOnlyParsedKeys reports whether each key of the map has a typed value. Otherwise another key may take the place of
+// a missing one in the counts of parsedAllTexts. Errors are left to the reader of the map.
+func (r *pieceReader) hasOnlyParsedKeys() bool {
+	chunk := r.g.chunk(r.g.key)
+	if !chunk.AllIndexed() {
+		return false
+	}
+	column := r.file.Column(chunk, r.scan.memory)
+	defer column.Close()
+	const null = 1 // has a code, too
+	if codes, _, err := column.Dictionary(); err != nil || codes != len(r.g.allParsed)+null {
+		return false
+	}
+	keys, _, err := column.DecodeRange(0, len(r.g.allParsed))
+	if err != nil {
+		return false
+	}
+	defer keys.Release()
+	for i := range keys.Len() {
+		if !slices.ContainsFunc(r.g.allParsed, func(n *leaf.Node) bool { return n.Name == string(text(keys, i)) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // hasAllValues reports whether the nulls of a leaf's array are those of the file. Decoding also turns ambiguous values

@@ -115,7 +115,8 @@ type pieceReader struct {
 	unseen []int           // scratch: the adds of a batch that Seen doesn't report
 	paths  []*latePaths    // of the batches so far, unless Scan.Seen is set
 
-	pathPages *ahead.Partial // of a remote file, which these batches share; nil until needed
+	exactNulls *bool          // see typedNullsAreNULL; nil until needed
+	pathPages  *ahead.Partial // of a remote file, which these batches share; nil until needed
 }
 
 func (r *pieceReader) close() {

@@ -84,6 +84,13 @@ func (g *gatherer) addAlternatives(or *Or, read int32) {
 	if len(or.Args) <= fewRows || !g.split(or.Args[0]) || g.terms[0].operand == g.terms[len(g.terms)-1].operand {
 		return
 	}
+	rows := 0
+	for _, e := range or.Args {
+		rows += mostRows(e)
+		if rows > maxNodes { // arguments may share one long list
+			return
+		}
+	}
 	first := slices.Clone(g.terms)
 	sameTest := func(a, b readTerm) bool { return a.operand == b.operand && a.op == b.op }
 	s := g.newShape()

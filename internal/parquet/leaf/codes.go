@@ -14,7 +14,10 @@ import (
 
 // Coded reports whether the footer says that all pages of a flat leaf's chunk use the dictionary. If that is wrong,
 // reading codes fails with [ErrIndex].
-func (c *Chunk) Coded() bool { return c.Node.Rep == 0 && c.indexed > 0 && c.unindexed == 0 }
+func (c *Chunk) Coded() bool { return c.Node.Rep == 0 && c.AllIndexed() }
+
+// AllIndexed is like Coded, for any leaf.
+func (c *Chunk) AllIndexed() bool { return c.indexed > 0 && c.unindexed == 0 }
 
 var errNotCoded = fmt.Errorf("%w: a page lacks the dictionary that the footer promises", ErrIndex)
 
