@@ -16,10 +16,14 @@ import (
 type Reads[Request, Result any] struct {
 	// Read serves the requests of some calls. Its context has the values of the first call's context.
 	Read func(context.Context, []Request) (Result, error)
+	// Heavy is for reads that take much memory and processor time. They never overlap. One that had several callers is
+	// followed by a pause of the same length, in which other work has the processors, and its callers return.
+	Heavy bool
 
 	mu            sync.Mutex
 	running, next *read[Request, Result] // nil if there is none
 	gathering     time.Duration          // how long the next read waits for more calls
+	pauseEnds     time.Time              // only if Heavy
 }
 
 type read[Request, Result any] struct {
@@ -106,14 +110,18 @@ func (s *Reads[Request, Result]) run(ctx context.Context, r, before *read[Reques
 	defer close(r.done)
 	defer r.cancel()
 	if before != nil {
+		var impatient <-chan time.Time
+		if !s.Heavy {
+			impatient = time.After(patience)
+		}
 		select {
 		case <-before.done:
-		case <-time.After(patience):
+		case <-impatient:
 		case <-ctx.Done():
 		}
 	}
 	s.mu.Lock()
-	gathering := s.gathering
+	gathering := max(s.gathering, time.Until(s.pauseEnds))
 	s.mu.Unlock()
 	_ = retry.Machine.Sleep(ctx, gathering) // fails only if all callers have left
 	if !s.begin(r) {
@@ -143,6 +151,9 @@ func (s *Reads[Request, Result]) end(r *read[Request, Result], began time.Time) 
 	s.gathering = 0
 	if r.callers > 1 {
 		s.gathering = gatheringAfter(time.Since(began))
+	}
+	if s.Heavy && len(r.requests) > 1 {
+		s.pauseEnds = time.Now().Add(time.Since(began))
 	}
 	if s.running == r {
 		s.running = nil

@@ -110,3 +110,19 @@ func TestPanicOfAReadReachesItsCaller(t *testing.T) {
 	}()
 	_, _ = reads.Do(t.Context(), 1)
 }
+
+func TestHeavyReadsNeverOverlapAndPauseIfShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const takes = 10 * patience
+		reads := &Reads[int, []int]{Heavy: true, Read: func(_ context.Context, requests []int) ([]int, error) {
+			time.Sleep(takes)
+			return requests, nil
+		}}
+		first := start(t.Context(), reads, 1)
+		second := start(t.Context(), reads, 2)
+		start(t.Context(), reads, 3)
+		expectAnswer(t, first, answer{requests: []int{1}, took: takes})
+		expectAnswer(t, second, answer{requests: []int{2, 3}, took: 2 * takes})
+		expectAnswer(t, start(t.Context(), reads, 4), answer{requests: []int{4}, took: 2 * takes})
+	})
+}

@@ -134,6 +134,16 @@ func (b *Builder) Append(e *colstats.Encoded, from, to int) bool {
 	return b.appendRows(e.Facts(), from, to)
 }
 
+// AppendFiles is like Append, for some files of a column that has at least the facts of the builder's demand.
+func (b *Builder) AppendFiles(c *Column, files []int32) bool {
+	b.dropCodes()
+	f := c.take(files).facts(0, len(files))
+	if b.c.lower == nil {
+		f.Bounded = nil
+	}
+	return b.appendRows(&f, 0, len(files))
+}
+
 func (b *Builder) appendRows(f *colstats.Facts, from, to int) bool {
 	c := &b.c
 	c.exactZero = c.exactZero && f.ExactZero

@@ -13,6 +13,8 @@
 //
 // The adds of later commits stay whole while there is room. Then the oldest ones keep only their facts and their place
 // in the commit, from where a selection reads them again. So a busy table fits, even if its checkpoints are far apart.
+// If even that is too much, further commits overflow: they stay in the log, and selections read them in passes. A
+// column of the checkpoint that doesn't fit is read in passes, too. Package backlog tries to prevent an overflow.
 //
 // A goroutine in the background builds a search tree for each column that is used again. Once many files have changed,
 // it also builds the next generation from a newer checkpoint. Callers use the old generation meanwhile.
@@ -24,8 +26,11 @@
 //  2. Files are identified as by replay: by [action.ReplayPath] and deletion vector. The last action for a file counts.
 //  3. Commits are applied in order, without a gap.
 //  4. Everything that a generation keeps counts against one limit. See [generation.shrink] for what goes first.
+//     The exceptions are 24 bytes for each commit of the overflow, and [Index.settle].
 //  5. A selection takes its segments and columns once, and these never change. Later commits only add to what is known
 //     about later versions.
 //  6. Mutexes are held for work in memory alone, never for a read.
 //  7. A selection whose request fails tries once more, and then fails. It doesn't scan, and the generation stays.
+//  8. A lack of memory starts no scan of a snapshot, unless the limit is zero. Selections that wait together share a
+//     pass, whose memory doesn't depend on the length of the log. Shared passes leave half of the time to other work.
 package fileindex

@@ -55,6 +55,14 @@ func (f *facts) columns() []*column {
 	return nil
 }
 
+// like returns the column that has the facts of another list's column, or nil.
+func (f *facts) like(c *column) *column {
+	if d := f.decoded.Load(); d != nil {
+		return d.column(c.layout, c.demand)
+	}
+	return nil
+}
+
 // dropColumns frees all columns.
 func (f *facts) dropColumns() {
 	if d := f.decoded.Load(); d != nil {
@@ -137,7 +145,8 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 		d.files += b.Len()
 		var bytes int64
 		for i := range builders {
-			if !builders[i].append(b.Encoded(i), b.Len()) {
+			copyRange := func(open *bounds.Builder, from, to int) bool { return open.Append(b.Encoded(i), from, to) }
+			if !builders[i].append(b.Len(), copyRange) {
 				return nil, errTooLarge
 			}
 			bytes += builders[i].bytes()
@@ -167,14 +176,14 @@ type columnBuilder struct {
 }
 
 // append adds the facts about n files. It returns false if their bounds are too long.
-func (b *columnBuilder) append(f *colstats.Encoded, n int) bool {
+func (b *columnBuilder) append(n int, copyRange func(open *bounds.Builder, from, to int) bool) bool {
 	for from := 0; from < n; {
 		if b.open == nil {
 			demand := b.column.layout.Demands[b.column.demand]
 			b.open = bounds.NewBuilder(demand, min(b.reserved, max(b.mostFiles-b.files, 0)))
 		}
 		to := min(n, from+runFiles-b.files%runFiles)
-		if !b.open.Append(f, from, to) {
+		if !copyRange(b.open, from, to) {
 			return false
 		}
 		b.files += to - from

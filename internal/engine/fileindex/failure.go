@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -26,11 +25,12 @@ func isRequestError(err error) bool {
 	return ok
 }
 
-// lastingErrors don't go away with a retry. ErrDenied is how S3 reports a deleted file to some callers.
+// lastingErrors don't go away with a retry. ErrDenied is how S3 reports a deleted file to some callers. An early end
+// of a file isn't among them, because a cut connection looks the same.
 var lastingErrors = []error{
 	logstore.ErrNotFound, logstore.ErrDenied, logstore.ErrGone, logstore.ErrTooLarge, logstore.ErrOutside,
 	action.ErrCorrupt, action.ErrLimit, checkpoint.ErrCorrupt, deltalog.ErrCorrupt, deltalog.ErrReplaced,
-	io.EOF, io.ErrUnexpectedEOF, errStale,
+	errStale,
 }
 
 func isLasting(err error) bool {

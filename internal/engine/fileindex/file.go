@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -115,7 +116,10 @@ func (s stretch) read(ctx context.Context, store logstore.Store) error {
 	}
 	defer commit.Close() // only read: nothing is lost when closing fails
 	text := make([]byte, last.end-first.offset)
-	if _, err := io.ReadFull(io.NewSectionReader(commit, first.offset, int64(len(text))), text); err != nil {
+	if err := readExactly(ctx, commit, text, first.offset); err != nil {
+		if hasOtherSize(ctx, store, name, first.commitBytes) {
+			err = errStale
+		}
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	for _, d := range s {
@@ -126,4 +130,28 @@ func (s stretch) read(ctx context.Context, store logstore.Store) error {
 		*d.into = bytes.Clone(line) // frees the text between the lines
 	}
 	return nil
+}
+
+// readExactly fills p. A plain read of a remote file would request hundreds of times the size of a line.
+func readExactly(ctx context.Context, f logstore.File, p []byte, offset int64) (err error) {
+	var n int
+	if remote, ok := f.(logstore.ContextReaderAt); ok {
+		n, err = remote.ReadAtContext(ctx, p, offset)
+	} else {
+		n, err = f.ReadAt(p, offset)
+	}
+	if n == len(p) {
+		return nil
+	}
+	return cmp.Or(err, io.ErrUnexpectedEOF)
+}
+
+// hasOtherSize reports whether a file is known to have changed its size.
+func hasOtherSize(ctx context.Context, store logstore.Store, name string, size int64) bool {
+	f, err := store.Open(ctx, name)
+	if err != nil {
+		return false
+	}
+	defer f.Close() // only read: nothing is lost when closing fails
+	return f.Size() != size
 }

@@ -6,9 +6,12 @@ import (
 	"maps"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 )
 
 // This file moves a generation on by commits.
@@ -24,7 +27,7 @@ const (
 
 // A commitID tells apart the commits that different histories of a table have under one version.
 type commitID struct {
-	txnID           string
+	txnID           uint64 // a hash
 	timestamp, size int64
 }
 
@@ -33,7 +36,7 @@ func idOf(c *deltalog.Commit) commitID {
 	if c.Info == nil {
 		return id
 	}
-	id.txnID = c.Info.TxnID()
+	id.txnID = xxh3.HashStringSeed(c.Info.TxnID(), seed)
 	if t := c.Info.Timestamp(); t != nil {
 		id.timestamp = *t
 	}
@@ -68,7 +71,7 @@ func (g *generation) applyRead(c *deltalog.Commit) error {
 // apply adds a commit if it is the next one, and the early ones after it. The caller holds applying.
 func (g *generation) apply(c *deltalog.Commit) error {
 	for ; c != nil; c = g.early[g.recent.version()+1] {
-		if err := g.recent.apply(c); err != nil {
+		if err := g.applyOne(c); err != nil {
 			return err
 		}
 	}
@@ -81,7 +84,21 @@ func (g *generation) apply(c *deltalog.Commit) error {
 		}
 	}
 	g.earlyBytes.Store(bytes)
-	return g.shrink()
+	g.shrink()
+	return nil
+}
+
+// applyOne adds the next commit, to the overflow if it doesn't fit. It ignores any other commit (invariant 3).
+func (g *generation) applyOne(c *deltalog.Commit) error {
+	v := g.recent.view.Load()
+	if c.Version != v.head.Version+1 {
+		return nil
+	}
+	if len(v.overflow) > 0 || weightOf(c) > max(g.roomForCommits(), 0) {
+		g.recent.skip(c)
+		return nil
+	}
+	return g.recent.apply(c)
 }
 
 // catchUp moves the generation on to a version. gaps is the current Index.gaps.
@@ -99,7 +116,7 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 	}
 	defer g.catchingUp.Release(1)
 	if verified() && version-g.recent.version() <= maxBehind {
-		return g.readUpTo(ctx, version)
+		return g.readUpTo(ctx, version, maxBehind, nil)
 	}
 	if g.stale {
 		return errStale
@@ -116,7 +133,7 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 // errStale if the log doesn't provably continue the generation, or if a new generation costs less.
 func (g *generation) bridge(ctx context.Context, version int64) error {
 	head := &g.recent.view.Load().head
-	if head.Entry.Name == "" || PrefersCheckpoint(ctx, g.log, g.storedRows(), head.Version, version-head.Version) {
+	if head.Entry.Name == "" || PrefersCheckpoint(ctx, g.log, g.storedFiles(), head.Version, version-head.Version) {
 		return errStale
 	}
 	commits, continued, err := g.log.Following(ctx, head)
@@ -129,7 +146,7 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	g.applying.Lock()
 	clear(g.early) // the log may no longer have them
 	g.applying.Unlock()
-	return g.read(ctx, commits)
+	return g.readUpTo(ctx, head.Version+int64(len(commits)), ReadAhead(commits), nil)
 }
 
 // PrefersCheckpoint reports whether starting over with the newest checkpoint costs less than reading some commits after
@@ -137,7 +154,7 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 func (x *Index) PrefersCheckpoint(ctx context.Context, version int64, commits int) bool {
 	var rows int64
 	if g := x.acquire(); g != nil {
-		rows = g.storedRows()
+		rows = g.storedFiles()
 		g.release()
 	}
 	return PrefersCheckpoint(ctx, x.log, rows, version, int64(commits))
@@ -159,32 +176,35 @@ func PrefersCheckpoint(ctx context.Context, log *deltalog.Log, rows, version, co
 	return err == nil && hint.Version-version > cost
 }
 
-// readUpTo reads the missing commits up to a version by their names.
-func (g *generation) readUpTo(ctx context.Context, version int64) error {
-	var missing []deltalog.CommitFile
-	for next := g.recent.version() + 1; next <= version; next++ {
-		missing = append(missing, deltalog.CommitFile{Version: next})
-	}
-	return g.read(ctx, missing)
-}
-
-// read reads commits, and applies them.
-func (g *generation) read(ctx context.Context, commits []deltalog.CommitFile) error {
-	if len(commits) == 0 {
-		return nil
-	}
-	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
-		return g.log.Commit(ctx, f.Version)
-	}
-	for c, err := range ordered.Map(ctx, ReadAhead(commits), ordered.Items(commits), read, nil) {
+// readUpTo reads the missing commits up to a version, and applies them. It decodes the columns of some layouts on the
+// way, so that they count against the limit in time, and no dropped line has to be read again for them.
+func (g *generation) readUpTo(ctx context.Context, version int64, inFlight int, layouts []*colstats.Layout) error {
+	var undecoded int64 // bytes
+	for c, err := range logtail.Read(ctx, g.recent.version()+1, version, inFlight, g.log.Commit) {
 		if err != nil {
 			return commitFailure(err)
 		}
 		if err := g.applyRead(c); err != nil {
 			return err
 		}
+		undecoded += c.Entry.Size
+		if undecoded > g.slack()/2 || c.Version == version {
+			g.decodeSegments(ctx, layouts)
+			undecoded = 0
+		}
 	}
 	return nil
+}
+
+// decodeSegments decodes the columns that segments lack. It stops at an error, which the next selection meets again.
+func (g *generation) decodeSegments(ctx context.Context, layouts []*colstats.Layout) {
+	for _, layout := range layouts {
+		for _, s := range g.recent.view.Load().segments {
+			if _, err := s.columnsFor(ctx, layout); err != nil {
+				return
+			}
+		}
+	}
 }
 
 // ReadAhead returns how many commits are read at once. A remote store takes as long for one as for many, so small
@@ -194,7 +214,12 @@ func ReadAhead(commits []deltalog.CommitFile) int {
 	for _, c := range commits {
 		largest = max(largest, c.Entry.Size)
 	}
-	if largest == 0 { // they weren't listed
+	return readAhead(largest)
+}
+
+// readAhead is [ReadAhead] for the size of the largest commit.
+func readAhead(largest int64) int {
+	if largest == 0 { // unknown
 		return maxBehind
 	}
 	return int(min(max(8<<20/largest, 16), 128))

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // These errors say why a generation can't answer. They never leave the package.
@@ -25,12 +24,15 @@ var (
 // A generation is one checkpoint, and the commits after it. It is safe for concurrent use.
 type generation struct {
 	log    *deltalog.Log
-	scans  *scanQueue
 	limit  int64   // bytes
 	base   int64   // the version of the checkpoint; -1 if there is none
 	newest int64   // like base, but includes checkpoints that couldn't be opened
 	stored *stored // nil if there is no checkpoint
 	recent *recent
+
+	overflow   *passes
+	successor  atomic.Pointer[generation] // while it is being built
+	selectedAt atomic.Int64               // the newest version when a selection last ended
 
 	cancel context.CancelFunc // ends reads of the checkpoint
 	refs   atomic.Int64       // the last one closes the checkpoint
@@ -44,8 +46,8 @@ type generation struct {
 	untold     map[int64]commitID         // commits that were read from the log before the owner told of them
 	earlyBytes atomic.Int64
 
-	// The recent changes and their bytes when the generation was built, or last tried to find a successor.
-	knownChanges, knownBytes atomic.Int64
+	// The recent changes and their weight when the generation was built, or last tried to find a successor.
+	knownChanges, knownWeight atomic.Int64
 }
 
 // checkpointVersion returns the version of the checkpoint, or -1 if there is none.
@@ -55,7 +57,6 @@ func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p
 func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) *generation {
 	g := &generation{
 		log:        x.log,
-		scans:      x.scans,
 		limit:      x.o.Memory.Limit(),
 		base:       checkpointVersion(parts),
 		newest:     parts.NewestCheckpoint,
@@ -66,6 +67,8 @@ func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) 
 		untold:     map[int64]commitID{},
 	}
 	g.refs.Store(1)
+	g.overflow = newPasses(g.readOverflow)
+	g.selectedAt.Store(parts.Version)
 	if parts.Checkpoint != nil {
 		g.stored = newStored(parts.Checkpoint, x.o.Stats, g.limit)
 	}
@@ -83,7 +86,7 @@ func (g *generation) release() {
 	}
 }
 
-// storedRows returns about how many files the checkpoint has.
+// storedRows returns the number of the checkpoint's actions, including its tombstones.
 func (g *generation) storedRows() int64 {
 	if g.stored == nil {
 		return 0
@@ -91,8 +94,21 @@ func (g *generation) storedRows() int64 {
 	return int64(g.stored.facts.mostFiles)
 }
 
+// storedFiles returns the number of the checkpoint's files, or storedRows until they are counted.
+func (g *generation) storedFiles() int64 {
+	if g.stored != nil {
+		if sources := g.stored.sources.Load(); sources != nil {
+			return int64(sources.files)
+		}
+	}
+	return g.storedRows()
+}
+
 // count returns the number of files in a view, if a selection has read the checkpoint: see [Index.Count].
 func (g *generation) count(v *view) (files int64, known bool) {
+	if len(v.overflow) > 0 {
+		return 0, false
+	}
 	if g.stored == nil {
 		return v.net, true
 	}
@@ -115,54 +131,4 @@ func (g *generation) lacksFiles(head *deltalog.Head) (lacks, known bool) {
 		return false, false
 	}
 	return files < head.Size.Files, true
-}
-
-// storedSurvivors returns the files of the checkpoint that a program keeps, including removed ones.
-func (g *generation) storedSurvivors(ctx context.Context, at Version, p *vectorized.Program) ([]survivor, error) {
-	columns, err := g.stored.columnsFor(ctx, p.Layout(), g.roomForColumns)
-	if errors.Is(err, errTooLarge) {
-		end, err := g.scans.begin(ctx, at, err)
-		if err != nil {
-			return nil, err
-		}
-		defer end()
-		return g.stored.stream(ctx, p)
-	}
-	if err != nil {
-		return nil, err
-	}
-	hits, err := columns.search(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	return g.stored.adds(ctx, hits)
-}
-
-// find returns the files of a version that a program keeps. If doubtful is set, a newer checkpoint may lack one of
-// them: see [recent.removedWithoutVector].
-func (g *generation) find(
-	ctx context.Context, at Version, p *vectorized.Program,
-) (matches []Match, doubtful bool, err error) {
-	v := g.recent.view.Load()
-	m := v.head.Metadata
-	if at.Number < v.oldest || at.Number > v.head.Version || m == nil || m.ID != at.TableID {
-		return nil, false, errVersion
-	}
-	var survivors []survivor
-	if g.stored != nil {
-		if survivors, err = g.storedSurvivors(ctx, at, p); err != nil {
-			return nil, false, g.checkpointFailure(ctx, err)
-		}
-		survivors = g.recent.dropReplaced(survivors, at.Number)
-	}
-	added, err := survivorsOf(ctx, g.log, v.segments, at.Number, p)
-	if err != nil {
-		return nil, false, err
-	}
-	survivors = append(survivors, added...)
-	matches, err = parse(survivors)
-	for i, m := range matches {
-		doubtful = doubtful || g.recent.removedWithoutVector(m.Add, survivors[i].added)
-	}
-	return matches, doubtful, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
@@ -24,7 +25,7 @@ type Options struct {
 	Scanned func(context.Context, ScanReport)
 }
 
-// retryAfter is how many selections do without the files or columns that didn't fit, before the next attempt.
+// retryAfter is how many scans or passes do without a generation or a column that has failed, before the next attempt.
 const retryAfter = 100
 
 // An Index keeps the files of a table in memory, from the first selection on. Its owner tells it of each commit. It is
@@ -33,14 +34,16 @@ type Index struct {
 	log   *deltalog.Log
 	o     Options
 	scans *scanQueue
+	meter *backlog.Meter
 
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
-	gaps     atomic.Int64        // how often the owner has skipped commits
-	paused   atomic.Int64        // for how many more selections no generation is built
-	lacking  atomic.Int64        // for how many selections in a row files have seemed to be missing
-	building *semaphore.Weighted // held while a generation is built, which takes requests
+	selecting atomic.Int64        // how many selections are under way
+	gaps      atomic.Int64        // how often the owner has skipped commits
+	paused    atomic.Int64        // for how many more selections no generation is built
+	lacking   atomic.Int64        // for how many selections in a row files have seemed to be missing
+	building  *semaphore.Weighted // held while a generation is built, which takes requests
 
 	mu      sync.Mutex    // protects the fields below
 	current *generation   // nil if there is none
@@ -51,7 +54,7 @@ type Index struct {
 
 // New returns an index that has read nothing yet. ctx only gives its values to the work in the background.
 func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
-	x := &Index{log: log, o: o, scans: newScanQueue(o), building: semaphore.NewWeighted(1)}
+	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: backlog.Of(log), building: semaphore.NewWeighted(1)}
 	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
 	return x
 }
@@ -79,6 +82,23 @@ func (x *Index) Apply(c *deltalog.Commit) {
 	}
 	if err := g.applyTold(c); err != nil {
 		x.abandon(g, err, 0) // a newer checkpoint may help
+	}
+	x.settle()
+}
+
+// settle accounts for the current generation, and drops it if it isn't worth keeping.
+//
+// One that is too large stays while selections use it, because each would need as much for a scan of its own. One whose
+// overflow grows without selections doesn't look for newer checkpoints, so the next selection had better start over.
+func (x *Index) settle() {
+	g := x.acquire()
+	defer g.release()
+	if g != nil && x.selecting.Load() == 0 {
+		v := g.recent.view.Load()
+		unused := v.head.Version - max(v.held(), g.selectedAt.Load())
+		if g.tooLarge() || unused > keptVersions {
+			x.abandon(g, errTooLarge, 0)
+		}
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -129,13 +149,16 @@ func (x *Index) swap(g *generation) (old *generation) {
 	return old
 }
 
-// account tells the budget what the index uses. The caller holds mu.
+// account tells the budget and the meter what the index uses. The caller holds mu.
 func (x *Index) account() {
 	var bytes int64
+	var tail backlog.Tail
 	if x.current != nil {
 		bytes = x.current.usage().total()
+		tail = x.current.tail()
 	}
 	x.o.Memory.Set(bytes)
+	x.meter.SetTail(tail)
 }
 
 // abandon drops a generation if it is the current one. The given number of selections then scan the log.

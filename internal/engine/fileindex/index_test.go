@@ -20,6 +20,7 @@ import (
 func TestIndexEqualsANewSnapshot(t *testing.T) {
 	lower(t, &minWorn, 30)
 	lower(t, &runFiles, 7)
+	lower(t, &windowBytes, 2<<10)
 	limits := []int64{0, 0, 200 << 10, 50 << 10, 10 << 10, 1}
 	seeds := len(limits)
 	if allcases.Wanted() {

@@ -1,9 +1,13 @@
 package fileindex
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
+)
 
 // bytesPerEntry is about how much memory an entry of a map takes, or a [file] without its line.
-const bytesPerEntry = 100
+const bytesPerEntry = backlog.EntryBytes
 
 // slackShare is the share of the limit, as a divisor, below which freeing or using memory isn't worth any work.
 const slackShare = 64
@@ -75,35 +79,65 @@ func (g *generation) spare() int64 {
 	return g.limit - u.needed - u.trees
 }
 
-// shrinkLines fits the lines of the recent commits into the spare memory, and leaves the slack for the next ones.
+// columnShare is the share of the limit, as a divisor, that commits leave to the columns of a checkpoint. The first
+// selection decodes these after the commits were read.
+const columnShare = 4
+
+// roomForCommits returns the weight that further commits may have. They displace trees and whole adds, but no column.
+func (g *generation) roomForCommits() int64 {
+	room := g.roomForColumns() - 2*g.slack() // for their newest lines, and their bounds
+	if g.stored != nil && g.stored.sources.Load() == nil {
+		room -= g.limit / columnShare
+	}
+	return room
+}
+
+// tail describes the commits of the generation for the schedule of checkpoints.
+func (g *generation) tail() backlog.Tail {
+	v := g.recent.view.Load()
+	room := v.bytes + g.roomForCommits()
+	return backlog.Tail{Checkpoint: g.base, Version: v.head.Version, Weight: v.weight, Room: room}
+}
+
+// roomForAdds returns the bytes that whole adds may take. They yield to a successor, so that both generations together
+// take little more than one.
+func (g *generation) roomForAdds() int64 {
+	if next := g.successor.Load(); next != nil {
+		return g.spare() - next.usage().total()
+	}
+	return g.spare()
+}
+
+// shrinkLines fits the lines of the recent commits into their room, and leaves the slack for the next ones.
 //
-// Forgetting removed files costs the newest version no request. But their segments are then decoded again, so it is
-// only done if they take half as much memory as all lines. The newest versions go last, because transactions that have
-// just begun read them.
+// Forgetting removed files costs the newest version no request. But it copies the other files, so it is only done if
+// it frees half of their memory. Transactions that have just begun read the newest versions, so these go only to
+// prevent an overflow.
 func (g *generation) shrinkLines() {
-	room := func() int64 { return max(g.spare(), g.slack()) }
 	for kept := int64(keptVersions); kept > 0; kept /= 2 {
-		lines := g.recent.view.Load().lineBytes
-		if lines <= room() || g.recent.deadBytes() <= lines/2 {
+		v := g.recent.view.Load()
+		if v.lineBytes <= max(g.spare(), g.slack()) || v.deadBytes <= v.fileBytes()/2 {
+			break
+		}
+		if kept < keptVersions && g.roomForCommits() > v.bytes {
 			break
 		}
 		g.recent.forgetRemoved(kept)
 	}
-	g.recent.dropLines(room())
+	g.recent.dropLines(max(g.roomForAdds(), g.slack()))
 }
 
 // shrink frees memory until the generation is within its limit. It frees first what costs least to be without: cached
-// adds of the checkpoint, then the lines of the recent commits, the trees, and the checkpoint's columns. It returns
-// errTooLarge if the recent commits don't fit even without their lines.
-func (g *generation) shrink() error {
+// adds of the checkpoint, then the lines of the recent commits, the trees, and the checkpoint's columns.
+func (g *generation) shrink() {
 	u := g.usage()
-	if u.total() <= g.limit {
-		return nil
+	if u.cache+u.lines <= g.roomForAdds() {
+		return
 	}
 	if g.stored != nil {
-		g.stored.cache.shrinkTo(g.spare() - u.lines)
+		g.stored.cache.shrinkTo(g.roomForAdds() - u.lines)
 	}
-	if u.lines > g.spare() {
+	if u.lines > g.roomForAdds() {
 		g.shrinkLines()
 	}
 	for _, r := range g.runs() {
@@ -115,8 +149,7 @@ func (g *generation) shrink() error {
 		g.stored.streaming.Store(retryAfter)
 		g.stored.facts.dropColumns()
 	}
-	if g.roomForColumns() < 0 {
-		return errTooLarge
-	}
-	return nil
 }
+
+// tooLarge reports whether the generation exceeds its limit after shrink, for example by its checkpoint's footers.
+func (g *generation) tooLarge() bool { return g.roomForColumns() < 0 }

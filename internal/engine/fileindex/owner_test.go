@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -81,7 +82,11 @@ type question struct {
 func (h *history) question(version int64, sql string) question {
 	s := must(h.log.Snapshot(h.t.Context(), deltalog.SnapshotOptions{Version: &version}))
 	defer s.Close()
-	q := question{at: Version{Number: version, TableID: h.id}, sql: sql}
+	return h.questionOn(s, sql)
+}
+
+func (h *history) questionOn(s *deltalog.Snapshot, sql string) question {
+	q := question{at: Version{Number: s.Version, TableID: h.id}, sql: sql}
 	q.program = must(vectorized.CompileSQL(must(s.Table()), []string{sql}, vectorized.Options{Verdicts: true}))
 	q.want = describe(must(Scan(h.t.Context(), s, q.program, colstats.Options{})))
 	return q
@@ -97,7 +102,8 @@ func describe(matches []Match) (files []string) {
 	return files
 }
 
-var errInjected = errors.New("injected fault")
+// errInjected looks like a cut connection, which is easily mistaken for a file that has changed.
+var errInjected = fmt.Errorf("injected fault: %w", io.ErrUnexpectedEOF)
 
 // check fails the test unless the index has the right answer, or reports an injected fault.
 func (o *owner) check(q question) {

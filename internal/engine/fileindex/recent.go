@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 )
 
 // Transactions go on reading their version while others commit, and finding its files in the log would take a scan. So
@@ -17,9 +18,6 @@ const (
 	keptVersions = 128
 	keptRemovals = 1024
 )
-
-// maxMerged is the number of files up to which segments are merged. The next selection decodes the merged segment.
-const maxMerged = 16 << 10
 
 // recent is what the commits after a checkpoint did to the files. It is safe for concurrent use.
 type recent struct {
@@ -39,12 +37,30 @@ type view struct {
 	head     deltalog.Head // only what identifies the newest commit, and the metadata
 	oldest   int64         // the oldest version whose files are all there
 	segments []*segment
+	overflow []commitID // the newest commits, whose files didn't fit
 
+	weight    int64 // of all commits: see [weightOf]
 	changes   int   // adds and removes
-	net       int64 // files added minus files removed
+	net       int64 // files added minus files removed, without the overflow
 	bytes     int64 // without the lines, and without the facts of the segments
 	lineBytes int64
+	deadBytes int64 // the part of both that removed files take
 }
+
+// held returns the newest version whose files are in memory.
+func (v *view) held() int64 { return v.head.Version - int64(len(v.overflow)) }
+
+// fileBytes returns the memory of the segments' files and their lines.
+func (v *view) fileBytes() int64 {
+	bytes := v.lineBytes
+	for _, s := range v.segments {
+		bytes += bytesPerEntry * int64(len(s.files))
+	}
+	return bytes
+}
+
+// weightOf returns how much a commit adds to the bytes of a view at most.
+func weightOf(c *deltalog.Commit) int64 { return backlog.Weight(c.NumAdds(), len(c.Removes)) }
 
 // A fileHistory is what commits did to a file.
 type fileHistory struct {
@@ -67,11 +83,8 @@ func newRecent(log *deltalog.Log, parts *deltalog.Parts, stats colstats.Options)
 // version returns the newest version that was applied.
 func (r *recent) version() int64 { return r.view.Load().head.Version }
 
-// apply adds the next commit. It ignores any other (invariant 3). Calls must not overlap.
+// apply adds the next commit. There must be no overflow, and calls must not overlap.
 func (r *recent) apply(c *deltalog.Commit) error {
-	if c.Version != r.version()+1 {
-		return nil
-	}
 	added, err := addedBy(c)
 	if err != nil {
 		return err
@@ -94,7 +107,18 @@ func (r *recent) apply(c *deltalog.Commit) error {
 	return nil
 }
 
+// skip adds the next commit to the overflow.
+func (r *recent) skip(c *deltalog.Commit) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	v := *r.view.Load()
+	v.moveHead(c)
+	v.overflow = append(v.overflow, idOf(c)) // older views end before the new element
+	r.view.Store(&v)
+}
+
 func (v *view) moveHead(c *deltalog.Commit) {
+	v.weight += weightOf(c)
 	metadata := v.head.Metadata
 	if c.Metadata != nil {
 		if metadata == nil || metadata.ID != c.Metadata.ID { // earlier versions belong to another table
@@ -126,6 +150,7 @@ func (r *recent) record(v *view, k key, f *file) {
 	switch {
 	case h.file != nil:
 		h.file.removed.Store(version)
+		v.deadBytes += bytesPerEntry + h.file.lineBytes()
 		v.net--
 		r.removals = append(r.removals[max(0, len(r.removals)+1-keptRemovals):], version)
 	case f == nil:
@@ -141,85 +166,36 @@ func (r *recent) record(v *view, k key, f *file) {
 	r.histories[k] = h
 }
 
-// addSegment adds files. It merges segments of similar size, so that there are few, and each file takes part in few
-// merges. A segment that has dropped lines stays as it is, because decoding it again would take requests.
-func (r *recent) addSegment(v *view, files []*file) {
-	if len(files) == 0 {
-		return
-	}
-	kept := len(v.segments)
-	for ; kept > 0; kept-- {
-		before := v.segments[kept-1]
-		if before.dropped > 0 || len(before.files) >= 2*len(files) || len(before.files)+len(files) > maxMerged {
-			break
-		}
-		files = slices.Concat(before.files, files)
-	}
-	if len(r.removals) == keptRemovals {
-		files = r.forget(v, files, min(r.removals[0], v.head.Version-keptVersions))
-	}
-	v.segments = append(v.segments[:kept:kept], newSegment(r.log, files, r.stats))
-}
-
-// deadBytes returns the memory that [recent.forgetRemoved] can free, now or after more versions.
-func (r *recent) deadBytes() (bytes int64) {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	v := r.view.Load()
-	for _, s := range v.segments {
-		if !s.canForget(v.head.Version) {
-			continue
-		}
-		for _, f := range s.files {
-			if !f.at(v.head.Version) {
-				bytes += bytesPerEntry + f.lineBytes()
-			}
-		}
-	}
-	return bytes
-}
-
-// forgetRemoved frees the files that were removed at least some versions ago, where their segments can forget them.
+// forgetRemoved frees the files that were removed at least some versions ago.
 func (r *recent) forgetRemoved(versions int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := *r.view.Load()
+	expired := v.head.Version - versions
 	var segments []*segment
 	for _, s := range v.segments {
-		if !s.canForget(v.head.Version - versions) {
-			segments = append(segments, s)
-			continue
+		if slices.ContainsFunc(s.files, func(f *file) bool { return f.removed.Load() <= expired }) {
+			s = r.merge(&v, expired, s)
 		}
-		switch files := r.forget(&v, s.files, v.head.Version-versions); {
-		case len(files) == len(s.files):
+		if len(s.files) > 0 {
 			segments = append(segments, s)
-		case len(files) > 0:
-			segments = append(segments, newSegment(r.log, files, r.stats))
 		}
 	}
 	v.segments = segments
 	r.view.Store(&v)
 }
 
-// forget returns the files without the ones that were removed up to a version.
-func (r *recent) forget(v *view, files []*file, version int64) []*file {
-	left := make([]*file, 0, len(files))
-	for _, f := range files {
-		removed := f.removed.Load()
-		if removed > version {
-			left = append(left, f)
-			continue
-		}
-		v.oldest = max(v.oldest, removed)
+// forget accounts for a removed file that leaves its segment.
+func (r *recent) forget(v *view, f *file) {
+	v.oldest = max(v.oldest, f.removed.Load())
+	v.bytes -= bytesPerEntry
+	v.lineBytes -= f.lineBytes()
+	v.deadBytes -= bytesPerEntry + f.lineBytes()
+	// With a checkpoint the history stays, because the checkpoint may have the file, too.
+	if h, ok := r.histories[f.key]; ok && h.file == nil && h.stray == 0 && !r.hasCheckpoint {
+		delete(r.histories, f.key)
 		v.bytes -= bytesPerEntry
-		v.lineBytes -= f.lineBytes()
-		// With a checkpoint the history stays, because the checkpoint may have the file, too.
-		if h, ok := r.histories[f.key]; ok && h.file == nil && h.stray == 0 && !r.hasCheckpoint {
-			delete(r.histories, f.key)
-			v.bytes -= bytesPerEntry
-		}
 	}
-	return left
 }
 
 // dropLines frees the oldest lines, until the others take at most some bytes.
@@ -231,13 +207,16 @@ func (r *recent) dropLines(bytes int64) {
 		for ; s.dropped < len(s.files) && v.lineBytes > bytes; s.dropped++ {
 			f := s.files[s.dropped]
 			v.lineBytes -= f.lineBytes()
+			if !f.at(v.head.Version) {
+				v.deadBytes -= f.lineBytes()
+			}
 			f.line.Store(nil)
 		}
 	}
 	r.view.Store(&v)
 }
 
-// dropReplaced drops the files of the checkpoint that commits up to a version have removed, or added again.
+// dropReplaced drops the earlier files that the commits up to a version have removed, or added again.
 func (r *recent) dropReplaced(survivors []survivor, version int64) []survivor {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

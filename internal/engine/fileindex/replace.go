@@ -2,10 +2,10 @@ package fileindex
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
@@ -32,8 +32,11 @@ func (c condition) holds(old, g *generation) bool {
 }
 
 // replace builds the successor of a generation, which may be nil. It does nothing if another goroutine was faster. It
-// returns the version of the newest checkpoint, or unlisted if this call hasn't seen it.
-func (x *Index) replace(ctx context.Context, old *generation, when condition) (newest int64, err error) {
+// returns the version of the newest checkpoint, or unlisted if this call hasn't seen it. layouts are the columns that
+// selections are about to use.
+func (x *Index) replace(
+	ctx context.Context, old *generation, when condition, layouts ...*colstats.Layout,
+) (newest int64, err error) {
 	if err := x.building.Acquire(ctx, 1); err != nil {
 		return unlisted, err
 	}
@@ -53,13 +56,10 @@ func (x *Index) replace(ctx context.Context, old *generation, when condition) (n
 	if !when.holds(old, g) {
 		return g.newest, nil
 	}
-	err = g.read(ctx, commits)
-	if err == nil && when != always && g.stored != nil {
-		err = g.succeed(ctx, old)
-	}
-	if errors.Is(err, errTooLarge) {
-		x.abandon(old, err, retryAfter)
-		return unlisted, nil
+	if when == always {
+		err = g.readUpTo(ctx, g.base+int64(len(commits)), ReadAhead(commits), layouts)
+	} else {
+		err = g.succeed(ctx, old, commits, layouts)
 	}
 	if err != nil {
 		return unlisted, err

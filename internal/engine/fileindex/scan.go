@@ -18,12 +18,16 @@ type Match struct {
 	All bool // every row of the file matches. It needs a program with verdicts
 }
 
-// A survivor is a file that a program has kept. Its add isn't parsed yet.
+// A survivor is a file that a program has kept.
 type survivor struct {
-	line  []byte
-	all   bool
-	key   key   // only set by an index
-	added int64 // the version; 0 for a file of the checkpoint
+	line []byte
+	add  *action.Add // replaces line
+	all  bool
+
+	// Only an index sets the rest.
+	key      key
+	added    int64 // the version; 0 for a file of the checkpoint
+	doubtful bool  // see [recent.removedWithoutVector]
 }
 
 // batches are files in log order, with the facts that a program needs.
@@ -100,20 +104,33 @@ func readSurvivors(ctx context.Context, p *vectorized.Program, files batches) ([
 	return survivors, nil
 }
 
-// parse parses the adds of survivors. It drops their lines, so that many adds aren't in memory twice.
+// parse returns the matches for some survivors.
 func parse(survivors []survivor) ([]Match, error) {
 	matches := make([]Match, len(survivors))
-	for i, s := range survivors {
-		a, err := action.Parse(s.line)
-		if err != nil {
+	for i := range survivors {
+		s := &survivors[i]
+		if err := s.parse(); err != nil {
 			return nil, err
 		}
-		add, ok := a.(*action.Add)
-		if !ok {
-			return nil, fmt.Errorf("a %s where an add should be", a.Name())
-		}
-		matches[i] = Match{Add: add, All: s.all}
-		survivors[i].line = nil
+		matches[i] = Match{Add: s.add, All: s.all}
 	}
 	return matches, nil
+}
+
+// parse sets the add, unless it is set. It drops the line, so that many adds aren't in memory twice.
+func (s *survivor) parse() error {
+	if s.add != nil {
+		return nil
+	}
+	a, err := action.Parse(s.line)
+	if err != nil {
+		return err
+	}
+	add, ok := a.(*action.Add)
+	if !ok {
+		return fmt.Errorf("a %s where an add should be", a.Name())
+	}
+	s.add = add
+	s.line = nil
+	return nil
 }

@@ -70,8 +70,13 @@ func (s *scanQueue) begin(ctx context.Context, at Version, cause error) (end fun
 	}
 	return func() {
 		s.turns.Release(1)
-		if s.report != nil {
-			s.report(ctx, ScanReport{Version: at.Number, Reason: reasonOf(cause), Duration: time.Since(began)})
-		}
+		s.tell(ctx, at, cause, began)
 	}, nil
+}
+
+// tell reports a selection that has scanned, by itself or in a shared pass.
+func (s *scanQueue) tell(ctx context.Context, at Version, cause error, began time.Time) {
+	if s.report != nil {
+		s.report(ctx, ScanReport{Version: at.Number, Reason: reasonOf(cause), Duration: time.Since(began)})
+	}
 }

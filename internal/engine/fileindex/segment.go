@@ -22,7 +22,6 @@ type segment struct {
 	dropped int // how many of the first files lack their lines; protected by recent.mu
 }
 
-// newSegment returns a segment of files that have their lines.
 func newSegment(log *deltalog.Log, files []*file, stats colstats.Options) *segment {
 	s := &segment{log: log, files: files, stats: stats}
 	s.stats.OwnTrust = colstats.FullTrust
@@ -30,11 +29,8 @@ func newSegment(log *deltalog.Log, files []*file, stats colstats.Options) *segme
 	return s
 }
 
-// canForget reports whether the segment can do without the files that were removed up to a version. The others would be
-// decoded again, which must take no request.
-func (s *segment) canForget(version int64) bool {
-	return s.dropped == 0 || !slices.ContainsFunc(s.files, func(f *file) bool { return f.removed.Load() > version })
-}
+// decodeFiles is how many files are decoded at once. It bounds the memory for lines that are read again.
+const decodeFiles = 8 << 10
 
 // columnsFor is like [facts.load], without a limit. [generation.shrink] makes room for the columns afterwards.
 func (s *segment) columnsFor(ctx context.Context, layout *colstats.Layout) (*decoded, error) {
@@ -44,7 +40,7 @@ func (s *segment) columnsFor(ctx context.Context, layout *colstats.Layout) (*dec
 // batches decodes all files.
 func (s *segment) batches(ctx context.Context, layout *colstats.Layout) batches {
 	return func(yield func(*colstats.Batch, error) bool) {
-		for files := range slices.Chunk(s.files, colstats.MaxBatchLen) {
+		for files := range slices.Chunk(s.files, decodeFiles) {
 			b, err := s.decode(ctx, layout, files)
 			err = cmp.Or(err, ctx.Err())
 			more := yield(b, err)
@@ -92,7 +88,7 @@ func survivorsOf(
 		for _, hit := range hits {
 			if f := s.files[hit.File]; f.at(version) {
 				files = append(files, f)
-				survivors = append(survivors, survivor{all: hit.All, added: f.added})
+				survivors = append(survivors, survivor{all: hit.All, key: f.key, added: f.added})
 			}
 		}
 	}

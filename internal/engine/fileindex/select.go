@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -25,19 +26,22 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.paused.Add(-1) >= 0 {
 		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
+	x.selecting.Add(1)
+	defer x.settle()
+	defer x.selecting.Add(-1)
 	old := x.acquire()
 	defer old.release()
-	matches, doubtful, err := x.find(ctx, old, at, p)
+	a, err := x.find(ctx, old, at, p)
 	var newest int64
 	switch {
-	case err == nil && !doubtful && !x.suspects(old):
-		return matches, nil
+	case err == nil && !a.doubtful && !x.suspects(old):
+		return a.matches, nil
 	case err == nil: // another checkpoint may have the right files
-		newest, err = x.replace(ctx, old, ifOther)
+		newest, err = x.replace(ctx, old, ifOther, old.layoutsInUse()...)
 	case isRequestError(err):
 		return nil, err
 	case needsSuccessor(err) && ctx.Err() == nil:
-		newest, err = x.replace(ctx, old, always)
+		newest, err = x.replace(ctx, old, always, p.Layout())
 	default:
 		// The version is too old, or the program has failed. It may have failed for a file that the version lacks.
 		return x.scanLog(ctx, at, p, err)
@@ -70,7 +74,7 @@ func (x *Index) suspects(g *generation) bool {
 // needsSuccessor reports whether a new generation may do what has failed.
 func needsSuccessor(err error) bool {
 	_, inCheckpoint := errors.AsType[*checkpoint.Error](err)
-	return inCheckpoint || errors.Is(err, errStale) || errors.Is(err, errTooLarge)
+	return inCheckpoint || errors.Is(err, errStale)
 }
 
 // selectAgain is Select after [Index.replace], which has returned newest.
@@ -80,49 +84,45 @@ func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Progr
 	if g == nil {
 		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
-	matches, doubtful, err := x.find(ctx, g, at, p)
+	a, err := x.find(ctx, g, at, p)
 	if isRequestError(err) {
 		return nil, err
 	}
 	if errors.Is(err, checkpoint.ErrCorrupt) { // the next generation would have the same checkpoint
 		x.abandon(g, err, retryAfter)
 	}
-	if err != nil || doubtful && g.base < newest {
+	if err != nil || a.doubtful && g.base < newest {
 		return x.scanLog(ctx, at, p, cmp.Or(err, errDoubtful))
 	}
-	return matches, nil
+	return a.matches, nil
 }
 
 // find is [Index.findOnce], with one retry after a failed request. Backing off is left to the store.
-func (x *Index) find(
-	ctx context.Context, g *generation, at Version, p *vectorized.Program,
-) (matches []Match, doubtful bool, err error) {
-	matches, doubtful, err = x.findOnce(ctx, g, at, p)
+func (x *Index) find(ctx context.Context, g *generation, at Version, p *vectorized.Program) (answer, error) {
+	a, err := x.findOnce(ctx, g, at, p)
 	if isRequestError(err) && ctx.Err() == nil {
 		return x.findOnce(ctx, g, at, p)
 	}
-	return matches, doubtful, err
+	return a, err
 }
 
 // findOnce is [generation.find], with all that has to happen before and after it. g may be nil.
-func (x *Index) findOnce(
-	ctx context.Context, g *generation, at Version, p *vectorized.Program,
-) (matches []Match, doubtful bool, err error) {
+func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vectorized.Program) (answer, error) {
 	if g == nil {
-		return nil, false, errStale
+		return answer{}, errStale
 	}
 	if err := g.catchUp(ctx, at.Number, x.gaps.Load()); err != nil {
-		return nil, false, err
+		return answer{}, err
 	}
-	matches, doubtful, err = g.find(ctx, at, p)
-	if err := g.shrink(); err != nil {
-		x.abandon(g, err, retryAfter)
+	began := time.Now()
+	a, err := g.find(ctx, at, p)
+	g.selectedAt.Store(g.recent.version())
+	g.shrink()
+	if a.scanned || err == nil && g.tooLarge() {
+		x.scans.tell(ctx, at, errTooLarge, began)
 	}
 	x.startUpkeep(g)
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.account()
-	return matches, doubtful, err
+	return a, err
 }
 
 // scanLog is Select without the files in memory. cause says why they can't answer.

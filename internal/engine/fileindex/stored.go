@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
@@ -23,7 +25,10 @@ type stored struct {
 	facts      *facts
 	sources    atomic.Pointer[sources] // set by the first complete pass over the files
 	cache      addCache
-	streaming  atomic.Int64 // for how many more selections no column is decoded, because one didn't fit
+
+	loading   *semaphore.Weighted // lets one selection find out for all that a column doesn't fit
+	streams   *passes
+	streaming atomic.Int64 // for how many more passes no column is decoded, because one didn't fit
 
 	failedReads atomic.Int64 // since the last one that succeeded
 
@@ -46,7 +51,8 @@ type source struct {
 }
 
 func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
-	s := &stored{checkpoint: c, stats: stats}
+	s := &stored{checkpoint: c, stats: stats, loading: semaphore.NewWeighted(1)}
+	s.streams = newPasses(s.stream)
 	s.stats.Lines = true
 	s.facts = newFacts(int(min(c.Rows(), math.MaxInt32)), s.batches)
 	s.cache.limit = limit / cacheShare
@@ -91,11 +97,12 @@ func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room f
 	if columns := s.facts.decoded.Load().lookUp(layout); columns != nil {
 		return columns, nil
 	}
-	switch left := s.streaming.Add(-1); {
-	case left > 0:
+	if err := s.loading.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.loading.Release(1)
+	if s.streaming.Load() > 0 {
 		return nil, errTooLarge
-	case left == 0: // the columns that take the memory may be out of use by now
-		s.facts.dropColumns()
 	}
 	columns, err := s.facts.load(ctx, layout, room())
 	if errors.Is(err, errTooLarge) {
@@ -104,22 +111,27 @@ func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room f
 	return columns, err
 }
 
-// stream returns the files that a program keeps, without a column in memory. Unlike the scan of a snapshot, it reads
-// neither paths nor commits.
-func (s *stored) stream(ctx context.Context, p *vectorized.Program) ([]survivor, error) {
-	files := s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: p.Layout(), Stats: s.stats, Prune: p.Prune()})
-	survivors, err := readSurvivors(ctx, p, files)
-	s.noteRead(err)
-	if err != nil {
-		return nil, err
-	}
-	var scanner colstats.Line
-	for i := range survivors {
-		if survivors[i].key, err = keyOfAdd(survivors[i].line, &scanner); err != nil {
-			return nil, err
+// survivors returns the files that a program keeps, including removed ones. room is that of [stored.columnsFor].
+func (s *stored) survivors(
+	ctx context.Context, p *vectorized.Program, room func() int64,
+) (files []survivor, streamed bool, err error) {
+	columns, err := s.columnsFor(ctx, p.Layout(), room)
+	if errors.Is(err, errTooLarge) {
+		wanted := &selection{program: p}
+		if err := s.streams.join(ctx, wanted); err != nil {
+			return nil, true, err
 		}
+		return wanted.files, true, nil
 	}
-	return survivors, nil
+	if err != nil {
+		return nil, false, err
+	}
+	hits, err := columns.search(ctx, p)
+	if err != nil {
+		return nil, false, err
+	}
+	files, err = s.adds(ctx, hits)
+	return files, false, err
 }
 
 // adds returns the adds of some files. It reads all that aren't cached together.
@@ -196,8 +208,14 @@ func (s *stored) read(ctx context.Context, files []int) (map[int]storedAdd, erro
 			selections = append(selections, batch.adds.Select(rows))
 		}
 	}
-	lines, err := colstats.ReadAdds(ctx, selections)
+	adds, err := readAdds(ctx, selections, files)
 	s.noteRead(err)
+	return adds, err
+}
+
+// readAdds returns the selected adds by position. files has a position for each of them.
+func readAdds(ctx context.Context, selections []colstats.Selection, files []int) (map[int]storedAdd, error) {
+	lines, err := colstats.ReadAdds(ctx, selections)
 	if err != nil {
 		return nil, err
 	}

@@ -2,8 +2,14 @@ package fileindex
 
 import (
 	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -36,10 +42,10 @@ func (x *Index) startUpkeep(g *generation) {
 		defer close(done)
 		x.keepUp(g)
 		g.release()
+		x.settle()
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.upkeep = nil
-		x.account()
 	}()
 }
 
@@ -60,25 +66,44 @@ func (x *Index) keepUp(g *generation) {
 		}
 	}()
 	g.buildTrees(x.life, treeUses)
-	if g.worn() {
-		g.resetWear() // if this attempt fails, the next one follows after as many changes
-		_, _ = x.replace(x.life, g, ifReached)
+	if !g.worn() {
+		return
+	}
+	g.resetWear() // if this attempt fails, the next one follows after as many changes
+	if g.hasNewerCheckpoint(x.life) {
+		_, _ = x.replace(x.life, g, ifReached, g.layoutsInUse()...)
 	}
 }
 
-// worn reports whether so many files have changed that a newer checkpoint would pay off, or whether the changes have
-// taken half of the memory that was left.
+// hasNewerCheckpoint reports whether the log has a file of a later checkpoint. A listing costs far less than opening
+// the same large checkpoint again.
+func (g *generation) hasNewerCheckpoint(ctx context.Context) bool {
+	from := strings.TrimSuffix(deltalog.CommitName(g.base+1), ".json")
+	for e, err := range g.log.Guarded().List(ctx, deltalog.Dir, from) {
+		if err != nil {
+			return false
+		}
+		if name, ok := checkpoint.ParseName(path.Base(e.Name)); ok && name.Version > g.base {
+			return true
+		}
+	}
+	return false
+}
+
+// worn reports whether a newer checkpoint would pay off: many files have changed, the changes have taken a share of
+// their room, or selections have to read an overflow.
 func (g *generation) worn() bool {
 	v := g.recent.view.Load()
 	changes := int64(v.changes) - g.knownChanges.Load()
-	growth := v.bytes - g.knownBytes.Load()
-	return changes > max(minWorn, g.storedRows()/wornShare) || growth > g.slack() && growth > g.spare()
+	growth := v.weight - g.knownWeight.Load()
+	return changes > max(minWorn, g.storedFiles()/wornShare) || growth > max(g.tail().Room/wornShare, g.slack()) ||
+		len(v.overflow) > 0
 }
 
 func (g *generation) resetWear() {
 	v := g.recent.view.Load()
 	g.knownChanges.Store(int64(v.changes))
-	g.knownBytes.Store(v.bytes)
+	g.knownWeight.Store(v.weight)
 }
 
 // nextTree returns a run that needs a tree and has room for it, among the columns with at least the given uses.
@@ -95,35 +120,40 @@ func (g *generation) nextTree(uses int64) *run {
 func (g *generation) buildTrees(ctx context.Context, uses int64) {
 	for r := g.nextTree(uses); r != nil && ctx.Err() == nil; r = g.nextTree(uses) {
 		r.Store(r.Load().WithTree())
-		_ = g.shrink() // trees never make a generation too large
+		g.shrink()
 	}
 }
 
 // succeed prepares a generation to take over from one that can still answer, so that no caller notices the change. It
-// decodes the columns that were in use, and reads the commits that have arrived meanwhile.
-func (g *generation) succeed(ctx context.Context, old *generation) error {
-	for _, layout := range old.layoutsInUse() {
-		if _, err := g.stored.columnsFor(ctx, layout, g.roomForColumns); err != nil && err != errTooLarge {
-			return err
-		}
-		for _, s := range g.recent.view.Load().segments {
-			if _, err := s.columnsFor(ctx, layout); err != nil {
+// decodes some columns, and reads the listed commits and those that arrive meanwhile.
+func (g *generation) succeed(
+	ctx context.Context, old *generation, commits []deltalog.CommitFile, layouts []*colstats.Layout,
+) error {
+	old.successor.Store(g)
+	defer old.successor.Store(nil)
+	if g.stored != nil {
+		for _, layout := range layouts {
+			if _, err := g.stored.columnsFor(ctx, layout, g.roomForColumns); err != nil && err != errTooLarge {
 				return err
 			}
 		}
 	}
+	if err := g.readUpTo(ctx, g.base+int64(len(commits)), ReadAhead(commits), layouts); err != nil {
+		return err
+	}
 	g.buildTrees(ctx, 0)
 	const rounds = 4 // each is shorter than the one before, and callers read the rest
 	for range rounds {
-		if err := g.readUpTo(ctx, old.recent.version()); err != nil {
+		if err := g.readUpTo(ctx, old.recent.version(), maxBehind, layouts); err != nil {
 			return err
 		}
 	}
-	return g.shrink()
+	g.shrink()
+	return nil
 }
 
-// layoutsInUse returns the columns that programs have used, by the schemas for which they were decoded.
-func (g *generation) layoutsInUse() map[*schema.Table]*colstats.Layout {
+// layoutsInUse returns the columns that programs have used, in a layout for each schema.
+func (g *generation) layoutsInUse() []*colstats.Layout {
 	layouts := map[*schema.Table]*colstats.Layout{}
 	var listed decoded
 	for c := range g.runs() {
@@ -137,7 +167,7 @@ func (g *generation) layoutsInUse() map[*schema.Table]*colstats.Layout {
 		}
 		addDemand(layouts[table], c.layout.Demands[c.demand])
 	}
-	return layouts
+	return slices.Collect(maps.Values(layouts))
 }
 
 // addDemand adds a demand to a layout, which has each column once.

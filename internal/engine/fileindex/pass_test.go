@@ -1,0 +1,138 @@
+package fileindex
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// overflowing returns the owner of an index that has just become full.
+func overflowing(t *testing.T) *owner {
+	h := newHistory(t, 1)
+	o := newOwner(h, 64<<10)
+	o.requests(narrow)
+	for len(o.generation().recent.view.Load().overflow) == 0 {
+		h.grow(50)
+		o.follow()
+		o.requests(narrow)
+	}
+	return o
+}
+
+// slowly makes each request take some time, and counts the requests of one kind.
+func (o *owner) slowly(op storetest.Op, delay time.Duration) *atomic.Int64 {
+	count := new(atomic.Int64)
+	o.faults.Store(new(func(c storetest.Call) storetest.Fault {
+		if c.Op == op {
+			count.Add(1)
+		}
+		return func(_ context.Context, do func() error) error {
+			time.Sleep(delay)
+			return do()
+		}
+	}))
+	return count
+}
+
+func (o *owner) checkAtOnce(questions []question) {
+	var callers sync.WaitGroup
+	for _, q := range questions {
+		callers.Go(func() { o.check(q) })
+	}
+	callers.Wait()
+}
+
+// Invariants 1, 4 and 8.
+func TestCallersShareAPassOverTheOverflow(t *testing.T) {
+	lower(t, &windowBytes, 2<<10)
+	synctest.Test(t, func(t *testing.T) {
+		o := overflowing(t)
+		h, g := o.h, o.generation()
+		var questions []question
+		for i := range 20 {
+			a := h.add()
+			h.commit(remove(h.take()), a)
+			h.commit(remove(a), h.add())
+			questions = append(questions, h.question(h.version-int64(i%2), fmt.Sprintf("c0 >= %d", i)))
+		}
+		o.follow()
+		o.check(questions[0])
+		gets := o.slowly(storetest.Get, time.Millisecond)
+		o.checkAtOnce(questions)
+		const passes = 3 // the callers don't arrive at quite the same time
+		if overflow := int64(len(g.recent.view.Load().overflow)); gets.Load() > passes*overflow {
+			t.Errorf("%d callers have read %d commits with %d requests", len(questions), overflow, gets.Load())
+		}
+		if o.generation() != g || g.usage().total() > g.limit {
+			t.Errorf("the generation was replaced, or takes %+v", g.usage())
+		}
+	})
+}
+
+// Invariants 1 and 8.
+func TestCallersShareAPassOverTheCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHistory(t, 1)
+		h.grow(300)
+		h.checkpoint()
+		s := must(h.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+		defer s.Close()
+		var questions []question
+		for i := range 10 {
+			questions = append(questions, h.questionOn(s, fmt.Sprintf("c%d = %d", i%2, 10*i)))
+		}
+		o := newOwner(h, 1)
+		reads := o.slowly(storetest.ReadAt, time.Millisecond)
+		o.check(questions[0])
+		alone := reads.Swap(0)
+		o.checkAtOnce(slices.Repeat(questions, 5))
+		const passes, layouts = 2, 2
+		if alone == 0 || reads.Load() > passes*layouts*alone || o.generation() != nil {
+			t.Errorf("%d requests for one caller, %d for 50, or the generation has stayed", alone, reads.Load())
+		}
+	})
+}
+
+// Invariant 1.
+func TestOverflowThatHasChanged(t *testing.T) {
+	o := overflowing(t)
+	g := o.generation()
+	name := deltalog.CommitName(o.h.version)
+	text, _, err := o.h.store.Get(t.Context(), name, 1<<20)
+	if err == nil {
+		err = o.h.store.Put(t.Context(), name, bytes.Replace(text, []byte(`"txnId":"`), []byte(`"txnId":"x`), 1))
+	}
+	o.requests("true")
+	if err != nil || o.generation() == g {
+		t.Errorf("the generation has stayed; error: %v", err)
+	}
+}
+
+func TestOverflowWithoutSelectionsIsDropped(t *testing.T) {
+	o := overflowing(t)
+	for range keptVersions + 1 {
+		o.h.grow(1)
+	}
+	o.follow()
+	if o.generation() != nil {
+		t.Error("the generation has stayed")
+	}
+	o.requests("true")
+}
+
+func TestSegmentsStayFewWithoutTheirLines(t *testing.T) {
+	o := outgrown(t)
+	const most = 6 // the logarithm of its 40 commits with adds
+	if n := len(o.generation().recent.view.Load().segments); n > most {
+		t.Errorf("%d segments", n)
+	}
+}

@@ -1,0 +1,67 @@
+package fileindex
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A selection collects the files of a version that a program keeps. It follows the log: first the checkpoint, then the
+// commits in memory, and then those that have overflowed.
+type selection struct {
+	version int64
+	program *vectorized.Program
+	files   []survivor
+}
+
+// advance applies some commits to the selection. v is a view of r.
+func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
+	added, err := survivorsOf(ctx, r.log, v.segments, s.version, s.program)
+	if err != nil {
+		return err
+	}
+	s.files = append(r.dropReplaced(s.files, s.version), added...)
+	for i := range s.files {
+		f := &s.files[i]
+		if err := f.parse(); err != nil {
+			return err
+		}
+		f.doubtful = f.doubtful || r.removedWithoutVector(f.add, f.added)
+	}
+	return nil
+}
+
+// An answer is the result of a selection.
+type answer struct {
+	matches  []Match
+	doubtful bool // a newer checkpoint may lack one of the files: see [recent.removedWithoutVector]
+	scanned  bool // it took a pass over the checkpoint or the overflow
+}
+
+// find returns the files of a version that a program keeps. With an error, only a.scanned is valid.
+func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program) (a answer, err error) {
+	v := g.recent.view.Load()
+	m := v.head.Metadata
+	if at.Number < v.oldest || at.Number > v.head.Version || m == nil || m.ID != at.TableID {
+		return answer{}, errVersion
+	}
+	s := &selection{version: at.Number, program: p}
+	if g.stored != nil {
+		if s.files, a.scanned, err = g.stored.survivors(ctx, p, g.roomForColumns); err != nil {
+			return a, g.checkpointFailure(ctx, err)
+		}
+	}
+	if err := s.advance(ctx, g.recent, v); err != nil {
+		return a, err
+	}
+	if at.Number > v.held() {
+		a.scanned = true
+		if err := g.overflow.join(ctx, s); err != nil {
+			return a, err
+		}
+	}
+	a.doubtful = slices.ContainsFunc(s.files, func(f survivor) bool { return f.doubtful })
+	a.matches, err = parse(s.files)
+	return a, err
+}
