@@ -61,7 +61,8 @@ func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location)
 // maintain does the work that is due after a version.
 func (t *Table) maintain(ctx context.Context, version int64) error {
 	u := &t.upkeep
-	return u.schedule.Run(ctx, u.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
+	return u.schedule.Run(ctx, t.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
+		upkeep.MentionWaits(t.o.logger(), t.log, t.Head().Metadata)
 		return t.checkpointAndClean(ctx, version, last)
 	})
 }

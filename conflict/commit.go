@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -28,6 +29,7 @@ type Committer struct {
 	o       CommitOptions
 	line    *claims.Line
 	rest    pacing.Rest
+	backlog *backlog.Meter
 	tail    tail
 	sharing sharing
 	hazards hazards
@@ -62,6 +64,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	}
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
 	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
+	com.backlog = backlog.Of(log)
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
 	com.tail.files = filecache.Of(o.DataFiles)
 	com.watch = newWatch(com)

@@ -3,6 +3,9 @@ package conflict
 import (
 	"context"
 	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 )
 
 // A commitCall measures one call of Commit for [Finished]. Only the caller's goroutine uses it.
@@ -26,10 +29,16 @@ func (c *Committer) beginCall(txn *Transaction) *commitCall {
 	return k
 }
 
-// prepare waits while this process has paused the table, and then prepares the transaction.
+// prepare waits for backpressure, and while this process has paused the table. Then it prepares the transaction.
 func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, error) {
-	err := k.c.line.Admit(ctx)
-	k.report.Queued = k.c.o.Clock.Now().Sub(k.began)
+	throttled, err := k.c.backlog.Wait(ctx, weightOf(txn))
+	k.report.Throttled = throttled
+	if err != nil {
+		return nil, notCommitted(err)
+	}
+	arrived := k.c.o.Clock.Now()
+	err = k.c.line.Admit(ctx)
+	k.report.Queued = k.c.o.Clock.Now().Sub(arrived)
 	if err != nil {
 		return nil, notCommitted(err)
 	}
@@ -38,6 +47,20 @@ func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, er
 		k.report.TxnID = m.candidate.info.TxnID()
 	}
 	return m, err
+}
+
+// weightOf returns what a transaction adds to the backlog.
+func weightOf(txn *Transaction) int64 {
+	var adds, removes int
+	for _, a := range txn.Actions {
+		switch a.(type) {
+		case *action.Add:
+			adds++
+		case *action.Remove:
+			removes++
+		}
+	}
+	return backlog.Weight(adds, removes)
 }
 
 // finishWith is finish for a member that has its answer.

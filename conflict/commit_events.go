@@ -48,6 +48,8 @@ type Finished struct {
 	Queued   time.Duration // behind other transactions of this process, or behind its pause
 	Slept    time.Duration // waiting between attempts
 	Writing  time.Duration // waiting for the store to write commits, or for the decision on offers
+	// Throttled is backpressure: checkpoints can't keep the commits within what the [Index] holds.
+	Throttled time.Duration `json:",omitempty"`
 }
 
 // QueueChanged reports that calls have joined or left the queue of a [GroupCommitter]. The sum of all changes is the
@@ -118,6 +120,7 @@ type Counters struct {
 	Offers, OffersRefused, OfferNanos   atomic.Int64
 	VersionsCollected, OffersCollected  atomic.Int64
 	CommitNanos, QueueNanos             atomic.Int64
+	ThrottleNanos                       atomic.Int64
 
 	// QueueLength is how many calls wait now: see [QueueChanged]. Unlike the other fields, it also falls.
 	QueueLength atomic.Int64
@@ -185,6 +188,7 @@ func (c *Counters) Observe(_ context.Context, e Event) {
 	case Finished:
 		c.CommitNanos.Add(int64(e.Duration))
 		c.QueueNanos.Add(int64(e.Queued))
+		c.ThrottleNanos.Add(int64(e.Throttled))
 		c.VersionsPassed.Add(e.Passed)
 		switch {
 		case e.Err == nil:
@@ -264,7 +268,7 @@ func (l logger) Observe(ctx context.Context, e Event) {
 	case Finished:
 		attrs := []any{
 			"txnId", e.TxnID, "attempts", e.Attempts, "passed", e.Passed, "duration", e.Duration, "slept", e.Slept,
-			"queued", e.Queued, "writing", e.Writing,
+			"queued", e.Queued, "writing", e.Writing, "throttled", e.Throttled,
 		}
 		if e.Err != nil {
 			l.WarnContext(ctx, "not committed", append(attrs, "err", e.Err)...)

@@ -15,6 +15,10 @@ import (
 // delta.checkpointInterval replaces that rule. In both cases, a slow checkpoint is followed by a pause, so that copying
 // the old files takes about a tenth of the time. The pause ends early if the commits pile up.
 //
+// Pass the same [deltalog.Log] as to the table's conflict.Index and committers. The schedule then keeps the commits
+// after a checkpoint within what the index holds. If checkpoints are too slow for that, committers slow down while one
+// is being written.
+//
 // Each checkpoint gets a checksum file, unless Options.NoChecksum is set. Later checkpoints, clean-ups and vacuums
 // compare the log with that file. If the table has no such file yet, the schedule counts its files once.
 //
@@ -23,7 +27,7 @@ type Schedule struct {
 	// Options apply to every checkpoint, except for Version. Set them before the first call.
 	Options CheckpointOptions
 	// Logger gets one warning if checkpoints are large, and one if the table is on its way to a log that other engines
-	// can't use. nil means [slog.Default].
+	// can't use. It also gets one for each checkpoint that slows writers down. nil means [slog.Default].
 	Logger *slog.Logger
 
 	schedule upkeep.Schedule
@@ -40,6 +44,7 @@ func (s *Schedule) After(
 	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(last upkeep.Last) (err error) {
 		logger := cmp.Or(s.Logger, slog.Default())
 		s.outlook.MentionLarge(logger, last, m)
+		upkeep.MentionWaits(logger, log, m)
 		written, err = writeCheckpoint(ctx, log, o, true)
 		if err == nil {
 			s.outlook.LookAhead(ctx, logger, log, clock(o.Now))

@@ -36,7 +36,7 @@ type Observer struct {
 	sharedVersions, sharedMembers, storms   metric.Int64Counter
 	offerWait                               metric.Float64Histogram
 	versionMembers                          metric.Int64Histogram
-	queueWait                               metric.Float64Histogram
+	queueWait, throttleWait                 metric.Float64Histogram
 	queueLength                             metric.Int64UpDownCounter
 	scanTime                                metric.Float64Histogram
 }
@@ -87,6 +87,7 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	histogram(&o.waits, "deltaskip.commit.wait", "Waits between attempts.")
 	histogram(&o.commitTime, "deltaskip.commit.duration", "Duration of commits, including waits.")
 	histogram(&o.queueWait, "deltaskip.commit.queue.wait", "Waits behind other transactions of the process.")
+	histogram(&o.throttleWait, "deltaskip.commit.throttle.wait", "Waits because checkpoints can't keep up.")
 	var err error
 	o.queueLength, err = meter.Int64UpDownCounter("deltaskip.commit.queue.length", metric.WithUnit("{transaction}"),
 		metric.WithDescription("Transactions that wait in the queues of group committers."))
@@ -159,6 +160,7 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 		o.queueLength.Add(ctx, int64(e.By))
 	case conflict.Finished:
 		o.queueWait.Record(ctx, e.Queued.Seconds())
+		o.throttleWait.Record(ctx, e.Throttled.Seconds())
 		o.commits.Add(ctx, 1, metric.WithAttributes(attribute.String("outcome", outcomeOf(e.Err))))
 		o.passed.Add(ctx, e.Passed)
 		o.commitTime.Record(ctx, e.Duration.Seconds())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -31,6 +32,11 @@ func (o *Outlook) MentionLarge(logger *slog.Logger, last Last, m *action.Metadat
 		o.mentionedLarge = true
 		logger.Warn("deltaskip: "+last.Notice(m), "table", m.ID)
 	}
+}
+
+// MentionWaits warns once if writers have to wait for the checkpoint that is beginning.
+func MentionWaits(logger *slog.Logger, log *deltalog.Log, m *action.Metadata) {
+	backlog.Of(log).OnWait(func(reason string) { logger.Warn("deltaskip: "+reason, "table", m.ID) })
 }
 
 // LookAhead warns once if the table is on its way to a log that other engines can't use, or to a large bill. Call it

@@ -7,47 +7,62 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 )
 
 // A Schedule decides when one writer maintains a table. The zero value works, and it is safe for concurrent use.
 type Schedule struct {
 	mu      sync.Mutex
 	running bool
-	pause   time.Time // no work begins before this time
+	reached int64     // the version of the last work that succeeded
+	pause   time.Time // only urgent work begins before this time
+	retry   time.Time // after a failure, not even urgent work begins before this time
 	tail    *tail     // of the pause; nil after a failure, and while a call is counting
 }
 
 // A tail counts the commits after a checkpoint.
 type tail struct{ version, bytes int64 }
 
-// heavyTail is the size of the commits that end a pause. Each process that starts has to read them, and each index of
-// files has to keep their keys and bounds. Its default limit has this size, and these take less than the commits.
+// heavyTail is the size of the commits that end a pause. Each process that starts has to read them, which takes
+// seconds. [Last.Due] then weighs them against the size of the checkpoint.
 const heavyTail = 256 << 20
 
 // Run calls work if a version is due for a checkpoint, and no other call is running. After slow work the schedule
 // pauses, so that maintenance has only its share of the time, and with it of the processors and the bandwidth. The
 // pause ends early if the commits pile up.
+//
+// If the commits are about to outgrow an index of the same log, work is urgent, whatever it costs: each selection would
+// have to read them. Writers may then be slowed down while it runs: see package backlog.
 func (s *Schedule) Run(
 	ctx context.Context, log *deltalog.Log, m *action.Metadata, version int64, now time.Time, work func(Last) error,
-) (err error) {
+) error {
 	if interval, _ := Interval(m); version%interval != 0 { // most versions cost no request
 		return nil
 	}
+	meter := backlog.Of(log)
 	s.weighTail(ctx, log, version)
-	if !s.idle() {
+	reached, idle := s.idle(meter)
+	if !idle {
 		return nil
 	}
 	// Asking blocks no other call. Otherwise a fast writer would lose the due versions to those that aren't due.
 	last := ReadLast(ctx, log)
-	if !last.Due(ctx, log, m, version, now) || !s.begin() {
+	reached = max(reached, last.Version)
+	urgent := version > reached && meter.Urgent(reached)
+	due := urgent || last.Due(ctx, log, m, version, now)
+	if !due || !s.begin(urgent) {
 		return nil
 	}
 	began := time.Now()
-	var after *tail // work that keeps failing must not take all the time
-	defer func() { s.end(began.Add(last.pauseAfter(ctx, log, time.Since(began))), after) }()
-	if err = work(last); err == nil {
-		after = &tail{version: version}
-	}
+	run := meter.Begin(reached)
+	succeeded := false
+	defer func() {
+		meter.End(run, succeeded)
+		took := time.Since(began)
+		s.end(version, began.Add(last.pauseAfter(ctx, log, took)), took, succeeded)
+	}()
+	err := work(last)
+	succeeded = err == nil
 	return err
 }
 
@@ -85,27 +100,44 @@ func (s *Schedule) takeTail(version int64) (*tail, time.Time) {
 	return t, s.pause
 }
 
-func (s *Schedule) idle() bool {
+// idle reports whether work may begin, as far as is known without a request. It also returns s.reached.
+func (s *Schedule) idle(meter *backlog.Meter) (reached int64, idle bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.running && !time.Now().Before(s.pause)
+	return s.reached, s.mayBegin(meter.Urgent(s.reached))
+}
+
+// mayBegin reports whether neither work nor a pause is in the way. The caller holds mu.
+func (s *Schedule) mayBegin(urgent bool) bool {
+	earliest := s.pause
+	if urgent {
+		earliest = s.retry
+	}
+	return !s.running && !time.Now().Before(earliest)
 }
 
 // begin reports whether the caller may start its work.
-func (s *Schedule) begin() bool {
+func (s *Schedule) begin(urgent bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running || time.Now().Before(s.pause) {
+	if !s.mayBegin(urgent) {
 		return false
 	}
 	s.running = true
 	return true
 }
 
-func (s *Schedule) end(pause time.Time, after *tail) {
+// end records the outcome of work. If it keeps failing, it gets at most half of the time, even if it is urgent.
+func (s *Schedule) end(version int64, pause time.Time, took time.Duration, succeeded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running = false
 	s.pause = pause
-	s.tail = after
+	if succeeded {
+		s.reached = version
+		s.tail = &tail{version: version}
+	} else {
+		s.retry = time.Now().Add(max(took, Slow))
+		s.tail = nil
+	}
 }
