@@ -35,7 +35,7 @@ type busyService struct {
 
 const (
 	busyCallers = 10
-	busyLimit   = 192 << 10 // holds about 500 MERGEs
+	busyLimit   = 128 << 10 // holds fewer than 1,000 MERGEs
 )
 
 var errOutage = errors.New("checkpoints are failing")
@@ -120,9 +120,6 @@ func (s *busyService) merge(id int) error {
 	if err != nil || len(files) != 1 {
 		return fmt.Errorf("%d files have the id %d; error: %w", len(files), id, err)
 	}
-	if used := s.index.Bytes(); used > busyLimit {
-		return fmt.Errorf("the index takes %d bytes", used)
-	}
 	const dataChange = true
 	txn.Actions = append(txn.Actions, files[0].Removal(new(int64(1)), dataChange), fileOfID(id))
 	txn.Describe("MERGE", "test")
@@ -135,15 +132,18 @@ type busyPeriod struct{ merges, scans, commitReads int64 }
 
 func (s *busyService) watch(d time.Duration) busyPeriod {
 	time.Sleep(d)
-	p := busyPeriod{s.events.Commits.Swap(0), s.events.Scans.Swap(0), s.commitReads.Swap(0)}
-	s.Logf("%+v, index %d", p, s.index.Bytes())
-	return p
+	synctest.Wait()
+	if used := s.index.Bytes(); used > busyLimit {
+		s.Errorf("the index takes %d bytes", used)
+	}
+	return busyPeriod{s.events.Commits.Swap(0), s.events.Scans.Swap(0), s.commitReads.Swap(0)}
 }
 
 func TestRateReturnsAfterCheckpointsHaveFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s busyService
 		defer s.start(t, 4*time.Second)()
+		s.watch(2 * time.Second) // later periods end between two rounds
 		before := s.watch(time.Minute)
 		s.checkpointsFail.Store(true)
 		var last busyPeriod
