@@ -12,7 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -116,13 +116,7 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 
 // follow moves the tail on by some commits. It reads them by name, because a listing may not show the newest ones yet.
 func (c *Committer) follow(ctx context.Context, table string, from, to int64) error {
-	versions := func(context.Context) iter.Seq2[int64, error] {
-		return func(yield func(int64, error) bool) {
-			for v := from; v <= to && yield(v, nil); v++ {
-			}
-		}
-	}
-	for commit, err := range ordered.Map(ctx, maxFollowed, versions, c.log.Commit, nil) {
+	for commit, err := range logtail.Read(ctx, from, to, maxFollowed, c.log.Commit) {
 		if err != nil {
 			return err
 		}
@@ -211,36 +205,28 @@ func (c *Committer) readOn(ctx context.Context, names int) (found int, err error
 	if state == nil || !c.isNewest(state) {
 		return 0, c.Refresh(ctx)
 	}
-	commits, errs := make([]*deltalog.Commit, names), make([]error, names)
-	var reading sync.WaitGroup
-	for i := range names {
-		reading.Go(func() {
-			defer recoverTo(&errs[i])
-			commits[i], errs[i] = c.log.Commit(ctx, state.Version+1+int64(i))
-		})
+	probe := logtail.Probe[*deltalog.Commit]{
+		Read:    commitReader(c.log),
+		Trusted: func() bool { return end.before(state.Version+1, c.now()) },
 	}
-	reading.Wait()
+	commits, outcome, err := probe.Ask(ctx, state.Version+1, names)
 	if names == 1 {
 		c.sharing.measure(c.o.Clock.Now().Sub(start.clock))
 	}
-	if !end.before(state.Version+1, c.now()) { // the requests took so long that a clean-up may have come in between
+	if outcome == logtail.Expired {
 		return 0, c.Refresh(ctx)
 	}
 	table := state.Metadata.ID
-	for ; found < names && errs[found] == nil; found++ {
-		c.advance(commits[found], table)
-		if m := commits[found].Metadata; m != nil {
-			table = m.ID
+	for _, commit := range commits {
+		c.advance(commit, table)
+		if commit.Metadata != nil {
+			table = commit.Metadata.ID
 		}
 	}
-	switch {
-	case found == names:
-	case errors.Is(errs[found], logstore.ErrNotFound):
-		c.tail.recordEnd(logEnd{table, state.Version + int64(found), start})
-	default:
-		return found, errs[found]
+	if outcome == logtail.Ended {
+		c.tail.recordEnd(logEnd{table, state.Version + int64(len(commits)), start})
 	}
-	return found, nil
+	return len(commits), err
 }
 
 // readToEnd moves the tail to the end of the log. It also checks that the table has not been replaced.
@@ -284,10 +270,7 @@ func (c *Committer) commitsBetween(
 			yield(nil, err)
 			return
 		}
-		read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
-			return c.log.Commit(ctx, f.Version)
-		}
-		ordered.Map(ctx, maxFollowed, ordered.Items(files[:n]), read, nil)(yield)
+		logtail.Read(ctx, from, to, maxFollowed, c.log.Commit)(yield)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -87,52 +88,38 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 	if !u.keepsLog() || !u.end.before(from, start) {
 		return false, nil
 	}
-	type answer struct {
-		w   *winner
-		err error
-	}
-	answers := make([]answer, names)
 	var replaced error
 	before := u.previous()
-	var reading sync.WaitGroup
-	reading.Go(func() { replaced = u.c.checkNotReplaced(ctx, before) })
-	runs := u.runs()
-	questions := u.c.checker.questions(runs)
-	for i := range answers {
-		reading.Go(func() {
-			w, err := u.c.checker.readWinner(ctx, from+int64(i), runs, questions)
-			if err == nil {
-				w, err = u.c.checker.keep(ctx, w)
-			}
-			answers[i] = answer{w, err}
-		})
-	}
-	reading.Wait()
-	rest := answers
+	var comparing sync.WaitGroup
+	comparing.Go(func() { replaced = u.c.checkNotReplaced(ctx, before) })
+	probe := u.probe(from)
+	rest, outcome, failure := probe.Ask(ctx, from, names)
+	comparing.Wait()
 	defer func() {
-		for _, a := range rest {
-			if a.err == nil {
-				a.w.release()
-			}
+		for _, w := range rest {
+			w.release()
 		}
 	}()
 	// The requests took so long that a clean-up may have deleted the unit's own commit. Only a listing shows that.
-	if !u.end.before(from, u.c.now()) {
+	if outcome == logtail.Expired || !probe.Trusted() {
 		return false, nil
 	}
 	if replaced != nil {
-		if answers[0].err == nil && !u.holds(answers[0].w.Commit) {
+		if len(rest) > 0 && !u.holds(rest[0].Commit) {
 			u.on(notFound)
 		}
 		return false, replaced
 	}
 	err = u.follow(ctx, from, u.recording(func(yield func(*winner, error) bool) {
-		for len(rest) > 0 && !errors.Is(rest[0].err, logstore.ErrNotFound) {
-			a := rest[0]
+		for len(rest) > 0 {
+			w := rest[0]
 			rest = rest[1:]
-			if !yield(a.w, a.err) || a.err != nil {
+			if !yield(w, nil) {
 				return
 			}
+		}
+		if failure != nil {
+			yield(nil, failure)
 		}
 	}))
 	if err != nil || len(u.members) == 0 {
@@ -140,12 +127,28 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 	}
 	u.on(notFound)
 	next := nextOf(u.members)
-	gap := slices.ContainsFunc(rest, func(a answer) bool { return a.err == nil })
-	if len(rest) == 0 || gap || !u.end.before(next, u.c.now()) {
+	if outcome != logtail.Ended || len(rest) > 0 || !u.end.before(next, u.c.now()) {
 		return false, nil
 	}
 	u.recordEnd(next-1, start)
 	return true, nil
+}
+
+// probe returns a probe for the winners from a version on. It decodes their files for the questions of the members.
+func (u *unit) probe(from int64) logtail.Probe[*winner] {
+	runs := u.runs()
+	questions := u.c.checker.questions(runs)
+	return logtail.Probe[*winner]{
+		Read: func(ctx context.Context, version int64) (*winner, error) {
+			w, err := u.c.checker.readWinner(ctx, version, runs, questions)
+			if err != nil {
+				return nil, err
+			}
+			return u.c.checker.keep(ctx, w)
+		},
+		Trusted: func() bool { return u.end.before(from, u.c.now()) },
+		Drop:    (*winner).release,
+	}
 }
 
 // holds reports whether a commit is one of the unit's own.

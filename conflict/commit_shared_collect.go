@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -205,7 +206,7 @@ func (k *collector) round(ctx context.Context) error {
 		return err
 	case v == nil:
 		return k.waitForOffers(ctx)
-	case !recent(began.clock, c.now().clock) || !recent(began.machine, time.Now()):
+	case !logtail.Recent(began.clock, c.now().clock) || !logtail.Recent(began.machine, time.Now()):
 		return nil // the process has stalled, and offers may have expired
 	case k.hold().waits(): // by a version that this round has read
 		return nil

@@ -6,16 +6,13 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/interval"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 )
 
 // A clean-up of the log deletes old commits, and their names become free again. A commit that is created under such a
 // name lies in the log's past, where no reader looks: it is lost. So a committer writes a version only if it knows that
 // the log ended before that version a short while ago. If another writer has written the version since, that commit is
 // too young to be cleaned up, and the store refuses a second one.
-
-// minCommitAge is the age up to which commits survive any clean-up, even a manual one.
-const minCommitAge = time.Minute
 
 // An instant is a time by the committer's clock and by the machine's. The two differ if a program brings its own clock,
 // which may jump.
@@ -36,16 +33,8 @@ func (s logEnd) observed() bool { return !s.at.machine.IsZero() }
 // before reports whether the log ended before a version so recently that the version's name cannot have become free
 // again.
 func (s logEnd) before(version int64, now instant) bool {
-	return s.version < version && recent(s.at.clock, now.clock) &&
-		(s.at.machine.IsZero() || recent(s.at.machine, now.machine))
-}
-
-// recent reports whether less time than minCommitAge has passed. A monotonic clock stands still while the machine is
-// suspended, and a wall clock can be set, so the longer of the two durations counts. If then is in the future, the
-// clock was set back, and nothing is proven.
-func recent(then, now time.Time) bool {
-	passed := now.Sub(then)
-	return passed >= 0 && max(passed, now.Round(0).Sub(then.Round(0))) < minCommitAge
+	return s.version < version && logtail.Recent(s.at.clock, now.clock) &&
+		(s.at.machine.IsZero() || logtail.Recent(s.at.machine, now.machine))
 }
 
 // endSeenBy returns what a transaction proves about the log's end, by the committer's clock: when
@@ -57,7 +46,7 @@ func recent(then, now time.Time) bool {
 // too, protects quiet tables from clean-ups that spare nothing. It costs at most one listing per minute and table.
 func (c *Committer) endSeenBy(t *candidate) logEnd {
 	stamp := t.txn.ReadTimestamp
-	if stamp == nil || c.o.Clock.Now().Sub(time.UnixMilli(*stamp)) >= minCommitAge {
+	if stamp == nil || c.o.Clock.Now().Sub(time.UnixMilli(*stamp)) >= logtail.SparedAge {
 		return logEnd{}
 	}
 	return c.endAt(t.txn.head)
@@ -77,15 +66,7 @@ func (c *Committer) endAt(h *deltalog.Head) logEnd {
 
 // keepsLog reports whether clean-ups by the table's own retention rule spare young commits.
 func keepsLog(m *action.Metadata) bool {
-	if m == nil {
-		return true
-	}
-	text, ok := m.Configuration[propLogRetention]
-	if !ok {
-		return true // the default is thirty days
-	}
-	kept, err := interval.Parse(text)
-	return err == nil && kept > minCommitAge.Seconds()
+	return m == nil || logtail.SparesYoung(m.Configuration)
 }
 
 // keepsLog reports whether knowledge of the log's end can be relied on at all.

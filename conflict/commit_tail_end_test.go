@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -341,7 +342,7 @@ func TestRecent(t *testing.T) {
 		{"after a minute", now, now.Add(time.Minute), false},
 		{"the clock was set back", now.Round(0), now.Round(0).Add(-time.Second), false},
 	} {
-		if got := recent(tt.then, tt.now); got != tt.want {
+		if got := logtail.Recent(tt.then, tt.now); got != tt.want {
 			t.Errorf("%s: %t", tt.name, got)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 )
 
@@ -62,13 +62,14 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	if !continued || x.files.PrefersCheckpoint(ctx, head.Version, len(files)) {
 		return x.jump(ctx, forgetFiles)
 	}
-	read := func(ctx context.Context, f deltalog.CommitFile) (*deltalog.Commit, error) {
-		if c := confirmed[f.Version]; c != nil {
+	read := func(ctx context.Context, version int64) (*deltalog.Commit, error) {
+		if c := confirmed[version]; c != nil {
 			return c, nil
 		}
-		return x.log.Commit(ctx, f.Version)
+		return x.log.Commit(ctx, version)
 	}
-	for c, err := range ordered.Map(ctx, fileindex.ReadAhead(files), ordered.Items(files), read, nil) {
+	last := head.Version + int64(len(files))
+	for c, err := range logtail.Read(ctx, head.Version+1, last, fileindex.ReadAhead(files), read) {
 		if err == nil {
 			head, err = head.After(c)
 		}
@@ -102,22 +103,22 @@ func (x *Index) confirm(ctx context.Context, first, last int64) map[int64]*delta
 	if last < first || last-first >= maxFollowed {
 		return nil
 	}
-	var versions []int64
-	for version := first; version <= last; version++ {
-		versions = append(versions, version)
-	}
-	read := func(ctx context.Context, version int64) (_ *deltalog.Commit, err error) {
-		defer recoverTo(&err)
-		return x.log.Commit(ctx, version)
-	}
 	commits := map[int64]*deltalog.Commit{}
-	for c, err := range ordered.Map(ctx, maxFollowed, ordered.Items(versions), read, nil) {
+	for c, err := range logtail.Read(ctx, first, last, maxFollowed, commitReader(x.log)) {
 		if err != nil {
 			break
 		}
 		commits[c.Version] = c
 	}
 	return commits
+}
+
+// commitReader returns [deltalog.Log.Commit] for a goroutine of its own, in which a panic would end the program.
+func commitReader(log *deltalog.Log) func(context.Context, int64) (*deltalog.Commit, error) {
+	return func(ctx context.Context, version int64) (_ *deltalog.Commit, err error) {
+		defer recoverTo(&err)
+		return log.Commit(ctx, version)
+	}
 }
 
 // move makes a head the newest, unless other goroutines have moved further or jumped. c is its commit, or nil if that

@@ -3,12 +3,11 @@ package deltalog
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -49,8 +48,8 @@ func (l *Log) Following(ctx context.Context, known *Head) (commits []CommitFile,
 // commitsAfter finds the commits after a head: by their names if a listing would cost more, and names can be trusted.
 func (l *Log) commitsAfter(ctx context.Context, known *Head) ([]CommitFile, error) {
 	if l.mayProbe(known) {
-		commits, complete, err := l.probe(ctx, known.Version)
-		if err != nil || complete && l.mayProbe(known) { // the requests may have taken long
+		commits, complete, err := l.probe(ctx, known)
+		if err != nil || complete {
 			return commits, err
 		}
 	}
@@ -66,9 +65,6 @@ func (l *Log) continues(ctx context.Context, known *Head) (bool, error) {
 	return same, err
 }
 
-// sparedAge is the age up to which commits survive clean-ups, unless the table's retention is shorter.
-const sparedAge = time.Minute
-
 // mayProbe reports whether the commits after a head may be found by their names. A local listing reads the whole
 // directory, however late it starts, and so do those of some remote stores. Names can be trusted only if the head has
 // just been the newest, because some clean-ups delete old commits in any order.
@@ -82,8 +78,7 @@ func (l *Log) mayProbe(known *Head) bool {
 	case known.Metadata == nil || !listsWholeLog(l.given):
 		return false
 	}
-	kept, err := property.LogKept(known.Metadata.Configuration)
-	return err == nil && kept > sparedAge && age < sparedAge
+	return logtail.SparesYoung(known.Metadata.Configuration) && logtail.Recent(known.NewestAt, time.Now())
 }
 
 // listsWholeLog reports whether a store, or one that it wraps, says that its listings can't start at a name.
@@ -107,46 +102,28 @@ const (
 	maxProbes   = 128
 )
 
-// probe finds the commits after a version by their names. complete is false if one follows a free name. Only a listing
-// can tell whether that commit has just been written, or the log has a gap.
-func (l *Log) probe(ctx context.Context, version int64) (commits []CommitFile, complete bool, err error) {
+// probe finds the commits after a head by their names. If complete is false, the log has to be listed.
+func (l *Log) probe(ctx context.Context, known *Head) (commits []CommitFile, complete bool, err error) {
+	probe := logtail.Probe[CommitFile]{
+		Read: func(ctx context.Context, version int64) (CommitFile, error) {
+			entry, err := l.entryOf(ctx, CommitName(version))
+			return CommitFile{Version: version, Entry: entry}, err
+		},
+		Trusted: func() bool { return l.mayProbe(known) },
+	}
 	names := 1
 	remote := logstore.IsRemote(l.given)
 	if remote {
 		names = firstProbes
 	}
 	for {
-		found, err := l.commitsAmong(ctx, version+1, names)
-		if err != nil {
-			return nil, false, err
-		}
+		found, outcome, err := probe.Ask(ctx, known.Version+1+int64(len(commits)), names)
 		commits = append(commits, found...)
-		version += int64(len(found))
-		if len(found) < names {
-			return commits, len(found) == 0 || found[len(found)-1].Version == version, nil
+		if outcome != logtail.More {
+			return commits, outcome == logtail.Ended, err
 		}
 		if remote {
 			names = min(names*probeGrowth, maxProbes)
 		}
 	}
-}
-
-// commitsAmong asks for the names of some consecutive versions at once, and returns the commits that exist.
-func (l *Log) commitsAmong(ctx context.Context, first int64, names int) ([]CommitFile, error) {
-	files := make([]CommitFile, names)
-	var asking errgroup.Group
-	for i := range files {
-		f := &files[i]
-		f.Version = first + int64(i)
-		asking.Go(func() (err error) {
-			f.Entry, err = l.entryOf(ctx, CommitName(f.Version))
-			if errors.Is(err, logstore.ErrNotFound) {
-				f.Version = -1
-				return nil
-			}
-			return err
-		})
-	}
-	err := asking.Wait()
-	return slices.DeleteFunc(files, func(f CommitFile) bool { return f.Version < 0 }), err
 }
