@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
-	"runtime/metrics"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -24,8 +26,42 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// lengthVariable is the environment variable for the length of a run of BenchmarkMerges, such as 10m.
-const lengthVariable = "DELTASKIP_BENCH_LENGTH"
+// These environment variables configure BenchmarkMerges.
+const (
+	lengthVariable = "DELTASKIP_BENCH_LENGTH" // of a run, such as 10m
+	ageVariable    = "DELTASKIP_BENCH_AGE"    // for how long the table has been busy, such as 6h
+	limitsVariable = "DELTASKIP_BENCH_LIMITS" // the highest values of some metrics, such as "scans=0 peak-MB=1500"
+)
+
+// durationOf returns the duration in an environment variable, or a default.
+func durationOf(b *testing.B, variable string, absent time.Duration) time.Duration {
+	text := os.Getenv(variable)
+	if text == "" {
+		return absent
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 {
+		b.Fatalf("%s=%s: give a duration, such as 10m", variable, text)
+	}
+	return d
+}
+
+// reportWithinLimits reports metrics by their units, and fails if one exceeds its limit.
+func reportWithinLimits(b *testing.B, metrics map[string]float64) {
+	for unit, value := range metrics {
+		b.ReportMetric(value, unit)
+	}
+	for limit := range strings.FieldsSeq(os.Getenv(limitsVariable)) {
+		unit, text, _ := strings.Cut(limit, "=")
+		value, known := metrics[unit]
+		highest, err := strconv.ParseFloat(text, 64)
+		if !known || err != nil {
+			b.Errorf("%s has %q: give a metric and a number, such as scans=0", limitsVariable, limit)
+		} else if value > highest {
+			b.Errorf("%.1f %s exceed the limit of %s; all metrics: %v", value, unit, text, metrics)
+		}
+	}
+}
 
 // BenchmarkMerges runs many callers of one Index and one GroupCommitter in real time, for a minute. The table has
 // 200,000 files of 32 columns, or $DELTASKIP_BENCH_ADDS. Its store is 50 ms away, and checkpoints are written by the
@@ -35,28 +71,32 @@ const lengthVariable = "DELTASKIP_BENCH_LENGTH"
 // both files. After a conflict it starts again. The processor time includes the checkpoints and the simulated store.
 //
 //	go test ./bench -run '^$' -bench 'Merges/callers=400$'
-//	DELTASKIP_BENCH_LENGTH=10m go test ./bench -run '^$' -bench Merges -v -timeout 0
+//	DELTASKIP_BENCH_LENGTH=10m DELTASKIP_BENCH_AGE=6h go test ./bench -run '^$' -bench Merges -v -timeout 0
 func BenchmarkMerges(b *testing.B) {
 	files := 200_000
 	length := time.Minute
+	var age time.Duration
 	crowds := []int{400, 4000}
 	if testing.Short() {
 		files = 5000
 		length = time.Second
+		age = time.Second
 		crowds = []int{40}
 	}
 	if os.Getenv(addsVariable) != "" {
 		files = checkpointAdds(b)
 	}
-	if text := os.Getenv(lengthVariable); text != "" {
-		var err error
-		if length, err = time.ParseDuration(text); err != nil || length <= 0 {
-			b.Fatalf("%s=%s: give a duration, such as 10m", lengthVariable, text)
-		}
-	}
+	length = durationOf(b, lengthVariable, length)
+	age = durationOf(b, ageVariable, age)
 	for _, callers := range crowds {
 		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
 			dir := createCounters(b, files)
+			if age > 0 {
+				dir = aged(b, dir, age)
+			}
+			if err := resetPeakResident(); err != nil {
+				b.Logf("the peak includes making the table: %v", err)
+			}
 			m := openMerger(b, dir, files)
 			for b.Loop() {
 				m.measure(b, callers, length)
@@ -76,13 +116,27 @@ type merger struct {
 	schedule    maintenance.Schedule
 	maintaining sync.WaitGroup
 
-	events      conflict.Counters
-	requests    atomic.Int64
-	checkpoints atomic.Int64
+	events       conflict.Counters
+	requests     atomic.Int64
+	checkpoints  atomic.Int64
+	checkpointed atomic.Int64 // the version of the newest checkpoint
+	longestTail  atomic.Int64 // the most versions after a checkpoint
 
 	mu        sync.Mutex
 	model     []int           // the value of each counter, by the MERGEs that were acknowledged
 	latencies []time.Duration // of these MERGEs
+}
+
+// A streaming store uploads a file under a condition while it is being made, as those of module cloud do. The simulated
+// bucket can't, so whole checkpoints would be in memory.
+type streaming struct {
+	*bucket.Connection
+	folder logstore.Creator
+}
+
+func (s streaming) Create(ctx context.Context, name string) (logstore.Upload, error) {
+	time.Sleep(storetest.Trip)
+	return s.folder.Create(ctx, name)
 }
 
 func openMerger(b *testing.B, dir string, counters int) *merger {
@@ -91,9 +145,10 @@ func openMerger(b *testing.B, dir string, counters int) *merger {
 	m := &merger{model: make([]int, counters)}
 	count := func(bucket.Op, string, int64) { m.requests.Add(1) }
 	store := bucket.Over(folder).Connect(bucket.Line{Trip: storetest.Trip, Timing: bucket.Exact, Sent: count})
-	m.log = deltalog.Open(store, deltalog.Options{})
+	m.log = deltalog.Open(streaming{store, folder}, deltalog.Options{})
 	m.index = must(conflict.OpenIndex(b.Context(), m.log, conflict.IndexOptions{Observer: &m.events}))
 	b.Cleanup(m.index.Close)
+	m.checkpointed.Store(m.index.Head().Version)
 	m.byIDs = must(conflict.Prepare(m.index.Head().Metadata, "id IN (?)"))
 
 	var o conflict.GroupOptions
@@ -101,6 +156,7 @@ func openMerger(b *testing.B, dir string, counters int) *merger {
 	o.Observer = &m.events
 	o.Moved = func(c *deltalog.Commit) {
 		if c != nil {
+			m.longestTail.Store(max(m.longestTail.Load(), c.Version-m.checkpointed.Load()))
 			m.maintaining.Go(func() { m.maintain(b, c.Version) })
 		}
 	}
@@ -123,6 +179,7 @@ func (m *merger) maintain(b *testing.B, version int64) {
 	}
 	if written != nil {
 		m.checkpoints.Add(1)
+		m.checkpointed.Store(version)
 	}
 }
 
@@ -205,7 +262,7 @@ func (m *merger) measure(b *testing.B, callers int, length time.Duration) {
 			return nil
 		})
 	}
-	heap := m.watch(b, length)
+	slowest := m.watch(b, length)
 	if err := running.Wait(); err != nil {
 		b.Fatal(err)
 	}
@@ -213,34 +270,39 @@ func (m *merger) measure(b *testing.B, callers int, length time.Duration) {
 	merges := float64(end.merges - start.merges)
 	latencies := m.latencies[start.merges:]
 	slices.Sort(latencies)
-	b.ReportMetric(merges/end.at.Sub(start.at).Seconds(), "merges/s")
-	b.ReportMetric(latencies[len(latencies)*99/100].Seconds()*1000, "p99-ms")
-	b.ReportMetric(merges/float64(end.version-start.version), "members/version")
-	b.ReportMetric(float64(end.requests-start.requests)/merges, "requests/merge")
-	b.ReportMetric((end.processor-start.processor).Seconds()*1000/merges, "cpu-ms/merge")
-	b.ReportMetric(float64(m.events.Conflicts.Load())/merges, "conflicts/merge")
-	b.ReportMetric(float64(m.checkpoints.Load()), "checkpoints")
-	b.ReportMetric(float64(m.events.Scans.Load()), "scans")
-	b.ReportMetric(float64(heap>>20), "heap-MiB")
+	reportWithinLimits(b, map[string]float64{
+		"merges/s":           merges / end.at.Sub(start.at).Seconds(),
+		"slowest-merges/s":   slowest,
+		"p99-ms":             latencies[len(latencies)*99/100].Seconds() * 1000,
+		"members/version":    merges / float64(end.version-start.version),
+		"requests/merge":     float64(end.requests-start.requests) / merges,
+		"cpu-ms/merge":       (end.processor - start.processor).Seconds() * 1000 / merges,
+		"throttled-ms/merge": float64(m.events.ThrottleNanos.Load()) / 1e6 / merges,
+		"conflicts/merge":    float64(m.events.Conflicts.Load()) / merges,
+		"checkpoints":        float64(m.checkpoints.Load()),
+		"scans":              float64(m.events.Scans.Load()),
+		"tail-versions":      float64(m.longestTail.Load()),
+		"peak-MB":            float64(must(peakResident())) / 1e6,
+	})
 }
 
-// watch returns the largest live heap in some time. With -v it prints each tenth of that time, so that growth shows.
-func (m *merger) watch(b *testing.B, length time.Duration) (largest uint64) {
+// watch returns the lowest rate in a tenth of some time. With -v it prints each tenth, so that a trend shows.
+func (m *merger) watch(b *testing.B, length time.Duration) (slowest float64) {
 	const parts = 10
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	slowest = math.Inf(1)
 	before := m.tally()
 	for range parts {
 		time.Sleep(length / parts)
 		now := m.tally()
-		metrics.Read(heap)
-		largest = max(largest, heap[0].Value.Uint64())
-		if merges := now.merges - before.merges; testing.Verbose() && merges > 0 {
-			b.Logf("%.0f merges/s, %.2f cpu-ms/merge, %d checkpoints, %d scans, heap %d MiB, index %d MiB",
-				float64(merges)/now.at.Sub(before.at).Seconds(),
-				(now.processor-before.processor).Seconds()*1000/float64(merges),
-				m.checkpoints.Load(), m.events.Scans.Load(), heap[0].Value.Uint64()>>20, m.index.Bytes()>>20)
+		merges := float64(now.merges - before.merges)
+		rate := merges / now.at.Sub(before.at).Seconds()
+		slowest = min(slowest, rate)
+		if testing.Verbose() {
+			b.Logf("%.0f merges/s, %.2f cpu-ms/merge, %d checkpoints, %d scans, peak %d MB, index %d MB",
+				rate, (now.processor-before.processor).Seconds()*1000/merges,
+				m.checkpoints.Load(), m.events.Scans.Load(), must(peakResident())/1e6, m.index.Bytes()/1e6)
 		}
 		before = now
 	}
-	return largest
+	return slowest
 }

@@ -50,6 +50,16 @@ jobs:
           cache: ratios
       - run: .ci/run ratios
 
+  lasting:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          cache: lasting
+      - run: .ci/run lasting
+
   storms:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
