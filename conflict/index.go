@@ -18,6 +18,7 @@ import (
 type IndexOptions struct {
 	// MaxBytes limits what the index keeps in memory; 0 means 256 MiB. With a negative limit, it keeps no files. The
 	// limit affects only speed. While the index takes up a newer checkpoint, it may hold twice as much.
+	// A maintenance.Schedule of the same log writes checkpoints often enough for the limit.
 	//
 	// A store that reads files whole, such as one from [logstore.FromKV], also needs room for the checkpoint's files.
 	MaxBytes int64

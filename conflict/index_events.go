@@ -11,8 +11,8 @@ import (
 )
 
 // Scanned reports a selection of files that had to scan the checkpoint or the log, because the index couldn't answer it
-// from memory. The result is the same, but in a large table it takes far longer. The first read of a column isn't
-// reported.
+// from memory. The result is the same, but in a large table it may take far longer. Selections that share a scan are
+// each reported. The first read of a column isn't.
 type Scanned struct {
 	Version int64 // whose files were selected
 	// Reason is one of these, and more may be added:

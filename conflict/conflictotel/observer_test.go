@@ -99,7 +99,7 @@ func TestObserver(t *testing.T) {
 		"deltaskip.commit.members": 3, "deltaskip.commit.passed": 2, "deltaskip.commit.wait": 1,
 		"deltaskip.commit.duration":        4,
 		"deltaskip.commit.count committed": 1, "deltaskip.commit.count conflict": 1,
-		"deltaskip.commit.queue.length": 2, "deltaskip.commit.queue.wait": 4,
+		"deltaskip.commit.queue.length": 2, "deltaskip.commit.queue.wait": 4, "deltaskip.commit.throttle.wait": 4,
 		"deltaskip.commit.count unknown": 1, "deltaskip.commit.count failed": 1,
 	} {
 		if got[key] != want {

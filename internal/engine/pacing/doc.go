@@ -11,10 +11,11 @@
 //	for                           where                  for how long
 //	the group before its own      gather.Queue           one commit, and half a second for a rerun in it
 //	rows that a slow call needs   change.reservations    one run of that call, and only if it changes these rows
+//	a checkpoint that is behind   backlog.Meter          five seconds at most, and only while it is being written
 //	its turn, after conflicts     retry.Policy           while earlier claims stand, within its retry.Budget
 //	its version                   conflict's unit        as [Next] says, within the committer's budget
 //
-// The first two are within a process, where the rows of all calls are known. The others are among processes, which meet
+// The first three are within a process, where all calls are known. The others are among processes, which meet
 // only in the store. Compactions take a lease instead, and do nothing while another process has it.
 //
 // # Among processes
