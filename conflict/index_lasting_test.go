@@ -35,7 +35,7 @@ type busyService struct {
 
 const (
 	busyCallers = 10
-	busyLimit   = 128 << 10 // holds fewer than 1,000 MERGEs
+	busyLimit   = 192 << 10 // holds fewer than 1,000 MERGEs
 )
 
 var errOutage = errors.New("checkpoints are failing")

@@ -94,7 +94,7 @@ func (g *generation) applyOne(c *deltalog.Commit) error {
 	if c.Version != v.head.Version+1 {
 		return nil
 	}
-	if len(v.overflow) > 0 || weightOf(c) > max(g.roomForCommits(), 0) {
+	if len(v.overflow) > 0 || !g.makeRoom(weightOf(c)) {
 		g.recent.skip(c)
 		return nil
 	}

@@ -86,7 +86,7 @@ func (g *generation) release() {
 	}
 }
 
-// storedRows returns the number of the checkpoint's actions, including its tombstones.
+// storedRows returns an upper limit of the checkpoint's files, which may include its tombstones.
 func (g *generation) storedRows() int64 {
 	if g.stored == nil {
 		return 0

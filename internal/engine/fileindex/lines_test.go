@@ -118,12 +118,12 @@ func TestRemovedFilesAreFreedWithoutTheirLines(t *testing.T) {
 		o.follow()
 	}
 	o.requests(narrow)
-	if o.generation() != g {
-		t.Error("the generation was abandoned")
+	if o.generation() != g || len(g.recent.view.Load().overflow) > 0 {
+		t.Error("the generation was abandoned, or has overflowed")
 	}
 }
 
-// Removed files in a segment that has dropped lines wait for its others, so they are no reason to forget newer ones.
+// A dropped line costs a request, and a forgotten version a scan. So lines are no reason to forget the newest versions.
 func TestOldRemovedFilesDontDisplaceTheNewestVersions(t *testing.T) {
 	h := newHistory(t, 1)
 	h.columns = 32

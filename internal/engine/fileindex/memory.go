@@ -108,23 +108,27 @@ func (g *generation) roomForAdds() int64 {
 	return g.spare()
 }
 
-// shrinkLines fits the lines of the recent commits into their room, and leaves the slack for the next ones.
-//
-// Forgetting removed files costs the newest version no request. But it copies the other files, so it is only done if
-// it frees half of their memory. Transactions that have just begun read the newest versions, so these go only to
-// prevent an overflow.
+// shrinkLines fits the lines of the recent commits into their room, and leaves the slack for the next ones. Removed
+// files go first, because that costs the newest versions no request.
 func (g *generation) shrinkLines() {
-	for kept := int64(keptVersions); kept > 0; kept /= 2 {
-		v := g.recent.view.Load()
-		if v.lineBytes <= max(g.spare(), g.slack()) || v.deadBytes <= v.fileBytes()/2 {
-			break
-		}
-		if kept < keptVersions && g.roomForCommits() > v.bytes {
-			break
+	if g.recent.view.Load().mostlyRemoved() {
+		g.recent.forgetRemoved(keptVersions)
+	}
+	g.recent.dropLines(max(g.roomForAdds(), g.slack()))
+}
+
+// makeRoom reports whether a commit of some weight fits.
+//
+// Without a checkpoint, a forgotten file leaves nothing behind, so keeping fewer versions may prevent an overflow for
+// good. With one, that would only delay it, and transactions that have just begun would have to scan.
+func (g *generation) makeRoom(weight int64) bool {
+	for kept := int64(keptVersions); weight > max(g.roomForCommits(), 0); kept /= 2 {
+		if g.stored != nil || kept == 0 || !g.recent.view.Load().mostlyRemoved() {
+			return false
 		}
 		g.recent.forgetRemoved(kept)
 	}
-	g.recent.dropLines(max(g.roomForAdds(), g.slack()))
+	return true
 }
 
 // shrink frees memory until the generation is within its limit. It frees first what costs least to be without: cached

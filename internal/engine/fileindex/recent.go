@@ -44,19 +44,19 @@ type view struct {
 	net       int64 // files added minus files removed, without the overflow
 	bytes     int64 // without the lines, and without the facts of the segments
 	lineBytes int64
-	deadBytes int64 // the part of both that removed files take
+	removed   int // files that the segments still have
 }
 
 // held returns the newest version whose files are in memory.
 func (v *view) held() int64 { return v.head.Version - int64(len(v.overflow)) }
 
-// fileBytes returns the memory of the segments' files and their lines.
-func (v *view) fileBytes() int64 {
-	bytes := v.lineBytes
+// mostlyRemoved reports whether forgetting the removed files is worth copying the others.
+func (v *view) mostlyRemoved() bool {
+	files := 0
 	for _, s := range v.segments {
-		bytes += bytesPerEntry * int64(len(s.files))
+		files += len(s.files)
 	}
-	return bytes
+	return v.removed > files/2
 }
 
 // weightOf returns how much a commit adds to the bytes of a view at most.
@@ -150,7 +150,7 @@ func (r *recent) record(v *view, k key, f *file) {
 	switch {
 	case h.file != nil:
 		h.file.removed.Store(version)
-		v.deadBytes += bytesPerEntry + h.file.lineBytes()
+		v.removed++
 		v.net--
 		r.removals = append(r.removals[max(0, len(r.removals)+1-keptRemovals):], version)
 	case f == nil:
@@ -190,7 +190,7 @@ func (r *recent) forget(v *view, f *file) {
 	v.oldest = max(v.oldest, f.removed.Load())
 	v.bytes -= bytesPerEntry
 	v.lineBytes -= f.lineBytes()
-	v.deadBytes -= bytesPerEntry + f.lineBytes()
+	v.removed--
 	// With a checkpoint the history stays, because the checkpoint may have the file, too.
 	if h, ok := r.histories[f.key]; ok && h.file == nil && h.stray == 0 && !r.hasCheckpoint {
 		delete(r.histories, f.key)
@@ -207,9 +207,6 @@ func (r *recent) dropLines(bytes int64) {
 		for ; s.dropped < len(s.files) && v.lineBytes > bytes; s.dropped++ {
 			f := s.files[s.dropped]
 			v.lineBytes -= f.lineBytes()
-			if !f.at(v.head.Version) {
-				v.deadBytes -= f.lineBytes()
-			}
 			f.line.Store(nil)
 		}
 	}
