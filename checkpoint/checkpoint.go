@@ -42,6 +42,10 @@ type Checkpoint struct {
 	top   []*parquetFile // top level in parquet
 	files []*parquetFile // files that may contain adds and removes: top, then sidecars
 
+	// These sidecars aren't in files. Each pass that needs them opens them from store.
+	tombstones []*tombstoneSidecar
+	store      logstore.Store
+
 	withFiles bool // made by Open, so that callers may read the files
 
 	bytes atomic.Int64 // memory of text and files
@@ -81,6 +85,7 @@ type parquetFile struct {
 
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
 // It reads their footers. For a V2 checkpoint it also reads the sidecar actions, and the footers of the sidecars.
+// The sidecars in which [Write] keeps tombstones are only opened by the calls that read them.
 // Canceling ctx also stops the reads of all later calls. The caller closes the result.
 func Open(ctx context.Context, store logstore.Store, names []string, o Options) (_ *Checkpoint, err error) {
 	store = hedge.Store(store)
@@ -99,14 +104,14 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 		if err != nil {
 			return nil, err
 		}
-		name, err := sidecarName(line)
+		sidecar, name, err := parseSidecar(line)
 		if err != nil {
 			return nil, &Error{File: names[0], RowGroup: -1, Err: err}
 		}
 		switch {
 		case known[name]: // its adds would count twice
 			err = corrupt("the sidecar %q is named twice", name)
-		case len(sidecars) == c.o.MaxSidecars:
+		case len(known) == c.o.MaxSidecars:
 			err = &action.LimitError{
 				What: "a checkpoint", Size: -1, Unit: "sidecars", Max: int64(c.o.MaxSidecars), Option: "MaxSidecars",
 			}
@@ -115,7 +120,11 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 			return nil, &Error{File: names[0], RowGroup: -1, Err: err}
 		}
 		known[name] = true
-		sidecars = append(sidecars, name)
+		if t := parseTombstoneSidecar(name, sidecar); t != nil {
+			c.tombstones = append(c.tombstones, t)
+		} else {
+			sidecars = append(sidecars, name)
+		}
 	}
 	c.withFiles = true
 	files, err := c.openFiles(ctx, store, sidecars)
@@ -125,7 +134,7 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 
 // openTop opens the top-level files. Even with an error it returns the files that it has opened.
 func openTop(ctx context.Context, store logstore.Store, names []string, o Options) (c *Checkpoint, err error) {
-	c = &Checkpoint{o: o.withDefaults()}
+	c = &Checkpoint{o: o.withDefaults(), store: store}
 	if len(names) == 1 && strings.HasSuffix(names[0], ".json") {
 		c.text, err = openText(ctx, store, names[0], c.o.MaxJSONBytes)
 		if err == nil {
@@ -153,22 +162,22 @@ func ReadActions(ctx context.Context, store logstore.Store, names []string, o Op
 	}
 }
 
-// sidecarName returns the name of the file that a sidecar action refers to. All sidecars are in one folder, so only the
+// parseSidecar returns a sidecar action, and the name of its file. All sidecars are in one folder, so only the
 // last element counts of a path that may be a whole URI (protocol, "Sidecar File Information").
-func sidecarName(line []byte) (string, error) {
+func parseSidecar(line []byte) (*action.Sidecar, string, error) {
 	a, err := action.Parse(line)
 	if err != nil {
-		return "", corrupt("%v", err)
+		return nil, "", corrupt("%v", err)
 	}
 	s, ok := a.(*action.Sidecar)
 	if !ok {
-		return "", corrupt("a %s where a sidecar should be", a.Name())
+		return nil, "", corrupt("a %s where a sidecar should be", a.Name())
 	}
 	base := path.Base(action.CanonicalPath(s.Path))
 	if name := sidecarDir + "/" + base; s.Path != "" && logstore.CheckName(name) == nil {
-		return name, nil
+		return s, name, nil
 	}
-	return "", corrupt("a sidecar called %q", s.Path)
+	return nil, "", corrupt("a sidecar called %q", s.Path)
 }
 
 // openFiles opens files in parallel. Even with an error it returns the files that it has opened.
@@ -253,12 +262,11 @@ func (c *Checkpoint) Close() error {
 		errs = append(errs, p.r.Close())
 	}
 	c.top, c.files = nil, nil
+	c.tombstones = nil
 	return errors.Join(errs...)
 }
 
-// Rows returns the number of actions of all kinds, by the footers. Most of them are usually adds.
-//
-// It serves the index of files. Most programs need only conflict.Index.
+// Rows returns the number of actions of all kinds, by the footers.
 func (c *Checkpoint) Rows() (n int64) {
 	if c.text != nil {
 		n = int64(len(c.text.actions))
@@ -266,6 +274,26 @@ func (c *Checkpoint) Rows() (n int64) {
 	for _, p := range c.files {
 		for group := range p.RowGroups() {
 			n += p.GroupRows(group)
+		}
+	}
+	for _, t := range c.tombstones {
+		n += t.rows
+	}
+	return n
+}
+
+// MostAdds returns an upper limit of the number of adds, by the footers.
+//
+// It serves the index of files. Most programs need only conflict.Index.
+func (c *Checkpoint) MostAdds() (n int64) {
+	if c.text != nil {
+		n = int64(len(c.text.actions))
+	}
+	for _, p := range c.files {
+		for group := range p.RowGroups() {
+			if kinds, err := p.kindsIn(group, []string{"add"}); len(kinds) > 0 || err != nil { // a read reports err
+				n += p.GroupRows(group)
+			}
 		}
 	}
 	return n
@@ -301,7 +329,9 @@ func (c *Checkpoint) Adds(ctx context.Context, seen Seen) iter.Seq2[[]byte, erro
 
 // Removes yields the tombstones as lines of JSON, like Adds.
 func (c *Checkpoint) Removes(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
-	return c.lines(ctx, c.files, []string{"remove"}, seen)
+	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
+		return c.lines(ctx, c.files, []string{"remove"}, seen)
+	})
 }
 
 // lines yields the actions of the given kinds from a top level in JSON, and then from the given files.

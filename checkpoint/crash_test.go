@@ -25,10 +25,11 @@ const (
 
 var crashShapes = map[string]checkpoint.WriteOptions{
 	"multi-part": {Parts: 2, RowGroupRows: 2}, // a classic checkpoint is the same with one part
-	"V2":         {V2: true},
+	"V2":         {V2: true, SidecarRows: 4},
 }
 
 // crashTable makes a table of four versions with a checkpoint at version 1. Its protocol allows the next checkpoint.
+// Each version adds a file and leaves a tombstone, so a V2 checkpoint reuses two sidecars and writes two.
 func crashTable(t *testing.T, store logstore.Store, next checkpoint.WriteOptions) {
 	features := []string{"deletionVectors"}
 	if next.V2 {
@@ -46,11 +47,12 @@ func crashTable(t *testing.T, store logstore.Store, next checkpoint.WriteOptions
 		text = append(action.Append(text, &action.Add{
 			Path: fmt.Sprint("f", v), PartitionValues: map[string]*string{}, DataChange: true,
 		}), '\n')
+		text = append(action.Append(text, &action.Remove{Path: fmt.Sprint("r", v)}), '\n')
 		if err := store.PutIfAbsent(t.Context(), deltalog.CommitName(v), text); err != nil {
 			t.Fatal(err)
 		}
 		if v == 1 {
-			writeCrash(t, store, checkpoint.WriteOptions{})
+			writeCrash(t, store, checkpoint.WriteOptions{V2: next.V2})
 		}
 	}
 }
@@ -63,7 +65,7 @@ func writeCrash(t *testing.T, store logstore.Store, o checkpoint.WriteOptions) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	state, err := s.State(t.Context())
+	state, err := s.StateSinceCheckpoint(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +126,7 @@ func killCheckpoint(t *testing.T, name string, n int) crash.Result {
 	r := crash.RunTest(t, "TestCheckpointForCrash", dir, n, crashDir+"="+dir, crashName+"="+name)
 	reads := func(when string) {
 		t.Helper()
-		if got := livePaths(t, store); !slices.Equal(got, []string{"f0", "f1", "f2", "f3"}) {
+		if got := allPaths(t, store); !slices.Equal(got, []string{"f0", "f1", "f2", "f3", "r0", "r1", "r2", "r3"}) {
 			t.Errorf("killed after %v: %s the table has %v", r.Calls, when, got)
 		}
 	}
@@ -141,7 +143,8 @@ func killCheckpoint(t *testing.T, name string, n int) crash.Result {
 	return r
 }
 
-func livePaths(t *testing.T, store logstore.Store) (paths []string) {
+// allPaths returns the paths of the adds and of the tombstones.
+func allPaths(t *testing.T, store logstore.Store) (paths []string) {
 	t.Helper()
 	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
 	if err != nil {
@@ -155,6 +158,13 @@ func livePaths(t *testing.T, store logstore.Store) (paths []string) {
 			return nil
 		}
 		paths = append(paths, a.Path)
+	}
+	for r, err := range s.Removes(t.Context()) {
+		if err != nil {
+			t.Error(err)
+			return nil
+		}
+		paths = append(paths, r.Path)
 	}
 	slices.Sort(paths)
 	return paths

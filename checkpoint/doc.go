@@ -40,7 +40,8 @@
 //
 // [Write] collects actions in blocks, converts them to Arrow on several cores, and passes them to package encoder
 // (write_blocks.go). It reuses the sidecars and row groups of the previous checkpoint that haven't changed
-// (write_reuse.go), and converts those of other writers (write_convert.go).
+// (write_reuse.go), and converts those of other writers (write_convert.go). A V2 checkpoint keeps tombstones in
+// sidecars of their own (tombstones.go), which stay or go as a whole (write_tombstones.go).
 //
 // Speed:
 //
@@ -72,4 +73,6 @@
 //  4. Bytes from a file never cause a panic, and never allocate more than the limits in [Options]. They fail as an
 //     [*Error]. A failure is never a shorter result.
 //  5. A statistic of an unexpected type, unit or encoding counts as missing. It is not an error.
+//  6. A sidecar stays unopened only if a valid tag shows that it has nothing but removes. Write names it again only if
+//     intact hashes prove that no later action replaces one of its rows.
 package checkpoint

@@ -97,6 +97,11 @@ func readDamaged(t *testing.T, name string, data []byte) {
 				}
 			}
 		}
+		for _, err := range c.ParsedRemoves(ctx, seen) {
+			if err != nil {
+				known(err)
+			}
+		}
 		for _, lines := range []iter.Seq2[[]byte, error]{c.Actions(ctx), c.Adds(ctx, seen), c.Removes(ctx, seen)} {
 			for _, err := range lines {
 				if err != nil {

@@ -20,25 +20,34 @@ import (
 //
 // It serves the command deltaskip doctor.
 func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
-	return c.checkedLines(ctx, c.files)
+	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
+		return c.checkedLines(ctx, slices.Sorted(maps.Keys(keyLeaves)))
+	})
 }
 
-// CheckedLiveActions is like [Checkpoint.CheckedActions], but may leave out tombstones. It still checks their pages.
+// CheckedLiveActions is like [Checkpoint.CheckedActions], but leaves out tombstones. It still checks them.
 //
 // It serves package maintenance and the command deltaskip doctor.
 func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
-	files := slices.Clone(c.files)
-	for i, p := range files {
-		// Our rows were made from actions, and checksums show that they are unchanged. Others may not be valid actions.
-		if p.isOwn() && !encoder.OnlyLoadVerifies(p.File) {
-			files[i] = p.without(func(n *leaf.Node) bool { return n == p.Root.Child("remove") })
+	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(keyLeaves)), func(kind string) bool { return kind == "remove" })
+	// Our rows were made from actions, and checksums show that they are unchanged. Others may not be valid actions.
+	isValid := func(p *parquetFile) bool { return p.isOwn() && !encoder.OnlyLoadVerifies(p.File) }
+	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
+		return func(yield func([]byte, error) bool) {
+			doubtful := slices.DeleteFunc(slices.Clone(c.files), isValid)
+			for _, err := range c.removesIn(ctx, doubtful, nil) {
+				if err != nil {
+					yield(nil, err)
+					return
+				}
+			}
+			c.checkedLines(ctx, kinds)(yield)
 		}
-	}
-	return c.checkedLines(ctx, files)
+	})
 }
 
-// checkedLines checks all pages of the checkpoint, and then yields the actions of the given files.
-func (c *Checkpoint) checkedLines(ctx context.Context, files []*parquetFile) iter.Seq2[[]byte, error] {
+// checkedLines checks all pages of the open files, and then yields their actions of the given kinds.
+func (c *Checkpoint) checkedLines(ctx context.Context, kinds []string) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for _, p := range c.files {
 			if err := p.checkColumns(ctx, c.o); err != nil {
@@ -46,7 +55,7 @@ func (c *Checkpoint) checkedLines(ctx context.Context, files []*parquetFile) ite
 				return
 			}
 		}
-		c.lines(ctx, files, slices.Sorted(maps.Keys(keyLeaves)), nil)(yield)
+		c.lines(ctx, c.files, kinds, nil)(yield)
 	}
 }
 

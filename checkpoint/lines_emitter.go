@@ -135,13 +135,7 @@ func (e *emitter) value(dst []byte) ([]byte, error) {
 		return dst, err
 	}
 	if level < e.node.Def {
-		for _, c := range e.all {
-			if _, err := c.level(); err != nil {
-				return dst, err
-			}
-			c.next()
-		}
-		return dst, nil
+		return dst, e.skipEntry()
 	}
 	switch e.shape {
 	case object:
@@ -149,11 +143,22 @@ func (e *emitter) value(dst []byte) ([]byte, error) {
 	case list:
 		return e.list(dst, level)
 	case mapping:
-		return e.mapping(dst, level)
+		return e.mapping(dst)
 	}
 	dst = e.first.appendJSON(dst)
 	e.first.next()
 	return dst, nil
+}
+
+// skipEntry advances all columns by one entry, which is what a null or an empty map takes.
+func (e *emitter) skipEntry() error {
+	for _, c := range e.all {
+		if _, err := c.level(); err != nil {
+			return err
+		}
+		c.next()
+	}
+	return nil
 }
 
 func (e *emitter) object(dst []byte) ([]byte, error) {
@@ -196,44 +201,50 @@ func (e *emitter) list(dst []byte, level uint8) ([]byte, error) {
 	}
 }
 
-func (e *emitter) mapping(dst []byte, level uint8) ([]byte, error) {
+var errNullKey = corrupt("a map's key is null")
+
+func (e *emitter) mapping(dst []byte) ([]byte, error) {
 	dst = append(dst, '{')
-	key, value := e.children[0], e.children[1]
-	if level < e.again.Def {
-		for _, c := range e.all {
-			if _, err := c.level(); err != nil {
-				return dst, err
-			}
-			c.next()
+	start := len(dst)
+	err := e.eachEntry(func(key, value *emitter) (err error) {
+		if len(dst) > start {
+			dst = append(dst, ',')
 		}
-		return append(dst, '}'), nil
-	}
-	for {
-		var err error
 		at := len(dst)
 		if dst, err = key.value(dst); err != nil {
-			return dst, err
+			return err
 		}
 		if len(dst) == at {
-			return dst, key.first.fail(corrupt("a map's key is null"))
+			return key.first.fail(errNullKey)
 		}
-		dst = append(dst, ':')
-		if dst, err = orNull(dst, value); err != nil {
-			return dst, err
+		dst, err = orNull(append(dst, ':'), value)
+		return err
+	})
+	return append(dst, '}'), err
+}
+
+// eachEntry calls consume for each entry of a map, once its level has shown that it isn't null.
+func (e *emitter) eachEntry(consume func(key, value *emitter) error) error {
+	if e.first.loadedLevel() < e.again.Def {
+		return e.skipEntry()
+	}
+	key, value := e.children[0], e.children[1]
+	for {
+		if err := consume(key, value); err != nil {
+			return err
 		}
 		again, err := key.first.repeats()
 		if err != nil {
-			return dst, err
+			return err
 		}
 		if too, err := value.first.repeats(); err != nil {
-			return dst, err
+			return err
 		} else if too != again {
-			return dst, value.first.fail(corrupt("not as many values as keys in a map"))
+			return value.first.fail(corrupt("not as many values as keys in a map"))
 		}
 		if again < e.again.Rep {
-			return append(dst, '}'), nil
+			return nil
 		}
-		dst = append(dst, ',')
 	}
 }
 

@@ -330,6 +330,12 @@ func (r *rowReader) load() error {
 
 // seen calls the given function for the file of the current row.
 func (r *rowReader) seen(seen Seen) (bool, error) {
+	err := r.readVector()
+	return err == nil && seen(r.path.bytes(), r.vector), err
+}
+
+// readVector sets r.vector to the unique id of the current row's deletion vector.
+func (r *rowReader) readVector() error {
 	r.vector = r.vector[:0]
 	for _, c := range []*cursor{r.storageType, r.pathOrInlineDV, r.offset} {
 		if c == nil {
@@ -338,7 +344,7 @@ func (r *rowReader) seen(seen Seen) (bool, error) {
 		there, err := c.there()
 		switch {
 		case err != nil:
-			return false, err
+			return err
 		case !there:
 		case c == r.offset:
 			r.vector = strconv.AppendInt(append(r.vector, '@'), c.bits(), 10)
@@ -346,5 +352,5 @@ func (r *rowReader) seen(seen Seen) (bool, error) {
 			r.vector = append(r.vector, c.bytes()...)
 		}
 	}
-	return seen(r.path.bytes(), r.vector), nil
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -33,6 +34,17 @@ func briefly(removes iter.Seq2[*action.Remove, error]) (all []string) {
 	return all
 }
 
+// upToError collects tombstones. nil stands for an error.
+func upToError(removes iter.Seq2[*action.Remove, error]) (all []*action.Remove) {
+	for r, err := range removes {
+		if err != nil {
+			return append(all, nil)
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
 func checkBriefRemoves(t *testing.T, brief, whole iter.Seq2[*action.Remove, error]) {
 	t.Helper()
 	if got, want := briefly(brief), briefly(whole); !slices.Equal(got, want) {
@@ -40,7 +52,7 @@ func checkBriefRemoves(t *testing.T, brief, whole iter.Seq2[*action.Remove, erro
 	}
 }
 
-func TestBriefRemovesAgreeWithTheParser(t *testing.T) {
+func TestRemovesFromColumnsAgreeWithTheParser(t *testing.T) {
 	str := arrow.BinaryTypes.String
 	long := arrow.PrimitiveTypes.Int64
 	vector := group("storageType", str, "pathOrInlineDv", str, "offset", arrow.PrimitiveTypes.Int32)
@@ -64,6 +76,16 @@ func TestBriefRemovesAgreeWithTheParser(t *testing.T) {
 		{"deletionVector", group("other", str), `{"other":"x"}`},
 		{"deletionVector", str, `"x"`},
 		{"tags", arrow.MapOf(str, str), `[{"key":"a","value":"b"}]`},
+		{"partitionValues", arrow.MapOf(str, str), `[{"key":"a","value":null},{"key":"b","value":""}]`},
+		{"partitionValues", arrow.MapOf(str, str), `[]`},
+		{"dataChange", arrow.FixedWidthTypes.Boolean, `false`},
+		{"extendedFileMetadata", arrow.FixedWidthTypes.Boolean, `false`},
+		{"size", long, `1`},
+		{"baseRowId", long, `2`},
+		{"defaultRowCommitVersion", long, `3`},
+		{"stats", str, `"{}"`},
+		{"stats", arrow.BinaryTypes.Binary, `"/w=="`},
+		{"unknown", arrow.ListOf(long), `[1,2]`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.value, func(t *testing.T) {
@@ -72,8 +94,7 @@ func TestBriefRemovesAgreeWithTheParser(t *testing.T) {
 				{"remove":{"path":"7.parquet",%q:%s}}, {"add":{"path":"3.parquet"}},
 				{"remove":{"path":"4.parquet",%[1]q:%[2]s}}, {"remove":{"path":"../5.parquet"}}]`, tt.field, tt.value)
 			c := opened(t, storeWith(t, parquetFile(t, columns, rows)))
-			brief := c.BriefRemoves(t.Context(), endsInSeven)
-			checkBriefRemoves(t, brief, func(yield func(*action.Remove, error) bool) {
+			parsed := func(yield func(*action.Remove, error) bool) {
 				for line, err := range c.Removes(t.Context(), endsInSeven) {
 					var a action.Action
 					if err == nil {
@@ -84,7 +105,11 @@ func TestBriefRemovesAgreeWithTheParser(t *testing.T) {
 						return
 					}
 				}
-			})
+			}
+			checkBriefRemoves(t, c.BriefRemoves(t.Context(), endsInSeven), parsed)
+			if diff := cmp.Diff(upToError(parsed), upToError(c.ParsedRemoves(t.Context(), endsInSeven))); diff != "" {
+				t.Errorf("-want +got:\n%s", diff)
+			}
 		})
 	}
 }

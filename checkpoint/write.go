@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"path"
 	"runtime"
 	"slices"
 	"sync/atomic"
@@ -37,6 +36,9 @@ type State struct {
 	// the same way.
 	Previous *Checkpoint
 	Seen     Seen
+	// SeenHashes returns the [HashKey] of every file that Seen reports, in a slice that Write may reorder. Without it,
+	// Write copies the sidecars of tombstones. If you make Seen report more files, extend SeenHashes or set it to nil.
+	SeenHashes func() ([]uint64, error)
 	// Check is optional. [Write] calls it before it creates a file, and stops if it fails. By then,
 	// [Checkpoint.CountAdds] of Previous needs no request for the rows that are reused.
 	Check func() error
@@ -82,14 +84,15 @@ type WriteOptions struct {
 	// Deprecated: A sorted checkpoint can't reuse the previous one. Cluster the table's data files instead.
 	ClusterBy []*schema.Column
 
-	RowGroupRows int // adds per row group, at most 64 Ki; 0 means 16 Ki
-	SidecarRows  int // adds per sidecar; 0 means 128 Ki
+	RowGroupRows int // actions per row group, at most 64 Ki; 0 means 16 Ki adds, or 128 Ki removes
+	SidecarRows  int // actions per sidecar; 0 means 128 Ki
 
 	Workers int // blocks of actions that are converted at once, at most four; 0 means GOMAXPROCS
 	// Progress counts the actions that have been written or reused, unless it is nil.
 	Progress *atomic.Int64
 
 	// TombstonesSince leaves out removes from before this time, because they have expired. Zero keeps all.
+	// A sidecar of tombstones that is reused stays whole until its newest one has expired.
 	TombstonesSince time.Time
 
 	// Zone is the time zone in which partition values of timestamp columns were written, if the values name none. nil
@@ -151,7 +154,13 @@ type writer struct {
 	reuse   reuse
 	last    LastCheckpoint
 	files   []*fileWriter // files being written
+
+	removeGroupRows int // like o.RowGroupRows, for removes
 }
+
+// defaultRemoveGroupRows gives row groups of tombstones about the bytes of those of adds. Each row group takes 10 KB
+// or more in the footer, which every reader of a classic checkpoint has to load.
+const defaultRemoveGroupRows = 128 << 10
 
 func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) {
 	if s.Protocol == nil || s.Metadata == nil || s.Table == nil {
@@ -185,10 +194,12 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	if o.Progress == nil {
 		o.Progress = new(atomic.Int64)
 	}
+	o.RowGroupRows = min(o.RowGroupRows, colstats.MaxBatchLen)
+	removeGroupRows := o.RowGroupRows
 	if o.RowGroupRows <= 0 {
 		o.RowGroupRows = 16 << 10
+		removeGroupRows = defaultRemoveGroupRows
 	}
-	o.RowGroupRows = min(o.RowGroupRows, colstats.MaxBatchLen)
 	if o.SidecarRows <= 0 {
 		o.SidecarRows = 128 << 10
 	}
@@ -200,6 +211,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 		state.Removes = func(func(*action.Remove, error) bool) {}
 	}
 	w := &writer{store: store, s: &state, o: o, last: LastCheckpoint{Version: s.Version}}
+	w.removeGroupRows = removeGroupRows
 	w.columns = newColumns(w.s, o)
 	var err error
 	if w.format, err = w.columns.format(w.s, o); err != nil {
@@ -217,6 +229,7 @@ func (w *writer) discard() {
 }
 
 func (w *writer) write(ctx context.Context) error {
+	defer w.reuse.close()
 	if err := w.planReuse(ctx); err != nil {
 		return err
 	}
@@ -292,48 +305,4 @@ func (w *writer) writeV2(ctx context.Context) error {
 	w.last.V2Bytes = int64(len(data))
 	w.last.V2ModificationTime = w.o.Now.UnixMilli()
 	return w.store.Put(hedge.Harmless(ctx), logDir+"/"+name, data) // the name is unique
-}
-
-// writeSidecars writes the adds and removes that no reused sidecar has.
-func (w *writer) writeSidecars(ctx context.Context) (sidecars []*action.Sidecar, _ error) {
-	defer w.discard()
-	endSidecar := func() error {
-		if w.files == nil {
-			return nil
-		}
-		f := w.files[0]
-		w.files = nil
-		err := w.end(f)
-		sidecars = append(sidecars,
-			&action.Sidecar{Path: path.Base(f.name), SizeInBytes: f.sink.Size, ModificationTime: w.o.Now.UnixMilli()})
-		return err
-	}
-	for b, err := range w.blocks(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		for from, n := 0, 0; from < b.rows; from += n {
-			least := 1
-			if b.stored != nil { // a row group isn't split
-				least = b.rows
-			}
-			if w.files != nil && w.files[0].rows+least > w.o.SidecarRows {
-				if err := endSidecar(); err != nil {
-					return nil, err
-				}
-			}
-			if w.files == nil {
-				if err := w.begin(ctx, fmt.Sprintf("%s/%020d.checkpoint.%s.parquet",
-					sidecarDir, w.s.Version, w.o.NewID())); err != nil {
-					return nil, err
-				}
-			}
-			n = max(least, min(b.rows-from, w.o.SidecarRows-w.files[0].rows))
-			if err := w.files[0].append(b, from, from+n); err != nil {
-				return nil, err
-			}
-		}
-	}
-	err := endSidecar()
-	return sidecars, err
 }

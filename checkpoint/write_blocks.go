@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"math"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -32,6 +33,7 @@ type block struct {
 	kind rowKind
 	part int // of a checkpoint in parts, from 0
 	rows int
+	keys []tombstoneKey // for each row, if they are removes of a V2 checkpoint
 
 	actions    []action.Action
 	statsBytes int
@@ -52,6 +54,14 @@ const (
 // maxConverters limits the blocks in memory. A single goroutine supplies the actions, so more converters would only
 // wait.
 const maxConverters = 4
+
+// source returns the file from which the rows are copied, or nil.
+func (b *block) source() *parquetFile {
+	if b.reused == nil {
+		return nil
+	}
+	return b.reused.file
+}
 
 func (b *block) release() {
 	if b.record != nil {
@@ -99,14 +109,14 @@ func (w *writer) collect(ctx context.Context) iter.Seq2[*block, error] {
 				}
 			}
 		}
-		adds := withPrevious(ctx, w, "add", w.s.Adds)
+		adds := w.adds(ctx)
 		if len(w.o.ClusterBy) > 0 {
 			adds = w.clustered(adds)
 		}
 		_ = (w.o.V2 || collect(w, otherRows, others, yield)) &&
 			w.reuse.collect(ctx, addRows, yield) && collect(w, addRows, adds, yield) &&
 			w.reuse.collect(ctx, removeRows, yield) &&
-			collect(w, removeRows, withPrevious(ctx, w, "remove", w.s.Removes), yield)
+			collect(w, removeRows, w.removes(ctx), yield)
 	}
 }
 
@@ -124,7 +134,7 @@ func collect[A action.Action](
 		if len(open) > 1 {
 			part = partOf(a, len(open))
 		}
-		if r, ok := any(a).(*action.Remove); ok && kind == removeRows && w.expired(r.DeletionTimestamp) {
+		if r, ok := any(a).(*action.Remove); ok && kind == removeRows && w.expired(deletedAt(r)) {
 			continue
 		}
 		if open[part] == nil {
@@ -151,12 +161,19 @@ func collect[A action.Action](
 	return true
 }
 
-// expired reports whether a tombstone has expired. A tombstone without a time was written long ago, so it has.
-func (w *writer) expired(deleted *int64) bool {
-	if w.o.TombstonesSince.IsZero() {
-		return false
+// noTime stands for a missing deletionTimestamp. Such a tombstone was written long ago.
+const noTime int64 = math.MinInt64
+
+func deletedAt(r *action.Remove) int64 {
+	if r.DeletionTimestamp == nil {
+		return noTime
 	}
-	return deleted == nil || *deleted < w.o.TombstonesSince.UnixMilli()
+	return *r.DeletionTimestamp
+}
+
+// expired reports whether the tombstones of a time have expired.
+func (w *writer) expired(millis int64) bool {
+	return !w.o.TombstonesSince.IsZero() && millis < w.o.TombstonesSince.UnixMilli()
 }
 
 // A converter converts actions to rows.
@@ -179,7 +196,6 @@ func (c *converter) convert(b *block) error {
 	}
 	builder := array.NewRecordBuilder(c.o.Allocator, c.schema)
 	defer builder.Release()
-	builder.Reserve(b.rows)
 	if c.json && b.kind == addRows {
 		addFieldBuilder(builder, "stats").(*array.StringBuilder).ReserveData(b.statsBytes)
 	}
@@ -189,6 +205,9 @@ func (c *converter) convert(b *block) error {
 			return fmt.Errorf("a checkpoint holds no action %s among its other actions", a.Name())
 		}
 		r := row{b: builder.Field(at[0]).(*array.StructBuilder)}
+		if i == 0 {
+			r.b.Reserve(b.rows)
+		}
 		r.b.AppendNulls(i - r.b.Len()) // rows of other kinds of actions
 		r.b.Append(true)
 		switch a := a.(type) {
@@ -198,6 +217,10 @@ func (c *converter) convert(b *block) error {
 			}
 		case *action.Remove:
 			r.remove(a)
+			if c.o.V2 {
+				hash := HashKey(readOnly(a.Path), readOnly(a.DeletionVector.UniqueID()))
+				b.keys = append(b.keys, tombstoneKey{hash: hash, deleted: deletedAt(a)})
+			}
 		case *action.Metadata:
 			r.metadata(a)
 		case *action.Protocol:
@@ -211,11 +234,24 @@ func (c *converter) convert(b *block) error {
 	if c.tree != nil && b.kind == addRows {
 		c.tree.append(addFieldBuilder(builder, "stats_parsed"), b.actions)
 	}
-	for _, column := range builder.Fields() {
-		column.AppendNulls(b.rows - column.Len())
-	}
-	b.actions, b.record = nil, builder.NewRecordBatch()
+	b.actions, b.record = nil, c.finish(builder, b.rows)
 	return nil
+}
+
+// finish fills up the columns with nulls. Unused columns bypass their builders, which would visit each leaf for each
+// row: the statistics of adds would make up most of a tombstone's cost.
+func (c *converter) finish(builder *array.RecordBuilder, rows int) arrow.RecordBatch {
+	columns := make([]arrow.Array, c.schema.NumFields())
+	for i, column := range builder.Fields() {
+		if column.Len() == 0 {
+			columns[i] = array.MakeArrayOfNull(c.o.Allocator, c.schema.Field(i).Type, rows)
+		} else {
+			column.AppendNulls(rows - column.Len())
+			columns[i] = column.NewArray()
+		}
+		defer columns[i].Release()
+	}
+	return array.NewRecordBatch(c.schema, columns, int64(rows))
 }
 
 // addFieldBuilder returns the builder of a field of the adds.

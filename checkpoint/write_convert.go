@@ -14,42 +14,52 @@ import (
 // parsed from it. The other writer's typed columns are only used without a text: they don't show which values are in
 // doubt, and some writers round them.
 
-// withPrevious yields the actions of one kind that have to be converted from the previous checkpoint, then the later
-// ones.
-func withPrevious[A action.Action](
-	ctx context.Context, w *writer, kind string, later iter.Seq2[A, error],
-) iter.Seq2[A, error] {
+// adds yields the adds that have to be converted from the previous checkpoint, then the later ones.
+func (w *writer) adds(ctx context.Context) iter.Seq2[*action.Add, error] {
 	if w.s.Previous == nil {
-		return later
+		return w.s.Adds
 	}
-	return func(yield func(A, error) bool) {
-		for split, err := range w.s.Previous.splitActions(ctx, w.reuse.converted, kind, w.s.Seen) {
-			var a A
+	return func(yield func(*action.Add, error) bool) {
+		for split, err := range w.s.Previous.splitAdds(ctx, w.reuse.converted, w.s.Seen) {
+			var a *action.Add
 			if err == nil {
-				a, err = parseAs[A](split.line)
+				a, err = parseAs[*action.Add](split.line)
 				if err != nil {
 					err = fmt.Errorf("the previous checkpoint: %w", err)
 				}
 			}
-			if add, ok := any(a).(*action.Add); ok && err == nil && len(split.stats) > 0 {
-				add.Stats = string(split.stats)
+			if err == nil && len(split.stats) > 0 {
+				a.Stats = string(split.stats)
 			}
 			if !yield(a, err) || err != nil {
 				return
 			}
 		}
-		later(yield)
+		w.s.Adds(yield)
+	}
+}
+
+// removes is like adds, for tombstones.
+func (w *writer) removes(ctx context.Context) iter.Seq2[*action.Remove, error] {
+	if w.s.Previous == nil {
+		return w.s.Removes
+	}
+	return func(yield func(*action.Remove, error) bool) {
+		for r, err := range w.s.Previous.removesIn(ctx, w.reuse.converted, w.s.Seen) {
+			if !yield(r, err) || err != nil {
+				return
+			}
+		}
+		w.s.Removes(yield)
 	}
 }
 
 // A splitAction is a line of JSON, and the statistics that it leaves out. It is valid only until the next iteration.
 type splitAction struct{ line, stats []byte }
 
-// splitActions is like [Checkpoint.lines], but spares the statistics of Parquet files from being quoted and unquoted.
-func (c *Checkpoint) splitActions(
-	ctx context.Context, files []*parquetFile, kind string, seen Seen,
-) iter.Seq2[splitAction, error] {
-	kinds := []string{kind}
+// splitAdds is like [Checkpoint.lines], but spares the statistics of Parquet files from being quoted and unquoted.
+func (c *Checkpoint) splitAdds(ctx context.Context, files []*parquetFile, seen Seen) iter.Seq2[splitAction, error] {
+	kinds := []string{"add"}
 	return func(yield func(splitAction, error) bool) {
 		whole := func(line []byte, err error) bool { return yield(splitAction{line: line}, err) }
 		if c.text != nil && !c.text.lines(ctx, kinds, seen, whole) {

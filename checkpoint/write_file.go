@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"hash"
 
 	"github.com/deltaskip/deltaskip/internal/base/sink"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
@@ -15,7 +16,16 @@ type fileWriter struct {
 	parquet    *encoder.Writer
 	kind       rowKind // of the last rows
 	rows, adds int
-	smallRows  int // a row group with fewer rows is merged with its neighbors
+	groupRows  func(rowKind) int
+	checksum   hash.Hash32 // of the bytes that were written since it was set; may be nil
+}
+
+// groupRows returns the size of a full row group.
+func (w *writer) groupRows(kind rowKind) int {
+	if kind == removeRows {
+		return w.removeGroupRows
+	}
+	return w.o.RowGroupRows
 }
 
 // begin starts a Parquet file.
@@ -28,7 +38,7 @@ func (w *writer) begin(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	f := &fileWriter{name: name, sink: file, smallRows: w.o.RowGroupRows / 2}
+	f := &fileWriter{name: name, sink: file, groupRows: w.groupRows}
 	f.parquet = w.format.NewWriter(f)
 	w.files = append(w.files, f)
 	return nil
@@ -36,6 +46,9 @@ func (w *writer) begin(ctx context.Context, name string) error {
 
 // Write passes the encoder's bytes to the sink.
 func (f *fileWriter) Write(p []byte) (int, error) {
+	if f.checksum != nil {
+		f.checksum.Write(p)
+	}
 	n, _ := f.sink.Write(p)
 	return n, f.sink.Err
 }
@@ -43,7 +56,7 @@ func (f *fileWriter) Write(p []byte) (int, error) {
 // append writes some rows of a block. A block from the previous checkpoint can only be written whole.
 func (f *fileWriter) append(b *block, from, to int) error {
 	if b.kind != f.kind {
-		if err := f.parquet.EndRowGroup(); err != nil {
+		if err := f.parquet.ResizeRowGroups(int64(f.groupRows(b.kind))); err != nil {
 			return err
 		}
 	}
@@ -56,7 +69,7 @@ func (f *fileWriter) append(b *block, from, to int) error {
 		some := b.record.NewSlice(int64(from), int64(to))
 		defer some.Release()
 		return f.parquet.Write(some.Columns(), to-from)
-	case b.reused.drop == nil && b.rows >= f.smallRows:
+	case b.reused.drop == nil && b.rows >= f.groupRows(b.kind)/2: // a smaller one is merged with its neighbors
 		return f.parquet.CopyRowGroup(b.stored, nil)
 	}
 	return f.parquet.CopyRows(b.stored, b.reused.drop)

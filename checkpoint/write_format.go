@@ -78,7 +78,7 @@ func (c *columns) format(s *State, o WriteOptions) (*encoder.Format, error) {
 			column.DictionaryBytes = fetchedPageBytes
 		}
 		// Their bounds would be most of the page index, and exclude nothing.
-		column.NoPageBounds = path == "add.stats" || path == "add.path"
+		column.NoPageBounds = path == "add.stats" || path == "add.path" || path == "remove.path"
 		switch {
 		case path == "add.stats":
 			column.Dictionary, column.BoundBytes = encoder.NoDictionary, 32

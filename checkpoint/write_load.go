@@ -32,7 +32,7 @@ func (g *reusedGroup) weight() int64 {
 	if g.file.far == nil {
 		weight *= 2
 	}
-	if !g.late && g.drop != nil { // the weight must not change while it is held
+	if !g.isLate() && g.drop != nil { // the weight must not change while it is held
 		weight *= 2
 	}
 	return weight
@@ -46,7 +46,7 @@ func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, er
 		if g.kind == kind && g.kept > 0 {
 			groups = append(groups, g)
 		}
-		// Row groups of tombstones are small, and there may be thousands. A few at a time would take minutes.
+		// Row groups of tombstones may number thousands. A few at a time would take minutes.
 		if kind == removeRows {
 			readAhead = append(readAhead, g.file)
 		}

@@ -20,7 +20,7 @@ import (
 //	files of other writers or recipes    are converted: see write_convert.go
 //
 // Small means less than half full. Merging keeps the number of sidecars and row groups proportional to the table's
-// files.
+// files. write_tombstones.go decides on sidecars of tombstones.
 
 // reuse says what becomes of the files of the previous checkpoint.
 type reuse struct {
@@ -28,6 +28,13 @@ type reuse struct {
 	groups    []*reusedGroup
 	converted []*parquetFile
 	loader    *loader
+	opened    *Checkpoint // the sidecars of tombstones that are rewritten; may be nil
+}
+
+func (r *reuse) close() {
+	if r.opened != nil {
+		r.opened.Close() // only read: nothing is lost when closing fails
+	}
 }
 
 // A reusedGroup is a row group of the previous checkpoint.
@@ -37,10 +44,11 @@ type reusedGroup struct {
 	kind  rowKind
 	drop  []bool // marks obsolete rows; nil if there are none
 	kept  int    // number of the other rows
-
-	// late is set if drop and kept are found only when the row group is loaded. That saves reading it twice.
-	late bool
 }
+
+// isLate reports whether drop and kept are found only when the row group is loaded. That saves reading it twice. Adds
+// have to be counted in advance.
+func (g *reusedGroup) isLate() bool { return g.kind == removeRows }
 
 // planReuse fills w.reuse, and counts the reused sidecars in w.last.
 func (w *writer) planReuse(ctx context.Context) error {
@@ -48,8 +56,24 @@ func (w *writer) planReuse(ctx context.Context) error {
 	if previous == nil {
 		return nil
 	}
+	stored, err := w.storedSidecars(ctx)
+	if err != nil {
+		return err
+	}
+	changed, err := w.planTombstones(ctx, stored)
+	if err != nil {
+		return err
+	}
+	if w.reuse.opened, err = previous.openTombstones(ctx, changed); err != nil {
+		return err
+	}
+	return w.planFiles(ctx, slices.Concat(previous.files, w.reuse.opened.files), stored)
+}
+
+// planFiles decides what becomes of open files. stored is the result of storedSidecars.
+func (w *writer) planFiles(ctx context.Context, files []*parquetFile, stored map[string]logstore.Entry) error {
 	var own []*parquetFile
-	for _, p := range previous.files {
+	for _, p := range files {
 		if w.o.Parts <= 1 && len(w.o.ClusterBy) == 0 && w.format.CanCopy(p.File) {
 			own = append(own, p)
 		} else {
@@ -70,45 +94,40 @@ func (w *writer) planReuse(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stored, err := w.storedSidecars(ctx)
-	if err != nil {
-		return err
-	}
 	for _, p := range own {
 		e, exists := stored[p.name]
-		changed := slices.ContainsFunc(groups[p], func(g *reusedGroup) bool { return g.drop != nil })
+		// Tombstones in the sidecars of earlier releases move to sidecars of their own.
+		changed := slices.ContainsFunc(groups[p], func(g *reusedGroup) bool { return g.drop != nil || g.isLate() })
 		if !exists || e.Size != p.r.Size() || changed || !w.isLargeSidecar(p) {
 			w.reuse.groups = append(w.reuse.groups, groups[p]...)
 			continue
 		}
-		w.reuse.sidecars = append(w.reuse.sidecars,
-			&action.Sidecar{Path: path.Base(p.name), SizeInBytes: e.Size, ModificationTime: e.ModTime.UnixMilli()})
-		w.last.Size += p.Rows
-		w.o.Progress.Add(p.Rows)
-		w.last.SizeInBytes += e.Size
-		for _, g := range groups[p] {
-			if g.kind == addRows {
-				w.last.NumAdds += int64(g.kept)
-			}
-		}
+		same := &action.Sidecar{Path: path.Base(p.name), SizeInBytes: e.Size, ModificationTime: e.ModTime.UnixMilli()}
+		w.keepSidecar(same, p.Rows)
+		w.last.NumAdds += p.Rows
 	}
 	return nil
 }
 
+// keepSidecar makes the new checkpoint name a sidecar of the previous one.
+func (w *writer) keepSidecar(s *action.Sidecar, rows int64) {
+	w.reuse.sidecars = append(w.reuse.sidecars, s)
+	w.last.Size += rows
+	w.last.SizeInBytes += s.SizeInBytes
+	w.o.Progress.Add(rows)
+}
+
+// isLarge reports whether some rows fill at least half of a sidecar.
+func (w *writer) isLarge(rows int64) bool { return rows >= int64(w.o.SidecarRows+1)/2 }
+
 // isLargeSidecar reports whether the new checkpoint names a file again, provided that it hasn't changed.
 func (w *writer) isLargeSidecar(p *parquetFile) bool {
-	return w.o.V2 && path.Dir(p.name) == sidecarDir && p.Rows >= int64(w.o.SidecarRows+1)/2
+	return w.o.V2 && path.Dir(p.name) == sidecarDir && w.isLarge(p.Rows)
 }
 
 // verifies reports whether planning reads the whole row groups of a file. Those of other files are verified when they
 // are copied.
 func (w *writer) verifies(p *parquetFile) bool { return w.o.VerifySidecars && w.isLargeSidecar(p) }
-
-// isLate reports whether planning leaves a row group unread. Tombstones aren't counted in advance, so they only matter
-// to the plan if their sidecar may stay.
-func (w *writer) isLate(g *actionGroup) bool {
-	return g.kind() == removeRows && !w.isLargeSidecar(g.file)
-}
 
 // kind returns the kind of a row group from keyGroups.
 func (g *actionGroup) kind() rowKind {
@@ -136,7 +155,7 @@ func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] 
 					return
 				}
 				g := &actionGroup{file: p, group: group, readers: []*rowReader{r}}
-				if !w.verifies(p) && !w.isLate(g) {
+				if !w.verifies(p) && g.kind() == addRows {
 					g.ranges = r.ranges(nil)
 				}
 				if !yield(g, nil) {
@@ -168,21 +187,21 @@ func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 
 // planGroup decides what becomes of the rows of a row group from keyGroups.
 func (w *writer) planGroup(ctx context.Context, g *actionGroup) (*reusedGroup, error) {
-	reused := &reusedGroup{file: g.file, group: g.group, kind: g.kind(), late: w.isLate(g)}
+	reused := &reusedGroup{file: g.file, group: g.group, kind: g.kind()}
 	reused.kept = int(g.file.GroupRows(g.group))
-	if !reused.late && !w.verifies(g.file) {
-		return reused, w.findObsolete(reused, g)
+	b := &block{reused: reused}
+	if !reused.isLate() && !w.verifies(g.file) {
+		return reused, w.findObsolete(b, g)
 	}
 	g.held.Release() // it is empty
-	if reused.late {
+	if reused.isLate() {
 		return reused, nil
 	}
-	whole := &block{reused: reused}
-	defer w.reuse.loader.recycle(whole)
-	if err := w.reuse.loader.load(ctx, whole, nil); err != nil {
+	defer w.reuse.loader.recycle(b)
+	if err := w.reuse.loader.load(ctx, b, nil); err != nil {
 		return nil, g.file.fail(g.group, nil, err)
 	}
-	return reused, w.findObsolete(reused, &actionGroup{file: whole.loaded, group: g.group, readers: g.readers})
+	return reused, w.findObsolete(b, &actionGroup{file: b.loaded, group: g.group, readers: g.readers})
 }
 
 // loadReused loads the row group of a block, and finds its obsolete rows, as far as that is still to do.
@@ -192,30 +211,36 @@ func (w *writer) loadReused(ctx context.Context, b *block) (err error) {
 	if b.loaded == nil {
 		err = w.reuse.loader.load(ctx, b, nil)
 	}
-	if err != nil || !g.late {
+	if err != nil || !g.isLate() {
 		return g.file.fail(g.group, nil, err)
 	}
 	r, err := newRowReader(b.loaded, g.group, keyColumns(b.loaded, g.group, "remove"))
 	if err != nil {
 		return err
 	}
-	err = w.findObsolete(g, &actionGroup{file: b.loaded, group: g.group, readers: []*rowReader{r}})
+	err = w.findObsolete(b, &actionGroup{file: b.loaded, group: g.group, readers: []*rowReader{r}})
 	b.rows = g.kept
 	return err
 }
 
-// findObsolete marks the rows that a later commit has replaced, and the tombstones that have expired.
-func (w *writer) findObsolete(reused *reusedGroup, keys *actionGroup) error {
+// findObsolete marks the rows of a block that a later commit has replaced, and the tombstones that have expired.
+// It also fills b.keys.
+func (w *writer) findObsolete(b *block, keys *actionGroup) error {
+	reused := b.reused
 	defer keys.held.Release()
 	r := keys.readers[0]
 	r.open(keys.file.with(keys.planned), w.s.Previous.o)
 	defer r.close()
 	rows := int(keys.file.GroupRows(keys.group))
 	for row := range rows {
-		obsolete, err := w.nextIsObsolete(r)
+		obsolete, err := w.isObsolete(r)
 		if err != nil {
 			return err
 		}
+		if !obsolete && w.o.V2 && reused.kind == removeRows {
+			b.keys = append(b.keys, tombstoneKey{hash: HashKey(r.path.bytes(), r.vector), deleted: r.deletedAt()})
+		}
+		r.advance()
 		if obsolete && reused.drop == nil {
 			reused.drop = make([]bool, row)
 		}
@@ -230,8 +255,8 @@ func (w *writer) findObsolete(reused *reusedGroup, keys *actionGroup) error {
 	return nil
 }
 
-// nextIsObsolete consumes a row of keyColumns.
-func (w *writer) nextIsObsolete(r *rowReader) (obsolete bool, err error) {
+// isObsolete loads the current row of keyColumns, and sets r.vector.
+func (w *writer) isObsolete(r *rowReader) (bool, error) {
 	if err := r.load(); err != nil {
 		return false, err
 	}
@@ -241,19 +266,22 @@ func (w *writer) nextIsObsolete(r *rowReader) (obsolete bool, err error) {
 	if err := action.CheckInside(r.path.bytes()); err != nil {
 		return false, r.path.fail(err)
 	}
-	switch {
-	case r.deleted == nil: // an add
-		err = r.countAdd()
-	case r.deleted.has():
-		obsolete = w.expired(new(r.deleted.bits()))
-	default:
-		obsolete = w.expired(nil)
+	if err := r.countAdd(); err != nil {
+		return false, err
 	}
-	if err == nil && !obsolete && w.s.Seen != nil {
-		obsolete, err = r.seen(w.s.Seen)
+	if err := r.readVector(); err != nil {
+		return false, err
 	}
-	r.advance()
-	return obsolete, err
+	expired := r.deleted != nil && w.expired(r.deletedAt())
+	return expired || w.s.Seen != nil && w.s.Seen(r.path.bytes(), r.vector), nil
+}
+
+// deletedAt returns the time of the remove in the loaded row, or noTime.
+func (r *rowReader) deletedAt() int64 {
+	if !r.deleted.has() {
+		return noTime
+	}
+	return r.deleted.bits()
 }
 
 // storedSidecars lists the sidecars in the store to which a V2 checkpoint is written.

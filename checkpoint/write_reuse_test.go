@@ -195,11 +195,11 @@ func TestOnlyChangedSidecarsAreWritten(t *testing.T) {
 		{"the first checkpoint", func() { g.add(120) }, 3, 3},
 		{"an append", func() { g.add(1) }, 1, 4},
 		{"another append joins the small sidecar", func() { g.add(1) }, 1, 4},
-		{"a removal", func() { g.remove(50) }, 2, 4},
+		{"a removal adds a sidecar of tombstones", func() { g.remove(50) }, 3, 5},
 		{"another codec", func() {
 			g.metadata.Configuration = map[string]string{"delta.parquet.compression.codec": "zstd"}
 			g.commit(g.metadata)
-		}, 4, 4},
+		}, 5, 5},
 	} {
 		step.change()
 		if fresh, all := written(); fresh != step.fresh || all != step.all {

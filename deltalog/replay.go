@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -31,6 +32,8 @@ type replay struct {
 	prints []fingerprint // for each commit
 	// tallies has an element for each commit if the replay is for maintenance, and is nil otherwise.
 	tallies []commitTally
+	// hashes has the [checkpoint.HashKey] of all adds and removes, chunk by chunk, if the replay has tallies.
+	hashes [][]uint64
 
 	filtering sync.Once
 	filter    []uint64 // see makeFilter
@@ -63,6 +66,7 @@ func (r *replay) next(commits []CommitFile) *replay {
 	next.prints = append(make([]fingerprint, 0, n), r.prints...)[:n]
 	if r.tallies != nil {
 		next.tallies = append(make([]commitTally, 0, n), r.tallies...)[:n]
+		next.hashes = slices.Clip(r.hashes)
 	}
 	next.cache = r.cache.next(commits)
 	return next
@@ -103,6 +107,7 @@ type found struct {
 	actions []action.Action // actions that aren't about files
 	infos   []infoAt
 	changes []changingLine // only if the replay has tallies
+	hashes  []uint64       // likewise
 }
 
 // An infoAt is what a commit's commitInfo says about its statistics and its files.
@@ -137,6 +142,9 @@ func (l *Log) replay(
 		}
 		for _, k := range f.keys {
 			r.put(k)
+		}
+		if len(f.hashes) > 0 {
+			r.hashes = append(r.hashes, f.hashes)
 		}
 		for _, i := range f.infos {
 			r.trust[i.commit] = i.trust
@@ -209,6 +217,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 			if r.tallies != nil {
 				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
+				f.hashes = append(f.hashes, checkpoint.HashKey(line.Path, line.DeletionVector))
 			}
 		case colstats.CommitInfoLine:
 			if info, err := parse[*action.CommitInfo](text); err == nil {

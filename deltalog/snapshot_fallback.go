@@ -82,9 +82,11 @@ func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, erro
 		return nil, failure
 	}
 	damaged := ""
-	if e, ok := errors.AsType[*checkpoint.Error](failure); ok && errors.Is(e, checkpoint.ErrCorrupt) {
-		damaged = e.File
-		s.log.NoteDamage()
+	if e, ok := errors.AsType[*checkpoint.Error](failure); ok {
+		damaged = e.File // or missing, which opening the checkpoint doesn't show for a sidecar of tombstones
+		if errors.Is(e, checkpoint.ErrCorrupt) {
+			s.log.NoteDamage()
+		}
 	}
 	spare, err := s.openFallback(ctx, damaged)
 	if errors.Is(err, errNoOtherWay) {

@@ -142,7 +142,7 @@ func (s *Snapshot) Removes(ctx context.Context) iter.Seq2[*action.Remove, error]
 }
 
 // BriefRemoves is like Removes, for callers that need only the paths, the times, and the locations of the deletion
-// vectors. The other fields may be unset. It is several times as fast.
+// vectors. The other fields may be unset. It reads fewer columns.
 func (s *Snapshot) BriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
 	kind := removeKind
 	kind.stored = (*Snapshot).storedBriefRemoves
@@ -165,12 +165,17 @@ func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error]
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return storedActions[*action.Remove](s.state.Removes(ctx, s.seen()), s.segment.checkpoint.names[0])
+	return withOwnErrors(s.state.ParsedRemoves(ctx, s.seen()))
 }
 
 func (s *Snapshot) storedBriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
+	return withOwnErrors(s.state.BriefRemoves(ctx, s.seen()))
+}
+
+// withOwnErrors makes the errors of a checkpoint name this package.
+func withOwnErrors(removes iter.Seq2[*action.Remove, error]) iter.Seq2[*action.Remove, error] {
 	return func(yield func(*action.Remove, error) bool) {
-		_, err := forward(s.state.BriefRemoves(ctx, s.seen()), yield)
+		_, err := forward(removes, yield)
 		if err != nil && err != errStopped {
 			yield(nil, errtext.Errorf("deltalog: %w", err))
 		}

@@ -2,6 +2,7 @@ package deltalog
 
 import (
 	"context"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -15,7 +16,22 @@ func (s *Snapshot) StateSinceCheckpoint(ctx context.Context) (*checkpoint.State,
 		return state, err
 	}
 	state.Previous, state.Seen = s.state.Checkpoint, s.replay.seen()
+	state.SeenHashes = func() ([]uint64, error) { return s.seenHashes(ctx) }
 	state.Adds = committedActions[*action.Add](ctx, s, s.replay.adds)
 	state.Removes = committedActions[*action.Remove](ctx, s, s.replay.removes)
 	return state, nil
+}
+
+// seenHashes returns the hashes of the files that the commits after the checkpoint add or remove. Only a replay for
+// maintenance records them, so other snapshots read their commits again.
+func (s *Snapshot) seenHashes(ctx context.Context) (_ []uint64, err error) {
+	r := s.replay
+	if r.tallies == nil {
+		const lowMemory = true
+		r, err = s.log.replay(ctx, s.segment.commits, s.log.newReplay(lowMemory), func(action.Action) {})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return slices.Concat(r.hashes...), nil
 }

@@ -100,11 +100,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
 	form.VerifySidecars = damaged || o.VerifySidecars
-	// If the retention is invalid, all tombstones stay. Readers need checkpoints, and the clean-up reports the
-	// property.
-	if kept, err := property.FilesKept(s.Metadata.Configuration); err == nil {
-		form.TombstonesSince = clock(o.Now).Add(-kept)
-	}
+	form.TombstonesSince = tombstonesSince(clock(o.Now), s.Metadata)
 	w, err := writeVerified(ctx, log, s, form)
 	if err != nil && damaged { // the next checkpoint has to look for it
 		log.NoteDamage()
@@ -141,6 +137,19 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 			s.Version, err)
 	}
 	return done, nil
+}
+
+// tombstonesSince returns the time before which tombstones have expired by the retentions of all given versions.
+func tombstonesSince(now time.Time, versions ...*action.Metadata) time.Time {
+	var longest time.Duration
+	for _, m := range versions {
+		kept, err := property.FilesKept(m.Configuration)
+		if err != nil { // all tombstones stay: readers need checkpoints, and the clean-up reports the property
+			return time.Time{}
+		}
+		longest = max(longest, kept)
+	}
+	return now.Add(-longest)
 }
 
 // A verifiedWrite is the result of writeVerified. After a mismatch, its Head has the counted size.
@@ -240,7 +249,7 @@ func writeIfAbsent(
 
 // addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
 // Once the first commits are gone, they need the classic one to find the protocol, and so to fail with a clear error.
-func addClassic(ctx context.Context, log *deltalog.Log, version int64, found *Findings) error {
+func (c *logCleaner) addClassic(ctx context.Context, log *deltalog.Log, version int64, newest *action.Metadata) error {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
 	if err != nil {
 		return err
@@ -249,9 +258,11 @@ func addClassic(ctx context.Context, log *deltalog.Log, version int64, found *Fi
 	if checkSupported(s.Protocol, s.Metadata) != nil {
 		return nil // a feature that was dropped later may have needed more in a checkpoint
 	}
-	w, err := writeVerified(ctx, log, s, checkpoint.WriteOptions{})
+	// The log is usually kept for longer than tombstones, so none of them has to be read.
+	form := checkpoint.WriteOptions{TombstonesSince: tombstonesSince(c.now, s.Metadata, newest)}
+	w, err := writeVerified(ctx, log, s, form)
 	if err == nil || w.Mismatch != nil {
-		found.note(w.Verification)
+		c.found.note(w.Verification)
 	}
 	if errors.Is(err, logstore.ErrExists) {
 		return nil

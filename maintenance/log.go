@@ -121,7 +121,8 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 		return errors.Join(err, invalid)
 	}
 	if err == nil && c.done.Oldest > 0 && !hasClassic && !c.o.DryRun {
-		if err = addClassic(ctx, log, c.done.Oldest, c.found); isCleanedUp(err) { // another process is further
+		err = c.addClassic(ctx, log, c.done.Oldest, head.Metadata)
+		if isCleanedUp(err) { // another process is further
 			return nil
 		}
 	}

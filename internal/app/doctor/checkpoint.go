@@ -202,7 +202,7 @@ func readCheckpoint(ctx context.Context, s *deltalog.Snapshot) error {
 	if err != nil || state.Previous == nil {
 		return err
 	}
-	return cmp.Or(readAll(state.Previous.CheckedActions(ctx)), readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
+	return cmp.Or(readAll(state.Previous.CheckedLiveActions(ctx)), readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
 }
 
 func readAll[A any](actions iter.Seq2[A, error]) error {

@@ -48,7 +48,7 @@ type source struct {
 func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
 	s := &stored{checkpoint: c, stats: stats}
 	s.stats.Lines = true
-	s.facts = newFacts(int(min(c.Rows(), math.MaxInt32)), s.batches)
+	s.facts = newFacts(int(min(c.MostAdds(), math.MaxInt32)), s.batches)
 	s.cache.limit = limit / cacheShare
 	s.fewAdds.Read = s.fetch
 	s.manyAdds.Read = s.fetch

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -33,6 +34,9 @@ func (f *Format) CanCopy(file *leaf.File) bool {
 	return f.o.Recipe != "" && recipe == f.o.Recipe && hasGroupChecksums(file) &&
 		len(file.Leaves) == len(f.leaves) && bytes.HasSuffix(file.Schema(), f.schemaRaw)
 }
+
+// Fingerprint returns a hash of the schema and the recipe.
+func (f *Format) Fingerprint() uint64 { return xxh3.Hash(append([]byte(f.o.Recipe), f.schemaRaw...)) }
 
 // OnlyLoadVerifies reports whether a file has checksums of its row groups, but none of its pages. The first releases
 // wrote such files.
@@ -160,13 +164,13 @@ func (w *Writer) copyRows(g *leaf.StoredGroup, drop []bool, alone bool) error {
 			rows--
 		}
 	}
-	if w.group != nil && (alone || w.group.rows+rows > w.format.o.RowGroupRows) {
+	if w.group != nil && (alone || w.group.rows+rows > w.groupRows) {
 		w.EndRowGroup()
 	}
 	if rows == 0 || w.err != nil {
 		return w.err
 	}
-	whole := alone || w.group == nil && 2*rows >= w.format.o.RowGroupRows
+	whole := alone || w.group == nil && 2*rows >= w.groupRows
 	if w.group == nil {
 		w.group = w.newGroup()
 	}

@@ -23,6 +23,8 @@ type Writer struct {
 	running []*page // pages that goroutines encode, oldest first
 	err     error
 
+	groupRows int64 // maximum rows of a row group
+
 	// While flushing is not nil, its goroutine owns out and footer.
 	flushing *rowGroup
 	out      output
@@ -64,7 +66,7 @@ var errClosed = errors.New("the file is closed")
 // NewWriter begins a file. Until Close or Abort returns, other goroutines may call out, one at a time.
 func (f *Format) NewWriter(out io.Writer) *Writer {
 	return &Writer{
-		format: f, sources: make([]source, f.nodes), out: output{w: out},
+		format: f, sources: make([]source, f.nodes), out: output{w: out}, groupRows: f.o.RowGroupRows,
 		footer: footer{bounds: make([]bounds, len(f.leaves))},
 	}
 }
@@ -144,11 +146,11 @@ func (w *Writer) write(columns []arrow.Array, rows int, positions []int) (err er
 // room returns how many rows the current row group takes in the next turn; 0 if it is full.
 func (w *Writer) room() int64 {
 	o, g := &w.format.o, w.group
-	room := o.RowGroupRows - g.rows
+	room := w.groupRows - g.rows
 	switch {
 	case g.stored != nil: // flush checks the number of rows
 		room = maxPageRows
-	case o.PageRows > 0 && int64(g.section.number)*int64(o.PageRows) >= o.RowGroupRows:
+	case o.PageRows > 0 && int64(g.section.number)*int64(o.PageRows) >= w.groupRows:
 		return 0
 	}
 	if o.PageRows > 0 {
@@ -328,6 +330,33 @@ func (w *Writer) EndRowGroup() error {
 			defer close(g.written)
 			g.err = w.flush(g)
 		}()
+	}
+	return w.err
+}
+
+// ResizeRowGroups ends the current row group, and replaces Options.RowGroupRows for the following ones.
+func (w *Writer) ResizeRowGroups(rows int64) error {
+	w.groupRows = rows
+	return w.EndRowGroup()
+}
+
+// Flush ends the current row group, and waits until the output has all bytes so far.
+func (w *Writer) Flush() error {
+	w.EndRowGroup()
+	w.awaitFlush()
+	if w.err == nil {
+		w.out.begin()
+		w.out.flush()
+		w.fail(w.out.err)
+	}
+	return w.err
+}
+
+// WriteUnlisted ends the current row group, and appends bytes that the footer doesn't refer to. Readers ignore them.
+func (w *Writer) WriteUnlisted(b []byte) error {
+	if w.Flush() == nil {
+		w.out.write(b)
+		w.fail(w.out.err)
 	}
 	return w.err
 }

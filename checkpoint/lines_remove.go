@@ -1,0 +1,181 @@
+package checkpoint
+
+import (
+	"slices"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+)
+
+// This file decodes a remove straight from its columns. The result is what the parser of actions makes of the row's
+// JSON, at a fraction of the cost.
+
+// removeType has all fields of a remove that the parser knows.
+var removeType = arrow.StructOf(append(removeField.Type.(*arrow.StructType).Fields(),
+	field("stats", stringType), field("tags", stringMap))...)
+
+// hasType reports whether a field has one of the types in removeType. A struct may have more or fewer fields.
+func (e *emitter) hasType(t arrow.DataType) bool {
+	switch t := t.(type) {
+	case *arrow.StructType:
+		return e.shape == object && !slices.ContainsFunc(e.children, func(child *emitter) bool {
+			f, known := t.FieldByName(child.node.Name)
+			return known && !child.hasType(f.Type)
+		})
+	case *arrow.MapType:
+		return e.shape == mapping && e.children[0].hasType(t.KeyType()) && e.children[1].hasType(t.ItemType())
+	case *arrow.StringType:
+		return e.holds(leaf.ByteArray, leaf.String)
+	case *arrow.Int64Type:
+		return e.holds(leaf.Int64, leaf.Signed)
+	case *arrow.Int32Type:
+		return e.holds(leaf.Int32, leaf.Signed)
+	case *arrow.BooleanType:
+		return e.holds(leaf.Boolean, leaf.Plain)
+	}
+	return false
+}
+
+// holds reports whether a field is a leaf of a type, with the given annotation or with none.
+func (e *emitter) holds(physical leaf.Physical, logical leaf.Logical) bool {
+	n := e.node
+	return e.shape == single && n.Physical == physical && (n.Logical == logical || n.Logical == leaf.Plain)
+}
+
+// decodeRemove ends the current row of a reader whose columns have removeType.
+func (r *rowReader) decodeRemove() (*action.Remove, error) {
+	remove := &action.Remove{DataChange: true} // the default of the parser
+	hasPath := false
+	err := r.action.root.eachField(func(e *emitter) (err error) {
+		switch c := e.first; e.node.Name {
+		case "path":
+			remove.Path = c.takeString()
+			hasPath = true
+		case "deletionTimestamp":
+			remove.DeletionTimestamp = new(c.takeBits())
+		case "dataChange":
+			remove.DataChange = c.takeBits() != 0
+		case "extendedFileMetadata":
+			remove.ExtendedFileMetadata = new(c.takeBits() != 0)
+		case "partitionValues":
+			remove.PartitionValues, err = e.decodeMap()
+		case "size":
+			remove.Size = new(c.takeBits())
+		case "stats":
+			remove.Stats = c.takeString()
+		case "tags":
+			remove.Tags, err = e.decodeMap()
+		case "deletionVector":
+			remove.DeletionVector, err = e.decodeVector()
+		case "baseRowId":
+			remove.BaseRowID = new(c.takeBits())
+		case "defaultRowCommitVersion":
+			remove.DefaultRowCommitVersion = new(c.takeBits())
+		default:
+			remove.Fields, err = e.appendUnknown(remove.Fields)
+		}
+		return err
+	})
+	if err == nil && !hasPath {
+		err = r.path.fail(corrupt("a path isn't valid UTF-8"))
+	}
+	return remove, err
+}
+
+func (e *emitter) decodeVector() (*action.DeletionVector, error) {
+	v := &action.DeletionVector{}
+	err := e.eachField(func(e *emitter) (err error) {
+		switch c := e.first; e.node.Name {
+		case "storageType":
+			v.StorageType = c.takeString()
+		case "pathOrInlineDv":
+			v.PathOrInlineDV = c.takeString()
+		case "offset":
+			v.Offset = new(int32(c.takeBits()))
+		case "sizeInBytes":
+			v.SizeInBytes = int32(c.takeBits())
+		case "cardinality":
+			v.Cardinality = c.takeBits()
+		default:
+			v.Fields, err = e.appendUnknown(v.Fields)
+		}
+		return err
+	})
+	if err == nil && (v.StorageType == "" || v.PathOrInlineDV == "" || v.Offset != nil && *v.Offset < 0) {
+		err = e.first.fail(corrupt("a deletion vector has no valid location"))
+	}
+	return v, err
+}
+
+func (e *emitter) decodeMap() (map[string]*string, error) {
+	m := map[string]*string{}
+	err := e.eachEntry(func(key, value *emitter) error {
+		there, err := key.enter()
+		if err != nil {
+			return err
+		}
+		if !there {
+			return key.first.fail(errNullKey)
+		}
+		name := key.first.takeString()
+		var text *string
+		if there, err = value.enter(); there {
+			text = new(value.first.takeString())
+		}
+		m[name] = text
+		return err
+	})
+	return m, err
+}
+
+// appendUnknown consumes a field that the parser doesn't know, and keeps it as JSON.
+func (e *emitter) appendUnknown(fields []action.Field) ([]action.Field, error) {
+	text, err := e.value(nil)
+	if len(text) > 0 {
+		fields = append(fields, action.Field{Name: e.node.Name, Value: text})
+	}
+	return fields, err
+}
+
+// eachField calls consume for the fields of a struct that have a value in the current row, and skips the others.
+func (e *emitter) eachField(consume func(*emitter) error) error {
+	for _, child := range e.children {
+		there, err := child.enter()
+		if there {
+			err = consume(child)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// enter reports whether a field has a value, and otherwise skips it. As in JSON, an invalid string counts as null.
+func (e *emitter) enter() (bool, error) {
+	level, err := e.first.level()
+	if err != nil {
+		return false, err
+	}
+	if level < e.node.Def || e.holds(leaf.ByteArray, leaf.String) && !utf8.Valid(e.first.bytes()) {
+		return false, e.skipEntry()
+	}
+	return true, nil
+}
+
+// takeString consumes the current value of a column of byte arrays.
+func (c *cursor) takeString() string {
+	s := string(c.bytes())
+	c.next()
+	return s
+}
+
+// takeBits consumes the current value of a column of numbers.
+func (c *cursor) takeBits() int64 {
+	n := c.bits()
+	c.next()
+	return n
+}
