@@ -55,9 +55,9 @@ func TestLimits(t *testing.T) {
 		{"MaxRows", classic, checkpoint.Options{MaxRows: 50}},
 		{"MaxRows", v2, checkpoint.Options{MaxRows: 20}},
 		{"MaxJSONBytes", v2, checkpoint.Options{MaxJSONBytes: 100}},
-		{"MaxSidecars", v2, checkpoint.Options{MaxSidecars: 3}},
+		{"MaxSidecars", v2, checkpoint.Options{MaxSidecars: 4}},
 		{"", classic, checkpoint.Options{}},
-		{"", v2, checkpoint.Options{MaxSidecars: 4}},
+		{"", v2, checkpoint.Options{MaxSidecars: 5}},
 	} {
 		err := read(t, tt.store, topLevel(t, tt.store), tt.o)
 		var limit *action.LimitError

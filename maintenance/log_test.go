@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -249,6 +250,44 @@ func TestCleaningLeavesAClassicCheckpoint(t *testing.T) {
 		}
 	}
 	table.check(5)
+}
+
+func TestClassicCheckpointOfACleaningHasOnlyUnexpiredTombstones(t *testing.T) {
+	for retention, want := range map[string]int{"interval 7 days": 0, "interval 100 days": 1} {
+		table := newTable(t, map[string]string{"delta.checkpointPolicy": "v2"})
+		table.commit(table.remove("f0"))
+		_, err := maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{Now: table.now})
+		if err != nil {
+			t.Fatal(err)
+		}
+		head, err := table.log.Head(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		later := *head.Metadata
+		later.Configuration = map[string]string{"delta.deletedFileRetentionDuration": retention}
+		table.commit(&later)
+		table.at(table.now.Add(40 * day))
+		if _, err := maintenance.CleanLog(t.Context(), table.log, maintenance.LogOptions{Now: table.now}); err != nil {
+			t.Fatal(err)
+		}
+		names := []string{deltalog.Dir + "/" + checkpoint.Name{Version: 1}.String()}
+		classic, err := checkpoint.Open(t.Context(), table.store, names, checkpoint.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer classic.Close()
+		got := 0
+		for _, err := range classic.Removes(t.Context(), nil) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			got++
+		}
+		if got != want {
+			t.Errorf("%s: %d tombstones, want %d", retention, got, want)
+		}
+	}
 }
 
 func TestCleaningIsEnabledInAnyLetterCase(t *testing.T) {
