@@ -35,6 +35,7 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 		damage = cmp.Or(damage, err)
 		return err
 	})
+	_, inCheckpoint := errors.AsType[*checkpoint.Error](err)
 	var detail string
 	switch {
 	case mismatch != nil && mismatch.CheckpointWrong:
@@ -51,7 +52,7 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 		}
 		detail = fmt.Sprintf("%s. %s files of the log can replace it: %s",
 			errtext.Cause(damage), others, remedy(damaged...))
-	case errors.Is(err, checkpoint.ErrCorrupt):
+	case errors.Is(err, checkpoint.ErrCorrupt), inCheckpoint && errors.Is(err, logstore.ErrNotFound):
 		detail = errtext.Cause(err) + ": restore the file from a backup"
 	case mismatch != nil:
 		detail = fmt.Sprintf("%v. The checksum file is wrong, as after a file was added or removed twice. No row is "+

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -40,6 +41,7 @@ func TestExamineLog(t *testing.T) {
 	at := func(line, path string) string { return strings.Replace(line, `"a"`, `"`+path+`"`, 1) }
 	next := deltalog.CommitName(1)
 	type files = map[string]string
+	lostTombstones := topLevelOf(t, table+remove)
 	for _, tt := range []struct {
 		name  string
 		files files
@@ -61,6 +63,8 @@ func TestExamineLog(t *testing.T) {
 		{"empty parts", files{commit: table + add, part(1): "", part(2): ""}, ".*.0000000002.parquet out of the log"},
 		{"empty checkpoint without commits", files{classic: ""}, "restore the file from a backup"},
 		{"missing sidecar", files{commit: table + add, stored: table + sidecar}, move(stored)},
+		{"missing tombstones", files{commit: table + remove, stored: lostTombstones}, move(stored)},
+		{"missing tombstones without commits", files{stored: lostTombstones}, "restore the file from a backup"},
 		{"no metadata", files{commit: table, stored: protocol}, "can replace it, " + move(stored)},
 		{"no protocol", files{commit: table, stored: metadata}, move(stored)},
 		{"no protocol and no commits", files{stored: metadata}, "only if that version has another checkpoint"},
@@ -92,4 +96,30 @@ func TestExamineLog(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", tt.name, found, tt.want)
 		}
 	}
+}
+
+// topLevelOf returns a V2 checkpoint of a first commit, without its sidecars.
+func topLevelOf(t *testing.T, commit string) string {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	store := &storetest.Mem{}
+	check(store.Put(t.Context(), deltalog.CommitName(0), []byte(commit)))
+	s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+	check(err)
+	defer s.Close()
+	state, err := s.State(t.Context())
+	check(err)
+	features := []string{"v2Checkpoint"}
+	state.Protocol = &action.Protocol{
+		MinReaderVersion: 3, MinWriterVersion: 7, ReaderFeatures: features, WriterFeatures: features,
+	}
+	last, err := checkpoint.Write(t.Context(), store, state, checkpoint.WriteOptions{V2: true})
+	check(err)
+	text, _, err := store.Get(t.Context(), deltalog.Dir+"/"+last.V2Path, last.V2Bytes)
+	check(err)
+	return string(text)
 }
