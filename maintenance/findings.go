@@ -14,8 +14,8 @@ var ErrInconsistent = errors.New("the log is inconsistent")
 // Findings are what a call has learned about the log's health. If checkpoints, commits and checksum files disagree and
 // the call can't go on safely, it fails with [deltalog.ErrMismatch] instead.
 type Findings struct {
-	// Warning is nil unless files of the log disagree. It says what differs, and what the call has done about it. Show
-	// it to a person.
+	// Warning is nil unless files of the log disagree or are damaged. It says what is wrong, and what the call has done
+	// about it. Show it to a person.
 	Warning error
 	// Unverified means that the call has trusted a checkpoint or commits, because no checksum file could be compared.
 	Unverified bool

@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -30,12 +31,17 @@ func inspect(
 	if err == nil {
 		v, err = log.CompareCheckpoint(ctx, names, content)
 	}
-	for _, unusable := range []error{checkpoint.ErrCorrupt, action.ErrCorrupt, action.ErrLimit, logstore.ErrNotFound} {
-		if errors.Is(err, unusable) {
-			return inspection{}, nil
-		}
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, checkpoint.ErrCorrupt), errors.Is(err, action.ErrCorrupt):
+		log.NoteDamage() // the newest checkpoint may share the damaged sidecar
+		found.warn("%s is damaged, so no deletion relies on it: %s. Run `deltaskip doctor` to check the newest "+
+			"checkpoint", names[0], errtext.Cause(err))
+		return inspection{}, nil
+	case errors.Is(err, action.ErrLimit):
+		return inspection{}, nil
+	case errors.Is(err, logstore.ErrNotFound): // another clean-up may be running, and a missing sidecar is never reused
+		return inspection{}, nil
+	case err != nil:
 		return inspection{}, err
 	}
 	found.note(v)

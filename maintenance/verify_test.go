@@ -357,6 +357,18 @@ func TestCleanUpNeedsTheProtocolAndMetadataOfItsCheckpoint(t *testing.T) {
 	}
 }
 
+func TestCleanUpReportsDamage(t *testing.T) {
+	table := scriptedTable(t, "copy add.stats_parsed.numRecords")
+	table.expireAll()
+	found, err := irreversibleSteps["log"](t.Context(), table)
+	if err != nil || !strings.Contains(fmt.Sprint(found.Warning), "is damaged") {
+		t.Errorf("warning %v, error %v", found.Warning, err)
+	}
+	if !table.log.NoticedDamage() {
+		t.Error("the next checkpoint won't look for the damage")
+	}
+}
+
 func TestFailedCheckpointRemembersDamage(t *testing.T) {
 	table := scriptedTable(t, "copy commit").withFaults(func(c storetest.Call) storetest.Fault {
 		if c.Op == storetest.PutIfAbsent {
