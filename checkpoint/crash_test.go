@@ -65,7 +65,7 @@ func writeCrash(t *testing.T, store logstore.Store, o checkpoint.WriteOptions) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	state, err := s.StateSinceCheckpoint(t.Context())
+	state, err := stateWithHashes(t.Context(), s)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ import (
 const (
 	// tombstonesTag needs another name if its fields, or the results of HashKey, ever change.
 	tombstonesTag    = "deltaskip.tombstones"
-	tombstonesFields = "rows=%d newest=%d format=%x tail=%d tailCRC=%x"
+	tombstonesFields = "rows=%d median=%d newest=%d format=%x tail=%d tailCRC=%x"
 	hashBytes        = 8
 )
 
@@ -49,8 +49,9 @@ type tombstoneSidecar struct {
 	name      string
 	size      int64
 	rows      int64
+	median    int64  // at least half of the rows have no later deletionTimestamp
 	newest    int64  // the greatest deletionTimestamp; noTime if no row has one
-	format    uint64 // see [encoder.Format.Fingerprint]
+	format    uint64 // see [writer.tombstoneFormat]
 	tailBytes int64
 	tailCRC   uint32
 }
@@ -58,7 +59,7 @@ type tombstoneSidecar struct {
 // tag ends with a checksum that includes the file's name and size. So a tag that is damaged, or that another writer has
 // copied to another file, hides no adds.
 func (t *tombstoneSidecar) tag() string {
-	fields := fmt.Sprintf(tombstonesFields, t.rows, t.newest, t.format, t.tailBytes, t.tailCRC)
+	fields := fmt.Sprintf(tombstonesFields, t.rows, t.median, t.newest, t.format, t.tailBytes, t.tailCRC)
 	sum := crc32.ChecksumIEEE(fmt.Appendln(nil, t.name, t.size, fields))
 	return fmt.Sprintf("%s crc=%x", fields, sum)
 }
@@ -78,7 +79,7 @@ func parseTombstoneSidecar(name string, s *action.Sidecar) *tombstoneSidecar {
 		return nil
 	}
 	t := &tombstoneSidecar{name: name, size: s.SizeInBytes}
-	_, err := fmt.Sscanf(*tag, tombstonesFields, &t.rows, &t.newest, &t.format, &t.tailBytes, &t.tailCRC)
+	_, err := fmt.Sscanf(*tag, tombstonesFields, &t.rows, &t.median, &t.newest, &t.format, &t.tailBytes, &t.tailCRC)
 	if err != nil || t.tag() != *tag || t.rows <= 0 || t.rows > t.tailBytes/hashBytes || t.tailBytes > t.size {
 		return nil
 	}

@@ -37,7 +37,7 @@ type State struct {
 	Previous *Checkpoint
 	Seen     Seen
 	// SeenHashes returns the [HashKey] of every file that Seen reports, in a slice that Write may reorder. Without it,
-	// Write copies the sidecars of tombstones. If you make Seen report more files, extend SeenHashes or set it to nil.
+	// Write copies the sidecars of tombstones. If a hash is missing, the checkpoint may have that file twice.
 	SeenHashes func() ([]uint64, error)
 	// Check is optional. [Write] calls it before it creates a file, and stops if it fails. By then,
 	// [Checkpoint.CountAdds] of Previous needs no request for the rows that are reused.
@@ -72,7 +72,7 @@ type WriteOptions struct {
 	IfAbsent bool
 
 	// VerifySidecars reads the sidecars that are reused completely. Otherwise Write reads only a few columns of them,
-	// and passes on damage in the others.
+	// and passes on damage in the others. Of the sidecars of tombstones, it then verifies only one.
 	VerifySidecars bool
 
 	Stats StatsForm
@@ -92,7 +92,7 @@ type WriteOptions struct {
 	Progress *atomic.Int64
 
 	// TombstonesSince leaves out removes from before this time, because they have expired. Zero keeps all.
-	// A sidecar of tombstones that is reused stays whole until its newest one has expired.
+	// A sidecar of tombstones that is reused stays whole, so it may have expired ones.
 	TombstonesSince time.Time
 
 	// Zone is the time zone in which partition values of timestamp columns were written, if the values name none. nil
@@ -212,6 +212,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	}
 	w := &writer{store: store, s: &state, o: o, last: LastCheckpoint{Version: s.Version}}
 	w.removeGroupRows = removeGroupRows
+	w.reuse.loader = newLoader()
 	w.columns = newColumns(w.s, o)
 	var err error
 	if w.format, err = w.columns.format(w.s, o); err != nil {

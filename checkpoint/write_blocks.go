@@ -114,8 +114,10 @@ func (w *writer) collect(ctx context.Context) iter.Seq2[*block, error] {
 			adds = w.clustered(adds)
 		}
 		_ = (w.o.V2 || collect(w, otherRows, others, yield)) &&
-			w.reuse.collect(ctx, addRows, yield) && collect(w, addRows, adds, yield) &&
-			w.reuse.collect(ctx, removeRows, yield) &&
+			w.reuse.loader.collect(ctx, w.reuse.groups, addRows, yield) &&
+			collect(w, addRows, adds, yield) &&
+			w.reuse.loader.collect(ctx, w.reuse.groups, removeRows, yield) &&
+			w.collectTombstones(ctx, yield) &&
 			collect(w, removeRows, w.removes(ctx), yield)
 	}
 }

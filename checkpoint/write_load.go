@@ -39,10 +39,10 @@ func (g *reusedGroup) weight() int64 {
 }
 
 // collect yields a block for each row group of one kind. It returns false if the iteration must stop.
-func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, error) bool) bool {
+func (l *loader) collect(ctx context.Context, all []*reusedGroup, kind rowKind, yield func(*block, error) bool) bool {
 	var groups []*reusedGroup
 	var readAhead []*parquetFile
-	for _, g := range r.groups {
+	for _, g := range all {
 		if g.kind == kind && g.kept > 0 {
 			groups = append(groups, g)
 		}
@@ -58,9 +58,9 @@ func (r *reuse) collect(ctx context.Context, kind rowKind, yield func(*block, er
 		g := rest[0]
 		rest = rest[1:]
 		b := &block{kind: kind, rows: g.kept, reused: g}
-		err := r.loader.room.Acquire(ctx, g.weight())
+		err := l.room.Acquire(ctx, g.weight())
 		if err == nil && read.held != nil {
-			err = g.file.fail(g.group, nil, r.loader.load(ctx, b, read.held))
+			err = g.file.fail(g.group, nil, l.load(ctx, b, read.held))
 		}
 		more = err == nil && yield(b, nil)
 		return more, err
@@ -137,6 +137,15 @@ func (l *loader) buffer(n, weight int64) (buffer []byte) {
 func (l *loader) unload(b *block) {
 	l.recycle(b)
 	l.room.Release(b.reused.weight())
+}
+
+// drain waits until all collected blocks have been written.
+func (l *loader) drain(ctx context.Context) error {
+	if err := l.room.Acquire(ctx, maxLoaded); err != nil {
+		return err
+	}
+	l.room.Release(maxLoaded)
+	return nil
 }
 
 // recycle takes back the buffer of a block.

@@ -28,7 +28,9 @@ type reuse struct {
 	groups    []*reusedGroup
 	converted []*parquetFile
 	loader    *loader
-	opened    *Checkpoint // the sidecars of tombstones that are rewritten; may be nil
+
+	tombstones []*tombstoneSidecar // those that are rewritten
+	opened     *Checkpoint         // a few of them; may be nil
 }
 
 func (r *reuse) close() {
@@ -60,31 +62,33 @@ func (w *writer) planReuse(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	changed, err := w.planTombstones(ctx, stored)
+	w.reuse.tombstones, err = w.planTombstones(ctx, stored)
 	if err != nil {
 		return err
 	}
-	if w.reuse.opened, err = previous.openTombstones(ctx, changed); err != nil {
-		return err
-	}
-	return w.planFiles(ctx, slices.Concat(previous.files, w.reuse.opened.files), stored)
+	return w.planFiles(ctx, previous.files, stored)
 }
 
-// planFiles decides what becomes of open files. stored is the result of storedSidecars.
-func (w *writer) planFiles(ctx context.Context, files []*parquetFile, stored map[string]logstore.Entry) error {
-	var own []*parquetFile
+// splitCopyable separates the files whose rows can be copied from those that have to be converted.
+func (w *writer) splitCopyable(files []*parquetFile) (own, converted []*parquetFile) {
 	for _, p := range files {
 		if w.o.Parts <= 1 && len(w.o.ClusterBy) == 0 && w.format.CanCopy(p.File) {
 			own = append(own, p)
 		} else {
-			w.reuse.converted = append(w.reuse.converted, p)
+			converted = append(converted, p)
 		}
 	}
+	return own, converted
+}
+
+// planFiles decides what becomes of open files. stored is the result of storedSidecars.
+func (w *writer) planFiles(ctx context.Context, files []*parquetFile, stored map[string]logstore.Entry) error {
+	own, converted := w.splitCopyable(files)
+	w.reuse.converted = converted
 	if len(own) == 0 {
 		return nil
 	}
 	loadIndexes(ctx, own)
-	w.reuse.loader = newLoader()
 	groups := map[*parquetFile][]*reusedGroup{}
 	err := eachGroup(ctx, own, w.keyGroups(own), func(ctx context.Context, g *actionGroup) (bool, error) {
 		reused, err := w.planGroup(ctx, g)

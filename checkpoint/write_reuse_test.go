@@ -80,7 +80,7 @@ func (g *growingTable) checkpoint(to logstore.Store, o checkpoint.WriteOptions) 
 	if g.distant { // the files of a wrapper count as distant
 		from = storetest.Faulty(from, func(storetest.Call) storetest.Fault { return nil })
 	}
-	state, err := snapshot(g.t, from).StateSinceCheckpoint(g.t.Context())
+	state, err := stateWithHashes(g.t.Context(), snapshot(g.t, from))
 	if err != nil {
 		g.t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"path"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -110,12 +111,16 @@ func (s *sidecarWriter) endSidecar() error {
 
 // endTombstones writes the tail of a sidecar of tombstones.
 func (s *sidecarWriter) endTombstones(f *fileWriter) error {
-	t := tombstoneSidecar{name: f.name, rows: int64(f.rows), newest: noTime, format: s.format.Fingerprint()}
+	t := tombstoneSidecar{name: f.name, rows: int64(f.rows), format: s.tombstoneFormat()}
 	hashes := make([]byte, 0, hashBytes*len(s.keys))
+	times := make([]int64, 0, len(s.keys))
 	for _, key := range s.keys {
 		hashes = binary.LittleEndian.AppendUint64(hashes, key.hash)
-		t.newest = max(t.newest, key.deleted)
+		times = append(times, key.deleted)
 	}
+	slices.Sort(times)
+	t.median = times[(len(times)-1)/2]
+	t.newest = times[len(times)-1]
 	if err := f.parquet.Flush(); err != nil {
 		return err
 	}

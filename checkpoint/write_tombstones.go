@@ -7,18 +7,19 @@ import (
 	"hash/crc32"
 	"io"
 	"math/bits"
+	"math/rand/v2"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // This file decides what becomes of the previous checkpoint's sidecars of tombstones:
 //
 //	all rows have expired                     it is dropped unread
-//	no later action has the hash of a row     it is named again, unless it is small
+//	no later action has the hash of a row     it is named again, unless it is small or lingers
 //	otherwise                                 it is opened, and rewritten like any other file
 //
 // A sidecar that stays keeps its expired rows. They do no harm, because every checkpoint has some soon after it was
@@ -26,6 +27,10 @@ import (
 
 // maxTailBytes limits the memory for the hashes of one sidecar. It is enough for 30 times the usual number of rows.
 const maxTailBytes = 32 << 20
+
+// maxLinger is how long a half-expired sidecar may wait for its other rows to expire. On a busy table they follow
+// within minutes, so a rewrite would be wasted.
+const maxLinger = 24 * time.Hour
 
 // planTombstones keeps the sidecars of tombstones that haven't changed, and returns those that have to be rewritten.
 // stored is the result of storedSidecars.
@@ -46,19 +51,21 @@ func (w *writer) planTombstones(
 	if err != nil {
 		return nil, err
 	}
+	var kept []*tombstoneSidecar
 	for i, t := range candidates {
 		if !unchanged[i] {
 			changed = append(changed, t)
 			continue
 		}
-		if w.o.VerifySidecars {
-			if err := w.s.Previous.verifyTombstones(ctx, t); err != nil {
-				return nil, err
-			}
-		}
+		kept = append(kept, t)
 		w.keepSidecar(t.action(stored[t.name].ModTime.UnixMilli()), t.rows)
 	}
-	slices.SortStableFunc(changed, func(a, b *tombstoneSidecar) int { return cmp.Compare(a.newest, b.newest) })
+	for _, t := range w.toVerify(kept) {
+		if err := w.verifyTombstones(ctx, t); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortStableFunc(changed, func(a, b *tombstoneSidecar) int { return cmp.Compare(a.median, b.median) })
 	return changed, nil
 }
 
@@ -66,7 +73,17 @@ func (w *writer) planTombstones(
 // from one of them, so even its unused columns must be today's.
 func (w *writer) mayKeep(t *tombstoneSidecar) bool {
 	hasHashes := w.s.Seen == nil || w.s.SeenHashes != nil
-	return hasHashes && w.isLarge(t.rows) && t.format == w.format.Fingerprint() && t.tailBytes <= maxTailBytes
+	return hasHashes && w.isLarge(t.rows) && !w.lingers(t) &&
+		t.format == w.tombstoneFormat() && t.tailBytes <= maxTailBytes
+}
+
+// tombstoneFormat leaves out most of the recipe, because the values of a remove don't depend on the table's schema.
+func (w *writer) tombstoneFormat() uint64 { return w.format.Fingerprint(recipeVersion) }
+
+// lingers reports whether late rows would keep many expired ones for long. A writer's clock may be wrong, and other
+// writers' checkpoints aren't in order of time. Each such rewrite drops at least as many rows as it copies.
+func (w *writer) lingers(t *tombstoneSidecar) bool {
+	return w.expired(t.median) && t.newest > w.o.TombstonesSince.Add(maxLinger).UnixMilli()
 }
 
 // proveUnchanged reports for each sidecar whether it provably has no file that State.Seen reports.
@@ -120,21 +137,74 @@ func (t *tombstoneSidecar) readTail(ctx context.Context, store logstore.Store) (
 	return tail[:n], err
 }
 
+// toVerify chooses the sidecars whose pages are checked. Few calls read tombstones, so each checkpoint samples one
+// sidecar for damage. The version is only a seed: as an index, it would skip some sidecars at a fixed interval.
+func (w *writer) toVerify(kept []*tombstoneSidecar) []*tombstoneSidecar {
+	if w.o.VerifySidecars || len(kept) == 0 {
+		return kept
+	}
+	i := rand.New(rand.NewPCG(uint64(w.s.Version), 0)).IntN(len(kept))
+	return kept[i : i+1]
+}
+
 // verifyTombstones compares the row groups of a sidecar with their checksums.
-func (c *Checkpoint) verifyTombstones(ctx context.Context, t *tombstoneSidecar) (err error) {
+func (w *writer) verifyTombstones(ctx context.Context, t *tombstoneSidecar) (err error) {
 	defer recovered(t.name, &err)
-	one, err := c.openTombstones(ctx, []*tombstoneSidecar{t})
+	one, err := w.s.Previous.openTombstones(ctx, []*tombstoneSidecar{t})
 	defer one.Close() // only read: nothing is lost when closing fails
 	if err != nil {
 		return err
 	}
-	p := one.files[0]
-	for group := range p.RowGroups() {
-		if _, err := encoder.Load(p.File, group); err != nil {
-			return p.fail(group, nil, err)
+	for _, g := range tombstoneGroups(one.files) {
+		b := &block{reused: g}
+		if err := w.reuse.loader.load(ctx, b, nil); err != nil {
+			return g.file.fail(g.group, nil, err)
 		}
+		w.reuse.loader.recycle(b)
 	}
 	return nil
+}
+
+// tombstoneGroups returns the row groups of open sidecars of tombstones.
+func tombstoneGroups(files []*parquetFile) (groups []*reusedGroup) {
+	for _, p := range files {
+		for group := range p.RowGroups() {
+			rows := int(p.GroupRows(group))
+			groups = append(groups, &reusedGroup{file: p, group: group, kind: removeRows, kept: rows})
+		}
+	}
+	return groups
+}
+
+// collectTombstones yields the blocks of the sidecars that are rewritten. They may number thousands, so it opens a few
+// at a time. It returns false if the iteration must stop.
+func (w *writer) collectTombstones(ctx context.Context, yield func(*block, error) bool) bool {
+	for sidecars := range slices.Chunk(w.reuse.tombstones, sidecarsAtOnce) {
+		if err := w.openNextTombstones(ctx, sidecars); err != nil {
+			yield(nil, err)
+			return false
+		}
+		own, converted := w.splitCopyable(w.reuse.opened.files)
+		loadIndexes(ctx, own)
+		more := w.reuse.loader.collect(ctx, tombstoneGroups(own), removeRows, yield) &&
+			collect(w, removeRows, w.reuse.opened.removesIn(ctx, converted, w.s.Seen), yield)
+		if !more {
+			return false
+		}
+	}
+	return true
+}
+
+// openNextTombstones replaces w.reuse.opened, once no block needs its files.
+func (w *writer) openNextTombstones(ctx context.Context, sidecars []*tombstoneSidecar) (err error) {
+	if w.reuse.opened != nil {
+		if err := w.reuse.loader.drain(ctx); err != nil {
+			return err
+		}
+		w.reuse.close()
+	}
+	w.reuse.opened, err = w.s.Previous.openTombstones(ctx, sidecars)
+	return err
 }
 
 // A hashSet has results of HashKey.

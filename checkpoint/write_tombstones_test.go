@@ -2,12 +2,15 @@ package checkpoint_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"iter"
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,6 +52,14 @@ func newAgedTable(t *testing.T) *agedTable {
 	return a
 }
 
+func stateWithHashes(ctx context.Context, s *deltalog.Snapshot) (*checkpoint.State, error) {
+	state, err := s.StateSinceCheckpoint(ctx)
+	if err == nil {
+		state.SeenHashes = func() ([]uint64, error) { return s.SeenHashes(ctx) }
+	}
+	return state, err
+}
+
 // next writes a checkpoint as maintenance does, and returns the positions of the old sidecars that it names.
 func (a *agedTable) next() (kept []int) {
 	a.t.Helper()
@@ -57,7 +68,7 @@ func (a *agedTable) next() (kept []int) {
 	a.must(err)
 	defer s.Close()
 	a.must(s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		state, err := s.StateSinceCheckpoint(ctx)
+		state, err := stateWithHashes(ctx, s)
 		if err == nil {
 			a.last, err = checkpoint.Write(ctx, a.store, state, a.o)
 		}
@@ -126,6 +137,26 @@ func TestWhichSidecarsOfTombstonesStay(t *testing.T) {
 			a.next()
 			a.o.TombstonesSince = time.UnixMilli(6)
 		}},
+		{name: "a late time keeps no expired half", oldest: 16, change: func(a *agedTable) {
+			a.remove(0)
+			a.remove(0)
+			a.remove(0)
+			a.commit(&action.Remove{Path: "late", DeletionTimestamp: new(int64(1) << 50)})
+			a.next()
+			a.o.TombstonesSince = time.UnixMilli(16)
+		}},
+		{name: "a comment on a column", kept: []int{0, 1, 2}, change: func(a *agedTable) {
+			before, after, found := strings.Cut(a.metadata.SchemaString, `"metadata":{}`)
+			if !found {
+				a.t.Fatal("no column has empty metadata")
+			}
+			a.metadata.SchemaString = before + `"metadata":{"comment":"c"}` + after
+			a.commit(a.metadata)
+		}},
+		{name: "another codec", change: func(a *agedTable) {
+			a.metadata.Configuration = map[string]string{"delta.parquet.compression.codec": "none"}
+			a.commit(a.metadata)
+		}},
 		{name: "a missing sidecar", change: func(a *agedTable) {
 			a.must(a.store.Delete(a.t.Context(), sidecarFolder+a.old[1]))
 		}},
@@ -168,22 +199,103 @@ func TestWhichSidecarsOfTombstonesStay(t *testing.T) {
 	}
 }
 
-func TestRestoredFileLeavesTheTombstonesOfAnyState(t *testing.T) {
-	for _, hasHashes := range []bool{true, false} {
+func TestSnapshotWithoutLowMemoryHasHashesToo(t *testing.T) {
+	a := newAgedTable(t)
+	a.commit(a.removed[5])
+	a.distant = true
+	last, err := a.checkpoint(a.store, a.o)
+	a.must(err)
+	a.check(last, 0)
+	if !slices.Contains(a.sidecars(last), a.old[0]) {
+		t.Error("an unchanged sidecar was rewritten")
+	}
+}
+
+func TestCallerMayExtendSeen(t *testing.T) {
+	a := newAgedTable(t)
+	a.remove(0)
+	state, err := snapshot(t, a.store).StateSinceCheckpoint(t.Context())
+	a.must(err)
+	restored := a.removed[4]
+	a.commit(restored)
+	state.Version = a.version
+	state.Others = []action.Action{&action.Txn{AppID: "app", Version: a.version}}
+	state.Adds = func(yield func(*action.Add, error) bool) { yield(restored, nil) }
+	seen := state.Seen
+	state.Seen = func(path, vector []byte) bool { return string(path) == restored.Path || seen(path, vector) }
+	last, err := checkpoint.Write(t.Context(), a.store, state, a.o)
+	a.must(err)
+	a.check(last, 0)
+}
+
+func TestCheckpointsFindDamagedTombstonesUnasked(t *testing.T) {
+	const enough = 20
+	for damaged := range 3 {
 		a := newAgedTable(t)
-		a.commit(a.removed[5])
-		remote := storetest.Faulty(a.store, func(storetest.Call) storetest.Fault { return nil })
-		state, err := snapshot(t, remote).StateSinceCheckpoint(t.Context())
-		a.must(err)
-		if !hasHashes {
-			state.SeenHashes = nil
+		parquettest.DamagePage(t, a.store, sidecarFolder+a.old[damaged], 0, "remove.path")
+		for n := 0; slices.Contains(a.sidecars(a.last), a.old[damaged]); n++ {
+			if n == enough {
+				t.Fatalf("%d checkpoints have reused the damaged sidecar %d", n, damaged)
+			}
+			for range a.old { // an interval that the number of sidecars divides
+				a.commit()
+			}
+			a.next()
 		}
-		last, err := checkpoint.Write(t.Context(), a.store, state, a.o)
-		a.must(err)
-		a.check(last, 0)
-		if kept := slices.Contains(a.sidecars(last), a.old[0]); kept != hasHashes {
-			t.Errorf("with hashes %t, an unchanged sidecar stays: %t", hasHashes, kept)
+		a.check(a.last, 0)
+	}
+}
+
+// A countingStore records how many files were open at once.
+type countingStore struct {
+	logstore.Store
+	mu         sync.Mutex
+	open, peak int
+}
+
+func (s *countingStore) count(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open += n
+	s.peak = max(s.peak, s.open)
+}
+
+func (s *countingStore) Open(ctx context.Context, name string) (logstore.File, error) {
+	f, err := s.Store.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	s.count(1)
+	return &countedFile{File: f, store: s}, nil
+}
+
+type countedFile struct {
+	logstore.File
+	store *countingStore
+}
+
+func (f *countedFile) Close() error {
+	f.store.count(-1)
+	return f.File.Close()
+}
+
+func TestRewriteOpensFewSidecarsOfTombstonesAtOnce(t *testing.T) {
+	const sidecars = 34
+	for _, v2 := range []bool{true, false} { // copied, or converted
+		o := checkpoint.WriteOptions{V2: true, SidecarRows: 1, Stats: checkpoint.StatsAsJSON}
+		g, _ := withTombstones(t, sidecars, o)
+		g.add(1)
+		store := &countingStore{Store: g.store}
+		state, err := snapshot(t, store).StateSinceCheckpoint(t.Context())
+		if err != nil {
+			t.Fatal(err)
 		}
+		before := store.open
+		last, err := checkpoint.Write(t.Context(), g.store, state, checkpoint.WriteOptions{V2: v2, Stats: o.Stats})
+		if err != nil || store.peak == 0 || store.peak > sidecars/2 || store.open != before {
+			t.Fatalf("V2 %t: %d files were open at once, and %d still are: %v", v2, store.peak, store.open, err)
+		}
+		g.check(last, 0)
 	}
 }
 
@@ -228,7 +340,7 @@ func TestV2CheckpointReadsOnlyHashesOfTombstones(t *testing.T) {
 		remote := storetest.Distant(g.store)
 		var last *checkpoint.LastCheckpoint
 		_, sent := remote.Trips(func() {
-			state, err := snapshot(t, remote).StateSinceCheckpoint(t.Context())
+			state, err := stateWithHashes(t.Context(), snapshot(t, remote))
 			if err == nil {
 				last, err = checkpoint.Write(t.Context(), g.store, state, o)
 			}

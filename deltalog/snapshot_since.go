@@ -10,21 +10,23 @@ import (
 
 // StateSinceCheckpoint is like [Snapshot.State], but describes the files as changes to the snapshot's own checkpoint.
 // [checkpoint.Write] then reuses what hasn't changed. Adds and Removes yield only the actions of later commits.
+// SeenHashes is nil, because callers may extend Seen: see [Snapshot.SeenHashes].
 func (s *Snapshot) StateSinceCheckpoint(ctx context.Context) (*checkpoint.State, error) {
 	state, err := s.State(ctx)
 	if err != nil || s.state == nil {
 		return state, err
 	}
 	state.Previous, state.Seen = s.state.Checkpoint, s.replay.seen()
-	state.SeenHashes = func() ([]uint64, error) { return s.seenHashes(ctx) }
 	state.Adds = committedActions[*action.Add](ctx, s, s.replay.adds)
 	state.Removes = committedActions[*action.Remove](ctx, s, s.replay.removes)
 	return state, nil
 }
 
-// seenHashes returns the hashes of the files that the commits after the checkpoint add or remove. Only a replay for
-// maintenance records them, so other snapshots read their commits again.
-func (s *Snapshot) seenHashes(ctx context.Context) (_ []uint64, err error) {
+// SeenHashes returns the hashes of the files that the commits after the checkpoint add or remove, for
+// [checkpoint.State.SeenHashes]. A snapshot without LowMemory reads these commits again.
+//
+// It serves package maintenance, whose functions do this for most programs.
+func (s *Snapshot) SeenHashes(ctx context.Context) (_ []uint64, err error) {
 	r := s.replay
 	if r.tallies == nil {
 		const lowMemory = true

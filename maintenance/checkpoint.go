@@ -242,6 +242,7 @@ func writeIfAbsent(
 		return nil, err
 	}
 	state.Removes = thenCheck(state.Removes, func() error { return stillThere(ctx, store, s.Head().Entry) })
+	state.SeenHashes = func() ([]uint64, error) { return s.SeenHashes(ctx) }
 	state.Check = check
 	o.IfAbsent = true
 	return checkpoint.Write(ctx, store, state, o)

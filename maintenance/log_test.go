@@ -290,6 +290,31 @@ func TestClassicCheckpointOfACleaningHasOnlyUnexpiredTombstones(t *testing.T) {
 	}
 }
 
+func TestCheckpointReusesASidecarOfTombstones(t *testing.T) {
+	const halfASidecar = 64 << 10
+	table := newTable(t, map[string]string{"delta.checkpointPolicy": "v2"})
+	s := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	state := must(s.State(t.Context()))
+	state.Removes = func(yield func(*action.Remove, error) bool) {
+		for i := range halfASidecar {
+			if !yield(&action.Remove{Path: fmt.Sprint(i), DeletionTimestamp: new(table.now.UnixMilli())}, nil) {
+				return
+			}
+		}
+	}
+	must(checkpoint.Write(t.Context(), table.store, state, checkpoint.WriteOptions{V2: true}))
+	table.commit()
+	done := must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{Now: table.now}))
+	var stored int64
+	for e := range table.store.List(t.Context(), deltalog.Dir+"/_sidecars", "") {
+		stored += e.Size
+	}
+	if stored == 0 || stored > done.Bytes*3/2 {
+		t.Errorf("the sidecars of both checkpoints have %d bytes, and the second checkpoint %d", stored, done.Bytes)
+	}
+}
+
 func TestCleaningIsEnabledInAnyLetterCase(t *testing.T) {
 	table := tableWithOldCheckpoints(t, map[string]string{"delta.enableExpiredLogCleanup": "TRUE"})
 	done, err := maintenance.CleanLog(t.Context(), table.log, maintenance.LogOptions{Now: table.now})

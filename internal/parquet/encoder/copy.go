@@ -35,8 +35,10 @@ func (f *Format) CanCopy(file *leaf.File) bool {
 		len(file.Leaves) == len(f.leaves) && bytes.HasSuffix(file.Schema(), f.schemaRaw)
 }
 
-// Fingerprint returns a hash of the schema and the recipe.
-func (f *Format) Fingerprint() uint64 { return xxh3.Hash(append([]byte(f.o.Recipe), f.schemaRaw...)) }
+// Fingerprint returns a hash of what a reader has to support: the schema, the codec and the kind of pages.
+func (f *Format) Fingerprint(seed uint64) uint64 {
+	return xxh3.HashSeed(fmt.Appendf(nil, "%d %t %s", f.o.Column.Codec, f.o.PagesV2, f.schemaRaw), seed)
+}
 
 // OnlyLoadVerifies reports whether a file has checksums of its row groups, but none of its pages. The first releases
 // wrote such files.
