@@ -198,7 +198,7 @@ const maxReadOn = 128
 // how many of them exist. If all do, the log may have more.
 //
 // As in [unit.readNext], names are trusted only while the end of the log was seen within the last minute. Otherwise
-// readOn lists the log.
+// readOn lists the log, as it does if the log may have a gap.
 func (c *Committer) readOn(ctx context.Context, names int) (found int, err error) {
 	state, start := c.tail.newestState(), c.now()
 	end := c.tail.lastEnd()
@@ -222,6 +222,9 @@ func (c *Committer) readOn(ctx context.Context, names int) (found int, err error
 		if commit.Metadata != nil {
 			table = commit.Metadata.ID
 		}
+	}
+	if outcome == logtail.Gap {
+		return len(commits), c.Refresh(ctx)
 	}
 	if outcome == logtail.Ended {
 		c.tail.recordEnd(logEnd{table, state.Version + int64(len(commits)), start})

@@ -424,3 +424,19 @@ func TestTheTimeOfACommitAloneProvesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestReadingOnDoesNotTakeAGapForTheEnd(t *testing.T) {
+	s := newTimedStore(t)
+	c := newCommitter(t, s, CommitOptions{})
+	if err := c.Refresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.others(t, 2)
+	if err := s.Delete(t.Context(), deltalog.CommitName(1)); err != nil {
+		t.Fatal(err)
+	}
+	err := c.readToEnd(t.Context())
+	if _, gap := errors.AsType[*deltalog.GapError](err); !gap {
+		t.Errorf("got %v, want a gap", err)
+	}
+}

@@ -39,7 +39,7 @@ const (
 	Expired Outcome = iota // a clean-up may have come in between, so no response counts: list the log
 	Failed                 // the request for the next name has failed
 	More                   // all names are taken
-	Gap                    // a commit follows a free name: it is new, or the log has a gap, which only a listing shows
+	Gap                    // a name after a free one is taken or has failed, so the log may have a gap: list it
 	Ended                  // the log had no later commit when the probe began
 )
 
@@ -73,10 +73,10 @@ func (p Probe[Commit]) Ask(ctx context.Context, first int64, names int) (_ []Com
 		found = 0
 	case found == names:
 		outcome = More
-	case !errors.Is(errs[found], logstore.ErrNotFound):
+	case mayBeTaken(errs[found]):
 		outcome = Failed
 		err = errs[found]
-	case slices.Contains(errs[found:], nil):
+	case slices.ContainsFunc(errs[found:], mayBeTaken):
 		outcome = Gap
 	default:
 		outcome = Ended
@@ -88,3 +88,6 @@ func (p Probe[Commit]) Ask(ctx context.Context, first int64, names int) (_ []Com
 	}
 	return commits[:found], outcome, err
 }
+
+// mayBeTaken reports whether the response for a name fails to prove that it is free.
+func mayBeTaken(err error) bool { return !errors.Is(err, logstore.ErrNotFound) }

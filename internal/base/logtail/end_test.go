@@ -19,7 +19,8 @@ func TestOnlyATrustedFreeNameIsTheEnd(t *testing.T) {
 	}{
 		{"---", true, 0, Ended},
 		{"cc-", true, 2, Ended},
-		{"c-!", true, 1, Ended},
+		{"c-!", true, 1, Gap},
+		{"-!-", true, 0, Gap},
 		{"ccc", true, 3, More},
 		{"c-c", true, 1, Gap},
 		{"c!c", true, 1, Failed},
