@@ -2,6 +2,7 @@ package gather
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,8 +17,9 @@ import (
 type Reads[Request, Result any] struct {
 	// Read serves the requests of some calls. Its context has the values of the first call's context.
 	Read func(context.Context, []Request) (Result, error)
-	// Heavy is for reads that take much memory and processor time. They never overlap. One that had several callers is
-	// followed by a pause of the same length, in which other work has the processors, and its callers return.
+	// Heavy is for reads that take much memory and processor time. They call [Progress], and overlap only if one has
+	// stalled. One that has served several callers is followed by a pause as long as its work, in which other work has
+	// the processors, and its callers return.
 	Heavy bool
 
 	mu            sync.Mutex
@@ -27,7 +29,9 @@ type Reads[Request, Result any] struct {
 }
 
 type read[Request, Result any] struct {
-	requests []Request
+	calls    []call[Request]
+	joined   int                // how many calls have ever joined
+	progress *progress          // set when the read begins
 	callers  int                // that still wait
 	cancel   context.CancelFunc // is called when all of them have left
 
@@ -35,6 +39,12 @@ type read[Request, Result any] struct {
 	result   Result
 	err      error
 	panicked any
+}
+
+// A call has a number that is unique within its read.
+type call[Request any] struct {
+	number  int
+	request Request
 }
 
 // patience is how long a read waits for the one before it, whose request may hang.
@@ -47,7 +57,7 @@ const maxGathering = 2 * time.Millisecond
 // Do returns the result of a read that began during the call. All callers of that read get the same result. If Read
 // panics, so does Do.
 func (s *Reads[Request, Result]) Do(ctx context.Context, request Request) (result Result, err error) {
-	r := s.join(ctx, request)
+	r, number := s.join(ctx, request)
 	select {
 	case <-r.done:
 		if r.panicked != nil {
@@ -55,7 +65,7 @@ func (s *Reads[Request, Result]) Do(ctx context.Context, request Request) (resul
 		}
 		return r.result, r.err
 	case <-ctx.Done():
-		s.leave(r)
+		s.leave(r, number)
 		return result, ctx.Err()
 	}
 }
@@ -77,7 +87,7 @@ func gatheringAfter(took time.Duration) time.Duration {
 	return min(gap, maxGathering)
 }
 
-func (s *Reads[Request, Result]) join(ctx context.Context, request Request) *read[Request, Result] {
+func (s *Reads[Request, Result]) join(ctx context.Context, request Request) (_ *read[Request, Result], number int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.next == nil {
@@ -85,14 +95,18 @@ func (s *Reads[Request, Result]) join(ctx context.Context, request Request) *rea
 		s.next = &read[Request, Result]{done: make(chan struct{}), cancel: cancel}
 		go s.run(shared, s.next, s.running)
 	}
-	s.next.requests = append(s.next.requests, request)
+	s.next.joined++
+	s.next.calls = append(s.next.calls, call[Request]{number: s.next.joined, request: request})
 	s.next.callers++
-	return s.next
+	return s.next, s.next.joined
 }
 
 // leave removes a caller from a read. The last one ends the read, so that no request outlives its callers.
-func (s *Reads[Request, Result]) leave(r *read[Request, Result]) {
+func (s *Reads[Request, Result]) leave(r *read[Request, Result], number int) {
 	s.mu.Lock()
+	if s.next == r { // it hasn't begun
+		r.calls = slices.DeleteFunc(r.calls, func(c call[Request]) bool { return c.number == number })
+	}
 	r.callers--
 	last := r.callers == 0
 	if last && s.next == r {
@@ -110,15 +124,7 @@ func (s *Reads[Request, Result]) run(ctx context.Context, r, before *read[Reques
 	defer close(r.done)
 	defer r.cancel()
 	if before != nil {
-		var impatient <-chan time.Time
-		if !s.Heavy {
-			impatient = time.After(patience)
-		}
-		select {
-		case <-before.done:
-		case <-impatient:
-		case <-ctx.Done():
-		}
+		s.await(ctx, before)
 	}
 	s.mu.Lock()
 	gathering := max(s.gathering, time.Until(s.pauseEnds))
@@ -129,7 +135,27 @@ func (s *Reads[Request, Result]) run(ctx context.Context, r, before *read[Reques
 	}
 	defer s.end(r, time.Now())
 	defer func() { r.panicked = recover() }()
-	r.result, r.err = s.Read(ctx, r.requests)
+	requests := make([]Request, len(r.calls))
+	for i, c := range r.calls {
+		requests[i] = c.request
+	}
+	r.result, r.err = s.Read(context.WithValue(ctx, progressKey{}, r.progress), requests)
+}
+
+// await returns when a read has ended or seems to hang, or when ctx ends.
+func (s *Reads[Request, Result]) await(ctx context.Context, r *read[Request, Result]) {
+	for {
+		select {
+		case <-r.done:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(patience):
+		}
+		if !s.Heavy || r.progress.stalled() {
+			return
+		}
+	}
 }
 
 // begin closes a read to further calls. It returns false if all callers have left.
@@ -139,6 +165,7 @@ func (s *Reads[Request, Result]) begin(r *read[Request, Result]) bool {
 	if s.next != r {
 		return false
 	}
+	r.progress = &progress{last: time.Now()}
 	s.running = r
 	s.next = nil
 	return true
@@ -152,8 +179,8 @@ func (s *Reads[Request, Result]) end(r *read[Request, Result], began time.Time) 
 	if r.callers > 1 {
 		s.gathering = gatheringAfter(time.Since(began))
 	}
-	if s.Heavy && len(r.requests) > 1 {
-		s.pauseEnds = time.Now().Add(time.Since(began))
+	if s.Heavy && len(r.calls) > 1 && r.err == nil {
+		s.pauseEnds = time.Now().Add(r.progress.step())
 	}
 	if s.running == r {
 		s.running = nil

@@ -111,11 +111,14 @@ func TestPanicOfAReadReachesItsCaller(t *testing.T) {
 	_, _ = reads.Do(t.Context(), 1)
 }
 
-func TestHeavyReadsNeverOverlapAndPauseIfShared(t *testing.T) {
+func TestHeavyReadsTakeTurnsAndPauseIfShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const takes = 10 * patience
-		reads := &Reads[int, []int]{Heavy: true, Read: func(_ context.Context, requests []int) ([]int, error) {
-			time.Sleep(takes)
+		reads := &Reads[int, []int]{Heavy: true, Read: func(ctx context.Context, requests []int) ([]int, error) {
+			for range takes / patience {
+				time.Sleep(patience)
+				Progress(ctx)
+			}
 			return requests, nil
 		}}
 		first := start(t.Context(), reads, 1)
@@ -124,5 +127,34 @@ func TestHeavyReadsNeverOverlapAndPauseIfShared(t *testing.T) {
 		expectAnswer(t, first, answer{requests: []int{1}, took: takes})
 		expectAnswer(t, second, answer{requests: []int{2, 3}, took: 2 * takes})
 		expectAnswer(t, start(t.Context(), reads, 4), answer{requests: []int{4}, took: 2 * takes})
+	})
+}
+
+func TestStalledHeavyReadIsOvertakenAndCausesNoPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reads := &Reads[int, []int]{Heavy: true, Read: func(_ context.Context, requests []int) ([]int, error) {
+			if requests[0] < 0 {
+				time.Sleep(time.Minute)
+			}
+			return requests, nil
+		}}
+		reads.Expect(readTime)
+		stalled := start(t.Context(), reads, -1)
+		start(t.Context(), reads, -2)
+		time.Sleep(readTime)
+		expectAnswer(t, start(t.Context(), reads, 3), answer{requests: []int{3}, took: stallTime + maxGathering})
+		expectAnswer(t, stalled, answer{requests: []int{-1, -2}, took: maxGathering + time.Minute})
+		expectAnswer(t, start(t.Context(), reads, 4), answer{requests: []int{4}, took: maxGathering})
+	})
+}
+
+func TestReadOmitsCallersThatLeftBeforeItBegan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reads := slowReads()
+		hasty, cancel := context.WithTimeout(t.Context(), readTime/2)
+		defer cancel()
+		start(t.Context(), reads, 1)
+		start(hasty, reads, 2)
+		expectAnswer(t, start(t.Context(), reads, 3), answer{requests: []int{3}, took: 2 * readTime})
 	})
 }
