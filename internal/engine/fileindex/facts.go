@@ -70,6 +70,26 @@ func (f *facts) dropColumns() {
 	}
 }
 
+// coldBelow returns the uses below which one of some columns is cold: half of those of the busiest.
+func coldBelow(columns []*column) int64 {
+	var most int64
+	for _, c := range columns {
+		most = max(most, c.uses.Load())
+	}
+	return most / 2
+}
+
+// dropColdColumns frees the cold columns, unless another goroutine changes the list meanwhile.
+func (f *facts) dropColdColumns() {
+	d := f.decoded.Load()
+	if d == nil {
+		return
+	}
+	least := coldBelow(d.columns)
+	hot := slices.DeleteFunc(slices.Clone(d.columns), func(c *column) bool { return c.uses.Load() < least })
+	f.decoded.CompareAndSwap(d, &decoded{files: d.files, columns: hot})
+}
+
 // lookUp returns the columns for a layout, in its order, or nil if some have to be decoded first.
 func (d *decoded) lookUp(layout *colstats.Layout) *decoded {
 	if d == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -48,6 +49,8 @@ type generation struct {
 
 	// The recent changes and their weight when the generation was built, or last tried to find a successor.
 	knownChanges, knownWeight atomic.Int64
+	// Before this time, an overflow is no reason to try again. It is nil before the first attempt.
+	backoffEnds atomic.Pointer[time.Time]
 }
 
 // checkpointVersion returns the version of the checkpoint, or -1 if there is none.
@@ -106,9 +109,6 @@ func (g *generation) storedFiles() int64 {
 
 // count returns the number of files in a view, if a selection has read the checkpoint: see [Index.Count].
 func (g *generation) count(v *view) (files int64, known bool) {
-	if len(v.overflow) > 0 {
-		return 0, false
-	}
 	if g.stored == nil {
 		return v.net, true
 	}
@@ -126,9 +126,10 @@ func (g *generation) lacksFiles(head *deltalog.Head) (lacks, known bool) {
 		return false, true
 	}
 	v := g.recent.view.Load()
-	files, counted := g.count(v)
-	if !counted || head == nil || head.Size == nil || head.Version != v.head.Version {
+	if head == nil || head.Size == nil || head.Version != v.head.Version {
 		return false, false
 	}
-	return files < head.Size.Files, true
+	_, counted := g.count(v)
+	lacks = g.storedFiles()+v.net < head.Size.Files // without a count, even the upper limit may be too low
+	return lacks, lacks || counted
 }

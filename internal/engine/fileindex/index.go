@@ -123,7 +123,7 @@ func (x *Index) Count(version int64) int64 {
 		return 0
 	}
 	v := g.recent.view.Load()
-	if v.head.Version != version {
+	if v.head.Version != version || len(v.overflow) > 0 {
 		return 0
 	}
 	files, _ := g.count(v)

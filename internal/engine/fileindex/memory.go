@@ -17,6 +17,7 @@ func (g *generation) slack() int64 { return g.limit / slackShare }
 // A usage is the memory of a generation, in bytes.
 type usage struct {
 	needed int64 // what the recent commits did, their newest lines, the columns, and the checkpoint's own
+	cold   int64 // the part of needed that the cold columns of segments take
 	trees  int64
 	lines  int64 // the other lines of the recent commits
 	cache  int64
@@ -31,18 +32,32 @@ func (g *generation) usage() usage {
 	if s := g.stored; s != nil {
 		u.cache = s.cache.bytes()
 		u.needed += s.checkpoint.Bytes()
+		u.addColumns(s.facts.columns(), 0)
 		if sources := s.sources.Load(); sources != nil {
 			u.needed += sources.bytes
 		}
 	}
-	for _, r := range g.runs() {
-		c := r.Load()
-		u.needed += c.Bytes()
-		if c.HasTree() {
-			u.trees += c.TreeBytes()
-		}
+	for _, s := range v.segments {
+		columns := s.facts.columns()
+		u.addColumns(columns, coldBelow(columns))
 	}
 	return u
+}
+
+// addColumns counts some columns. Those with fewer than leastUses are cold.
+func (u *usage) addColumns(columns []*column, leastUses int64) {
+	for _, column := range columns {
+		for _, r := range column.runs {
+			c := r.Load()
+			u.needed += c.Bytes()
+			if column.uses.Load() < leastUses {
+				u.cold += c.Bytes()
+			}
+			if c.HasTree() {
+				u.trees += c.TreeBytes()
+			}
+		}
+	}
 }
 
 // runs yields the runs of all columns, beginning with the checkpoint's.
@@ -133,8 +148,16 @@ func (g *generation) makeRoom(weight int64) bool {
 
 // shrink frees memory until the generation is within its limit. It frees first what costs least to be without: cached
 // adds of the checkpoint, then the lines of the recent commits, the trees, and the checkpoint's columns.
+//
+// If the columns alone are too large, the cold ones of the segments go before all that. Otherwise, one unusual query
+// would displace what all others use.
 func (g *generation) shrink() {
 	u := g.usage()
+	if u.needed > g.limit {
+		for _, s := range g.recent.view.Load().segments {
+			s.facts.dropColdColumns()
+		}
+	}
 	if u.cache+u.lines <= g.roomForAdds() {
 		return
 	}
@@ -149,11 +172,15 @@ func (g *generation) shrink() {
 			r.Store(c.WithoutTree())
 		}
 	}
-	if g.roomForColumns() < 0 && g.stored != nil {
+	if g.tooLarge() && g.stored != nil {
 		g.stored.streaming.Store(retryAfter)
 		g.stored.facts.dropColumns()
 	}
 }
 
 // tooLarge reports whether the generation exceeds its limit after shrink, for example by its checkpoint's footers.
-func (g *generation) tooLarge() bool { return g.roomForColumns() < 0 }
+// Cold columns don't count: a selection may have just decoded them, and calls shrink when it ends.
+func (g *generation) tooLarge() bool {
+	u := g.usage()
+	return u.needed-u.cold > g.limit
+}

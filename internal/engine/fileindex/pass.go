@@ -22,5 +22,6 @@ func newPasses(pass func(context.Context, []*selection) (failures, error)) *pass
 // join lets the next pass work on a selection. After an error, the pass may still be using it.
 func (p *passes) join(ctx context.Context, s *selection) error {
 	failed, err := p.reads.Do(ctx, s)
+	s.abandoned.Store(err != nil)
 	return cmp.Or(err, failed[s])
 }

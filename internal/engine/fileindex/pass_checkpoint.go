@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/bounds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -55,6 +56,10 @@ func (s *stored) streamAlike(ctx context.Context, selections []*selection, faile
 		}
 		var kept []uint64
 		for _, one := range selections {
+			gather.Progress(ctx)
+			if one.abandoned.Load() {
+				continue
+			}
 			r, err := one.program.Eval(b, &scratch)
 			if err != nil {
 				failed[one] = err

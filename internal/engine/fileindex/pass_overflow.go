@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 )
 
@@ -31,6 +32,7 @@ func (g *generation) readOverflow(ctx context.Context, selections []*selection) 
 		if err != nil {
 			return nil, commitFailure(err)
 		}
+		gather.Progress(ctx)
 		if idOf(c) != v.overflow[c.Version-first] {
 			return nil, fmt.Errorf("%w: %s has changed", errStale, c.Entry.Name)
 		}
@@ -63,8 +65,9 @@ func (w window) full() bool {
 
 func (w window) advanceAll(ctx context.Context, selections []*selection, failed failures) {
 	for _, s := range selections {
-		if failed[s] == nil && s.version > w.after {
+		if failed[s] == nil && s.version > w.after && !s.abandoned.Load() {
 			failed[s] = s.advance(ctx, w.recent, w.view.Load())
+			gather.Progress(ctx)
 		}
 	}
 }

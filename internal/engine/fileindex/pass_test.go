@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -135,4 +136,88 @@ func TestSegmentsStayFewWithoutTheirLines(t *testing.T) {
 	if n := len(o.generation().recent.view.Load().segments); n > most {
 		t.Errorf("%d segments", n)
 	}
+}
+
+// Invariant 1.
+func TestFullIndexLeavesACheckpointThatLacksFiles(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(6)
+	all := h.live
+	h.live = all[2:]
+	h.checkpoint()
+	h.live = all
+	const limit = 512 << 10
+	h.grow(limit / (2 * bytesPerEntry))
+	o := newOwner(h, limit)
+	o.o.Head = func() *deltalog.Head {
+		return &deltalog.Head{Version: h.version, Size: &deltalog.Size{Files: int64(len(h.live))}}
+	}
+	o.requests("p = 'none'") // it needs no add, so it won't notice by itself that the checkpoint is gone
+	g := o.generation()
+	if len(g.recent.view.Load().overflow) == 0 {
+		t.Fatal("all commits fit")
+	}
+	h.eachCheckpointFile(func(name string) error { return h.store.Delete(t.Context(), name) })
+	o.requests("p = 'none'")
+	if o.generation() == g {
+		t.Error("the generation has stayed")
+	}
+}
+
+// Invariant 7.
+func TestFullIndexBacksOffFromLookingForCheckpoints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := overflowing(t)
+		g := o.generation()
+		var lists atomic.Int64
+		var throttled atomic.Bool
+		o.faults.Store(new(func(c storetest.Call) storetest.Fault {
+			if c.Op == storetest.List {
+				lists.Add(1)
+				time.Sleep(time.Second)
+			}
+			if throttled.Load() {
+				return storetest.Fail(errInjected)
+			}
+			return nil
+		}))
+		for _, fails := range []bool{false, true} {
+			throttled.Store(fails)
+			for range 3 {
+				o.requests(narrow)
+				o.Wait()
+			}
+			time.Sleep(backoffFactor * time.Second)
+		}
+		if n := lists.Load(); n != 1 {
+			t.Errorf("%d listings, want 1", n)
+		}
+		o.faults.Store(nil)
+		o.h.checkpoint()
+		o.requests(narrow)
+		if o.generation() == g {
+			t.Error("the generation has stayed")
+		}
+	})
+}
+
+// Invariant 4.
+func TestUnusualQueryDisplacesNoColumnInUse(t *testing.T) {
+	o := outgrown(t)
+	for range 4 {
+		o.requests(narrow)
+	}
+	g := o.generation()
+	var terms []string
+	for i := range o.h.columns {
+		terms = append(terms, fmt.Sprintf("c%d = 7", i))
+	}
+	o.requests(strings.Join(terms, " AND "))
+	if o.generation() != g || g.usage().total() > g.limit {
+		t.Errorf("the generation was replaced, or takes %+v", g.usage())
+	}
+	if n := len(g.recent.view.Load().segments[0].facts.columns()); n != 2 {
+		t.Errorf("%d columns have stayed, want 2", n)
+	}
+	o.requests(narrow)
 }

@@ -41,7 +41,7 @@ type view struct {
 
 	weight    int64 // of all commits: see [weightOf]
 	changes   int   // adds and removes
-	net       int64 // files added minus files removed, without the overflow
+	net       int64 // files added minus files removed; in the overflow, each action counts
 	bytes     int64 // without the lines, and without the facts of the segments
 	lineBytes int64
 	removed   int // files that the segments still have
@@ -113,6 +113,7 @@ func (r *recent) skip(c *deltalog.Commit) {
 	defer r.mu.Unlock()
 	v := *r.view.Load()
 	v.moveHead(c)
+	v.net += int64(c.NumAdds() - len(c.Removes))
 	v.overflow = append(v.overflow, idOf(c)) // older views end before the new element
 	r.view.Store(&v)
 }

@@ -121,7 +121,9 @@ func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vect
 	if a.scanned || err == nil && g.tooLarge() {
 		x.scans.tell(ctx, at, errTooLarge, began)
 	}
-	x.startUpkeep(g)
+	if !isRequestError(err) { // invariant 7
+		x.startUpkeep(g)
+	}
 	return a, err
 }
 

@@ -3,6 +3,7 @@ package fileindex
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -13,6 +14,8 @@ type selection struct {
 	version int64
 	program *vectorized.Program
 	files   []survivor
+
+	abandoned atomic.Bool // its caller has returned an error, so a pass may skip it
 }
 
 // advance applies some commits to the selection. v is a view of r.

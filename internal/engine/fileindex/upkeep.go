@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -70,6 +71,7 @@ func (x *Index) keepUp(g *generation) {
 		return
 	}
 	g.resetWear() // if this attempt fails, the next one follows after as many changes
+	defer g.backOff(time.Now())
 	if g.hasNewerCheckpoint(x.life) {
 		_, _ = x.replace(x.life, g, ifReached, g.layoutsInUse()...)
 	}
@@ -97,7 +99,21 @@ func (g *generation) worn() bool {
 	changes := int64(v.changes) - g.knownChanges.Load()
 	growth := v.weight - g.knownWeight.Load()
 	return changes > max(minWorn, g.storedFiles()/wornShare) || growth > max(g.tail().Room/wornShare, g.slack()) ||
-		len(v.overflow) > 0
+		len(v.overflow) > 0 && !g.backingOff()
+}
+
+// backoffFactor is how many times longer than an attempt to find a successor the pause after it is. A larger one would
+// delay the recovery from an overflow.
+const backoffFactor = 4
+
+// backOff notes the end of an attempt. An overflow stays, so each selection would otherwise start the next one.
+func (g *generation) backOff(began time.Time) {
+	g.backoffEnds.Store(new(time.Now().Add(backoffFactor * time.Since(began))))
+}
+
+func (g *generation) backingOff() bool {
+	ends := g.backoffEnds.Load()
+	return ends != nil && time.Now().Before(*ends)
 }
 
 func (g *generation) resetWear() {
