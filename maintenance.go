@@ -27,7 +27,7 @@ const (
 // to do the work.
 var ErrUnfinished = errors.New("the table was closed before its maintenance was done")
 
-// upkeepState is the state of the job that writes checkpoints and deletes expired files.
+// upkeepState is the state of the jobs that write checkpoints and delete expired files.
 type upkeepState struct {
 	log     *deltalog.Log // decodes with the workers below
 	workers int
@@ -38,12 +38,15 @@ type upkeepState struct {
 	closing      context.Context // ends when Close begins
 	beginClosing context.CancelFunc
 
-	// Only the job uses the rest.
+	outlook upkeep.Outlook
+
+	// Only the job of checkpoints uses these.
 	schedule upkeep.Schedule
 	took     time.Duration // the last checkpoint; 0 if there was none
-	cleaned  int64         // the day of the last clean-up of the log
-	tidyAt   time.Time
-	outlook  upkeep.Outlook
+
+	// Only the job of clean-ups uses these.
+	cleaned int64 // the day of the last clean-up of the log
+	tidyAt  time.Time
 }
 
 func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location) {
@@ -58,19 +61,22 @@ func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location)
 	u.closing, u.beginClosing = context.WithCancel(context.Background())
 }
 
-// maintain does the work that is due after a version.
+// maintain writes the checkpoint of a version if it is due, and then starts a clean-up.
 func (t *Table) maintain(ctx context.Context, version int64) error {
 	u := &t.upkeep
 	return u.schedule.Run(ctx, t.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
 		upkeep.MentionWaits(t.o.logger(), t.log, t.Head().Metadata)
-		return t.checkpointAndClean(ctx, version, last)
+		written, err := t.checkpoint(ctx, version, last)
+		if written {
+			t.jobs.cleanUp.Request(version)
+		}
+		return err
 	})
 }
 
-func (t *Table) checkpointAndClean(ctx context.Context, version int64, last upkeep.Last) error {
-	if written, err := t.checkpoint(ctx, version, last); !written {
-		return err
-	}
+// cleanUp is a job of its own, because a vacuum may take far longer than the index can do without a checkpoint. It runs
+// beside later checkpoints, as it does beside those of other writers.
+func (t *Table) cleanUp(ctx context.Context, _ int64) error {
 	err := t.deleteExpired(ctx)
 	if err != nil && ctx.Err() != nil {
 		t.state.Report(fmt.Errorf("deltaskip: %w: expired files are left: run `deltaskip clean`", ErrUnfinished))

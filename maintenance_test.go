@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -360,4 +361,27 @@ func TestTableStopsCopyingAWrongSum(t *testing.T) {
 	if size := table.Head().Size; size == nil || size.Files != 20 {
 		t.Errorf("the size is %v, want 20 files", size)
 	}
+}
+
+func TestSlowCleanUpDelaysNoCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newStore(t)
+		release := make(chan struct{})
+		var cleaning atomic.Bool
+		table := open(t, storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+			if c.Op != storetest.List || !strings.Contains(c.Name, "_sidecars") {
+				return nil
+			}
+			cleaning.Store(true)
+			return storetest.Delay(release)
+		}), Options{})
+		defer close(release)
+		for i := range 20 {
+			mustAppend(t, table, i*10)
+			synctest.Wait()
+		}
+		if got := fmt.Sprint(checkpoints(t, store)); got != "[10 20]" || !cleaning.Load() {
+			t.Errorf("checkpoints of versions %s; a clean-up has begun: %t", got, cleaning.Load())
+		}
+	})
 }

@@ -89,7 +89,7 @@ type Table struct {
 	queue   *change.Queue      // upserts and deletes by keys enter here
 	changes *change.Transactor // transactions, and deletes and updates by predicate; they go on to queue
 
-	jobs     struct{ checksums, maintenance, compaction *live.Job } // nil for those that are off
+	jobs     struct{ checksums, maintenance, cleanUp, compaction *live.Job } // nil for those that are off
 	sums     checksums
 	upkeep   upkeepState
 	rewrites rewrites
@@ -159,6 +159,8 @@ func (t *Table) addJobs() {
 	}
 	checkpointDue := func(version int64) bool { return maintenance.Due(t.Head().Metadata, version) }
 	t.jobs.maintenance = t.state.AddJob(lastWork, checkpointDue, t.maintain)
+	onRequest := func(int64) bool { return false }
+	t.jobs.cleanUp = t.state.AddJob(lastWork, onRequest, t.cleanUp) // Close waits for jobs in this order
 	compactionDue := func(int64) bool { return compaction.Automatic(t.Head().Metadata) }
 	t.jobs.compaction = t.state.AddJob(lastWork, compactionDue, t.compactAfter(compaction.NewAuto(t.live)))
 }

@@ -41,15 +41,15 @@ func (s *Schedule) After(
 ) (written *Written, err error) {
 	o := s.Options
 	o.Version = &version
+	logger := cmp.Or(s.Logger, slog.Default())
 	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(last upkeep.Last) (err error) {
-		logger := cmp.Or(s.Logger, slog.Default())
 		s.outlook.MentionLarge(logger, last, m)
 		upkeep.MentionWaits(logger, log, m)
 		written, err = writeCheckpoint(ctx, log, o, true)
-		if err == nil {
-			s.outlook.LookAhead(ctx, logger, log, clock(o.Now))
-		}
 		return err
 	})
+	if written != nil && err == nil {
+		s.outlook.LookAhead(ctx, logger, log, clock(o.Now))
+	}
 	return written, err
 }

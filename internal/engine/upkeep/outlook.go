@@ -3,6 +3,7 @@ package upkeep
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -18,10 +19,11 @@ const (
 )
 
 // An Outlook warns about what a table is going to cost. Nothing has failed, so the warnings are no errors. The zero
-// value works. It is not safe for concurrent use.
+// value works. Calls of MentionLarge must not overlap each other.
 type Outlook struct {
-	next   time.Time // zero before the first checkpoint
-	warned bool
+	looking sync.Mutex // protects next and warned
+	next    time.Time  // zero before the first checkpoint
+	warned  bool
 
 	mentionedLarge bool
 }
@@ -42,6 +44,10 @@ func MentionWaits(logger *slog.Logger, log *deltalog.Log, m *action.Metadata) {
 // LookAhead warns once if the table is on its way to a log that other engines can't use, or to a large bill. Call it
 // after a checkpoint. It makes requests once a day, and leaves it to other calls to report a failure of the store.
 func (o *Outlook) LookAhead(ctx context.Context, logger *slog.Logger, log *deltalog.Log, now time.Time) {
+	if !o.looking.TryLock() {
+		return
+	}
+	defer o.looking.Unlock()
 	if o.next.IsZero() {
 		o.next = now.Add(firstOutlook)
 	}

@@ -32,7 +32,8 @@ const heavyTail = 256 << 20
 // pause ends early if the commits pile up.
 //
 // If the commits are about to outgrow an index of the same log, work is urgent, whatever it costs: each selection would
-// have to read them. Writers may then be slowed down while it runs: see package backlog.
+// have to read them. Writers may then be slowed down while it runs: see package backlog. So work should do nothing
+// but write the checkpoint.
 func (s *Schedule) Run(
 	ctx context.Context, log *deltalog.Log, m *action.Metadata, version int64, now time.Time, work func(Last) error,
 ) error {

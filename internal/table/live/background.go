@@ -51,7 +51,7 @@ func (b *background) after(version int64) {
 	}
 	for _, j := range b.jobs {
 		if j.due == nil || j.due(version) {
-			j.request(version)
+			j.Request(version)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (b *background) add(grace time.Duration, run func(ctx context.Context, vers
 func (b *background) close() {
 	for _, j := range b.jobs {
 		if last := b.last.Load(); j.final && last > 0 {
-			j.request(last)
+			j.Request(last)
 		}
 		defer time.AfterFunc(j.grace, j.cancel).Stop()
 	}
@@ -81,8 +81,8 @@ func (b *background) close() {
 	}
 }
 
-// request makes the job run for a version. The members of a group all ask for the same version, which runs once.
-func (j *Job) request(version int64) {
+// Request makes the job run for a version. The members of a group all ask for the same version, which runs once.
+func (j *Job) Request(version int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	// Callers report their versions in any order. While the job is idle, a lower version may also be that of a table

@@ -31,12 +31,12 @@ func TestAJobSkipsVersionsAndEndsWithItsGrace(t *testing.T) {
 			return ctx.Err()
 		})
 		for _, version := range []int64{1, 1, 3, 2} {
-			j.request(version)
+			j.Request(version)
 		}
 		j.Wait()
-		j.request(4)
+		j.Request(4)
 		b.close()
-		j.request(5)
+		j.Request(5)
 		synctest.Wait()
 		if !slices.Equal(ran, []int64{1, 3, 4}) || len(reported) != 1 ||
 			!errors.As(reported[0], new(*conflict.PanicError)) {
