@@ -36,6 +36,9 @@ type Committer struct {
 	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
 	// program, which may wait for anything.
 	telling *semaphore.Weighted
+
+	dataFiles logstore.Store
+	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -63,10 +66,32 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
 	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
-	com.tail.files = filecache.Of(o.DataFiles)
+	com.openDataFiles()
 	com.watch = newWatch(com)
 	return com, nil
 }
+
+// openDataFiles puts a cache in front of the table's store, unless the caller has its own.
+func (c *Committer) openDataFiles() {
+	c.dataFiles = c.checker.o.DataFiles
+	if c.dataFiles == nil {
+		c.cache = c.checker.newFileCache()
+		c.cache.Public = true
+		c.dataFiles = c.cache.Store(c.log.Guarded())
+	}
+	if !logstore.IsLocal(c.log.Guarded()) { // otherwise checks have no round trips to save
+		c.checker.o.DataFiles = c.dataFiles
+	}
+	c.tail.files = filecache.Of(c.dataFiles)
+}
+
+// DataFiles returns the table's store behind the committer's cache, or Options.DataFiles if that is set. Read and write
+// data files and deletion vectors through it: pass it to package datafile, and to [OpenFrom]. Your transactions and
+// their checks then share small files, footers, pages and indexes of keys. Options.MaxMemoryBytes limits the cache.
+//
+// The cache takes a name with a UUID to identify a file's contents. Once such a file was read or written through this
+// store, never write other contents under its name, not even in a redo. The library's own names are always new.
+func (c *Committer) DataFiles() logstore.Store { return c.dataFiles }
 
 // Close stops collecting offers, waits for work in the background,
 // and reports the commits that were overwritten since the last comparison: see [SparkPolicy].
@@ -75,6 +100,9 @@ func (c *Committer) Close() {
 	c.sharing.close()
 	if c.watch != nil {
 		c.watch.end()
+	}
+	if c.cache != nil {
+		c.cache.Clear()
 	}
 }
 

@@ -324,6 +324,9 @@ func (c *Committer) moved(commit *deltalog.Commit) {
 	if c.watch != nil {
 		c.watch.see(commit)
 	}
+	if c.cache != nil {
+		c.cache.Moved(commit)
+	}
 	if c.o.Moved != nil {
 		c.o.Moved(commit)
 	}

@@ -33,7 +33,7 @@ func (u *unit) checkKnown(ctx context.Context) error {
 	}
 	commits, _ := u.c.tail.since(u.table, from)
 	if len(commits) == 0 {
-		u.prefetching(ctx, u.c.checker).read(ctx)
+		u.prefetching(ctx).read(ctx)
 		return nil
 	}
 	return u.follow(ctx, from, u.remembered(ctx, commits))
@@ -244,9 +244,7 @@ func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner
 	start := u.c.o.Clock.Now()
 	var reading time.Duration
 	u.c.checker.labelled(ctx, "check", func(ctx context.Context) {
-		checker, release := u.c.checker.caching(u.runs())
-		defer release()
-		reading = checker.follow(ctx, u.runs(), u.prefetching(ctx, checker).ahead(ctx, winners))
+		reading = u.c.checker.follow(ctx, u.runs(), u.prefetching(ctx).ahead(ctx, winners))
 	})
 	duration := u.c.o.Clock.Now().Sub(start)
 	var failure error
@@ -275,7 +273,8 @@ func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner
 }
 
 // prefetching returns a list of files to read ahead. The first has those for the members' checks against each other.
-func (u *unit) prefetching(ctx context.Context, checker *Checker) *prefetching {
+func (u *unit) prefetching(ctx context.Context) *prefetching {
+	checker := u.c.checker
 	p := checker.newPrefetching(checker.contenders(u.runs()))
 	if !u.hasReadAhead {
 		p.againstEachOther(ctx)

@@ -9,8 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
-	"github.com/deltaskip/deltaskip/internal/engine/budget"
-	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -48,15 +46,11 @@ var ErrClosed = errors.New("conflict: the committer is closed")
 // An invalid or conflicting member doesn't affect the other members of its group. If a caller leaves early, its
 // transaction is removed from the queue. If the transaction is being written at that moment, its outcome is unknown to
 // the caller.
-//
-// Unless Options.DataFiles is set, the committer caches the deletion vectors and data files that its checks read from a
-// remote store, if their names contain a UUID.
 type GroupCommitter struct {
 	c       *Committer
 	o       GroupOptions
 	queue   gather.Queue[*member]
 	absence gather.Absence
-	files   *filecache.Cache // nil for a local folder, or if the caller has set Options.DataFiles
 
 	life     context.Context // of the units; ends when Shutdown has run out of time
 	abort    context.CancelCauseFunc
@@ -74,11 +68,6 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	if o.MaxMembers < 0 || o.MaxBytes < 0 || o.MaxDelay < 0 {
 		return nil, errors.New("conflict: the limits in GroupOptions must not be negative")
 	}
-	var files *filecache.Cache
-	if o.DataFiles == nil && !logstore.IsLocal(log.Guarded()) {
-		files = filecache.New(budget.New(0, 0).Rows)
-		o.DataFiles = files.Store(log.Guarded())
-	}
 	c, err := NewCommitter(ctx, log, o.CommitOptions)
 	if err != nil {
 		return nil, err
@@ -86,7 +75,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	if c.watch != nil {
 		c.watch.patient = true
 	}
-	g := &GroupCommitter{c: c, o: o, files: files}
+	g := &GroupCommitter{c: c, o: o}
 	g.life, g.abort = context.WithCancelCause(context.Background())
 	g.cleanups = cleanup.NewOwner(g.life)
 	g.queue = gather.Queue[*member]{Begin: g.newGroup, Commit: g.commit, Clock: c.o.Clock}
@@ -111,9 +100,6 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 	g.queue.Close()
 	g.cleanups.Wait()
 	g.c.Close()
-	if g.files != nil {
-		g.files.Clear()
-	}
 }
 
 // Commit is like [Committer.Commit]. If ctx ends while the transaction is being written, the error is an
@@ -139,7 +125,6 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 			_ = g.c.findSweep(ctx, m) // after an error, the unit searches again and reports it
 		}
 	}
-	g.keepMarks(txn)
 	m.ticket = &ticket{ctx: ctx, done: make(chan struct{}), bytes: len(encode(m.candidate))}
 	joined := g.c.o.Clock.Now()
 	g.absence.Called(joined)
@@ -188,16 +173,8 @@ func (g *GroupCommitter) dequeued(members ...*member) {
 	}
 }
 
-// keepMarks puts the deletion vectors that MarkRows has made for a transaction into the cache. Merging them with those
-// of other members would otherwise cost each version a round trip.
-func (g *GroupCommitter) keepMarks(txn *Transaction) {
-	if g.files == nil || txn.marked == nil {
-		return
-	}
-	for name, data := range txn.marked.Range {
-		g.files.KeepVectors(name.(string), data.([]byte))
-	}
-}
+// DataFiles is like [Committer.DataFiles].
+func (g *GroupCommitter) DataFiles() logstore.Store { return g.c.DataFiles() }
 
 // Begin is like [Committer.Begin]. To select files, too, begin with an [Index] instead.
 func (g *GroupCommitter) Begin(ctx context.Context) (*Transaction, error) { return g.c.Begin(ctx) }

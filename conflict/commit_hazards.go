@@ -251,7 +251,8 @@ func (h *hazards) skippedFor(txn *Transaction) bool {
 	if since.IsZero() || !h.gap.After(since) {
 		return false
 	}
-	streamed := txn.operation() == "WRITE" && txn.head != nil && txn.head.NewestAt.After(since)
+	beganBefore := txn.head != nil && !txn.head.NewestAt.IsZero() && !txn.head.NewestAt.After(since)
+	streamed := txn.operation() == "WRITE" && !beganBefore // an unknown time proves nothing
 	return streamed || txn.operation() == "OPTIMIZE"
 }
 

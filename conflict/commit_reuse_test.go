@@ -144,7 +144,7 @@ func TestOnlyTheCommittedSortingLocatesRows(t *testing.T) {
 	}
 	for i, attempt := range attempts {
 		w, err := unwrittenWinner(2, attempt.commit())
-		if err != nil || !slices.Equal(c.sortings.of(w), attempt.compacted) {
+		if groups, _ := c.sortings.of(w); err != nil || !slices.Equal(groups, attempt.compacted) {
 			t.Errorf("attempt %d has other sortings than its own: %v", i, err)
 		}
 	}

@@ -259,7 +259,9 @@ func TestAGroupDoesNotReadTheVectorsThatItsCallersHaveMade(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			m.put(vectors[0].Path, vectors[0].Data)
+			if err := q.g.DataFiles().Put(t.Context(), vectors[0].Path, vectors[0].Data); err != nil {
+				t.Fatal(err)
+			}
 			clear(vectors[0].Data) // the caller may reuse it
 			txn.Actions, txn.MarksRowsRead = actions, true
 			q.submit(t.Context(), fmt.Sprint(id), txn)

@@ -272,6 +272,7 @@ type ownSortings struct {
 type ownSorting struct {
 	id     string // the JSON of sortingIDKey
 	groups []*compactionGroup
+	places map[dataFile]sourcePlace // made once, because hundreds of losers each look for a few of many sources
 }
 
 // sortingIDKey is the member of commitInfo by which a checker recognizes a transaction that it remembers. A failed
@@ -287,16 +288,17 @@ func (o *ownSortings) remember(t *candidate) {
 		return
 	}
 	t.info.SetString(sortingIDKey, uuid.NewString())
-	own := ownSorting{id: string(t.info.Get(sortingIDKey)), groups: t.compacted}
+	own := ownSorting{id: string(t.info.Get(sortingIDKey)), groups: t.compacted, places: placesOf(t.compacted)}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.recent = slices.Insert(o.recent[:min(len(o.recent), keptSortings-1)], 0, own)
 }
 
-// of returns the sorted groups that a winner has committed, if it is one of the remembered transactions.
-func (o *ownSortings) of(w *winner) (groups []*compactionGroup) {
+// of returns the sorted groups that a winner has committed, if it is one of the remembered transactions. places
+// may also have the sources of other groups.
+func (o *ownSortings) of(w *winner) (groups []*compactionGroup, places map[dataFile]sourcePlace) {
 	if o == nil || w.Info == nil {
-		return nil
+		return nil, nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -309,11 +311,12 @@ func (o *ownSortings) of(w *winner) (groups []*compactionGroup) {
 		if own.id != string(w.Info.Get(sortingIDKey)) {
 			continue
 		}
+		places = own.places
 		for _, g := range own.groups {
 			if g.sorting != nil && !slices.ContainsFunc(g.sorting.Files, lacks) {
 				groups = append(groups, g)
 			}
 		}
 	}
-	return groups
+	return groups, places
 }

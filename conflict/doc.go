@@ -162,6 +162,7 @@ package conflict
 //  14. Streams and readers of changes get every row from a shared version that they would have got from its members
 //     one by one (commit_version_kind.go).
 //  15. A name identifies a file's contents only once it is committed. What a check has read of a transaction's files
-//     serves other readers only after this committer has written that transaction (candidate_drafts.go).
+//     serves other readers only after this committer has written that transaction (candidate_drafts.go). Callers of
+//     [Committer.DataFiles] promise that they reuse no name.
 //  16. When Commit has returned, nothing that its caller does with the transaction has any effect. A group committer
 //     copies the transaction (transaction_copy.go), and stops calling its FindRow (commit_finder.go).

@@ -19,14 +19,15 @@ type File interface {
 	io.Seeker
 }
 
-// OpenFrom returns an Engine.Open that opens the files of a table's store.
+// OpenFrom returns an Engine.Open that opens the files of a table's store. If the store is remote, a check that needs
+// many files opens them concurrently.
 func OpenFrom(store logstore.Store) func(ctx context.Context, name string) (File, error) {
 	return func(ctx context.Context, name string) (File, error) {
 		f, err := smallfile.Open(ctx, store, name)
 		if err != nil {
 			return nil, err
 		}
-		return storedFile{io.NewSectionReader(f, 0, f.Size()), f}, nil
+		return storedFile{io.NewSectionReader(f, 0, f.Size()), f, !logstore.IsLocal(store)}, nil
 	}
 }
 
@@ -34,6 +35,7 @@ func OpenFrom(store logstore.Store) func(ctx context.Context, name string) (File
 type storedFile struct {
 	*io.SectionReader
 	io.Closer
+	remote bool
 }
 
 // openedFiles presents Engine.Open as the store of a table's data files. Checks only call its method Open.
@@ -44,7 +46,8 @@ type openedFiles struct {
 
 // failed records an error of the caller's store, and returns it. ctx is the one with which the file was opened.
 func (o *openedFiles) failed(ctx context.Context, err error) error {
-	if ctx.Err() == nil { // a check cancels the reads that it no longer needs
+	// A check cancels the reads that it no longer needs, and repeats those that failed ahead of it.
+	if ctx.Err() == nil && ctx.Value(aheadKey{}) == nil {
 		o.failure.CompareAndSwap(nil, &err)
 	}
 	return err

@@ -112,6 +112,9 @@ func (p *progress) follow(ctx context.Context, start time.Time, own callerCommit
 
 func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error) {
 	defer recoverTo(&err)
+	if p.isWorthReadingAhead(ctx, winners) {
+		return p.againstAllAhead(ctx, winners)
+	}
 	for _, w := range winners {
 		if err := ctx.Err(); err != nil {
 			return err

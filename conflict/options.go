@@ -65,11 +65,12 @@ type Options struct {
 	// for the four options about rows. Without Roots, a path that leads out of the table is never opened.
 	Roots []rows.Root
 	// DataFiles is the store through which the table's data files and deletion vectors are read, and merged vectors are
-	// written; nil means that of the log, to which a [GroupCommitter] adds a cache. Checks also read files that
+	// written; nil means that of the log, to which a [Committer] adds a cache. Checks also read files that
 	// aren't committed yet. If a redo may write such a name again, your own cache must notice that.
 	DataFiles logstore.Store `json:"-"`
 	// MaxMemoryBytes limits the approximate memory for the commits that one check holds at a time in addition to the
 	// cache, including decoded data; 0 means 4 GiB. If a single commit needs more, the error matches [action.ErrLimit].
+	// The cache of data files and deletion vectors may take three quarters of that again, up to 384 MiB.
 	MaxMemoryBytes int64
 	// Limits restrict the cost of reading data files and deletion vectors. A file that exceeds a limit counts as
 	// unreadable.

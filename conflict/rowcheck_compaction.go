@@ -204,10 +204,13 @@ func (r *rowCheck) followCompaction(ctx context.Context, removed []*changedFile)
 		}
 		return nil
 	}
-	sorted := placesOf(r.c.sortings.of(r.w))
+	sorted, sortedPlaces := r.c.sortings.of(r.w)
 	edits, clash := map[dataFile]edit{}, false
 	for _, f := range removed {
-		p := cmp.Or(sorted[f.path], record.places[f.path])
+		p := sortedPlaces[f.path]
+		if !slices.Contains(sorted, p.g) {
+			p = record.places[f.path]
+		}
 		switch {
 		case r.t.read.removes.get(f.path) != nil:
 			err = r.moveMarks(ctx, f, p.g, p.source, edits)

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"maps"
@@ -21,8 +22,8 @@ import (
 
 // These limit what is read ahead, so that the cache still has it when it is needed.
 const (
-	maxPrefetchedBytes = 16 << 20
-	leastFileBytes     = 8 << 10 // the least that a file counts as
+	prefetchedShare = 32      // of the budget, as its inverse
+	leastFileBytes  = 8 << 10 // the least that a file counts as
 )
 
 // A contender is a transaction for the next version, with the checker that has its writer's options.
@@ -60,6 +61,15 @@ func (c *Checker) contenders(runs []*run) []contender {
 	return contenders
 }
 
+// fileBudget returns the memory for reading and caching data files and deletion vectors. An [Engine] sets no limit.
+func (c *Checker) fileBudget() int64 {
+	return min(cmp.Or(c.o.MaxMemoryBytes, budget.Default), budget.Default)
+}
+
+func (c *Checker) newFileCache() *filecache.Cache {
+	return filecache.New(budget.New(c.fileBudget(), 0).Rows)
+}
+
 // caching returns a checker that can read ahead for some runs. If c has no cache, the result has one until release.
 func (c *Checker) caching(runs []*run) (_ *Checker, release func()) {
 	store := c.log.Guarded()
@@ -67,7 +77,7 @@ func (c *Checker) caching(runs []*run) (_ *Checker, release func()) {
 	if !needed || !slices.ContainsFunc(c.contenders(runs), contender.readsVectors) {
 		return c, func() {}
 	}
-	files := filecache.New(budget.New(0, 0).Rows)
+	files := c.newFileCache()
 	cached := *c
 	cached.o.DataFiles = files.Store(store)
 	return &cached, files.Clear
@@ -121,7 +131,7 @@ func (p *prefetching) ahead(ctx context.Context, winners iter.Seq2[*winner, erro
 			held = append(held, w)
 			bytes += heldBytes(w.Entry)
 			p.againstWinner(ctx, w)
-			full := p.bytes >= maxPrefetchedBytes/2 || bytes >= min(maxPrefetchedBytes, p.c.o.MaxMemoryBytes)
+			full := p.bytes >= p.maxBytes()/2 || bytes >= p.maxBytes()
 			if (full || len(p.reads) == 0 || p.rowsMove) && !flush() {
 				return
 			}
@@ -132,7 +142,7 @@ func (p *prefetching) ahead(ctx context.Context, winners iter.Seq2[*winner, erro
 
 // prefetches reports whether reading ahead saves time.
 func (c *Checker) prefetches() bool {
-	return c.o.DataFiles != nil && !logstore.IsLocal(c.log.Guarded())
+	return c.o.DataFiles != nil && (c.log == nil || !logstore.IsLocal(c.log.Guarded()))
 }
 
 // A prefetching lists the files that are to be read.
@@ -147,6 +157,8 @@ type prefetching struct {
 	rowsMove bool
 }
 
+func (p *prefetching) maxBytes() int64 { return p.c.fileBudget() / prefetchedShare }
+
 // read reads the files, all at once, and empties the list.
 func (p *prefetching) read(ctx context.Context) {
 	eachAtOnce(slices.Collect(maps.Keys(p.reads)), func(file fileRef) { p.reads[file](p.drafts[file].Reading(ctx)) })
@@ -157,7 +169,7 @@ func (p *prefetching) read(ctx context.Context) {
 
 func (p *prefetching) want(file fileRef, bytes int64, read func(context.Context)) {
 	bytes = max(bytes, leastFileBytes)
-	if p.reads[file] == nil && p.bytes+bytes <= maxPrefetchedBytes {
+	if p.reads[file] == nil && p.bytes+bytes <= p.maxBytes() {
 		put(&p.reads, file, read)
 		p.bytes += bytes
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -60,7 +59,6 @@ func (t *Transaction) selectFiles(
 	t.Reads = append(t.Reads, read)
 	if t.selected == nil {
 		t.selected = make(map[string]string, len(files))
-		t.marked = &sync.Map{}
 	}
 	for _, f := range files {
 		t.selected[f.Path] = f.DeletionVector.UniqueID()
@@ -128,9 +126,6 @@ func (e Engine) MarkRows(
 	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{deleted}, o)
 	if err != nil {
 		return nil, nil, errtext.Errorf("conflict: marking rows of %s: %w", file.Path, err)
-	}
-	if txn.marked != nil {
-		txn.marked.Store(files[0].Path, slices.Clone(files[0].Data))
 	}
 	remove, add := marks.Actions(file, &descriptors[0], numRecords, now)
 	return []action.Action{remove, add}, files, nil

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"reflect"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -41,9 +40,7 @@ type Transaction struct {
 	// selected has the id of the deletion vector of each file that SelectFiles returned, by path. It is nil before the
 	// first call.
 	selected map[string]string
-	// marked has the contents of the files that MarkRows has returned since then, by name. Goroutines may mark at once.
-	marked *sync.Map
-	listed readIndex // keeps SelectFiles from listing a file twice
+	listed   readIndex // keeps SelectFiles from listing a file twice
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only

@@ -18,7 +18,8 @@ import (
 // concurrent use.
 type Reader struct{ r fileReader }
 
-// NewReader prepares reading the file of a search. o.Among is ignored. The caller closes the result, and then the file.
+// NewReader prepares reading the file of a search. o.Among and o.Keys are ignored. The caller closes the result, and
+// then the file.
 func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (*Reader, error) {
 	o.Allocator = orDefault(o.Allocator)
 	o.Zone = cmp.Or(o.Zone, t.zone)

@@ -233,8 +233,8 @@ func (m *Matcher) hits(ctx context.Context, f *File, emit func(Hit) bool) error 
 
 // scan visits all rows that some read may match, going by the statistics in the file.
 //
-// It holds memory of the file's budget meanwhile, so visit must not wait for more. Programs can't: only the files that
-// a table opens for itself have a budget.
+// It holds memory of the file's budget meanwhile, so the library's own visit must not wait for more. A program's may,
+// for example by a commit.
 func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) error) error {
 	if m.program == nil {
 		return ctx.Err()
@@ -261,7 +261,12 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) e
 	d.Cursor = datacolumn.NewCursor(plans)
 	defer d.Cursor.Close()
 	d.Cursor.Wary = true
+	cached, ok := f.Data.(interface{ Public() bool })
+	mayWait := ok && cached.Public()
 	err = d.Decode(ctx, groups, func(b *datacolumn.Batch) error {
+		if mayWait {
+			d.Cursor.Detach()
+		}
 		f.Evaluated += int64(b.Len)
 		return visit(s, s.blockOf(b))
 	})

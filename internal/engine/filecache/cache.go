@@ -7,6 +7,7 @@ package filecache
 import (
 	"cmp"
 	"container/list"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,12 +47,16 @@ const (
 	entryBytes = 512
 )
 
-// A Cache belongs to one open table. It is safe for concurrent use.
+// A Cache belongs to one open table, or to one committer. It is safe for concurrent use.
 type Cache struct {
 	// Disk reads the table's data files through a local disk; may be nil. Set it before the first use.
 	Disk logstore.Store
 	// Outgrown is called whenever an index isn't built for lack of room; may be nil. Set it before the first use.
 	Outgrown func()
+	// Public says that programs open files through the cache, too. Set it before the first use.
+	Public bool
+	// Vectors tells compactions which files are worn out.
+	Vectors VectorCosts
 
 	memory       *budget.Account
 	requests     *semaphore.Weighted // see maxRequests
@@ -138,31 +143,28 @@ func (c *Cache) Index(file, variant string) any {
 
 // BuildIndex calls build and keeps the result, if there is room for an index of the given size, and after that many
 // earlier calls for the index. Otherwise it returns nil. build returns nil if it fails. If the index has a method
-// Bytes, that replaces the given size.
-func (c *Cache) BuildIndex(file, variant string, bytes int64, after int, build func() any) (index any) {
+// Bytes, that replaces the given size. Callers that want an index while it is being built wait for it.
+func (c *Cache) BuildIndex(ctx context.Context, file, variant string, bytes int64, after int, build func() any) any {
 	e := &entry{file: file, key: key{class: indexes, variant: variant}, bytes: bytes + entryBytes}
 	if e.bytes > largeIndex {
 		after = max(after, 1)
 	}
-	if reserved, full := c.reserve(e, after); !reserved {
-		if full && c.Outgrown != nil {
-			c.Outgrown()
+	var reserved, full bool
+	index, _ := c.load(ctx, file, e.key, func() (any, int64, error) { // the caller notices the end of ctx
+		if reserved, full = c.reserve(e, after); !reserved {
+			return nil, 0, nil
 		}
-		return nil
+		defer c.memory.Add(-e.bytes)
+		built := build()
+		if sized, ok := built.(interface{ Bytes() int64 }); ok {
+			return built, sized.Bytes(), nil
+		}
+		return built, bytes, nil
+	})
+	if full && c.Outgrown != nil {
+		c.Outgrown()
 	}
-	defer func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.memory.Add(-e.bytes)
-		if sized, ok := index.(interface{ Bytes() int64 }); ok {
-			e.bytes = sized.Bytes() + entryBytes
-		}
-		e.value = index
-		if index != nil {
-			c.insert(e)
-		}
-	}()
-	return build()
+	return index
 }
 
 // reserve makes room for an index, unless it is too early for the index, or the cache is full.

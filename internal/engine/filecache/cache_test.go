@@ -81,7 +81,7 @@ func TestIndexesStayWithinTheBudget(t *testing.T) {
 		memory := budget.New(4<<20, -1).Rows // 3 MiB
 		cache := New(memory)
 		builds := func(file int) bool {
-			built := cache.BuildIndex(nameOf(file), "id", 1<<20, 0, func() any { return file }) != nil
+			built := cache.BuildIndex(t.Context(), nameOf(file), "id", 1<<20, 0, func() any { return file }) != nil
 			if memory.Over() {
 				t.Errorf("%d bytes are in use", memory.Used())
 			}
@@ -110,7 +110,7 @@ func TestIndexesDoNotPushEachOtherOutWhileCallsNeedMemory(t *testing.T) {
 	cache := New(budget.New(4<<20, -1).Rows) // 3 MiB
 	cache.Outgrown = func() { t.Error("two indexes fit") }
 	builds := func(file int) bool {
-		return cache.BuildIndex(nameOf(file), "id", 1<<20, 0, func() any { return file }) != nil
+		return cache.BuildIndex(t.Context(), nameOf(file), "id", 1<<20, 0, func() any { return file }) != nil
 	}
 	calls := cache.Work().Charge(1 << 20)
 	if !builds(1) || builds(2) || cache.Index(nameOf(1), "id") != 1 {
@@ -125,7 +125,8 @@ func TestIndexesDoNotPushEachOtherOutWhileCallsNeedMemory(t *testing.T) {
 func TestLargeIndexIsBuiltWhenWantedAgain(t *testing.T) {
 	cache := New(budget.New(0, 0).Rows)
 	for i, want := range []any{nil, "index"} {
-		if got := cache.BuildIndex("f", "id", largeIndex+1, 0, func() any { return "index" }); got != want {
+		got := cache.BuildIndex(t.Context(), "f", "id", largeIndex+1, 0, func() any { return "index" })
+		if got != want {
 			t.Errorf("call %d: %v", i+1, got)
 		}
 	}
@@ -134,7 +135,7 @@ func TestLargeIndexIsBuiltWhenWantedAgain(t *testing.T) {
 func TestAnIndexIsBuiltAfterTheGivenNumberOfCalls(t *testing.T) {
 	cache := New(budget.New(0, 0).Rows)
 	for i, want := range []any{nil, nil, nil, "index"} {
-		if got := cache.BuildIndex("f", "id", 100, 3, func() any { return "index" }); got != want {
+		if got := cache.BuildIndex(t.Context(), "f", "id", 100, 3, func() any { return "index" }); got != want {
 			t.Errorf("call %d: got %v, want %v", i, got, want)
 		}
 	}
@@ -160,5 +161,36 @@ func TestReplacedVectorsKeepOnlyASmallShare(t *testing.T) {
 		if kept := cache.get(name(n), contentsKey) != nil; kept != want {
 			t.Errorf("file %d is kept: %v", n, kept)
 		}
+	}
+}
+
+func TestConcurrentCallersBuildOneIndex(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache := New(budget.New(0, 0).Rows)
+		var builds atomic.Int64
+		build := func() any {
+			time.Sleep(time.Second)
+			return builds.Add(1)
+		}
+		var callers sync.WaitGroup
+		for range 10 {
+			callers.Go(func() {
+				if got := cache.BuildIndex(t.Context(), "f", "id", 100, 0, build); got != int64(1) {
+					t.Errorf("got index %v, want the first", got)
+				}
+			})
+		}
+		callers.Wait()
+	})
+}
+
+func TestAWriteDropsWhatWasKeptOfItsName(t *testing.T) {
+	cache := New(budget.New(0, 0).Rows)
+	cache.BuildIndex(t.Context(), nameOf(1), "id", 100, 0, func() any { return "old" })
+	if err := cache.Store(&storetest.Mem{}).Put(t.Context(), nameOf(1), []byte("new")); err != nil {
+		t.Fatal(err)
+	}
+	if index := cache.Index(nameOf(1), "id"); index != nil {
+		t.Errorf("the new file has the index %v", index)
 	}
 }

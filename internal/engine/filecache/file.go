@@ -87,7 +87,7 @@ func (s store) openTail(ctx context.Context, name, keptAs string) (f logstore.Fi
 		return f, nil, err
 	}
 	value, err := s.cache.load(ctx, keptAs, tailKey, func() (_ any, _ int64, err error) {
-		if f, end, err = s.readTail(ctx, name); err != nil || end == nil {
+		if f, end, err = s.readTail(ctx, name, TailBytes); err != nil || end == nil {
 			return nil, 0, err
 		}
 		if int64(len(end)) < f.Size() {
@@ -108,8 +108,8 @@ func (s store) openTail(ctx context.Context, name, keptAs string) (f logstore.Fi
 
 // readTail is like [logstore.OpenTail]. Some stores download a file to open it, and so return no tail. Opening it
 // again would take another request, so readTail returns all of such a file if it is small enough to be kept.
-func (s store) readTail(ctx context.Context, name string) (logstore.File, []byte, error) {
-	f, end, err := logstore.OpenTail(ctx, s.Store, name, TailBytes)
+func (s store) readTail(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
+	f, end, err := logstore.OpenTail(ctx, s.Store, name, n)
 	if err != nil || end != nil || f.Size() > s.maxSize(name) {
 		return f, end, err
 	}
@@ -126,6 +126,9 @@ func (f *file) Near() bool { return logstore.Near(f.File) }
 
 // Work returns the budget from which readers reserve their memory.
 func (f *file) Work() *budget.Work { return f.cache.Work() }
+
+// Public reports whether a program may be the reader.
+func (f *file) Public() bool { return f.cache.Public }
 
 // Close implements [logstore.File].
 func (f *file) Close() error {

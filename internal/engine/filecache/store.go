@@ -2,7 +2,6 @@ package filecache
 
 import (
 	"context"
-	"io"
 	"slices"
 	"strings"
 
@@ -89,21 +88,17 @@ func (s store) openVectors(ctx context.Context, name string) (logstore.File, err
 	// One file has the deletion vectors of many data files, which are searched at the same time. So it is loaded once.
 	var large logstore.File
 	value, err := s.cache.load(ctx, keptAs, contentsKey, func() (any, int64, error) {
-		f, data, err := s.open(ctx, name, most)
+		f, data, err := s.readTail(ctx, name, most)
 		if err != nil {
 			return nil, 0, err
 		}
-		if f.Size() > most {
+		if int64(len(data)) < f.Size() {
 			s.cache.put(keptAs, entryKey, f.Entry(), 0)
 			large = f
 			return nil, 0, nil
 		}
-		defer f.Close() // only read: nothing is lost when closing fails
-		if int64(len(data)) != f.Size() {
-			data = make([]byte, f.Size())
-			_, err = io.ReadFull(logstore.NewReader(f), data)
-		}
-		return data, int64(cap(data)), err
+		f.Close() // only read: nothing is lost when closing fails
+		return data, int64(cap(data)), nil
 	})
 	if err != nil {
 		return nil, err
@@ -118,15 +113,6 @@ func fileOf(ctx context.Context, name string, data []byte) logstore.File {
 	return logstore.NewFile(ctx, logstore.Entry{Name: name, Size: int64(len(data))}, data)
 }
 
-// open opens a file. If it can, it asks for up to most bytes in the same request.
-func (s store) open(ctx context.Context, name string, most int64) (logstore.File, []byte, error) {
-	if opener, ok := s.Store.(logstore.TailOpener); ok {
-		return opener.OpenTail(ctx, name, most)
-	}
-	f, err := s.Store.Open(ctx, name)
-	return f, nil, err
-}
-
 // Put implements [logstore.Store].
 func (s store) Put(ctx context.Context, name string, data []byte) error {
 	return s.keep(name, data, s.Store.Put(ctx, name, data))
@@ -139,18 +125,11 @@ func (s store) PutIfAbsent(ctx context.Context, name string, data []byte) error 
 
 // keep keeps a file unless writing it failed, and returns the error of writing it.
 func (s store) keep(name string, data []byte, err error) error {
+	s.cache.Forget(name) // the name may have had other contents, and even a failed write may have replaced them
 	if err == nil && len(data) > 0 && int64(len(data)) <= s.maxSize(name) {
 		s.cache.put(name, contentsKey, slices.Clone(data), len(data))
 	}
 	return err
-}
-
-// KeepVectors keeps a file of deletion vectors that was written past the cache. Its name must be unique, and the caller
-// must not change the data.
-func (c *Cache) KeepVectors(name string, data []byte) {
-	if len(data) <= maxVectorFile {
-		c.put(name, contentsKey, data, len(data))
-	}
 }
 
 // Delete implements [logstore.Store].
@@ -167,6 +146,7 @@ type streamingStore struct {
 
 // Create implements [logstore.Creator].
 func (s streamingStore) Create(ctx context.Context, name string) (logstore.Upload, error) {
+	s.cache.Forget(name)
 	u, err := s.creator.Create(ctx, name)
 	if err != nil || s.local {
 		return u, err

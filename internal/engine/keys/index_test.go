@@ -147,7 +147,7 @@ func TestEqualHashesAreNoMatch(t *testing.T) {
 	s = NewSearch(s.set, SearchOptions{
 		Schema: table, Source: rows.Source{Table: store}, Cache: filecache.New(budget.New(0, 0).Rows),
 	})
-	s.o.Cache.BuildIndex(name, s.variant, 0, 0, func() any {
+	s.o.Cache.BuildIndex(t.Context(), name, s.variant, 0, 0, func() any {
 		return newIndex(3).add(slices.Repeat([]digest{digestOf([]byte(someTexts[longText]))}, 3)).finish()
 	})
 	// The second file claims to have fewer rows than it has. Its index has all of them.

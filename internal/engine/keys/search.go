@@ -303,7 +303,7 @@ func (p *keyFile) index(ctx context.Context) *Index {
 	}
 	after := p.searchesBeforeIndex(p.file.Rows)
 	name := p.o.Cache.NameFor(ctx, p.add.Path)
-	x, _ := p.o.Cache.BuildIndex(name, variant, p.file.Rows*p.set.bytesPerRow(), after, func() any {
+	x, _ := p.o.Cache.BuildIndex(ctx, name, variant, p.file.Rows*p.set.bytesPerRow(), after, func() any {
 		if x, err := p.readIndex(ctx); err == nil {
 			return x
 		}

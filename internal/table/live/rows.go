@@ -12,8 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -73,24 +71,6 @@ func (s *State) outgrown() {
 		s.warn("the keys of the table don't fit in Options.MaxCacheBytes, so each change and " +
 			"lookup by key reads whole columns. Set the table property deltaskip.keys to the key columns, and " +
 			"compact the table")
-	}
-}
-
-// moved frees the memory for the files that a commit removes, unless it only marks rows of them, and for their old
-// deletion vectors.
-func (r *rowCache) moved(c *deltalog.Commit, removals func() removals) {
-	if c == nil || len(c.Removes) == 0 || !r.inUse.Load() {
-		return
-	}
-	for _, path := range removals().gone {
-		r.cache.Forget(path)
-	}
-	for _, removed := range c.Removes {
-		if d := removed.DeletionVector; d != nil {
-			if name, _, err := deletionvector.Path(d); err == nil { // an inline vector has no file
-				r.cache.Replaced(name, int64(d.SizeInBytes))
-			}
-		}
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -81,7 +80,6 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.Readers = &s.table.readers
-	s.table.Cache = s.rows.cache
 	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
 	s.table.Validate = s.Validate
 	s.table.Turns = claims.LineFor(ctx, log.Guarded(), o.Commit.Clock)
@@ -256,9 +254,7 @@ func (s *State) moved(c *deltalog.Commit) {
 		s.files.Reset()
 	}
 	s.files.Apply(c)
-	removed := sync.OnceValue(func() removals { return removalsOf(c) }) // it parses all adds, so only on demand
-	s.rows.moved(c, removed)
-	s.table.Vectors.moved(c, removed)
+	s.rows.cache.Moved(c)
 	if s.o.Commit.Moved != nil {
 		s.o.Commit.Moved(c)
 	}

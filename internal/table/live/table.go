@@ -24,7 +24,7 @@ type Table struct {
 	Cache   *filecache.Cache // indexes of keys; nil means that none are kept
 	Turns   *claims.Line     // the table's place among writers of the same rows; nil means that it takes no turns
 	Report  func(error)      // is told of errors that change no result
-	Vectors VectorCosts
+	Vectors *filecache.VectorCosts
 	// Life ends when the table is being closed, and has no more time for calls and for work in the background.
 	Life     context.Context
 	Cleanups *cleanup.Owner // adopt the context of a call that writes files; nil means that callers wait for cleanups
@@ -44,8 +44,8 @@ type Table struct {
 	stored   atomic.Pointer[Stored]
 }
 
-// Versions begin and commit transactions. That is the job of a [State]. The deprecated packages change and compaction
-// put the tables of their callers in its place.
+// Versions begin and commit transactions. That is the job of a [State]. The packages change and compaction put
+// the tables of their callers in its place.
 type Versions interface {
 	// Begin returns a transaction that reads nothing, on the newest version that is known.
 	Begin(ctx context.Context) (*conflict.Transaction, error)
@@ -63,9 +63,14 @@ type Versions interface {
 	Domains() map[string]*action.DomainMetadata
 }
 
-// NewTable returns a table without caches.
+// NewTable returns a table with the cache of its source, if that has one.
 func NewTable(v Versions, source rows.Source, zone *time.Location, report func(error)) *Table {
-	return &Table{versions: v, Source: source, Zone: zone, Report: report, Life: context.Background()}
+	t := &Table{versions: v, Source: source, Zone: zone, Report: report, Life: context.Background()}
+	t.Vectors = &filecache.VectorCosts{}
+	if t.Cache = filecache.Of(source.Table); t.Cache != nil {
+		t.Vectors = &t.Cache.Vectors
+	}
+	return t
 }
 
 // FilesAt is [Versions].FilesAt.

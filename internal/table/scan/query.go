@@ -3,7 +3,6 @@ package scan
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -213,23 +211,11 @@ func (p *plan) compile(table *schema.Table) (err error) {
 
 // searchGivenKeys prepares the search for Query.Keys.
 func (p *plan) searchGivenKeys(table *schema.Table) error {
-	if p.Keys.NumCols() == 0 {
-		return errors.New("the batch has no columns")
+	columns, values, err := keys.FromBatch(p.Keys, table, p.table.Convert, p.Allocator)
+	if err != nil {
+		return err
 	}
-	var columns []*schema.Column
-	var values []arrow.Array
-	defer func() { datacolumn.Release(values) }()
-	for i := range int(p.Keys.NumCols()) {
-		c, err := table.Lookup(p.Keys.ColumnName(i))
-		if err != nil {
-			return err
-		}
-		converted, err := p.keyValues(c, p.Keys.Column(i))
-		if err != nil {
-			return errtext.Errorf("column %s: %w", c, err)
-		}
-		columns, values = append(columns, c), append(values, converted)
-	}
+	defer datacolumn.Release(values)
 	return p.searchKeys(table, columns, values)
 }
 
@@ -249,23 +235,4 @@ func (p *plan) searchKeys(table *schema.Table, columns []*schema.Column, values 
 		p.call, err = p.newCall(columns, values, o)
 	}
 	return err
-}
-
-// keyValues converts keys as an upsert does, so a lookup finds the rows that an upsert would replace.
-func (p *plan) keyValues(c *schema.Column, given arrow.Array) (arrow.Array, error) {
-	plain, err := datacolumn.Plain(given, p.Allocator)
-	if err != nil {
-		return nil, err
-	}
-	defer plain.Release()
-	s := arrow.NewSchema([]arrow.Field{{Name: c.Field.Name, Type: plain.DataType(), Nullable: true}}, nil)
-	batch := array.NewRecordBatch(s, []arrow.Array{plain}, int64(plain.Len()))
-	defer batch.Release()
-	if stored, err := p.table.Convert(batch, p.Allocator); err == nil { // otherwise, some key equals no row
-		defer stored.Release()
-		if stored.NumCols() == 1 {
-			return keys.Convert(stored.Column(0), c.Type, p.Allocator)
-		}
-	}
-	return keys.Convert(plain, c.Type, p.Allocator)
 }
