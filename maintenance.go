@@ -193,6 +193,9 @@ func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64)
 // too. Without them, the files that others changed are left to the next call. After an error, what was committed before
 // it stays; nothing else is left behind, unless the error matches [ErrOutcomeUnknown].
 //
+// If another compaction takes all its files in a table with deletion vectors, Compact starts over once. It first waits
+// up to half a minute for automatic compactions, which then pause.
+//
 // Files that another program has clustered are left to it, unless Purge is set and they have deleted rows. A table that
 // is managed by a catalog is rejected, unless the catalog allows its clients to compact.
 func (t *Table) Compact(ctx context.Context, o CompactOptions) (CompactResult, error) {

@@ -1,6 +1,3 @@
-// Package compaction keeps its names for programs that import it.
-//
-// Deprecated: Use Compact of deltaskip.Table.
 package compaction
 
 import (
@@ -10,7 +7,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -18,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
+// Deprecated: Use the types of package deltaskip, such as CompactOptions.
 type (
 	Group    = params.CompactGroup
 	Options  = params.CompactOptions
@@ -26,6 +23,8 @@ type (
 )
 
 // A Table is what a compaction needs of an open table.
+//
+// Deprecated: Use [Schedule], or Compact of deltaskip.Table.
 type Table interface {
 	// Begin returns a transaction, and the files that may have rows for which the predicate is TRUE.
 	Begin(ctx context.Context, where conflict.Read) (*conflict.Transaction, []*action.Add, error)
@@ -38,14 +37,20 @@ type Table interface {
 }
 
 // Automatic reports whether a table asks for automatic compaction.
+//
+// Deprecated: Use [Schedule], or Compact of deltaskip.Table.
 func Automatic(m *action.Metadata) bool { return compaction.Automatic(m) }
 
 // Run merges small files.
+//
+// Deprecated: Use [Schedule], or Compact of deltaskip.Table.
 func Run(ctx context.Context, t Table, o Options) (Result, error) {
 	return compaction.Run(ctx, tableOf(t, func(context.Context) error { return nil }), o)
 }
 
 // An Auto keeps the number of files low in a table that gets many small commits.
+//
+// Deprecated: Use [Schedule], or Compact of deltaskip.Table.
 type Auto struct {
 	Table   Table
 	Refresh func(context.Context) error // moves Table on to the newest version
@@ -62,12 +67,13 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 }
 
 func tableOf(t Table, refresh func(context.Context) error) *live.Table {
-	return live.NewTable(versions{t, refresh}, t.Source(), t.Zone(), t.Report)
+	return live.NewTable(versions{Table: t, refresh: refresh}, t.Source(), t.Zone(), t.Report)
 }
 
 // versions makes [live.Versions] of a caller's table, as far as a compaction needs them.
 type versions struct {
 	Table
+	onlyCompacts
 	refresh func(context.Context) error
 }
 
@@ -75,11 +81,7 @@ func (v versions) BeginChange(
 	ctx context.Context, reads ...conflict.Read,
 ) (*conflict.Transaction, []params.File, error) {
 	txn, adds, err := v.Table.Begin(ctx, reads[0])
-	files := make([]params.File, len(adds))
-	for i, add := range adds {
-		files[i].Add = add
-	}
-	return txn, files, err
+	return txn, filesOf(adds), err
 }
 
 func (v versions) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
@@ -91,13 +93,5 @@ func (v versions) Commit(ctx context.Context, txn *conflict.Transaction) (confli
 func (v versions) Refresh(ctx context.Context) error { return v.refresh(ctx) }
 
 func (versions) Begin(context.Context) (*conflict.Transaction, error) {
-	return nil, errors.ErrUnsupported
-}
-
-func (versions) FilesAt(context.Context, *conflict.Transaction, ...conflict.Read) ([]params.File, error) {
-	return nil, errors.ErrUnsupported
-}
-
-func (versions) Rules(*action.Protocol, *action.Metadata) (*datafile.Table, error) {
 	return nil, errors.ErrUnsupported
 }

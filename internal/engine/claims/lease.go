@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -56,4 +57,18 @@ func LeaseCompaction(ctx context.Context, store logstore.Store) (release func(),
 			_ = store.Delete(ctx, leaseName) // if this fails, the lease runs out
 		})
 	}, nil
+}
+
+// AwaitCompactionLease is like [LeaseCompaction], but tries for as long as the lease of a dead process lasts.
+func AwaitCompactionLease(ctx context.Context, store logstore.Store) (release func(), err error) {
+	const pause = 200 * time.Millisecond // a busy writer leaves the lease alone for a few versions
+	for began := time.Now(); time.Since(began) < leaseTime; {
+		if release, err = LeaseCompaction(ctx, store); release != nil || err != nil {
+			return release, err
+		}
+		if err := retry.Machine.Sleep(ctx, pause); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
 }

@@ -148,6 +148,8 @@ func (c *compactor) follow(
 		c.discard(ctx, []*group{g})
 		c.result.FilesLeft += g.Files
 	}
+	// Changes of rows leave files in the table if they can mark them. So usually another compaction was faster.
+	c.overtaken = len(left) == 0 && c.mayMark()
 	return left, marks, nil
 }
 

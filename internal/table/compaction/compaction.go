@@ -24,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -76,7 +77,11 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 		} else if err := call.Look(ctx); err != nil { // no commit would notice the files that an old version lacks
 			return err
 		}
-		return c.compact(ctx, o)
+		err := c.compact(ctx, o)
+		if err == nil && c.overtaken && c.result.Commits == 0 && !c.automatic {
+			return c.compactAlone(ctx, o)
+		}
+		return err
 	})
 	if err != nil {
 		err = errtext.Errorf("compacting the table: %w", err)
@@ -110,7 +115,8 @@ type compactor struct {
 	taken     map[string]bool // the paths of files that another compactor of the process is merging
 	heavyTime time.Duration   // that heavy groups took
 
-	began time.Time // when txn began
+	began     time.Time // when txn began
+	overtaken bool      // see compactAlone
 
 	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
 
@@ -149,6 +155,19 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 		}
 		files = slices.DeleteFunc(files, func(f *action.Add) bool { return !first[f.Path] && !c.made[f.Path] })
 	}
+}
+
+// compactAlone starts over while automatic compactions wait. In a busy table, they would take its small files again.
+// The first attempt doesn't hold them up, because it may take hours, and a few lost files don't harm a large group.
+func (c *compactor) compactAlone(ctx context.Context, o Options) error {
+	release, err := claims.AwaitCompactionLease(ctx, c.table.Source.Table)
+	if release == nil {
+		return err
+	}
+	defer release()
+	c.result.Groups = nil
+	c.result.FilesLeft = 0
+	return c.startOver(ctx, o, nil)
 }
 
 // turnsOnRowTracking reports whether an error is a conflict with a commit that has turned on row tracking.

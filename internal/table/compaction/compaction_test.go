@@ -307,3 +307,32 @@ func dataFiles(t testing.TB, dir string) (names []string) {
 	}
 	return names
 }
+
+func TestAnOvertakenCompactionStartsOver(t *testing.T) {
+	store := &storetest.Mem{}
+	properties := map[string]string{"delta.enableDeletionVectors": "true"}
+	other := appendMany(t, store, definition.Options{Properties: properties}, 3)
+	table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	var want []string
+	got, err := table.Compact(t.Context(), deltaskip.CompactOptions{Progress: func(deltaskip.CompactProgress) {
+		if want != nil {
+			return
+		}
+		if _, err := other.Compact(t.Context(), deltaskip.CompactOptions{}); err != nil {
+			t.Error(err)
+		}
+		if _, err := other.Append(t.Context(), rowsOf(t, `[{"id": -1}]`, idField)); err != nil {
+			t.Error(err)
+		}
+		want, _ = contents(t, store, false)
+	}})
+	all, files := contents(t, store, false)
+	if err != nil || got.FilesRemoved != 2 || got.FilesLeft != 0 || len(got.Groups) != 1 || len(files) != 1 {
+		t.Errorf("got %+v, %v, and %d files", got, err, len(files))
+	}
+	sameRows(t, all, want)
+}

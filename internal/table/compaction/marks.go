@@ -24,7 +24,7 @@ func (c *compactor) takeMarks(
 		return 0, true, nil
 	}
 	records := g.numRecords()
-	if len(records) == 0 || !c.txn.Metadata.Enabled("delta.enableDeletionVectors") {
+	if len(records) == 0 || !c.mayMark() {
 		return 0, false, nil
 	}
 	var kept, changed []*action.Add
@@ -59,6 +59,12 @@ func (c *compactor) takeMarks(
 		g.setSources(kept)
 	}
 	return marks + goneRows, ok, err
+}
+
+// mayMark reports whether new files may have deletion vectors. Some writers set the property without the feature.
+func (c *compactor) mayMark() bool {
+	supported := slices.Contains(c.txn.Protocol.WriterFeatures, "deletionVectors")
+	return supported && c.txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 
 // numRecords returns how many rows each source has, by path. It returns none if it is unknown where the rows went.

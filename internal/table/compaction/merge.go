@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -80,10 +81,6 @@ func (c *compactor) vectorOf(ctx context.Context, f *action.Add) (v *deletionvec
 
 // download returns files in order. It downloads the next small ones from a distant store meanwhile.
 func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2[input, error] {
-	largest := int64(1 << 20)
-	for _, f := range files {
-		largest = max(largest, min(f.Size, filecache.MaxHeld))
-	}
 	hold := func(ctx context.Context, f *action.Add) (input, error) {
 		in := input{Add: f, source: c.table.Source}
 		err := guard.Call(func() (err error) {
@@ -99,7 +96,27 @@ func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2
 		}
 		return in, err
 	}
-	return ordered.Map(ctx, int(2*filecache.MaxHeld/largest), ordered.Items(files), hold, nil)
+	return ordered.Map(ctx, downloadsAtOnce(files), ordered.Items(files), hold, nil)
+}
+
+// downloadsAtOnce returns how many of some files fit into the memory for downloads, even if they are the largest.
+// Writers can add thousands of tiny files a second, and a compaction has to read them faster than that.
+func downloadsAtOnce(files []*action.Add) int {
+	const leastBytes = 64 << 10 // stands for a connection
+	sizes := make([]int64, len(files))
+	for i, f := range files {
+		sizes[i] = min(max(f.Size, leastBytes), filecache.MaxHeld)
+	}
+	slices.Sort(sizes)
+	room := int64(2 * filecache.MaxHeld)
+	n := 0
+	for _, size := range slices.Backward(sizes) {
+		room -= size
+		if room >= 0 {
+			n++
+		}
+	}
+	return max(n, 1)
 }
 
 // copy writes the rows of a file, and returns how many there are.

@@ -29,10 +29,10 @@ var layers = []struct {
 		"internal/engine", "colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict",
 		"interop", "maintenance",
 	}},
-	{"table", []string{"internal/table", ".", "records", "datafile", "definition", "catalog", "params"}},
+	{"table", []string{"internal/table", ".", "records", "datafile", "definition", "catalog", "params", "compaction"}},
 	{"app", []string{"internal/app", "cmd", "bench", "examples"}},
 	{"deprecated", []string{
-		"change", "scan", "feed", "compaction", "history", "clustering",
+		"change", "scan", "feed", "history", "clustering",
 		"internal/cli", "internal/sink", "internal/useragent",
 	}},
 	{"testing", []string{"internal/testing"}},

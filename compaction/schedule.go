@@ -1,0 +1,111 @@
+// Package compaction gives programs that commit through the engine the automatic compaction of deltaskip.Table.
+package compaction
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/compaction"
+	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/params"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// A Schedule compacts one table by the rules that an open table uses. It merges small files of similar size, and
+// rewrites files that deletion vectors have worn out. If the table has a declared key (deltaskip.keys), it sorts the
+// rows by that. It doesn't need the property delta.autoOptimize.autoCompact.
+//
+// Compactions go through the program's own committer, so they lose no races to its transactions, and find new files in
+// its cache. Transactions with ByRows that are under way follow their rows to the new files.
+//
+// Set the fields before the first call. A Schedule is safe for concurrent use.
+type Schedule struct {
+	Index *conflict.Index
+	// Committer should have ConfirmFiles. Otherwise it could commit new files that a vacuum has deleted.
+	Committer *conflict.GroupCommitter
+	Zone      *time.Location // of the table's writers, as in [rows.Options]; may be nil
+	Logger    *slog.Logger   // gets the errors that change no result; nil means [slog.Default]
+
+	running sync.Mutex
+	auto    *compaction.Auto
+}
+
+// After compacts if that is due, and neither another call nor another process is at it. Call it in the background with
+// each version that you commit, or less often. After an error, the table has the same rows,
+// and a later call tries again.
+func (s *Schedule) After(ctx context.Context, version int64) error {
+	if s.Index == nil || s.Committer == nil {
+		return errors.New("compaction: a Schedule needs an Index and a Committer")
+	}
+	if !s.running.TryLock() {
+		return nil
+	}
+	defer s.running.Unlock()
+	if s.auto == nil {
+		source := rows.Source{Table: s.Committer.DataFiles()}
+		table := live.NewTable(engine{index: s.Index, committer: s.Committer}, source, s.Zone, s.report)
+		s.auto = compaction.NewAuto(table)
+	}
+	return guard.Call(func() error { return s.auto.After(ctx, version) })
+}
+
+func (s *Schedule) report(err error) {
+	if err != nil {
+		cmp.Or(s.Logger, slog.Default()).Warn("deltaskip: compacting the table", "error", err)
+	}
+}
+
+// engine implements [live.Versions].
+type engine struct {
+	onlyCompacts
+	index     *conflict.Index
+	committer *conflict.GroupCommitter
+}
+
+func (e engine) Begin(ctx context.Context) (*conflict.Transaction, error) { return e.index.Begin(ctx) }
+
+// Refresh has nothing to do, because an index looks at the log for each transaction.
+func (engine) Refresh(context.Context) error { return nil }
+
+func (e engine) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
+	txn, err := e.index.Begin(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	txn.ByRows = true
+	adds, err := e.index.SelectFiles(ctx, txn, reads[0]) // a compaction has one read
+	return txn, filesOf(adds), err
+}
+
+func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
+	return e.committer.Commit(ctx, txn)
+}
+
+func (e engine) Domains() map[string]*action.DomainMetadata { return e.index.Head().Domains }
+
+func filesOf(adds []*action.Add) []params.File {
+	files := make([]params.File, len(adds))
+	for i, add := range adds {
+		files[i].Add = add
+	}
+	return files
+}
+
+// onlyCompacts has the methods of [live.Versions] that no compaction calls.
+type onlyCompacts struct{}
+
+func (onlyCompacts) FilesAt(context.Context, *conflict.Transaction, ...conflict.Read) ([]params.File, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (onlyCompacts) Rules(*action.Protocol, *action.Metadata) (*datafile.Table, error) {
+	return nil, errors.ErrUnsupported
+}
