@@ -1,6 +1,6 @@
 // Command committer is a small service on the engine's fastest route: a conflict.Index and a conflict.GroupCommitter.
-// It commits (service.go), has its own MERGE with deletion vectors (merge.go), reads and writes rows (rows.go), and
-// maintains the log (maintain.go). docs/engine.md explains it.
+// It commits (service.go), has its own MERGE with deletion vectors (merge.go), reads and writes rows (rows.go), defines
+// its table (table.go), and compacts, checkpoints and vacuums it (maintain.go). docs/engine.md explains it.
 //
 // Many goroutines count visits to random ids in a new table. Then the program verifies the rows, and prints its rate.
 //

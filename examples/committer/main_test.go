@@ -12,7 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
@@ -36,7 +38,7 @@ func start(t *testing.T, store logstore.Store, n int64) (*service, *tally) {
 	return s, sent
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -175,13 +177,16 @@ func TestCallerLeavesDuringTheWrite(t *testing.T) {
 	})
 }
 
-func TestLogIsMaintained(t *testing.T) {
+func TestExpiredFilesAreDeleted(t *testing.T) {
 	const (
 		versionsADay  = 40
 		pastRetention = 40 * 24 * time.Hour
 	)
 	synctest.Test(t, func(t *testing.T) {
 		s, sent := start(t, remoteStore(), 10)
+		check(t, sent.send(t.Context(), s, visits{idsPerFile: 1}))
+		replaced := liveFiles(t, s)[1].Path
+		check(t, sent.send(t.Context(), s, visits{idsPerFile: 1}))
 		workForADay := func() {
 			for range versionsADay {
 				check(t, sent.send(t.Context(), s, visits{3: 1}))
@@ -189,12 +194,50 @@ func TestLogIsMaintained(t *testing.T) {
 			s.maintainer.wait()
 		}
 		workForADay()
-		checkLog(t, s.store)
+		checkLog(t, s.files)
 		time.Sleep(pastRetention)
 		workForADay()
-		commits := checkLog(t, s.store)
+		commits := checkLog(t, s.files)
 		if commits[0] == deltalog.CommitName(0) || len(commits) >= 2*versionsADay {
 			t.Errorf("the log still has %d commits, from %s on", len(commits), commits[0])
+		}
+		if _, _, err := s.log.Store().Get(t.Context(), replaced, 1<<20); !errors.Is(err, logstore.ErrNotFound) {
+			t.Errorf("an expired data file is still there: %v", err)
+		}
+		check(t, sent.verify(t.Context(), s))
+	})
+}
+
+// liveFiles returns the files of the table, the oldest first.
+func liveFiles(t *testing.T, s *service) []*action.Add {
+	t.Helper()
+	txn, err := s.index.Begin(t.Context())
+	check(t, err)
+	files, err := s.index.SelectFiles(t.Context(), txn, conflict.Read{SQL: "true"})
+	check(t, err)
+	return files
+}
+
+func TestFilesAreCompactedWithoutBeingReadBack(t *testing.T) {
+	const merges = 12
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(&storetest.Mem{})
+		_, err := definition.Create(t.Context(), deltalog.Open(store, deltalog.Options{}), schema, definition.Options{
+			Properties: map[string]string{"delta.enableDeletionVectors": "true"}, // the service adds its layout
+		})
+		check(t, err)
+		s, sent := start(t, store, loadedIDs)
+		_, requests := store.Trips(func() {
+			check(t, sent.visit(t.Context(), s, merges, visitedIDs))
+			s.maintainer.wait()
+		})
+		reads := slices.DeleteFunc(requests, func(r storetest.Request) bool {
+			return strings.HasPrefix(r.Name, deltalog.Dir) ||
+				slices.Contains([]storetest.Op{storetest.Put, storetest.PutIfAbsent, storetest.Delete}, r.Op)
+		})
+		// Each MERGE adds two files. It reads one from the store only if a compaction has just removed it.
+		if files := len(liveFiles(t, s)); files > callers*merges || len(reads) > callers*merges/2 {
+			t.Errorf("%d MERGEs took %d reads, and left %d files", callers*merges, len(reads), files)
 		}
 		check(t, sent.verify(t.Context(), s))
 	})

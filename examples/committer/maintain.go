@@ -2,53 +2,82 @@ package main
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/compaction"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// A maintainer writes the checkpoints and checksum files of one table, and cleans its log. The zero value works.
+// commitsPerCompaction keeps a quiet service from spending a compaction's 20 requests on a few files.
+const commitsPerCompaction = 64
+
+// A maintainer compacts one table, writes its checkpoints, and deletes its expired files.
 type maintainer struct {
-	schedule   maintenance.Schedule
-	background sync.WaitGroup
-	version    atomic.Int64 // of the last call
-	cleanedOn  atomic.Value // the day of the last cleanup
+	log         *deltalog.Log
+	compactions compaction.Schedule
+	checkpoints maintenance.Schedule
+	background  sync.WaitGroup
+	commits     atomic.Int64
+	version     atomic.Int64 // of the last call
+	cleanedOn   atomic.Value // the day of the last CleanLog
 }
 
-// after maintains the log in the background, after a commit. A failure affects no commit, and the work is done again
-// after a later one. An error that matches deltalog.ErrMismatch needs a person, so alert on these messages.
-func (m *maintainer) after(log *deltalog.Log, metadata *action.Metadata, version int64) {
-	if m.version.Swap(version) == version { // one call is enough for all members of a version
-		return
+func newMaintainer(log *deltalog.Log, index *conflict.Index, committer *conflict.GroupCommitter) *maintainer {
+	return &maintainer{log: log, compactions: compaction.Schedule{Index: index, Committer: committer}}
+}
+
+// after does the work that is due after a commit, in the background. A failure affects no commit, and the work is done
+// again after a later one. An error that matches deltalog.ErrMismatch needs a person, so alert on these messages.
+func (m *maintainer) after(metadata *action.Metadata, version int64) {
+	ctx := context.Background()
+	if m.commits.Add(1)%commitsPerCompaction == 1 {
+		m.background.Go(func() { report(m.compactions.After(ctx, version)) })
 	}
-	m.background.Go(func() {
-		if err := m.maintain(context.Background(), log, metadata, version); err != nil {
-			slog.Error("maintenance of the log", "version", version, "error", err)
-		}
-	})
+	if m.version.Swap(version) != version { // one call is enough for all members of a version
+		m.background.Go(func() { report(m.maintainLog(ctx, metadata, version)) })
+	}
 }
 
-// maintain returns a failure, or the warning that files of the log disagree.
-func (m *maintainer) maintain(ctx context.Context, log *deltalog.Log, metadata *action.Metadata, version int64) error {
-	written, err := m.schedule.After(ctx, log, metadata, version)
+func report(err error) {
+	if err != nil {
+		slog.Error("maintenance", "error", err)
+	}
+}
+
+// maintainLog returns a failure, or the warning that files of the log disagree.
+func (m *maintainer) maintainLog(ctx context.Context, metadata *action.Metadata, version int64) error {
+	written, err := m.checkpoints.After(ctx, m.log, metadata, version)
 	if written == nil || err != nil {
 		return err
 	}
+	report(written.Warning)
+	if !metadata.Enabled(autoVacuum) {
+		return m.cleanLog(ctx)
+	}
+	tidied, err := maintenance.Tidy(ctx, m.log, maintenance.TidyOptions{})
+	if err != nil {
+		return err
+	}
+	return tidied.Warning
+}
+
+// cleanLog is for a table that somebody else vacuums.
+func (m *maintainer) cleanLog(ctx context.Context) error {
 	today := time.Now().UTC().Format(time.DateOnly)
 	if m.cleanedOn.Swap(today) == today { // only whole days expire
-		return written.Warning
+		return nil
 	}
-	cleaned, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{})
+	cleaned, err := maintenance.CleanLog(ctx, m.log, maintenance.LogOptions{})
 	if err != nil {
-		return errors.Join(written.Warning, err)
+		return err
 	}
-	return errors.Join(written.Warning, cleaned.Warning)
+	return cleaned.Warning
 }
 
 func (m *maintainer) wait() { m.background.Wait() }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -14,7 +15,7 @@ import (
 )
 
 const (
-	writerName = "example-committer/2"
+	writerName = "example-committer/3"
 
 	filesAtOnce = 32   // that one MERGE reads or writes
 	idsPerFile  = 1000 // the widest range of ids in a new file
@@ -34,10 +35,12 @@ func (s *service) merge(ctx context.Context, more visits) (*conflict.Transaction
 	if err != nil {
 		return nil, err
 	}
-	table, err := datafile.NewTable(txn.Protocol, txn.Metadata)
+	table, err := s.tableOf(txn)
 	if err != nil {
 		return nil, err
 	}
+	keys := s.batchOf(ids)
+	defer keys.Release()
 
 	// Each request to an object store takes a round trip, so all files are read at once, and then written at once.
 	marks := make([]mark, len(files))
@@ -45,7 +48,7 @@ func (s *service) merge(ctx context.Context, more visits) (*conflict.Transaction
 	group.SetLimit(filesAtOnce)
 	for i, file := range files {
 		group.Go(func() (err error) {
-			marks[i], err = s.markRows(ctx, txn, table, file, more)
+			marks[i], err = s.markRows(ctx, txn, table, file, keys)
 			return err
 		})
 	}
@@ -77,24 +80,19 @@ type mark struct {
 	vectors []deletionvector.PackedFile // not written yet
 }
 
-// markRows marks the rows of a file whose ids are in wanted.
+// markRows marks the rows of a file that have one of the keys.
 func (s *service) markRows(
-	ctx context.Context, txn *conflict.Transaction, table *datafile.Table, file *action.Add, wanted visits,
+	ctx context.Context, txn *conflict.Transaction, table *datafile.Table, file *action.Add, keys arrow.RecordBatch,
 ) (mark, error) {
-	rows, err := s.readRows(ctx, table, file)
-	if err != nil {
+	rows, err := s.readRows(ctx, table, file, keys)
+	if err != nil || len(rows) == 0 { // an id may be within the file's bounds, but not in the file
 		return mark{}, err
 	}
 	m := mark{old: visits{}}
 	var positions []int64
 	for _, r := range rows {
-		if _, ok := wanted[r.id]; ok {
-			m.old[r.id] = r.visits
-			positions = append(positions, r.position)
-		}
-	}
-	if len(positions) == 0 { // the ids are within the file's bounds, but not in the file
-		return mark{}, nil
+		m.old[r.id] = r.visits
+		positions = append(positions, r.position)
 	}
 	m.actions, m.vectors, err = s.engine.MarkRows(ctx, txn, file, deletionvector.Of(positions...))
 	return m, err
@@ -108,7 +106,7 @@ func (s *service) writeFiles(
 	var group errgroup.Group
 	group.SetLimit(filesAtOnce)
 	for _, v := range vectors {
-		group.Go(func() error { return s.store.Put(ctx, v.Path, v.Data) })
+		group.Go(func() error { return s.files.Put(ctx, v.Path, v.Data) })
 	}
 	parts := rows.split(idsPerFile)
 	added := make([][]*action.Add, len(parts))

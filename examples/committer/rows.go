@@ -15,16 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-var schema = arrow.NewSchema([]arrow.Field{
-	{Name: "id", Type: arrow.PrimitiveTypes.Int64},
-	{Name: "visits", Type: arrow.PrimitiveTypes.Int64},
-}, nil)
-
-const (
-	idColumn = iota
-	visitsColumn
-)
-
 // visits are counts by id.
 type visits map[int64]int64
 
@@ -46,17 +36,26 @@ func (v visits) split(width int64) []visits {
 	return slices.Collect(maps.Values(parts))
 }
 
+// batchOf returns a batch with the first columns of the table. The caller releases it.
+func (s *service) batchOf(columns ...[]int64) arrow.RecordBatch {
+	builder := array.NewRecordBuilder(s.memory, arrow.NewSchema(schema.Fields()[:len(columns)], nil))
+	defer builder.Release()
+	for i, values := range columns {
+		builder.Field(i).(*array.Int64Builder).AppendValues(values, nil)
+	}
+	return builder.NewRecordBatch()
+}
+
 // writeRows writes a data file. Its add has the statistics that the engine needs.
 func (s *service) writeRows(ctx context.Context, table *datafile.Table, v visits) ([]*action.Add, error) {
-	builder := array.NewRecordBuilder(s.memory, schema)
-	defer builder.Release()
-	for _, id := range slices.Sorted(maps.Keys(v)) {
-		builder.Field(idColumn).(*array.Int64Builder).Append(id)
-		builder.Field(visitsColumn).(*array.Int64Builder).Append(v[id])
+	ids := slices.Sorted(maps.Keys(v))
+	counts := make([]int64, len(ids))
+	for i, id := range ids {
+		counts[i] = v[id]
 	}
-	batch := builder.NewRecordBatch()
+	batch := s.batchOf(ids, counts)
 	defer batch.Release()
-	writer := table.NewWriter(ctx, s.store, datafile.Options{Allocator: s.memory})
+	writer := table.NewWriter(ctx, s.files, datafile.Options{Allocator: s.memory})
 	if err := writer.Write(batch); err != nil {
 		return nil, err
 	}
@@ -69,10 +68,12 @@ type row struct {
 	id, visits int64
 }
 
-// readRows returns the rows of a data file, except for the deleted ones.
-func (s *service) readRows(ctx context.Context, table *datafile.Table, file *action.Add) (live []row, err error) {
-	options := datafile.ReadOptions{Allocator: s.memory, Positions: true}
-	for batch, err := range table.Read(ctx, rows.Source{Table: s.store}, file, options) {
+// readRows returns the live rows of a data file that have one of the keys, or all if keys is nil.
+func (s *service) readRows(
+	ctx context.Context, table *datafile.Table, file *action.Add, keys arrow.RecordBatch,
+) (live []row, err error) {
+	options := datafile.ReadOptions{Allocator: s.memory, Keys: keys, Positions: true}
+	for batch, err := range table.Read(ctx, rows.Source{Table: s.files}, file, options) {
 		if err != nil {
 			return nil, err
 		}
@@ -101,7 +102,7 @@ func (s *service) readTable(ctx context.Context) (visits, error) {
 		if err != nil {
 			return nil, err
 		}
-		live, err := s.readRows(ctx, table, file)
+		live, err := s.readRows(ctx, table, file, nil)
 		if err != nil {
 			return nil, err
 		}

@@ -9,22 +9,22 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A service counts visits in one table. All goroutines share it.
 type service struct {
-	store     logstore.Store
 	log       *deltalog.Log
 	index     *conflict.Index
 	committer *conflict.GroupCommitter
+	files     logstore.Store  // the table's store, behind the committer's cache
 	engine    conflict.Engine // only marks rows
 	byID      *conflict.PreparedRead
 	memory    memory.Allocator
+	format    atomic.Pointer[format] // the last one that was used
 
-	maintainer maintainer
+	maintainer *maintainer
 	recovering *semaphore.Weighted // held by takeVersion
 	redos      atomic.Int64
 }
@@ -32,15 +32,12 @@ type service struct {
 // openService opens the table in a store, and first creates it if there is none. The caller closes the service.
 func openService(ctx context.Context, store logstore.Store, mem memory.Allocator) (_ *service, err error) {
 	s := &service{
-		store:  store,
 		log:    deltalog.Open(store, deltalog.Options{}),
-		engine: conflict.Engine{Open: conflict.OpenFrom(store)},
 		memory: mem,
 
 		recovering: semaphore.NewWeighted(1),
 	}
-	properties := map[string]string{"delta.enableDeletionVectors": "true"}
-	if _, err := definition.Create(ctx, s.log, schema, definition.Options{Properties: properties}); err != nil {
+	if err := define(ctx, s.log); err != nil {
 		return nil, err
 	}
 
@@ -51,11 +48,15 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 	options := conflict.GroupOptions{ShareVersions: true} // not only for appends
 	options.Mode = conflict.Stats                         // a new file is no conflict if its bounds exclude the reads
 	options.RowLevel = true                               // deleting different rows of one file is no conflict
+	options.ConfirmFiles = true                           // a slow transaction must not commit vacuumed files
 	s.committer, err = conflict.NewGroupCommitter(ctx, s.log, options)
 	if err != nil {
 		s.index.Close()
 		return nil, err
 	}
+	s.files = s.committer.DataFiles()
+	s.engine = conflict.Engine{Open: conflict.OpenFrom(s.files)}
+	s.maintainer = newMaintainer(s.log, s.index, s.committer)
 
 	s.byID, err = conflict.Prepare(s.index.Head().Metadata, "id IN (?)")
 	if err != nil {
@@ -67,8 +68,8 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 
 // close waits for maintenance. Call it after the last call of count has returned.
 func (s *service) close() {
-	s.committer.Close()
 	s.maintainer.wait()
+	s.committer.Close()
 	s.index.Close()
 }
 
@@ -84,7 +85,7 @@ func (s *service) count(ctx context.Context, more visits) error {
 		var unknown *conflict.OutcomeUnknownError
 		switch {
 		case err == nil:
-			s.maintainer.after(s.log, txn.Metadata, committed.Version)
+			s.maintainer.after(txn.Metadata, committed.Version)
 			return nil
 		case errors.As(err, &unknown):
 			if lost, err := s.resolve(ctx, unknown); !lost {

@@ -2,7 +2,10 @@
 // tools/ratios compares that metric.
 package cputime
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // Report adds the metric cpu-ns/op: the processor time of all threads, from now to the end of the benchmark. Call it
 // right before the loop. It does nothing on systems other than Unix.
@@ -14,3 +17,6 @@ func Report(b *testing.B) {
 		}
 	})
 }
+
+// Used returns the processor time of the process so far, or 0 on systems other than Unix.
+func Used() time.Duration { return used() }
