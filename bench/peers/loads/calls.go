@@ -26,6 +26,7 @@ type load struct {
 	properties map[string]string // beside those of all tables
 	disk       bool              // the table has an empty folder as Options.CacheDir
 	feed       bool              // each key counts as an operation
+	joinedKeys int               // in a feed that joins calls: the keys of each, which count as one operation
 	appends    bool              // the accounts of each call are new
 	peers      []string          // the other programs that take part, on MinIO
 	pause      time.Duration     // mean time between an answer and the next call
@@ -54,6 +55,7 @@ var (
 		{name: "transfer-1", call: transfer, callers: 1, keys: 2},
 		{name: "transfer-64", call: transfer, callers: 64, keys: 2, warm: 10 * time.Second},
 		{name: "transfer-1000", call: transfer, callers: 1000, keys: 2, disk: true, warm: filling},
+		{name: "merge-1000", call: transfer, callers: 1000, keys: 2, peers: []string{deltaRS}, warm: 10 * time.Second},
 		{name: "transfer-hot", call: transfer, callers: 1000, keys: 2, among: 10, warm: 5 * time.Second},
 		{
 			name: "transfer-8x16", call: transfer, callers: 8 * 16, keys: 2, writers: 8, properties: shared,
@@ -91,6 +93,9 @@ func processLoads() (all []load) {
 
 // gathered returns the load with the rows of all callers in one call. Concurrent MERGEs would only conflict.
 func (l load) gathered() load {
+	if !l.feed {
+		l.joinedKeys = l.keys
+	}
 	l.keys *= l.callers
 	l.callers = 1
 	l.feed = true

@@ -133,7 +133,7 @@ func (j job) drive(ctx context.Context, program *client, l load, s shape, report
 			return err
 		}
 		if l.feed {
-			p.Operations *= float64(first.keys)
+			p.Operations *= float64(first.keys) / float64(max(l.joinedKeys, 1))
 		}
 		if err := finish(p); err != nil {
 			return err
