@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -29,7 +30,7 @@ func longsNamed(name string, values ...int64) arrow.RecordBatch {
 }
 
 func cachedSource(store logstore.Store) rows.Source {
-	return rows.Source{Table: filecache.New(budget.New(0, 0).Rows).Store(store)}
+	return rows.Source{Table: filecache.New(budget.New(0, 0).Rows).Store(hedge.Store(store))}
 }
 
 // Invariant 6.

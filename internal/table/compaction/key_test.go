@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // TestKeysHaveTheOrderOfTheirValues takes ascending values of each type, as the first and as the last column of a key.
@@ -116,7 +117,7 @@ func TestPlanSorted(t *testing.T) {
 		{"more if many rows are above", []string{"a-f 64 30", "g-m 64", "n-z 64 10", "a-z 16"}, true,
 			`[0 2 3] ["" "g" "m\x00" ""]`},
 	} {
-		c := &compactor{o: Options{TargetBytes: target}, automatic: tt.automatic, order: "order", table: &live.Table{}}
+		c := &compactor{o: Options{TargetBytes: target}, automatic: tt.automatic, order: "order", table: live.NewTable(nil, rows.Source{}, nil, nil)}
 		var files []*action.Add
 		for i, text := range tt.files {
 			var s span

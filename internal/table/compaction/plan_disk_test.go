@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // A model is a large partition without its data. Each of its keys stands for keyRows rows.
@@ -27,7 +28,7 @@ const (
 )
 
 func newModel() *model {
-	c := &compactor{table: &live.Table{}, automatic: true, order: "order"}
+	c := &compactor{table: live.NewTable(nil, rows.Source{}, nil, nil), automatic: true, order: "order"}
 	c.o = Options{TargetBytes: 64 << 20, MemoryBytes: autoMemory, Workers: 4, CommitBytes: 4 << 30}
 	return &model{compactor: c, random: rand.New(rand.NewPCG(1, 2)), keys: map[*action.Add][]string{}}
 }
