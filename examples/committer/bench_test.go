@@ -86,7 +86,8 @@ func (l load) run(b *testing.B, open route) {
 
 // create makes a compacted table.
 func (l load) create(b *testing.B, store logstore.Store) *deltaskip.Table {
-	d := deltaskip.Definition{Keys: []string{"id"}, Properties: layout}
+	d := deltaskip.Definition{Keys: []string{"id"}, Properties: maps.Clone(layout)}
+	delete(d.Properties, "deltaskip.keys") // Keys also turns on deletion vectors and automatic compaction
 	table, err := deltaskip.Create(b.Context(), store, schema, d, deltaskip.Options{NoMaintenance: true})
 	check(b, err)
 	b.Cleanup(table.Close)
