@@ -86,7 +86,7 @@ func parseTombstoneSidecar(name string, s *action.Sidecar) *tombstoneSidecar {
 	return t
 }
 
-// openTombstones opens some sidecars as a checkpoint of their own. The caller closes it, even after an error.
+// openTombstones opens some sidecars as a checkpoint of their own. The caller closes it.
 func (c *Checkpoint) openTombstones(ctx context.Context, sidecars []*tombstoneSidecar) (_ *Checkpoint, err error) {
 	names := make([]string, len(sidecars))
 	for i, t := range sidecars {
@@ -94,7 +94,11 @@ func (c *Checkpoint) openTombstones(ctx context.Context, sidecars []*tombstoneSi
 	}
 	some := &Checkpoint{o: c.o}
 	some.files, err = some.openFiles(ctx, c.store, names)
-	return some, err
+	if err != nil {
+		some.Close() // only opened: nothing is lost when closing fails
+		return nil, err
+	}
+	return some, nil
 }
 
 // withTombstones yields what read yields for the open files of a checkpoint, and then for its sidecars of tombstones.
@@ -113,12 +117,12 @@ func withTombstones[T any](
 		}
 		openAndForward := func(sidecars []*tombstoneSidecar) bool {
 			some, err := c.openTombstones(ctx, sidecars)
-			defer some.Close() // only read: nothing is lost when closing fails
 			if err != nil {
 				var none T
 				yield(none, err)
 				return false
 			}
+			defer some.Close() // only read: nothing is lost when closing fails
 			return forward(some)
 		}
 		if forward(c) {

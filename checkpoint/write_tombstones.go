@@ -151,10 +151,10 @@ func (w *writer) toVerify(kept []*tombstoneSidecar) []*tombstoneSidecar {
 func (w *writer) verifyTombstones(ctx context.Context, t *tombstoneSidecar) (err error) {
 	defer recovered(t.name, &err)
 	one, err := w.s.Previous.openTombstones(ctx, []*tombstoneSidecar{t})
-	defer one.Close() // only read: nothing is lost when closing fails
 	if err != nil {
 		return err
 	}
+	defer one.Close() // only read: nothing is lost when closing fails
 	for _, g := range tombstoneGroups(one.files) {
 		b := &block{reused: g}
 		if err := w.reuse.loader.load(ctx, b, nil); err != nil {
