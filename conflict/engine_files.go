@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"reflect"
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/internal/base/smallfile"
@@ -20,15 +21,24 @@ type File interface {
 }
 
 // OpenFrom returns an Engine.Open that opens the files of a table's store. If the store is remote, a check that needs
-// many files opens them concurrently.
+// many files opens them concurrently, unless you wrap the result in a function of your own.
 func OpenFrom(store logstore.Store) func(ctx context.Context, name string) (File, error) {
-	return func(ctx context.Context, name string) (File, error) {
-		f, err := smallfile.Open(ctx, store, name)
-		if err != nil {
-			return nil, err
-		}
-		return storedFile{io.NewSectionReader(f, 0, f.Size()), f, !logstore.IsLocal(store)}, nil
+	return storeOpener{store}.open
+}
+
+type storeOpener struct{ store logstore.Store }
+
+func (o storeOpener) open(ctx context.Context, name string) (File, error) {
+	f, err := smallfile.Open(ctx, o.store, name)
+	if err != nil {
+		return nil, err
 	}
+	return storedFile{io.NewSectionReader(f, 0, f.Size()), f, !logstore.IsLocal(o.store)}, nil
+}
+
+// isOpenFrom reports whether a function is a result of [OpenFrom]. These share their code, which no other function has.
+func isOpenFrom(open func(ctx context.Context, name string) (File, error)) bool {
+	return reflect.ValueOf(open).Pointer() == reflect.ValueOf(storeOpener{}.open).Pointer()
 }
 
 // A storedFile is a [logstore.File] as a File.

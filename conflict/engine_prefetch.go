@@ -18,7 +18,7 @@ const fewMarkedFiles = 2
 // isWorthReadingAhead reports whether the winners have marked many files of the transaction in a remote store. It opens
 // one of their vectors to find out.
 func (p *progress) isWorthReadingAhead(ctx context.Context, winners []*Winner) bool {
-	if p.checker.opened.open == nil {
+	if !isOpenFrom(p.checker.opened.open) {
 		return false
 	}
 	marked := 0
@@ -53,7 +53,7 @@ func (w *winner) unreadVector(file dataFile) (name string, ok bool) {
 	return name, err == nil && !absolute
 }
 
-// isRemote reports whether a file comes from [OpenFrom], and from a remote store.
+// isRemote reports whether a file of [OpenFrom] is in a remote store.
 func (o *openedFiles) isRemote(ctx context.Context, name string) bool {
 	f, err := o.Open(context.WithValue(ctx, aheadKey{}, true), name)
 	if err != nil {

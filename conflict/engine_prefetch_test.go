@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,7 +27,8 @@ func TestAnEngineReadsTheVectorsOfWinnersAtOnce(t *testing.T) {
 		}
 		distant := storetest.Distant(m.store)
 		engine := Engine{Open: OpenFrom(distant)}
-		for txn, want := range map[*Transaction]Outcome{txns[versions]: Clear, sameRow: Conflicting} {
+		wrapping := Engine{Open: func(ctx context.Context, name string) (File, error) { return engine.Open(ctx, name) }}
+		newWinners := func() []*Winner { // they remember the vectors that were read
 			var winners []*Winner
 			for v := int64(1); v <= versions; v++ {
 				w, err := ParseWinner(v, []byte(strings.Join(lines(t, m.store, v), "\n")))
@@ -35,10 +37,17 @@ func TestAnEngineReadsTheVectorsOfWinnersAtOnce(t *testing.T) {
 				}
 				winners = append(winners, w)
 			}
+			return winners
+		}
+		for txn, want := range map[*Transaction]Outcome{txns[versions]: Clear, sameRow: Conflicting} {
 			var got Result
-			trips, _ := distant.Trips(func() { got, _ = engine.Check(t.Context(), txn, winners...) })
+			trips, _ := distant.Trips(func() { got, _ = engine.Check(t.Context(), txn, newWinners()...) })
 			if got.Outcome != want || trips > 4 {
 				t.Errorf("%s after %d round trips, want %s: %v", got.Outcome, trips, want, got.Err)
+			}
+			trips, requests := distant.Trips(func() { got, _ = wrapping.Check(t.Context(), txn, newWinners()...) })
+			if got.Outcome != want || trips != len(requests) {
+				t.Errorf("with the caller's own Open: %s, %d requests in %d trips", got.Outcome, len(requests), trips)
 			}
 		}
 	})
