@@ -36,7 +36,7 @@ type ReadOptions struct {
 	// Keys restricts the result to the rows that have one of these keys; nil means all rows. The batch has the key
 	// columns, by their names. A key with a NULL equals no row.
 	//
-	// Only the pages whose bounds include a key are read. If the source's store is the DataFiles of a committer, a file
+	// Only the pages whose bounds include a key are read. If the source is the DataFiles of a committer, a file
 	// whose bounds don't help gets an index in its cache.
 	Keys arrow.RecordBatch
 	// Positions asks for the position of each row.
@@ -103,16 +103,14 @@ func (t *Table) read(
 	visit func(r *fileReader, group int, all datacolumn.Run) error,
 ) error {
 	o.Allocator, o.Zone = orDefault(o.Allocator), cmp.Or(o.Zone, t.zone)
-	opened := *add
 	if o.Keys != nil {
 		found, err := t.findKeys(ctx, source, add, o)
 		if err != nil || found.Cardinality() == 0 {
 			return err
 		}
 		o.Among = found
-		opened.DeletionVector = nil // the search has left out deleted rows
 	}
-	file, closeFile, err := source.Open(ctx, &opened)
+	file, closeFile, err := source.Open(ctx, add)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// findKeys returns the live rows of a file that have one of o.Keys, and that o.Among allows.
+// findKeys returns the rows of a file that have one of o.Keys, and that o.Among allows. They may be deleted.
 func (t *Table) findKeys(
 	ctx context.Context, source rows.Source, add *action.Add, o ReadOptions,
 ) (*deletionvector.Vector, error) {
@@ -26,7 +26,7 @@ func (t *Table) findKeys(
 	if err != nil {
 		return nil, errtext.Errorf("the keys: %w", err)
 	}
-	matches, err := search.Live(ctx, add)
+	matches, err := search.All(ctx, add)
 	if err != nil {
 		return nil, err
 	}

@@ -105,3 +105,22 @@ func TestAKeyCostsItsPagesOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestKeysRefuseAVectorBeyondTheFile(t *testing.T) {
+	table := tableOf(t, "id:bigint", nil, nil)
+	store := &storetest.Mem{}
+	adds, err := table.Write(t.Context(), store, Options{}, seq(longsNamed("id", 1, 2)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	beyond := []*deletionvector.Vector{deletionvector.Of(2)}
+	_, inline, err := deletionvector.Pack(beyond, deletionvector.PackOptions{Inline: 1 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	adds[0].DeletionVector = &inline[0]
+	_, got, err := readAll(t, table, rows.Source{Table: store}, adds[0], ReadOptions{Keys: longsNamed("id", 1)})
+	if err == nil {
+		t.Errorf("got the rows %v, and no error", got)
+	}
+}
