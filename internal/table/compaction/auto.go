@@ -141,6 +141,7 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 		return err
 	}
 	defer release()
+	c.leased = true
 	workers := min(max(runtime.GOMAXPROCS(0)/2, 1), 4) // each takes memory and time from the program's own work
 	return c.runInBudget(ctx, workers, autoMemory)
 }

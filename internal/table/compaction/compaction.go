@@ -103,6 +103,7 @@ type compactor struct {
 	badOrder    error // see CheckOrder
 	result      Result
 	made        map[string]bool // the paths of the files that it has committed
+	merging     int             // the number of groups that are merged at once
 
 	// If rows are sorted:
 	sortedBy  []*schema.Column
@@ -117,6 +118,7 @@ type compactor struct {
 
 	began     time.Time // when txn began
 	overtaken bool      // see compactAlone
+	leased    bool      // it holds the lease, so no other process compacts automatically
 
 	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
 
@@ -165,6 +167,7 @@ func (c *compactor) compactAlone(ctx context.Context, o Options) error {
 		return err
 	}
 	defer release()
+	c.leased = true
 	c.result.Groups = nil
 	c.result.FilesLeft = 0
 	return c.startOver(ctx, o, nil)
@@ -217,7 +220,7 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 	if c.o.DryRun {
 		return nil
 	}
-	if c.automatic && !c.lightOnly && slices.ContainsFunc(groups, func(g *group) bool { return c.isHeavy(g.Bytes) }) {
+	if c.leased && !c.lightOnly && slices.ContainsFunc(groups, func(g *group) bool { return c.isHeavy(g.Bytes) }) {
 		defer c.beginHeavyWork(ctx, groups)()
 	}
 	for len(groups) > 0 {
@@ -331,7 +334,8 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	lease, memory := c.reserve(groups)
 	defer lease.Release()
 	c.trailRoom.Store(c.o.MemoryBytes / 4)
-	share := memory / int64(min(c.o.Workers, len(groups)))
+	c.merging = min(c.o.Workers, len(groups))
+	share := memory / int64(c.merging)
 	merge := c.merge
 	if len(c.sortedBy) > 0 {
 		merge = func(ctx context.Context, g *group) error { return c.sort(ctx, g, share) }

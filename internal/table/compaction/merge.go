@@ -96,16 +96,18 @@ func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2
 		}
 		return in, err
 	}
-	return ordered.Map(ctx, downloadsAtOnce(files), ordered.Items(files), hold, nil)
+	return ordered.Map(ctx, c.downloadsAtOnce(files), ordered.Items(files), hold, nil)
 }
+
+// maxDownloads is shared by all workers. Each download takes a descriptor, and a process may have only 1,024.
+const maxDownloads = 512
 
 // downloadsAtOnce returns how many of some files fit into the memory for downloads, even if they are the largest.
 // Writers can add thousands of tiny files a second, and a compaction has to read them faster than that.
-func downloadsAtOnce(files []*action.Add) int {
-	const leastBytes = 64 << 10 // stands for a connection
+func (c *compactor) downloadsAtOnce(files []*action.Add) int {
 	sizes := make([]int64, len(files))
 	for i, f := range files {
-		sizes[i] = min(max(f.Size, leastBytes), filecache.MaxHeld)
+		sizes[i] = min(f.Size, filecache.MaxHeld)
 	}
 	slices.Sort(sizes)
 	room := int64(2 * filecache.MaxHeld)
@@ -116,7 +118,7 @@ func downloadsAtOnce(files []*action.Add) int {
 			n++
 		}
 	}
-	return max(n, 1)
+	return max(min(n, maxDownloads/c.merging), 1)
 }
 
 // copy writes the rows of a file, and returns how many there are.
