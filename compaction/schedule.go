@@ -16,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/params"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 // A Schedule compacts one table by the rules that an open table uses. It merges small files of similar size, and
@@ -24,14 +23,14 @@ import (
 // rows by that. It doesn't need the property delta.autoOptimize.autoCompact.
 //
 // Compactions go through the program's own committer, so they lose no races to its transactions, and find new files in
-// its cache. Transactions with ByRows that are under way follow their rows to the new files.
+// its cache. That committer's open transactions with ByRows follow their rows to the new files.
 //
 // Set the fields before the first call. A Schedule is safe for concurrent use.
 type Schedule struct {
 	Index *conflict.Index
 	// Committer should have ConfirmFiles. Otherwise it could commit new files that a vacuum has deleted.
 	Committer *conflict.GroupCommitter
-	Zone      *time.Location // of the table's writers, as in [rows.Options]; may be nil
+	Zone      *time.Location // of the table's writers, as in rows.Options; may be nil
 	Logger    *slog.Logger   // gets the errors that change no result; nil means [slog.Default]
 
 	running sync.Mutex
@@ -50,8 +49,8 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 	}
 	defer s.running.Unlock()
 	if s.auto == nil {
-		source := rows.Source{Table: s.Committer.DataFiles()}
-		table := live.NewTable(engine{index: s.Index, committer: s.Committer}, source, s.Zone, s.report)
+		versions := engine{index: s.Index, committer: s.Committer}
+		table := live.NewTable(versions, s.Committer.DataFiles(), s.Zone, s.report)
 		s.auto = compaction.NewAuto(table)
 	}
 	return guard.Call(func() error { return s.auto.After(ctx, version) })

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // A Committer commits transactions to one table. It is safe for concurrent use, but concurrent calls race with each
@@ -88,13 +89,18 @@ func (c *Committer) openDataFiles() {
 	c.tail.files = filecache.Of(c.dataFiles)
 }
 
-// DataFiles returns the table's store behind the committer's cache, or Options.DataFiles if that is set. Read and write
-// data files and deletion vectors through it: pass it to package datafile, and to [OpenFrom]. Your transactions and
-// their checks then share small files, footers, pages and indexes of keys. Options.MaxMemoryBytes limits the cache.
+// DataFiles returns the source of the table's data files, with the committer's roots and limits. Its Table is the
+// table's store behind the committer's cache, or Options.DataFiles if that is set. Read and write data files and
+// deletion vectors through it: pass it to package datafile, and to [OpenFrom]. Your transactions and their checks then
+// share small files, footers, pages and indexes of keys. Options.MaxMemoryBytes limits the cache.
 //
 // The cache takes a name with a UUID to identify a file's contents. Once such a file was read or written through this
 // store, never write other contents under its name, not even in a redo. The library's own names are always new.
-func (c *Committer) DataFiles() logstore.Store { return c.dataFiles }
+func (c *Committer) DataFiles() rows.Source {
+	source := c.checker.source()
+	source.Table = c.dataFiles
+	return source
+}
 
 // Close stops collecting offers, waits for work in the background,
 // and reports the commits that were overwritten since the last comparison: see [SparkPolicy].

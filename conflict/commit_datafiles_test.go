@@ -20,11 +20,11 @@ func TestTheCacheOfFilesHeedsTheLimitOfMemory(t *testing.T) {
 			g := newGroup(t, distant, o)
 			defer g.Close()
 			name := uuid.NewString() + ".bin"
-			if err := g.DataFiles().Put(t.Context(), name, make([]byte, 100<<10)); err != nil {
+			if err := g.DataFiles().Table.Put(t.Context(), name, make([]byte, 100<<10)); err != nil {
 				t.Fatal(err)
 			}
 			trips, _ := distant.Trips(func() {
-				f, err := g.DataFiles().Open(t.Context(), name)
+				f, err := g.DataFiles().Table.Open(t.Context(), name)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // GroupOptions configure how transactions of one process are committed together. The zero GroupOptions is valid, but
@@ -174,7 +174,7 @@ func (g *GroupCommitter) dequeued(members ...*member) {
 }
 
 // DataFiles is like [Committer.DataFiles].
-func (g *GroupCommitter) DataFiles() logstore.Store { return g.c.DataFiles() }
+func (g *GroupCommitter) DataFiles() rows.Source { return g.c.DataFiles() }
 
 // Begin is like [Committer.Begin]. To select files, too, begin with an [Index] instead.
 func (g *GroupCommitter) Begin(ctx context.Context) (*Transaction, error) { return g.c.Begin(ctx) }

@@ -259,7 +259,7 @@ func TestAGroupDoesNotReadTheVectorsThatItsCallersHaveMade(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := q.g.DataFiles().Put(t.Context(), vectors[0].Path, vectors[0].Data); err != nil {
+			if err := q.g.DataFiles().Table.Put(t.Context(), vectors[0].Path, vectors[0].Data); err != nil {
 				t.Fatal(err)
 			}
 			clear(vectors[0].Data) // the caller may reuse it

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -191,13 +192,13 @@ func TestExpiredFilesAreDeleted(t *testing.T) {
 			for range versionsADay {
 				check(t, sent.send(t.Context(), s, visits{3: 1}))
 			}
-			s.maintainer.wait()
+			s.maintainer.background.Wait()
 		}
 		workForADay()
-		checkLog(t, s.files)
+		checkLog(t, s.files.Table)
 		time.Sleep(pastRetention)
 		workForADay()
-		commits := checkLog(t, s.files)
+		commits := checkLog(t, s.files.Table)
 		if commits[0] == deltalog.CommitName(0) || len(commits) >= 2*versionsADay {
 			t.Errorf("the log still has %d commits, from %s on", len(commits), commits[0])
 		}
@@ -229,7 +230,7 @@ func TestFilesAreCompactedWithoutBeingReadBack(t *testing.T) {
 		s, sent := start(t, store, loadedIDs)
 		_, requests := store.Trips(func() {
 			check(t, sent.visit(t.Context(), s, merges, visitedIDs))
-			s.maintainer.wait()
+			s.maintainer.background.Wait()
 		})
 		reads := slices.DeleteFunc(requests, func(r storetest.Request) bool {
 			return strings.HasPrefix(r.Name, deltalog.Dir) ||
@@ -240,6 +241,62 @@ func TestFilesAreCompactedWithoutBeingReadBack(t *testing.T) {
 			t.Errorf("%d MERGEs took %d reads, and left %d files", callers*merges, len(reads), files)
 		}
 		check(t, sent.verify(t.Context(), s))
+	})
+}
+
+func TestOnlyASmallTableWithoutALayoutGetsOne(t *testing.T) {
+	for name, tt := range map[string]struct {
+		options definition.Options
+		bytes   int64
+		wantKey string
+	}{
+		"small":     {bytes: maxAdoptedBytes, wantKey: "id"},
+		"large":     {bytes: maxAdoptedBytes + 1},
+		"own size":  {options: definition.Options{Properties: map[string]string{"delta.targetFileSize": "1gb"}}},
+		"clustered": {options: definition.Options{ClusterBy: []string{"visits"}}},
+	} {
+		log := deltalog.Open(&storetest.Mem{}, deltalog.Options{})
+		_, err := definition.Create(t.Context(), log, schema, tt.options)
+		check(t, err)
+		const add = `{"add":{"path":"a","partitionValues":{},"size":%d,"modificationTime":1,"dataChange":true}}`
+		check(t, log.Store().PutIfAbsent(t.Context(), deltalog.CommitName(1), fmt.Appendf(nil, add, tt.bytes)))
+		s, err := openService(t.Context(), log.Store(), arrowtest.Allocator(t))
+		check(t, err)
+		if key := s.index.Head().Metadata.Configuration["deltaskip.keys"]; key != tt.wantKey {
+			t.Errorf("%s: the key is %q, want %q", name, key, tt.wantKey)
+		}
+		s.close()
+	}
+}
+
+func TestFewLargeMergesAreCompacted(t *testing.T) {
+	const merges = 9 // a schedule looks at every eighth version
+	synctest.Test(t, func(t *testing.T) {
+		s, sent := start(t, remoteStore(), 1)
+		for merge := range int64(merges) {
+			scattered := visits{}
+			for file := range int64(filesPerCompaction) {
+				scattered[file*idsPerFile+merge] = 1
+			}
+			check(t, sent.send(t.Context(), s, scattered))
+		}
+		s.maintainer.background.Wait()
+		if files := len(liveFiles(t, s)); files > merges*filesPerCompaction/2 {
+			t.Errorf("%d files are left", files)
+		}
+		check(t, sent.verify(t.Context(), s))
+	})
+}
+
+func TestCloseCancelsSlowMaintenance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMaintainer(nil, nil, nil)
+		m.background.Go(func() { <-m.life.Done() })
+		began := time.Now()
+		m.close()
+		if waited := time.Since(began); waited != gracePeriod {
+			t.Errorf("close took %v", waited)
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -14,38 +15,65 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// commitsPerCompaction keeps a quiet service from spending a compaction's 20 requests on a few files.
-const commitsPerCompaction = 64
+const (
+	// filesPerCompaction keeps a quiet service from spending a compaction's 20 requests on a few files.
+	filesPerCompaction = 128
+	// gracePeriod is how long close lets maintenance go on. Kubernetes kills a process after 30 seconds.
+	gracePeriod = 15 * time.Second
+)
 
 // A maintainer compacts one table, writes its checkpoints, and deletes its expired files.
 type maintainer struct {
 	log         *deltalog.Log
 	compactions compaction.Schedule
 	checkpoints maintenance.Schedule
-	background  sync.WaitGroup
-	commits     atomic.Int64
-	version     atomic.Int64 // of the last call
-	cleanedOn   atomic.Value // the day of the last CleanLog
+
+	life       context.Context
+	cancel     context.CancelFunc
+	background sync.WaitGroup
+
+	filesToGo atomic.Int64 // until the next compaction
+	version   atomic.Int64 // of the last call
+	cleanedOn atomic.Value // the day of the last CleanLog
 }
 
 func newMaintainer(log *deltalog.Log, index *conflict.Index, committer *conflict.GroupCommitter) *maintainer {
-	return &maintainer{log: log, compactions: compaction.Schedule{Index: index, Committer: committer}}
+	m := &maintainer{log: log, compactions: compaction.Schedule{Index: index, Committer: committer}}
+	m.life, m.cancel = context.WithCancel(context.Background())
+	return m
+}
+
+// close waits for the work in the background, and cancels it after the grace period.
+func (m *maintainer) close() {
+	defer m.cancel()
+	timeout := time.AfterFunc(gracePeriod, m.cancel)
+	defer timeout.Stop()
+	m.background.Wait()
 }
 
 // after does the work that is due after a commit, in the background. A failure affects no commit, and the work is done
 // again after a later one. An error that matches deltalog.ErrMismatch needs a person, so alert on these messages.
-func (m *maintainer) after(metadata *action.Metadata, version int64) {
-	ctx := context.Background()
-	if m.commits.Add(1)%commitsPerCompaction == 1 {
-		m.background.Go(func() { report(m.compactions.After(ctx, version)) })
+func (m *maintainer) after(txn *conflict.Transaction, version int64) {
+	if m.filesToGo.Add(-newFiles(txn)) <= 0 {
+		m.filesToGo.Store(filesPerCompaction)
+		m.background.Go(func() { report(m.compactions.After(m.life, version)) })
 	}
 	if m.version.Swap(version) != version { // one call is enough for all members of a version
-		m.background.Go(func() { report(m.maintainLog(ctx, metadata, version)) })
+		m.background.Go(func() { report(m.maintainLog(m.life, txn.Metadata, version)) })
 	}
 }
 
+func newFiles(txn *conflict.Transaction) (n int64) {
+	for _, a := range txn.Actions {
+		if add, ok := a.(*action.Add); ok && add.DeletionVector == nil {
+			n++
+		}
+	}
+	return n
+}
+
 func report(err error) {
-	if err != nil {
+	if err != nil && !errors.Is(err, context.Canceled) {
 		slog.Error("maintenance", "error", err)
 	}
 }
@@ -79,5 +107,3 @@ func (m *maintainer) cleanLog(ctx context.Context) error {
 	}
 	return cleaned.Warning
 }
-
-func (m *maintainer) wait() { m.background.Wait() }

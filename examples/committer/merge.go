@@ -106,7 +106,7 @@ func (s *service) writeFiles(
 	var group errgroup.Group
 	group.SetLimit(filesAtOnce)
 	for _, v := range vectors {
-		group.Go(func() error { return s.files.Put(ctx, v.Path, v.Data) })
+		group.Go(func() error { return s.files.Table.Put(ctx, v.Path, v.Data) })
 	}
 	parts := rows.split(idsPerFile)
 	added := make([][]*action.Add, len(parts))

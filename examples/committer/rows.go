@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 // visits are counts by id.
@@ -55,7 +54,7 @@ func (s *service) writeRows(ctx context.Context, table *datafile.Table, v visits
 	}
 	batch := s.batchOf(ids, counts)
 	defer batch.Release()
-	writer := table.NewWriter(ctx, s.files, datafile.Options{Allocator: s.memory})
+	writer := table.NewWriter(ctx, s.files.Table, datafile.Options{Allocator: s.memory})
 	if err := writer.Write(batch); err != nil {
 		return nil, err
 	}
@@ -73,7 +72,7 @@ func (s *service) readRows(
 	ctx context.Context, table *datafile.Table, file *action.Add, keys arrow.RecordBatch,
 ) (live []row, err error) {
 	options := datafile.ReadOptions{Allocator: s.memory, Keys: keys, Positions: true}
-	for batch, err := range table.Read(ctx, rows.Source{Table: s.files}, file, options) {
+	for batch, err := range table.Read(ctx, s.files, file, options) {
 		if err != nil {
 			return nil, err
 		}

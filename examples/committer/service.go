@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/rows"
 )
 
 // A service counts visits in one table. All goroutines share it.
@@ -18,7 +19,7 @@ type service struct {
 	log       *deltalog.Log
 	index     *conflict.Index
 	committer *conflict.GroupCommitter
-	files     logstore.Store  // the table's store, behind the committer's cache
+	files     rows.Source     // behind the committer's cache
 	engine    conflict.Engine // only marks rows
 	byID      *conflict.PreparedRead
 	memory    memory.Allocator
@@ -55,7 +56,7 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 		return nil, err
 	}
 	s.files = s.committer.DataFiles()
-	s.engine = conflict.Engine{Open: conflict.OpenFrom(s.files)}
+	s.engine = conflict.Engine{Open: conflict.OpenFrom(s.files.Table)}
 	s.maintainer = newMaintainer(s.log, s.index, s.committer)
 
 	s.byID, err = conflict.Prepare(s.index.Head().Metadata, "id IN (?)")
@@ -66,9 +67,9 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 	return s, nil
 }
 
-// close waits for maintenance. Call it after the last call of count has returned.
+// close ends maintenance. Call it after the last call of count has returned.
 func (s *service) close() {
-	s.maintainer.wait()
+	s.maintainer.close()
 	s.committer.Close()
 	s.index.Close()
 }
@@ -85,7 +86,7 @@ func (s *service) count(ctx context.Context, more visits) error {
 		var unknown *conflict.OutcomeUnknownError
 		switch {
 		case err == nil:
-			s.maintainer.after(txn.Metadata, committed.Version)
+			s.maintainer.after(txn, committed.Version)
 			return nil
 		case errors.As(err, &unknown):
 			if lost, err := s.resolve(ctx, unknown); !lost {

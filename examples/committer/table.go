@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"log/slog"
 	"maps"
+	"strconv"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -27,14 +29,22 @@ const (
 // autoVacuum lets writers delete data files once their retention has passed. Only a new table gets it.
 const autoVacuum = "deltaskip.autoVacuum"
 
+const (
+	// Each MERGE writes the whole deletion vector of a file, so files are small.
+	rowsPerFile = 100_000
+	bytesPerRow = 5 // in Parquet, compressed; measure it for your own schema
+
+	// maxAdoptedBytes is the largest existing table that the service sorts by itself.
+	maxAdoptedBytes = 256 << 20
+)
+
 // layout has the table properties that keep a MERGE cheap, whichever program compacts the table.
 var layout = map[string]string{
-	"deltaskip.keys": "id", // compactions sort by it, so a key leads to one small page
-	// Each MERGE writes the whole deletion vector of a file, so files should have about 100,000 rows.
-	"delta.targetFileSize": "512kb",
+	"deltaskip.keys":       "id", // compactions sort by it, so a key leads to one small page
+	"delta.targetFileSize": strconv.Itoa(rowsPerFile * bytesPerRow),
 }
 
-// define creates the table if there is none. Unless the table has a key, it sets the layout.
+// define creates the table if there is none, and otherwise adopts it.
 func define(ctx context.Context, log *deltalog.Log) error {
 	properties := map[string]string{"delta.enableDeletionVectors": "true", autoVacuum: "true"}
 	maps.Copy(properties, layout)
@@ -47,10 +57,49 @@ func define(ctx context.Context, log *deltalog.Log) error {
 		return err
 	}
 	defer table.Close()
-	if table.Head().Metadata.Configuration["deltaskip.keys"] == "" {
-		_, err = table.SetProperties(ctx, layout)
+	return adopt(ctx, table)
+}
+
+// adopt gives the layout to a small table whose owner has chosen none. Other tables only get advice.
+func adopt(ctx context.Context, table *deltaskip.Table) error {
+	head := table.Head()
+	if !head.Metadata.Enabled(autoVacuum) {
+		slog.Warn("unused files stay in this table: vacuum it regularly, or set " + autoVacuum + "=true")
 	}
+	properties := head.Metadata.Configuration
+	if properties["deltaskip.keys"] != "" {
+		return nil
+	}
+	small, err := isSmall(ctx, table)
+	if err != nil {
+		return err
+	}
+	if !small || properties["delta.targetFileSize"] != "" || head.Domains["delta.clustering"] != nil {
+		slog.Warn("for cheaper MERGEs, set these table properties, and compact", "properties", layout)
+		return nil
+	}
+	slog.Info("setting the table's layout", "properties", layout)
+	_, err = table.SetProperties(ctx, layout)
 	return err
+}
+
+func isSmall(ctx context.Context, table *deltaskip.Table) (bool, error) {
+	snapshot, err := table.Snapshot(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer snapshot.Close()
+	var bytes int64
+	for file, err := range snapshot.Adds(ctx) {
+		if err != nil {
+			return false, err
+		}
+		bytes += file.Size
+		if bytes > maxAdoptedBytes {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // A format reads and writes the data files of one definition of the table.
