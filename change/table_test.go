@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/change"
-	//lint:ignore SA1019 this tests that it keeps working
 	"github.com/deltaskip/deltaskip/compaction"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
@@ -95,6 +94,7 @@ func TestTablesOfCallers(t *testing.T) {
 		check(change.Delete(ctx, view, conflict.Read{SQL: "id IN (2, 4)"}, change.Options{}))
 		return nil
 	}))
+	//lint:ignore SA1019 this tests that it keeps working
 	compacted, err := compaction.Run(ctx, ownCompacted{own}, compaction.Options{})
 	check(nil, err)
 	kept, err := table.Count(ctx, deltaskip.Where("id IN (3, 5)"))
