@@ -93,7 +93,7 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 		return nil
 	}
 	a.table.Vectors.Watch()
-	c := &compactor{table: a.table, automatic: true, lightOnly: began.Before(a.rested)}
+	c := &compactor{table: a.table, automatic: true, current: true, lightOnly: began.Before(a.rested)}
 	planned, err := c.run(ctx, Options{DryRun: true})
 	// The first look also loads the table's files, and says nothing about the next.
 	if a.looked {
@@ -143,14 +143,14 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 	defer release()
 	c.leased = true
 	workers := min(max(runtime.GOMAXPROCS(0)/2, 1), 4) // each takes memory and time from the program's own work
-	return c.runInBudget(ctx, workers, autoMemory)
+	_, err = c.runInBudget(ctx, Options{Workers: workers, MemoryBytes: autoMemory})
+	return err
 }
 
 // runInBudget compacts with the given memory, or with less if the table's budget is small.
-func (c *compactor) runInBudget(ctx context.Context, workers int, bytes int64) error {
-	bytes = min(bytes, c.table.Cache.Work().Spare())
-	_, err := c.run(ctx, Options{Workers: workers, MemoryBytes: bytes})
-	return err
+func (c *compactor) runInBudget(ctx context.Context, o Options) (Result, error) {
+	o.MemoryBytes = min(o.MemoryBytes, c.table.Cache.Work().Spare())
+	return c.run(ctx, o)
 }
 
 // memoryFor estimates what merging some groups takes of the budget. The caches drop that much, so the frequent merges
@@ -168,19 +168,26 @@ func (c *compactor) memoryFor(groups []*group) int64 {
 
 func (c *compactor) isHeavy(bytes int64) bool { return bytes >= c.o.TargetBytes/heavyShare }
 
-// beginHeavyWork merges the small files that writers add, which would pile up, until end is called.
+// beginHeavyWork merges the small files that writers add, which would pile up, until end is called. These merges are
+// part of the call, so they follow its options and count in its result.
 func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end func()) {
-	light := &compactor{table: c.table, automatic: true, lightOnly: true, taken: map[string]bool{}}
+	light := &compactor{table: c.table, automatic: true, current: c.current, lightOnly: true, taken: map[string]bool{}}
 	for _, g := range groups {
 		for _, f := range g.sources {
 			light.taken[f.Path] = true
 		}
 	}
+	o := Options{
+		Where: c.o.Where, TargetBytes: c.o.TargetBytes, KeepOrder: c.o.KeepOrder,
+		Files: c.o.Files, TempDir: c.o.TempDir, UserMetadata: c.o.UserMetadata,
+		Workers: 1, MemoryBytes: autoMemory / 4,
+	}
 	began := time.Now()
 	done := make(chan struct{})
+	var merged Result
 	var merging sync.WaitGroup
 	merging.Go(func() {
-		err := guard.Call(func() error { return light.repeatUntil(ctx, done) })
+		err := guard.Call(func() error { return light.repeatUntil(ctx, done, o, &merged) })
 		if err != nil && ctx.Err() == nil {
 			c.table.Report(err)
 		}
@@ -189,11 +196,28 @@ func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end fu
 		c.heavyTime = time.Since(began)
 		close(done)
 		merging.Wait()
+		addCommits(&c.result, merged)
 	}
 }
 
-// repeatUntil compacts whenever that is due, until done is closed.
-func (c *compactor) repeatUntil(ctx context.Context, done <-chan struct{}) error {
+// addCommits adds what one run has committed to a total.
+func addCommits(total *Result, run Result) {
+	if run.Commits == 0 {
+		return
+	}
+	total.Version = max(total.Version, run.Version)
+	total.Commits += run.Commits
+	total.FilesRemoved += run.FilesRemoved
+	total.BytesRemoved += run.BytesRemoved
+	total.FilesAdded += run.FilesAdded
+	total.BytesAdded += run.BytesAdded
+	total.Rows += run.Rows
+}
+
+// repeatUntil compacts whenever that is due, until done is closed. It adds its commits to total.
+func (c *compactor) repeatUntil(ctx context.Context, done <-chan struct{}, o Options, total *Result) error {
+	dryRun := o
+	dryRun.DryRun = true
 	for pause := besidePause; ; {
 		select {
 		case <-done:
@@ -201,10 +225,11 @@ func (c *compactor) repeatUntil(ctx context.Context, done <-chan struct{}) error
 		case <-time.After(pause):
 		}
 		began := time.Now()
-		planned, err := c.run(ctx, Options{DryRun: true})
+		result, err := c.run(ctx, dryRun)
 		pause = max(besidePause, lookShare*time.Since(began))
-		if err == nil && len(planned.Groups) > 0 {
-			err = c.runInBudget(ctx, 1, autoMemory/4)
+		if err == nil && len(result.Groups) > 0 {
+			result, err = c.runInBudget(ctx, o)
+			addCommits(total, result)
 		}
 		if err != nil && !isHarmless(err) {
 			return err

@@ -72,7 +72,7 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 	c.reporting = make(chan struct{}, 1)
 	err := c.table.Do(ctx, func(call *live.Call) error {
 		c.call = call
-		if c.automatic && o.DryRun { // it only decides whether to try, which isn't worth a request
+		if c.current && o.DryRun { // it only decides whether to try, which isn't worth a request
 			call.PassOn()
 		} else if err := call.Look(ctx); err != nil { // no commit would notice the files that an old version lacks
 			return err
@@ -112,6 +112,7 @@ type compactor struct {
 	trailRoom atomic.Int64 // see trail
 
 	automatic bool            // files are chosen as by [Auto]
+	current   bool            // the program's own commits keep the table up to date
 	lightOnly bool            // it leaves files alone that would make a group heavy
 	taken     map[string]bool // the paths of files that another compactor of the process is merging
 	heavyTime time.Duration   // that heavy groups took

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -335,4 +337,55 @@ func TestAnOvertakenCompactionStartsOver(t *testing.T) {
 		t.Errorf("got %+v, %v, and %d files", got, err, len(files))
 	}
 	sameRows(t, all, want)
+}
+
+// The second attempt keeps automatic compactions out, so it also merges the small files that arrive meanwhile.
+func TestASecondAttemptStaysWithinItsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const manyFiles = 20 // more than an automatic compaction leaves alone
+		store := &storetest.Mem{}
+		properties := map[string]string{"delta.enableDeletionVectors": "true"}
+		other := appendMany(t, store, definition.Options{PartitionBy: []string{"p"}, Properties: properties}, manyFiles)
+		appendToA := func(files int) {
+			for range files {
+				row := rowsOf(t, `[{"id": -1, "p": "a"}]`, idField, partField)
+				if _, err := other.Append(t.Context(), row); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+		table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer table.Close()
+		var want []string
+		overtaken := false
+		interfere := func(p deltaskip.CompactProgress) {
+			switch {
+			case p.FilesDone != p.Files:
+			case !overtaken:
+				overtaken = true
+				if _, err := other.Compact(t.Context(), deltaskip.CompactOptions{Where: "p = 'a'"}); err != nil {
+					t.Error(err)
+				}
+				appendToA(4)
+			default:
+				appendToA(manyFiles)
+				want, _ = contents(t, store, false)
+				time.Sleep(5 * time.Second)
+			}
+		}
+		o := deltaskip.CompactOptions{Where: "p = 'a'", TargetBytes: 12_000, Progress: interfere}
+		got, err := table.Compact(t.Context(), o)
+		if err != nil || got.Commits != 2 || got.FilesRemoved != 5+manyFiles || got.FilesAdded != 2 {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		all, files := contents(t, store, false)
+		sameRows(t, all, want)
+		untouched := slices.DeleteFunc(files, func(f *action.Add) bool { return f.PartitionValues["p"] != nil })
+		if len(untouched) != manyFiles {
+			t.Errorf("the other partition has %d files, not %d", len(untouched), manyFiles)
+		}
+	})
 }
