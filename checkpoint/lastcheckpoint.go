@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -75,10 +76,11 @@ func ParseLastCheckpoint(data []byte) (*LastCheckpoint, error) {
 	l.Parts = int(parts)
 	if checksum != nil && len(data) <= maxChecked {
 		want, err := jsonChecksum(data)
-		if err != nil {
+		switch {
+		case errors.Is(err, errLongCanonical): // it stays unchecked, like a long text
+		case err != nil:
 			return nil, corrupt("%s: %v", lastCheckpointName, err)
-		}
-		if string(checksum) != want {
+		case string(checksum) != want:
 			return nil, corrupt("%s: its checksum is %s, not %s", lastCheckpointName, want, checksum)
 		}
 	}

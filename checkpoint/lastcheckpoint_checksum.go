@@ -4,12 +4,19 @@ import (
 	"bytes"
 	"crypto/md5"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
+
+// maxCanonical limits the canonical form, in bytes. It repeats the path for each scalar, so it can be quadratic in the
+// text. Real hints grow about tenfold.
+const maxCanonical = 32 * maxChecked
+
+var errLongCanonical = errors.New("the canonical form is too long")
 
 // jsonChecksum computes the checksum of a JSON object, leaving out its member checksum (protocol, "JSON checksum").
 // data must be valid JSON.
@@ -41,6 +48,7 @@ type canonicalizer struct {
 	data     []byte
 	at       int
 	pairs    []canonicalPair
+	size     int    // of all texts
 	unquoted []byte // scratch
 }
 
@@ -61,6 +69,10 @@ func (c *canonicalizer) value(path []byte) error {
 	text, err := c.appendScalar(append(path, '='))
 	if err != nil {
 		return err
+	}
+	c.size += len(text)
+	if c.size > maxCanonical {
+		return errLongCanonical
 	}
 	text = bytes.Clone(text)
 	c.pairs = append(c.pairs, canonicalPair{text: text, path: text[:len(path)]})

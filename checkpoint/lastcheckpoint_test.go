@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"errors"
+	"strings"
 	"testing"
 )
 
@@ -44,6 +45,14 @@ func TestLastCheckpoint(t *testing.T) {
 	}
 	if got, err := ParseLastCheckpoint(
 		[]byte(` {"version":3,"parts":null,"size":1,"v2Checkpoint":{"path":"x"}} `)); err != nil || got.Version != 3 {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+// The canonical form of this text would have 20 GB.
+func TestALongKeyWithManyValuesIsNotChecked(t *testing.T) {
+	text := `{"version":3,"checksum":"x","` + strings.Repeat("a", 200_000) + `":[` + strings.Repeat("0,", 100_000) + `0]}`
+	if got, err := ParseLastCheckpoint([]byte(text)); err != nil || got.Version != 3 {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
