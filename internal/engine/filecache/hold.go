@@ -12,7 +12,8 @@ import (
 const MaxHeld = 16 << 20
 
 // Hold downloads a distant data file, and returns a store that opens it from memory. So many files can be under way
-// while few are decoded. It returns s for a file that is near, large, or outside the table.
+// while few are decoded. It returns s for a file that is near, large, or outside the table. Callers plan their memory
+// by the adds, so it also returns s for a file that is larger than its add states.
 func Hold(ctx context.Context, s logstore.Store, add *action.Add) (logstore.Store, error) {
 	name, outside := action.FileName(add.Path)
 	if logstore.IsLocal(s) || outside != nil || add.Size > MaxHeld {
@@ -23,7 +24,7 @@ func Hold(ctx context.Context, s logstore.Store, add *action.Add) (logstore.Stor
 		return nil, err
 	}
 	defer f.Close() // only read: nothing is lost when closing fails
-	if logstore.Near(f) || f.Size() > MaxHeld {
+	if logstore.Near(f) || f.Size() > add.Size {
 		return s, nil
 	}
 	data := make([]byte, f.Size())
