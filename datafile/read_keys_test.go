@@ -1,10 +1,12 @@
 package datafile
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -122,5 +124,25 @@ func TestKeysRefuseAVectorBeyondTheFile(t *testing.T) {
 	_, got, err := readAll(t, table, rows.Source{Table: store}, adds[0], ReadOptions{Keys: longsNamed("id", 1)})
 	if err == nil {
 		t.Errorf("got the rows %v, and no error", got)
+	}
+}
+
+// A partition value without a zone is another instant in each zone, so the cache must not answer for one with another's.
+func TestKeysAreFoundInEachZone(t *testing.T) {
+	table := tableOf(t, "id:bigint,at:timestamp", []string{"at"}, nil)
+	store := &storetest.Mem{}
+	adds, err := table.Write(t.Context(), store, Options{},
+		seq(batchOf(t, table.ArrowSchema(), `[{"id": 1, "at": "2026-01-01T12:00:00Z"}]`)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	adds[0].PartitionValues["at"] = new("2026-01-01 12:00:00")
+	source := cachedSource(store)
+	for _, hours := range []int{1, 1, 1, 2} {
+		key := fmt.Sprintf(`[{"id": 1, "at": "2026-01-01T%d:00:00Z"}]`, 12-hours)
+		o := ReadOptions{Keys: batchOf(t, table.ArrowSchema(), key), Zone: time.FixedZone("", hours*60*60)}
+		if _, got, err := readAll(t, table, source, adds[0], o); err != nil || len(got) != 1 {
+			t.Errorf("%d hours east: got the rows %v, %v", hours, got, err)
+		}
 	}
 }

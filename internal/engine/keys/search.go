@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -59,7 +60,7 @@ type Search struct {
 
 	set     *Set
 	o       SearchOptions
-	variant string // distinguishes the indexes of a file that are for other columns or types
+	variant string // distinguishes the indexes of a file that are for other columns, types or zones
 
 	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
 	// partitions and stored are the columns of the set that have bounds. A point has them in this order.
@@ -80,6 +81,10 @@ func NewSearch(set *Set, o SearchOptions) *Search {
 	}
 	for _, c := range set.columns {
 		s.variant += fmt.Sprintf(" %q %d %s %d", c.Physical, c.Field.ID, c.Type, c.Field.Char)
+		if zone := o.Rows.Zone; zone != nil && c.Type.Kind == schema.Timestamp {
+			// The zone decides what partition values and old timestamps mean. Fixed zones may share a name.
+			s.variant += fmt.Sprint(" ", zone, time.Unix(0, 0).In(zone))
+		}
 	}
 	if o.Cache != nil {
 		o.Cache.NoteSearch(set.columns)
