@@ -103,6 +103,7 @@ func (m *maintainer) cleanLog(ctx context.Context) error {
 	}
 	cleaned, err := maintenance.CleanLog(ctx, m.log, maintenance.LogOptions{})
 	if err != nil {
+		m.cleanedOn.Store("") // so that the next checkpoint tries again
 		return err
 	}
 	return cleaned.Warning
