@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
@@ -42,8 +42,9 @@ func (s *timedStore) Put(ctx context.Context, name string, data []byte) error {
 }
 
 const (
-	oneDay    = 24 * time.Hour
-	weekFiles = 50 // in the table at any time
+	oneDay     = 24 * time.Hour
+	weekFiles  = 50 // in the table at any time
+	sidecarDir = deltalog.Dir + "/_sidecars"
 )
 
 // A table that nothing but this package looks after is as good after a week of commits as on its first day. Its log
@@ -53,6 +54,12 @@ const (
 // DELTASKIP_WEEK sets another pause, such as 1s, and lets Spark read the table if spark/setup.sh has installed it.
 func TestWeekOfCommits(t *testing.T) {
 	allcases.SkipIfShort(t)
+	for _, policy := range []string{"classic", "v2"} {
+		t.Run(policy, func(t *testing.T) { testWeek(t, policy) })
+	}
+}
+
+func testWeek(t *testing.T, policy string) {
 	pause, interval := 10*time.Minute, 10
 	if allcases.Wanted() {
 		pause = 2 * time.Minute
@@ -69,7 +76,7 @@ func TestWeekOfCommits(t *testing.T) {
 	}
 	w := &week{
 		store: &timedStore{}, pause: pause, perDay: int(oneDay / pause), interval: interval,
-		size: len(parquettest.FileOf(t, 0)),
+		size: len(parquettest.FileOf(t, 0)), policy: policy,
 	}
 	synctest.Test(t, w.play)
 
@@ -93,8 +100,9 @@ func TestWeekOfCommits(t *testing.T) {
 type week struct {
 	store            *timedStore
 	pause            time.Duration
-	perDay, interval int // commits
-	size             int // bytes of each data file
+	perDay, interval int    // commits
+	size             int    // bytes of each data file
+	policy           string // of checkpoints
 	newest           int64
 }
 
@@ -104,9 +112,17 @@ func (w *week) play(t *testing.T) {
 	m := *table.Head().Metadata
 	m.Configuration = map[string]string{
 		"delta.logRetentionDuration": "interval 1 day", "delta.deletedFileRetentionDuration": "interval 1 hour",
-		"delta.checkpointInterval": fmt.Sprint(w.interval),
+		"delta.checkpointInterval": fmt.Sprint(w.interval), "delta.checkpointPolicy": w.policy,
 	}
-	w.commit(t, table, &m, w.file(1))
+	actions := []action.Action{&m, w.file(1)}
+	if w.policy == "v2" {
+		features := []string{"v2Checkpoint"}
+		actions = append(actions, &action.Protocol{
+			MinReaderVersion: 3, MinWriterVersion: 7,
+			ReaderFeatures: features, WriterFeatures: append([]string{"appendOnly", "invariants"}, features...),
+		})
+	}
+	w.commit(t, table, actions...)
 	var days []health
 	for range 7 {
 		w.advance(t, table, w.perDay)
@@ -207,18 +223,35 @@ type health struct {
 	heap            int64 // bytes, including the store's index, but not the content of its files
 }
 
-func examine(t *testing.T, store *timedStore) (h health) {
+// logFiles returns the files of the log, and its sidecars.
+func logFiles(t *testing.T, store logstore.Store) (files []logstore.Entry) {
 	t.Helper()
-	for e, err := range store.List(t.Context(), deltalog.Dir, "") {
-		if err != nil {
-			t.Fatal(err)
-		}
-		h.files++
-		h.bytes += e.Size
-		if strings.HasSuffix(e.Name, ".checkpoint.parquet") {
-			h.checkpointBytes = e.Size
+	for _, dir := range []string{deltalog.Dir, sidecarDir} {
+		for e, err := range store.List(t.Context(), dir, "") {
+			if err != nil {
+				t.Fatal(err)
+			}
+			files = append(files, e)
 		}
 	}
+	return files
+}
+
+func examine(t *testing.T, store *timedStore) (h health) {
+	t.Helper()
+	for _, e := range logFiles(t, store) {
+		h.files++
+		h.bytes += e.Size
+	}
+	text, _, err := store.Get(t.Context(), deltalog.Dir+"/_last_checkpoint", 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	newest, err := checkpoint.ParseLastCheckpoint(text)
+	if err != nil || newest.SizeInBytes == 0 {
+		t.Fatalf("the hint is %s: %v", text, err)
+	}
+	h.checkpointBytes = newest.SizeInBytes
 	counted := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
 	checkWeekVersion(t, counted, nil)
 	h.requests = counted.Calls()
@@ -233,7 +266,7 @@ func examine(t *testing.T, store *timedStore) (h health) {
 // finds.
 func (w *week) readWithSpark(t *testing.T, versions []int64) {
 	dir := t.ArtifactDir()
-	if err := os.Mkdir(filepath.Join(dir, deltalog.Dir), 0o777); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, sidecarDir), 0o777); err != nil {
 		t.Fatal(err)
 	}
 	write := func(name string, data []byte) {
@@ -241,10 +274,7 @@ func (w *week) readWithSpark(t *testing.T, versions []int64) {
 			t.Fatal(err)
 		}
 	}
-	for e, err := range w.store.List(t.Context(), deltalog.Dir, "") {
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, e := range logFiles(t, w.store) {
 		data, _, err := w.store.Get(t.Context(), e.Name, e.Size)
 		if err != nil {
 			t.Fatal(err)
