@@ -12,8 +12,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
-// maxCanonical limits the canonical form, in bytes. It repeats the path for each scalar, so it can be quadratic in the
-// text. Real hints grow about tenfold.
+// maxCanonical limits the paths of the canonical form, in bytes. Each value repeats its path, so they can be quadratic
+// in the text.
 const maxCanonical = 32 * maxChecked
 
 var errLongCanonical = errors.New("the canonical form is too long")
@@ -48,7 +48,7 @@ type canonicalizer struct {
 	data     []byte
 	at       int
 	pairs    []canonicalPair
-	size     int    // of all texts
+	size     int    // of the paths of all values
 	unquoted []byte // scratch
 }
 
@@ -63,16 +63,16 @@ func (c *canonicalizer) next() byte {
 
 // value adds the pairs of the next value, which has the given path. It may overwrite the capacity of path.
 func (c *canonicalizer) value(path []byte) error {
+	c.size += len(path)
+	if c.size > maxCanonical {
+		return errLongCanonical
+	}
 	if b := c.next(); b == '{' || b == '[' {
 		return c.children(path)
 	}
 	text, err := c.appendScalar(append(path, '='))
 	if err != nil {
 		return err
-	}
-	c.size += len(text)
-	if c.size > maxCanonical {
-		return errLongCanonical
 	}
 	text = bytes.Clone(text)
 	c.pairs = append(c.pairs, canonicalPair{text: text, path: text[:len(path)]})

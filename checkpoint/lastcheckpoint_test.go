@@ -49,11 +49,14 @@ func TestLastCheckpoint(t *testing.T) {
 	}
 }
 
-// The canonical form of this text would have 20 GB.
+// The paths of these texts would have 20 GB.
 func TestALongKeyWithManyValuesIsNotChecked(t *testing.T) {
-	text := `{"version":3,"checksum":"x","` + strings.Repeat("a", 200_000) + `":[` + strings.Repeat("0,", 100_000) + `0]}`
-	if got, err := ParseLastCheckpoint([]byte(text)); err != nil || got.Version != 3 {
-		t.Errorf("got %+v, %v", got, err)
+	for _, value := range []string{"0", "[]"} {
+		values := strings.Repeat(value+",", 100_000) + value
+		text := `{"version":3,"checksum":"x","` + strings.Repeat("a", 200_000) + `":[` + values + `]}`
+		if got, err := ParseLastCheckpoint([]byte(text)); err != nil || got.Version != 3 {
+			t.Errorf("values %s: got %+v, %v", value, got, err)
+		}
 	}
 }
 
