@@ -20,6 +20,8 @@ const (
 	filesPerCompaction = 128
 	// gracePeriod is how long close lets maintenance go on. Kubernetes kills a process after 30 seconds.
 	gracePeriod = 15 * time.Second
+	// cleanRetry is the pause after a clean-up of the log has failed.
+	cleanRetry = time.Hour
 )
 
 // A maintainer compacts one table, writes its checkpoints, and deletes its expired files.
@@ -34,7 +36,7 @@ type maintainer struct {
 
 	filesToGo atomic.Int64 // until the next compaction
 	version   atomic.Int64 // of the last call
-	cleanedOn atomic.Value // the day of the last CleanLog
+	cleanAt   atomic.Int64 // when the next CleanLog is due, in Unix seconds
 }
 
 func newMaintainer(log *deltalog.Log, index *conflict.Index, committer *conflict.GroupCommitter) *maintainer {
@@ -97,14 +99,16 @@ func (m *maintainer) maintainLog(ctx context.Context, metadata *action.Metadata,
 
 // cleanLog is for a table that somebody else vacuums.
 func (m *maintainer) cleanLog(ctx context.Context) error {
-	today := time.Now().UTC().Format(time.DateOnly)
-	if m.cleanedOn.Swap(today) == today { // only whole days expire
+	const day = 24 * time.Hour
+	now := time.Now()
+	due := m.cleanAt.Load()
+	if now.Unix() < due || !m.cleanAt.CompareAndSwap(due, now.Add(cleanRetry).Unix()) {
 		return nil
 	}
 	cleaned, err := maintenance.CleanLog(ctx, m.log, maintenance.LogOptions{})
 	if err != nil {
-		m.cleanedOn.Store("") // so that the next checkpoint tries again
 		return err
 	}
+	m.cleanAt.Store(now.Truncate(day).Add(day).Unix()) // only whole days expire
 	return cleaned.Warning
 }
