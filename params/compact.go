@@ -56,7 +56,9 @@ type CompactGroup struct {
 
 // CompactResult tells what a compaction did.
 type CompactResult struct {
-	Groups []CompactGroup // what was planned; for DryRun, the other fields are empty
+	// Groups is what was planned. A call that starts over may also merge files that arrive meanwhile, which only the
+	// other fields count. For DryRun, the other fields are empty.
+	Groups []CompactGroup
 
 	Version      int64 // the last version that was committed; -1 if there was nothing to do
 	Commits      int

@@ -169,7 +169,8 @@ func (c *compactor) memoryFor(groups []*group) int64 {
 func (c *compactor) isHeavy(bytes int64) bool { return bytes >= c.o.TargetBytes/heavyShare }
 
 // beginHeavyWork merges the small files that writers add, which would pile up, until end is called. These merges are
-// part of the call, so they follow its options and count in its result.
+// part of the call: they keep to its partitions and its kind of files, and their commits count in its result. They take
+// a worker and some memory of their own.
 func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end func()) {
 	light := &compactor{table: c.table, automatic: true, current: c.current, lightOnly: true, taken: map[string]bool{}}
 	for _, g := range groups {
