@@ -127,7 +127,7 @@ func TestKeysRefuseAVectorBeyondTheFile(t *testing.T) {
 	}
 }
 
-// A partition value without a zone is another instant in each zone, so the cache must not answer for one with another's.
+// A partition value without a zone is another instant in each zone, so zones must not share an index.
 func TestKeysAreFoundInEachZone(t *testing.T) {
 	table := tableOf(t, "id:bigint,at:timestamp", []string{"at"}, nil)
 	store := &storetest.Mem{}

@@ -185,7 +185,7 @@ func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end fu
 	}
 	began := time.Now()
 	done := make(chan struct{})
-	var merged Result
+	merged := Result{Version: -1}
 	var merging sync.WaitGroup
 	merging.Go(func() {
 		err := guard.Call(func() error { return light.repeatUntil(ctx, done, o, &merged) })
@@ -199,20 +199,6 @@ func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end fu
 		merging.Wait()
 		addCommits(&c.result, merged)
 	}
-}
-
-// addCommits adds what one run has committed to a total.
-func addCommits(total *Result, run Result) {
-	if run.Commits == 0 {
-		return
-	}
-	total.Version = max(total.Version, run.Version)
-	total.Commits += run.Commits
-	total.FilesRemoved += run.FilesRemoved
-	total.BytesRemoved += run.BytesRemoved
-	total.FilesAdded += run.FilesAdded
-	total.BytesAdded += run.BytesAdded
-	total.Rows += run.Rows
 }
 
 // repeatUntil compacts whenever that is due, until done is closed. It adds its commits to total.

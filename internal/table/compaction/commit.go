@@ -246,18 +246,29 @@ func (c *compactor) describe(groups []*group) *action.CommitInfo {
 
 // count adds a commit to the result. Its files are the table's now.
 func (c *compactor) count(committed conflict.Committed, groups []*group) {
-	s := &c.result
-	s.Version = committed.Version
-	s.Commits++
+	one := Result{Version: committed.Version, Commits: 1}
 	for _, g := range groups {
-		s.FilesRemoved += g.Files
-		s.BytesRemoved += g.Bytes
-		s.Rows += g.rows
+		one.FilesRemoved += g.Files
+		one.BytesRemoved += g.Bytes
+		one.Rows += g.rows
 		for _, a := range g.adds {
-			s.FilesAdded, s.BytesAdded = s.FilesAdded+1, s.BytesAdded+a.Size
+			one.FilesAdded++
+			one.BytesAdded += a.Size
 			c.made[a.Path] = true
 		}
 		g.committed = true
 		g.adds = nil
 	}
+	addCommits(&c.result, one)
+}
+
+// addCommits adds what one run has committed to a total. A run without commits has only zeros, and version -1.
+func addCommits(total *Result, run Result) {
+	total.Version = max(total.Version, run.Version)
+	total.Commits += run.Commits
+	total.FilesRemoved += run.FilesRemoved
+	total.BytesRemoved += run.BytesRemoved
+	total.FilesAdded += run.FilesAdded
+	total.BytesAdded += run.BytesAdded
+	total.Rows += run.Rows
 }
