@@ -38,8 +38,11 @@ type Add struct {
 	Size             int64              // bytes
 	ModificationTime int64              // milliseconds since 1970-01-01T00:00:00Z
 	// DataChange is false if the commit only rearranges rows. It is true if the writer omitted the field.
-	DataChange              bool
-	Stats                   string // JSON text; empty if there is none
+	DataChange bool
+	// Stats is JSON text, or empty. A column's bounds exclude the file only if the text has all of these:
+	//
+	//	{"numRecords":9,"minValues":{"id":1},"maxValues":{"id":9},"nullCount":{"id":0}}
+	Stats                   string
 	Tags                    map[string]*string
 	DeletionVector          *DeletionVector
 	BaseRowID               *int64
@@ -83,8 +86,8 @@ type Key struct {
 // Key returns the identity of the file.
 func (a *Add) Key() Key { return Key{Path: a.Path, DV: a.DeletionVector.UniqueID()} }
 
-// Removal returns the action that removes the file. at is the time of the removal in milliseconds since 1970; nil
-// leaves it out.
+// Removal returns the action that removes the file. at is the time of the removal in milliseconds since 1970. Pass the
+// current time, because the retention of the file counts from it. nil leaves it out.
 //
 // The result lacks the tags that begin with "deltaskip.". They contain keys of rows, which must not outlive the file in
 // the log, and they are only ever read from adds.

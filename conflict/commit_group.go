@@ -63,7 +63,8 @@ type GroupCommitter struct {
 	joins    atomic.Bool  // a joiner uses the committer
 }
 
-// NewGroupCommitter is like [NewCommitter] for a group committer. The caller must close it.
+// NewGroupCommitter is like [NewCommitter] for a group committer. The caller must close it. With the zero options, it
+// ignores statistics. Most programs call [OpenCommitter] instead.
 func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (*GroupCommitter, error) {
 	if o.MaxMembers == 0 {
 		o.MaxMembers = 1000
@@ -113,7 +114,8 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 }
 
 // Commit is like [Committer.Commit]. If ctx ends while the transaction is being written, the error is an
-// [*OutcomeUnknownError]. If ctx ends earlier, nothing is written.
+// [*OutcomeUnknownError]. If ctx ends earlier, nothing is written. So don't pass a context that a signal cancels: use
+// [context.WithoutCancel], and call [GroupCommitter.Shutdown] to end the calls.
 //
 // The committer works on a copy. When Commit returns, the caller may reuse the transaction, its slices and its actions.
 func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committed, error) {

@@ -22,6 +22,8 @@ import (
 //
 // The index reports to the same Observer. For other options of the log or the index, use [OpenIndex] and
 // [NewGroupCommitter].
+//
+// The committer writes no checkpoints, and a table without them gets slow to open. The example shows how to add them.
 func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*GroupCommitter, error) {
 	if store == nil {
 		return nil, errors.New("conflict: a committer needs a store: pass one from logstore.OpenLocal or cloud.Open")

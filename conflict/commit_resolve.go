@@ -43,6 +43,9 @@ func (f Fate) String() string {
 
 // Resolve finds out what became of the transaction that an [OutcomeUnknownError] is about. If the transaction was
 // offered for a shared version and no version has decided it, Resolve withdraws it by writing a version without files.
+//
+// After [StillOpen] or an error, ask again later. The next commit of any writer decides. In an idle table, make an
+// empty one: call [GroupCommitter.Pause] with a function that does nothing.
 func (c *Committer) Resolve(ctx context.Context, e *OutcomeUnknownError) (Fate, error) {
 	if e.Offer != "" {
 		return c.resolveOffer(ctx, e)

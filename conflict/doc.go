@@ -16,6 +16,9 @@
 //	txn.Describe("UPDATE", "loader/1.2")
 //	committed, err := committer.Commit(ctx, txn)
 //
+// The example of [OpenCommitter] is a whole program. It removes files by [action.Add.Removal], and describes new ones
+// with their statistics.
+//
 // After [ErrConflict], redo the work in a new transaction, unless the error also matches [ErrAlreadyCommitted]. After
 // [ErrOutcomeUnknown], call [GroupCommitter.Resolve] first. If many calls change the same rows, commit through a
 // [Joiner].

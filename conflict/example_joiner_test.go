@@ -15,7 +15,8 @@ import (
 // Each caller draws the next free id. All want the same key, so those that wait together become one transaction.
 func ExampleJoiner() {
 	ctx := context.Background()
-	committer, err := conflict.OpenCommitter(ctx, exampleTable(), conflict.GroupOptions{})
+	store := exampleTable() // for a real table: logstore.OpenLocal(dir)
+	committer, err := conflict.OpenCommitter(ctx, store, conflict.GroupOptions{})
 	if err != nil {
 		fmt.Println(err)
 		return

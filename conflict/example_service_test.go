@@ -21,40 +21,33 @@ import (
 // answer.
 func ExampleGroupCommitter() {
 	ctx := context.Background()
-	log := deltalog.Open(exampleTable(), deltalog.Options{})
-	snapshot, err := log.Snapshot(ctx, deltalog.SnapshotOptions{})
+	store := exampleTable() // for a real table: logstore.OpenLocal(dir)
+	committer, err := conflict.OpenCommitter(ctx, store, conflict.GroupOptions{})
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	defer snapshot.Close()
+	defer committer.Close()
 
-	group, err := conflict.NewGroupCommitter(ctx, log, conflict.GroupOptions{})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer group.Close()
 	var writers sync.WaitGroup
 	for i := range 8 {
 		writers.Go(func() {
-			txn := &conflict.Transaction{Actions: []action.Action{
-				&action.Add{
-					Path: fmt.Sprintf("batch-%d.parquet", i), PartitionValues: map[string]*string{}, DataChange: true,
-				},
-				&action.Txn{AppID: fmt.Sprintf("source-%d", i), Version: 1}, // so that a repeated batch is noticed
-			}}
-			if err := txn.ReadFrom(snapshot); err != nil {
+			txn, err := committer.Index().Begin(ctx)
+			if err != nil {
 				fmt.Println(err)
 				return
 			}
-			if _, err := group.Commit(ctx, txn); err != nil {
+			txn.Actions = []action.Action{
+				&action.Add{Path: fmt.Sprintf("batch-%d.parquet", i), Size: 1, DataChange: true},
+				&action.Txn{AppID: fmt.Sprintf("source-%d", i), Version: 1}, // so that a repeated batch is noticed
+			}
+			if _, err := committer.Commit(ctx, txn); err != nil {
 				fmt.Println(err)
 			}
 		})
 	}
 	writers.Wait()
-	after, err := log.Snapshot(ctx, deltalog.SnapshotOptions{})
+	after, err := committer.Log().Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -67,7 +60,7 @@ func ExampleGroupCommitter() {
 // A conflict is an error that contains the facts.
 func ExampleConflict() {
 	ctx := context.Background()
-	store := exampleTable()
+	store := exampleTable() // for a real table: logstore.OpenLocal(dir)
 	log := deltalog.Open(store, deltalog.Options{})
 	snapshot, err := log.Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
@@ -83,7 +76,7 @@ func ExampleConflict() {
 		fmt.Println(err)
 		return
 	}
-	appendMeanwhile(ctx, store)
+	appendMeanwhile(ctx, store) // another writer adds the ids 1000 to 1009
 	committer, err := conflict.NewCommitter(ctx, log,
 		conflict.CommitOptions{Options: conflict.Options{Mode: conflict.Stats}})
 	if err != nil {
@@ -128,7 +121,7 @@ func ExampleReadKeys() {
 // Counters are for metrics, and a logger is for people. Both receive every event.
 func ExampleObservers() {
 	ctx := context.Background()
-	store := exampleTable()
+	store := exampleTable() // for a real table: logstore.OpenLocal(dir)
 	log := deltalog.Open(store, deltalog.Options{})
 	var counters conflict.Counters
 	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
@@ -154,7 +147,7 @@ func ExampleObservers() {
 		fmt.Println(err)
 		return
 	}
-	appendMeanwhile(ctx, store)
+	appendMeanwhile(ctx, store) // another writer adds the ids 1000 to 1009
 	if _, err := checker.Check(ctx, txn, conflict.Newest); err != nil {
 		fmt.Println(err)
 		return

@@ -154,9 +154,10 @@ func newWriter() *writer {
 		data, _, err := w.store.Get(ctx, name, 1<<20)
 		return bytes.NewReader(data), err
 	}
+	const schema = `{"type":"struct","fields":[{"name":"id","type":"long"}]}`
 	features := []string{"deletionVectors"}
 	table := &action.Metadata{
-		ID: "t", Format: action.Format{Provider: "parquet"}, SchemaString: metadata.SchemaString,
+		ID: "t", Format: action.Format{Provider: "parquet"}, SchemaString: schema,
 		Configuration: map[string]string{"delta.enableDeletionVectors": "true"},
 	}
 	w.write(must(w.engine.Check(w.ctx, &conflict.Transaction{ReadVersion: -1, Actions: []action.Action{

@@ -21,7 +21,8 @@ import (
 )
 
 // SelectFiles returns the files of a snapshot in which a read may match a row, in log order. It adds the read to Reads,
-// and the files to ReadFiles unless it has them. The caller may change the adds.
+// and the files to ReadFiles unless it has them. The caller may change the adds. The files may also hold rows that
+// the read doesn't match, which a rewrite has to copy.
 //
 // The snapshot must be the one that was passed to [Transaction.ReadFrom]. Set Env first, if at all. On error the
 // transaction is unchanged.

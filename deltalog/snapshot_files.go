@@ -16,18 +16,23 @@ import (
 
 // BatchOptions control how the adds of a snapshot are read.
 type BatchOptions struct {
-	Stats  colstats.Options
-	Prune  func(rowGroups *colstats.Batch) []uint64 // as in [checkpoint.Scan]
-	Left   *checkpoint.Left                         // as in [checkpoint.Scan]
-	Report *checkpoint.Report                       // as in [checkpoint.Scan]
-	Paths  bool                                     // as in [checkpoint.Scan]
+	Stats colstats.Options
+	// Prune lets the scan skip the statistics of files that can't match. Pass the result of vectorized's Program.Prune.
+	// [checkpoint.Scan] has the details of this field and the next three.
+	Prune func(rowGroups *colstats.Batch) []uint64
+	// Left is optional. It receives the adds that Prune has excluded.
+	Left *checkpoint.Left
+	// Report is optional. The costs of the scan are added to it.
+	Report *checkpoint.Report
+	// Paths announces that you need the path of every add that Prune keeps. The scan then reads them ahead.
+	Paths bool
 }
 
 // Batches yields the adds of the snapshot in log order, with the statistics that the layout demands. A batch is valid
 // only until the next iteration; call Retain to keep it. Iteration stops at the first error.
 //
 // At a damaged page of the checkpoint, Batches goes on with the remaining files from an older checkpoint. It can't do
-// so for paths and whole adds that are read on demand: use [Snapshot.WithFallback] for these.
+// so for whole adds, or for paths without the option Paths: use [Snapshot.WithFallback] for these.
 func (s *Snapshot) Batches(
 	ctx context.Context, layout *colstats.Layout, o BatchOptions,
 ) iter.Seq2[*colstats.Batch, error] {

@@ -15,8 +15,8 @@
 //		fmt.Println(file.Path)
 //	}
 //
-// The snapshot comes from package deltalog, and its method Table returns the schema. For adds that you already hold,
-// use [colstats.Batches].
+// The example of [Program.Survivors] also opens the snapshot and gets its schema. For adds that you already hold, use
+// [colstats.Batches].
 //
 // A file is left out only if its statistics or partition values prove that no row matches. After an error, any file may
 // match. [Program.First] stops at the first survivor, and [Program.Scan] returns bitmaps. [Program.Why] explains why a

@@ -10,7 +10,7 @@ import (
 
 // A Survivor is a file that no proof excludes.
 type Survivor struct {
-	Path    string  // as the log spells it
+	Path    string  // percent-encoded, as in the log; action.FileName returns the name of the file
 	Verdict Verdict // Some, or All if [Options].Verdicts is set and every live row matches
 }
 
