@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"flag"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -12,102 +10,96 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
+	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
-var printsRates = flag.Bool("rates", false, "let TestReplicas print the rates of all routes, which takes minutes")
-
-// A deployment is the replicas of a service behind a load balancer.
-type deployment struct {
-	open     route
-	shared   bool // the table has shared versions
-	replicas int
-	hot      bool // each MERGE of every fourth caller has one id in common
-
-	rows             int64
-	callers          int
-	settling, length time.Duration
-}
-
 // TestReplicas measures in simulated time, so its rates don't depend on the machine.
 func TestReplicas(t *testing.T) {
-	if *printsRates {
-		printRates(t)
-		return
+	simulate := func(replicas int, settling, length time.Duration) (rate float64, longest time.Duration) {
+		d := deployment{
+			load: load{callers: 12, replicas: replicas, hot: true},
+			open: engineRoute, shared: true, rows: 20_000, settling: settling, length: length,
+		}
+		var m measurement
+		synctest.Test(t, func(t *testing.T) { m = d.measure(t) })
+		return m.merges / length.Seconds(), m.longest
 	}
-	d := deployment{open: engineRoute, shared: true, hot: true, rows: 20_000, callers: 12}
-	d.replicas, d.length = 1, 2*time.Second
-	alone, _ := d.measure(t)
-	d.replicas, d.settling, d.length = 2, 5*time.Second, 5*time.Second
-	if rate, longest := d.measure(t); rate < alone/6 || longest > 10*time.Second {
+	alone, _ := simulate(1, 0, 2*time.Second)
+	if rate, longest := simulate(2, 5*time.Second, 5*time.Second); rate < alone/6 || longest > 10*time.Second {
 		t.Errorf("%.0f MERGEs a second, against %.0f in one replica; a call has waited for %v", rate, alone, longest)
 	}
 }
 
-func printRates(t *testing.T) {
-	for _, r := range []struct {
-		name   string
-		open   route
-		shared bool
-	}{
-		{"`Table.Transact`", tableRoute, false},
-		{"the same with shared versions", tableRoute, true},
-		{"[examples/committer](../examples/committer), with shared versions", engineRoute, true},
-	} {
-		row := "| " + r.name
-		d := deployment{open: r.open, shared: r.shared, rows: 1e6, callers: callers}
-		d.settling, d.length = 10*time.Second, 10*time.Second
-		for _, d.replicas = range []int{1, 2, 4} {
-			d.hot = false
-			random, _ := d.measure(t)
-			d.hot = true
-			hot, _ := d.measure(t)
-			row += fmt.Sprintf(" | %.0f (%.0f)", random, hot)
-		}
-		fmt.Println(row, "|")
-	}
+// A load is callers who send their MERGEs through a load balancer, to the replicas of a service.
+type load struct {
+	callers, replicas int
+	hot               bool // each MERGE of every fourth caller has one id in common
 }
 
-// measure returns the MERGEs a second after the replicas have settled, and the longest wait of all.
-func (d deployment) measure(t *testing.T) (rate float64, longest time.Duration) {
-	synctest.Test(t, func(t *testing.T) {
-		objects := new(bucket.Bucket)
-		near := load{rows: d.rows}.create(t, objects.Store(bucket.Line{}), d.shared)
-		var replicas []func(context.Context, visits) error
-		for i := range d.replicas {
-			count, end := d.open(t, objects.Connect(bucket.Line{Trip: storetest.Trip, Seed: uint64(i)}))
-			defer end()
-			replicas = append(replicas, count)
-		}
-		var calls, done, sent atomic.Int64
-		var over atomic.Bool
-		var mu sync.Mutex
-		var all sync.WaitGroup
-		for caller := range d.callers {
-			all.Go(func() {
-				for !over.Load() {
-					more, began := d.draw(caller), time.Now()
-					if err := replicas[int(calls.Add(1))%len(replicas)](t.Context(), more); err != nil {
-						t.Error(err)
-						return
-					}
-					done.Add(1)
-					sent.Add(int64(len(more)))
-					mu.Lock()
-					longest = max(longest, time.Since(began))
-					mu.Unlock()
+// A deployment is a load on a table.
+type deployment struct {
+	load
+	open   route
+	shared bool // the table has shared versions
+	rows   int64
+	timing bucket.Timing
+
+	settling, length time.Duration
+}
+
+// A measurement covers the time after the replicas have settled.
+type measurement struct {
+	merges, requests float64
+	processor        time.Duration
+	longest          time.Duration // of all calls, also the earlier ones
+}
+
+// measure runs the load, and checks that the table has each visit once.
+func (d deployment) measure(t testing.TB) (m measurement) {
+	objects := new(bucket.Bucket)
+	near := createCounters(t, objects.Store(bucket.Line{}), d.rows, d.shared)
+	var calls, done, sent, requests atomic.Int64
+	countRequest := func(bucket.Op, string, int64) { requests.Add(1) }
+	var replicas []func(context.Context, visits) error
+	for i := range d.replicas {
+		line := bucket.Line{Trip: storetest.Trip, Timing: d.timing, Seed: uint64(i), Sent: countRequest}
+		count, end := d.open(t, objects.Connect(line))
+		defer end()
+		replicas = append(replicas, count)
+	}
+	var over atomic.Bool
+	var mu sync.Mutex // guards m.longest
+	var all sync.WaitGroup
+	for caller := range d.callers {
+		all.Go(func() {
+			for !over.Load() {
+				more := d.draw(caller)
+				began := time.Now()
+				if err := replicas[int(calls.Add(1))%len(replicas)](t.Context(), more); err != nil {
+					t.Error(err)
+					return
 				}
-			})
-		}
-		time.Sleep(d.settling)
-		before := done.Load()
-		time.Sleep(d.length)
-		rate = float64(done.Load()-before) / d.length.Seconds()
-		over.Store(true)
-		all.Wait()
-		checkVisits(t, near, sent.Load())
-	})
-	return rate, longest
+				done.Add(1)
+				sent.Add(int64(len(more)))
+				mu.Lock()
+				m.longest = max(m.longest, time.Since(began))
+				mu.Unlock()
+			}
+		})
+	}
+	time.Sleep(d.settling)
+	done.Store(0)
+	requests.Store(0)
+	used := cputime.Used()
+	time.Sleep(d.length)
+	m.merges = float64(done.Load())
+	m.requests = float64(requests.Load())
+	m.processor = cputime.Used() - used
+	over.Store(true)
+	all.Wait()
+	checkVisits(t, near, sent.Load())
+	return m
 }
 
 func (d deployment) draw(caller int) visits {
