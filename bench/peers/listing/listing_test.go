@@ -28,7 +28,7 @@ func TestPathsMustAgree(t *testing.T) {
 	}
 }
 
-func TestReportComparesWithTheFasterPeer(t *testing.T) {
+func TestReportComparesWithTheFastestPeer(t *testing.T) {
 	selected := &selection{
 		local:      []float64{0.03, 0.01, 0.02},
 		remote:     []float64{0.4, 0.9, 0.5},
@@ -36,12 +36,13 @@ func TestReportComparesWithTheFasterPeer(t *testing.T) {
 	}
 	got := markdown("both", []row{
 		{"id", 20, readrace.Times{readrace.Ours: 0.01, "DuckDB": 0.2, "Polars": 0.08}, selected},
-		{"day", 1400, readrace.Times{readrace.Ours: 0.1, "DuckDB": 0.05}, selected},
+		{"day", 1400, readrace.Times{readrace.Ours: 0.1, "DuckDB": 0.05, "Polars": 0.32}, selected},
 	})
 	for _, want := range []string{
-		"| speedup | SelectFiles | from 50 ms away | MB |",
-		"| id | 20 | 10 | 80 (Polars) | 8.00 | 20 | 500 | 12.0 |",
-		"In `both`, the geometric mean of the speedups is 2.00. The worst is 0.50, for `day`.",
+		"| read | files | deltaskip | DuckDB | Polars | speedup | SelectFiles | from 50 ms away | MB |",
+		"| id | 20 | 10 | 200 | 80 | 8.00 | 20 | 500 | 12.0 |",
+		"| day | 1400 | 100 | 50 | 320 | 0.50 |",
+		"| geometric mean |  | 32 | 100 | 160 | 2.00 |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the report lacks %q:\n%s", want, got)

@@ -1,4 +1,4 @@
-// Command listing lets deltaskip, DuckDB and Polars list the files that reads may match, on one thread. The table is in
+// Command listing lets deltaskip, DuckDB, Polars and Delta Kernel list the files that reads may match. The table is in
 // use: it has tombstones, and commits after its checkpoint. See ../README.md.
 package main
 

@@ -1,15 +1,16 @@
-"""peers.py TABLE SEED lets DuckDB and Polars list the files of a table in use that reads may match."""
+"""peers.py TABLE SEED lets DuckDB, Polars and Delta Kernel list the files of a table in use that reads may match."""
 
 import json
 import random
 import re
 import sys
 from collections.abc import Callable
-from functools import reduce
+from functools import partial, reduce
 from pathlib import Path
 from typing import NamedTuple
 
 import polars as pl
+from delta_kernel import Alternatives, Kernel, Term
 from turns import Offer, Spelling, connect, quoted, serve
 from used_log import COLUMNS, DAY, checkpoint_of, physical, version_of
 
@@ -40,9 +41,13 @@ LEAVES = all_leaves()
 
 
 class Read(NamedTuple):
-    """A predicate for deltaskip, and the conditions by which a peer finds its files. An empty one keeps all files."""
+    """A predicate for deltaskip and Delta Kernel, and the conditions by which DuckDB and Polars find its files.
+
+    An empty condition keeps all files.
+    """
 
     sql: str
+    alternatives: Alternatives
     on_partition: str = ""
     on_leaves: str = ""
 
@@ -58,16 +63,54 @@ def overlaps(column: str, low: object, high: object) -> str:
     return f"coalesce({leaf_name('min', column)} <= {high} AND {leaf_name('max', column)} >= {low}, true)"
 
 
-def equal(column: str, value: object) -> Read:
-    return Read(f"{column} = {value}", on_leaves=overlaps(column, value, value))
+def term(column: str, low: object, high: object) -> Term:
+    return Term(column, (str(low), str(high)))
 
 
-def in_partitions(days: str) -> Read:
-    return Read(days, on_partition=days)
+def equal(column: str, value: object, literal: str = "{}") -> Read:
+    """The literal is a format that turns the value into SQL."""
+    sql = literal.format(value)
+    return Read(f"{column} = {sql}", [[term(column, value, value)]], on_leaves=overlaps(column, sql, sql))
 
 
-def in_partitions_between(days: str, column: str, low: object, high: object) -> Read:
-    return Read(f"{days} AND {column} BETWEEN {low} AND {high}", days, overlaps(column, low, high))
+def among(column: str, values: list[int]) -> Read:
+    return Read(
+        f"{column} IN ({', '.join(map(str, values))})",
+        [[term(column, value, value)] for value in values],
+        on_leaves=" OR ".join(overlaps(column, value, value) for value in values),
+    )
+
+
+def during(column: str, begin: str, end: str) -> Read:
+    return Read(
+        f"{column} BETWEEN TIMESTAMP '{begin}Z' AND TIMESTAMP '{end}Z'",
+        [[term(column, begin, end)]],
+        on_leaves=overlaps(column, f"TIMESTAMP '{begin}'", f"TIMESTAMP '{end}'"),
+    )
+
+
+def begins_with(column: str, prefix: str) -> Read:
+    return Read(
+        f"{column} LIKE '{prefix}%'",
+        [[term(column, prefix, f"{prefix}~")]],
+        on_leaves=overlaps(column, f"'{prefix}'", f"'{prefix}~'"),
+    )
+
+
+def in_days(first: str, last: str) -> Read:
+    sql = f"day = DATE '{first}'" if first == last else f"day BETWEEN DATE '{first}' AND DATE '{last}'"
+    return Read(sql, [[term("day", first, last)]], on_partition=sql)
+
+
+def and_between(days: Read, column: str, low: object, high: object, literal: str = "{}") -> Read:
+    low_sql = literal.format(low)
+    high_sql = literal.format(high)
+    return Read(
+        f"{days.sql} AND {column} BETWEEN {low_sql} AND {high_sql}",
+        [[*terms, term(column, low, high)] for terms in days.alternatives],
+        days.on_partition,
+        overlaps(column, low_sql, high_sql),
+    )
 
 
 def choose_reads(rng: random.Random) -> dict[str, Read]:
@@ -77,24 +120,22 @@ def choose_reads(rng: random.Random) -> dict[str, Read]:
     ids = [number() for _ in range(20)]
     prefix = f"customer-{number() // 100_000:05}"
     hour = f"2026-01-0{rng.randint(2, 9)} 10"
-    day = "day = DATE '2025-06-01'"
-    week = "day BETWEEN DATE '2025-06-01' AND DATE '2025-06-07'"
+    day = in_days("2025-06-01", "2025-06-01")
+    week = in_days("2025-06-01", "2025-06-07")
     return {
         "id": equal("id", number()),
-        "ids": Read(f"id IN ({', '.join(map(str, ids))})", on_leaves=" OR ".join(overlaps("id", i, i) for i in ids)),
-        "seen": Read(
-            f"seen BETWEEN TIMESTAMP '{hour}:10:00Z' AND TIMESTAMP '{hour}:11:00Z'",
-            on_leaves=overlaps("seen", f"TIMESTAMP '{hour}:10:00'", f"TIMESTAMP '{hour}:11:00'"),
-        ),
-        "customer": equal("customer", f"'customer-{number():010}'"),
-        "like": Read(f"customer LIKE '{prefix}%'", on_leaves=overlaps("customer", f"'{prefix}'", f"'{prefix}~'")),
-        "amount": equal("amount", f"CAST({number() // 100}.25 AS DECIMAL(38,18))"),
+        "ids": among("id", ids),
+        "seen": during("seen", f"{hour}:10:00", f"{hour}:11:00"),
+        "customer": equal("customer", f"customer-{number():010}", "'{}'"),
+        "like": begins_with("customer", prefix),
+        # Delta Kernel wants all digits of the scale.
+        "amount": equal("amount", f"{number() // 100}.{'25':0<18}", "CAST({} AS DECIMAL(38,18))"),
         "nested": equal("device.serial", number()),
-        "null": Read("note IS NULL", on_leaves="coalesce(nulls_note > 0, true)"),
-        "day": in_partitions(day),
-        "day+id": in_partitions_between(day, "id", 400_000_000, 410_000_000),
-        "week+customer": in_partitions_between(week, "customer", "'customer-0400000000'", "'customer-0401000000'"),
-        "quarter": in_partitions("day BETWEEN DATE '2025-04-01' AND DATE '2025-06-30'"),
+        "null": Read("note IS NULL", [[Term("note")]], on_leaves="coalesce(nulls_note > 0, true)"),
+        "day": day,
+        "day+id": and_between(day, "id", 400_000_000, 410_000_000),
+        "week+customer": and_between(week, "customer", "customer-0400000000", "customer-0401000000", "'{}'"),
+        "quarter": in_days("2025-04-01", "2025-06-30"),
     }
 
 
@@ -177,10 +218,22 @@ class Log:
         return find
 
 
+def kernel_spellings(kernel: Kernel, read: Read) -> list[Spelling]:
+    forms = {"as written": read.alternatives}
+    if not read.on_leaves:
+        # Without a condition on a data column, the kernel takes three times as long. This one is true for every file.
+        forms["with any id"] = [[*terms, term("id", 0, 2**62)] for terms in read.alternatives]
+    return [
+        Spelling("Delta Kernel", name, partial(kernel.paths, alternatives), clock=kernel.clock)
+        for name, alternatives in forms.items()
+    ]
+
+
 def main(table: Path, seed: int) -> None:
     log = Log(table)
+    kernel = Kernel(table)
     reads = choose_reads(random.Random(seed))
-    serve([Offer(name, read.sql, log.spellings(read)) for name, read in reads.items()])
+    serve([Offer(name, read.sql, log.spellings(read) + kernel_spellings(kernel, read)) for name, read in reads.items()])
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/readrace"
@@ -15,15 +16,12 @@ type row struct {
 	selection *selection // nil without -adds
 }
 
-func (r row) cells() []string {
-	peer := r.times.FasterPeer()
-	cells := []string{
-		r.read,
-		fmt.Sprint(r.files),
-		readrace.Milliseconds(r.times[readrace.Ours]),
-		fmt.Sprintf("%s (%s)", readrace.Milliseconds(r.times[peer]), peer),
-		fmt.Sprintf("%.2f", r.times.Speedup()),
+func (r row) cells(programs []string) []string {
+	cells := []string{r.read, fmt.Sprint(r.files)}
+	for _, program := range programs {
+		cells = append(cells, readrace.Milliseconds(r.times[program]))
 	}
+	cells = append(cells, fmt.Sprintf("%.2f", r.times.Speedup()))
 	if r.selection == nil {
 		return cells
 	}
@@ -34,17 +32,35 @@ func (r row) cells() []string {
 	)
 }
 
-// markdown returns the table of a shape, and its summary. It needs at least one row.
+// means returns the last line of a table. Its speedup is the mean of those of the reads, so the peer may change from
+// read to read.
+func means(rows []row, programs []string) []string {
+	mean := func(figure func(readrace.Times) float64) float64 {
+		var figures []float64
+		for _, r := range rows {
+			figures = append(figures, figure(r.times))
+		}
+		return readrace.GeometricMean(figures)
+	}
+	cells := []string{"geometric mean", ""}
+	for _, program := range programs {
+		seconds := mean(func(t readrace.Times) float64 { return t[program] })
+		cells = append(cells, readrace.Milliseconds(seconds))
+	}
+	return append(cells, fmt.Sprintf("%.2f", mean(readrace.Times.Speedup)))
+}
+
+// markdown returns the table of a shape. It needs at least one row, and the same programs in all rows.
 func markdown(shape string, rows []row) string {
-	header := []string{"`" + shape + "`; times in ms", "files", readrace.Ours, "faster peer", "speedup"}
+	programs := append([]string{readrace.Ours}, rows[0].times.Peers()...)
+	header := slices.Concat([]string{"read", "files"}, programs, []string{"speedup"})
 	if rows[0].selection != nil {
 		header = append(header, "SelectFiles", "from 50 ms away", "MB")
 	}
 	var cells [][]string
-	speedups := map[string]float64{}
 	for _, r := range rows {
-		cells = append(cells, r.cells())
-		speedups[r.read] = r.times.Speedup()
+		cells = append(cells, r.cells(programs))
 	}
-	return readrace.Markdown(header, cells) + "\n" + readrace.Summary("In `"+shape+"`", speedups)
+	cells = append(cells, means(rows, programs))
+	return fmt.Sprintf("Shape `%s`, in ms:\n\n%s", shape, harness.Markdown(header, cells))
 }

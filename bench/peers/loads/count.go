@@ -59,7 +59,7 @@ func (c *command) count(ctx context.Context, picture string) error {
 				return fmt.Errorf("%s in %d rows: %w", l.name, rows, err)
 			}
 			costs = append(costs, cost{call: l.name, rows: rows, cold: cold, warm: warm})
-			table := []string{l.name, amount(float64(rows)), fmt.Sprint(len(files)), size(bytesOf(files))}
+			table := []string{l.name, harness.Amount(float64(rows)), fmt.Sprint(len(files)), size(bytesOf(files))}
 			printRow(c.out, slices.Concat(table, trafficCells(cold), trafficCells(warm))...)
 		}
 		if err := os.RemoveAll(dir); err != nil {

@@ -273,7 +273,7 @@ func (c *command) follow(ctx context.Context, j job, location string, traffic fu
 		}
 		each := p.Traffic.Minus(periods[i-1].Traffic).Per(p.Operations)
 		printRow(c.out, slices.Concat(
-			[]string{j.name(), j.Shape, amount(float64(j.Rows)), amount(p.Operations / p.Seconds)},
+			[]string{j.name(), j.Shape, harness.Amount(float64(j.Rows)), harness.Amount(p.Operations / p.Seconds)},
 			[]string{seconds(p.Median), seconds(p.P99), seconds(p.Longest)},
 			trafficCells(each),
 			[]string{seconds(periods[0].Seconds), fmt.Sprint(p.PeakKiB >> 10)},

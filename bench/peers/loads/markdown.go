@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
@@ -17,17 +16,7 @@ func printHead(w io.Writer, names ...string) {
 func printRow(w io.Writer, cells ...string) { fmt.Fprintln(w, "|", strings.Join(cells, " | "), "|") }
 
 func trafficCells(t harness.Traffic) []string {
-	return []string{amount(t.Gets), amount(t.Puts), size(t.Read), size(t.Written)}
-}
-
-// amount formats a number that isn't negative with three significant digits: 0.0123, 12,300.
-func amount(x float64) string {
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', 3, 64), 64) // parses what was just formatted
-	text := strconv.FormatFloat(rounded, 'f', -1, 64)
-	for i := len(text) - 3; rounded >= 1000 && i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
+	return []string{harness.Amount(t.Gets), harness.Amount(t.Puts), size(t.Read), size(t.Written)}
 }
 
 func seconds(s float64) string { return fmt.Sprintf("%.2f s", s) }
@@ -36,9 +25,9 @@ func seconds(s float64) string { return fmt.Sprintf("%.2f s", s) }
 func size(bytes float64) string {
 	for _, unit := range []string{"B", "KB", "MB"} {
 		if bytes < 1000 {
-			return amount(bytes) + " " + unit
+			return harness.Amount(bytes) + " " + unit
 		}
 		bytes /= 1000
 	}
-	return amount(bytes) + " GB"
+	return harness.Amount(bytes) + " GB"
 }

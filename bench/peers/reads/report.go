@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 
+	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/readrace"
 )
 
@@ -42,7 +43,7 @@ func markdown(rows []row) string {
 	for _, r := range rows {
 		cells = append(cells, r.cells())
 	}
-	text := readrace.Markdown(header, cells) + "\n"
+	text := harness.Markdown(header, cells) + "\n"
 	for _, place := range places {
 		speedups := map[string]float64{}
 		for _, r := range rows {

@@ -1,4 +1,4 @@
-// Package readrace has what ./reads and ./listing share. In both, deltaskip, DuckDB and Polars take turns at the same
+// Package readrace has what ./reads and ./listing share. In both, deltaskip and its peers take turns at the same
 // reads, on one thread. A Python script chooses the reads, and serves the peers' turns with turns.py.
 package readrace
 
@@ -29,7 +29,7 @@ type Spelling struct {
 	Place         string // from which the peer reads, if the comparison has several places
 }
 
-// Peers is the process of DuckDB and Polars, for one table.
+// Peers is the process of the other programs, for one table.
 type Peers struct {
 	Reads []Read // those that match -step
 
@@ -92,7 +92,7 @@ func Compare[A Answer[A]](p *Peers, spellings []Spelling, find func() (A, error)
 	}
 	fastest := Times{}
 	for _, each := range all {
-		log.Printf("  %-18s %8.2f ms, %d files", each.Name, 1000*each.Seconds(), each.Last().Count)
+		log.Printf("  %-26s %8.2f ms, %d files", each.Name, 1000*each.Seconds(), each.Last().Count)
 		fastest.Offer(programs[each], each.Seconds())
 	}
 	return fastest, found, nil

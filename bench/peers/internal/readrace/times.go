@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 )
 
 // Times has the median seconds of each program's fastest spelling.
@@ -18,15 +17,28 @@ func (t Times) Offer(program string, seconds float64) {
 	}
 }
 
-// FasterPeer returns the name of the peer with the shortest time.
-func (t Times) FasterPeer() string {
-	peers := maps.Clone(t)
-	delete(peers, Ours)
-	return least(peers)
+// Peers returns the names of the other programs, in alphabetical order.
+func (t Times) Peers() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t)), func(name string) bool { return name == Ours })
 }
 
-// Speedup returns how many times as fast as the faster peer deltaskip is.
-func (t Times) Speedup() float64 { return t[t.FasterPeer()] / t[Ours] }
+// Speedup returns how many times as fast as the fastest peer deltaskip is.
+func (t Times) Speedup() float64 {
+	fastest := math.Inf(1)
+	for _, peer := range t.Peers() {
+		fastest = min(fastest, t[peer])
+	}
+	return fastest / t[Ours]
+}
+
+// GeometricMean returns the mean of some positive figures, in which each factor counts the same.
+func GeometricMean(figures []float64) float64 {
+	var logarithms float64
+	for _, figure := range figures {
+		logarithms += math.Log(figure)
+	}
+	return math.Exp(logarithms / float64(len(figures)))
+}
 
 // least returns the first name, in alphabetical order, that has the least figure.
 func least(figures map[string]float64) string {
@@ -51,24 +63,10 @@ func Milliseconds(seconds float64) string {
 	return fmt.Sprintf("%.0f", ms)
 }
 
-// Markdown returns a table.
-func Markdown(header []string, rows [][]string) string {
-	rule := slices.Repeat([]string{"---"}, len(header))
-	var text strings.Builder
-	for _, cells := range append([][]string{header, rule}, rows...) {
-		fmt.Fprintf(&text, "| %s |\n", strings.Join(cells, " | "))
-	}
-	return text.String()
-}
-
 // Summary returns a list item with the geometric mean and the worst of the speedups, which are keyed by read. The item
 // begins with the scope, such as "From disk".
 func Summary(scope string, speedups map[string]float64) string {
-	var logarithms float64
-	for _, speedup := range speedups {
-		logarithms += math.Log(speedup)
-	}
-	mean := math.Exp(logarithms / float64(len(speedups)))
+	mean := GeometricMean(slices.Collect(maps.Values(speedups)))
 	worst := least(speedups)
 	return fmt.Sprintf("- %s, the geometric mean of the speedups is %.2f. The worst is %.2f, for `%s`.\n",
 		scope, mean, speedups[worst], worst)

@@ -1,4 +1,4 @@
-"""Serves the turns of DuckDB and Polars. race.go is the other side."""
+"""Serves the turns of the peers. race.go is the other side."""
 
 import json
 import sys
@@ -16,6 +16,7 @@ class Spelling(NamedTuple):
     name: str
     find: Callable[[], object]
     place: str = ""
+    clock: Callable[[], float] = time.process_time  # in processor seconds
 
 
 class Offer(NamedTuple):
@@ -37,20 +38,20 @@ def quoted(text: object) -> str:
     return "'" + str(text).replace("'", "''") + "'"
 
 
-def measure(find: Callable[[], object], turn_length: float, long_run: float) -> dict[str, object]:
+def measure(spelling: Spelling, turn_length: float, long_run: float) -> dict[str, object]:
     """Takes one turn. It must work like Measure in ours.go."""
-    began = time.process_time()
-    found = find()
-    first = time.process_time() - began
+    began = spelling.clock()
+    found = spelling.find()
+    first = spelling.clock() - began
     if first > long_run:
         return {"seconds": first, "found": found}
     runs = 0
     spent = 0.0
-    began = time.process_time()
+    began = spelling.clock()
     while spent < turn_length:
-        find()
+        spelling.find()
         runs += 1
-        spent = time.process_time() - began
+        spent = spelling.clock() - began
     return {"seconds": spent / runs, "found": found}
 
 
@@ -68,4 +69,4 @@ def serve(offers: list[Offer]) -> None:
     print(json.dumps(reads), flush=True)
     for line in sys.stdin:
         number, turn_length, long_run = line.split()
-        print(json.dumps(measure(numbered[int(number)].find, float(turn_length), float(long_run))), flush=True)
+        print(json.dumps(measure(numbered[int(number)], float(turn_length), float(long_run))), flush=True)

@@ -1,41 +1,28 @@
 //! The Rust kernel as a contestant. ../README.md describes its input and output.
 use std::io::{BufRead, Write};
-use std::sync::Arc;
+use std::ops::ControlFlow;
 use std::time::Instant;
 
 use delta_kernel::expressions::{Expression, Predicate};
-use delta_kernel::scan::state::ScanFile;
-use delta_kernel::Snapshot;
-use delta_kernel_default_engine::storage::store_from_url;
-use delta_kernel_default_engine::DefaultEngineBuilder;
-
-type Failure = Box<dyn std::error::Error>;
-
-fn count(files: &mut u64, _: ScanFile) {
-    *files += 1;
-}
+use kernel_worker::{Failure, Table};
 
 /// Opens the table and counts the files that may contain a row with lower <= id <= upper. With first, it stops at 1.
-fn files(table: &str, lower: i64, upper: i64, first: bool) -> Result<u64, Failure> {
-    let url = delta_kernel::try_parse_uri(table)?;
-    let engine = DefaultEngineBuilder::new(store_from_url(&url)?).build();
-    let snapshot = Snapshot::builder_for(url).build(&engine)?;
+fn files(path: &str, lower: i64, upper: i64, first: bool) -> Result<u64, Failure> {
+    let table = Table::new(path)?;
     let id = Expression::column(["id"]);
     let predicate = Predicate::and(
         id.clone().ge(Expression::literal(lower)),
         id.le(Expression::literal(upper)),
     );
-    let scan = snapshot
-        .scan_builder()
-        .with_predicate(Arc::new(predicate))
-        .build()?;
     let mut n = 0;
-    for batch in scan.scan_metadata(&engine)? {
-        n = batch?.visit_scan_files(n, count)?;
-        if first && n > 0 {
-            return Ok(1);
+    table.each_path(table.snapshot()?, predicate, |_| {
+        n += 1;
+        if first {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
         }
-    }
+    })?;
     Ok(n)
 }
 
@@ -50,7 +37,10 @@ fn run(dir: &str, step: &str, steps: &serde_json::Value) -> Result<Option<(f64, 
         _ => return Ok(None),
     };
     let bounds = &steps[bounds];
-    let (lower, upper) = (bounds[0].as_i64().ok_or("no bound")?, bounds[1].as_i64().ok_or("no bound")?);
+    let (lower, upper) = (
+        bounds[0].as_i64().ok_or("no bound")?,
+        bounds[1].as_i64().ok_or("no bound")?,
+    );
     let start = Instant::now();
     let n = files(&format!("{dir}/{table}"), lower, upper, first)?;
     Ok(Some((start.elapsed().as_secs_f64(), n)))

@@ -1,0 +1,44 @@
+"""Lets Delta Kernel list files. ../kernel/src/bin/kernel-listing.rs is the other side."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+PROGRAM = Path("kernel/target/release/kernel-listing")
+
+
+class Term(NamedTuple):
+    """Asks for a range of values, which are written like partition values. Without a range, it asks for NULL."""
+
+    column: str
+    between: tuple[str, str] | None = None
+
+
+Alternatives = list[list[Term]]  # an OR of ANDs
+
+
+class Kernel:
+    """A process that opens the table again for each read. It ends with this process, when its input closes."""
+
+    def __init__(self, table: Path) -> None:
+        if not PROGRAM.exists():
+            sys.exit(f"{PROGRAM} is missing: run ./setup.sh kernel")
+        self.process = subprocess.Popen([PROGRAM, table], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.seconds = 0.0
+
+    def paths(self, alternatives: Alternatives) -> list[str]:
+        assert self.process.stdin and self.process.stdout
+        request = [[term._asdict() for term in terms] for terms in alternatives]
+        print(json.dumps(request), file=self.process.stdin, flush=True)
+        line = self.process.stdout.readline()
+        if not line:
+            sys.exit(f"{PROGRAM} has failed")
+        answer = json.loads(line)
+        self.seconds += answer["seconds"]
+        return answer["paths"]
+
+    def clock(self) -> float:
+        """Returns the processor time of all listings so far. Sending their paths here doesn't count."""
+        return self.seconds
