@@ -94,7 +94,7 @@ func (t *Table) compare(ctx context.Context, head *deltalog.Head) error {
 		return err
 	}
 	defer snapshot.Close()
-	err = snapshot.ValidateHead(ctx, head)
+	err = snapshotOps.ValidateHead(snapshot, ctx, head)
 	if wrong := (*deltalog.ChecksumError)(nil); errors.As(err, &wrong) {
 		t.sums.disabled = true
 	}
@@ -111,7 +111,7 @@ func (t *Table) count(ctx context.Context) error {
 	defer snapshot.Close()
 	// A count from a wrong checkpoint would later confirm every copy of that checkpoint.
 	var size deltalog.Size
-	err = snapshot.Verified(ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {
+	err = snapshotOps.Verified(snapshot, ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {
 		size, err = s.Size(ctx)
 		return err
 	})

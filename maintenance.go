@@ -99,8 +99,8 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		return false, nil
 	}
 	u.outlook.MentionLarge(t.o.logger(), last, t.Head().Metadata)
-	if t.log.NoticedDamage() {
-		u.log.NoteDamage()
+	if logOps.NoticedDamage(t.log) {
+		logOps.NoteDamage(u.log)
 	}
 	writing, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})

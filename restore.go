@@ -189,7 +189,7 @@ func (r *restoration) removedSince(
 	kept, _ := property.FilesKept(now.Metadata.Configuration) // 0 if it is invalid
 	first := r.t.state.Now().UnixMilli()
 	expired := first - kept.Milliseconds()
-	for tombstone, err := range now.BriefRemoves(ctx) {
+	for tombstone, err := range snapshotOps.BriefRemoves(now, ctx) {
 		if err != nil {
 			return time.Time{}, err
 		}

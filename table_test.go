@@ -276,7 +276,7 @@ func TestManyWriters(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if err := s.ValidateHead(t.Context(), tables[0].Head()); err != nil {
+	if err := snapshotOps.ValidateHead(s, t.Context(), tables[0].Head()); err != nil {
 		t.Error(err)
 	}
 	for _, table := range tables {

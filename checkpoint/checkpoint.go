@@ -53,16 +53,12 @@ type Checkpoint struct {
 	marks leaf.Bookmarks
 }
 
-// Bytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and files that
-// the store has read whole. It grows as reads load page indexes. It takes constant time.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (c *Checkpoint) Bytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
+// keptBytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and
+// files that the store has read whole. It grows as reads load page indexes. It takes constant time.
+func (c *Checkpoint) keptBytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
 
-// Uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (c *Checkpoint) Uses(e logstore.Entry) bool {
+// uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
+func (c *Checkpoint) uses(e logstore.Entry) bool {
 	return slices.ContainsFunc(c.files, func(p *parquetFile) bool { return p.r.Entry() == e })
 }
 
@@ -283,10 +279,8 @@ func (c *Checkpoint) Rows() (n int64) {
 	return n
 }
 
-// MostAdds returns an upper limit of the number of adds, by the footers.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (c *Checkpoint) MostAdds() (n int64) {
+// mostAdds returns an upper limit of the number of adds, by the footers.
+func (c *Checkpoint) mostAdds() (n int64) {
 	if c.text != nil {
 		n = int64(len(c.text.actions))
 	}

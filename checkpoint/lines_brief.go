@@ -7,9 +7,9 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// BriefAdds is like Adds, but the actions have only path, size and deletionVector. Other columns aren't read. A top
+// briefAdds is like Adds, but the actions have only path, size and deletionVector. Other columns aren't read. A top
 // level in JSON still yields complete actions.
-func (c *Checkpoint) BriefAdds(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
+func (c *Checkpoint) briefAdds(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
 	brief := c.filesWithout(func(n *leaf.Node) bool {
 		switch n.Name {
 		case "path", "size", "deletionVector":

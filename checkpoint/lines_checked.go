@@ -15,20 +15,10 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// CheckedActions yields the actions of all kinds as lines of JSON, and fails if any page is damaged. [Checkpoint.Adds]
-// decodes only what its lines need, but queries and other programs depend on other columns, such as stats_parsed.
-//
-// It serves the command deltaskip doctor.
-func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
-	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
-		return c.checkedLines(ctx, slices.Sorted(maps.Keys(keyLeaves)))
-	})
-}
-
-// CheckedLiveActions is like [Checkpoint.CheckedActions], but leaves out tombstones. It still checks them.
-//
-// It serves package maintenance and the command deltaskip doctor.
-func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
+// checkedLiveActions yields all actions except tombstones as lines of JSON, and fails if any page is damaged, also one
+// of tombstones. [Checkpoint.Adds] decodes only what its lines need, but queries and other programs depend on other
+// columns, such as stats_parsed.
+func (c *Checkpoint) checkedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
 	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(keyLeaves)), func(kind string) bool { return kind == "remove" })
 	// Our rows were made from actions, and checksums show that they are unchanged. Others may not be valid actions.
 	isValid := func(p *parquetFile) bool { return p.isOwn() && !encoder.OnlyLoadVerifies(p.File) }

@@ -10,11 +10,9 @@ import (
 // addSizes is the number of some adds, and the total size of their files.
 type addSizes struct{ files, bytes int64 }
 
-// CountAdds returns the number of adds, and the total size of their files. After a complete pass over the adds, it
+// countAdds returns the number of adds, and the total size of their files. After a complete pass over the adds, it
 // makes no request. Otherwise it reads only the column add.size.
-//
-// It serves package deltalog, whose snapshots do this for most programs.
-func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err error) {
+func (c *Checkpoint) countAdds(ctx context.Context) (files, bytes int64, err error) {
 	for line, err := range c.lines(ctx, nil, []string{"add"}, nil) { // of a top level in JSON
 		if err != nil {
 			return 0, 0, err

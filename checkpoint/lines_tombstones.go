@@ -8,20 +8,16 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// ParsedRemoves yields the tombstones that Removes yields, as actions. It is several times as fast as parsing them.
-//
-// It serves package deltalog, whose snapshots do this for most programs.
-func (c *Checkpoint) ParsedRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
+// parsedRemoves yields the tombstones that Removes yields, as actions. It is several times as fast as parsing them.
+func (c *Checkpoint) parsedRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
 	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[*action.Remove, error] {
 		return c.removesIn(ctx, c.files, seen)
 	})
 }
 
-// BriefRemoves yields the tombstones that Removes yields, for callers that need only their paths, their times, and the
+// briefRemoves yields the tombstones that Removes yields, for callers that need only their paths, their times, and the
 // locations of their deletion vectors. The other fields may be unset.
-//
-// It serves package deltalog, whose snapshots do this for most programs.
-func (c *Checkpoint) BriefRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
+func (c *Checkpoint) briefRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
 	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[*action.Remove, error] {
 		return c.removesIn(ctx, c.filesWithout(isDetail), seen)
 	})
@@ -57,7 +53,7 @@ func (c *Checkpoint) removesIn(ctx context.Context, files []*parquetFile, seen S
 	}
 }
 
-// isDetail reports whether BriefRemoves leaves out a field.
+// isDetail reports whether briefRemoves leaves out a field.
 func isDetail(n *leaf.Node) bool {
 	switch n.Parent.String() {
 	case "":

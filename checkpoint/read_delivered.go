@@ -8,11 +8,9 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
-// Delivered records which parts of a checkpoint a scan has passed to its caller. If the scan fails, the caller can get
-// the other files from elsewhere: see [Checkpoint.EachDelivered]. The zero value is empty.
-//
-// It serves package deltalog, whose snapshots do this for most programs.
-type Delivered struct{ extents []extent }
+// delivered records which parts of a checkpoint a scan has passed to its caller. If the scan fails, the caller can get
+// the other files from elsewhere: see [Checkpoint.eachDelivered]. The zero value is empty.
+type delivered struct{ extents []extent }
 
 // An extent is the place of a piece: some lines, or some rows of a row group.
 type extent struct {
@@ -31,7 +29,7 @@ type placedAdds struct {
 }
 
 // add records a piece. d may be nil.
-func (d *Delivered) add(p *piece) {
+func (d *delivered) add(p *piece) {
 	switch {
 	case d == nil || len(p.selections) == 0:
 	case p.group == nil:
@@ -47,11 +45,18 @@ func (d *Delivered) add(p *piece) {
 	}
 }
 
-// EachDelivered reads the identities of the adds that a scan has delivered, and calls visit with the arguments of a
+// track makes a scan record what it delivers. It returns [Checkpoint.eachDelivered] for that record.
+func (c *Checkpoint) track(s *Scan) func(context.Context, func(path, deletionVector []byte)) error {
+	d := new(delivered)
+	s.delivered = d
+	return func(ctx context.Context, visit func(path, deletionVector []byte)) error {
+		return c.eachDelivered(ctx, d, visit)
+	}
+}
+
+// eachDelivered reads the identities of the adds that a scan has delivered, and calls visit with the arguments of a
 // [Seen]. It may include adds that the scan's Seen or Prune excluded. Calls never overlap.
-//
-// It serves package deltalog, whose snapshots do this for most programs.
-func (c *Checkpoint) EachDelivered(ctx context.Context, d *Delivered, visit func(path, deletionVector []byte)) error {
+func (c *Checkpoint) eachDelivered(ctx context.Context, d *delivered, visit func(path, deletionVector []byte)) error {
 	var mu sync.Mutex
 	s := &Scan{Layout: &colstats.Layout{}, Report: new(Report), c: c, memory: c.o.Allocator}
 	s.Stats.Allocator = c.o.Allocator

@@ -40,9 +40,13 @@ type Scan struct {
 
 	Report *Report // optional: the costs of reading are added to it
 
-	Delivered *Delivered // optional: records what was yielded or given to Left
+	// Delivered is optional. It records what was yielded or given to Left.
+	//
+	// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
+	Delivered *Delivered
 
 	c         *Checkpoint
+	delivered *delivered       // records what was yielded or given to Left; may be nil
 	wholeAdds bool             // see [storedadds.Announce]
 	memory    memory.Allocator // recycles the memory of batches
 	inVain    []atomic.Uint32  // counts, for each demand, the batches since Prune last made reading it late pay
@@ -136,6 +140,9 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	if s.Layout == nil {
 		s.Layout = &colstats.Layout{}
 	}
+	if s.Delivered != nil {
+		s.delivered = &s.Delivered.record
+	}
 	s.c = c
 	s.inVain = make([]atomic.Uint32, len(s.Layout.Demands))
 	s.wholeAdds = s.Stats.Lines && s.Left == nil && storedadds.Announced(ctx)
@@ -178,7 +185,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 
 // deliver passes the batches of a piece to the caller, and releases the piece.
 func (s *Scan) deliver(p *piece, yield func(*colstats.Batch, error) bool) (more bool, err error) {
-	s.Delivered.add(p)
+	s.delivered.add(p)
 	batches := p.batches()
 	p.release()
 	defer func() { releaseAll(batches) }() // the remaining batches, after a stop or a panic

@@ -8,11 +8,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/batchops"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 )
-
-var batchOps = batchops.Of[colstats.Batch, colstats.Raw]()
 
 // A selection is what is left of some consecutive rows of a row group. Each step of a scan adds facts to it, or narrows
 // it. After the last step, it becomes one batch.
@@ -39,7 +36,7 @@ func (s *selection) release() {
 // refine adds the facts of a batch about some adds, or about all if adds is nil. It releases that batch.
 func (s *selection) refine(facts *colstats.Batch, adds []int) {
 	defer facts.Release()
-	refined := s.batch.Refined(facts, adds)
+	refined := batchOps.Refined(s.batch, facts, adds)
 	s.batch.Release()
 	s.batch = refined
 }

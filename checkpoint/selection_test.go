@@ -24,7 +24,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/batchops"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -178,7 +177,7 @@ func survivingAdds(t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program
 		if err != nil {
 			t.Fatal(err)
 		}
-		stored, _ := batchops.Of[colstats.Batch, colstats.Raw]().Lines(b).(storedadds.Source)
+		stored, _ := batchOps.Lines(b).(storedadds.Source)
 		for row := range colstats.EachSet(p.Prune()(b)) {
 			if stored != nil && stored.Decoded(row) != nil {
 				adds = append(adds, stored.Decoded(row))

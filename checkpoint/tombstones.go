@@ -8,22 +8,20 @@ import (
 	"path"
 	"slices"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/deltaskip/deltaskip/action"
 )
 
 // A busy table has a hundred times as many tombstones as files. So our V2 checkpoints keep them in sidecars of their
 // own, which most readers never open. This file has their format:
 //
-//	PAR1 │ row groups of removes │ HashKey of each row │ page indexes │ footer
-//	                             └─────────────────── tail ──────────────────┘
+//	PAR1 │ row groups of removes │ filehash of each row │ page indexes │ footer
+//	                             └─────────────────── tail ───────────────────┘
 //
 // The hashes are little-endian. The footer doesn't refer to them, so other readers see an ordinary sidecar. A tag of
 // the sidecar action says what the file holds.
 
 const (
-	// tombstonesTag needs another name if its fields, or the results of HashKey, ever change.
+	// tombstonesTag needs another name if its fields, or the results of filehash.Of, ever change.
 	tombstonesTag    = "deltaskip.tombstones"
 	tombstonesFields = "rows=%d median=%d newest=%d format=%x tail=%d tailCRC=%x"
 	hashBytes        = 8
@@ -31,18 +29,6 @@ const (
 
 // sidecarsAtOnce is how many sidecars of tombstones a pass has open.
 const sidecarsAtOnce = 16
-
-// HashKey returns a hash of a file's identity in log replay. It takes the arguments of [Seen]. Checkpoints store the
-// result, so it never changes. A collision only costs time.
-//
-// It serves package deltalog, whose snapshots do this for most programs.
-func HashKey(path, deletionVector []byte) uint64 {
-	var stack [256]byte
-	key := action.AppendReplayPath(stack[:0], path)
-	key = append(key, 0)
-	key = append(key, deletionVector...)
-	return xxh3.Hash(key)
-}
 
 // A tombstoneSidecar describes a sidecar that has nothing but removes.
 type tombstoneSidecar struct {

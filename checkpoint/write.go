@@ -36,11 +36,12 @@ type State struct {
 	// the same way.
 	Previous *Checkpoint
 	Seen     Seen
-	// SeenHashes returns the [HashKey] of every file that Seen reports, in a slice that Write may reorder. Without it,
-	// Write copies the sidecars of tombstones. If a hash is missing, the checkpoint may have that file twice.
+	// SeenHashes returns a hash of every file that Seen reports, as deltalog.Snapshot.SeenHashes does. Write may
+	// reorder the slice. Without it, Write copies the sidecars of tombstones. If a hash is missing, the checkpoint may
+	// have that file twice.
 	SeenHashes func() ([]uint64, error)
-	// Check is optional. [Write] calls it before it creates a file, and stops if it fails. By then,
-	// [Checkpoint.CountAdds] of Previous needs no request for the rows that are reused.
+	// Check is optional. [Write] calls it before it creates a file, and stops if it fails. By then, counting the
+	// adds of Previous needs no request for the rows that are reused.
 	Check func() error
 }
 

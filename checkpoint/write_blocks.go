@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -220,7 +221,7 @@ func (c *converter) convert(b *block) error {
 		case *action.Remove:
 			r.remove(a)
 			if c.o.V2 {
-				hash := HashKey(readOnly(a.Path), readOnly(a.DeletionVector.UniqueID()))
+				hash := filehash.Of(readOnly(a.Path), readOnly(a.DeletionVector.UniqueID()))
 				b.keys = append(b.keys, tombstoneKey{hash: hash, deleted: deletedAt(a)})
 			}
 		case *action.Metadata:

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -170,7 +171,7 @@ func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] 
 }
 
 // keyColumns returns the columns that show whether the actions of a row group are obsolete. The sizes lie beside
-// the paths, and save [Checkpoint.CountAdds] a request.
+// the paths, and save [Checkpoint.countAdds] a request.
 func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 	root := p.Root.Child(kind)
 	chunks, err := p.Chunks(group, root.Find("deletionVector", "storageType"))
@@ -241,7 +242,7 @@ func (w *writer) findObsolete(b *block, keys *actionGroup) error {
 			return err
 		}
 		if !obsolete && w.o.V2 && reused.kind == removeRows {
-			b.keys = append(b.keys, tombstoneKey{hash: HashKey(r.path.bytes(), r.vector), deleted: r.deletedAt()})
+			b.keys = append(b.keys, tombstoneKey{hash: filehash.Of(r.path.bytes(), r.vector), deleted: r.deletedAt()})
 		}
 		r.advance()
 		if obsolete && reused.drop == nil {

@@ -93,7 +93,7 @@ func (g *growingTable) check(last *checkpoint.LastCheckpoint, tombstonesSince in
 	g.t.Helper()
 	s, plain := snapshot(g.t, g.store), snapshot(g.t, g.plain)
 	got, want := contentOf(g.t, s), contentOf(g.t, plain)
-	checkBriefRemoves(g.t, s.BriefRemoves(g.t.Context()), s.Removes(g.t.Context()))
+	checkBriefRemoves(g.t, snapshotOps.BriefRemoves(s, g.t.Context()), s.Removes(g.t.Context()))
 	want.Removes = slices.DeleteFunc(want.Removes, func(r *action.Remove) bool {
 		return *r.DeletionTimestamp < tombstonesSince
 	})

@@ -207,7 +207,7 @@ func (w *writer) openNextTombstones(ctx context.Context, sidecars []*tombstoneSi
 	return err
 }
 
-// A hashSet has results of HashKey.
+// A hashSet has results of filehash.Of.
 type hashSet struct {
 	sorted []uint64
 	filter []uint64 // two bits for each hash, which spare nearly all searches; its length is a power of two

@@ -355,7 +355,7 @@ func TestV2CheckpointReadsOnlyHashesOfTombstones(t *testing.T) {
 		if read > size/8 {
 			t.Errorf("%d bytes were read of %d", read, size)
 		}
-		checkBriefRemoves(t, snapshot(t, remote).BriefRemoves(t.Context()), snapshot(t, g.plain).Removes(t.Context()))
+		checkBriefRemoves(t, briefRemoves(t, remote), snapshot(t, g.plain).Removes(t.Context()))
 		if n := len(g.sidecars(last)); n != 21 {
 			t.Errorf("there are %d sidecars, want 21", n)
 		}

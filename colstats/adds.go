@@ -24,8 +24,6 @@ func (b *Batch) Lines(rows []int) ([][]byte, error) {
 
 // An AddSource provides the whole adds of a batch, without keeping its facts in memory. It is safe for concurrent use,
 // and needs no release.
-//
-// It serves the index of files. Most programs need only conflict.Index.
 type AddSource struct {
 	lines LateLines
 	n     int
@@ -80,8 +78,6 @@ func (s AddSource) Select(rows []int) Selection {
 // ReadAdds returns the selected adds in order, as lines of JSON. Each line has memory of its own. The selections may
 // come from any checkpoints and commits. ReadAdds reads only their pages, and requests these together. It is safe
 // for concurrent use.
-//
-// It serves the index of files. Most programs need only conflict.Index.
 func ReadAdds(ctx context.Context, selections []Selection) ([][]byte, error) {
 	var stored []storedadds.Selection
 	total := 0

@@ -190,12 +190,10 @@ func (b *Batch) derived(layout *Layout, column func(demand int) *Encoded) *Batch
 	return d
 }
 
-// Refined returns the batch with the facts of another one, which has some of its demands and some of its files. rows
+// refined returns the batch with the facts of another one, which has some of its demands and some of its files. rows
 // has the position of each of these files in b, in ascending order, and may be nil if they are all. The other files
 // keep their facts. other must come from [NewBatch]. The caller releases the result.
-//
-// It serves package checkpoint, which reads a column only for the files that earlier columns haven't excluded.
-func (b *Batch) Refined(other *Batch, rows []int) *Batch {
+func (b *Batch) refined(other *Batch, rows []int) *Batch {
 	return b.derived(b.layout, func(i int) *Encoded {
 		switch j := slices.Index(other.layout.Demands, b.layout.Demands[i]); {
 		case j < 0, other.n == 0 && !b.facts[i].Pending:

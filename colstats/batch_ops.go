@@ -1,18 +1,8 @@
 package colstats
 
-import "github.com/deltaskip/deltaskip/internal/base/batchops"
-
 // This file has what a reader needs to narrow a batch step by step, and to name the files that are left.
 
-func init() {
-	ops := batchops.Ops[Batch, Raw]{
-		Take:      (*Batch).take,
-		WithFiles: (*Batch).withFiles,
-		Lines:     func(b *Batch) any { return b.lines },
-	}
-	batchops.Register(ops, batchops.KeyOps[Facts, Encoded, Keys]{Make: keptKeys, Lend: (*Encoded).borrowKeys})
-}
-
+// take returns the facts of some files, without paths and whole adds. The rows ascend. The result doesn't retain b.
 func (b *Batch) take(rows []int) *Batch {
 	files := make([]uint16, len(rows))
 	for i, row := range rows {
@@ -26,6 +16,8 @@ func (b *Batch) take(rows []int) *Batch {
 	return t
 }
 
+// withFiles returns the same facts with the Path, LatePaths and LateLines of files, as NewBatch would take them. The
+// result doesn't retain b.
 func (b *Batch) withFiles(files *Raw) *Batch {
 	named := &Batch{
 		layout: b.layout, n: b.n, paths: files.Path, late: files.LatePaths, lines: files.LateLines,

@@ -11,12 +11,10 @@ import (
 
 // This file is for callers that keep facts longer than their batches, and across changes of the table's metadata.
 
-// BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
+// batchOfKept returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
 // uphold the invariants of [Facts], but needs no heads. The batch takes over the caller's references to the arrays.
 // If they are entries, the caller sets Len and Codes of [Batch.Encoded] before any other use.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {
+func batchOfKept(layout *Layout, n int, facts []Facts) *Batch {
 	return batchOfFacts(layout, n, facts, memory.DefaultAllocator)
 }
 
@@ -29,11 +27,9 @@ func batchOfFacts(layout *Layout, n int, facts []Facts, mem memory.Allocator) *B
 	return b
 }
 
-// Covers reports whether the facts for demand i of l also serve demand j of another layout. That layout may belong to
+// covers reports whether the facts for demand i of l also serve demand j of another layout. That layout may belong to
 // another version of the same table.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (l *Layout) Covers(i int, other *Layout, j int) bool {
+func (l *Layout) covers(i int, other *Layout, j int) bool {
 	have, want := l.Demands[i], other.Demands[j]
 	switch {
 	case want.Bounds && !have.Bounds, want.Nulls && !have.Nulls:

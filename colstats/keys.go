@@ -13,11 +13,11 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/bytepool"
 )
 
-// Keys are numbers that sort like the bounds of a string, binary or decimal column, so that the kernels for integers
-// decide nearly all comparisons. The value with the smaller key is less. Equal keys prove nothing.
-//
 // A key has the 64 bits that follow what most bounds of its batch have in common. Values that start differently get the
 // least or the greatest key. So keys are right for any choice of that common start, and a sample can choose it.
+
+// Keys are numbers that sort like the bounds of a string, binary or decimal column, so that the kernels for integers
+// decide nearly all comparisons. The value with the smaller key is less. Equal keys prove nothing.
 //
 // They serve package vectorized. Most programs need only [Batch.Facts].
 type Keys struct {

@@ -90,7 +90,7 @@ type RawDemand struct {
 	Value    arrow.Array
 	HasValue []uint64
 
-	// Pending marks a data column without leaves that the reader may still add with [Batch.Refined].
+	// Pending marks a data column without leaves that the reader may still add.
 	Pending bool
 }
 

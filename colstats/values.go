@@ -11,19 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// FactsFromValues treats rows as files of one row each: both bounds equal the value, NULLs are known, and the sign of a
-// zero is exact. values must have the type ArrowType(c.Type), or any type if the column's type has no bounds. The facts
-// borrow it.
-func FactsFromValues(c *schema.Column, values arrow.Array) (*Facts, error) {
-	f, err := headlessFacts(c, values)
-	if err != nil {
-		return nil, err
-	}
-	f.addHeads()
-	return f, nil
-}
-
-// headlessFacts is FactsFromValues without heads.
+// headlessFacts returns the facts of [BatchFromValues] for one column, without heads. They borrow values.
 func headlessFacts(c *schema.Column, values arrow.Array) (*Facts, error) {
 	n := values.Len()
 	f := &Facts{Column: c, NoNull: bitset.New(n), AllNull: bitset.New(n), ExactZero: true}
@@ -58,8 +46,10 @@ func headlessFacts(c *schema.Column, values arrow.Array) (*Facts, error) {
 	return f, nil
 }
 
-// BatchFromValues treats n rows as files of one row each. values[i] holds the values for demand i, with the type that
-// [FactsFromValues] requires. The batch retains the arrays, and has no paths. An error is about values itself.
+// BatchFromValues returns a batch of n rows as files of one row each: both bounds equal the value, NULLs are known, and
+// the sign of a zero is exact. values has an array for each demand of the layout, of the column's [ArrowType], or of
+// any type if the column has no bounds. The batch retains the arrays, and has no paths. An error is about values
+// itself.
 func BatchFromValues(layout *Layout, n int, values []arrow.Array) (*Batch, error) {
 	return BatchBetween(layout, n, values, make([]arrow.Array, len(values)))
 }
@@ -96,5 +86,5 @@ func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, e
 	for i := range facts {
 		facts[i].retain()
 	}
-	return BatchOfFacts(layout, n, facts), nil
+	return batchOfKept(layout, n, facts), nil
 }

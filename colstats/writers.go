@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -75,8 +76,8 @@ var trusted = []struct {
 // TrustOf returns what is known about statistics that a commit computed itself, given the engineInfo and operation of
 // its commitInfo. This applies to adds with dataChange true and without a deletion vector. Other adds may have the
 // statistics of another writer.
-func TrustOf(engineInfo, operation string) Trust {
-	if TakesOverFiles(operation) {
+func TrustOf(engineInfo, operationName string) Trust {
+	if operation.TakesOverFiles(operationName) {
 		return 0
 	}
 	for _, w := range trusted {
@@ -85,15 +86,6 @@ func TrustOf(engineInfo, operation string) Trust {
 		}
 	}
 	return 0
-}
-
-// TakesOverFiles reports whether an operation creates a table from existing files: RESTORE, CLONE and CONVERT, as Delta
-// names them. RESTORE and CLONE copy the statistics of the earlier writer. CONVERT computes the statistics of a Parquet
-// table from its rows, but copies those of an Iceberg table from its manifests, which ignore NaN.
-func TakesOverFiles(operation string) bool {
-	operation = strings.ToUpper(operation)
-	return strings.Contains(operation, "RESTORE") || strings.Contains(operation, "CLONE") ||
-		strings.Contains(operation, "CONVERT")
 }
 
 // trust returns the trust in the statistics of all files, and in those that their own commit computed.

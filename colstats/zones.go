@@ -30,13 +30,6 @@ type Zones struct {
 	maps    []*Batch
 }
 
-// NewZones is the same as [NewZoneMap].
-//
-// Deprecated: Use NewZoneMap. For files in any order, use conflict.Index.
-func NewZones(batches []*Batch, mem memory.Allocator) (*Zones, error) {
-	return NewZoneMap(batches, mem)
-}
-
 // NewZoneMap makes a zone map for batches of one layout, which it retains. It takes about as long as reading the
 // batches, and hardly any memory. It only helps if the files are roughly sorted.
 func NewZoneMap(batches []*Batch, mem memory.Allocator) (*Zones, error) {

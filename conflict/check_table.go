@@ -12,13 +12,11 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
-// takesOverFiles reports whether an operation makes a table of existing files. Delta's names for these are RESTORE,
-// CLONE and CONVERT.
-func takesOverFiles(operation string) bool { return colstats.TakesOverFiles(operation) }
+// takesOverFiles is for the many functions in which a variable hides package operation.
+func takesOverFiles(name string) bool { return operation.TakesOverFiles(name) }
 
 // checkOperation conflicts with every winner if the loser's operation takes over files, unless the loser lists what it
 // read. Delta's operations list no reads and depend on every file, including the files that they leave unchanged: no

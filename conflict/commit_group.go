@@ -195,19 +195,17 @@ func (g *GroupCommitter) Refresh(ctx context.Context) error { return g.c.Refresh
 // Start is like [Committer.Start].
 func (g *GroupCommitter) Start(newest *deltalog.Head) { g.c.Start(newest) }
 
-// Restarts returns how often the committer has found that the log doesn't continue the versions that it knew. It
+// restarts returns how often the committer has found that the log doesn't continue the versions that it knew. It
 // distinguishes two kinds of gaps for CommitOptions.Moved, which may call it: unless the number has grown, the
 // committer has only skipped commits.
-//
-// It serves deltaskip.Table, which keeps its files in step with the committer.
-func (g *GroupCommitter) Restarts() int { return g.c.tail.restartCount() }
+func (g *GroupCommitter) restarts() int { return g.c.tail.restartCount() }
 
 // Head is like [Committer.Head].
 func (g *GroupCommitter) Head() *deltalog.Head { return g.c.Head() }
 
-// SetSize records the Size of a version whose files the caller has counted. Head then has a Size for that version and
-// for those after it. SetSize ignores a version that the committer doesn't know.
-func (g *GroupCommitter) SetSize(counted *deltalog.Head) { g.c.tail.setSize(counted) }
+// setSize records the Size of a version whose files the caller has counted. Head then has a Size for that version and
+// for those after it. It ignores a version that the committer doesn't know.
+func (g *GroupCommitter) setSize(counted *deltalog.Head) { g.c.tail.setSize(counted) }
 
 // Resolve is like [Committer.Resolve].
 func (g *GroupCommitter) Resolve(ctx context.Context, e *OutcomeUnknownError) (Fate, error) {
@@ -216,7 +214,7 @@ func (g *GroupCommitter) Resolve(ctx context.Context, e *OutcomeUnknownError) (F
 
 // newGroup admits a transaction that must be committed alone, or the transactions that may share a version.
 func (g *GroupCommitter) newGroup() gather.Group[*member] {
-	g.AwaitInterval(0)
+	g.awaitInterval(0)
 	a := &admission{g: g}
 	return gather.Group[*member]{Admit: a.admit, Delay: g.o.MaxDelay}
 }

@@ -77,7 +77,7 @@ func (u *unit) commit(ctx context.Context) {
 	ctx, release := u.doubt.within(ctx)
 	defer release()
 	defer func() {
-		if err := Recovered(recover()); err != nil {
+		if err := recovered(recover()); err != nil {
 			u.failAll(err)
 		}
 	}()
@@ -401,7 +401,7 @@ var probed struct {
 }
 
 // probeOnce tests whether a store refuses to create a name twice, unless the store has passed that test before.
-// It calls then as [logstore.ProbeThen] does.
+// If the store passes, it calls then while the file of the probe is being deleted.
 func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
 	bare := hedge.Bare(store) // each log has a guard of its own
 	comparable := reflect.ValueOf(bare).Comparable()
@@ -412,7 +412,7 @@ func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
 		then()
 		return nil
 	}
-	err := logstore.ProbeThen(ctx, store, deltalog.Dir, then)
+	err := storeOps.ProbeThen(ctx, store, deltalog.Dir, then)
 	if err == nil && comparable {
 		probed.mu.Lock()
 		defer probed.mu.Unlock()

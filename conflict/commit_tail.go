@@ -50,7 +50,7 @@ type tail struct {
 	latest   *deltalog.Head
 	latestAt time.Time
 
-	restarts int              // see [GroupCommitter.Restarts]
+	restarts int              // see [GroupCommitter.restarts]
 	files    *filecache.Cache // of the checks; may be nil
 	hazards  *hazards.Record  // may be nil
 

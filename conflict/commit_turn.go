@@ -126,11 +126,11 @@ func (c *Committer) sitOut(ctx context.Context, h hold) (time.Duration, error) {
 	return c.o.Clock.Now().Sub(began), err
 }
 
-// AwaitInterval waits until the next version is due by [IntervalProperty], less the time lead. A program that gathers
+// awaitInterval waits until the next version is due by [IntervalProperty], less the time lead. A program that gathers
 // calls into one transaction calls it before it takes them, so that the version has all that arrive until then. lead is
 // how long the program then needs to call Commit. While other processes race or collect, it doesn't wait for the
 // interval. Where busy processes take turns, it waits for the turn of this one.
-func (g *GroupCommitter) AwaitInterval(lead time.Duration) {
+func (g *GroupCommitter) awaitInterval(lead time.Duration) {
 	c := g.c
 	h := c.holdOnNewest(true).lessBy(lead)
 	if h.For == pacing.ForInterval && !c.collectorAtWork() && !c.rest.HasRivals(c.o.Clock.Now()) {

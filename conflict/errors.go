@@ -570,9 +570,9 @@ func (e *PanicError) Error() string {
 	return fmt.Sprintf("conflict: panic: %v\n\n%s", e.Value, e.Stack)
 }
 
-// Recovered returns a [*PanicError] for a result of recover, or nil if that is nil. Call it in the deferred function,
+// recovered returns a [*PanicError] for a result of recover, or nil if that is nil. Call it in the deferred function,
 // which still has the stack.
-func Recovered(v any) error {
+func recovered(v any) error {
 	if v == nil {
 		return nil
 	}
@@ -581,7 +581,7 @@ func Recovered(v any) error {
 
 // recoverTo turns a panic into the error that a function returns. Call it with defer.
 func recoverTo(err *error) {
-	if v := Recovered(recover()); v != nil {
+	if v := recovered(recover()); v != nil {
 		*err = v
 	}
 }

@@ -53,7 +53,7 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	var confirmed map[int64]*deltalog.Commit
 	var confirming sync.WaitGroup
 	confirming.Go(func() { confirmed = x.confirm(ctx, head.Version+1, expected) })
-	files, continued, err := x.log.Following(ctx, head)
+	files, continued, err := tailOps.Following(x.log, ctx, head)
 	confirming.Wait()
 	if err != nil {
 		return seen{}, err

@@ -13,8 +13,6 @@ import (
 //
 // A read may have two meanings: see [predicate.BothQuotings] and [predicate.BothCoercions]. The program then covers
 // both, and never has the verdict All.
-//
-// It serves deltaskip.Table and the command, which must select files as checks do.
 func CompileReads(
 	metadata *action.Metadata, env predicate.Env, reads []Read, o vectorized.Options,
 ) (*vectorized.Program, error) {

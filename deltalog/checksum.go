@@ -158,8 +158,8 @@ func (s *Snapshot) Validate(ctx context.Context) error {
 	return s.compare(ctx, sum, ChecksumError{Version: s.Version})
 }
 
-// ValidateHead is like Validate, for a head of the same version that was derived from single commits.
-func (s *Snapshot) ValidateHead(ctx context.Context, h *Head) error {
+// validateHead is like Validate, for a head of the same version that was derived from single commits.
+func (s *Snapshot) validateHead(ctx context.Context, h *Head) error {
 	if h.Version != s.Version {
 		return fmt.Errorf("deltalog: a head of version %d doesn't describe version %d", h.Version, s.Version)
 	}

@@ -94,7 +94,7 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 		}
 		return nil
 	}
-	for r, err := range s.BriefRemoves(ctx) {
+	for r, err := range s.briefRemoves(ctx) {
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,29 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
+// If a snapshot differs from its checksum files, its version is replayed from an older checkpoint or the first commit:
+//
+//	the checksum files          the replay                                result
+//	--------------------------  ----------------------------------------  -----------------------------------
+//	are missing, unusable or    isn't needed, or isn't possible           not Verified
+//	  too far away
+//	agree                       isn't needed                              Verified
+//	differ by a sum of commits  agrees with them and with the checkpoint  Verified
+//	equal the sum over the      agrees with the checkpoint, and no        Mismatch: the checksum file is wrong
+//	  replay's commits            remove has missed its file
+//	all differ, and one is not  agrees with them, and only adds files     Mismatch: CheckpointWrong
+//	  before the checkpoint       that the checkpoint doesn't name
+//	likewise                    likewise, but such a file is gone         [ErrMismatch] from withCorrection
+//	differ                      shows anything else, or isn't possible    [ErrMismatch]
+//
+// The last row includes a checksum file that differs from both the checkpoint and the replay. It may be the only sign
+// that a commit has lost a line. It also includes an earlier checksum file alone against the checkpoint: the sum from
+// that file and the replay read the same commits, so they are one witness. And it includes a later file alone, if the
+// replay reads commits whose tombstones the checkpoint may have dropped: one of them may have lost a remove.
+//
+// A checksum file is too far away if it is over 100 versions before the checkpoint. Only the newest file after the
+// checkpoint is compared. If its writer has counted the files of a damaged log, the ones before it aren't noticed.
+
 // A Verification is the result of [Snapshot.Compare]. The zero value means that nothing was verified.
 type Verification struct {
 	// Verified is false if no checksum file could be compared. Nothing then speaks for or against the log.
@@ -29,28 +52,10 @@ type Verification struct {
 // their total size, the protocol and the metadata. That usually takes two requests: the newest checksum file up to the
 // checkpoint tests the checkpoint, and the newest one after it tests the commits.
 //
-// If they differ, the version is replayed from an older checkpoint or from the first commit:
-//
-//	the checksum files          the replay                                result
-//	--------------------------  ----------------------------------------  -----------------------------------
-//	are missing, unusable or    isn't needed, or isn't possible           not Verified
-//	  too far away
-//	agree                       isn't needed                              Verified
-//	differ by a sum of commits  agrees with them and with the checkpoint  Verified
-//	equal the sum over the      agrees with the checkpoint, and no        Mismatch: the checksum file is wrong
-//	  replay's commits            remove has missed its file
-//	all differ, and one is not  agrees with them, and only adds files     Mismatch: CheckpointWrong
-//	  before the checkpoint       that the checkpoint doesn't name
-//	likewise                    likewise, but such a file is gone         [ErrMismatch] from WithCorrection
-//	differ                      shows anything else, or isn't possible    [ErrMismatch]
-//
-// The last row includes a checksum file that differs from both the checkpoint and the replay. It may be the only sign
-// that a commit has lost a line. It also includes an earlier checksum file alone against the checkpoint: the sum from
-// that file and the replay read the same commits, so they are one witness. And it includes a later file alone, if the
-// replay reads commits whose tombstones the checkpoint may have dropped: one of them may have lost a remove.
-//
-// A checksum file is too far away if it is over 100 versions before the checkpoint. Only the newest file after the
-// checkpoint is compared. If its writer has counted the files of a damaged log, the ones before it aren't noticed.
+// If they differ, the version is replayed from an older checkpoint or from the first commit. If the replay shows which
+// file is wrong, the result has a Mismatch. If it leaves a doubt, the error matches [ErrMismatch]. A checksum file that
+// is over 100 versions before the checkpoint is not compared. Damage that the newest checksum file already includes is
+// not noticed.
 //
 // Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
 func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
@@ -83,7 +88,7 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 	if s.state == nil {
 		return summary{size: &Size{}}, nil // every table starts empty
 	}
-	files, bytes, err := s.state.CountAdds(ctx)
+	files, bytes, err := replayOps.CountAdds(s.state.Checkpoint, ctx)
 	if err != nil {
 		return summary{}, errtext.Errorf("deltalog: %w", err)
 	}
@@ -256,34 +261,14 @@ func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary,
 	return c.log.addUp(ctx, stored, commits, c.known)
 }
 
-// Verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
-// [Snapshot.Compare] does. read gets the snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
-//
-// It serves package maintenance, whose functions do this for most programs.
-func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
+// verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
+// [Snapshot.Compare] does. read gets the snapshot of [Snapshot.withCorrection], and the mismatch or nil.
+func (s *Snapshot) verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	return s.WithFallback(ctx, func(s *Snapshot) error {
 		v, err := s.comparison(ctx).run(ctx)
 		if err != nil {
 			return err
 		}
-		return s.WithCorrection(ctx, v.Mismatch, func(s *Snapshot) error { return read(s, v.Mismatch) })
+		return s.withCorrection(ctx, v.Mismatch, func(s *Snapshot) error { return read(s, v.Mismatch) })
 	})
-}
-
-// Verify returns the Mismatch of [Snapshot.Compare], and its Head if that has a size.
-//
-// Deprecated: Use [Snapshot.Compare], which also reports whether there was anything to compare with.
-func (s *Snapshot) Verify(ctx context.Context) (*Mismatch, *Head, error) {
-	v, err := s.Compare(ctx)
-	if v.Head == nil || v.Head.Size == nil {
-		return v.Mismatch, nil, err
-	}
-	return v.Mismatch, v.Head, err
-}
-
-// VerifyCheckpoint is like [Log.CompareCheckpoint], but compares only the size.
-//
-// Deprecated: Use [Log.CompareCheckpoint].
-func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (Verification, error) {
-	return l.CompareCheckpoint(ctx, names, &Head{Size: &size})
 }

@@ -109,10 +109,8 @@ func (s *witnessSearch) beyond(ctx context.Context) (*witness, error) {
 	return nil, nil
 }
 
-// CanVerifyBy reads a checksum file, and reports whether [Snapshot.Compare] can use it.
-//
-// It serves package maintenance, whose functions do this for most programs.
-func (l *Log) CanVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
+// canVerifyBy reads a checksum file, and reports whether [Snapshot.Compare] can use it.
+func (l *Log) canVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
 	w, err := l.readWitness(ctx, CommitFile{Entry: checksum}, nil)
 	return w != nil, err
 }

@@ -11,15 +11,13 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Following returns the commits after a head, for a caller that keeps the head's files. It takes one round trip. In a
+// following returns the commits after a head, for a caller that keeps the head's files. It takes one round trip. In a
 // store whose listings can't start at a name, it takes more if there are several commits, or if the head is old.
 //
 // If continued is false, the caller has to read the table again: commits were cleaned up, or the log may have been
 // replaced. This is stricter than [Log.CheckNotReplaced]: if the head had a commit, the log must still have that one.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (l *Log) Following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
-	if l.mayProbe(known) && !logstore.IsRemote(l.given) {
+func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
+	if l.mayProbe(known) && !storeOps.IsRemote(l.given) {
 		// The head's commit is compared last. A clean-up that has freed a later name has deleted that commit, too.
 		if commits, err = l.commitsAfter(ctx, known); err == nil {
 			continued, err = l.continues(ctx, known)
@@ -73,7 +71,7 @@ func (l *Log) mayProbe(known *Head) bool {
 	switch {
 	case known.Entry.Name == "" || age < 0 || l.arbitrated:
 		return false
-	case !logstore.IsRemote(l.given):
+	case !storeOps.IsRemote(l.given):
 		return age < freshListing
 	case known.Metadata == nil || !listsWholeLog(l.given):
 		return false
@@ -112,7 +110,7 @@ func (l *Log) probe(ctx context.Context, known *Head) (commits []CommitFile, com
 		Trusted: func() bool { return l.mayProbe(known) },
 	}
 	names := 1
-	remote := logstore.IsRemote(l.given)
+	remote := storeOps.IsRemote(l.given)
 	if remote {
 		names = firstProbes
 	}

@@ -116,7 +116,7 @@ func operationOf(info *action.CommitInfo) string {
 // Head returns the state without the files. Its size is unknown.
 func (s *Snapshot) Head() *Head {
 	h := &Head{
-		Version: s.Version, Protocol: s.Protocol, Metadata: s.Metadata, Domains: s.Domains, NewestAt: s.NewestAt(),
+		Version: s.Version, Protocol: s.Protocol, Metadata: s.Metadata, Domains: s.Domains, NewestAt: s.newestAt(),
 		txns: layered[string, *action.Txn]{old: s.Txns}, arbitrated: s.log != nil && s.log.arbitrated,
 	}
 	if s.segment != nil && s.segment.head != nil {

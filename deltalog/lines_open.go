@@ -97,7 +97,7 @@ func (l *Log) opened(ctx context.Context, s selection) iter.Seq2[openCommit, err
 		return o, err
 	}
 	workers := max(l.o.Workers, openAhead)
-	if logstore.IsRemote(l.store) {
+	if storeOps.IsRemote(l.store) {
 		workers = max(workers, openFar)
 	}
 	return func(yield func(openCommit, error) bool) {
@@ -116,7 +116,7 @@ func (l *Log) opened(ctx context.Context, s selection) iter.Seq2[openCommit, err
 
 // rereads reports whether reading a commit into reused buffers, even twice, costs less than holding it in memory.
 func (l *Log) rereads(c CommitFile) bool {
-	return c.Entry.Size > smallLocalCommit && !logstore.IsRemote(l.store)
+	return c.Entry.Size > smallLocalCommit && !storeOps.IsRemote(l.store)
 }
 
 // openCommit opens a commit. It reads a small one as a whole, in a single request.

@@ -47,7 +47,7 @@ type Log struct {
 	o          Options
 	arbitrated bool // the store is a [logstore.Arbiter]
 
-	damage *atomic.Bool // see [Log.NoticedDamage]
+	damage *atomic.Bool // see [Log.noticedDamage]
 }
 
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no

@@ -51,9 +51,9 @@ func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 // freshListing is for how long the listing behind a head replaces a new one.
 const freshListing = 2 * time.Second
 
-// PartsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
+// partsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
 // which saves the two round trips of a listing. h may be nil.
-func (l *Log) PartsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
+func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 	if h != nil && h.listed != nil && time.Since(h.listed.newestAt) < freshListing {
 		if p, err := l.parts(ctx, h.listed, nil); !avoidable(err) {
 			return p, err
@@ -104,13 +104,9 @@ func metadataOf(ctx context.Context, c *checkpoint.Checkpoint, name string) (*ac
 // AddLine returns the i-th add as a line of JSON. The caller must not change it.
 func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
 
-// AddOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (c *Commit) AddOffset(i int) int64 { return c.adds[i].offset }
+// addOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
+func (c *Commit) addOffset(i int) int64 { return c.adds[i].offset }
 
-// RemovesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
+// removesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
 // which the protocol forbids, the later line counts.
-//
-// It serves the index of files. Most programs need only conflict.Index.
-func (c *Commit) RemovesBefore(i int) int { return int(c.adds[i].removes) }
+func (c *Commit) removesBefore(i int) int { return int(c.adds[i].removes) }

@@ -9,9 +9,9 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// NewestAt returns a time, by this machine's clock, at which the snapshot's version was the newest one of the table. It
+// newestAt returns a time, by this machine's clock, at which the snapshot's version was the newest one of the table. It
 // is the time just before the log was listed. It is zero if the log had newer versions.
-func (s *Snapshot) NewestAt() time.Time {
+func (s *Snapshot) newestAt() time.Time {
 	if s.segment == nil {
 		return time.Time{}
 	}
@@ -34,15 +34,15 @@ func (p Place) String() string { return [...]string{"unclear", "in force", "buri
 // Locate finds the place of a commit that was written under the name of a version. It lists the log, starting one
 // version before. If the commit is missing and nothing follows it, the error matches [logstore.ErrNotFound].
 //
-// If a clean-up has freed the name, then there is a checkpoint of that version or a later one, because the table would
-// be unreadable without it. So if there is no such checkpoint, the commit is in force. If there is one, either it was
-// there before the commit, or other writers built on the commit and then wrote the checkpoint. Two signs distinguish
-// these cases, and neither is certain: the times of the files, because the store's clock can be changed, and gaps in
-// the log, because most clean-ups delete the oldest commits first, but not all. So both signs have to agree.
-//
 // Buried is reliable only for a commit that was written just now. Copying a table gives its files the time of the copy,
 // in any order.
 func (l *Log) Locate(ctx context.Context, version int64) (Place, error) {
+	// If a clean-up has freed the name, then there is a checkpoint of that version or a later one, because the table
+	// would be unreadable without it. So if there is no such checkpoint, the commit is in force. If there is one,
+	// either it was there before the commit, or other writers built on the commit and then wrote the checkpoint. Two
+	// signs distinguish these cases, and neither is certain: the times of the files, because the store's clock can be
+	// changed, and gaps in the log, because most clean-ups delete the oldest commits first, but not all. So both signs
+	// have to agree.
 	ls, err := l.list(ctx, max(version-1, 0))
 	if err != nil {
 		return Unclear, err

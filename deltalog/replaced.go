@@ -17,11 +17,10 @@ var ErrReplaced = errors.New("the table was deleted or replaced")
 
 // CheckNotReplaced returns an error that matches [ErrReplaced] if the log is no longer the one that a head was read
 // from. It usually takes one request.
-//
-// Version numbers prove nothing, and neither do sizes: a program that fills a table again writes commits of the same
-// lengths. So it compares the transaction id of the head's commit, or without one the store's entry for the file. If
-// the commit has been cleaned up, or the table was copied, the id of the table decides.
 func (l *Log) CheckNotReplaced(ctx context.Context, known *Head) error {
+	// Version numbers prove nothing, and neither do sizes: a program that fills a table again writes commits of the
+	// same lengths. So it compares the transaction id of the head's commit, or without one the store's entry for the
+	// file. If the commit has been cleaned up, or the table was copied, the id of the table decides.
 	same, decided, err := l.compareCommit(ctx, known)
 	if err == nil && !decided {
 		same, err = l.continuesTable(ctx, known)
@@ -71,7 +70,7 @@ const largeCommit = 32 << 10
 // hasSameTag reports whether a large commit in a distant store still has its ETag. Anything else is left to the usual
 // comparison, which also reports errors.
 func (l *Log) hasSameTag(ctx context.Context, known logstore.Entry) bool {
-	if !logstore.IsRemote(l.store) || known.ETag == "" || known.Size < largeCommit {
+	if !storeOps.IsRemote(l.store) || known.ETag == "" || known.Size < largeCommit {
 		return false
 	}
 	opener, ok := l.store.(logstore.TailOpener)

@@ -11,8 +11,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -32,7 +32,7 @@ type replay struct {
 	prints []fingerprint // for each commit
 	// tallies has an element for each commit if the replay is for maintenance, and is nil otherwise.
 	tallies []commitTally
-	// hashes has the [checkpoint.HashKey] of all adds and removes, chunk by chunk, if the replay has tallies.
+	// hashes has the results of [filehash.Of] for all adds and removes, chunk by chunk, if the replay has tallies.
 	hashes [][]uint64
 
 	filtering sync.Once
@@ -217,7 +217,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 			if r.tallies != nil {
 				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
-				f.hashes = append(f.hashes, checkpoint.HashKey(line.Path, line.DeletionVector))
+				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
 			}
 		case colstats.CommitInfoLine:
 			if info, err := parse[*action.CommitInfo](text); err == nil {

@@ -145,7 +145,7 @@ type segment struct {
 	head       *CommitFile   // commit of version itself; nil if it is gone
 	checksum   *CommitFile   // nil if there is none
 	checksums  []CommitFile  // checksum files after the checkpoint, up to version
-	newestAt   time.Time     // see [Snapshot.NewestAt]
+	newestAt   time.Time     // see [Snapshot.newestAt]
 	shortcut   *shortcut     // nil if there is none
 
 	// offered has all checkpoints that the log had from the version of checkpoint on, including unusable ones.

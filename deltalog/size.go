@@ -122,7 +122,7 @@ func (s *Size) count(line []byte) {
 func (s *Snapshot) size(ctx context.Context) (Size, error) {
 	var size Size
 	if s.state != nil {
-		for line, err := range s.state.BriefAdds(ctx, s.replay.seen()) {
+		for line, err := range replayOps.BriefAdds(s.state.Checkpoint, ctx, s.replay.seen()) {
 			if err != nil {
 				return Size{}, errtext.Errorf("deltalog: %w", err)
 			}

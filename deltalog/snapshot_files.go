@@ -41,8 +41,9 @@ func (s *Snapshot) Batches(
 		for s.state != nil {
 			scan := checkpoint.Scan{
 				Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
-				Report: o.Report, Delivered: new(checkpoint.Delivered),
+				Report: o.Report,
 			}
+			eachDelivered := replayOps.Track(s.state.Checkpoint, &scan)
 			_, err := forward(s.state.Batches(ctx, scan), yield)
 			if err == nil {
 				break
@@ -51,7 +52,7 @@ func (s *Snapshot) Batches(
 				return
 			}
 			s, err = s.resume(ctx, errtext.Errorf("deltalog: %w", err), func(note noteFile) error {
-				return s.state.EachDelivered(ctx, scan.Delivered, note)
+				return eachDelivered(ctx, note)
 			})
 			if err != nil {
 				yield(nil, err)
@@ -146,9 +147,9 @@ func (s *Snapshot) Removes(ctx context.Context) iter.Seq2[*action.Remove, error]
 	return actions(ctx, s, removeKind)
 }
 
-// BriefRemoves is like Removes, for callers that need only the paths, the times, and the locations of the deletion
+// briefRemoves is like Removes, for callers that need only the paths, the times, and the locations of the deletion
 // vectors. The other fields may be unset. It reads fewer columns.
-func (s *Snapshot) BriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
+func (s *Snapshot) briefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
 	kind := removeKind
 	kind.stored = (*Snapshot).storedBriefRemoves
 	return actions(ctx, s, kind)
@@ -170,11 +171,11 @@ func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error]
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return withOwnErrors(s.state.ParsedRemoves(ctx, s.seen()))
+	return withOwnErrors(replayOps.ParsedRemoves(s.state.Checkpoint, ctx, s.seen()))
 }
 
 func (s *Snapshot) storedBriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return withOwnErrors(s.state.BriefRemoves(ctx, s.seen()))
+	return withOwnErrors(replayOps.BriefRemoves(s.state.Checkpoint, ctx, s.seen()))
 }
 
 // withOwnErrors makes the errors of a checkpoint name this package.

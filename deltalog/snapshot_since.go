@@ -24,8 +24,6 @@ func (s *Snapshot) StateSinceCheckpoint(ctx context.Context) (*checkpoint.State,
 
 // SeenHashes returns the hashes of the files that the commits after the checkpoint add or remove, for
 // [checkpoint.State.SeenHashes]. A snapshot without LowMemory reads these commits again.
-//
-// It serves package maintenance, whose functions do this for most programs.
 func (s *Snapshot) SeenHashes(ctx context.Context) (_ []uint64, err error) {
 	r := s.replay
 	if r.tallies == nil {

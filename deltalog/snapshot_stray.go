@@ -32,7 +32,7 @@ func (s *Snapshot) checkReplaces(ctx context.Context, version int64) error {
 			s.segment.commits[at.commit].Version, add.Path, errStrayRemove)
 	}
 	if s.state != nil {
-		for text, err := range s.state.BriefAdds(ctx, s.replay.seen()) {
+		for text, err := range replayOps.BriefAdds(s.state.Checkpoint, ctx, s.replay.seen()) {
 			if err == nil {
 				err = check(text, -1)
 			}

@@ -41,10 +41,10 @@ func TestOnlyAWrapperThatOpensTailsMakesAFolderRemote(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer folder.Close()
-	if logstore.IsRemote(unwrappable{folder}) {
+	if storeOps.IsRemote(unwrappable{folder}) {
 		t.Error("a wrapped folder is remote")
 	}
-	if !logstore.IsRemote(unwrappable{storetest.Distant(folder)}) {
+	if !storeOps.IsRemote(unwrappable{storetest.Distant(folder)}) {
 		t.Error("a wrapper hides a remote store")
 	}
 }

@@ -46,11 +46,9 @@ type EarlyReader interface {
 	ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error
 }
 
-// IsRemote reports whether requests to s should be planned as round trips over a network. That holds for every store
+// isRemote reports whether requests to s should be planned as round trips over a network. That holds for every store
 // but a [Local] folder and its wrappers. A [Wrapper] that is a [TailOpener] makes a folder remote, too.
-//
-// It serves package deltalog and the command, which plan their requests by it.
-func IsRemote(s Store) bool {
+func isRemote(s Store) bool {
 	_, opensTails := find[TailOpener](s)
 	return opensTails || !IsLocal(s)
 }

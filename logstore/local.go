@@ -476,12 +476,10 @@ func (l *Local) Delete(ctx context.Context, name string) error {
 	return nil
 }
 
-// RemoveEmptyDir removes an empty directory from the [Local] that s is or wraps, and reports whether it did. It never
+// removeEmptyDir removes an empty directory from the [Local] that s is or wraps, and reports whether it did. It never
 // removes a file or a link. It doesn't call a wrapper's Delete, which is for files: one that moves them to a trash
 // would move a directory with all its contents.
-//
-// It serves the vacuums of package maintenance.
-func RemoveEmptyDir(ctx context.Context, s Store, dir string) (removed bool) {
+func removeEmptyDir(ctx context.Context, s Store, dir string) (removed bool) {
 	l, ok := find[*Local](s)
 	if !ok {
 		return false

@@ -20,11 +20,11 @@ var ErrNotExclusive = errors.New(
 //
 // A store that denies the deletion passes, because writers need no permission to delete, and so does one that
 // doesn't answer it. The file then stays until a cleanup of the log deletes it.
-func Probe(ctx context.Context, s Store, dir string) error { return ProbeThen(ctx, s, dir, func() {}) }
+func Probe(ctx context.Context, s Store, dir string) error { return probeThen(ctx, s, dir, func() {}) }
 
-// ProbeThen is like [Probe]. If the store passes, ProbeThen calls then while the file is being deleted, which saves a
+// probeThen is like [Probe]. If the store passes, probeThen calls then while the file is being deleted, which saves a
 // round trip. The deletion may still fail.
-func ProbeThen(ctx context.Context, s Store, dir string, then func()) error {
+func probeThen(ctx context.Context, s Store, dir string, then func()) error {
 	name := fmt.Sprintf("%s/.probe-of-put-if-absent-%016x.tmp", dir, rand.Uint64())
 	err := probe(ctx, s, name)
 	deleted := make(chan error, 1)

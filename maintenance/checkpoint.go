@@ -37,7 +37,7 @@ type CheckpointOptions struct {
 	Workers  int           // as in [checkpoint.WriteOptions]
 	Progress *atomic.Int64 // as in [checkpoint.WriteOptions]
 
-	// VerifySidecars is as in [checkpoint.WriteOptions]. It also applies if [deltalog.Log.NoticedDamage] is true.
+	// VerifySidecars is as in [checkpoint.WriteOptions]. It also applies after a read has met a damaged page.
 	VerifySidecars bool
 	// NoChecksum leaves out the version's checksum file. By default, a table that has such files gets one beside each
 	// checkpoint, so that later maintenance can verify the checkpoint with one request. After a mismatch, the file is
@@ -99,14 +99,14 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	if done.Existed {
 		return done, nil
 	}
-	damaged := log.NoticedDamage()
+	damaged := logOps.NoticedDamage(log)
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
 	form.VerifySidecars = damaged || o.VerifySidecars
 	form.TombstonesSince = tombstonesSince(clock(o.Now), s.Metadata)
 	w, err := writeVerified(ctx, log, s, form)
 	if err != nil && damaged { // the next checkpoint has to look for it
-		log.NoteDamage()
+		logOps.NoteDamage(log)
 	}
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
@@ -190,7 +190,7 @@ func writeVerified(
 		if !errors.Is(err, errDisputed) {
 			return err
 		}
-		return s.WithCorrection(ctx, w.Mismatch, func(s *deltalog.Snapshot) (err error) {
+		return snapshotOps.WithCorrection(s, ctx, w.Mismatch, func(s *deltalog.Snapshot) (err error) {
 			if w.Head, err = countedHead(ctx, s); err != nil {
 				return err
 			}

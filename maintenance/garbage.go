@@ -143,7 +143,7 @@ func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error 
 			return err
 		}
 		g.found.note(v)
-		return s.WithCorrection(ctx, v.Mismatch, func(right *deltalog.Snapshot) error {
+		return snapshotOps.WithCorrection(s, ctx, v.Mismatch, func(right *deltalog.Snapshot) error {
 			if right != s {
 				if err := g.keepFiles(ctx, right); err != nil {
 					return err
@@ -172,7 +172,7 @@ func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
 
 // noteTombstones keeps the files that a version has removed since the cutoff.
 func (g *garbage) noteTombstones(ctx context.Context, s *deltalog.Snapshot) error {
-	for r, err := range s.BriefRemoves(ctx) {
+	for r, err := range snapshotOps.BriefRemoves(s, ctx) {
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func inspect(
 	}
 	switch {
 	case errors.Is(err, checkpoint.ErrCorrupt), errors.Is(err, action.ErrCorrupt):
-		log.NoteDamage() // the newest checkpoint may share the damaged sidecar
+		logOps.NoteDamage(log) // the newest checkpoint may share the damaged sidecar
 		found.warn("%s is damaged, so no deletion relies on it: %s. Run `deltaskip doctor` to check the newest "+
 			"checkpoint", names[0], errtext.Cause(err))
 		return inspection{}, nil
@@ -73,7 +73,7 @@ func readCheckpoint(
 	defer c.Close() // only read: nothing is lost when closing fails
 	lines := c.Adds(ctx, nil)
 	if needed == nil {
-		lines = c.CheckedLiveActions(ctx)
+		lines = checkpointOps.CheckedLiveActions(c, ctx)
 	}
 	content := &deltalog.Head{Size: &deltalog.Size{}}
 	for line, err := range lines {

@@ -364,7 +364,7 @@ func TestCleanUpReportsDamage(t *testing.T) {
 	if err != nil || !strings.Contains(fmt.Sprint(found.Warning), "is damaged") {
 		t.Errorf("warning %v, error %v", found.Warning, err)
 	}
-	if !table.log.NoticedDamage() {
+	if !logOps.NoticedDamage(table.log) {
 		t.Error("the next checkpoint won't look for the damage")
 	}
 }
@@ -376,8 +376,8 @@ func TestFailedCheckpointRemembersDamage(t *testing.T) {
 		}
 		return nil
 	})
-	table.log.NoteDamage()
-	if err := irreversibleSteps["checkpoint"].run(t.Context(), table); err == nil || !table.log.NoticedDamage() {
+	logOps.NoteDamage(table.log)
+	if err := irreversibleSteps["checkpoint"].run(t.Context(), table); err == nil || !logOps.NoticedDamage(table.log) {
 		t.Errorf("the damage is forgotten after the error %v", err)
 	}
 }

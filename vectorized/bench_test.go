@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
@@ -99,7 +100,7 @@ func BenchmarkEval(b *testing.B) {
 							bytes += f.Lower.Data().Buffers()[len(f.Lower.Data().Buffers())-1].Len() * 2
 						}
 					}
-					batches = append(batches, colstats.BatchOfFacts(p.layout, colstats.MaxBatchLen, facts))
+					batches = append(batches, factOps.BatchOf(p.layout, colstats.MaxBatchLen, facts))
 				}
 				var r run
 				may := make([]uint64, chunkWords)
@@ -129,9 +130,10 @@ func partitionFacts(c *schema.Column, n int, rng *rand.Rand) *colstats.Facts {
 	for range n {
 		b.Append(rng.Int32N(10))
 	}
-	f, err := colstats.FactsFromValues(c, b.NewArray())
+	layout := &colstats.Layout{Demands: []colstats.Demand{{Column: c, Bounds: true, Nulls: true}}}
+	batch, err := colstats.BatchFromValues(layout, n, []arrow.Array{b.NewArray()})
 	if err != nil {
 		panic(err)
 	}
-	return f
+	return batch.Facts(0)
 }

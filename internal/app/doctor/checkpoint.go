@@ -28,7 +28,7 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 	}
 	var mismatch *deltalog.Mismatch
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		err := s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
+		err := snapshotOps.Verified(s, ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
 			mismatch = m
 			return readCheckpoint(ctx, s)
 		})
@@ -179,7 +179,7 @@ func open(ctx context.Context, store logstore.Store, names []string, whole bool)
 	kinds := map[string]bool{}
 	lines := c.Actions(ctx)
 	if whole {
-		lines = c.CheckedLiveActions(ctx)
+		lines = checkpointOps.CheckedLiveActions(c, ctx)
 	}
 	for text, err := range lines {
 		if err != nil {
@@ -203,7 +203,8 @@ func readCheckpoint(ctx context.Context, s *deltalog.Snapshot) error {
 	if err != nil || state.Previous == nil {
 		return err
 	}
-	return cmp.Or(readAll(state.Previous.CheckedLiveActions(ctx)), readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
+	checked := checkpointOps.CheckedLiveActions(state.Previous, ctx)
+	return cmp.Or(readAll(checked), readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
 }
 
 func readAll[A any](actions iter.Seq2[A, error]) error {

@@ -58,7 +58,7 @@ func escapes(path string) int { return strings.Count(path, "%") }
 // escapedTombstones returns the tombstone with the most escapes for each canonical path, if it has any.
 func escapedTombstones(ctx context.Context, s *deltalog.Snapshot) map[string]tombstone {
 	found := map[string]tombstone{}
-	for r, err := range s.BriefRemoves(ctx) {
+	for r, err := range snapshotOps.BriefRemoves(s, ctx) {
 		if err != nil {
 			break
 		}

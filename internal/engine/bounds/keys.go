@@ -4,13 +4,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/batchops"
 )
 
 // Kernels compare strings and decimals by their [colstats.Keys]. Making these takes several times as long as a scan,
 // so a column keeps them.
-
-var keyOps = batchops.OfKeys[colstats.Facts, colstats.Encoded, colstats.Keys]()
 
 // keyBytes returns how much memory the keys of n values take.
 func (v *values) keyBytes(n int) int64 {

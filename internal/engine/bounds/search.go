@@ -152,7 +152,7 @@ func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats
 			facts[i].Upper.Retain()
 		}
 	}
-	b := colstats.BatchOfFacts(layout, to-from, facts)
+	b := factOps.BatchOf(layout, to-from, facts)
 	for i, c := range columns {
 		e := b.Encoded(i)
 		if c.codes != nil {

@@ -119,7 +119,7 @@ func (d *decoded) lookUp(layout *colstats.Layout) *decoded {
 // column returns the column that covers a demand of a layout, or nil.
 func (d *decoded) column(layout *colstats.Layout, demand int) *column {
 	for _, c := range d.columns {
-		if c.layout.Covers(c.demand, layout, demand) {
+		if factOps.Covers(c.layout, c.demand, layout, demand) {
 			return c
 		}
 	}

@@ -57,7 +57,7 @@ func addedBy(c *deltalog.Commit) ([]*file, error) {
 			return nil, fmt.Errorf("version %d: %w", c.Version, err)
 		}
 		f := &file{key: k, trust: trust, added: c.Version, commitBytes: c.Entry.Size, hash: xxh3.HashSeed(line, seed)}
-		f.offset = c.AddOffset(i)
+		f.offset = commitOps.AddOffset(c, i)
 		f.end = f.offset + int64(len(line))
 		f.removed.Store(math.MaxInt64)
 		f.line.Store(new(bytes.Clone(line)))

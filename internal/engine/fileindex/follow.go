@@ -138,7 +138,7 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	if head.Entry.Name == "" || PrefersCheckpoint(ctx, g.log, g.storedFiles(), head.Version, version-head.Version) {
 		return errStale
 	}
-	commits, continued, err := g.log.Following(ctx, head)
+	commits, continued, err := tailOps.Following(g.log, ctx, head)
 	if err != nil {
 		return commitFailure(err)
 	}

@@ -18,7 +18,7 @@ import (
 type Options struct {
 	Memory *budget.Account  // has the limit, and is told what the index uses
 	Stats  colstats.Options // how statistics are decoded
-	// Head returns the newest version that the caller knows. It may save a listing: see [deltalog.Log.PartsAfterHead].
+	// Head returns the newest version that the caller knows. It may save a listing.
 	// Its size reveals a checkpoint that lacks files.
 	Head func() *deltalog.Head
 	// Scanned is told of each selection that had to scan. It may be nil.

@@ -31,7 +31,7 @@ func (g *generation) usage() usage {
 	u := usage{needed: v.bytes + newest + g.earlyBytes.Load(), lines: v.lineBytes - newest}
 	if s := g.stored; s != nil {
 		u.cache = s.cache.bytes()
-		u.needed += s.checkpoint.Bytes()
+		u.needed += checkpointOps.KeptBytes(s.checkpoint)
 		u.addColumns(s.facts.columns(), 0)
 		if sources := s.sources.Load(); sources != nil {
 			u.needed += sources.bytes

@@ -95,8 +95,9 @@ func (r *recent) apply(c *deltalog.Commit) error {
 	v.moveHead(c)
 	removed := 0
 	for i, f := range added { // in the order of the lines (invariant 2)
-		r.remove(&v, c.Removes[removed:c.RemovesBefore(i)])
-		removed = c.RemovesBefore(i)
+		before := commitOps.RemovesBefore(c, i)
+		r.remove(&v, c.Removes[removed:before])
+		removed = before
 		r.record(&v, f.key, f)
 		v.bytes += bytesPerEntry
 		v.lineBytes += f.lineBytes()

@@ -101,7 +101,7 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 	}
 	reading, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, cancel)
-	parts, err := x.log.PartsAfterHead(reading, head)
+	parts, err := tailOps.PartsAfterHead(x.log, reading, head)
 	if !stop() {
 		if err == nil {
 			parts.Close() // only read: nothing is lost when closing fails

@@ -9,7 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/batchops"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -81,8 +80,6 @@ func eachKept(
 	})
 	return err
 }
-
-var batchOps = batchops.Of[colstats.Batch, colstats.Raw]()
 
 // readSurvivors runs a program on a stream. Then it reads the adds of all survivors together, unless the stream has
 // decoded them.

@@ -53,7 +53,7 @@ func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *s
 	s := &stored{checkpoint: c, stats: stats, loading: semaphore.NewWeighted(1)}
 	s.streams = newPasses(s.stream)
 	s.stats.Lines = true
-	s.facts = newFacts(int(min(c.MostAdds(), math.MaxInt32)), s.batches)
+	s.facts = newFacts(int(min(checkpointOps.MostAdds(c), math.MaxInt32)), s.batches)
 	s.cache.limit = limit / cacheShare
 	s.fewAdds.Read = s.fetch
 	s.manyAdds.Read = s.fetch

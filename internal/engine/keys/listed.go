@@ -152,7 +152,7 @@ func (l *lister) packed(batch *predicate.Batch) []region {
 	if l.position(x) < 0 {
 		return l.unknown()
 	}
-	members := batch.Members()
+	members := boxOps.Members(batch)
 	if members == nil {
 		return l.unknown()
 	}

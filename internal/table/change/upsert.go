@@ -113,7 +113,7 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	var m *merge
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
-			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, conflict.Recovered(v))
+			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, guard.Recovered(v))
 			answers = m.answers(len(requests), Result{}, err)
 		}
 		m.release()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
 )
 
 const (
@@ -49,7 +50,7 @@ func (r *reporter) start(err error) (done chan struct{}) {
 	go func() {
 		defer func() {
 			if v := recover(); v != nil { // no caller could recover from it in this goroutine
-				slog.Error("deltaskip: OnError panicked", "panic", conflict.Recovered(v), "err", err)
+				slog.Error("deltaskip: OnError panicked", "panic", guard.Recovered(v), "err", err)
 			}
 			r.mu.Lock()
 			defer r.mu.Unlock()

@@ -83,7 +83,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.Readers = &s.table.readers
-	s.table.AwaitInterval = func(lead time.Duration) { s.group.AwaitInterval(lead) }
+	s.table.AwaitInterval = func(lead time.Duration) { committerOps.AwaitInterval(s.group, lead) }
 	s.table.Validate = s.Validate
 	s.table.Turns = claims.LineFor(ctx, log.Guarded(), o.Commit.Clock)
 	return s
@@ -186,8 +186,8 @@ func (s *State) Pause(ctx context.Context, work func(context.Context) error) err
 	return s.group.Pause(ctx, work)
 }
 
-// SetSize is [conflict.GroupCommitter.SetSize].
-func (s *State) SetSize(counted *deltalog.Head) { s.group.SetSize(counted) }
+// SetSize gives the committer the Size of a version whose files the caller has counted.
+func (s *State) SetSize(counted *deltalog.Head) { committerOps.SetSize(s.group, counted) }
 
 // Validate is [conflict.GroupCommitter.Validate].
 func (s *State) Validate(ctx context.Context, txn *conflict.Transaction) error {
@@ -252,8 +252,8 @@ func (s *State) Now() time.Time {
 
 // moved moves the caches on by a commit. See [conflict.CommitOptions].Moved.
 func (s *State) moved(c *deltalog.Commit) {
-	if c == nil && s.group.Restarts() != s.restarts {
-		s.restarts = s.group.Restarts()
+	if c == nil && committerOps.Restarts(s.group) != s.restarts {
+		s.restarts = committerOps.Restarts(s.group)
 		s.files.Reset()
 	}
 	s.files.Apply(c)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/url"
 
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 )
 
@@ -19,7 +18,7 @@ func (a *App) withCache(open OpenStore) OpenStore {
 		if err != nil || a.CacheDir == "" {
 			return store, err
 		}
-		if !logstore.IsRemote(store) {
+		if !storeOps.IsRemote(store) {
 			return store, nil
 		}
 		cache, err := diskcache.New(store, a.CacheDir, diskcache.Options{Table: WithoutParameters(table)})

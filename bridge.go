@@ -1,0 +1,12 @@
+package deltaskip
+
+import (
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var (
+	logOps      = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
+	snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+)

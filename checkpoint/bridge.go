@@ -1,0 +1,25 @@
+package checkpoint
+
+import (
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var batchOps = bridge.Of[bridge.Batches[colstats.Batch, colstats.Raw]]()
+
+func init() {
+	bridge.Register(bridge.Checkpoints[Checkpoint, logstore.Entry]{
+		KeptBytes:          (*Checkpoint).keptBytes,
+		MostAdds:           (*Checkpoint).mostAdds,
+		Uses:               (*Checkpoint).uses,
+		CheckedLiveActions: (*Checkpoint).checkedLiveActions,
+	})
+	bridge.Register(bridge.Replays[Checkpoint, Scan, Seen]{
+		CountAdds:     (*Checkpoint).countAdds,
+		BriefAdds:     (*Checkpoint).briefAdds,
+		BriefRemoves:  (*Checkpoint).briefRemoves,
+		ParsedRemoves: (*Checkpoint).parsedRemoves,
+		Track:         (*Checkpoint).track,
+	})
+}

@@ -1,0 +1,22 @@
+package checkpoint_test
+
+import (
+	"iter"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var (
+	batchOps    = bridge.Of[bridge.Batches[colstats.Batch, colstats.Raw]]()
+	snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+)
+
+// briefRemoves returns the brief tombstones of the newest version.
+func briefRemoves(t *testing.T, store logstore.Store) iter.Seq2[*action.Remove, error] {
+	return snapshotOps.BriefRemoves(snapshot(t, store), t.Context())
+}

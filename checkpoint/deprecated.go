@@ -1,0 +1,90 @@
+package checkpoint
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// Bytes estimates how much memory the open checkpoint keeps.
+//
+// Deprecated: Use conflict.Index, which limits the memory of its checkpoint.
+func (c *Checkpoint) Bytes() int64 { return c.keptBytes() }
+
+// Uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
+//
+// Deprecated: Use conflict.Index, which keeps the files of a table up to date.
+func (c *Checkpoint) Uses(e logstore.Entry) bool { return c.uses(e) }
+
+// MostAdds returns an upper limit of the number of adds, by the footers.
+//
+// Deprecated: Use [Checkpoint.Rows] for an upper limit, or deltalog.Snapshot.Size for the number of files.
+func (c *Checkpoint) MostAdds() (n int64) { return c.mostAdds() }
+
+// CountAdds returns the number of adds, and the total size of their files.
+//
+// Deprecated: Use deltalog.Snapshot.Size.
+func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err error) {
+	return c.countAdds(ctx)
+}
+
+// BriefAdds is like Adds, but the actions have only path, size and deletionVector.
+//
+// Deprecated: Use [Checkpoint.Adds], or [Checkpoint.Batches] to read only some columns.
+func (c *Checkpoint) BriefAdds(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
+	return c.briefAdds(ctx, seen)
+}
+
+// ParsedRemoves yields the tombstones that [Checkpoint.Removes] yields, as actions.
+//
+// Deprecated: Use deltalog.Snapshot.Removes.
+func (c *Checkpoint) ParsedRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
+	return c.parsedRemoves(ctx, seen)
+}
+
+// BriefRemoves is like [Checkpoint.ParsedRemoves], but may set only paths, times, and the locations of deletion
+// vectors.
+//
+// Deprecated: Use deltalog.Snapshot.Removes.
+func (c *Checkpoint) BriefRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
+	return c.briefRemoves(ctx, seen)
+}
+
+// CheckedActions yields the actions of all kinds as lines of JSON, and fails if any page is damaged.
+//
+// Deprecated: To check a checkpoint, run deltaskip doctor. Package maintenance checks those that it relies on.
+func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
+	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
+		return c.checkedLines(ctx, slices.Sorted(maps.Keys(keyLeaves)))
+	})
+}
+
+// CheckedLiveActions is like [Checkpoint.CheckedActions], but leaves out tombstones. It still checks them.
+//
+// Deprecated: To check a checkpoint, run deltaskip doctor. Package maintenance checks those that it relies on.
+func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
+	return c.checkedLiveActions(ctx)
+}
+
+// HashKey returns the hash of a file for [State.SeenHashes]. It takes the arguments of [Seen].
+//
+// Deprecated: Use deltalog.Snapshot.SeenHashes, or write the checkpoint with maintenance.Checkpoint.
+func HashKey(path, deletionVector []byte) uint64 { return filehash.Of(path, deletionVector) }
+
+// Delivered records which parts of a checkpoint a scan has passed to its caller. The zero value is empty.
+//
+// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
+type Delivered struct{ record delivered }
+
+// EachDelivered calls visit for the adds that a scan has delivered, with the arguments of a [Seen]. It may include adds
+// that the scan's Seen or Prune excluded. Calls never overlap.
+//
+// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
+func (c *Checkpoint) EachDelivered(ctx context.Context, d *Delivered, visit func(path, deletionVector []byte)) error {
+	return c.eachDelivered(ctx, &d.record, visit)
+}

@@ -1,0 +1,12 @@
+package conflict
+
+import (
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var (
+	storeOps = bridge.Of[bridge.Stores[logstore.Store]]()
+	tailOps  = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
+)

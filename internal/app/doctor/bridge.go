@@ -1,0 +1,13 @@
+package doctor
+
+import (
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var (
+	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
+	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+)

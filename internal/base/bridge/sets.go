@@ -1,0 +1,95 @@
+package bridge
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+)
+
+// Stores has functions of package logstore.
+type Stores[Store any] struct {
+	IsRemote       func(Store) bool
+	ProbeThen      func(ctx context.Context, s Store, dir string, then func()) error
+	RemoveEmptyDir func(ctx context.Context, s Store, dir string) (removed bool)
+}
+
+// Boxes has functions of package predicate, for evaluators of many alternatives.
+type Boxes[Batch, Expr, Table, Env, Group any] struct {
+	Gather      func(boxes []Expr, t *Table, env Env) []Group
+	Comparisons func(b *Batch, maxRows int) [][]Expr
+	Members     func(*Batch) []Expr
+}
+
+// Batches has functions of package colstats, by which a scan narrows a batch. The caller releases the batches that they
+// return.
+type Batches[Batch, Raw any] struct {
+	Take      func(b *Batch, rows []int) *Batch
+	Refined   func(b, other *Batch, rows []int) *Batch
+	WithFiles func(b *Batch, files *Raw) *Batch
+	Lines     func(*Batch) any // its LateLines, or nil
+}
+
+// KeptFacts has functions of package colstats, by which the index of files keeps facts longer than their batches.
+type KeptFacts[Batch, Layout, Facts any] struct {
+	BatchOf func(layout *Layout, n int, facts []Facts) *Batch
+	Covers  func(l *Layout, i int, other *Layout, j int) bool
+}
+
+// KeptKeys has functions of package colstats, by which the index of files keeps the keys of its columns.
+type KeptKeys[Facts, Encoded, Keys any] struct {
+	Make func(entries *Facts, n int) *Keys
+	Lend func(to *Encoded, keys *Keys)
+}
+
+// Checkpoints has functions of package checkpoint, for the index of files and for maintenance.
+type Checkpoints[Checkpoint, Entry any] struct {
+	KeptBytes          func(*Checkpoint) int64
+	MostAdds           func(*Checkpoint) int64
+	Uses               func(*Checkpoint, Entry) bool
+	CheckedLiveActions func(*Checkpoint, context.Context) iter.Seq2[[]byte, error]
+}
+
+// Replays has functions of package checkpoint, for snapshots.
+type Replays[Checkpoint, Scan, Seen any] struct {
+	CountAdds     func(*Checkpoint, context.Context) (files, bytes int64, err error)
+	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
+	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
+	ParsedRemoves func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
+	Track         func(*Checkpoint, *Scan) (eachDelivered func(context.Context, func(path, vector []byte)) error)
+}
+
+// Snapshots has functions of package deltalog, for maintenance.
+type Snapshots[Snapshot, Head, Mismatch any] struct {
+	BriefRemoves   func(*Snapshot, context.Context) iter.Seq2[*action.Remove, error]
+	ValidateHead   func(*Snapshot, context.Context, *Head) error
+	Verified       func(s *Snapshot, ctx context.Context, read func(*Snapshot, *Mismatch) error) error
+	WithCorrection func(s *Snapshot, ctx context.Context, m *Mismatch, read func(*Snapshot) error) error
+}
+
+// Logs has functions of package deltalog, for maintenance.
+type Logs[Log, Entry any] struct {
+	CanVerifyBy   func(l *Log, ctx context.Context, checksum Entry) (bool, error)
+	NoteDamage    func(*Log)
+	NoticedDamage func(*Log) bool
+}
+
+// Tails has functions of package deltalog, by which the index of files follows a log.
+type Tails[Log, Head, CommitFile, Parts any] struct {
+	Following      func(*Log, context.Context, *Head) (commits []CommitFile, continued bool, err error)
+	PartsAfterHead func(*Log, context.Context, *Head) (*Parts, error)
+}
+
+// Commits has functions of package deltalog, by which the index of files applies a commit.
+type Commits[Commit any] struct {
+	AddOffset     func(c *Commit, add int) int64
+	RemovesBefore func(c *Commit, add int) int
+}
+
+// Committers has functions of package conflict, by which an open table keeps in step with its committer.
+type Committers[GroupCommitter, Head any] struct {
+	AwaitInterval func(g *GroupCommitter, lead time.Duration)
+	Restarts      func(*GroupCommitter) int
+	SetSize       func(g *GroupCommitter, counted *Head)
+}

@@ -1,0 +1,11 @@
+package bounds
+
+import (
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+)
+
+var (
+	factOps = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
+	keyOps  = bridge.Of[bridge.KeptKeys[colstats.Facts, colstats.Encoded, colstats.Keys]]()
+)

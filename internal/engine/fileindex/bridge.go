@@ -1,0 +1,17 @@
+package fileindex
+
+import (
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var (
+	batchOps      = bridge.Of[bridge.Batches[colstats.Batch, colstats.Raw]]()
+	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
+	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
+	factOps       = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
+	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
+)

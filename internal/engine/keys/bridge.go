@@ -1,0 +1,11 @@
+package keys
+
+import (
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+var boxOps = bridge.Of[bridge.Boxes[
+	predicate.Batch, predicate.Expr, schema.Table, predicate.Env, predicate.Group,
+]]()

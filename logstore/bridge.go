@@ -1,0 +1,11 @@
+package logstore
+
+import "github.com/deltaskip/deltaskip/internal/base/bridge"
+
+func init() {
+	bridge.Register(bridge.Stores[Store]{
+		IsRemote:       isRemote,
+		ProbeThen:      probeThen,
+		RemoveEmptyDir: removeEmptyDir,
+	})
+}

@@ -1,0 +1,15 @@
+package maintenance
+
+import (
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+var (
+	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
+	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
+	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+	storeOps      = bridge.Of[bridge.Stores[logstore.Store]]()
+)

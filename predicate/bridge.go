@@ -1,0 +1,14 @@
+package predicate
+
+import (
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+func init() {
+	bridge.Register(bridge.Boxes[Batch, Expr, schema.Table, Env, Group]{
+		Gather:      gatherBoxes,
+		Comparisons: (*Batch).comparisons,
+		Members:     (*Batch).members,
+	})
+}

@@ -1,0 +1,8 @@
+package vectorized
+
+import (
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+)
+
+var factOps = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
