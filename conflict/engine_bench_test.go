@@ -41,6 +41,7 @@ func BenchmarkEngine(b *testing.B) {
 		{name: "conflict=sql", read: sql("id < 2000 AND id > 5"), want: Conflicting},
 		{name: "conflict=sql-arithmetic", read: sql("id < 2000 AND id + 1 > 5"), want: Conflicting},
 		{name: "winner=bytes", read: func(i int) Read { return between.With(i%500, 999) }, parse: true, want: Clear},
+		{name: "winner=bytes-and-sql", read: sql("id < 500"), parse: true, want: Clear},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
 			txn.Reads = make([]Read, 1)

@@ -1,33 +1,95 @@
 #!/usr/bin/env bash
-# Installs the contestants that are not written in Go: a Python environment, the loop in C, simdjson, the kernel in
-# Rust, Spark.
+# Installs the contestants that are not written in Go, within this checkout.
+#
+#   ./setup.sh           installs each part for which this machine has the tools
+#   ./setup.sh PART...   installs these parts, and fails at once if a tool is missing
 set -euo pipefail
 cd "$(dirname "$0")"
-[ -x .venv/bin/python ] || python3 -m venv .venv
-.venv/bin/pip install --quiet --requirement requirements.txt
-if command -v cc >/dev/null; then cc -O3 -march=native -o limit/range limit/range.c -lpthread; else echo "no C compiler: without the loop in C"; fi
-if command -v cargo >/dev/null; then (cd kernel && cargo build --release); else echo "no cargo: without the Rust kernel"; fi
-if command -v java >/dev/null && command -v mvn >/dev/null; then
-	.venv/bin/pip install --quiet pyspark==4.1.0
+
+all_parts=(python spark minio kernel loop simdjson kafka commands)
+declare -A tools_of=(
+	[python]="python3"
+	[spark]="python3 java mvn"
+	[minio]="micromamba"
+	[kernel]="cargo cc"
+	[loop]="cc"
+	[simdjson]="micromamba c++"
+	[kafka]="java mvn"
+	[commands]="go"
+)
+
+pip_install() {
+	[ -x .venv/bin/pip ] || python3 -m venv .venv
+	.venv/bin/pip install --quiet --disable-pip-version-check "$@"
+}
+
+conda_install() {
+	micromamba create --yes --quiet --prefix "$PWD/$1" --channel conda-forge "$2"
+}
+
+install_python() {
+	pip_install --requirement requirements.txt
+}
+
+install_spark() {
+	pip_install pyspark==4.1.0
 	mvn --quiet --batch-mode --file spark dependency:copy-dependencies -DoutputDirectory=jars -DincludeScope=runtime
 	mvn --quiet --batch-mode --file ../../spark/logstore package
 	cp ../../spark/logstore/target/delta-s3-logstore.jar spark/jars
-	../../kafka/broker.sh
-else
-	echo "no Java or no Maven: without Spark and Kafka"
-fi
-if command -v micromamba >/dev/null; then
-	micromamba create --yes --quiet --prefix "$PWD/.minio" --channel conda-forge minio-server
-else
-	echo "no micromamba: without MinIO, which ./far needs"
-fi
-if command -v micromamba >/dev/null && command -v c++ >/dev/null; then
-	micromamba create --yes --quiet --prefix "$PWD/.simdjson" --channel conda-forge simdjson
+}
+
+install_minio() {
+	[ -x .minio/bin/minio ] || conda_install .minio minio-server
+}
+
+install_kernel() {
+	cargo build --release --locked --manifest-path kernel/Cargo.toml --target-dir kernel/target
+}
+
+install_loop() {
+	cc -O3 -march=native -o limit/range limit/range.c -lpthread
+}
+
+install_simdjson() {
+	conda_install .simdjson simdjson
 	c++ -std=c++17 -O3 -DNDEBUG -march=native -o simdjson/bounds simdjson/bounds.cpp \
 		-I.simdjson/include -L.simdjson/lib -lsimdjson -Wl,-rpath,"$PWD/.simdjson/lib"
-else
-	echo "no micromamba or no C++ compiler: without simdjson"
-fi
-go build -C ../../cloud -o ../bench/peers/far/deltaskip ./cmd/deltaskip
-go build -C ../.. -o bench/peers/far/deltaskip-local ./cmd/deltaskip
-go build -C ../../kafka -o ../bench/peers/kafka/deltaskip-kafka ./cmd/deltaskip-kafka
+}
+
+install_kafka() {
+	../../kafka/broker.sh
+}
+
+install_commands() {
+	go build -C ../../cloud -o ../bench/peers/far/deltaskip ./cmd/deltaskip
+	go build -C ../.. -o bench/peers/far/deltaskip-local ./cmd/deltaskip
+	go build -C ../../kafka -o ../bench/peers/kafka/deltaskip-kafka ./cmd/deltaskip-kafka
+}
+
+# has_tools reports whether a part can be installed, and names each tool that is missing.
+has_tools() {
+	local tool status=0
+	if [ -z "${tools_of[$1]-}" ]; then
+		echo "there is no part $1: choose from ${all_parts[*]}" >&2
+		return 1
+	fi
+	for tool in ${tools_of[$1]}; do
+		if ! command -v "$tool" >/dev/null; then
+			echo "the part $1 needs $tool, which is not in the PATH" >&2
+			status=1
+		fi
+	done
+	return "$status"
+}
+
+parts=()
+for part in "${@:-${all_parts[@]}}"; do
+	if has_tools "$part"; then
+		parts+=("$part")
+	fi
+done
+[ "$#" = 0 ] || [ "$#" = "${#parts[@]}" ] || exit 1
+for part in "${parts[@]}"; do
+	echo "installing $part" >&2
+	"install_$part"
+done

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
+)
+
+// outputs are like those of the comparisons, in their order.
+var outputs = []string{
+	`Commit 0123abcd
+
+| read | files | deltaskip | Delta Kernel | DuckDB | Polars | speedup |
+| --- | --- | --- | --- | --- | --- | --- |
+| id | 20 | 10 | 900 | 200 | 80 | 8.00 |
+| day | 1400 | 100 | 400 | 50 | 320 | 0.50 |
+| like | 20 | 40 | 600 | 100 | 80 | 2.00 |
+| geometric mean |  | 34 | 600 | 100 | 127 | 2.00 |
+`,
+	`| load | a second |
+|---|---|
+| upsert-1000 | 9,000 |
+| upsert-1000 | 12,000 |
+| upsert-1000 | 10,000 |
+| upsert-1000, delta-rs | 2,500 |
+| upsert-1000, delta-rs | 900 |
+| upsert-1000, delta-rs | 2,000 |
+`,
+	`BenchmarkEngine/winner=bytes-and-sql-2  100  90000 ns/op  512 B/op
+BenchmarkEngine/winner=bytes-and-sql-2  100  20400 ns/op  512 B/op
+BenchmarkEngine/winner=bytes-and-sql-2  100  19000 ns/op  512 B/op
+`,
+}
+
+func summarize(t *testing.T) (all []row) {
+	for i, c := range comparisons(t.TempDir()) {
+		rows, err := c.rows(outputs[i])
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, rows...)
+	}
+	return all
+}
+
+func TestRowsSummarizeTheOutputs(t *testing.T) {
+	want := []row{
+		{meanTask, "34 ms", "Polars 127 ms, DuckDB 100 ms, Delta Kernel 600 ms", 2},
+		{worstTask, "100 ms", "Polars 320 ms, DuckDB 50 ms, Delta Kernel 400 ms", 0.5},
+		{upsertTask, "10,000 a second", "delta-rs 2,000 a second", 5},
+		{checkTask, "20 µs", "", 0},
+	}
+	if got := summarize(t); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestMissingFiguresAreErrors(t *testing.T) {
+	damage := strings.NewReplacer("Delta Kernel", "other", "delta-rs", "other", "ns/op", "other")
+	for i, c := range comparisons(t.TempDir()) {
+		for _, output := range []string{"", damage.Replace(outputs[i])} {
+			if rows, err := c.rows(output); err == nil {
+				t.Errorf("%q gives %v", output, rows)
+			}
+		}
+	}
+}
+
+func TestReadmeHasTheSameTasks(t *testing.T) {
+	readme, err := os.ReadFile("../../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(readme), "## Performance")
+	published := harness.ParseMarkdown(section)
+	printed := harness.ParseMarkdown(markdown(summarize(t)))
+	sameTask := func(a, b map[string]string) bool { return a["task"] == b["task"] }
+	if !slices.EqualFunc(published, printed, sameTask) {
+		t.Errorf("the README has %q, but the command prints %q", published, printed)
+	}
+}
