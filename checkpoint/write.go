@@ -36,9 +36,9 @@ type State struct {
 	// the same way.
 	Previous *Checkpoint
 	Seen     Seen
-	// SeenHashes returns a hash of every file that Seen reports, as deltalog.Snapshot.SeenHashes does. Write may
-	// reorder the slice. Without it, Write copies the sidecars of tombstones. If a hash is missing, the checkpoint may
-	// have that file twice.
+	// SeenHashes must return the result of deltalog.Snapshot.SeenHashes, for the snapshot whose files Seen reports.
+	// Otherwise leave it nil: with a missing hash, or another kind of hash, the checkpoint may have a file twice.
+	// Write may reorder the slice. Without it, Write copies the sidecars of tombstones.
 	SeenHashes func() ([]uint64, error)
 	// Check is optional. [Write] calls it before it creates a file, and stops if it fails. By then, counting the
 	// adds of Previous needs no request for the rows that are reused.

@@ -69,16 +69,20 @@ func updateID(ctx context.Context, committer *conflict.GroupCommitter, id int) (
 	const dataChange = true
 	now := time.Now().UnixMilli()
 	for _, file := range files {
-		// A real program reads the file here. It writes all live rows to the new one, also those with other ids.
+		// Here each file has one row. A real program copies all live rows, also those with other ids, and computes
+		// the statistics from the rows that it has written.
 		txn.Actions = append(txn.Actions, file.Removal(&now, dataChange), describeFile(id))
 	}
 	txn.Describe("UPDATE", "loader/1.2")
 	// Canceling a commit that is being written would leave its outcome unknown.
-	committed, err := committer.Commit(context.WithoutCancel(ctx), txn)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
+	committed, err := committer.Commit(ctx, txn)
 	return committed.Version, err
 }
 
 // describeFile describes a new data file with one row. Its bounds count only together with numRecords and nullCount.
+// In a partitioned table, it would also need PartitionValues.
 func describeFile(id int) *action.Add {
 	const stats = `{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`
 	return &action.Add{

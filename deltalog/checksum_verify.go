@@ -57,6 +57,8 @@ type Verification struct {
 // is over 100 versions before the checkpoint is not compared. Damage that the newest checksum file already includes is
 // not noticed.
 //
+// Compare corrects nothing. If the Mismatch says CheckpointWrong, the snapshot may lack files, so don't do the work.
+//
 // Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
 func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
 	c := s.comparison(ctx)

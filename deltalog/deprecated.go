@@ -30,7 +30,8 @@ func (l *Log) VerifyCheckpoint(ctx context.Context, names []string, size Size) (
 // Verified is like [Snapshot.WithFallback], but first compares the snapshot as [Snapshot.Compare] does. read gets the
 // snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
 //
-// Deprecated: Use [Snapshot.Compare] within [Snapshot.WithFallback], or the functions of package maintenance.
+// Deprecated: Use the functions of package maintenance. Or call [Snapshot.Compare] within [Snapshot.WithFallback], and
+// stop if its Mismatch says CheckpointWrong.
 func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	return s.verified(ctx, read)
 }
@@ -79,7 +80,7 @@ func (l *Log) NoteDamage() { l.noteDamage() }
 
 // Following returns the commits after a head. If continued is false, the caller has to read the table again.
 //
-// Deprecated: Use [Log.Walk], or conflict.Index to keep the files of a table up to date.
+// Deprecated: Use conflict.Index to keep the files of a table up to date, or [Log.CheckNotReplaced] and [Log.Walk].
 func (l *Log) Following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
 	return l.following(ctx, known)
 }

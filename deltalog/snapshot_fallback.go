@@ -35,9 +35,9 @@ func (f *fallback) close() error {
 // WithFallback builds the same version from an older checkpoint and the commits, and calls read again. So read must
 // discard the results of an earlier call. A failed request is not damage, and is returned.
 //
-// Adds, Removes, Batches and Size survive damage by themselves. Use WithFallback if you ask batches for whole adds, or
-// for paths without [BatchOptions].Paths, or if you match files by their positions in several passes. Within one call
-// of read, all passes have the same order. read must not close its argument.
+// Adds, Removes, Batches and Size survive damage by themselves. Use WithFallback if you ask batches for paths or whole
+// adds, or if you match files by their positions in several passes. Within one call of read, all passes have the same
+// order. read must not close its argument.
 func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error) error {
 	for {
 		s = s.current()

@@ -32,7 +32,8 @@ type BatchOptions struct {
 // only until the next iteration; call Retain to keep it. Iteration stops at the first error.
 //
 // At a damaged page of the checkpoint, Batches goes on with the remaining files from an older checkpoint. It can't do
-// so for whole adds, or for paths without the option Paths: use [Snapshot.WithFallback] for these.
+// so for paths and whole adds that are read on demand: use [Snapshot.WithFallback] for these. Without it, damaged
+// paths may be an error, also with the option Paths.
 func (s *Snapshot) Batches(
 	ctx context.Context, layout *colstats.Layout, o BatchOptions,
 ) iter.Seq2[*colstats.Batch, error] {
