@@ -39,7 +39,7 @@ install_spark() {
 }
 
 install_minio() {
-	[ -x .minio/bin/minio ] || conda_install .minio minio-server
+	[ -x .minio/bin/minio ] || conda_install .minio minio-server=2025.01.20.14.49.07
 }
 
 install_kernel() {

@@ -10,6 +10,7 @@ import (
 
 // BenchmarkRoutes compares the service with a deltaskip.Table that does the same MERGEs, in real time. The table has
 // 3 million rows, and its store is 50 ms away. The processor time includes maintenance and the simulated store.
+// All replicas run in this process, so they share its cores.
 //
 //	go test ./examples/committer -run '^$' -bench Routes -benchtime 1x -timeout 0
 func BenchmarkRoutes(b *testing.B) {
