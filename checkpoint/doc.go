@@ -12,7 +12,10 @@
 //
 //	footers ─► pages ─► partitions ─► columns of statistics ─► texts of statistics ─► paths, later commits
 //
-// Invariants:
+// Results come in checkpoint order. A damaged file gives an [*Error], and never a shorter result.
+package checkpoint
+
+// Invariants, for maintainers:
 //
 //  1. Results come in checkpoint order (file by file, row by row), whatever the number of workers.
 //  2. A row group or a page is left out only if its bounds prove that no add in it survives. A leaf counts as proof
@@ -26,4 +29,3 @@
 //  5. A statistic of an unexpected type, unit or encoding counts as missing. It is not an error.
 //  6. A sidecar stays unopened only if a valid tag shows that it has nothing but removes. Write names it again only if
 //     intact hashes prove that no later action replaces one of its rows.
-package checkpoint

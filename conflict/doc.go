@@ -60,6 +60,8 @@
 // A [Checker] runs the same checks on winners that it reads from a store. Unlike Check and OpenCommitter, [NewChecker],
 // [NewCommitter] and [NewGroupCommitter] use statistics only if Options.Mode says so.
 //
+// Many other types, such as [Attempted], [Checked] and [Finished], are events. Only an [Observer] needs them.
+//
 // # What is a conflict
 //
 // A table is partitioned by p. A transaction has made two reads of version 7:
