@@ -31,7 +31,7 @@ func draw(name string, costs []cost) error {
 		Title: "What a call for one key costs, against the size of the table",
 		Note:  "Solid: a later call. Dashed: opening the table, and the first call. KB are read and written.",
 		Unit:  "rows",
-		Label: amount,
+		Label: harness.Amount,
 		Panels: []chart.Panel{
 			panel("requests", func(t harness.Traffic) float64 { return t.Gets + t.Puts }),
 			panel("KB", func(t harness.Traffic) float64 { return (t.Read + t.Written) / 1000 }),
