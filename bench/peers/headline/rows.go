@@ -13,7 +13,7 @@ import (
 // The tasks of the README's table.
 const (
 	meanTask   = "list the files that a read may match, among a million: mean of 12 reads"
-	worstTask  = "the read in which deltaskip leads least"
+	worstTask  = "the same, in deltaskip's worst read"
 	upsertTask = "upsert single rows from 1,000 goroutines, 50 ms from the store"
 	checkTask  = "parse a commit of ten files and a read's SQL, and check for a conflict"
 )

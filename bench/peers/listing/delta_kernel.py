@@ -22,10 +22,11 @@ Alternatives = list[list[Term]]  # an OR of ANDs
 class Kernel:
     """A process that opens the table again for each read. It ends with this process, when its input closes."""
 
-    def __init__(self, table: Path) -> None:
+    def __init__(self, table: Path, has_structs: bool) -> None:
         if not PROGRAM.exists():
             sys.exit(f"{PROGRAM} is missing: run ./setup.sh kernel")
-        self.process = subprocess.Popen([PROGRAM, table], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        command = [str(PROGRAM), "structs" if has_structs else "texts", str(table)]
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.seconds = 0.0
 
     def paths(self, alternatives: Alternatives) -> list[str]:

@@ -163,11 +163,11 @@ class Log:
         version, self.parts = checkpoint_of(table)
         self.commits = [file for file in table.glob("_delta_log/[0-9]*.json") if version_of(file) > version]
         self.checkpoint = f"read_parquet([{', '.join(map(quoted, self.parts))}])"
+        self.has_structs = "stats_parsed" in dict(pl.scan_parquet(self.parts).collect_schema()["add"])
         self.db = connect()
 
     def spellings(self, read: Read) -> list[Spelling]:
-        add = dict(pl.scan_parquet(self.parts).collect_schema()["add"])
-        if "stats_parsed" not in add:
+        if not self.has_structs:
             return [Spelling("DuckDB", "texts", self.with_commits(self.duckdb_on_texts(read), read))]
         fields = {name: ["stats_parsed", *leaf.path] for name, leaf in read.leaves().items()}
         fields |= {"day": ["partitionValues_parsed", DAY], "path": ["path"]}
@@ -231,7 +231,7 @@ def kernel_spellings(kernel: Kernel, read: Read) -> list[Spelling]:
 
 def main(table: Path, seed: int) -> None:
     log = Log(table)
-    kernel = Kernel(table)
+    kernel = Kernel(table, log.has_structs)
     reads = choose_reads(random.Random(seed))
     serve([Offer(name, read.sql, log.spellings(read) + kernel_spellings(kernel, read)) for name, read in reads.items()])
 

@@ -13,8 +13,21 @@ use delta_kernel_default_engine::DefaultEngineBuilder;
 
 pub type Failure = Box<dyn std::error::Error>;
 
-/// The default of 1,000 rows is slower.
-const BATCH_ROWS: NonZero<usize> = NonZero::new(32_768).unwrap();
+/// The form of the statistics in a table's checkpoint.
+pub enum Statistics {
+    Structs,
+    Texts,
+}
+
+impl Statistics {
+    /// Returns the fastest size of a batch that we have found. The kernel's default is 1,000.
+    fn batch_rows(&self) -> NonZero<usize> {
+        match self {
+            Statistics::Structs => NonZero::new(32_768).unwrap(),
+            Statistics::Texts => NonZero::new(4_096).unwrap(),
+        }
+    }
+}
 
 /// A table, and the threads that read it. It keeps nothing of the log.
 pub struct Table {
@@ -23,10 +36,10 @@ pub struct Table {
 }
 
 impl Table {
-    pub fn new(path: &str) -> Result<Table, Failure> {
+    pub fn new(path: &str, statistics: Statistics) -> Result<Table, Failure> {
         let url = delta_kernel::try_parse_uri(path)?;
         let engine = DefaultEngineBuilder::new(store_from_url(&url)?)
-            .with_batch_size(BATCH_ROWS)
+            .with_batch_size(statistics.batch_rows())
             .build();
         Ok(Table {
             location: url.into(),

@@ -4,11 +4,16 @@ use std::ops::ControlFlow;
 use std::time::Instant;
 
 use delta_kernel::expressions::{Expression, Predicate};
-use kernel_worker::{Failure, Table};
+use kernel_worker::{Failure, Statistics, Table};
 
 /// Opens the table and counts the files that may contain a row with lower <= id <= upper. With first, it stops at 1.
 fn files(path: &str, lower: i64, upper: i64, first: bool) -> Result<u64, Failure> {
-    let table = Table::new(path)?;
+    let statistics = if path.ends_with("/struct") {
+        Statistics::Structs
+    } else {
+        Statistics::Texts
+    };
+    let table = Table::new(path, statistics)?;
     let id = Expression::column(["id"]);
     let predicate = Predicate::and(
         id.clone().ge(Expression::literal(lower)),

@@ -1,4 +1,4 @@
-//! kernel-listing TABLE serves Delta Kernel's runs for ../../../listing/peers.py.
+//! kernel-listing structs|texts TABLE serves Delta Kernel's runs for ../../../listing/peers.py.
 //!
 //! Each line of input is a read as JSON: an OR of ANDs of terms. The answer is a line with the paths that the read may
 //! match, and with the processor time that all threads took to open the log and list them.
@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use cpu_time::ProcessTime;
 use delta_kernel::expressions::{Expression, Predicate};
 use delta_kernel::schema::{DataType, StructType};
-use kernel_worker::{Failure, Table};
+use kernel_worker::{Failure, Statistics, Table};
 use serde::Deserialize;
 
 /// A condition on one column.
@@ -65,8 +65,12 @@ fn list(table: &Table, alternatives: &[Vec<Term>]) -> Result<Vec<String>, Failur
 }
 
 fn main() -> Result<(), Failure> {
-    let path = std::env::args().nth(1).ok_or("usage: kernel-listing TABLE")?;
-    let table = Table::new(&path)?;
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let table = match args.as_slice() {
+        [form, path] if form == "structs" => Table::new(path, Statistics::Structs)?,
+        [form, path] if form == "texts" => Table::new(path, Statistics::Texts)?,
+        _ => return Err("usage: kernel-listing structs|texts TABLE".into()),
+    };
     let mut out = std::io::stdout().lock();
     for line in std::io::stdin().lock().lines() {
         let alternatives: Vec<Vec<Term>> = serde_json::from_str(&line?)?;
