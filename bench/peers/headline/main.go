@@ -41,7 +41,7 @@ func goCommand(words string, paths ...string) []string {
 
 func main() {
 	dir := flag.String("dir", filepath.Join(os.TempDir(), "deltaskip-headline"),
-		"folder for the generated tables (about 500 MB), which later runs reuse")
+		"folder for the generated tables (about 400 MB), which later runs reuse")
 	harness.Main(func(ctx context.Context, args []string) error {
 		if len(args) != 0 {
 			return errors.New("usage: go run -C bench/peers ./headline [-dir FOLDER]")

@@ -59,7 +59,6 @@ type load struct {
 // A month takes too long, so the retention is an hour. [figures.month] has the arithmetic for the sink's retention. The
 // manual has its results for
 //
-//	go test ./internal/engine/upkeep -v -timeout 0 -run TestMonth/quiet -retention 24h
 //	go test ./internal/engine/upkeep -v -timeout 0 -run TestMonth -full
 //
 // Without -full, the other two loads are smaller.
