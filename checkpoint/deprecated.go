@@ -57,7 +57,7 @@ func (c *Checkpoint) BriefRemoves(ctx context.Context, seen Seen) iter.Seq2[*act
 
 // CheckedActions yields the actions of all kinds as lines of JSON, and fails if any page is damaged.
 //
-// Deprecated: To check a checkpoint, run deltaskip doctor. Package maintenance checks those that it relies on.
+// Deprecated: To check a checkpoint, run deltaskip doctor. Package maintenance runs this check by itself.
 func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
 	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
 		return c.checkedLines(ctx, slices.Sorted(maps.Keys(keyLeaves)))
@@ -66,7 +66,7 @@ func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error
 
 // CheckedLiveActions is like [Checkpoint.CheckedActions], but leaves out tombstones. It still checks them.
 //
-// Deprecated: To check a checkpoint, run deltaskip doctor. Package maintenance checks those that it relies on.
+// Deprecated: To check a checkpoint, run deltaskip doctor. Package maintenance runs this check by itself.
 func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
 	return c.checkedLiveActions(ctx)
 }

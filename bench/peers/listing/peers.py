@@ -221,7 +221,7 @@ class Log:
 def kernel_spellings(kernel: Kernel, read: Read) -> list[Spelling]:
     forms = {"as written": read.alternatives}
     if not read.on_leaves:
-        # Without a condition on a data column, the kernel takes three times as long. This one is true for every file.
+        # Without a condition on a data column, the kernel takes several times as long. This one keeps every file.
         forms["with any id"] = [[*terms, term("id", 0, 2**62)] for terms in read.alternatives]
     return [
         Spelling("Delta Kernel", name, partial(kernel.paths, alternatives), clock=kernel.clock)
