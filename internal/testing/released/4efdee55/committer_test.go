@@ -220,7 +220,9 @@ func liveFiles(t *testing.T, s *service) []*action.Add {
 }
 
 func TestFilesAreCompactedWithoutBeingReadBack(t *testing.T) {
-	const merges = 12
+	// A schedule looks at every eighth version, so the files of the last nine rounds of MERGEs may be left. Those files
+	// must be well under half of all.
+	const merges = 24
 	synctest.Test(t, func(t *testing.T) {
 		store := storetest.Distant(&storetest.Mem{})
 		_, err := definition.Create(t.Context(), deltalog.Open(store, deltalog.Options{}), schema, definition.Options{
