@@ -46,6 +46,7 @@ func TestNoticesOfAnEarlierRelease(t *testing.T) {
 		if !errors.Is(err, deltaskip.ErrFilesGone) {
 			t.Errorf("restoring a file that is being deleted: %v", err)
 		}
+		synctest.Wait() // the restore withdraws its own notice only after it has answered
 		expired := maintenance.FilesOptions{Now: time.Now().AddDate(0, 2, 0)}
 		unused, err := maintenance.FindUnused(ctx, deltalog.Open(store, deltalog.Options{}), expired)
 		if err != nil || len(unused.Files) != 2 {
