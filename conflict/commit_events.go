@@ -78,8 +78,8 @@ type Collected struct {
 type CollectorFailed struct{ Err error }
 
 // StormSeen reports that busy processes compete for a table without shared versions: a transaction has lost many races,
-// or the committer takes turns with another one, and [SharedVersionsProperty] isn't set to false. Each committer
-// reports it once. Without an observer, it logs a warning.
+// or the committer takes turns with another one. Turns aren't reported if [SharedVersionsProperty] is set to false.
+// Each committer reports it once. Without an observer, it logs a warning.
 type StormSeen struct {
 	Races    int    // that the transaction has lost
 	Obstacle string // why the table cannot have shared versions; empty if it can

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -130,6 +131,15 @@ func TestJoinedCallsMayChangeNothing(t *testing.T) {
 	})
 }
 
+// onlyTurns is a [stormCount] that ignores the reports of many lost races.
+type onlyTurns struct{ stormCount }
+
+func (o onlyTurns) Observe(ctx context.Context, e conflict.Event) {
+	if storm, ok := e.(conflict.StormSeen); ok && strings.Contains(storm.String(), "take turns") {
+		o.stormCount.Observe(ctx, e)
+	}
+}
+
 func TestOnlyWritersThatTakeTurnsAreAdvisedToShare(t *testing.T) {
 	for _, tt := range []struct {
 		properties map[string]string
@@ -153,6 +163,9 @@ func TestOnlyWritersThatTakeTurnsAreAdvisedToShare(t *testing.T) {
 				var warnings atomic.Int64
 				var o conflict.GroupOptions
 				o.Observer = stormCount{&warnings}
+				if tt.properties != nil { // lost races are reported in any table, and chance decides how many there are
+					o.Observer = onlyTurns{stormCount{&warnings}}
+				}
 				committer, err := conflict.OpenCommitter(t.Context(), store, o)
 				if err != nil {
 					t.Fatal(err)
