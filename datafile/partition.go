@@ -25,7 +25,7 @@ import (
 )
 
 // This file writes partition values (Delta protocol, "Partition Value Serialization"), and names folders after them, as
-// Hive and Spark do, except for characters beyond ASCII.
+// Hive and Spark do, except for spaces and characters beyond ASCII.
 
 // partition returns the partition values of a row by physical name, and the folder for them, which ends in a slash
 // unless the table has no partitions.
@@ -179,15 +179,14 @@ func escapeNameOn(system, text string) string {
 
 // asciiFolder returns the folder for a new file, given that of its partition. Both are empty, or end in a slash.
 //
-// A remove must spell the path as the add did. Spark leaves bytes beyond ASCII as they are, and delta-rs escapes them
-// in every remove, so the file's name must have none. If their escapes might exceed a limit of the store, a hash takes
-// the folder's place. A truncated name would look like another partition value. A hash also replaces a folder that
-// looks hidden.
+// It escapes the bytes that aren't portable. If their escapes might exceed a limit of the store, a hash takes the
+// folder's place. A truncated name would look like another partition value. A hash also replaces a folder that looks
+// hidden.
 func asciiFolder(dir string, partitionColumns []string) string {
 	const hashBytes = 8
 	var b strings.Builder
 	for _, c := range []byte(dir) {
-		if c < utf8.RuneSelf {
+		if isPortable(c) {
 			b.WriteByte(c)
 		} else {
 			fmt.Fprintf(&b, "%%%02X", c)
@@ -199,6 +198,12 @@ func asciiFolder(dir string, partitionColumns []string) string {
 	sum := sha256.Sum256([]byte(dir))
 	return fmt.Sprintf("%x/", sum[:hashBytes])
 }
+
+// isPortable reports whether Spark and delta-rs agree on how the log spells a byte of a file's name. A remove must
+// spell the path as the add did, but delta-rs decodes each path and encodes it again. Unlike Spark, it escapes an
+// asterisk and bytes beyond ASCII. It never escapes a colon, and up to 1.6.2 it escapes no space. It can't open a file
+// whose name has a control character.
+func isPortable(c byte) bool { return ' ' < c && c <= '~' && c != '*' && c != ':' }
 
 // looksHidden reports whether the vacuums of Spark and delta-rs would skip a folder. They skip a name that begins with
 // an underscore or a dot, unless it begins with the logical name of a partition column, without escapes.

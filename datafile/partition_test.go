@@ -60,11 +60,12 @@ func TestRandomPrefixesSpreadTheFiles(t *testing.T) {
 func TestNewFilesHaveASCIINames(t *testing.T) {
 	table := tableOf(t, "id:int,ö:string", []string{"ö"}, nil)
 	for value, want := range map[string]string{
-		"a b":  `^%C3%B6=a b/`,
+		"a b":  `^%C3%B6=a%20b/`,
 		"Köln": `^%C3%B6=K%C3%B6ln/`,
 		"%C3":  `^%C3%B6=%25C3/`,
 
 		strings.Repeat("京", 27): `^%C3%B6=(%E4%BA%AC){27}/`,
+		strings.Repeat(" ", 84): `^[0-9a-f]{16}/`,
 		strings.Repeat("京", 84): `^[0-9a-f]{16}/`,
 	} {
 		store, _ := newStore(t)
