@@ -27,6 +27,9 @@ func TestExamineLog(t *testing.T) {
 		byOldest  = `{"commitInfo":{"operation":"CREATE OR REPLACE TABLE","clientVersion":"delta-rs.0.25.0"}}` + "\n"
 		twoFiles  = `{"numFiles":2,"tableSizeBytes":2}`
 		oneFile   = `{"numFiles":1,"tableSizeBytes":1}`
+
+		removeVector = `{"remove":{"path":"a","dataChange":true,"deletionVector":{"storageType":"p",` +
+			`"pathOrInlineDv":"file:/v","offset":1,"sizeInBytes":34,"cardinality":1}}}` + "\n"
 	)
 	commit := deltalog.CommitName(0)
 	sum := fmt.Sprintf("%s/%020d.crc", deltalog.Dir, 0)
@@ -74,6 +77,16 @@ func TestExamineLog(t *testing.T) {
 			"names %C3%B6/a, but the table has that file as ö/a"},
 		{"stray remove in a checkpoint", files{commit: table, stored: table + at(add, "ö") + at(remove, "%C3%B6")},
 			"(1 in all)"},
+		{"stray remove with a space", files{commit: table + at(add, "1%202%253A"), next: at(remove, "1 2%253A")},
+			"names 1 2%253A, but the table has that file as 1%202%253A"},
+		{"as many escapes", files{commit: table + at(add, "ö%20a%20b"), next: at(remove, "%C3%B6 a b")}, "(1 in all)"},
+		{"stray remove with a colon", files{commit: table + at(add, "p=%3Aa"), next: at(remove, "p=:a")}, "(1 in all)"},
+		{"stray remove with an asterisk", files{commit: table + at(add, "*"), next: at(remove, "%2A")}, "(1 in all)"},
+		{"stray remove beside that of an older vector", files{commit: table + at(removeVector, "a%20b") +
+			at(add, "a%20b"), next: at(remove, "a b")}, "(1 in all)"},
+		{"only an older vector", files{commit: table + at(removeVector, "a%20b") + at(add, "a%20b")}, ""},
+		{"a space after the rewrite", files{commit: table + add, next: at(remove, "a b")}, "Spark can't read"},
+		{"both spellings of a folder", files{commit: table + at(add, "%20/a"), next: at(remove, "%2520/a")}, ""},
 		{"added again with escapes", files{commit: table + at(remove, "ö%20"), next: at(add, "%C3%B6%20")}, ""},
 		{"two folders of one partition", files{commit: table + at(add, "ö/a"), next: at(remove, "%25C3%25B6/a")}, ""},
 		{"converted", files{commit: byDeltaRS + table + add}, "converted up to 1 of"},

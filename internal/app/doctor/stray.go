@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,17 +12,25 @@ import (
 )
 
 const strayWarning = "a remove%s names %s, but the table has that file as %s, so it stayed (%d in all). delta-rs " +
-	"does this to paths beyond ASCII. Deleted rows are back, and rewritten rows are doubled. Run no vacuum. Stop the " +
-	"writers, export the right rows, such as those of the version before the remove, and load them with " +
-	"`deltaskip overwrite`. Then delete " + deltalog.Dir + "/*.crc, because these files count that remove"
+	"respells paths with spaces, colons, asterisks or characters beyond ASCII. Deleted rows are back, and rewritten " +
+	"rows are doubled. Run no vacuum. Stop the writers, export the right rows, such as those of the version before " +
+	"the remove, and load them with `deltaskip overwrite`. Then delete " + deltalog.Dir + "/*.crc, because these " +
+	"files count that remove, and run doctor again"
 
-// strayRemoves looks for live files that a tombstone names with more escapes than their add has. The reverse is no
-// fault: a restore by delta-rs adds a removed file again under the escaped path.
+const spaceWarning = "a remove names %s with an unescaped space, as delta-rs does up to 1.6.2. Spark can't read the " +
+	"table until a checkpoint leaves that remove out. To get one now, stop the writers and all vacuums, including " +
+	"deltaskip.autoVacuum. Set delta.deletedFileRetentionDuration to 'interval 0 seconds', run " +
+	"`deltaskip checkpoint TABLE`, and set the property back. If `deltaskip snapshot TABLE --format json` shows " +
+	"paths with spaces, too, first export the rows, and load them with `deltaskip overwrite`"
+
+// strayRemoves looks for live files that a tombstone has missed. If there are none, it looks for a tombstone that Spark
+// can't parse. The remedy for that drops all tombstones, so it must come second.
 //
 // examineCheckpoint reports an unreadable log, so an error only ends the search.
 func strayRemoves(ctx context.Context, s *deltalog.Snapshot) (Finding, bool) {
-	escaped := escapedTombstones(ctx, s)
-	if len(escaped) == 0 {
+	const check = "stray removes"
+	suspects, withSpace := suspectTombstones(ctx, s)
+	if len(suspects) == 0 {
 		return Finding{}, false
 	}
 	var first tombstone
@@ -29,23 +38,28 @@ func strayRemoves(ctx context.Context, s *deltalog.Snapshot) (Finding, bool) {
 	n := 0
 	for a, err := range s.Adds(ctx) {
 		if err != nil {
+			withSpace = "" // it may have missed a file that the search didn't reach
 			break
 		}
-		t := escaped[action.CanonicalPath(a.Path)]
-		if escapes(t.path) <= escapes(a.Path) {
+		ofFile := suspects[action.CanonicalPath(a.Path)]
+		i := slices.IndexFunc(ofFile, func(t tombstone) bool { return t.misses(a.Path) })
+		if i < 0 {
 			continue
 		}
-		if n == 0 || t.millis < first.millis {
-			first = t
+		if n == 0 || ofFile[i].millis < first.millis {
+			first = ofFile[i]
 			livePath = a.Path
 		}
 		n++
+	}
+	if n == 0 {
+		return Finding{check, Warning, fmt.Sprintf(spaceWarning, withSpace)}, withSpace != ""
 	}
 	when := ""
 	if first.millis != 0 {
 		when = time.UnixMilli(first.millis).UTC().Format(" of 2006-01-02 15:04:05 UTC")
 	}
-	return Finding{"stray removes", Warning, fmt.Sprintf(strayWarning, when, first.path, livePath, n)}, n > 0
+	return Finding{check, Warning, fmt.Sprintf(strayWarning, when, first.path, livePath, n)}, true
 }
 
 type tombstone struct {
@@ -53,24 +67,43 @@ type tombstone struct {
 	millis int64 // 0 if the remove has no time
 }
 
+// misses reports whether the tombstone respells the path of its file as delta-rs does: it has an escape, a space or a
+// colon that the add lacks. Fewer escapes alone are no fault: a restore by delta-rs adds a removed file again under the
+// escaped path.
+func (t tombstone) misses(add string) bool {
+	return escapes(t.path) > escapes(add) || unescaped(t.path) > unescaped(add)
+}
+
 func escapes(path string) int { return strings.Count(path, "%") }
 
-// escapedTombstones returns the tombstone with the most escapes for each canonical path, if it has any.
-func escapedTombstones(ctx context.Context, s *deltalog.Snapshot) map[string]tombstone {
-	found := map[string]tombstone{}
+// unescaped counts spaces and colons. The colon of a scheme doesn't count.
+func unescaped(path string) int {
+	return strings.Count(path, " ") + strings.Count(path, ":") - strings.Count(path, ":/")
+}
+
+// suspectTombstones returns the tombstones that may miss a file, by canonical path, and one for each spelling. It also
+// returns a path with a space, if there is one.
+func suspectTombstones(ctx context.Context, s *deltalog.Snapshot) (found map[string][]tombstone, withSpace string) {
+	found = map[string][]tombstone{}
 	for r, err := range snapshotOps.BriefRemoves(s, ctx) {
 		if err != nil {
-			break
+			return found, ""
+		}
+		if escapes(r.Path) == 0 && unescaped(r.Path) == 0 {
+			continue
+		}
+		if strings.Contains(r.Path, " ") {
+			withSpace = r.Path
 		}
 		file := action.CanonicalPath(r.Path)
-		if escapes(r.Path) <= escapes(found[file].path) {
+		if slices.ContainsFunc(found[file], func(t tombstone) bool { return t.path == r.Path }) {
 			continue
 		}
 		t := tombstone{path: r.Path}
 		if r.DeletionTimestamp != nil {
 			t.millis = *r.DeletionTimestamp
 		}
-		found[file] = t
+		found[file] = append(found[file], t)
 	}
-	return found
+	return found, withSpace
 }
