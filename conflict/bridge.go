@@ -3,10 +3,15 @@ package conflict
 import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
 	storeOps = bridge.Of[bridge.Stores[logstore.Store]]()
 	tailOps  = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
+	viewOps  = bridge.Of[bridge.Views[
+		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
+		ledger.Ledger, ledger.Basis, ledger.Checkpoint,
+	]]()
 )

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -447,6 +448,17 @@ const maxListed = 1 << 16
 type listed struct {
 	mu      sync.Mutex
 	commits []deltalog.CommitFile // only appended to, never modified: callers hold parts of it
+	basis   ledger.Basis          // of commits
+}
+
+// dropOutdated forgets the commits if the log has contradicted them.
+func (l *listed) dropOutdated(log *deltalog.Log) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.commits) == 0 || l.basis.Outdated() {
+		l.commits = nil
+		l.basis = viewOps.Ledger(log).Basis()
+	}
 }
 
 // since lists the commits after a version. If it has listed them before, it re-checks only the newest known commit.
@@ -466,8 +478,10 @@ func (c *Checker) after(ctx context.Context, version int64) ([]deltalog.CommitFi
 func (c *Checker) list(
 	ctx context.Context, version int64, all func(context.Context, int64) ([]deltalog.CommitFile, error),
 ) (files []deltalog.CommitFile, err error) {
+	c.listed.dropOutdated(c.log)
 	if newest, ok := c.listed.newest(version); ok {
 		now, err := c.log.Since(ctx, newest-1)
+		c.listed.dropOutdated(c.log)
 		if files, ok := c.listed.extend(version, now); ok && err == nil {
 			return files, nil
 		}

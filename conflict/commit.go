@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
@@ -37,8 +39,10 @@ type Committer struct {
 	tail     tail
 	sharing  sharing
 	hazards  *hazards.Record
-	arbiter  logstore.Arbiter // nil if the store itself decides who gets a version
-	watch    *watch           // nil if no other writer overwrites commits in this store
+	ledger   *ledger.Ledger
+	writing  atomic.Pointer[string] // the transaction id of the last commit that was sent
+	arbiter  logstore.Arbiter       // nil if the store itself decides who gets a version
+	watch    *watch                 // nil if no other writer overwrites commits in this store
 	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
 	// program, which may wait for anything.
 	telling *semaphore.Weighted
@@ -74,6 +78,12 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
 	com.backlog = backlog.Of(log)
 	com.hazards = hazards.Of(log)
+	com.ledger = viewOps.Ledger(log)
+	if o.Spark == TrustSpark {
+		com.ledger.TrustCommits()
+	}
+	com.tail.ledger = com.ledger
+	com.tail.basis = com.ledger.Basis()
 	com.tail.hazards = com.hazards
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
 	com.openDataFiles()

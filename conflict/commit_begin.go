@@ -39,7 +39,7 @@ func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 		newest = &seen
 	}
 	txn := &Transaction{}
-	return txn, txn.readHead(newest)
+	return txn, txn.readHead(viewOps.ForSelection(c.log, newest))
 }
 
 // isNewest reports whether the log ended with a known version within the last minute.
@@ -100,6 +100,8 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 		return false, nil
 	case err != nil || replaced != nil:
 		return false, errtext.Errorf("conflict: reading the newest version: %w", cmp.Or(err, replaced))
+	case c.tail.newestState() == nil: // the listing has contradicted it
+		return false, nil
 	case len(files) > maxFollowed && state.Size != nil: // the table has checksum files, so a head costs little
 		return false, nil
 	case fileindex.PrefersCheckpoint(ctx, c.log, 0, state.Version, int64(len(files))):
@@ -285,6 +287,9 @@ func (c *Committer) commitsBetween(
 // advance is [tail.add], and tells the move.
 func (c *Committer) advance(commit *deltalog.Commit, table string) {
 	c.hazards.See(commit) // also one that the tail has skipped, and ignores
+	if known := c.Head(); known == nil || known.Version < commit.Version {
+		c.noticeWriter(InfoOf(commit).TxnID, commit.Info)
+	}
 	c.tail.add(commit, table)
 	c.tellMoves()
 }
@@ -293,6 +298,7 @@ func (c *Committer) advance(commit *deltalog.Commit, table string) {
 func (c *Committer) jumpTo(s *deltalog.Head) {
 	if known := c.Head(); known != nil && known.Version < s.Version {
 		c.line.Suspect() // a skipped version may have announced a pause
+		c.noticeWriter(s.TxnID, nil)
 	}
 	c.tail.jumpTo(s)
 	c.hazards.Skip(s)

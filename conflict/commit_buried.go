@@ -172,15 +172,20 @@ func (u *unit) refuseOutdated(err error) bool {
 	last := gap.Missing[len(gap.Missing)-1].Last
 	for _, m := range slices.Clone(u.members) {
 		if m.candidate.next <= last {
-			m.err = err
-			if info := m.candidate.txn.CommitInfo; info != nil && info.TxnID() != "" {
-				m.err = fmt.Errorf("%w (if transaction %s had been tried before, it may be in the table)",
-					err, info.TxnID())
-			}
+			m.err = unlessTriedBefore(err, m.candidate.txn)
 			u.answer(m)
 		}
 	}
 	return true
+}
+
+// unlessTriedBefore completes the refusal of a transaction that wasn't looked for in all commits.
+func unlessTriedBefore(refusal error, txn *Transaction) error {
+	info := txn.CommitInfo
+	if info == nil || info.TxnID() == "" {
+		return refusal
+	}
+	return fmt.Errorf("%w (if transaction %s had been tried before, it may be in the table)", refusal, info.TxnID())
 }
 
 // fate returns what became of a transaction whose commit exists under the name of a version.

@@ -90,7 +90,11 @@ func (u *unit) commit(ctx context.Context) {
 	byNext := func(a, b *member) int { return cmp.Compare(a.candidate.next, b.candidate.next) }
 	u.c.joinTail(slices.MinFunc(u.members, byNext))
 	for next := firstCheck; len(u.members) > 0; {
-		if u.prefersOffer() && u.tryOffer(ctx) {
+		offers := u.prefersOffer()
+		if (offers || next == nextAttempt) && !u.refuseContradicted(ctx) {
+			return
+		}
+		if offers && u.tryOffer(ctx) {
 			next = nextAttempt
 		} else {
 			next = u.race(ctx, next)
@@ -226,6 +230,7 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	start := u.c.now()
 	markPaced(t, start.clock)
 	data := encode(t)
+	u.c.writing.Store(new(u.id))
 	u.on(send)
 	u.doubt.begin(u.c.answerTime(u.pacer, len(data)))
 	entry, err := logstore.CreateEntry(ctx, u.c.log.Guarded(), deltalog.CommitName(t.next), data)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -257,9 +258,6 @@ func (NotCompared) event() {}
 const (
 	// compareEvery is the time between comparisons of the newest commits with the log.
 	compareEvery = time.Minute
-	// watchedFor is for how long commits are compared. Spark needs less than a second between its look and its write,
-	// or some more if the machine stalls.
-	watchedFor = 5 * time.Minute
 	// lastLook is how long Close waits for the store.
 	lastLook = 5 * time.Second
 	// comparedAtOnce is how many commits are read at once if their entries don't tell whether they were overwritten.
@@ -401,11 +399,12 @@ func (w *watch) compare(ctx context.Context) error {
 	slices.SortFunc(w.own, func(a, b *ownCommit) int { return cmp.Compare(a.version, b.version) })
 	own := slices.Clone(w.own)
 	w.compared = w.c.o.Clock.Now()
-	old := w.compared.Add(-watchedFor)
+	old := w.compared.Add(-ledger.WatchedFor)
 	w.mu.Unlock()
 	if len(own) == 0 {
 		return nil
 	}
+	basis := w.c.ledger.Basis()
 	var looking sync.WaitGroup
 	looking.Go(func() { _ = w.look(ctx, own[len(own)-1].version) }) // it only warns
 	lost, err := w.overwritten(ctx, own)
@@ -420,11 +419,9 @@ func (w *watch) compare(ctx context.Context) error {
 	if len(lost) == 0 || w.isOtherTable(ctx, own, lost) {
 		return nil
 	}
-	// What the committer knows includes commits that are gone.
-	w.c.checker.listed.forget()
-	w.c.tail.forget()
 	for _, o := range own {
 		if l := lost[o]; l != nil {
+			basis.Contradict(o.version)
 			w.see(l)
 			w.report(&OverwrittenError{Version: o.version, TxnID: o.txn, Operation: o.operation, Winner: InfoOf(l)})
 		}
@@ -438,20 +435,18 @@ func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownComm
 	for _, o := range own {
 		byName[deltalog.CommitName(o.version)] = o
 	}
-	last := deltalog.CommitName(own[len(own)-1].version)
+	// The same listing shows whether the commits of others were overwritten. That doesn't matter after Close.
+	listed, err := viewOps.Relist(w.c.log, ctx, own[0].version, own[len(own)-1].version, w.closing.Err() == nil)
+	if err != nil {
+		return nil, err
+	}
 	var mu sync.Mutex
 	lost := map[*ownCommit]*deltalog.Commit{}
 	g, reading := errgroup.WithContext(ctx)
 	g.SetLimit(comparedAtOnce)
-	var failed error
-	after := fmt.Sprintf("%s/%020d", deltalog.Dir, own[0].version)
-	for e, err := range w.c.log.Guarded().List(ctx, deltalog.Dir, after) {
-		failed = err
-		if err != nil || e.Name > last || reading.Err() != nil {
-			break
-		}
-		o := byName[e.Name]
-		if o == nil || o.isIn(e) {
+	for _, f := range listed {
+		o := byName[f.Entry.Name]
+		if o == nil || o.isIn(f.Entry) || reading.Err() != nil {
 			continue
 		}
 		g.Go(func() error {
@@ -471,7 +466,7 @@ func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownComm
 			return nil
 		})
 	}
-	return lost, errors.Join(g.Wait(), failed)
+	return lost, g.Wait()
 }
 
 // isOtherTable reports whether commits differ because another table has taken the place of this one. Then the version

@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -36,6 +37,9 @@ type member struct {
 	// beganFirst is set if the transaction began before its files were written. Every commit that can harm them is then
 	// one of its winners.
 	beganFirst bool
+
+	basis    ledger.Basis      // of the winners that the member is checked against
+	compared ledger.Checkpoint // the last one with which its paths were compared
 }
 
 // calls returns how many calls of the program the member stands for.
@@ -61,9 +65,11 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 		c.hazards.Skip(txn.head)
 	}
 	written := writtenAt(t)
+	basis := c.ledger.Basis()
+	c.tail.dropOutdated() // so that the tail is no older than the basis
 	return &member{
 		run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp,
-		written: written.At, existed: written, beganFirst: beganFirst(t),
+		written: written.At, existed: written, beganFirst: beganFirst(t), basis: basis,
 	}, nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 )
@@ -53,6 +54,8 @@ type tail struct {
 	restarts int              // see [GroupCommitter.restarts]
 	files    *filecache.Cache // of the checks; may be nil
 	hazards  *hazards.Record  // may be nil
+	ledger   *ledger.Ledger   // may be nil
+	basis    ledger.Basis     // of the versions
 
 	moves []*deltalog.Commit // that the committer has yet to tell; nil entries are gaps
 }
@@ -110,6 +113,10 @@ func (t *tail) resumeAt(s *deltalog.Head) {
 // or a newer one is known. The exception is a log that ended earlier, or belonged to another table, when the version
 // was read: the table was then restored from a backup or replaced.
 func (t *tail) begin(s *deltalog.Head) bool {
+	t.dropOutdatedLocked()
+	if t.latest != nil && viewOps.BasisOfHead(s).Outdated() { // an old transaction must not bring its view back
+		return false
+	}
 	same := len(t.versions) == 0 || t.table == s.Metadata.ID
 	switch {
 	case s.NewestAt.After(t.movedAt) && (!same || s.Version < t.newest() || t.differs(s)):
@@ -208,6 +215,27 @@ func (t *tail) clear() {
 func (t *tail) forget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.forgetLocked()
+}
+
+// dropOutdated forgets everything if the log has contradicted a version.
+func (t *tail) dropOutdated() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.dropOutdatedLocked()
+}
+
+func (t *tail) dropOutdatedLocked() {
+	newest := t.stateOf(t.newest()) // it may come from another Log
+	if t.basis.Outdated() || newest != nil && viewOps.BasisOfHead(newest).Outdated() {
+		t.forgetLocked()
+	}
+}
+
+func (t *tail) forgetLocked() {
+	if t.ledger != nil {
+		t.basis = t.ledger.Basis()
+	}
 	t.clear()
 	t.countRestart()
 	t.end = logEnd{version: -1, at: instant{machine: time.Now()}} // refutes every earlier one
@@ -392,6 +420,7 @@ func (t *tail) at(table string, version int64) *deltalog.Head {
 func (t *tail) newestState() *deltalog.Head {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.dropOutdatedLocked()
 	return t.stateOf(t.newest())
 }
 

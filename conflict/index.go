@@ -109,7 +109,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
 	}
 	txn := &Transaction{}
-	if err := txn.readHead(newest.head); err != nil {
+	if err := txn.readHead(viewOps.ForSelection(x.log, newest.head)); err != nil {
 		return nil, err
 	}
 	txn.origin = origin{index: x, jumps: newest.jumps}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 )
@@ -80,6 +81,9 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 			return x.jump(ctx, keepFiles)
 		}
 		x.hazards.See(c)
+		if ledger.Respells(c.Info) { // any other commit may be this program's own
+			viewOps.Ledger(x.log).SeeWriter(c.Info)
+		}
 		x.move(jumps, head, c)
 	}
 	newest := *head

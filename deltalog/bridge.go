@@ -3,6 +3,7 @@ package deltalog
 import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -26,6 +27,14 @@ func init() {
 	bridge.Register(bridge.Tails[Log, Head, CommitFile, Parts]{
 		Following:      (*Log).following,
 		PartsAfterHead: (*Log).partsAfterHead,
+	})
+	bridge.Register(bridge.Views[Log, Head, CommitFile, Parts, ledger.Ledger, ledger.Basis, ledger.Checkpoint]{
+		Ledger:            func(l *Log) *ledger.Ledger { return l.ledger },
+		BasisOfHead:       func(h *Head) ledger.Basis { return h.basis },
+		BasisOfParts:      func(p *Parts) ledger.Basis { return p.basis },
+		ForSelection:      (*Log).forSelection,
+		ForeignCheckpoint: (*Log).foreignCheckpoint,
+		Relist:            (*Log).relist,
 	})
 	bridge.Register(bridge.Commits[Commit]{
 		AddOffset:     (*Commit).addOffset,

@@ -68,6 +68,9 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	if err != nil {
 		return nil, nil, errtext.Errorf("deltalog: %w", err)
 	}
+	if l.ledger.WatchesCommits() {
+		l.ledger.SeeCommit(version, entry, data)
+	}
 	return parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
 }
 

@@ -37,7 +37,7 @@ func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile,
 	if _, gap := errors.AsType[*GapError](err); gap {
 		return nil, false, nil
 	}
-	if err != nil || !continued {
+	if err != nil || !continued || known.basis.Outdated() {
 		return nil, false, err
 	}
 	return commits, true, nil
@@ -45,7 +45,7 @@ func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile,
 
 // commitsAfter finds the commits after a head: by their names if a listing would cost more, and names can be trusted.
 func (l *Log) commitsAfter(ctx context.Context, known *Head) ([]CommitFile, error) {
-	if l.mayProbe(known) {
+	if l.mayProbe(known) && !l.ledger.RecheckDue() {
 		commits, complete, err := l.probe(ctx, known)
 		if err != nil || complete {
 			return commits, err

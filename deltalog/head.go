@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -29,6 +30,7 @@ type Head struct {
 
 	arbitrated bool     // as in [Log]
 	listed     *segment // from which the head was read; nil if it was derived from another one
+	basis      ledger.Basis
 }
 
 // Txn returns the last batch that an application has committed, or nil if it has committed none. The second result is
@@ -118,6 +120,9 @@ func (s *Snapshot) Head() *Head {
 	h := &Head{
 		Version: s.Version, Protocol: s.Protocol, Metadata: s.Metadata, Domains: s.Domains, NewestAt: s.newestAt(),
 		txns: layered[string, *action.Txn]{old: s.Txns}, arbitrated: s.log != nil && s.log.arbitrated,
+	}
+	if s.segment != nil {
+		h.basis = s.segment.basis
 	}
 	if s.segment != nil && s.segment.head != nil {
 		h.Entry = s.segment.head.Entry

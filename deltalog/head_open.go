@@ -34,9 +34,10 @@ func (l *Log) HeadAt(ctx context.Context, version int64) (*Head, error) {
 func (l *Log) head(ctx context.Context, way *segment) (*Head, error) {
 	// A few commits more take no longer than the checkpoint. Any failure of the shortcut is ignored: the checkpoint
 	// gives a better error, or succeeds.
-	if s := way.shortcut; s != nil && len(s.commits) <= len(way.commits)+openAhead {
+	trusted := l.ledger.TrustsChecksumsAfter(way.checkpoint.version)
+	if s := way.shortcut; trusted && s != nil && len(s.commits) <= len(way.commits)+openAhead {
 		h, err := l.follow(ctx, way, s.commits, func(ctx context.Context) (*Head, error) {
-			return l.headInChecksum(ctx, s.checksum)
+			return l.confirmedHead(ctx, way)
 		})
 		if err == nil {
 			return h, nil
@@ -89,6 +90,7 @@ func (l *Log) follow(
 	}
 	h.NewestAt, h.listed = way.newestAt, way
 	h.arbitrated = l.arbitrated
+	h.basis = way.basis
 	if way.head != nil {
 		h.Entry = way.head.Entry
 		if h.inCommit == nil && len(commits) == 0 && h.Metadata.Enabled(inCommitTimestamps) {

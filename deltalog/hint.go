@@ -16,15 +16,20 @@ type hint struct {
 
 // hint reads _last_checkpoint. It ignores all errors.
 func (l *Log) hint(ctx context.Context) hint {
+	h, _ := l.readHint(ctx)
+	return h
+}
+
+func (l *Log) readHint(ctx context.Context) (hint, error) {
 	data, _, err := l.store.Get(ctx, path.Join(Dir, "_last_checkpoint"), 16<<20)
 	if err != nil {
-		return hint{}
+		return hint{}, err
 	}
 	last, err := checkpoint.ParseLastCheckpoint(data)
 	if err != nil {
-		return hint{}
+		return hint{}, err
 	}
-	return hint{version: last.Version, names: hintedNames(last), actions: last.Size}
+	return hint{version: last.Version, names: hintedNames(last), actions: last.Size}, nil
 }
 
 // maxEarlyParts limits the requests that a wrong hint can cause.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -48,6 +49,7 @@ type Log struct {
 	arbitrated bool // the store is a [logstore.Arbiter]
 
 	damage *atomic.Bool // see [Log.noticedDamage]
+	ledger *ledger.Ledger
 }
 
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
@@ -56,6 +58,7 @@ func Open(store logstore.Store, o Options) *Log {
 	arbitrated := logstore.ArbiterOf(store) != nil
 	return &Log{
 		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated, damage: new(atomic.Bool),
+		ledger: ledger.New(logstore.SparkOverwrites(store)),
 	}
 }
 
@@ -86,7 +89,7 @@ func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 		return l.Since(ctx, version)
 	}
 	return withoutGaps(func() ([]CommitFile, error) {
-		ls, err := l.list(ctx, version)
+		ls, err := l.listNew(ctx, version)
 		if err != nil {
 			return nil, err
 		}
@@ -105,7 +108,7 @@ func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 }
 
 func (l *Log) since(ctx context.Context, version int64) ([]CommitFile, error) {
-	ls, err := l.list(ctx, version+1)
+	ls, err := l.listNew(ctx, version+1)
 	if err != nil {
 		return nil, err
 	}

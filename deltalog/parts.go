@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -24,6 +25,7 @@ type Parts struct {
 	NewestCheckpoint int64
 
 	release context.CancelFunc // frees the checkpoint's context
+	basis   ledger.Basis
 }
 
 // Close closes the checkpoint, if there is one, and frees its context.
@@ -54,7 +56,7 @@ const freshListing = 2 * time.Second
 // partsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
 // which saves the two round trips of a listing. h may be nil.
 func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
-	if h != nil && h.listed != nil && time.Since(h.listed.newestAt) < freshListing {
+	if h != nil && h.listed != nil && l.isFresh(h.listed) {
 		if p, err := l.parts(ctx, h.listed, nil); !avoidable(err) {
 			return p, err
 		}
@@ -62,8 +64,14 @@ func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 	return l.Parts(ctx)
 }
 
+// isFresh reports whether the listing behind a segment can replace a new one.
+func (l *Log) isFresh(way *segment) bool {
+	return time.Since(way.newestAt) < freshListing && !way.basis.Outdated() &&
+		!l.ledger.Foreign().Supersedes(way.basis.Checkpoint)
+}
+
 func (l *Log) parts(ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint]) (*Parts, error) {
-	p := &Parts{Version: way.version, Commits: way.commits, NewestCheckpoint: way.newestCheckpoint()}
+	p := &Parts{Version: way.version, Commits: way.commits, NewestCheckpoint: way.newestCheckpoint(), basis: way.basis}
 	if way.head != nil {
 		p.Entry = way.head.Entry
 	}

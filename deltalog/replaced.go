@@ -49,6 +49,9 @@ func (l *Log) compareCommit(ctx context.Context, known *Head) (same, decided boo
 		var info *action.CommitInfo
 		info, _, err = l.infoAndEntry(ctx, file)
 		same, decided = info != nil && info.TxnID() == known.TxnID, true
+		if err == nil && !same { // the head may have come from a checksum file, and the next one must not
+			l.ledger.Suspect(known.Version)
+		}
 	} else {
 		var entry logstore.Entry
 		entry, err = l.entryOf(ctx, file.Entry.Name)

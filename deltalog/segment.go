@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -24,6 +25,7 @@ type listing struct {
 	checksums   []CommitFile    // N.crc, by version
 	checkpoints []checkpointSet // complete checkpoints, from the newest to the oldest
 	began       time.Time       // time before the store was asked
+	basis       ledger.Basis
 }
 
 // A checkpointSet lists the files of one checkpoint.
@@ -66,7 +68,7 @@ func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
 
 // listBetween lists the files of some versions, including both ends.
 func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, error) {
-	ls := listing{began: time.Now()}
+	ls := listing{began: time.Now(), basis: l.ledger.Basis()}
 	type split struct {
 		version int64
 		parts   int
@@ -109,6 +111,9 @@ func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, erro
 		return cmp.Or(cmp.Compare(b.version, a.version), cmp.Compare(len(a.names), len(b.names)),
 			slices.Compare(a.names, b.names))
 	})
+	if err := l.record(ctx, &ls, from, last); err != nil {
+		return nil, err
+	}
 	return &ls, nil
 }
 
@@ -147,6 +152,7 @@ type segment struct {
 	checksums  []CommitFile  // checksum files after the checkpoint, up to version
 	newestAt   time.Time     // see [Snapshot.newestAt]
 	shortcut   *shortcut     // nil if there is none
+	basis      ledger.Basis
 
 	// offered has all checkpoints that the log had from the version of checkpoint on, including unusable ones.
 	offered []checkpointSet
@@ -163,7 +169,9 @@ func (s *segment) newestCheckpoint() int64 {
 // A shortcut leads to a version without a checkpoint, for callers that don't need the files.
 type shortcut struct {
 	checksum CommitFile
-	commits  []CommitFile // commits after the checksum's version
+	commits  []CommitFile  // commits after the checksum's version
+	own      *CommitFile   // commit of that version; nil if it is gone
+	reversed *checksumPair // see [listing.reversedPair]
 }
 
 // shortcut returns the shortcut to a version from the newest checksum file, or nil.
@@ -178,6 +186,10 @@ func (ls *listing) shortcut(version int64) *shortcut {
 	if gaps(s.commits, s.checksum.Version+1, version) != nil || len(own) == 1 && outlived(s.checksum, own[0]) {
 		return nil
 	}
+	if len(own) == 1 {
+		s.own = &own[0]
+	}
+	s.reversed = ls.reversedPair(version)
 	return &s
 }
 
@@ -240,7 +252,7 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 			continue
 		}
 		set.lacksChecksum = len(between(ls.checksums, set.version, set.version)) == 0
-		way := &segment{version: target, checkpoint: set, commits: commits, shortcut: short}
+		way := &segment{version: target, checkpoint: set, commits: commits, shortcut: short, basis: ls.basis}
 		way.checksums = between(ls.checksums, set.version+1, target)
 		way.offered = checkpointsBetween(ls.checkpoints, set.version, target)
 		if newest, _ := ls.newest(); newest == target {

@@ -70,7 +70,7 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 		return nil
 	}
 	own := between(ls.commits, before.version, before.version)
-	if before.head == nil || len(own) == 0 || own[0] != *before.head {
+	if before.head == nil || len(own) == 0 || own[0] != *before.head || before.basis.Outdated() {
 		return nil
 	}
 	commits, err := ls.after(before.version)

@@ -4,6 +4,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -12,4 +13,8 @@ var (
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
 	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	storeOps      = bridge.Of[bridge.Stores[logstore.Store]]()
+	viewOps       = bridge.Of[bridge.Views[
+		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
+		ledger.Ledger, ledger.Basis, ledger.Checkpoint,
+	]]()
 )

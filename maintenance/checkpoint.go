@@ -104,7 +104,9 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
 	form.VerifySidecars = damaged || o.VerifySidecars
 	form.TombstonesSince = tombstonesSince(clock(o.Now), s.Metadata)
+	endWriting := viewOps.Ledger(log).Writing(s.Version)
 	w, err := writeVerified(ctx, log, s, form)
+	endWriting(err == nil)
 	if err != nil && damaged { // the next checkpoint has to look for it
 		logOps.NoteDamage(log)
 	}

@@ -81,10 +81,26 @@ type Tails[Log, Head, CommitFile, Parts any] struct {
 	PartsAfterHead func(*Log, context.Context, *Head) (*Parts, error)
 }
 
+// Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. The last
+// three types are those of package ledger.
+type Views[Log, Head, CommitFile, Parts, Ledger, Basis, Checkpoint any] struct {
+	Ledger            func(*Log) *Ledger
+	BasisOfHead       func(*Head) Basis
+	BasisOfParts      func(*Parts) Basis
+	ForSelection      func(*Log, *Head) *Head
+	ForeignCheckpoint func(*Log, context.Context) (Checkpoint, error)
+	Relist            func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
+}
+
 // Commits has functions of package deltalog, by which the index of files applies a commit.
 type Commits[Commit any] struct {
 	AddOffset     func(c *Commit, add int) int64
 	RemovesBefore func(c *Commit, add int) int
+}
+
+// Transactions has functions of package conflict, by which an open table compares the views of two transactions.
+type Transactions[Transaction, Basis any] struct {
+	Basis func(*Transaction) Basis
 }
 
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.

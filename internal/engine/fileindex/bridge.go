@@ -5,6 +5,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -14,4 +15,8 @@ var (
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	factOps       = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
+	viewOps       = bridge.Of[bridge.Views[
+		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
+		ledger.Ledger, ledger.Basis, ledger.Checkpoint,
+	]]()
 )

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 )
 
 // These errors say why a generation can't answer. They never leave the package.
@@ -30,6 +31,7 @@ type generation struct {
 	newest int64   // like base, but includes checkpoints that couldn't be opened
 	stored *stored // nil if there is no checkpoint
 	recent *recent
+	basis  ledger.Basis
 
 	overflow   *passes
 	selections atomic.Int64               // how many have begun
@@ -65,6 +67,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) 
 		base:       checkpointVersion(parts),
 		newest:     parts.NewestCheckpoint,
 		recent:     newRecent(x.log, parts, x.o.Stats),
+		basis:      viewOps.BasisOfParts(parts),
 		cancel:     cancel,
 		catchingUp: semaphore.NewWeighted(1),
 		early:      map[int64]*deltalog.Commit{},

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -108,7 +110,7 @@ func (x *Index) find(ctx context.Context, g *generation, at Version, p *vectoriz
 
 // findOnce is [generation.find], with all that has to happen before and after it. g may be nil.
 func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vectorized.Program) (answer, error) {
-	if g == nil {
+	if g == nil || g.basis.Outdated() {
 		return answer{}, errStale
 	}
 	if err := g.catchUp(ctx, at.Number, x.gaps.Load()); err != nil {
@@ -124,7 +126,28 @@ func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vect
 	if !isRequestError(err) || g.overflows() { // invariant 7
 		x.startUpkeep(g)
 	}
-	return a, err
+	if err != nil {
+		return a, err
+	}
+	return a, g.confirm(ctx, at, a.matches)
+}
+
+// confirm returns errStale if a new snapshot of the version may not have the files as they were found (invariant 1).
+func (g *generation) confirm(ctx context.Context, at Version, found []Match) error {
+	if g.basis.Outdated() {
+		return errStale
+	}
+	if !slices.ContainsFunc(found, func(m Match) bool { return ledger.MayBeRespelled(m.Add.Path) }) {
+		return nil
+	}
+	foreign, err := viewOps.ForeignCheckpoint(g.log, ctx)
+	if err != nil {
+		return commitFailure(err)
+	}
+	if foreign.Version <= at.Number && foreign.Supersedes(g.basis.Checkpoint) { // the committer compares a later one
+		return errStale
+	}
+	return nil
 }
 
 // scanLog is Select without the files in memory. cause says why they can't answer.

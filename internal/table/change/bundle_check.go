@@ -6,11 +6,15 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
+
+var transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 
 // A difference has the rows that some reads choose in only one of two versions, going by their places in files. So a
 // row that has moved to another file is both gone and come.
@@ -55,6 +59,8 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 	}
 	for _, t := range same {
 		switch reason := d.conflictWith(t.tx.reads); {
+		case t.isContradicted(v):
+			t.lose(ctx, rowConflict(conflict.ConcurrentWrite, d.to))
 		case reason == nil:
 		case d.onlyMoves(t.tx.reads):
 			t.tx.noteMove()
@@ -64,6 +70,20 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 		t.checked = v.Txn
 	}
 	return nil
+}
+
+// isContradicted reports whether the log may no longer have the run's version as it was read. A difference can't show
+// that, because it takes both versions from the log as it is now.
+func (t *transaction) isContradicted(v *View) bool {
+	basis := transactionOps.Basis(t.checked)
+	if basis.Contradicted(t.checked.ReadVersion) {
+		return true
+	}
+	if !transactionOps.Basis(v.Txn).Checkpoint.Supersedes(basis.Checkpoint) {
+		return false
+	}
+	rows := readsOf([]*transaction{t}).rows
+	return slices.ContainsFunc(rows, func(r *overlay.Row) bool { return ledger.MayBeRespelled(r.Path) })
 }
 
 // A committedBundle is what a bundle has changed.

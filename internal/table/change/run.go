@@ -125,6 +125,9 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 		if err == errAlone {
 			c.PassOn()
 		}
+		if errors.Is(err, conflict.ErrCleanedUp) && !x.once { // the log has contradicted the version
+			c.Doubt()
+		}
 		return err
 	})
 	return x.result, answer

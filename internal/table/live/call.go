@@ -177,6 +177,12 @@ func (c *Call) Confirm(ctx context.Context) (current bool, err error) {
 	return c.current, nil
 }
 
+// Doubt declares that the version of the work may be wrong even if the call has looked. The work may then run again.
+func (c *Call) Doubt() {
+	c.current = false
+	c.passedOn = false
+}
+
 // PassOn declares that the result of the work is no answer to a user. It is input for other work, which has a Call or a
 // commit of its own.
 func (c *Call) PassOn() { c.passedOn = true }

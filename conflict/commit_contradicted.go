@@ -1,0 +1,129 @@
+package conflict
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
+)
+
+// This file keeps a committer from writing what depends on a view that the log contradicts: see package ledger.
+
+func init() {
+	bridge.Register(bridge.Transactions[Transaction, ledger.Basis]{Basis: (*Transaction).basis})
+}
+
+// basis returns the basis of the view that the transaction has read. It is zero if the caller has set the fields.
+func (t *Transaction) basis() ledger.Basis {
+	if t.head == nil {
+		return ledger.Basis{}
+	}
+	return viewOps.BasisOfHead(t.head)
+}
+
+// noticeWriter tells the ledger of a new version, unless this committer has written it. info may be nil.
+func (c *Committer) noticeWriter(txnID string, info *action.CommitInfo) {
+	if own := c.writing.Load(); own == nil || *own != txnID {
+		c.ledger.SeeWriter(info)
+	}
+}
+
+// refuseContradicted answers the members whose reads or checks no longer hold, and reports whether any are left.
+// While an earlier write may still take effect, it can't refuse any.
+func (u *unit) refuseContradicted(ctx context.Context) (left bool) {
+	if u.state != idle {
+		return true
+	}
+	for err := u.compareSpellings(ctx); err != nil; err = u.compareSpellings(ctx) {
+		if temporary(err) {
+			err = u.backOff(ctx, err)
+		}
+		if err != nil {
+			u.failAll(err)
+			return false
+		}
+	}
+	for _, m := range slices.Clone(u.members) {
+		t := m.candidate
+		if t.txn.basis().Contradicted(t.txn.ReadVersion) || m.basis.Contradicted(t.next-1) {
+			m.err = contradictedError(t.txn)
+			u.answer(m)
+		}
+	}
+	return len(u.members) > 0
+}
+
+func contradictedError(txn *Transaction) error {
+	err := fmt.Errorf("conflict: not committed: since version %d was read, another writer has overwritten a commit, "+
+		"or changed paths in a checkpoint: %w", txn.ReadVersion, ErrCleanedUp)
+	return unlessTriedBefore(err, txn)
+}
+
+// compareSpellings records a contradiction if a checkpoint has respelled a file that a member changes. The member's
+// remove would leave that file in the table. It scans the paths only for a checkpoint that the selection didn't know.
+func (u *unit) compareSpellings(ctx context.Context) error {
+	if !slices.ContainsFunc(u.members, func(m *member) bool { return len(m.fragilePaths()) > 0 }) {
+		return nil
+	}
+	foreign, err := viewOps.ForeignCheckpoint(u.c.log, ctx)
+	if err != nil {
+		return errtext.Errorf("conflict: not committed: looking for a new checkpoint: %w", err)
+	}
+	doubted := slices.DeleteFunc(slices.Clone(u.members), func(m *member) bool { return m.heeds(foreign) })
+	version := foreign.Version
+	var wanted map[dataFile]bool
+	for _, m := range doubted {
+		version = max(version, m.candidate.next-1)
+		for _, path := range m.fragilePaths() {
+			put(&wanted, dataFileOf(path), true)
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	live, err := u.c.checker.live(ctx, version, wanted)
+	if err != nil {
+		return errtext.Errorf("conflict: not committed: looking up the paths of version %d: %w", version, err)
+	}
+	isRespelled := func(path string) bool { return len(live[dataFileOf(path)]) > 0 && !live.has(path) }
+	for _, m := range doubted {
+		m.compared = foreign
+		if slices.ContainsFunc(m.fragilePaths(), isRespelled) {
+			txn := m.candidate.txn
+			m.basis.Contradict(txn.ReadVersion)
+			txn.basis().Contradict(txn.ReadVersion) // its index may have another Log
+		}
+	}
+	return nil
+}
+
+// heeds reports whether the member's paths are known to be spelled as in a checkpoint.
+func (m *member) heeds(c ledger.Checkpoint) bool {
+	txn := m.candidate.txn
+	known := m.basis.Checkpoint // paths that no selection has returned were looked up when the member was prepared
+	if txn.head != nil && txn.hasSelection() {
+		known = txn.basis().Checkpoint
+	}
+	return c == m.compared || c.Version <= txn.ReadVersion && !c.Supersedes(known)
+}
+
+// fragilePaths returns the paths of existing files in the member's actions that a checkpoint may respell.
+func (m *member) fragilePaths() (paths []string) {
+	for _, a := range m.candidate.actions {
+		switch a := a.(type) {
+		case *action.Remove:
+			if ledger.MayBeRespelled(a.Path) {
+				paths = append(paths, a.Path)
+			}
+		case *action.Add: // it may give an existing file other statistics or row ids
+			if !a.DataChange && ledger.MayBeRespelled(a.Path) {
+				paths = append(paths, a.Path)
+			}
+		}
+	}
+	return paths
+}

@@ -1,0 +1,80 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// A checksum file stays when its commit is overwritten, or deleted and written again. The commit then decides: a head
+// ignores that file, and the later ones that may be derived from it. The files stay as evidence for maintenance.
+
+var errOtherCommit = errors.New("a checksum file describes another commit than the log has")
+
+// A checksumPair is a checksum file and the commit of its version.
+type checksumPair struct{ checksum, commit CommitFile }
+
+// reversedPair returns the newest pair up to a version whose commit was written after its checksum file, or nil.
+func (ls *listing) reversedPair(version int64) *checksumPair {
+	for _, sum := range slices.Backward(between(ls.checksums, 0, version)) {
+		own := between(ls.commits, sum.Version, sum.Version)
+		if len(own) == 1 && own[0].Entry.ModTime.After(sum.Entry.ModTime) {
+			return &checksumPair{checksum: sum, commit: own[0]}
+		}
+	}
+	return nil
+}
+
+// confirmedHead returns the state in the checksum file of a segment's shortcut, unless a commit contradicts it.
+//
+// In a remote store, it reads a commit only if the times are suspicious, so that a healthy table pays no request. There
+// [Log.CheckNotReplaced] finds a commit that was overwritten before its checksum file was written.
+func (l *Log) confirmedHead(ctx context.Context, way *segment) (*Head, error) {
+	s := way.shortcut
+	ownReversed := s.reversed != nil && s.reversed.commit.Version == s.checksum.Version
+	readsOwn := s.own != nil && (ownReversed || logstore.IsLocal(l.store))
+	var reading errgroup.Group
+	var info *action.CommitInfo
+	if readsOwn {
+		reading.Go(func() (err error) {
+			info, err = l.info(ctx, *s.own)
+			return err
+		})
+	}
+	if s.reversed != nil && !ownReversed && s.reversed.commit.Version >= way.checkpoint.version {
+		reading.Go(func() error { return l.comparePair(ctx, s.reversed) })
+	}
+	h, err := l.headInChecksum(ctx, s.checksum)
+	if err := errors.Join(err, reading.Wait()); err != nil {
+		return nil, err
+	}
+	if readsOwn {
+		return h, compareTxnID(h.TxnID, info)
+	}
+	return h, nil
+}
+
+func (l *Log) comparePair(ctx context.Context, p *checksumPair) error {
+	sum, err := l.checksum(ctx, p.checksum)
+	if err != nil {
+		return err
+	}
+	info, err := l.info(ctx, p.commit)
+	if err != nil {
+		return err
+	}
+	return compareTxnID(sum.TxnID, info)
+}
+
+// compareTxnID compares the transaction id of a checksum file with a commit. The id is optional, and info may be nil.
+func compareTxnID(id string, info *action.CommitInfo) error {
+	if id != "" && (info == nil || info.TxnID() != id) {
+		return errOtherCommit
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// This file compares what the log shows with what it has shown before. Package ledger has the rules.
+
+// record tells the ledger of a listing of some versions. It moves the listing's basis past what that reveals.
+func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
+	newest := ledger.NoCheckpoint
+	if len(ls.checkpoints) > 0 {
+		set := ls.checkpoints[0]
+		newest = ledger.CheckpointOf(set.version, set.entries[0])
+	}
+	if last == math.MaxInt64 {
+		l.ledger.SeeCheckpoint(newest, from, ls.basis)
+		if n := len(ls.commits); n > 0 {
+			l.ledger.SeeEnd(ls.commits[n-1].Version, ls.commits[n-1].Entry, ls.began)
+		}
+	}
+	if err := l.recordCommits(ctx, ls.commits); err != nil {
+		return errtext.Errorf("deltalog: comparing a commit with the one that was read: %w", err)
+	}
+	ls.basis = l.ledger.Basis()
+	ls.basis.Checkpoint = newest
+	return nil
+}
+
+// recordCommits tells the ledger of listed commits. It reads those whose entries leave open whether they have changed.
+func (l *Log) recordCommits(ctx context.Context, commits []CommitFile) error {
+	if !l.ledger.WatchesCommits() {
+		return nil
+	}
+	var unclear []CommitFile
+	for _, c := range commits {
+		if l.ledger.NeedsText(c.Version, c.Entry) {
+			unclear = append(unclear, c)
+		} else {
+			l.ledger.SeeCommit(c.Version, c.Entry, nil)
+		}
+	}
+	if len(unclear) == 0 {
+		return nil
+	}
+	for _, err := range ordered.Map(ctx, commitsAhead, ordered.Items(unclear), l.recordText, nil) {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Log) recordText(ctx context.Context, c CommitFile) (none struct{}, err error) {
+	text, _, err := l.store.Get(ctx, c.Entry.Name, l.o.MaxCommitBytes)
+	if errors.Is(err, logstore.ErrNotFound) { // cleaned up meanwhile
+		return none, nil
+	}
+	if err == nil {
+		l.ledger.SeeCommit(c.Version, c.Entry, text)
+	}
+	return none, err
+}
+
+// listNew is [Log.list] for a caller that follows the log. Once a minute, it also rechecks the watched commits.
+func (l *Log) listNew(ctx context.Context, from int64) (*listing, error) {
+	if l.ledger.RecheckDue() {
+		return l.recheck(ctx, from)
+	}
+	return l.list(ctx, from)
+}
+
+// recheck has the result of [Log.list], but starts early enough to show all watched commits to the ledger.
+func (l *Log) recheck(ctx context.Context, from int64) (ls *listing, err error) {
+	began := time.Now()
+	for _, r := range l.ledger.Ranges(from) {
+		if ls, err = l.listBetween(ctx, r.First, r.Last); err != nil {
+			return nil, err
+		}
+	}
+	l.ledger.Rechecked(began)
+	const last = math.MaxInt64 - 1 // see [versionOf]
+	ls.commits = between(ls.commits, from, last)
+	ls.checksums = between(ls.checksums, from, last)
+	ls.checkpoints = checkpointsBetween(ls.checkpoints, from, last)
+	return ls, nil
+}
+
+// relist lists the commits of some versions, without minding gaps. With watched, it also rechecks the watched commits.
+func (l *Log) relist(ctx context.Context, first, last int64, watched bool) (_ []CommitFile, err error) {
+	var ls *listing
+	if watched {
+		ls, err = l.recheck(ctx, first)
+	} else {
+		ls, err = l.listBetween(ctx, first, last)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return between(ls.commits, first, last), nil
+}
+
+// foreignCheckpoint is [ledger.Ledger.Foreign], after a look at the hint if one is due.
+func (l *Log) foreignCheckpoint(ctx context.Context) (ledger.Checkpoint, error) {
+	if !l.ledger.HintDue() {
+		return l.ledger.Foreign(), nil
+	}
+	began := time.Now()
+	known := l.ledger.Basis().Checkpoint.Version
+	h, err := l.readHint(ctx)
+	unclear := err != nil && !errors.Is(err, logstore.ErrNotFound)
+	if unclear || err == nil && h.version > known {
+		if _, err := l.list(ctx, max(h.version, known)); err != nil {
+			return ledger.NoCheckpoint, err
+		}
+	}
+	l.ledger.Hinted(began)
+	return l.ledger.Foreign(), nil
+}
+
+// forSelection returns the head for a transaction whose files are yet to be selected, and so will be spelled as in the
+// checkpoints that are known by now.
+func (l *Log) forSelection(h *Head) *Head {
+	foreign := l.ledger.Foreign()
+	if !foreign.Supersedes(h.basis.Checkpoint) {
+		return h
+	}
+	renewed := *h
+	renewed.basis.Checkpoint = foreign
+	return &renewed
+}

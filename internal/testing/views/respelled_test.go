@@ -1,0 +1,165 @@
+package views
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/maintenance"
+)
+
+const (
+	withSpace  = "p=New%20York" // as Spark and earlier releases spell it
+	oldDeltaRS = `"clientVersion":"delta-rs.0.25.0"`
+	unknown    = `"engineInfo":"other"`
+)
+
+// respell writes a checkpoint as delta-rs does before 1.0.
+func respell(t *testing.T, store logstore.Store, version int64) {
+	ctx := t.Context()
+	s := must(logOf(store).Snapshot(ctx, deltalog.SnapshotOptions{Version: &version}))
+	defer s.Close()
+	state := &checkpoint.State{Version: version, Protocol: s.Protocol, Metadata: s.Metadata, Table: must(s.Table())}
+	state.Adds = func(yield func(*action.Add, error) bool) {
+		for add, err := range s.Adds(ctx) {
+			check(err)
+			add.Path = strings.ReplaceAll(add.Path, "%20", " ")
+			if !yield(add, nil) {
+				return
+			}
+		}
+	}
+	must(checkpoint.Write(ctx, store, state, checkpoint.WriteOptions{}))
+}
+
+func tableWithSpace(t *testing.T) logstore.Store {
+	store := create(t, &storetest.Mem{})
+	writeCommit(t, store, 1, unknown, withSpace, row{1}, row{2})
+	return store
+}
+
+func TestTableFollowsARespelledPath(t *testing.T) {
+	for _, writer := range []string{oldDeltaRS, unknown} {
+		for _, seen := range []string{"nothing", "the checkpoint", "a later commit"} {
+			for _, call := range []string{"Delete", "Transact", "Compact"} {
+				run(t, fmt.Sprintf("%s after %s beside %s", call, seen, writer), func(t *testing.T) {
+					ctx := t.Context()
+					store := tableWithSpace(t)
+					table := open(t, store)
+					wantIDs(t, table, 1, 2)
+					writeCommit(t, store, 2, writer, "plain", row{8})
+					writeCommit(t, store, 3, writer, "plain", row{9})
+					if seen == "a later commit" {
+						check(table.Refresh(ctx))
+					}
+					respell(t, store, 2)
+					if seen == "the checkpoint" {
+						check(table.Refresh(ctx))
+					}
+					switch call {
+					case "Transact":
+						must(table.Transact(ctx, func(tx *deltaskip.Tx) error {
+							_, err := tx.Delete(ctx, "ID = 1")
+							return err
+						}))
+					case "Compact":
+						must(table.Compact(ctx, deltaskip.CompactOptions{}))
+						fallthrough
+					default:
+						must(table.Delete(ctx, "ID = 1"))
+					}
+					wantIDs(t, table, 2, 8, 9)
+					wantIDs(t, open(t, store), 2, 8, 9)
+				})
+			}
+		}
+	}
+}
+
+func TestPathIsRespelledDuringATransaction(t *testing.T) {
+	for _, seen := range []string{"nothing", "the commit", "the checkpoint"} {
+		run(t, seen, func(t *testing.T) {
+			ctx := t.Context()
+			store := tableWithSpace(t)
+			table := open(t, store)
+			runs := 0
+			must(table.Transact(ctx, func(tx *deltaskip.Tx) error {
+				must(tx.Delete(ctx, "ID = 1"))
+				runs++
+				if runs > 1 {
+					return nil
+				}
+				writeCommit(t, store, 2, oldDeltaRS, "plain", row{9})
+				if seen == "the commit" {
+					check(table.Refresh(ctx))
+				}
+				respell(t, store, 2)
+				if seen == "the checkpoint" {
+					check(table.Refresh(ctx))
+				}
+				return nil
+			}))
+			wantIDs(t, open(t, store), 2, 9)
+		})
+	}
+}
+
+func TestCommitterComparesPathsWithANewCheckpoint(t *testing.T) {
+	for _, respelled := range []bool{false, true} {
+		run(t, fmt.Sprint("respelled=", respelled), func(t *testing.T) {
+			ctx := t.Context()
+			store := tableWithSpace(t)
+			g := openCommitter(t, store)
+			txn := removal(t, g.Index(), "ID <= 2")
+			writeCommit(t, store, 2, oldDeltaRS, "plain", row{9})
+			if respelled {
+				respell(t, store, 2)
+				if _, err := g.Commit(ctx, txn); !errors.Is(err, conflict.ErrCleanedUp) {
+					t.Errorf("a remove with the old spelling: %v", err)
+				}
+				txn = removal(t, g.Index(), "ID <= 2")
+			} else {
+				must(maintenance.Checkpoint(ctx, logOf(store), maintenance.CheckpointOptions{}))
+			}
+			must(g.Commit(ctx, txn))
+			wantIDs(t, open(t, store), 9)
+		})
+	}
+}
+
+// Selecting and removing a file costs a lone writer the same with any path, also after its own checkpoints.
+func TestLoneWriterPaysNothingForASpace(t *testing.T) {
+	const files = 6
+	requests := map[string]int{}
+	for _, folder := range []string{"plain", withSpace} {
+		synctest.Test(t, func(t *testing.T) {
+			store := create(t, overwritable{&storetest.Mem{}})
+			for id := range int64(files) {
+				writeCommit(t, store, id+1, oldDeltaRS, folder, row{id})
+			}
+			distant := storetest.Distant(store)
+			g := openCommitter(t, distant)
+			for id := range files {
+				_, sent := distant.Trips(func() {
+					must(g.Commit(t.Context(), removal(t, g.Index(), fmt.Sprint("ID = ", id))))
+					time.Sleep(noticed)
+				})
+				requests[folder] += len(sent)
+				must(maintenance.Checkpoint(t.Context(), g.Log(), maintenance.CheckpointOptions{}))
+			}
+		})
+	}
+	if requests[withSpace] != requests["plain"] {
+		t.Errorf("requests by folder: %v", requests)
+	}
+}
