@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -316,6 +317,7 @@ func headsOfTable(t *testing.T, dir string) (alone int) {
 			if err := mem.Put(t.Context(), e.Name, data); err != nil {
 				t.Fatal(err)
 			}
+			mem.SetModTime(e.Name, time.Unix(1, 0)) // a commit that is newer than its checksum file would be read
 			if v, err := strconv.ParseInt(strings.TrimSuffix(path.Base(e.Name), ".json"), 10, 64); err == nil {
 				newest = max(newest, v)
 			}
