@@ -30,7 +30,7 @@ const unusedShare = 8
 //
 // A tail may be behind the log, which only costs a lost race. It must never have a commit that the table lacks. So
 // callers add only commits that are known to be in force, and call forget when they find that the log has changed under
-// them.
+// them. The tail forgets by itself what the ledger contradicts.
 type tail struct {
 	maxBytes int64 // limits wholeBytes, and reducedBytes
 

@@ -525,7 +525,7 @@ func (e *RetriesExhaustedError) Unwrap() error        { return e.Err }
 func (e *RetriesExhaustedError) Is(target error) bool { return target == ErrRetriesExhausted }
 
 // ErrCleanedUp matches the error of a transaction whose read version is so old that commits after it have been cleaned
-// up. Nothing was written. Read the table again and redo the work.
+// up, or whose view the log contradicts. Nothing was written. Read the table again and redo the work.
 var ErrCleanedUp = errors.New("the log no longer has all versions since the one that was read: read the table again")
 
 // ErrUnsupportedMode is returned for a mode that this version of the package does not support.

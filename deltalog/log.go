@@ -41,7 +41,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// A Log is the log of one table. It holds no state of the table, and is safe for concurrent use.
+// A Log is the log of one table. It caches no state of the table, and is safe for concurrent use.
 type Log struct {
 	given      logstore.Store
 	store      logstore.Store // given, with a guard against slow requests
