@@ -52,7 +52,7 @@ type binder struct {
 	conjuncts []Expr
 }
 
-// maxDepth limits the depth of trees to bind. Trees from the parser are less deep.
+// maxDepth limits the depth of trees to bind. One level of the parser can have several of the tree.
 const maxDepth = 2000
 
 // maxNodes limits the work of binding. Functions that are rewritten as a CASE duplicate their arguments, so nested

@@ -181,6 +181,21 @@ func TestErrorsPointAtTheColumn(t *testing.T) {
 	}
 }
 
+func TestEachLevelOfNestingCountsOnce(t *testing.T) {
+	const limit = 500
+	for opening, closing := range map[string]string{
+		"(": ")", "NOT ": "", "- ": "", "f(": ")", "a = 1 OR (": ")", "a IN (": ")", "a[": "]",
+		"CASE WHEN ": " THEN 1 END", "CAST(": " AS INT)",
+	} {
+		for _, depth := range []int{limit, limit + 1} {
+			_, err := Parse(strings.Repeat(opening, depth)+"a = 1"+strings.Repeat(closing, depth), ParseOptions{})
+			if refused := err != nil; refused != (depth > limit) {
+				t.Errorf("%d times %q: %v", depth, opening, err)
+			}
+		}
+	}
+}
+
 func TestLimits(t *testing.T) {
 	deep := func(n int) string { return strings.Repeat("(", n) + "a" + strings.Repeat(")", n) }
 	for name, sql := range map[string]string{
@@ -192,6 +207,7 @@ func TestLimits(t *testing.T) {
 		"indexes":     "a" + strings.Repeat("[0]", 100_000),
 		"fields":      "a" + strings.Repeat(".a", 100_000),
 		"CASE":        strings.Repeat("CASE WHEN ", 50_000) + "a",
+		"patterns":    strings.Repeat("a LIKE ANY (", 100_000),
 		"calls":       strings.Repeat("f(", 100_000),
 		"length":      "a = '" + strings.Repeat("x", 16<<20) + "'",
 	} {

@@ -17,7 +17,7 @@ const DefaultMaxLength = 16 << 20
 // ParseOptions are limits for [Parse].
 type ParseOptions struct {
 	MaxLength int // maximum length of the text in bytes; 0 means [DefaultMaxLength]
-	MaxDepth  int // maximum nesting of the text, and depth of the tree; 0 means 500
+	MaxDepth  int // maximum nesting of parentheses, calls and chained operators; 0 means 500
 }
 
 // Parse parses a boolean or scalar Spark SQL expression, as in a WHERE clause (SqlBaseParser.g4, "booleanExpression").
@@ -126,13 +126,22 @@ func (p *parser) expect(text string) error {
 	return nil
 }
 
-// deeper adds one level of nesting in the text or the tree. The caller must remove it with p.depth--.
+// deeper checks how many levels enclose the current token, and adds one. The caller must remove it with p.depth--.
 func (p *parser) deeper() error {
-	p.depth++
 	if p.depth > p.maxDepth {
 		return p.lexer.fail(p.tok.start, "the expression nests more than %d deep", p.maxDepth)
 	}
+	p.depth++
 	return nil
+}
+
+// nested parses something whose parts lie one level deeper.
+func nested[T any](p *parser, parse func() (T, error)) (result T, err error) {
+	if err := p.deeper(); err != nil {
+		return result, err
+	}
+	defer func() { p.depth-- }()
+	return parse()
 }
 
 // source returns the text from an offset to the end of the last consumed token, with the values of parameters.
@@ -182,13 +191,9 @@ func (p *parser) chain(first Expr, operator string, operand func() (Expr, error)
 }
 
 func (p *parser) negation() (Expr, error) {
-	if err := p.deeper(); err != nil {
-		return nil, err
-	}
-	defer func() { p.depth-- }()
 	if p.tok.is("!") || p.tok.is("NOT") {
 		p.advance()
-		x, err := p.negation()
+		x, err := nested(p, p.negation)
 		if err != nil {
 			return nil, err
 		}
@@ -291,7 +296,7 @@ func (p *parser) in(x Expr, negated bool) (Expr, error) {
 		}, negated), nil
 	}
 	start := p.tok.start
-	list, err := p.parenthesized()
+	list, err := nested(p, p.parenthesized)
 	if err != nil {
 		return nil, err
 	}
@@ -322,7 +327,7 @@ func (p *parser) like(x Expr, negated bool) (Expr, error) {
 	if (p.tok.is("ANY") || p.tok.is("SOME") || p.tok.is("ALL")) && p.peek().is("(") {
 		all := p.tok.is("ALL")
 		p.advance()
-		patterns, err := p.parenthesized()
+		patterns, err := nested(p, p.parenthesized)
 		if err != nil {
 			return nil, err
 		}
@@ -409,29 +414,25 @@ func (p *parser) value(precedence int) (Expr, error) {
 		if !ok || operator.precedence <= precedence {
 			return left, nil
 		}
-		// A chain of operators becomes a tree as deep as the chain is long.
-		if err := p.deeper(); err != nil {
-			return nil, err
-		}
 		p.advance()
 		right, err := p.value(operator.precedence)
 		if err != nil {
 			return nil, err
 		}
 		left = operator.build(left, right)
+		// A chain of operators becomes a tree as deep as the chain is long.
+		if err := p.deeper(); err != nil {
+			return nil, err
+		}
 	}
 }
 
 func (p *parser) unary() (Expr, error) {
-	if err := p.deeper(); err != nil {
-		return nil, err
-	}
-	defer func() { p.depth-- }()
 	symbol := p.tok.text
 	name, ok := unaryOperators[symbol]
 	if !ok || p.tok.kind != tokenSymbol || symbol == "-" && p.peek().kind == tokenNumber {
 		start := p.tok.start
-		e, err := p.primary()
+		e, err := nested(p, p.primary)
 		if err != nil {
 			return nil, err
 		}
@@ -442,7 +443,7 @@ func (p *parser) unary() (Expr, error) {
 		return p.suffixes(e)
 	}
 	p.advance()
-	x, err := p.unary()
+	x, err := nested(p, p.unary)
 	if err != nil {
 		return nil, err
 	}
