@@ -10,12 +10,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/edits"
 )
 
-// CheckKeys returns an error if an object has a member whose name is likely a mistake for a known one. meant lists
+// CheckKeys returns the member of an object whose name is likely a mistake for a known one, and an error. meant lists
 // other names that people use, with the right one. Members with other names can hold notes.
-func CheckKeys(object []byte, known []string, meant map[string]string) error {
+func CheckKeys(object []byte, known []string, meant map[string]string) (mistaken string, err error) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(object, &members) != nil {
-		return nil // the caller reports what is wrong
+		return "", nil // the caller reports what is wrong
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) }) {
@@ -28,10 +28,10 @@ func CheckKeys(object []byte, known []string, meant map[string]string) error {
 			}
 		}
 		if right != "" {
-			return fmt.Errorf("unknown member %q; did you mean %s?", name, right)
+			return name, fmt.Errorf("unknown member %q; did you mean %s?", name, right)
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // plain returns a name without what spellings differ in, as in read_version and readVersion.

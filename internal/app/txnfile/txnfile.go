@@ -53,15 +53,16 @@ var (
 // ids). The caller adds this from the snapshot at ReadVersion.
 func Parse(data []byte) (*conflict.Transaction, error) {
 	var f file
+	text := source(data)
 	dec := json.NewDecoder(bytes.NewReader(data))
 	if err := dec.Decode(&f); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+		return nil, text.undecodable(err)
 	}
 	if dec.More() {
-		return nil, fmt.Errorf("%w: unexpected text follows the JSON object, at byte %d", ErrFormat, dec.InputOffset())
+		return nil, text.errorAt(dec.InputOffset(), errors.New("unexpected text follows the JSON object"))
 	}
-	if err := CheckKeys(data, members, otherNames); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+	if name, err := CheckKeys(data, members, otherNames); err != nil {
+		return nil, text.errorIn(name, err)
 	}
 	if f.ReadVersion == nil {
 		return nil, fmt.Errorf("%w: readVersion is missing: say which version the transaction read", ErrFormat)
@@ -87,28 +88,33 @@ func Parse(data []byte) (*conflict.Transaction, error) {
 		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{Path: path})
 	}
 	for i, raw := range f.Actions {
-		a, err := action.Parse(raw)
+		a, err := parseAction(raw)
 		if err != nil {
-			return nil, fmt.Errorf("%w: actions[%d]: %w", ErrFormat, i, err)
-		}
-		if _, ok := a.(*action.CommitInfo); ok {
-			return nil, fmt.Errorf("%w: actions[%d] is a commitInfo: use the member commitInfo instead", ErrFormat, i)
+			return nil, text.errorIn(actionName(i), fmt.Errorf("%s: %w", actionName(i), err))
 		}
 		txn.Actions = append(txn.Actions, a)
 	}
 	info, err := commitInfo(&f)
 	if err != nil {
-		return nil, err
+		return nil, text.errorIn("commitInfo", err)
 	}
 	txn.CommitInfo = info
 	if f.IsolationLevel != "" {
 		level, err := conflict.ParseLevel(f.IsolationLevel)
 		if err != nil {
-			return nil, fmt.Errorf("%w: isolationLevel: %w", ErrFormat, err)
+			return nil, text.errorIn("isolationLevel", fmt.Errorf("isolationLevel: %w", err))
 		}
 		txn.Isolation = &conflict.Isolation{Level: level, Source: "given with the transaction"}
 	}
 	return txn, nil
+}
+
+func parseAction(text []byte) (action.Action, error) {
+	a, err := action.Parse(text)
+	if _, ok := a.(*action.CommitInfo); ok {
+		return nil, errors.New("it is a commitInfo: use the member commitInfo instead")
+	}
+	return a, err
 }
 
 // commitInfo returns the file's commitInfo, completed with the separate members operation and isBlindAppend.
@@ -117,7 +123,7 @@ func commitInfo(f *file) (*action.CommitInfo, error) {
 	if f.CommitInfo != nil && !bytes.Equal(f.CommitInfo, []byte("null")) {
 		a, err := action.Parse(append(append([]byte(`{"commitInfo":`), f.CommitInfo...), '}'))
 		if err != nil {
-			return nil, fmt.Errorf("%w: commitInfo: %w", ErrFormat, err)
+			return nil, fmt.Errorf("commitInfo: %w", err)
 		}
 		info = a.(*action.CommitInfo)
 	}

@@ -35,7 +35,7 @@ func TestParse(t *testing.T) {
 
 func TestErrorsSayWhere(t *testing.T) {
 	for name, tt := range map[string]struct{ text, want string }{
-		"not JSON":               {`{`, "EOF"},
+		"not JSON":               {`{`, "ends too early"},
 		"no readVersion":         {`{}`, "readVersion"},
 		"bad action":             {`{"readVersion":1,"actions":[{"add":{}},{"add":7}]}`, "actions["},
 		"commitInfo as action":   {`{"readVersion":1,"actions":[{"commitInfo":{}}]}`, "actions[0]"},
@@ -54,6 +54,33 @@ func TestErrorsSayWhere(t *testing.T) {
 				t.Errorf("got %v, want an ErrFormat that mentions %q", err, tt.want)
 			}
 		})
+	}
+}
+
+func TestErrorsNameTheLineAndTheField(t *testing.T) {
+	const start = "{\r\n\"note\": [1,\n2], \"readVersion\": 1,\n"
+	for text, want := range map[string]string{
+		"":                               "line 1: the file is empty",
+		"\n[]":                           "line 2: expected an object in braces, found a JSON array",
+		"{\n\"readVersion\": \"1\"}":     "line 2: readVersion: expected a whole number, found a JSON string",
+		start + `"readFiles": [3]}`:      "line 4: readFiles: expected a text in double quotes",
+		start + `"readfiles": {}}`:       "line 4: readFiles: expected a list",
+		start + `"isBlindAppend": "no"}`: "line 4: isBlindAppend: expected true or false",
+		start + `"actions": {}}`:         "line 4: actions: expected a list",
+		start + `"isolationLevel": "x"}`: "line 4: isolationLevel: ",
+		start + `"commitInfo": 1}`:       "line 4: commitInfo: ",
+		start + `"where": "a"}`:          `line 4: unknown member "where"`,
+		start + `"operation": DELETE}`:   `line 4: in or after "operation": invalid character 'D'`,
+		start + "\"readFiles\": [\n\n":   `line 4: in or after "readFiles": the text ends too early`,
+		start + "\"actions\": [\n{,}]}":  `line 5: in or after "actions[0]"`,
+		start + "\"actions\": []}\nx":    "line 5: unexpected text",
+
+		start + `"actions": [{"txn":{"appId":"a","version":1}},` + "\n" + `{"add":7}]}`: "line 5: actions[1]: ",
+	} {
+		_, err := Parse([]byte(text))
+		if !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
 	}
 }
 

@@ -446,7 +446,7 @@ func readQueries(ctx context.Context, name string) iter.Seq2[Query, error] {
 		if inArray(text) {
 			var list []json.RawMessage
 			if err := json.NewDecoder(text).Decode(&list); err != nil {
-				yield(Query{}, fmt.Errorf("%s: not a list of queries: %w", name, err))
+				yield(Query{}, fmt.Errorf("%s: not a list of queries: %w", name, txnfile.Explain(err)))
 				return
 			}
 			for _, q := range list {
@@ -484,12 +484,12 @@ func inArray(text *bufio.Reader) bool {
 
 func parseQuery(line []byte) (q Query, err error) {
 	if err := json.Unmarshal(line, &q); err != nil {
-		return q, err
+		return q, txnfile.Explain(err)
 	}
 	other := map[string]string{
 		"where": "predicate", "sql": "predicate", "condition": "predicate", "query": "predicate", "filter": "predicate",
 	}
-	if err := txnfile.CheckKeys(line, []string{"id", "predicate"}, other); err != nil {
+	if _, err := txnfile.CheckKeys(line, []string{"id", "predicate"}, other); err != nil {
 		return q, err
 	}
 	if q.Predicate == "" {
