@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -38,6 +39,9 @@ type Joiner[Key comparable, Call any] struct {
 	// To give a call a result of its own, store it in the call. Build may get a call again, so overwrite the result, and
 	// read it only after Commit has succeeded. If there is nothing to change, return the transaction without actions:
 	// it is checked and committed like any other. A nil transaction is an error.
+	//
+	// A txnId that doesn't come from [Transaction.Describe] gets a random suffix, because the next transaction with
+	// that id may have other calls.
 	Build func(ctx context.Context, calls []Call) (*Transaction, error)
 
 	keys keyTable[Key, Call]
@@ -227,5 +231,22 @@ func (j *Joiner[Key, Call]) build(ctx context.Context, calls []Call) (_ *Transac
 	}
 	counted := *txn
 	counted.Members = max(txn.Members, len(calls))
+	j.makeIDUnique(&counted)
 	return &counted, nil
+}
+
+// makeIDUnique adds a suffix to an id that Build has chosen. It may come from a request, which other transactions have
+// with other calls, also in other processes. The committer and Resolve would take any of them for this one.
+func (j *Joiner[Key, Call]) makeIDUnique(txn *Transaction) {
+	if txn.CommitInfo == nil {
+		return
+	}
+	id := txn.CommitInfo.TxnID()
+	if id == "" || id == txn.describedAs {
+		return
+	}
+	info := &action.CommitInfo{}
+	info.Fields = slices.Clone(txn.CommitInfo.Fields)
+	info.SetString("txnId", id+buildMark+j.Committer.c.o.NewID())
+	txn.CommitInfo = info
 }

@@ -192,7 +192,8 @@ func (t *Transaction) Describe(name, writer string) {
 	}
 	info.SetBool("isBlindAppend", blind)
 	info.SetString("engineInfo", writer)
-	info.SetString("txnId", uuid.NewString())
+	t.describedAs = uuid.NewString()
+	info.SetString("txnId", t.describedAs)
 	t.CommitInfo = info
 }
 

@@ -36,6 +36,7 @@ type Transaction struct {
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
 	began         time.Time      // when they were filled in
 	origin        origin         // of head; zero unless an Index has begun the transaction
+	describedAs   string         // the id that Describe has made, which no other transaction has
 	// filledMark and filledTimestamp show whether the caller has changed these fields since.
 	filledMark, filledTimestamp filledValue
 	// selected has the id of the deletion vector of each file that SelectFiles returned, by path. It is nil before the

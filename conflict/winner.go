@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -186,10 +187,15 @@ func Members(c *deltalog.Commit) (ids []string) {
 }
 
 // Holds reports whether a commit contains a transaction: as its own commit, or as a member of a group or of a
-// shared version.
+// shared version. It also finds a transaction of a [Joiner] by the id that Build has given it.
 func Holds(c *deltalog.Commit, txnID string) bool {
-	return txnID != "" && slices.Contains(idsIn(c), txnID)
+	return txnID != "" && slices.ContainsFunc(idsIn(c), func(id string) bool {
+		return id == txnID || strings.HasPrefix(id, txnID+buildMark)
+	})
 }
+
+// buildMark stands between an id of the program and the suffix by which a [Joiner] makes it unique.
+const buildMark = "#build-"
 
 // idsIn returns the ids of all transactions that a commit contains: its own, and those of its members.
 func idsIn(c *deltalog.Commit) []string {

@@ -34,6 +34,7 @@ const joinedTrip = 50 * time.Millisecond
 type guestBook struct {
 	t     *testing.T
 	store bucket.Bucket
+	txnID string // of all transactions; empty means that each has its own
 
 	mu     sync.Mutex
 	builds [][]*entry
@@ -73,6 +74,9 @@ func (b *guestBook) open(line bucket.Line, writing time.Duration) *conflict.Join
 		b.builds = append(b.builds, entries)
 		b.mu.Unlock()
 		txn, err := signBook(ctx, committer.Index(), entries)
+		if err == nil && b.txnID != "" {
+			txn.CommitInfo.SetString("txnId", b.txnID)
+		}
 		select {
 		case <-time.After(writing):
 			return txn, err
@@ -189,6 +193,9 @@ func TestJoinedCallsWhoseCallersLeave(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			seed := *seedFlag + i
 			b := newGuestBook(t, seed%2 == 0)
+			if seed/2%2 == 1 {
+				b.txnID = "of a request"
+			}
 			entries := b.play(seed)
 			resolved += b.verify(entries)
 			for _, build := range b.builds {
@@ -266,6 +273,23 @@ func entriesOfOneKey(n int) (entries []*entry) {
 		entries = append(entries, &entry{number: number, keys: []int{0, 1 + number}})
 	}
 	return entries
+}
+
+func TestAJoinedTransactionIsFoundByTheIDFromBuild(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newGuestBook(t, false)
+		b.txnID = "order 17"
+		e := &entry{keys: []int{1}}
+		committed, err := b.open(bucket.Line{}, 0).Commit(t.Context(), e.keys, e)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for id, want := range map[string]bool{committed.TxnID: true, "order 17": true, "order 1": false} {
+			if conflict.Holds(committed.Written, id) != want {
+				t.Errorf("Holds(%q) is not %t", id, want)
+			}
+		}
+	})
 }
 
 func TestALoneWriterSeldomListsOffers(t *testing.T) {
