@@ -31,6 +31,8 @@ var (
 	ErrAppendOnly = change.ErrAppendOnly
 	// ErrKeyType means that a column has a type that keys can't have.
 	ErrKeyType = change.ErrKeyType
+	// ErrPauseLapsed means that the work of [Table.Pause] has run, but that writers may have committed meanwhile.
+	ErrPauseLapsed = conflict.ErrPauseLapsed
 	// ErrClosed means that the table has been closed.
 	ErrClosed = conflict.ErrClosed
 )

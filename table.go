@@ -218,7 +218,10 @@ func (t *Table) Store() Store { return hedge.Bare(t.log.Store()) }
 //	err := table.Pause(ctx, func(ctx context.Context) error { return runSparkJob(ctx) })
 //
 // Pause commits a version without changes, by which the writers are held before work begins. They wait as long as their
-// contexts allow, and this doesn't count against their budgets. If this process dies, they go on after 20 seconds.
+// contexts allow, and this doesn't count against their budgets.
+//
+// If this process dies or can't reach the store, they go on after 20 seconds. They are held again once the store is
+// back. work is not interrupted, but the error then matches [ErrPauseLapsed], and that of work.
 //
 // The writers of this process wait, too. So work must not wait for one, but it may call [Table.Commit],
 // [Table.Restore] and the calls that alter the table with its own context. A pause is no lock: nothing but speed

@@ -55,7 +55,7 @@ type Committer struct {
 // table's store refuses to create a name twice, and fails with [logstore.ErrNotExclusive] if the store doesn't. A store
 // that has passed the test is not tested again. The test cannot detect writers that take turns by another scheme, such
 // as a lock table. Open the table at the same time and call [Committer.Start], so that the test takes no time of its
-// own.
+// own. Meanwhile, one listing finds out whether the table is paused.
 func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Committer, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -67,6 +67,12 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	}
 	checker.partial = o.PartialCompaction
 	checker.ignoresWrittenAppIDs = o.IgnoreWrittenAppIDs
+	line := claims.LineFor(ctx, log.Guarded(), o.Clock)
+	if !claims.IsOffered(ctx) { // the version that has announced a pause may be far back in the log
+		var looking sync.WaitGroup
+		defer looking.Wait()
+		looking.Go(func() { line.Look(ctx) })
+	}
 	arbiter := logstore.ArbiterOf(log.Guarded())
 	if !o.SkipProbe && arbiter == nil {
 		if err := probeOnce(ctx, log.Guarded(), func() {}); err != nil {
@@ -75,7 +81,7 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	}
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
 	com.name = uuid.NewString()[:8]
-	com.line = claims.LineFor(ctx, log.Guarded(), o.Clock)
+	com.line = line
 	com.backlog = backlog.Of(log)
 	com.hazards = hazards.Of(log)
 	com.ledger = viewOps.Ledger(log)
@@ -209,7 +215,8 @@ type CommitOptions struct {
 	// a VACUUM in the log, for a restore, and if they are half an hour old, or half as old as the table's retention.
 	// That takes a request for each file. If one is missing, or a VACUUM is deleting it, the error matches
 	// [ErrFilesGone]. The committer also reads the commits that it has skipped while the files were written, unless an
-	// [Index] of the same Log has read them. An open table always does this.
+	// [Index] of the same Log has read them. It reads at most 1,000 commits from before the Log was opened. An open
+	// table always does this.
 	ConfirmFiles bool
 	// Moved is called with every commit that moves the committer's view of the log on, its own and those of other
 	// writers, so that a program can keep the table's files in memory. It is called in version order, once for each
@@ -275,7 +282,8 @@ func CreateTable(
 ) (newest *deltalog.Head, created bool, err error) {
 	trusted := o.SkipProbe || logstore.ArbiterOf(log.Guarded()) != nil
 	o.SkipProbe = true
-	c, err := NewCommitter(ctx, log, o)
+	line := claims.NewLine(log.Guarded(), o.Clock) // it needs no look: no pause precedes version 0
+	c, err := NewCommitter(line.Offer(ctx), log, o)
 	if err != nil {
 		return nil, false, err
 	}

@@ -53,6 +53,7 @@ func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, er
 	if err != nil {
 		return nil, err
 	}
+	k.c.noticeOwnSnapshot(m)
 	k.report.TxnID = m.candidate.info.TxnID()
 	// All callers of a group wait for its unit, so a long search comes first. After an error, the unit searches again.
 	_ = k.c.findHazards(ctx, m)

@@ -335,8 +335,9 @@ func TestReadersAreCheckedInMemory(t *testing.T) {
 			}
 		}
 		checkLog(t, store, map[string]int64{"first": 1, "a": 2, "b": 3, "e": 4})
-		if n := q.faulty.Calls(); n != 4 {
-			t.Errorf("%d calls of the store, want one for each version", n)
+		const looks = 2 // for a pause: at the start, and for the read version that the committer didn't know
+		if n := q.faulty.Calls(); n != 4+looks {
+			t.Errorf("%d calls of the store, want one for each version, and two looks", n)
 		}
 	})
 }

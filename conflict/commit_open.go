@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -33,11 +35,31 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*
 	o.ShareVersions = true
 	o.ConfirmFiles = true
 	log := deltalog.Open(store, deltalog.Options{})
+	var g *GroupCommitter
+	connect := func() (err error) {
+		defer recoverTo(&err)
+		g, err = NewGroupCommitter(ctx, log, o)
+		return err
+	}
+	// The test of the store runs meanwhile to save round trips. On a disk it waits, because it would leave a _delta_log
+	// in a folder that is no table.
+	var connecting errgroup.Group
+	onDisk := logstore.IsLocal(store)
+	if !onDisk {
+		connecting.Go(connect)
+	}
 	index, err := OpenIndex(labels.WithName(ctx, o.Table), log, IndexOptions{Observer: o.Observer})
 	if err != nil {
+		if connecting.Wait() == nil && !onDisk {
+			g.Close()
+		}
 		return nil, err
 	}
-	g, err := NewGroupCommitter(ctx, log, o)
+	if onDisk {
+		err = connect()
+	} else {
+		err = connecting.Wait()
+	}
 	if err != nil {
 		index.Close()
 		return nil, err

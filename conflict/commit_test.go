@@ -296,7 +296,7 @@ func TestAWriteThatLandsAfterItsCallerGaveUp(t *testing.T) {
 	release, landed := make(chan struct{}), make(chan struct{})
 	store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
 		switch {
-		case c.Op == storetest.PutIfAbsent && c.N == 1:
+		case c.Op == storetest.PutIfAbsent && c.N == 2: // after the listing of claims
 			return storetest.Late(errNetwork, release, landed)
 		case c.Op == storetest.PutIfAbsent:
 			return storetest.Fail(errNetwork)

@@ -3,17 +3,13 @@ package conflict
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
@@ -144,26 +140,6 @@ func (c *Committer) lookForClaims(ctx context.Context, inTheWay bool) (wait func
 	return c.line.Committing(ctx, inTheWay || c.rest.EndsLongRun() || c.rest.HasRivals(c.o.Clock.Now()))
 }
 
-// noticePause is called with each commit that the committer writes or reads, and with nil after a gap.
-func (c *Committer) noticePause(commit *deltalog.Commit) {
-	switch {
-	case commit == nil:
-		c.line.MissedVersions()
-	case claims.AnnouncesPause(commit.Info):
-		c.line.PauseAnnounced()
-	case commit.Info != nil && commit.Info.Get(claims.AnnouncementKey) != nil:
-		c.line.Suspect()
-	}
-}
-
-// noticeSkippedPause is for a winner, which may be older than the tail. Its pause may be long over, so it is only a
-// reason to look.
-func (c *Committer) noticeSkippedPause(commit *deltalog.Commit) {
-	if claims.AnnouncesPause(commit.Info) && c.tail.commit(commit.Version) == nil {
-		c.line.Suspect()
-	}
-}
-
 // awaitTurn makes a claim if the unit needs one, or waits for some of its hold. It reports whether it did either. Then
 // time has passed, so the members are checked against the log again if its end is in doubt.
 func (u *unit) awaitTurn(ctx context.Context) bool {
@@ -239,39 +215,4 @@ func (u *unit) sitOut(ctx context.Context, h hold) {
 	if h.Excused() {
 		u.pacer.Excuse(u.c.o.Clock.Now().Sub(began))
 	}
-}
-
-// Pause holds all writers that use this library while work runs, so that another engine can change the table without a
-// conflict. It commits a version without changes, with the operation PAUSE. Writers have to read that version before
-// they can write the next, so they are held when work begins. They wait as long as their contexts allow. If this
-// process dies, they go on after 20 seconds.
-//
-// The commits of this committer wait, too, unless they use the context that work gets. A pause is no lock: if it fails,
-// transactions conflict as usual. It doesn't hold earlier releases, or a committer that first reads the table during
-// the pause.
-func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) error) error {
-	ctx, claim := g.c.line.Pause(ctx)
-	defer claim.End()
-	if err := claim.Raise(g.cleanups.Adopt(ctx)); err != nil {
-		return errtext.Errorf("conflict: not paused: writing to %s: %w", claims.Dir, err)
-	}
-	for {
-		switch err := g.announcePause(ctx); {
-		case err == nil:
-			return work(ctx)
-		case !errors.Is(err, MetadataChanged) && !errors.Is(err, ProtocolChanged):
-			return errtext.Errorf("conflict: not paused: %w", err)
-		}
-	}
-}
-
-func (g *GroupCommitter) announcePause(ctx context.Context) error {
-	txn, err := g.Begin(ctx)
-	if err != nil {
-		return err
-	}
-	txn.OwnVersion = true
-	txn.CommitInfo = claims.Announcement(ctx)
-	_, err = g.Commit(ctx, txn)
-	return err
 }

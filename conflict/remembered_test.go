@@ -189,8 +189,8 @@ func TestBeginWhileOthersMoveOn(t *testing.T) {
 	everyOpener(t, func(t *testing.T, open func(logstore.Store, CommitOptions) opened) {
 		s := newTimedStore(t)
 		var c opened
-		c = open(
-			storetest.Faulty(s, storetest.OnCall(storetest.List, 1, func(_ context.Context, do func() error) error {
+		c = open( // its first listing is that of the claims
+			storetest.Faulty(s, storetest.OnCall(storetest.List, 2, func(_ context.Context, do func() error) error {
 				err := do()
 				s.others(t, 2)
 				read := readTxn(t, s.Mem)

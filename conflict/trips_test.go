@@ -179,7 +179,7 @@ func TestAStoreIsProbedOnce(t *testing.T) {
 			}
 		}
 		first, _ := store.Trips(open)
-		if again, _ := store.Trips(open); first > 4 || again != 0 {
+		if again, _ := store.Trips(open); first > 4 || again != 1 { // each lists the claims
 			t.Errorf("%d round trips for the first committer, %d for another one", first, again)
 		}
 	})

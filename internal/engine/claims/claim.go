@@ -37,6 +37,7 @@ type Claim struct {
 	exclusive bool // it also holds the other commits of this process
 	stop      func()
 	withdrawn chan struct{} // is made when the claim is raised
+	renewals  renewals
 
 	// Line.mu protects these.
 	raised time.Time
@@ -97,6 +98,7 @@ func (l *Line) Pause(ctx context.Context) (context.Context, *Claim) {
 	defer l.mu.Unlock()
 	c := l.newClaim(pausePrefix, PauseLease)
 	c.exclusive = true
+	c.renewals.due = make(chan struct{}, 1)
 	if outer := claimIn(ctx, l); slices.Contains(l.own, outer) {
 		return outer.within(ctx), c
 	}
@@ -167,7 +169,12 @@ func (c *Claim) write(ctx context.Context, renewal int) error {
 	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
 	content := fmt.Appendf(nil, `{"format":1,"renewal":%d}`, renewal)
-	return safely(func() error { return c.line.store.Put(ctx, c.name, content) })
+	sent := time.Now()
+	if err := safely(func() error { return c.line.store.Put(ctx, c.name, content) }); err != nil {
+		return err
+	}
+	c.renewed(sent)
+	return nil
 }
 
 // renew keeps the claim alive until it ends or has used up its time, and then withdraws it. Renewals show that

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -64,7 +66,10 @@ type Line struct {
 	leaderSeen  time.Time     // when a look has last found one
 	// A look is overdue while it has answered fewer suspicions than there are.
 	suspicions, answered int
-	announced            bool      // the log has announced a pause since the last look
+	unsure               bool      // the last look that had to answer a suspicion has failed, or the first one
+	hasRead              bool      // the writer has begun to read the log
+	firstLook            time.Time // when the first look began, by the machine's clock
+	announced            string    // the pause that the log has announced since the last look; empty if there is none
 	pauseEnded           time.Time // when this writer learned that the last pause was over, by the machine's clock
 }
 
@@ -91,6 +96,9 @@ func (l *Line) Offer(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lineKey{}, l)
 }
 
+// IsOffered reports whether a context offers a line. Its maker looks for the claims while the table is opened.
+func IsOffered(ctx context.Context) bool { return ctx.Value(lineKey{}) != nil }
+
 // LineFor returns the line that a context offers, or a new one for a store.
 func LineFor(ctx context.Context, store logstore.Store, clock retry.Clock) *Line {
 	if l, ok := ctx.Value(lineKey{}).(*Line); ok {
@@ -107,11 +115,11 @@ func (l *Line) Suspect() {
 }
 
 // PauseAnnounced is like [Line.Suspect] after a commit that announces a pause.
-func (l *Line) PauseAnnounced() {
+func (l *Line) PauseAnnounced(info *action.CommitInfo) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.suspicions++
-	l.announced = true
+	l.announced = Dir + "/" + path.Base(strings.Trim(string(info.Get(AnnouncementKey)), `"`))
 }
 
 // PausedSince reports whether a pause may have been in effect after a time.
@@ -139,17 +147,18 @@ func (l *Line) SincePause() time.Duration {
 func (l *Line) knowsPause() bool {
 	isPause := func(s *sighting) bool { return !s.expired && strings.HasPrefix(s.Name, pausePrefix) }
 	isOwnPause := func(c *Claim) bool { return strings.HasPrefix(c.name, pausePrefix) }
-	return l.announced || slices.ContainsFunc(l.others, isPause) || slices.ContainsFunc(l.own, isOwnPause)
+	return l.announced != "" || slices.ContainsFunc(l.others, isPause) || slices.ContainsFunc(l.own, isOwnPause)
 }
 
-// MissedVersions records that the writer has skipped versions, which may have announced a pause. A writer that has
-// never looked is only beginning to read the log, and saves the request.
-func (l *Line) MissedVersions() {
+// MissedVersions records that the writer has skipped versions, which may have announced a pause. It has read the last
+// of them at some time, where zero means now. A new writer looks while it opens the table, and needn't look twice.
+func (l *Line) MissedVersions(read time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.lookedAt.IsZero() {
+	if l.hasRead || cmp.Or(read, time.Now()).Sub(l.firstLook) >= pacing.MaxPoll {
 		l.suspicions++
 	}
+	l.hasRead = true
 }
 
 // ForVersion returns the claims before a version. If it has a transaction of this process, the process goes by the

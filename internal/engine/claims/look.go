@@ -3,8 +3,11 @@ package claims
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,6 +23,9 @@ func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.commits++
+	if l.unsure {
+		l.suspicions++
+	}
 	if !inTheWay || l.commits < pacing.LookEvery {
 		return func() {}
 	}
@@ -48,6 +54,7 @@ func (l *Line) Look(ctx context.Context) {
 	}
 	l.looking = make(chan struct{})
 	l.commits = 0
+	l.firstLook = cmp.Or(l.firstLook, time.Now())
 	l.mu.Unlock()
 
 	began := l.clock.Now()
@@ -55,6 +62,11 @@ func (l *Line) Look(ctx context.Context) {
 	var expired []string
 	l.mu.Lock()
 	if ctx.Err() == nil { // otherwise the listing was cut short, and proves nothing
+		failed := err != nil && !errors.Is(err, fs.ErrPermission) // a denial would only be repeated
+		l.unsure = failed && (l.unsure || l.lookedAt.IsZero() || l.answered < suspicions || l.knowsPause())
+		if failed {
+			l.presumePauses()
+		}
 		l.lookedAt = l.clock.Now()
 		l.trip = l.lookedAt.Sub(began)
 		l.answered = suspicions
@@ -68,6 +80,29 @@ func (l *Line) Look(ctx context.Context) {
 	if len(expired) > 0 {
 		l.deleteExpired(ctx, expired)
 	}
+}
+
+// presumePauses is for a listing that has failed. The holder of a pause can't know that this writer doesn't see its
+// renewals. So the lease stands still, until the claim counts as abandoned, and an announced pause is taken to exist.
+func (l *Line) presumePauses() {
+	now := l.clock.Now()
+	for _, s := range l.others {
+		if strings.HasPrefix(s.Name, pausePrefix) {
+			s.renewed = s.renewed.Add(now.Sub(l.lookedAt))
+		}
+	}
+	if !l.isOfOthers(l.announced) {
+		return
+	}
+	l.others = slices.DeleteFunc(l.others, func(s *sighting) bool { return s.Name == l.announced })
+	entry := logstore.Entry{Name: l.announced, ModTime: time.Now()}
+	l.others = append(l.others, &sighting{Entry: entry, first: now, renewed: now})
+	slices.SortFunc(l.others, func(a, b *sighting) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// isOfOthers reports whether a name is that of another writer's claim.
+func (l *Line) isOfOthers(name string) bool {
+	return leaseOf(name) > 0 && !strings.Contains(name, l.id)
 }
 
 // deleteExpired deletes the claims of others. If a claim's writer lives, the next renewal brings the claim back.
@@ -86,7 +121,7 @@ func (l *Line) list(ctx context.Context) (claims []logstore.Entry, err error) {
 			if err != nil || len(claims) == maxClaims {
 				return err
 			}
-			if leaseOf(e.Name) > 0 && !strings.Contains(e.Name, l.id) {
+			if l.isOfOthers(e.Name) {
 				claims = append(claims, e)
 			}
 		}
@@ -108,7 +143,9 @@ func (l *Line) note(entries []logstore.Entry, listed bool) (expired []string) {
 	if l.knowsPause() { // if it goes on, a later look moves the time
 		l.pauseEnded = time.Now()
 	}
-	l.announced = l.announced && l.answered < l.suspicions
+	if l.answered == l.suspicions {
+		l.announced = ""
+	}
 	if listed {
 		known := map[string]*sighting{}
 		for _, s := range l.others {
@@ -125,6 +162,9 @@ func (l *Line) note(entries []logstore.Entry, listed bool) (expired []string) {
 	}
 	for _, s := range l.others {
 		lease := pacing.Lease{Renewed: s.renewed, Length: leaseOf(s.Name)}
+		if strings.HasPrefix(s.Name, pausePrefix) {
+			lease.Length += l.trip // a slow listing shows the past
+		}
 		if !s.expired && (isAbandoned(s.Entry, time.Now()) || lease.Lapsed(now)) {
 			s.expired = true
 			expired = append(expired, s.Name)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 )
@@ -50,6 +52,10 @@ func (a *app) pause(ctx context.Context, name string, command []string) error {
 		ended, failed = a.runPaused(ctx, command)
 		return nil
 	})
+	if errors.Is(err, deltaskip.ErrPauseLapsed) { // the command has run, so its exit code still counts
+		a.Warn(err)
+		err = nil
+	}
 	switch {
 	case err != nil:
 		return t.Explain(err)
