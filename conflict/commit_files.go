@@ -30,8 +30,8 @@ import (
 //
 // With CommitOptions.ConfirmFiles, the committer then looks for each file before it writes the commit. Package notice
 // covers the time from there to the commit. Other engines post no notice, but may log the start of a VACUUM. So the
-// committer first reads all commits since the files were written: see package hazards. Any other transaction costs no
-// request.
+// committer first reads the commits since the files were written, within the limits of [hazards.Record.Search]. Any
+// other transaction costs no request.
 
 // ErrFilesGone matches the error of a transaction whose files a vacuum has deleted, or is deleting. Nothing was
 // committed.
@@ -174,7 +174,7 @@ func (c *Committer) inDanger(m *member) bool {
 }
 
 // mayMissHazards reports whether an unread commit may be newer than a member's files. A search leaves such commits if
-// it fails, if they are cleaned up, or if the store's clock is wrong.
+// it fails or reaches its limit, if they are damaged or cleaned up, or if the store's clock is wrong.
 func (c *Committer) mayMissHazards(m *member) bool {
 	if m.beganFirst {
 		return false
@@ -240,6 +240,12 @@ func (u *unit) confirm(ctx context.Context, members []*member) error {
 	if err != nil {
 		return err
 	}
+	for _, m := range members {
+		m.written = earlier(m.written, firstStored(m.candidate, fates))
+		if err := u.c.hazards.ConfirmEnds(ctx, u.c.log, m.written, m.candidate.next-1); err != nil {
+			return err
+		}
+	}
 	for i, m := range members {
 		if err := u.c.lossOf(m, files[i], fates); err != nil {
 			m.err = err
@@ -255,24 +261,49 @@ func (u *unit) confirm(ctx context.Context, members []*member) error {
 	return nil
 }
 
+// A fileFate is what the store shows of a new file.
+type fileFate struct {
+	loss   string    // what a vacuum has done to it; empty if nothing
+	stored time.Time // zero if unknown
+}
+
+// firstStored returns the earliest date that the store has for a transaction's new rows, or zero. Vacuums go by that
+// date, and S3 dates an upload by its beginning. Deletion vectors don't count, because the table may have them already.
+func firstStored(t *candidate, fates map[string]fileFate) (at time.Time) {
+	for _, a := range t.txn.Actions {
+		var name string // empty for a file outside the table
+		switch a := a.(type) {
+		case *action.CDC:
+			name, _ = action.FileName(a.Path)
+		case *action.Add:
+			name, _ = action.FileName(a.Path)
+		}
+		at = earlier(at, fates[name].stored)
+	}
+	if at.IsZero() || t.txn.restores() { // tombstones protect the files of a restore
+		return time.Time{}
+	}
+	return at.Add(time.Second) // S3 and Azure cut dates to whole seconds
+}
+
 // lossOf returns nil if a member's files exist, and no vacuum that is known will delete them for a while.
-func (c *Committer) lossOf(m *member, files []string, fates map[string]string) error {
+func (c *Committer) lossOf(m *member, files []string, fates map[string]fileFate) error {
 	if version, ok := c.hazards.Sweeping(m.written); ok && len(files) > 0 {
 		return fmt.Errorf("conflict: not committed: %w: the VACUUM that began in version %d may be deleting them: "+
 			"redo the work", ErrFilesGone, version)
 	}
 	for _, name := range files {
-		if fate, lost := fates[name]; lost {
+		if loss := fates[name].loss; loss != "" {
 			const advice = "write the rows again, or, if this is a restore, choose a later version"
-			return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, fate, name, advice)
+			return fmt.Errorf("conflict: not committed: %w: a vacuum %s %s: %s", ErrFilesGone, loss, name, advice)
 		}
 	}
 	return nil
 }
 
-// lookFor posts a notice for some files, and returns for each lost one what a vacuum has done to it.
-func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (map[string]string, error) {
-	fates := map[string]string{}
+// lookFor posts a notice for some files, and returns their fates.
+func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (map[string]fileFate, error) {
+	fates := map[string]fileFate{}
 	store := u.c.log.Guarded()
 	if u.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog
 		posted, err := notice.Post(ctx, store, notice.Keep, files)
@@ -281,7 +312,7 @@ func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (ma
 		}
 		u.notices = append(u.notices, posted)
 		for name := range posted.Contested {
-			fates[name] = "is deleting"
+			fates[name] = fileFate{loss: "is deleting"}
 		}
 	}
 	var mu sync.Mutex
@@ -291,15 +322,20 @@ func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (ma
 		g.Go(func() (err error) {
 			defer recoverTo(&err)
 			f, err := store.Open(ctx, name)
-			switch {
-			case err == nil:
-				return f.Close()
-			case !errors.Is(err, logstore.ErrNotFound):
+			if err == nil {
+				defer f.Close() // only opened: nothing is lost when closing fails
+			} else if !errors.Is(err, logstore.ErrNotFound) {
 				return err
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			fates[name] = "has deleted"
+			fate := fates[name]
+			if err == nil {
+				fate.stored = f.Entry().ModTime
+			} else {
+				fate.loss = "has deleted"
+			}
+			fates[name] = fate
 			return nil
 		})
 	}

@@ -23,6 +23,7 @@ type partFile struct {
 	key    string // of its partition
 	name   string // relative to the table's root
 	values map[string]*string
+	began  time.Time // the date of its add, because S3 dates an upload by its beginning, and vacuums go by that
 
 	upload  upload
 	format  *encoder.Format
@@ -75,6 +76,7 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 		}
 	}
 	w.files++
+	f.began = time.Now()
 	f.name = filename.New(w.t.id, dir, f.number)
 	if f.upload.sink, err = sink.Create(w.ctx, w.store, f.name); err != nil {
 		return nil, errtext.Errorf("datafile: %w", err)
@@ -133,7 +135,7 @@ func (f *partFile) close() (*action.Add, error) {
 		}
 		n.bounds = b
 	}
-	add := f.w.t.add(f.name, file.Size, time.Now(), f.values, f.stats)
+	add := f.w.t.add(f.name, file.Size, f.began, f.values, f.stats)
 	f.tagKeyBounds(add)
 	if err := file.Commit(); err != nil {
 		file.Discard()

@@ -16,6 +16,7 @@ type gap struct {
 	skipped     time.Time // when all of them were known to exist, by the machine's clock
 	stamp       time.Time // no commit of them has a later timestamp
 	opening     bool      // they are from before the program opened the table
+	floor       int64     // no search for VACUUMs reads an earlier version
 }
 
 // reaches reports whether a commit of the gap may have been made after some time.
@@ -42,11 +43,15 @@ func (r *Record) reach(version int64, timestamp *int64) {
 	if timestamp != nil {
 		g.stamp = time.UnixMilli(*timestamp)
 	}
+	if r.next == 0 { // the log has just been opened, by whatever call
+		g.floor = version + 1 - searchedBack
+	}
 	r.next = version + 1
 	r.gaps = append(r.gaps, g)
-	// No search for VACUUMs goes back this far, so old gaps become one. That keeps their number bounded.
-	for len(r.gaps) > 1 && now.Sub(r.gaps[1].skipped) > longestSweep {
+	// A search for VACUUMs reads few commits of this age, so old gaps become one. That keeps their number bounded.
+	for len(r.gaps) > 1 && now.Sub(r.gaps[1].skipped) > usualSweep {
 		r.gaps[1].first = r.gaps[0].first
+		r.gaps[1].floor = r.gaps[0].floor
 		r.gaps = r.gaps[1:]
 	}
 }

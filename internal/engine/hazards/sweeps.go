@@ -2,15 +2,11 @@ package hazards
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A sweep is a VACUUM of another engine that has logged its start, and not yet its end. It has chosen its files, so
@@ -19,11 +15,24 @@ type sweepMark struct {
 	version int64
 	starts  bool
 	cutoff  time.Time // the sweep deletes the uncommitted files that were written until then
-	until   time.Time // after that the mark no longer counts
+	logged  time.Time
+	until   time.Time // after that the sweep counts as dead
 }
 
-// longestSweep is after which time a VACUUM that has logged no end counts as dead.
-const longestSweep = time.Hour
+// A VACUUM that has logged no end counts as dead after usualSweep, and sweepPerFile more for each file that it has
+// chosen. By default, Spark deletes one file at a time, with several requests for each.
+const (
+	usualSweep   = time.Hour
+	sweepPerFile = 200 * time.Millisecond
+	longestSweep = 24 * time.Hour
+)
+
+// sweepTime returns how long the VACUUM that a commit starts may take.
+func sweepTime(c *deltalog.Commit) time.Duration {
+	const mostFiles = uint64((longestSweep - usualSweep) / sweepPerFile)
+	files, _ := strconv.ParseUint(c.Info.OperationMetrics()["numFilesToDelete"], 10, 64) // 0 if it isn't stated
+	return usualSweep + time.Duration(min(files, mostFiles))*sweepPerFile
+}
 
 func sweepMarkOf(c *deltalog.Commit) sweepMark {
 	at := c.Timestamp()
@@ -35,7 +44,8 @@ func sweepMarkOf(c *deltalog.Commit) sweepMark {
 		version: c.Version,
 		starts:  c.Info.Operation() == "VACUUM START",
 		cutoff:  logged, // a VACUUM that doesn't state its retention may keep nothing
-		until:   logged.Add(longestSweep),
+		logged:  logged,
+		until:   logged.Add(sweepTime(c)),
 	}
 	p := c.Info.OperationParameters()
 	millis, err := strconv.ParseInt(cmp.Or(p["specifiedRetentionMillis"], p["defaultRetentionMillis"]), 10, 64)
@@ -47,6 +57,10 @@ func sweepMarkOf(c *deltalog.Commit) sweepMark {
 
 func (m sweepMark) expired() bool { return !time.Now().Before(m.until) }
 
+// stale reports whether a mark no longer matters. A start that has only expired still does: its VACUUM may be slow, and
+// then log an end that must not be taken for another's.
+func (m sweepMark) stale() bool { return time.Since(m.logged) >= longestSweep }
+
 // chooses reports whether the mark starts a sweep of the files of some time.
 func (m sweepMark) chooses(written time.Time) bool {
 	return m.starts && !m.expired() && written.UnixMilli() <= m.cutoff.UnixMilli()
@@ -54,7 +68,7 @@ func (m sweepMark) chooses(written time.Time) bool {
 
 // addMark records a mark, unless it is known. The caller holds mu.
 func (r *Record) addMark(m sweepMark) {
-	r.marks = slices.DeleteFunc(r.marks, func(old sweepMark) bool { return old.expired() || old.version == m.version })
+	r.marks = slices.DeleteFunc(r.marks, func(old sweepMark) bool { return old.stale() || old.version == m.version })
 	r.marks = append(r.marks, m)
 	slices.SortFunc(r.marks, func(a, b sweepMark) int { return cmp.Compare(a.version, b.version) })
 }
@@ -67,7 +81,7 @@ func (r *Record) Sweeping(written time.Time) (version int64, ok bool) {
 	running := 0
 	for _, m := range r.marks {
 		switch {
-		case m.expired():
+		case m.stale():
 		case m.starts:
 			running++
 		case running > 0:
@@ -86,60 +100,4 @@ func (r *Record) chosen(written time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.marks, func(m sweepMark) bool { return m.chooses(written) })
-}
-
-// ConfirmEnds makes sure that the VACUUMs which have chosen the files of some time have ended, if they seem to have.
-// The end of an earlier VACUUM, whose start is unseen, could be taken for theirs.
-func (r *Record) ConfirmEnds(ctx context.Context, log *deltalog.Log, written time.Time, version int64) error {
-	if _, swept := r.Sweeping(written); swept || !r.chosen(written) {
-		return nil
-	}
-	return r.Search(ctx, log, time.Time{}, version)
-}
-
-// searchedAtOnce is how many commits a search reads at once.
-const searchedAtOnce = 32
-
-// Search reads the unseen commits from some time up to a version, which takes a request for each. It goes back no
-// further than a running VACUUM may have begun.
-func (r *Record) Search(ctx context.Context, log *deltalog.Log, since time.Time, version int64) error {
-	if alive := time.Now().Add(-longestSweep); since.Before(alive) {
-		since = alive
-	}
-	for r.Misses(since, version) {
-		err := r.searchSome(ctx, log, since, version)
-		if errors.Is(err, logstore.ErrNotFound) { // cleaned up, so the gap stays
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// searchSome reads the newest commits that a search needs. Searches take turns, because most need the same commits.
-// A turn is one round trip, so a long search doesn't hold up a short one.
-func (r *Record) searchSome(ctx context.Context, log *deltalog.Log, since time.Time, version int64) error {
-	if err := r.searching.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer r.searching.Release(1)
-	var versions []int64
-	for unseen := range r.unseenWhile(version, func(g gap) bool { return g.reaches(since) })(ctx) {
-		versions = append(versions, unseen)
-		if len(versions) == searchedAtOnce {
-			break
-		}
-	}
-	for commit, err := range ordered.Map(ctx, searchedAtOnce, ordered.Items(versions), log.Commit, nil) {
-		if err != nil {
-			return err
-		}
-		r.See(commit)
-		if !r.Misses(since, version) {
-			break
-		}
-	}
-	return nil
 }
