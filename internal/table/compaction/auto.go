@@ -108,10 +108,10 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	if err == nil && len(planned.Groups) > 0 {
 		err = a.compact(ctx, c)
 	}
-	leftOut := a.unreadable.takeError()
-	if err == nil && leftOut != nil { // their groups can now be planned without them
+	added, leftOut := a.unreadable.takeNews()
+	if err == nil && added { // their groups can now be planned without them
 		err = a.compact(ctx, c)
-		_ = a.unreadable.takeError() // one report is enough
+		_, _ = a.unreadable.takeNews() // one report is enough
 	}
 	a.warnOnce(c.badOrder)
 	if c.needsCompact {

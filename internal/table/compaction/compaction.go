@@ -117,6 +117,7 @@ type compactor struct {
 	lightOnly  bool             // it leaves files alone that would make a group heavy
 	taken      map[string]bool  // the paths of files that another compactor of the process is merging
 	unreadable *unreadableFiles // nil if such a file fails the call
+	newest     *action.Add      // see noteNewest
 	heavyTime  time.Duration    // that heavy groups took
 
 	began     time.Time // when txn began
@@ -145,6 +146,7 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 		first[f.Path] = true
 	}
 	for round := 1; ; round++ {
+		c.noteNewest(files)
 		groups := c.choose(files)
 		err := c.carryOut(ctx, groups)
 		if !c.tracked && turnsOnRowTracking(err) { // the merged files lack the ids that their rows have got

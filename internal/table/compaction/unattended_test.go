@@ -3,7 +3,9 @@ package compaction_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -140,5 +142,62 @@ func TestUnreadableFilesStopNoAutomaticCompaction(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// For half a minute, the store rejects some or all reads of data files.
+func TestThrottlingCostsAutomaticCompactionLittle(t *testing.T) {
+	const partitions, filesEach, appends = 8, 16, 20
+	const files = partitions * filesEach
+	for name, c := range map[string]struct {
+		rejects      func(old bool, attempt int) bool
+		mostRejected int
+	}{
+		"all reads":          {func(bool, int) bool { return true }, 5 * filesEach},
+		"first attempts":     {func(old bool, attempt int) bool { return old && attempt == 1 }, 5 * filesEach},
+		"the old partitions": {func(old bool, _ int) bool { return old }, 3 * files},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			mem := &storetest.Mem{}
+			createKeyed(t, mem, "", "Part", "delta.autoOptimize.autoCompact=true", "delta.checkpointInterval=100000")
+			quiet := must(deltaskip.Open(t.Context(), mem, deltaskip.Options{NoMaintenance: true}))
+			defer quiet.Close()
+			rows := namedItems(0, partitions)
+			for i := range rows {
+				rows[i].Part = fmt.Sprint("old", i)
+			}
+			for range filesEach {
+				must(deltaskip.AppendRows(t.Context(), quiet, rows))
+			}
+			var mu sync.Mutex
+			attempts := map[string]int{}
+			rejected := 0
+			end := time.Now().Add(30 * time.Second)
+			store := storetest.Faulty(mem, func(call storetest.Call) storetest.Fault {
+				reads := call.Op == storetest.Open || call.Op == storetest.Get
+				if !reads || !strings.HasSuffix(call.Name, ".parquet") || time.Now().After(end) {
+					return nil
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				attempts[call.Name]++
+				if !c.rejects(strings.Contains(call.Name, "=old"), attempts[call.Name]) {
+					return nil
+				}
+				rejected++
+				return storetest.Fail(errors.New("slow down"))
+			})
+			table := must(deltaskip.Open(t.Context(), store, deltaskip.Options{OnError: func(error) {}}))
+			for i := range appends {
+				time.Sleep(5 * time.Second)
+				must(deltaskip.AppendRows(t.Context(), table, namedItems(i, i+1)))
+			}
+			left := len(filesOf(t, table))
+			table.Close()
+			t.Logf("%s: %d reads were rejected, and %d files are left", name, rejected, left)
+			if rejected == 0 || rejected > c.mostRejected || left > partitions+appends {
+				t.Error("that is too many, or nothing was rejected")
+			}
+		})
 	}
 }

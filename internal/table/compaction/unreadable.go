@@ -2,34 +2,60 @@ package compaction
 
 import (
 	"context"
+	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // unreadableFiles are those that automatic compaction leaves alone for a while, such as archived or damaged ones. Each
 // plan would otherwise choose them again, and fail. The zero value has none. It is safe for concurrent use.
 type unreadableFiles struct {
-	mu    sync.Mutex
-	until map[string]time.Time // by path
-	first error                // about the first new one since takeError
+	mu     sync.Mutex
+	files  map[string]exclusion // by path
+	now    time.Time            // of the last call of expire, so that no file returns during a compaction
+	added  bool                 // since takeNews
+	report error                // about the first of them that wasn't reported recently
 }
 
-func (u *unreadableFiles) add(f *action.Add, err error) {
+// An exclusion is the time for which a file is left alone.
+type exclusion struct {
+	backoff
+	until time.Time
+}
+
+// add leaves a file alone. Damage lasts, but an error of the store may end soon, so its pause begins short.
+func (u *unreadableFiles) add(path string, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.until == nil {
-		u.until = map[string]time.Time{}
+	if u.files == nil {
+		u.files = map[string]exclusion{}
 	}
-	u.until[f.Path] = time.Now().Add(maxErrorPause)
-	if u.first == nil {
-		u.first = errtext.Errorf("compacting the table: %s is unreadable, and is left out for an hour: %w", f.Path, err)
+	e, known := u.files[path]
+	if isDamage(err) {
+		e.pause = maxErrorPause
 	}
+	pause := e.after(err)
+	e.until = time.Now().Add(pause)
+	u.files[path] = e
+	u.added = true
+	if u.report == nil && (!known || pause == maxErrorPause) {
+		u.report = errtext.Errorf("compacting the table: %s is unreadable, and is left out for now: %w", path, err)
+	}
+}
+
+func isDamage(err error) bool {
+	return errors.Is(err, leaf.ErrCorrupt) || errors.Is(err, deletionvector.ErrCorrupt)
 }
 
 // has reports whether a file is left alone. u may be nil.
@@ -39,24 +65,26 @@ func (u *unreadableFiles) has(f *action.Add) bool {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	_, ok := u.until[f.Path]
-	return ok
+	return u.files[f.Path].until.After(u.now)
 }
 
-// expire gives the files whose time is up another chance.
+// expire gives the files whose time is up another chance, and forgets those that haven't failed again.
 func (u *unreadableFiles) expire() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	maps.DeleteFunc(u.until, func(_ string, until time.Time) bool { return time.Now().After(until) })
+	u.now = time.Now()
+	maps.DeleteFunc(u.files, func(_ string, e exclusion) bool { return u.now.Sub(e.until) > maxErrorPause })
 }
 
-// takeError returns an error if files were added since its last call.
-func (u *unreadableFiles) takeError() error {
+// takeNews reports whether files were added since its last call. The error is nil if they were reported recently.
+func (u *unreadableFiles) takeNews() (added bool, report error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	err := u.first
-	u.first = nil
-	return err
+	added = u.added
+	report = u.report
+	u.added = false
+	u.report = nil
+	return added, report
 }
 
 // probedAtOnce is how many files of a failed group are read at once.
@@ -64,22 +92,67 @@ const probedAtOnce = 4
 
 // findUnreadable reads the sources of a group that has failed, and reports whether some of them are to blame. The error
 // of the group doesn't tell: it may be one of writing, or of a single request, and names one file at most.
-func (c *compactor) findUnreadable(ctx context.Context, g *group) (found bool) {
-	if c.unreadable == nil {
+//
+// Stores have no common error for an archived file, or for throttling. So a file is to blame only if the store still
+// serves some file, and if no failed read succeeds on a retry.
+func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
+	if c.unreadable == nil || !c.isServed(ctx, c.newest) && !c.isServed(ctx, g.sources[0]) {
 		return false
 	}
-	probe := func(ctx context.Context, f *action.Add) (unreadable bool, _ error) {
-		err := guard.Call(func() error { return c.readThrough(ctx, f) })
-		if err == nil || ctx.Err() != nil {
-			return false, ctx.Err()
+	var probes []probe
+	for p, err := range ordered.Map(ctx, probedAtOnce, ordered.Items(g.sources), c.probe, nil) {
+		if err != nil {
+			return false
 		}
-		c.unreadable.add(f, err)
-		return true, nil
+		if p.failure != nil {
+			probes = append(probes, p)
+		}
 	}
-	for unreadable := range ordered.Map(ctx, probedAtOnce, ordered.Items(g.sources), probe, nil) {
-		found = found || unreadable
+	for _, p := range probes {
+		c.unreadable.add(p.path, p.failure)
 	}
-	return found
+	return len(probes) > 0
+}
+
+// noteNewest remembers the table's newest file, which is the least likely to be archived.
+func (c *compactor) noteNewest(files []*action.Add) {
+	if len(files) > 0 {
+		c.newest = slices.MaxFunc(files, byAge)
+	}
+}
+
+// isServed reports whether the store responds to a read of a file. It bypasses the caches.
+func (c *compactor) isServed(ctx context.Context, f *action.Add) bool {
+	source := c.table.Source
+	if cache, ok := source.Table.(hedge.Front); ok && cache.Behind() != nil {
+		source.Table = cache.Behind()
+	}
+	err := guard.Call(func() error {
+		file, closeFile, err := source.Open(ctx, f)
+		if err != nil {
+			return err
+		}
+		defer closeFile()
+		_, err = file.Data.ReadAt(make([]byte, 1), 0)
+		return err
+	})
+	return err == nil || errors.Is(err, logstore.ErrNotFound)
+}
+
+// A probe is the outcome of reading a file.
+type probe struct {
+	path    string
+	failure error // nil if the file is readable
+}
+
+// probe reads a file. An error means that reads fail for another reason than their files.
+func (c *compactor) probe(ctx context.Context, f *action.Add) (probe, error) {
+	read := func() error { return c.readThrough(ctx, f) }
+	err := guard.Call(read)
+	if err != nil && !isDamage(err) && guard.Call(read) == nil {
+		return probe{}, err
+	}
+	return probe{path: f.Path, failure: err}, ctx.Err()
 }
 
 // readThrough reads all rows of a file, and drops them.
