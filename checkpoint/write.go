@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/sidecars"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -86,8 +87,8 @@ type WriteOptions struct {
 	ClusterBy []*schema.Column
 
 	RowGroupRows int // actions per row group, at most 64 Ki; 0 means 16 Ki adds, or 128 Ki removes
-	// SidecarRows is the number of actions per sidecar; 0 means as many as a row group has. A sidecar is always a single
-	// row group, so a larger one takes more memory.
+	// SidecarRows is the number of actions per sidecar. 0 means as many as a row group has, or up to eight times as
+	// many adds if the checkpoint writes many. A sidecar is a single row group, so a larger one takes more memory.
 	SidecarRows int
 
 	Workers int // blocks of actions that are converted at once, at most four; 0 means GOMAXPROCS
@@ -200,7 +201,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	o.RowGroupRows = min(o.RowGroupRows, colstats.MaxBatchLen)
 	removeGroupRows := o.RowGroupRows
 	if o.RowGroupRows <= 0 {
-		o.RowGroupRows = 16 << 10
+		o.RowGroupRows = sidecars.UsualRows
 		removeGroupRows = defaultRemoveGroupRows
 	}
 	state := *s
@@ -279,7 +280,7 @@ func (w *writer) writeClassic(ctx context.Context) error {
 }
 
 func (w *writer) writeV2(ctx context.Context) error {
-	sidecars, err := w.writeSidecars(ctx)
+	written, err := w.writeSidecars(ctx)
 	if err != nil {
 		return err
 	}
@@ -295,7 +296,7 @@ func (w *writer) writeV2(ctx context.Context) error {
 		w.s.Protocol, w.s.Metadata,
 	}
 	top = append(top, w.s.Others...)
-	for _, s := range slices.Concat(w.reuse.sidecars, sidecars) {
+	for _, s := range slices.Concat(w.reuse.sidecars, written) {
 		top = append(top, s)
 	}
 	var data []byte

@@ -21,7 +21,7 @@ type fileWriter struct {
 	checksum   hash.Hash32 // of the bytes that were written since it was set; may be nil
 }
 
-// groupRows returns the size of a full row group, which is also that of a full sidecar.
+// groupRows returns the size of a full row group, which is also the least size of a full sidecar.
 func (w *writer) groupRows(kind rowKind) int {
 	switch {
 	case w.o.V2 && w.o.SidecarRows > 0:

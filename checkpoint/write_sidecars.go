@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/sidecars"
 )
 
 // A tombstoneKey is what a sidecar records about a remove, besides its row.
@@ -30,14 +31,44 @@ type sidecarWriter struct {
 	running *errgroup.Group
 	uploads *semaphore.Weighted
 
+	copied addVolume // what the checkpoint has to copy from the previous one
+	ended  addVolume // what its new sidecars have so far
+
 	// These belong to the current sidecar.
 	file   *fileWriter  // nil if there is none
 	source *parquetFile // of its last block; nil if that had actions
 	keys   []tombstoneKey
 }
 
-// Sidecars are small, so waiting for the store after each would take longer than writing it. Up to uploadBytes of them
-// are in flight, and each counts as at least leastUploadBytes.
+// An addVolume is a number of adds, and their size in sidecars.
+type addVolume struct{ adds, bytes float64 }
+
+// volumeOf returns the adds that remain of some row groups.
+func volumeOf(groups []*reusedGroup) (v addVolume) {
+	for _, g := range groups {
+		if g.kind == addRows && g.kept > 0 {
+			v.adds += float64(g.kept)
+			v.bytes += float64(g.kept) * float64(g.file.r.Size()) / float64(g.file.Rows)
+		}
+	}
+	return v
+}
+
+// fullRows returns the size at which the current sidecar is full. It doesn't affect which sidecars are reused, so none
+// is rewritten only to enlarge it.
+func (s *sidecarWriter) fullRows(kind rowKind) int {
+	if kind != addRows || s.o.SidecarRows > 0 {
+		return s.groupRows(kind)
+	}
+	known := s.copied
+	if s.ended.adds > known.adds { // the number of new and converted adds isn't known in advance
+		known = s.ended
+	}
+	return sidecars.Rows(s.o.RowGroupRows, known.adds, known.bytes)
+}
+
+// Most sidecars are small, so waiting for the store after each would take longer than writing it. Up to uploadBytes of
+// them are in flight, and each counts as at least leastUploadBytes.
 const (
 	uploadBytes      = 64 << 20
 	leastUploadBytes = 4 << 20
@@ -48,6 +79,7 @@ func (w *writer) writeSidecars(ctx context.Context) ([]*action.Sidecar, error) {
 	defer w.discard()
 	running, ctx := errgroup.WithContext(ctx)
 	s := &sidecarWriter{writer: w, running: running, uploads: semaphore.NewWeighted(uploadBytes)}
+	s.copied = volumeOf(w.reuse.groups)
 	s.start(func() error { return s.appendAll(ctx) })
 	err := running.Wait()
 	return s.written, err
@@ -88,7 +120,7 @@ func (s *sidecarWriter) append(ctx context.Context, b *block) error {
 				return err
 			}
 		}
-		to := min(b.rows, from+max(least, s.groupRows(b.kind)-s.file.rows))
+		to := min(b.rows, from+max(least, s.fullRows(b.kind)-s.file.rows))
 		if err := s.file.append(b, from, to); err != nil {
 			return err
 		}
@@ -106,7 +138,7 @@ func (s *sidecarWriter) takes(b *block, rows int) bool {
 	if s.file == nil || s.file.kind != b.kind || !s.file.parquet.InRowGroup() {
 		return false
 	}
-	full := s.groupRows(b.kind)
+	full := s.fullRows(b.kind)
 	if s.file.rows+rows > full {
 		return false
 	}
@@ -123,6 +155,7 @@ func (s *sidecarWriter) nextSidecar(ctx context.Context) error {
 		return err
 	}
 	s.file = s.files[0]
+	s.file.groupRows = s.fullRows
 	s.keys = s.keys[:0]
 	return nil
 }
@@ -165,6 +198,8 @@ func (s *sidecarWriter) endAdds(f *fileWriter) error {
 	if err := s.end(f); err != nil {
 		return err
 	}
+	s.ended.adds += float64(f.rows)
+	s.ended.bytes += float64(f.sink.Size)
 	s.written = append(s.written,
 		&action.Sidecar{Path: path.Base(f.name), SizeInBytes: f.sink.Size, ModificationTime: s.o.Now.UnixMilli()})
 	return nil

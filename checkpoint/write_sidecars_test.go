@@ -116,3 +116,38 @@ func TestAPanicWhileWritingSidecarsIsAnError(t *testing.T) {
 		t.Errorf("got %v, want the panic as an error, and no checkpoint", err)
 	}
 }
+
+func TestSidecarsGrowOnlyWhenManyAreWritten(t *testing.T) {
+	const usual, small = 8, 48 // adds of a sidecar, and such sidecars in the table
+	o := checkpoint.WriteOptions{V2: true, RowGroupRows: usual}
+	write := func(g *growingTable, o checkpoint.WriteOptions, most int) {
+		t.Helper()
+		last, err := g.checkpoint(g.store, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g.check(last, 0)
+		g.checkSidecars(last)
+		written := strings.Count(strings.Join(g.sidecars(last), " "), fmt.Sprintf("%020d", last.Version))
+		if written > most {
+			t.Errorf("version %d has written %d sidecars, want at most %d", last.Version, written, most)
+		}
+	}
+	rnd := rand.New(rand.NewPCG(1, 3))
+	g := newGrowingTable(t, rnd, usual*small)
+	g.add(usual * small)
+	write(g, o, small/2)
+
+	g = newGrowingTable(t, rnd, usual*small+1)
+	g.add(usual * small)
+	write(g, checkpoint.WriteOptions{V2: true, RowGroupRows: usual, SidecarRows: usual}, small)
+	g.add(1)
+	write(g, o, 1)
+	for i := small - 1; i >= 0; i-- {
+		g.remove(i*usual + rnd.IntN(usual))
+	}
+	const forTombstones = small / usual
+	write(g, o, small/4+forTombstones)
+	g.remove(0)
+	write(g, o, 3) // its sidecar, an unfinished one, and the tombstone
+}

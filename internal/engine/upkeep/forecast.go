@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/sidecars"
 )
 
 // Month is how far a forecast looks ahead.
@@ -33,6 +34,10 @@ const (
 	// Each V2 checkpoint rewrites the sidecars that are less than half full. They have this many rows on average.
 	unfinishedAdds       = 4 << 10
 	unfinishedTombstones = 32 << 10
+	// The other sidecars are between half full and full.
+	sidecarFill = 0.75
+	// A V2 checkpoint lists all sidecars, a page at a time.
+	listingPage = 1000
 
 	// While offers come, the collector lists them, and their writers poll. Neither goes faster than round trips allow.
 	offerListings     = 10
@@ -52,7 +57,7 @@ type Forecast struct {
 	Commits int64   `json:"commits"` // in the sample
 	Seconds float64 `json:"seconds"` // that they took
 
-	LogFiles        int64 `json:"logFiles"`
+	LogFiles        int64 `json:"logFiles"`        // with sidecars
 	LogBytes        int64 `json:"logBytes"`        // with checkpoints
 	CheckpointBytes int64 `json:"checkpointBytes"` // of the newest one
 	UnusedBytes     int64 `json:"unusedBytes"`     // of data files, deletion vectors and change data of old versions
@@ -92,7 +97,7 @@ func (s *Sample) Forecast(m *action.Metadata) *Forecast {
 	if commits*checksumPause.Seconds() < 1 {
 		checksums = commits
 	}
-	checkpoints, storedCheckpoints := l.keptCheckpoints()
+	checkpoints, keptSidecars, storedCheckpoints := l.keptCheckpoints()
 	checksumsKept := l.logKept
 	if l.tidies && l.cleans {
 		checksumsKept = l.unusedKept
@@ -101,7 +106,7 @@ func (s *Sample) Forecast(m *action.Metadata) *Forecast {
 	f := &Forecast{
 		Commits:         whole(s.commits),
 		Seconds:         l.seconds,
-		LogFiles:        whole(commits*l.logKept + sums + checkpoints),
+		LogFiles:        whole(commits*l.logKept + sums + checkpoints + keptSidecars),
 		LogBytes:        whole(l.rate(s.commitBytes)*l.logKept + sums*checksumBytes + storedCheckpoints),
 		CheckpointBytes: whole(l.checkpointAt(month)),
 		UnusedBytes:     whole(l.unusedRate() * l.unusedKept),
@@ -109,7 +114,7 @@ func (s *Sample) Forecast(m *action.Metadata) *Forecast {
 		DataBytes:       whole(l.bytesAt(month)),
 		ReadsMissing:    s.changes.uncounted,
 	}
-	writes, reads := l.requests(checksums)
+	writes, reads := l.requests(checksums, keptSidecars)
 	l.rowReads = max(l.rate(s.changes.reads)-reads, 0)
 	f.Writes, f.Reads = whole(writes*month), whole((reads+l.rowReads)*month)
 	f.RequestDollars = float64(f.Writes)*WritePrice + float64(f.Reads)*ReadPrice
@@ -221,6 +226,21 @@ func (l *model) writtenAt(t float64) float64 {
 	return max(unfinished, float64(l.last.Bytes))
 }
 
+// sidecarsAt returns how many sidecars a checkpoint writes, some time from now.
+func (l *model) sidecarsAt(t float64) float64 {
+	if !IsV2(l.m) {
+		return 0
+	}
+	if l.tombstones == 0 {
+		return 1
+	}
+	bytes := l.writtenAt(t)
+	adds := l.filesAt(t) * min(bytes/l.checkpointOf(l.filesAt(t), 0), 1)
+	full := float64(sidecars.Rows(sidecars.UsualRows, adds, bytes))
+	const forTombstones = 1
+	return math.Ceil(adds/(sidecarFill*full)) + forTombstones
+}
+
 // checkpointRate returns how many checkpoints are written each second, some time from now, and the bytes of each.
 func (l *model) checkpointRate(t float64) (rate, bytes float64) {
 	bytes = l.writtenAt(t)
@@ -232,8 +252,8 @@ func (l *model) checkpointRate(t float64) (rate, bytes float64) {
 	return rate, bytes
 }
 
-// keptCheckpoints returns the files and the bytes that the log has for checkpoints after a month.
-func (l *model) keptCheckpoints() (count, size float64) {
+// keptCheckpoints returns what the log has for checkpoints after a month: top-level files, sidecars, and bytes.
+func (l *model) keptCheckpoints() (count, sidecarCount, size float64) {
 	const steps = 100
 	var sidecarsKept float64 // even if their checkpoint is gone
 	if IsV2(l.m) {
@@ -255,19 +275,22 @@ func (l *model) keptCheckpoints() (count, size float64) {
 		if age > sidecarsKept {
 			rate = kept
 		}
+		sidecarCount += rate * step * l.sidecarsAt(Month.Seconds()-age)
 		size += rate * step * bytes
 	}
-	return count, size
+	return count, sidecarCount, size
 }
 
-// requests returns the requests of all writers in a second, given the checksum files that they write in it.
-func (l *model) requests(checksums float64) (writes, reads float64) {
+// requests returns the requests of all writers in a second, given the checksum files that they write in it, and the
+// sidecars that the log keeps.
+func (l *model) requests(checksums, keptSidecars float64) (writes, reads float64) {
 	checkpoints, _ := l.checkpointRate(Month.Seconds())
 	commits := l.rate(l.commits)
 	offers := l.rate(l.offers)
 	writers := max(l.writers, 1+l.passed/l.commits)
 	listings := min(commits+offers, writers/time.Minute.Seconds()) // each writer looks for overwritten commits
 	writes = commits + checksums + listings + checkpoints*checkpointWrites
+	writes += checkpoints * (l.sidecarsAt(Month.Seconds()) + keptSidecars/listingPage)
 	writes += l.rate(l.dataFiles + l.otherFiles + l.compactions + l.late*raceWrites)
 	writes += offers + min(offers*offerListings, listingsPerSecond)
 	// Each commit is read by the other writers and by a checkpoint, and each file by compaction.

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -76,6 +77,37 @@ func TestForecastCountsTheBytesThatV2CheckpointsWrite(t *testing.T) {
 		got := float64(s.Forecast(&action.Metadata{Configuration: tt.properties}).LogBytes) / tt.days
 		if got < tt.least || got > tt.most {
 			t.Errorf("%s: %.3g bytes a day, want %.3g to %.3g", tt.name, got, tt.least, tt.most)
+		}
+	}
+}
+
+func TestForecastCountsSidecars(t *testing.T) {
+	const commits, interval = 500, 100 // one commit a second
+	for name, c := range map[string]struct {
+		removes     float64 // in each commit
+		reused      int64
+		least, most float64 // sidecars of each checkpoint
+	}{
+		"appends":                   {0, 0, 0.9, 1.1},
+		"removes hit one sidecar":   {2, v2Bytes - 20e6, 1.9, 3.1},
+		"removes hit every sidecar": {2, 0, 9, 18},
+	} {
+		s := &Sample{
+			size: deltalog.Size{Files: 200_000}, last: ReadLast(t.Context(), logWithV2(t, c.reused)),
+			time: commits * time.Second, commits: commits, commitBytes: commits * 5000,
+			adds: 2 * commits, addBytes: 2 * commits * 2000, dataFiles: 2 * commits,
+			tombstones: c.removes * commits, removedFiles: c.removes * commits,
+		}
+		m := &action.Metadata{Configuration: map[string]string{
+			"delta.checkpointPolicy": "v2", "delta.checkpointInterval": strconv.Itoa(interval),
+		}}
+		checkpoints, sidecars, _ := s.model(m).keptCheckpoints()
+		if each := sidecars / checkpoints; each < c.least || each > c.most {
+			t.Errorf("%s: %.1f sidecars for each checkpoint", name, each)
+		}
+		others := Month.Seconds()*(1+1.0/deltaInterval) + checkpoints
+		if got := s.Forecast(m).LogFiles; got < whole(others+sidecars)-1 {
+			t.Errorf("%s: %d files, but there are %.0f sidecars and %.0f others", name, got, sidecars, others)
 		}
 	}
 }
