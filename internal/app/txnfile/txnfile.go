@@ -114,7 +114,23 @@ func parseAction(text []byte) (action.Action, error) {
 	if _, ok := a.(*action.CommitInfo); ok {
 		return nil, errors.New("it is a commitInfo: use the member commitInfo instead")
 	}
+	if unknown, ok := a.(*action.Unknown); ok {
+		if meant := actionMeant(unknown.Key); meant != "" {
+			return nil, fmt.Errorf("unknown action %q; did you mean %s?", unknown.Key, meant)
+		}
+	}
 	return a, err
+}
+
+// actionMeant returns the action for which an unknown name is likely a mistake, or "". A check ignores unknown actions,
+// as the protocol demands, so it would miss the conflict of a misspelled one.
+func actionMeant(name string) string {
+	for _, known := range []string{"add", "remove", "cdc", "metaData", "protocol", "txn", "domainMetadata"} {
+		if similar(plain(name), plain(known)) {
+			return known
+		}
+	}
+	return map[string]string{"delete": "remove", "insert": "add", "path": `{"add":{…}} or {"remove":{…}}`}[plain(name)]
 }
 
 // commitInfo returns the file's commitInfo, completed with the separate members operation and isBlindAppend.

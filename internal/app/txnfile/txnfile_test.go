@@ -45,6 +45,8 @@ func TestErrorsSayWhere(t *testing.T) {
 		"member in snake case":   {`{"read_version":1}`, "did you mean readVersion?"},
 		"part of a name":         {`{"readVersion":1,"files":["a"]}`, "did you mean readFiles?"},
 		"another word":           {`{"readVersion":1,"where":"id < 5"}`, "did you mean readPredicates?"},
+		"action in upper case":   {`{"readVersion":1,"actions":[{"Remove":{}}]}`, "did you mean remove?"},
+		"action by another word": {`{"readVersion":1,"actions":[{"delete":{}}]}`, "did you mean remove?"},
 		"trailing text":          {`{"readVersion":1} x`, "follows"},
 		"readVersion fractional": {`{"readVersion":1.5}`, "readVersion"},
 	} {
