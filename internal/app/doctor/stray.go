@@ -18,7 +18,8 @@ const strayWarning = "a remove%s names %s, but the table has that file as %s, so
 	"files count that remove, and run doctor again"
 
 const spaceWarning = "a remove names %s with an unescaped space, as delta-rs does up to 1.6.2. Spark can't read the " +
-	"table until a checkpoint leaves that remove out. To get one now, stop the writers and all vacuums, including " +
+	"table until a checkpoint leaves that remove out. First compare the rows with their source: the remove may have " +
+	"missed a file that was rewritten since. For the checkpoint, stop the writers and all vacuums, including " +
 	"deltaskip.autoVacuum. Set delta.deletedFileRetentionDuration to 'interval 0 seconds', run " +
 	"`deltaskip checkpoint TABLE`, and set the property back. If `deltaskip snapshot TABLE --format json` shows " +
 	"paths with spaces, too, first export the rows, and load them with `deltaskip overwrite`"
