@@ -57,9 +57,11 @@ func (u *unit) refuseContradicted(ctx context.Context) (left bool) {
 	return len(u.members) > 0
 }
 
+var errContradicted = fmt.Errorf(
+	"another writer has overwritten a commit, or changed paths in a checkpoint: %w", ErrCleanedUp)
+
 func contradictedError(txn *Transaction) error {
-	err := fmt.Errorf("conflict: not committed: since version %d was read, another writer has overwritten a commit, "+
-		"or changed paths in a checkpoint: %w", txn.ReadVersion, ErrCleanedUp)
+	err := fmt.Errorf("conflict: not committed: since version %d was read, %w", txn.ReadVersion, errContradicted)
 	return unlessTriedBefore(err, txn)
 }
 

@@ -147,8 +147,11 @@ func (g *joinedGroup[Key, Call]) givesWay() bool {
 	return g.hasKeys && g.losses >= lossesToSplit || g.races && g.losses >= lossesToQueue
 }
 
-// callsForRedo reports whether an error is a conflict that a new transaction can avoid.
+// callsForRedo reports whether an error is a refusal that a new transaction can avoid.
 func callsForRedo(err error) bool {
+	if errors.Is(err, errContradicted) {
+		return true
+	}
 	c, ok := errors.AsType[*Conflict](err)
 	return ok && c.Kind != UnsupportedFeature && c.Kind != ConcurrentTransaction && !errors.Is(c, ErrAlreadyCommitted)
 }

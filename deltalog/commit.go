@@ -71,7 +71,11 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	if l.ledger.WatchesCommits() {
 		l.ledger.SeeCommit(version, entry, data)
 	}
-	return parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
+	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
+	if err == nil {
+		l.recordWriter(c)
+	}
+	return c, batch, err
 }
 
 // ParseCommit parses a commit that is in memory, such as one that this program has just written. The result refers to

@@ -41,12 +41,16 @@ func (l *Log) recordCommits(ctx context.Context, commits []CommitFile) error {
 		return nil
 	}
 	var unclear []CommitFile
+	onDisk := logstore.IsLocal(l.store)
 	for _, c := range commits {
 		if l.ledger.NeedsText(c.Version, c.Entry) {
 			unclear = append(unclear, c)
-		} else {
-			l.ledger.SeeCommit(c.Version, c.Entry, nil)
+			continue
 		}
+		if onDisk { // its ETags are random: they call for a read, but prove no change
+			c.Entry.ETag = ""
+		}
+		l.ledger.SeeCommit(c.Version, c.Entry, nil)
 	}
 	if len(unclear) == 0 {
 		return nil
@@ -68,6 +72,13 @@ func (l *Log) recordText(ctx context.Context, c CommitFile) (none struct{}, err 
 		l.ledger.SeeCommit(c.Version, c.Entry, text)
 	}
 	return none, err
+}
+
+// recordWriter tells the ledger of a commit whose checkpoint may yet respell paths. It may be older than the process.
+func (l *Log) recordWriter(c *Commit) {
+	if ledger.Respells(c.Info) && time.Since(c.Entry.ModTime) < ledger.WatchedFor {
+		l.ledger.SeeWriter(c.Info)
+	}
 }
 
 // listNew is [Log.list] for a caller that follows the log. Once a minute, it also rechecks the watched commits.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -31,7 +32,7 @@ type commit struct {
 func commitOf(e logstore.Entry) commit {
 	c := commit{size: e.Size, modified: e.ModTime.UnixNano(), seen: time.Now().UnixNano()}
 	if e.ETag != "" {
-		c.tag = xxh3.HashString(e.ETag)
+		c.tag = xxh3.HashString(strings.Trim(e.ETag, `"`)) // some servers quote it only in headers
 	}
 	return c
 }

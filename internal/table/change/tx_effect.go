@@ -7,9 +7,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -107,14 +109,21 @@ func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Row
 }
 
 // confirm refuses to commit unless as many rows were marked as the transactions have removed. That can only fail if
-// statistics are wrong, or if files have changed in place.
+// statistics are wrong, if files have changed in place, or if a checkpoint has respelled their paths.
 func (e *effect) confirm(r Result) error {
-	if r.RowsDeleted != int64(len(e.removed)) {
-		return fmt.Errorf("%d rows were to be replaced or deleted, but version %d has %d of them, so nothing "+
-			"was written: the statistics of a file may be wrong",
-			len(e.removed), e.view.Txn.ReadVersion, r.RowsDeleted)
+	if r.RowsDeleted == int64(len(e.removed)) {
+		return nil
 	}
-	return nil
+	version := e.view.Txn.ReadVersion
+	refusal := fmt.Errorf("%d rows were to be replaced or deleted, but version %d has %d of them, so nothing "+
+		"was written: the statistics of a file may be wrong", len(e.removed), version, r.RowsDeleted)
+	for path := range e.places {
+		if ledger.MayBeRespelled(path) {
+			transactionOps.Basis(e.view.Txn).Contradict(version)
+			return fmt.Errorf("%w, or a checkpoint has changed its path: %w", refusal, conflict.ErrCleanedUp)
+		}
+	}
+	return refusal
 }
 
 // insert implements [Work].Insert. A row that takes the place of a stored one keeps that row's id.

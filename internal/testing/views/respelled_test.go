@@ -1,6 +1,7 @@
 package views
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -146,7 +147,9 @@ func TestLoneWriterPaysNothingForASpace(t *testing.T) {
 			store := create(t, overwritable{&storetest.Mem{}})
 			for id := range int64(files) {
 				writeCommit(t, store, id+1, oldDeltaRS, folder, row{id})
+				store.(overwritable).SetModTime(deltalog.CommitName(id+1), time.Now())
 			}
+			time.Sleep(time.Hour) // until then, delta-rs may be writing a checkpoint
 			distant := storetest.Distant(store)
 			g := openCommitter(t, distant)
 			for id := range files {
@@ -162,4 +165,62 @@ func TestLoneWriterPaysNothingForASpace(t *testing.T) {
 	if requests[withSpace] != requests["plain"] {
 		t.Errorf("requests by folder: %v", requests)
 	}
+}
+
+func TestJoinerBuildsAgainAfterARespelling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := tableWithSpace(t)
+		g := openCommitter(t, store)
+		build := func(context.Context, []int) (*conflict.Transaction, error) {
+			txn := removal(t, g.Index(), "ID <= 2")
+			if txn.ReadVersion == 1 {
+				writeCommit(t, store, 2, oldDeltaRS, "plain", row{9})
+				respell(t, store, 2)
+			}
+			return txn, nil
+		}
+		joiner := conflict.Joiner[int, int]{Committer: g, Build: build}
+		if _, err := joiner.Commit(t.Context(), []int{1}, 1); err != nil {
+			t.Fatal(err)
+		}
+		wantIDs(t, open(t, store), 9)
+	})
+}
+
+func TestTableIsOpenedBetweenACommitAndItsCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := tableWithSpace(t)
+		writeCommit(t, store, 2, oldDeltaRS, "plain", row{9})
+		table := open(t, store)
+		wantIDs(t, table, 1, 2, 9)
+		respell(t, store, 2)
+		must(table.Delete(t.Context(), "ID = 1"))
+		wantIDs(t, open(t, store), 2, 9)
+	})
+}
+
+func TestPathIsRespelledAtTheVersionOfALookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		store := tableWithSpace(t)
+		table := open(t, store)
+		writeCommit(t, store, 2, oldDeltaRS, "plain", row{9})
+		check(table.Refresh(ctx))
+		runs := 0
+		_, err := table.Transact(ctx, func(tx *deltaskip.Tx) error {
+			for r, err := range deltaskip.ScanRowsIn[row](ctx, tx, deltaskip.Where("ID = 1")) {
+				must(r, err)
+			}
+			must(tx.Delete(ctx, "ID = 1"))
+			runs++
+			if runs == 1 {
+				respell(t, store, 2)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantIDs(t, open(t, store), 2, 9)
+	})
 }

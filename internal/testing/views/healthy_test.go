@@ -1,0 +1,55 @@
+package views
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// quoting is a store whose ETags have quotes only when a file is read.
+type quoting struct{ overwritable }
+
+func (q quoting) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
+	data, e, err := q.Mem.Get(ctx, name, limit)
+	e.ETag = strconv.Quote(e.ETag)
+	return data, e, err
+}
+
+func TestQuotesOfAnETagContradictNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := create(t, overwritable{&storetest.Mem{}})
+		upsert(t, open(t, store), 1)
+		wantRemoval(t, quoting{store.(overwritable)})
+	})
+}
+
+// A directory gives such files a new ETag at each look.
+func TestTimesInWholeSecondsContradictNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		store := must(logstore.OpenLocal(dir))
+		t.Cleanup(func() { store.Close() })
+		upsert(t, open(t, create(t, store)), 1)
+		second := time.Now().Truncate(time.Second)
+		for _, name := range must(filepath.Glob(filepath.Join(dir, deltalog.Dir, "0*"))) {
+			check(os.Chtimes(name, second, second))
+		}
+		wantRemoval(t, store)
+	})
+}
+
+func wantRemoval(t *testing.T, store logstore.Store) {
+	t.Helper()
+	g := openCommitter(t, store)
+	if _, err := g.Commit(t.Context(), removal(t, g.Index(), "ID = 1")); err != nil {
+		t.Error(err)
+	}
+}
