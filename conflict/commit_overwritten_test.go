@@ -169,6 +169,7 @@ func TestComparingTakesFewRequests(t *testing.T) {
 		store := tagged{shared{newTable(t)}, &sync.Mutex{}}
 		distant := &countedStore{tagged: store}
 		c := newGroup(t, distant, GroupOptions{})
+		distant.lists = 0 // it has listed the claims
 		for range 600 {
 			if _, err := c.Commit(t.Context(), appendOf(t, c)); err != nil {
 				t.Fatal(err)
