@@ -2,6 +2,7 @@
 // the options of a table, a committer or a checker.
 //
 // It records the metrics deltaskip.check.* and deltaskip.commit.*, and adds events to the span of the caller's context.
+// To tell tables apart, give each the result of [Observer.ForTable].
 // It is a separate module, so that the main module doesn't depend on OpenTelemetry.
 package conflictotel
 
@@ -12,5 +13,5 @@ package conflictotel
 //
 // Invariants:
 //  1. Metric attributes have few distinct values: kinds, reasons and outcomes. Paths, versions and transaction ids
-//     appear only in span events.
+//     appear only in span events. The table is an attribute only after ForTable.
 //  2. Observing never fails. If an instrument can't be created, New returns an error.

@@ -28,6 +28,8 @@ type Observer struct {
 	queueWait, throttleWait                 metric.Float64Histogram
 	queueLength                             metric.Int64UpDownCounter
 	scanTime                                metric.Float64Histogram
+
+	table []attribute.KeyValue // empty unless ForTable has made the observer
 }
 
 // New returns an observer that creates its instruments with provider, such as otel.GetMeterProvider().
@@ -86,17 +88,30 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	return o, errors.Join(append(failures, err)...)
 }
 
+// ForTable returns an observer with the same instruments, whose metrics all have the attribute "table". Each name adds
+// its own time series, so with many tables consider one name for a group of them.
+func (o *Observer) ForTable(name string) *Observer {
+	named := *o
+	named.table = []attribute.KeyValue{attribute.String("table", name)}
+	return &named
+}
+
+// with returns the attributes of one measurement.
+func (o *Observer) with(attributes ...attribute.KeyValue) metric.MeasurementOption {
+	return metric.WithAttributes(append(attributes, o.table...)...)
+}
+
 // Observe implements [conflict.Observer].
 func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 	span := trace.SpanFromContext(ctx)
 	switch e := e.(type) {
 	case conflict.Fallback:
-		o.fallbacks.Add(ctx, 1, metric.WithAttributes(attribute.String("class", e.Class)))
+		o.fallbacks.Add(ctx, 1, o.with(attribute.String("class", e.Class)))
 		span.AddEvent("deltaskip.fallback", trace.WithAttributes(
 			attribute.String("txnId", e.TxnID), attribute.Int64("winner", e.Winner), attribute.String("class", e.Class),
 			attribute.String("message", e.Message)))
 	case conflict.NoConflict:
-		o.avoided.Add(ctx, 1, metric.WithAttributes(attribute.String("tier", e.Tier.String())))
+		o.avoided.Add(ctx, 1, o.with(attribute.String("tier", e.Tier.String())))
 		span.AddEvent("deltaskip.noConflict", trace.WithAttributes(
 			attribute.String("txnId", e.TxnID), attribute.Int64("winner", e.Winner),
 			attribute.String("tier", e.Tier.String()),
@@ -104,25 +119,25 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 	case conflict.Checked:
 		o.checked(ctx, span, e)
 	case conflict.Attempted:
-		o.attempts.Add(ctx, 1, metric.WithAttributes(attribute.String("result", resultOf(e.Err))))
-		o.writeTime.Record(ctx, e.Duration.Seconds())
+		o.attempts.Add(ctx, 1, o.with(attribute.String("result", resultOf(e.Err))))
+		o.writeTime.Record(ctx, e.Duration.Seconds(), o.with())
 		if e.Err == nil {
-			o.members.Add(ctx, int64(e.Members))
-			o.versionMembers.Record(ctx, int64(e.Members))
+			o.members.Add(ctx, int64(e.Members), o.with())
+			o.versionMembers.Record(ctx, int64(e.Members), o.with())
 		}
 	case *conflict.OverwrittenError:
-		o.overwritten.Add(ctx, 1)
+		o.overwritten.Add(ctx, 1, o.with())
 		span.AddEvent("deltaskip.overwritten", trace.WithAttributes(
 			attribute.String("txnId", e.TxnID), attribute.Int64("version", e.Version),
 			attribute.String("operation", e.Operation),
 			attribute.String("by", e.Winner.Engine), attribute.String("byOperation", e.Winner.Operation)))
 	case conflict.NotCompared:
-		o.notCompared.Add(ctx, e.To-e.From+1)
+		o.notCompared.Add(ctx, e.To-e.From+1, o.with())
 		span.AddEvent("deltaskip.notCompared", trace.WithAttributes(
 			attribute.Int64("from", e.From), attribute.Int64("to", e.To),
 			attribute.String("message", fmt.Sprint(e.Err))))
 	case conflict.SparkSeen:
-		o.sparkSeen.Add(ctx, 1)
+		o.sparkSeen.Add(ctx, 1, o.with())
 		span.AddEvent("deltaskip.sparkSeen", trace.WithAttributes(
 			attribute.Int64("version", e.Winner.Version), attribute.String("engine", e.Winner.Engine),
 			attribute.String("message", e.String())))
@@ -133,26 +148,26 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 		} else if e.Refusal != "" {
 			outcome = "refused"
 		}
-		o.offerWait.Record(ctx, e.Duration.Seconds(), metric.WithAttributes(attribute.String("outcome", outcome)))
+		o.offerWait.Record(ctx, e.Duration.Seconds(), o.with(attribute.String("outcome", outcome)))
 	case conflict.Collected:
-		o.sharedVersions.Add(ctx, 1)
-		o.sharedMembers.Add(ctx, int64(e.Members))
+		o.sharedVersions.Add(ctx, 1, o.with())
+		o.sharedMembers.Add(ctx, int64(e.Members), o.with())
 	case conflict.Scanned:
 		reason := attribute.String("reason", e.Reason)
-		o.scanTime.Record(ctx, e.Duration.Seconds(), metric.WithAttributes(reason))
+		o.scanTime.Record(ctx, e.Duration.Seconds(), o.with(reason))
 		span.AddEvent("deltaskip.scanned", trace.WithAttributes(attribute.Int64("version", e.Version), reason))
 	case conflict.StormSeen:
-		o.storms.Add(ctx, 1)
+		o.storms.Add(ctx, 1, o.with())
 	case conflict.Waited:
-		o.waits.Record(ctx, e.Duration.Seconds())
+		o.waits.Record(ctx, e.Duration.Seconds(), o.with())
 	case conflict.QueueChanged:
-		o.queueLength.Add(ctx, int64(e.By))
+		o.queueLength.Add(ctx, int64(e.By), o.with())
 	case conflict.Finished:
-		o.queueWait.Record(ctx, e.Queued.Seconds())
-		o.throttleWait.Record(ctx, e.Throttled.Seconds())
-		o.commits.Add(ctx, 1, metric.WithAttributes(attribute.String("outcome", outcomeOf(e.Err))))
-		o.passed.Add(ctx, e.Passed)
-		o.commitTime.Record(ctx, e.Duration.Seconds())
+		o.queueWait.Record(ctx, e.Queued.Seconds(), o.with())
+		o.throttleWait.Record(ctx, e.Throttled.Seconds(), o.with())
+		o.commits.Add(ctx, 1, o.with(attribute.String("outcome", outcomeOf(e.Err))))
+		o.passed.Add(ctx, e.Passed, o.with())
+		o.commitTime.Record(ctx, e.Duration.Seconds(), o.with())
 		span.AddEvent("deltaskip.finished", trace.WithAttributes(
 			attribute.String("txnId", e.TxnID), attribute.String("outcome", outcomeOf(e.Err)),
 			attribute.Int64("version", e.Version), attribute.Int("attempts", e.Attempts)))
@@ -170,16 +185,16 @@ func (o *Observer) checked(ctx context.Context, span trace.Span, e conflict.Chec
 			attribute.String("reason", string(f.Reason)), attribute.String("path", f.Path),
 			attribute.String("predicate", f.Predicate)))
 	}
-	o.checks.Add(ctx, 1, metric.WithAttributes(attributes...))
-	o.checkTime.Record(ctx, e.Duration.Seconds())
-	o.winners.Add(ctx, e.Counts.Winners)
-	o.checkBytes.Add(ctx, e.Counts.BytesDecoded)
+	o.checks.Add(ctx, 1, o.with(attributes...))
+	o.checkTime.Record(ctx, e.Duration.Seconds(), o.with())
+	o.winners.Add(ctx, e.Counts.Winners, o.with())
+	o.checkBytes.Add(ctx, e.Counts.BytesDecoded, o.with())
 	kept := e.Counts.FilesConsidered - e.Counts.SkippedByPartition - e.Counts.SkippedByStats - e.Counts.SkippedByRows
 	for excludedBy, n := range map[string]int64{
 		"partition": e.Counts.SkippedByPartition, "statistics": e.Counts.SkippedByStats, "rows": e.Counts.SkippedByRows,
 		"nothing": kept,
 	} {
-		o.checkFiles.Add(ctx, n, metric.WithAttributes(attribute.String("excludedBy", excludedBy)))
+		o.checkFiles.Add(ctx, n, o.with(attribute.String("excludedBy", excludedBy)))
 	}
 }
 

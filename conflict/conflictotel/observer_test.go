@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 	"go.opentelemetry.io/otel/sdk/trace"
@@ -17,11 +18,20 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-func TestObserver(t *testing.T) {
+func TestObserver(t *testing.T) { testObserver(t, "") }
+
+// Invariant 1.
+func TestAllMetricsNameTheTableOnRequest(t *testing.T) { testObserver(t, "orders") }
+
+func testObserver(t *testing.T, table string) {
 	reader := metric.NewManualReader()
 	o, err := New(metric.NewMeterProvider(metric.WithReader(reader)))
 	if err != nil {
 		t.Fatal(err)
+	}
+	o.ForTable("another") // must not change o
+	if table != "" {
+		o = o.ForTable(table)
 	}
 	spans := tracetest.NewSpanRecorder()
 	ctx, span := trace.NewTracerProvider(trace.WithSpanProcessor(spans)).Tracer("test").Start(
@@ -68,18 +78,29 @@ func TestObserver(t *testing.T) {
 	}
 	got := map[string]int64{}
 	for _, m := range data.ScopeMetrics[0].Metrics {
+		checkTable := func(attributes attribute.Set) {
+			name, named := attributes.Value("table")
+			if name.AsString() != table || named != (table != "") {
+				t.Errorf("%s has the attributes %v, want table %q", m.Name, attributes.ToSlice(), table)
+			}
+		}
 		switch d := m.Data.(type) {
 		case metricdata.Sum[int64]:
 			for _, p := range d.DataPoints {
+				checkTable(p.Attributes)
 				key := m.Name
 				for _, a := range p.Attributes.ToSlice() {
-					key += " " + a.Value.String()
+					if a.Key != "table" {
+						key += " " + a.Value.String()
+					}
 				}
 				got[key] = p.Value
 			}
 		case metricdata.Histogram[float64]:
+			checkTable(d.DataPoints[0].Attributes)
 			got[m.Name] = int64(d.DataPoints[0].Count)
 		case metricdata.Histogram[int64]:
+			checkTable(d.DataPoints[0].Attributes)
 			got[m.Name] = d.DataPoints[0].Sum
 		}
 	}
