@@ -4,7 +4,6 @@
 package compaction
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/params"
@@ -60,7 +60,8 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 
 func (s *Schedule) report(err error) {
 	if err != nil {
-		cmp.Or(s.Logger, slog.Default()).Warn("deltaskip: compacting the table", "error", err)
+		name := labels.Of(s.Committer.Log()).Name()
+		labels.Logger(s.Logger, name, s.Index.Head().Metadata).Warn("deltaskip: compacting the table", "error", err)
 	}
 }
 

@@ -96,6 +96,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 	if err := txn.validate(); err != nil {
 		return nil, err
 	}
+	c.name.Note("", txn.Metadata)
 	blind, err := txn.blindAppend()
 	if err != nil {
 		return nil, err

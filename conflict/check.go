@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
 // Check checks a transaction against the winners that the caller has in memory, with the zero [Engine].
@@ -219,6 +221,9 @@ func (e Engine) checker() *Checker {
 		Memory:        goMemory,
 		PartitionZone: e.PartitionZone,
 		DataFiles:     c.opened,
+	}
+	if e.Observer != nil {
+		c.name = new(labels.Table)
 	}
 	if e.PartitionsOnly {
 		c.o.Mode = Off

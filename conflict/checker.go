@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,8 @@ type Checker struct {
 	ignoresWrittenAppIDs bool
 	listed               *listed
 	sortings             *ownSortings
-	table                any // identifies the table in the cache
+	table                any           // identifies the table in the cache
+	name                 *labels.Table // for events; may be nil
 }
 
 // NewChecker returns a checker of transactions on the table with the given log.
@@ -76,8 +78,9 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	o.guardStores(log)
 	c := &Checker{
 		snapshots: logSnapshots{log}, log: log, o: o, features: featureSet(o.Features),
-		listed: &listed{}, sortings: &ownSortings{}, table: o.Table,
+		listed: &listed{}, sortings: &ownSortings{}, table: o.Table, name: labels.Of(log),
 	}
+	c.name.Note(o.Table, nil)
 	if o.Table == "" {
 		c.table = hedge.Bare(log.Guarded())
 		if !reflect.ValueOf(c.table).Comparable() {
@@ -413,9 +416,11 @@ func (c *Checker) step(ctx context.Context, runs []*run, w *winner) {
 
 func (c *Checker) observe(ctx context.Context, e Event) {
 	if c.o.Observer != nil {
-		c.o.Observer.Observe(ctx, e)
+		c.o.Observer.Observe(labels.WithName(ctx, c.tableName()), e)
 	}
 }
+
+func (c *Checker) tableName() string { return cmp.Or(c.o.Table, c.name.Name()) }
 
 // source returns the source for reading the files that actions refer to.
 func (c *Checker) source() rows.Source {

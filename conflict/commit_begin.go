@@ -66,6 +66,7 @@ func (c *Committer) Refresh(ctx context.Context) error {
 // Start tells the committer of a version that the caller has read. If it is newer than what the committer knows,
 // transactions begin there, and CommitOptions.Moved is called with the commits after it.
 func (c *Committer) Start(newest *deltalog.Head) {
+	c.checker.name.Note("", newest.Metadata)
 	if known := c.Head(); known == nil || known.Version < newest.Version {
 		c.noticeGap(newest)
 	}

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
 // Attempted reports the outcome of an attempt to write a commit.
@@ -242,50 +244,63 @@ func (c *Counters) requestCounts() hedge.Counts {
 	return hedge.Counts{Requests: &c.Requests, Repeats: &c.Repeats, Timeouts: &c.Timeouts}
 }
 
+// alert passes an event to the observer. Without one it logs the event, because no call returns it.
+func (c *Checker) alert(ctx context.Context, e Event) {
+	ctx = labels.WithName(ctx, c.tableName())
+	cmp.Or(c.o.Observer, Log(slog.Default())).Observe(ctx, e)
+}
+
 // Log returns an [Observer] that writes events to a logger. Events that may need action by a person are warnings,
-// events that end a transaction are information, and all others are debug messages.
+// events that end a transaction are information, and all others are debug messages. The attribute "table" has the
+// name from the event's context: see [Observer].
 func Log(l *slog.Logger) Observer { return logger{l} }
 
-type logger struct{ *slog.Logger }
+type logger struct{ to *slog.Logger }
+
+func (l logger) log(ctx context.Context, level slog.Level, message string, attrs ...any) {
+	if l.to.Enabled(ctx, level) {
+		labels.Logger(l.to, labels.Name(ctx), nil).Log(ctx, level, message, attrs...)
+	}
+}
 
 func (l logger) Observe(ctx context.Context, e Event) {
 	switch e := e.(type) {
 	case Fallback:
-		l.WarnContext(ctx, "data skipping failed, falling back to partitions", "txnId", e.TxnID, "winner", e.Winner,
-			"class", e.Class, "message", e.Message)
+		l.log(ctx, slog.LevelWarn, "data skipping failed, falling back to partitions", "txnId", e.TxnID,
+			"winner", e.Winner, "class", e.Class, "message", e.Message)
 	case NoConflict:
-		l.InfoContext(ctx, "no conflict, by data skipping", "txnId", e.TxnID, "winner", e.Winner, "tier",
+		l.log(ctx, slog.LevelInfo, "no conflict, by data skipping", "txnId", e.TxnID, "winner", e.Winner, "tier",
 			e.Tier.String(),
 			"filesConsidered", e.FilesConsidered, "filesSkipped", e.FilesSkipped)
 	case Checked:
 		l.checked(ctx, e)
 	case Attempted:
-		l.DebugContext(ctx, "commit attempt", "txnId", e.TxnID, "version", e.Version, "attempt", e.Attempt,
+		l.log(ctx, slog.LevelDebug, "commit attempt", "txnId", e.TxnID, "version", e.Version, "attempt", e.Attempt,
 			"members", e.Members,
 			"duration", e.Duration, "err", e.Err)
 	case Offered:
-		l.DebugContext(ctx, "offered", "txnId", e.TxnID, "offer", e.Offer, "refusal", e.Refusal, "duration",
+		l.log(ctx, slog.LevelDebug, "offered", "txnId", e.TxnID, "offer", e.Offer, "refusal", e.Refusal, "duration",
 			e.Duration, "err", e.Err)
 	case Collected:
-		l.DebugContext(ctx, "collected offers", "version", e.Version, "collector", e.Collector, "members", e.Members,
-			"refused", e.Refused, "waiting", e.Waiting)
+		l.log(ctx, slog.LevelDebug, "collected offers", "version", e.Version, "collector", e.Collector,
+			"members", e.Members, "refused", e.Refused, "waiting", e.Waiting)
 	case CollectorFailed:
-		l.WarnContext(ctx, "stopped collecting offers", "err", e.Err)
+		l.log(ctx, slog.LevelWarn, "stopped collecting offers", "err", e.Err)
 	case Scanned:
-		l.WarnContext(ctx, e.String(), "version", e.Version, "reason", e.Reason, "duration", e.Duration)
+		l.log(ctx, slog.LevelWarn, e.String(), "version", e.Version, "reason", e.Reason, "duration", e.Duration)
 	case StormSeen:
-		l.WarnContext(ctx, e.String())
+		l.log(ctx, slog.LevelWarn, e.String())
 	case SparkSeen:
-		l.WarnContext(ctx, e.String(), "version", e.Winner.Version, "engine", e.Winner.Engine)
+		l.log(ctx, slog.LevelWarn, e.String(), "version", e.Winner.Version, "engine", e.Winner.Engine)
 	case *OverwrittenError:
-		l.ErrorContext(ctx, "a commit was overwritten", "version", e.Version, "txnId", e.TxnID,
+		l.log(ctx, slog.LevelError, "a commit was overwritten", "version", e.Version, "txnId", e.TxnID,
 			"operation", e.Operation,
 			"by", e.Winner.Engine, "byOperation", e.Winner.Operation, "at", e.Winner.Timestamp)
 	case NotCompared:
-		l.WarnContext(ctx, "unknown whether the newest commits were overwritten", "from", e.From, "to",
+		l.log(ctx, slog.LevelWarn, "unknown whether the newest commits were overwritten", "from", e.From, "to",
 			e.To, "err", e.Err)
 	case Waited:
-		l.DebugContext(ctx, "waiting to retry", "txnId", e.TxnID, "attempt", e.Attempt,
+		l.log(ctx, slog.LevelDebug, "waiting to retry", "txnId", e.TxnID, "attempt", e.Attempt,
 			"duration", e.Duration)
 	case Finished:
 		attrs := []any{
@@ -293,10 +308,10 @@ func (l logger) Observe(ctx context.Context, e Event) {
 			"queued", e.Queued, "writing", e.Writing, "throttled", e.Throttled,
 		}
 		if e.Err != nil {
-			l.WarnContext(ctx, "not committed", append(attrs, "err", e.Err)...)
+			l.log(ctx, slog.LevelWarn, "not committed", append(attrs, "err", e.Err)...)
 			return
 		}
-		l.InfoContext(ctx, "committed", append(attrs, "version", e.Version)...)
+		l.log(ctx, slog.LevelInfo, "committed", append(attrs, "version", e.Version)...)
 	}
 }
 
@@ -312,12 +327,12 @@ func (l logger) checked(ctx context.Context, e Checked) {
 	switch {
 	case e.Conflict != nil:
 		f := e.Conflict
-		l.WarnContext(ctx, "conflict", append(attrs, "kind", f.Kind.Exception(), "reason", string(f.Reason), "winner",
-			f.Winner.Version,
+		l.log(ctx, slog.LevelWarn, "conflict", append(attrs, "kind", f.Kind.Exception(), "reason", string(f.Reason),
+			"winner", f.Winner.Version,
 			"operation", f.Winner.Operation, "engine", f.Winner.Engine, "path", f.Path, "predicate", f.Predicate)...)
 	case e.Err != nil:
-		l.WarnContext(ctx, "check failed", append(attrs, "err", e.Err)...)
+		l.log(ctx, slog.LevelWarn, "check failed", append(attrs, "err", e.Err)...)
 	default:
-		l.DebugContext(ctx, "checked", attrs...)
+		l.log(ctx, slog.LevelDebug, "checked", attrs...)
 	}
 }

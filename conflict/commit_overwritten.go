@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -114,9 +113,9 @@ func (s *sparkDetector) see(c *deltalog.Commit) {
 	}
 }
 
-// report passes an event to the observer. Without one it logs the event, because no call returns it.
+// report reports an event that belongs to no call.
 func (s *sparkDetector) report(e Event) {
-	cmp.Or(s.c.checker.o.Observer, Log(slog.Default())).Observe(context.Background(), e)
+	s.c.checker.alert(context.Background(), e)
 }
 
 // look examines the unread commits before a version, newest first. After an error, the next call examines the rest.
@@ -231,15 +230,20 @@ type OverwrittenError struct {
 	TxnID     string // as in [Committed]
 	Operation string
 	Winner    WinnerInfo // the commit that has taken its place
+	Table     string     `json:",omitempty"` // the table's name: see [Observer]
 }
 
 func (e *OverwrittenError) Error() string {
-	return fmt.Sprintf(
+	text := fmt.Sprintf(
 		"conflict: version %d was overwritten: it was committed as transaction %s (%s), and is now %s: the changes "+
 			"of that transaction are lost, apply them again; "+
 			"writers that don't use conditional writes, such as Delta on Spark by default, must not "+
 			"share a table "+
 			"on S3 or in a local directory", e.Version, e.TxnID, e.Operation, e.Winner)
+	if e.Table != "" {
+		text += " (table " + e.Table + ")"
+	}
+	return text
 }
 
 // Is makes the error match [ErrOverwritten].
@@ -423,7 +427,10 @@ func (w *watch) compare(ctx context.Context) error {
 		if l := lost[o]; l != nil {
 			basis.Contradict(o.version)
 			w.see(l)
-			w.report(&OverwrittenError{Version: o.version, TxnID: o.txn, Operation: o.operation, Winner: InfoOf(l)})
+			w.report(&OverwrittenError{
+				Version: o.version, TxnID: o.txn, Operation: o.operation, Winner: InfoOf(l),
+				Table: w.c.checker.tableName(),
+			})
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -209,7 +208,7 @@ func (u *unit) adviseSharing(ctx context.Context) {
 	}
 	u.c.sharing.storm.Do(func() {
 		storm := StormSeen{Races: u.pacer.Races(), Obstacle: u.c.sharingObstacle(t.protocol, t.metadata)}
-		cmp.Or(u.c.checker.o.Observer, Log(slog.Default())).Observe(ctx, storm)
+		u.c.checker.alert(ctx, storm)
 	})
 }
 

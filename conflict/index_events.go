@@ -3,11 +3,11 @@ package conflict
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
 // Scanned reports a selection of files that had to scan the checkpoint or the log, because the index couldn't answer it
@@ -88,7 +88,9 @@ func (o IndexOptions) scanReporter() func(context.Context, fileindex.ScanReport)
 		case o.Observer != nil:
 			o.Observer.Observe(ctx, Scanned(r))
 		case r.Reason == fileindex.ReasonMemory && o.MaxBytes >= 0:
-			warning.Do(func() { slog.WarnContext(ctx, "conflict: "+Scanned(r).String()) })
+			warning.Do(func() {
+				labels.Logger(nil, labels.Name(ctx), nil).WarnContext(ctx, "conflict: "+Scanned(r).String())
+			})
 		}
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 // An Observer receives events about checks and commits. Observe is called by many goroutines at once and must not
 // block. Events about the check against a winner are delivered when that check is over.
+//
+// The context names the table: pprof.Label(ctx, "deltaskip.table") returns Options.Table, or else the name in the
+// table's metadata, or else its id.
 type Observer interface {
 	Observe(ctx context.Context, e Event)
 }

@@ -419,7 +419,7 @@ func (g *garbage) report(deleted []logstore.Entry) {
 		return
 	}
 	g.logger.Info("deltaskip: deleted files that no version needs any more ("+property.AutoVacuum+")",
-		"table", g.head.Metadata.ID, "files", len(deleted), "bytes", sizeOf(deleted),
+		"files", len(deleted), "bytes", sizeOf(deleted),
 		"first", namesOf(deleted[:min(len(deleted), loggedNames)]))
 }
 

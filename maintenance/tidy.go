@@ -64,8 +64,11 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
-	ctx, end := labels.Begin(ctx, labels.Cleanup, "", head.Metadata)
+	ctx, end := labels.Begin(ctx, labels.Cleanup, labels.Of(log).Name(), head.Metadata)
 	defer end()
+	if o.Logger != nil {
+		o.Logger = labels.Logger(o.Logger, labels.Name(ctx), head.Metadata)
+	}
 	r, err := newRound(log, head, o)
 	if err != nil {
 		return nil, err
@@ -77,7 +80,7 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 	done.Log.Findings = r.found
 	if o.Logger != nil && r.cleaned.Files > 0 {
 		o.Logger.Info("deltaskip: deleted expired files of the log ("+property.AutoVacuum+")",
-			"table", head.Metadata.ID, "files", r.cleaned.Files, "bytes", r.cleaned.Bytes)
+			"files", r.cleaned.Files, "bytes", r.cleaned.Bytes)
 	}
 	// A change of the table, or a clean-up by another process, is no failure. It leaves the rest to the next round.
 	if err != nil && !errors.Is(err, errOutdated) && !isCleanedUp(err) {

@@ -109,7 +109,7 @@ func WithLockTable(ctx context.Context, store *Store, lock LockTable) (*Store, e
 	}
 	report := lock.Report
 	if report == nil {
-		report = func(err error) { slog.ErrorContext(ctx, err.Error()) }
+		report = func(err error) { slog.ErrorContext(ctx, err.Error(), "table", path) }
 	}
 	entries := &locktable.Entries{Client: client, Table: cmp.Or(lock.Name, "delta_log"), Path: path}
 	release := func() error { return errors.Join(connections.Close(), store.Close()) }

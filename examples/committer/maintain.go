@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime/pprof"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,8 @@ const (
 	gracePeriod = 15 * time.Second
 	// cleanRetry is the pause after a clean-up of the log has failed.
 	cleanRetry = time.Hour
+	// tableLabel has the table's name in the context of an event.
+	tableLabel = "deltaskip.table"
 )
 
 // A maintainer compacts one table, writes its checkpoints, and deletes its expired files. It follows the versions that
@@ -65,7 +68,8 @@ func (m *maintainer) Observe(ctx context.Context, e conflict.Event) {
 	case conflict.Attempted:
 		if e.Err == nil {
 			m.filesToGo.Add(-int64(e.Members)) // a file for each, also for those of other replicas
-			m.after(e.Version)
+			table, _ := pprof.Label(ctx, tableLabel)
+			m.after(table, e.Version)
 		}
 	case conflict.Scanned, conflict.StormSeen, conflict.CollectorFailed,
 		conflict.SparkSeen, conflict.NotCompared, *conflict.OverwrittenError:
@@ -75,23 +79,24 @@ func (m *maintainer) Observe(ctx context.Context, e conflict.Event) {
 
 // after does the work that is due after a version, in the background. A failure affects no commit, and the work is done
 // again after a later one. An error that matches deltalog.ErrMismatch needs a person, so alert on these messages.
-func (m *maintainer) after(version int64) {
+func (m *maintainer) after(table string, version int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	ctx := m.life
-	if ctx == nil {
+	if m.life == nil {
 		return
 	}
+	ctx := pprof.WithLabels(m.life, pprof.Labels(tableLabel, table))
 	if m.filesToGo.Load() <= 0 {
 		m.filesToGo.Store(filesPerCompaction)
-		m.background.Go(func() { report(m.compactions.After(ctx, version)) })
+		m.background.Go(func() { report(ctx, m.compactions.After(ctx, version)) })
 	}
-	m.background.Go(func() { report(m.maintainLog(ctx, m.index.Head().Metadata, version)) })
+	m.background.Go(func() { report(ctx, m.maintainLog(ctx, m.index.Head().Metadata, version)) })
 }
 
-func report(err error) {
+func report(ctx context.Context, err error) {
 	if err != nil && !errors.Is(err, context.Canceled) {
-		slog.Error("maintenance", "error", err)
+		table, _ := pprof.Label(ctx, tableLabel)
+		slog.Error("maintenance", "table", table, "error", err)
 	}
 }
 
@@ -101,7 +106,7 @@ func (m *maintainer) maintainLog(ctx context.Context, metadata *action.Metadata,
 	if written == nil || err != nil {
 		return err
 	}
-	report(written.Warning)
+	report(ctx, written.Warning)
 	if !metadata.Enabled(autoVacuum) {
 		return m.cleanLog(ctx)
 	}

@@ -1,4 +1,5 @@
-// Package labels sets the profiler labels that show which table and which phase a sample belongs to.
+// Package labels sets the profiler labels that show which table and which phase a sample belongs to. Alerts
+// use the same name for the table.
 package labels
 
 import (
@@ -39,7 +40,7 @@ func Begin(ctx context.Context, phase, given string, m *action.Metadata) (_ cont
 
 // WithName returns a context that names the table for later phases. An empty name changes nothing.
 func WithName(ctx context.Context, name string) context.Context {
-	if name == "" {
+	if name == "" || name == Name(ctx) {
 		return ctx
 	}
 	return pprof.WithLabels(ctx, pprof.Labels(tableKey, name))

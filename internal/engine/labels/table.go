@@ -1,0 +1,78 @@
+package labels
+
+import (
+	"cmp"
+	"log/slog"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"weak"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+// A Table remembers a table's name, for alerts that arise outside of any call. It is safe for concurrent use. The zero
+// value has no name yet, and nil never gets one.
+type Table struct {
+	given, own atomic.Pointer[string] // from the program, and from the metadata
+}
+
+var tables sync.Map // from weak.Pointer[deltalog.Log] to *Table
+
+// Of returns the Table that all users of a log share. So a schedule knows the name that the committer was given.
+func Of(log *deltalog.Log) *Table {
+	if log == nil {
+		return nil
+	}
+	key := weak.Make(log)
+	t, known := tables.LoadOrStore(key, new(Table))
+	if !known {
+		runtime.AddCleanup(log, tables.Delete, any(key))
+	}
+	return t.(*Table)
+}
+
+// Note records the name that the program has given, and the one in the metadata. Either may be missing.
+func (t *Table) Note(given string, m *action.Metadata) {
+	if t != nil {
+		update(&t.given, given)
+		update(&t.own, nameIn(m))
+	}
+}
+
+// Name returns the given name, or else the name in the metadata, or else the id there. It is empty if none was noted.
+func (t *Table) Name() string {
+	if t == nil {
+		return ""
+	}
+	return cmp.Or(load(&t.given), load(&t.own))
+}
+
+// update allocates only for a new name, because it runs for every transaction.
+func update(p *atomic.Pointer[string], name string) {
+	if name != "" && name != load(p) {
+		p.Store(new(name))
+	}
+}
+
+func load(p *atomic.Pointer[string]) string {
+	if name := p.Load(); name != nil {
+		return *name
+	}
+	return ""
+}
+
+// Logger returns a logger whose records name a table. Names need not be unique, so it also adds the id, unless m is
+// nil. An empty name means the one in the metadata, and a nil logger means [slog.Default].
+func Logger(l *slog.Logger, name string, m *action.Metadata) *slog.Logger {
+	l = cmp.Or(l, slog.Default())
+	name = cmp.Or(name, nameIn(m))
+	switch {
+	case name == "":
+		return l
+	case m == nil || m.ID == name:
+		return l.With("table", name)
+	}
+	return l.With("table", name, "tableId", m.ID)
+}
