@@ -242,7 +242,7 @@ func TestAPauseEndsWithItsHolder(t *testing.T) {
 			}
 			return nil
 		}))
-		must(0, holder.Pause(t.Context(), func(ctx context.Context) error {
+		err := holder.Pause(t.Context(), func(ctx context.Context) error {
 			must(holder.Commit(ctx, must(holder.Begin(ctx)))) // the holder itself may commit
 			paused := c.version()
 			dead.Store(true)
@@ -253,7 +253,10 @@ func TestAPauseEndsWithItsHolder(t *testing.T) {
 				t.Error("the writers still wait")
 			}
 			return nil
-		}))
+		})
+		if !errors.Is(err, deltaskip.ErrPauseLapsed) {
+			t.Errorf("the pause has returned %v", err)
+		}
 	})
 }
 
