@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -65,7 +66,7 @@ func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location)
 func (t *Table) maintain(ctx context.Context, version int64) error {
 	u := &t.upkeep
 	u.outlook.Begin(t.state.Now())
-	return u.schedule.Run(ctx, t.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
+	err := u.schedule.Run(ctx, t.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
 		upkeep.MentionWaits(t.o.logger(), t.log, t.Head().Metadata)
 		written, err := t.checkpoint(ctx, version, last)
 		if written {
@@ -73,6 +74,11 @@ func (t *Table) maintain(ctx context.Context, version int64) error {
 		}
 		return err
 	})
+	if errors.Is(err, budget.ErrNoPlace) {
+		t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d was still %v: run `deltaskip checkpoint`",
+			ErrUnfinished, version, budget.ErrNoPlace))
+	}
+	return err
 }
 
 // cleanUp is a job of its own, because a vacuum may take far longer than the index can do without a checkpoint. It runs

@@ -41,6 +41,9 @@ type Options struct {
 	// commits, its files and their keys, and what scans, lookups, changes, feeds and compactions read. With less,
 	// calls wait or make more requests, and give the same answers. 0 means 512 MiB, plus what MaxFileBytes has beyond
 	// 256 MiB. A negative number means as little as possible.
+	//
+	// To bound many tables together, give them one [conflict.SharedLimit] as Commit.SharedLimit. Then 0 means that the
+	// table may use all of that limit.
 	MaxCacheBytes int64
 
 	// MaxFileBytes limits the part of MaxCacheBytes for the files of the table, which BeginWhere uses; 0 means half.

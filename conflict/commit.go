@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -49,6 +50,7 @@ type Committer struct {
 
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
+	winners   *WinnerCache     // nil unless the committer has made it for a shared limit
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -57,6 +59,13 @@ type Committer struct {
 // as a lock table. Open the table at the same time and call [Committer.Start], so that the test takes no time of its
 // own. Meanwhile, one listing finds out whether the table is paused.
 func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Committer, error) {
+	return newCommitterWithin(ctx, log, o, nil)
+}
+
+// newCommitterWithin is [NewCommitter] with a limit, which may be nil.
+func newCommitterWithin(
+	ctx context.Context, log *deltalog.Log, o CommitOptions, limit *budget.Shared,
+) (*Committer, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -91,17 +100,24 @@ func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Com
 	com.tail.ledger = com.ledger
 	com.tail.basis = com.ledger.Basis()
 	com.tail.hazards = com.hazards
+	if limit != nil {
+		com.join(limit)
+	}
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
-	com.openDataFiles()
+	com.openDataFiles(limit)
 	com.watch = newWatch(com)
 	return com, nil
 }
 
 // openDataFiles puts a cache in front of the table's store, unless the caller has its own.
-func (c *Committer) openDataFiles() {
+func (c *Committer) openDataFiles(limit *budget.Shared) {
 	c.dataFiles = c.checker.o.DataFiles
 	if c.dataFiles == nil {
-		c.cache = c.checker.newFileCache()
+		bytes := c.checker.fileBudget()
+		if limit != nil {
+			bytes = c.o.MaxMemoryBytes // the limit replaces the default
+		}
+		c.cache = filecache.New(limit.Table(bytes, 0).Rows)
 		c.cache.Public = true
 		c.dataFiles = c.cache.Store(c.log.Guarded())
 	}
@@ -135,6 +151,10 @@ func (c *Committer) Close() {
 	if c.cache != nil {
 		c.cache.Clear()
 	}
+	if c.winners != nil {
+		c.winners.Close()
+	}
+	c.tail.leaveLimit()
 }
 
 // Committed describes a transaction that was committed.

@@ -27,11 +27,16 @@ type GroupOptions struct {
 	// processes.
 	ShareVersions bool
 
+	// SharedLimit bounds the committer's caches, the index of [OpenCommitter], and the table's maintenance, together
+	// with those of all tables that have the same value. Cache counts against it, too. nil means that each of them has
+	// only its own limit.
+	SharedLimit *SharedLimit `json:"-"`
+
 	// MaxDelay is how long a group waits for more members. 0 means no wait: transactions that arrive while a commit is
 	// being written form the next group. Clock measures the delay.
 	MaxDelay   time.Duration
 	MaxMembers int // per group; 0 means 1000
-	MaxBytes   int // per commit of a group with more than one member; 0 means 8 MiB
+	MaxBytes   int // per commit of a group with more than one member; 0 means 8 MiB. For memory, see SharedLimit
 }
 
 // ErrClosed is returned by a [GroupCommitter] that has been closed.
@@ -75,7 +80,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	if o.MaxMembers < 0 || o.MaxBytes < 0 || o.MaxDelay < 0 {
 		return nil, errors.New("conflict: the limits in GroupOptions must not be negative")
 	}
-	c, err := NewCommitter(ctx, log, o.CommitOptions)
+	c, err := newCommitterWithin(ctx, log, o.CommitOptions, o.SharedLimit.shared())
 	if err != nil {
 		return nil, err
 	}

@@ -22,8 +22,8 @@ import (
 //	ShareVersions  transactions that wait together share a version
 //	ConfirmFiles   a slow transaction can't commit files that a vacuum has deleted
 //
-// The index reports to the same Observer. For other options of the log or the index, use [OpenIndex] and
-// [NewGroupCommitter].
+// The index reports to the same Observer, and o.SharedLimit sets its size. For other options of the log or the index,
+// use [OpenIndex] and [NewGroupCommitter].
 //
 // The committer writes no checkpoints, and a table without them gets slow to open. The example shows how to add them.
 func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*GroupCommitter, error) {
@@ -48,7 +48,8 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*
 	if !onDisk {
 		connecting.Go(connect)
 	}
-	index, err := OpenIndex(labels.WithName(ctx, o.Table), log, IndexOptions{Observer: o.Observer})
+	indexOptions := IndexOptions{Observer: o.Observer, SharedLimit: o.SharedLimit}
+	index, err := OpenIndex(labels.WithName(ctx, o.Table), log, indexOptions)
 	if err != nil {
 		if connecting.Wait() == nil && !onDisk {
 			g.Close()

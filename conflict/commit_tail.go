@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 )
@@ -52,6 +53,7 @@ type tail struct {
 	latestAt time.Time
 
 	restarts int              // see [GroupCommitter.restarts]
+	handle   *budget.Handle   // may be nil
 	files    *filecache.Cache // of the checks; may be nil
 	hazards  *hazards.Record  // may be nil
 	ledger   *ledger.Ledger   // may be nil
@@ -208,6 +210,7 @@ func (t *tail) clear() {
 	t.versions = nil
 	t.first, t.older = 0, 0
 	t.wholeBytes, t.reducedBytes = 0, 0
+	t.handle.Set(0)
 }
 
 // forget forgets everything, because the log no longer has what the committer knows. Transactions that read the table
@@ -294,7 +297,8 @@ func (t *tail) add(c *deltalog.Commit, table string) {
 		t.moves = append(t.moves, nil)
 	}
 	t.wholeBytes += wholeSize(c)
-	t.reduce()
+	t.handle.Touch()
+	t.reduce(t.maxBytes)
 	t.moves = append(t.moves, c)
 }
 
@@ -316,9 +320,32 @@ func (t *tail) noteLatest() {
 	}
 }
 
-// reduce keeps the tail within its limits: it first reduces the oldest commits, and then drops them.
-func (t *tail) reduce() {
-	for ; t.wholeBytes > t.maxBytes && t.older < len(t.versions)-1; t.older++ {
+// evict frees memory for other caches with the same limit. If the older commits aren't enough, the tail is left as if
+// the committer had begun with the newest version.
+func (t *tail) evict(bytes int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	target := max(t.wholeBytes+t.reducedBytes-bytes, 0)
+	t.reduce(target / 2)
+	if t.wholeBytes+t.reducedBytes <= target {
+		return
+	}
+	movedAt := t.movedAt // nothing was learned about the log
+	t.restart(tailVersion{state: t.stateOf(t.newest())}, t.newest(), t.table)
+	t.movedAt = movedAt
+}
+
+// leaveLimit stops counting the tail, so that the limit doesn't keep a closed committer alive.
+func (t *tail) leaveLimit() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.handle.Set(0)
+	t.handle = nil
+}
+
+// reduce keeps both kinds of commits within a limit each: it first reduces the oldest commits, and then drops them.
+func (t *tail) reduce(limit int64) {
+	for ; t.wholeBytes > limit && t.older < len(t.versions)-1; t.older++ {
 		k := &t.versions[t.older]
 		k.state = nil
 		if k.commit != nil {
@@ -327,7 +354,6 @@ func (t *tail) reduce() {
 		}
 		t.reducedBytes += reducedSize(k.commit)
 	}
-	limit := t.maxBytes
 	if !t.olderNeeded {
 		limit /= unusedShare
 	}
@@ -338,6 +364,7 @@ func (t *tail) reduce() {
 		t.first++
 		t.older--
 	}
+	t.handle.Set(t.wholeBytes + t.reducedBytes)
 }
 
 // onlyAdds reports whether a commit only adds files, or moves row tracking's high-water mark with them.

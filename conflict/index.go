@@ -27,6 +27,9 @@ type IndexOptions struct {
 	// Observer receives a [Scanned] for each selection that had to scan. Without one, the index logs a single warning
 	// to slog if MaxBytes is too low.
 	Observer Observer
+	// SharedLimit bounds the index together with other tables; it may be nil. With it, a MaxBytes of 0 means half of
+	// that limit.
+	SharedLimit *SharedLimit `json:"-"`
 }
 
 // An Index follows the log of a table, begins transactions, and selects their files. It keeps the bounds of the columns
@@ -56,7 +59,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if log == nil {
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
-	x := &Index{log: log, memory: budget.New(0, o.MaxBytes).Files, hazards: hazards.Of(log)}
+	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files, hazards: hazards.Of(log)}
 	if x.head, err = x.readHead(ctx); err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}

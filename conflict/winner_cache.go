@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -25,6 +26,7 @@ type WinnerCache struct {
 	budget int64
 
 	mu      sync.Mutex
+	handle  *budget.Handle // may be nil
 	bytes   int64
 	entries map[cacheKey]*list.Element // of *cacheEntry
 	recent  list.List                  // the most recently used entry in front
@@ -51,6 +53,26 @@ func NewWinnerCache(bytes int64) *WinnerCache {
 	return &WinnerCache{budget: bytes, entries: map[cacheKey]*list.Element{}}
 }
 
+// join counts the cache against a limit, unless it has one.
+func (c *WinnerCache) join(limit *budget.Shared) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.handle == nil {
+		c.handle = limit.Handle(budget.Commits, c.evict)
+		c.handle.Set(c.bytes)
+	}
+}
+
+// evict frees memory for other caches with the same limit.
+func (c *WinnerCache) evict(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.shrinkTo(c.bytes - bytes)
+	if len(c.entries) == 0 {
+		c.entries = map[cacheKey]*list.Element{} // an empty map would keep its slots
+	}
+}
+
 func keyOfCommit(table any, f deltalog.CommitFile) cacheKey {
 	key := cacheKey{table, f.Entry}
 	key.entry.ModTime = key.entry.ModTime.UTC() // equal times may have different zones
@@ -70,6 +92,7 @@ func (c *WinnerCache) present(table any, f deltalog.CommitFile) *winner {
 
 // use returns the commit of an entry that has been read. The caller holds mu, and releases the commit.
 func (c *WinnerCache) use(element *list.Element) *winner {
+	c.handle.Touch()
 	c.recent.MoveToFront(element)
 	e := element.Value.(*cacheEntry)
 	e.used = time.Now()
@@ -141,9 +164,16 @@ func (c *WinnerCache) charge(e *cacheEntry, bytes int64) {
 	}
 	e.bytes += bytes
 	c.bytes += bytes
+	c.handle.Touch()
+	c.shrinkTo(c.budget)
+	c.handle.Set(c.bytes)
+}
+
+// shrinkTo evicts the entries beyond a limit, and those that are no longer used.
+func (c *WinnerCache) shrinkTo(limit int64) {
 	for last := c.recent.Back(); last != nil; {
 		old := last.Value.(*cacheEntry)
-		if c.bytes <= c.budget && time.Since(old.used) < maxUnused {
+		if c.bytes <= limit && time.Since(old.used) < maxUnused {
 			return
 		}
 		last = last.Prev()
@@ -160,6 +190,7 @@ func (c *WinnerCache) remove(e *cacheEntry) {
 	c.recent.Remove(c.entries[e.key])
 	delete(c.entries, e.key)
 	c.bytes -= e.bytes
+	c.handle.Set(c.bytes)
 	if e.w != nil {
 		e.w.release()
 	}

@@ -38,12 +38,19 @@ type request struct {
 }
 
 // openService opens the table in a store, and first creates it if there is none. The caller closes the service.
-func openService(ctx context.Context, store logstore.Store, mem memory.Allocator) (_ *service, err error) {
+func openService(ctx context.Context, store logstore.Store, mem memory.Allocator) (*service, error) {
+	return openServiceWithin(ctx, store, mem, nil)
+}
+
+// openServiceWithin is openService for a process with many tables, which all get the same limit.
+func openServiceWithin(
+	ctx context.Context, store logstore.Store, mem memory.Allocator, limit *conflict.SharedLimit,
+) (_ *service, err error) {
 	if err := define(ctx, store); err != nil {
 		return nil, err
 	}
 	s := &service{memory: mem, recovering: semaphore.NewWeighted(1)}
-	var options conflict.GroupOptions
+	options := conflict.GroupOptions{SharedLimit: limit}
 	options.Observer = &s.maintainer
 	s.committer, err = conflict.OpenCommitter(ctx, store, options)
 	if err != nil {

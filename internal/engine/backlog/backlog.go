@@ -18,7 +18,10 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
 const (
@@ -63,6 +66,8 @@ func (t Tail) urgent(checkpoint int64) bool {
 
 // A Meter connects the index, the schedule and the committers of one log. It is safe for concurrent use.
 type Meter struct {
+	limit atomic.Pointer[budget.Shared] // may be nil
+
 	mu      sync.Mutex
 	tail    Tail
 	running *Run          // nil unless writers may have to wait
@@ -179,8 +184,9 @@ func (m *Meter) explain(r *Run) {
 	m.mu.Unlock()
 	if warn != nil {
 		warn(fmt.Sprintf("writers are slowed down, because a checkpoint takes %v or more, and the index can't hold "+
-			"the commits of that time: raise IndexOptions.MaxBytes or a table's MaxFileBytes, or make checkpoints "+
-			"cheaper with delta.checkpointPolicy=v2 or a shorter delta.deletedFileRetentionDuration",
+			"the commits of that time: raise IndexOptions.MaxBytes or a table's MaxFileBytes, or set a larger "+
+			"SharedLimit, or make checkpoints cheaper with delta.checkpointPolicy=v2 or a shorter "+
+			"delta.deletedFileRetentionDuration",
 			takes.Round(time.Second)))
 	}
 }

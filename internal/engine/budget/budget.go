@@ -43,6 +43,7 @@ type Account struct {
 	most     int64
 	yieldsTo *Account // its bytes count against most, too; may be nil
 	used     atomic.Int64
+	shared   *Shared // may be nil
 
 	work    *Work // may be nil
 	forWork int64 // how much of its limit the cache gives up while calls need it
@@ -54,6 +55,14 @@ func (a *Account) Work() *Work {
 		return nil
 	}
 	return a.work
+}
+
+// Shared returns the limit that the table shares with others, or nil.
+func (a *Account) Shared() *Shared {
+	if a == nil {
+		return nil
+	}
+	return a.shared
 }
 
 // Limit returns how many bytes the cache may hold now.

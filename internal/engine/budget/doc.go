@@ -5,8 +5,13 @@
 //	Work      the calls in flight: a quarter, and up to half while the caches leave that much
 //	Rows      what the others leave: indexes of keys, footers, pages, deletion vectors, small data files
 //
-// The package never calls a cache, so no order of locks has to be kept. A cache finds out that others have grown by
-// asking [Account.Over] when it is next used, and then shrinks.
+// A cache finds out that others of its table have grown by asking [Account.Over] when it is next used, and then shrinks.
+//
+// # Many tables
+//
+// Tables may have a [Shared] limit on top of their own. As with the block cache that Pebble's stores share, each user
+// has a [Handle], and none has a fixed part. An idle cache never asks, so a goroutine evicts it. That goroutine holds no
+// lock when it calls a cache, so no order of locks has to be kept. Checkpoints and compactions queue for a [Place].
 //
 // # Backpressure
 //
@@ -27,4 +32,6 @@
 //  3. Without spare memory, the nth holder of a kind reads ahead by an nth of [Work.Share], or by as much as decoding
 //     takes. So each of many paused calls keeps little more than its current pages. A call whose consumer has kept
 //     up counts only the holders whose consumers have, too.
+//  4. No call waits for the memory of another table.
+//  5. Each job gets a place, whatever the jobs before it do.
 package budget

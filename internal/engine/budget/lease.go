@@ -65,6 +65,9 @@ func (l *Lease) set(from Kind, bytes int64) {
 		l.bytes = bytes
 	}
 	l.work.total.Add(growth)
+	if shared := l.work.caches.Shared(); shared != nil {
+		shared.work.Add(growth)
+	}
 	s := l.series
 	if s == nil {
 		move(&l.work.used)

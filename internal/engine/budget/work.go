@@ -84,7 +84,7 @@ func (w *Work) Borrow(wanted int64) (_ *Lease, granted int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := &Lease{work: w}
-	l.set(Spare, min(wanted, max(w.Spare()-w.used[Spare], w.Pool())))
+	l.set(Spare, min(wanted, max(w.unusedSpare(), w.Pool())))
 	return l, l.bytes
 }
 
@@ -168,7 +168,17 @@ func (w *Work) admitAhead(l *Lease, held int64) bool {
 	return true
 }
 
-func (w *Work) spareLeft() int64 { return min(w.Spare()-w.used[Spare], w.limit()-w.Used()) }
+// unusedSpare returns the spare memory that no call has, of this table or of another with the same limit. Pools aren't
+// shared, so no table waits for another.
+func (w *Work) unusedSpare() int64 {
+	unused := w.Spare() - w.used[Spare]
+	if shared := w.caches.Shared(); shared != nil {
+		unused = min(unused, max(shared.Bytes()/2, LeastWork)-shared.work.Load())
+	}
+	return unused
+}
+
+func (w *Work) spareLeft() int64 { return min(w.unusedSpare(), w.limit()-w.Used()) }
 
 func (w *Work) fitsSpare(n Need) bool { return n.total() <= w.spareLeft() }
 

@@ -39,7 +39,7 @@ const (
 	contentShare = 8
 	// idleTime is how long an index must have been unused before another one may take its place. Otherwise a table that
 	// doesn't fit would build all indexes for each change, which is slower than having none.
-	idleTime = time.Minute
+	idleTime = budget.IdleTime
 	// largeIndex is the size from which an index is built only when it is wanted for the second time. A program that
 	// makes one change is better off reading a few pages.
 	largeIndex = 32 << 20
@@ -59,6 +59,7 @@ type Cache struct {
 	Vectors VectorCosts
 
 	memory       *budget.Account
+	handle       *budget.Handle      // has the entries, but not the indexes that are being built; may be nil
 	requests     *semaphore.Weighted // see maxRequests
 	unidentified atomic.Int64        // numbers the opened files of which the store tells no time and no ETag
 
@@ -68,6 +69,7 @@ type Cache struct {
 	bytes    [classes]int64
 	flights  map[flightKey]*flight
 	replaced replacedFiles
+	squeeze  squeeze
 	variants map[string]bool // see FirstUse
 	searched []*schema.Column
 	recent   [1024]uint64 // hashes of pages that were wanted; see file.Wants
@@ -96,13 +98,15 @@ type entry struct {
 
 // New returns an empty cache that stays within the limit of an account.
 func New(memory *budget.Account) *Cache {
-	return &Cache{
+	c := &Cache{
 		memory:   memory,
 		requests: semaphore.NewWeighted(maxRequests),
 		entries:  map[string]map[key]*entry{},
 		flights:  map[flightKey]*flight{},
 		variants: map[string]bool{},
 	}
+	c.handle = memory.Shared().Handle(budget.Rows, c.evict)
+	return c
 }
 
 // Work returns the memory for the table's calls. It is nil for a nil Cache.
@@ -179,12 +183,13 @@ func (c *Cache) reserve(e *entry, after int) (reserved, full bool) {
 		return false, false
 	case e.bytes > room:
 		return false, true
+	case c.squeeze.forbids(c.indexBytes() + e.bytes):
+		return false, false
 	case old.wanted < after:
 		c.insert(&entry{file: e.file, key: e.key, wanted: old.wanted + 1, bytes: entryBytes})
 		return false, false
 	}
-	// The account also has the indexes that are being built.
-	for c.memory.Used()-c.bytes[contents]-c.bytes[pages]-c.bytes[directories]+e.bytes > room {
+	for c.indexBytes()+e.bytes > room {
 		if c.used[indexes].Len() == 0 || time.Since(c.oldest(indexes).used) < idleTime {
 			return false, true
 		}
@@ -236,8 +241,14 @@ func (c *Cache) put(file string, k key, value any, bytes int) {
 
 // The caller of the following methods holds mu.
 
+// indexBytes returns the memory of indexes, including those that are being built.
+func (c *Cache) indexBytes() int64 {
+	return c.memory.Used() - c.bytes[contents] - c.bytes[pages] - c.bytes[directories]
+}
+
 // use returns a value, or nil.
 func (c *Cache) use(file string, k key) any {
+	c.handle.Touch()
 	c.shrink() // another cache may have taken more of the budget
 	e := c.entries[file][k]
 	if e == nil {
@@ -260,6 +271,7 @@ func (c *Cache) insert(e *entry) {
 	c.entries[e.file][e.key] = e
 	e.used = time.Now()
 	e.place = c.used[e.class].PushBack(e)
+	c.handle.Touch()
 	c.count(e, e.bytes)
 	c.shrink()
 }
@@ -276,6 +288,7 @@ func (c *Cache) remove(e *entry) {
 func (c *Cache) count(e *entry, bytes int64) {
 	c.memory.Add(bytes)
 	c.bytes[e.class] += bytes
+	c.handle.Set(c.bytes[pages] + c.bytes[directories] + c.bytes[indexes] + c.bytes[contents])
 }
 
 // shrink drops entries until the cache is within its limits.

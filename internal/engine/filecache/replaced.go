@@ -26,7 +26,13 @@ func (c *Cache) Replaced(file string, vectorBytes int64) {
 	r := &c.replaced
 	r.entries = append(r.entries, e)
 	r.bytes += e.bytes
-	for r.bytes > c.memory.Limit()/replacedShare {
+	c.shrinkReplaced(c.memory.Limit() / replacedShare)
+}
+
+// shrinkReplaced drops the oldest replaced files beyond a limit. The caller holds mu.
+func (c *Cache) shrinkReplaced(limit int64) {
+	r := &c.replaced
+	for r.bytes > limit {
 		oldest := r.entries[0]
 		r.entries[0] = nil
 		r.entries = r.entries[1:]

@@ -36,6 +36,9 @@ type Index struct {
 	scans *scanQueue
 	meter *backlog.Meter
 
+	handle  *budget.Handle // may be nil
+	evicted sync.WaitGroup // generations that are being released
+
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
@@ -56,6 +59,7 @@ type Index struct {
 func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
 	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: backlog.Of(log), building: semaphore.NewWeighted(1)}
 	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
+	x.handle = o.Memory.Shared().Handle(budget.Files, x.evict)
 	return x
 }
 
@@ -64,6 +68,20 @@ func (x *Index) Close() {
 	x.end()
 	x.Reset()
 	x.Wait()
+	x.evicted.Wait()
+}
+
+// evict drops the generation for other caches with the same shared limit. Selections that use it go on, and the next
+// one builds another.
+func (x *Index) evict(int64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.current == nil {
+		return
+	}
+	old := x.swap(nil)
+	x.dropped = errTooLarge
+	x.evicted.Go(old.release) // closing the checkpoint may wait for the store
 }
 
 // Apply moves the index on by a commit that is in the log. It makes no request, and ignores commits that the index has.
@@ -158,6 +176,7 @@ func (x *Index) account() {
 		tail = x.current.tail()
 	}
 	x.o.Memory.Set(bytes)
+	x.handle.Set(bytes)
 	x.meter.SetTail(tail)
 }
 

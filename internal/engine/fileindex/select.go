@@ -28,6 +28,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.paused.Add(-1) >= 0 {
 		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
+	x.handle.Touch()
 	x.selecting.Add(1)
 	defer x.settle()
 	defer x.selecting.Add(-1)

@@ -54,15 +54,22 @@ func (s *Schedule) Run(
 	if !due || !s.begin(urgent) {
 		return nil
 	}
+	// The time in the queue must neither slow writers down, nor lengthen the next pause.
+	place, err := backlog.AwaitPlace(ctx, log, func() bool { return meter.Urgent(reached) })
+	if err != nil {
+		s.cancel()
+		return err
+	}
 	began := time.Now()
 	run := meter.Begin(reached)
 	succeeded := false
 	defer func() {
+		place.Release()
 		meter.End(run, succeeded)
 		took := time.Since(began)
 		s.end(version, began.Add(last.pauseAfter(ctx, log, took)), took, succeeded)
 	}()
-	err := work(last)
+	err = work(last)
 	succeeded = err == nil
 	return err
 }
@@ -126,6 +133,13 @@ func (s *Schedule) begin(urgent bool) bool {
 	}
 	s.running = true
 	return true
+}
+
+// cancel undoes begin.
+func (s *Schedule) cancel() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running = false
 }
 
 // end records the outcome of work. If it keeps failing, it gets at most half of the time, even if it is urgent.

@@ -144,8 +144,14 @@ func isHarmless(err error) bool {
 	return errors.Is(err, deltalog.ErrCatalogManaged) || errors.Is(err, conflict.ErrConflict)
 }
 
-// compact compacts if it gets the lease.
+// compact compacts if it gets the lease. It queues for a place first, so that another process can do the work meanwhile.
 func (a *Auto) compact(ctx context.Context, c *compactor) error {
+	place, err := a.table.AwaitPlace(ctx)
+	if err != nil {
+		return err
+	}
+	defer place.Release()
+	c.place = place
 	release, err := claims.LeaseCompaction(ctx, a.table.Source.Table)
 	if release == nil {
 		return err

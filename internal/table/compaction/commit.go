@@ -25,6 +25,7 @@ func (c *compactor) commit(ctx context.Context, groups []*group) error {
 	if err != nil || len(groups) == 0 {
 		return err
 	}
+	defer c.place.BeginWait()() // the table may be paused
 	repeat := false
 	attempt := func() error {
 		repeat = false

@@ -59,6 +59,14 @@ func withDefaults(o Options, t *schema.Table) Options {
 // Run merges small files. Its result also tells what was committed before an error.
 func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 	c := &compactor{table: t}
+	if !o.DryRun {
+		place, err := t.AwaitPlace(ctx)
+		if err != nil {
+			return Result{Version: -1}, errtext.Errorf("compacting the table: %w", err)
+		}
+		defer place.Release()
+		c.place = place
+	}
 	result, err := c.run(ctx, o)
 	if c.badOrder != nil {
 		t.Report(c.badOrder)
@@ -94,6 +102,7 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 type compactor struct {
 	table       *live.Table
 	call        *live.Call
+	place       *budget.Place // may be nil
 	o           Options
 	fixedMemory bool                  // the caller has chosen o.MemoryBytes
 	txn         *conflict.Transaction // as it began

@@ -67,7 +67,8 @@ type State struct {
 // New returns the state of the table with a log. Add its jobs, and then call Open. ctx only gives its values to jobs.
 func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	ctx = labels.WithName(ctx, o.Commit.Table)
-	s := &State{o: o, log: log, memory: budget.New(o.MaxCacheBytes, o.MaxFileBytes)}
+	shared := (*budget.Shared)(o.Commit.SharedLimit)
+	s := &State{o: o, log: log, memory: shared.Table(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
 	s.files = fileindex.New(ctx, log, fileindex.Options{
 		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan,
@@ -163,6 +164,9 @@ func (s *State) Close() {
 
 // Table returns the table of this state.
 func (s *State) Table() *Table { return s.table }
+
+// Log returns the table's log.
+func (s *State) Log() *deltalog.Log { return s.log }
 
 // Head returns the newest version that is known.
 func (s *State) Head() *deltalog.Head { return s.group.Head() }

@@ -8,9 +8,12 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/params"
@@ -72,6 +75,14 @@ func NewTable(v Versions, source rows.Source, zone *time.Location, report func(e
 		t.Vectors = &t.Cache.Vectors
 	}
 	return t
+}
+
+// AwaitPlace waits until a compaction may begin. Only [Versions] with a log can share a limit with other tables.
+func (t *Table) AwaitPlace(ctx context.Context) (*budget.Place, error) {
+	if v, ok := t.versions.(interface{ Log() *deltalog.Log }); ok {
+		return backlog.AwaitPlace(ctx, v.Log(), nil)
+	}
+	return nil, nil
 }
 
 // FilesAt is [Versions].FilesAt.

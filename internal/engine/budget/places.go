@@ -1,0 +1,156 @@
+package budget
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	defaultJobs = 4
+	// stallTime is how long a job may wait for a response, or for its commit, before it stops counting.
+	stallTime = 5 * time.Second
+	// longestTurn is after how long any job stops counting. Some stalls can't be seen, such as those of a local disk,
+	// and compactions that take hours must not starve the checkpoints of other tables.
+	longestTurn = 5 * time.Minute
+	watchEvery  = time.Second
+)
+
+// ErrNoPlace matches the error of a job whose context has ended in the queue.
+var ErrNoPlace = errors.New("waiting for the maintenance of other tables with the same SharedLimit")
+
+// A Job is a checkpoint or a compaction. Its functions must not block.
+type Job struct {
+	Silence func() time.Duration // how long the table's store has left a request without a response
+	Urgent  func() bool          // may be nil
+}
+
+// places limits how many jobs run at once.
+type places struct {
+	most int // 0 means defaultJobs
+
+	mu        sync.Mutex
+	running   int      // exceeds most when stalled jobs go on
+	waiting   []*Place // the oldest first
+	overtaken bool     // the last job to begin was not the oldest
+}
+
+// A Place lets a job run. The methods do nothing on a nil Place.
+type Place struct {
+	places       *places
+	job          Job
+	granted      chan struct{}
+	released     chan struct{}
+	watching     sync.WaitGroup
+	waitingSince atomic.Pointer[time.Time] // see BeginWait
+	counts       bool                      // protected by places.mu
+}
+
+// AwaitPlace waits until a job may begin. The caller releases the place, which is nil if s is.
+func (s *Shared) AwaitPlace(ctx context.Context, job Job) (*Place, error) {
+	if s == nil {
+		return nil, nil
+	}
+	p := &Place{places: &s.places, job: job, granted: make(chan struct{}), released: make(chan struct{})}
+	s.places.enter(p)
+	select {
+	case <-p.granted:
+		p.watching.Go(p.watch)
+		return p, nil
+	case <-ctx.Done():
+		s.places.leave(p)
+		return nil, fmt.Errorf("%w: %w", ErrNoPlace, ctx.Err())
+	}
+}
+
+// Release ends the job. Call it once.
+func (p *Place) Release() {
+	if p != nil {
+		close(p.released)
+		p.watching.Wait()
+		p.places.leave(p)
+	}
+}
+
+// BeginWait records that the job waits for its table until end is called. Waits must not overlap.
+func (p *Place) BeginWait() (end func()) {
+	if p == nil {
+		return func() {}
+	}
+	p.waitingSince.Store(new(time.Now()))
+	return func() { p.waitingSince.Store(nil) }
+}
+
+// watch lends the place to others while the job is stalled. A job that goes on doesn't queue again, because it has its
+// memory already.
+func (p *Place) watch() {
+	ticker := time.NewTicker(watchEvery)
+	defer ticker.Stop()
+	for began := time.Now(); time.Since(began) < longestTurn; {
+		select {
+		case <-p.released:
+			return
+		case <-ticker.C:
+			p.places.count(p, !p.stalled())
+		}
+	}
+	p.places.count(p, false)
+}
+
+func (p *Place) stalled() bool {
+	since := p.waitingSince.Load()
+	return since != nil && time.Since(*since) >= stallTime || p.job.Silence() >= stallTime
+}
+
+func (p *Place) urgent() bool { return p.job.Urgent != nil && p.job.Urgent() }
+
+func (q *places) enter(p *Place) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = append(q.waiting, p)
+	q.serve()
+}
+
+// leave forgets a job, whether it waits or runs.
+func (q *places) leave(p *Place) {
+	q.mu.Lock()
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *Place) bool { return other == p })
+	q.mu.Unlock()
+	q.count(p, false)
+}
+
+// count sets whether a job counts as running.
+func (q *places) count(p *Place, counts bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if p.counts {
+		q.running--
+	}
+	if counts {
+		q.running++
+	}
+	p.counts = counts
+	q.serve()
+}
+
+// serve grants the free places. Urgent jobs go first, but the oldest job gets at least every other place. The caller
+// holds mu.
+func (q *places) serve() {
+	for len(q.waiting) > 0 && q.running < cmp.Or(q.most, defaultJobs) {
+		next := 0
+		if !q.overtaken {
+			next = max(slices.IndexFunc(q.waiting, (*Place).urgent), 0)
+		}
+		q.overtaken = next > 0
+		p := q.waiting[next]
+		q.waiting = slices.Delete(q.waiting, next, next+1)
+		q.running++
+		p.counts = true
+		close(p.granted)
+	}
+}
