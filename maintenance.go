@@ -75,8 +75,8 @@ func (t *Table) maintain(ctx context.Context, version int64) error {
 		return err
 	})
 	if errors.Is(err, budget.ErrNoPlace) {
-		t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d was still %v: run `deltaskip checkpoint`",
-			ErrUnfinished, version, budget.ErrNoPlace))
+		t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d was still %v: "+
+			"run `deltaskip checkpoint`", ErrUnfinished, version, budget.ErrNoPlace))
 	}
 	return err
 }

@@ -50,7 +50,8 @@ type Committer struct {
 
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
-	winners   *WinnerCache     // nil unless the committer has made it for a shared limit
+
+	leaveLimit func() // nil without a SharedLimit
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -151,10 +152,9 @@ func (c *Committer) Close() {
 	if c.cache != nil {
 		c.cache.Clear()
 	}
-	if c.winners != nil {
-		c.winners.Close()
+	if c.leaveLimit != nil {
+		c.leaveLimit()
 	}
-	c.tail.leaveLimit()
 }
 
 // Committed describes a transaction that was committed.

@@ -3,12 +3,12 @@ package conflict
 import "github.com/deltaskip/deltaskip/internal/engine/budget"
 
 // A SharedLimit bounds the memory and the maintenance of many tables together. Make one for the process, and set it as
-// GroupOptions.SharedLimit of each committer, and as Options.Commit.SharedLimit of each deltaskip.Table. It also sizes a
-// single committer. It affects only speed.
+// GroupOptions.SharedLimit of each committer, and as Options.Commit.SharedLimit of each deltaskip.Table. It also sizes
+// a single committer. It affects only speed.
 //
 // Its bytes cover what the tables keep between calls: indexes of files, recent commits, and caches of data files. An
 // index may take half. When memory is short, the least recently used caches are evicted. Calls and jobs in flight need
-// memory on top of that, and so does each open table, about 40 KiB.
+// memory on top of that. Allow at least 256 KiB for each open table, because about 64 KiB of it can't be evicted.
 //
 // Its jobs are compactions and scheduled checkpoints, including those of a compaction.Schedule and a
 // maintenance.Schedule that use the committer or its log. Commits don't wait for queued jobs. A job doesn't count while
@@ -27,12 +27,20 @@ func (l *SharedLimit) shared() *budget.Shared { return (*budget.Shared)(l) }
 
 // join puts the commits and the maintenance of a new committer under a limit.
 func (c *Committer) join(limit *budget.Shared) {
-	if c.o.Cache == nil {
+	ownsCache := c.o.Cache == nil
+	if ownsCache {
 		commitBytes := limit.Table(0, 0).Commits
-		c.winners = NewWinnerCache(max(commitBytes/2, 1)) // the tail keeps as much again
-		c.checker.o.Cache = c.winners
+		c.checker.o.Cache = NewWinnerCache(max(commitBytes/2, 1)) // the tail keeps as much again
 	}
 	c.checker.o.Cache.join(limit)
 	c.tail.handle = limit.Handle(budget.Commits, c.tail.evict)
 	c.backlog.Share(limit)
+	leave := limit.Join()
+	c.leaveLimit = func() {
+		if ownsCache {
+			c.checker.o.Cache.Close()
+		}
+		c.tail.leaveLimit()
+		leave()
+	}
 }

@@ -5,13 +5,13 @@
 //	Work      the calls in flight: a quarter, and up to half while the caches leave that much
 //	Rows      what the others leave: indexes of keys, footers, pages, deletion vectors, small data files
 //
-// A cache finds out that others of its table have grown by asking [Account.Over] when it is next used, and then shrinks.
+// A cache finds out that others of its table have grown by asking [Account.Over] when it is next used.
 //
 // # Many tables
 //
 // Tables may have a [Shared] limit on top of their own. As with the block cache that Pebble's stores share, each user
-// has a [Handle], and none has a fixed part. An idle cache never asks, so a goroutine evicts it. That goroutine holds no
-// lock when it calls a cache, so no order of locks has to be kept. Checkpoints and compactions queue for a [Place].
+// has a [Handle], and none has a fixed part. An idle cache never asks, so a goroutine evicts it. That goroutine holds
+// no lock when it calls a cache, so no order of locks has to be kept. Checkpoints and compactions queue for a [Place].
 //
 // # Backpressure
 //

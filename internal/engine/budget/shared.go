@@ -14,6 +14,9 @@ const (
 	reserveShare = 8
 	// batchShare is the part of the limit that an eviction frees in advance, as its inverse. It sorts all caches first.
 	batchShare = 64
+	// tableBytes is about what an open table takes beside its caches. The caches leave up to a quarter of the limit for
+	// that. If they left more, a single index might not fit.
+	tableBytes = 64 << 10
 	// IdleTime is after how long an unused cache, or an unused entry, has no more claim to its memory.
 	IdleTime = time.Minute
 )
@@ -40,8 +43,9 @@ type Shared struct {
 	mu       sync.Mutex // no other lock is taken under it
 	holders  map[*Handle]struct{}
 	used     [classes]int64
-	evicting bool // the goroutine is running
-	overrun  bool // a cache has grown beyond the limit since that goroutine last listed the holders
+	tables   int64 // that are open
+	evicting bool  // the goroutine is running
+	overrun  bool  // the limit was exceeded since that goroutine last listed the holders
 }
 
 // NewShared returns a limit. For bytes, 0 means [Default], and a negative number means no memory.
@@ -63,6 +67,19 @@ func (s *Shared) Table(total, fileBytes int64) *Table {
 	return t
 }
 
+// Join counts an open table until leave is first called.
+func (s *Shared) Join() (leave func()) {
+	s.addTables(1)
+	return sync.OnceFunc(func() { s.addTables(-1) })
+}
+
+func (s *Shared) addTables(n int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tables += n
+	s.grown(n * tableBytes)
+}
+
 // A Handle counts one cache against a shared limit. The limit refers to the cache only while that holds bytes. The
 // methods do nothing on a nil Handle, and may be called under any lock.
 type Handle struct {
@@ -73,8 +90,8 @@ type Handle struct {
 	bytes  int64        // protected by shared.mu
 }
 
-// Handle returns the handle for a cache, or nil if s is nil. evict frees at least the given bytes, or all that the cache
-// has, and calls [Handle.Set]. It is called without any lock, and must not wait for a store.
+// Handle returns the handle for a cache, or nil if s is nil. evict frees at least the given bytes, or all that the
+// cache has, and calls [Handle.Set]. It is called without any lock, and must not wait for a store.
 func (s *Shared) Handle(class Class, evict func(bytes int64)) *Handle {
 	if s == nil {
 		return nil
@@ -110,6 +127,11 @@ func (h *Handle) Set(bytes int64) {
 	growth := bytes - h.bytes
 	h.bytes = bytes
 	s.used[h.class] += growth
+	s.grown(growth)
+}
+
+// grown starts an eviction if some growth has exceeded the limit. The caller holds mu.
+func (s *Shared) grown(growth int64) {
 	if growth <= 0 || s.excess() <= 0 {
 		return
 	}
@@ -122,7 +144,9 @@ func (h *Handle) Set(bytes int64) {
 
 // excess returns by how much the caches exceed their part of the limit. The caller holds mu.
 func (s *Shared) excess() int64 {
-	room := max(s.Bytes()-s.Bytes()/reserveShare, 0)
+	room := max(s.Bytes(), 0)
+	room -= min(s.tables*tableBytes, room/4)
+	room -= room / reserveShare
 	return s.used[Commits] + s.used[Files] + s.used[Rows] - room
 }
 
@@ -161,7 +185,7 @@ func (s *Shared) nextRound() (victims []victim) {
 // owed returns how many bytes a cache should free, if it is the next in the order of use.
 //
 // Caches of rows are used far more often than the others, but cost less to refill. So commits and files that are in use
-// keep the shares that they have in a single table. These shares together fit into the limit.
+// keep a share each. These shares together always fit.
 func (s *Shared) owed(h *Handle) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,6 +194,6 @@ func (s *Shared) owed(h *Handle) int64 {
 	if time.Since(time.Unix(0, h.usedAt.Load())) >= IdleTime {
 		return wanted
 	}
-	kept := [classes]int64{Commits: limit / 4, Files: limit / 2}
+	kept := [classes]int64{Commits: limit / 8, Files: limit / 2}
 	return min(wanted, s.used[h.class]-kept[h.class])
 }

@@ -90,14 +90,20 @@ func NewAuto(t *live.Table) *Auto { return &Auto{table: t, told: map[string]bool
 
 // After compacts if that is due after the commit of a version, and no other process is at it. Calls must not overlap.
 func (a *Auto) After(ctx context.Context, version int64) error {
-	began := time.Now()
-	if a.looked && (version >= a.version && version < a.version+lookEvery || began.Before(a.nextLook)) {
+	if a.looked && (version >= a.version && version < a.version+lookEvery || time.Now().Before(a.nextLook)) {
 		return nil
 	}
 	a.table.Vectors.Watch()
+	place, err := a.table.AwaitPlace(ctx) // already for the look, which holds all files of the table
+	if err != nil {
+		return err
+	}
+	defer place.Release()
+	began := time.Now()
 	a.unreadable.expire()
 	c := &compactor{
 		table: a.table, automatic: true, current: true, lightOnly: began.Before(a.rested), unreadable: &a.unreadable,
+		place: place,
 	}
 	planned, err := c.run(ctx, Options{DryRun: true})
 	// The first look also loads the table's files, and says nothing about the next.
@@ -144,14 +150,8 @@ func isHarmless(err error) bool {
 	return errors.Is(err, deltalog.ErrCatalogManaged) || errors.Is(err, conflict.ErrConflict)
 }
 
-// compact compacts if it gets the lease. It queues for a place first, so that another process can do the work meanwhile.
+// compact compacts if it gets the lease.
 func (a *Auto) compact(ctx context.Context, c *compactor) error {
-	place, err := a.table.AwaitPlace(ctx)
-	if err != nil {
-		return err
-	}
-	defer place.Release()
-	c.place = place
 	release, err := claims.LeaseCompaction(ctx, a.table.Source.Table)
 	if release == nil {
 		return err
