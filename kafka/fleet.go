@@ -13,6 +13,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 // FleetConfig configures a fleet. Its topics are Topic, Topics, and all that match Pattern.
@@ -63,7 +65,8 @@ type Fleet struct {
 	config   FleetConfig
 	health   *health
 	batches  *batchPool
-	consumer *consumer // set by Run
+	limit    *conflict.SharedLimit // of all tables, including those of dead letters
+	consumer *consumer             // set by Run
 
 	mu    sync.Mutex
 	sinks map[string]*Sink // by topic; none is ever removed
@@ -78,6 +81,7 @@ func NewFleet(c FleetConfig) (*Fleet, error) {
 		config:  c,
 		health:  &health{metrics: metrics.NewSet()},
 		batches: newBatchPool(c.BatchBytes),
+		limit:   conflict.NewSharedLimit(c.CacheBytes, maxJobs),
 		sinks:   map[string]*Sink{},
 	}, nil
 }

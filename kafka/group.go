@@ -27,11 +27,10 @@ type member struct {
 	ctx  context.Context
 	fail func(error) // cancels ctx
 
-	mu       sync.Mutex
-	owned    map[string][]int32 // the sorted partitions of each topic that has any
-	messages map[string]int64   // how many each topic has had, when the brokers last answered
-	workers  map[string]*worker // the last one of each topic
-	stopped  map[string]error   // the topics that need a person's decision
+	mu      sync.Mutex
+	owned   map[string][]int32 // the sorted partitions of each topic that has any
+	workers map[string]*worker // the last one of each topic
+	stopped map[string]error   // the topics that need a person's decision
 
 	reported map[string]map[int32]kgo.EpochOffset // the offsets that the group has got; only report uses it
 }
@@ -44,13 +43,12 @@ func (f *Fleet) runInGroup(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	m := &member{
-		Fleet:    f,
-		ctx:      ctx,
-		fail:     fail,
-		owned:    map[string][]int32{},
-		messages: map[string]int64{},
-		workers:  map[string]*worker{},
-		stopped:  map[string]error{},
+		Fleet:   f,
+		ctx:     ctx,
+		fail:    fail,
+		owned:   map[string][]int32{},
+		workers: map[string]*worker{},
+		stopped: map[string]error{},
 	}
 	group, err := f.newClient(m.options()...)
 	if err != nil {
@@ -61,7 +59,7 @@ func (f *Fleet) runInGroup(ctx context.Context) error {
 	for sleep(ctx, reportEvery) {
 		m.checkGroup(group)
 		m.report(ctx, group)
-		m.assign() // the shares of memory follow the topics' sizes
+		m.assign() // closes the tables that have stopped
 	}
 	m.leave(group)
 	return m.result()
@@ -114,9 +112,6 @@ func (m *member) onAssigned(_ context.Context, group *kgo.Client, added map[stri
 	}
 	topics := slices.Sorted(maps.Keys(added))
 	group.PauseFetchTopics(topics...) // this client only divides the work, and the consumer fetches
-	ctx, cancel := context.WithTimeout(m.ctx, reportTimeout)
-	defer cancel()
-	m.listEnds(ctx, group, topics) // for the first shares of memory
 
 	m.mu.Lock()
 	for topic, partitions := range added {
@@ -158,35 +153,29 @@ func (m *member) own(topic string, partitions []int32) {
 	}
 }
 
-// assign replaces the workers whose partitions or shares of memory have changed.
+// assign replaces the workers whose partitions have changed.
 func (m *member) assign() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ctx.Err() != nil {
 		return
 	}
-	messages := map[string]int64{}
-	current := map[string]int64{}
-	for topic := range m.owned {
-		if m.stopped[topic] == nil {
-			messages[topic] = m.messages[topic]
-		}
-	}
-	for topic, w := range m.workers {
-		current[topic] = w.cacheBytes
-		if _, active := messages[topic]; !active {
+	for topic := range m.workers {
+		if m.owned[topic] == nil || m.stopped[topic] != nil {
 			m.setWorker(topic, &worker{})
 		}
 	}
-	for topic, share := range divideCache(m.config.CacheBytes, messages, current) {
-		m.setWorker(topic, &worker{partitions: m.owned[topic], cacheBytes: share})
+	for topic, partitions := range m.owned {
+		if m.stopped[topic] == nil {
+			m.setWorker(topic, &worker{partitions: partitions})
+		}
 	}
 }
 
 // setWorker starts w, unless the topic's worker does the same. The caller holds mu.
 func (m *member) setWorker(topic string, w *worker) {
 	old := m.workers[topic]
-	if old != nil && old.cacheBytes == w.cacheBytes && slices.Equal(old.partitions, w.partitions) {
+	if old != nil && slices.Equal(old.partitions, w.partitions) {
 		return
 	}
 	m.workers[topic] = w

@@ -1,10 +1,7 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -14,6 +11,8 @@ const (
 	maxCommits = 16
 	// longestTurn is for how long a commit counts as one of these. Then it may hang, or its table may be paused.
 	longestTurn = 5 * time.Second
+	// maxJobs is how many checkpoints and compactions run at a time.
+	maxJobs = 8
 )
 
 // unlimited is more bytes than any machine has, and can be doubled without an overflow.
@@ -36,10 +35,19 @@ func newBatchPool(batchBytes int64) *batchPool {
 	return &batchPool{limit: 2 * min(batchBytes, unlimited), commits: make(chan struct{}, maxCommits)}
 }
 
+// limitWith returns the limit with the bytes that a table's cache doesn't need. If there are other tables, their caches
+// may use these bytes instead.
+func (p *batchPool) limitWith(lent int64) int64 {
+	if p.tables.Load() > 1 {
+		return p.limit
+	}
+	return p.limit + lent
+}
+
 // wantsBack reports whether a batch of this size has to be committed now.
 func (p *batchPool) wantsBack(bytes int64) bool {
 	const sharesPerTable = 4 // two batches, which together have half of what the table would get of the limit
-	limit := p.limit + p.lent.Load()
+	limit := p.limitWith(p.lent.Load())
 	return p.used.Load() >= limit && bytes >= limit/(sharesPerTable*max(p.tables.Load(), 1))
 }
 
@@ -68,7 +76,7 @@ func (a *attempt) fullBatchBytes() int64 {
 	if a.tableInterval() == 0 || a.config.BatchBytes < defaultBatchBytes {
 		return a.config.BatchBytes
 	}
-	return a.fleet.batches.limit + a.lentBytes()
+	return a.fleet.batches.limitWith(a.lentBytes())
 }
 
 // shareMemory counts the batch in the pool, and gives memory back if the pool is full. It waits for the running commit
@@ -139,42 +147,4 @@ func (c *backgroundCommit) wait() error {
 		<-c.done
 	}
 	return c.err
-}
-
-// divideCache returns each table's share of the bytes for caches. The shares add up to total at most.
-//
-// A database has a few large tables and many small ones. So half is divided equally, and half by the messages that each
-// topic has had. A table has to be opened again for a new share, and loses its cache. So it keeps its current one
-// unless it could have twice as much, or the sum would be too large.
-func divideCache(total int64, messages, current map[string]int64) map[string]int64 {
-	total = min(total, unlimited)
-	var weights float64
-	for _, n := range messages {
-		weights += float64(n) + 1
-	}
-	fair := map[string]int64{}
-	shares := map[string]int64{}
-	var sum int64
-	for topic, n := range messages {
-		fraction := (1/float64(len(messages)) + (float64(n)+1)/weights) / 2
-		fair[topic] = max(int64(fraction*float64(total)), 1) // 0 would mean the library's default
-		shares[topic] = current[topic]
-		if fair[topic] >= 2*current[topic] {
-			shares[topic] = fair[topic]
-		}
-		sum += shares[topic]
-	}
-
-	excess := func(topic string) int64 { return shares[topic] - fair[topic] }
-	topics := slices.Sorted(maps.Keys(messages))
-	slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(excess(b), excess(a)) })
-	for _, topic := range topics {
-		if sum <= total {
-			break
-		}
-		less := fair[topic] - fair[topic]/4 // leaves room for the next new table
-		sum -= shares[topic] - less
-		shares[topic] = less
-	}
-	return shares
 }

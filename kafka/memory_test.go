@@ -1,63 +1,41 @@
 package kafka
 
 import (
-	"fmt"
-	"math"
-	"math/rand/v2"
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
-func TestSingleTableGetsAllOfTheCache(t *testing.T) {
-	for _, total := range []int64{1, 256 << 20, math.MaxInt64} {
-		shares := divideCache(total, map[string]int64{"a": 7}, nil)
-		if shares["a"] != min(total, unlimited) {
-			t.Errorf("the table gets %d of %d", shares["a"], total)
-		}
+// Invariant 4.
+func TestAllTablesShareOneLimit(t *testing.T) {
+	f, err := NewFleet(FleetConfig{
+		Config:    Config{Client: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")}, Group: "g"},
+		Topics:    []string{"a", "b"},
+		Configure: func(context.Context, *Config) error { return nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	main := f.sinkOf("a").mainOptions().Commit.SharedLimit
+	letters := f.sinkOf("b").tableOptions(lettersCacheBytes).Commit.SharedLimit
+	if main == nil || main != letters {
+		t.Errorf("the limits are %p and %p", main, letters)
 	}
 }
 
-func TestLargeTableGetsHalfOfTheCache(t *testing.T) {
-	messages := map[string]int64{"large": 100_000_000}
-	for i := range 99 {
-		messages[fmt.Sprint(i)] = 1000
-	}
-	shares := divideCache(200<<20, messages, nil)
-	if shares["large"] < 100<<20 || shares["0"] < 1<<20 {
-		t.Errorf("the large table gets %d, and a small one %d", shares["large"], shares["0"])
-	}
-}
-
-// Topics appear and grow. Invariant 4.
-func TestSharesOfTheCacheStayWithinItAndSeldomChange(t *testing.T) {
-	const total, topics, rounds = 256 << 20, 100, 1000
-	random := rand.New(rand.NewPCG(1, 2))
-	messages := map[string]int64{}
-	var current map[string]int64
-	reopened := 0
-	for range rounds {
-		topic := random.IntN(topics)
-		messages[fmt.Sprint(topic)] += random.Int64N(1 << (topic / 5))
-		shares := divideCache(total, messages, current)
-		var sum int64
-		for topic, share := range shares {
-			sum += share
-			if current[topic] != 0 && current[topic] != share {
-				reopened++
-			}
-		}
-		if sum > total || len(shares) != len(messages) {
-			t.Fatalf("%d of %d tables have %d of %d bytes", len(shares), len(messages), sum, total)
-		}
-		current = shares
-	}
-	if reopened > 4*topics {
-		t.Errorf("tables were opened again %d times", reopened)
+// Invariant 4.
+func TestBatchesLeaveTheCacheToOtherTables(t *testing.T) {
+	a := attemptWithInterval("2s", Config{BatchBytes: defaultBatchBytes, CacheBytes: 256 << 20})
+	a.fleet.batches.tables.Store(2)
+	if got := a.fullBatchBytes(); got != 2*defaultBatchBytes {
+		t.Errorf("a batch may have %d MiB", got>>20)
 	}
 }
 

@@ -59,7 +59,7 @@ func (m *member) readableTopics() []string {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(m.owned)), isDenied)
 }
 
-// listEnds returns the ends of the partitions that the brokers tell, and records the topics' sizes.
+// listEnds returns the ends of the partitions that the brokers tell.
 func (m *member) listEnds(ctx context.Context, group *kgo.Client, topics []string) kadm.ListedOffsets {
 	if len(topics) == 0 { // the listing would have all topics of the brokers
 		m.health.noBrokers.Store(group.Ping(ctx) != nil)
@@ -67,15 +67,5 @@ func (m *member) listEnds(ctx context.Context, group *kgo.Client, topics []strin
 	}
 	ends, err := kadm.NewClient(group).ListEndOffsets(ctx, topics...)
 	m.health.noBrokers.Store(err != nil)
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for topic, partitions := range ends {
-		var sum int64
-		for _, end := range partitions {
-			sum += max(end.Offset, 0)
-		}
-		m.messages[topic] = max(m.messages[topic], sum) // a partition that doesn't answer changes no share
-	}
 	return ends
 }

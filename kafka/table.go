@@ -31,6 +31,7 @@ func (s *Sink) tableOptions(cacheBytes int64) deltaskip.Options {
 	}
 	// After this time, a failure shows in the log and at /readyz, and another attempt begins.
 	o.Commit.Budget = s.config.SessionTimeout
+	o.Commit.SharedLimit = s.fleet.limit
 	return o
 }
 
@@ -81,8 +82,7 @@ func (s *Sink) createTable(ctx context.Context, columns *arrow.Schema) (*deltask
 // openLetters opens or creates the table of dead letters.
 func (s *Sink) openLetters(ctx context.Context) error {
 	d := deltaskip.Definition{Properties: s.config.defaultProperties()}
-	cacheBytes := min(s.config.CacheBytes/4+1, lettersCacheBytes) // each table of a fleet opens it
-	o := s.tableOptions(cacheBytes)
+	o := s.tableOptions(lettersCacheBytes)
 	// The properties are only defaults, so CreateFor must not warn if an existing table has others. It still checks the
 	// columns, and reports a store that fails.
 	if existing, err := deltaskip.Open(ctx, s.config.DeadLetters, o); err == nil {

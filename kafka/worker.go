@@ -16,11 +16,10 @@ const (
 	maxPause = 10 * time.Second
 )
 
-// A worker is the goroutine that makes a sink's attempts for some partitions, with some memory for caches. When either
-// changes, another worker replaces it.
+// A worker is the goroutine that makes a sink's attempts for some partitions. When they change, another worker
+// replaces it.
 type worker struct {
 	partitions []int32 // sorted; none if the sink is only to be closed
-	cacheBytes int64
 
 	cancel context.CancelFunc
 	done   chan struct{} // closed after the last commit
@@ -38,13 +37,10 @@ func (w *worker) replace(ctx context.Context, old *worker, s *Sink, stopped func
 			<-old.done
 		}
 		s.monitor.forgetWork()
-		if len(w.partitions) == 0 || w.cacheBytes != s.config.CacheBytes {
-			s.close()
-		}
 		if len(w.partitions) == 0 {
+			s.close()
 			return
 		}
-		s.config.CacheBytes = w.cacheBytes
 		if err := s.work(ctx, w.partitions); err != nil {
 			stopped(err)
 		}
