@@ -81,7 +81,7 @@ func TestWhatACommitterRemembersChangesNoCommit(t *testing.T) {
 			}
 			if r.IntN(3) == 0 { // as if the commits were large
 				remembers.tail.wholeBytes += maxRemembered
-				remembers.tail.reduce()
+				remembers.tail.reduce(remembers.tail.maxBytes)
 			}
 			txn.Actions = parse(t, ours...)
 			copied := &storetest.Mem{}
