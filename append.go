@@ -77,9 +77,9 @@ func Create(
 // warnOfUnapplied warns if an existing table lacks settings of the definition that it was to be created with.
 func warnOfUnapplied(o Options, existing *deltalog.Head, d Definition) {
 	if ignored := unapplied.Settings(existing, d); len(ignored) > 0 {
-		o.logger().Warn("deltaskip: the table already exists, so some settings of the definition have no effect: "+
-			"correct the definition, or call SetProperties or ClusterBy",
-			"table", existing.Metadata.ID, "settings", ignored)
+		logger := o.loggerFor(existing)
+		logger.Warn("deltaskip: the table already exists, so some settings of the definition have no effect: "+
+			"correct the definition, or call SetProperties or ClusterBy", "settings", ignored)
 	}
 }
 

@@ -67,7 +67,7 @@ func (t *Table) maintain(ctx context.Context, version int64) error {
 	u := &t.upkeep
 	u.outlook.Begin(t.state.Now())
 	err := u.schedule.Run(ctx, t.log, t.Head().Metadata, version, t.state.Now(), func(last upkeep.Last) error {
-		upkeep.MentionWaits(t.o.logger(), t.log, t.Head().Metadata)
+		upkeep.MentionWaits(t.logger(), t.log)
 		written, err := t.checkpoint(ctx, version, last)
 		if written {
 			t.jobs.cleanUp.Request(version)
@@ -89,7 +89,7 @@ func (t *Table) cleanUp(ctx context.Context, _ int64) error {
 		t.state.Report(fmt.Errorf("deltaskip: %w: expired files are left: run `deltaskip clean`", ErrUnfinished))
 	}
 	u := &t.upkeep
-	u.outlook.LookAhead(u.closing, t.o.logger(), u.log, t.state.Now()) // Close doesn't wait for advice
+	u.outlook.LookAhead(u.closing, t.logger(), u.log, t.state.Now()) // Close doesn't wait for advice
 	return err
 }
 
@@ -104,7 +104,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		t.reportDropped(version)
 		return false, nil
 	}
-	u.outlook.MentionLarge(t.o.logger(), last, t.Head().Metadata)
+	u.outlook.MentionLarge(t.logger(), last, t.Head().Metadata)
 	if logOps.NoticedDamage(t.log) {
 		logOps.NoteDamage(u.log)
 	}

@@ -1,9 +1,11 @@
 package deltaskip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -50,7 +52,8 @@ func (t *Table) tidy(ctx context.Context) error {
 	}
 	s := t.state
 	done, err := maintenance.Tidy(ctx, u.log, maintenance.TidyOptions{
-		Now: now, InUse: s.Pending.InUse, Reading: s.Readers.Oldest, Writing: s.Readers.Writing, Logger: t.o.logger(),
+		Now: now, InUse: s.Pending.InUse, Reading: s.Readers.Oldest, Writing: s.Readers.Writing,
+		Logger: cmp.Or(t.o.Logger, slog.Default()), // Tidy adds the table's name
 	})
 	if done != nil {
 		s.Report(done.Warning)

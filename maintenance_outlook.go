@@ -1,14 +1,23 @@
 package deltaskip
 
 import (
+	"log/slog"
 	"strings"
 	"sync"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
+
+// loggerFor returns the logger for warnings about a table.
+func (o Options) loggerFor(head *deltalog.Head) *slog.Logger {
+	return labels.Logger(o.Logger, o.Commit.Table, head.Metadata)
+}
+
+func (t *Table) logger() *slog.Logger { return t.o.loggerFor(t.Head()) }
 
 // rewrites is the state of the warning about changes that rewrite whole files.
 type rewrites struct {
@@ -29,7 +38,7 @@ func (t *Table) warnOfRewrites(txn *conflict.Transaction) {
 	if r.changes.Wasteful(m) {
 		r.warned = true
 		advice := strings.Join(r.changes.Remedies(m), ". Also ")
-		t.o.logger().Warn("deltaskip: for cheaper changes of this table, "+advice, "table", m.ID)
+		t.logger().Warn("deltaskip: for cheaper changes of this table, " + advice)
 	}
 }
 
@@ -38,7 +47,8 @@ func warnOfOtherFile(o Options, created *deltalog.Head, name string) {
 	if name == "" || filename.IsOf(created.Metadata.ID, name) { // another process may be writing already
 		return
 	}
-	o.logger().Warn("deltaskip: the table was created in a directory that has other files. The automatic vacuum "+
+	logger := o.loggerFor(created)
+	logger.Warn("deltaskip: the table was created in a directory that has other files. The automatic vacuum "+
 		"leaves them alone, but VACUUM of any engine and `deltaskip clean --files` would delete them: move them, "+
-		"or give the table a directory of its own", "table", created.Metadata.ID, "file", name)
+		"or give the table a directory of its own", "file", name)
 }

@@ -73,14 +73,15 @@ type Options struct {
 	// [slog.Default]. An exception is a [*conflict.OverwrittenError]: another writer has overwritten a commit, and its
 	// changes are lost. OnError may call the table, and calls of it may overlap. The table waits for each call, but at
 	// most for a second.
+	//
+	// Messages and log records name the table: by Commit.Table, or else by the name in its metadata, or else by its id.
+	// An error of an exported type, such as a [*conflict.PanicError], reaches OnError as it is.
 	OnError func(error)
 
 	// Logger is told what the automatic vacuum has deleted, and gets warnings about the table's directory and its cost;
 	// nil means [slog.Default].
 	Logger *slog.Logger
 }
-
-func (o Options) logger() *slog.Logger { return cmp.Or(o.Logger, slog.Default()) }
 
 // A Table is a Delta table that is open. It is safe for concurrent use. Close it when you are done.
 type Table struct {

@@ -66,7 +66,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	x.name = labels.Name(ctx)
 	x.hazards.Skip(x.head)
 	x.looks = &gather.Reads[struct{}, seen]{Read: x.look}
-	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter()})
+	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log)})
 	return x, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
@@ -81,9 +82,10 @@ func (e Scanned) String() string {
 }
 
 // scanReporter returns what an index does with the report of a scan.
-func (o IndexOptions) scanReporter() func(context.Context, fileindex.ScanReport) {
+func (o IndexOptions) scanReporter(log *deltalog.Log) func(context.Context, fileindex.ScanReport) {
 	var warning sync.Once
 	return func(ctx context.Context, r fileindex.ScanReport) {
+		ctx = labels.WithName(ctx, labels.Of(log).Name())
 		switch {
 		case o.Observer != nil:
 			o.Observer.Observe(ctx, Scanned(r))

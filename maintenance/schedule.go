@@ -1,12 +1,12 @@
 package maintenance
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
@@ -41,16 +41,16 @@ func (s *Schedule) After(
 ) (written *Written, err error) {
 	o := s.Options
 	o.Version = &version
-	logger := cmp.Or(s.Logger, slog.Default())
+	logger := func() *slog.Logger { return labels.Logger(s.Logger, labels.Of(log).Name(), m) } // few calls need it
 	s.outlook.Begin(clock(o.Now))
 	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(last upkeep.Last) (err error) {
-		s.outlook.MentionLarge(logger, last, m)
-		upkeep.MentionWaits(logger, log, m)
+		s.outlook.MentionLarge(logger(), last, m)
+		upkeep.MentionWaits(logger(), log)
 		written, err = writeCheckpoint(ctx, log, o, true)
 		return err
 	})
 	if written != nil && err == nil {
-		s.outlook.LookAhead(ctx, logger, log, clock(o.Now))
+		s.outlook.LookAhead(ctx, logger(), log, clock(o.Now))
 	}
 	return written, err
 }

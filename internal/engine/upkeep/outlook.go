@@ -19,7 +19,7 @@ const (
 )
 
 // An Outlook warns about what a table is going to cost. Nothing has failed, so the warnings are no errors. The zero
-// value works. Calls of MentionLarge must not overlap each other.
+// value works. Calls of MentionLarge must not overlap each other. Pass loggers that name the table.
 type Outlook struct {
 	begin   sync.Once  // sets next for the first time
 	looking sync.Mutex // protects next and warned
@@ -33,13 +33,13 @@ type Outlook struct {
 func (o *Outlook) MentionLarge(logger *slog.Logger, last Last, m *action.Metadata) {
 	if last.Large() && !o.mentionedLarge {
 		o.mentionedLarge = true
-		logger.Warn("deltaskip: "+last.Notice(m), "table", m.ID)
+		logger.Warn("deltaskip: " + last.Notice(m))
 	}
 }
 
 // MentionWaits warns once if writers have to wait for the checkpoint that is beginning.
-func MentionWaits(logger *slog.Logger, log *deltalog.Log, m *action.Metadata) {
-	backlog.Of(log).OnWait(func(reason string) { logger.Warn("deltaskip: "+reason, "table", m.ID) })
+func MentionWaits(logger *slog.Logger, log *deltalog.Log) {
+	backlog.Of(log).OnWait(func(reason string) { logger.Warn("deltaskip: " + reason) })
 }
 
 // Begin notes that the table is being written. Only the first call counts. The first checkpoint may come minutes later.
@@ -69,6 +69,6 @@ func (o *Outlook) LookAhead(ctx context.Context, logger *slog.Logger, log *delta
 	}
 	if f := sample.Forecast(head.Metadata); f.Alarming() {
 		o.warned = true
-		logger.Warn("deltaskip: "+f.String(), "table", head.Metadata.ID, "advice", f.Advice)
+		logger.Warn("deltaskip: "+f.String(), "advice", f.Advice)
 	}
 }

@@ -2,7 +2,6 @@ package live
 
 import (
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 
@@ -10,19 +9,21 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // warnOfProperties logs each mistake in the table's properties for deltaskip. Other engines and earlier releases store
 // them without a check. Nothing has failed, so the warnings are not for OnError.
-func warnOfProperties(m *action.Metadata) {
+func (s *State) warnOfProperties(m *action.Metadata) {
 	for _, key := range slices.Sorted(maps.Keys(m.Configuration)) {
 		err := property.CheckOwn(key, m.Configuration[key])
 		if key == declared.Property {
 			err = checkDeclaredKey(m)
 		}
 		if err != nil {
-			slog.Warn(fmt.Sprint("deltaskip: a property has no effect, so correct or unset it: ", err), "table", m.ID)
+			logger := labels.Logger(nil, s.o.Commit.Table, m)
+			logger.Warn(fmt.Sprint("deltaskip: a property has no effect, so correct or unset it: ", err))
 		}
 	}
 }

@@ -2,14 +2,18 @@ package live
 
 import (
 	"errors"
+	"fmt"
+	"go/token"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
 const (
@@ -21,6 +25,7 @@ const (
 // OnError may be such a caller. So each call has a goroutine of its own, and the wait for it is limited.
 type reporter struct {
 	onError func(error) // nil means slog
+	table   *labels.Table
 
 	mu      sync.Mutex
 	running map[chan struct{}]bool // each is closed when its call has returned
@@ -33,10 +38,26 @@ func (r *reporter) report(err error) {
 	case r.onError != nil:
 		awaitAll(reportTime, r.start(err))
 	case errors.Is(err, conflict.ErrOverwritten):
-		slog.Error("deltaskip: a commit was lost", "err", err)
+		r.logger().Error("deltaskip: a commit was lost", "err", err)
 	default:
-		slog.Warn("deltaskip: work in the background failed", "err", err)
+		r.logger().Warn("deltaskip: work in the background failed", "err", err)
 	}
+}
+
+func (r *reporter) logger() *slog.Logger { return labels.Logger(nil, r.table.Name(), nil) }
+
+// named adds the table's name to the message of an error. An error of an exported type stays as it is, because a
+// wrapper would hide it from the type switches of programs.
+func (r *reporter) named(err error) error {
+	kind := reflect.TypeOf(err)
+	if kind.Kind() == reflect.Pointer {
+		kind = kind.Elem()
+	}
+	name := r.table.Name()
+	if name == "" || token.IsExported(kind.Name()) {
+		return err
+	}
+	return fmt.Errorf("%w (table %s)", err, name)
 }
 
 func (r *reporter) start(err error) (done chan struct{}) {
@@ -50,14 +71,14 @@ func (r *reporter) start(err error) (done chan struct{}) {
 	go func() {
 		defer func() {
 			if v := recover(); v != nil { // no caller could recover from it in this goroutine
-				slog.Error("deltaskip: OnError panicked", "panic", guard.Recovered(v), "err", err)
+				r.logger().Error("deltaskip: OnError panicked", "panic", guard.Recovered(v), "err", err)
 			}
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			delete(r.running, done)
 			close(done)
 		}()
-		r.onError(err)
+		r.onError(r.named(err))
 	}()
 	return done
 }

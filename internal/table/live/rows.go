@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 	"github.com/deltaskip/deltaskip/rows"
@@ -53,7 +53,9 @@ func (s *State) openDisk(tableID string) (err error) {
 	return nil
 }
 
-func (s *State) warn(text string) { cmp.Or(s.o.Logger, slog.Default()).Warn("deltaskip: " + text) }
+func (s *State) warn(text string) {
+	labels.Logger(s.o.Logger, s.o.Commit.Table, s.Head().Metadata).Warn("deltaskip: " + text)
+}
 
 func (r *rowCache) close() {
 	r.cache.Clear()

@@ -70,6 +70,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	shared := (*budget.Shared)(o.Commit.SharedLimit)
 	s := &State{o: o, log: log, memory: shared.Table(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
+	s.reporter.table = labels.Of(log)
 	s.files = fileindex.New(ctx, log, fileindex.Options{
 		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan,
 	})
@@ -121,7 +122,7 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 		return err
 	}
 	s.group.Start(head)
-	warnOfProperties(head.Metadata)
+	s.warnOfProperties(head.Metadata)
 	return s.openDisk(head.Metadata.ID)
 }
 
@@ -241,7 +242,7 @@ func (s *State) observe(ctx context.Context, e conflict.Event) {
 		return
 	}
 	s.Report(guard.Call(func() error {
-		o.Observe(ctx, e)
+		o.Observe(labels.WithName(ctx, s.reporter.table.Name()), e)
 		return nil
 	}))
 }
@@ -281,7 +282,7 @@ func (o observer) Observe(_ context.Context, e conflict.Event) {
 		o.s.Report(errtext.Errorf("deltaskip: collecting the offers of other writers: %w", e.Err))
 	case conflict.StormSeen, conflict.SparkSeen:
 		if o.s.o.Commit.Observer == nil { // no error, so not for OnError
-			slog.Warn(fmt.Sprint("deltaskip: ", e))
+			o.s.reporter.logger().Warn(fmt.Sprint("deltaskip: ", e))
 		}
 	case conflict.NotCompared:
 		o.s.Report(errtext.Errorf("deltaskip: unknown whether versions %d to %d were overwritten: %w",

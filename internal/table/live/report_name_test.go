@@ -1,0 +1,25 @@
+package live
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
+)
+
+func TestNamingKeepsTheTypesOfErrors(t *testing.T) {
+	r := reporter{table: new(labels.Table)}
+	r.table.Note("orders", nil)
+	for _, err := range []error{&conflict.OverwrittenError{}, &conflict.PanicError{}, &fs.PathError{Err: fs.ErrClosed}} {
+		if got := r.named(err); got != err {
+			t.Errorf("a %T has become a %T", err, got)
+		}
+		wrapped := fmt.Errorf("a job: %w", err)
+		if got := r.named(wrapped); !errors.Is(got, err) || got.Error() != wrapped.Error()+" (table orders)" {
+			t.Errorf("%q has become %q", wrapped, got)
+		}
+	}
+}
