@@ -46,13 +46,10 @@ func openService(ctx context.Context, store logstore.Store, mem memory.Allocator
 func openServiceWithin(
 	ctx context.Context, store logstore.Store, mem memory.Allocator, limit *conflict.SharedLimit,
 ) (_ *service, err error) {
-	if err := define(ctx, store); err != nil {
-		return nil, err
-	}
 	s := &service{memory: mem, recovering: semaphore.NewWeighted(1)}
 	options := conflict.GroupOptions{SharedLimit: limit}
 	options.Observer = &s.maintainer
-	s.committer, err = conflict.OpenCommitter(ctx, store, options)
+	s.committer, err = openAndAdopt(ctx, store, options)
 	if err != nil {
 		return nil, err
 	}

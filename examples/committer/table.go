@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -47,44 +48,83 @@ var layout = map[string]string{
 	conflict.SharedVersionsProperty: "true", // for any number of replicas
 }
 
-// define creates the table if there is none, and otherwise adopts it.
-func define(ctx context.Context, store logstore.Store) error {
+// openAndAdopt creates the table if there is none, and otherwise adopts it. Nearly every start finds a table that needs
+// no change, and opens it only once.
+func openAndAdopt(
+	ctx context.Context, store logstore.Store, options conflict.GroupOptions,
+) (*conflict.GroupCommitter, error) {
+	committer, err := conflict.OpenCommitter(ctx, store, options)
+	if errors.Is(err, deltalog.ErrNoTable) {
+		if err := createTable(ctx, store); err != nil {
+			return nil, err
+		}
+		committer, err = conflict.OpenCommitter(ctx, store, options)
+	}
+	if err != nil {
+		return nil, err
+	}
+	changed, err := adopt(ctx, committer, loggerFor(options.Table, committer.Head().Metadata))
+	if err == nil && !changed {
+		return committer, nil
+	}
+	committer.Close()
+	if err != nil {
+		return nil, err
+	}
+	return conflict.OpenCommitter(ctx, store, options)
+}
+
+// createTable does nothing if another replica was first.
+func createTable(ctx context.Context, store logstore.Store) error {
 	log := deltalog.Open(store, deltalog.Options{})
 	properties := map[string]string{"delta.enableDeletionVectors": "true", autoVacuum: "true"}
 	maps.Copy(properties, layout)
-	created, err := definition.Create(ctx, log, schema, definition.Options{Properties: properties})
-	if created || err != nil {
-		return err
+	_, err := definition.Create(ctx, log, schema, definition.Options{Properties: properties})
+	return err
+}
+
+// loggerFor returns a logger that names the table as the library does.
+func loggerFor(name string, metadata *action.Metadata) *slog.Logger {
+	if name == "" && metadata.TableName != nil {
+		name = *metadata.TableName
 	}
+	return slog.With("table", cmp.Or(name, metadata.ID))
+}
+
+// adopt gives the layout, including shared versions, to a small table that has none yet. A table whose owner has chosen
+// a key, a file size or clustering, or has turned shared versions off, is never changed.
+func adopt(ctx context.Context, committer *conflict.GroupCommitter, logger *slog.Logger) (changed bool, _ error) {
+	head := committer.Head()
+	if !head.Metadata.Enabled(autoVacuum) {
+		logger.Warn("unused files stay in this table: vacuum it regularly, or set " + autoVacuum + "=true")
+	}
+	properties := head.Metadata.Configuration
+	if properties["deltaskip.keys"] != "" {
+		return false, nil
+	}
+	chosen := properties["delta.targetFileSize"] != "" || properties[conflict.SharedVersionsProperty] == "false"
+	adoptable := !chosen && head.Domains["delta.clustering"] == nil
+	if adoptable {
+		small, err := isSmall(ctx, committer.Log())
+		if err != nil {
+			return false, err
+		}
+		adoptable = small
+	}
+	if !adoptable {
+		logger.Warn("for cheaper MERGEs, set these table properties, and compact", "properties", layout)
+		return false, nil
+	}
+	logger.Info("setting the table's layout", "properties", layout)
+	return true, setLayout(ctx, committer.Log().Store())
+}
+
+func setLayout(ctx context.Context, store logstore.Store) error {
 	table, err := deltaskip.Open(ctx, store, deltaskip.Options{NoMaintenance: true})
 	if err != nil {
 		return err
 	}
 	defer table.Close()
-	return adopt(ctx, table)
-}
-
-// adopt gives the layout, including shared versions, to a small table that has none yet. A table whose owner has chosen
-// a key, a file size or clustering, or has turned shared versions off, is never changed.
-func adopt(ctx context.Context, table *deltaskip.Table) error {
-	head := table.Head()
-	if !head.Metadata.Enabled(autoVacuum) {
-		slog.Warn("unused files stay in this table: vacuum it regularly, or set " + autoVacuum + "=true")
-	}
-	properties := head.Metadata.Configuration
-	if properties["deltaskip.keys"] != "" {
-		return nil
-	}
-	small, err := isSmall(ctx, table)
-	if err != nil {
-		return err
-	}
-	chosen := properties["delta.targetFileSize"] != "" || properties[conflict.SharedVersionsProperty] == "false"
-	if !small || chosen || head.Domains["delta.clustering"] != nil {
-		slog.Warn("for cheaper MERGEs, set these table properties, and compact", "properties", layout)
-		return nil
-	}
-	slog.Info("setting the table's layout", "properties", layout)
 	_, err = table.SetProperties(ctx, layout)
 	if errors.Is(err, conflict.ErrTransaction) { // a catalog or a short retention rules out shared versions
 		unshared := maps.Clone(layout)
@@ -94,8 +134,8 @@ func adopt(ctx context.Context, table *deltaskip.Table) error {
 	return err
 }
 
-func isSmall(ctx context.Context, table *deltaskip.Table) (bool, error) {
-	snapshot, err := table.Snapshot(ctx)
+func isSmall(ctx context.Context, log *deltalog.Log) (bool, error) {
+	snapshot, err := log.Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
 		return false, err
 	}
