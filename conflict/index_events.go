@@ -70,7 +70,8 @@ func (e Scanned) String() string {
 	text := fmt.Sprintf("a selection of files has scanned version %d, ", e.Version)
 	switch e.Reason {
 	case fileindex.ReasonMemory:
-		return text + "because the index lacks memory: raise IndexOptions.MaxBytes, or MaxFileBytes of a table"
+		return text + "because the index lacks memory: raise IndexOptions.MaxBytes, or MaxFileBytes of a table, " +
+			"or set a larger SharedLimit"
 	case fileindex.ReasonOldVersion:
 		return text + "because the index no longer has it: select files soon after Begin"
 	case fileindex.ReasonCheckpoint:
