@@ -15,10 +15,10 @@ const (
 	defaultJobs = 4
 	// stallTime is how long a job may wait for a response, or for its commit, before it stops counting.
 	stallTime = 5 * time.Second
-	// longestTurn is after how long any job stops counting. Some stalls can't be seen, such as those of a local disk,
+	// countedFor is how long a job counts at most. Some stalls can't be seen, such as those of a local disk,
 	// and compactions that take hours must not starve the checkpoints of other tables.
-	longestTurn = 5 * time.Minute
-	watchEvery  = time.Second
+	countedFor = 5 * time.Minute
+	watchEvery = time.Second
 )
 
 // ErrNoPlace matches the error of a job whose context has ended in the queue.
@@ -91,7 +91,7 @@ func (p *Place) BeginWait() (end func()) {
 func (p *Place) watch() {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
-	for began := time.Now(); time.Since(began) < longestTurn; {
+	for began := time.Now(); time.Since(began) < countedFor; {
 		select {
 		case <-p.released:
 			return

@@ -57,7 +57,7 @@ func TestCallsOfOtherTablesOnlyTakeSpareMemory(t *testing.T) {
 func responsive() time.Duration { return 0 }
 
 // Invariant 5.
-func TestSlowJobKeepsItsPlaceForOneTurn(t *testing.T) {
+func TestSlowJobStopsCounting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewShared(0, 1)
 		job := Job{Silence: responsive}
@@ -71,7 +71,7 @@ func TestSlowJobKeepsItsPlaceForOneTurn(t *testing.T) {
 		next, _ := s.AwaitPlace(t.Context(), job)
 		next.Release()
 		slow.Release()
-		if waited := time.Since(began); waited != longestTurn || s.places.running != 0 {
+		if waited := time.Since(began); waited != countedFor || s.places.running != 0 {
 			t.Errorf("waited for %v, and %d places are still taken", waited, s.places.running)
 		}
 	})
