@@ -77,11 +77,12 @@ func NewFleet(c FleetConfig) (*Fleet, error) {
 	if err := c.Complete(); err != nil {
 		return nil, fmt.Errorf("kafka: %w", err)
 	}
+	limit := conflict.NewSharedLimit(c.CacheBytes, maxJobs)
 	return &Fleet{
 		config:  c,
 		health:  &health{metrics: metrics.NewSet()},
-		batches: newBatchPool(c.BatchBytes),
-		limit:   conflict.NewSharedLimit(c.CacheBytes, maxJobs),
+		batches: newBatchPool(c.BatchBytes, limit),
+		limit:   limit,
 		sinks:   map[string]*Sink{},
 	}, nil
 }

@@ -2,8 +2,12 @@ package kafka
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
 const (
@@ -26,28 +30,37 @@ const unlimited = 1 << 52
 type batchPool struct {
 	limit   int64        // bytes
 	lent    atomic.Int64 // more bytes, which the caches of tables don't need
-	used    atomic.Int64
+	caches  *budget.Shared
 	tables  atomic.Int64  // that have a running attempt
 	commits chan struct{} // has an element for each commit that has its turn
+
+	adding sync.Mutex // keeps the changes of used in order for caches
+	used   atomic.Int64
 }
 
-func newBatchPool(batchBytes int64) *batchPool {
-	return &batchPool{limit: 2 * min(batchBytes, unlimited), commits: make(chan struct{}, maxCommits)}
-}
-
-// limitWith returns the limit with the bytes that a table's cache doesn't need. If there are other tables, their caches
-// may use these bytes instead.
-func (p *batchPool) limitWith(lent int64) int64 {
-	if p.tables.Load() > 1 {
-		return p.limit
+func newBatchPool(batchBytes int64, caches *conflict.SharedLimit) *batchPool {
+	return &batchPool{
+		limit:   2 * min(batchBytes, unlimited),
+		caches:  (*budget.Shared)(caches),
+		commits: make(chan struct{}, maxCommits),
 	}
-	return p.limit + lent
+}
+
+// borrowable returns by how much the batches may exceed the limit. All tables lend the same half of the caches.
+func (p *batchPool) borrowable() int64 { return min(p.lent.Load(), p.caches.Bytes()/2) }
+
+// add counts the bytes of a batch, or releases them if they are negative. The caches give up only what is in use.
+func (p *batchPool) add(bytes int64) {
+	p.adding.Lock()
+	defer p.adding.Unlock()
+	excess := p.used.Add(bytes) - p.limit
+	p.caches.SetLent(max(min(excess, p.borrowable()), 0))
 }
 
 // wantsBack reports whether a batch of this size has to be committed now.
 func (p *batchPool) wantsBack(bytes int64) bool {
 	const sharesPerTable = 4 // two batches, which together have half of what the table would get of the limit
-	limit := p.limitWith(p.lent.Load())
+	limit := p.limit + p.borrowable()
 	return p.used.Load() >= limit && bytes >= limit/(sharesPerTable*max(p.tables.Load(), 1))
 }
 
@@ -76,7 +89,7 @@ func (a *attempt) fullBatchBytes() int64 {
 	if a.tableInterval() == 0 || a.config.BatchBytes < defaultBatchBytes {
 		return a.config.BatchBytes
 	}
-	return a.fleet.batches.limitWith(a.lentBytes())
+	return a.fleet.batches.limit + a.lentBytes()
 }
 
 // shareMemory counts the batch in the pool, and gives memory back if the pool is full. It waits for the running commit
@@ -110,7 +123,7 @@ type backgroundCommit struct {
 
 // setFilling records the size of the batch that is being filled.
 func (c *backgroundCommit) setFilling(bytes int64) {
-	c.pool.used.Add(bytes - c.filling)
+	c.pool.add(bytes - c.filling)
 	c.filling = bytes
 }
 
@@ -127,7 +140,7 @@ func (c *backgroundCommit) start(commit func() error) {
 		if overdue.Stop() {
 			endTurn()
 		}
-		c.pool.used.Add(-bytes)
+		c.pool.add(-bytes)
 		close(c.done)
 	}()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
 // Invariant 4.
@@ -31,18 +32,44 @@ func TestAllTablesShareOneLimit(t *testing.T) {
 }
 
 // Invariant 4.
-func TestBatchesLeaveTheCacheToOtherTables(t *testing.T) {
-	a := attemptWithInterval("2s", Config{BatchBytes: defaultBatchBytes, CacheBytes: 256 << 20})
-	a.fleet.batches.tables.Store(2)
-	if got := a.fullBatchBytes(); got != 2*defaultBatchBytes {
-		t.Errorf("a batch may have %d MiB", got>>20)
-	}
+func TestBatchesOfSeveralTablesBorrowFromTheCaches(t *testing.T) {
+	const tables, wanted = 3, 200 << 20
+	synctest.Test(t, func(t *testing.T) {
+		a := attemptWithInterval("2s", Config{BatchBytes: defaultBatchBytes, CacheBytes: 256 << 20})
+		pool := a.fleet.batches
+		pool.tables.Store(tables)
+		pool.lent.Store(tables * a.lentBytes())
+		cached := int64(wanted)
+		var cache *budget.Handle
+		cache = pool.caches.Handle(budget.Files, func(bytes int64) {
+			cached -= bytes
+			cache.Set(cached)
+		})
+		cache.Set(wanted)
+
+		full := a.fullBatchBytes()
+		c := &backgroundCommit{pool: pool}
+		c.setFilling(full)
+		synctest.Wait()
+		if full != 192<<20 || cached > 128<<20 || !pool.wantsBack(full) {
+			t.Errorf("the batch has %d MiB, and the cache %d; full: %t", full>>20, cached>>20, pool.wantsBack(full))
+		}
+
+		c.start(func() error { return nil })
+		synctest.Wait()
+		cached = wanted
+		cache.Set(wanted)
+		synctest.Wait()
+		if cached != wanted {
+			t.Errorf("after the commit, the cache may have only %d MiB", cached>>20)
+		}
+	})
 }
 
 // Invariant 6.
 func TestHangingCommitsLetOthersGoOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pool := newBatchPool(1)
+		pool := newBatchPool(1, new(conflict.SharedLimit))
 		hangs := make(chan error)
 		for range 2 * maxCommits {
 			c := &backgroundCommit{pool: pool}
@@ -65,7 +92,8 @@ func TestHangingCommitsLetOthersGoOn(t *testing.T) {
 
 func attemptWithInterval(interval string, c Config) *attempt {
 	metadata := &action.Metadata{Configuration: map[string]string{conflict.IntervalProperty: interval}}
-	s := &Sink{config: c, fleet: &Fleet{batches: newBatchPool(c.BatchBytes)}}
+	limit := conflict.NewSharedLimit(c.CacheBytes, maxJobs)
+	s := &Sink{config: c, fleet: &Fleet{batches: newBatchPool(c.BatchBytes, limit)}}
 	return &attempt{Sink: s, head: &deltalog.Head{Metadata: metadata}}
 }
 

@@ -44,6 +44,7 @@ type Shared struct {
 	holders  map[*Handle]struct{}
 	used     [classes]int64
 	tables   int64 // that are open
+	lent     int64 // see SetLent
 	evicting bool  // the goroutine is running
 	overrun  bool  // the limit was exceeded since that goroutine last listed the holders
 }
@@ -79,6 +80,18 @@ func (s *Shared) addTables(n int64) {
 	s.tables += n
 	s.grown(n * tableBytes)
 }
+
+// SetLent records how many bytes of the limit are in use outside the tables. The caches make room for them.
+func (s *Shared) SetLent(bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	growth := bytes - s.lent
+	s.lent = bytes
+	s.grown(growth)
+}
+
+// available returns the bytes that aren't lent. The caller holds mu.
+func (s *Shared) available() int64 { return max(s.Bytes(), s.lent) - s.lent }
 
 // A Handle counts one cache against a shared limit. The limit refers to the cache only while that holds bytes. The
 // methods do nothing on a nil Handle, and may be called under any lock.
@@ -144,7 +157,7 @@ func (s *Shared) grown(growth int64) {
 
 // excess returns by how much the caches exceed their part of the limit. The caller holds mu.
 func (s *Shared) excess() int64 {
-	room := max(s.Bytes(), 0)
+	room := s.available()
 	room -= min(s.tables*tableBytes, room/4)
 	room -= room / reserveShare
 	return s.used[Commits] + s.used[Files] + s.used[Rows] - room
@@ -189,7 +202,7 @@ func (s *Shared) nextRound() (victims []victim) {
 func (s *Shared) owed(h *Handle) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	limit := max(s.Bytes(), 0)
+	limit := s.available()
 	wanted := s.excess() + limit/batchShare
 	if time.Since(time.Unix(0, h.usedAt.Load())) >= IdleTime {
 		return wanted
