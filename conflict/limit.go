@@ -9,6 +9,8 @@ import "github.com/deltaskip/deltaskip/internal/engine/budget"
 // Its bytes cover what the tables keep between calls: indexes of files, recent commits, and caches of data files. An
 // index may take half. When memory is short, the least recently used caches are evicted. Calls and jobs in flight need
 // memory on top of that. Allow at least 256 KiB for each open table, because about 64 KiB of it can't be evicted.
+// Neither can the record of recent commits that detects overwrites. It takes about 100 bytes for each commit of the
+// table's last five busy minutes.
 //
 // Its jobs are compactions and scheduled checkpoints, including those of a compaction.Schedule and a
 // maintenance.Schedule that use the committer or its log. Commits don't wait for queued jobs. A job doesn't count while

@@ -48,6 +48,8 @@ type Options struct {
 	// depend on any other feature is a conflict.
 	Features []string
 	// Cache keeps winners from one check to the next; nil means that the checker has its own cache of 64 MiB.
+	// Each committer also keeps its own recent commits: up to the size of the cache, and at most 64 MiB. So a shared
+	// cache doesn't bound many committers. A [SharedLimit] does.
 	Cache    *WinnerCache
 	Observer Observer // nil means none
 	Workers  int      // batches evaluated, or files read, at once; 0 means GOMAXPROCS

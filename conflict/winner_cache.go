@@ -22,6 +22,8 @@ const (
 // many transactions reads each commit once. It is safe for concurrent use, and several [Checker] values may share it. A
 // caller that needs a commit which is already being read waits for that read. Commits are identified by table, version,
 // and the file's size, time and etag, because a table may be recreated in the same place.
+//
+// Its size doesn't include the recent commits that each committer keeps: see Options.Cache.
 type WinnerCache struct {
 	budget int64
 
