@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -454,6 +455,23 @@ type listed struct {
 	mu      sync.Mutex
 	commits []deltalog.CommitFile // only appended to, never modified: callers hold parts of it
 	basis   ledger.Basis          // of commits
+	handle  *budget.Handle        // may be nil
+}
+
+// set replaces the commits. The caller holds mu.
+func (l *listed) set(commits []deltalog.CommitFile) {
+	const commitBytes = 200 // with its name and its ETag
+	l.commits = commits
+	l.handle.Touch()
+	l.handle.Set(commitBytes * int64(len(commits)))
+}
+
+// leaveLimit stops counting the commits.
+func (l *listed) leaveLimit() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.handle.Set(0)
+	l.handle = nil
 }
 
 // dropOutdated forgets the commits if the log has contradicted them.
@@ -461,7 +479,7 @@ func (l *listed) dropOutdated(log *deltalog.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.commits) == 0 || l.basis.Outdated() {
-		l.commits = nil
+		l.set(nil)
 		l.basis = viewOps.Ledger(log).Basis()
 	}
 }
@@ -537,11 +555,11 @@ func (l *listed) extend(after int64, now []deltalog.CommitFile) ([]deltalog.Comm
 		return nil, false // also if another goroutine has replaced the commits meanwhile
 	}
 	if known := int64(len(l.commits)) - at; known < int64(len(now)) {
-		l.commits = append(l.commits, now[known:]...)
+		l.set(append(l.commits, now[known:]...))
 	}
 	files := slices.Clip(l.commits[from:])
 	if n := len(l.commits); n > maxListed {
-		l.commits = slices.Clone(l.commits[n-maxListed/2:])
+		l.set(slices.Clone(l.commits[n-maxListed/2:]))
 	}
 	return files, true
 }
@@ -551,12 +569,12 @@ func (l *listed) remember(files []deltalog.CommitFile) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(files) > len(l.commits) {
-		l.commits = slices.Clip(files[max(0, len(files)-maxListed):])
+		l.set(slices.Clip(files[max(0, len(files)-maxListed):]))
 	}
 }
 
 func (l *listed) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.commits = nil
+	l.set(nil)
 }

@@ -11,6 +11,8 @@ func (c *Committer) join(limit *budget.Shared) {
 	}
 	c.checker.o.Cache.join(limit)
 	c.tail.handle = limit.Handle(budget.Commits, c.tail.evict)
+	listing := c.checker.listed
+	listing.handle = limit.Handle(budget.Commits, func(int64) { listing.forget() })
 	c.backlog.Share(limit)
 	leave := limit.Join()
 	c.leaveLimit = func() {
@@ -18,6 +20,7 @@ func (c *Committer) join(limit *budget.Shared) {
 			c.checker.o.Cache.Close()
 		}
 		c.tail.leaveLimit()
+		listing.leaveLimit()
 		leave()
 	}
 }
