@@ -212,6 +212,9 @@ func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64)
 //
 // Files that another program has clustered are left to it, unless Purge is set and they have deleted rows. A table that
 // is managed by a catalog is rejected, unless the catalog allows its clients to compact.
+//
+// With a [conflict.SharedLimit], Compact first waits for other jobs, unless it is a dry run. If ctx ends or the table
+// is closed meanwhile, it fails without a change.
 func (t *Table) Compact(ctx context.Context, o CompactOptions) (CompactResult, error) {
 	return compaction.Run(ctx, t.live, o)
 }

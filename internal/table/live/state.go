@@ -62,6 +62,7 @@ type State struct {
 	reporter   reporter
 	background background
 	abort      context.CancelFunc // ends table.Life
+	markClosed context.CancelFunc // ends table.open
 }
 
 // New returns the state of the table with a log. Add its jobs, and then call Open. ctx only gives its values to jobs.
@@ -82,6 +83,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
 	s.table.Name = o.Commit.Table
 	s.table.Life, s.abort = context.WithCancel(context.WithoutCancel(ctx))
+	s.table.open, s.markClosed = context.WithCancel(context.Background())
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.Readers = &s.table.readers
@@ -154,6 +156,7 @@ func (s *State) Close() {
 		s.group.Shutdown(s.table.Life)
 	}
 	s.background.close()
+	s.markClosed()
 	s.table.Cleanups.Wait()
 	s.reporter.close()
 	s.files.Close()

@@ -41,6 +41,7 @@ type Table struct {
 	// Changed is told of each change of rows that a call has committed; it may be nil.
 	Changed func(*conflict.Transaction)
 
+	open     context.Context // ends with Close; Life only does if Close runs out of time
 	versions Versions
 	readers  Readers
 	watched  watched
@@ -70,6 +71,7 @@ type Versions interface {
 // NewTable returns a table with the cache of its source, if that has one.
 func NewTable(v Versions, source rows.Source, zone *time.Location, report func(error)) *Table {
 	t := &Table{versions: v, Source: source, Zone: zone, Report: report, Life: context.Background()}
+	t.open = context.Background()
 	t.Vectors = &filecache.VectorCosts{}
 	if t.Cache = filecache.Of(source.Table); t.Cache != nil {
 		t.Vectors = &t.Cache.Vectors
@@ -79,10 +81,19 @@ func NewTable(v Versions, source rows.Source, zone *time.Location, report func(e
 
 // AwaitPlace waits until a compaction may begin. Only [Versions] with a log can share a limit with other tables.
 func (t *Table) AwaitPlace(ctx context.Context) (*budget.Place, error) {
-	if v, ok := t.versions.(interface{ Log() *deltalog.Log }); ok {
-		return backlog.AwaitPlace(ctx, v.Log(), nil)
+	v, ok := t.versions.(interface{ Log() *deltalog.Log })
+	if !ok {
+		return nil, nil
 	}
-	return nil, nil
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(t.open, cancel)
+	defer stop()
+	place, err := backlog.AwaitPlace(waiting, v.Log(), nil)
+	if err != nil && ctx.Err() == nil {
+		return nil, conflict.ErrClosed
+	}
+	return place, err
 }
 
 // FilesAt is [Versions].FilesAt.

@@ -118,6 +118,27 @@ func TestQueuedCheckpointHoldsNeitherWritersNorClose(t *testing.T) {
 	})
 }
 
+func TestQueuedCompactEndsWithItsContextOrItsTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit := budget.NewShared(0, 1)
+		other := budget.Job{Silence: func() time.Duration { return 0 }}
+		defer must(limit.AwaitPlace(t.Context(), other)).Release()
+		var o deltaskip.Options
+		o.Commit.SharedLimit = (*conflict.SharedLimit)(limit)
+		table := must(deltaskip.Open(t.Context(), neglected(t), o))
+		time.AfterFunc(90*time.Second, table.Close) // during the second call
+
+		for _, want := range []error{context.DeadlineExceeded, conflict.ErrClosed, conflict.ErrClosed} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			result, err := table.Compact(ctx, deltaskip.CompactOptions{})
+			cancel()
+			if !errors.Is(err, want) || result.Version != -1 {
+				t.Errorf("got version %d and %v, want %v", result.Version, err, want)
+			}
+		}
+	})
+}
+
 // The limit covers the commits and the indexes of committers, also if they have a cache of the caller.
 func TestCommittersStayWithinSharedLimit(t *testing.T) {
 	const tables, commits, files, bytes = 12, 3, 1000, 4 << 20
