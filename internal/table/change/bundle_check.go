@@ -215,7 +215,7 @@ func (v *View) partsOnlyIn(ctx context.Context, own, other []File) (parts []file
 			marked = append(marked, &filePart{Add: f.Add})
 		}
 	}
-	err = eachFile(ctx, maxPagedFiles, marked, func(ctx context.Context, p *filePart) error {
+	err = eachFile(ctx, pagedFilesAtOnce(v.Source), marked, func(ctx context.Context, p *filePart) error {
 		here, err := v.Source.Vector(ctx, p.DeletionVector, -1)
 		if err != nil {
 			return err

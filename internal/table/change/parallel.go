@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -20,6 +21,15 @@ const (
 	maxOpenFiles  = 64
 	maxPagedFiles = 512
 )
+
+// pagedFilesAtOnce returns of how many files some pages are read at once. A disk has no round trips to save, and each
+// of its files takes a descriptor.
+func pagedFilesAtOnce(source rows.Source) int {
+	if logstore.IsLocal(source.Table) {
+		return maxOpenFiles
+	}
+	return maxPagedFiles
+}
 
 // eachFile calls f for several files at once, and stops at the first error. f reserves its own memory.
 func eachFile[T any](ctx context.Context, atOnce int, files []T, f func(context.Context, T) error) error {
@@ -44,8 +54,9 @@ func eachInBudget[T any](
 		return memory.Next(ctx, budget.Need{Kind: budget.File, Bytes: bytes})
 	}
 	ctx = context.WithValue(ctx, memoryKey{}, memory)
+	atOnce := cmp.Or(workers, pagedFilesAtOnce(x.table.Source))
 	whole := semaphore.NewWeighted(maxOpenFiles)
-	return eachReserved(ctx, cmp.Or(workers, maxPagedFiles), files, reserve, func(ctx context.Context, file T) error {
+	return eachReserved(ctx, atOnce, files, reserve, func(ctx context.Context, file T) error {
 		if size(file) != 0 {
 			if err := whole.Acquire(ctx, 1); err != nil {
 				return err

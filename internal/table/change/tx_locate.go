@@ -88,7 +88,7 @@ func (l *locator) fetch(ctx context.Context, parts []filePart, room *room) (all 
 	var mu sync.Mutex
 	atOnce := maxOpenFiles
 	if l.search != nil {
-		atOnce = maxPagedFiles
+		atOnce = pagedFilesAtOnce(l.view.Source)
 	}
 	err = eachFile(ctx, atOnce, parts, func(ctx context.Context, part filePart) error {
 		some, err := l.fetchPart(ctx, part, room)
