@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -20,4 +21,19 @@ func TestSharedLimitEvictsTheListing(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestEvictionHidesNoRestoreFromACollector(t *testing.T) {
+	store := newTable(t)
+	c := newCommitter(t, store, CommitOptions{})
+	for _, name := range []string{"a", "b"} {
+		mustCommit(t, c, readTxn(t, store), add(name))
+	}
+	offered := &offeredTxn{TableID: c.Head().Metadata.ID, ReadVersion: 1, ReadTxnID: "of a commit that is gone"}
+	for _, want := range []string{"restored", "evicted"} {
+		if _, err := c.contenderOf(offered, c.Head(), ""); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want a refusal with %q", err, want)
+		}
+		c.tail.evict(maxRemembered)
+	}
 }

@@ -231,6 +231,8 @@ func (c *Committer) contenderOf(f *offeredTxn, head *deltalog.Head, definition s
 	switch {
 	case f.TableID != head.Metadata.ID, restored:
 		return x, errors.New("the offer is for another table, or for one that was restored from a backup since")
+	case read == nil && c.tail.mayHaveEvicted(f.ReadVersion): // a restore would go unnoticed
+		return x, errors.New("the collector has evicted the version that the transaction read")
 	case f.Definition != definition || !c.shares(head.Protocol, head.Metadata):
 		return x, errRedefined
 	}

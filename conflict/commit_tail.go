@@ -44,6 +44,7 @@ type tail struct {
 	wholeBytes    int64     // of the commits that are kept as a whole
 	reducedBytes  int64     // of what is left of older ones
 	olderNeeded   bool      // a transaction has read one of the older versions, or one before them
+	evictedBefore int64     // earlier versions may have been evicted
 	end           logEnd    // the latest observation, by any transaction
 	movedAt       time.Time // when the newest version was in the log, by the machine's clock
 
@@ -326,6 +327,7 @@ func (t *tail) evict(bytes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	target := max(t.wholeBytes+t.reducedBytes-bytes, 0)
+	t.evictedBefore = t.newest()
 	t.reduce(target / 2)
 	if t.wholeBytes+t.reducedBytes <= target {
 		return
@@ -333,6 +335,13 @@ func (t *tail) evict(bytes int64) {
 	movedAt := t.movedAt // nothing was learned about the log
 	t.restart(tailVersion{state: t.stateOf(t.newest())}, t.newest(), t.table)
 	t.movedAt = movedAt
+}
+
+// mayHaveEvicted reports whether the tail may lack a version only because other caches needed its memory.
+func (t *tail) mayHaveEvicted(version int64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return version < t.evictedBefore
 }
 
 // leaveLimit stops counting the tail, so that the limit doesn't keep a closed committer alive.
