@@ -55,7 +55,8 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 		table := live.NewTable(versions, s.Committer.DataFiles(), s.Zone, s.report)
 		s.auto = compaction.NewAuto(table)
 	}
-	return guard.Call(func() error { return s.auto.After(ctx, version) })
+	err := guard.Call(func() error { return s.auto.After(ctx, version) })
+	return labels.Of(s.Committer.Log()).Named(err)
 }
 
 func (s *Schedule) report(err error) {

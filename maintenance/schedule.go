@@ -52,5 +52,5 @@ func (s *Schedule) After(
 	if written != nil && err == nil {
 		s.outlook.LookAhead(ctx, logger(), log, clock(o.Now))
 	}
-	return written, err
+	return written, labels.Of(log).Named(err)
 }

@@ -28,7 +28,7 @@ func TestAlertsNameTheTable(t *testing.T) {
 		check(t, err)
 		start(t, store, 1)
 	})
-	if !strings.Contains(logged.String(), "ERROR maintenance") {
+	if !strings.Contains(logged.String(), "ERROR maintenance") || !strings.Contains(logged.String(), "(table orders)") {
 		t.Errorf("the failed checkpoint is missing in: %s", &logged)
 	}
 	for line := range strings.Lines(logged.String()) {

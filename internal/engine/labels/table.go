@@ -2,7 +2,11 @@ package labels
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"go/token"
 	"log/slog"
+	"reflect"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -47,6 +51,23 @@ func (t *Table) Name() string {
 		return ""
 	}
 	return cmp.Or(load(&t.given), load(&t.own))
+}
+
+// Named adds the table's name to the message of an error. An error of an exported type stays as it is, because a
+// wrapper would hide it from the type switches of programs.
+func (t *Table) Named(err error) error {
+	if err == nil || err == context.Canceled || err == context.DeadlineExceeded { // programs compare these
+		return err
+	}
+	kind := reflect.TypeOf(err)
+	if kind.Kind() == reflect.Pointer {
+		kind = kind.Elem()
+	}
+	name := t.Name()
+	if name == "" || token.IsExported(kind.Name()) {
+		return err
+	}
+	return fmt.Errorf("%w (table %s)", err, name)
 }
 
 // update allocates only for a new name, because it runs for every transaction.

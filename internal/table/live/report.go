@@ -2,11 +2,8 @@ package live
 
 import (
 	"errors"
-	"fmt"
-	"go/token"
 	"log/slog"
 	"maps"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -46,20 +43,6 @@ func (r *reporter) report(err error) {
 
 func (r *reporter) logger() *slog.Logger { return labels.Logger(nil, r.table.Name(), nil) }
 
-// named adds the table's name to the message of an error. An error of an exported type stays as it is, because a
-// wrapper would hide it from the type switches of programs.
-func (r *reporter) named(err error) error {
-	kind := reflect.TypeOf(err)
-	if kind.Kind() == reflect.Pointer {
-		kind = kind.Elem()
-	}
-	name := r.table.Name()
-	if name == "" || token.IsExported(kind.Name()) {
-		return err
-	}
-	return fmt.Errorf("%w (table %s)", err, name)
-}
-
 func (r *reporter) start(err error) (done chan struct{}) {
 	done = make(chan struct{})
 	r.mu.Lock()
@@ -78,7 +61,7 @@ func (r *reporter) start(err error) (done chan struct{}) {
 			delete(r.running, done)
 			close(done)
 		}()
-		r.onError(r.named(err))
+		r.onError(r.table.Named(err))
 	}()
 	return done
 }

@@ -14,11 +14,11 @@ func TestNamingKeepsTheTypesOfErrors(t *testing.T) {
 	r := reporter{table: new(labels.Table)}
 	r.table.Note("orders", nil)
 	for _, err := range []error{&conflict.OverwrittenError{}, &conflict.PanicError{}, &fs.PathError{Err: fs.ErrClosed}} {
-		if got := r.named(err); got != err {
+		if got := r.table.Named(err); got != err {
 			t.Errorf("a %T has become a %T", err, got)
 		}
 		wrapped := fmt.Errorf("a job: %w", err)
-		if got := r.named(wrapped); !errors.Is(got, err) || got.Error() != wrapped.Error()+" (table orders)" {
+		if got := r.table.Named(wrapped); !errors.Is(got, err) || got.Error() != wrapped.Error()+" (table orders)" {
 			t.Errorf("%q has become %q", wrapped, got)
 		}
 	}
