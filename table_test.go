@@ -154,7 +154,6 @@ func TestBeginWhereTakesNoRequest(t *testing.T) {
 		ask()
 		if trips, sent := distant.Trips(func() {
 			for range 10 {
-				synctest.Wait() // the queue would take a caller that is back too early for a second one, and linger
 				ask()
 				mustAppend(t, table, 1000)
 			}

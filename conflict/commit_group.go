@@ -277,17 +277,20 @@ func alike(a, b *member) bool {
 func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 	g.dequeued(members...)
 	var took time.Duration
+	finish := func() {}
 	for waiting := members; len(waiting) > 0; {
+		finish() // the callers of one unit don't wait for the next
 		id := waiting[0].candidate.info.TxnID()
 		if len(waiting) > 1 {
 			id = g.c.o.NewID()
 		}
 		u := g.c.unit(id, waiting...)
-		u.commit(g.cleanups.Adopt(g.life))
+		finish = u.decide(g.cleanups.Adopt(g.life))
 		took = max(took, u.pacer.WriteTime)
 		waiting = u.postponed
 	}
-	return gather.Outcome[*member]{Took: took, Away: g.absence.Answered(len(members), took, g.c.o.Clock.Now())}
+	away := g.absence.Answered(len(members), took, g.c.o.Clock.Now())
+	return gather.Outcome[*member]{Took: took, Away: away, Answer: finish}
 }
 
 // Validate returns the error with which [GroupCommitter.Commit] would reject a transaction before its first attempt,

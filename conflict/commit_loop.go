@@ -54,6 +54,9 @@ type unit struct {
 	vectorsNamed  []deletionvector.PackedFile // those that the last write names
 
 	notices []*notice.Notice // by which vacuums spare the members' files
+
+	holdsAnswers bool      // nothing but tidying is left, so the queue may count the callers before they go on
+	held         []*ticket // of members whose answers have yet to be delivered
 }
 
 func (c *Committer) unit(id string, members ...*member) *unit {
@@ -67,22 +70,46 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 	}
 }
 
-// commit commits the members. Every member gets an answer, or is postponed. Each step may do either, which removes the
-// member: the unit is done when none is left.
+// commit decides the members, and tidies up.
 func (u *unit) commit(ctx context.Context) {
+	finish := u.decide(ctx)
+	finish()
+}
+
+// decide commits the members. The caller must call finish at once. It delivers the last answers, and then tidies up,
+// which may wait for the store.
+func (u *unit) decide(ctx context.Context) (finish func()) {
 	ctx, end := labels.Begin(ctx, labels.Commit, u.c.o.Table, u.members[0].candidate.txn.Metadata)
-	defer end()
-	defer u.deleteUnusedVectors(ctx)
-	defer u.withdrawNotices(ctx)
-	ctx, release := u.doubt.within(ctx)
-	defer release()
-	defer func() {
-		if err := recovered(recover()); err != nil {
-			u.failAll(err)
+	limited, release := u.doubt.within(ctx)
+	awaitLook := func() {}
+	finish = func() {
+		for _, t := range u.held {
+			t.deliver()
 		}
-	}()
-	defer u.c.lookForClaims(ctx, !u.blind() || u.interval() > 0)()
-	defer u.endClaim()
+		defer end()
+		defer u.deleteUnusedVectors(ctx)
+		defer u.withdrawNotices(ctx)
+		defer release()
+		defer u.failOnPanic()
+		defer awaitLook()
+		u.endClaim()
+	}
+	defer u.failOnPanic()
+	awaitLook = u.c.lookForClaims(limited, !u.blind() || u.interval() > 0)
+	u.takeSteps(limited)
+	return finish
+}
+
+// failOnPanic must be deferred.
+func (u *unit) failOnPanic() {
+	if err := recovered(recover()); err != nil {
+		u.failAll(err)
+	}
+}
+
+// takeSteps gives every member an answer, or postpones it. Each step may do either, which removes the member: the unit
+// is done when none is left.
+func (u *unit) takeSteps(ctx context.Context) {
 	if ctx.Err() != nil {
 		u.failAll(ctx.Err())
 		return
@@ -186,6 +213,7 @@ func (u *unit) attempt(ctx context.Context) raceStep {
 		} else {
 			u.lookForOffers(t.next)
 		}
+		u.holdsAnswers = true
 		for _, m := range slices.Clone(u.members) {
 			u.succeed(m, Committed{Version: t.next, TxnID: u.idOf(m), Written: commit})
 		}
@@ -369,7 +397,11 @@ func (u *unit) succeed(m *member, c Committed) {
 // answer removes a member from the unit once its answer is known, and notifies its caller.
 func (u *unit) answer(m *member) {
 	u.remove(m)
-	if m.ticket != nil {
+	switch {
+	case m.ticket == nil:
+	case u.holdsAnswers:
+		u.held = append(u.held, m.ticket)
+	default:
 		m.ticket.deliver()
 	}
 }
