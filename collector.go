@@ -159,7 +159,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 		return gather.Outcome[*collected]{}
 	}
 	tell := func(i int, unknown error) { staying[i].answer(Committed{}, unknown) }
-	ctx, stop := gather.Share(context.Background(), callers, gather.LeaveDelay, tell)
+	ctx, stop := gather.Share(context.Background(), callers, tell)
 	defer stop()
 	var committed Committed
 	var err error

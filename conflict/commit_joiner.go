@@ -34,11 +34,14 @@ type Joiner[Key comparable, Call any] struct {
 	Committer *GroupCommitter
 	// Build begins a transaction, and gives it the effect of some calls in their order, with all its files written. It
 	// runs in another goroutine than the calls, and must not commit. Its context has the values of the first call's,
-	// and ends as soon as one of the callers leaves. If it fails for several calls, it is tried with fewer.
+	// and ends a second after one of the callers has left, or when all have.
 	//
-	// To give a call a result of its own, store it in the call. Build may get a call again, so overwrite the result, and
-	// read it only after Commit has succeeded. If there is nothing to change, return the transaction without actions:
-	// it is checked and committed like any other. A nil transaction is an error.
+	// To give a call a result of its own, store it in the call. To refuse a call, skip it, and store the reason as its
+	// result. Build may get a call again, so overwrite the result, and read it only after Commit has succeeded. If
+	// there is nothing to change, return the transaction without actions: it is checked and committed like any other.
+	//
+	// An error is much slower than a refusal: the joiner halves the calls until one fails alone, and gives it the
+	// error. A nil transaction is an error.
 	//
 	// A txnId that doesn't come from [Transaction.Describe] gets a random suffix, because the next transaction with
 	// that id may have other calls.
@@ -50,8 +53,9 @@ type Joiner[Key comparable, Call any] struct {
 // Commit commits a call exactly once. keys name the rows that it reads or changes. They only affect speed, because
 // the committer finds all conflicts. Calls that were joined get the same [Committed].
 //
-// The errors are those of Build and of [GroupCommitter.Commit]. If ctx ends, the other calls go on. This one is then
-// left out of their transaction, unless that is being written: the error is an [*OutcomeUnknownError] in that case.
+// The errors are those of Build and of [GroupCommitter.Commit]. If ctx ends, the other calls go on. A transaction that
+// has both them and this call gets another second, so the call may still succeed. After that it is left out, unless the
+// transaction is being written: the error is an [*OutcomeUnknownError] in that case.
 func (j *Joiner[Key, Call]) Commit(ctx context.Context, keys []Key, call Call) (Committed, error) {
 	if j.Committer == nil || j.Build == nil {
 		return Committed{}, errors.New("conflict: a Joiner needs a Committer and a function Build")
@@ -67,10 +71,9 @@ func (j *Joiner[Key, Call]) Commit(ctx context.Context, keys []Key, call Call) (
 	var committed Committed
 	var gaveWay, races bool
 	attempt := func() (err error) {
-		c := &joinedCall[Key, Call]{ctx: ctx, keys: keys, call: call, limit: maxJoined}
+		c := &joinedCall[Key, Call]{ctx: ctx, keys: keys, call: call, alone: gaveWay}
 		if gaveWay {
 			races = !races
-			c.limit = 1
 		}
 		if races {
 			c.keys = nil
@@ -103,12 +106,12 @@ func (j *Joiner[Key, Call]) policy() retry.Policy {
 // await queues a call, and returns its answer.
 func (j *Joiner[Key, Call]) await(c *joinedCall[Key, Call]) (Committed, error) {
 	c.done = make(chan struct{})
-	j.start(j.keys.arrive(c))
+	j.start(j.keys.arrive(c, j.start))
 	select {
 	case <-c.done:
 	case <-c.ctx.Done():
 		j.start(j.keys.leave(c))
-		<-c.done // if a transaction has the call, its work ends now, too
+		<-c.done // if a transaction has the call, its work ends within gather.LeaveDelay
 	}
 	return c.committed, c.err
 }
@@ -133,12 +136,15 @@ func (j *Joiner[Key, Call]) runner(g *joinedGroup[Key, Call]) func() {
 		}
 		repeatable := func(err error) bool { return callsForRedo(err) && !g.givesWay() }
 		err := policy.Do(j.Committer.cleanups.Adopt(g.ctx), func() error { return j.attempt(g) }, repeatable)
-		if err != nil && g.givesWay() {
+		switch {
+		case err == nil:
+			return
+		case j.Committer.life.Err() != nil:
+			err = ErrClosed
+		case g.givesWay():
 			err = gaveWayError{err}
 		}
-		if err != nil {
-			j.finish(g, Committed{}, err)
-		}
+		j.finish(g, Committed{}, err)
 	}
 }
 
@@ -157,9 +163,6 @@ func callsForRedo(err error) bool {
 }
 
 // attempt finishes a group, or returns its conflict.
-//
-// A transaction is spoiled if one of its callers leaves before the write. The next one has only the more patient half
-// of the others. Otherwise a large group whose deadlines pass one by one would never commit.
 func (j *Joiner[Key, Call]) attempt(g *joinedGroup[Key, Call]) error {
 	for {
 		calls := j.keys.seal(g)
@@ -169,7 +172,6 @@ func (j *Joiner[Key, Call]) attempt(g *joinedGroup[Key, Call]) error {
 		}
 		committed, blamesCall, err := j.commit(g, calls)
 		blamesCall = blamesCall && !errors.Is(err, UnsupportedFeature) // that is about the table
-		spoiled := slices.ContainsFunc(calls, (*joinedCall[Key, Call]).hasLeft)
 		switch {
 		case err == nil, errors.Is(err, ErrOutcomeUnknown):
 		case callsForRedo(err):
@@ -178,17 +180,19 @@ func (j *Joiner[Key, Call]) attempt(g *joinedGroup[Key, Call]) error {
 			if g.losses < lossesToSplit || len(calls) == 1 {
 				return err
 			}
-			const suspect = true
-			j.keys.halve(g, suspect)
+			j.keys.suspect(g)
 			continue
 		case j.Committer.life.Err() != nil:
 			err = ErrClosed
-		case spoiled, blamesCall && len(calls) > 1:
+		case errors.Is(err, errSpoiled):
+			j.keys.retreat(g)
+			continue
+		case blamesCall && len(calls) > 1:
 			j.keys.unseal(g)
-			j.keys.halve(g, !spoiled)
+			j.keys.suspect(g)
 			continue
 		case blamesCall:
-			j.keys.isolateNext(g)
+			g.failedAlone = true
 		}
 		j.finish(g, committed, err)
 		return nil
@@ -198,6 +202,9 @@ func (j *Joiner[Key, Call]) attempt(g *joinedGroup[Key, Call]) error {
 func (j *Joiner[Key, Call]) finish(g *joinedGroup[Key, Call], committed Committed, err error) {
 	j.start(j.keys.finish(g, committed, err))
 }
+
+// errSpoiled means that a transaction was given up because a caller has left. No caller gets this error.
+var errSpoiled = errors.New("conflict: a joined call has left")
 
 // commit builds and commits the transaction of some calls. blamesCall says that one of them may have caused the error.
 func (j *Joiner[Key, Call]) commit(
@@ -209,17 +216,20 @@ func (j *Joiner[Key, Call]) commit(
 		callers[i] = c.ctx
 		values[i] = c.call
 	}
-	const leaveDelay = 0
-	ctx, stop := gather.Share(g.ctx, callers, leaveDelay, func(i int, unknown error) { j.keys.tell(calls[i], unknown) })
+	tell := func(i int, unknown error) { j.keys.tell(calls[i], unknown) }
+	ctx, stop := gather.Share(g.ctx, callers, tell)
 	defer stop()
 	txn, err := j.build(ctx, values)
+	if ctx.Err() != nil {
+		return Committed{}, false, errSpoiled
+	}
 	if err != nil {
 		return Committed{}, true, err
 	}
-	if slices.ContainsFunc(calls, (*joinedCall[Key, Call]).hasLeft) {
-		return Committed{}, false, context.Canceled
-	}
 	committed, err := j.Committer.Commit(ctx, txn)
+	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrOutcomeUnknown) {
+		return Committed{}, false, errSpoiled
+	}
 	return committed, errors.Is(err, ErrTransaction) || errors.Is(err, ErrConflict), err
 }
 

@@ -1,12 +1,13 @@
 package conflict
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 )
 
 const (
@@ -17,9 +18,6 @@ const (
 	missesToReserve = 2
 	// popularFor is the least time for which a key counts as popular after a transaction has had it.
 	popularFor = 15 * time.Second
-	// impatience is how near a deadline must be to count when a group is halved. Among later deadlines, age decides.
-	// Otherwise the oldest calls, whose deadlines are the first, would always be the ones to wait again.
-	impatience = time.Second
 )
 
 // A keyTable decides which calls of a [Joiner] run together, and gives them their answers. A key is busy while a group
@@ -27,7 +25,7 @@ const (
 //
 //	arrive ──► waiting ──► in a group ── seal ──► in a transaction ── finish ──► answered
 //	              ▲             │   ▲                   │
-//	              └─── halve ───┘   └───── unseal ──────┘
+//	              └── shrink ───┘   └───── unseal ──────┘
 //
 // Methods that return a group have just formed it, and the caller must run it. The zero keyTable works.
 type keyTable[Key comparable, Call any] struct {
@@ -35,6 +33,8 @@ type keyTable[Key comparable, Call any] struct {
 	waiting  []*joinedCall[Key, Call] // the oldest first
 	busy     map[Key]*joinedGroup[Key, Call]
 	reserved map[Key]bool
+	lapse    *time.Timer // of the reservation that lapses next; may be nil
+	onLapse  func()
 
 	recent, older map[Key]bool // the keys of finished groups, in two periods of popularFor
 	recentSince   time.Time
@@ -45,12 +45,13 @@ type joinedCall[Key comparable, Call any] struct {
 	ctx   context.Context
 	keys  []Key
 	call  Call
-	races bool // it has kept losing, and has let others have its keys
+	alone bool // it has kept losing, and joins no other call
+	races bool // it has also let others have its keys
 
 	// keyTable.mu protects these.
-	limit    int                     // of the calls in its group
 	group    *joinedGroup[Key, Call] // nil while the call waits
 	misses   int
+	lastRun  time.Duration // of the last group that had one of its keys
 	answered bool
 
 	done      chan struct{} // closed when the fields below are set
@@ -64,7 +65,13 @@ type joinedGroup[Key comparable, Call any] struct {
 	cancel  context.CancelFunc
 	hasKeys bool
 	races   bool // as its only call does
-	losses  int  // only the group's goroutine uses it
+	began   time.Time
+
+	// Once the group runs, only its goroutine uses these.
+	losses      int
+	suspects    int  // how many calls a search has left: the group's own, and then the first that wait
+	afterCommit bool // the search has committed some calls, so the error doesn't hit all
+	failedAlone bool // its only call may have caused the error
 
 	// keyTable.mu protects these.
 	calls  []*joinedCall[Key, Call]
@@ -74,14 +81,6 @@ type joinedGroup[Key comparable, Call any] struct {
 }
 
 func (c *joinedCall[Key, Call]) hasLeft() bool { return c.ctx.Err() != nil }
-
-// patience returns the time until the call's deadline, up to impatience.
-func (c *joinedCall[Key, Call]) patience(now time.Time) time.Duration {
-	if deadline, ok := c.ctx.Deadline(); ok {
-		return min(deadline.Sub(now), impatience)
-	}
-	return impatience
-}
 
 // answer lets the caller go on, unless it has an answer already. The caller of answer holds keyTable.mu.
 func (c *joinedCall[Key, Call]) answer(committed Committed, err error) {
@@ -100,20 +99,29 @@ func (c *joinedCall[Key, Call]) answer(committed Committed, err error) {
 	close(c.done)
 }
 
-// arrive gives a call a group of its own, or lets it wait.
-func (t *keyTable[Key, Call]) arrive(c *joinedCall[Key, Call]) *joinedGroup[Key, Call] {
+// arrive gives a call a group of its own, or lets it wait. start runs the groups that form when reservations lapse.
+func (t *keyTable[Key, Call]) arrive(
+	c *joinedCall[Key, Call], start func(*joinedGroup[Key, Call]),
+) *joinedGroup[Key, Call] {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.blocks(c, nil) {
-		t.waiting = append(t.waiting, c)
-		return nil
+	if !t.blocks(c, nil) {
+		return t.enter(c, nil)
 	}
-	return t.enter(c, nil)
+	t.waiting = append(t.waiting, c)
+	t.onLapse = func() { start(t.readmit()) }
+	return nil
+}
+
+func (t *keyTable[Key, Call]) readmit() *joinedGroup[Key, Call] {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.admit(nil)
 }
 
 // blocks reports whether a call has to wait instead of entering a group, which may be nil.
 func (t *keyTable[Key, Call]) blocks(c *joinedCall[Key, Call], g *joinedGroup[Key, Call]) bool {
-	if g != nil && len(g.calls) >= min(g.limit, c.limit) {
+	if g != nil && (c.alone || len(g.calls) >= g.limit) {
 		return true
 	}
 	return slices.ContainsFunc(c.keys, func(key Key) bool {
@@ -124,11 +132,13 @@ func (t *keyTable[Key, Call]) blocks(c *joinedCall[Key, Call], g *joinedGroup[Ke
 // enter puts a call into a group, or into a new one if g is nil. It returns the group.
 func (t *keyTable[Key, Call]) enter(c *joinedCall[Key, Call], g *joinedGroup[Key, Call]) *joinedGroup[Key, Call] {
 	if g == nil {
-		g = &joinedGroup[Key, Call]{limit: maxJoined, hasKeys: len(c.keys) > 0, races: c.races}
+		g = &joinedGroup[Key, Call]{limit: maxJoined, hasKeys: len(c.keys) > 0, races: c.races, began: time.Now()}
 		g.ctx, g.cancel = context.WithCancel(context.WithoutCancel(c.ctx))
 	}
 	c.group = g
-	g.limit = min(g.limit, c.limit)
+	if c.alone {
+		g.limit = 1
+	}
 	g.calls = append(g.calls, c)
 	for _, key := range c.keys {
 		if t.busy[key] == nil {
@@ -143,6 +153,7 @@ func (t *keyTable[Key, Call]) enter(c *joinedCall[Key, Call], g *joinedGroup[Key
 // wait for its end.
 func (t *keyTable[Key, Call]) admit(g *joinedGroup[Key, Call]) *joinedGroup[Key, Call] {
 	clear(t.reserved)
+	var lapses []time.Duration
 	var blocked []*joinedCall[Key, Call]
 	for _, c := range t.waiting {
 		if !t.blocks(c, g) {
@@ -150,14 +161,36 @@ func (t *keyTable[Key, Call]) admit(g *joinedGroup[Key, Call]) *joinedGroup[Key,
 			continue
 		}
 		blocked = append(blocked, c)
-		if c.misses >= missesToReserve {
+		if left := t.reservationLeft(c); left > 0 {
+			lapses = append(lapses, left)
 			for _, key := range c.keys {
 				put(&t.reserved, key, true)
 			}
 		}
 	}
 	t.waiting = blocked
+	if t.lapse != nil {
+		t.lapse.Stop()
+	}
+	if len(lapses) > 0 {
+		t.lapse = time.AfterFunc(slices.Min(lapses), t.onLapse)
+	}
 	return g
+}
+
+// reservationLeft returns for how long a waiting call still reserves its keys. The time counts from the start of the
+// groups that it waits for, so a slow group holds up the call's other keys only once.
+func (t *keyTable[Key, Call]) reservationLeft(c *joinedCall[Key, Call]) time.Duration {
+	if c.misses < missesToReserve {
+		return 0
+	}
+	var spent time.Duration
+	for _, key := range c.keys {
+		if g := t.busy[key]; g != nil {
+			spent = max(spent, time.Since(g.began))
+		}
+	}
+	return gather.ReservationTime(c.lastRun) - spent
 }
 
 // leave answers a call whose context has ended, unless a transaction has it.
@@ -230,45 +263,44 @@ func (t *keyTable[Key, Call]) unseal(g *joinedGroup[Key, Call]) {
 	t.dropLeft(g)
 }
 
-// halve lets half of a group wait again: the calls that are about to leave, or else the youngest. If one of the calls
-// may be why the group fails, they never join a larger group again, so that a binary search finds that call.
-func (t *keyTable[Key, Call]) halve(g *joinedGroup[Key, Call], suspect bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := time.Now() // the clock of contexts
-	slices.SortStableFunc(g.calls, func(a, b *joinedCall[Key, Call]) int {
-		return cmp.Compare(b.patience(now), a.patience(now))
-	})
-	g.limit = (len(g.calls) + 1) / 2
+// shrink limits a group to its first n calls. The others wait again, ahead of all later calls.
+func (t *keyTable[Key, Call]) shrink(g *joinedGroup[Key, Call], n int) {
+	g.limit = min(n, len(g.calls))
 	for _, c := range g.calls[g.limit:] {
 		c.group = nil
-		if suspect {
-			c.limit = g.limit
-		}
 	}
 	t.waiting = slices.Concat(g.calls[g.limit:], t.waiting)
 	g.calls = g.calls[:g.limit]
 }
 
-// isolateNext lets the oldest call that waits for a group's keys run alone. It is for a group whose only call has
-// failed: if the cause hits every call, each then costs one transaction instead of a search.
-func (t *keyTable[Key, Call]) isolateNext(g *joinedGroup[Key, Call]) {
+// largerHalf rounds up, because a step of a search that fails is faster than one that commits.
+func largerHalf(n int) int { return (n + 1) / 2 }
+
+// retreat unseals a group whose transaction was too slow for a caller, and keeps the half that is less likely to leave.
+// After a stall, the oldest caller is always about to leave, so no slow transaction of all calls would ever commit.
+func (t *keyTable[Key, Call]) retreat(g *joinedGroup[Key, Call]) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, c := range t.waiting {
-		if t.waitsFor(c, g) {
-			c.limit = 1
-			return
-		}
+	oldestHasLeft := g.calls[0].hasLeft()
+	g.sealed = false
+	g.suspects = 0
+	t.dropLeft(g)
+	half := len(g.calls) / 2
+	if oldestHasLeft {
+		g.calls = slices.Concat(g.calls[half:], g.calls[:half])
 	}
+	t.shrink(g, len(g.calls)-half)
 }
 
-// waitsFor reports whether a group has one of a call's keys.
-func (t *keyTable[Key, Call]) waitsFor(c *joinedCall[Key, Call], g *joinedGroup[Key, Call]) bool {
-	return slices.ContainsFunc(c.keys, func(key Key) bool { return t.busy[key] == g })
+// suspect begins or narrows a binary search for the call that makes a group fail.
+func (t *keyTable[Key, Call]) suspect(g *joinedGroup[Key, Call]) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	g.suspects = len(g.calls)
+	t.shrink(g, largerHalf(g.suspects))
 }
 
-// finish answers the calls of a group, and frees its keys.
+// finish answers the calls of a group, and frees its keys. The next group takes over an unfinished search.
 func (t *keyTable[Key, Call]) finish(
 	g *joinedGroup[Key, Call], committed Committed, err error,
 ) *joinedGroup[Key, Call] {
@@ -278,8 +310,9 @@ func (t *keyTable[Key, Call]) finish(
 		c.answer(committed, err)
 	}
 	for _, c := range t.waiting {
-		if t.waitsFor(c, g) {
+		if slices.ContainsFunc(c.keys, func(key Key) bool { return t.busy[key] == g }) {
 			c.misses++
+			c.lastRun = time.Since(g.began)
 		}
 	}
 	for _, key := range g.keys {
@@ -288,8 +321,15 @@ func (t *keyTable[Key, Call]) finish(
 	}
 	g.calls, g.keys = nil, nil
 	next := t.admit(nil)
-	if next != nil && err == nil && g.losses >= lossesToSplit { // the call that loses is probably in the other half
-		next.losses = lossesToSplit - 1
+	switch {
+	case next == nil:
+	case err == nil && g.suspects > g.limit:
+		next.suspects = g.suspects - g.limit
+		next.losses = min(g.losses, lossesToSplit-1)
+		next.afterCommit = true
+		t.shrink(next, largerHalf(next.suspects))
+	case g.failedAlone && !g.afterCommit: // if the error hits all calls, each costs one transaction instead of a search
+		t.shrink(next, 1)
 	}
 	return next
 }

@@ -2,6 +2,7 @@ package conflict_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 )
 
 // Each caller draws the next free id. All want the same key, so those that wait together become one transaction.
+// There are four ids for five callers, so one call is refused.
 func ExampleJoiner() {
 	ctx := context.Background()
 	store := exampleTable() // for a real table: logstore.OpenLocal(dir)
@@ -23,8 +25,11 @@ func ExampleJoiner() {
 	}
 	defer committer.Close()
 
-	type draw struct{ id int } // a call, with room for its result
-	const firstID = 50
+	type draw struct { // a call, with room for its result
+		id      int
+		refusal error
+	}
+	const firstID, lastID = 50, 53
 	const stats = `{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`
 	build := func(ctx context.Context, draws []*draw) (*conflict.Transaction, error) {
 		txn, err := committer.Index().Begin(ctx)
@@ -36,7 +41,12 @@ func ExampleJoiner() {
 			return nil, err
 		}
 		for i, d := range draws {
-			d.id = firstID + len(taken) + i       // overwrites the result of an attempt that has lost
+			id := firstID + len(taken) + i
+			if id > lastID {
+				*d = draw{refusal: errors.New("no id is left")} // the other calls go on
+				continue
+			}
+			*d = draw{id: id}                     // overwrites the result of an attempt that has lost
 			name := uuid.NewString() + ".parquet" // a real program writes this file now
 			add := &action.Add{Path: name, Size: 1, DataChange: true, Stats: fmt.Sprintf(stats, d.id)}
 			txn.Actions = append(txn.Actions, add)
@@ -46,20 +56,24 @@ func ExampleJoiner() {
 	}
 	joiner := conflict.Joiner[string, *draw]{Committer: committer, Build: build}
 
-	ids := make([]int, 5)
+	answers := make([]string, 5)
 	var callers sync.WaitGroup
-	for i := range ids {
+	for i := range answers {
 		callers.Go(func() {
 			var d draw
 			if _, err := joiner.Commit(ctx, []string{"next id"}, &d); err != nil {
 				fmt.Println(err)
 				return
 			}
-			ids[i] = d.id // valid only now
+			if d.refusal != nil { // the result is valid only now
+				answers[i] = d.refusal.Error()
+				return
+			}
+			answers[i] = fmt.Sprint(d.id)
 		})
 	}
 	callers.Wait()
-	slices.Sort(ids)
-	fmt.Println(ids)
-	// Output: [50 51 52 53 54]
+	slices.Sort(answers)
+	fmt.Printf("%q\n", answers)
+	// Output: ["50" "51" "52" "53" "no id is left"]
 }

@@ -18,8 +18,9 @@ import (
 //	                                               the group begins again without the caller
 
 // LeaveDelay is how long a group goes on after the context of one of its callers has ended. Most groups are done by
-// then, and beginning again for each caller that leaves would starve the others.
-const LeaveDelay = time.Second
+// then, and beginning again for each caller that leaves would starve the others. Callers are promised an answer
+// within a second, and the work needs a moment to stop.
+const LeaveDelay = 990 * time.Millisecond
 
 // LeaveBefore removes a call whose context has ended, unless answered is closed first. If the call's group has begun,
 // it keeps trying, because a group that is split puts calls back.
@@ -45,10 +46,10 @@ type shared struct {
 type sharedKey struct{}
 
 // Share returns the context for the work of a group. It has the values of the first caller's context. It ends
-// leaveDelay after the first of the callers' contexts, or with the last of them, or with life. [Stay] calls tell for
+// LeaveDelay after the first of the callers' contexts, or with the last of them, or with life. [Stay] calls tell for
 // each caller that leaves while a commit is being written. Call stop after the work.
 func Share(
-	life context.Context, callers []context.Context, leaveDelay time.Duration, tell func(caller int, unknown error),
+	life context.Context, callers []context.Context, tell func(caller int, unknown error),
 ) (_ context.Context, stop func()) {
 	parent := callers[0]
 	if len(callers) > 1 {
@@ -66,7 +67,7 @@ func Share(
 			case n == int64(len(callers)):
 				cancel()
 			case n == 1:
-				_ = retry.Machine.Sleep(work, leaveDelay) // fails only if the work has ended
+				_ = retry.Machine.Sleep(work, LeaveDelay) // fails only if the work has ended
 				cancel()
 			}
 		}))

@@ -168,7 +168,7 @@ func (q *Queue) share(calls []*call, run *groupRun) (_ context.Context, stop fun
 		callers[i] = c.ctx
 	}
 	var inDoubt []answer // the work stays with one write, so the answers don't change
-	return gather.Share(q.target.table.Life, callers, gather.LeaveDelay, func(i int, unknown error) {
+	return gather.Share(q.target.table.Life, callers, func(i int, unknown error) {
 		if inDoubt == nil {
 			inDoubt = run.answersAfter(unknown)
 		}

@@ -41,12 +41,6 @@ type reservation struct {
 	expiry   *time.Timer // nil until the function runs
 }
 
-// A reservation lasts for leastReservation, and for reservedRuns runs as long as the last.
-const (
-	leastReservation = time.Second
-	reservedRuns     = 2
-)
-
 // ask puts a reservation at the end of the line. The caller releases it.
 func (s *reservations) ask(f *footprint) *reservation {
 	s.mu.Lock()
@@ -114,7 +108,7 @@ func (s *reservations) wait(ctx context.Context, obstacle <-chan struct{}, b *re
 // limitTo ends the reservation if the function takes much longer than its last run. It may be waiting for a call that
 // is held back.
 func (r *reservation) limitTo(lastRun time.Duration) {
-	r.expiry = time.AfterFunc(leastReservation+reservedRuns*lastRun, r.leaveLine)
+	r.expiry = time.AfterFunc(gather.ReservationTime(lastRun), r.leaveLine)
 }
 
 // keep undoes limitTo when the function has returned, and reports whether that was in time.

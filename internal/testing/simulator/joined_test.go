@@ -23,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
@@ -253,7 +254,8 @@ func (b *guestBook) call(j *conflict.Joiner[int, *entry], e *entry, timeout time
 	e.send(ctx, j)
 	took := time.Since(began)
 	const grace = 3 * joinedTrip // the simulated store can't cancel a request that is in flight
-	if took > timeout+grace || e.err != nil && (took < timeout || !errors.Is(e.err, context.DeadlineExceeded)) {
+	if took > timeout+gather.LeaveDelay+grace ||
+		e.err != nil && (took < timeout || !errors.Is(e.err, context.DeadlineExceeded)) {
 		b.t.Errorf("call %d with a timeout of %v ended after %v: %v", e.number, timeout, took, e.err)
 	}
 }
