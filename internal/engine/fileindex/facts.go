@@ -6,9 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/bounds"
 )
 
@@ -21,7 +20,7 @@ type facts struct {
 	batches   func(context.Context, *colstats.Layout) batches // decodes all files
 	mostFiles int                                             // an upper limit of their number
 
-	decoding *semaphore.Weighted     // held while columns are added, which may take requests
+	decoding gather.Relay            // held while columns are added, which may take requests
 	decoded  atomic.Pointer[decoded] // nil before the first pass over the files
 }
 
@@ -44,7 +43,7 @@ type column struct {
 type run = atomic.Pointer[bounds.Column]
 
 func newFacts(mostFiles int, decode func(context.Context, *colstats.Layout) batches) *facts {
-	return &facts{batches: decode, mostFiles: mostFiles, decoding: semaphore.NewWeighted(1)}
+	return &facts{batches: decode, mostFiles: mostFiles}
 }
 
 // columns returns the columns that are in memory.
@@ -132,10 +131,10 @@ func (f *facts) load(ctx context.Context, layout *colstats.Layout, room int64) (
 	if found := f.decoded.Load().lookUp(layout); found != nil {
 		return found, nil
 	}
-	if err := f.decoding.Acquire(ctx, 1); err != nil {
+	if err := f.decoding.Acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer f.decoding.Release(1)
+	defer f.decoding.Release()
 	old := f.decoded.Load()
 	if found := old.lookUp(layout); found != nil { // another goroutine was faster
 		return found, nil

@@ -113,10 +113,10 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 	if verified() && g.recent.version() >= version {
 		return nil
 	}
-	if err := g.catchingUp.Acquire(ctx, 1); err != nil {
+	if err := g.catchingUp.Acquire(ctx); err != nil {
 		return err
 	}
-	defer g.catchingUp.Release(1)
+	defer g.catchingUp.Release()
 	if verified() && version-g.recent.version() <= maxBehind {
 		return g.readUpTo(ctx, version, maxBehind, nil)
 	}

@@ -7,9 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 )
 
@@ -41,9 +40,9 @@ type generation struct {
 	cancel context.CancelFunc // ends reads of the checkpoint
 	refs   atomic.Int64       // the last one closes the checkpoint
 
-	catchingUp *semaphore.Weighted // held while commits are read
-	stale      bool                // a bridge has failed, so later callers need not try; protected by catchingUp
-	gaps       atomic.Int64        // Index.gaps when the generation was last known to agree with the log
+	catchingUp gather.Relay // held while commits are read
+	stale      bool         // a bridge has failed, so later callers need not try; protected by catchingUp
+	gaps       atomic.Int64 // Index.gaps when the generation was last known to agree with the log
 
 	applying   sync.Mutex                 // protects the two maps, which are by version
 	early      map[int64]*deltalog.Commit // commits that have arrived before an earlier one
@@ -62,16 +61,15 @@ func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p
 // newGeneration returns the generation of a checkpoint, without the commits after it. The caller releases it.
 func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) *generation {
 	g := &generation{
-		log:        x.log,
-		limit:      x.o.Memory.Limit(),
-		base:       checkpointVersion(parts),
-		newest:     parts.NewestCheckpoint,
-		recent:     newRecent(x.log, parts, x.o.Stats),
-		basis:      viewOps.BasisOfParts(parts),
-		cancel:     cancel,
-		catchingUp: semaphore.NewWeighted(1),
-		early:      map[int64]*deltalog.Commit{},
-		untold:     map[int64]commitID{},
+		log:    x.log,
+		limit:  x.o.Memory.Limit(),
+		base:   checkpointVersion(parts),
+		newest: parts.NewestCheckpoint,
+		recent: newRecent(x.log, parts, x.o.Stats),
+		basis:  viewOps.BasisOfParts(parts),
+		cancel: cancel,
+		early:  map[int64]*deltalog.Commit{},
+		untold: map[int64]commitID{},
 	}
 	g.refs.Store(1)
 	g.overflow = newPasses(g.readOverflow)

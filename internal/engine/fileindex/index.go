@@ -6,10 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
@@ -42,11 +41,11 @@ type Index struct {
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
-	selecting atomic.Int64        // how many selections are under way
-	gaps      atomic.Int64        // how often the owner has skipped commits
-	paused    atomic.Int64        // for how many more selections no generation is built
-	lacking   atomic.Int64        // for how many selections in a row files have seemed to be missing
-	building  *semaphore.Weighted // held while a generation is built, which takes requests
+	selecting atomic.Int64 // how many selections are under way
+	gaps      atomic.Int64 // how often the owner has skipped commits
+	paused    atomic.Int64 // for how many more selections no generation is built
+	lacking   atomic.Int64 // for how many selections in a row files have seemed to be missing
+	building  gather.Relay // held while a generation is built, which takes requests
 
 	mu      sync.Mutex    // protects the fields below
 	current *generation   // nil if there is none
@@ -57,7 +56,7 @@ type Index struct {
 
 // New returns an index that has read nothing yet. ctx only gives its values to the work in the background.
 func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
-	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: backlog.Of(log), building: semaphore.NewWeighted(1)}
+	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: backlog.Of(log)}
 	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
 	x.handle = o.Memory.Shared().Handle(budget.Files, x.evict)
 	return x

@@ -40,10 +40,10 @@ func (c condition) holds(old, g *generation) bool {
 func (x *Index) replace(
 	ctx context.Context, old *generation, when condition, layouts ...*colstats.Layout,
 ) (newest int64, err error) {
-	if err := x.building.Acquire(ctx, 1); err != nil {
+	if err := x.building.Acquire(ctx); err != nil {
 		return unlisted, err
 	}
-	defer x.building.Release(1)
+	defer x.building.Release()
 	x.mu.Lock()
 	replaced := x.current != old
 	resets := x.resets

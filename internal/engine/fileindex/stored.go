@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
@@ -25,7 +23,7 @@ type stored struct {
 	sources    atomic.Pointer[sources] // set by the first complete pass over the files
 	cache      addCache
 
-	loading   *semaphore.Weighted // lets one selection find out for all that a column doesn't fit
+	loading   gather.Relay // lets one selection find out for all that a column doesn't fit
 	streams   *passes
 	streaming atomic.Int64 // for how many more passes no column is decoded, because one didn't fit
 
@@ -50,7 +48,7 @@ type source struct {
 }
 
 func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
-	s := &stored{checkpoint: c, stats: stats, loading: semaphore.NewWeighted(1)}
+	s := &stored{checkpoint: c, stats: stats}
 	s.streams = newPasses(s.stream)
 	s.stats.Lines = true
 	s.facts = newFacts(int(min(checkpointOps.MostAdds(c), math.MaxInt32)), s.batches)
@@ -96,10 +94,10 @@ func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room f
 	if columns := s.facts.decoded.Load().lookUp(layout); columns != nil {
 		return columns, nil
 	}
-	if err := s.loading.Acquire(ctx, 1); err != nil {
+	if err := s.loading.Acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer s.loading.Release(1)
+	defer s.loading.Release()
 	if s.streaming.Load() > 0 {
 		return nil, errTooLarge
 	}

@@ -7,10 +7,9 @@ import (
 	"time"
 	"weak"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 )
@@ -34,7 +33,7 @@ func (m *Moment) advance(o Moment) {
 
 // A Record has the hazards of one log. Get it from [Of]. It is safe for concurrent use.
 type Record struct {
-	searching *semaphore.Weighted // held while a search reads commits
+	searching gather.Relay // held while a search reads commits
 
 	mu        sync.Mutex
 	table     string // id; empty until a head has named it
@@ -54,7 +53,7 @@ var records sync.Map
 // Of returns the record of a log.
 func Of(log *deltalog.Log) *Record {
 	key := weak.Make(log)
-	r, known := records.LoadOrStore(key, &Record{searching: semaphore.NewWeighted(1)})
+	r, known := records.LoadOrStore(key, &Record{})
 	if !known {
 		runtime.AddCleanup(log, records.Delete, any(key))
 	}

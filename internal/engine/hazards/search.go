@@ -66,10 +66,10 @@ func (s *search) done() bool {
 // readSome reads the next commits. Searches take turns, because most need the same commits. A turn is one round trip,
 // so a long search doesn't hold up a short one.
 func (s *search) readSome(ctx context.Context) error {
-	if err := s.record.searching.Acquire(ctx, 1); err != nil {
+	if err := s.record.searching.Acquire(ctx); err != nil {
 		return err
 	}
-	defer s.record.searching.Release(1)
+	defer s.record.searching.Release()
 	var versions []int64
 	for unseen := range s.record.unseenWhile(s.next, s.wants)(ctx) {
 		versions = append(versions, unseen)
