@@ -40,6 +40,8 @@
 //
 // TestJoinedCallsWhoseCallersLeave plays replicas that join the calls of busy keys, while callers leave at any step.
 //
+// TestRecovery requires that each route serves its load again ten seconds after a trouble; -recoveries adds seeds.
+//
 // TestVacuums plays open tables with vacuums, pauses, restores and slow writers. After each step it reads every version
 // within the retention. Its seed doesn't decide the order of goroutines.
 package simulator
