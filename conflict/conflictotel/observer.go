@@ -29,7 +29,7 @@ type Observer struct {
 	queueLength                             metric.Int64UpDownCounter
 	scanTime                                metric.Float64Histogram
 
-	table []attribute.KeyValue // empty unless ForTable has made the observer
+	table string // empty unless ForTable has made the observer
 }
 
 // New returns an observer that creates its instruments with provider, such as otel.GetMeterProvider().
@@ -92,13 +92,16 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 // its own time series, so with many tables consider one name for a group of them.
 func (o *Observer) ForTable(name string) *Observer {
 	named := *o
-	named.table = []attribute.KeyValue{attribute.String("table", name)}
+	named.table = name
 	return &named
 }
 
 // with returns the attributes of one measurement.
 func (o *Observer) with(attributes ...attribute.KeyValue) metric.MeasurementOption {
-	return metric.WithAttributes(append(attributes, o.table...)...)
+	if o.table != "" {
+		attributes = append(attributes, attribute.String("table", o.table))
+	}
+	return metric.WithAttributes(attributes...)
 }
 
 // Observe implements [conflict.Observer].
