@@ -1,4 +1,4 @@
-package table
+package limit
 
 import (
 	"flag"
@@ -23,7 +23,7 @@ var wholeFleet = flag.Bool("fleet", false, "give TestFleet 1,000 tables and 256 
 // TestFleet measures the busiest of many tables under one limit, which is too small for all their keys. It is a test
 // because benchmarks can't run in simulated time.
 //
-//	go test ./internal/testing/table -run TestFleet -v -fleet
+//	go test ./internal/testing/limit -run TestFleet -v -fleet
 func TestFleet(t *testing.T) {
 	f := fleet{tables: 12, bytes: 4 << 20, duration: 5 * time.Second}
 	if *wholeFleet {

@@ -1,4 +1,4 @@
-package table
+package limit
 
 import (
 	"context"
@@ -103,7 +103,7 @@ func newSharer(t *testing.T, limit *conflict.SharedLimit, random *rand.Rand) *sh
 	s.options.Commit.SharedLimit = limit
 	s.options.Logger = slog.New(slog.DiscardHandler)
 	s.options.OnError = func(err error) { t.Error(err) }
-	d := deltaskip.Definition{Properties: properties{
+	d := deltaskip.Definition{Properties: map[string]string{
 		"delta.enableDeletionVectors":    "true",
 		"delta.autoOptimize.autoCompact": "true",
 		"delta.checkpointInterval":       "7",

@@ -1,4 +1,4 @@
-package table
+package limit
 
 import (
 	"context"
@@ -27,7 +27,7 @@ const neglectedVersion = 20
 // neglected returns a table that is due for a checkpoint and for a compaction.
 func neglected(t *testing.T) logstore.Store {
 	store := memstore.New()
-	d := deltaskip.Definition{Properties: properties{"delta.checkpointInterval": "1"}}
+	d := deltaskip.Definition{Properties: map[string]string{"delta.checkpointInterval": "1"}}
 	table := must(deltaskip.CreateFor[sharerRow](t.Context(), store, d, deltaskip.Options{NoMaintenance: true}))
 	defer table.Close()
 	for id := range int64(neglectedVersion) {
