@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/RoaringBitmap/roaring/v2 v2.33.3
 	github.com/apache/arrow-go/v18 v18.9.0
-	github.com/deltaskip/deltaskip v0.0.0-20261231185035-bdccdb14a8bc
+	github.com/deltaskip/deltaskip v0.0.0-20261231195947-c57a4bf6aef7
 	github.com/goccy/go-json v0.12.0
 	github.com/jedib0t/go-pretty/v6 v6.9.6
 	github.com/parquet-go/parquet-go v0.34.0
@@ -95,7 +95,7 @@ require (
 	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/clipperhouse/uax29/v2 v2.7.0 // indirect
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20261231185035-bdccdb14a8bc
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20261231195947-c57a4bf6aef7
 	github.com/google/flatbuffers v25.12.19+incompatible // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/klauspost/compress v1.21.0 // indirect
