@@ -607,3 +607,26 @@ func TestTheLastMemberKeepsTheIDOfItsGroup(t *testing.T) {
 		}
 	})
 }
+
+// A lateContext has ended, but the goroutines that wait for it haven't run yet.
+type lateContext struct{ context.Context }
+
+func (lateContext) Done() <-chan struct{} { return nil }
+
+func TestNothingIsWrittenAfterTheContextHasEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newTable(t)
+		q := newQueue(t, store, GroupOptions{}, nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		q.submit(lateContext{ctx}, "canceled", readTxn(t, store, add("canceled")))
+		q.submit(t.Context(), "other", readTxn(t, store, add("other")))
+		cancel()
+		q.release()
+		if err := q.err("canceled"); !errors.Is(err, context.Canceled) || errors.Is(err, ErrOutcomeUnknown) {
+			t.Errorf("got %v, want a plain cancellation", err)
+		}
+		if got := paths(t, store, q.version("other")); !slices.Equal(got, []string{"other"}) {
+			t.Errorf("the version has %v", got)
+		}
+	})
+}

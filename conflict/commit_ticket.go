@@ -16,15 +16,15 @@ type ticket struct {
 	dequeued atomic.Pointer[time.Time] // when its group began, or its caller left; nil until then
 
 	mu      sync.Mutex
-	left    bool
 	unknown *OutcomeUnknownError // about the write or offer that has the member; nil if none can take effect
 }
 
-// beginWrite marks the member as about to be written. It returns false if the caller has left.
+// beginWrite marks the member as about to be written. It returns false if the caller has left, or is about to: its
+// goroutine may not have run since its context ended.
 func (t *ticket) beginWrite(write OutcomeUnknownError) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.left {
+	if t.ctx.Err() != nil {
 		return false
 	}
 	t.unknown = &write
@@ -45,8 +45,8 @@ func (t *ticket) deliver() {
 	close(t.done)
 }
 
-// leave ends the caller's wait, unless the answer has arrived. No further version or offer will have the member. It
-// still gets its answer if it is being written.
+// leave ends the wait of a caller whose context has ended, unless the answer has arrived. No further version or offer
+// will have the member. It still gets its answer if it is being written.
 func (t *ticket) leave() (err error, left bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,7 +55,6 @@ func (t *ticket) leave() (err error, left bool) {
 		return nil, false
 	default:
 	}
-	t.left = true
 	if t.unknown != nil {
 		t.unknown.Err = t.ctx.Err()
 		return t.unknown, true
