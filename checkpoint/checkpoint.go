@@ -50,6 +50,7 @@ type Checkpoint struct {
 
 	bytes atomic.Int64 // memory of text and files
 	plans planCache
+	found foundPages
 	marks leaf.Bookmarks
 }
 
@@ -362,7 +363,7 @@ func eachGroup(
 			return func(yield func(*actionGroup, error) bool) {
 				for g, err := range all {
 					if err == nil {
-						g.planned, err = g.file.fetch(ctx, w, g.ranges, 0)
+						g.planned, err = g.file.fetch(ctx, w, g.ranges)
 					}
 					if !yield(g, err) || err != nil {
 						return

@@ -14,10 +14,12 @@ package checkpoint
 //	names         paths or whole adds, for Seen and the caller  read_names.go
 //
 // The steps up to the columns read strips of consecutive rows as Arrow arrays. The last two read single rows with a
-// seeker (fetch_seeker.go). One worker takes all steps of a local piece (read_steps.go). For remote files the steps
-// form a pipeline, in which each one requests the pages of many pieces at once (read_remote.go). A step keeps the pages
-// that a later one needs, and neighboring pieces share theirs (package ahead). Only a large chunk without a page index
-// is a stream, which two steps may each download.
+// seeker (fetch_seeker.go). Before the last step, a piece with many survivors is split (read_split.go).
+//
+// For remote files the steps form a pipeline (read_remote.go). Each has a fetcher, which requests the pages of many
+// pieces at once (fetch_remote.go). Responses are blocks with a reference count (package ahead). The fetcher retains
+// those that later rows need, and a piece those that its later steps need. Without a page index, pages are found by
+// their headers on the way, and remembered (fetch_locate.go). internal/testing/costs checks what all this may cost.
 //
 // A scan that needs no paths leaves them to latePaths, which reads one when a caller asks for it. A top level in JSON
 // needs no steps: textFile holds its lines.
@@ -29,8 +31,8 @@ package checkpoint
 //	emitter       one field as JSON, or as a field of an action (lines_decode.go)
 //	cursor        one leaf, entry by entry
 //
-// colstats.ReadAdds reads selected adds with a seeker, too (fetch.go). It reads only their pages, and stats_parsed only
-// for adds without a text. The checkpoint remembers where the pages are, so a call takes one round trip. It also keeps
+// colstats.ReadAdds reads selected adds with a fetcher and a seeker, too (fetch.go). It reads only their pages, and
+// stats_parsed only for adds without a text. With known pages, a call takes one round trip. The checkpoint keeps
 // bookmarks in the large pages of other writers, so that later calls read about 64 KiB of a page.
 //
 // Writing (write*.go)
@@ -45,11 +47,9 @@ package checkpoint
 //   - Batches reuse the arrays of finished batches. Otherwise page faults and garbage collection take a third of a
 //     scan.
 //   - Partition values keep their dictionary, and null counts that the footer shows to be constant aren't read.
-//   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice. A local
-//     file without a page index gets one from its page headers. A remote one is read by one worker per row group.
+//   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice.
 //   - Our checkpoints store the bounds of numbers plain and uncompressed. Dictionary indexes and snappy's short copies
 //     would double the time to read them.
 //   - Row groups are planned in runs of 1, 4, 16 and so on, so that the first survivor costs little. The whole footer
 //     is still needed, because protocol, metadata and transactions can be in the last row group.
-//   - Page indexes stay in memory until Close, and so do partition values that many pieces share, up to a hundredth of
-//     what a scan reads. The parts of a checkpoint share one schema.
+//   - Page indexes stay in memory until Close. The parts of a checkpoint share one schema.

@@ -202,7 +202,7 @@ func TestRoundTrips(t *testing.T) {
 	}
 }
 
-// A piece of one large page must not be read as a stream, which would run on into the next pieces.
+// A piece of one large page must not request the pages of the next pieces.
 func TestLargePagesAreRequestedOnce(t *testing.T) {
 	allcases.SkipIfShort(t)
 	defer checkpoint.ReadInSmallPieces(1 << 10)()
@@ -233,8 +233,7 @@ func TestLargePagesAreRequestedOnce(t *testing.T) {
 	})
 }
 
-func TestStreamsShareTheirFirstRoundTrip(t *testing.T) {
-	defer checkpoint.ReadAsStreams()()
+func TestColumnsShareOneRoundTrip(t *testing.T) {
 	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 40_000) // more than is read with the footer
 	local, table, near := written(t, memory.DefaultAllocator, adds,
 		checkpoint.WriteOptions{Stats: checkpoint.StatsAsStruct, RowGroupRows: 10_000})

@@ -16,8 +16,8 @@ func SmallPages(small bool) {
 	}
 }
 
-// ReadInSmallPieces makes readers treat small files like large ones until restore is called. Ranges of more than held
-// bytes and a page of each leaf are read as streams.
+// ReadInSmallPieces makes readers treat small files like large ones until restore is called. Readers of all actions
+// stream row groups of more than held bytes.
 func ReadInSmallPieces(held int64) (restore func()) {
 	whole, piece, most, window := wholeChunk, pieceBytes, heldBytes, aheadBytes
 	wholeChunk, pieceBytes, heldBytes, aheadBytes = 0, 1<<10, held, 2*held
@@ -26,9 +26,12 @@ func ReadInSmallPieces(held int64) (restore func()) {
 	}
 }
 
-// ReadAsStreams makes readers stream all ranges of remote files, however small, until restore is called.
+// ReadAsStreams makes readers of all actions stream each remote row group, however small, until restore is called.
 func ReadAsStreams() (restore func()) {
 	most := heldBytes
 	heldBytes = math.MinInt64
 	return func() { heldBytes = most }
 }
+
+// SetAheadBytes changes Options.AheadBytes.
+func (c *Checkpoint) SetAheadBytes(n int64) { c.o.AheadBytes = n }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
 // This file fetches selected adds. It plans each row group, cuts the wanted rows into tasks, requests the pages of all
@@ -34,7 +33,7 @@ type fetchTask struct {
 	adds  []wantedAdd // in the order of their rows
 	plan  *fetchPlan
 	picks bool // the adds are so few that their values are copied out of the pages one by one
-	planned
+	pages download
 }
 
 // ReadAll implements [storedadds.Selection].
@@ -101,16 +100,16 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	w := ahead.NewWindow(ctx, c.scanBytes())
-	defer w.Close()
-	tasks := func(ctx context.Context) iter.Seq2[*fetchTask, error] { return startTasks(ctx, w, groups) }
+	f := c.newFetcher(ctx)
+	defer f.close()
+	tasks := func(ctx context.Context) iter.Seq2[*fetchTask, error] { return startTasks(ctx, f, groups) }
 	if slices.ContainsFunc(groups, func(g *fetchTask) bool { return g.file.far != nil }) {
 		tasks = inAdvance(tasks, nil)
 	}
 	workers := c.o.Workers
 	limit := newPageLimit(workers)
 	for _, g := range groups {
-		workers = min(workers, limit.readers(g.plan.pageBytes))
+		workers = min(workers, limit.readers(pageBytesOf(g.recall(g.plan.chunks))))
 	}
 	read := func(ctx context.Context, t *fetchTask) (struct{}, error) { return struct{}{}, t.read(ctx) }
 	for _, err := range ordered.Map(ctx, workers, tasks, read, nil) {
@@ -123,24 +122,34 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 }
 
 // startTasks cuts row groups into tasks of a limited size, and requests the pages of remote ones.
-func startTasks(ctx context.Context, w *ahead.Window, groups []*fetchTask) iter.Seq2[*fetchTask, error] {
+func startTasks(ctx context.Context, f *fetcher, groups []*fetchTask) iter.Seq2[*fetchTask, error] {
 	return func(yield func(*fetchTask, error) bool) {
 		for _, g := range groups {
 			picks := int64(len(g.adds)) <= g.file.GroupRows(g.group)/pickedShare
 			rows := g.rows()
 			for rest := g.adds; len(rest) > 0; {
-				n, ranges := g.plan.cut(rows, picks)
-				t := &fetchTask{rowGroup: g.rowGroup, adds: rest[:n], plan: g.plan, picks: picks}
-				rest, rows = rest[n:], rows[n:]
-				var err error
-				// Streams would read pages that no add needs, so they are only for ranges that are too large to hold.
-				t.planned, err = g.file.fetch(ctx, w, ranges, mostPageBytes)
-				if !yield(t, err) || err != nil {
+				t := &fetchTask{rowGroup: g.rowGroup, adds: rest, plan: g.plan, picks: picks}
+				if err := t.start(ctx, f, rows); !yield(t, err) || err != nil {
 					return
 				}
+				rest, rows = rest[len(t.adds):], rows[len(t.adds):]
 			}
 		}
 	}
+}
+
+// start drops the adds for which the task has no room, and requests the pages of the others. rows are those of all.
+func (t *fetchTask) start(ctx context.Context, f *fetcher, rows []int64) (err error) {
+	defer recovered(t.file.name, &err)
+	order, err := f.orderRows(ctx, t.rowGroup, t.plan.chunks, rows, t.picks)
+	if err != nil {
+		return err
+	}
+	t.adds = t.adds[:len(rowsBefore(rows, order.to))]
+	if t.file.far != nil {
+		t.pages, err = f.fetch(ctx, order, nil, 0)
+	}
+	return err
 }
 
 // rows returns the row of each add.
@@ -154,11 +163,17 @@ func (t *fetchTask) rows() []int64 {
 
 // read sets the lines of the task's adds, except of those that need a struct which the plan leaves out.
 func (t *fetchTask) read(ctx context.Context) (err error) {
-	defer t.held.Release()
+	defer t.pages.release()
 	defer recovered(t.file.name, &err)
 	r := newSeeker(t.plan)
 	defer r.close()
-	if err := r.open(t.file.with(t.planned), slices.Compact(t.rows()), t.picks, t.c.o); err != nil {
+	file := t.file.with(planned{held: t.pages.held})
+	rows := slices.Compact(t.rows())
+	chunks, err := t.locate(file.File, t.plan.chunks, rows[len(rows)-1]+1)
+	if err != nil {
+		return err
+	}
+	if err := r.open(file, chunks, rows, t.picks, t.c.o); err != nil {
 		return err
 	}
 	for i, add := range t.adds {

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -22,24 +21,27 @@ const (
 	textLeaves                    // stats
 	pathLeaves                    // path
 	identityLeaves                // path, and the location of the deletion vector
+	readerLeaves                  // those of readerFields
 )
+
+// readerFields are what a reader of a file's rows needs of its add.
+var readerFields = []string{"path", "partitionValues", "size", "deletionVector", "baseRowId", "defaultRowCommitVersion"}
 
 // A fetchMode says how adds are fetched. The zero value is the cheapest way to whole adds, and nearly always enough.
 type fetchMode struct {
 	leaves       leafSet
 	withStruct   bool // read stats_parsed, even if the row group has statistics as text
 	withoutIndex bool // find the pages by their headers
-	once         bool // a scan passes each page once, so it doesn't download a chunk just to find them
 }
 
 // A fetchPlan says where some leaves of the adds of a row group are. It is immutable.
 type fetchPlan struct {
+	leaves leafSet
 	root   *leaf.Node   // the columns to read
 	chunks []leaf.Chunk // in the order of a rowReader's cursors
 	// requiredText is add.stats if the plan leaves out leaves of stats_parsed. An add that has only this struct then
 	// needs another plan.
 	requiredText *leaf.Node
-	pageBytes    int64 // memory of one page of each leaf
 	bytes        int64 // memory of the plan
 }
 
@@ -91,47 +93,38 @@ func (c *planCache) size() int64 {
 	return c.bytes
 }
 
-// walkBytes limits the memory for finding the pages of remote chunks by their headers.
-const walkBytes = 4 * streamBytes
-
 // planFetches sets the plans of row groups. The page indexes that are missing take one round trip together.
 func planFetches(ctx context.Context, groups []*fetchTask, mode fetchMode) error {
 	planners, ctx := errgroup.WithContext(ctx)
 	planners.SetLimit(ahead.Requests)
-	memory := semaphore.NewWeighted(walkBytes)
 	for _, g := range groups {
-		key := planKey{g.rowGroup, mode}
-		if g.plan = g.c.plans.get(key); g.plan != nil {
+		if g.plan = g.c.plans.get(planKey{g.rowGroup, mode}); g.plan != nil {
 			continue
 		}
 		planners.Go(func() (err error) {
-			g.plan, err = key.cachedPlan(ctx, memory)
+			g.plan, err = g.rowGroup.plan(ctx, mode)
 			return err
 		})
 	}
 	return planners.Wait()
 }
 
-// plan returns a plan for one step of a scan.
-func (g rowGroup) plan(ctx context.Context, mode fetchMode) (*fetchPlan, error) {
-	return planKey{g, mode}.cachedPlan(ctx, nil)
-}
-
-// cachedPlan is newPlan, unless the checkpoint has kept the result.
-func (k planKey) cachedPlan(ctx context.Context, memory *semaphore.Weighted) (plan *fetchPlan, err error) {
+// plan is newPlan, unless the checkpoint has kept the result.
+func (g rowGroup) plan(ctx context.Context, mode fetchMode) (plan *fetchPlan, err error) {
+	k := planKey{g, mode}
 	if plan = k.c.plans.get(k); plan != nil {
 		return plan, nil
 	}
 	defer recovered(k.file.name, &err)
-	if plan, err = k.newPlan(ctx, memory); err != nil {
+	if plan, err = k.newPlan(ctx); err != nil {
 		return nil, k.file.fail(k.group, nil, err)
 	}
 	k.c.plans.put(k, plan)
 	return plan, nil
 }
 
-// newPlan chooses the columns of a row group, and finds their pages. memory is for locateByHeaders.
-func (k planKey) newPlan(ctx context.Context, memory *semaphore.Weighted) (*fetchPlan, error) {
+// newPlan chooses the columns of a row group, and reads their page indexes.
+func (k planKey) newPlan(ctx context.Context) (*fetchPlan, error) {
 	plan := k.chooseColumns()
 	r, err := newRowReader(k.file, k.group, plan.root)
 	if err != nil {
@@ -145,18 +138,12 @@ func (k planKey) newPlan(ctx context.Context, memory *semaphore.Weighted) (*fetc
 			return nil, err
 		}
 	}
-	if k.file.far == nil || !k.once {
-		if err := k.file.locateByHeaders(ctx, plan.chunks, memory); err != nil {
-			return nil, err
-		}
-	}
 	for i := range plan.chunks {
 		// Bookmarks pay for whole adds, which transactions select again and again. Our own pages are small, and our
 		// encoder of Snappy makes no fragments.
 		if k.leaves == addLeaves && !k.file.isOwn() {
 			k.c.marks.Attach(k.file.File, &plan.chunks[i])
 		}
-		plan.pageBytes += plan.chunks[i].PageBytes()
 		plan.bytes += plan.chunks[i].Memory()
 	}
 	return plan, nil
@@ -171,6 +158,8 @@ func (k planKey) chooseColumns() *fetchPlan {
 		switch {
 		case k.leaves == addLeaves:
 			return parsedTwin(n)
+		case k.leaves == readerLeaves:
+			return slices.Contains(add.Children, n) && !slices.Contains(readerFields, n.Name)
 		case k.leaves == textLeaves:
 			return n != text
 		case k.leaves == identityLeaves && n.Name == "deletionVector":
@@ -181,7 +170,8 @@ func (k planKey) chooseColumns() *fetchPlan {
 		return n != path
 	}
 	isEmpty := func(n *leaf.Node) bool { return n != text && n != path && k.values(n) == 0 }
-	plan := &fetchPlan{root: without(add, func(n *leaf.Node) bool { return isUnwanted(n) || isEmpty(n) })}
+	root := without(add, func(n *leaf.Node) bool { return isUnwanted(n) || isEmpty(n) })
+	plan := &fetchPlan{leaves: k.leaves, root: root}
 	if k.leaves == addLeaves {
 		k.chooseStatistics(plan, add)
 	}
@@ -245,40 +235,18 @@ func (p *parquetFile) locateByIndex(ctx context.Context, chunks []leaf.Chunk) er
 	return nil
 }
 
-// locateByHeaders finds the pages of the large chunks that aren't located yet. It downloads a remote chunk for that,
-// because a request for each header would take much longer. Later reads then need only their own pages.
-func (p *parquetFile) locateByHeaders(ctx context.Context, chunks []leaf.Chunk, memory *semaphore.Weighted) error {
-	walks, ctx := errgroup.WithContext(ctx)
-	for i := range chunks {
-		c := &chunks[i]
-		if c.Located() || c.Bytes <= wholeChunk {
-			continue
-		}
-		walks.Go(func() (err error) {
-			defer recovered(p.name, &err)
-			if p.far == nil {
-				return p.LocateByHeaders(c)
-			}
-			lead := min(c.Bytes, streamBytes)
-			if err := memory.Acquire(ctx, lead); err != nil {
-				return err
-			}
-			defer memory.Release(lead)
-			w := ahead.NewWindow(ctx, 0)
-			defer w.Close()
-			stream := w.Stream(p.far, ahead.Range{Offset: c.Offset, Bytes: c.Bytes}, lead)
-			return p.Through(stream).LocateByHeaders(c)
-		})
-	}
-	return walks.Wait()
+// rowsBefore returns those of some ascending rows that precede another one.
+func rowsBefore(rows []int64, end int64) []int64 {
+	n, _ := slices.BinarySearch(rows, end)
+	return rows[:n]
 }
 
-// cut returns how many of some rows make up the next task, and the ranges of the file that they need.
-func (f *fetchPlan) cut(rows []int64, picks bool) (n int, ranges []ahead.Range) {
+// cutRows returns how many of some rows make up the next task, and the ranges of the file that they need.
+func cutRows(chunks []leaf.Chunk, rows []int64, picks bool) (n int, ranges []ahead.Range) {
 	// Each task decodes dictionaries and some pages again, so a task must be several times as large as these.
 	const growth = 4
 	var bytes, limit int64
-	for n, needed := range f.newRanges(rows, picks) {
+	for n, needed := range newRanges(chunks, rows, picks) {
 		bytes += ahead.Total(needed)
 		if n == 0 {
 			limit = bytes + max(pieceBytes, min(growth*bytes, heldBytes))
@@ -291,27 +259,18 @@ func (f *fetchPlan) cut(rows []int64, picks bool) (n int, ranges []ahead.Range) 
 	return len(rows), ranges
 }
 
-// ranges returns the pages that some rows need.
-func (f *fetchPlan) ranges(rows []int64) (ranges []ahead.Range) {
-	const picks = false
-	for _, needed := range f.newRanges(rows, picks) {
-		ranges = append(ranges, needed...)
-	}
-	return ranges
-}
-
 // newRanges yields the indexes of rows that may need other ranges of the file than the rows before, and these ranges.
-func (f *fetchPlan) newRanges(rows []int64, picks bool) iter.Seq2[int, []ahead.Range] {
+func newRanges(chunks []leaf.Chunk, rows []int64, picks bool) iter.Seq2[int, []ahead.Range] {
 	return func(yield func(int, []ahead.Range) bool) {
 		var needed []ahead.Range
-		ends := make([]int64, len(f.chunks)) // the rows before these need no further page
+		ends := make([]int64, len(chunks)) // the rows before these need no further page
 		listed := map[ahead.Range]bool{}
 		for n := 0; n < len(rows); n++ {
 			row := rows[n]
 			needed = needed[:0]
 			next := int64(math.MaxInt64) // no earlier row needs a further page
-			for i := range f.chunks {
-				c := &f.chunks[i]
+			for i := range chunks {
+				c := &chunks[i]
 				switch {
 				case picks:
 					needed = c.PickedRanges(needed, row)

@@ -1,6 +1,11 @@
 package checkpoint
 
-import "github.com/deltaskip/deltaskip/action"
+import (
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+)
 
 // pickedShare is the share of some rows, as a divisor, beyond which decoding whole pages is faster than picking.
 const pickedShare = 16
@@ -11,32 +16,47 @@ const pickedRun = 32
 // A seeker reads the leaves of a plan in some rows of a row group, in ascending order.
 type seeker struct {
 	*rowReader
-	plan *fetchPlan
 	row  int64   // at which the repeated columns are
 	text *cursor // of plan.requiredText, or nil
 	// typed means that the columns have addType. Otherwise the parser of actions decides what their values mean.
 	typed bool
+
+	// Most adds have no deletion vector, which its first leaf shows. So its other leaves only advance for the others.
+	vectorField        *emitter // nil if all leaves advance for each add
+	always, forVectors []*cursor
 }
 
 // newSeeker returns a seeker that the caller opens and closes.
 func newSeeker(plan *fetchPlan) *seeker {
 	r := rowReaderOf(plan.root)
 	text := r.action.cursor(plan.requiredText)
-	return &seeker{rowReader: r, plan: plan, text: text, typed: r.action.root.hasType(addType)}
+	s := &seeker{rowReader: r, text: text, typed: r.action.root.hasType(addType)}
+	isRepeated := func(c *cursor) bool { return c.node.Rep > 0 }
+	for _, e := range r.action.root.children {
+		if e.shape == mapping && plan.leaves == readerLeaves { // a map takes more memory than all other fields
+			e.sharedMaps = map[string]map[string]*string{}
+		}
+		if e.shape == object && e.node.Name == "deletionVector" && !slices.ContainsFunc(e.all, isRepeated) {
+			s.vectorField = e
+			e.all, s.forVectors = e.all[:1], e.all[1:]
+		}
+		s.always = append(s.always, e.all...)
+	}
+	return s
 }
 
-// open opens the columns for some rows, which ascend without repeats. picks means that they are few.
-func (s *seeker) open(file *parquetFile, rows []int64, picks bool, o Options) error {
+// open opens the chunks of the plan for some rows, which ascend without repeats. picks means that they are few.
+func (s *seeker) open(file *parquetFile, chunks []leaf.Chunk, rows []int64, picks bool, o Options) error {
 	for i, c := range s.cursors() {
-		if picks && file.streams == nil {
-			if err := c.pick(file, s.plan.chunks[i], rows, o); err != nil {
+		if picks {
+			if err := c.pick(file, chunks[i], rows, o); err != nil {
 				return err
 			}
 		}
 		if c.col != nil {
 			continue
 		}
-		c.open(file, s.plan.chunks[i], o)
+		c.open(file, chunks[i], o)
 		if picks {
 			c.col.Sparse()
 			c.run = pickedRun
@@ -81,11 +101,7 @@ func (s *seeker) enterAdd(row int64) (complete bool, err error) {
 	if _, err := s.pathAt(row); err != nil {
 		return false, err
 	}
-	if err := s.seek(s.row, row); err != nil {
-		return false, err
-	}
-	s.row = row
-	if err := s.action.catchUp(); err != nil {
+	if err := s.seek(row); err != nil {
 		return false, err
 	}
 	if needed, err := s.needsStruct(); needed || err != nil {
@@ -93,6 +109,34 @@ func (s *seeker) enterAdd(row int64) (complete bool, err error) {
 	}
 	s.row++ // the caller consumes the row
 	return true, nil
+}
+
+// seek advances the columns of an add to its row, whatever the rows before it hold.
+func (s *seeker) seek(row int64) error {
+	current := s.row
+	s.row = row
+	if s.stats != nil {
+		if err := seekAll(s.stats.cursors, current-s.stats.behind, row); err != nil {
+			return err
+		}
+		s.stats.behind = 0
+	}
+	if err := seekAll(s.always, current, row); err != nil || s.vectorField == nil {
+		return err
+	}
+	if level, err := s.vectorField.first.level(); err != nil || level < s.vectorField.node.Def {
+		return err
+	}
+	return seekAll(s.forVectors, current, row)
+}
+
+func seekAll(cursors []*cursor, current, row int64) error {
+	for _, c := range cursors {
+		if err := c.seek(current, row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // needsStruct reports whether the current add may have its statistics only in leaves that the plan leaves out.

@@ -260,7 +260,7 @@ func TestReadAddsTakesOneRoundTripForItsPages(t *testing.T) {
 	own := largeCheckpoint(t)
 	unindexed := byArrow(t, own, 2000, parquet.WithDictionaryDefault(false), parquet.WithBatchSize(64),
 		parquet.WithDataPageSize(64<<10))
-	for store, firstTrips := range map[logstore.Store]int{own: 1, unindexed: 2} {
+	for _, store := range []logstore.Store{own, unindexed} {
 		synctest.Test(t, func(t *testing.T) {
 			remote := storetest.Distant(store)
 			c := opened(t, remote)
@@ -278,8 +278,8 @@ func TestReadAddsTakesOneRoundTripForItsPages(t *testing.T) {
 				return trips, requested
 			}
 			before := c.Bytes()
-			if trips, _ := read(0); trips != firstTrips {
-				t.Errorf("the first call takes %d round trips, want %d", trips, firstTrips)
+			if trips, _ := read(0); trips != 1 {
+				t.Errorf("the first call takes %d round trips", trips)
 			}
 			if trips, requested := read(400); trips != 1 || requested > 1<<20 {
 				t.Errorf("a later call takes %d round trips and %d bytes", trips, requested)

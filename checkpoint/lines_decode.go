@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -162,25 +163,55 @@ func (e *emitter) decodeVector() (*action.DeletionVector, error) {
 	return v, err
 }
 
+// These end the keys and values in the text of a map, and stand for NULL there. Valid UTF-8 has neither.
+const (
+	endOfText = "\xff"
+	nullValue = "\xfe"
+)
+
 func (e *emitter) decodeMap() (map[string]*string, error) {
-	m := map[string]*string{}
+	e.text = e.text[:0]
 	err := e.eachEntry(func(key, value *emitter) error {
-		there, err := key.enter()
-		if err != nil {
-			return err
+		for _, field := range [...]*emitter{key, value} {
+			switch there, err := field.enter(); {
+			case err != nil:
+				return err
+			case there:
+				e.text = append(e.text, field.first.bytes()...)
+				field.first.next()
+			case field == key:
+				return key.first.fail(errNullKey)
+			default:
+				e.text = append(e.text, nullValue...)
+			}
+			e.text = append(e.text, endOfText...)
 		}
-		if !there {
-			return key.first.fail(errNullKey)
-		}
-		name := key.first.takeString()
-		var text *string
-		if there, err = value.enter(); there {
-			text = new(value.first.takeString())
-		}
-		m[name] = text
-		return err
+		return nil
 	})
-	return m, err
+	if m := e.sharedMaps[string(e.text)]; m != nil || err != nil {
+		return m, err
+	}
+	text := string(e.text)
+	m := mapOfText(text)
+	if e.sharedMaps != nil {
+		e.sharedMaps[text] = m
+	}
+	return m, nil
+}
+
+func mapOfText(text string) map[string]*string {
+	m := map[string]*string{}
+	for text != "" {
+		var key, value string
+		key, text, _ = strings.Cut(text, endOfText)
+		value, text, _ = strings.Cut(text, endOfText)
+		if value == nullValue {
+			m[key] = nil
+		} else {
+			m[key] = &value
+		}
+	}
+	return m
 }
 
 // appendUnknown consumes a field that the parser doesn't know, and keeps it as JSON.

@@ -18,7 +18,9 @@ type emitter struct {
 
 	again *leaf.Node   // the repeated node of a list or map
 	stats *columnGroup // of a field stats: replaces a missing text
-	text  []byte       // scratch: JSON made from stats
+	text  []byte       // scratch: JSON made from stats, or the entries of a map
+
+	sharedMaps map[string]map[string]*string // by their text; nil if each row needs a map of its own
 }
 
 type shape uint8

@@ -66,17 +66,6 @@ func (l *columnGroup) catchUp() error {
 	return nil
 }
 
-// seek advances the columns from the current row to another one.
-func (l *columnGroup) seek(current, row int64) error {
-	for _, c := range l.cursors {
-		if err := c.seek(current-l.behind, row); err != nil {
-			return err
-		}
-	}
-	l.behind = 0
-	return nil
-}
-
 func (l *columnGroup) close() {
 	if l != nil {
 		for _, c := range l.cursors {
@@ -231,14 +220,6 @@ func (r *rowReader) pass(n int64) {
 	if r.stats != nil {
 		r.stats.behind += n
 	}
-}
-
-// seek advances from the current row to another one, whatever the rows between them hold. Don't mix it with pass.
-func (r *rowReader) seek(current, row int64) error {
-	if err := r.action.seek(current, row); err != nil || r.stats == nil {
-		return err
-	}
-	return r.stats.seek(current, row)
 }
 
 // next reads the next row. It returns nil if the row holds no action of this kind, or if seen reports its file.

@@ -15,8 +15,9 @@ type Options struct {
 	Workers int
 	// AheadBytes is how much of remote files each step of a scan holds in memory: for columns of statistics, for their
 	// texts, and for paths. That much arrives in one round trip, and 0 means 32 MiB. If the files implement
-	// logstore.EarlyReader, eight times as much arrives, and 0 means 8 MiB for each worker, between 16 and 32 MiB. A
-	// piece with large pages or many columns may exceed it, and is then held alone.
+	// logstore.EarlyReader, 0 means 8 MiB for each worker, between 16 and 32 MiB. Eight times as much arrives then,
+	// except in the first read of a larger row group without a page index. A piece with large pages or many columns may
+	// exceed the limit, and is then held alone.
 	AheadBytes int64
 
 	// The limits below bound what malformed or malicious files can cost. Exceeding a limit is an error that matches

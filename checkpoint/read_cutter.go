@@ -1,14 +1,9 @@
 package checkpoint
 
-import (
-	"context"
-
-	"github.com/deltaskip/deltaskip/colstats"
-)
+import "github.com/deltaskip/deltaskip/colstats"
 
 // A cutter divides checkpoint files into pieces, and leaves out what Scan.Prune excludes.
 type cutter struct {
-	ctx   context.Context
 	s     *Scan
 	left  *Scan // reads the excluded adds for s.Left; nil until needed
 	size  int64 // rows of the next piece
@@ -38,6 +33,7 @@ func (k *cutter) cutFile(p *parquetFile) (more bool, err error) {
 			return false, err
 		}
 		for i, g := range groups {
+			groups[i] = nil // its paths are freed with its batches
 			k.s.Report.RowGroups.Add(1)
 			k.s.Report.stored.Add(g.mostAdds())
 			if keep == nil || colstats.IsSet(keep, i) {
@@ -59,7 +55,6 @@ func (k *cutter) cutGroup(g *groupPlan) (more bool, err error) {
 	if err := g.locate(); err != nil {
 		return false, err
 	}
-	g.shareMap(k.ctx)
 	regions, keep, err := g.file.prunePages(k.s, g)
 	if err != nil || regions == nil {
 		return err == nil && k.cut(k.s, g, 0, g.rows), err
@@ -103,7 +98,6 @@ func (k *cutter) pass(g *groupPlan, from, to int64, by step) (more bool, err err
 		if err = k.leftGroup.locate(); err != nil {
 			return false, err
 		}
-		k.leftGroup.shareMap(k.ctx)
 	}
 	known := g.adds >= 0 && to-from == g.rows || g.adds == g.rows
 	if known && k.s.Seen == nil && len(k.left.Layout.Demands) == 0 {
@@ -129,7 +123,7 @@ func (k *cutter) leftScan() *Scan {
 // cut yields the pieces of some rows of a group.
 func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
 	left := s != k.s
-	whole := !g.divisible() || (!left || s.names()) && g.downloadsAllPaths()
+	whole := !g.divisible()
 	for from < to {
 		end := min(g.pieceEnd(from, k.size), to)
 		if whole {

@@ -25,11 +25,11 @@ const lateShare = 32
 var errTooLate = errors.New("a batch needs all columns at once")
 
 // lateDemands returns the demands that are read late, in that order. There are none in a row group that is too small
-// to pay for asking Prune, or if a stream would wait for its reader.
+// to pay for asking Prune.
 func (p *piece) lateDemands() (late []int) {
 	g := p.group
 	hasCounts := g.numRecords != nil && g.numRecords.ArrowType().ID() == arrow.INT64
-	if p.scan.Prune == nil || g.rows <= firstPiece || p.streams != nil || !hasCounts {
+	if p.scan.Prune == nil || g.rows <= firstPiece || !hasCounts {
 		return nil
 	}
 	sizes := make([]int64, len(g.demands))

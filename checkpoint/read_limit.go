@@ -6,10 +6,20 @@ import (
 	"math"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
 // workerBytes is the memory for the pages of one worker: the usual megabyte, before and after decompression.
 const workerBytes = 2 << 20
+
+// pageBytesOf returns the memory of one page of each chunk.
+func pageBytesOf(chunks []leaf.Chunk) (bytes int64) {
+	for i := range chunks {
+		bytes += chunks[i].PageBytes()
+	}
+	return bytes
+}
 
 // A pageLimit lets fewer workers run if pages are large. Some writers end a page only after thousands of rows.
 type pageLimit struct {

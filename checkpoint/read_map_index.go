@@ -1,10 +1,8 @@
 package checkpoint
 
 import (
-	"context"
 	"sync/atomic"
 
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -61,31 +59,8 @@ func markRows(column *leaf.Column, entries int64) (marks []int64, err error) {
 	return marks, nil
 }
 
-// mapRanges returns where the map is. Even a reader of its last rows needs the headers of all pages.
-func (g *groupPlan) mapRanges() []ahead.Range {
-	k, v := g.chunk(g.key), g.chunk(g.value)
-	return ahead.Merge([]ahead.Range{{Offset: k.Offset, Bytes: k.Bytes}, {Offset: v.Offset, Bytes: v.Bytes}})
-}
-
-// divisible reports whether reading the group in several pieces pays. If all of them need the map, it must be a small
-// part of a large group.
+// divisible reports whether the group is read in several pieces. Each has to find its first row in the map, which pays
+// only in a large group.
 func (g *groupPlan) divisible() bool {
-	if !g.readsMap() {
-		return true
-	}
-	all := g.rowBytes * g.rows
-	return all > 2*pieceBytes && (g.file.far == nil || ahead.Total(g.mapRanges()) <= all/100)
-}
-
-// shareMap keeps a distant map in memory if it is too large to be requested with every piece. Failures don't matter
-// here: whatever is missing is read when it is needed.
-func (g *groupPlan) shareMap(ctx context.Context) {
-	if g.file.far == nil || !g.readsMap() || !g.divisible() {
-		return
-	}
-	for _, r := range g.mapRanges() {
-		if r.Bytes > wholeChunk {
-			_ = g.file.far.Load(ctx, r)
-		}
-	}
+	return !g.readsMap() || g.scan.namesAll() || g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*lastPiece
 }

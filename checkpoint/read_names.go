@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
@@ -22,17 +23,20 @@ func (s *Scan) namesAll() bool {
 	return s.Seen != nil && s.Left != nil || s.Prune == nil && s.names()
 }
 
+// decodesAdds reports whether the last step makes an action of each add.
+func (s *Scan) decodesAdds() bool { return s.fields != storedadds.NoFields }
+
 // names reports whether the scan reads any paths.
-func (s *Scan) names() bool { return s.Seen != nil || s.Paths || s.wholeAdds }
+func (s *Scan) names() bool { return s.Seen != nil || s.Paths || s.decodesAdds() }
 
 // dropsExcluded reports whether the adds that Prune excludes must leave their batches. Without its path, such an add
 // can't be told from a dead one.
-func (s *Scan) dropsExcluded() bool { return (s.Seen != nil || s.wholeAdds) && !s.namesAll() }
+func (s *Scan) dropsExcluded() bool { return (s.Seen != nil || s.decodesAdds()) && !s.namesAll() }
 
 // unnamedAdds returns the adds whose paths are read.
 func (p *piece) unnamedAdds(s *selection) []int {
 	switch {
-	case s.paths != nil || !p.scan.names():
+	case s.paths != nil || s.adds != nil || !p.scan.names():
 		return nil
 	case p.scan.namesAll():
 		return firstNumbers(s.batch.Len())
@@ -47,9 +51,9 @@ func (p *piece) name(s *selection, adds []int, r *seeker) error {
 	}
 	paths := array.NewBinaryBuilder(p.scan.memory, p.group.pathType())
 	defer paths.Release()
-	paths.Reserve(len(adds))
 	live := make([]int, 0, len(adds))
 	var whole []*action.Add
+	pathBytes := 0
 	for i, row := range s.at.rows(nil, adds) {
 		path, err := r.pathAt(row)
 		if err != nil {
@@ -64,21 +68,23 @@ func (p *piece) name(s *selection, adds []int, r *seeker) error {
 				continue
 			}
 		}
-		if len(live) == 0 { // the paths of a table have about the same length
-			paths.ReserveData(len(adds) * min(len(path), usualPathBytes))
-		}
-		if paths.DataLen()+len(path) > maxBatchText {
+		if pathBytes += len(path); pathBytes > maxBatchText {
 			return r.path.fail(corrupt("paths of more than %d bytes in one batch", maxBatchText))
 		}
-		paths.Append(path)
 		live = append(live, adds[i])
-		if p.scan.wholeAdds {
+		if p.scan.decodesAdds() {
 			add, err := r.addAt(row)
 			if err != nil {
 				return err
 			}
 			whole = append(whole, add)
+			continue
 		}
+		if paths.Len() == 0 {
+			paths.Reserve(len(adds))
+			paths.ReserveData(p.group.roomForPaths(len(adds), path))
+		}
+		paths.Append(path)
 	}
 	// With Seen or whole adds, all adds of the batch were read: settle has dropped any others.
 	if p.scan.Seen != nil {
@@ -86,13 +92,24 @@ func (p *piece) name(s *selection, adds []int, r *seeker) error {
 		s.keepOnly(live)
 		s.kept = bitset.Range(0, len(live))
 	}
-	s.paths = paths.NewArray()
 	s.adds = whole
+	if !p.scan.decodesAdds() {
+		s.paths = paths.NewArray()
+	}
 	return nil
 }
 
-// usualPathBytes keeps one long path from reserving much memory for the others.
-const usualPathBytes = 256
+// pathBytes returns the memory of an average path, by the footer.
+func (g *groupPlan) pathBytes() int64 {
+	paths := g.chunk(g.path)
+	usual, _ := paths.RowBytes(g.mostAdds())
+	return usual
+}
+
+// roomForPaths returns the memory to reserve for n paths. The first path keeps a wrong footer from reserving much.
+func (g *groupPlan) roomForPaths(n int, first []byte) int {
+	return int(min(int64(n)*min(g.pathBytes(), 2*int64(len(first))), maxBatchText))
+}
 
 // pathType returns the type of an array of paths.
 func (f *filePlan) pathType() arrow.BinaryDataType {
@@ -140,7 +157,7 @@ func (p *piece) batchOf(s *selection, pathPages *ahead.Partial) *colstats.Batch 
 		files.Path = s.paths
 	}
 	if p.scan.Stats.Lines {
-		files.LateLines = &lateLines{rowGroup: p.rowGroup(), at: s.at, decoded: s.adds}
+		files.LateLines = &lateLines{rowGroup: p.group.id(), at: s.at, decoded: s.adds}
 	}
 	return batchOps.WithFiles(s.batch, &files)
 }

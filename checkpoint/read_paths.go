@@ -44,10 +44,12 @@ type pathRun struct {
 	paths arrow.Array
 }
 
-// newPathPages returns the place for the pages of paths that the batches of a remote piece share, or nil.
+// newPathPages returns the place for the pages of paths that the batches of a remote piece share, or nil. If these
+// pages are unknown, all pieces of the row group share its whole chunk.
 func (p *piece) newPathPages() *ahead.Partial {
-	if p.group.file.far == nil {
-		return nil
+	paths := p.group.chunk(p.group.path)
+	if unknown, _ := paths.Unlocated(); p.group.file.far == nil || unknown < p.to && !paths.HasOffsetIndex() {
+		return p.group.allPaths
 	}
 	return ahead.NewPartial(p.group.file.far)
 }
@@ -133,6 +135,9 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 	if l.col == nil {
 		p := l.g.file
 		l.chunk = l.g.chunk(l.g.path)
+		if how == fromChunkStart || lacksPages(l.chunk, l.batchEnd()) {
+			l.chunk.Forget()
+		}
 		if how == byPageIndex {
 			if err := p.Locate(&l.chunk); err != nil {
 				return nil, err
@@ -171,12 +176,6 @@ const wholePathsBytes = 32 << 20
 // loadable reports whether paths of a remote file can be requested at once. Without a page index, that takes all paths
 // of the row group. The alternative is a round trip for the header of each earlier page.
 func loadable(paths *leaf.Chunk) bool { return paths.Located() || paths.Bytes <= wholePathsBytes }
-
-// downloadsAllPaths reports whether each piece of the row group that needs a path would download all earlier ones.
-func (g *groupPlan) downloadsAllPaths() bool {
-	paths := g.chunk(g.path)
-	return g.file.far != nil && !paths.HasOffsetIndex()
-}
 
 // loadPages reads a range in one round trip, unless it is in memory.
 func loadPages(ctx context.Context, pages *ahead.Partial, r ahead.Range) error {

@@ -15,16 +15,6 @@ import (
 
 // This file has the first step of a scan. It finds the rows with adds, and reads their partition values and structs.
 
-// batchRows returns the most rows of a batch of the piece.
-func (p *piece) batchRows() int64 {
-	// Columns are read in turn, and no stream should use up its lead in one turn. But more batches must not cost more
-	// requests for paths.
-	if p.streams != nil && p.group.downloadsAllPaths() {
-		return min(colstats.MaxBatchLen, max(firstPiece, streamBytes/2/p.group.rowBytes))
-	}
-	return colstats.MaxBatchLen
-}
-
 // readColumns makes the selections of a piece.
 func (c *Checkpoint) readColumns(ctx context.Context, p *piece) error {
 	if !p.readsGroup() {
@@ -33,6 +23,11 @@ func (c *Checkpoint) readColumns(ctx context.Context, p *piece) error {
 	if p.given != nil {
 		return p.selectGiven()
 	}
+	located, err := p.group.located(p.file(), p.to)
+	if err != nil {
+		return err
+	}
+	p.group = located
 	indexed, late := true, p.lateDemands()
 	for {
 		err := c.tryColumns(ctx, p, late)
@@ -84,12 +79,11 @@ func (c *Checkpoint) tryColumns(ctx context.Context, p *piece, late []int) (err 
 	}
 	defer r.close()
 	defer recovered(p.group.file.name, &err)
-	most := p.batchRows()
 	for r.row < p.to {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := r.next(int(min(p.to-r.row, most))); err != nil {
+		if err := r.next(int(min(p.to-r.row, colstats.MaxBatchLen))); err != nil {
 			return err
 		}
 	}
@@ -250,12 +244,6 @@ func (b *batchReader) release() {
 
 // read fills the strips of some leaves. It shortens the batch if one of them has fewer rows.
 func (b *batchReader) read(nodes []*leaf.Node) (err error) {
-	for _, n := range nodes {
-		b.strip(n) // starts its stream, if any, before the first read waits
-	}
-	if w := b.g.witnessAmong(nodes); w != nil && !slices.Contains(nodes, w) {
-		b.levelsOf(w) // likewise
-	}
 	for _, n := range nodes {
 		if b.rows, err = b.strip(n).fill(b.row, b.rows); err != nil {
 			return err

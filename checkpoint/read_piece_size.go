@@ -1,5 +1,7 @@
 package checkpoint
 
+import "cmp"
+
 // This file decides how many rows a piece has.
 
 const (
@@ -18,8 +20,14 @@ func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 	switch {
 	case g.largest == nil:
 		return end
-	case !g.seekable():
-		return g.rows
+	case hasUnknownPages(*g.largest): // it may end inside a page, so it must not be much shorter than one
+		rowBytes, _ := g.largest.RowBytes(g.rows)
+		pageBytes := cmp.Or(g.largest.PageBytes(), mostPageBytes)
+		rows = min(max(g.pieceRows(), pageBytes/rowBytes), lastPiece)
+		if g.scan.namesAll() {
+			rows = min(rows, g.mostNamed())
+		}
+		return from + rows
 	case g.file.far != nil || g.readsMap() || g.readsTexts():
 		return g.largest.PageEnd(end)
 	}
@@ -60,6 +68,8 @@ func (g *groupPlan) pieceRows() int64 {
 	)
 	rows := max(firstPiece, pieceBytes/g.rowBytes)
 	switch {
+	case g.file.far != nil && g.scan.namesAll():
+		return min(rows, g.mostNamed())
 	case g.file.far != nil:
 		return rows
 	case g.readsMap():
@@ -68,9 +78,4 @@ func (g *groupPlan) pieceRows() int64 {
 		return min(max(rows, g.rows/leastPieces), stretch*rows)
 	}
 	return rows
-}
-
-// seekable reports whether a reader of later rows can do without downloading all earlier pages to find its own.
-func (g *groupPlan) seekable() bool {
-	return g.file.far == nil || g.largest == nil || g.largest.Bytes <= wholeChunk || g.largest.Located()
 }

@@ -58,6 +58,7 @@ type groupPlan struct {
 	footerBounds bool
 
 	mapIndex *mapIndex
+	allPaths *ahead.Partial // see newPathPages; nil for a local file
 
 	rowBytes  int64       // average size of a row's leaves that every batch reads, rounded up; set by locate
 	pageBytes int64       // memory of one page of each of these leaves
@@ -177,6 +178,9 @@ func (f *filePlan) group(group int) (*groupPlan, error) {
 	g := &groupPlan{
 		filePlan: f, group: group, rows: f.file.GroupRows(group), chunks: chunks, adds: -1, mapIndex: new(mapIndex),
 	}
+	if f.file.far != nil {
+		g.allPaths = ahead.NewPartial(f.file.far)
+	}
 	g.footerBounds = g.mayHaveFooterBounds()
 	if nulls := g.nulls(f.path); nulls >= 0 {
 		g.adds = g.rows - nulls
@@ -276,6 +280,9 @@ func (g *groupPlan) reads() []*leaf.Node {
 
 // locate looks up where the pages of the leaves in reads are. Small chunks are read whole.
 func (g *groupPlan) locate() error {
+	if !hasPageIndex(g.chunks) { // otherwise only a reader that has met damage has read the headers
+		g.chunks = g.id().recall(g.chunks)
+	}
 	total := int64(0)
 	for _, n := range g.reads() {
 		c := &g.chunks[g.slots[n]]
@@ -283,8 +290,8 @@ func (g *groupPlan) locate() error {
 			if err := g.file.Locate(c); err != nil {
 				return g.file.fail(g.group, n, err)
 			}
-			if g.file.far == nil { // Trino and older writers leave the page index out
-				_ = g.file.LocateByHeaders(c) // the reader of that page gets the error
+			if g.file.far == nil && hasUnknownPages(*c) {
+				_ = g.id().readHeaders(g.file.File, c, math.MaxInt64, g.rows) // the reader of that page gets the error
 			}
 		}
 		g.pageBytes += c.PageBytes()
@@ -297,13 +304,30 @@ func (g *groupPlan) locate() error {
 	return nil
 }
 
-// ranges returns the ranges of the file that the first step needs for some rows.
-func (g *groupPlan) ranges(from, to int64) (ranges []ahead.Range) {
-	for _, n := range slices.Concat(g.columnReads(), g.nullReads()) {
-		c := g.chunk(n)
-		ranges = c.Ranges(ranges, from, to)
+// located returns the plan for a first step that ends before a row: see [rowGroup.locate].
+func (g *groupPlan) located(file *parquetFile, to int64) (_ *groupPlan, err error) {
+	defer recovered(file.name, &err)
+	nodes := g.columnReads()
+	chunks, err := g.id().locate(file.File, g.chunksOf(nodes), to)
+	if err != nil {
+		return nil, err
 	}
-	return ranges
+	located := *g
+	located.chunks = slices.Clone(g.chunks)
+	for i, n := range nodes {
+		located.chunks[g.slots[n]] = chunks[i]
+	}
+	return &located, nil
+}
+
+// id returns the row group of the plan.
+func (g *groupPlan) id() rowGroup { return rowGroup{c: g.scan.c, file: g.file, group: g.group} }
+
+func (g *groupPlan) chunksOf(nodes []*leaf.Node) (chunks []leaf.Chunk) {
+	for _, n := range nodes {
+		chunks = append(chunks, g.chunk(n))
+	}
+	return chunks
 }
 
 // withoutIndex returns the plan of a group whose page index is wrong.

@@ -142,7 +142,7 @@ func (p *parquetFile) pruneRegions(s *Scan, regions []region) ([]uint64, error) 
 		}
 		words = words[:(n+63)/64]
 		if keep == nil {
-			keep = words // Batches has copied it
+			keep = words // no later call of Prune reuses it
 		} else {
 			keep = append(keep, words...)
 		}

@@ -5,8 +5,6 @@ import (
 	"iter"
 	"slices"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
@@ -18,19 +16,17 @@ import (
 func (c *Checkpoint) runRemote(s *Scan, pieces supply) supply {
 	later := s.rowSteps()
 	pieces = c.stage(pieces, later,
-		func(ctx context.Context, p *piece) (*piece, error) { return nil, planFirst(ctx, p, later) },
+		func(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) { return p.orderFirst(ctx, f, later) },
 		func(ctx context.Context, p *piece) error { return c.readFirst(ctx, p, later) })
 	for i, step := range later {
-		pieces = c.stage(pieces, later[i+1:],
-			func(ctx context.Context, p *piece) (*piece, error) { return planRows(ctx, p, step) },
+		pieces = c.stage(pieces, later[i+1:], step.order,
 			func(ctx context.Context, p *piece) error { return c.readRows(ctx, p, step) })
 	}
 	return pieces
 }
 
-// A planner sets the ranges that a step reads for a piece. If they are too large, it shortens the piece, and returns
-// the rest.
-type planner func(context.Context, *piece) (rest *piece, err error)
+// A planner orders the pages that a step reads for a piece. If they are too large, the order ends before the piece.
+type planner func(context.Context, *fetcher, *piece) (pageOrder, error)
 
 // stage returns a supply of the pieces that have passed a step, unless no add is left of them.
 func (c *Checkpoint) stage(
@@ -38,56 +34,25 @@ func (c *Checkpoint) stage(
 ) supply {
 	return func(ctx context.Context) iter.Seq2[*piece, error] {
 		return func(yield func(*piece, error) bool) {
-			f := &prefetcher{window: ahead.NewWindow(ctx, c.scanBytes()), plan: plan, limit: c.scanBytes()}
-			defer f.window.Close()
-			f.waiting = semaphore.NewWeighted(f.limit)
+			ctx, stop := context.WithCancel(ctx)
+			defer stop()
+			f := c.newFetcher(ctx)
+			defer f.close()
+			fetch := func(ctx context.Context, p *piece) (*piece, error) { return p.fetch(ctx, f, plan) }
 			work := func(ctx context.Context, p *piece) error {
-				defer f.waiting.Release(p.waitingBytes)
-				defer p.releasePages()
+				defer p.pages.release()
 				if err := read(ctx, p); err != nil {
 					return err
 				}
 				return p.keepPages(ctx, later)
 			}
-			for p, err := range c.inParallel(ctx, ordered.Map, inAdvance(f.fetched(pieces), (*piece).release), work) {
+			fetched := inAdvance(cutBy(fetch, pieces), (*piece).release)
+			for p, err := range c.inParallel(ctx, ordered.Map, fetched, work) {
 				if err == nil && len(p.selections) == 0 {
 					continue
 				}
-				if !yield(p, err) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// A prefetcher requests what one step reads, ahead of its workers.
-type prefetcher struct {
-	window *ahead.Window
-	plan   planner
-	// waiting limits the memory of the pieces that wait for their pages. A larger piece waits alone.
-	waiting *semaphore.Weighted
-	limit   int64
-}
-
-// fetched returns a supply of pieces whose pages have been requested.
-func (f *prefetcher) fetched(pieces supply) supply {
-	return func(ctx context.Context) iter.Seq2[*piece, error] {
-		return func(yield func(*piece, error) bool) {
-			for p, err := range pieces(ctx) {
-				for p != nil && err == nil {
-					var rest *piece
-					if rest, err = f.fetch(ctx, p); err != nil {
-						p.release()
-					} else if !yield(p, nil) {
-						rest.release()
-						return
-					}
-					p = rest
-				}
-				if err != nil {
-					p.release()
-					yield(nil, err)
+				if !yield(p, err) || err != nil {
+					stop() // before the loop ends: it waits for what is being read
 					return
 				}
 			}
@@ -96,49 +61,40 @@ func (f *prefetcher) fetched(pieces supply) supply {
 }
 
 // fetch requests the pages of a piece, or of its beginning. It returns the rest even with an error.
-func (f *prefetcher) fetch(ctx context.Context, p *piece) (rest *piece, err error) {
-	p.ranges, p.waitingBytes = nil, 0
-	if !p.readsGroup() || p.group.file.far == nil {
-		return nil, nil
+func (p *piece) fetch(ctx context.Context, f *fetcher, plan planner) (rest *piece, err error) {
+	var order pageOrder
+	if p.readsGroup() && p.group.file.far != nil {
+		defer recovered(p.group.file.name, &err)
+		if order, err = plan(ctx, f, p); err != nil {
+			return nil, err
+		}
+		rest = p.cutAt(order.to)
+		p.pageBytes = pageBytesOf(order.chunks)
 	}
-	if rest, err = f.plan(ctx, p); err != nil {
-		return rest, err
-	}
-	p.waitingBytes = min(p.bytes(), f.limit)
-	if err := f.waiting.Acquire(ctx, p.waitingBytes); err != nil || len(p.ranges) == 0 {
-		return rest, err
-	}
-	p.planned, err = p.source().fetch(ctx, f.window, p.ranges, p.pageBytes)
-	if p.streams != nil {
-		p.streams.eager = true
-	}
+	p.pages, err = f.fetch(ctx, order, p.kept, p.bytes())
 	return rest, err
 }
 
-// planFirst is the planner of the first stage, for which the cutter has sized the piece. Later steps that don't depend
-// on the first one share its round trip.
-func planFirst(ctx context.Context, p *piece, later []rowStep) (err error) {
+// orderFirst is the planner of the first stage. Later steps that don't depend on the first one share its round trip.
+func (p *piece) orderFirst(ctx context.Context, f *fetcher, later []rowStep) (pageOrder, error) {
 	if p.given != nil {
-		return nil
+		return pageOrder{to: p.to}, nil
 	}
-	defer recovered(p.group.file.name, &err)
-	p.ranges = p.group.ranges(p.from, p.to)
+	chunks := p.group.chunksOf(slices.Concat(p.group.columnReads(), p.group.nullReads()))
 	for _, step := range later {
 		if !step.wantsAll(p.group) {
 			continue
 		}
 		plan, err := step.plan(ctx, p)
 		if err != nil {
-			return err
+			return pageOrder{}, err
 		}
-		for i := range plan.chunks {
-			p.ranges = plan.chunks[i].Ranges(p.ranges, p.from, p.to)
-		}
+		chunks = append(chunks, plan.chunks...)
 	}
-	return nil
+	return f.orderRange(ctx, p.group.id(), chunks, p.from, p.to)
 }
 
-// readFirst takes the steps that planFirst has planned. Their order stays: no add is named before its text is read.
+// readFirst takes the steps that orderFirst has planned. Their order stays: no add is named before its text is read.
 func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) error {
 	if err := c.readColumns(ctx, p); err != nil || !p.readsGroup() || p.given != nil {
 		return err
@@ -156,53 +112,30 @@ func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) e
 	return nil
 }
 
-// planRows is the planner of a later step.
-func planRows(ctx context.Context, p *piece, step rowStep) (rest *piece, err error) {
-	p.pageBytes = 0
-	rows := p.rows(step)
+// order is the planner of a later step.
+func (s rowStep) order(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) {
+	rows := p.rows(s)
 	if len(rows) == 0 {
-		return nil, nil
+		return pageOrder{to: p.to}, nil
 	}
-	defer recovered(p.group.file.name, &err)
-	plan, err := step.plan(ctx, p)
+	plan, err := s.plan(ctx, p)
 	if err != nil {
-		return nil, err
+		return pageOrder{}, err
 	}
-	p.pageBytes = plan.pageBytes
 	const picks = false // it depends on where the piece ends, and whole pages serve both ways
-	n, ranges := plan.cut(rows, picks)
-	p.ranges = ranges
-	if n < len(rows) {
-		rest = p.cutAt(rows[n])
+	order, err := f.orderRows(ctx, p.group.id(), plan.chunks, p.group.namedAtOnce(plan, rows), picks)
+	if order.to > rows[len(rows)-1] {
+		order.to = p.to
 	}
-	return rest, nil
+	return order, err
 }
 
-// cutAt ends a piece before a row, and returns the rest.
-func (p *piece) cutAt(row int64) *piece {
-	rest := &piece{scan: p.scan, group: p.group, from: row, to: p.to, left: p.left, pages: p.pages}
-	rest.keptBytes, p.keptBytes = p.keptBytes, 0 // the rest keeps them longer
-	all := p.selections
-	p.to, p.selections = row, nil
-	for _, s := range all {
-		before, after := s.split(row)
-		if before != nil {
-			p.selections = append(p.selections, before)
-		}
-		if after != nil {
-			rest.selections = append(rest.selections, after)
-		}
-	}
-	return rest
-}
-
-// keepPages copies the pages that a step has downloaded, and that a later step needs for the adds that are left.
+// keepPages retains the downloaded pages that a later step needs for the adds that are left.
 func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
-	if p.held == nil {
+	if p.pages.held == nil && p.kept == nil {
 		return nil
 	}
 	defer recovered(p.group.file.name, &err)
-	downloaded := ahead.Merge(p.ranges)
 	var wanted []ahead.Range
 	for _, step := range later {
 		rows := p.rows(step)
@@ -213,48 +146,28 @@ func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
 		if err != nil {
 			return err
 		}
-		wanted = append(wanted, plan.ranges(rows)...)
-	}
-	wanted = slices.DeleteFunc(wanted, func(r ahead.Range) bool { return !r.Within(downloaded) })
-	if len(wanted) > 0 {
-		p.pages = ahead.NewPartial(p.source().far) // the other parts of a piece that was cut must not keep these
-	}
-	for _, r := range ahead.Merge(wanted) {
-		data := make([]byte, r.Bytes)
-		if _, err := p.held.ReadAt(data, r.Offset); err != nil {
-			return p.group.file.fail(p.group.group, nil, err)
+		const picks = false
+		for _, ranges := range newRanges(p.group.id().recall(plan.chunks), rows, picks) {
+			wanted = append(wanted, ranges...)
 		}
-		p.pages.Keep(r.Offset, data)
-		p.keptBytes += r.Bytes
 	}
+	kept := ahead.Retain(wanted, p.kept, p.pages.held.Blocks())
+	kept.Wait()
+	p.kept.Release()
+	p.kept = kept
 	return nil
 }
 
-// source returns the file of a piece, with the pages that earlier steps have kept.
-func (p *piece) source() *parquetFile {
-	if p.pages == nil {
-		return p.group.file
-	}
-	with := *p.group.file
-	with.far = p.pages
-	with.File = with.Through(p.pages)
-	return &with
-}
+// file returns the file of a piece, with what was read ahead for the current step.
+func (p *piece) file() *parquetFile { return p.group.file.with(planned{held: p.pages.held}) }
 
-// file is like source, and also has what was read ahead for the current step.
-func (p *piece) file() *parquetFile { return p.source().with(p.planned) }
-
-// bytes returns how much memory a piece takes between two steps.
-func (p *piece) bytes() int64 {
-	n := p.keptBytes
+// bytes returns how much memory the selections of a piece take between two steps.
+func (p *piece) bytes() (n int64) {
 	for _, s := range p.selections {
-		n += s.batch.Bytes()
+		n += s.batch.Bytes() + 8*int64(len(s.kept)+len(s.at.marked))
+		if s.paths != nil {
+			n += int64(s.paths.Data().SizeInBytes())
+		}
 	}
 	return n
-}
-
-// releasePages releases what was read ahead for the current step.
-func (p *piece) releasePages() {
-	p.held.Release()
-	p.planned = planned{}
 }

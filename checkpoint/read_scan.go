@@ -26,7 +26,7 @@ type Scan struct {
 
 	// Prune receives row groups, and ranges of rows within their pages, as if each were one add (colstats.Raw.Hull). It
 	// returns a bitmap, LSB first, of those that may hold a surviving add; nil keeps all. It may also receive adds, of
-	// which only some columns may be known. If it excludes an add, the batch that is yielded may have no facts about its
+	// which only some columns may be known. If it excludes an add, the yielded batch may have no facts about its
 	// data columns. With Seen and without Left, such adds are left out, so that their paths need not be read. Calls
 	// never overlap, but come from other goroutines than the caller's.
 	Prune func(rowGroups *colstats.Batch) []uint64
@@ -46,10 +46,10 @@ type Scan struct {
 	Delivered *Delivered
 
 	c         *Checkpoint
-	delivered *delivered       // records what was yielded or given to Left; may be nil
-	wholeAdds bool             // see [storedadds.Announce]
-	memory    memory.Allocator // recycles the memory of batches
-	inVain    []atomic.Uint32  // counts, for each demand, the batches since Prune last made reading it late pay
+	delivered *delivered        // records what was yielded or given to Left; may be nil
+	fields    storedadds.Fields // see [storedadds.Announce]
+	memory    memory.Allocator  // recycles the memory of batches
+	inVain    []atomic.Uint32   // counts, for each demand, the batches since Prune last made reading it late pay
 }
 
 // partitioned reports whether the scan demands a partition column.
@@ -101,11 +101,8 @@ type piece struct {
 	pageBytes  int64 // memory of one page of each leaf that the next step reads
 
 	// The rest is for remote files.
-	ranges       []ahead.Range  // what the next step reads
-	planned                     // these ranges, once they are requested
-	pages        *ahead.Partial // what earlier steps have downloaded for later ones, or nil
-	keptBytes    int64          // size of pages
-	waitingBytes int64          // see prefetcher.waiting
+	pages download     // what the next step reads
+	kept  ahead.Blocks // what earlier steps have downloaded for later ones
 }
 
 // readsGroup reports whether the adds of the piece are read from a row group.
@@ -116,7 +113,9 @@ func (p *piece) release() {
 	if p == nil {
 		return
 	}
-	p.releasePages()
+	p.pages.release()
+	p.kept.Release()
+	p.kept = nil
 	p.dropSelections()
 }
 
@@ -145,8 +144,10 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	}
 	s.c = c
 	s.inVain = make([]atomic.Uint32, len(s.Layout.Demands))
-	s.wholeAdds = s.Stats.Lines && s.Left == nil && storedadds.Announced(ctx)
-	if prune := s.Prune; prune != nil {
+	if s.Stats.Lines && s.Left == nil {
+		s.fields = storedadds.Announced(ctx)
+	}
+	if prune := s.Prune; prune != nil && !s.decodesAdds() {
 		turn := make(chan struct{}, 1) // no mutex, because the callback may read paths from a distant file
 		s.Prune = func(b *colstats.Batch) []uint64 {
 			turn <- struct{}{}
@@ -162,7 +163,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
 		loadIndexes(ctx, c.files)
-		pieces := func(ctx context.Context) iter.Seq2[*piece, error] { return c.pieces(ctx, &s) }
+		pieces := func(context.Context) iter.Seq2[*piece, error] { return c.pieces(&s) }
 		for p, err := range c.run(ctx, &s, pieces) {
 			if err != nil {
 				stop()
@@ -223,7 +224,7 @@ func releaseAll(batches []*colstats.Batch) {
 }
 
 // pieces divides the checkpoint into pieces, without the row groups that Prune excludes.
-func (c *Checkpoint) pieces(ctx context.Context, s *Scan) iter.Seq2[*piece, error] {
+func (c *Checkpoint) pieces(s *Scan) iter.Seq2[*piece, error] {
 	return func(yield func(*piece, error) bool) {
 		if c.text != nil {
 			for lines := c.text.actions; len(lines) > 0; {
@@ -234,7 +235,7 @@ func (c *Checkpoint) pieces(ctx context.Context, s *Scan) iter.Seq2[*piece, erro
 				lines = lines[n:]
 			}
 		}
-		k := &cutter{ctx: ctx, s: s, size: firstPiece, yield: yield}
+		k := &cutter{s: s, size: firstPiece, yield: yield}
 		for _, p := range c.files {
 			s.Report.Files.Add(1)
 			if more, err := k.cutFile(p); err != nil {

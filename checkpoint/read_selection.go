@@ -21,7 +21,7 @@ type selection struct {
 	kept []uint64 // no step has excluded them
 	odd  []uint64 // their statistics have yet to be read from text; nil if there are none
 
-	// The last step sets these for the kept adds.
+	// The last step sets one of these for the kept adds.
 	paths arrow.Array
 	adds  []*action.Add // only if they were announced; an add is nil if it must be read from a line
 }
@@ -62,6 +62,9 @@ func (s *selection) keepOnly(adds []int) {
 
 // split divides the adds at a row of the group. It takes s over. A result is nil if it would be empty.
 func (s *selection) split(row int64) (before, after *selection) {
+	if row <= s.at.from {
+		return nil, s
+	}
 	all := firstNumbers(s.batch.Len())
 	n, _ := slices.BinarySearch(s.at.rows(nil, all), row)
 	switch n {

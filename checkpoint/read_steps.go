@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -29,7 +30,7 @@ type rowStep struct {
 
 // plan returns where the leaves are that the step reads for a piece.
 func (s rowStep) plan(ctx context.Context, p *piece) (*fetchPlan, error) {
-	return p.rowGroup().plan(ctx, fetchMode{leaves: s.leaves, once: true})
+	return p.group.id().plan(ctx, fetchMode{leaves: s.leaves})
 }
 
 // rowSteps returns the steps after the first one.
@@ -40,13 +41,15 @@ func (s *Scan) rowSteps() []rowStep {
 	}
 	files := rowStep{
 		leaves: pathLeaves, wanted: (*piece).unnamedAdds, read: (*piece).name,
-		wantsAll: func(g *groupPlan) bool { return g.scan.namesAll() && !g.scan.wholeAdds },
+		wantsAll: func(g *groupPlan) bool { return g.scan.namesAll() && !g.scan.decodesAdds() },
 	}
 	switch {
 	case !s.names():
 		return []rowStep{texts}
-	case s.wholeAdds:
+	case s.fields == storedadds.AllFields:
 		files.leaves = addLeaves
+	case s.fields == storedadds.ReaderFields:
+		files.leaves = readerLeaves
 	case s.Seen != nil:
 		files.leaves = identityLeaves
 	}
@@ -58,18 +61,29 @@ func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces supply) iter.Seq2[
 	if isFar(c.files) {
 		return c.runRemote(s, pieces)(ctx)
 	}
-	// One worker takes all steps of a local piece, so that its arrays stay in the processor's cache.
-	return c.inParallel(ctx, ordered.FirstAlone, pieces, func(ctx context.Context, p *piece) error {
+	cores := make(chan struct{}, c.o.Workers) // for both stages together
+	stage := func(pieces supply, read func(context.Context, *piece) error) supply {
+		return func(ctx context.Context) iter.Seq2[*piece, error] {
+			return c.inParallel(ctx, ordered.FirstAlone, pieces, func(ctx context.Context, p *piece) error {
+				cores <- struct{}{}
+				defer func() { <-cores }()
+				return read(ctx, p)
+			})
+		}
+	}
+	steps := s.rowSteps()
+	// One worker reads all statistics of a local piece, so that its arrays stay in the processor's cache.
+	pieces = stage(pieces, func(ctx context.Context, p *piece) error {
 		if err := c.readColumns(ctx, p); err != nil {
 			return err
 		}
-		for _, step := range s.rowSteps() {
-			if err := c.readRows(ctx, p, step); err != nil {
-				return err
-			}
-		}
-		return nil
+		return c.readRows(ctx, p, steps[0])
 	})
+	for _, step := range steps[1:] {
+		read := func(ctx context.Context, p *piece) error { return c.readRows(ctx, p, step) }
+		pieces = stage(cutBy(step.shorten, pieces), read)
+	}
+	return pieces(ctx)
 }
 
 // A mapper is [ordered.Map] or [ordered.FirstAlone].
@@ -106,7 +120,7 @@ func (c *Checkpoint) readRows(ctx context.Context, p *piece, step rowStep) error
 	if !p.readsGroup() {
 		return nil
 	}
-	mode := fetchMode{leaves: step.leaves, once: true}
+	mode := fetchMode{leaves: step.leaves}
 	err := c.tryRows(ctx, p, step, mode)
 	if mayBeWrongIndex(err) {
 		mode.withoutIndex = true
@@ -132,13 +146,20 @@ func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode f
 	}
 	var r *seeker
 	if len(rows) > 0 {
-		plan, err := p.rowGroup().plan(ctx, mode)
+		plan, err := p.group.id().plan(ctx, mode)
 		if err != nil {
 			return err
 		}
+		chunks := plan.chunks
+		// If the pages were requested by their index, each further header would cost a round trip.
+		if !mode.withoutIndex || p.group.file.far == nil || !hasPageIndex(chunks) {
+			if chunks, err = p.group.id().locate(p.file().File, chunks, rows[len(rows)-1]+1); err != nil {
+				return err
+			}
+		}
 		r = newSeeker(plan)
 		defer r.close()
-		if err := r.open(p.file(), rows, p.picks(rows), c.o); err != nil {
+		if err := r.open(p.file(), chunks, rows, p.picks(rows), c.o); err != nil {
 			return err
 		}
 	}
@@ -151,11 +172,6 @@ func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode f
 		}
 	}
 	return nil
-}
-
-// rowGroup returns the row group of a piece.
-func (p *piece) rowGroup() rowGroup {
-	return rowGroup{c: p.scan.c, file: p.group.file, group: p.group.group}
 }
 
 // picks reports whether rows are so few that their values are copied out of the pages one by one.

@@ -173,7 +173,7 @@ func survivingAdds(t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program
 	t.Helper()
 	s.Layout, s.Stats.Lines = p.Layout(), true
 	var adds []*action.Add
-	for b, err := range c.Batches(storedadds.Announce(t.Context()), s) {
+	for b, err := range c.Batches(storedadds.Announce(t.Context(), storedadds.AllFields), s) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -247,16 +247,16 @@ func TestEveryRouteSelectsWhatTheLinesSay(t *testing.T) {
 			rows: len(kinds), kind: func(row int) statsKind { return kinds[row] },
 			noStruct: seed%4 == 3, noIndex: seed%5 == 2, groupRows: 1100 + rng.Int64N(1500),
 		}.store(t, rng)
-		for _, route := range []string{"local", "remote", "streams"} {
+		for _, route := range []string{"local", "remote", "little ahead"} {
 			t.Run(fmt.Sprint(route, "/seed=", seed), func(t *testing.T) {
 				defer checkpoint.ReadInSmallPieces(4 << 10)()
-				if route == "streams" {
-					defer checkpoint.ReadAsStreams()()
-				}
 				c := opened(t, store)
 				scanned := c
 				if route != "local" {
 					scanned = opened(t, newRemoteStore(store))
+				}
+				if route == "little ahead" { // so no chunk without a page index is requested as a whole
+					scanned.SetAheadBytes(1)
 				}
 				for _, i := range rng.Perm(len(questions))[:2] {
 					checkRoutes(t, c, scanned, questions[i], nil)
@@ -355,7 +355,8 @@ func TestAPathOutsideTheTableIsNeverReturned(t *testing.T) {
 	p := compile(t, lateTable(t), fmt.Sprint("id = ", strange*7919%rows))
 	for _, s := range []checkpoint.Scan{{Paths: true}, {Seen: everyThird}, {Stats: colstats.Options{Lines: true}}} {
 		s.Layout, s.Prune = p.Layout(), p.Prune()
-		if err := iterationError(c.Batches(storedadds.Announce(t.Context()), s)); !errors.Is(err, action.ErrOutside) {
+		ctx := storedadds.Announce(t.Context(), storedadds.AllFields)
+		if err := iterationError(c.Batches(ctx, s)); !errors.Is(err, action.ErrOutside) {
 			t.Errorf("%+v: %v", s, err)
 		}
 	}

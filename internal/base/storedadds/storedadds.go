@@ -24,11 +24,27 @@ type Selection interface {
 	ReadAll(ctx context.Context, all []Selection) ([][]byte, error)
 }
 
+// Fields say what a scan decodes of the adds that survive.
+type Fields int
+
+// The sets of fields.
+const (
+	NoFields     Fields = iota
+	ReaderFields        // path, size, partition values, deletion vector and row ids
+	AllFields
+)
+
 type announced struct{}
 
-// Announce returns the context for a scan whose caller needs the whole add of every survivor. The scan then decodes
-// these adds in its last step, while it has the pages of the earlier steps.
-func Announce(ctx context.Context) context.Context { return context.WithValue(ctx, announced{}, true) }
+// Announce returns the context for a scan whose caller needs some fields of every survivor. The scan then decodes them
+// in its last step, while it has the pages of the earlier steps. Its Prune must be safe for concurrent use, and return
+// a new bitmap each time.
+func Announce(ctx context.Context, f Fields) context.Context {
+	return context.WithValue(ctx, announced{}, f)
+}
 
-// Announced reports whether a context comes from [Announce].
-func Announced(ctx context.Context) bool { return ctx.Value(announced{}) != nil }
+// Announced returns what was passed to [Announce].
+func Announced(ctx context.Context) Fields {
+	f, _ := ctx.Value(announced{}).(Fields)
+	return f
+}

@@ -36,17 +36,54 @@ type batches = iter.Seq2[*colstats.Batch, error]
 
 // Scan returns the files of a snapshot that a program keeps, in log order. The caller may change them.
 func Scan(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options) ([]Match, error) {
-	o.Lines = true
 	var survivors []survivor
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) { // damage may show only when adds are read
-		files := s.Batches(storedadds.Announce(ctx), p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()})
-		survivors, err = readSurvivors(ctx, p, files)
+		survivors, err = readSurvivors(ctx, p, announced(ctx, s, p, o, storedadds.AllFields))
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	return parse(survivors)
+}
+
+// announced returns the batches of a scan that decodes some fields of the adds that a program keeps.
+func announced(
+	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, f storedadds.Fields,
+) batches {
+	o.Lines = true
+	return s.Batches(storedadds.Announce(ctx, f), p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()})
+}
+
+// List is like [Scan], but visits one file at a time. An add may have only the [storedadds.ReaderFields].
+func List(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, visit func(Match) error) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	files := announced(ctx, s, p, colstats.Options{}, storedadds.ReaderFields)
+	var survivors []survivor
+	return eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, r vectorized.Result) error {
+		visited := false
+		defer func() {
+			if !visited {
+				stop() // before eachKept returns: it waits for the next batch
+			}
+		}()
+		var unread colstats.Selection
+		survivors, unread = appendSurvivors(survivors[:0], b, rows, r)
+		if err := readLines(ctx, survivors, unread); err != nil {
+			return err
+		}
+		for _, s := range survivors {
+			if err := s.parse(); err != nil {
+				return err
+			}
+			if err := visit(Match{Add: s.add, All: s.all}); err != nil {
+				return err
+			}
+		}
+		visited = true
+		return nil
+	})
 }
 
 // ScanPaths is like [Scan], for callers that need only the paths. These cost a hundredth of whole adds.
@@ -87,34 +124,49 @@ func readSurvivors(ctx context.Context, p *vectorized.Program, files batches) ([
 	var survivors []survivor
 	var selections []colstats.Selection
 	err := eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, r vectorized.Result) error {
-		stored, _ := batchOps.Lines(b).(storedadds.Source)
-		var unread []int
-		for _, row := range rows {
-			s := survivor{all: r.Verdict(row) == vectorized.All}
-			if stored != nil {
-				s.add = stored.Decoded(row)
-			}
-			if s.add == nil {
-				unread = append(unread, row)
-			}
-			survivors = append(survivors, s)
-		}
-		selections = append(selections, b.Adds().Select(unread))
+		var unread colstats.Selection
+		survivors, unread = appendSurvivors(survivors, b, rows, r)
+		selections = append(selections, unread)
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	lines, err := colstats.ReadAdds(ctx, selections)
+	return survivors, readLines(ctx, survivors, selections...)
+}
+
+// appendSurvivors appends some rows of a batch. It also selects those whose adds the stream hasn't decoded.
+func appendSurvivors(
+	survivors []survivor, b *colstats.Batch, rows []int, r vectorized.Result,
+) ([]survivor, colstats.Selection) {
+	stored, _ := batchOps.Lines(b).(storedadds.Source)
+	survivors = slices.Grow(survivors, len(rows))
+	var unread []int
+	for _, row := range rows {
+		s := survivor{all: r.Verdict(row) == vectorized.All}
+		if stored != nil {
+			s.add = stored.Decoded(row)
+		}
+		if s.add == nil {
+			unread = append(unread, row)
+		}
+		survivors = append(survivors, s)
+	}
+	return survivors, b.Adds().Select(unread)
+}
+
+// readLines sets the lines of the survivors that have no add. unread selects these.
+func readLines(ctx context.Context, survivors []survivor, unread ...colstats.Selection) error {
+	lines, err := colstats.ReadAdds(ctx, unread)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for i := range survivors {
 		if s := &survivors[i]; s.add == nil {
 			s.line, lines = lines[0], lines[1:]
 		}
 	}
-	return survivors, nil
+	return nil
 }
 
 // parse returns the matches for some survivors.

@@ -42,23 +42,10 @@ func (b *block) bytesFrom(offset int64) ([]byte, error) {
 func (b *block) free() {
 	<-b.done
 	bytepool.PutWeak(b.data)
+	b.data = nil
 }
 
 func (b *block) retained() *block {
 	b.users.Add(1)
 	return b
-}
-
-// releaseAll drops a user of each block. It cancels and frees the blocks that have no other.
-func releaseAll(blocks []*block) {
-	var unused []*block
-	for _, b := range blocks {
-		if b.users.Add(-1) == 0 {
-			b.cancel()
-			unused = append(unused, b)
-		}
-	}
-	for _, b := range unused {
-		b.free()
-	}
 }

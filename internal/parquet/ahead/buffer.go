@@ -23,11 +23,7 @@ type Range struct{ Offset, Bytes int64 }
 
 func (r Range) end() int64 { return r.Offset + r.Bytes }
 
-// Within reports whether one of some ranges contains r.
-func (r Range) Within(ranges []Range) bool {
-	contains := func(outer Range) bool { return outer.Offset <= r.Offset && r.end() <= outer.end() }
-	return slices.ContainsFunc(ranges, contains)
-}
+func (r Range) overlaps(other Range) bool { return r.Offset < other.end() && other.Offset < r.end() }
 
 // A holder is a reader that has parts of the file in memory: see [Partial].
 type holder interface {
@@ -46,16 +42,18 @@ func holds(file io.ReaderAt, r Range) bool {
 
 // Fetch starts reading ranges of a file. If too much is planned already, it waits until earlier buffers are released,
 // or ctx is done. The requests outlast ctx. The caller releases the result.
-func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range) (*Buffer, error) {
+//
+// It requests no byte that known has. These blocks must be of this window, or have arrived.
+func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range, known ...Blocks) (*Buffer, error) {
 	b := &Buffer{window: w, file: file, admitted: make(chan struct{})}
 	isHeld := func(r Range) bool { return holds(file, r) }
-	shared, missing := w.share(file, Merge(slices.DeleteFunc(slices.Clone(ranges), isHeld)))
-	b.blocks = shared
+	ranges = merge(slices.DeleteFunc(slices.Clone(ranges), isHeld), 0)
+	shared, missing := slices.Concat(known...).cover(ranges)
 	b.weight = min(Total(missing), w.size)
 	if err := w.planned.Acquire(ctx, b.weight); err != nil {
-		releaseAll(shared)
 		return nil, err
 	}
+	b.blocks = shared.Clone()
 	b.ctx, b.cancel = context.WithCancel(w.ctx)
 	w.enter(b)
 	for _, r := range missing {
@@ -67,10 +65,7 @@ func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range) (*
 			b.blocks = append(b.blocks, b.request(Range{at, min(RequestBytes, r.end()-at)}))
 		}
 	}
-	slices.SortFunc(b.blocks, func(a, b *block) int { return cmp.Compare(a.Offset, b.Offset) })
-	if len(b.blocks) > 0 {
-		w.remember(file, b.blocks)
-	}
+	slices.SortFunc(b.blocks, func(a, b *block) int { return cmp.Compare(a.end(), b.end()) })
 	return b, nil
 }
 
@@ -88,8 +83,10 @@ func (b *Buffer) request(r Range) *block {
 }
 
 // Merge sorts ranges, and joins neighbors that lie close.
-func Merge(ranges []Range) []Range {
-	ranges = slices.Clone(ranges)
+func Merge(ranges []Range) []Range { return merge(slices.Clone(ranges), gap) }
+
+// merge is Merge in place, for neighbors that lie at most gap bytes apart.
+func merge(ranges []Range, gap int64) []Range {
 	slices.SortFunc(ranges, func(a, b Range) int { return int(min(1, max(-1, a.Offset-b.Offset))) })
 	merged := ranges[:0]
 	for _, r := range ranges {
@@ -109,8 +106,8 @@ func Merge(ranges []Range) []Range {
 type Buffer struct {
 	window *Window
 	file   io.ReaderAt
-	blocks []*block // in order
-	weight int64    // of the blocks that it has requested itself
+	blocks Blocks // in the order of their ends
+	weight int64  // of the blocks that it has requested itself
 
 	ctx      context.Context // of reads that weren't planned
 	cancel   context.CancelFunc
@@ -163,14 +160,14 @@ func (b *Buffer) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, nil
 }
 
-// Release cancels the buffer's requests and frees its memory, except for blocks that a later buffer may share. Views
+// Release cancels the buffer's requests and frees its memory, except for blocks that have other users. Views
 // become invalid. Release does nothing for a nil Buffer.
 func (b *Buffer) Release() {
 	if b == nil {
 		return
 	}
 	b.cancel()
-	releaseAll(b.blocks)
+	b.blocks.Release()
 	b.window.leave(b)
 	b.blocks = nil
 	b.weight = 0

@@ -40,9 +40,10 @@ func TestEarlyRequests(t *testing.T) {
 		longest     time.Duration
 		repeated    int64 // requests at most
 	}{
-		"a fast decoder":  {buffers, 0, 3 * time.Second, 0},
-		"a slow decoder":  {buffers, time.Minute, buffers*time.Minute + 2*time.Second, 2 * reach},
-		"few connections": {2, 0, time.Minute, 2 * reach},
+		"a fast decoder":   {buffers, 0, 3 * time.Second, 0},
+		"a slow decoder":   {buffers, time.Minute, buffers*time.Minute + 2*time.Second, 2 * reach},
+		"a steady decoder": {buffers, time.Second, (buffers + 2) * time.Second, 0},
+		"few connections":  {2, 0, time.Minute, 2 * reach},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -34,8 +34,8 @@ type (
 	}
 )
 
-// patience is how long a response waits for memory. Servers close idle connections, and an older request may
-// need the connection.
+// patience is how long a response waits for memory while its window makes no progress. Servers close idle connections,
+// and an older request may need the connection.
 const patience = 2 * time.Second
 
 var errNoMemory = errors.New("no memory for a response")
@@ -44,11 +44,26 @@ var errNoMemory = errors.New("no memory for a response")
 func (b *Buffer) read(ctx context.Context, r Range) (*[]byte, error) {
 	w := b.window
 	if early, ok := origin(b.file).(earlyReader); ok && !w.slow.Load() && ctx.Err() == nil {
-		data, err := readEarly(ctx, early, r, func() error { return b.awaitMemory(ctx, time.After(patience)) })
-		if !errors.Is(err, errNoMemory) {
+		waitedLong := false
+		data, err := readEarly(ctx, early, r, func() error {
+			for {
+				before := w.progress.Load()
+				err := b.awaitMemory(ctx, time.After(patience))
+				if !errors.Is(err, errNoMemory) {
+					return err
+				}
+				waitedLong = true
+				w.slow.Store(true)               // such a caller or line gains nothing from early requests
+				if w.progress.Load() == before { // giving up sooner would waste what the connection has buffered
+					return err
+				}
+			}
+		})
+		if err == nil || !waitedLong {
+			w.progress.Add(1)
 			return data, err
 		}
-		w.slow.Store(true) // such a caller gains nothing from early requests
+		bytepool.PutWeak(data)
 	}
 	if err := b.awaitMemory(ctx, nil); err != nil {
 		return nil, err

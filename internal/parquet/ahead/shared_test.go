@@ -3,15 +3,16 @@ package ahead
 import (
 	"bytes"
 	"context"
-	"errors"
+	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 )
 
-func mustFetch(t *testing.T, w *Window, p *Partial, ranges ...Range) *Buffer {
+func mustFetch(t *testing.T, w *Window, p *Partial, known Blocks, ranges ...Range) *Buffer {
 	t.Helper()
-	b, err := w.Fetch(t.Context(), p, ranges)
+	b, err := w.Fetch(t.Context(), p, ranges, known)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,28 +20,47 @@ func mustFetch(t *testing.T, w *Window, p *Partial, ranges ...Range) *Buffer {
 }
 
 // Invariants 1 and 5.
-func TestConsecutiveBuffersRequestEachByteOnce(t *testing.T) {
+func TestBuffersRequestOnlyWhatTheirCallerLacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const page = 2 * gap
-		f, data := slowFile(40 * page)
+		const size = 40 * gap
+		f, data := slowFile(size)
 		counted := &countingFile{slow: f}
-		w, whole := NewWindow(t.Context(), 4*page), NewPartial(counted)
+		w, file := NewWindow(t.Context(), size), NewPartial(counted)
 		defer w.Close()
-		dictionary := Range{0, 1000}
-		mustFetch(t, w, whole, dictionary).Release() // before the range has arrived
-		for i := int64(1); i < 38; i++ {
-			pages := Range{i * page, 2 * page}
-			b := mustFetch(t, w, NewPartial(whole), dictionary, pages)
-			for _, r := range []Range{dictionary, pages} {
+		r := rand.New(rand.NewPCG(1, 2))
+		random := func() (ranges []Range) {
+			for range 1 + r.IntN(8) {
+				ranges = append(ranges, Range{r.Int64N(size - 4*gap), 1 + r.Int64N(4*gap)})
+			}
+			return ranges
+		}
+		read := func(ranges []Range, known Blocks) Blocks {
+			b := mustFetch(t, w, file, known, ranges...)
+			defer b.Release()
+			b.Blocks().Wait()
+			planned := counted.bytes.Load()
+			for _, r := range ranges {
 				got := make([]byte, r.Bytes)
-				if _, err := b.ReadAt(got, r.Offset); err != nil || !bytes.Equal(got, data[r.Offset:r.end()]) {
-					t.Fatalf("%v has other bytes: %v", r, err)
+				_, err := b.ReadAt(got, r.Offset)
+				if err != nil || !bytes.Equal(got, data[r.Offset:r.end()]) || b.blockAt(r.end()-1) == nil {
+					t.Fatalf("%v has other bytes, or wasn't planned: %v", r, err)
 				}
 			}
-			b.Release()
+			if counted.bytes.Load() != planned {
+				t.Fatalf("reading %v took further requests", ranges)
+			}
+			return Retain(ranges, b.Blocks())
 		}
-		if got, want := counted.bytes.Load(), dictionary.Bytes+38*page; got != want {
-			t.Errorf("%d bytes were requested, want %d", got, want)
+		for range 50 {
+			one, other := random(), random()
+			known := slices.Concat(read(one, nil), read(other, nil)) // they overlap
+			before := counted.bytes.Load()
+			read(slices.Concat(one, other), known).Release()
+			if again := counted.bytes.Load() - before; again != 0 {
+				t.Errorf("%d bytes of %v and %v were requested again", again, one, other)
+			}
+			read(random(), known).Release()
+			known.Release()
 		}
 	})
 }
@@ -55,31 +75,16 @@ func (f *countingFile) ReadAtContext(ctx context.Context, p []byte, offset int64
 	return f.slow.ReadAtContext(ctx, p, offset)
 }
 
-func TestFilesShareNoBlocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		good, _ := slowFile(1 << 20)
-		bad, _ := slowFile(1 << 20)
-		bad.broken = 1500
-		w, r := NewWindow(t.Context(), 1<<20), Range{1000, 2000}
-		defer w.Close()
-		defer mustFetch(t, w, NewPartial(good), r).Release()
-		b := mustFetch(t, w, NewPartial(bad), r)
-		defer b.Release()
-		if _, err := b.View(1100, 1900); !errors.Is(err, errBroken) {
-			t.Errorf("the same range of a broken file: %v", err)
-		}
-	})
-}
-
 // Invariant 3.
 func TestABlockOutlivesABufferThatNeverHadMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, data := slowFile(1 << 20)
 		w, p := NewWindow(t.Context(), 100), NewPartial(f)
 		defer w.Close()
-		defer mustFetch(t, w, p, Range{0, 100}).Release()
+		defer mustFetch(t, w, p, nil, Range{0, 100}).Release()
 		r := Range{2 * gap, 100}
-		waiting, sharing := mustFetch(t, w, p, r), mustFetch(t, w, p, r)
+		waiting := mustFetch(t, w, p, nil, r)
+		sharing := mustFetch(t, w, p, waiting.Blocks(), r)
 		defer sharing.Release()
 		waiting.Release()
 		if v, err := sharing.View(r.Offset, 100); err != nil || !bytes.Equal(v, data[r.Offset:r.end()]) {

@@ -21,12 +21,12 @@ type Window struct {
 	requests  *semaphore.Weighted // of buffers
 	streaming *semaphore.Weighted // requests of streams, which must not wait for later buffers
 	running   sync.WaitGroup
-	slow      atomic.Bool // a response has waited for memory in vain
+	slow      atomic.Bool  // a response has waited long for memory
+	progress  atomic.Int64 // counts the early responses that were read, and the buffers that were released
 
 	mu      sync.Mutex
 	used    int64     // weight of the buffers that are admitted
 	waiting []*Buffer // for memory, oldest first
-	recent  recent
 }
 
 // NewWindow returns a window of the given size in bytes. The caller closes it.
@@ -42,7 +42,6 @@ func NewWindow(ctx context.Context, size int64) *Window {
 func (w *Window) Close() {
 	w.cancel()
 	w.running.Wait()
-	w.remember(nil, nil)
 }
 
 // enter reserves memory for a buffer, now or after earlier buffers have left.
@@ -64,6 +63,7 @@ func (w *Window) leave(b *Buffer) {
 		w.used -= b.weight
 	}
 	w.planned.Release(b.weight)
+	w.progress.Add(1)
 	w.admit()
 }
 

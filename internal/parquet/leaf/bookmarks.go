@@ -120,7 +120,7 @@ func (c *chunkMarks) put(offset int64, page markedPage) {
 
 // PickedRanges is like [Chunk.Ranges], for one row of [File.Pick].
 func (c *Chunk) PickedRanges(dst []ahead.Range, row int64) []ahead.Range {
-	if !c.Located() {
+	if unknown, _ := c.Unlocated(); row >= unknown {
 		return c.Ranges(dst, row, row+1)
 	}
 	p := c.pages[c.pageOf(row)]

@@ -27,6 +27,7 @@ type Chunk struct {
 
 	offsetIndex, columnIndex section
 	pages                    []location  // nil unless the chunk is located
+	partly                   bool        // see Unlocated
 	expected                 []location  // see Expect
 	trust                    rowTrust    // that of the file
 	marks                    *chunkMarks // see Bookmarks.Attach

@@ -487,7 +487,7 @@ func (c *Column) checkIndex(h *pageHeader, at int64) error {
 	if pages == nil {
 		pages = c.chunk.expected
 	}
-	if pages == nil || h.kind != DataPage && h.kind != DataPageV2 {
+	if pages == nil || h.kind != DataPage && h.kind != DataPageV2 || h.entries == 0 {
 		return nil
 	}
 	flat := c.chunk.Node.Rep == 0 // the rows of other pages are left to checkRows

@@ -1,9 +1,6 @@
 package leaf
 
-import (
-	"cmp"
-	"unsafe"
-)
+import "unsafe"
 
 // This file estimates from the footer how much memory reading takes. A wrong footer changes no answer.
 
@@ -36,7 +33,10 @@ func (c *Chunk) ColumnBytes() int64 {
 // PageBytes returns the memory of a usual page, before and after decompression together. It returns 0 unless the chunk
 // is located, or the footer counts its pages.
 func (c *Chunk) PageBytes() int64 {
-	pages := cmp.Or(int64(len(c.pages)), c.indexed+c.unindexed)
+	pages := c.indexed + c.unindexed
+	if c.Located() && !c.partly {
+		pages = int64(len(c.pages))
+	}
 	if pages <= 0 {
 		return 0
 	}

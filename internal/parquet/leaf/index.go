@@ -179,7 +179,10 @@ func (c *Chunk) Located() bool { return c.pages != nil }
 func (c *Chunk) Pages() int { return max(1, len(c.pages)) }
 
 // Forget undoes [File.Locate].
-func (c *Chunk) Forget() { c.pages = nil }
+func (c *Chunk) Forget() {
+	c.pages = nil
+	c.partly = false
+}
 
 // Ranges appends the ranges of the file that a reader of some rows needs. Unless the chunk is located, that is all of
 // it.

@@ -1,0 +1,108 @@
+package checkpoint
+
+import (
+	"context"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+)
+
+// This file splits a piece between two steps, once it is known how many of its adds are left.
+
+// readerAddBytes is about the memory of an add with the readerFields, apart from its path.
+const readerAddBytes = 200
+
+// mostNamed returns how many adds of a piece the last step should name. It names at most twice as many. Their pages
+// say little about that: paths often compress to almost nothing.
+func (g *groupPlan) mostNamed() int64 {
+	bytes := g.pathBytes()
+	switch g.scan.fields {
+	case storedadds.AllFields: // the caller keeps them all
+		return math.MaxInt32
+	case storedadds.ReaderFields:
+		bytes += readerAddBytes
+	}
+	return max(firstPiece, pieceBytes/bytes)
+}
+
+// namedAtOnce returns the first rows that one piece may read by a plan. If possible, they end with a page of paths.
+func (g *groupPlan) namedAtOnce(plan *fetchPlan, rows []int64) []int64 {
+	most := g.mostNamed()
+	i := slices.IndexFunc(plan.chunks, func(c leaf.Chunk) bool { return c.Node.Leaf == g.path.Leaf })
+	if i < 0 || int64(len(rows)) <= 2*most {
+		return rows
+	}
+	paths := g.id().recall(plan.chunks)[i]
+	return rowsBefore(rows[:2*most], paths.PageEnd(rows[most]))
+}
+
+// shorten ends a local piece after the adds that the step may read at once, and returns the rest.
+func (s rowStep) shorten(ctx context.Context, p *piece) (rest *piece, err error) {
+	if !p.readsGroup() {
+		return nil, nil
+	}
+	rows := p.rows(s)
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	plan, err := s.plan(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	p.pageBytes = pageBytesOf(p.group.id().recall(plan.chunks))
+	if n := len(p.group.namedAtOnce(plan, rows)); n < len(rows) {
+		rest = p.cutAt(rows[n-1] + 1)
+	}
+	return rest, nil
+}
+
+// cutBy returns a supply of the parts of pieces. cut shortens a piece and returns the rest, even with an error.
+func cutBy(cut func(context.Context, *piece) (rest *piece, err error), pieces supply) supply {
+	return func(ctx context.Context) iter.Seq2[*piece, error] {
+		return func(yield func(*piece, error) bool) {
+			for p, err := range pieces(ctx) {
+				for p != nil && err == nil {
+					var rest *piece
+					if rest, err = cut(ctx, p); err != nil {
+						p.release()
+					} else if !yield(p, nil) {
+						rest.release()
+						return
+					}
+					p = rest
+				}
+				if err != nil {
+					p.release()
+					yield(nil, err)
+					return
+				}
+			}
+		}
+	}
+}
+
+// cutAt ends a piece before a row, and returns the rest, or nil. Cut right after an add whose path is read: a fallback
+// needs the paths of all delivered adds, and the next page may be the damaged one.
+func (p *piece) cutAt(row int64) *piece {
+	if row == p.to {
+		return nil
+	}
+	rest := &piece{
+		scan: p.scan, group: p.group, from: row, to: p.to, left: p.left, pageBytes: p.pageBytes, kept: p.kept.Clone(),
+	}
+	all := p.selections
+	p.to, p.selections = row, nil
+	for _, s := range all {
+		before, after := s.split(row)
+		if before != nil {
+			p.selections = append(p.selections, before)
+		}
+		if after != nil {
+			rest.selections = append(rest.selections, after)
+		}
+	}
+	return rest
+}
