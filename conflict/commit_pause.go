@@ -128,7 +128,7 @@ func (c *Committer) noticeSkippedPause(commit *deltalog.Commit) {
 	}
 }
 
-// noticeOwnSnapshot is for a member that its caller has filled in. The tail never moves to the version that it has read.
+// noticeOwnSnapshot is for a member that its caller has filled in. The tail never moves to its read version.
 func (c *Committer) noticeOwnSnapshot(m *member) {
 	txn := m.candidate.txn
 	if txn.head != nil || txn.ReadVersion < 0 || c.tail.commit(txn.ReadVersion) != nil {

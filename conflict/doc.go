@@ -1,6 +1,7 @@
 // Package conflict is for programs that write the data files of a Delta table themselves. It decides whether a
 // transaction may commit after concurrent ones, rebases it, and commits it exactly once. Start with [OpenCommitter], or
 // with [Check] if you also write the commits yourself. Package deltaskip reads and writes the rows for you.
+// [ListFiles] lists the files that a predicate may match, without a transaction.
 //
 // # Commit transactions
 //

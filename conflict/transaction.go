@@ -127,8 +127,8 @@ type RowFinder func(
 // A Read is one read of the table. It covers the files in which its predicate may be TRUE for some row. Reads are
 // alternatives: a file counts if any read may have covered it. For a predicate with parameters, see [Prepare].
 //
-// The name of a column in double quotes is text in Spark SQL, but the column in other dialects. [Check], [Prepare] and
-// SelectFiles reject it. All other calls cover both meanings.
+// The name of a column in double quotes is text in Spark SQL, but the column in other dialects. [Check], [Prepare],
+// [ListFiles] and SelectFiles reject it. All other calls cover both meanings.
 type Read struct {
 	SQL  string         // Spark SQL, used when Expr is nil
 	Expr predicate.Expr // unbound

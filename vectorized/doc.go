@@ -1,5 +1,6 @@
 // Package vectorized is for programs that need the files of a Delta table that may match a predicate, such as query
-// planners. To read rows, or to check a transaction for conflicts, use package deltaskip or conflict instead.
+// planners. It yields only paths. To read these files, you also need their deletion vectors: call conflict.ListFiles.
+// To read rows, or to check a transaction for conflicts, use package deltaskip or conflict instead.
 //
 // Call [CompileSQL] with the table's schema, and then [Program.Survivors] with the statistics of its files:
 //

@@ -8,7 +8,8 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
-// A Survivor is a file that no proof excludes.
+// A Survivor is a file that no proof excludes. Some of its rows may be deleted: conflict.ListFiles also yields the
+// deletion vector.
 type Survivor struct {
 	Path    string  // percent-encoded, as in the log; action.FileName returns the name of the file
 	Verdict Verdict // Some, or All if [Options].Verdicts is set and every live row matches

@@ -13,7 +13,8 @@ import (
 func TestNamingKeepsTheTypesOfErrors(t *testing.T) {
 	r := reporter{table: new(labels.Table)}
 	r.table.Note("orders", nil)
-	for _, err := range []error{&conflict.OverwrittenError{}, &conflict.PanicError{}, &fs.PathError{Err: fs.ErrClosed}} {
+	bare := []error{&conflict.OverwrittenError{}, &conflict.PanicError{}, &fs.PathError{Err: fs.ErrClosed}}
+	for _, err := range bare {
 		if got := r.table.Named(err); got != err {
 			t.Errorf("a %T has become a %T", err, got)
 		}

@@ -1,0 +1,97 @@
+package conflict
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A ListedFile has what a reader needs to get the rows of a data file. It lacks the statistics and tags that a commit
+// has to keep: to change files, get their adds from [Transaction.SelectFiles].
+type ListedFile struct {
+	Path string // percent-encoded, as in the log; [action.FileName] returns the name of the file
+	Size int64  // bytes
+	// PartitionValues are by physical column name. Both nil and the empty string are NULL. The data file may lack these
+	// columns. Files may share this map and its values, so don't change them.
+	PartitionValues map[string]*string
+	// DeletionVector names the rows that a reader must leave out. It is nil if there are none.
+	DeletionVector *action.DeletionVector
+
+	BaseRowID               *int64 // nil without row tracking
+	DefaultRowCommitVersion *int64 // likewise
+
+	Verdict vectorized.Verdict // All if every live row is proven to match, and otherwise Some
+}
+
+// errListStopped ends a scan whose caller needs no more files.
+var errListStopped = errors.New("conflict: stopped")
+
+// ListFiles yields the files of a snapshot in which one of the reads may match a row, in log order. For all files, pass
+// the read "true". env is as Transaction.Env, and its zero value works.
+//
+// ListFiles reads only the statistics that the reads use, and its memory doesn't grow with the number of files. Leaving
+// the loop stops the scan. Iteration ends at the first error, and then any file that was not yielded may match as well.
+// At a damaged page, the listing goes on from an older checkpoint or from the commits, if the log still has them.
+// The order may change then, and each file that was yielded takes a few bytes.
+func ListFiles(
+	ctx context.Context, s *deltalog.Snapshot, env predicate.Env, reads ...Read,
+) iter.Seq2[ListedFile, error] {
+	return func(yield func(ListedFile, error) bool) {
+		program, err := compileListing(s, env, reads)
+		if err != nil {
+			yield(ListedFile{}, err)
+			return
+		}
+		err = fileindex.List(ctx, s, program, func(m fileindex.Match) error {
+			if !yield(listedFileOf(m), nil) {
+				return errListStopped
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, errListStopped) {
+			yield(ListedFile{}, errtext.Errorf("conflict: listing the files of version %d: %w", s.Version, err))
+		}
+	}
+}
+
+// compileListing checks the arguments of [ListFiles], and returns its program.
+func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *vectorized.Program, err error) {
+	defer recoverTo(&err)
+	switch {
+	case s == nil:
+		return nil, errors.New("conflict: to list files, pass the result of deltalog's Log.Snapshot")
+	case len(reads) == 0:
+		return nil, errors.New(`conflict: to list files, pass at least one read: Read{SQL: "true"} matches all`)
+	}
+	txn := &Transaction{Reads: reads, Env: env}
+	// The workers of the scan have found the survivors already. More workers for verdicts would only hold batches.
+	p := &probe{checker: defaultChecker, txn: txn, options: vectorized.Options{Verdicts: true, Workers: 1}}
+	p.stats, p.failure = p.compile(s.Metadata)
+	if err := p.mistake(); err != nil {
+		return nil, err
+	}
+	return p.stats.Program, nil
+}
+
+func listedFileOf(m fileindex.Match) ListedFile {
+	verdict := vectorized.Some
+	if m.All {
+		verdict = vectorized.All
+	}
+	return ListedFile{
+		Path:                    m.Add.Path,
+		Size:                    m.Add.Size,
+		PartitionValues:         m.Add.PartitionValues,
+		DeletionVector:          m.Add.DeletionVector,
+		BaseRowID:               m.Add.BaseRowID,
+		DefaultRowCommitVersion: m.Add.DefaultRowCommitVersion,
+		Verdict:                 verdict,
+	}
+}
