@@ -6,14 +6,12 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-all_parts=(python spark minio kernel loop simdjson kafka commands)
+all_parts=(python spark minio kernel kafka commands)
 declare -A tools_of=(
 	[python]="python3"
 	[spark]="python3 java mvn"
 	[minio]="micromamba"
 	[kernel]="cargo cc"
-	[loop]="cc"
-	[simdjson]="micromamba c++"
 	[kafka]="java mvn"
 	[commands]="go"
 )
@@ -44,16 +42,6 @@ install_minio() {
 
 install_kernel() {
 	cargo build --release --locked --manifest-path kernel/Cargo.toml --target-dir kernel/target
-}
-
-install_loop() {
-	cc -O3 -march=native -o limit/range limit/range.c -lpthread
-}
-
-install_simdjson() {
-	conda_install .simdjson simdjson
-	c++ -std=c++17 -O3 -DNDEBUG -march=native -o simdjson/bounds simdjson/bounds.cpp \
-		-I.simdjson/include -L.simdjson/lib -lsimdjson -Wl,-rpath,"$PWD/.simdjson/lib"
 }
 
 install_kafka() {

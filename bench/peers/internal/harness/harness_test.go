@@ -30,9 +30,7 @@ func TestContestantsTakeTurns(t *testing.T) {
 	}{
 		{"all rounds", Race{Rounds: 3}, nil, "ABabab"},
 		{"a slow one stops", Race{Rounds: 3, Patience: 5 * time.Second}, nil, "ABaa"},
-		{"but not before MinRuns", Race{Rounds: 3, Patience: 5 * time.Second, MinRuns: 2}, nil, "ABaba"},
 		{"a failure ends the race", Race{Rounds: 3}, broken, "AB"},
-		{"unless it keeps going", Race{Rounds: 3, KeepGoing: true}, broken, "ABaa"},
 	}
 	for _, tt := range tests {
 		var turns string

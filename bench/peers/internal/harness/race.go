@@ -30,60 +30,35 @@ type Contestant struct {
 	Run func(first bool) (Result, error)
 
 	Results []Result
-	Err     error   // of the run that failed
 	spent   float64 // the sum of the results' seconds
 }
 
 // A Race lets contestants take turns, round by round, so that all of them run under the same conditions.
 type Race struct {
 	Rounds int
-	// Patience is the measured time after which a contestant skips the remaining rounds, once it has MinRuns results.
-	// 0 means no limit.
+	// Patience is the measured time after which a contestant skips the remaining rounds. 0 means no limit.
 	Patience time.Duration
-	MinRuns  int
-	// RepeatFor is how long a contestant repeats its step within one turn. It warms the caches for very short steps.
-	RepeatFor time.Duration
-	// KeepGoing lets the others go on when a contestant fails.
-	KeepGoing bool
 }
 
-// Run fills in the results of the contestants, and returns the errors of those that failed.
+// Run fills in the results of the contestants. It stops at the first error.
 func (r Race) Run(all []*Contestant) error {
 	if len(all) == 0 || r.Rounds < 1 {
 		return errors.New("nothing to run: check -programs and -rounds")
 	}
-	var failures []error
-	for range r.Rounds {
+	for round := range r.Rounds {
 		for _, c := range all {
-			tired := r.Patience > 0 && c.spent > r.Patience.Seconds() && len(c.Results) >= r.MinRuns
-			if c.Err != nil || tired {
+			if r.Patience > 0 && c.spent > r.Patience.Seconds() {
 				continue
 			}
-			c.Err = r.turn(c)
-			if c.Err != nil {
-				failures = append(failures, fmt.Errorf("%s: %w", c.Name, c.Err))
+			result, err := c.Run(round == 0)
+			if err != nil {
+				return fmt.Errorf("%s: %w", c.Name, err)
 			}
-			if c.Err != nil && !r.KeepGoing {
-				return failures[0]
-			}
+			c.Results = append(c.Results, result)
+			c.spent += result.Seconds
 		}
 	}
-	return errors.Join(failures...)
-}
-
-func (r Race) turn(c *Contestant) error {
-	began := time.Now()
-	for {
-		result, err := c.Run(len(c.Results) == 0)
-		if err != nil {
-			return err
-		}
-		c.Results = append(c.Results, result)
-		c.spent += result.Seconds
-		if time.Since(began) >= r.RepeatFor {
-			return nil
-		}
-	}
+	return nil
 }
 
 // Agree returns an error for each contestant with another answer than the first. Times only compare equal work.
