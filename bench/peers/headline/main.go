@@ -11,12 +11,17 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 )
+
+// outputPatience is how long a process that outlives its command may keep the command's output open.
+const outputPatience = 10 * time.Second
 
 // A comparison is a command, and the rows that its output gives.
 type comparison struct {
@@ -29,7 +34,8 @@ func comparisons(dir string) []comparison {
 	listing := filepath.Join(dir, "listing")
 	loads := filepath.Join(dir, "loads")
 	return []comparison{
-		{goCommand("run ./listing -shapes ^both$", listing), listingRows},
+		{goCommand("run ./listing -shapes ^both$ -from disk", listing), disk.rows},
+		{goCommand("run ./listing -shapes ^both$ -from bucket -away 30ms -line 1", listing), bucket.rows},
 		{goCommand("run ./loads -minio -line 0 -tables narrow -rounds 3 -step ^upsert-1000$", loads), upsertRows},
 		{goCommand("test ../../conflict -run ^$ -bench Engine$/winner=bytes-and-sql$ -count 5"), checkRows},
 	}
@@ -42,10 +48,17 @@ func goCommand(words string, paths ...string) []string {
 func main() {
 	dir := flag.String("dir", filepath.Join(os.TempDir(), "deltaskip-headline"),
 		"folder for the generated tables (about 400 MB), which later runs reuse")
+	timeout := flag.Duration("timeout", time.Hour, "end all programs and fail after this time")
 	harness.Main(func(ctx context.Context, args []string) error {
 		if len(args) != 0 {
-			return errors.New("usage: go run -C bench/peers ./headline [-dir FOLDER]")
+			return errors.New("usage: go run -C bench/peers ./headline [-dir FOLDER] [-timeout DURATION]")
 		}
+		// The commands have their own process groups, so the terminal's signals reach only this process.
+		ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+		defer stop()
+		late := fmt.Errorf("timed out after %v: raise -timeout; the next run reuses the peers and tables", *timeout)
+		ctx, cancel := context.WithTimeoutCause(ctx, *timeout, late)
+		defer cancel()
 		conditions := harness.Conditions() // before the load is our own
 		rows, err := measure(ctx, *dir)
 		if err != nil {
@@ -58,7 +71,7 @@ func main() {
 
 func measure(ctx context.Context, dir string) ([]row, error) {
 	began := time.Now()
-	log.Print("The first run takes about 20 minutes on two cores. Leave the machine idle meanwhile.")
+	log.Print("The first run takes about 25 minutes on two cores. Leave the machine idle meanwhile.")
 	if _, err := run(ctx, began, "./setup.sh", "python", "spark", "minio", "kernel"); err != nil {
 		return nil, err
 	}
@@ -78,7 +91,8 @@ func measure(ctx context.Context, dir string) ([]row, error) {
 	return all, nil
 }
 
-// run runs a command, and returns its standard output. The user sees all that it prints.
+// run runs a command, and returns its standard output. The user sees all that it prints. When the context ends, run
+// kills the command and its descendants.
 func run(ctx context.Context, began time.Time, argv ...string) (string, error) {
 	text := strings.Join(argv, " ")
 	log.Printf("\n== [%v] %s", time.Since(began).Round(time.Second), text)
@@ -86,7 +100,14 @@ func run(ctx context.Context, began time.Time, argv ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stdout = io.MultiWriter(&output, os.Stderr)
 	cmd.Stderr = os.Stderr
-	if err := cmd.Run(); err != nil {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = outputPatience
+	err := cmd.Run()
+	if err != nil && ctx.Err() != nil {
+		return "", fmt.Errorf("%s was stopped: %w", text, context.Cause(ctx))
+	}
+	if err != nil {
 		return "", fmt.Errorf("%s has failed, and its output is above: %w", text, err)
 	}
 	return output.String(), nil

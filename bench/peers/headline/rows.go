@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,7 +13,8 @@ import (
 
 // The tasks of the README's table.
 const (
-	meanTask   = "list the files that a read may match, among a million: mean of 12 reads"
+	diskTask   = "list the files that a read may match, among a million: mean of 12 reads"
+	bucketTask = "list them from a bucket, 30 ms away at 1 Gbit/s: mean of 12 reads"
 	worstTask  = "the same, in deltaskip's worst read"
 	upsertTask = "upsert single rows from 1,000 goroutines, 50 ms from the store"
 	checkTask  = "parse a commit of ten files and a read's SQL, and check for a conflict"
@@ -21,54 +23,74 @@ const (
 // A row is a line of the README's table.
 type row struct {
 	task, ours, others string
-	speedup            float64 // over the fastest peer; 0 without one
+	speedup            string // over the fastest peer; empty without one
 }
 
 func markdown(rows []row) string {
 	var cells [][]string
 	for _, r := range rows {
-		var speedup string
-		if r.speedup > 0 {
-			speedup = fmt.Sprintf("%.1f", r.speedup)
-		}
-		cells = append(cells, []string{r.task, r.ours, r.others, speedup})
+		cells = append(cells, []string{r.task, r.ours, r.others, r.speedup})
 	}
 	return harness.Markdown([]string{"task", "deltaskip", "the others", "speedup"}, cells)
 }
 
-// listingRows returns the mean and the worst read from the table of ../listing, whose last line has the means.
-func listingRows(output string) ([]row, error) {
+// A place is where ../listing reads its table.
+type place struct {
+	task  string
+	peers []string
+}
+
+var (
+	disk   = place{diskTask, []string{"Polars", "DuckDB", "Delta Kernel"}}
+	bucket = place{bucketTask, []string{"Polars", "Delta Kernel"}}
+)
+
+// rows returns the mean and the worst read from the table of ../listing, whose last line has the means.
+func (p place) rows(output string) ([]row, error) {
 	lines := harness.ParseMarkdown(output)
 	if len(lines) < 2 {
 		return nil, errors.New("there is no table of reads")
 	}
-	mean, err := listingRow(meanTask, lines[len(lines)-1])
-	if err != nil {
-		return nil, err
-	}
-	var worst row
-	for i, line := range lines[:len(lines)-1] {
-		r, err := listingRow(worstTask, line)
+	var speedups []float64
+	for _, line := range lines {
+		speedup, err := number(line["speedup"])
 		if err != nil {
 			return nil, err
 		}
-		if i == 0 || r.speedup < worst.speedup {
-			worst = r
-		}
+		speedups = append(speedups, speedup)
 	}
-	return []row{mean, worst}, nil
+	last := len(lines) - 1
+	mean, err := p.row(p.task, lines[last], fmt.Sprintf("%.1f", speedups[last]))
+	if err != nil {
+		return nil, err
+	}
+	// A single read varies too much for one number.
+	line := lines[slices.Index(speedups, slices.Min(speedups[:last]))]
+	worst, err := p.row(worstTask, line, line["in single rounds"])
+	return []row{mean, worst}, err
 }
 
-func listingRow(task string, line map[string]string) (row, error) {
+func (p place) row(task string, line map[string]string, speedup string) (row, error) {
+	if speedup == "" {
+		return row{}, fmt.Errorf("there is no speedup for %s", line["read"])
+	}
 	var others []string
-	for _, peer := range []string{"Polars", "DuckDB", "Delta Kernel"} {
+	for _, peer := range p.peers {
 		if line[peer] == "" {
 			return row{}, fmt.Errorf("%s has no time for %s", peer, line["read"])
 		}
-		others = append(others, fmt.Sprintf("%s %s ms", peer, line[peer]))
+		others = append(others, peer+" "+cost(line, peer))
 	}
-	speedup, err := number(line["speedup"])
-	return row{task, line["deltaskip"] + " ms", strings.Join(others, ", "), speedup}, err
+	return row{task, cost(line, "deltaskip"), strings.Join(others, ", "), speedup}, nil
+}
+
+// cost returns a program's time, and its traffic if it has any.
+func cost(line map[string]string, program string) string {
+	requests := line[program+" requests"]
+	if requests == "" {
+		return line[program] + " ms"
+	}
+	return fmt.Sprintf("%s ms (%s requests, %s MB)", line[program], requests, line[program+" MB"])
 }
 
 // upsertRows returns the median round of each program from the table of ../loads.
@@ -92,7 +114,7 @@ func upsertRows(output string) ([]row, error) {
 		task:    upsertTask,
 		ours:    harness.Amount(ours) + " a second",
 		others:  fmt.Sprintf("%s %s a second", deltaRS, harness.Amount(theirs)),
-		speedup: ours / theirs,
+		speedup: fmt.Sprintf("%.1f", ours/theirs),
 	}}, nil
 }
 

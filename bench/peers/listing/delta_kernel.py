@@ -6,6 +6,8 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+from log_files import Log
+
 PROGRAM = Path("kernel/target/release/kernel-listing")
 
 
@@ -22,24 +24,25 @@ Alternatives = list[list[Term]]  # an OR of ANDs
 class Kernel:
     """A process that opens the table again for each read. It ends with this process, when its input closes."""
 
-    def __init__(self, table: Path, has_structs: bool) -> None:
+    def __init__(self, log: Log) -> None:
         if not PROGRAM.exists():
             sys.exit(f"{PROGRAM} is missing: run ./setup.sh kernel")
-        command = [str(PROGRAM), "structs" if has_structs else "texts", str(table)]
+        command = [str(PROGRAM), "structs" if log.has_structs else "texts", log.location, json.dumps(log.options)]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.clock_name = "elapsed" if log.is_remote else "processor"
         self.seconds = 0.0
 
-    def paths(self, alternatives: Alternatives) -> list[str]:
+    def files(self, alternatives: Alternatives) -> str:
+        """Returns the files that a read may match, as JSON."""
         assert self.process.stdin and self.process.stdout
         request = [[term._asdict() for term in terms] for terms in alternatives]
         print(json.dumps(request), file=self.process.stdin, flush=True)
         line = self.process.stdout.readline()
         if not line:
             sys.exit(f"{PROGRAM} has failed")
-        answer = json.loads(line)
-        self.seconds += answer["seconds"]
-        return answer["paths"]
+        self.seconds += json.loads(line)[self.clock_name]
+        return self.process.stdout.readline()
 
     def clock(self) -> float:
-        """Returns the processor time of all listings so far. Sending their paths here doesn't count."""
+        """Returns the time of all listings so far. Sending their files here doesn't count."""
         return self.seconds

@@ -1,20 +1,47 @@
-"""peers.py TABLE SEED lets DuckDB, Polars and Delta Kernel list the files of a table in use that reads may match."""
+"""peers.py TABLE SEED [URL ENDPOINT] lets DuckDB, Polars and Delta Kernel list the files that reads may match.
+
+With a URL, they read the table's copy in a bucket. No file of these logs is added twice, and later commits remove only
+files of the checkpoint. So DuckDB and Polars can apply the commits with one join on the path.
+"""
 
 import json
 import random
 import re
 import sys
-from collections.abc import Callable
+import time
 from functools import partial, reduce
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+import duckdb
 import polars as pl
+import pyarrow as pa
 from delta_kernel import Alternatives, Kernel, Term
+from log_files import FIELDS, Log
 from turns import Offer, Spelling, connect, quoted, serve
-from used_log import COLUMNS, DAY, checkpoint_of, physical, version_of
+from used_log import COLUMNS, DAY, physical
 
-Find = Callable[[], list[str]]
+SELECTED = ", ".join(FIELDS)
+UNNESTED = ", ".join(f"add.{field} AS {field}" for field in FIELDS)
+
+# What DuckDB and Polars parse of a commit.
+DUCKDB_ACTIONS = """{
+    add: 'STRUCT(
+        path TEXT, size BIGINT, partitionValues MAP(TEXT, TEXT), stats TEXT,
+        deletionVector STRUCT(storageType TEXT, pathOrInlineDv TEXT, "offset" INT, sizeInBytes INT, cardinality BIGINT)
+    )',
+    remove: 'STRUCT(path TEXT)'
+}"""
+POLARS_ACTIONS = {
+    "add": pl.Struct({
+        "path": pl.String, "size": pl.Int64, "partitionValues": pl.Struct({DAY: pl.String}), "stats": pl.String,
+        "deletionVector": pl.Struct({
+            "storageType": pl.String, "pathOrInlineDv": pl.String,
+            "offset": pl.Int32, "sizeInBytes": pl.Int32, "cardinality": pl.Int64,
+        }),
+    }),
+    "remove": pl.Struct({"path": pl.String}),
+}
 
 
 class Leaf(NamedTuple):
@@ -54,13 +81,26 @@ class Read(NamedTuple):
     def leaves(self) -> dict[str, Leaf]:
         return {name: leaf for name, leaf in LEAVES.items() if re.search(rf"\b{name}\b", self.on_leaves)}
 
+    def struct_fields(self) -> dict[str, list[str]]:
+        """Returns where an add with struct statistics has the values for the condition."""
+        fields = {name: ["stats_parsed", *leaf.path] for name, leaf in self.leaves().items()}
+        return fields | {"day": ["partitionValues_parsed", DAY]}
+
     def condition(self) -> str:
         return " AND ".join(f"({part})" for part in (self.on_partition, self.on_leaves) if part)
 
 
 def overlaps(column: str, low: object, high: object) -> str:
     """Returns the condition for a range of values. A file without statistics may match."""
-    return f"coalesce({leaf_name('min', column)} <= {high} AND {leaf_name('max', column)} >= {low}, true)"
+    # DuckDB applies conditions on single columns within its scan.
+    from_below = f"coalesce({leaf_name('min', column)} <= {high}, true)"
+    from_above = f"coalesce({leaf_name('max', column)} >= {low}, true)"
+    return f"{from_below} AND {from_above}"
+
+
+def may_contain(column: str, value: object) -> str:
+    """Returns the condition for a value, in the form that is faster within an OR."""
+    return f"coalesce({leaf_name('min', column)} <= {value} AND {leaf_name('max', column)} >= {value}, true)"
 
 
 def term(column: str, low: object, high: object) -> Term:
@@ -77,7 +117,7 @@ def among(column: str, values: list[int]) -> Read:
     return Read(
         f"{column} IN ({', '.join(map(str, values))})",
         [[term(column, value, value)] for value in values],
-        on_leaves=" OR ".join(overlaps(column, value, value) for value in values),
+        on_leaves=" OR ".join(may_contain(column, value) for value in values),
     )
 
 
@@ -143,79 +183,77 @@ def identifier(path: list[str]) -> str:
     return ".".join(f'"{name}"' for name in path)
 
 
-def on_texts(files: str, read: Read) -> str:
-    """Returns a query on files with path, day and stats. It parses each text once, and only if its day matches."""
+def duckdb_on_texts(actions: str, read: Read) -> str:
+    """Returns a query that parses each text of statistics once, and only if its day matches."""
+    columns = f"{UNNESTED}, add.partitionValues['{DAY}']::DATE AS day, add.stats AS stats"
+    files = f"(SELECT {columns} FROM {actions} WHERE add.path IS NOT NULL)"
     if read.on_partition:
         files += f" WHERE {read.on_partition}"
     leaves = read.leaves()
     if not leaves:
-        return f"SELECT path FROM {files}"
+        return f"SELECT {SELECTED} FROM {files}"
     keys = [f"$.{identifier(leaf.path)}" for leaf in leaves.values()]
-    texts = f"SELECT path, json_extract_string(stats, {keys}) AS texts FROM {files}"
+    texts = f"SELECT {SELECTED}, json_extract_string(stats, {keys}) AS texts FROM {files}"
     values = ", ".join(f"texts[{i}]::{leaf.sql_type} AS {name}" for i, (name, leaf) in enumerate(leaves.items(), 1))
-    return f"SELECT path FROM (SELECT path, {values} FROM ({texts})) WHERE {read.on_leaves}"
+    return f"SELECT {SELECTED} FROM (SELECT {SELECTED}, {values} FROM ({texts})) WHERE {read.on_leaves}"
 
 
-class Log:
-    """A checkpoint and the commits after it. Only the names of its files are kept from one run to the next."""
+def duckdb_on_structs(actions: str, read: Read) -> str:
+    columns = ", ".join(f"add.{identifier(path)} AS {name}" for name, path in read.struct_fields().items())
+    files = f"(SELECT {UNNESTED}, {columns} FROM {actions})"
+    return f"SELECT {SELECTED} FROM {files} WHERE {read.condition()} AND path IS NOT NULL"
 
-    def __init__(self, table: Path) -> None:
-        version, self.parts = checkpoint_of(table)
-        self.commits = [file for file in table.glob("_delta_log/[0-9]*.json") if version_of(file) > version]
-        self.checkpoint = f"read_parquet([{', '.join(map(quoted, self.parts))}])"
-        self.has_structs = "stats_parsed" in dict(pl.scan_parquet(self.parts).collect_schema()["add"])
-        self.db = connect()
 
-    def spellings(self, read: Read) -> list[Spelling]:
-        if not self.has_structs:
-            return [Spelling("DuckDB", "texts", self.with_commits(self.duckdb_on_texts(read), read))]
-        fields = {name: ["stats_parsed", *leaf.path] for name, leaf in read.leaves().items()}
-        fields |= {"day": ["partitionValues_parsed", DAY], "path": ["path"]}
-        return [
-            Spelling("DuckDB", "structs", self.with_commits(self.duckdb_on_structs(read, fields), read)),
-            Spelling("Polars", "structs", self.with_commits(self.polars_on_structs(read, fields), read)),
-        ]
+def duckdb_spelling(db: duckdb.DuckDBPyConnection, log: Log, read: Read) -> Spelling:
+    checkpoint = f"read_parquet([{', '.join(map(quoted, log.parts))}])"
+    commits = f"read_ndjson([{', '.join(map(quoted, log.commits))}], columns = {DUCKDB_ACTIONS})"
+    on_checkpoint = duckdb_on_structs if log.has_structs else duckdb_on_texts
+    query = f"""
+        WITH later AS MATERIALIZED (FROM {commits})
+        FROM ({on_checkpoint(checkpoint, read)}) ANTI JOIN later ON path = later.remove.path
+        UNION ALL {duckdb_on_texts("later", read)}"""
+    name = "structs" if log.has_structs else "texts"
+    return Spelling("DuckDB", name, lambda: db.sql(query).to_arrow_table(), convert=arrow_rows)
 
-    def paths(self, query: str) -> list[str]:
-        return [path for (path,) in self.db.sql(query).fetchall()]
 
-    def duckdb_on_texts(self, read: Read) -> Find:
-        columns = f"add.path AS path, add.partitionValues['{DAY}']::DATE AS day, add.stats AS stats"
-        query = on_texts(f"(SELECT {columns} FROM {self.checkpoint} WHERE add.path IS NOT NULL)", read)
-        return lambda: self.paths(query)
+def arrow_rows(files: pa.Table) -> list[dict[str, Any]]:
+    return files.to_pylist(maps_as_pydicts="strict")
 
-    def duckdb_on_structs(self, read: Read, fields: dict[str, list[str]]) -> Find:
-        columns = ", ".join(f"add.{identifier(path)} AS {name}" for name, path in fields.items())
-        files = f"(SELECT {columns} FROM {self.checkpoint})"
-        return lambda: self.paths(f"SELECT path FROM {files} WHERE {read.condition()} AND path IS NOT NULL")
 
-    def polars_on_structs(self, read: Read, fields: dict[str, list[str]]) -> Find:
-        columns = [
-            reduce(lambda parent, field: parent.struct.field(field), path, pl.col("add")).alias(name)
-            for name, path in fields.items()
-        ]
+def of_add(*path: str) -> pl.Expr:
+    return reduce(lambda parent, field: parent.struct.field(field), path, pl.col("add"))
 
-        def find() -> list[str]:
-            files = pl.scan_parquet(self.parts).select(columns)
-            matches = files.filter(pl.sql_expr(read.condition()), pl.col("path").is_not_null())
-            return matches.select("path").collect()["path"].to_list()
 
-        return find
+def polars_parse(leaf: Leaf) -> pl.Expr:
+    text = of_add("stats").str.json_path_match("$" + "".join(f"['{name}']" for name in leaf.path))
+    if leaf.sql_type == "TIMESTAMP":
+        return text.str.to_datetime("%Y-%m-%dT%H:%M:%S%.fZ")
+    return text.cast({"BIGINT": pl.Int64, "TEXT": pl.String, "DECIMAL(38,18)": pl.Decimal(38, 18)}[leaf.sql_type])
 
-    def with_commits(self, in_checkpoint: Find, read: Read) -> Find:
-        """Applies the later commits. No file of these logs is added twice, so a path identifies a file."""
-        query = on_texts("(SELECT path, day::DATE AS day, stats FROM added)", read)
-        columns = dict.fromkeys(["path", "day", "stats"], pl.String)
 
-        def find() -> list[str]:
-            actions = [json.loads(line) for commit in self.commits for line in commit.read_text().splitlines()]
-            removed = {action["remove"]["path"] for action in actions if "remove" in action}
-            adds = [action["add"] for action in actions if "add" in action]
-            rows = [(add["path"], add["partitionValues"][DAY], add.get("stats")) for add in adds]
-            self.db.register("added", pl.DataFrame(rows, columns, orient="row"))
-            return [path for path in in_checkpoint() if path not in removed] + self.paths(query)
+def polars_spelling(log: Log, read: Read) -> Spelling:
+    in_structs = {name: of_add(*path) for name, path in read.struct_fields().items()}
+    in_texts = {name: polars_parse(leaf) for name, leaf in read.leaves().items()}
+    in_texts["day"] = of_add("partitionValues", DAY).str.to_date("%Y-%m-%d")
+    store = {"storage_options": log.options or None, "credential_provider": None}
 
-        return find
+    def matches(actions: pl.LazyFrame, values: dict[str, pl.Expr]) -> pl.LazyFrame:
+        files = actions.select(*map(of_add, FIELDS), **values)
+        return files.filter(pl.sql_expr(read.condition()), pl.col("path").is_not_null()).select(FIELDS)
+
+    def find() -> list[pl.DataFrame]:
+        checkpoint = pl.scan_parquet(log.parts, glob=False, **store)
+        commits = pl.scan_ndjson(log.commits, schema=POLARS_ACTIONS, **store)
+        old, later = pl.collect_all([matches(checkpoint, in_structs), commits])
+        removed = later["remove"].struct.unnest()
+        return [old.join(removed, on="path", how="anti"), matches(later.lazy(), in_texts).collect()]
+
+    clock = time.perf_counter if log.is_remote else time.process_time
+    return Spelling("Polars", "structs", find, clock=clock, convert=polars_rows)
+
+
+def polars_rows(frames: list[pl.DataFrame]) -> list[dict[str, Any]]:
+    return [row for frame in frames for row in frame.to_dicts()]
 
 
 def kernel_spellings(kernel: Kernel, read: Read) -> list[Spelling]:
@@ -224,17 +262,25 @@ def kernel_spellings(kernel: Kernel, read: Read) -> list[Spelling]:
         # Without a condition on a data column, the kernel takes several times as long. This one keeps every file.
         forms["with any id"] = [[*terms, term("id", 0, 2**62)] for terms in read.alternatives]
     return [
-        Spelling("Delta Kernel", name, partial(kernel.paths, alternatives), clock=kernel.clock)
+        Spelling("Delta Kernel", name, partial(kernel.files, alternatives), clock=kernel.clock, convert=json.loads)
         for name, alternatives in forms.items()
     ]
 
 
-def main(table: Path, seed: int) -> None:
-    log = Log(table)
-    kernel = Kernel(table, log.has_structs)
-    reads = choose_reads(random.Random(seed))
-    serve([Offer(name, read.sql, log.spellings(read) + kernel_spellings(kernel, read)) for name, read in reads.items()])
+def main(log: Log, seed: int) -> None:
+    db = connect()
+    kernel = Kernel(log)
+    offers = []
+    for name, read in choose_reads(random.Random(seed)).items():
+        spellings = []
+        if not log.is_remote:  # DuckDB's package lacks the extension for S3
+            spellings.append(duckdb_spelling(db, log, read))
+        if log.has_structs:
+            spellings.append(polars_spelling(log, read))
+        offers.append(Offer(name, read.sql, spellings + kernel_spellings(kernel, read)))
+    serve(offers)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), int(sys.argv[2]))
+    table, seed, *bucket = sys.argv[1:]
+    main(Log(Path(table), *bucket), int(seed))

@@ -7,11 +7,8 @@ import (
 	"github.com/deltaskip/deltaskip/bench/peers/internal/readrace"
 )
 
-func TestReportComparesWithTheFastestSpelling(t *testing.T) {
-	ahead := readrace.Times{readrace.Ours: 0.001, "DuckDB": 0.02}
-	for _, seconds := range []float64{0.03, 0.008, 0.01} {
-		ahead.Offer("Polars", seconds)
-	}
+func TestReportComparesWithTheFastestPeer(t *testing.T) {
+	ahead := readrace.Times{readrace.Ours: 0.001, "DuckDB": 0.02, "Polars": 0.008}
 	behind := readrace.Times{readrace.Ours: 0.001, "DuckDB": 0.0005}
 	got := markdown([]row{
 		{"id", map[string]readrace.Times{disk: ahead, memory: behind}},

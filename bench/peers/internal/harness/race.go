@@ -19,6 +19,8 @@ type Result struct {
 	BeforeKiB int64 `json:"before"` // the resident set when the step began
 	Written   int64 `json:"-"`      // bytes of Parquet files
 	Count     int64 `json:"-"`      // of the things that the step has processed or found
+	// Traffic is what the run has asked of an object store.
+	Traffic Traffic `json:"-"`
 	// Answer describes the outcome, and must be the same for all contestants. It is empty if the run wasn't checked.
 	Answer string `json:"result"`
 }

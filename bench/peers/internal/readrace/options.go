@@ -30,7 +30,7 @@ func Flags(rounds int) *Options {
 
 func (o *Options) python(script string, args ...string) *exec.Cmd {
 	cmd := exec.Command(o.Python, append([]string{script}, args...)...)
-	cmd.Env = append(os.Environ(), "POLARS_MAX_THREADS=1", "PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH=internal/readrace")
+	cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH=internal/readrace")
 	cmd.Stderr = os.Stderr
 	return cmd
 }

@@ -20,25 +20,25 @@ const (
 
 // Measure takes one turn: a run to warm up, and then the mean processor time of further runs. A long first run is the
 // whole turn. Measure must work like measure in turns.py.
-func Measure[A any](find func() (A, error)) (found A, seconds float64, err error) {
+func Measure[A any](find func() (A, error)) (Turn[A], error) {
 	runtime.GC() // what earlier turns left
 	began := harness.OwnProcessorTime()
-	found, err = find()
+	found, err := find()
 	first := harness.OwnProcessorTime() - began
 	if err != nil || first > longRun {
-		return found, first.Seconds(), err
+		return Turn[A]{first.Seconds(), found}, err
 	}
 	var runs float64
 	var spent time.Duration
 	began = harness.OwnProcessorTime()
 	for spent < turnLength {
 		if _, err := find(); err != nil {
-			return found, 0, err
+			return Turn[A]{}, err
 		}
 		runs++
 		spent = harness.OwnProcessorTime() - began
 	}
-	return found, spent.Seconds() / runs, nil
+	return Turn[A]{spent.Seconds() / runs, found}, nil
 }
 
 // WithProgram opens the newest version of a table, and compiles a read. The snapshot is valid only during use.

@@ -1,5 +1,5 @@
 // Package readrace has what ./reads and ./listing share. In both, deltaskip and its peers take turns at the same
-// reads, on one thread. A Python script chooses the reads, and serves the peers' turns with turns.py.
+// reads. A Python script chooses the reads, and serves the peers' turns with turns.py.
 package readrace
 
 import (
@@ -8,6 +8,7 @@ import (
 	"log"
 	"runtime"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 )
@@ -35,16 +36,36 @@ type Peers struct {
 
 	options *Options
 	session *harness.Session
+	threads int
+	longRun time.Duration // a first run that takes longer is the whole turn
+	meter   *harness.Meter
 }
 
-// Start starts the script of the peers, and limits this process to one thread. The caller must call [Peers.Close].
+// Start starts the script of the peers, and limits them and this process to one thread. The caller must call
+// [Peers.Close].
 func (o *Options) Start(script, table string) (*Peers, error) {
-	runtime.GOMAXPROCS(1)
-	session, err := harness.Start(o.python(script, table, fmt.Sprint(o.Seed)))
+	p := &Peers{options: o, threads: 1, longRun: longRun, meter: &harness.Meter{}}
+	return p.start(script, table)
+}
+
+// StartRemote is like [Options.Start], for a copy of the table in a bucket whose traffic the meter counts. The programs
+// get all cores, and each turn is a single run.
+func (o *Options) StartRemote(meter *harness.Meter, script, table, url, endpoint string) (*Peers, error) {
+	p := &Peers{options: o, threads: runtime.NumCPU(), meter: meter}
+	return p.start(script, table, url, endpoint)
+}
+
+func (p *Peers) start(script, table string, more ...string) (*Peers, error) {
+	o := p.options
+	runtime.GOMAXPROCS(p.threads)
+	cmd := o.python(script, table, fmt.Sprint(o.Seed))
+	cmd.Args = append(cmd.Args, more...)
+	cmd.Env = append(cmd.Env, fmt.Sprint("POLARS_MAX_THREADS=", p.threads))
+	session, err := harness.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("%w: run setup.sh, or set -python", err)
 	}
-	p := &Peers{options: o, session: session}
+	p.session = session
 	if err := session.Receive(&p.Reads); err != nil {
 		p.Close()
 		return nil, fmt.Errorf("%s: %w", script, err)
@@ -67,47 +88,57 @@ type Answer[A any] interface {
 	Check(theirs A) error
 }
 
-// Compare lets deltaskip and the spellings take turns, and logs their times. It also returns deltaskip's answer.
-func Compare[A Answer[A]](p *Peers, spellings []Spelling, find func() (A, error)) (Times, A, error) {
+// A Turn has a program's time and answer in one round.
+type Turn[A any] struct {
+	Seconds float64
+	Found   A
+}
+
+// Compare lets deltaskip and the spellings take turns, and logs their times.
+func Compare[A Answer[A]](p *Peers, spellings []Spelling, ourTurn func() (Turn[A], error)) (Fastest, error) {
 	var found A // deltaskip has the first turn of each round
-	ours := &harness.Contestant{Name: Ours, Run: func(bool) (r harness.Result, err error) {
-		found, r.Seconds, err = Measure(find)
-		r.Count = int64(found.Files())
-		return r, err
-	}}
+	ours := contestant(Ours, p.meter, func() (Turn[A], error) {
+		turn, err := ourTurn()
+		found = turn.Found
+		return turn, err
+	})
 	all := []*harness.Contestant{ours}
 	programs := map[*harness.Contestant]string{ours: Ours}
 	for _, s := range spellings {
 		if p.options.Programs.MatchString(s.Program) {
-			peer := contestant(p, s, &found)
+			peer := contestant(s.Program+", "+s.Name, p.meter, func() (Turn[A], error) { return ask(p, s, found) })
 			all = append(all, peer)
 			programs[peer] = s.Program
 		}
 	}
 	if len(all) == 1 {
-		return nil, found, errors.New("no peer matches -programs")
+		return nil, errors.New("no peer matches -programs")
 	}
 	if err := (harness.Race{Rounds: p.options.Rounds}).Run(all); err != nil {
-		return nil, found, err
+		return nil, err
 	}
-	fastest := Times{}
+	fastest := Fastest{}
 	for _, each := range all {
 		log.Printf("  %-26s %8.2f ms, %d files", each.Name, 1000*each.Seconds(), each.Last().Count)
-		fastest.Offer(programs[each], each.Seconds())
+		fastest.Offer(programs[each], each)
 	}
-	return fastest, found, nil
+	return fastest, nil
 }
 
-// contestant returns a spelling as a contestant. Its turn fails unless its answer agrees with deltaskip's latest one.
-func contestant[A Answer[A]](p *Peers, s Spelling, ours *A) *harness.Contestant {
-	return &harness.Contestant{Name: s.Program + ", " + s.Name, Run: func(bool) (harness.Result, error) {
-		var reply struct {
-			Seconds float64
-			Found   A
-		}
-		if err := p.session.Ask(fmt.Sprint(s.ID, turnLength.Seconds(), longRun.Seconds()), &reply); err != nil {
-			return harness.Result{}, err
-		}
-		return harness.Result{Seconds: reply.Seconds, Count: int64(reply.Found.Files())}, (*ours).Check(reply.Found)
+func contestant[A Answer[A]](name string, meter *harness.Meter, take func() (Turn[A], error)) *harness.Contestant {
+	return &harness.Contestant{Name: name, Run: func(bool) (harness.Result, error) {
+		before := meter.Traffic()
+		turn, err := take()
+		traffic := meter.Traffic().Minus(before)
+		return harness.Result{Seconds: turn.Seconds, Count: int64(turn.Found.Files()), Traffic: traffic}, err
 	}}
+}
+
+// ask lets a spelling take a turn, which fails unless its answer agrees with deltaskip's.
+func ask[A Answer[A]](p *Peers, s Spelling, ours A) (Turn[A], error) {
+	var turn Turn[A]
+	if err := p.session.Ask(fmt.Sprint(s.ID, turnLength.Seconds(), p.longRun.Seconds()), &turn); err != nil {
+		return turn, err
+	}
+	return turn, ours.Check(turn.Found)
 }

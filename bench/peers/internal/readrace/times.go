@@ -5,17 +5,44 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 )
 
-// Times has the median seconds of each program's fastest spelling.
-type Times map[string]float64
+// Fastest has each program's fastest spelling of a read.
+type Fastest map[string]*harness.Contestant
 
-// Offer keeps the time of a spelling if it is the program's fastest so far.
-func (t Times) Offer(program string, seconds float64) {
-	if best, ok := t[program]; !ok || seconds < best {
-		t[program] = seconds
+// Offer keeps a spelling if its median is the program's best so far.
+func (f Fastest) Offer(program string, spelling *harness.Contestant) {
+	if best, ok := f[program]; !ok || spelling.Seconds() < best.Seconds() {
+		f[program] = spelling
 	}
 }
+
+// Times returns the medians of the rounds.
+func (f Fastest) Times() Times {
+	times := Times{}
+	for program, spelling := range f {
+		times[program] = spelling.Seconds()
+	}
+	return times
+}
+
+// Speedups returns the speedup in each round, over that round's fastest peer.
+func (f Fastest) Speedups() []float64 {
+	var speedups []float64
+	for round := range f[Ours].Results {
+		times := Times{}
+		for program, spelling := range f {
+			times[program] = spelling.Results[round].Seconds
+		}
+		speedups = append(speedups, times.Speedup())
+	}
+	return speedups
+}
+
+// Times has the seconds of each program.
+type Times map[string]float64
 
 // Peers returns the names of the other programs, in alphabetical order.
 func (t Times) Peers() []string {

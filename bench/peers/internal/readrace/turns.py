@@ -4,7 +4,7 @@ import json
 import sys
 import time
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import duckdb
 
@@ -16,7 +16,8 @@ class Spelling(NamedTuple):
     name: str
     find: Callable[[], object]
     place: str = ""
-    clock: Callable[[], float] = time.process_time  # in processor seconds
+    clock: Callable[[], float] = time.process_time  # in seconds
+    convert: Callable[[Any], object] = lambda found: found  # makes an answer fit for JSON, and isn't timed
 
 
 class Offer(NamedTuple):
@@ -44,7 +45,7 @@ def measure(spelling: Spelling, turn_length: float, long_run: float) -> dict[str
     found = spelling.find()
     first = spelling.clock() - began
     if first > long_run:
-        return {"seconds": first, "found": found}
+        return {"seconds": first, "found": spelling.convert(found)}
     runs = 0
     spent = 0.0
     began = spelling.clock()
@@ -52,7 +53,7 @@ def measure(spelling: Spelling, turn_length: float, long_run: float) -> dict[str
         spelling.find()
         runs += 1
         spent = spelling.clock() - began
-    return {"seconds": spent / runs, "found": found}
+    return {"seconds": spent / runs, "found": spelling.convert(found)}
 
 
 def serve(offers: list[Offer]) -> None:

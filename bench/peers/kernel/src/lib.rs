@@ -1,14 +1,15 @@
 //! Lists files with Delta Kernel, in the fastest way that we know.
+use std::collections::HashMap;
 use std::num::NonZero;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use delta_kernel::arrow::array::AsArray;
+use delta_kernel::arrow::array::{AsArray, BooleanArray, RecordBatch};
+use delta_kernel::arrow::compute::filter_record_batch;
 use delta_kernel::engine::arrow_data::ArrowEngineData;
 use delta_kernel::expressions::Predicate;
 use delta_kernel::scan::StatsOptions;
 use delta_kernel::{Engine, Snapshot, SnapshotRef};
-use delta_kernel_default_engine::storage::store_from_url;
+use delta_kernel_default_engine::storage::store_from_url_opts;
 use delta_kernel_default_engine::DefaultEngineBuilder;
 
 pub type Failure = Box<dyn std::error::Error>;
@@ -36,9 +37,10 @@ pub struct Table {
 }
 
 impl Table {
-    pub fn new(path: &str, statistics: Statistics) -> Result<Table, Failure> {
-        let url = delta_kernel::try_parse_uri(path)?;
-        let engine = DefaultEngineBuilder::new(store_from_url(&url)?)
+    /// The location is a folder or a URL. The options are those of object_store.
+    pub fn new(location: &str, options: HashMap<String, String>, statistics: Statistics) -> Result<Table, Failure> {
+        let url = delta_kernel::try_parse_uri(location)?;
+        let engine = DefaultEngineBuilder::new(store_from_url_opts(&url, options)?)
             .with_batch_size(statistics.batch_rows())
             .build();
         Ok(Table {
@@ -52,13 +54,8 @@ impl Table {
         Ok(Snapshot::builder_for(&self.location).build(self.engine.as_ref())?)
     }
 
-    /// Visits the path of each file that may match, until `visit` breaks.
-    pub fn each_path(
-        &self,
-        snapshot: SnapshotRef,
-        predicate: Predicate,
-        mut visit: impl FnMut(&str) -> ControlFlow<()>,
-    ) -> Result<(), Failure> {
+    /// Returns the files that may match.
+    pub fn files(&self, snapshot: SnapshotRef, predicate: Predicate) -> Result<Vec<RecordBatch>, Failure> {
         // By default, the kernel also returns each file's statistics, and the expressions for reading its rows.
         let scan = snapshot
             .scan_builder()
@@ -66,22 +63,27 @@ impl Table {
             .with_stats(StatsOptions::struct_columns(vec![]))
             .without_row_transforms()
             .build()?;
+        let mut batches = Vec::new();
         for metadata in scan.scan_metadata(self.engine.as_ref())? {
-            // visit_scan_files would copy much more than the path.
-            let (data, selected) = metadata?.scan_files.into_parts();
+            // visit_scan_files would allocate strings and a map for each file.
+            let (data, mut selected) = metadata?.scan_files.into_parts();
             let data = ArrowEngineData::try_from_engine_data(data)?;
-            let column = data.record_batch().column_by_name("path");
-            let paths = column.and_then(|c| c.as_string_opt::<i32>());
-            for (row, path) in paths.ok_or("a batch has no paths")?.iter().enumerate() {
-                // Rows beyond the selection vector are selected.
-                if selected.get(row) == Some(&false) {
-                    continue;
-                }
-                if visit(path.ok_or("a file has no path")?).is_break() {
-                    return Ok(());
-                }
-            }
+            let files = needed_columns(data.record_batch())?;
+            // Rows beyond the selection vector are selected.
+            selected.resize(files.num_rows(), true);
+            batches.push(filter_record_batch(&files, &BooleanArray::from(selected))?);
         }
-        Ok(())
+        Ok(batches)
     }
+}
+
+/// Returns what a reader of the files' rows needs.
+fn needed_columns(files: &RecordBatch) -> Result<RecordBatch, Failure> {
+    let constants = files["fileConstantValues"].as_struct();
+    Ok(RecordBatch::try_from_iter([
+        ("path", files["path"].clone()),
+        ("size", files["size"].clone()),
+        ("partitionValues", constants["partitionValues"].clone()),
+        ("deletionVector", files["deletionVector"].clone()),
+    ])?)
 }

@@ -1,11 +1,13 @@
-//! kernel-listing structs|texts TABLE serves Delta Kernel's runs for ../../../listing/peers.py.
+//! kernel-listing structs|texts TABLE OPTIONS serves Delta Kernel's runs for ../../../listing/peers.py.
 //!
-//! Each line of input is a read as JSON: an OR of ANDs of terms. The answer is a line with the paths that the read may
-//! match, and with the processor time that all threads took to open the log and list them.
+//! OPTIONS are those of the store, as JSON. Each line of input is a read as JSON: an OR of ANDs of terms. The answer has
+//! two lines: the seconds that it took to open the log and list the files, and the files that the read may match.
 use std::io::{BufRead, Write};
-use std::ops::ControlFlow;
+use std::time::Instant;
 
 use cpu_time::ProcessTime;
+use delta_kernel::arrow::array::RecordBatch;
+use delta_kernel::arrow::json::writer::{JsonArray, WriterBuilder};
 use delta_kernel::expressions::{Expression, Predicate};
 use delta_kernel::schema::{DataType, StructType};
 use kernel_worker::{Failure, Statistics, Table};
@@ -48,7 +50,7 @@ fn type_of<'a>(schema: &'a StructType, column: &str) -> Result<&'a DataType, Fai
     }
 }
 
-fn list(table: &Table, alternatives: &[Vec<Term>]) -> Result<Vec<String>, Failure> {
+fn list(table: &Table, alternatives: &[Vec<Term>]) -> Result<Vec<RecordBatch>, Failure> {
     let snapshot = table.snapshot()?;
     let schema = snapshot.schema();
     let mut conjunctions = Vec::new();
@@ -56,28 +58,43 @@ fn list(table: &Table, alternatives: &[Vec<Term>]) -> Result<Vec<String>, Failur
         let predicates: Result<Vec<_>, _> = terms.iter().map(|term| term.predicate(&schema)).collect();
         conjunctions.push(Predicate::and_from(predicates?));
     }
-    let mut paths = Vec::new();
-    table.each_path(snapshot, Predicate::or_from(conjunctions), |path| {
-        paths.push(path.to_owned());
-        ControlFlow::Continue(())
-    })?;
-    Ok(paths)
+    table.files(snapshot, Predicate::or_from(conjunctions))
+}
+
+fn write_files(out: &mut impl Write, batches: &[RecordBatch]) -> Result<(), Failure> {
+    let builder = WriterBuilder::new().with_explicit_nulls(true);
+    let mut writer = builder.build::<_, JsonArray>(out);
+    for batch in batches {
+        writer.write(batch)?;
+    }
+    writer.finish()?;
+    Ok(writeln!(writer.into_inner())?)
 }
 
 fn main() -> Result<(), Failure> {
+    const USAGE: &str = "usage: kernel-listing structs|texts TABLE OPTIONS";
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let table = match args.as_slice() {
-        [form, path] if form == "structs" => Table::new(path, Statistics::Structs)?,
-        [form, path] if form == "texts" => Table::new(path, Statistics::Texts)?,
-        _ => return Err("usage: kernel-listing structs|texts TABLE".into()),
+    let [form, location, options] = args.as_slice() else {
+        return Err(USAGE.into());
     };
+    let statistics = match form.as_str() {
+        "structs" => Statistics::Structs,
+        "texts" => Statistics::Texts,
+        _ => return Err(USAGE.into()),
+    };
+    let table = Table::new(location, serde_json::from_str(options)?, statistics)?;
     let mut out = std::io::stdout().lock();
     for line in std::io::stdin().lock().lines() {
         let alternatives: Vec<Vec<Term>> = serde_json::from_str(&line?)?;
-        let began = ProcessTime::now();
-        let paths = list(&table, &alternatives)?;
-        let seconds = began.elapsed().as_secs_f64();
-        writeln!(out, "{}", serde_json::json!({"seconds": seconds, "paths": paths}))?;
+        let began = Instant::now();
+        let processor = ProcessTime::now();
+        let files = list(&table, &alternatives)?;
+        let seconds = serde_json::json!({
+            "processor": processor.elapsed().as_secs_f64(),
+            "elapsed": began.elapsed().as_secs_f64(),
+        });
+        writeln!(out, "{seconds}")?;
+        write_files(&mut out, &files)?;
         out.flush()?;
     }
     Ok(())
