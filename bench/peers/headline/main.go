@@ -71,7 +71,7 @@ func main() {
 
 func measure(ctx context.Context, dir string) ([]row, error) {
 	began := time.Now()
-	log.Print("The first run takes about 25 minutes on two cores. Leave the machine idle meanwhile.")
+	log.Print("The first run takes about 40 minutes on two cores. Leave the machine idle meanwhile.")
 	if _, err := run(ctx, began, "./setup.sh", "python", "spark", "minio", "kernel"); err != nil {
 		return nil, err
 	}
