@@ -69,7 +69,7 @@ func (f format) encode(m *model, rows []int) []byte {
 	w := file.NewParquetWriter(&data, leaves.checkpoint(m), file.WithWriterProps(properties))
 	b := &batchWriter{model: m, repetitions: make([]int16, batchRows)}
 	for rows := range slices.Chunk(rows, len(rows)/f.groups+1) {
-		group := w.AppendRowGroup()
+		group := must(w.AppendRowGroupChecked())
 		for range w.NumColumns() {
 			chunk := must(group.NextColumn())
 			for batch := range slices.Chunk(rows, batchRows) {
