@@ -29,21 +29,19 @@ import (
 // A Committer commits transactions to one table. It is safe for concurrent use, but concurrent calls race with each
 // other: see [GroupCommitter].
 type Committer struct {
-	log      *deltalog.Log
-	checker  *Checker
-	o        CommitOptions
-	name     string // random; identifies the committer in the versions that it collects or signs
-	line     *claims.Line
-	rest     pacing.Rest
-	rotation pacing.Rotation
-	backlog  *backlog.Meter
-	tail     tail
-	sharing  sharing
-	hazards  *hazards.Record
-	ledger   *ledger.Ledger
-	writing  atomic.Pointer[string] // the transaction id of the last commit that was sent
-	arbiter  logstore.Arbiter       // nil if the store itself decides who gets a version
-	watch    *watch                 // nil if no other writer overwrites commits in this store
+	log     *deltalog.Log
+	checker *Checker
+	o       CommitOptions
+	line    *claims.Line
+	writer  *pacing.Writer // of that line
+	backlog *backlog.Meter
+	tail    tail
+	sharing sharing
+	hazards *hazards.Record
+	ledger  *ledger.Ledger
+	writing atomic.Pointer[string] // the transaction id of the last commit that was sent
+	arbiter logstore.Arbiter       // nil if the store itself decides who gets a version
+	watch   *watch                 // nil if no other writer overwrites commits in this store
 	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
 	// program, which may wait for anything.
 	telling *semaphore.Weighted
@@ -90,8 +88,8 @@ func newCommitterWithin(
 		}
 	}
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
-	com.name = uuid.NewString()[:8]
 	com.line = line
+	com.writer = line.Writer()
 	com.backlog = backlog.Of(log)
 	com.hazards = hazards.Of(log)
 	com.ledger = viewOps.Ledger(log)

@@ -220,7 +220,7 @@ func (c *Committer) readOn(ctx context.Context, names int) (found int, err error
 	}
 	commits, outcome, err := probe.Ask(ctx, state.Version+1, names)
 	if names == 1 {
-		c.sharing.measure(c.o.Clock.Now().Sub(start.clock))
+		c.writer.Measured(c.o.Clock.Now().Sub(start.clock))
 	}
 	if outcome == logtail.Expired {
 		return 0, c.Refresh(ctx)

@@ -7,7 +7,7 @@ import (
 
 func init() {
 	bridge.Register(bridge.Committers[GroupCommitter, deltalog.Head]{
-		AwaitInterval: (*GroupCommitter).awaitInterval,
+		AwaitInterval: (*GroupCommitter).awaitTurn,
 		Restarts:      (*GroupCommitter).restarts,
 		SetSize:       (*GroupCommitter).setSize,
 	})

@@ -113,7 +113,7 @@ func (u *unit) answerFound(ctx context.Context, m *member, found *landedError) {
 	if found.commit.Info.TxnID() == u.id {
 		id = u.idOf(m)
 	}
-	justWritten := u.offer == nil && u.attempts > 0 && version == u.tried
+	justWritten := u.offer == nil && u.pacer.Count > 0 && version == u.tried
 	place, err := u.locate(ctx, version)
 	switch {
 	case err != nil:

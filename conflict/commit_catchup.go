@@ -27,7 +27,7 @@ import (
 // The end of what is known is not the end of the log, so not finding the unit's own commit here means nothing.
 func (u *unit) checkKnown(ctx context.Context) error {
 	from := nextOf(u.members)
-	if u.attempts == 0 &&
+	if u.pacer.Count == 0 &&
 		!slices.ContainsFunc(u.members, func(m *member) bool { return !m.candidate.maySkipAppends() }) {
 		if commits, newest := u.c.tail.nonAppendsSince(u.table, from); newest != nil && newest.Timestamp() != nil {
 			return u.skipAppends(ctx, commits, newest)
@@ -191,7 +191,7 @@ func (u *unit) listNext(ctx context.Context) error {
 
 // list lists the commits, starting at version from.
 func (u *unit) list(ctx context.Context, from int64) ([]deltalog.CommitFile, error) {
-	if u.attempts == 0 { // the version that was read may belong to a table that has been replaced
+	if u.pacer.Count == 0 { // the version that was read may belong to a table that has been replaced
 		return u.c.checker.list(ctx, from-1, u.c.log.After)
 	}
 	return u.c.checker.since(ctx, from-1)

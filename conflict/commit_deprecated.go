@@ -10,7 +10,7 @@ import (
 //
 // Deprecated: [GroupCommitter.Commit] waits for the interval itself. To gather calls into one transaction, use a
 // [Joiner].
-func (g *GroupCommitter) AwaitInterval(lead time.Duration) { g.awaitInterval(lead) }
+func (g *GroupCommitter) AwaitInterval(lead time.Duration) { g.awaitTurn(lead) }
 
 // Restarts returns how often the committer has found that the log doesn't continue the versions that it knew.
 //

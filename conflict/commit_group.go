@@ -219,7 +219,7 @@ func (g *GroupCommitter) Resolve(ctx context.Context, e *OutcomeUnknownError) (F
 
 // newGroup admits a transaction that must be committed alone, or the transactions that may share a version.
 func (g *GroupCommitter) newGroup() gather.Group[*member] {
-	g.awaitInterval(0)
+	g.awaitTurn(0)
 	a := &admission{g: g}
 	return gather.Group[*member]{Admit: a.admit, Delay: g.o.MaxDelay}
 }

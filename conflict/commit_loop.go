@@ -7,14 +7,15 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -23,7 +24,6 @@ import (
 type unit struct {
 	c     *Committer
 	pacer *pacer
-	claim *claims.Claim // nil unless the unit has asked others to wait
 
 	id      string    // the commit's transaction id
 	table   string    // id of the table that the members read
@@ -37,16 +37,22 @@ type unit struct {
 
 	state      writeState
 	doubt      doubtLimit
-	attempts   int    // writes and offers so far; while it is 0, the log has nothing that this unit has sent
+	dueCheck   dueCheck
 	tried      int64  // the version of the last write
 	lastAnswer error  // of the store, to that write
-	setback    error  // why the unit last had to look for winners
+	setback    error  // why the unit needs another attempt
 	end        logEnd // the latest observation that a write relied on, or will rely on
 	// places are the known places of the unit's own commits in the log.
 	places map[int64]deltalog.Place
 
-	offer    *ownOffer // the one that is being made or waited for; nil if there is none
-	refusals int       // of earlier offers
+	offer       *ownOffer // the one that is being made or waited for; nil if there is none
+	refusals    int       // of earlier offers
+	offerFailed bool      // the last step could not make one
+
+	// These are only reported.
+	firstVersion int64         // the version that was wanted first
+	slept        time.Duration // the total time of all waits
+	writing      time.Duration // that of all writes and offers
 
 	// vectorsStored has the files of merged deletion vectors, of all attempts. It is false for one whose write has
 	// failed.
@@ -62,7 +68,8 @@ type unit struct {
 func (c *Committer) unit(id string, members ...*member) *unit {
 	return &unit{
 		c:             c,
-		pacer:         newPacer(&c.o, nextOf(members)),
+		pacer:         c.newPacer(),
+		firstVersion:  nextOf(members),
 		id:            id,
 		table:         members[0].candidate.txn.tableID(),
 		members:       slices.Clone(members),
@@ -92,10 +99,10 @@ func (u *unit) decide(ctx context.Context) (finish func()) {
 		defer release()
 		defer u.failOnPanic()
 		defer awaitLook()
-		u.endClaim()
+		u.pacer.endClaim()
 	}
 	defer u.failOnPanic()
-	awaitLook = u.c.lookForClaims(limited, !u.blind() || u.interval() > 0)
+	awaitLook = u.c.line.Committing(limited, !u.blind() || u.interval().Length > 0)
 	u.takeSteps(limited)
 	return finish
 }
@@ -116,69 +123,66 @@ func (u *unit) takeSteps(ctx context.Context) {
 	}
 	byNext := func(a, b *member) int { return cmp.Compare(a.candidate.next, b.candidate.next) }
 	u.c.joinTail(slices.MinFunc(u.members, byNext))
-	for next := firstCheck; len(u.members) > 0; {
-		offers := u.prefersOffer()
-		if (offers || next == nextAttempt) && !u.refuseContradicted(ctx) {
-			return
-		}
-		if offers && u.tryOffer(ctx) {
-			next = nextAttempt
-		} else {
-			next = u.race(ctx, next)
+	for len(u.members) > 0 {
+		step := u.pacer.next(u.view())
+		u.offerFailed = false
+		switch step.Act {
+		case pacing.Check:
+			u.check(ctx)
+		case pacing.Offer:
+			u.offerFailed = u.refuseContradicted(ctx) && !u.tryOffer(ctx)
+		case pacing.Write:
+			if u.refuseContradicted(ctx) && u.confirmFiles(ctx) {
+				u.dueCheck = u.attempt(ctx)
+			}
+		default:
+			u.wait(ctx, step)
 		}
 	}
 }
 
-// A raceStep is what a unit does next, unless it offers its members instead.
-type raceStep uint8
+// A dueCheck is what a unit has to do before it writes. An offer leaves that to the collector.
+type dueCheck uint8
 
 const (
-	firstCheck   raceStep = iota
-	nextAttempt           // wait for the turn, and write
+	firstCheck   dueCheck = iota
 	readWinners           // find out whose commit has the version, and check the members up to the end of the log
 	checkWinners          // the same, if the log has just been read
-	makeRoom              // back off, and check the commits that arrive meanwhile, so that the next version is free
+	noCheck
 )
 
-// race takes a step towards a version of the unit's own, and returns the next.
-func (u *unit) race(ctx context.Context, step raceStep) raceStep {
-	switch step {
+// check makes the check that is due.
+func (u *unit) check(ctx context.Context) {
+	switch u.dueCheck {
 	case firstCheck:
 		u.beforeFirstAttempt(ctx)
-		u.pacer.firstAttempt = u.c.o.Clock.Now()
-	case nextAttempt:
-		if !u.awaitTurn(ctx) && u.confirmFiles(ctx) {
-			return u.attempt(ctx)
-		}
 	case readWinners:
-		return u.afterWinners(ctx, u.catchUp(ctx))
+		u.afterWinners(ctx, u.catchUp(ctx))
 	case checkWinners:
-		return u.afterWinners(ctx, u.checkKnown(ctx))
-	case makeRoom:
+		u.afterWinners(ctx, u.checkKnown(ctx))
+	}
+	u.dueCheck = noCheck
+}
+
+// afterWinners follows on a check against the winners. If that has failed, repeating it is wait enough.
+func (u *unit) afterWinners(ctx context.Context, failure error) {
+	switch {
+	case failure != nil:
+		u.retryReading(ctx, failure)
+	case ctx.Err() != nil:
+		u.failAll(ctx.Err())
+	case len(u.members) > 0:
 		if u.pacer.Races() >= stormRaces {
 			u.adviseSharing(ctx)
 		}
-		u.retryReading(ctx, u.waitAndCatchUp(ctx, u.setback))
+		u.setBack(u.setback)
 	}
-	return nextAttempt
-}
-
-// afterWinners returns the step after a check against the winners. If that has failed, repeating it is wait enough.
-func (u *unit) afterWinners(ctx context.Context, failure error) raceStep {
-	if failure == nil {
-		return makeRoom
-	}
-	u.retryReading(ctx, failure)
-	return nextAttempt
 }
 
 // beforeFirstAttempt checks the members against the known commits, and against the log if its end isn't known.
 func (u *unit) beforeFirstAttempt(ctx context.Context) {
 	u.end = logEnd{}
-	u.rest(ctx)
-	if len(u.members) > 0 {
-		u.retryReading(ctx, u.checkKnown(ctx))
-	}
+	u.retryReading(ctx, u.checkKnown(ctx))
 	if len(u.members) == 0 {
 		return
 	}
@@ -190,28 +194,25 @@ func (u *unit) beforeFirstAttempt(ctx context.Context) {
 	}
 }
 
-// attempt writes the next version. It returns the step for the members that are left.
-func (u *unit) attempt(ctx context.Context) raceStep {
+// attempt writes the next version. It returns the check for the members that are left.
+func (u *unit) attempt(ctx context.Context) dueCheck {
 	t, err := u.fold(ctx)
 	if err != nil {
 		u.failAll(err)
 	}
 	if len(u.members) == 0 {
-		return nextAttempt
+		return noCheck
 	}
 	willCollect := u.markCollecting(t)
 	u.signTurn(ctx, t)
 	commit, err := u.write(ctx, t, u.calls())
 	switch {
 	case err == nil:
-		u.pacer.won(&u.c.rest)
-		if u.takesTurns(t) {
-			u.c.rotation.Wrote(u.c.o.Clock.Now())
-		}
+		expectsOffers := u.c.writer.Won(&u.pacer.Attempts, u.c.o.Clock.Now()) || t.next%sweepEvery == 0
 		if willCollect {
 			u.c.startCollector(0)
-		} else {
-			u.lookForOffers(t.next)
+		} else if expectsOffers && u.sharesVersions() {
+			u.c.startCollector(maxSingles)
 		}
 		u.holdsAnswers = true
 		for _, m := range slices.Clone(u.members) {
@@ -230,7 +231,7 @@ func (u *unit) attempt(ctx context.Context) raceStep {
 	default:
 		u.failAll(err)
 	}
-	return nextAttempt
+	return noCheck
 }
 
 // calls returns how many calls of the program the members stand for.
@@ -253,7 +254,7 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	if err := u.writeVectors(ctx, t.packed); err != nil {
 		return nil, err
 	}
-	u.attempts++
+	u.pacer.Count++
 	u.tried, u.vectorsNamed = t.next, t.packed
 	start := u.c.now()
 	markPaced(t, start.clock)
@@ -266,11 +267,11 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	u.lastAnswer = err
 	took := u.c.o.Clock.Now().Sub(start.clock)
 	u.pacer.WriteTime = took
-	u.pacer.writing += took
+	u.writing += took
 	u.c.checker.observe(ctx, Attempted{
-		TxnID: u.id, Version: t.next, Attempt: u.attempts, Err: err, Members: transactions, Duration: took,
+		TxnID: u.id, Version: t.next, Attempt: u.pacer.Count, Err: err, Members: transactions, Duration: took,
 	})
-	u.c.sharing.measure(took)
+	u.c.writer.Measured(took)
 	if err != nil {
 		return nil, err
 	}
@@ -379,9 +380,9 @@ func notCommitted(err error) error { return errtext.Errorf("conflict: not commit
 
 // succeed answers a member that was committed. It completes c with the unit's counts.
 func (u *unit) succeed(m *member, c Committed) {
-	c.Attempts = u.attempts
-	c.Passed = u.pacer.passed(c.Version)
-	c.Slept = u.pacer.slept
+	c.Attempts = u.pacer.Count
+	c.Passed = max(c.Version-u.firstVersion, 0)
+	c.Slept = u.slept
 	c.Counts = m.candidate.counts
 	c.Shared = u.offer != nil
 	m.committed, m.err = c, nil
@@ -410,9 +411,9 @@ func (u *unit) answer(m *member) {
 func (u *unit) remove(m *member) {
 	i := slices.Index(u.members, m)
 	u.members = slices.Delete(u.members, i, i+1)
-	m.spent.attempts += u.attempts
-	m.spent.slept += u.pacer.slept
-	m.spent.writing += u.pacer.writing
+	m.spent.attempts += u.pacer.Count
+	m.spent.slept += u.slept
+	m.spent.writing += u.writing
 }
 
 // refuseRuleBreakers answers the members that may not be committed in their current form, or at all. The other members

@@ -3,6 +3,7 @@ package conflict
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-json"
 
@@ -23,15 +24,14 @@ func (u *unit) signTurn(ctx context.Context, t *candidate) {
 		return
 	}
 	c := u.c
-	now := c.o.Clock.Now()
-	signature, signs := c.rotation.Sign(c.name, u.calls(), c.rest.HasRivals(now), now)
+	signature, signs := c.writer.Sign(&u.pacer.Attempts, u.calls(), c.o.Clock.Now())
 	if !signs {
 		return
 	}
 	text, _ := json.Marshal(signature) // strings and booleans always marshal
 	t.info.Set(turnKey, text)
 	declined := t.metadata != nil && strings.EqualFold(t.metadata.Configuration[SharedVersionsProperty], "false")
-	if c.rotation.HasOthers(c.name) && !declined { // an occasional rival makes a writer sign, too
+	if c.writer.OthersTakeTurns() && !declined { // an occasional rival makes a writer sign, too
 		u.adviseSharing(ctx)
 	}
 }
@@ -48,24 +48,23 @@ func (c *Committer) noticeTurn(commit *deltalog.Commit) {
 	}
 	var signature pacing.Signature
 	if json.Unmarshal(commit.Info.Get(turnKey), &signature) == nil {
-		c.rotation.Saw(signature, c.name, c.o.Clock.Now())
+		c.writer.Saw(signature, c.o.Clock.Now())
 	}
 }
 
-// awaitRotation follows the log until it is this committer's turn, or the writers before it have missed theirs. After
-// an error, the committer races.
-func (c *Committer) awaitRotation(ctx context.Context) {
-	for first := true; ; first = false {
-		now := c.o.Clock.Now()
-		f := pacing.Facts{TurnBegins: c.rotation.Ask(c.name, c.sharing.timeout(1), now)}
-		h := holdAt(f, now)
-		if !h.waits() {
-			return
-		}
-		limited, cancel := context.WithTimeout(ctx, h.length+c.sharing.timeout(2))
-		err := c.pollTurn(limited, first)
-		cancel()
-		if err != nil || c.o.Clock.Sleep(ctx, minPoll-c.o.Clock.Now().Sub(now)) != nil {
+// awaitTurn waits until this committer's next version is due, by the turns of others and by [IntervalProperty]. A
+// program that gathers calls into one transaction calls it before it takes them, so that the version has all that
+// arrive until then. lead is how long the program then needs to call Commit. After an error, the committer races.
+func (g *GroupCommitter) awaitTurn(lead time.Duration) {
+	p := &pacer{c: g.c}
+	polls := 0
+	poll := func(ctx context.Context) error {
+		polls++
+		return g.c.pollTurn(ctx, polls == 1)
+	}
+	for {
+		step := p.next(g.c.newestView(pacing.Gathering, lead))
+		if step.Act == pacing.Write || p.take(g.life, step, poll) != nil {
 			return
 		}
 	}

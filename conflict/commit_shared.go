@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -26,7 +25,7 @@ import (
 //
 //	commit_shared_offer.go     the file of an offer
 //	commit_shared_writer.go    offering, and finding the decision
-//	commit_shared_timing.go    when to offer, and how to wait
+//	commit_shared_wait.go      following the log until then
 //	commit_shared_collect.go   the loop of a collector, which lists, reads and deletes offers
 //	commit_shared_check.go     an offer against the log
 //	commit_shared_assemble.go  the version that decides the offers
@@ -45,18 +44,11 @@ const SharedVersionsProperty = "deltaskip.sharedVersions"
 const (
 	// collectorRest is how long a collector leaves the log to other engines, now and then.
 	collectorRest = 10
-	// minPatience and maxPatience bound the random time of silence after which a writer collects offers itself.
-	minPatience, maxPatience = collectorRest + 4, collectorRest + 14
 	// collectorLinger is how long a collector goes on without getting an offer.
 	collectorLinger = 24
 )
 
 const (
-	// minRoundTrip is the least round trip that timeouts assume. On a local disk, they would expire while a collector
-	// waits for a processor.
-	minRoundTrip = 20 * time.Millisecond
-	// minPoll is the least time between two looks at the log or at the offers.
-	minPoll = 2 * time.Millisecond
 	// minFileRetention is the least time for which VACUUM must keep unreferenced files. It is far more than
 	// offerLifetime.
 	minFileRetention = time.Hour
@@ -101,11 +93,9 @@ func (c *Committer) checkSharing(t *candidate) error {
 
 // sharing is a committer's part in shared versions: the offers that its transactions wait for, and its collector.
 type sharing struct {
-	storm sync.Once    // reports StormSeen
-	alone atomic.Int64 // versions of its own since it has lost a race or collected offers
+	storm sync.Once // reports StormSeen
 
 	mu        sync.Mutex
-	roundTrip time.Duration // a moving average; 0 until the first request
 	waiting   []*ownOffer   // in order of arrival
 	collector *collectorRun // nil if none is running
 	closed    bool
@@ -119,28 +109,6 @@ type collectorRun struct {
 	round   chan struct{} // closed and replaced after each round
 	err     error         // why it ended, if trying again won't help
 	wake    func()        // ends its wait for offers; nil before the first wait
-}
-
-// measure records the duration of a request. A single slow one changes little.
-func (s *sharing) measure(d time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.roundTrip <= 0 {
-		s.roundTrip = d
-	}
-	s.roundTrip += (min(d, 2*s.roundTrip) - s.roundTrip) / 8
-}
-
-// trip returns the time of a round trip to the store.
-func (s *sharing) trip() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return max(s.roundTrip, minPoll)
-}
-
-// timeout converts a number of round trips to a time after which to give up on others.
-func (s *sharing) timeout(trips float64) time.Duration {
-	return time.Duration(trips * float64(max(s.trip(), minRoundTrip)))
 }
 
 // wait registers an offer of this process with its collectors, until stop is called.
@@ -170,6 +138,12 @@ func (s *sharing) ownOffers() (offers []*ownOffer, closed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.waiting), s.closed
+}
+
+func (s *sharing) hasOwnOffers() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.waiting) > 0
 }
 
 // localCollector returns the running collector and a copy of its state. Both are empty if there is none.
@@ -272,6 +246,23 @@ func decides(c *deltalog.Commit, offer offerName) (refusal string, decided bool)
 		return cmp.Or(s.Refused[i].Reason, "no reason given"), true
 	}
 	return "", slices.ContainsFunc(s.Accepted, func(a AcceptedOffer) bool { return a.Offer == name })
+}
+
+// markCollecting announces in a commit that its writer will collect offers, if many writers have just begun to race. It
+// reports whether it did. Writers that read the commit stop racing. A collector that began after losing would have to
+// beat all of them first.
+func (u *unit) markCollecting(t *candidate) bool {
+	if !u.mayOffer() {
+		return false
+	}
+	t.info.Set(collectingKey, nil) // of an earlier attempt
+	earlier := u.c.tail.commit(t.next - 2)
+	if earlier == nil || u.c.Head() == nil ||
+		!u.c.writer.ExpectsStorm(&u.pacer.Attempts, InfoOf(earlier).Timestamp, u.c.o.Clock.Now()) {
+		return false
+	}
+	t.info.SetBool(collectingKey, true)
+	return true
 }
 
 // collecting reports whether a commit says that its collector goes on. said is false if no collector wrote it.

@@ -38,7 +38,7 @@ type collection struct {
 func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*collection, error) {
 	v := &collection{}
 	defer v.version.release()
-	checking, cancel := context.WithTimeout(ctx, k.c.sharing.timeout(checkTime))
+	checking, cancel := context.WithTimeout(ctx, k.c.writer.Timeout(checkTime))
 	defer cancel()
 	for _, p := range k.pending {
 		switch {
@@ -141,7 +141,7 @@ func (v *collection) describe(c *Committer) *action.CommitInfo {
 	info.SetInt("timestamp", c.o.Clock.Now().UnixMilli())
 	info.Set("inCommitTimestamp", nil)
 	info.SetBool(collectingKey, v.singles < maxSingles)
-	v.record.Collector = c.name
+	v.record.Collector = c.writer.Name()
 	v.record.writeTo(info)
 	return info
 }

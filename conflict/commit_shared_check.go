@@ -111,7 +111,7 @@ func (k *collector) checkMembers(
 			}
 		}
 	}
-	limit := k.c.sharing.timeout(checkTime)
+	limit := k.c.writer.Timeout(checkTime)
 	reading, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	k.c.checker.prefetch(reading, contenders, commits)

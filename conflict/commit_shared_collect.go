@@ -28,6 +28,8 @@ const (
 	maxSingles = 16
 	// restEvery is after how many versions a collector rests, for writers that make no claims, such as Spark.
 	restEvery = 1024
+	// sweepEvery is after how many versions a writer looks for offers that were left behind.
+	sweepEvery = 100
 	// fullSweepEvery is after how many versions a collector lists the whole folder of offers.
 	fullSweepEvery = 100_000
 	// prepareTrips is how long before the end of the table's interval a collector lists and reads the offers.
@@ -41,8 +43,9 @@ const (
 //
 // It may stop or fail at any point, because writers learn outcomes only from the log.
 type collector struct {
-	c   *Committer
-	run *collectorRun
+	c     *Committer
+	run   *collectorRun
+	pacer *pacer
 
 	pending []*pendingOffer    // in order of arrival
 	settled map[offerName]bool // decided offers that listings may still show
@@ -97,7 +100,10 @@ func (c *Committer) startCollector(singles int) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s.collector = &collectorRun{cancel: cancel, round: make(chan struct{}), leading: singles < maxSingles}
-	k := &collector{c: c, run: s.collector, settled: map[offerName]bool{}, singles: singles, active: c.o.Clock.Now()}
+	k := &collector{
+		c: c, run: s.collector, pacer: &pacer{c: c},
+		settled: map[offerName]bool{}, singles: singles, active: c.o.Clock.Now(),
+	}
 	s.running.Go(func() {
 		defer cancel()
 		err := k.collect(ctx)
@@ -134,7 +140,7 @@ func (k *collector) collect(ctx context.Context) (err error) {
 		default:
 			failures++
 			o := &k.c.o
-			waits := retry.Waits{First: k.c.sharing.timeout(2), Longest: o.MaxWait, Clock: o.Clock, Random: o.Random}
+			waits := retry.Waits{First: k.c.writer.Timeout(2), Longest: o.MaxWait, Clock: o.Clock, Random: o.Random}
 			_ = waits.Sleep(ctx, failures) // the next round notices the end of ctx
 		}
 	}
@@ -147,7 +153,7 @@ func (k *collector) isDone() bool {
 		return false
 	}
 	idle := k.c.o.Clock.Now().Sub(k.active)
-	return closed || !k.leads() && len(k.pending) == 0 || idle < 0 || idle > k.c.sharing.timeout(collectorLinger)
+	return closed || !k.leads() && len(k.pending) == 0 || idle < 0 || idle > k.c.writer.Timeout(collectorLinger)
 }
 
 // leads reports whether other writers are asked to rely on this collector.
@@ -164,8 +170,8 @@ func (k *collector) endRound() {
 // round takes in new offers, and writes a version if any offer can be decided.
 func (k *collector) round(ctx context.Context) error {
 	c := k.c
-	if h := k.hold().lessBy(prepareTrips * c.sharing.trip()); h.waits() {
-		return k.sitOut(ctx, h)
+	if step := k.next(prepareTrips * c.writer.Trip()); step.Act == pacing.Wait {
+		return k.sitOut(ctx, step)
 	}
 	if !k.hurried {
 		k.addListedOffers(ctx)
@@ -176,8 +182,9 @@ func (k *collector) round(ctx context.Context) error {
 			return err
 		}
 	}
-	if h := k.hold(); h.For == pacing.ForInterval { // the offers are read, so the collector is as fast as any writer
-		if err := c.o.Clock.Sleep(ctx, h.length); err != nil {
+	// The offers are read, so the collector is as fast as any writer when the interval ends.
+	for step := k.next(0); step.For == pacing.ForInterval; step = k.next(0) {
+		if err := k.pacer.take(ctx, step, nil); err != nil {
 			return err
 		}
 	}
@@ -206,7 +213,7 @@ func (k *collector) round(ctx context.Context) error {
 		return k.waitForOffers(ctx)
 	case !logtail.Recent(began.clock, c.now().clock) || !logtail.Recent(began.machine, time.Now()):
 		return nil // the process has stalled, and offers may have expired
-	case k.hold().waits(): // by a version that this round has read
+	case k.next(0).Act == pacing.Wait: // by a version that this round has read
 		return nil
 	}
 	return k.write(ctx, v)
@@ -215,7 +222,7 @@ func (k *collector) round(ctx context.Context) error {
 // leaveGap waits if the last version is too recent. Every writer has to read every version, and writers that don't
 // offer need a gap. So the log gets at most one version in two round trips. Reading offers has usually taken that time.
 func (k *collector) leaveGap(ctx context.Context) error {
-	trip := k.c.sharing.trip()
+	trip := k.c.writer.Trip()
 	rest := trip*3/4 - k.c.o.Clock.Now().Sub(k.wrote)
 	if rest <= 0 || !k.leads() {
 		return nil
@@ -223,18 +230,19 @@ func (k *collector) leaveGap(ctx context.Context) error {
 	return k.c.o.Clock.Sleep(ctx, min(rest, trip))
 }
 
-// hold returns what the next version has to wait for.
-func (k *collector) hold() hold {
-	own, _ := k.c.sharing.ownOffers()
-	return k.c.holdOnNewest(len(own) > 0)
+// next returns the step before the next version. lead is as in [pacing.View].
+func (k *collector) next(lead time.Duration) pacing.Step {
+	return k.pacer.next(k.c.newestView(pacing.Collecting, lead))
 }
 
-// sitOut spends a round waiting for the collector's turn.
-func (k *collector) sitOut(ctx context.Context, h hold) error {
-	took, err := k.c.sitOut(ctx, h)
+// sitOut spends a round waiting.
+func (k *collector) sitOut(ctx context.Context, step pacing.Step) error {
+	began := k.c.o.Clock.Now()
+	err := k.pacer.take(ctx, step, nil)
+	took := k.c.o.Clock.Now().Sub(began)
 	k.active = k.active.Add(took)
 	k.held += took
-	if k.held > k.c.sharing.timeout(1) {
+	if k.held > k.c.writer.Timeout(1) {
 		k.takeListing() // it is outdated
 		k.hurried = false
 	}
@@ -253,7 +261,7 @@ func (k *collector) waitForOffers(ctx context.Context) error {
 	defer wake()
 	k.c.sharing.onOffer(k.run, wake)
 	if !k.addOwnOffers() {
-		err := k.c.o.Clock.Sleep(waiting, k.c.sharing.trip())
+		err := k.c.o.Clock.Sleep(waiting, k.c.writer.Trip())
 		if waiting.Err() == nil {
 			return err
 		}
@@ -294,7 +302,7 @@ func (k *collector) rivalSince(version int64) error {
 	for v := k.c.Head().Version; v > version; v-- {
 		commit := k.c.tail.commit(v)
 		if goesOn, said := collecting(commit); said {
-			if s := SharedVersionOf(commit); goesOn && (s == nil || s.Collector != k.c.name) {
+			if s := SharedVersionOf(commit); goesOn && (s == nil || s.Collector != k.c.writer.Name()) {
 				return errRival
 			}
 			break
@@ -328,7 +336,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	if intervalOf(t.metadata) == 0 { // otherwise the next round lists them when its time has come
 		k.startListing(ctx)
 	}
-	k.background.Go(c.lookForClaims(ctx, true))
+	k.background.Go(c.line.Committing(ctx, true))
 	_, err := u.write(ctx, t, max(v.calls, 1))
 	if errors.Is(err, logstore.ErrExists) ||
 		errors.Is(err, logstore.ErrOutcomeUnknown) && !errors.Is(err, logstore.ErrNotDurable) {
@@ -350,18 +358,18 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	k.wrote = c.o.Clock.Now()
 	k.active, k.held = k.wrote, 0
 	k.singles = v.singles
-	c.sharing.alone.Store(0)
+	c.writer.Collected()
 	for _, p := range slices.Concat(v.accepted, v.refused) {
 		p.decided = true
 	}
 	k.dropDecided(ctx)
 	c.checker.observe(ctx, Collected{
-		Version: t.next, Collector: c.name, Members: len(v.accepted), Refused: len(v.refused),
+		Version: t.next, Collector: c.writer.Name(), Members: len(v.accepted), Refused: len(v.refused),
 		Waiting: len(k.pending),
 	})
 	if k.leads() && t.next%restEvery == 0 {
 		k.endRound()
-		return c.o.Clock.Sleep(ctx, c.sharing.timeout(collectorRest))
+		return c.o.Clock.Sleep(ctx, c.writer.Timeout(collectorRest))
 	}
 	return nil
 }

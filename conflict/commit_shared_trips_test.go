@@ -24,7 +24,7 @@ func leading(t *testing.T, store logstore.Store) *GroupCommitter {
 	if err := g.Refresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	g.c.sharing.measure(storetest.Trip)
+	g.c.writer.Measured(storetest.Trip)
 	g.c.startCollector(0)
 	time.Sleep(storetest.Trip + time.Millisecond)
 	return g

@@ -16,7 +16,10 @@ import (
 )
 
 // This file has what exactly once depends on: which transactions may be offered, and what the log says about an offer.
-// When to offer, and how to wait, is in commit_shared_timing.go.
+// Package pacing decides when to offer, and how to wait.
+
+// maxRefusals is after how many refused offers a transaction that its writer finds clear gets a version of its own.
+const maxRefusals = 2
 
 // An ownOffer is an offer that a transaction of this process waits for.
 type ownOffer struct {
@@ -45,9 +48,6 @@ func (u *unit) mayOffer() bool {
 // tryOffer offers the members if they can be offered, and waits for the decision. It reports whether it did, or
 // has answered the members in another way. If members are left then, they have been checked up to the end of the log.
 func (u *unit) tryOffer(ctx context.Context) bool {
-	if u.state != idle || !u.mayOffer() {
-		return false
-	}
 	if u.blind() { // costs no request, and spares the collector these versions
 		u.retryReading(ctx, u.checkKnown(ctx))
 		if len(u.members) == 0 {
@@ -58,13 +58,14 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 	if o == nil {
 		return len(u.members) == 0
 	}
-	u.attempts++
-	u.on(makeOffer)
 	began := u.c.o.Clock.Now()
+	u.pacer.Offered(began, u.c.o.Random())
+	u.dueCheck = noCheck
+	u.on(makeOffer)
 	d, err := u.c.await(ctx, o, u.table, u.pacer)
-	u.pacer.WriteTime = u.c.sharing.trip() // callers are gathered after an offer as after a write
+	u.pacer.WriteTime = u.c.writer.Trip() // callers are gathered after an offer as after a write
 	took := u.c.o.Clock.Now().Sub(began)
-	u.pacer.writing += took
+	u.writing += took
 	u.c.checker.observe(ctx, Offered{
 		TxnID: u.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: took,
 	})
@@ -105,7 +106,7 @@ func (u *unit) newOffer(ctx context.Context) *ownOffer {
 	if slices.ContainsFunc(u.members, unsure) || slices.ContainsFunc(u.members, u.c.inDanger) {
 		return nil
 	}
-	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: u.attempts > 0}
+	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: u.pacer.Count > 0}
 	u.offer = o // before callers are told what to resolve if they leave
 	err := u.fillOffer(ctx, o)
 	if err == nil && len(u.members) > 0 && u.c.watch != nil {
@@ -264,7 +265,7 @@ func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, 
 func (c *Committer) await(ctx context.Context, o *ownOffer, table string, p *pacer) (decision, error) {
 	defer c.sharing.wait(o)()
 	s := c.newOfferSearch(o.offerName, table, o.txnIDs...)
-	w := c.newWaiter(o, p)
+	w := &waiter{c: c, offer: o, pacer: p, names: 1 + c.versionsMissed()}
 	for {
 		w.noteCollector()
 		from := s.next

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -13,34 +12,93 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Package pacing decides how long a unit waits. These functions carry out the waits, and read the log after them.
+// This file has what a unit does between its attempts. Its pacer says how long that takes.
 
-// rest waits if the committer has made many commits in a row.
-func (u *unit) rest(ctx context.Context) {
-	now := u.c.o.Clock.Now()
-	rest := min(u.c.rest.Begin(now), u.c.o.MaxWait)
-	if h := holdAt(pacing.Facts{RestEnds: now.Add(rest)}, now); h.waits() {
-		u.letOthersWrite(ctx, h.length)
+// view returns what the unit knows before a step.
+func (u *unit) view() pacing.View {
+	stage := pacing.Checked
+	switch {
+	case u.dueCheck != noCheck:
+		stage = pacing.Unchecked
+	case u.state != idle:
+		stage = pacing.Repeating
 	}
+	v := u.c.view(stage, u.interval())
+	v.MayOffer = u.state == idle && !u.offerFailed && u.mayOffer()
+	return v
 }
 
-// letOthersWrite waits, and then checks the members against the versions that were written meanwhile.
-func (u *unit) letOthersWrite(ctx context.Context, d time.Duration) {
-	if err := u.sleep(ctx, d); err != nil {
+// wait takes a step of the pacer. Time passes, so the members are then checked against what the log has gained.
+func (u *unit) wait(ctx context.Context, step pacing.Step) {
+	err := u.take(ctx, step, func(ctx context.Context) error {
+		u.retryReading(ctx, u.catchUp(ctx))
+		return nil
+	})
+	if err != nil {
 		u.failAll(err)
+	}
+	if len(u.members) == 0 || step.For == pacing.ForBackoff {
 		return
 	}
-	u.retryReading(ctx, u.catchUp(ctx))
+	if !slices.ContainsFunc(u.members, func(m *member) bool { return m.ticket == nil || m.ticket.ctx.Err() == nil }) {
+		u.failAll(u.members[0].ticket.ctx.Err()) // all callers have left, and a pause may last for hours
+		return
+	}
+	u.retryReading(ctx, u.checkKnown(ctx))
+	if len(u.members) > 0 && !u.mayWrite(nextOf(u.members)) {
+		u.retryReading(ctx, u.catchUp(ctx))
+	}
 }
 
-// waitAndCatchUp waits, and then checks the new winners. cause is the reason for another attempt.
+// take is [pacer.take] for a unit, which reports its waits. If the unit gives up, the error says why.
+func (u *unit) take(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {
+	switch step.Act {
+	case pacing.GiveUp:
+		cause := u.setback
+		if u.state != idle && errors.Is(cause, logstore.ErrNotWritten) { // that is only true of the last attempt
+			cause = fmt.Errorf("the last attempt: %v", cause)
+		}
+		return &RetriesExhaustedError{
+			Attempts: u.pacer.Count, Elapsed: u.pacer.elapsed(), Version: nextOf(u.members), Err: cause,
+		}
+	case pacing.Wait:
+		u.slept += step.Sleep
+		u.c.checker.observe(ctx, Waited{
+			TxnID: u.id, Attempt: u.pacer.Count + 1, Duration: step.Sleep, Paused: step.For == pacing.ForPause,
+		})
+	}
+	return u.pacer.take(ctx, step, follow)
+}
+
+// setBack records the reason for another attempt.
+func (u *unit) setBack(cause error) {
+	u.setback = cause
+	switch {
+	case errors.Is(cause, logstore.ErrExists) && nextOf(u.members) > u.tried:
+		u.pacer.setBack(pacing.LostRace)
+	case errors.Is(cause, logstore.ErrNotWritten):
+		u.pacer.setBack(pacing.StoreBusy)
+	case u.blind():
+		u.pacer.setBack(pacing.FailureOfAppend)
+	default:
+		u.pacer.setBack(pacing.Failure)
+	}
+}
+
+// backOff waits before a failed request is repeated. If it must not be, backOff returns the reason.
+func (u *unit) backOff(ctx context.Context, cause error) error {
+	u.setBack(cause)
+	return u.take(ctx, u.pacer.next(u.c.view(pacing.Repeating, u.interval())), nil)
+}
+
+// waitAndCatchUp backs off, and then checks the new winners. The returned error is about reading them.
 func (u *unit) waitAndCatchUp(ctx context.Context, cause error) error {
-	slept := u.pacer.slept
+	slept := u.slept
 	if gaveUp := u.backOff(ctx, cause); gaveUp != nil {
 		u.failAll(gaveUp)
 		return nil
 	}
-	if u.pacer.slept == slept { // the members were checked against all winners a moment ago
+	if u.slept == slept { // the members were checked against all winners a moment ago
 		return nil
 	}
 	return u.catchUp(ctx)
@@ -92,81 +150,6 @@ func temporary(err error) bool {
 	return errors.As(err, &gap) || !errors.Is(err, deltalog.ErrCorrupt) && !errors.As(err, &broken)
 }
 
-// backOff waits before the next attempt. If there must not be one, it returns the reason.
-func (u *unit) backOff(ctx context.Context, cause error) error {
-	next := nextOf(u.members)
-	busy := errors.Is(cause, logstore.ErrNotWritten)
-	now := u.c.o.Clock.Now()
-	setback := pacing.Failure
-	switch {
-	case errors.Is(cause, logstore.ErrExists) && next > u.tried:
-		setback = pacing.LostRace
-		u.c.rest.Lost(now)
-	case busy:
-		setback = pacing.StoreBusy
-	case u.blind():
-		setback = pacing.FailureOfAppend
-	}
-	u.pacer.Note(setback, u.c.o.Random())
-	defer u.pacer.BackedOff()
-	switch h := holdAt(pacing.Facts{Attempts: u.pacer.Attempts}, now); h.Act {
-	case pacing.GiveUp:
-		if busy && u.state != idle { // ErrNotWritten is true of the last attempt, but not of an earlier one
-			cause = fmt.Errorf("the last attempt: %v", cause)
-		}
-		return &RetriesExhaustedError{Attempts: u.attempts, Elapsed: u.pacer.elapsed(), Version: next, Err: cause}
-	case pacing.Wait:
-		return u.sleep(ctx, h.length)
-	}
-	return ctx.Err()
-}
-
-func (u *unit) sleep(ctx context.Context, d time.Duration) error {
-	u.c.checker.observe(ctx, Waited{TxnID: u.id, Attempt: u.attempts + 1, Duration: d})
-	return u.pacer.sleep(ctx, d)
-}
-
 func (u *unit) blind() bool {
 	return !slices.ContainsFunc(u.members, func(m *member) bool { return !m.candidate.blind })
-}
-
-// A pacer is the history of a unit's attempts, by the committer's clock. [pacing.Next] decides what follows from it.
-type pacer struct {
-	pacing.Attempts
-	clock Clock
-
-	firstVersion int64 // the version that was tried first
-	firstAttempt time.Time
-	slept        time.Duration // the total time of all waits
-	writing      time.Duration // that of all writes and offers
-}
-
-// newPacer returns the pacer of a transaction that begins now, and wants to be the given version.
-func newPacer(o *CommitOptions, version int64) *pacer {
-	p := &pacer{clock: o.Clock, firstVersion: version, firstAttempt: o.Clock.Now()}
-	p.Options = pacing.Options{Budget: o.Budget, Retries: o.Retries, MinWait: o.MinWait, MaxWait: o.MaxWait}
-	p.Began = p.firstAttempt
-	return p
-}
-
-// elapsed returns the time that counts against the budget.
-func (p *pacer) elapsed() time.Duration { return p.clock.Now().Sub(p.Began) }
-
-// passed returns how many versions others have committed between the first attempt and a version.
-func (p *pacer) passed(version int64) int64 { return max(version-p.firstVersion, 0) }
-
-// sleep waits, or returns ctx.Err() if ctx ends earlier.
-func (p *pacer) sleep(ctx context.Context, d time.Duration) error {
-	p.slept += d
-	return p.clock.Sleep(ctx, d)
-}
-
-// won records that the unit has written its version.
-func (p *pacer) won(rest *pacing.Rest) {
-	now := p.clock.Now()
-	var waited time.Duration
-	if p.Races() > 0 {
-		waited = now.Sub(p.firstAttempt)
-	}
-	rest.End(now, p.Duration(), waited)
 }

@@ -150,7 +150,7 @@ func (l *Line) watchOthers() (contested bool, stuck string) {
 	if l.leader == "" {
 		return l.clock.Now().Sub(l.leaderSeen).Abs() < contestedFor, ""
 	}
-	l.commits = pacing.LookEvery
+	l.writer.LookAgain()
 	if l.lookedAt.Sub(l.leaderSince) >= pacing.Overdue {
 		stuck = l.leader
 	}

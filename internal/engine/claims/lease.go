@@ -11,7 +11,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -23,14 +22,19 @@ const (
 	leaseTime = 30 * time.Second
 )
 
+// lapsed reports whether the holder of a lease counts as dead. So does one whose renewal lies far ahead, by a wrong
+// clock.
+func lapsed(renewed time.Time, lease time.Duration, now time.Time) bool {
+	return now.Sub(renewed).Abs() >= lease
+}
+
 // LeaseCompaction takes the lease, and renews it until release is called. release is nil if another process
 // holds the lease.
 func LeaseCompaction(ctx context.Context, store logstore.Store) (release func(), err error) {
 	holder := []byte(uuid.NewString()) // by it, the store recognizes its own retry
 	if err = store.PutIfAbsent(ctx, leaseName, holder); errors.Is(err, logstore.ErrExists) {
 		_, file, unreadable := store.Get(ctx, leaseName, 1<<10)
-		facts := pacing.Facts{Lease: &pacing.Lease{Renewed: file.ModTime, Length: leaseTime}}
-		if unreadable != nil || pacing.Next(facts, time.Now()).Act != pacing.Claim {
+		if unreadable != nil || !lapsed(file.ModTime, leaseTime, time.Now()) {
 			return nil, nil
 		}
 		err = store.Put(ctx, leaseName, holder)

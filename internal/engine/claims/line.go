@@ -48,6 +48,7 @@ const (
 type Line struct {
 	store     logstore.Store
 	clock     retry.Clock
+	writer    *pacing.Writer
 	id        string   // is in the names of this writer's claims
 	inherited []string // the pauses that this process runs in, of any table
 
@@ -58,8 +59,6 @@ type Line struct {
 	made        int           // claims so far
 	looking     chan struct{} // closed when the look that is under way ends; nil if there is none
 	lookedAt    time.Time     // when the last look ended
-	trip        time.Duration // of the last look
-	commits     int           // since the last look began
 	yields      bool          // the next change waits for the claims that a busy writer's look has found
 	leader      string        // the first of the others' claims on rows; empty if there is none
 	leaderSince time.Time     // since when no claim has been before it
@@ -83,11 +82,15 @@ type sighting struct {
 
 // NewLine returns the line of one writer of the table in a store. A nil clock means the machine's.
 func NewLine(store logstore.Store, clock retry.Clock) *Line {
+	id := uuid.NewString()
 	return &Line{
-		store: store, clock: cmp.Or(clock, retry.Machine), id: uuid.NewString(),
+		store: store, clock: cmp.Or(clock, retry.Machine), id: id, writer: pacing.NewWriter(id[:8]),
 		inherited: inheritedPauses(), ended: make(chan struct{}),
 	}
 }
+
+// Writer returns the writer whose line this is.
+func (l *Line) Writer() *pacing.Writer { return l.writer }
 
 type lineKey struct{}
 
@@ -199,7 +202,7 @@ func (l *Line) inheritedRank() string {
 
 // before returns the claims before a name. inherits says that the pause of the process lets it go first.
 func (l *Line) before(rank string, inherits bool) pacing.Claims {
-	known := pacing.Claims{Suspected: l.answered < l.suspicions, LookedAt: l.lookedAt, Trip: l.trip}
+	known := pacing.Claims{Suspected: l.answered < l.suspicions, LookedAt: l.lookedAt}
 	if inherits {
 		rank = min(rank, l.inheritedRank())
 	}

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -22,14 +21,12 @@ import (
 func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.commits++
 	if l.unsure {
 		l.suspicions++
 	}
-	if !inTheWay || l.commits < pacing.LookEvery {
+	if !l.writer.Committing(inTheWay, l.clock.Now()) {
 		return func() {}
 	}
-	l.commits = 0
 	var looking sync.WaitGroup
 	looking.Go(func() {
 		l.Look(ctx)
@@ -53,7 +50,7 @@ func (l *Line) Look(ctx context.Context) {
 		return
 	}
 	l.looking = make(chan struct{})
-	l.commits = 0
+	l.writer.Looking()
 	l.firstLook = cmp.Or(l.firstLook, time.Now())
 	l.mu.Unlock()
 
@@ -68,9 +65,8 @@ func (l *Line) Look(ctx context.Context) {
 			l.presumePauses()
 		}
 		l.lookedAt = l.clock.Now()
-		l.trip = l.lookedAt.Sub(began)
 		l.answered = suspicions
-		expired = l.note(entries, err == nil)
+		expired = l.note(entries, err == nil, l.lookedAt.Sub(began))
 		l.noteLeader()
 	}
 	close(l.looking)
@@ -138,7 +134,7 @@ func leaseOf(name string) time.Duration {
 
 // note takes in a listing, and returns the claims that have just expired. A lease runs by the clock of the writer that
 // waits, so clocks need not agree. If the listing has failed, the known claims stay until their leases end.
-func (l *Line) note(entries []logstore.Entry, listed bool) (expired []string) {
+func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (expired []string) {
 	now := l.lookedAt
 	if l.knowsPause() { // if it goes on, a later look moves the time
 		l.pauseEnded = time.Now()
@@ -161,11 +157,11 @@ func (l *Line) note(entries []logstore.Entry, listed bool) (expired []string) {
 		}
 	}
 	for _, s := range l.others {
-		lease := pacing.Lease{Renewed: s.renewed, Length: leaseOf(s.Name)}
+		lease := leaseOf(s.Name)
 		if strings.HasPrefix(s.Name, pausePrefix) {
-			lease.Length += l.trip // a slow listing shows the past
+			lease += took // a slow listing shows the past
 		}
-		if !s.expired && (isAbandoned(s.Entry, time.Now()) || lease.Lapsed(now)) {
+		if !s.expired && (isAbandoned(s.Entry, time.Now()) || lapsed(s.renewed, lease, now)) {
 			s.expired = true
 			expired = append(expired, s.Name)
 		}

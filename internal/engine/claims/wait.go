@@ -15,15 +15,14 @@ func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited f
 		l.mu.Lock()
 		known := l.before(rank, true)
 		l.mu.Unlock()
-		now := l.clock.Now()
-		step := pacing.Next(pacing.Facts{Claims: known}, now)
+		step := known.Next(l.writer.Trip(), l.clock.Now())
 		if step.Act != pacing.Wait {
 			return
 		}
-		if l.clock.Sleep(ctx, step.Until.Sub(now)) == nil {
+		if l.clock.Sleep(ctx, step.Sleep) == nil {
 			l.Look(ctx)
 		}
-		if step.Ahead > 0 {
+		if step.InLine {
 			waited()
 		}
 	}

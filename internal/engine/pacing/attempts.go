@@ -37,6 +37,7 @@ const (
 // Attempts is the history of one transaction, or of one group.
 type Attempts struct {
 	Options
+	Count     int           // of writes and offers so far; while it is 0, the log has nothing of this transaction
 	Began     time.Time     // waits that are excused move it on
 	WriteTime time.Duration // of the last attempt to write
 	ListTime  time.Duration // of the last listing of winners
@@ -46,10 +47,16 @@ type Attempts struct {
 	races    int     // number of lost races
 	failures int     // consecutive failures of the store; without a budget, lost races count too
 	backoffs int     // waits in a row because the store failed; each may be twice as long as the last
+
+	claimed bool
+	rested  bool
+	isTurn  bool
+	polled  time.Time // when it last began to poll the log
+	offer   offerWait
 }
 
-// Note records a setback. random is at least 0 and less than 1.
-func (a *Attempts) Note(s Setback, random float64) {
+// note records a setback. random is at least 0 and less than 1.
+func (a *Attempts) note(s Setback, random float64) {
 	a.setback = s
 	a.luck = random
 	a.failures++
@@ -63,14 +70,28 @@ func (a *Attempts) Note(s Setback, random float64) {
 	}
 }
 
-// BackedOff records that the step after the last setback was taken.
-func (a *Attempts) BackedOff() { a.setback = 0 }
+func (a *Attempts) forgetSetback() { a.setback = 0 }
 
 // ResetBackoff records that the store has answered, so that the wait after its next failure is short again.
 func (a *Attempts) ResetBackoff() { a.backoffs = 0 }
 
-// Excuse takes a wait that the table has asked for out of the transaction's budget.
-func (a *Attempts) Excuse(d time.Duration) { a.Began = a.Began.Add(d) }
+// Waited records how long a wait has taken, with its requests.
+func (a *Attempts) Waited(s Step, took time.Duration) {
+	if s.excused() {
+		a.Began = a.Began.Add(took)
+	}
+	if s.excused() || s.For == ForClaims { // collectors have waited, too
+		a.offer.heard = a.offer.heard.Add(took)
+		a.offer.began = a.offer.began.Add(took)
+	}
+}
+
+// nextPoll returns the time until the log is polled again.
+func (a *Attempts) nextPoll(now time.Time) time.Duration {
+	sleep := remainder(minPoll, a.polled, now)
+	a.polled = now.Add(sleep)
+	return sleep
+}
 
 // Races returns the number of lost races.
 func (a *Attempts) Races() int { return a.races }

@@ -2,137 +2,138 @@ package pacing
 
 import "time"
 
-// Facts are what a writer knows. A field that is zero gives no reason to wait.
-type Facts struct {
-	Attempts     Attempts  // of the transaction
-	RestEnds     time.Time // from [Rest.Begin]
-	TurnBegins   time.Time // from [Rotation.Ask]
-	IntervalEnds time.Time // from [Rest.IntervalEnds]
-	Rivals       Rivals
-	Claims       Claims
-	Lease        *Lease // that the work needs, and that another process has taken
-}
-
-// Rivals says what a transaction races against.
-type Rivals struct {
-	MayClaim  bool // neither the transaction nor its process has a claim on the log
-	MayOffer  bool // it can share a version
-	Collector bool // another process writes shared versions
-	Paced     bool // the table has an interval
-}
-
-// Claims are what a writer knows of the claims that come before its own.
-type Claims struct {
-	Suspected bool      // there may be one that it hasn't seen
-	Ahead     int       // how many it has seen
-	Paused    bool      // one of them is a pause
-	Since     time.Time // when it saw the first of them
-
-	LookedAt time.Time     // when it last listed the claims
-	Trip     time.Duration // how long that took
-}
-
-// A Lease is the time for which a file stands for a writer that lives.
-type Lease struct {
-	Renewed time.Time
-	Length  time.Duration
-}
-
-// Lapsed reports whether the writer counts as dead. So does one whose renewal lies far ahead, by a wrong clock.
-func (l Lease) Lapsed(now time.Time) bool { return now.Sub(l.Renewed).Abs() >= l.Length }
-
-// A Step is what a writer does next.
-type Step struct {
-	Act   Act
-	Until time.Time // the end of a wait
-	For   Reason    // of a wait
-	Ahead int       // how many claims it waits for; 0 if one is only suspected
-}
-
-// An Act is the kind of a step.
-type Act uint8
-
-// After Wait and Claim, the writer brings its facts up to date, and asks again.
 const (
-	Write Act = iota
-	Wait
-	Claim
-	GiveUp
-)
-
-// A Reason says what a writer waits for.
-type Reason uint8
-
-// After a wait for claims or a pause, the writer lists the claims.
-const (
-	ForBackoff Reason = iota + 1
-	ForRest
-	ForInterval
-	ForClaims
-	ForPause
-	ForLease
-	ForTurn
-)
-
-// Excused reports whether the table has asked for the wait, so that it doesn't count against a budget.
-func (s Step) Excused() bool { return s.For == ForInterval || s.For == ForPause }
-
-const (
-	// LookEvery is after how many commits a writer looks for claims, if it may be in somebody's way.
-	LookEvery = 8
-	// minPoll and MaxPoll bound the time between two looks of a writer that waits.
-	minPoll, MaxPoll = time.Millisecond, time.Second
+	// minPoll and MaxPoll bound the time between two requests of a writer that waits.
+	minPoll, MaxPoll = 2 * time.Millisecond, time.Second
 	// A transaction is overdue after so many lost races, if they have taken so long. Until then, chance is cheaper.
 	overdueRaces, Overdue = 3, 2 * time.Second
 )
 
-// Next returns what a writer does now. The first case that applies decides.
-func Next(f Facts, now time.Time) Step {
-	a, c := &f.Attempts, f.Claims
-	switch {
-	case a.exhausted(now):
-		return Step{Act: GiveUp}
-	case a.backsOff():
-		return Step{Act: Wait, For: ForBackoff, Until: now.Add(a.backoff(now))}
-	case f.RestEnds.After(now):
-		return Step{Act: Wait, For: ForRest, Until: f.RestEnds}
-	case f.TurnBegins.After(now):
-		return Step{Act: Wait, For: ForTurn, Until: f.TurnBegins}
-	case f.Lease != nil && !f.Lease.Lapsed(now):
-		return Step{Act: Wait, For: ForLease, Until: f.Lease.Renewed.Add(f.Lease.Length)}
-	case f.Lease != nil, needsClaim(a, f.Rivals, now):
-		return Step{Act: Claim}
-	case f.IntervalEnds.After(now):
-		return Step{Act: Wait, For: ForInterval, Until: f.IntervalEnds}
-	case c.Suspected:
-		return Step{Act: Wait, For: ForClaims, Until: now}
-	case c.Paused:
-		return Step{Act: Wait, For: ForPause, Until: c.nextLook(now), Ahead: c.Ahead}
-	case c.Ahead > 0 && !a.spent(now): // without time to wait, the transaction makes a last attempt
-		return Step{Act: Wait, For: ForClaims, Until: c.nextLook(now), Ahead: c.Ahead}
+// Next returns what some work of the writer does now. In each stage, the first rule that applies decides.
+func (w *Writer) Next(a *Attempts, v View, now time.Time) Step {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch v.Stage {
+	case Gathering:
+		return w.nextGathering(a, v, now)
+	case Offered:
+		return w.nextOffered(a, v, now)
+	case Collecting:
+		return w.yield(a, v, now)
+	}
+	return w.nextRacing(a, v, now)
+}
+
+// nextGathering keeps calls from becoming a group that would only wait. So the group gets those that arrive meanwhile.
+func (w *Writer) nextGathering(a *Attempts, v View, now time.Time) Step {
+	alone := !v.Collector && !w.hasRivals(now)
+	if s := w.yield(a, v, now); s.For == ForInterval && alone {
+		return s
+	}
+	if left := w.turns.Ask(w.name, w.timeout(1), now).Sub(now); left > 0 {
+		return Step{Act: Wait, For: ForTurn, Sleep: a.nextPoll(now), Follow: true, Limit: left + w.timeout(2)}
 	}
 	return Step{Act: Write}
 }
 
+// nextRacing is for a transaction that isn't offered.
+func (w *Writer) nextRacing(a *Attempts, v View, now time.Time) Step {
+	if prefersOffer(a, v) {
+		return Step{Act: Offer}
+	}
+	if v.Stage == Unchecked {
+		if a.Count == 0 && !a.rested {
+			a.rested = true
+			if rest := min(w.rest.Begin(now), a.MaxWait); rest > 0 {
+				return Step{Act: Wait, For: ForRest, Sleep: rest, Follow: true}
+			}
+		}
+		return Step{Act: Check}
+	}
+	defer a.forgetSetback()
+	switch {
+	case a.exhausted(now):
+		return Step{Act: GiveUp}
+	case a.backsOff():
+		sleep := a.backoff(now)
+		return Step{Act: Wait, For: ForBackoff, Sleep: sleep, Follow: sleep > 0}
+	case v.Stage == Repeating:
+		return Step{Act: Write}
+	case needsClaim(a, v, now):
+		a.claimed = true
+		return Step{Act: Claim}
+	}
+	// A transaction near the head of the line follows the log, so that no time is lost between two claims.
+	const nearHead = 2
+	s := w.yield(a, v, now)
+	s.Follow = s.For == ForClaims && s.InLine && v.Claims.Ahead <= nearHead
+	return s
+}
+
 // needsClaim reports whether chance is unlikely to give a transaction a version soon. A collector is faster than any
 // transaction that has to check each of its versions. With an interval, each lost race costs that interval.
-func needsClaim(a *Attempts, r Rivals, now time.Time) bool {
-	if a.races == 0 || !r.MayClaim {
+func needsClaim(a *Attempts, v View, now time.Time) bool {
+	if a.races == 0 || a.claimed || v.HasClaim {
 		return false
 	}
 	overdue := a.races >= overdueRaces && now.Sub(a.Began) >= Overdue
-	return overdue || !r.MayOffer && (r.Collector || a.races > 1 && r.Paced)
+	return overdue || !v.MayOffer && (v.Collector || a.races > 1 && v.Interval.Length > 0)
 }
 
-// nextLook returns when to list the claims again. Each claim takes a few round trips, so only the next in line looks
-// often, and less so if nothing happens.
-func (c Claims) nextLook(now time.Time) time.Time {
+// yield returns the wait that every version heeds: for the table's interval, and then for claims.
+func (w *Writer) yield(a *Attempts, v View, now time.Time) Step {
+	left := w.intervalLeft(v.Interval, now)
+	switch {
+	case left > v.Lead: // the sleep is short, so that the writer notices if it is no longer wanted
+		return Step{Act: Wait, For: ForInterval, Sleep: min(left-v.Lead, MaxPoll), InLine: a.races < LookEvery}
+	case left > 0: // it asks again when its work is done
+		return Step{Act: Write}
+	case a.spent(now) && !v.Claims.Suspected && !v.Claims.Paused: // without time to wait, it makes a last attempt
+		return Step{Act: Write}
+	}
+	return v.Claims.Next(w.trip, now)
+}
+
+// intervalLeft returns what is left of an interval. If the clock of the last version's writer is ahead, the interval
+// begins when this writer first asks.
+func (w *Writer) intervalLeft(i Interval, now time.Time) time.Duration {
+	if i.Began.IsZero() {
+		return 0
+	}
+	if w.interval.Began.IsZero() || w.interval.Version != i.Version {
+		w.interval = i
+	}
+	if w.interval.Began.After(now) {
+		w.interval.Began = now
+	}
+	return w.interval.Began.Add(i.Length).Sub(now)
+}
+
+// Next returns the wait for some claims, or Write if there are none.
+func (c Claims) Next(trip time.Duration, now time.Time) Step {
+	switch {
+	case c.Suspected:
+		return Step{Act: Wait, For: ForClaims, Look: true}
+	case c.Paused:
+		return Step{Act: Wait, For: ForPause, Sleep: c.nextLook(trip, now), Look: true, InLine: true}
+	case c.Ahead > 0:
+		return Step{Act: Wait, For: ForClaims, Sleep: c.nextLook(trip, now), Look: true, InLine: true}
+	}
+	return Step{Act: Write}
+}
+
+// nextLook returns the time until the claims are listed again. Each claim takes a few round trips, so only the next in
+// line looks often, and less so if nothing happens.
+func (c Claims) nextLook(trip time.Duration, now time.Time) time.Duration {
 	const tripsPerClaim, patience = 2, 8
-	period := time.Duration(c.Ahead-1) * tripsPerClaim * c.Trip
+	period := time.Duration(c.Ahead-1) * tripsPerClaim * trip
 	if c.Ahead == 1 || c.Paused {
 		period = now.Sub(c.Since) / patience
 	}
-	period = min(max(period, minPoll), MaxPoll)
-	passed := min(max(now.Sub(c.LookedAt), 0), period)
-	return now.Add(period - passed)
+	return remainder(min(max(period, minPoll), MaxPoll), c.LookedAt, now)
+}
+
+// remainder returns what is left of a period. That is never more than the period, even if the clock was set back.
+func remainder(period time.Duration, began, now time.Time) time.Duration {
+	return period - min(max(now.Sub(began), 0), period)
 }

@@ -15,47 +15,57 @@ func attempts(age time.Duration, races int) Attempts {
 	o := Options{Budget: time.Minute, Retries: 3, MaxWait: time.Second}
 	a := Attempts{Options: o, Began: noon.Add(-age), WriteTime: 10 * ms}
 	for range races {
-		a.Note(LostRace, 0)
+		a.note(LostRace, 0)
 	}
-	a.BackedOff()
+	a.forgetSetback()
 	return a
 }
 
 // after returns the step after a setback, with half of the longest backoff.
 func after(a *Attempts, s Setback, now time.Time) Step {
-	a.Note(s, 0.5)
-	return Next(Facts{Attempts: *a}, now)
+	w := newWriter()
+	w.SetBack(a, s, now, 0.5)
+	return w.Next(a, View{Stage: Checked}, now)
 }
 
-func TestNext(t *testing.T) {
-	soon := noon.Add(time.Second)
-	wait := func(r Reason, d time.Duration, ahead int) Step { return Step{Wait, noon.Add(d), r, ahead} }
+// newWriter returns a writer whose round trips take 10 ms.
+func newWriter() *Writer {
+	w := NewWriter("a")
+	w.Measured(10 * ms)
+	return w
+}
+
+func TestStepsOfACheckedTransaction(t *testing.T) {
+	inLine := func(r Reason, d time.Duration) Step {
+		return Step{Act: Wait, For: r, Sleep: d, Look: r != ForInterval, InLine: true}
+	}
 	write, claim := Step{Act: Write}, Step{Act: Claim}
-	free := Rivals{MayClaim: true}
-	collector := Rivals{MayClaim: true, Collector: true}
-	spent := attempts(time.Hour, 0)
-	three := Claims{Ahead: 3, LookedAt: noon, Trip: 50 * ms}
+	look := Step{Act: Wait, For: ForClaims, Look: true}
+	fresh, spent := attempts(0, 0), attempts(time.Hour, 0)
+	three := Claims{Ahead: 3, LookedAt: noon}
 	pause := Claims{Ahead: 1, Paused: true, Since: noon.Add(-time.Hour), LookedAt: noon}
+	running := Interval{Length: time.Second, Began: noon}
+	over := Interval{Length: time.Second, Began: noon.Add(-time.Second)}
 	for name, tt := range map[string]struct {
-		facts Facts
-		want  Step
+		attempts Attempts
+		view     View
+		want     Step
 	}{
-		"nothing in the way":       {Facts{}, write},
-		"a rest":                   {Facts{RestEnds: soon}, wait(ForRest, time.Second, 0)},
-		"the interval comes first": {Facts{IntervalEnds: soon, Claims: three}, wait(ForInterval, time.Second, 0)},
-		"the interval is over":     {Facts{IntervalEnds: noon}, write},
-		"a suspicion":              {Facts{Claims: Claims{Suspected: true}}, wait(ForClaims, 0, 0)},
-		"fourth in line":           {Facts{Claims: three}, wait(ForClaims, 200*ms, 3)},
-		"no time for claims":       {Facts{Attempts: spent, Claims: three}, write},
-		"always time for a pause":  {Facts{Attempts: spent, Claims: pause}, wait(ForPause, MaxPoll, 1)},
-		"chance is still cheaper":  {Facts{Attempts: attempts(time.Second, 9), Rivals: free}, write},
-		"overdue":                  {Facts{Attempts: attempts(Overdue, 3), Rivals: free}, claim},
-		"one claim is enough":      {Facts{Attempts: attempts(Overdue, 3)}, write},
-		"against a collector":      {Facts{Attempts: attempts(0, 1), Rivals: collector}, claim},
-		"a lease that lives":       {Facts{Lease: &Lease{noon, time.Second}}, wait(ForLease, time.Second, 0)},
-		"a lease that has lapsed":  {Facts{Lease: &Lease{noon.Add(-time.Second), time.Second}}, claim},
+		"nothing in the way":       {fresh, View{}, write},
+		"the interval comes first": {fresh, View{Interval: running, Claims: three}, inLine(ForInterval, time.Second)},
+		"the interval is over":     {fresh, View{Interval: over}, write},
+		"a suspicion":              {fresh, View{Claims: Claims{Suspected: true}}, look},
+		"fourth in line":           {fresh, View{Claims: three}, inLine(ForClaims, 40*ms)},
+		"no time for claims":       {spent, View{Claims: three}, write},
+		"always time for a pause":  {spent, View{Claims: pause}, inLine(ForPause, MaxPoll)},
+		"chance is still cheaper":  {attempts(Overdue/2, 9), View{}, write},
+		"overdue":                  {attempts(Overdue, 3), View{}, claim},
+		"one claim is enough":      {attempts(Overdue, 3), View{HasClaim: true}, write},
+		"against a collector":      {attempts(0, 1), View{Collector: true}, claim},
+		"with a collector":         {fresh, View{Collector: true, MayOffer: true}, Step{Act: Offer}},
 	} {
-		if got := Next(tt.facts, noon); got != tt.want {
+		tt.view.Stage = Checked
+		if got := newWriter().Next(&tt.attempts, tt.view, noon); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
 		}
 	}
@@ -67,13 +77,13 @@ func TestWaitsGrowOnlyAfterFailuresOfTheStore(t *testing.T) {
 		t.Errorf("after the first race: %+v", s)
 	}
 	for range 10 {
-		if s := after(&a, LostRace, noon); s != (Step{Act: Wait, For: ForBackoff, Until: noon.Add(15 * ms)}) {
+		if s := after(&a, LostRace, noon); s != (Step{Act: Wait, For: ForBackoff, Sleep: 15 * ms, Follow: true}) {
 			t.Errorf("after %d races: %+v", a.Races(), s)
 		}
 	}
 	var waits []time.Duration
 	for s := after(&a, Failure, noon); s.Act != GiveUp; s = after(&a, Failure, noon) {
-		waits = append(waits, s.Until.Sub(noon))
+		waits = append(waits, s.Sleep)
 	}
 	if !slices.Equal(waits, []time.Duration{10 * ms, 20 * ms, 40 * ms}) {
 		t.Errorf("after failures: %v", waits)
@@ -84,7 +94,7 @@ func TestTheBudgetEndsTheLastWait(t *testing.T) {
 	a := attempts(0, 0)
 	now := noon
 	for s := after(&a, FailureOfAppend, now); s.Act != GiveUp; s = after(&a, FailureOfAppend, now) {
-		now = s.Until
+		now = now.Add(s.Sleep)
 	}
 	if now.Sub(noon) != a.Budget {
 		t.Errorf("gave up after %v", now.Sub(noon))
@@ -92,15 +102,15 @@ func TestTheBudgetEndsTheLastWait(t *testing.T) {
 }
 
 func TestAnIntervalEndsEvenIfItsWritersClockIsAhead(t *testing.T) {
-	var rest Rest
-	if left := rest.IntervalEnds(1, noon.Add(-time.Second), noon, 3*time.Second).Sub(noon); left != 2*time.Second {
+	w := newWriter()
+	if left := w.intervalLeft(Interval{3 * time.Second, 1, noon.Add(-time.Second)}, noon); left != 2*time.Second {
 		t.Errorf("%v are left", left)
 	}
-	ahead := noon.Add(time.Hour)
-	first := rest.IntervalEnds(2, ahead, noon, time.Second)
-	later := rest.IntervalEnds(2, ahead, first, time.Second)
-	if first.Sub(noon) != time.Second || !later.Equal(first) {
-		t.Errorf("it ends at %v, and then at %v", first, later)
+	ahead := Interval{time.Second, 2, noon.Add(time.Hour)}
+	first := w.intervalLeft(ahead, noon)
+	later := w.intervalLeft(ahead, noon.Add(first))
+	if first != time.Second || later != 0 {
+		t.Errorf("%v are left, and then %v", first, later)
 	}
 }
 

@@ -36,10 +36,6 @@ type Rest struct {
 	waited  time.Duration // for a turn: a moving average in which the last wait counts half
 	ended   time.Time     // when the last commit ended
 	attempt time.Duration // duration of the last attempt
-	lostAt  time.Time     // when a race was last lost
-
-	pacedVersion int64 // the version that the table's interval was last counted from
-	pacedFrom    time.Time
 }
 
 // Begin returns how long the next transaction is to wait before its first attempt.
@@ -86,36 +82,5 @@ func (r *Rest) InARow() int {
 	return r.commits
 }
 
-// rivalsStay is for how long after a lost race a committer assumes that it has rivals.
-const rivalsStay = 15 * time.Second
-
-// Lost records a lost race.
-func (r *Rest) Lost(now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.lostAt = now
-}
-
 // EndsLongRun reports whether the next commit completes maxRun in a row. Others may have lost to all of them.
 func (r *Rest) EndsLongRun() bool { return r.InARow()%maxRun == maxRun-1 }
-
-// HasRivals reports whether the committer has lost a race lately.
-func (r *Rest) HasRivals(now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return now.Sub(r.lostAt) < rivalsStay
-}
-
-// IntervalEnds returns the end of an interval that began when a version was written. written is by the clock of the
-// version's writer. If that clock is ahead, the interval begins when this committer first asks.
-func (r *Rest) IntervalEnds(version int64, written, now time.Time, interval time.Duration) time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.pacedFrom.IsZero() || r.pacedVersion != version {
-		r.pacedVersion, r.pacedFrom = version, written
-	}
-	if r.pacedFrom.After(now) {
-		r.pacedFrom = now
-	}
-	return r.pacedFrom.Add(interval)
-}

@@ -1,0 +1,111 @@
+package conflict
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+)
+
+// A pacer asks the committer's [pacing.Writer] for the steps of some work, and carries out those that write no version.
+// The work is a unit, a collector, or calls that are gathering. Safety doesn't depend on it. One goroutine uses it.
+type pacer struct {
+	pacing.Attempts
+	c     *Committer
+	claim *claims.Claim // nil unless the work has asked others to wait
+}
+
+// newPacer returns the pacer of a transaction that begins now. Other work has no budget.
+func (c *Committer) newPacer() *pacer {
+	p := &pacer{c: c}
+	p.Options = pacing.Options{Budget: c.o.Budget, Retries: c.o.Retries, MinWait: c.o.MinWait, MaxWait: c.o.MaxWait}
+	p.Began = c.o.Clock.Now()
+	return p
+}
+
+// elapsed returns the time that counts against the budget.
+func (p *pacer) elapsed() time.Duration { return p.c.o.Clock.Now().Sub(p.Began) }
+
+func (p *pacer) next(v pacing.View) pacing.Step {
+	return p.c.writer.Next(&p.Attempts, v, p.c.o.Clock.Now())
+}
+
+func (p *pacer) setBack(s pacing.Setback) {
+	p.c.writer.SetBack(&p.Attempts, s, p.c.o.Clock.Now(), p.c.o.Random())
+}
+
+// take carries out a step. follow reads the new versions, and is nil if the work has no use for them.
+func (p *pacer) take(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {
+	switch step.Act {
+	case pacing.Claim:
+		p.claim = p.c.line.ForCommit()
+		_ = p.claim.Raise(ctx) // without it, the work races on
+	case pacing.Collect:
+		p.c.line.Suspect() // the other collector may be silent because it has seen a claim
+		p.c.startCollector(maxSingles)
+	case pacing.Wait:
+		began := p.c.o.Clock.Now()
+		err := p.wait(ctx, step, follow)
+		p.Waited(step, p.c.o.Clock.Now().Sub(began))
+		if p.claim != nil && step.InLine {
+			p.claim.Waited()
+		}
+		return err
+	}
+	return nil
+}
+
+func (p *pacer) wait(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {
+	if err := cmp.Or(p.c.o.Clock.Sleep(ctx, step.Sleep), ctx.Err()); err != nil {
+		return err
+	}
+	if step.Limit > 0 {
+		limited, cancel := context.WithTimeout(ctx, step.Limit)
+		defer cancel()
+		ctx = limited
+	}
+	var looking sync.WaitGroup
+	defer looking.Wait()
+	if step.Look {
+		looking.Go(func() { p.c.line.Look(ctx) })
+	}
+	if step.Follow && follow != nil {
+		return follow(ctx)
+	}
+	return nil
+}
+
+func (p *pacer) endClaim() {
+	if p.claim != nil {
+		p.claim.End()
+	}
+}
+
+// view returns what the committer knows before a version.
+func (c *Committer) view(stage pacing.Stage, interval pacing.Interval) pacing.View {
+	run, local := c.sharing.localCollector()
+	ownTransaction := stage != pacing.Collecting || c.sharing.hasOwnOffers()
+	return pacing.View{
+		Stage:     stage,
+		Claims:    c.line.ForVersion(ownTransaction),
+		HasClaim:  c.line.HasClaimOnLog(),
+		Interval:  interval,
+		Collector: c.collectorAtWork(),
+		Collects:  run != nil,
+		Leads:     local.leading,
+	}
+}
+
+// newestView returns the view before the version after the newest that is known. lead is as in [pacing.View].
+func (c *Committer) newestView(stage pacing.Stage, lead time.Duration) pacing.View {
+	var interval pacing.Interval
+	if head := c.Head(); head != nil {
+		interval = c.intervalBefore(head.Version+1, head.Metadata)
+	}
+	v := c.view(stage, interval)
+	v.Lead = lead
+	return v
+}

@@ -1,0 +1,134 @@
+package conflict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+)
+
+// This file has what a writer does until its offer is decided. It changes no write state and decides no offer, so a
+// mistake here costs time, or leaves an outcome unknown.
+
+// minOfferTime is the least time that the write of an offer gets.
+const minOfferTime = 2 * time.Second
+
+// versionsMissed estimates how many versions a collector has written since the end of the log was last seen.
+func (c *Committer) versionsMissed() int {
+	unseen := c.o.Clock.Now().Sub(c.tail.lastEnd().at.clock)
+	return int(min(max(unseen/(2*c.writer.Trip()), 0), maxReadOn/2))
+}
+
+// A waiter follows the log until an offer is decided.
+type waiter struct {
+	c       *Committer
+	offer   *ownOffer
+	pacer   *pacer
+	failure error // the last one of the store
+
+	run   *collectorRun // of this process's collector; nil if there is none
+	local collectorRun  // a copy of it
+
+	names int // how many to ask for next
+	hits  int // requests in a row that found all their names
+}
+
+// noteCollector is called before each search, so that no round of this process's collector is missed.
+func (w *waiter) noteCollector() { w.run, w.local = w.c.sharing.localCollector() }
+
+// wait returns when another search is worthwhile. moved says that the last one had new versions, and err is its error.
+func (w *waiter) wait(ctx context.Context, moved bool, err error) error {
+	c := w.c
+	if moved {
+		w.pacer.PassedOver(c.collectorAtWork(), c.o.Clock.Now())
+	}
+	if err := w.tolerate(err); err != nil {
+		return err
+	}
+	v := c.newestView(pacing.Offered, 0)
+	v.Collects, v.Leads = w.run != nil, w.local.leading // as they were before the search
+	step := w.pacer.next(v)
+	if step.Act == pacing.GiveUp {
+		// This error must not match ErrRetriesExhausted, which promises that nothing was written.
+		reason := cmp.Or(w.failure, errors.New("other writers won every version"))
+		return fmt.Errorf("timed out: no version accepted or rejected the offer within %s: %v",
+			w.pacer.elapsed().Round(time.Millisecond), reason)
+	}
+	return w.tolerate(w.takeInTime(ctx, step))
+}
+
+// tolerate returns an error unless it may be temporary. The next step then backs off.
+func (w *waiter) tolerate(err error) error {
+	if err == nil || !temporary(err) || w.run != nil && w.c.sharing.failure(w.run) != nil {
+		return err
+	}
+	w.failure = err
+	w.pacer.setBack(pacing.StoreBusy)
+	return nil
+}
+
+// takeInTime is like take, but a silent store doesn't make it outlast the budget.
+func (w *waiter) takeInTime(ctx context.Context, step pacing.Step) error {
+	limit := w.c.answerTime(w.pacer, len(w.offer.data))
+	if limit == 0 {
+		return w.take(ctx, step)
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := w.take(limited, step)
+	if limited.Err() != nil && ctx.Err() == nil {
+		return errTimedOut
+	}
+	return err
+}
+
+// take is [pacer.take] for an offer.
+func (w *waiter) take(ctx context.Context, step pacing.Step) error {
+	switch {
+	case step.Act == pacing.Offer:
+		return w.store(ctx)
+	case step.For != pacing.ForRound:
+		return w.pacer.take(ctx, step, w.poll)
+	}
+	select {
+	case <-w.local.round:
+		return w.c.sharing.failure(w.run)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// store writes the file of the offer. If that fails or takes long, the process collects the offer from memory.
+func (w *waiter) store(ctx context.Context) error {
+	w.offer.stored.Store(true)
+	if !w.c.collectorAtWork() {
+		w.c.startCollector(maxSingles)
+	}
+	var checking errgroup.Group
+	known := w.c.tail.newestState()
+	checking.Go(func() error { return w.c.checkNotReplaced(ctx, known) })
+	writing, cancel := context.WithTimeout(ctx, max(w.c.writer.Timeout(pacing.MaxPatience), minOfferTime))
+	defer cancel()
+	if err := w.c.log.Guarded().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
+		w.c.startCollector(maxSingles)
+	}
+	return checking.Wait()
+}
+
+// poll looks for the next versions. It asks for more names at once while it is behind.
+func (w *waiter) poll(ctx context.Context) error {
+	found, err := w.c.readOn(ctx, w.names)
+	w.hits++
+	switch {
+	case found < w.names:
+		w.names, w.hits = 1, 0
+	case w.names > 1 || w.hits > 2:
+		w.names = min(2*w.names, maxReadOn)
+	}
+	return err
+}
