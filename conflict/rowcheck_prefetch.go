@@ -41,9 +41,12 @@ func (x contender) readsVectors() bool {
 	return !x.candidate.blind && (o.RowLevel || o.Compaction || o.Mode == Exact)
 }
 
-// readsAddedRows reports whether the contender's checks read the rows that a winner adds.
+// readsAddedRows reports whether the contender's checks read the rows that a winner adds through the cache. A program's
+// FindRow may need no file. That of a deltaskip.Table, whose cache isn't public, reads each new file to index its keys.
 func (x contender) readsAddedRows() bool {
-	return x.options().Mode == Exact && x.candidate.txn.FindRow == nil
+	o := x.options()
+	cache := filecache.Of(o.DataFiles)
+	return o.Mode == Exact && (x.candidate.txn.FindRow == nil || cache != nil && !cache.Public)
 }
 
 // readsMarkedRows reports whether the contender's checks read the rows that a winner marks.

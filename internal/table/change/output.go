@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
@@ -15,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -250,13 +252,22 @@ func (x *execution) cleanUp(ctx context.Context) {
 		return
 	}
 	cleanup.Run(table.Cleanups.Adopt(ctx), func(ctx context.Context) {
-		failed := []error{datafile.Delete(ctx, store, files...)}
-		for _, name := range vectors {
-			if err := store.Delete(ctx, name); !errors.Is(err, logstore.ErrNotFound) {
-				failed = append(failed, err)
-			}
+		// The queue waits for this, and each lost attempt has left a file of vectors.
+		failed := make([]error, len(vectors))
+		var deleting errgroup.Group
+		deleting.SetLimit(maxOpenFiles)
+		for i, name := range vectors {
+			deleting.Go(func() error {
+				err := guard.Call(func() error { return store.Delete(ctx, name) })
+				if !errors.Is(err, logstore.ErrNotFound) {
+					failed[i] = err
+				}
+				return nil
+			})
 		}
-		if err := errors.Join(failed...); err != nil {
+		failedFiles := datafile.Delete(ctx, store, files...)
+		_ = deleting.Wait()
+		if err := errors.Join(failedFiles, errors.Join(failed...)); err != nil {
 			table.Report(errtext.Errorf("deleting files that were not committed: %w", err))
 		}
 	})

@@ -32,8 +32,8 @@ func (q *Queue) commit(group []*call) gather.Outcome[*call] {
 			outcome.Again = append(outcome.Again, c)
 		}
 		// Transactions read before they are back. If that is much faster than a commit, waiting for them beats two
-		// groups that wait for each other.
-		if c.preparing < outcome.Took/2 {
+		// groups that wait for each other. A commit that took long was losing, and other calls have waited behind it.
+		if c.preparing < min(outcome.Took, patience)/2 {
 			outcome.Away = max(outcome.Away, c.preparing)
 		}
 	}
