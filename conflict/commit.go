@@ -212,7 +212,8 @@ type CommitOptions struct {
 	// negative means never.
 	Retries int
 	// MinWait and MaxWait bound the ceiling of the random wait before an attempt. After the first lost race there is no
-	// wait. After another one, the ceiling is a few times the duration of the attempt, however many races were lost.
+	// wait. After another one, the ceiling is a few round trips, however many races were lost. If MinWait is 0, a
+	// writer that has asked the others to wait doesn't back off from them.
 	// After a failure of the store, it doubles each time (exponential backoff with full jitter). If MinWait is 0, the
 	// ceiling is at least 2 ms after a lost race and 20 ms after a failure. If MaxWait is 0, it is 2 s.
 	MinWait, MaxWait time.Duration

@@ -59,6 +59,7 @@ func (u *unit) remembered(ctx context.Context, commits []*deltalog.Commit) iter.
 // Members that conflict get their answers. The returned error is about reading the log.
 func (u *unit) catchUp(ctx context.Context) (err error) {
 	from, done := nextOf(u.members), false
+	began := u.c.o.Clock.Now()
 	defer func() {
 		if err != nil && len(u.members) > 0 && nextOf(u.members) > from {
 			// One request failed, not the store. With long waits, a committer that is far behind would never catch up.
@@ -72,6 +73,7 @@ func (u *unit) catchUp(ctx context.Context) (err error) {
 		}
 	}
 	if !done && err == nil && len(u.members) > 0 {
+		u.claimIfOverdue(ctx, u.c.o.Clock.Now().Sub(began)) // the rest takes at least as long again
 		err = u.listNext(ctx)
 	}
 	return err
@@ -167,7 +169,6 @@ func (u *unit) listNext(ctx context.Context) error {
 	if err := <-replaced; err != nil {
 		return err
 	}
-	u.pacer.ListTime = u.c.o.Clock.Now().Sub(start.clock)
 	// The listing lags behind the store.
 	behind := err == nil && len(files) == 0 && errors.Is(u.lastAnswer, logstore.ErrExists) && from == u.tried
 	if behind {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -64,8 +63,7 @@ type GroupCommitter struct {
 	life     context.Context // of the units; ends when Shutdown has run out of time
 	abort    context.CancelCauseFunc
 	cleanups *cleanup.Owner
-	crew     *claims.Crew // for joiners, and for sortings beside them
-	joins    atomic.Bool  // a joiner uses the committer
+	crew     *claims.Crew // for joiners and sortings
 }
 
 // NewGroupCommitter is like [NewCommitter] for a group committer. The caller must close it. With the zero options, it
@@ -131,8 +129,8 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 		defer finder.takeBack()
 		txn.FindRow = finder.find
 	}
-	if len(txn.Sortings) > 0 && g.joins.Load() && !g.c.line.RunsUnderClaim(ctx) {
-		// Other processes can't follow their rows through a sorting, so it would spoil their turns.
+	if len(txn.Sortings) > 0 && !g.c.line.RunsUnderClaim(ctx) {
+		// Other processes can't follow their rows through a sorting, so it would spoil what they have claimed.
 		const popular = true
 		defer g.crew.Turns(popular).Begin(ctx, &retry.Budget{}).End()
 	}
@@ -286,7 +284,7 @@ func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 		}
 		u := g.c.unit(id, waiting...)
 		finish = u.decide(g.cleanups.Adopt(g.life))
-		took = max(took, u.pacer.WriteTime)
+		took = max(took, u.writeTime)
 		waiting = u.postponed
 	}
 	away := g.absence.Answered(len(members), took, g.c.o.Clock.Now())

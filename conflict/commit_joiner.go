@@ -66,7 +66,6 @@ func (j *Joiner[Key, Call]) Commit(ctx context.Context, keys []Key, call Call) (
 	if j.Committer.c.line.RunsUnderClaim(ctx) { // the call that has the key may be waiting for that pause to end
 		keys = nil
 	}
-	j.Committer.joins.Store(true)
 	keys = slices.Clone(keys)
 	var committed Committed
 	var gaveWay, races bool

@@ -38,10 +38,11 @@ type unit struct {
 	state      writeState
 	doubt      doubtLimit
 	dueCheck   dueCheck
-	tried      int64  // the version of the last write
-	lastAnswer error  // of the store, to that write
-	setback    error  // why the unit needs another attempt
-	end        logEnd // the latest observation that a write relied on, or will rely on
+	tried      int64         // the version of the last write
+	writeTime  time.Duration // how long it took
+	lastAnswer error         // of the store, to that write
+	setback    error         // why the unit needs another attempt
+	end        logEnd        // the latest observation that a write relied on, or will rely on
 	// places are the known places of the unit's own commits in the log.
 	places map[int64]deltalog.Place
 
@@ -266,12 +267,15 @@ func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*delt
 	u.on(eventOf(err))
 	u.lastAnswer = err
 	took := u.c.o.Clock.Now().Sub(start.clock)
-	u.pacer.WriteTime = took
+	u.writeTime = took
 	u.writing += took
 	u.c.checker.observe(ctx, Attempted{
 		TxnID: u.id, Version: t.next, Attempt: u.pacer.Count, Err: err, Members: transactions, Duration: took,
 	})
 	u.c.writer.Measured(took)
+	if u.state == contested {
+		u.c.writer.Lost(&u.pacer.Attempts, u.c.o.Clock.Now())
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -389,7 +393,7 @@ func (u *unit) succeed(m *member, c Committed) {
 	if index := m.candidate.txn.origin.index; index != nil {
 		index.supply(c.Version)
 		if len(u.members) > 1 { // if this caller began a look by itself, the others would wait for two
-			index.looks.Expect(u.pacer.WriteTime)
+			index.looks.Expect(u.writeTime)
 		}
 	}
 	u.answer(m)

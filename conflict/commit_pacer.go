@@ -33,9 +33,7 @@ func (p *pacer) next(v pacing.View) pacing.Step {
 	return p.c.writer.Next(&p.Attempts, v, p.c.o.Clock.Now())
 }
 
-func (p *pacer) setBack(s pacing.Setback) {
-	p.c.writer.SetBack(&p.Attempts, s, p.c.o.Clock.Now(), p.c.o.Random())
-}
+func (p *pacer) setBack(s pacing.Setback) { p.SetBack(s, p.c.o.Random()) }
 
 // take carries out a step. follow reads the new versions, and is nil if the work has no use for them.
 func (p *pacer) take(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {

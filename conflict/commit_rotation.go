@@ -1,6 +1,8 @@
 package conflict
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -11,20 +13,20 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
-// In a table without shared versions, busy group committers write one version each, in turn. [pacing.Rotation] explains
-// why, and decides who is next. Safety doesn't depend on it.
+// Busy group committers that don't share versions write one version each, in turn. Package pacing explains why, and
+// decides who is next. Safety doesn't depend on it.
 
 // turnKey is the member of commitInfo that has a [pacing.Signature].
 const turnKey = "deltaskip.turn"
 
 // signTurn asks for another turn in a commit, or gives up the committer's place.
 func (u *unit) signTurn(ctx context.Context, t *candidate) {
-	t.info.Set(turnKey, nil) // of an earlier attempt
-	if !u.takesTurns(t) {
+	t.info.Set(turnKey, nil)       // of an earlier attempt
+	if t.blind || !t.shareable() { // losers catch up with blind appends without further requests
 		return
 	}
 	c := u.c
-	signature, signs := c.writer.Sign(&u.pacer.Attempts, u.calls(), c.o.Clock.Now())
+	signature, signs := c.writer.Sign(&u.pacer.Attempts, u.calls(), u.sharesVersions(), c.o.Clock.Now())
 	if !signs {
 		return
 	}
@@ -36,20 +38,51 @@ func (u *unit) signTurn(ctx context.Context, t *candidate) {
 	}
 }
 
-// takesTurns reports whether a commit counts as a turn. Losers catch up with blind appends without further requests.
-func (u *unit) takesTurns(t *candidate) bool {
-	return !t.blind && t.shareable() && !u.sharesVersions()
-}
-
 // noticeTurn is called with each commit that the committer writes or reads, and with nil after a gap.
 func (c *Committer) noticeTurn(commit *deltalog.Commit) {
-	if commit == nil || commit.Info == nil || commit.Info.Get(turnKey) == nil {
+	if commit == nil || commit.Info == nil {
 		return
 	}
-	var signature pacing.Signature
-	if json.Unmarshal(commit.Info.Get(turnKey), &signature) == nil {
-		c.writer.Saw(signature, c.o.Clock.Now())
+	if c.isClash(commit) {
+		c.writer.SawClash(InfoOf(commit).Timestamp)
 	}
+	if text := commit.Info.Get(turnKey); text != nil {
+		var signature pacing.Signature
+		if json.Unmarshal(text, &signature) == nil {
+			c.writer.Saw(signature, c.o.Clock.Now())
+		}
+	}
+}
+
+// isClash reports whether a commit is as [pacing.Writer.SawClash] describes.
+func (c *Committer) isClash(commit *deltalog.Commit) bool {
+	if !bytes.Contains(commit.Info.Get(offersKey), []byte(`"refused"`)) { // the record may have a thousand members
+		return false
+	}
+	record := cmp.Or(SharedVersionOf(commit), &SharedVersion{})
+	accepted := map[string]bool{}
+	for _, member := range record.Accepted {
+		accepted[member.Offer] = true
+	}
+	refused := 0
+	for _, r := range record.Refused {
+		offer, ok := parseOfferName(r.Offer)
+		if ok && !accepted[r.Offer] && !c.mayHaveSorted(offer.from, commit.Version) {
+			refused++
+		}
+	}
+	return record.Collector != "" && refused > 0 && refused >= len(accepted)
+}
+
+// mayHaveSorted reports whether a compaction may have sorted rows, from one version up to another. An offer can't
+// follow its rows through that.
+func (c *Committer) mayHaveSorted(from, before int64) bool {
+	for v := from; v < before; v++ {
+		if commit := c.tail.commit(v); commit == nil || hasSortings(commit.Info) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitTurn waits until this committer's next version is due, by the turns of others and by [IntervalProperty]. A

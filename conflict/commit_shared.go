@@ -40,14 +40,6 @@ import (
 // [GroupCommitter], and those of different processes.
 const SharedVersionsProperty = "deltaskip.sharedVersions"
 
-// Times, in round trips to the store.
-const (
-	// collectorRest is how long a collector leaves the log to other engines, now and then.
-	collectorRest = 10
-	// collectorLinger is how long a collector goes on without getting an offer.
-	collectorLinger = 24
-)
-
 const (
 	// minFileRetention is the least time for which VACUUM must keep unreferenced files. It is far more than
 	// offerLifetime.

@@ -26,8 +26,8 @@ const (
 	// maxSingles is after how many versions in a row with a single offer, and with no other one waiting, sharing no
 	// longer pays, and writers race again.
 	maxSingles = 16
-	// restEvery is after how many versions a collector rests, for writers that make no claims, such as Spark.
-	restEvery = 1024
+	// collectorLinger is for how many round trips a collector goes on without getting an offer.
+	collectorLinger = 24
 	// sweepEvery is after how many versions a writer looks for offers that were left behind.
 	sweepEvery = 100
 	// fullSweepEvery is after how many versions a collector lists the whole folder of offers.
@@ -50,7 +50,6 @@ type collector struct {
 	pending []*pendingOffer    // in order of arrival
 	settled map[offerName]bool // decided offers that listings may still show
 	singles int                // see maxSingles
-	merged  bool               // the last version had merged deletion vectors
 	// hurried says that the last round has lost a race, or was woken by an offer of this process. Being fast then
 	// matters more than having the newest offers of others.
 	hurried bool
@@ -177,11 +176,6 @@ func (k *collector) round(ctx context.Context) error {
 		k.addListedOffers(ctx)
 	}
 	k.hurried = false
-	if !k.merged { // otherwise this version is likely to spend the gap writing its deletion vectors
-		if err := k.leaveGap(ctx); err != nil {
-			return err
-		}
-	}
 	// The offers are read, so the collector is as fast as any writer when the interval ends.
 	for step := k.next(0); step.For == pacing.ForInterval; step = k.next(0) {
 		if err := k.pacer.take(ctx, step, nil); err != nil {
@@ -217,17 +211,6 @@ func (k *collector) round(ctx context.Context) error {
 		return nil
 	}
 	return k.write(ctx, v)
-}
-
-// leaveGap waits if the last version is too recent. Every writer has to read every version, and writers that don't
-// offer need a gap. So the log gets at most one version in two round trips. Reading offers has usually taken that time.
-func (k *collector) leaveGap(ctx context.Context) error {
-	trip := k.c.writer.Trip()
-	rest := trip*3/4 - k.c.o.Clock.Now().Sub(k.wrote)
-	if rest <= 0 || !k.leads() {
-		return nil
-	}
-	return k.c.o.Clock.Sleep(ctx, min(rest, trip))
 }
 
 // next returns the step before the next version. lead is as in [pacing.View].
@@ -321,15 +304,11 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	if !u.mayWrite(t.next) {
 		return cmp.Or(k.catchUp(ctx), k.waitForOffers(ctx))
 	}
-	k.merged = len(t.packed) > 0
-	if k.merged {
+	if len(t.packed) > 0 {
 		read := c.checker.prefetchMarks(t)
 		k.background.Go(func() { read(ctx) })
 	}
 	if err := u.writeVectors(ctx, t.packed); err != nil {
-		return err
-	}
-	if err := k.leaveGap(ctx); err != nil {
 		return err
 	}
 	k.takeListing()                  // of a round that has lost
@@ -358,7 +337,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	k.wrote = c.o.Clock.Now()
 	k.active, k.held = k.wrote, 0
 	k.singles = v.singles
-	c.writer.Collected()
+	c.writer.Collected(k.wrote)
 	for _, p := range slices.Concat(v.accepted, v.refused) {
 		p.decided = true
 	}
@@ -367,10 +346,6 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 		Version: t.next, Collector: c.writer.Name(), Members: len(v.accepted), Refused: len(v.refused),
 		Waiting: len(k.pending),
 	})
-	if k.leads() && t.next%restEvery == 0 {
-		k.endRound()
-		return c.o.Clock.Sleep(ctx, c.writer.Timeout(collectorRest))
-	}
 	return nil
 }
 

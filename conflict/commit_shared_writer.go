@@ -63,7 +63,7 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 	u.dueCheck = noCheck
 	u.on(makeOffer)
 	d, err := u.c.await(ctx, o, u.table, u.pacer)
-	u.pacer.WriteTime = u.c.writer.Trip() // callers are gathered after an offer as after a write
+	u.writeTime = u.c.writer.Trip() // callers are gathered after an offer as after a write
 	took := u.c.o.Clock.Now().Sub(began)
 	u.writing += took
 	u.c.checker.observe(ctx, Offered{
@@ -77,6 +77,9 @@ func (u *unit) tryOffer(ctx context.Context) bool {
 		if commit := d.commits[u.idOf(m)]; commit != nil {
 			u.answerFound(ctx, m, &landedError{commit, u.idOf(m)})
 		}
+	}
+	if len(d.commits) > 0 {
+		u.c.writer.Accepted()
 	}
 	if len(u.members) > 0 {
 		// A refusal only ends the offer. The writer's own check decides whether there is a conflict, and describes it.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -25,6 +26,8 @@ func (u *unit) view() pacing.View {
 	}
 	v := u.c.view(stage, u.interval())
 	v.MayOffer = u.state == idle && !u.offerFailed && u.mayOffer()
+	v.InDoubt = u.state == inDoubt
+	v.Blind = u.blind()
 	return v
 }
 
@@ -37,7 +40,7 @@ func (u *unit) wait(ctx context.Context, step pacing.Step) {
 	if err != nil {
 		u.failAll(err)
 	}
-	if len(u.members) == 0 || step.For == pacing.ForBackoff {
+	if len(u.members) == 0 || step.For == pacing.ForBackoff || u.dueCheck != noCheck {
 		return
 	}
 	if !slices.ContainsFunc(u.members, func(m *member) bool { return m.ticket == nil || m.ticket.ctx.Err() == nil }) {
@@ -45,7 +48,8 @@ func (u *unit) wait(ctx context.Context, step pacing.Step) {
 		return
 	}
 	u.retryReading(ctx, u.checkKnown(ctx))
-	if len(u.members) > 0 && !u.mayWrite(nextOf(u.members)) {
+	behind := step.Act == pacing.Claim // the rivals have gone on while the claim was written
+	if len(u.members) > 0 && (behind || !u.mayWrite(nextOf(u.members))) {
 		u.retryReading(ctx, u.catchUp(ctx))
 	}
 }
@@ -68,6 +72,14 @@ func (u *unit) take(ctx context.Context, step pacing.Step, follow func(context.C
 		})
 	}
 	return u.pacer.take(ctx, step, follow)
+}
+
+// claimIfOverdue gives the pacer a step in the middle of a check. lead is as in [pacing.View].
+func (u *unit) claimIfOverdue(ctx context.Context, lead time.Duration) {
+	v := u.c.view(pacing.Unchecked, u.interval())
+	v.Lead = lead
+	v.InDoubt = u.state == inDoubt
+	_ = u.pacer.take(ctx, u.pacer.next(v), nil) // only waits fail
 }
 
 // setBack records the reason for another attempt.

@@ -45,7 +45,7 @@ const (
 var layout = map[string]string{
 	"deltaskip.keys":                "id", // compactions sort by it, so a key leads to one small page
 	"delta.targetFileSize":          strconv.Itoa(rowsPerFile * bytesPerRow),
-	conflict.SharedVersionsProperty: "true", // for more than four replicas
+	conflict.SharedVersionsProperty: "true", // for several replicas
 }
 
 // openAndAdopt creates the table if there is none, and otherwise adopts it. Nearly every start finds a table that needs

@@ -53,6 +53,8 @@ type Turn interface {
 	// Lost asks others to wait, and waits for those that asked earlier, as long as the budget lasts. If the result
 	// is false, the caller backs off before the next.
 	Lost(ctx context.Context, loss Loss, b *Budget) (atOnce bool)
+	// Overdue reports whether the writer has been losing so much that even a first loss calls for a claim.
+	Overdue() bool
 	End()
 }
 
@@ -82,6 +84,8 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 		switch {
 		case lost == 1 && budget.Spent():
 			return err
+		case lost == 1 && p.GivesWay != nil && turn != nil && turn.Overdue(): // others wait for this work
+			turn.Lost(ctx, loss, budget)
 		case lost == 1: // no wait: the winner is done, and most tables have no other
 		case budget.Spent():
 			return budget.GiveUp(lost, err)

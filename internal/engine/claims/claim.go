@@ -58,7 +58,7 @@ func (l *Line) ForCommit() *Claim {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.newClaim(logPrefix, claimLease)
-	c.rank = fmt.Sprintf("%s%020d", logPrefix, l.clock.Now().Add(-pacing.Overdue).UnixMicro())
+	c.rank = fmt.Sprintf("%s%020d", logPrefix, l.clock.Now().Add(-pacing.SameAge).UnixMicro())
 	return c
 }
 
@@ -276,3 +276,6 @@ func (c *Claim) Lost(ctx context.Context, loss retry.Loss, b *retry.Budget) (atO
 	c.line.await(ctx, c.name, b, c.Waited)
 	return !c.tenure.Hopeless()
 }
+
+// Overdue implements [retry.Turn].
+func (c *Claim) Overdue() bool { return c.line.writer.Overdue(c.line.clock.Now()) }

@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -130,6 +131,9 @@ func (h *hand) Lost(ctx context.Context, loss retry.Loss, _ *retry.Budget) (atOn
 	return true
 }
 
+// Overdue implements [retry.Turn]. Contested keys join a shift before they lose.
+func (h *hand) Overdue() bool { return false }
+
 // End implements [retry.Turn].
 func (h *hand) End() {
 	if h.shift != nil {
@@ -138,9 +142,10 @@ func (h *hand) End() {
 	}
 }
 
-// contestedFor is for how long after the last claim of another writer popular keys take turns. That writer is likely to
-// want them again, and would otherwise have to lose twice for each turn.
-const contestedFor = 2 * pacing.Overdue
+// contestedFor is for how long after the last claim of another writer popular keys queue up. That writer is likely to
+// want them again, and would otherwise have to lose twice for each claim. A claim that is first for half as long is
+// stuck.
+const contestedFor = 4 * time.Second
 
 // watchOthers reports whether other writers have claimed rows lately, and returns the one that has been first in line
 // for long, or "". While there is a claim, the next commit looks again.
@@ -151,7 +156,7 @@ func (l *Line) watchOthers() (contested bool, stuck string) {
 		return l.clock.Now().Sub(l.leaderSeen).Abs() < contestedFor, ""
 	}
 	l.writer.LookAgain()
-	if l.lookedAt.Sub(l.leaderSince) >= pacing.Overdue {
+	if l.lookedAt.Sub(l.leaderSince) >= contestedFor/2 {
 		stuck = l.leader
 	}
 	return true, stuck

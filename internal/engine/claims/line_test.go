@@ -139,7 +139,7 @@ func TestClaimsGoByKindAndThenByAge(t *testing.T) {
 			(*Line).ForCommit,
 			func(l *Line) *Claim { _, pause := l.Pause(ctx); return pause },
 		} {
-			time.Sleep(pacing.Overdue + time.Millisecond)
+			time.Sleep(pacing.SameAge + time.Millisecond)
 			c := newClaim(NewLine(store, nil))
 			if err := c.Raise(ctx); err != nil {
 				t.Fatal(err)

@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -36,8 +37,11 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 	}
 	l.mu.Lock()
 	var last string
-	if l.yields && len(l.others) > 0 && claimIn(ctx, l) == nil {
-		last = l.others[len(l.others)-1].Name
+	for _, s := range l.others {
+		// The commit waits for claims on the log. It has its files by then, and follows the log meanwhile.
+		if l.yields && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix) {
+			last = s.Name
+		}
 	}
 	l.mu.Unlock()
 	if last != "" {

@@ -8,10 +8,8 @@ import (
 )
 
 const (
-	// raceWaits is the ceiling of the wait after a lost race, as a multiple of the duration of an attempt.
+	// raceWaits is the ceiling of the wait after a lost race, in round trips.
 	raceWaits = 3
-	// minRaceWait is the lower bound of that ceiling: local stores refuse a write faster than they perform one.
-	minRaceWait = 2 * time.Millisecond
 	// firstFailureWait is the ceiling of the wait after the first failure of the store.
 	firstFailureWait = 20 * time.Millisecond
 )
@@ -37,10 +35,8 @@ const (
 // Attempts is the history of one transaction, or of one group.
 type Attempts struct {
 	Options
-	Count     int           // of writes and offers so far; while it is 0, the log has nothing of this transaction
-	Began     time.Time     // waits that are excused move it on
-	WriteTime time.Duration // of the last attempt to write
-	ListTime  time.Duration // of the last listing of winners
+	Count int       // of writes and offers so far; while it is 0, the log has nothing of this transaction
+	Began time.Time // waits that are excused move it on
 
 	setback  Setback // that the transaction has yet to back off from; 0 if there is none
 	luck     float64 // the share of the longest backoff that it waits
@@ -48,15 +44,15 @@ type Attempts struct {
 	failures int     // consecutive failures of the store; without a budget, lost races count too
 	backoffs int     // waits in a row because the store failed; each may be twice as long as the last
 
-	claimed bool
-	rested  bool
-	isTurn  bool
-	polled  time.Time // when it last began to poll the log
-	offer   offerWait
+	losingSince time.Time // when it first found a version taken; zero if it hasn't
+	claimed     bool      // it has made a claim
+	calls       int       // of its version, if that counts as a turn
+	polled      time.Time // when it last began to poll the log
+	offer       offerWait
 }
 
-// note records a setback. random is at least 0 and less than 1.
-func (a *Attempts) note(s Setback, random float64) {
+// SetBack records why the transaction needs another attempt. random is at least 0 and less than 1.
+func (a *Attempts) SetBack(s Setback, random float64) {
 	a.setback = s
 	a.luck = random
 	a.failures++
@@ -96,9 +92,6 @@ func (a *Attempts) nextPoll(now time.Time) time.Duration {
 // Races returns the number of lost races.
 func (a *Attempts) Races() int { return a.races }
 
-// Duration returns how long an attempt takes.
-func (a *Attempts) Duration() time.Duration { return a.WriteTime + a.ListTime }
-
 func (a *Attempts) spent(now time.Time) bool { return a.Budget > 0 && now.Sub(a.Began) >= a.Budget }
 
 func (a *Attempts) goesByBudget() bool { return a.Budget > 0 && a.setback != Failure }
@@ -115,14 +108,19 @@ func (a *Attempts) exhausted(now time.Time) bool {
 }
 
 // backsOff reports whether a wait is due. After the first lost race, the next version was free a moment ago. After
-// more, there are rivals that need room.
-func (a *Attempts) backsOff() bool { return a.setback != 0 && (a.setback != LostRace || a.races > 1) }
+// more, there are rivals that need room, unless they have been asked to wait.
+func (a *Attempts) backsOff(v View) bool {
+	if a.setback == LostRace {
+		return a.races > 1 && (!v.HasClaim || a.MinWait > 0)
+	}
+	return a.setback != 0
+}
 
 // backoff returns the length of that wait. It doesn't grow with lost races, which show that the store works.
-func (a *Attempts) backoff(now time.Time) time.Duration {
+func (a *Attempts) backoff(trip time.Duration, now time.Time) time.Duration {
 	ceiling := retry.Backoff(a.backoffs, cmp.Or(a.MinWait, firstFailureWait), a.MaxWait)
 	if a.setback == LostRace {
-		ceiling = min(max(raceWaits*a.Duration(), cmp.Or(a.MinWait, minRaceWait)), a.MaxWait)
+		ceiling = min(max(raceWaits*trip, cmp.Or(a.MinWait, minPoll)), a.MaxWait)
 	}
 	wait := time.Duration(a.luck * float64(ceiling))
 	if a.goesByBudget() {

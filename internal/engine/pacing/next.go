@@ -1,13 +1,12 @@
 package pacing
 
-import "time"
-
-const (
-	// minPoll and MaxPoll bound the time between two requests of a writer that waits.
-	minPoll, MaxPoll = 2 * time.Millisecond, time.Second
-	// A transaction is overdue after so many lost races, if they have taken so long. Until then, chance is cheaper.
-	overdueRaces, Overdue = 3, 2 * time.Second
+import (
+	"cmp"
+	"time"
 )
+
+// minPoll and MaxPoll bound the time between two requests of a writer that waits.
+const minPoll, MaxPoll = 2 * time.Millisecond, time.Second
 
 // Next returns what some work of the writer does now. In each stage, the first rule that applies decides.
 func (w *Writer) Next(a *Attempts, v View, now time.Time) Step {
@@ -26,11 +25,11 @@ func (w *Writer) Next(a *Attempts, v View, now time.Time) Step {
 
 // nextGathering keeps calls from becoming a group that would only wait. So the group gets those that arrive meanwhile.
 func (w *Writer) nextGathering(a *Attempts, v View, now time.Time) Step {
-	alone := !v.Collector && !w.hasRivals(now)
+	alone := !v.Collector && !lately(w.metAt, now)
 	if s := w.yield(a, v, now); s.For == ForInterval && alone {
 		return s
 	}
-	if left := w.turns.Ask(w.name, w.timeout(1), now).Sub(now); left > 0 {
+	if left := w.turnLeft(now); left > 0 {
 		return Step{Act: Wait, For: ForTurn, Sleep: a.nextPoll(now), Follow: true, Limit: left + w.timeout(2)}
 	}
 	return Step{Act: Write}
@@ -38,46 +37,38 @@ func (w *Writer) nextGathering(a *Attempts, v View, now time.Time) Step {
 
 // nextRacing is for a transaction that isn't offered.
 func (w *Writer) nextRacing(a *Attempts, v View, now time.Time) Step {
-	if prefersOffer(a, v) {
-		return Step{Act: Offer}
+	held := w.yield(a, v, now)
+	if held.excused() { // nobody can win meanwhile
+		w.losingSince, a.losingSince = time.Time{}, time.Time{}
 	}
-	if v.Stage == Unchecked {
-		if a.Count == 0 && !a.rested {
-			a.rested = true
-			if rest := min(w.rest.Begin(now), a.MaxWait); rest > 0 {
-				return Step{Act: Wait, For: ForRest, Sleep: rest, Follow: true}
-			}
-		}
+	mayClaim := !a.claimed && !v.HasClaim && !v.InDoubt
+	overdue := w.overdue(a, now.Add(v.Lead))
+	switch {
+	case w.prefersOffer(a, v, now):
+		return Step{Act: Offer}
+	case v.Stage == Unchecked && mayClaim && overdue: // the log may grow faster than the check gets on
+		a.claimed = true
+		return Step{Act: Claim}
+	case v.Stage == Unchecked:
 		return Step{Act: Check}
 	}
 	defer a.forgetSetback()
 	switch {
 	case a.exhausted(now):
 		return Step{Act: GiveUp}
-	case a.backsOff():
-		sleep := a.backoff(now)
+	case a.backsOff(v):
+		sleep := a.backoff(w.trip, now)
 		return Step{Act: Wait, For: ForBackoff, Sleep: sleep, Follow: sleep > 0}
 	case v.Stage == Repeating:
 		return Step{Act: Write}
-	case needsClaim(a, v, now):
+	case mayClaim && (overdue || outrun(a, v)):
 		a.claimed = true
 		return Step{Act: Claim}
 	}
 	// A transaction near the head of the line follows the log, so that no time is lost between two claims.
 	const nearHead = 2
-	s := w.yield(a, v, now)
-	s.Follow = s.For == ForClaims && s.InLine && v.Claims.Ahead <= nearHead
-	return s
-}
-
-// needsClaim reports whether chance is unlikely to give a transaction a version soon. A collector is faster than any
-// transaction that has to check each of its versions. With an interval, each lost race costs that interval.
-func needsClaim(a *Attempts, v View, now time.Time) bool {
-	if a.races == 0 || a.claimed || v.HasClaim {
-		return false
-	}
-	overdue := a.races >= overdueRaces && now.Sub(a.Began) >= Overdue
-	return overdue || !v.MayOffer && (v.Collector || a.races > 1 && v.Interval.Length > 0)
+	held.Follow = held.For == ForClaims && held.InLine && v.Claims.Ahead <= nearHead
+	return held
 }
 
 // yield returns the wait that every version heeds: for the table's interval, and then for claims.
@@ -91,7 +82,7 @@ func (w *Writer) yield(a *Attempts, v View, now time.Time) Step {
 	case a.spent(now) && !v.Claims.Suspected && !v.Claims.Paused: // without time to wait, it makes a last attempt
 		return Step{Act: Write}
 	}
-	return v.Claims.Next(w.trip, now)
+	return v.Claims.Next(cmp.Or(w.trip, minTrip), now)
 }
 
 // intervalLeft returns what is left of an interval. If the clock of the last version's writer is ahead, the interval
@@ -107,30 +98,6 @@ func (w *Writer) intervalLeft(i Interval, now time.Time) time.Duration {
 		w.interval.Began = now
 	}
 	return w.interval.Began.Add(i.Length).Sub(now)
-}
-
-// Next returns the wait for some claims, or Write if there are none.
-func (c Claims) Next(trip time.Duration, now time.Time) Step {
-	switch {
-	case c.Suspected:
-		return Step{Act: Wait, For: ForClaims, Look: true}
-	case c.Paused:
-		return Step{Act: Wait, For: ForPause, Sleep: c.nextLook(trip, now), Look: true, InLine: true}
-	case c.Ahead > 0:
-		return Step{Act: Wait, For: ForClaims, Sleep: c.nextLook(trip, now), Look: true, InLine: true}
-	}
-	return Step{Act: Write}
-}
-
-// nextLook returns the time until the claims are listed again. Each claim takes a few round trips, so only the next in
-// line looks often, and less so if nothing happens.
-func (c Claims) nextLook(trip time.Duration, now time.Time) time.Duration {
-	const tripsPerClaim, patience = 2, 8
-	period := time.Duration(c.Ahead-1) * tripsPerClaim * trip
-	if c.Ahead == 1 || c.Paused {
-		period = now.Sub(c.Since) / patience
-	}
-	return remainder(min(max(period, minPoll), MaxPoll), c.LookedAt, now)
 }
 
 // remainder returns what is left of a period. That is never more than the period, even if the clock was set back.

@@ -13,9 +13,9 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 // attempts returns the history of a transaction that has lost some races, and has backed off.
 func attempts(age time.Duration, races int) Attempts {
 	o := Options{Budget: time.Minute, Retries: 3, MaxWait: time.Second}
-	a := Attempts{Options: o, Began: noon.Add(-age), WriteTime: 10 * ms}
+	a := Attempts{Options: o, Began: noon.Add(-age)}
 	for range races {
-		a.note(LostRace, 0)
+		a.SetBack(LostRace, 0)
 	}
 	a.forgetSetback()
 	return a
@@ -23,9 +23,8 @@ func attempts(age time.Duration, races int) Attempts {
 
 // after returns the step after a setback, with half of the longest backoff.
 func after(a *Attempts, s Setback, now time.Time) Step {
-	w := newWriter()
-	w.SetBack(a, s, now, 0.5)
-	return w.Next(a, View{Stage: Checked}, now)
+	a.SetBack(s, 0.5)
+	return newWriter().Next(a, View{Stage: Checked}, now)
 }
 
 // newWriter returns a writer whose round trips take 10 ms.
@@ -58,14 +57,18 @@ func TestStepsOfACheckedTransaction(t *testing.T) {
 		"fourth in line":           {fresh, View{Claims: three}, inLine(ForClaims, 40*ms)},
 		"no time for claims":       {spent, View{Claims: three}, write},
 		"always time for a pause":  {spent, View{Claims: pause}, inLine(ForPause, MaxPoll)},
-		"chance is still cheaper":  {attempts(Overdue/2, 9), View{}, write},
-		"overdue":                  {attempts(Overdue, 3), View{}, claim},
-		"one claim is enough":      {attempts(Overdue, 3), View{HasClaim: true}, write},
+		"chance is still cheaper":  {attempts(chanceTime, 9), View{}, write},
+		"overdue":                  {attempts(time.Second, 3), View{}, claim},
+		"one claim is enough":      {attempts(time.Second, 3), View{HasClaim: true}, write},
 		"against a collector":      {attempts(0, 1), View{Collector: true}, claim},
 		"with a collector":         {fresh, View{Collector: true, MayOffer: true}, Step{Act: Offer}},
 	} {
 		tt.view.Stage = Checked
-		if got := newWriter().Next(&tt.attempts, tt.view, noon); got != tt.want {
+		w := newWriter()
+		for range tt.attempts.races {
+			w.Lost(&tt.attempts, tt.attempts.Began)
+		}
+		if got := w.Next(&tt.attempts, tt.view, noon); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
 		}
 	}
@@ -111,29 +114,5 @@ func TestAnIntervalEndsEvenIfItsWritersClockIsAhead(t *testing.T) {
 	later := w.intervalLeft(ahead, noon.Add(first))
 	if first != time.Second || later != 0 {
 		t.Errorf("%v are left, and then %v", first, later)
-	}
-}
-
-func TestACommitterThatLeavesGapsRestsHalfAsOften(t *testing.T) {
-	const attempt = 10 * ms
-	for gap, want := range map[time.Duration][]int{0: {64, 128, 192, 256}, 2 * attempt: {128, 256}} {
-		var rest Rest
-		var rests, looks []int
-		now := time.Now()
-		for commits := range 300 {
-			now = now.Add(gap)
-			wait := rest.Begin(now)
-			if wait > 0 {
-				rests = append(rests, commits)
-			}
-			if rest.EndsLongRun() {
-				looks = append(looks, commits+1)
-			}
-			now = now.Add(wait + attempt)
-			rest.End(now, attempt, 0)
-		}
-		if !slices.Equal(rests, want) || !slices.Equal(looks, []int{64, 128, 192, 256}) {
-			t.Errorf("with gaps of %s, it rests after the commits %v, and looks for claims at %v", gap, rests, looks)
-		}
 	}
 }

@@ -8,7 +8,7 @@ const (
 	// attemptsBeforeOffer is how often a transaction races before it is offered although no collector is known.
 	attemptsBeforeOffer = 2
 	// minPatience and MaxPatience bound the random time of silence after which a writer collects offers itself, in
-	// round trips.
+	// round trips. The collectors of earlier releases rest for ten now and then.
 	minPatience, MaxPatience = 14, 24
 	// stormTrips is within how many round trips two transactions must have begun and won for a loser to expect a storm.
 	stormTrips = 8
@@ -44,9 +44,33 @@ func (a *Attempts) PassedOver(collector bool, now time.Time) {
 	}
 }
 
+// clashes tell whether processes keep changing the same rows. Only one of them can then be in a version, and offers
+// make the others find that out late. So they take turns for a while. All of them learn it from the log.
+type clashes struct {
+	last     time.Time
+	repeated time.Time // when one last followed closely on another
+}
+
+// SawClash records a version whose collector has refused at least half of the offers, and not for a sorting.
+func (w *Writer) SawClash(written time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if written.Sub(w.clashes.last).Abs() <= w.timeout(MaxPatience) {
+		w.clashes.repeated = written
+	}
+	w.clashes.last = written
+}
+
+func (w *Writer) clashing(now time.Time) bool { return lately(w.clashes.repeated, now) }
+
 // prefersOffer reports whether an offer is likely to be faster than racing.
-func prefersOffer(a *Attempts, v View) bool {
-	if !v.MayOffer || v.HasClaim { // collectors wait for that claim
+func (w *Writer) prefersOffer(a *Attempts, v View, now time.Time) bool {
+	switch {
+	case !v.MayOffer, w.clashing(now) && !v.Blind:
+		return false
+	case a.spent(now): // it would end at once, with an unknown outcome
+		return false
+	case v.HasClaim: // collectors wait for that claim
 		return false
 	}
 	raced := a.Count >= attemptsBeforeOffer || a.Count > 0 && v.Interval.Length > 0
@@ -65,12 +89,14 @@ func (w *Writer) nextOffered(a *Attempts, v View, now time.Time) Step {
 	patience := w.timeout(o.patience)
 	// A collector that writes versions may still never take this offer: its file may be lost, or unreadable for it.
 	ignored := now.Sub(o.began) >= 4*patience
+	// A collector takes the offers of its own process from memory, but it may be losing every race.
+	needsFile := !v.Leads || !w.losingSince.IsZero()
 	switch {
 	case now.Sub(a.Began) >= budget:
 		return Step{Act: GiveUp}
-	case a.backsOff():
-		return Step{Act: Wait, For: ForBackoff, Sleep: a.backoff(now)}
-	case !o.stored && !v.Leads: // a collector takes the offers of its own process from memory
+	case a.backsOff(v):
+		return Step{Act: Wait, For: ForBackoff, Sleep: a.backoff(w.trip, now)}
+	case !o.stored && needsFile:
 		o.stored = true
 		return Step{Act: Offer}
 	case held.Act == Wait && (!v.Collects || held.excused()): // no collector may write, so silence means nothing
@@ -87,21 +113,35 @@ func (w *Writer) nextOffered(a *Attempts, v View, now time.Time) Step {
 
 // ExpectsStorm reports whether many writers have just begun to race. began is the time of the last version but one.
 func (w *Writer) ExpectsStorm(a *Attempts, began, now time.Time) bool {
-	return a.Count > 0 && now.Sub(began) <= stormTrips*w.Trip()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return a.Count > 0 && now.Sub(began) <= stormTrips*max(w.trip, minPoll) && !w.clashing(now)
 }
 
 // expectsOffers reports whether the writer looks for offers after a version of its own. The last winner is the best
 // collector, because it knows the newest version first.
-func (w *Writer) expectsOffers(a *Attempts) bool {
-	if w.alone > loneVersions {
+func (w *Writer) expectsOffers(a *Attempts, now time.Time) bool {
+	switch {
+	case w.alone > loneVersions:
 		return w.alone%LookEvery == 0
+	case lately(w.metAt, now): // its gaps may be too short for that rival
+		return a.races > 0 || w.alone%lookForOffersEvery == 0
 	}
-	return a.races > 0 || w.rest.InARow()%lookForOffersEvery == 0
+	return w.run%lookForOffersEvery == 0
+}
+
+// Accepted records that a collector has accepted an offer of the writer.
+func (w *Writer) Accepted() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.losingSince = time.Time{}
 }
 
 // Collected records that the writer has written a version with offers.
-func (w *Writer) Collected() {
+func (w *Writer) Collected(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.alone = 0
+	w.metAt = now
+	w.losingSince = time.Time{}
 }

@@ -2,9 +2,15 @@ package pacing
 
 import (
 	"slices"
-	"sync"
 	"time"
 )
+
+// Busy writers that don't share versions write one version each, in turn.
+//
+// Behind a load balancer, a run of versions doesn't pay. The callers move to the writers that wait, so the winner
+// commits ever smaller groups, and each of these makes the losers start over. Such a writer signs its versions, and
+// waits for all signers whose last version is older than its own. Everybody reads the same log, so all agree on the
+// order without a request. A writer whose callers stay with it doesn't sign, because a run is faster than turns.
 
 const (
 	// turnTrips is how many round trips a writer has for its turn. It usually needs five: to see the last version, to
@@ -12,33 +18,38 @@ const (
 	turnTrips = 12
 	// A writer is busy if it has new calls within busyTrips round trips after its version.
 	busyTrips = turnTrips / 2
-	// maxMisses is after how many versions out of turn a silent writer is no longer waited for.
-	maxMisses = 3
 )
 
-// A Rotation lets busy processes that can't share versions write one version each, in turn.
-//
-// Behind a load balancer, a run of versions doesn't pay. The callers move to the processes that wait, so the winner
-// commits ever smaller groups, and each of these makes the losers start over. So a busy process with rivals signs its
-// versions, and waits for all signers whose last version is older than its own. Everybody reads the same log, so all
-// agree on the order without a request.
-//
-// The zero Rotation is ready for use. It is safe for concurrent use.
-type Rotation struct {
-	mu      sync.Mutex
+// A rotation is what a writer knows about turns.
+type rotation struct {
 	order   []signer  // by their last versions, the oldest first
-	movedAt time.Time // when a signed version was last seen
+	movedAt time.Time // when the present turn began
 
-	wroteAt   time.Time // when this writer's last version was written
-	asked     bool      // a call has wanted a version since
-	busy      bool      // that call came soon
-	groupedAt time.Time // when it last had a version with several calls
+	tookAt time.Time // when this writer last changed rows
+	asked  bool      // a call has wanted a version since
+	busy   bool      // that call came soon
+	calls  int       // of that version
+	most   int       // calls of any recent version
+	mostAt time.Time
 }
 
 type signer struct {
-	name   string
-	misses int // versions of later signers since its turn began
+	name string
+	seen time.Time
 }
+
+// took records a version that has changed rows for some calls.
+func (r *rotation) took(calls int, now time.Time) {
+	r.tookAt = now
+	r.asked = false
+	r.calls = calls
+	if calls >= r.most || !lately(r.mostAt, now) {
+		r.most, r.mostAt = calls, now
+	}
+}
+
+// callersStay reports whether the last version and one with some calls both have all of the writer's callers.
+func (r *rotation) callersStay(calls int) bool { return r.calls == calls && r.most == calls }
 
 // A Signature is what a version says about its writer.
 type Signature struct {
@@ -47,69 +58,70 @@ type Signature struct {
 }
 
 // Saw records a signed version, of any writer. Versions must be told in their order.
-func (r *Rotation) Saw(s Signature, self string, now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i := 0; i < len(r.order) && r.order[i].name != s.Writer; i++ {
-		r.order[i].misses++
+func (w *Writer) Saw(s Signature, now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := &w.turns
+	if own := r.place(w.name); own < 0 || r.place(s.Writer) <= own { // a version from behind extends nobody's turn
+		r.movedAt = now
 	}
-	r.order = slices.DeleteFunc(r.order, func(w signer) bool {
-		return w.name == s.Writer || w.misses >= maxMisses && w.name != self
-	})
+	r.order = slices.DeleteFunc(r.order, func(o signer) bool { return o.name == s.Writer || !lately(o.seen, now) })
+	if s.Writer != w.name { // writers that take turns are in a claim's way together
+		w.unlooked++
+	}
 	if s.Again {
-		r.order = append(r.order, signer{name: s.Writer})
+		r.order = append(r.order, signer{s.Writer, now})
 	}
-	r.movedAt = now
 }
 
-// Wrote records that this writer has written a version.
-func (r *Rotation) Wrote(now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.wroteAt = now
-	r.asked = false
-}
-
-// Ask records that calls want a version, and returns until when they wait for the turns of others.
-func (r *Rotation) Ask(self string, trip time.Duration, now time.Time) time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// turnLeft records that calls want a version, and returns how long they still wait for the next turn of another writer.
+// If that turn is missed, the writer forgets all who were ahead of it. Those that are only late sign again.
+func (w *Writer) turnLeft(now time.Time) time.Duration {
+	r := &w.turns
+	turn := w.timeout(turnTrips)
 	if !r.asked {
 		r.asked = true
-		r.busy = now.Sub(r.wroteAt) <= busyTrips*trip
+		r.busy = now.Sub(r.tookAt) <= w.timeout(busyTrips)
 	}
-	ahead := r.placeOf(self)
-	if ahead <= 0 || r.movedAt.After(now) { // the clock may have been set back
-		return time.Time{}
+	ahead := r.place(w.name)
+	if ahead <= 0 {
+		return 0
 	}
-	return r.movedAt.Add(time.Duration(ahead) * turnTrips * trip)
-}
-
-// Sign returns the signature of this writer's next version, if that needs one. lost says that the version's calls have
-// lost to another writer. A writer of single calls doesn't sign: runs of versions serve such writers faster.
-func (r *Rotation) Sign(self string, calls int, lost bool, now time.Time) (s Signature, signs bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if calls > 1 {
-		r.groupedAt = now
+	left := r.movedAt.Add(turn).Sub(now)
+	if left <= 0 || left > 2*turn { // the clock may have been set back
+		r.order = r.order[ahead:]
+		return 0
 	}
-	hasRivals := lost || r.hasOthers(self)
-	again := r.busy && hasRivals && now.Sub(r.groupedAt) < rivalsStay
-	return Signature{Writer: self, Again: again}, again || r.placeOf(self) >= 0
+	return left
 }
 
-// HasOthers reports whether another writer takes turns.
-func (r *Rotation) HasOthers(self string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.hasOthers(self)
+// Sign returns the signature of a version that changes rows for some calls, if that needs one. shared says
+// that the table has shared versions.
+func (w *Writer) Sign(a *Attempts, calls int, shared bool, now time.Time) (s Signature, signs bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := &w.turns
+	a.calls = calls
+	contended := lately(w.metAt, now) || w.othersTakeTurns()
+	if shared {
+		contended = w.clashing(now)
+	}
+	again := contended && r.busy && !r.callersStay(calls)
+	return Signature{Writer: w.name, Again: again}, again || r.place(w.name) >= 0
 }
 
-func (r *Rotation) hasOthers(self string) bool {
-	return slices.ContainsFunc(r.order, func(w signer) bool { return w.name != self })
+// OthersTakeTurns reports whether another writer has asked for a turn.
+func (w *Writer) OthersTakeTurns() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.othersTakeTurns()
 }
 
-// placeOf returns how many signers come before a writer, or -1 if it isn't among them. The caller holds mu.
-func (r *Rotation) placeOf(name string) int {
-	return slices.IndexFunc(r.order, func(w signer) bool { return w.name == name })
+func (w *Writer) othersTakeTurns() bool {
+	return slices.ContainsFunc(w.turns.order, func(o signer) bool { return o.name != w.name })
+}
+
+// place returns how many signers come before a writer, or -1 if it isn't among them.
+func (r *rotation) place(name string) int {
+	return slices.IndexFunc(r.order, func(o signer) bool { return o.name == name })
 }

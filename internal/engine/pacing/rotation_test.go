@@ -7,8 +7,6 @@ import (
 )
 
 func TestRotationWaitsForOlderSigners(t *testing.T) {
-	const trip = 50 * time.Millisecond
-	now := time.Unix(1000, 0)
 	for _, tt := range []struct {
 		name  string
 		log   string // a capital letter gives up its place
@@ -20,53 +18,64 @@ func TestRotationWaitsForOlderSigners(t *testing.T) {
 		{"after the rival's version", "b a b", 0},
 		{"four writers", "a b c d a", 3},
 		{"their turns pass", "a b c d a b c", 1},
-		{"a late writer keeps its place", "b a a", 1},
-		{"a silent writer loses its place", "b a a a", 0},
 		{"a rival has left", "b a B a", 0},
 		{"it has left itself", "a b A", 0},
 		{"it keeps its own place when it is late", "c a b b b c", 0},
 	} {
-		var r Rotation
-		for name := range strings.FieldsSeq(tt.log) {
-			writer := strings.ToLower(name)
-			r.Saw(Signature{Writer: writer, Again: writer == name}, "a", now)
-		}
-		want := time.Duration(tt.ahead) * turnTrips * trip
-		if wait := max(r.Ask("a", trip, now).Sub(now), 0); wait != want {
-			t.Errorf("%s: waits for %v, want %v", tt.name, wait, want)
-		}
-		if until := r.Ask("a", trip, now.Add(-time.Hour)); !until.IsZero() {
-			t.Errorf("%s: waits until %v after the clock was set back", tt.name, until)
+		for _, end := range []time.Duration{turnTrips * minTrip, -time.Hour} { // of the turn, or by a wrong clock
+			w := newWriter()
+			for name := range strings.FieldsSeq(tt.log) {
+				writer := strings.ToLower(name)
+				w.Saw(Signature{Writer: writer, Again: writer == name}, noon)
+			}
+			want := time.Duration(min(tt.ahead, 1)) * turnTrips * minTrip
+			if wait := w.turnLeft(noon); wait != want || max(w.turns.place("a"), 0) != tt.ahead {
+				t.Errorf("%s: waits for %v, in place %d", tt.name, wait, w.turns.place("a"))
+			}
+			if wait := w.turnLeft(noon.Add(end)); wait != 0 || w.turns.place("a") > 0 {
+				t.Errorf("%s: after %v, waits for %v, in place %d", tt.name, end, wait, w.turns.place("a"))
+			}
 		}
 	}
 }
 
-func TestOnlyBusyGroupsWithRivalsAskForTurns(t *testing.T) {
-	const trip = 50 * time.Millisecond
-	now := time.Unix(1000, 0)
+func TestOnlyBusyWritersWhoseCallersMoveAskForTurns(t *testing.T) {
 	for _, tt := range []struct {
-		name  string
-		idle  time.Duration
-		calls int
-		lost  bool
-		want  bool
+		name         string
+		idle         time.Duration
+		calls        []int // of each version
+		lost, shared bool
+		want         bool
 	}{
-		{"all of it", trip, 2, true, true},
-		{"a periodic job", time.Second, 2, true, false},
-		{"single calls", trip, 1, true, false},
-		{"no rival", trip, 2, false, false},
+		{name: "groups shrink", calls: []int{8, 4}, lost: true, want: true},
+		{name: "groups stay small", calls: []int{8, 4, 4}, lost: true, want: true},
+		{name: "callers stay", calls: []int{1, 8, 8}, lost: true},
+		{name: "single calls", calls: []int{1, 1}, lost: true},
+		{name: "a periodic job", idle: time.Second, calls: []int{8, 4}, lost: true},
+		{name: "no rival", calls: []int{8, 4}},
+		{name: "shared versions", calls: []int{8, 4}, lost: true, shared: true},
 	} {
-		var r Rotation
-		r.Wrote(now.Add(-tt.idle))
-		r.Ask("a", trip, now)
-		if s, signs := r.Sign("a", tt.calls, tt.lost, now); signs != tt.want || s.Again != tt.want {
-			t.Errorf("%s: signs %t with %+v", tt.name, signs, s)
+		w, now := newWriter(), noon
+		var signature Signature
+		var signs bool
+		for _, calls := range tt.calls {
+			now = now.Add(tt.idle)
+			a := &Attempts{Began: now}
+			w.Next(a, View{Stage: Gathering}, now)
+			if tt.lost {
+				w.Lost(a, now)
+			}
+			signature, signs = w.Sign(a, calls, tt.shared, now)
+			w.Won(a, now)
+		}
+		if signs != tt.want || signature.Again != tt.want {
+			t.Errorf("%s: signs %t with %+v", tt.name, signs, signature)
 		}
 	}
 
-	var r Rotation
-	r.Saw(Signature{Writer: "a", Again: true}, "a", now)
-	if s, signs := r.Sign("a", 2, true, now); !signs || s.Again {
+	w := newWriter()
+	w.Saw(Signature{Writer: "a", Again: true}, noon)
+	if s, signs := w.Sign(&Attempts{}, 2, false, noon); !signs || s.Again {
 		t.Errorf("a writer that is no longer busy must give up its place: signs %t with %+v", signs, s)
 	}
 }

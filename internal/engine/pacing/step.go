@@ -35,7 +35,6 @@ type Reason uint8
 // These are all reasons.
 const (
 	ForBackoff Reason = iota + 1
-	ForRest
 	ForTurn
 	ForInterval
 	ForClaims

@@ -6,6 +6,8 @@ import "time"
 type View struct {
 	Stage    Stage
 	Lead     time.Duration // how long the writer has to work before it can write
+	Blind    bool          // the transaction only appends
+	InDoubt  bool          // a write of it got no answer
 	MayOffer bool          // the transaction can be offered now
 
 	Claims   Claims

@@ -25,8 +25,6 @@ type fleet struct {
 	serving  atomic.Int64 // how many of the replicas get calls
 
 	calls, done atomic.Int64
-	mu          sync.Mutex
-	longest     time.Duration
 }
 
 type visitRow struct{ ID, Visits int64 }
@@ -67,7 +65,7 @@ func newFleet(t *testing.T, replicas int) *fleet {
 
 // visit counts a visit at the next replica.
 func (f *fleet) visit(id int64) {
-	ctx, began := f.t.Context(), time.Now()
+	ctx := f.t.Context()
 	keys, _ := records.Batch([]struct{ ID int64 }{{id}})
 	defer keys.Release()
 	_, err := f.replicas[f.calls.Add(1)%f.serving.Load()].Transact(ctx, func(tx *deltaskip.Tx) error {
@@ -85,70 +83,47 @@ func (f *fleet) visit(id int64) {
 		f.t.Error(err)
 	}
 	f.done.Add(1)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.longest = max(f.longest, time.Since(began))
 }
 
-// measure lets some replicas serve. After they have settled, it returns their calls a second, and the longest wait.
-func (f *fleet) measure(replicas int, settling time.Duration) (rate float64, longest time.Duration) {
-	const length = 4 * time.Second
+// serve lets some replicas serve for a time, and returns how many calls have ended meanwhile.
+func (f *fleet) serve(replicas int, d time.Duration) int64 {
 	f.serving.Store(int64(replicas))
-	time.Sleep(settling)
 	before := f.done.Load()
-	f.mu.Lock()
-	f.longest = 0
-	f.mu.Unlock()
-	time.Sleep(length)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return float64(f.done.Load()-before) / length.Seconds(), f.longest
+	time.Sleep(d)
+	return f.done.Load() - before
 }
 
-// Replicas that can't share versions take turns, also on a hot key. The rate returns when the others leave without a
-// word. All times are simulated.
+// Replicas that can't share versions take turns, also on a hot key, and say so once. The rate returns when the others
+// leave without a word. Rates among rivals depend on the order of goroutines, so the scripts of package pacing assert
+// those. All times are simulated.
 func TestReplicasTakeTurns(t *testing.T) {
-	const (
-		maxWait     = 1500 * time.Millisecond
-		minLoneRate = 35 // calls a second
-	)
-	for _, tt := range []struct {
-		replicas int
-		minRate  float64
-	}{{2, 17}, {3, 13}} {
-		t.Run(fmt.Sprint(tt.replicas), func(t *testing.T) {
+	const window, minLoneCalls = 4 * time.Second, 140
+	for _, replicas := range []int{2, 3} {
+		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFleet(t, tt.replicas)
+				f := newFleet(t, replicas)
 				f.serving.Store(1)
 				var over atomic.Bool
 				var callers sync.WaitGroup
 				for caller := range 12 {
+					random := rand.New(rand.NewPCG(1, uint64(caller)))
 					callers.Go(func() {
 						for !over.Load() {
-							f.visit(int64(min(caller%4, 1)) * rand.Int64N(fleetRows))
+							f.visit(int64(min(caller%4, 1)) * random.Int64N(fleetRows))
 						}
 					})
 				}
-				alone, _ := f.measure(1, time.Second)
+				f.serve(1, window)
 				if n := f.warnings[0].Load(); n > 0 {
 					t.Errorf("a lone writer got %d warnings", n)
 				}
-				// Replicas get their places by winning races, so chance decides how long that takes.
-				deadline := time.Now().Add(40 * time.Second)
-				together, longest := f.measure(tt.replicas, 12*time.Second)
-				tooSlow := func() bool { return together < tt.minRate || longest > maxWait }
-				for tooSlow() && time.Now().Before(deadline) {
-					together, longest = f.measure(tt.replicas, 0)
+				f.serve(replicas, 6*window)
+				f.serve(1, window)
+				if calls := f.serve(1, window); calls < minLoneCalls {
+					t.Errorf("the replica that is left serves only %d calls in %v", calls, window)
 				}
-				again, _ := f.measure(1, 4*time.Second)
 				over.Store(true)
 				callers.Wait()
-
-				t.Logf("calls a second: %.0f alone, %.0f together, %.0f again; longest wait %v",
-					alone, together, again, longest)
-				if tooSlow() || again < minLoneRate {
-					t.Error("the replicas are too slow")
-				}
 				f.verify()
 			})
 		})

@@ -1,0 +1,233 @@
+package pacing_test
+
+import (
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+)
+
+const budget = time.Minute
+
+// A process stands for a table handle and its committer.
+type process struct {
+	*world
+	queue
+	line
+	writer *pacing.Writer
+	trip   time.Duration
+	sawEnd time.Duration // when it last saw the end of the log
+	dead   bool
+	known  int // the newest version that it has read
+	cached int // the newest version whose files it has read
+
+	offer     *offer // that it waits for
+	collector *collector
+}
+
+// view stands for Committer.view. after is the version that the work builds on.
+func (p *process) view(stage pacing.Stage, after int) pacing.View {
+	v := pacing.View{
+		Stage:     stage,
+		Claims:    p.claimsAhead(stage != pacing.Collecting || p.offer != nil),
+		HasClaim:  p.claim != nil,
+		Interval:  pacing.Interval{Length: p.interval, Version: int64(after)},
+		Collector: p.collectorAtWork() != nil,
+		Collects:  p.collector != nil,
+		Leads:     p.collector != nil && p.collector.leads(),
+	}
+	if p.interval > 0 && after > 0 {
+		v.Interval.Began = p.log[after-1].at
+	}
+	return v
+}
+
+var waitNames = map[pacing.Reason]string{
+	pacing.ForBackoff:  "backs off",
+	pacing.ForTurn:     "waits for its turn",
+	pacing.ForInterval: "waits for the interval",
+	pacing.ForClaims:   "waits for claims",
+	pacing.ForPause:    "waits for the pause",
+	pacing.ForDecision: "waits for a decision",
+}
+
+// wait stands for pacer.take. No request hangs, so it ignores the step's limit.
+func (p *process) wait(a *pacing.Attempts, step pacing.Step, follow func(then func()), then func()) {
+	p.say("%s", waitNames[step.For])
+	began := p.clock
+	look := skip
+	if step.Look {
+		look = p.look
+	}
+	if !step.Follow {
+		follow = skip
+	}
+	p.sleep(step.Sleep, func() {
+		both(look, follow, func() {
+			a.Waited(step, p.clock-began)
+			if step.InLine && p.claim != nil && p.claim.work == a {
+				p.claim.tenure.Waited(p.now())
+			}
+			then()
+		})
+	})
+}
+
+// awaitTurn stands for GroupCommitter.awaitTurn.
+func (p *process) awaitTurn(a *pacing.Attempts, lead time.Duration, then func()) {
+	var ask func(follow func(func()))
+	ask = func(follow func(func())) {
+		v := p.view(pacing.Gathering, p.known)
+		v.Lead = lead
+		step := p.writer.Next(a, v, p.now())
+		if step.Act == pacing.Write {
+			then()
+			return
+		}
+		p.wait(a, step, follow, func() { ask(p.poll) })
+	}
+	ask(p.readToEnd)
+}
+
+// A unit is the transaction of a group.
+type unit struct {
+	*process
+	attempts      pacing.Attempts
+	group         []*call
+	read, checked int               // versions
+	dueCheck      func(then func()) // nil if there is none
+	refusals      int
+}
+
+// prepare brings calls up to the newest known version, writes their files, and commits them.
+func (p *process) prepare(calls []*call) {
+	u := &unit{process: p, group: calls, read: p.known, checked: p.known}
+	p.readFiles(calls[0].read, func() {
+		p.spend(1, func() { p.awaitTurn(&pacing.Attempts{}, 0, u.begin) })
+	})
+}
+
+// begin stands for unit.decide.
+func (u *unit) begin() {
+	u.attempts.Options = pacing.Options{Budget: budget, MaxWait: 2 * time.Second}
+	u.attempts.Began = u.now()
+	u.dueCheck = u.checkKnown
+	u.committing()
+	u.step()
+}
+
+// step stands for unit.takeSteps.
+func (u *unit) step() {
+	if u.hot && u.changed(u.read, u.checked) {
+		u.say("conflicts, and runs again")
+		u.endClaim()
+		u.prepare(u.group)
+		return
+	}
+	v := u.view(pacing.Checked, u.checked)
+	v.MayOffer = u.mayOffer()
+	if u.dueCheck != nil {
+		v.Stage = pacing.Unchecked
+	}
+	switch step := u.writer.Next(&u.attempts, v, u.now()); step.Act {
+	case pacing.Check:
+		check := u.dueCheck
+		u.dueCheck = nil
+		check(u.step)
+	case pacing.Write:
+		u.attempt()
+	case pacing.Offer:
+		u.makeOffer()
+	case pacing.Claim:
+		u.raiseClaim(&u.attempts, func() { u.afterWait(step) })
+	case pacing.Wait:
+		u.wait(&u.attempts, step, u.catchUp, func() { u.afterWait(step) })
+	default:
+		u.end(false)
+	}
+}
+
+// afterWait stands for the end of unit.wait.
+func (u *unit) afterWait(step pacing.Step) {
+	switch {
+	case step.For == pacing.ForBackoff || u.dueCheck != nil:
+		u.step()
+	case step.Act == pacing.Claim:
+		u.catchUp(u.step)
+	default:
+		u.checkKnown(u.step)
+	}
+}
+
+func (u *unit) checkKnown(then func()) {
+	after := u.checked
+	u.checked = u.known
+	if u.checked > after {
+		u.say("checks up to v%d", u.checked)
+	}
+	u.readFiles(after, then)
+}
+
+func (u *unit) catchUp(then func()) {
+	u.checkKnown(func() {
+		u.readToEnd(func() { u.checkKnown(then) })
+	})
+}
+
+// attempt stands for unit.attempt.
+func (u *unit) attempt() {
+	var v version
+	if u.mayOffer() && u.checked >= 2 {
+		v.collecting = u.writer.ExpectsStorm(&u.attempts, u.log[u.checked-2].at, u.now())
+	}
+	if signature, signs := u.writer.Sign(&u.attempts, len(u.group), u.shared, u.now()); signs {
+		v.signature = signature
+	}
+	u.writeVectors(u.changed(u.read, u.checked), func() {
+		u.put(&u.attempts, u.checked+1, v, func(won bool) {
+			switch {
+			case won:
+				u.won(v)
+			case u.shared: // the winners may show a collector, which makes the check needless
+				u.readOn(2+u.versionsMissed(), func(atEnd bool) {
+					if atEnd {
+						u.lost(u.checkKnown)
+					} else {
+						u.lost(u.catchUp)
+					}
+				})
+			default:
+				u.lost(u.catchUp)
+			}
+		})
+	})
+}
+
+func (u *unit) won(v version) {
+	if v.signature.Again {
+		u.say("wins v%d (calls: %d), and asks for a turn", u.checked+1, len(u.group))
+	} else {
+		u.say("wins v%d (calls: %d)", u.checked+1, len(u.group))
+	}
+	expectsOffers := u.writer.Won(&u.attempts, u.now())
+	if v.collecting {
+		u.startCollector(0)
+	} else if expectsOffers && u.shared {
+		u.startCollector(maxSingles)
+	}
+	u.end(true)
+}
+
+func (u *unit) lost(check func(then func())) {
+	u.dueCheck = func(then func()) {
+		check(func() {
+			u.attempts.SetBack(pacing.LostRace, u.luck())
+			then()
+		})
+	}
+	u.step()
+}
+
+func (u *unit) end(committed bool) {
+	u.endClaim()
+	u.endGroup(u.group, committed)
+}
