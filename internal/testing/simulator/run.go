@@ -509,7 +509,7 @@ func (r *run) history() string {
 		}
 	}
 	for _, t := range r.rejections {
-		fmt.Fprintf(&b, "conflict: %s    %v\n", t.work.describe(), t.err)
+		fmt.Fprintf(&b, "conflict: %s    %s\n", t.work.describe(), lasting(t.err.Error()))
 	}
 	return b.String()
 }

@@ -122,21 +122,36 @@ func summary(runs int, all, r Report) string {
 	return text
 }
 
+// replay plays a run in simulated time, so that the speed of the machine can't affect it.
+func replay(t *testing.T, c Config) (r *run) {
+	synctest.Test(t, func(t *testing.T) {
+		var err error
+		if r, err = play(t.Context(), c); err != nil {
+			t.Fatalf("seed %d, mode %s: %v", c.Seed, c.Mode.Name, err)
+		}
+	})
+	return r
+}
+
+// expectSameHistory reports the first line in which the histories of two runs differ.
+func expectSameHistory(t *testing.T, a, b *run) {
+	t.Helper()
+	first := strings.SplitAfter(a.history(), "\n") // only the last element is empty
+	second := strings.SplitAfter(b.history(), "\n")
+	for i := range first {
+		if first[i] != second[i] {
+			t.Errorf("seed %d: two runs differ after\n%sone has   %q\nthe other %q",
+				a.Seed, strings.Join(first[:i], ""), first[i], second[i])
+			return
+		}
+	}
+}
+
 // TestRunsRepeat checks that a seed and a mode determine everything.
 func TestRunsRepeat(t *testing.T) {
-	for seed := range uint64(allcases.Share(1, 3) * len(Modes)) {
-		mode := Modes[int(seed)%len(Modes)]
-		var histories [2]string
-		for i := range histories {
-			r, err := play(t.Context(), Config{Seed: seed, Mode: mode})
-			if err != nil {
-				t.Fatal(err)
-			}
-			histories[i] = r.history()
-		}
-		if histories[0] != histories[1] {
-			t.Errorf("seed %d, mode %s: two runs differ:\n%s\n%s", seed, mode.Name, histories[0], histories[1])
-		}
+	for seed := range uint64(cmp.Or(*runsFlag, allcases.Share(1, 3)) * len(Modes)) {
+		c := Config{Seed: seed, Mode: Modes[int(seed)%len(Modes)]}
+		expectSameHistory(t, replay(t, c), replay(t, c))
 	}
 }
 
@@ -144,21 +159,11 @@ func TestRunsRepeat(t *testing.T) {
 func TestTurns(t *testing.T) {
 	var total Report
 	for seed := range uint64(cmp.Or(*runsFlag, 24)) {
-		var faults bool
-		var histories [2]string
-		for i := range histories {
-			synctest.Test(t, func(t *testing.T) {
-				r, err := play(t.Context(), Config{Seed: seed, Mode: Modes[1], Turns: true})
-				if err != nil {
-					t.Fatalf("seed %d: %v", seed, err)
-				}
-				histories[i] = r.history()
-				faults = r.faulty
-				total.Add(r.report)
-			})
-		}
-		if !faults && histories[0] != histories[1] {
-			t.Errorf("seed %d: two runs differ:\n%s\n%s", seed, histories[0], histories[1])
+		c := Config{Seed: seed, Mode: Modes[1], Turns: true}
+		r := replay(t, c)
+		total.Add(r.report)
+		if !r.faulty {
+			expectSameHistory(t, r, replay(t, c))
 		}
 	}
 	t.Logf("%d claims, %d pauses, %d deaths, %d waits", total.Claims, total.Pauses, total.Deaths, total.Held)
@@ -180,18 +185,12 @@ func TestPauseThatIsOlderThanTheTail(t *testing.T) {
 // TestTransactionsAskForRows compares runs in which the checker compares rows for all transactions with runs in which
 // each transaction asks for it.
 func TestTransactionsAskForRows(t *testing.T) {
-	for seed := range uint64(12) {
-		var histories [2]string
-		for i, mode := range []Mode{Modes[len(Modes)-1], {Name: Modes[len(Modes)-1].Name, ByRows: true}} {
-			r, err := play(t.Context(), Config{Seed: seed, Mode: mode})
-			if err != nil {
-				t.Fatal(err)
-			}
-			histories[i] = r.history()
-		}
-		if histories[0] != histories[1] {
-			t.Errorf("seed %d: they differ:\n%s\n%s", seed, histories[0], histories[1])
-		}
+	forAll := Modes[len(Modes)-1]
+	onRequest := Mode{Name: forAll.Name, ByRows: true}
+	for seed := range uint64(cmp.Or(*runsFlag, 12)) {
+		want := replay(t, Config{Seed: seed, Mode: forAll})
+		got := replay(t, Config{Seed: seed, Mode: onRequest})
+		expectSameHistory(t, want, got)
 	}
 }
 

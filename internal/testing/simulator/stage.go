@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"iter"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -155,14 +156,11 @@ func (a *actor) fileFault(c storetest.Call) storetest.Fault {
 	return nil
 }
 
-// lasting returns a name for a file that is the same when a run is repeated. Committers give random names to merged
-// deletion vectors.
-func lasting(name string) string {
-	if base := path.Base(name); strings.HasPrefix(base, "deletion_vector_") {
-		return "deletion vector"
-	}
-	return name
-}
+// vectorsName matches the path of a file of deletion vectors. Committers give random names to merged ones.
+var vectorsName = regexp.MustCompile(`\S*deletion_vector_\S*\.bin`)
+
+// lasting replaces the file names in a text that may differ when a run is repeated.
+func lasting(text string) string { return vectorsName.ReplaceAllString(text, "deletion vector") }
 
 // isDown draws whether the store is down. An outage lasts for several calls.
 func (a *actor) isDown() bool {
