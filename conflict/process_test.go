@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -149,7 +150,7 @@ func TestProcessesThatAreKilled(t *testing.T) {
 	if long() {
 		rounds, processes = 50, 8
 	}
-	seed := rand.Uint64()
+	seed := allcases.Seed()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	total := 0

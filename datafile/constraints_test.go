@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )

@@ -44,8 +44,9 @@ func TestKeyedFilesSuitLookups(t *testing.T) {
 		store := &storetest.Mem{}
 		w := table.NewWriter(t.Context(), store, Options{Parquet: tt.properties})
 		b := array.NewRecordBuilder(memory.DefaultAllocator, table.ArrowSchema())
+		random := rand.New(rand.NewPCG(1, 2))
 		for i := range tt.rows {
-			b.Field(0).(*array.Int64Builder).Append(rand.Int64N(3000) * 0x3779b97f4a7c15)
+			b.Field(0).(*array.Int64Builder).Append(random.Int64N(3000) * 0x3779b97f4a7c15)
 			b.Field(1).(*array.StringBuilder).Append(fmt.Sprintf("%*d", tt.noteBytes, i))
 			b.Field(2).(*array.StringBuilder).Append(fmt.Sprintf("%s%05d", prefix, i))
 			if i%777 == 0 || i == tt.rows-1 { // batches and pages have nothing to do with each other

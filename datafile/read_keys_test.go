@@ -77,8 +77,9 @@ func TestAKeyCostsItsPagesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const row = 123_456
 		ids := make([]int64, 500_000)
+		random := rand.New(rand.NewPCG(1, 2))
 		for i := range ids {
-			ids[i] = int64(i)<<40 + rand.Int64N(1<<40)
+			ids[i] = int64(i)<<40 + random.Int64N(1<<40)
 		}
 		table := tableOf(t, "id:bigint", nil, nil)
 		store := storetest.Distant(&storetest.Mem{})

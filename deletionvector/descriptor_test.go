@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/action"
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 func TestPath(t *testing.T) {

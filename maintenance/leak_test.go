@@ -6,6 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 // TestMain fails if the tests leave a goroutine behind.

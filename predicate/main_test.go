@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 func TestMain(m *testing.M) {

@@ -9,6 +9,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 func TestFromArrow(t *testing.T) {

@@ -71,6 +71,16 @@ jobs:
           servers: true
       - run: .ci/run tests storms
 
+  repeats:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          cache: repeats
+      - run: .ci/run repeats
+
   chain:
     runs-on: ubuntu-24.04 # has PostgreSQL and Maven
     timeout-minutes: 90

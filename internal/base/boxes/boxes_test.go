@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 var anyNumber = rapid.OneOf(rapid.Int64(), rapid.Int64Range(-20, 20),

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 func TestCalendar(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 // Each byte gets its classes at each position of a block. Invariant 2.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"pgregory.net/rapid"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 // parseAnywhere calls parse with the text at the end of its memory, and with the text between other digits. Reading

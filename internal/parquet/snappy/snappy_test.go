@@ -10,6 +10,8 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/snappy"
 	"pgregory.net/rapid"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 // check compares the result with that of the library's decoder.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 	"github.com/deltaskip/deltaskip/rows"
 )
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 )
 
 // TestMain fails when the tests leave a goroutine behind.

@@ -38,11 +38,10 @@ type Setup struct {
 func Run(t *testing.T, s Setup) int {
 	processes := 2
 	kills := 3
-	seed := uint64(1)
+	seed := allcases.Seed()
 	if allcases.Wanted() {
 		processes = 3
 		kills = 20
-		seed = rand.Uint64()
 	}
 	var lasting time.Duration
 	if text := os.Getenv("DELTASKIP_SERVICE"); text != "" {

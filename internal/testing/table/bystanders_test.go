@@ -2,7 +2,7 @@ package table
 
 import (
 	"context"
-	"crypto/rand"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -63,7 +63,7 @@ func hangingTable(t *testing.T, release chan struct{}) (*deltaskip.Table, parcel
 	})
 	table := openQuiet(t, storetest.Distant(store), deltaskip.Options{})
 	large := parcel{ID: 1, Content: make([]byte, 2<<20)}
-	must(rand.Read(large.Content))
+	must(rand.NewChaCha8([32]byte{}).Read(large.Content))
 	return table, large
 }
 

@@ -1,7 +1,7 @@
 package table
 
 import (
-	"crypto/rand"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/deltaskip/deltaskip"
@@ -17,9 +17,10 @@ func TestOpenTableSurvivesNewETags(t *testing.T) {
 		Data []byte
 	}
 	blobs := make([]blob, 6000)
+	noise := rand.NewChaCha8([32]byte{})
 	for i := range blobs {
 		blobs[i] = blob{int64(i), make([]byte, 500)}
-		rand.Read(blobs[i].Data)
+		noise.Read(blobs[i].Data)
 	}
 	succeed := func(_ any, err error) {
 		t.Helper()

@@ -502,9 +502,10 @@ func TestATableThatHasOutgrownItsCacheSaysSoOnce(t *testing.T) {
 // BenchmarkLookup finds random keys in sorted files whose pages don't fit into the cache.
 func BenchmarkLookup(b *testing.B) {
 	table := openQuiet(b, ledger(b), deltaskip.Options{MaxCacheBytes: 8 << 20})
+	random := rand.New(rand.NewPCG(1, 2))
 	b.ReportAllocs()
 	for b.Loop() {
-		n := rand.IntN(2 * ledgerFileRows)
+		n := random.IntN(2 * ledgerFileRows)
 		checkBalance(b, table, n, int64(n))
 	}
 }
