@@ -68,6 +68,7 @@ func TestARepeatedBatchOfAKeptTransactionIsAConflict(t *testing.T) {
 		synctest.Wait() // a group committer may still be looking for claims
 		s.asked = nil
 		k.mustAppend(t, batch("s", 4), add("s4"))
+		synctest.Wait() // requests after the answer count, too
 		if got := strings.Join(s.asked, " "); got != "PUT" {
 			t.Errorf("the next batch took %s", got)
 		}

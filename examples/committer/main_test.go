@@ -259,7 +259,7 @@ func TestFilesAreCompactedWithoutBeingReadBack(t *testing.T) {
 				slices.Contains([]storetest.Op{storetest.Put, storetest.PutIfAbsent, storetest.Delete}, r.Op)
 		})
 		// Each MERGE adds two files. It reads one from the store only if a compaction has just removed it.
-		if files := len(liveFiles(t, s)); files > callers*merges || len(reads) > callers*merges/2 {
+		if files := len(liveFiles(t, s)); files > callers*merges || len(reads) > callers*merges/4 {
 			t.Errorf("%d MERGEs took %d reads, and left %d files", callers*merges, len(reads), files)
 		}
 		check(t, sent.verify(t.Context(), s))

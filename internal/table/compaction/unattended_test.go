@@ -185,7 +185,10 @@ func TestThrottlingCostsAutomaticCompactionLittle(t *testing.T) {
 					return nil
 				}
 				rejected++
-				return storetest.Fail(errors.New("slow down"))
+				return func(context.Context, func() error) error {
+					time.Sleep(time.Millisecond) // so that all concurrent reads begin before one fails
+					return errors.New("slow down")
+				}
 			})
 			table := must(deltaskip.Open(t.Context(), store, deltaskip.Options{OnError: func(error) {}}))
 			for i := range appends {

@@ -85,8 +85,8 @@ func (f fleet) run(t *testing.T) float64 {
 	clear(tables)
 	held := open - liveHeap()
 	runtime.KeepAlive(stores)
-	t.Logf("%d tables: %d calls, %.2f a second for the busiest; %d MiB held under a limit of %d",
-		f.tables, allCalls.Load(), rate, held>>20, f.bytes>>20)
+	t.Logf("%d tables: %d calls, %.2f a second for the busiest; %.1f MiB held under a limit of %d",
+		f.tables, allCalls.Load(), rate, float64(held)/(1<<20), f.bytes>>20)
 	if held > f.bytes {
 		t.Error("the tables hold more than the limit")
 	}
