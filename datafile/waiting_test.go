@@ -3,6 +3,7 @@ package datafile
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -105,6 +106,7 @@ func TestMixedRowsOfOneBatchKeepTheirOrder(t *testing.T) {
 // Invariant 8.
 func TestOpenFilesEndRowGroupsBeforeMemoryRunsOut(t *testing.T) {
 	const partitions = 3
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(16)) // for the most pages in flight
 	table := tableOf(t, "b:binary,p:bigint", []string{"p"}, nil)
 	store, _ := newStore(t)
 	w := table.NewWriter(t.Context(), store, Options{MemoryBytes: 64 << 20})

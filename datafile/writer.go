@@ -269,8 +269,29 @@ func (w *Writer) held() int64 {
 	return total
 }
 
+// drain frees the memory that it can without finishing a file. More cores have more pages in flight, which crowding
+// doesn't see until they are waited for.
+func (w *Writer) drain() error {
+	for _, f := range w.open {
+		f.parquet.Wait()
+	}
+	for f := w.crowding(); f != nil; f = w.crowding() {
+		if err := f.parquet.EndRowGroup(); err != nil {
+			return f.failed(err)
+		}
+		f.parquet.Wait()
+	}
+	return nil
+}
+
 // shrink finishes files until the writer is within its limit of memory.
 func (w *Writer) shrink() error {
+	if w.held() <= w.o.MemoryBytes {
+		return nil
+	}
+	if err := w.drain(); err != nil {
+		return err
+	}
 	for w.held() > w.o.MemoryBytes && len(w.open)+len(w.waiting.partitions) > 0 {
 		if len(w.waiting.partitions) > 0 {
 			// Writing only the rows that wait would leave them less memory each time, and so ever smaller files.

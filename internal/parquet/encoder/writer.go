@@ -292,6 +292,14 @@ func (w *Writer) Settle() {
 	}
 }
 
+// Wait waits until all full pages are encoded, and all ended row groups are written. A later call reports a failure.
+func (w *Writer) Wait() {
+	for len(w.running) > 0 {
+		w.awaitOldest()
+	}
+	w.awaitFlush()
+}
+
 // InRowGroup reports whether a row group has begun and hasn't ended.
 func (w *Writer) InRowGroup() bool { return w.group != nil }
 
@@ -420,10 +428,7 @@ func (w *Writer) Close() error {
 // Abort stops writing, and leaves the file incomplete. It does nothing after Close.
 func (w *Writer) Abort() {
 	w.fail(errClosed)
-	for len(w.running) > 0 {
-		w.awaitOldest()
-	}
-	w.awaitFlush()
+	w.Wait()
 	w.group = nil
 	w.sources = nil
 	w.raw = 0
