@@ -139,8 +139,8 @@ func (w *world) materialise(ctx context.Context, path string) error {
 // appendUnchecked commits a blind append as another engine does, without the rules of a [conflict.Committer].
 func (w *world) appendUnchecked(ctx context.Context, t *work) (conflict.Committed, error) {
 	info := t.txn.CommitInfo
-	// Without a timestamp, conflicts would show the time of the file. The seed doesn't determine that: the store's clock
-	// counts writes, and a canceled read may or may not have made [lazyStore] write.
+	// Without a timestamp, conflicts would show the time of the file. The seed doesn't determine that: the store's
+	// clock counts writes, and a canceled read may or may not have made [lazyStore] write.
 	info.SetInt("timestamp", beginning.UnixMilli())
 	info.SetInt("readVersion", t.at.number)
 	info.SetString("isolationLevel", conflict.SnapshotIsolation.String())
