@@ -98,8 +98,7 @@ func (e StormSeen) String() string {
 		return text + "Write through fewer processes. Table property " + SharedVersionsProperty +
 			" doesn't help, because " + e.Obstacle
 	}
-	return text + "Set table property " + SharedVersionsProperty + " to true if more than four processes write, " +
-		"unless they keep changing the same rows through a deltaskip.Table"
+	return text + "Set table property " + SharedVersionsProperty + " to true"
 }
 
 func (Attempted) event()       {}

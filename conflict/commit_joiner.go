@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// lossesToSplit is the conflict at which a group is first halved, or its only call frees its keys. It has claimed a
-	// turn by then, so its rival may heed no claims, and want the key of only one call.
+	// lossesToSplit is the conflict at which a group is first halved, or its only call frees its keys. It has made a
+	// claim by then, so its rival may heed no claims, and want the key of only one call.
 	lossesToSplit = 5
 	// lossesToQueue is the conflict at which such a call queues for its keys again, because it may now be losing to the
 	// calls of its own process. A rival that heeds claims has looked for them twice by then.
@@ -25,9 +25,9 @@ const (
 //   - A call whose keys are free gets a transaction of its own, at once.
 //   - Calls that want a busy key wait for it, and then become one transaction.
 //   - After a conflict, the transaction is built again, for up to five minutes. If it keeps losing to another process,
-//     it claims a turn, as the changes of a deltaskip.Table do. Calls whose keys this process has changed lately
+//     it makes a claim, as the changes of a deltaskip.Table do. Calls whose keys this process has changed lately
 //     wait for the claims of others. All calls do if a claim makes no progress.
-//   - If a turn doesn't help, the calls are split up. One that still loses frees its keys, and races alone.
+//   - If a claim doesn't help, the calls are split up. One that still loses frees its keys, and races alone.
 //
 // Set the fields before the first call. A Joiner is safe for concurrent use.
 type Joiner[Key comparable, Call any] struct {

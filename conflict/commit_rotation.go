@@ -13,8 +13,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
-// Busy group committers that don't share versions write one version each, in turn. Package pacing explains why, and
-// decides who is next. Safety doesn't depend on it.
+// Busy group committers write one version each, in turn, if they don't share versions or keep changing the same rows.
+// Package pacing explains why, and decides who is next. Safety doesn't depend on it.
 
 // turnKey is the member of commitInfo that has a [pacing.Signature].
 const turnKey = "deltaskip.turn"

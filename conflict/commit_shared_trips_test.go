@@ -130,7 +130,7 @@ func (m oneFileTable) knownTo(g *GroupCommitter, txn *Transaction) *Transaction 
 	return txn
 }
 
-func TestWritingVectorsCountsAsTheGapBetweenVersions(t *testing.T) {
+func TestACollectorWritesItsOwnOffersAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newOneFileTable(t, sharesVersions)
 		txns := []*Transaction{m.marking(0), m.marking(1), m.marking(2), readTxn(t, m.store, add("a", statsOfID(-1)))}
@@ -141,8 +141,8 @@ func TestWritingVectorsCountsAsTheGapBetweenVersions(t *testing.T) {
 		if trips := tripsOfOffer(t, g, txns[2]); trips != 2 {
 			t.Errorf("%v round trips, want one each for the vectors and the commit", trips)
 		}
-		if trips := tripsOfOffer(t, g, txns[3]); trips != 1.75 {
-			t.Errorf("%v round trips for an append, want the gap and the commit", trips)
+		if trips := tripsOfOffer(t, g, txns[3]); trips != 1 {
+			t.Errorf("%v round trips for an append, want only the commit", trips)
 		}
 	})
 }

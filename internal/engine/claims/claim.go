@@ -237,7 +237,7 @@ func (c *Claim) enterWindow() (left time.Duration, withdrawn <-chan struct{}) {
 	return c.tenure.EnterWindow(c.line.clock.Now()), c.withdrawn
 }
 
-// Waited records that the writer has waited for its turn, which doesn't count as time in which it was first.
+// Waited records that the writer has waited in line, which doesn't count as time in which it was first.
 func (c *Claim) Waited() {
 	c.line.mu.Lock()
 	defer c.line.mu.Unlock()

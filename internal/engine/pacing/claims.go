@@ -12,7 +12,7 @@ const (
 	// LookEvery is after how many commits a writer looks for claims, if it may be in somebody's way.
 	LookEvery = 8
 	// longRun is the same for an appender that knows of no rival, and leaves no gaps.
-	longRun = 4 * LookEvery
+	longRun = 64
 )
 
 // Overdue reports whether chance is unlikely to give the writer a version soon.

@@ -42,7 +42,7 @@ func (w *Writer) nextRacing(a *Attempts, v View, now time.Time) Step {
 		w.losingSince, a.losingSince = time.Time{}, time.Time{}
 	}
 	mayClaim := !a.claimed && !v.HasClaim && !v.InDoubt
-	overdue := w.overdue(a, now.Add(v.Lead))
+	overdue := w.overdue(a, now.Add(v.Lead)) // by the time that it can write
 	switch {
 	case w.prefersOffer(a, v, now):
 		return Step{Act: Offer}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Busy writers that don't share versions write one version each, in turn.
+// Busy writers write one version each, in turn, if they don't share versions or keep changing the same rows.
 //
 // Behind a load balancer, a run of versions doesn't pay. The callers move to the writers that wait, so the winner
 // commits ever smaller groups, and each of these makes the losers start over. Such a writer signs its versions, and

@@ -35,7 +35,7 @@ type Tenure struct {
 // Raised records that the claim is made.
 func (t *Tenure) Raised(now time.Time) { t.first = now }
 
-// Waited records that the writer has waited for its turn.
+// Waited records that the writer has waited in line.
 func (t *Tenure) Waited(now time.Time) {
 	t.first = now
 	t.losses = 0

@@ -27,7 +27,7 @@ type Writer struct {
 
 	wonAt       time.Time // when it last got a version of its own
 	neededClaim bool      // for that version
-	run         int       // versions since it has lost a race, or left a gap of half a turn
+	run         int       // versions since it has lost a race, or left a gap of busyTrips
 	alone       int       // versions since it has lost a race, or collected offers
 
 	metAt       time.Time // when it last lost a race, or collected offers

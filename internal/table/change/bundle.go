@@ -30,7 +30,7 @@ const (
 //	write     the net effect of all members, and commit it with all their reads    (tx_effect.go)
 //
 // These steps are [bundle.attempt]. If the commit loses, [execution.run] repeats them by its [retry.Policy], which
-// makes a claim after the second loss. If the bundle keeps losing, it goes on without the cause (bundle_lost.go).
+// makes a claim by the second loss. If the bundle keeps losing, it goes on without the cause (bundle_lost.go).
 type bundle struct {
 	*Transactor
 	calls []*call

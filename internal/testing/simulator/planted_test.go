@@ -27,7 +27,7 @@ type bug struct {
 var bugs = []bug{
 	{
 		name: "a writer that has read of a pause doesn't look for it", mode: "stats",
-		file: "internal/engine/pacing/next.go", old: "case c.Suspected:", new: "case false:",
+		file: "internal/engine/pacing/claims.go", old: "case c.Suspected:", new: "case false:",
 	},
 	{
 		name: "files that a winner adds are not looked at", mode: "stats", file: "conflict/check_files.go",
