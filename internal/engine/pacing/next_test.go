@@ -116,3 +116,20 @@ func TestAnIntervalEndsEvenIfItsWritersClockIsAhead(t *testing.T) {
 		t.Errorf("%v are left, and then %v", first, later)
 	}
 }
+
+func TestClashesOnlyStopTheOffersThatTurnsCanReplace(t *testing.T) {
+	for v, want := range map[View]Act{
+		{}:            Write,
+		{Blind: true}: Offer,
+		{Interval: Interval{Length: time.Second}}: Offer,
+	} {
+		w := newWriter()
+		w.SawClash(noon)
+		w.SawClash(noon)
+		v.Stage = Checked
+		v.MayOffer, v.Collector = true, true
+		if got := w.Next(&Attempts{}, v, noon); got.Act != want {
+			t.Errorf("%+v: %+v, want act %d", v, got, want)
+		}
+	}
+}

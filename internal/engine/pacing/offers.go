@@ -66,7 +66,9 @@ func (w *Writer) clashing(now time.Time) bool { return lately(w.clashes.repeated
 // prefersOffer reports whether an offer is likely to be faster than racing.
 func (w *Writer) prefersOffer(a *Attempts, v View, now time.Time) bool {
 	switch {
-	case !v.MayOffer, w.clashing(now) && !v.Blind:
+	case !v.MayOffer:
+		return false
+	case w.clashing(now) && !v.Blind && v.Interval.Length == 0: // an interval may outlast a turn
 		return false
 	case a.spent(now): // it would end at once, with an unknown outcome
 		return false
