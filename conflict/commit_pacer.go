@@ -10,7 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
-// A pacer asks the committer's [pacing.Writer] for the steps of some work, and carries out those that write no version.
+// A pacer asks the committer's [pacing.Writer] for the steps of some work, and carries out its waits and claims.
 // The work is a unit, a collector, or calls that are gathering. Safety doesn't depend on it. One goroutine uses it.
 type pacer struct {
 	pacing.Attempts
@@ -85,7 +85,11 @@ func (p *pacer) endClaim() {
 // view returns what the committer knows before a version.
 func (c *Committer) view(stage pacing.Stage, interval pacing.Interval) pacing.View {
 	run, local := c.sharing.localCollector()
-	ownTransaction := stage != pacing.Collecting || c.sharing.hasOwnOffers()
+	ownTransaction := true
+	if stage == pacing.Collecting {
+		own, _ := c.sharing.ownOffers()
+		ownTransaction = len(own) > 0
+	}
 	return pacing.View{
 		Stage:     stage,
 		Claims:    c.line.ForVersion(ownTransaction),

@@ -132,12 +132,6 @@ func (s *sharing) ownOffers() (offers []*ownOffer, closed bool) {
 	return slices.Clone(s.waiting), s.closed
 }
 
-func (s *sharing) hasOwnOffers() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.waiting) > 0
-}
-
 // localCollector returns the running collector and a copy of its state. Both are empty if there is none.
 func (s *sharing) localCollector() (*collectorRun, collectorRun) {
 	s.mu.Lock()
@@ -249,7 +243,7 @@ func (u *unit) markCollecting(t *candidate) bool {
 	}
 	t.info.Set(collectingKey, nil) // of an earlier attempt
 	earlier := u.c.tail.commit(t.next - 2)
-	if earlier == nil || u.c.Head() == nil ||
+	if u.pacer.Count == 0 || earlier == nil || u.c.Head() == nil ||
 		!u.c.writer.ExpectsStorm(&u.pacer.Attempts, InfoOf(earlier).Timestamp, u.c.o.Clock.Now()) {
 		return false
 	}

@@ -23,7 +23,7 @@ func (w *Writer) Next(a *Attempts, v View, now time.Time) Step {
 	return w.nextRacing(a, v, now)
 }
 
-// nextGathering keeps calls from becoming a group that would only wait. So the group gets those that arrive meanwhile.
+// nextGathering delays a group until its version is due, so that later calls can still join the group.
 func (w *Writer) nextGathering(a *Attempts, v View, now time.Time) Step {
 	alone := !v.Collector && !lately(w.metAt, now)
 	if s := w.yield(a, v, now); s.For == ForInterval && alone {
@@ -38,7 +38,7 @@ func (w *Writer) nextGathering(a *Attempts, v View, now time.Time) Step {
 // nextRacing is for a transaction that isn't offered.
 func (w *Writer) nextRacing(a *Attempts, v View, now time.Time) Step {
 	held := w.yield(a, v, now)
-	if held.excused() { // nobody can win meanwhile
+	if held.excused() { // a pause or an interval doesn't count as losing
 		w.losingSince, a.losingSince = time.Time{}, time.Time{}
 	}
 	mayClaim := !a.claimed && !v.HasClaim && !v.InDoubt

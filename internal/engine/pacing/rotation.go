@@ -62,7 +62,7 @@ func (w *Writer) Saw(s Signature, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := &w.turns
-	if own := r.place(w.name); own < 0 || r.place(s.Writer) <= own { // a version from behind extends nobody's turn
+	if own := r.place(w.name); own < 0 || r.place(s.Writer) <= own { // later signers don't extend the wait
 		r.movedAt = now
 	}
 	r.order = slices.DeleteFunc(r.order, func(o signer) bool { return o.name == s.Writer || !lately(o.seen, now) })
@@ -75,7 +75,7 @@ func (w *Writer) Saw(s Signature, now time.Time) {
 }
 
 // turnLeft records that calls want a version, and returns how long they still wait for the next turn of another writer.
-// If that turn is missed, the writer forgets all who were ahead of it. Those that are only late sign again.
+// If that turn is missed, the writer forgets all signers ahead of it. A late signer returns with its next version.
 func (w *Writer) turnLeft(now time.Time) time.Duration {
 	r := &w.turns
 	turn := w.timeout(turnTrips)
