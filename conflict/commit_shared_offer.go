@@ -18,6 +18,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/govalue"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -287,12 +288,9 @@ func (f *offeredTxn) encode(inGroup bool) ([]byte, error) {
 	if inGroup {
 		header.Bytes = len(commit)
 	}
-	line, err := json.Marshal(header)
+	line, err := govalue.JSON(header) // if bytes were replaced, the collector would check something else
 	if err != nil {
-		return nil, err
-	}
-	if bytes.Contains(line, []byte(`\ufffd`)) { // JSON has replaced bytes, so the collector would check something else
-		return nil, errors.New("what the transaction read isn't described in UTF-8")
+		return nil, fmt.Errorf("describing what the transaction read: %w", err)
 	}
 	return slices.Concat(line, []byte{'\n'}, commit), nil
 }

@@ -203,6 +203,10 @@ func TestStructsFitOtherTypesExactly(t *testing.T) {
 		{stored(t, map[string]int{"1": 1, "1.0": 2}, "map<decimal(3,1),int>"), "!key"},
 		{stored(t, address{City: `\ufffd`}, "variant"), `{"City":"\\ufffd","Zip":null}`},
 		{stored(t, address{City: "\xff"}, "variant"), "!UTF-8"},
+		{stored[any](t, map[string]int{"\xff": 1}, "map<string,int>"), "!UTF-8"},
+		{stored[any](t, "\uFFFD", "string"), "\"\uFFFD\""},
+		{stored(t, []json.RawMessage{[]byte(`"\ufffd"`)}, "variant"), "[\"\uFFFD\"]"},
+		{stored(t, []json.RawMessage{[]byte("\"\xff\"")}, "variant"), "!UTF-8"},
 
 		{loaded[int8](t, "127", "bigint"), "127"},
 		{loaded[int8](t, "128", "bigint"), "!row 0, column v: int8 can't hold 128"},

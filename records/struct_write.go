@@ -1,10 +1,8 @@
 package records
 
 import (
-	"bytes"
 	"cmp"
 	"database/sql/driver"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -293,13 +291,9 @@ func (w *rowWriter) json(g *goType, c *rowbuild.Column, v reflect.Value) *rowbui
 	} else if g.holdsJSON() {
 		return w.AppendJSON(c, bytesIn(v))
 	}
-	text, err := json.Marshal(v.Addr().Interface())
+	text, err := govalue.JSON(v.Addr().Interface())
 	if err != nil {
 		return rowbuild.Faultf("%v", err)
-	}
-	// Package json writes this escape for invalid bytes, and for nothing else.
-	if bytes.Contains(bytes.ReplaceAll(text, []byte(`\\`), nil), []byte(`\ufffd`)) {
-		return rowbuild.Faultf("a string in the value is not valid UTF-8")
 	}
 	return w.AppendJSON(c, text)
 }
