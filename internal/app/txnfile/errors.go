@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -22,11 +23,7 @@ func Explain(err error) error {
 	if !ok {
 		return err
 	}
-	err = fmt.Errorf("expected %s, found a JSON %s", inWords(wrong.Type), wrong.Value)
-	if wrong.Field != "" {
-		return fmt.Errorf("%s: %w", wrong.Field, err)
-	}
-	return err
+	return fmt.Errorf("expected %s, found a JSON %s", inWords(wrong.Type), wrong.Value)
 }
 
 // inWords describes the JSON values that a type takes.
@@ -49,8 +46,8 @@ type source []byte
 
 // undecodable returns the error for a text that package json has rejected.
 func (s source) undecodable(err error) error {
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return s.errorIn(wrong.Field, Explain(err))
+	if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return s.wrongType(err)
 	}
 	offset := int64(len(bytes.TrimRight(s, whiteSpace)))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -61,6 +58,24 @@ func (s source) undecodable(err error) error {
 		err = fmt.Errorf("in or after %.100q: %w", places[len(places)-1].name, err)
 	}
 	return s.errorAt(offset, err)
+}
+
+// wrongType returns the error for the first member whose value has a wrong type. It decodes each member alone, because
+// releases of Go differ in whether and how their errors name the field.
+func (s source) wrongType(err error) error {
+	for _, p := range s.places() {
+		i := slices.IndexFunc(members, func(name string) bool { return strings.EqualFold(name, p.name) })
+		if i < 0 {
+			continue
+		}
+		var value json.RawMessage
+		_ = json.NewDecoder(bytes.NewReader(s[s.nextValue(p.offset):])).Decode(&value) // the syntax is right
+		alone := fmt.Appendf(nil, `{"%s":%s}`, members[i], value)
+		if err := json.Unmarshal(alone, new(file)); err != nil {
+			return s.errorAt(p.offset, fmt.Errorf("%s: %w", members[i], Explain(err)))
+		}
+	}
+	return s.errorAt(s.nextValue(0), Explain(err)) // the text is not an object
 }
 
 // errorIn returns an error at the place with a name, or else at the start of the object.

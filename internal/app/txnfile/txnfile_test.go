@@ -78,6 +78,8 @@ func TestErrorsNameTheLineAndTheField(t *testing.T) {
 		start + "\"actions\": []}\nx":    "line 5: unexpected text",
 
 		start + `"actions": [{"txn":{"appId":"a","version":1}},` + "\n" + `{"add":7}]}`: "line 5: actions[1]: ",
+
+		start + `"readFiles": [],` + "\n" + `"READFILES" : ["a", 1]}`: "line 5: readFiles: expected a text",
 	} {
 		_, err := Parse([]byte(text))
 		if !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), want) {

@@ -11,7 +11,7 @@
 // and [Array] (jsonscan.go) call them for everybody else, and return errors with a reason.
 //
 // Documents that are decoded as a whole, such as schemas, are read by goccy/go-json. Package txnfile uses
-// encoding/json, whose errors name the field that a user got wrong.
+// encoding/json, whose errors say which type of value a user should have written.
 //
 // Invariants:
 //  1. It accepts exactly the texts of RFC 8259, with two restrictions: nesting is limited to [MaxDepth], and strings
