@@ -11,7 +11,8 @@
 // writer fails. Neither waits, and the clocks of the two need not agree. Only writers whose files are in danger post
 // notices. Other engines and earlier releases ignore them.
 //
-// A notice is the file KIND-UUID in [Dir]. It has a line for each name, quoted as in Go.
+// A notice is the file KIND-UUID in [Dir]. It has a line for each name, quoted as in Go 1.26. Earlier releases
+// quote as their own Go does, so readers compare the names and not the lines.
 package notice
 
 import (
@@ -28,6 +29,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -78,7 +80,8 @@ func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) 
 
 func textOf(files []string) (text []byte) {
 	for _, file := range files {
-		text = append(strconv.AppendQuote(text, file), '\n')
+		text = append(text, unicode15.Quote(file)...)
+		text = append(text, '\n')
 	}
 	return text
 }
@@ -116,13 +119,15 @@ func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error
 				return err
 			}
 			for line := range strings.SplitSeq(string(text), "\n") {
-				posted[line] = true
+				if file, err := strconv.Unquote(line); err == nil {
+					posted[file] = true
+				}
 			}
 		}
 	}
 	n.Contested = map[string]bool{}
 	for _, file := range files {
-		if posted[strconv.Quote(file)] {
+		if posted[file] {
 			n.Contested[file] = true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -153,7 +154,11 @@ func orderName(columns []*schema.Column) string {
 	const encoding = 1
 	text := fmt.Sprint(encoding)
 	for _, c := range columns {
-		text += fmt.Sprintf(" %q", c.Physical)
+		var path []string
+		for _, name := range c.Physical {
+			path = append(path, unicode15.Quote(name))
+		}
+		text += " [" + strings.Join(path, " ") + "]"
 		switch c.Type.Kind {
 		case schema.Byte, schema.Short, schema.Integer, schema.Long:
 		default:

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // TestKeysHaveTheOrderOfTheirValues takes ascending values of each type, as the first and as the last column of a key.
@@ -147,5 +148,16 @@ func TestPlanSorted(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
 		}
+	}
+}
+
+// The name is stored. Two programs that disagree about it sort each other's files again and again.
+func TestOrderNameIsTheSameWithEveryGo(t *testing.T) {
+	columns := []*schema.Column{
+		{Physical: []string{"é", "\u20C1"}, Type: schema.Type{Kind: schema.String}},
+		{Physical: []string{"id"}, Type: schema.Type{Kind: schema.Long}},
+	}
+	if got := orderName(columns); got != "cd5bcd2f" {
+		t.Errorf("got %s", got)
 	}
 }

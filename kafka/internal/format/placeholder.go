@@ -5,10 +5,11 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
 
 	"github.com/google/uuid"
 	"github.com/tidwall/gjson"
+
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // placeholders has the forms that Debezium's placeholder takes in columns of each type. A form is the text of a string,
@@ -23,7 +24,7 @@ func newPlaceholders(text string) placeholders {
 		return placeholders{}
 	}
 	forms := map[string]bool{
-		fmt.Sprintf("{%q:%[1]q}", text): true, // a map in a string
+		operation.JSON(map[string]string{text: text}): true, // a map in a string
 	}
 	var numbers []int8
 	for _, b := range []byte(text) {
