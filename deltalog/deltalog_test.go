@@ -524,7 +524,7 @@ func TestTimesInTheFutureAreErrors(t *testing.T) {
 		newest := millis(tt.newest)
 		if !at.Time.Equal(tt.asks) || !at.Newest.Equal(newest) ||
 			!strings.Contains(err.Error(), newest.UTC().Format(time.RFC3339Nano)) ||
-			!strings.Contains(err.Error(), tt.asks.Format(time.RFC3339Nano)) {
+			!strings.Contains(err.Error(), tt.asks.UTC().Format(time.RFC3339Nano)) {
 			t.Errorf("%s: %v lacks an instant", tt.name, err)
 		}
 	}

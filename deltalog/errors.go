@@ -103,7 +103,7 @@ type TimeError struct {
 }
 
 func (e *TimeError) Error() string {
-	at := e.Time.Format(time.RFC3339Nano)
+	at := e.Time.UTC().Format(time.RFC3339Nano)
 	if !e.Newest.IsZero() {
 		return fmt.Sprintf("deltalog: %s is in the future, so the table's version then is unknown: the newest is of %s",
 			at, e.Newest.UTC().Format(time.RFC3339Nano))

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"fmt"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,14 +31,29 @@ package builds reproducible.`,
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
-			header := &doc.GenManHeader{Title: "DELTASKIP", Section: "1", Source: "deltaskip", Manual: "deltaskip"}
-			if os.Getenv("SOURCE_DATE_EPOCH") == "" { // the library reads it
-				now := time.Now().UTC()
-				header.Date = &now
+			date, err := manualDate()
+			if err != nil {
+				return err
+			}
+			header := &doc.GenManHeader{
+				Title: "DELTASKIP", Section: "1", Source: "deltaskip", Manual: "deltaskip", Date: &date,
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true
 			return doc.GenManTree(root, header, args[0])
 		},
 	}
+}
+
+// manualDate returns the date of the pages in UTC. Package doc would show SOURCE_DATE_EPOCH in the machine's zone.
+func manualDate() (time.Time, error) {
+	epoch := os.Getenv("SOURCE_DATE_EPOCH")
+	if epoch == "" {
+		return time.Now().UTC(), nil
+	}
+	seconds, err := strconv.ParseInt(epoch, 10, 64)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH is %q: set it to a number of seconds since 1970", epoch)
+	}
+	return time.Unix(seconds, 0).UTC(), nil
 }

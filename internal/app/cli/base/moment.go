@@ -48,5 +48,5 @@ func ParseTime(flag, text string, zone *time.Location) (time.Time, error) {
 		return time.Time{}, Usagef("%s %q: give a time such as '2026-01-31 12:00:00' or 2026-01-31T12:00:00Z",
 			flag, text)
 	}
-	return time.UnixMicro(v.I), nil
+	return time.UnixMicro(v.I).UTC(), nil
 }
