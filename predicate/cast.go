@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
+	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -358,9 +359,12 @@ func toDecimal(v Value, to schema.Type) (Value, error) {
 	return out, nil
 }
 
-// hasOtherDigits reports whether s has digits beyond ASCII. Java reads such digits as numbers.
+// hasOtherDigits reports whether s has digits beyond ASCII. Java reads such digits as numbers. The digits
+// that came after Unicode 15 take two of its chars, so it reads none of them.
 func hasOtherDigits(s string) bool {
-	return strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf && unicode.IsDigit(r) })
+	return strings.ContainsFunc(s, func(r rune) bool {
+		return r >= utf8.RuneSelf && unicode.IsDigit(r) && unicode15.Has(r)
+	})
 }
 
 // parseDecimal parses a number like java.math.BigDecimal: digits with an optional sign, point and exponent. The result
@@ -483,17 +487,17 @@ func castToDatetime(v Value, to schema.Type, env *Env) (lo, hi Value, err error)
 	switch from {
 	case schema.String:
 		ok := false
-		switch to.Kind {
-		case schema.Date:
+		if to.Kind == schema.Date {
 			local, ok = parseDate(v.S)
-		case schema.Timestamp:
-			if local, zone, ok = readTimestamp(v.S, zone); !ok && isTimeAlone(v.S) {
-				return lo, hi, &UnsupportedError{Reason: "a time without a date is of the day of evaluation"}
-			}
-		case schema.TimestampNTZ:
-			local, ok = parseTimestampNTZ(v.S)
+		} else {
+			local, zone, ok, err = readTimestamp(v.S, zone)
 		}
-		if !ok {
+		switch {
+		case err != nil:
+			return lo, hi, &UnsupportedError{Reason: err.Error()}
+		case !ok && instant && isTimeAlone(v.S):
+			return lo, hi, &UnsupportedError{Reason: "a time without a date is of the day of evaluation"}
+		case !ok:
 			return lo, hi, castInvalid(v, to)
 		}
 	case schema.Date:

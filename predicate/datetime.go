@@ -1,10 +1,10 @@
 package predicate
 
 import (
+	"errors"
 	"math"
 	"math/bits"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
@@ -244,71 +244,49 @@ func (w wallClock) micros() (int64, bool) {
 	return mulAdd(w.days, microsPerDay, w.time)
 }
 
-// readTimestamp parses a wall clock time and its zone. If the text has no zone, it returns the given one.
-func readTimestamp(s string, zone *time.Location) (local int64, _ *time.Location, ok bool) {
+// readTimestamp parses a wall clock time and its zone. If the text has no zone, it returns the given one. ok and err
+// are as in [parseZone].
+func readTimestamp(s string, zone *time.Location) (local int64, _ *time.Location, ok bool, err error) {
 	w, ok := parseWallClock(s)
 	if !ok || w.timeOnly {
-		return 0, nil, false
+		return 0, nil, false, nil
 	}
 	if w.zone != "" {
-		if zone, ok = parseZone(w.zone); !ok {
-			return 0, nil, false
+		if zone, ok, err = parseZone(w.zone); !ok {
+			return 0, nil, false, err
 		}
 	}
 	local, ok = w.micros()
-	return local, zone, ok
-}
-
-// parseTimestampNTZ parses a wall clock time. A time zone in the text must be valid, and is ignored.
-func parseTimestampNTZ(s string) (micros int64, ok bool) {
-	w, ok := parseWallClock(s)
-	if !ok || w.timeOnly {
-		return 0, false
-	}
-	if w.zone != "" {
-		if _, ok := parseZone(w.zone); !ok {
-			return 0, false
-		}
-	}
-	return w.micros()
+	return local, zone, ok, nil
 }
 
 // parseZone parses a time zone like Spark's getZoneId: Z, +h[:mm[:ss]], UTC+1, GMT-01:30, Europe/Paris.
-func parseZone(s string) (*time.Location, bool) {
+//
+// If ok is false without an error, Spark rejects the text, too. An error says that the zone can't be loaded, although
+// Spark may know it. That must not become an [*EvalError] of an expression, which try_cast would turn into NULL.
+func parseZone(s string) (zone *time.Location, ok bool, err error) {
 	for _, prefix := range []string{"UTC", "GMT", "UT"} {
 		if rest, ok := strings.CutPrefix(s, prefix); ok && (rest == "" || rest[0] == '+' || rest[0] == '-') {
 			s = rest
 			break
 		}
 	}
-	switch {
-	case s == "" || s == "Z":
-		return time.UTC, true
-	case s[0] == '+' || s[0] == '-':
-		return parseOffset(s)
-	}
-	if s == "Local" {
-		return nil, false // in Go, this is the time zone of the machine
-	}
 	if id, ok := shortZones[s]; ok {
 		s = id
-		if s[0] == '-' {
-			return parseOffset(s)
-		}
 	}
-	if zone, ok := loadedZones.Load(s); ok {
-		return zone.(*time.Location), true
+	switch {
+	case s == "" || s == "Z":
+		return time.UTC, true, nil
+	case s[0] == '+' || s[0] == '-':
+		zone, ok = parseOffset(s)
+		return zone, ok, nil
 	}
-	zone, err := time.LoadLocation(s)
-	if err != nil {
-		return nil, false
+	zone, err = civil.LoadZone(s)
+	if errors.Is(err, civil.ErrNoZone) {
+		return nil, false, nil
 	}
-	loadedZones.Store(s, zone)
-	return zone, true
+	return zone, err == nil, err
 }
-
-// loadedZones caches time zones by name. It needs no limit, because there are only a few hundred.
-var loadedZones sync.Map
 
 // shortZones are the abbreviations that Java supports (java.time.ZoneId.SHORT_IDS).
 var shortZones = map[string]string{

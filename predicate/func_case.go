@@ -2,17 +2,18 @@ package predicate
 
 import (
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
+
+	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 )
 
 // Spark converts the letter case of whole strings by the rules of ICU: ß becomes SS, and a final Σ becomes ς. Spark 4.1
-// has Unicode 16, and the library used here has Unicode 15. Nearly all newer characters, such as emoji, have no case
-// and stay as they are. A newer character matters in two ways only: it has another case, or it decides whether a Σ is
-// final.
+// has Unicode 16. The library used here has Unicode 15 or later, depending on the release of Go, so only its rules for
+// the characters of Unicode 15 count. Nearly all newer characters, such as emoji, have no case and stay as they are. A
+// newer character matters in two ways only: it has another case, or it decides whether a Σ is final.
 
 // casePairs are consecutive capital letters and their small letters.
 type casePairs struct{ capital, small, n rune }
@@ -61,7 +62,7 @@ func lower(s string) (string, error) {
 	return mapCase(s, cases.Lower(language.Und), smallIn)
 }
 
-// mapCase converts a string with the library, and then converts the letters that the library lacks.
+// mapCase converts a string with the library, and then converts the letters that the library may lack.
 func mapCase(s string, library cases.Caser, convert func([]casePairs, rune) rune) (string, error) {
 	if strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf && convert(pairs17, r) != r }) {
 		return "", errCase
@@ -86,7 +87,7 @@ func unknownBesideSigma(r rune) bool {
 	case r >= firstEmoji && r <= lastIdeograph: // all that were added here end a word
 		return false
 	}
-	return unicode.Is(unicode.Cn, r)
+	return !unicode15.Has(r)
 }
 
 // initcap converts the first character of each word to title case and the others to lower case. Only a space ends a

@@ -2,6 +2,8 @@ package predicate
 
 import (
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"testing"
 )
 
@@ -30,5 +32,21 @@ func TestCaseOfNewCharacters(t *testing.T) {
 		check(upper, tt.upper)
 		check(lower, tt.lower)
 		check(initcap, tt.initcap)
+	}
+}
+
+// The checksum is that of Go 1.26. If a later Go changes it, list its new letters like pairs17.
+func TestCharactersAreTheSameWithEveryGo(t *testing.T) {
+	const firstIdeograph = 0x20000 // the planes from here on have neither case nor digits
+	sum := crc32.NewIEEE()
+	for r := range rune(firstIdeograph) {
+		c := string(r)
+		capital, _ := upper(c) // empty if unsupported
+		small, _ := initcap(c + c)
+		besideSigma, _ := lower("aΣ" + c + " aΣ" + c + "a")
+		fmt.Fprintln(sum, capital, small, besideSigma, hasOtherDigits(c), wordLength(c))
+	}
+	if got := sum.Sum32(); got != 0x4dfb8ba6 {
+		t.Errorf("checksum %#x", got)
 	}
 }

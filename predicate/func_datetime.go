@@ -180,22 +180,22 @@ var datetimeFunctions = []Function{
 	// Time zones.
 	{Name: "from_utc_timestamp", named: true, NullIn: true, Resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
-			zone, err := ParseZone(a[1].S)
+			zone, err := zoneArgument(a[1].S)
 			return Value{Type: t, I: localMicros(a[0].I, zone)}, err
 		}},
 	{Name: "to_utc_timestamp", named: true, NullIn: true, Resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
-			zone, err := ParseZone(a[1].S)
+			zone, err := zoneArgument(a[1].S)
 			return Value{Type: t, I: instantMicros(a[0].I, zone)}, err
 		}},
 	{Name: "convert_timezone", named: true, NullIn: true, Zoned: true, Resolve: resolveConvertTimezone,
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			from, err := env.zone(), error(nil)
 			if len(a) == 3 {
-				from, err = ParseZone(a[0].S)
+				from, err = zoneArgument(a[0].S)
 				a = a[1:]
 			}
-			to, err2 := ParseZone(a[0].S)
+			to, err2 := zoneArgument(a[0].S)
 			return Value{Type: t, I: localMicros(instantMicros(a[1].I, from), to)}, errors.Join(err, err2)
 		}},
 
@@ -673,7 +673,7 @@ func timestampParts(result schema.Kind, optional int) resolveFunc {
 func makeTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 	zone, err := env.zone(), error(nil)
 	if len(a) > 6 {
-		if zone, err = ParseZone(a[6].S); err != nil {
+		if zone, err = zoneArgument(a[6].S); err != nil {
 			return Value{}, err
 		}
 	}
@@ -772,7 +772,19 @@ func unixTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 // ParseZone parses a time zone as Spark does, both for the session and in functions: Europe/Paris, +05:30, GMT-1, Z. An
 // error is an [*EvalError].
 func ParseZone(name string) (*time.Location, error) {
-	zone, ok := parseZone(name)
+	zone, err := zoneArgument(name)
+	if unloaded, ok := errors.AsType[*UnsupportedError](err); ok {
+		return nil, &EvalError{Class: "INVALID_TIMEZONE", Message: unloaded.Reason}
+	}
+	return zone, err
+}
+
+// zoneArgument is like [ParseZone], but returns an [*UnsupportedError] for a zone that only Spark may know.
+func zoneArgument(name string) (*time.Location, error) {
+	zone, ok, err := parseZone(name)
+	if err != nil {
+		return nil, &UnsupportedError{Reason: err.Error()}
+	}
 	if !ok || name == "" {
 		return nil, &EvalError{Class: "INVALID_TIMEZONE", Message: "there is no time zone " + name}
 	}

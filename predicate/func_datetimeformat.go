@@ -330,7 +330,7 @@ func parseByFormat(s string, items []formatItem, zone *time.Location) (local int
 				return fail()
 			}
 			var ok bool
-			if zone, ok = parseZone(strings.ToUpper(rest[:n])); !ok {
+			if zone, ok, _ = parseZone(strings.ToUpper(rest[:n])); !ok { // an offset needs no loading
 				return fail()
 			}
 			rest = rest[n:]

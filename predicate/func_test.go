@@ -385,8 +385,8 @@ func TestTimestampDiffCountsMonthsOfWholeDays(t *testing.T) {
 		{"2023-03-01 09:00", "2023-02-01 10:00", 0},
 		{"-200000-01-01", "200000-01-01", 4_800_000},
 	} {
-		from, _ := parseTimestampNTZ(tt.from)
-		to, _ := parseTimestampNTZ(tt.to)
+		from, _, _, _ := readTimestamp(tt.from, nil)
+		to, _, _, _ := readTimestamp(tt.to, nil)
 		args := []Value{StringOf("MONTH"), IntOf(schema.Timestamp, from), IntOf(schema.Timestamp, to)}
 		if got, err := timestampDiff(nil, args, longType); err != nil || got.I != tt.want {
 			t.Errorf("from %s to %s: got %d, %v, want %d", tt.from, tt.to, got.I, err, tt.want)

@@ -8,6 +8,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 )
 
 // A SyntaxError gives the place and the reason of an error in a SQL text.
@@ -243,7 +245,7 @@ func numberLength(text string) int {
 // wordLength returns the length of the unquoted name at the start of text.
 func wordLength(text string) int {
 	for i, r := range text {
-		if r != '_' && !('0' <= r && r <= '9') && !unicode.IsLetter(r) {
+		if r != '_' && !('0' <= r && r <= '9') && !unicode15.MayBeLetter(r) {
 			return i
 		}
 	}

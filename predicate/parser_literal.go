@@ -133,15 +133,23 @@ func (p *parser) typedLiteral(name string) (Expr, error) {
 			return &Literal{Value: IntOf(schema.Date, days)}, nil
 		}
 	case "TIMESTAMP", "TIMESTAMP_LTZ":
+		_, _, ok, err := readTimestamp(text, nil)
+		if err != nil {
+			return nil, p.fail("INVALID_TYPED_LITERAL", at, "%v", err)
+		}
 		// Without a zone, the instant depends on the session time zone, which is known only during binding.
-		if _, _, ok := readTimestamp(text, nil); ok || isSpecialDatetime(text) || isTimeAlone(text) {
+		if ok || isSpecialDatetime(text) || isTimeAlone(text) {
 			return &Cast{X: literal, To: schema.Type{Kind: schema.Timestamp}}, nil
 		}
 	case "TIMESTAMP_NTZ":
 		if isSpecialDatetime(text) {
 			return &Cast{X: literal, To: schema.Type{Kind: schema.TimestampNTZ}}, nil
 		}
-		if micros, ok := parseTimestampNTZ(text); ok { // ignores the zone
+		micros, _, ok, err := readTimestamp(text, nil) // the zone must be valid, and is ignored
+		if err != nil {
+			return nil, p.fail("INVALID_TYPED_LITERAL", at, "%v", err)
+		}
+		if ok {
 			return &Literal{Value: IntOf(schema.TimestampNTZ, micros)}, nil
 		}
 	case "X":

@@ -176,29 +176,33 @@ func (f *Function) readsZone(args []Value, result schema.Type) bool {
 		slices.ContainsFunc(args, func(a Value) bool { return a.Type.Kind == schema.Timestamp }))
 }
 
-// namesZone reports whether an argument is the name of a time zone for which time zone databases disagree.
-func (f *Function) namesZone(args []Value) bool {
-	return f.named && slices.ContainsFunc(args, func(a Value) bool {
-		if a.Null || a.Type.Kind != schema.String {
-			return false
+// disputedZones returns the time zones that the arguments name, and for which time zone databases disagree.
+func (f *Function) disputedZones(args []Value) (zones []*time.Location) {
+	for _, a := range args {
+		if !f.named || a.Null || a.Type.Kind != schema.String {
+			continue
 		}
-		zone, ok := parseZone(a.S)
-		return ok && civil.Disputed(zone)
-	})
+		zone, ok, _ := parseZone(a.S) // evaluating the function reports the error
+		if ok && civil.Disputed(zone) {
+			zones = append(zones, zone)
+		}
+	}
+	return zones
 }
 
-// ofOldTimes reports whether a value is a time for which time zone databases disagree. Values of type long are times,
+// ofOldTimes reports whether a value is a time at which databases disagree about a zone. Values of type long are times,
 // in seconds, only in the functions for Unix time.
-func (f *Function) ofOldTimes(v Value) bool {
+func (f *Function) ofOldTimes(v Value, zone *time.Location) bool {
 	switch k := v.Type.Kind; {
 	case v.Null:
 		return false
 	case k == schema.Timestamp || k == schema.TimestampNTZ:
-		return !civil.Agreed(civil.FloorDiv(v.I, microsPerSecond))
+		return !knows(zone, v.I)
 	case k == schema.Date:
-		return !civil.Agreed(v.I * secondsPerDay)
+		return !civil.Known(zone, v.I*secondsPerDay)
 	}
-	return v.Type.Kind == schema.Long && (f.Name == "unix_timestamp" || f.Name == "from_unixtime") && !civil.Agreed(v.I)
+	inSeconds := v.Type.Kind == schema.Long && (f.Name == "unix_timestamp" || f.Name == "from_unixtime")
+	return inSeconds && !civil.Known(zone, v.I)
 }
 
 // between evaluates a function whose arguments have exact values. The result is between lo and hi.
@@ -218,15 +222,19 @@ func (f *Function) between(env *Env, args []Value, result schema.Type) (lo, hi V
 	}
 	zone := env.session()
 	reads := f.readsZone(args, result)
-	names := f.namesZone(args)
+	named := f.disputedZones(args)
 	if !reads || zone != nil && zone != civil.UnknownZone {
 		lo, err = f.Eval(env, args, result)
-		old := err == nil && (f.ofOldTimes(lo) || slices.ContainsFunc(args, f.ofOldTimes))
-		if !old || !names && (!reads || !civil.Disputed(zone)) {
+		inDoubt := func(zone *time.Location) bool {
+			old := func(v Value) bool { return f.ofOldTimes(v, zone) }
+			return old(lo) || slices.ContainsFunc(args, old)
+		}
+		doubtful := reads && inDoubt(zone) || slices.ContainsFunc(named, inDoubt)
+		if err != nil || !doubtful {
 			return lo, lo, err
 		}
 	}
-	if names || f.offset == offsetScrambles {
+	if len(named) > 0 || f.offset == offsetScrambles {
 		return Value{}, Value{}, errUnknownZone
 	}
 	return f.anyOffset(env, args, result)

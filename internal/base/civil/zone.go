@@ -20,7 +20,7 @@ func Known(zone *time.Location, second int64) bool {
 	if zone == nil || zone == UnknownZone {
 		return false
 	}
-	return zone == time.UTC || Agreed(second) || !Disputed(zone)
+	return zone == time.UTC || second >= agreedSince(zone)+secondsPerDay || !Disputed(zone)
 }
 
 // Fixed reports a known zone whose offset never changes.
@@ -35,13 +35,19 @@ func Fixed(zone *time.Location) bool {
 	return start.IsZero() && end.IsZero()
 }
 
-// Agreed reports whether zone databases agree on every zone for the day before and after a time, in seconds since 1970.
-func Agreed(second int64) bool {
-	const since = 315_532_800 // 1980-01-01
-	return second >= since+secondsPerDay
+// agreedSince returns the time from which databases agree on a disputed zone, in seconds since 1970.
+func agreedSince(zone *time.Location) int64 {
+	// Go's database has the histories of Athens and Lisbon under these names. That of Debian 12 doesn't.
+	switch zone.String() {
+	case "EET":
+		return 347_155_200 // 1981-01-01
+	case "WET":
+		return 852_076_800 // 1997-01-01
+	}
+	return 315_532_800 // 1980-01-01
 }
 
-// Disputed reports whether zone databases tell different histories of a zone, up to 1979.
+// Disputed reports whether zone databases tell different histories of a zone.
 func Disputed(zone *time.Location) bool {
 	region, place, ok := strings.Cut(zone.String(), "/")
 	if !ok {

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -45,7 +46,7 @@ func (f *File) oldCalendar() *oldCalendar {
 	}
 	c := &oldCalendar{zone: f.zone}
 	if name, _ := f.Metadata("org.apache.spark.timeZone"); name != "" {
-		c.zone, c.err = javaZone(name)
+		c.zone, c.err = predicate.ParseZone(name)
 	}
 	switch {
 	case c.err != nil:
@@ -60,15 +61,6 @@ func (f *File) oldCalendar() *oldCalendar {
 	}
 	f.calendar = c
 	return c
-}
-
-// javaZone finds a zone by a name such as America/New_York, +08:00 or GMT+08:00.
-func javaZone(name string) (*time.Location, error) {
-	if t, err := time.Parse("Z07:00", strings.TrimPrefix(strings.TrimPrefix(name, "GMT"), "UTC")); err == nil {
-		_, offset := t.Zone()
-		return time.FixedZone(name, offset), nil
-	}
-	return time.LoadLocation(name)
 }
 
 // convert is like [Convert], and changes old values to today's calendar.

@@ -106,6 +106,14 @@ func TestCoreIsLight(t *testing.T) {
 	}
 }
 
+// TestZonesAreEmbedded keeps time zones working in images that have none. Machines that run tests have them.
+func TestZonesAreEmbedded(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", module+"predicate").Output()
+	if err != nil || !strings.Contains(string(out), "time/tzdata") {
+		t.Errorf("predicate doesn't import time/tzdata: %v", err)
+	}
+}
+
 // TestNoGRPC keeps gRPC and protobuf out of programs that use the library. Arrow's package pqarrow would bring them.
 func TestNoGRPC(t *testing.T) {
 	for _, name := range []string{"", "conflict"} {

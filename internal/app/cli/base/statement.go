@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 )
 
 // A statement is what a whole SQL statement says about its reads of the target table.
@@ -49,7 +51,7 @@ func wordLength(text string) int {
 		n = len(text) - len(rest)
 	case first == '\'' || first == '"' || first == '`':
 		n = quotedLength(text)
-	case first == '_' || unicode.IsLetter(first):
+	case first == '_' || unicode15.MayBeLetter(first):
 		n = strings.IndexFunc(text, endsName)
 	}
 	if n < 0 {
@@ -58,7 +60,7 @@ func wordLength(text string) int {
 	return n
 }
 
-func endsName(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r) }
+func endsName(r rune) bool { return r != '_' && !unicode15.MayBeLetter(r) && !unicode.IsNumber(r) }
 
 // quotedLength returns the length of the string or the name in back quotes with which a text begins.
 func quotedLength(text string) int {

@@ -1,3 +1,0 @@
-package base
-
-import _ "time/tzdata" // Windows has no database of zones that Go can read
