@@ -3,15 +3,18 @@ package govalue
 import (
 	"bytes"
 	"encoding"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"reflect"
+	"strings"
 	"unicode/utf8"
 )
 
 var errNotUTF8 = errors.New("a string in the value is not valid UTF-8")
 
-// JSON is like [json.Marshal], but fails where that would replace invalid UTF-8 by U+FFFD.
+// JSON is like [json.Marshal], but fails where that would replace invalid UTF-8 by U+FFFD. It can't see a string
+// that exists only while a MarshalJSON method runs.
 func JSON(value any) ([]byte, error) {
 	text, err := json.Marshal(value)
 	if err != nil || !mayHaveReplacement(text) {
@@ -25,18 +28,18 @@ func JSON(value any) ([]byte, error) {
 	return text, nil
 }
 
-// mayHaveReplacement is true if JSON has U+FFFD in any of the spellings that JSON allows.
+// mayHaveReplacement is true if package json may have replaced bytes. Go 1.26 writes U+FFFD as an escape, and Go 1.27
+// as a character. The escape also counts after a backslash, because the tag option "string" quotes a text twice.
 func mayHaveReplacement(text []byte) bool {
-	return bytes.Contains(text, []byte("\uFFFD")) ||
-		bytes.Contains(text, []byte(`\uf`)) ||
-		bytes.Contains(text, []byte(`\uF`))
+	return bytes.Contains(text, []byte(`\ufffd`)) || bytes.Contains(text, []byte("\uFFFD"))
 }
 
 // An invalidSearch looks for invalid UTF-8 in the parts of a value that package json writes.
 type invalidSearch struct {
-	// everywhere is set within a value that writes its own JSON. It may write any field, and may write bytes as text.
-	everywhere bool
-	seen       map[reference]bool // parts that aren't written may have cycles
+	// ownJSON is the JSON of the enclosing value, if a method has written it. A method may write any field, and may
+	// write bytes as text.
+	ownJSON []byte
+	seen    map[reference]bool // parts that aren't written may have cycles
 }
 
 // A reference identifies a pointer, a map or a slice.
@@ -55,7 +58,7 @@ func (s invalidSearch) finds(v reflect.Value) bool {
 	case reflect.Pointer:
 		return s.firstVisit(v, 0) && s.finds(v.Elem())
 	}
-	if s.everywhere || !v.CanInterface() {
+	if s.ownJSON != nil || !v.CanInterface() {
 		return s.findsInParts(v)
 	}
 	receiver := v
@@ -86,7 +89,7 @@ func findsInMarshaler(v reflect.Value) bool {
 	}
 	// Most of these methods call json.Marshal, so the bytes have been replaced when they return.
 	text, _ := json.Marshal(value) // if it fails, it wasn't written
-	within := invalidSearch{everywhere: true, seen: map[reference]bool{}}
+	within := invalidSearch{ownJSON: text, seen: map[reference]bool{}}
 	return mayHaveReplacement(text) && within.finds(v)
 }
 
@@ -101,18 +104,28 @@ func (s invalidSearch) findsInParts(v reflect.Value) bool {
 	case reflect.Array:
 		return s.findsInElements(v)
 	case reflect.Slice:
-		if v.Type().Elem() == reflect.TypeFor[byte]() { // package json writes them in Base64
-			return s.everywhere && !utf8.Valid(v.Bytes())
+		if v.Type().Elem() == reflect.TypeFor[byte]() {
+			return s.findsInBytes(v.Bytes())
 		}
 		return s.firstVisit(v, v.Len()) && s.findsInElements(v)
 	}
 	return false
 }
 
+// findsInBytes ignores bytes that were written in Base64. Only a method can write them in another way.
+func (s invalidSearch) findsInBytes(b []byte) bool {
+	if s.ownJSON == nil || utf8.Valid(b) {
+		return false
+	}
+	return !bytes.Contains(s.ownJSON, base64.StdEncoding.AppendEncode(nil, b))
+}
+
 func (s invalidSearch) findsInFields(v reflect.Value) bool {
 	for field, value := range v.Fields() {
-		written := (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-"
-		if (written || s.everywhere) && s.finds(value) {
+		tag := field.Tag.Get("json")
+		omitted := tag == "-" || strings.Contains(tag, ",omitzero") && value.IsZero()
+		written := (field.IsExported() || field.Anonymous) && !omitted
+		if (written || s.ownJSON != nil) && s.finds(value) {
 			return true
 		}
 	}

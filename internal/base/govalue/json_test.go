@@ -24,6 +24,18 @@ type bytesAsText []byte
 
 func (b bytesAsText) MarshalJSON() ([]byte, error) { return json.Marshal(string(b)) }
 
+// attachment writes its own JSON, with its bytes in Base64.
+type attachment struct {
+	Name   string
+	Data   []byte
+	digest []byte
+}
+
+func (a attachment) MarshalJSON() ([]byte, error) {
+	type plain attachment
+	return json.Marshal(plain(a))
+}
+
 type promoted struct{ Text string }
 
 // holders returns values whose JSON has a text.
@@ -48,6 +60,7 @@ func holders(text string) map[string]any {
 		"MarshalJSON":     []ownJSON{{text: text}},
 		"cycle":           cyclic,
 		"bytes as text":   bytesAsText(text),
+		"beside bytes":    attachment{Name: text, Data: []byte{0xff}},
 	}
 }
 
@@ -74,6 +87,22 @@ func TestJSONRefusesExactlyInvalidTexts(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestJSONAcceptsOtherBackslashes(t *testing.T) {
+	if _, err := JSON(attachment{Name: `C:\ufo`, digest: []byte{0xff}}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestJSONCallsNoMethodOfAnOmittedField(t *testing.T) {
+	value := struct {
+		Text    string
+		Omitted struct{ *ownText } `json:",omitzero"` // its MarshalText would panic
+	}{Text: "\uFFFD"}
+	if _, err := JSON(value); err != nil {
+		t.Error(err)
 	}
 }
 
