@@ -21,6 +21,7 @@ func TestOnlyWhatIsNoZoneGivesNull(t *testing.T) {
 		"Europe/Atlantis": unknown, "America/Indiana/New_Town": unknown, "SystemV/XST3": unknown,
 		"Local": null, "localtime": null, "posixrules": null, "posix/Europe/Paris": null, "right/UTC": null,
 		"Europe/PARIS": null, "Europe//Paris": null, "Europe/Paris time": null, "N/A": null, "PM": null,
+		"Factory": null, "ROC": null,
 	} {
 		for _, form := range []string{
 			"try_cast('2026-06-01 12:00:00 %s' AS timestamp) IS NULL",

@@ -11,7 +11,7 @@ import (
 	_ "time/tzdata" // Windows and small images have no database of zones
 )
 
-// ErrNoZone says that a name is not that of a time zone, in any release of the zone database.
+// ErrNoZone says that a name is not a time zone for Spark, with any release of the zone database.
 var ErrNoZone = errors.New("there is no time zone")
 
 // loadedZones caches time zones by name. It needs no limit, because there are only a few hundred.

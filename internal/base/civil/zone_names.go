@@ -1,11 +1,11 @@
 package civil
 
 // zoneNames has the zones of release 2026c of the IANA database, by region. A new zone in one of these regions works
-// without an entry: see [mayBeZone].
+// without an entry: see [mayBeZone]. Factory and ROC are left out, because Java rejects them.
 var zoneNames = map[string]string{
-	"": `CET CST6CDT Cuba EET EST EST5EDT Egypt Eire Factory GB GB-Eire GMT GMT+0 GMT-0 GMT0 Greenwich HST
+	"": `CET CST6CDT Cuba EET EST EST5EDT Egypt Eire GB GB-Eire GMT GMT+0 GMT-0 GMT0 Greenwich HST
 		Hongkong Iceland Iran Israel Jamaica Japan Kwajalein Libya MET MST MST7MDT NZ NZ-CHAT Navajo PRC PST8PDT
-		Poland Portugal ROC ROK Singapore Turkey UCT UTC Universal W-SU WET Zulu`,
+		Poland Portugal ROK Singapore Turkey UCT UTC Universal W-SU WET Zulu`,
 	"Africa": `Abidjan Accra Addis_Ababa Algiers Asmara Asmera Bamako Bangui Banjul Bissau Blantyre Brazzaville
 		Bujumbura Cairo Casablanca Ceuta Conakry Dakar Dar_es_Salaam Djibouti Douala El_Aaiun Freetown Gaborone
 		Harare Johannesburg Juba Kampala Khartoum Kigali Kinshasa Lagos Libreville Lome Luanda Lubumbashi Lusaka
