@@ -23,6 +23,11 @@
 // take any time for a batch, or call the table from its loop. So while the program's code runs, the leases of its call
 // leave their pools, and count as spare memory in use, even beyond the limit. They are never revoked.
 //
+// # Many cores
+//
+// The number of cores only caps a call's workers. No estimate of memory shrinks with it. Work that has no lease passes
+// a [Gate], and local files that are read ahead take [Descriptors].
+//
 // Invariants:
 //
 //  1. Waiting ends without the program's help. A caller waits at most until its pool is empty. The holders of a pool
