@@ -84,6 +84,7 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	f.upload.sink.Limit(w.o.MemoryBytes / 4)
 	f.upload.sink.Expect(w.expected)
 	f.parquet = f.format.NewWriter(&f.upload)
+	f.parquet.Cores = w.cores
 	w.open[f.key] = f
 	for _, open := range w.open { // the parts that wait for a distant store share a quarter of the memory
 		open.upload.limit.Store(w.o.MemoryBytes / 4 / int64(len(w.open)))

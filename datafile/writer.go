@@ -18,8 +18,10 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -43,7 +45,7 @@ const defaultRowGroupBytes = 64 << 20
 
 func (o Options) withDefaults() Options {
 	o.Allocator = orDefault(o.Allocator)
-	o.MemoryBytes = cmp.Or(o.MemoryBytes, 256<<20)
+	o.MemoryBytes = cmp.Or(o.MemoryBytes, budget.DefaultWrite)
 	o.FileBytes = cmp.Or(o.FileBytes, 1<<30)
 	o.RowGroupBytes = cmp.Or(o.RowGroupBytes, defaultRowGroupBytes)
 	return o
@@ -80,6 +82,7 @@ type Writer struct {
 	open     map[string]*partFile // by partition, see appendKey
 	waiting  waiting
 	brief    recycle.Allocator // for rows that are released as soon as the encoder has copied them
+	cores    encoder.Cores     // of all open files together
 	files    int               // number of files begun
 	done     []*action.Add
 	failed   error
@@ -94,6 +97,7 @@ func (t *Table) NewWriter(ctx context.Context, store logstore.Store, o Options) 
 		t: t, ctx: ctx, store: store, o: o.withDefaults(), open: map[string]*partFile{}, closed: t.unwritable != nil,
 		failed: t.unwritable,
 	}
+	w.cores = encoder.NewCores(w.o.MemoryBytes / 8)
 	w.brief = recycle.Allocator{
 		Allocator: w.o.Allocator, MaxFreeBytes: int(min(w.o.MemoryBytes/32, 8<<20)), Clear: true,
 	}

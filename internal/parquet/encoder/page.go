@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -60,14 +61,14 @@ func (b *buffers) memory() int { return b.values.memory() + cap(b.def) + cap(b.r
 // numberBuffers and stringBuffers pool the buffers of full pages. The first page of a column grows its own, so that
 // many small files take little memory.
 var (
-	numberBuffers = sync.Pool{New: func() any { return new(buffers) }}
-	stringBuffers = sync.Pool{New: func() any { return new(buffers) }}
+	numberBuffers freelist.Pool[buffers]
+	stringBuffers freelist.Pool[buffers]
 )
 
 // maxPooledBytes is the maximum size of buffers that are reused.
 const maxPooledBytes = 4 << 20
 
-func (c *leafColumn) pool() *sync.Pool {
+func (c *leafColumn) pool() *freelist.Pool[buffers] {
 	if c.asBytes() {
 		return &stringBuffers
 	}
@@ -86,17 +87,33 @@ type scratch struct {
 	compressor
 }
 
-var scratches = sync.Pool{New: func() any { return new(scratch) }}
+var scratches freelist.Pool[scratch]
+
+// Cores limits the pages that some writers encode at once, because each page then has a scratch. nil means no limit.
+type Cores chan struct{}
+
+// NewCores returns a limit under which the scratches take about the given memory.
+func NewCores(bytes int64) Cores {
+	const (
+		scratchBytes = 1 << 20 // with the state of a codec
+		least        = 4
+	)
+	return make(Cores, min(max(bytes/scratchBytes, least), maxRunningPages))
+}
 
 // encode encodes the page and releases its buffers. The last page of a chunk also completes the chunk.
-func (p *page) encode(o *Options) {
+func (p *page) encode(o *Options, cores Cores) {
 	defer catch(&p.err)
 	c := p.column
 	p.nulls, p.bounds = p.entries-p.count(), boundsOfNumbers(p.numbers, c)
 	if p.turn != nil {
 		<-p.turn
 	}
-	s := scratches.Get().(*scratch) // only now, because many pages may wait
+	if cores != nil { // from here on the page waits for no other, so each holder of a core makes progress
+		cores <- struct{}{}
+		defer func() { <-cores }()
+	}
+	s := scratches.Get() // only now, because many pages may wait
 	width, indexed := p.useChunk(s, o)
 	if c.asBytes() && indexed {
 		p.bounds = boundsOfStrings(&p.values, s.distinct, c)

@@ -15,6 +15,8 @@ import (
 // A Writer writes one file. It is not safe for concurrent use. After an error, all calls return that error. The caller
 // must call Close or Abort.
 type Writer struct {
+	Cores Cores // may be set before the first rows
+
 	format  *Format
 	sources []source // per node
 	spans   []span   // the rows that are being written
@@ -212,7 +214,7 @@ func (w *Writer) pageOf(c *leafColumn, rows int) *page {
 	}
 	p := &page{chunk: k, column: c, turn: turn}
 	if w.pooled {
-		p.buffers = c.pool().Get().(*buffers)
+		p.buffers = c.pool().Get()
 		p.reserveLike(&previous, pageBytes)
 	} else {
 		p.buffers = new(buffers)
@@ -223,7 +225,8 @@ func (w *Writer) pageOf(c *leafColumn, rows int) *page {
 
 // start encodes a page in a goroutine. It first waits for older pages if enough are running to keep all cores busy.
 func (w *Writer) start(p *page) {
-	for len(w.running) >= 8*runtime.GOMAXPROCS(0) || len(w.running) > 1 && w.rawRunning > maxRunningBytes {
+	most := min(8*runtime.GOMAXPROCS(0), maxRunningPages)
+	for len(w.running) >= most || len(w.running) > 1 && w.rawRunning > maxRunningBytes {
 		w.awaitOldest()
 	}
 	p.raw = p.rawBytes()
@@ -235,12 +238,15 @@ func (w *Writer) start(p *page) {
 	w.group.raw += int64(p.raw)
 	go func() {
 		defer close(p.done)
-		p.encode(&w.format.o)
+		p.encode(&w.format.o, w.Cores)
 	}()
 }
 
-// maxRunningBytes limits the pages that are being encoded if their values are huge, or if there are many cores.
-const maxRunningBytes = 16 << 20
+// These limit the pages that are being encoded.
+const (
+	maxRunningPages = 32       // one goroutine fills the pages, and can't keep more cores busy
+	maxRunningBytes = 16 << 20 // for huge values
+)
 
 func (w *Writer) awaitOldest() {
 	p := w.running[0]
@@ -391,7 +397,7 @@ func (w *Writer) endGroup() *rowGroup {
 			continue
 		}
 		p.raw, p.group = p.rawBytes(), g
-		p.encode(&w.format.o)
+		p.encode(&w.format.o, w.Cores)
 		w.count(p)
 	}
 	w.group = nil
