@@ -18,7 +18,8 @@ type Options struct {
 	// Budget is for how long conflicts are answered by new attempts, counted from the first conflict; 0 means five
 	// minutes. It begins again after a pause. If it is negative, the first conflict is returned.
 	Budget time.Duration
-	// Workers is the number of files that are searched at once; 0 means up to 64 small files, or GOMAXPROCS large ones.
+	// Workers limits the files that are searched at once; 0 means up to 64, of which GOMAXPROCS are rewritten at once.
+	// Fewer run if they don't fit into the table's MaxCacheBytes and Files.MemoryBytes.
 	Workers int
 	Files   datafile.Options // how new data files are written
 	// Progress is called after each file, by one goroutine at a time; nil means never.

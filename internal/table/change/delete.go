@@ -46,6 +46,7 @@ func Deletion(where conflict.Read) Work {
 		Find: func(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
 			return v.Matching(ctx, f, where)
 		},
+		callsMatching: true,
 	}
 }
 
@@ -62,6 +63,9 @@ const maxFound = 1 << 18
 func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks, error) {
 	if f.AllMatch {
 		return Marks{All: true}, nil
+	}
+	if marks, found := takeSifted(ctx, f.Key(), where); found {
+		return marks, nil
 	}
 	c, err := v.compile(where)
 	if err != nil {

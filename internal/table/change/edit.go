@@ -3,13 +3,13 @@ package change
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -124,9 +124,6 @@ func (x *execution) countRecords(ctx context.Context, f File, deleted *deletionv
 	return n, err
 }
 
-// rewritingBytes returns about how much memory it takes to download a file, and to upload its copy.
-func rewritingBytes(f File) int64 { return min(f.Size, math.MaxInt32) * 4 }
-
 // rewrite writes the files with the rows of a file that aren't deleted, and with the rows that are placed in it.
 // replacements may be nil unless marks has changed columns.
 func (x *execution) rewrite(
@@ -139,10 +136,12 @@ func (x *execution) rewrite(
 	w := x.view.Files.NewMover(ctx, x.store, x.o.Files, f.Add)
 	defer w.Abort()
 	err = func() error {
-		if source, err = x.decoding.enter(ctx, source, f); err != nil {
+		bytes := datacolumn.RecodingBytes(f.Add, x.view.Schema.Fields)
+		source, leave, err := enter(ctx, x.rewriting, source, f.Add, bytes)
+		if err != nil {
 			return err
 		}
-		defer x.decoding.leave() // before Close, which waits for the store
+		defer leave() // before Close, which waits for the store
 		if e.placed != nil {
 			return x.copyWithPlaced(w, source, f, e)
 		}

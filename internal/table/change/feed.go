@@ -115,6 +115,11 @@ func (w *feedWriter) copy(ctx context.Context, sources []feedSource) error {
 		return s.file.Size
 	}
 	return eachInBudget(ctx, w.x, sources, size, func(ctx context.Context, s feedSource) error {
+		leave, err := w.x.view.enterLocal(ctx, s.file, s.rows)
+		if err != nil {
+			return err
+		}
+		defer leave()
 		o := datafile.ReadOptions{Allocator: w.x.o.Files.Allocator, Among: s.rows, Zone: w.x.view.Zone}
 		for rows, err := range w.x.view.Files.Read(ctx, w.x.view.Source, s.file, o) {
 			if err == nil {

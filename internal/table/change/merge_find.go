@@ -75,6 +75,11 @@ func (m *merge) readOldRows(
 			o.Columns = append(o.Columns, name)
 		}
 	}
+	leave, err := v.enterLocal(ctx, f.Add, positions)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
 		if err != nil {
 			return err

@@ -8,9 +8,14 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -43,9 +48,7 @@ func eachInBudget[T any](
 ) error {
 	work := x.table.Cache.Work()
 	memory := work.Series()
-	workers := max(x.o.Workers, 0)
-	// Large files are read as streams, so an idle table has room for one on each processor.
-	heaviest := work.Spare() / int64(cmp.Or(workers, runtime.GOMAXPROCS(0)))
+	heaviest := work.Spare() / budget.LeastFiles
 	reserve := func(ctx context.Context, file T) (*budget.Lease, error) {
 		bytes := size(file)
 		if bytes != 0 {
@@ -53,8 +56,11 @@ func eachInBudget[T any](
 		}
 		return memory.Next(ctx, budget.Need{Kind: budget.File, Bytes: bytes})
 	}
-	ctx = context.WithValue(ctx, memoryKey{}, memory)
-	atOnce := cmp.Or(workers, pagedFilesAtOnce(x.table.Source))
+	ctx = context.WithValue(ctx, memoryKey{}, callMemory{series: memory, reading: x.newGate()})
+	atOnce := pagedFilesAtOnce(x.table.Source)
+	if x.o.Workers > 0 {
+		atOnce = min(atOnce, x.o.Workers)
+	}
 	whole := semaphore.NewWeighted(maxOpenFiles)
 	return eachReserved(ctx, atOnce, files, reserve, func(ctx context.Context, file T) error {
 		if size(file) != 0 {
@@ -67,14 +73,22 @@ func eachInBudget[T any](
 	})
 }
 
-// memoryKey finds the series of eachInBudget in a context. The signature of [Work].Find has no other place for it.
+// callMemory is what the files of one eachInBudget share.
+type callMemory struct {
+	series  *budget.Series
+	reading *budget.Gate // of the files whose whole rows are decoded
+}
+
+// memoryKey finds the callMemory in a context. The signature of [Work].Find has no other place for it.
 type memoryKey struct{}
 
-// callProgram runs a function of the program, which may call the table while the change holds memory.
-func callProgram(ctx context.Context, f func()) {
-	memory, _ := ctx.Value(memoryKey{}).(*budget.Series)
-	memory.CallProgram(f)
+func memoryOf(ctx context.Context) callMemory {
+	memory, _ := ctx.Value(memoryKey{}).(callMemory)
+	return memory
 }
+
+// callProgram runs a function of the program, which may call the table while the change holds memory.
+func callProgram(ctx context.Context, f func()) { memoryOf(ctx).series.CallProgram(f) }
 
 func eachReserved[T any](
 	ctx context.Context, atOnce int, files []T,
@@ -99,12 +113,14 @@ func eachReserved[T any](
 	return ctx.Err()
 }
 
+// littleBytes stands for the least memory that eachInBudget reserves for a whole file.
+const littleBytes = 1
+
 // editingBytes estimates the memory of editFile beyond what its search reserves.
 func (x *execution) editingBytes(f File) int64 {
-	const little = 1
 	switch {
 	case !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") && !x.postpones(f):
-		return rewritingBytes(f)
+		return datacolumn.CopyingBytes(f.Add, x.store)
 	case x.table.Cache == nil: // the search has no budget
 		return f.Size
 	case x.work.findRow != nil:
@@ -112,23 +128,47 @@ func (x *execution) editingBytes(f File) int64 {
 	case x.work.decodesRows && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
 		return f.Size
 	}
-	return little
+	return littleBytes
 }
 
-// decoders limits the files of which whole rows are decoded at once. That takes many times their size in memory.
-type decoders struct{ *semaphore.Weighted }
+// writeBytes returns the limit on the buffers of the change.
+func (x *execution) writeBytes() int64 { return cmp.Or(x.o.Files.MemoryBytes, budget.DefaultWrite) }
 
-func newDecoders(workers int) decoders {
-	return decoders{semaphore.NewWeighted(int64(cmp.Or(max(workers, 0), runtime.GOMAXPROCS(0))))}
+// newGate returns a gate for decoding or encoding whole rows, which takes many times their stored size. That memory
+// counts as buffers of the write, and a change has up to two gates in use. Programs often limit only the table, so the
+// buffers don't outgrow its limit either.
+func (x *execution) newGate() *budget.Gate {
+	const gates = 2
+	workers := cmp.Or(max(x.o.Workers, 0), runtime.GOMAXPROCS(0))
+	return budget.NewGate(workers, min(x.writeBytes()/gates, x.table.Cache.Work().Spare()))
 }
 
-// enter waits until it is the turn of a file, and returns the source to read it from. A small file is downloaded
-// before, so that its turn takes no round trip. Unless enter fails, the caller calls leave.
-func (d decoders) enter(ctx context.Context, source rows.Source, f File) (_ rows.Source, err error) {
-	if source.Table, err = filecache.Hold(ctx, source.Table, f.Add); err == nil {
-		err = d.Acquire(ctx, 1)
+// enter waits until a file may pass a gate, and returns the source to read it from. A small file is downloaded before,
+// so that its turn takes no round trip. Unless enter fails, the caller calls leave.
+func enter(
+	ctx context.Context, gate *budget.Gate, source rows.Source, f *action.Add, bytes int64,
+) (_ rows.Source, leave func(), err error) {
+	if source.Table, err = filecache.Hold(ctx, source.Table, f); err == nil {
+		leave, err = gate.Enter(ctx, bytes)
 	}
-	return source, err
+	return source, leave, err
 }
 
-func (d decoders) leave() { d.Release(1) }
+// enterReading is like enter for a function of eachInBudget that decodes whole rows.
+func (v *View) enterReading(ctx context.Context, f *action.Add) (_ rows.Source, leave func(), _ error) {
+	source, leave, err := enter(ctx, memoryOf(ctx).reading, v.Source, f, datacolumn.DecodingBytes(f, v.Schema.Fields))
+	if err != nil {
+		err = errtext.Errorf("reading %s: %w", f.Path, err)
+	}
+	return source, leave, err
+}
+
+// enterLocal is like enterReading for some rows of a file that isn't worth downloading whole. A remote file needs no
+// turn, because it would spend that on round trips. Neither do a few rows, whose reader reserves their pages.
+func (v *View) enterLocal(ctx context.Context, f *action.Add, among *deletionvector.Vector) (leave func(), err error) {
+	if !logstore.IsLocal(v.Source.Table) || keys.Few(f, among) {
+		return func() {}, nil
+	}
+	_, leave, err = v.enterReading(ctx, f)
+	return leave, err
+}

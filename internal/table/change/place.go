@@ -134,7 +134,7 @@ func (m *merge) inPartition(f File, name string, list []newRow) bool {
 
 // rewritePostponed rewrites the files that place has returned.
 func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile, progress *progress) error {
-	weight := func(f postponedFile) int64 { return rewritingBytes(f.File) }
+	weight := func(f postponedFile) int64 { return datacolumn.CopyingBytes(f.Add, x.store) }
 	return eachInBudget(ctx, x, files, weight, func(ctx context.Context, f postponedFile) error {
 		if err := x.rewrite(ctx, f.File, f.edit, Marks{}, nil); err != nil {
 			return errtext.Errorf("%s: %w", f.Path, err)

@@ -116,15 +116,38 @@ type commonFiles struct {
 
 // addEdit records the edit of a file. If too many replacements wait in memory then, it writes them. From then on, a
 // conflict over one of their files undoes the work on all of them.
-func (x *execution) addEdit(ctx context.Context, e *fileEdit) (err error) {
-	common := &commonFiles{}
+func (x *execution) addEdit(ctx context.Context, e *fileEdit) error {
 	x.mu.Lock()
 	x.edits[e.key] = e
 	if e.rows != nil {
 		x.buffered = append(x.buffered, e)
 		x.bufferedBytes += e.bytes
 	}
-	if x.bufferedBytes > maxBufferedByAll {
+	full := x.bufferIsFull()
+	x.mu.Unlock()
+	if !full {
+		return nil
+	}
+	return x.flushReplacements(ctx)
+}
+
+// bufferIsFull reports whether too many replacements wait in memory. They leave most of the write's memory to those
+// that are being written. The caller holds mu.
+func (x *execution) bufferIsFull() bool {
+	return x.bufferedBytes > min(max(x.writeBytes()/4, maxBufferedByFile), maxBufferedByAll)
+}
+
+// flushReplacements writes the replacements in memory, unless another goroutine takes them first. Its wait is the
+// backpressure on a search that finds rows faster than they are written.
+func (x *execution) flushReplacements(ctx context.Context) error {
+	leave, err := x.rewriting.Enter(ctx, 2*maxBufferedByAll) // the rows, and their pages
+	if err != nil {
+		return err
+	}
+	defer leave()
+	common := &commonFiles{}
+	x.mu.Lock()
+	if x.bufferIsFull() {
 		common.edits = x.buffered
 		x.buffered = nil
 		x.bufferedBytes = 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -54,7 +55,7 @@ type execution struct {
 	boundReads []string // the reads as they were bound for the view
 	placing    bool     // the rows of Insert wait for the search: see place.go
 	settled    settlement
-	decoding   decoders // of files that are rewritten
+	rewriting  *budget.Gate // of the files and the buffered replacements that are being encoded
 	output
 
 	result    Result
@@ -77,10 +78,9 @@ func newExecution(t Target, o Options) *execution {
 	if t.budget == nil {
 		t.budget = t.newBudget(o)
 	}
-	return &execution{
-		Target: t, store: t.table.Source.Table, o: o, clock: clock, began: clock.Now(),
-		decoding: newDecoders(o.Workers),
-	}
+	x := &execution{Target: t, store: t.table.Source.Table, o: o, clock: clock, began: clock.Now()}
+	x.rewriting = x.newGate()
+	return x
 }
 
 // run repeats an attempt after conflicts, and then cleans up.
@@ -385,14 +385,15 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 // search calls Find for the files that have not been searched.
 func (x *execution) search(ctx context.Context, files []File, progress *progress) error {
 	began := x.clock.Now()
-	left := slices.DeleteFunc(slices.Clone(files), func(f File) bool { return x.edits[f.Key()] != nil })
+	edited := func(f File) bool { return x.edits[f.Key()] != nil }
+	left := slices.DeleteFunc(slices.Clone(files), edited)
 	var searched atomic.Int64
 	defer func() {
 		x.searching += x.clock.Now().Sub(began)
 		x.result.FilesSearched += int(searched.Load())
 	}()
 	progress.report(ctx, nil)
-	return eachInBudget(ctx, x, left, x.editingBytes, func(ctx context.Context, f File) error {
+	edit := func(ctx context.Context, f File) error {
 		e, err := x.editFile(ctx, f)
 		if err != nil {
 			return err
@@ -402,5 +403,10 @@ func (x *execution) search(ctx context.Context, files []File, progress *progress
 			progress.report(ctx, e)
 		}
 		return nil
-	})
+	}
+	ctx, err := x.sift(ctx, left, edit)
+	if err != nil {
+		return err
+	}
+	return eachInBudget(ctx, x, slices.DeleteFunc(left, edited), x.editingBytes, edit)
 }

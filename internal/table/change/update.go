@@ -36,13 +36,13 @@ func Update(
 func Updating(
 	where conflict.Read, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options, confirm func(Result) error,
 ) Work {
-	u := &update{where, set, o.Files, newDecoders(o.Workers), semaphore.NewWeighted(1)}
+	u := &update{where, set, o.Files, semaphore.NewWeighted(1)}
 	return Work{
 		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where},
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
 		Find:    u.find,
 
-		keepsRowIDs: true, givesRows: true, decodesRows: true, confirm: confirm,
+		keepsRowIDs: true, givesRows: true, decodesRows: true, callsMatching: true, confirm: confirm,
 	}
 }
 
@@ -68,7 +68,6 @@ type update struct {
 	set   func(arrow.RecordBatch) (arrow.RecordBatch, error)
 	files datafile.Options
 
-	reading decoders
 	setting *semaphore.Weighted // keeps calls of set apart
 }
 
@@ -81,10 +80,11 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 	source := v.Source
 	// A file that is marked isn't read again, so a few rows only need their pages.
 	if !keys.Few(f.Add, marks.Rows) || !v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
-		if source, err = u.reading.enter(ctx, source, f); err != nil {
-			return marks, errtext.Errorf("reading %s: %w", f.Path, err)
+		var leave func()
+		if source, leave, err = v.enterReading(ctx, f.Add); err != nil {
+			return marks, err
 		}
-		defer u.reading.leave()
+		defer leave()
 	}
 	read := datafile.ReadOptions{
 		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,

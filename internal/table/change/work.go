@@ -37,6 +37,7 @@ type Work struct {
 
 	members       int  // the calls that it carries out; 0 means one
 	keepsRowIDs   bool // rows that take the place of others have their ids
+	callsMatching bool // Find begins with [View.Matching] for the first read, and ends if no row matches
 	decodesRows   bool // Find decodes all columns of the rows that match
 	givesRows     bool // Find never changes the buffers that it passes to replace, so they need no copy
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
