@@ -26,7 +26,7 @@ type Query struct {
 	// Ordered returns the rows of each file in their order, and file after file. One core then decodes them. By
 	// default, batches come in no particular order. Ordered doesn't sort, not even by a declared key.
 	Ordered   bool
-	Workers   int              // row groups that are decoded at once; 0 means GOMAXPROCS
+	Workers   int              // row groups that are decoded at once, if memory allows; 0 means GOMAXPROCS
 	Allocator memory.Allocator // allocates all Arrow buffers; nil means memory.DefaultAllocator
 }
 

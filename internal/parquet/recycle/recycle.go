@@ -2,6 +2,7 @@
 package recycle
 
 import (
+	"math"
 	"math/bits"
 	"slices"
 	"sync"
@@ -90,6 +91,14 @@ func (s *Allocator) Free(b []byte) {
 	defer s.mu.Unlock()
 	s.free = append(s.free, b)
 	s.bytes += len(b)
+	s.shrink(s.MaxFreeBytes)
+}
+
+// SetMaxFreeBytes changes MaxFreeBytes while other goroutines may free memory.
+func (s *Allocator) SetMaxFreeBytes(most int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.MaxFreeBytes = int(min(most, math.MaxInt))
 	s.shrink(s.MaxFreeBytes)
 }
 

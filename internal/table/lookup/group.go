@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -10,9 +11,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 const (
@@ -45,10 +48,21 @@ func (g *group) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var descriptors *budget.Descriptors
+	if logstore.IsLocal(g.calls[0].Search.Source.Table) {
+		descriptors = budget.NewDescriptors()
+	}
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(filesAtOnce)
 	for _, f := range files {
-		all.Go(func() error { return guard.Call(func() error { return g.lookIn(ctx, f.Add) }) })
+		release, err := descriptors.Take(ctx)
+		if err != nil {
+			return cmp.Or(all.Wait(), err)
+		}
+		all.Go(func() error {
+			defer release()
+			return guard.Call(func() error { return g.lookIn(ctx, f.Add) })
+		})
 		// Goroutines that are ready go before the next file. With a local disk, hundreds of files would otherwise be
 		// ready at once, and each step of a commit would wait behind them.
 		if ctx.Err() == nil {

@@ -2,7 +2,6 @@ package lookup
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/params"
@@ -87,7 +87,7 @@ func (q *Queue) Count() (end func()) {
 // the caller reads the rows by itself, and so gets only an error that concerns its own keys.
 func (q *Queue) Do(ctx context.Context, c *Call) (Found, bool) {
 	q.setUp.Do(func() {
-		q.lanes = make(chan struct{}, max(minLanes, runtime.GOMAXPROCS(0)))
+		q.lanes = make(chan struct{}, max(minLanes, ordered.Decoders()))
 		q.waiting.Begin = q.begin
 		q.waiting.Commit = q.start
 	})

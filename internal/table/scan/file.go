@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -36,6 +37,8 @@ type openFile struct {
 	early   *budget.Lease // until its row groups have been started
 	refs    atomic.Int64
 	closers []func()
+
+	freeDescriptor func()
 }
 
 func (f *openFile) release() {
@@ -44,16 +47,20 @@ func (f *openFile) release() {
 		for _, end := range f.closers {
 			end()
 		}
+		f.freeDescriptor()
 	}
 }
 
 // openAll opens files in order, and concurrently as far as the budget allows. The caller releases them.
 func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
+	var descriptors *budget.Descriptors
+	if logstore.IsLocal(r.version.Source.Table) {
+		descriptors = budget.NewDescriptors()
+	}
 	reserved := func(ctx context.Context) iter.Seq2[*openFile, error] {
 		return func(yield func(*openFile, error) bool) {
 			for _, file := range files {
-				lease, err := r.memory.Next(ctx, budget.Need{Kind: budget.Spare, Bytes: r.openBytes(file)})
-				if !yield(&openFile{File: file, early: lease}, err) {
+				if !yield(r.reserve(ctx, file, descriptors)) {
 					return
 				}
 			}
@@ -61,6 +68,20 @@ func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
 	}
 	atOnce := min(len(files), r.tasks(remoteTasks))
 	return ordered.Map(r.ctx, atOnce, reserved, r.open, (*openFile).release)
+}
+
+// reserve waits for the descriptor and the memory of a file.
+func (r *run) reserve(ctx context.Context, file File, descriptors *budget.Descriptors) (*openFile, error) {
+	freeDescriptor, err := descriptors.Take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	lease, err := r.memory.Next(ctx, budget.Need{Kind: budget.Spare, Bytes: r.openBytes(file)})
+	if err != nil {
+		freeDescriptor()
+		return nil, err
+	}
+	return &openFile{File: file, early: lease, freeDescriptor: freeDescriptor}, nil
 }
 
 // openBytes estimates the memory of an open file by its end. A search for keys reserves for itself, and closes most

@@ -2,7 +2,6 @@ package scan
 
 import (
 	"context"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -11,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
@@ -117,7 +117,7 @@ func (r *run) tasks(remote int) int {
 	if logstore.IsLocal(r.version.Source.Table) {
 		return 2 * r.Workers
 	}
-	return max(remote, 2*r.Workers)
+	return remote // each takes a connection, so more cores get no more
 }
 
 // missing returns how many more rows a scan with a limit needs.
@@ -135,9 +135,7 @@ func (r *run) countSkippedFiles(except int64) {
 }
 
 // warmMemory passes the free buffers of a scan on to the next one, unless the garbage collector frees them first.
-var warmMemory = sync.Pool{New: func() any {
-	return &recycle.Allocator{Allocator: memory.NewGoAllocator(), MaxFreeBytes: runtime.GOMAXPROCS(0) * reusedBytes}
-}}
+var warmMemory freelist.Pool[recycle.Allocator]
 
 // reusedMemory lets batches use the memory of released ones.
 type reusedMemory struct {
@@ -149,10 +147,16 @@ func (p *plan) reuseMemory() *reusedMemory {
 	m := &reusedMemory{}
 	_, m.warm = p.arrays.Allocator.(*memory.GoAllocator)
 	if m.warm {
-		m.free = warmMemory.Get().(*recycle.Allocator)
+		m.free = warmMemory.Get()
 	} else {
-		m.free = &recycle.Allocator{Allocator: p.arrays.Allocator, MaxFreeBytes: p.Workers * reusedBytes}
+		m.free = &recycle.Allocator{}
 	}
+	if m.free.Allocator == nil {
+		m.free.Allocator = p.arrays.Allocator
+	}
+	// The budget doesn't count free buffers, so only a large one keeps them for many workers.
+	workers := min(int64(p.Workers), p.version.Cache.Work().Share()/reusedBytes)
+	m.free.SetMaxFreeBytes(max(workers, budget.LeastFiles) * reusedBytes)
 	p.arrays.Reused = m.free
 	return m
 }
