@@ -20,7 +20,10 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/spelling"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -41,6 +44,9 @@ func altered(txn *Transaction) *action.Metadata {
 	return txn.Metadata
 }
 
+// maxCheckedFiles limits the files that a new constraint is checked against at once. Each takes a descriptor.
+const maxCheckedFiles = 64
+
 // checkConstraint checks a new constraint against the rows that a transaction sees. The transaction then reads the
 // violations, so it conflicts with exactly the commits that add one.
 func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql string) error {
@@ -58,10 +64,25 @@ func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql
 	if err != nil {
 		return errtext.Errorf("deltaskip: checking constraint %s: %w", name, err)
 	}
+	work := t.live.Cache.Work()
+	gate := budget.NewGate(min(4*runtime.GOMAXPROCS(0), maxCheckedFiles), work.Spare())
+	var columns []*schema.Field
+	for _, c := range violation.Columns() {
+		columns = append(columns, c.Field)
+	}
+	var ahead int64
+	if !logstore.IsLocal(t.live.Source.Table) {
+		ahead = datacolumn.MaxReadAhead(work) / 4 // as in other searches
+		ctx = datacolumn.LimitReadAhead(ctx, ahead)
+	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(4 * runtime.GOMAXPROCS(0))
 	for _, f := range files {
+		leave, err := gate.Enter(ctx, datacolumn.DecodingBytes(f.Add, columns)+min(f.Size, ahead))
+		if err != nil {
+			return cmp.Or(g.Wait(), errtext.Errorf("deltaskip: checking constraint %s: %w", name, err))
+		}
 		g.Go(func() error {
+			defer leave()
 			if err := t.checkRows(ctx, f.Add, matcher); err != nil {
 				return errtext.Errorf("deltaskip: constraint %s, which is %s: file %s: %w", name, sql, f.Add.Path, err)
 			}

@@ -108,6 +108,8 @@ func (t *Table) alterRows(
 		Allocator: t.o.Commit.Memory,
 		Progress:  progress,
 		Report:    t.live.Report,
+
+		MemoryBytes: t.live.Cache.Work().Spare(),
 	}
 	var change rewrite.Change
 	err = t.onNewest(ctx, func(ctx context.Context, txn *Transaction) error {

@@ -13,7 +13,9 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -146,7 +148,17 @@ func (o Options) withDefaults() Options {
 		o.Commit.Mode = conflict.Stats
 	}
 	o.Commit.PartitionZone = cmp.Or(o.Commit.PartitionZone, o.Zone)
+	if o.Log.Workers <= 0 {
+		o.Log.Workers = logWorkers(o.MaxCacheBytes)
+	}
 	return o
+}
+
+// logWorkers returns how many goroutines may decode the log of a table with a limit on its memory.
+func logWorkers(maxCacheBytes int64) int {
+	const bytesPerWorker = 64 << 20 // a worker takes about a third of this, and leaves the rest to caches and calls
+	fitting := max(cmp.Or(maxCacheBytes, budget.Default)/bytesPerWorker, budget.LeastFiles)
+	return int(min(fitting, int64(ordered.Decoders())))
 }
 
 // addJobs sets up the work in the background.

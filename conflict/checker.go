@@ -8,7 +8,6 @@ import (
 	"iter"
 	"math"
 	"reflect"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -71,7 +70,7 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 		o.ReadAhead = 256
 	}
 	if o.Workers == 0 {
-		o.Workers = runtime.GOMAXPROCS(0)
+		o.Workers = ordered.Decoders()
 	}
 	if o.Cache == nil {
 		o.Cache = NewWinnerCache(0)

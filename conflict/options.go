@@ -52,7 +52,7 @@ type Options struct {
 	// cache doesn't bound many committers. A [SharedLimit] does.
 	Cache    *WinnerCache
 	Observer Observer // nil means none
-	Workers  int      // batches evaluated, or files read, at once; 0 means GOMAXPROCS
+	Workers  int      // batches evaluated, or files read, at once; 0 means GOMAXPROCS, up to 8
 	// ReadAhead is the number of winners that are read at once; 0 means as many as MaxMemoryBytes allows, up to 256.
 	ReadAhead int
 	Memory    memory.Allocator // makes every Arrow buffer; nil means memory.DefaultAllocator

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -70,7 +69,7 @@ func (r *rowCheck) addedRows(ctx context.Context, p *probe, kept []survivor) err
 	shared := *r // with other goroutines; r itself can then stay on the stack of checks that read no rows
 	read := func(ctx context.Context, s survivor) (reading, error) { return shared.addedRow(ctx, p, s), ctx.Err() }
 	i := 0
-	workers := cmp.Or(r.c.o.Workers, runtime.GOMAXPROCS(0))
+	workers := cmp.Or(r.c.o.Workers, ordered.Decoders())
 	for x, err := range ordered.Map(ctx, workers, ordered.Items(kept), read, nil) {
 		if err != nil {
 			return err

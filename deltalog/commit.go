@@ -287,7 +287,7 @@ func (c *Commit) Adds() iter.Seq2[*action.Add, error] {
 const batchFiles = 8 << 10
 
 // Batches yields the adds in order, with the statistics that the layout demands. A batch is valid only until the next
-// iteration; call Retain to keep it. If there is more than one batch, they are decoded on all processors.
+// iteration; call Retain to keep it. If there is more than one batch, they are decoded in parallel.
 func (c *Commit) Batches(
 	ctx context.Context, layout *colstats.Layout, o colstats.Options,
 ) iter.Seq2[*colstats.Batch, error] {
@@ -329,7 +329,7 @@ func (c *Commit) Batches(
 				}
 			}
 		}
-		for b, err := range ordered.Map(ctx, runtime.GOMAXPROCS(0), chunks, decode, (*colstats.Batch).Release) {
+		for b, err := range ordered.Map(ctx, ordered.Decoders(), chunks, decode, (*colstats.Batch).Release) {
 			if !hand(b, err) || err != nil {
 				return
 			}

@@ -30,7 +30,7 @@ type CompactOptions struct {
 	// CommitBytes is the size of merged files after which they are committed, before the next ones are made; 0 means 4
 	// GiB. Files that are sorted together are committed together.
 	CommitBytes int64
-	Workers     int              // files that are made at once; 0 means GOMAXPROCS, but at most 4
+	Workers     int              // files that are made at once; 0 means GOMAXPROCS, up to 4 if memory allows
 	Files       datafile.Options // how files are written. Its sizes of files are ignored
 	// DryRun only finds what would be done.
 	DryRun bool

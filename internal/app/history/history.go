@@ -17,7 +17,7 @@ type Options struct {
 	// Zone is the time zone of the sessions that wrote predicates, and of partition values without a zone. nil means
 	// unknown.
 	Zone     *time.Location
-	Workers  int    // commits read ahead, and batches evaluated at once; 0 means GOMAXPROCS
+	Workers  int    // commits read ahead, and batches evaluated at once; 0 means GOMAXPROCS, up to 8
 	Progress func() // called for each commit read and each race judged; may be nil
 	// Step, if set, is called before each step of the work, with its name, such as "races judged", and how often
 	// Progress will be called in it.

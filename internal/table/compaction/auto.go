@@ -158,7 +158,7 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 	}
 	defer release()
 	c.leased = true
-	workers := min(max(runtime.GOMAXPROCS(0)/2, 1), 4) // each takes memory and time from the program's own work
+	workers := max(runtime.GOMAXPROCS(0)/2, 1) // each takes time from the program's own work
 	_, err = c.runInBudget(ctx, Options{Workers: workers, MemoryBytes: autoMemory})
 	return err
 }
@@ -166,6 +166,7 @@ func (a *Auto) compact(ctx context.Context, c *compactor) error {
 // runInBudget compacts with the given memory, or with less if the table's budget is small.
 func (c *compactor) runInBudget(ctx context.Context, o Options) (Result, error) {
 	o.MemoryBytes = min(o.MemoryBytes, c.table.Cache.Work().Spare())
+	o.Workers = min(o.Workers, workersIn(o.MemoryBytes))
 	return c.run(ctx, o)
 }
 

@@ -51,9 +51,18 @@ func withDefaults(o Options, t *schema.Table) Options {
 	}
 	o.TargetBytes = cmp.Or(o.TargetBytes, 256<<20)
 	o.CommitBytes = cmp.Or(o.CommitBytes, 4<<30)
-	o.Workers = cmp.Or(max(o.Workers, 0), min(runtime.GOMAXPROCS(0), 4))
 	o.Files.Allocator = cmp.Or(o.Files.Allocator, memory.DefaultAllocator)
 	return o
+}
+
+// workersIn returns how many workers fit into some memory. They divide the memory for sorting, but each has its own
+// downloads and its own new file.
+func workersIn(memory int64) int {
+	const (
+		workerBytes = 40 << 20
+		maxWorkers  = 4
+	)
+	return int(min(max(memory/workerBytes, 1), maxWorkers))
 }
 
 // Run merges small files. Its result also tells what was committed before an error.
@@ -286,6 +295,9 @@ func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error)
 	c.o = withDefaults(o, c.schema)
 	c.fixedMemory = o.MemoryBytes != 0 && !c.automatic
 	c.o.MemoryBytes = cmp.Or(o.MemoryBytes, c.table.Cache.Work().Spare())
+	if o.Workers <= 0 {
+		c.o.Workers = min(runtime.GOMAXPROCS(0), max(workersIn(c.o.MemoryBytes), budget.LeastFiles))
+	}
 	if err := c.checkWhere(); err != nil {
 		return nil, err
 	}

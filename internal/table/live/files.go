@@ -1,12 +1,14 @@
 package live
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/params"
@@ -60,7 +62,8 @@ func (s *State) find(ctx context.Context, v Version, reads []conflict.Read) ([]f
 
 // compile compiles reads into a program that also proves that all rows of a file match.
 func (s *State) compile(m *action.Metadata, env predicate.Env, reads []conflict.Read) (*vectorized.Program, error) {
-	return conflict.CompileReads(m, env, reads, vectorized.Options{Verdicts: true, Workers: s.o.Commit.Workers})
+	workers := cmp.Or(s.o.Commit.Workers, ordered.Decoders()) // each holds a batch
+	return conflict.CompileReads(m, env, reads, vectorized.Options{Verdicts: true, Workers: workers})
 }
 
 func readsOf(where []predicate.Expr) []conflict.Read {

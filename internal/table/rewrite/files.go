@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,10 +23,13 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A Rewrite is one call that replaces all files of a table. It keeps the new files from one attempt to the next.
@@ -38,6 +42,8 @@ type Rewrite struct {
 	Allocator memory.Allocator        // nil means memory.DefaultAllocator
 	Progress  func(done, total int64) // is told the rows so far; may be nil
 	Report    func(error)             // is told if files can't be deleted
+
+	MemoryBytes int64 // for the files that are rewritten at once
 
 	base, altered retry.Definition // that the files in written were read and written by
 
@@ -112,6 +118,7 @@ func (r *Rewrite) define(ctx context.Context, txn *conflict.Transaction) {
 type job struct {
 	before, after *datafile.Table
 	column        *column
+	fields        []*schema.Field // of the old files
 	tracksRows    bool
 }
 
@@ -126,6 +133,12 @@ func (r *Rewrite) newJob(change Change) (_ *job, err error) {
 	if j.after, err = datafile.NewTableWith(r.altered.Protocol, r.altered.Metadata, writing); err != nil {
 		return nil, err
 	}
+	m := r.base.Metadata
+	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+	if err != nil {
+		return nil, err
+	}
+	j.fields = table.Fields
 	j.column, err = newColumn(change, r.base.Metadata, j.before, j.after, r.Env)
 	return j, err
 }
@@ -168,14 +181,19 @@ func (r *Rewrite) lacking(ctx context.Context, files []*action.Add) (lacking []*
 	return lacking
 }
 
-// maxWorkers bounds the memory: each worker holds a row group of an old file and one of a new file.
-const maxWorkers = 8
+// maxWorkers limits the files that are rewritten at once, however small they are. Each takes two descriptors.
+const maxWorkers = 32
 
 func (r *Rewrite) writeAll(ctx context.Context, j *job, files []*action.Add) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(min(2*runtime.GOMAXPROCS(0), maxWorkers))
+	gate := budget.NewGate(min(2*runtime.GOMAXPROCS(0), maxWorkers), r.MemoryBytes)
 	for _, f := range files {
+		leave, err := gate.Enter(ctx, datacolumn.CopyingBytes(f, r.Source.Table)+datacolumn.RecodingBytes(f, j.fields))
+		if err != nil {
+			return cmp.Or(g.Wait(), err)
+		}
 		g.Go(func() error {
+			defer leave()
 			var adds []*action.Add
 			err := guard.Call(func() (err error) {
 				adds, err = r.write(ctx, j, f)
