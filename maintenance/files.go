@@ -87,6 +87,7 @@ type Unused struct {
 // names begin with an underscore or a dot are left alone, except for change data and partitions. So are other tables in
 // subfolders.
 // Temporary files of killed writers go after a day. A file that the table reaches through a symbolic link stays.
+// So does one whose name differs from a needed one only in case.
 //
 // It compares the log with checksum files: see [deltalog.Snapshot.Compare]. Even without them, a file stays if a commit
 // that the search reads has added it, and none has removed it since. If there is such a file, only files that the log
@@ -169,7 +170,8 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 
 // mayBeChangeData judges by a file's name. With random prefixes, Spark puts change data among the data files.
 func mayBeChangeData(e logstore.Entry) bool {
-	return strings.HasPrefix(e.Name, changeDataDir) || strings.HasPrefix(path.Base(e.Name), "cdc-")
+	name := strings.ToLower(e.Name)
+	return strings.HasPrefix(name, changeDataDir) || strings.HasPrefix(path.Base(name), "cdc-")
 }
 
 // spare takes some files off the list.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -23,16 +24,17 @@ import (
 // right number and size of files, and a tombstone accounts for only one of a file's vectors.
 func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	g := u.garbage
-	unexplained := map[string]bool{}
+	unexplained := map[string]bool{} // by folded name
 	sought := map[string]time.Time{} // when they were written
 	earliest := g.cutoff
 	for _, e := range u.Files {
-		ending := path.Ext(e.Name)
+		folded := filename.Fold(e.Name)
+		ending := path.Ext(folded)
 		always := vectors && ending == ".bin"
 		if g.removed.has(e.Name) && !always {
 			continue
 		}
-		unexplained[e.Name] = true
+		unexplained[folded] = true
 		if ending != ".parquet" && ending != ".bin" {
 			continue
 		}
@@ -47,7 +49,7 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	if len(sought) == 0 {
 		return nil
 	}
-	lost := newUnremoved(func(name string) bool { return unexplained[name] })
+	lost := newUnremoved(func(name string) bool { return unexplained[filename.Fold(name)] })
 	for c, err := range g.expiredCommits(ctx, earliest.Add(-tombstoneSlack)) {
 		if err == nil {
 			err = lost.follow(c)

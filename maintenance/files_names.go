@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -19,12 +20,22 @@ type fileNames struct {
 	seed   maphash.Seed
 	hashes map[uint64]bool // true if the file is expected, and hasn't been seen yet
 	unseen int             // how many are true
+	exact  bool            // names that differ in case are different files
 
 	resolve func(name string) (string, error) // see [logstore.Linker]; nil if links don't matter
 }
 
+// newFileNames returns a set that ignores case. A walk may spell a file differently than the log does, and a store
+// can't tell whether it is on such a file system.
 func newFileNames() *fileNames {
 	return &fileNames{seed: maphash.MakeSeed(), hashes: map[uint64]bool{}}
+}
+
+// newExactNames returns a set for names that justify a deletion.
+func newExactNames() *fileNames {
+	n := newFileNames()
+	n.exact = true
+	return n
 }
 
 // newFilesInUse returns a set that also gets the targets of symbolic links. A walk finds only these targets.
@@ -78,8 +89,15 @@ func (n *fileNames) addLog(ctx context.Context, store logstore.Store) error {
 	return nil
 }
 
+func (n *fileNames) hash(name string) uint64 {
+	if !n.exact {
+		name = filename.Fold(name)
+	}
+	return maphash.String(n.seed, name)
+}
+
 func (n *fileNames) put(name string) {
-	hash := maphash.String(n.seed, name)
+	hash := n.hash(name)
 	if _, ok := n.hashes[hash]; !ok {
 		n.hashes[hash] = false
 	}
@@ -91,7 +109,7 @@ func (n *fileNames) expect(path string) {
 	if err != nil { // it may be somewhere else
 		return
 	}
-	if hash := maphash.String(n.seed, name); !n.hashes[hash] {
+	if hash := n.hash(name); !n.hashes[hash] {
 		n.hashes[hash] = true
 		n.unseen++
 	}
@@ -99,7 +117,7 @@ func (n *fileNames) expect(path string) {
 
 // see notes that a walk has seen a file.
 func (n *fileNames) see(name string) {
-	if hash := maphash.String(n.seed, name); n.hashes[hash] {
+	if hash := n.hash(name); n.hashes[hash] {
 		n.hashes[hash] = false
 		n.unseen--
 	}
@@ -126,7 +144,7 @@ func (n *fileNames) addPath(path string) {
 // has reports whether a file may be in the set. The name is that in the store.
 func (n *fileNames) has(name string) bool {
 	for _, spelling := range []string{name, action.CanonicalPath(name)} {
-		if _, ok := n.hashes[maphash.String(n.seed, spelling)]; ok {
+		if _, ok := n.hashes[n.hash(spelling)]; ok {
 			return true
 		}
 	}

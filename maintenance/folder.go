@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -39,7 +40,7 @@ var incomplete = regexp.MustCompile(`^\.(.+\.[0-9a-f]{16}|(part|doctor)-.+)\.tmp
 // A tableFolder says which files in a table's folder belong to its data.
 type tableFolder struct {
 	partitions []string // how the names of partitions' folders begin
-	others     []string // folders of other tables, with a slash at the end
+	others     []string // folded names of the folders of other tables, with a slash at the end
 }
 
 // partitionPrefixes returns how the names of partitions' folders may begin.
@@ -59,19 +60,20 @@ func partitionPrefixes(s *deltalog.Snapshot) (prefixes []string) {
 
 // skip reports whether a folder has no data of the table. It also notes other tables.
 func (f *tableFolder) skip(dir string) bool {
-	if other, ok := strings.CutSuffix(dir, "/"+deltalog.Dir); ok {
+	if other, ok := strings.CutSuffix(filename.Fold(dir), "/"+deltalog.Dir); ok {
 		f.others = append(f.others, other+"/")
 	}
 	return f.isHidden(dir)
 }
 
 func (f *tableFolder) isInOtherTable(name string) bool {
+	name = filename.Fold(name)
 	return slices.ContainsFunc(f.others, func(dir string) bool { return strings.HasPrefix(name, dir) })
 }
 
 // isHidden reports whether a name isn't one of the table's data.
 func (f *tableFolder) isHidden(name string) bool {
-	if name == "metadata" || strings.HasPrefix(name, "metadata/") { // Iceberg's metadata of the same table (UniForm)
+	if top, _, _ := strings.Cut(name, "/"); strings.EqualFold(top, "metadata") { // Iceberg's, with UniForm
 		return true
 	}
 	for element := range strings.SplitSeq(name, "/") {

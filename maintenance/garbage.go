@@ -52,6 +52,8 @@ var errOutdated = errors.New("the table has changed since the files were found: 
 //   - a commit names it that is under way, in this process or, by its notice, in another;
 //   - the vacuum reads a commit that has added it, and none that has removed it since: see [unremoved].
 //
+// These rules ignore the case of names.
+//
 // A remove proves nothing by itself. The data file may have stayed with another deletion vector, a file of vectors
 // serves many data files, and a restore adds old files again. A vacuum that nobody has asked for also needs proof that
 // the file is the table's own: see [garbage.isOwn].
@@ -115,7 +117,7 @@ func newGarbage(
 	g := &garbage{
 		log: log, store: log.Guarded(), head: head, caller: o, found: found, oldest: head.Version,
 		now: now, cutoff: now.Add(-kept), horizon: opened.Add(tombstoneSlack - tombstonesKept),
-		needed: newFilesInUse(log.Guarded()), removed: newFileNames(), waiting: newFileNames(),
+		needed: newFilesInUse(log.Guarded()), removed: newExactNames(), waiting: newFileNames(),
 		folder: tableFolder{partitions: partitionPrefixes(newest)},
 	}
 	if err := g.keepSnapshot(ctx, newest); err != nil {

@@ -60,7 +60,7 @@ func (c *logCleaner) deleteSidecars(ctx context.Context, oldest int64) error {
 	}
 	var unused []logstore.Entry
 	for _, e := range files {
-		if !used[path.Base(e.Name)] {
+		if !used.has(path.Base(e.Name)) {
 			unused = append(unused, e)
 		}
 	}
@@ -69,9 +69,9 @@ func (c *logCleaner) deleteSidecars(ctx context.Context, oldest int64) error {
 
 // usedSidecars returns the base names of the sidecars that the log's checkpoints refer to. If one can't be read, this
 // is unknown, and an error.
-func (c *logCleaner) usedSidecars(ctx context.Context, oldest int64) (map[string]bool, error) {
+func (c *logCleaner) usedSidecars(ctx context.Context, oldest int64) (*fileNames, error) {
 	var mu sync.Mutex
-	used := map[string]bool{}
+	used := newFileNames()
 	g, reading := errgroup.WithContext(ctx)
 	g.SetLimit(deletions)
 	var sets checkpointSets
@@ -95,7 +95,7 @@ func (c *logCleaner) usedSidecars(ctx context.Context, oldest int64) (map[string
 			mu.Lock()
 			defer mu.Unlock()
 			for _, name := range own {
-				used[name] = true
+				used.put(name)
 			}
 			return err
 		})

@@ -74,9 +74,11 @@ func (v *vacuum) run(ctx context.Context) error {
 	unneeded := func(name string) bool { return !v.garbage.needed.has(name) && !v.garbage.folder.isHidden(name) }
 	lost := newUnremoved(unneeded)
 	flush := func() error {
-		for _, name := range lost.names() { // added again; another remove makes it a candidate again
-			delete(candidates, name)
+		addedAgain := newFileNames() // another remove makes such a file a candidate again
+		for _, name := range lost.names() {
+			addedAgain.put(name)
 		}
+		maps.DeleteFunc(candidates, func(name string, _ bool) bool { return addedAgain.has(name) })
 		defer clear(candidates)
 		return v.delete(ctx, candidates)
 	}

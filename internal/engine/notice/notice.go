@@ -28,6 +28,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -54,7 +55,7 @@ const (
 
 // A Notice is a list of files that a process has posted.
 type Notice struct {
-	// Contested has the files that the other side has posted, too.
+	// Contested has the files that the other side has posted, too. The case of names is ignored.
 	Contested map[string]bool
 
 	store logstore.Store
@@ -120,14 +121,14 @@ func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error
 			}
 			for line := range strings.SplitSeq(string(text), "\n") {
 				if file, err := strconv.Unquote(line); err == nil {
-					posted[file] = true
+					posted[filename.Fold(file)] = true
 				}
 			}
 		}
 	}
 	n.Contested = map[string]bool{}
 	for _, file := range files {
-		if posted[file] {
+		if posted[filename.Fold(file)] {
 			n.Contested[file] = true
 		}
 	}
