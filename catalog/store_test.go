@@ -307,3 +307,27 @@ func TestAnswerWithoutPropertiesIsNoOutcome(t *testing.T) {
 		t.Error("the accepted commit isn't in the log")
 	}
 }
+
+func TestClosedStoreHidesNoCommit(t *testing.T) {
+	server := ucserver.New(t)
+	table, folder := newTable(t, server)
+	s := open(t, client(t, server, ClientOptions{}), folder)
+	for want := 2; want <= 3; want++ { // the store is closed in the first loop, and before the second
+		table.Commit(add("theirs"))
+		var listed int
+		var failure error
+		for e, err := range s.List(t.Context(), deltalog.Dir, "") {
+			s.Close()
+			failure = err
+			if strings.HasSuffix(e.Name, ".json") {
+				listed++
+			}
+		}
+		if failure == nil && listed != want {
+			t.Errorf("%d commits and no error, want %d", listed, want)
+		}
+	}
+	if err := put(s, 3, "own"); (err == nil) != (table.Latest() == 3) {
+		t.Errorf("the newest version is %d, and committing version 3 gave: %v", table.Latest(), err)
+	}
+}

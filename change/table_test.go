@@ -5,6 +5,7 @@ package change_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -168,6 +169,13 @@ func TestEachCallChangesItsRows(t *testing.T) {
 	defer queue.Close()
 	must(queue.Upsert(ctx, change.UpsertOptions{Keys: []string{"id"}}, batchOf(t, item{4, 1})))
 	expect("an upsert in a queue", item{2, 7}, item{4, 1})
+
+	queue.Close()
+	_, err := queue.Upsert(ctx, change.UpsertOptions{Keys: []string{"id"}}, batchOf(t, item{5, 1}))
+	if !errors.Is(err, conflict.ErrClosed) {
+		t.Errorf("an upsert in a closed queue: %v", err)
+	}
+	expect("an upsert in a closed queue", item{2, 7}, item{4, 1})
 }
 
 func TestAutomaticCompactionOfACallersTable(t *testing.T) {

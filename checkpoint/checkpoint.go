@@ -47,6 +47,7 @@ type Checkpoint struct {
 	store      logstore.Store
 
 	withFiles bool // made by Open, so that callers may read the files
+	closed    atomic.Bool
 
 	bytes atomic.Int64 // memory of text and files
 	plans planCache
@@ -252,16 +253,41 @@ func (p *parquetFile) fail(group int, n *leaf.Node, err error) error {
 	return e
 }
 
-// Close closes the checkpoint's files. Don't call it while holding a batch, or during a read. A read lasts until its
-// loop has ended, also after an error.
+// Close closes the checkpoint's files. From then on, a read gives its whole result or an error. That includes a loop
+// that is under way, and a batch that is still held.
 func (c *Checkpoint) Close() error {
+	if c.closed.Swap(true) {
+		return nil
+	}
+	// The lists of files stay. Without them, a read would find an empty checkpoint.
 	var errs []error
 	for _, p := range c.files {
 		errs = append(errs, p.r.Close())
 	}
-	c.top, c.files = nil, nil
-	c.tombstones = nil
 	return errors.Join(errs...)
+}
+
+var errClosed = errors.New("checkpoint: the checkpoint or its snapshot is closed: call Close after the last read")
+
+// whileOpen yields the results of a read until the checkpoint is closed, and then errClosed. That error also replaces
+// those of the closed files, which may look like damage, or like a cancellation by the caller.
+func whileOpen[T any](c *Checkpoint, read iter.Seq2[T, error]) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var none T
+		if c.closed.Load() {
+			yield(none, errClosed)
+			return
+		}
+		for v, err := range read {
+			if c.closed.Load() {
+				yield(none, errClosed)
+				return
+			}
+			if !yield(v, err) {
+				return
+			}
+		}
+	}
 }
 
 // Rows returns the number of actions of all kinds, by the footers.
@@ -334,7 +360,7 @@ func (c *Checkpoint) Removes(ctx context.Context, seen Seen) iter.Seq2[[]byte, e
 func (c *Checkpoint) lines(
 	ctx context.Context, files []*parquetFile, kinds []string, seen Seen,
 ) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
+	return whileOpen(c, func(yield func([]byte, error) bool) {
 		if c.text != nil && !c.text.lines(ctx, kinds, seen, yield) {
 			return
 		}
@@ -345,7 +371,7 @@ func (c *Checkpoint) lines(
 		if err != nil {
 			yield(nil, err)
 		}
-	}
+	})
 }
 
 // eachGroup calls visit for row groups of the given files, until visit returns false. It reads distant files ahead.

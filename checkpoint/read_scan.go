@@ -155,7 +155,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 			return slices.Clone(prune(b)) // a caller's own Prune may reuse the bitmap in its next call
 		}
 	}
-	return func(yield func(*colstats.Batch, error) bool) {
+	return whileOpen(c, func(yield func(*colstats.Batch, error) bool) {
 		pool := recycle.Inheriting(c.o.Allocator, 16<<20)
 		defer pool.Close()
 		s.memory = pool
@@ -181,7 +181,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 				return
 			}
 		}
-	}
+	})
 }
 
 // deliver passes the batches of a piece to the caller, and releases the piece.

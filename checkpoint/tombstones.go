@@ -92,7 +92,7 @@ func (c *Checkpoint) openTombstones(ctx context.Context, sidecars []*tombstoneSi
 func withTombstones[T any](
 	ctx context.Context, c *Checkpoint, read func(*Checkpoint) iter.Seq2[T, error],
 ) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
+	return whileOpen(c, func(yield func(T, error) bool) {
 		forward := func(some *Checkpoint) bool {
 			for v, err := range read(some) {
 				if !yield(v, err) || err != nil {
@@ -114,5 +114,5 @@ func withTombstones[T any](
 		if forward(c) {
 			slices.Chunk(c.tombstones, sidecarsAtOnce)(openAndForward)
 		}
-	}
+	})
 }

@@ -49,7 +49,9 @@ func NewBuilder(layout *Layout, o Options) *Builder {
 		b.foreign = false
 		return b
 	}
-	return &Builder{layout: layout, o: o, reader: newReader(layout, o), demands: slices.Clone(layout.Demands)}
+	b := &Builder{layout: layout, o: o}
+	b.open()
+	return b
 }
 
 // serves reports whether the reader of b is as good as a new one for the layout and options.
@@ -59,10 +61,21 @@ func (b *Builder) serves(layout *Layout, o Options) bool {
 		b.o.NaN == o.NaN && b.o.Trust == o.Trust && b.o.OwnTrust == o.OwnTrust
 }
 
-// Close makes the builder available to later calls of NewBuilder. Files that were not flushed are lost.
+// Close makes the builder's memory available to later calls of NewBuilder. Flush it first.
 func (b *Builder) Close() {
-	if b.n == 0 { // otherwise the reader has begun rows, and can't be reused
-		idle.Put(b)
+	if b.n > 0 || b.reader == nil { // a reader that has begun rows can't be reused
+		return
+	}
+	// The pool gets a copy, so that a further call of b can't reach the builder of another caller.
+	idle.Put(new(*b))
+	*b = Builder{layout: b.layout, o: b.o, foreign: b.foreign}
+}
+
+// open gives a new or closed builder its reader.
+func (b *Builder) open() {
+	if b.reader == nil {
+		b.reader = newReader(b.layout, b.o)
+		b.demands = slices.Clone(b.layout.Demands)
 	}
 }
 
@@ -71,6 +84,7 @@ func (b *Builder) Len() int { return b.n }
 
 // begin starts a row.
 func (b *Builder) begin() error {
+	b.open()
 	if b.n == MaxBatchLen {
 		return ErrFull
 	}
@@ -159,6 +173,7 @@ func (b *Builder) DropLast() { b.n-- }
 
 // Flush returns the files appended so far as a batch, and empties the builder. The caller releases the batch.
 func (b *Builder) Flush() *Batch {
+	b.open()
 	mem := b.o.allocator()
 	batch := &Batch{
 		layout: b.layout,

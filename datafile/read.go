@@ -116,7 +116,7 @@ func (t *Table) read(
 	}
 	defer closeFile()
 	r := &fileReader{t: t, ctx: ctx, o: o, add: add}
-	defer r.release()
+	defer func() { r.Cursor.Close() }()
 	if err := leaf.Guard(func() error { return r.open(file, source.Limits) }); err != nil {
 		return err
 	}
@@ -143,11 +143,6 @@ type fileReader struct {
 	datacolumn.Decoder
 	schema       *arrow.Schema // of the result
 	ids, commits *tracked      // nil unless asked for, or if the file has none
-}
-
-func (r *fileReader) release() {
-	r.Cursor.Close()
-	datacolumn.Release(r.Constants)
 }
 
 func (r *fileReader) open(file *rows.File, l rows.Limits) (err error) {
@@ -222,7 +217,8 @@ func (r *fileReader) chooseColumns() error {
 		var column *datacolumn.Column
 		var constant arrow.Array
 		if c.Partition {
-			constant, err = datacolumn.ExactPartitionValue(r.t.schema, c, r.add.PartitionValues, r.o.Zone, r.o.Allocator)
+			mem := memory.NewGoAllocator() // the value needs no release, so it outlasts every use of a [Reader]
+			constant, err = datacolumn.ExactPartitionValue(r.t.schema, c, r.add.PartitionValues, r.o.Zone, mem)
 		} else {
 			column, err = r.t.fileColumn(r.File, c, i)
 		}

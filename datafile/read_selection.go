@@ -28,14 +28,13 @@ func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (
 	r := &Reader{fileReader{t: t, o: o, add: add}}
 	r.r.File = parquet.Reopen(t.schema, o.Zone)
 	if err := leaf.Guard(func() error { return r.r.prepare(file.Deleted) }); err != nil {
-		r.Close()
 		return nil, errtext.Errorf("datafile: %w", err)
 	}
 	return r, nil
 }
 
-// Close frees the partition values.
-func (r *Reader) Close() { r.r.release() }
+// Close has no effect, because a reader holds no memory of the allocator between calls.
+func (r *Reader) Close() {}
 
 // Columns returns what Read decodes of the file that [rows.Search.File] returns.
 func (r *Reader) Columns() []*datacolumn.Column { return r.r.Columns }

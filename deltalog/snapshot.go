@@ -291,8 +291,8 @@ func (s *Snapshot) apply(a action.Action) {
 	}
 }
 
-// Close closes the checkpoint's files, unless another snapshot uses them. Don't call it while reading from the
-// snapshot, or while holding a batch.
+// Close closes the checkpoint's files, unless another snapshot uses them. Call it after the last loop over the
+// snapshot has ended. From then on, a read gives its whole result or an error.
 func (s *Snapshot) Close() error {
 	if s.close == nil {
 		return nil

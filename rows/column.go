@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
@@ -33,7 +34,6 @@ type columnSource struct {
 // resolve locates all columns in the file.
 func (s *scan) resolve() ([]columnSource, error) {
 	columns := make([]columnSource, len(s.Matcher.columns))
-	s.columns = columns // lets release free the arrays of earlier columns if a later column fails
 	for i, c := range s.Matcher.columns {
 		columns[i] = columnSource{Column: c, arrow: arrow.FixedWidthTypes.Boolean}
 		if t, ok := colstats.ArrowType(c.Type); ok {
@@ -58,7 +58,8 @@ func (s *scan) partitionValue(c *columnSource) (err error) {
 	if s.o.AnyReader {
 		parse = datacolumn.UndisputedPartitionValue
 	}
-	c.constant, c.upper, err = parse(s.table, c.Column, s.file.PartitionValues, s.o.Zone, s.o.Allocator)
+	// The garbage collector frees the values, so they outlast every use of a [Search].
+	c.constant, c.upper, err = parse(s.table, c.Column, s.file.PartitionValues, s.o.Zone, memory.NewGoAllocator())
 	if err != nil {
 		return datacolumn.ColumnError(c.String(), err)
 	}

@@ -179,7 +179,7 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 	whole := *f
 	whole.Deleted, whole.Among = nil, nil
 	s := m.newScan(&whole)
-	defer s.release()
+	defer s.putBuffers()
 	err = leaf.Guard(func() error {
 		if err := s.open(); err != nil {
 			return err
@@ -240,7 +240,7 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) e
 		return ctx.Err()
 	}
 	s := m.newScan(f)
-	defer s.release()
+	defer s.putBuffers()
 	var groups []datacolumn.GroupRuns
 	var plans []*datacolumn.Plan
 	err := leaf.Guard(func() (err error) {
@@ -282,18 +282,6 @@ func (s *scan) open() (err error) {
 	}
 	s.columns, err = s.resolve()
 	return err
-}
-
-func (s *scan) release() {
-	s.putBuffers()
-	for i := range s.columns {
-		if s.columns[i].constant != nil {
-			s.columns[i].constant.Release()
-		}
-		if s.columns[i].upper != nil {
-			s.columns[i].upper.Release()
-		}
-	}
 }
 
 // emitHits emits the hits in a block.

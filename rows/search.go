@@ -53,7 +53,6 @@ func (m *Matcher) Search(f *File) (*Search, error) {
 	x := &Search{s: m.newScan(f)}
 	defer x.s.putBuffers()
 	if err := leaf.Guard(x.open); err != nil {
-		x.Close()
 		return nil, errtext.Errorf("rows: %w", err)
 	}
 	return x, nil
@@ -65,8 +64,8 @@ func (x *Search) File() (*File, *datacolumn.File) { return x.s.file, x.s.parquet
 // Columns returns what Filter decodes of that file.
 func (x *Search) Columns() []*datacolumn.Column { return x.s.dataColumns() }
 
-// Close frees the partition values.
-func (x *Search) Close() { x.s.release() }
+// Close has no effect, because a search holds no memory of the allocator between calls.
+func (x *Search) Close() {}
 
 func (x *Search) open() (err error) {
 	s := x.s

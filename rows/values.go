@@ -36,7 +36,7 @@ func openColumns(f *File, table *schema.Table, columns []*schema.Column, o Optio
 	}
 	s := &scan{Matcher: &Matcher{columns: columns, table: table, o: o}, file: f}
 	if err := leaf.Guard(s.open); err != nil {
-		s.release()
+		s.putBuffers()
 		return nil, err
 	}
 	s.parquet = s.parquet.ForSearch()
@@ -51,7 +51,7 @@ func values(
 	if err != nil {
 		return err
 	}
-	defer s.release()
+	defer s.putBuffers()
 	return s.decoder(datacolumn.Mask{}).Decode(ctx, s.parquet.AllGroups(), func(b *datacolumn.Batch) error {
 		if !emit(b.Arrays) {
 			return errStopped
@@ -88,7 +88,7 @@ func Summarise(
 	if err != nil {
 		return nil, nil, errtext.Errorf("rows: %w", err)
 	}
-	defer s.release()
+	defer s.putBuffers()
 	for g := range s.parquet.RowGroups() {
 		groups = append(groups, s.parquet.GroupRows(g))
 	}
