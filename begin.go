@@ -135,7 +135,7 @@ func (t *Table) LastBatch(ctx context.Context, appID string) (*Txn, error) {
 	if batch, known := t.Head().Txn(appID); known {
 		return batch, nil
 	}
-	batches, err := t.batchesInLog(ctx)
+	batches, err := t.allBatches(ctx)
 	return batches[appID], err
 }
 
@@ -144,18 +144,15 @@ func (t *Table) LastBatches(ctx context.Context) (map[string]*Txn, error) {
 	if err := t.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if batches, complete := t.Head().Txns(); complete {
-		return maps.Collect(batches), nil
-	}
-	return t.batchesInLog(ctx)
+	return t.allBatches(ctx)
 }
 
-// batchesInLog reads the last batches of all applications from the log. The head may lack some of them.
-func (t *Table) batchesInLog(ctx context.Context) (map[string]*Txn, error) {
-	s, err := t.Snapshot(ctx)
+// allBatches returns the last batches of all applications, as of the newest version that the table knows.
+func (t *Table) allBatches(ctx context.Context) (map[string]*Txn, error) {
+	head, err := t.state.HeadWithBatches(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close()
-	return s.Txns, nil
+	batches, _ := head.Txns()
+	return maps.Collect(batches), nil
 }

@@ -7,8 +7,9 @@ import (
 
 func init() {
 	bridge.Register(bridge.Committers[GroupCommitter, deltalog.Head]{
-		AwaitInterval: (*GroupCommitter).awaitTurn,
-		Restarts:      (*GroupCommitter).restarts,
-		SetSize:       (*GroupCommitter).setSize,
+		AwaitInterval:   (*GroupCommitter).awaitTurn,
+		HeadWithBatches: (*GroupCommitter).headWithBatches,
+		Restarts:        (*GroupCommitter).restarts,
+		SetSize:         (*GroupCommitter).setSize,
 	})
 }

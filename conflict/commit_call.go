@@ -81,7 +81,8 @@ func (k *commitCall) finishWith(ctx context.Context, m *member) (Committed, erro
 	k.report.Writing = m.spent.writing
 	k.report.Version = m.committed.Version
 	k.report.Passed = m.committed.Passed
-	return m.committed, k.finish(ctx, m.err)
+	err := k.c.confirmRefusal(ctx, m.candidate.txn, m.basis, m.err)
+	return m.committed, k.finish(ctx, err)
 }
 
 // finish reports the end of the call, and returns its error.

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -56,9 +54,10 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	if err != nil {
 		return nil, err
 	}
+	before := c.ledger.Basis()
 	t, err := c.checker.admit(ctx, txn, c)
 	if err != nil {
-		return nil, err
+		return nil, c.confirmRefusal(ctx, txn, before, err)
 	}
 	t.listDrafts()
 	if txn.head != nil {
@@ -198,64 +197,6 @@ const longAgo = time.Hour
 // outdated reports whether a transaction read a version that is older than longAgo.
 func (c *Committer) outdated(t *candidate) bool {
 	return t.since < c.o.Clock.Now().Add(-longAgo).UnixMilli()
-}
-
-// batchAt returns the last batch that an application had committed up to the version that a transaction read, or nil.
-func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*action.Txn, error) {
-	if t.Txns != nil {
-		return t.Txns[app], nil
-	}
-	if state := c.tail.at(t.tableID(), t.ReadVersion); state != nil {
-		if there, known := state.Txn(app); known {
-			return there, nil
-		}
-	}
-	began := time.Now()
-	s, err := c.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &t.ReadVersion})
-	if unavailable := (*deltalog.VersionError)(nil); errors.As(err, &unavailable) ||
-		errors.Is(err, deltalog.ErrCorrupt) {
-		// The log no longer has all of that version, so use the newest one. Its batches are in the table already,
-		// whichever commit wrote them.
-		s, err = c.log.Snapshot(ctx, deltalog.SnapshotOptions{})
-	}
-	if err != nil {
-		return nil, errtext.Errorf("conflict: not committed: looking up which batches version %d has: %w",
-			t.ReadVersion, err)
-	}
-	defer s.Close()
-	c.checker.reportScan(ctx, s.Version, reasonState, began)
-	c.jumpTo(s.Head())
-	return s.Txns[app], nil
-}
-
-// maxSearched is how many versions are searched for the commit of a batch. Usually it is one of the last: a source that
-// was interrupted sends its last batch again.
-const maxSearched = 256
-
-// commitOf returns the newest commit up to a version that wrote a batch, or nil if it isn't found. The answer to the
-// caller doesn't depend on it, so errors count as not found.
-func (c *Committer) commitOf(ctx context.Context, batch *action.Txn, version int64) *deltalog.Commit {
-	read := func(ctx context.Context, version int64) (*deltalog.Commit, error) {
-		if known := c.tail.commit(version); known != nil {
-			return known, nil
-		}
-		return c.log.Commit(ctx, version)
-	}
-	var versions []int64
-	for v := version; v >= 0 && v > version-maxSearched; v-- {
-		versions = append(versions, v)
-	}
-	for commit, err := range ordered.Map(ctx, maxSearched/4, ordered.Items(versions), read, nil) {
-		if err != nil {
-			return nil
-		}
-		if slices.ContainsFunc(commit.Txns, func(t *action.Txn) bool {
-			return t.AppID == batch.AppID && t.Version == batch.Version
-		}) {
-			return commit
-		}
-	}
-	return nil
 }
 
 // checkCatalog rejects what must not be written without the table's catalog, and what the catalog has reserved for

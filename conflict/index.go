@@ -60,7 +60,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
 	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files, hazards: hazards.Of(log)}
-	if x.head, err = x.readHead(ctx); err != nil {
+	if x.head, err = log.Head(ctx); err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
 	x.name = labels.Name(ctx)

@@ -50,6 +50,11 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	expected := x.expected()
 	x.mu.Unlock()
 
+	// OpenIndex leaves the batches to the first look, because a committer may never use its index.
+	if head, err = tailOps.WithBatches(x.log, ctx, head); err != nil { // the log may no longer have that version
+		x.hazards.Forget()
+		return x.jump(ctx, forgetFiles)
+	}
 	began := time.Now()
 	var confirmed map[int64]*deltalog.Commit
 	var confirming sync.WaitGroup
@@ -174,13 +179,5 @@ func (x *Index) readHead(ctx context.Context) (*deltalog.Head, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, complete := head.Txns(); complete {
-		return head, nil
-	}
-	s, err := x.log.Snapshot(ctx, deltalog.SnapshotOptions{LowMemory: true})
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close() // only read: nothing is lost when closing fails
-	return s.Head(), nil
+	return tailOps.WithBatches(x.log, ctx, head)
 }

@@ -50,6 +50,9 @@ type Transaction struct {
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only
 	// with winners, and says so in Result.Caveats.
+	//
+	// A nil map means unknown, not none. [Transaction.ReadFrom] and [Index.Begin] always fill it in. The Begin of a
+	// committer or a table may not, to save requests.
 	Txns map[string]*action.Txn
 
 	// What the transaction read. One that read nothing and only adds files is a blind append.

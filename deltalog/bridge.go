@@ -27,6 +27,7 @@ func init() {
 	bridge.Register(bridge.Tails[Log, Head, CommitFile, Parts]{
 		Following:      (*Log).following,
 		PartsAfterHead: (*Log).partsAfterHead,
+		WithBatches:    (*Log).withBatches,
 	})
 	bridge.Register(bridge.Views[Log, Head, CommitFile, Parts, ledger.Ledger, ledger.Basis, ledger.Checkpoint]{
 		Ledger:            func(l *Log) *ledger.Ledger { return l.ledger },

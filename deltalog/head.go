@@ -24,9 +24,10 @@ type Head struct {
 	Size     *Size          // nil if unknown
 	NewestAt time.Time      // when the version was the newest, by this machine's clock; zero if that is unknown
 
-	inCommit *int64                       // in-commit timestamp
-	txns     layered[string, *action.Txn] // by application id
-	partial  bool                         // the log may have applications that txns lacks
+	inCommit   *int64                       // in-commit timestamp
+	txns       layered[string, *action.Txn] // by application id
+	partial    bool                         // the log may have applications that txns lacks
+	noneListed bool                         // the head stems from a checksum file with an empty list of batches
 
 	arbitrated bool     // as in [Log]
 	listed     *segment // from which the head was read; nil if it was derived from another one

@@ -13,11 +13,12 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Head reads the newest state of the table without its files. It reads less than [Log.Snapshot]: if a version checksum
-// file has what it needs, it leaves out the checkpoint. Such a file may lack the batches of applications: see
-// [Head.Txn].
+// file has what it needs, it leaves out the checkpoint. Such a file may lack the batches of applications, and doesn't
+// prove them in a store where Spark overwrites commits: see [Head.Txn].
 func (l *Log) Head(ctx context.Context) (*Head, error) {
 	return nearest(ctx, l, nil, l.hint(ctx), l.head)
 }
@@ -43,6 +44,11 @@ func (l *Log) head(ctx context.Context, way *segment) (*Head, error) {
 			return h, nil
 		}
 	}
+	return l.replayedHead(ctx, way)
+}
+
+// replayedHead reads a head from the checkpoint and all commits after it.
+func (l *Log) replayedHead(ctx context.Context, way *segment) (*Head, error) {
 	return l.follow(ctx, way, way.commits, func(ctx context.Context) (*Head, error) {
 		return l.checkpointed(ctx, way.checkpoint)
 	})
@@ -135,15 +141,45 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 	if sum.Protocol == nil || sum.Metadata == nil || sum.Domains == nil && mayHaveDomains(sum.Protocol) {
 		return nil, corrupt(file.Entry.Name, 0, errors.New("it lacks the protocol, the metadata or the domains"))
 	}
-	h := (&Head{}).after(&Commit{
-		Version: file.Version, Protocol: sum.Protocol, Metadata: sum.Metadata, Txns: sum.Txns, Domains: sum.Domains,
-	})
-	h.partial = sum.Txns == nil || expires(sum.Metadata)
+	listed := sum.Txns != nil && !expires(sum.Metadata)
+	// Each checksum file inherits its list from the one before. So the list keeps the batch of an overwritten commit,
+	// and lacks that of the new commit. Neither the times of the files nor their ids reliably show that.
+	doubted := logstore.SparkOverwrites(l.store)
+	state := &Commit{Version: file.Version, Protocol: sum.Protocol, Metadata: sum.Metadata, Domains: sum.Domains}
+	if !doubted {
+		state.Txns = sum.Txns
+	}
+	h := (&Head{}).after(state)
+	h.partial = !listed || doubted
+	h.noneListed = listed && len(sum.Txns) == 0
 	h.TxnID, h.inCommit = sum.TxnID, sum.InCommitTimestamp
 	if sum.NumFiles != nil && sum.TableSizeBytes != nil {
 		h.Size = &Size{*sum.NumFiles, *sum.TableSizeBytes}
 	}
 	return h, nil
+}
+
+// withBatches returns a result of [Log.Head] with the batches of all applications. It is for callers that can't wait
+// until a batch is asked for. So that tables without batches pay nothing, it believes an empty list in a checksum file,
+// which can't have the batch of a lost commit.
+func (l *Log) withBatches(ctx context.Context, h *Head) (*Head, error) {
+	if !h.partial {
+		return h, nil
+	}
+	whole := *h
+	whole.partial = false
+	if h.noneListed {
+		return &whole, nil
+	}
+	replayed, err := l.replayedHead(ctx, h.listed)
+	if err != nil { // the listing may be old, or its checkpoint damaged
+		replayed, err = nearest(ctx, l, &h.Version, hint{}, l.replayedHead)
+	}
+	if err != nil {
+		return nil, err
+	}
+	whole.txns = replayed.txns
+	return &whole, nil
 }
 
 // mayHaveDomains reports whether a table with this protocol can have metadata domains.

@@ -79,6 +79,7 @@ type Logs[Log, Entry any] struct {
 type Tails[Log, Head, CommitFile, Parts any] struct {
 	Following      func(*Log, context.Context, *Head) (commits []CommitFile, continued bool, err error)
 	PartsAfterHead func(*Log, context.Context, *Head) (*Parts, error)
+	WithBatches    func(*Log, context.Context, *Head) (*Head, error)
 }
 
 // Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. The last
@@ -105,7 +106,8 @@ type Transactions[Transaction, Basis any] struct {
 
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.
 type Committers[GroupCommitter, Head any] struct {
-	AwaitInterval func(g *GroupCommitter, lead time.Duration)
-	Restarts      func(*GroupCommitter) int
-	SetSize       func(g *GroupCommitter, counted *Head)
+	AwaitInterval   func(g *GroupCommitter, lead time.Duration)
+	HeadWithBatches func(*GroupCommitter, context.Context) (*Head, error)
+	Restarts        func(*GroupCommitter) int
+	SetSize         func(g *GroupCommitter, counted *Head)
 }

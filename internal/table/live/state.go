@@ -175,6 +175,11 @@ func (s *State) Log() *deltalog.Log { return s.log }
 // Head returns the newest version that is known.
 func (s *State) Head() *deltalog.Head { return s.group.Head() }
 
+// HeadWithBatches is like Head, but reads the batches of applications from the log if the head lacks some.
+func (s *State) HeadWithBatches(ctx context.Context) (*deltalog.Head, error) {
+	return committerOps.HeadWithBatches(s.group, ctx)
+}
+
 // Domains implements [Versions].
 func (s *State) Domains() map[string]*action.DomainMetadata { return s.Head().Domains }
 
