@@ -150,6 +150,7 @@ func (a *attempt) consume(ctx, stop context.Context, messages *subscription, b *
 			err = a.addAll(ctx, messages, b)
 		case <-due:
 			err = b.tick(ctx)
+		case err = <-a.overwritten:
 		case <-committed:
 		case <-stop.Done():
 		}

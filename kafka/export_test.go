@@ -7,3 +7,6 @@ var TimeOf = timeOf
 
 // CleanUpAtOnce moves the first clean-up to the start of Run.
 func (s *Sink) CleanUpAtOnce() { s.nextCleanUp = time.Time{} }
+
+// OnTableError returns the function to which the sink's table reports errors.
+func (s *Sink) OnTableError() func(error) { return s.mainOptions().OnError }

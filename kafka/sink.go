@@ -18,6 +18,8 @@ type Sink struct {
 	fleet   *Fleet
 	monitor *monitor
 	watch   atomic.Pointer[watch] // nil until the sink has its stores
+	// overwritten holds the report of a lost commit, until an attempt ends with it.
+	overwritten chan error
 
 	// Only one attempt runs at a time, so these need no lock.
 	config           Config           // without stores until the fleet's Configure has succeeded
@@ -52,6 +54,7 @@ func (s *Sink) Handler() http.Handler { return s.fleet.Handler() }
 
 func (f *Fleet) newSink(topic string) *Sink {
 	s := &Sink{fleet: f, config: f.config.Config, monitor: &monitor{metrics: f.health.metrics}}
+	s.overwritten = make(chan error, 1)
 	s.config.Topic = topic
 	s.config.Logger = s.config.Logger.With("topic", topic)
 	if !f.config.hasOneTopic() {

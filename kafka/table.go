@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 const (
@@ -27,12 +28,27 @@ func (s *Sink) tableOptions(cacheBytes int64) deltaskip.Options {
 		MaxDiskBytes:  s.config.DiskBytes,
 		NoMaintenance: s.isProbing, // closing the table would wait for it, before the first message
 		Logger:        s.config.Logger,
-		OnError:       func(err error) { s.config.Logger.Warn("work in the background failed", "err", err) },
+		OnError:       s.onTableError,
 	}
 	// After this time, a failure shows in the log and at /readyz, and another attempt begins.
 	o.Commit.Budget = s.config.SessionTimeout
 	o.Commit.SharedLimit = s.fleet.limit
 	return o
+}
+
+// onTableError logs an error of work in the background. A lost commit also ends the attempt, because the table's
+// offsets may have moved back. Otherwise only the next message of the same partition would reveal that.
+func (s *Sink) onTableError(err error) {
+	if !errors.Is(err, conflict.ErrOverwritten) {
+		s.config.Logger.Warn("work in the background failed", "err", err)
+		return
+	}
+	s.config.Logger.Error("a commit was overwritten: messages are missing if it had dead letters, "+
+		"or if a later batch of their partition is committed already. The others are written again", "err", err)
+	select {
+	case s.overwritten <- err:
+	default: // one report is enough
+	}
 }
 
 // mainOptions returns the options of the table for the messages.
