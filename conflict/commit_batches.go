@@ -17,7 +17,7 @@ import (
 
 // batchAt returns the last batch that an application had committed up to the version that a transaction read, or nil.
 func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*action.Txn, error) {
-	if t.Txns != nil {
+	if t.Txns != nil && !t.hasDoubtedBatch(app) {
 		return t.Txns[app], nil
 	}
 	if state := c.tail.at(t.tableID(), t.ReadVersion); state != nil {
@@ -32,6 +32,15 @@ func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*a
 	}
 	there, _ := state.Txn(app)
 	return there, nil
+}
+
+// hasDoubtedBatch reports whether Txns has for an application only what a checksum file lists.
+func (t *Transaction) hasDoubtedBatch(app string) bool {
+	if t.head == nil {
+		return false
+	}
+	filled, known := t.head.Txn(app)
+	return !known && t.Txns[app] == filled
 }
 
 // headWithBatches is [GroupCommitter.Head] with the batches of all applications. The committer must know a version.

@@ -51,8 +51,8 @@ type Transaction struct {
 	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only
 	// with winners, and says so in Result.Caveats.
 	//
-	// A nil map means unknown, not none. [Transaction.ReadFrom] and [Index.Begin] always fill it in. The Begin of a
-	// committer or a table may not, to save requests.
+	// The Begin of a committer or a table may take them from a checksum file, which can list the batch of an
+	// overwritten commit. Commit then asks the log.
 	Txns map[string]*action.Txn
 
 	// What the transaction read. One that read nothing and only adds files is a blind append.
@@ -434,7 +434,8 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.head, t.Txns = h, nil
 	t.began = time.Now()
 	t.origin = origin{}
-	if batches, complete := h.Txns(); complete {
+	if tailOps.ListsBatches(h) {
+		batches, _ := h.Txns()
 		t.Txns = maps.Collect(batches)
 	}
 	if d := h.Domains[rowTrackingDomain]; d != nil {

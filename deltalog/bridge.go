@@ -28,6 +28,7 @@ func init() {
 		Following:      (*Log).following,
 		PartsAfterHead: (*Log).partsAfterHead,
 		WithBatches:    (*Log).withBatches,
+		ListsBatches:   func(h *Head) bool { return !h.partial },
 	})
 	bridge.Register(bridge.Views[Log, Head, CommitFile, Parts, ledger.Ledger, ledger.Basis, ledger.Checkpoint]{
 		Ledger:            func(l *Log) *ledger.Ledger { return l.ledger },

@@ -32,7 +32,7 @@ func (h *Head) checksum() *wholeChecksum {
 	for _, name := range slices.Sorted(maps.Keys(h.Domains)) {
 		sum.Domains = append(sum.Domains, h.Domains[name])
 	}
-	if (!h.partial || h.noneListed) && !expires(h.Metadata) {
+	if !h.partial && !expires(h.Metadata) {
 		sum.Txns = []*action.Txn{}
 		for _, txn := range h.txns.all() {
 			sum.Txns = append(sum.Txns, txn)

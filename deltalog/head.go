@@ -24,10 +24,10 @@ type Head struct {
 	Size     *Size          // nil if unknown
 	NewestAt time.Time      // when the version was the newest, by this machine's clock; zero if that is unknown
 
-	inCommit   *int64                       // in-commit timestamp
-	txns       layered[string, *action.Txn] // by application id
-	partial    bool                         // the log may have applications that txns lacks
-	noneListed bool                         // the head stems from a checksum file with an empty list of batches
+	inCommit *int64                       // in-commit timestamp
+	txns     layered[string, *action.Txn] // by application id
+	partial  bool                         // the log may have applications that txns lacks
+	doubted  bool                         // txns stems from a checksum file that may describe a lost commit
 
 	arbitrated bool     // as in [Log]
 	listed     *segment // from which the head was read; nil if it was derived from another one
@@ -35,15 +35,16 @@ type Head struct {
 }
 
 // Txn returns the last batch that an application has committed, or nil if it has committed none. The second result is
-// false if only the log can tell.
+// false if only the log can tell. The first is then nil, or what a checksum file lists.
 func (h *Head) Txn(appID string) (txn *action.Txn, known bool) {
 	txn, ok := h.txns.get(appID)
-	return txn, ok || !h.partial
+	return txn, !h.doubted && (ok || !h.partial)
 }
 
-// Txns yields the last batch of each application, in any order. The second result is false if the log may have more.
+// Txns yields the last batch of each application, in any order. The second result is false if the log may have more, or
+// others.
 func (h *Head) Txns() (txns iter.Seq2[string, *action.Txn], complete bool) {
-	return h.txns.all(), !h.partial
+	return h.txns.all(), !h.partial && !h.doubted
 }
 
 // Timestamp returns the time of the version's commit like [Commit.Timestamp], or nil if it is unknown.

@@ -141,17 +141,13 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 	if sum.Protocol == nil || sum.Metadata == nil || sum.Domains == nil && mayHaveDomains(sum.Protocol) {
 		return nil, corrupt(file.Entry.Name, 0, errors.New("it lacks the protocol, the metadata or the domains"))
 	}
-	listed := sum.Txns != nil && !expires(sum.Metadata)
+	h := (&Head{}).after(&Commit{
+		Version: file.Version, Protocol: sum.Protocol, Metadata: sum.Metadata, Txns: sum.Txns, Domains: sum.Domains,
+	})
+	h.partial = sum.Txns == nil || expires(sum.Metadata)
 	// Each checksum file inherits its list from the one before. So the list keeps the batch of an overwritten commit,
 	// and lacks that of the new commit. Neither the times of the files nor their ids reliably show that.
-	doubted := logstore.SparkOverwrites(l.store)
-	state := &Commit{Version: file.Version, Protocol: sum.Protocol, Metadata: sum.Metadata, Domains: sum.Domains}
-	if !doubted {
-		state.Txns = sum.Txns
-	}
-	h := (&Head{}).after(state)
-	h.partial = !listed || doubted
-	h.noneListed = listed && len(sum.Txns) == 0
+	h.doubted = logstore.SparkOverwrites(l.store)
 	h.TxnID, h.inCommit = sum.TxnID, sum.InCommitTimestamp
 	if sum.NumFiles != nil && sum.TableSizeBytes != nil {
 		h.Size = &Size{*sum.NumFiles, *sum.TableSizeBytes}
@@ -163,12 +159,13 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 // until a batch is asked for. So that tables without batches pay nothing, it believes an empty list in a checksum file,
 // which can't have the batch of a lost commit.
 func (l *Log) withBatches(ctx context.Context, h *Head) (*Head, error) {
-	if !h.partial {
+	if !h.partial && !h.doubted {
 		return h, nil
 	}
 	whole := *h
 	whole.partial = false
-	if h.noneListed {
+	whole.doubted = false
+	if !h.partial && h.txns.isEmpty() {
 		return &whole, nil
 	}
 	replayed, err := l.replayedHead(ctx, h.listed)

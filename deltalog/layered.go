@@ -19,6 +19,8 @@ func (m layered[K, V]) get(key K) (V, bool) {
 	return v, ok
 }
 
+func (m layered[K, V]) isEmpty() bool { return len(m.old)+len(m.recent) == 0 }
+
 // next returns the next version. The caller may put entries into it until it shares it, and doesn't change m any more.
 // next copies about as many entries as the square root of the map's size.
 func (m layered[K, V]) next() layered[K, V] {

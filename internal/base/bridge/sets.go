@@ -80,6 +80,7 @@ type Tails[Log, Head, CommitFile, Parts any] struct {
 	Following      func(*Log, context.Context, *Head) (commits []CommitFile, continued bool, err error)
 	PartsAfterHead func(*Log, context.Context, *Head) (*Parts, error)
 	WithBatches    func(*Log, context.Context, *Head) (*Head, error)
+	ListsBatches   func(*Head) bool // of all applications, even if the log has yet to confirm them
 }
 
 // Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. The last

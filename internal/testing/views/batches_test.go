@@ -183,7 +183,10 @@ func TestOnlyTheFirstUseOfBatchesReadsTheCheckpoint(t *testing.T) {
 			}
 		}
 
-		openCommitter(t, counted)
+		g := openCommitter(t, counted)
+		if listed, _ := g.Head().Txn("app"); listed == nil || must(g.Begin(ctx)).Txns["app"] != listed {
+			t.Error("the head or its transaction lacks the batch that the checksum file lists")
+		}
 		send := appender(t, counted)
 		check(send(nil))
 		want("opening, and a plain append", 0)
