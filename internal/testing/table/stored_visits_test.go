@@ -1,0 +1,71 @@
+package table
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/maintenance"
+)
+
+// A visitRow is a row of testdata/stored/e7d19af8/visits.
+type visitRow struct {
+	ID   int64
+	City string
+	At   time.Time
+}
+
+func checkVisits(t *testing.T, store logstore.Store, want ...visitRow) {
+	t.Helper()
+	var got []visitRow
+	table := openQuiet(t, store, deltaskip.Options{})
+	for row, err := range deltaskip.ScanRows[visitRow](t.Context(), table, deltaskip.Where("true")) {
+		got = append(got, must(row, err))
+	}
+	slices.SortFunc(got, func(a, b visitRow) int { return int(a.ID - b.ID) })
+	same := func(a, b visitRow) bool { return a.ID == b.ID && a.City == b.City && a.At.Equal(b.At) }
+	if !slices.EqualFunc(got, want, same) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestStoredFoldersWithEscapedSpaces(t *testing.T) {
+	ctx := t.Context()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(root+"/testdata/stored/e7d19af8/visits")); err != nil {
+		t.Fatal(err)
+	}
+	store := must(logstore.OpenLocal(dir))
+	t.Cleanup(func() { store.Close() })
+	summer := time.Date(2026, 7, 1, 12, 30, 0, 0, time.UTC)
+	winter := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	stored := []visitRow{{1, "Le Mans", summer}, {3, "Le Mans", summer}, {4, "a%20b", winter}}
+	checkVisits(t, store, stored...)
+
+	table := openQuiet(t, store, deltaskip.Options{})
+	added := visitRow{6, "Le Mans", summer}
+	must(deltaskip.AppendRows(ctx, table, []visitRow{added}))
+	must(table.Delete(ctx, "id = 1"))
+	must(table.Compact(ctx, deltaskip.CompactOptions{}))
+	expired := maintenance.FilesOptions{Now: time.Now().AddDate(200, 0, 0)} // the retention is a century
+	unused := must(maintenance.FindUnused(ctx, deltalog.Open(store, deltalog.Options{}), expired))
+	if _, _, err := unused.Delete(ctx); err != nil {
+		t.Fatal(err)
+	}
+	checkVisits(t, store, stored[1], stored[2], added)
+
+	var folders []string
+	for _, name := range must(fs.Glob(os.DirFS(dir), "city=*/*/part-*")) {
+		folders = append(folders, path.Dir(name))
+	}
+	want := []string{"city=Le%20Mans/at=2026-07-01%2012%3A30%3A00", "city=a%2520b/at=2026-01-01%2000%3A00%3A00"}
+	if !slices.Equal(folders, want) {
+		t.Errorf("the vacuum has left files in %q, want %q", folders, want)
+	}
+}
