@@ -162,6 +162,7 @@ func TestMessages(t *testing.T) {
 			errorOf(deltaskip.CreateFor[guest](ctx, badLog.Store(), plain, o)),
 			errorOf(deltaskip.AppendRows(ctx, badLog, one)),
 			errorOf(badLog.UnusedFiles(ctx)),
+			errorOf(badLog.Delete(ctx, "nmae = 'a'")), // it quotes a refusal that the log can't confirm
 			errorOf(conflict.ParseWinner(1, []byte("{"))),
 		},
 		"canceled": {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/params"
 )
@@ -49,7 +50,8 @@ func (t *Table) Do(ctx context.Context, work func(*Call) error) error {
 	case failed != nil && err == nil:
 		return failed
 	case failed != nil: // callers must not take the refusal for final, so it is only quoted
-		return fmt.Errorf("%w, and version %d, which may be old, gave this result: %v", failed, c.version, err)
+		return fmt.Errorf("%w, and version %d, which may be old, gave this result: %s",
+			failed, c.version, errtext.Cause(err))
 	case current:
 		return err
 	}
@@ -107,7 +109,8 @@ func (t *Table) UnlessResent(ctx context.Context, actions []action.Action, refus
 		return refusal
 	}
 	// Callers must not take the refusal for final, so it is only quoted.
-	return fmt.Errorf("%w, so the table may have this batch, although the change has failed: %v", err, refusal)
+	return fmt.Errorf("%w, so the table may have this batch, although the change has failed: %s",
+		err, errtext.Cause(refusal))
 }
 
 // Begin is [Versions].Begin.
