@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -74,7 +75,7 @@ func TestCreate(t *testing.T) {
 // A server may name a local folder that doesn't exist yet.
 func TestCreateMakesTheLocalFolder(t *testing.T) {
 	dir := t.TempDir()
-	place := &stagingTable{ID: "id", Location: "file://" + filepath.ToSlash(dir) + "/tables/id"}
+	place := &stagingTable{ID: "id", Location: "file://" + path.Join("/", filepath.ToSlash(dir), "tables/id")}
 	check(t, (&Client{}).writeFirst(ctx, place, nil, 1, Options{}))
 	_, err := os.Stat(filepath.Join(dir, "tables/id/_delta_log/00000000000000000000.json"))
 	check(t, err)

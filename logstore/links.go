@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/deltaskip/deltaskip/internal/base/localpath"
 )
 
 // A Linker is a Store in which symbolic links can give a file several names.
@@ -57,7 +59,7 @@ func (l *Local) Resolver() func(name string) (string, error) {
 		if err != nil {
 			return "", l.wrap(name, err)
 		}
-		file := filepath.FromSlash(name)
+		file := localpath.FromSlash(name)
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(root, file)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,5 +41,21 @@ func TestErrorsMatchThoseOfPackageFS(t *testing.T) {
 				t.Errorf("%q matches %q: %t", ours, general, got)
 			}
 		}
+	}
+}
+
+func TestResolverTakesThePathOfAFileURL(t *testing.T) {
+	dir := t.TempDir()
+	store, err := logstore.OpenLocal(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	if err := store.Put(t.Context(), "p=1/f", nil); err != nil {
+		t.Fatal(err)
+	}
+	inURL := path.Join("/", filepath.ToSlash(dir), "p=1/f") // on Windows, it begins with /C:
+	if got, err := store.Resolver()(inURL); got != "p=1/f" || err != nil {
+		t.Errorf("%s: got %q, %v", inURL, got, err)
 	}
 }

@@ -3,6 +3,8 @@ package rows
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -26,7 +28,7 @@ type Source struct {
 // A Root is a folder outside the table. Actions may refer to its files by absolute paths, as in a shallow clone.
 type Root struct {
 	// URI is the folder as the log spells it. /data/base, file:///data/base and file:/data/base are equivalent, and so
-	// are the schemes s3://, s3a:// and s3n://.
+	// are C:/base and file:/C:/base, and the schemes s3://, s3a:// and s3n://.
 	URI   string
 	Store logstore.Store // opens files in the folder
 }
@@ -88,9 +90,9 @@ func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File
 	if outside == nil {
 		return smallfile.OpenSized(ctx, hedge.Store(s.Table), name, size)
 	}
-	path := oneScheme(action.CanonicalPath(uri))
+	path := oneSpelling(uri)
 	for _, root := range s.Roots {
-		folder := strings.TrimSuffix(oneScheme(action.CanonicalPath(root.URI)), "/") + "/"
+		folder := strings.TrimSuffix(oneSpelling(filepath.ToSlash(root.URI)), "/") + "/"
 		// The rest of the path has no ".." elements, because the path is canonical. So the file is inside the folder.
 		if name, ok := strings.CutPrefix(path, folder); ok && logstore.CheckName(name) == nil &&
 			strings.IndexByte(name, 0) < 0 {
@@ -100,8 +102,15 @@ func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File
 	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the directory that it is in", outside)
 }
 
-// oneScheme replaces equivalent schemes by a single one.
-func oneScheme(uri string) string {
+// drive matches a drive of Windows at the start of a path, or of the path of a file URL.
+var drive = regexp.MustCompile(`^/{0,2}([A-Za-z]:(?:/|$))`)
+
+// oneSpelling returns the canonical path of a URI, with a single spelling for equivalent schemes and drives.
+func oneSpelling(uri string) string {
+	uri = action.CanonicalPath(uri)
+	if m := drive.FindStringSubmatch(uri); m != nil {
+		return "/" + strings.ToUpper(m[1]) + uri[len(m[0]):]
+	}
 	for _, scheme := range []string{"s3a://", "s3n://"} {
 		if rest, ok := strings.CutPrefix(uri, scheme); ok {
 			return "s3://" + rest

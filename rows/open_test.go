@@ -22,6 +22,7 @@ func TestFilesElsewhereAreOpenedWhereARootAllowsIt(t *testing.T) {
 	open := Source{Table: strict.Table, Roots: []Root{
 		{URI: "/base/t/", Store: holding("p=1/f")}, {URI: "s3://bucket/base", Store: holding("f")}, {URI: "file:///q",
 			Store: holding("f")},
+		{URI: "C:/my base", Store: holding("f")},
 	}}
 	for _, tt := range []struct {
 		path    string
@@ -36,6 +37,11 @@ func TestFilesElsewhereAreOpenedWhereARootAllowsIt(t *testing.T) {
 		{path: "s3a://bucket/base/f", allowed: true},
 		{path: "s3n://bucket/base/./f", allowed: true},
 		{path: "/q/f", allowed: true},
+		{path: "file:/C:/my%20base/f", allowed: true},
+		{path: "file:///c:/my%20base/f", allowed: true},
+		{path: "C:/my%20base/f", allowed: true},
+		{path: "file:/D:/my%20base/f"},
+		{path: "C:/my%20base/../f"},
 		{path: "/base/t/../secret"},
 		{path: "/base/t/%2e%2e/secret"},
 		{path: "/base/t"},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,7 +41,8 @@ func TestTablesInACatalog(t *testing.T) {
 	}
 	server := ucserver.New(t)
 	table := server.Create("main.c.t",
-		"file://"+filepath.ToSlash(dir), folder, map[string]string{"delta.feature.catalogManaged": "supported"})
+		"file://"+path.Join("/", filepath.ToSlash(dir)), folder,
+		map[string]string{"delta.feature.catalogManaged": "supported"})
 	table.Commit(addOfLowIDs)
 	table.Commit(addOfHighIDs)
 	server.Accept("secret")

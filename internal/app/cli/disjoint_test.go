@@ -192,8 +192,10 @@ func checkSays(t testing.TB, out string, parts ...string) {
 		}
 	}
 	for line := range strings.Lines(out) {
-		if line = strings.TrimRight(line, "\n"); len([]rune(line)) > base.Width &&
-			strings.Contains(strings.TrimSpace(line), " ") {
+		line = strings.TrimRight(line, "\n")
+		// A command to copy stays on one line, however long the path of the machine's temporary folder is.
+		line = strings.ReplaceAll(line, filepath.Clean(os.TempDir()), "")
+		if len([]rune(line)) > base.Width && strings.Contains(strings.TrimSpace(line), " ") {
 			t.Errorf("a line of %d columns: %s", len([]rune(line)), line)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 // quietly checks that a command succeeds without a note.
@@ -87,7 +88,7 @@ func TestAdviceForUnclearTypesWorks(t *testing.T) {
 
 func TestAdviceForMixedTypesWorks(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.json": `[{"my film": {"title": "Up"}}, {"my film": {"title": 1917}}]`})
-	const advice = "--schema '`my film` variant'"
+	advice := "--schema " + shellword.Quote("`my film` variant")
 	s.run("append t a.json --create", exitError, "element 2", advice)
 	s.run("append t a.json --create "+advice, exitDone, "2 rows")
 }
@@ -157,7 +158,7 @@ func TestIndexColumnAndUnclearTypes(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": ",id,n\n0,1,NA\n1,2,5\n", "b.csv": "id,n,x\n1,1,NA\n2,2,5\n"})
 	s.run("append whole a.csv --create --null NA", exitDone, "_c0 bigint")
 	s.run("append whole a.csv --null NA", exitDone, "appended 2 rows")
-	s.run("append t a.csv --create --ignore-extra --dry-run", exitDone, "become strings", "--null 'NA'")
+	s.run("append t a.csv --create --ignore-extra --dry-run", exitDone, "become strings", "--null "+shellword.Quote("NA"))
 	s.run("append t a.csv --create --ignore-extra --null NA", exitDone, "n bigint")
 	s.run("append t a.csv --null NA", exitError, "column 1 has no name", "--ignore-extra")
 	s.quietly("upsert t b.csv --key id --ignore-extra --dry-run")

@@ -111,8 +111,8 @@ func TestChoosingTheWinner(t *testing.T) {
 		{named, "--lost-to 3", exitUsage, []string{"contradicts the message, which names version 2"}},
 		{named, "--read-version 2", exitUsage, []string{"because it lost to version 2"}},
 		{writeFile(t, "m", other), "", exitConflict, []string{"names operation MERGE, but version 3 is WRITE"}},
-		{writeFile(t, "m", strings.Replace(messageOfDelta4, "/data/events", table, 1)+"\n"+other), "", exitConflict,
-			[]string{"Conflict with version 2", "2 different conflicts"}},
+		{writeFile(t, "m", strings.Replace(messageOfDelta4, "/data/events", filepath.ToSlash(table), 1)+"\n"+other),
+			"", exitConflict, []string{"Conflict with version 2", "2 different conflicts"}},
 		{writeFile(t, "m", strings.Replace(messageOfDelta4, "version 2", "version 9", 1)), "", exitError,
 			[]string{"version 9, which is not in the log"}},
 		{writeFile(t, "m", "Concurrent transaction failed."), "", exitError,
@@ -140,7 +140,7 @@ func raceTable(t *testing.T, later ...string) string {
 func TestFromTheErrorToTheCommit(t *testing.T) {
 	table := raceTable(t, lines(info("WRITE"), siteAdd("later", "b", 0, 9)))
 	for _, message := range []string{messageOfDelta4, messageOfDelta3} {
-		text := strings.ReplaceAll(message, "/data/events", table)
+		text := strings.ReplaceAll(message, "/data/events", filepath.ToSlash(table))
 		utf16le := []byte{0xff, 0xfe}
 		for _, unit := range utf16.Encode([]rune(text)) {
 			utf16le = append(utf16le, byte(unit), byte(unit>>8))

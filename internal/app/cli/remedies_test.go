@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -100,7 +101,8 @@ func TestRemediesThatWereTried(t *testing.T) {
 		for _, remedy := range got.Remedies {
 			text += remedy.Text + " " + strings.Join(remedy.SQL, " ") + remedy.Python + " "
 		}
-		if text = strings.ReplaceAll(text, "delta.`"+table+"`", "TABLE"); !strings.Contains(text, r.Remedy) {
+		text = strings.ReplaceAll(text, "delta.`"+filepath.ToSlash(table)+"`", "TABLE")
+		if !strings.Contains(text, r.Remedy) {
 			t.Errorf("%s, %s against %s: the remedy is %q, want %q", r.Engine, r.Where, r.Winner, text, r.Remedy)
 		}
 		if r.Not != "" && strings.Contains(text, r.Not) {

@@ -27,8 +27,8 @@ func TestHistoryOfManyTables(t *testing.T) {
 	if code != exitDone || strings.Index(out, "busy") > strings.Index(out, "quiet") {
 		t.Errorf("exit %d, %s%s", code, out, stderr)
 	}
-	checkSays(t, out, "table commits raced conflicts, off avoidable", "Tables in "+warehouse, "b/busy 5 2 1 1",
-		"a/quiet 1 0 0 0")
+	checkSays(t, out, "table commits raced conflicts, off avoidable", "Tables in "+warehouse,
+		filepath.FromSlash("b/busy 5 2 1 1"), filepath.FromSlash("a/quiet 1 0 0 0"))
 	list := writeFile(t, "tables.txt", "# all\r\n"+quiet+"\r\n\r\n"+filepath.Join(busy, "_delta_log")+"\r\n")
 	for _, args := range [][]string{{quiet, busy}, {"--tables", list}, {warehouse}} {
 		out, stderr, code := deltaskip(t, append([]string{"history", "--json"}, args...)...)
@@ -45,7 +45,7 @@ func TestHistoryOfManyTables(t *testing.T) {
 	if code != exitError || !strings.Contains(stderr, "1 of 3 tables could not be read") {
 		t.Errorf("exit %d, %s", code, stderr)
 	}
-	checkSays(t, out, "b/busy 5 2 1 1", broken+": ")
+	checkSays(t, out, filepath.FromSlash("b/busy 5 2 1 1"), broken+": ")
 	for _, args := range [][]string{{}, {quiet, busy, "--txn-id", "x"}, {"--tables", writeFile(t, "none.txt", "")}} {
 		if _, stderr, code := deltaskip(t, append([]string{"history"}, args...)...); code != exitUsage {
 			t.Errorf("%q: exit %d, %s", args, code, stderr)

@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 // CSVOptions describe CSV that can't be read without them. The zero value reads a header and rows as RFC 4180 has them.
@@ -52,10 +54,10 @@ type note struct {
 	text  string
 }
 
-const (
-	spacesNote = "has text with spaces around it. They are kept; --trim removes them."
-	emptyNote  = `has "", which is the empty string. If it means NULL in this file, add --null ''.`
-)
+const spacesNote = "has text with spaces around it. They are kept; --trim removes them."
+
+var emptyNote = `has "", which is the empty string. If it means NULL in this file, add --null ` +
+	shellword.Quote("") + "."
 
 func newCSVDecoder(r reading, in io.Reader, name string, o *Options) *csvDecoder {
 	return &csvDecoder{

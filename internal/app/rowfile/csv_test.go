@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 const (
@@ -185,7 +187,7 @@ func TestCSVNotes(t *testing.T) {
 		"id,name\n1, a\n":             "line 2 has text with spaces around it",
 		"id,name\n1,a\n,\n":           "line 3 has no values. Such lines are skipped",
 		"id,name\n1,a":                "line 2 has no line end",
-		"id,name\n\"1\",\"\"\n":       "--null ''",
+		"id,name\n\"1\",\"\"\n":       "--null " + shellword.Quote(""),
 		"id,name\n1,\"\"\n2,\" a\"\n": "",
 	} {
 		var notes string

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 // A dialect rewrites values as people write them into the forms that package records reads. It returns other text as it
@@ -166,7 +168,11 @@ func (o *Options) advice(text string, t arrow.DataType) string {
 
 // nullAdvice returns the flags with which some texts are NULL.
 func nullAdvice(texts ...string) string {
-	return "if that means NULL, add --null '" + strings.Join(texts, "' --null '") + "'"
+	advice := "if that means NULL, add"
+	for _, text := range texts {
+		advice += " --null " + shellword.Quote(text)
+	}
+	return advice
 }
 
 // decimalMarkAdvice returns the flags with which a text is a number, or "".
@@ -176,7 +182,7 @@ func (o *Options) decimalMarkAdvice(text string) string {
 		with := dialect{decimalMark: mark}
 		plain, _ := with.number(text) // it is empty after an error
 		if _, ok := splitNumber(plain); ok {
-			flags = append(flags, fmt.Sprintf("--decimal-mark '%c'", mark))
+			flags = append(flags, "--decimal-mark "+shellword.Quote(string(mark)))
 		}
 	}
 	if len(flags) == 0 || o.CSV.DecimalMark != 0 {

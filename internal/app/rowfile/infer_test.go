@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 // Invariant 1.
@@ -21,7 +23,8 @@ func TestInferenceInventsNothing(t *testing.T) {
 	}{
 		{name: "accounts", text: "v\n11-30-3000\n03-04-5100\n", want: unlikely},
 		{name: "accounts stay whole", text: "v\n11-30-2010\n11-30-5100\n", want: `{"v":"11-30-2010"}`},
-		{name: "mostly like dates", text: "v\n11-30-1800\n11-30-1900\n11-30-5100\n", want: "--schema 'v date'"},
+		{name: "mostly like dates", text: "v\n11-30-1800\n11-30-1900\n11-30-5100\n",
+			want: "--schema " + shellword.Quote("v date")},
 		{name: "round accounts", text: "v\n01-01-1000\n01-01-2000\n01-01-2000\n01-01-3000\n", want: unlikely},
 		{name: "accounts with slashes", text: "v\n11/30/2000\n11/30/3100\n11/30/3200\n", want: unlikely},
 		{name: "accounts that are no dates", text: "v\n40-50-2000\n40-50-3100\n", want: unlikely},
@@ -29,7 +32,7 @@ func TestInferenceInventsNothing(t *testing.T) {
 		{name: "mostly never", text: "v\n31.12.4712\n31.12.4712\n31.01.2026\n", want: "4712-12-31"},
 		{name: "lease", text: "v\n30.04.2026\n29.04.2125\n", want: "2125-04-29"},
 		{name: "few distant dates", text: "v\n12/31/2999\n1/2/4712\n1/31/2026\n2/1/2026\n", want: "4712-01-02"},
-		{name: "night shift", text: "v\n2026-01-30 22:00-06:00\n2026-01-31 08:00-11:00\n", want: "'v timestamp'"},
+		{name: "night shift", text: "v\n2026-01-30 22:00-06:00\n2026-01-31 08:00-11:00\n", want: shellword.Quote("v timestamp")},
 		{name: "end that no zone has", text: "v\n2026-01-30 22:00-06:15\n", want: unlikely},
 		{name: "slots with a T", text: "v\n2026-01-31T09:00-10:00\n2026-01-31T14:00-15:00\n", want: unlikely},
 		{name: "numbered columns", text: ",0,1\nx,5,6\n", want: `{"_c0":"x","0":5,"1":6}`},
@@ -110,7 +113,7 @@ func TestWarningOfAnOffsetAfterMinutes(t *testing.T) {
 		if err != nil || s.Field(0).Type.Name() != "timestamp" {
 			t.Fatalf("%.60q: got %v, %v", values, s, err)
 		}
-		if got := strings.Contains(notes, "--schema 'v string'"); got != want {
+		if got := strings.Contains(notes, "--schema "+shellword.Quote("v string")); got != want {
 			t.Errorf("%.60q: the notes are %q", values, notes)
 		}
 	}

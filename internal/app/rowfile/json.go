@@ -239,7 +239,7 @@ func adviseVariant(err error, known names) {
 	}
 	column := schema.SplitNames(bad.Column)[0][0]
 	if _, isKnown := known.find(column); !isKnown {
-		bad.Reason += fmt.Sprintf(": to store any JSON value, give --schema '%s variant'", schema.QuoteName(column))
+		bad.Reason += ": to store any JSON value, give " + schemaFlag(schema.QuoteName(column)+" variant")
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -53,5 +54,5 @@ func (all unclearTypes) Error() string {
 
 // schemaFlag returns the flag that declares some columns, quoted for a shell.
 func schemaFlag(columns ...string) string {
-	return "--schema '" + strings.ReplaceAll(strings.Join(columns, ", "), "'", `'\''`) + "'"
+	return "--schema " + shellword.Quote(strings.Join(columns, ", "))
 }

@@ -50,6 +50,14 @@ func Of(name string) (string, error) {
 	return filepath.FromSlash(path), err
 }
 
+// FromSlash is like [filepath.FromSlash], but also takes the path of a file URL, which has a slash before its drive.
+func FromSlash(path string) string {
+	if runtime.GOOS == "windows" && drive.MatchString(path) {
+		path = path[1:]
+	}
+	return filepath.FromSlash(path)
+}
+
 // decode returns the path of a file URL, given the text after its scheme (RFC 8089).
 func decode(rest string, windows bool) (string, error) {
 	rest, _, _ = strings.Cut(rest, "?")

@@ -11,6 +11,9 @@ import (
 func Create(t testing.TB, target, link string) {
 	t.Helper()
 	err := os.Symlink(target, link)
+	if err == nil {
+		_, err = os.Readlink(link) // Wine reports success, but creates nothing
+	}
 	if err != nil && runtime.GOOS == "windows" {
 		t.Skip("SKIPPED: no symbolic links here:", err)
 	}

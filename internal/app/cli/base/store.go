@@ -59,7 +59,7 @@ func (a *App) Source(ctx context.Context, dir string, table Store) (rows.Source,
 				return s, err
 			}
 		}
-		s.Roots = append(s.Roots, rows.Root{URI: filepath.ToSlash(uri), Store: store})
+		s.Roots = append(s.Roots, rows.Root{URI: uri, Store: store})
 	}
 	return s, nil
 }

@@ -3,8 +3,8 @@ package base
 import (
 	"bufio"
 	"fmt"
-	"regexp"
-	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 // UndoJSON says how to undo a commit. It is empty if the log no longer has the version before it.
@@ -20,7 +20,7 @@ func (t *Writable) Undo(version int64, after UpkeepJSON) UndoJSON {
 	}
 	return UndoJSON{
 		Undo:        fmt.Sprintf("RESTORE TABLE %s TO VERSION AS OF %d", SqlName(t.Name), version-1),
-		UndoCommand: fmt.Sprintf("deltaskip restore %s --version %d", ShellWord(t.Name), version-1),
+		UndoCommand: fmt.Sprintf("deltaskip restore %s --version %d", shellword.Of(t.Name), version-1),
 	}
 }
 
@@ -28,14 +28,4 @@ func (u *UndoJSON) Print(w *bufio.Writer) {
 	if u.Undo != "" {
 		fmt.Fprintf(w, "To undo it, and all later commits, before its files are vacuumed:\n  %s\n", u.UndoCommand)
 	}
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:@%+,=-]+$`)
-
-// ShellWord returns a text as one word for a POSIX shell.
-func ShellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -48,7 +49,7 @@ func tableOf(m *exception.Message) (string, error) {
 	if strings.Contains(folder, "://") {
 		return folder, nil
 	}
-	if !strings.HasPrefix(folder, "/") {
+	if !filepath.IsAbs(folder) && !strings.HasPrefix(filepath.ToSlash(folder), "/") {
 		return "", base.Usagef("the message doesn't name the table's directory: give it as TABLE")
 	}
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
@@ -130,7 +131,7 @@ func (f *checkFlags) givenStart(ctx context.Context, log *deltalog.Log, txn *con
 // that name another one last.
 func (l *loss) choose(ctx context.Context, messages []*exception.Message, table string) (first error) {
 	lastName := func(name string) string {
-		name = strings.Trim(base.TableFolder(name), "/`")
+		name = strings.Trim(filepath.ToSlash(base.TableFolder(name)), "/`")
 		return strings.ToLower(name[strings.LastIndexAny(name, "/.`")+1:])
 	}
 	distance := func(m *exception.Message) int {

@@ -26,6 +26,10 @@ const logFolder = "_delta_log"
 // findTables returns the tables that arguments name: tables, or folders with tables in them, at any depth. list is a
 // file with one argument on each line; it may be empty.
 func findTables(ctx context.Context, args []string, list string) (tables []string, err error) {
+	args, err = base.ExpandWildcards(args)
+	if err != nil {
+		return nil, err
+	}
 	if list != "" {
 		in, name, err := base.OpenText(ctx, list)
 		if err != nil {

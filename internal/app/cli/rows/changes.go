@@ -12,6 +12,7 @@ import (
 
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
 
 // changesFlags are the flags of deltaskip changes.
@@ -90,7 +91,7 @@ func (a *app) changes(ctx context.Context, name string, f *changesFlags) (err er
 	} else if f.from == "next" {
 		q.From = t.Head().Version + 1
 	}
-	goOn := "--from " + base.ShellWord(f.from)
+	goOn := "--from " + shellword.Of(f.from)
 	q.AfterVersion = func(version int64) error {
 		goOn = fmt.Sprint("--from ", version+1)
 		if f.follow {

@@ -137,6 +137,10 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 		}
 		files = []string{"-"}
 	}
+	files, err := base.ExpandWildcards(files)
+	if err != nil {
+		return nil, err
+	}
 	s := &source{bar: base.Steps{App: a.App}}
 	var sources []rowfile.Source
 	for i, name := range files {
