@@ -8,13 +8,14 @@ import (
 	"errors"
 	"reflect"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
 var errNotUTF8 = errors.New("a string in the value is not valid UTF-8")
 
 // JSON is like [json.Marshal], but fails where that would replace invalid UTF-8 by U+FFFD. It can't see a string
-// that exists only while a MarshalJSON method runs.
+// that exists only while a MarshalJSON method runs, or that such a method reads under a lock.
 func JSON(value any) ([]byte, error) {
 	text, err := json.Marshal(value)
 	if err != nil || !mayHaveReplacement(text) {
@@ -121,11 +122,24 @@ func (s invalidSearch) findsInBytes(b []byte) bool {
 }
 
 func (s invalidSearch) findsInFields(v reflect.Value) bool {
+	if s.ownJSON != nil && hasLock(v.Type()) {
+		return false // other goroutines may be changing the fields, so only the method can read them
+	}
 	for field, value := range v.Fields() {
 		tag := field.Tag.Get("json")
 		omitted := tag == "-" || strings.Contains(tag, ",omitzero") && value.IsZero()
 		written := (field.IsExported() || field.Anonymous) && !omitted
 		if (written || s.ownJSON != nil) && s.finds(value) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasLock(structure reflect.Type) bool {
+	locker := reflect.TypeFor[sync.Locker]()
+	for field := range structure.Fields() {
+		if field.Type.Implements(locker) || reflect.PointerTo(field.Type).Implements(locker) {
 			return true
 		}
 	}

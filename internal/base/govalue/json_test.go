@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -117,5 +118,24 @@ func TestJSONIsTheSameWithEveryGo(t *testing.T) {
 		`"text":"\u003c\b\u0001\u2028` + "\uFFFD\U0001FAE9" + `","time":"1970-01-01T00:00:01.0000005Z"}`
 	if got, err := JSON(value); err != nil || string(got) != want {
 		t.Errorf("got %s, %v", got, err)
+	}
+}
+
+// guarded is safe for concurrent use.
+type guarded struct {
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+func (g *guarded) MarshalJSON() ([]byte, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return json.Marshal(map[string]int{"\uFFFD": len(g.counts)})
+}
+
+// Reading a map during a write would end the process.
+func TestJSONReadsNothingBehindALock(t *testing.T) {
+	if _, err := JSON(&guarded{counts: map[string]int{"\xff": 1}}); err != nil {
+		t.Error(err)
 	}
 }
