@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/history"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 )
 
 const logFolder = "_delta_log"
@@ -107,7 +107,7 @@ func (a *app) histories(ctx context.Context, tables []string, o history.Options)
 	out := TablesJSON{Tables: make([]tableJSON, len(tables)), Note: historyNote}
 	bar := a.Progress(int64(len(tables)), "tables")
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(runtime.GOMAXPROCS(0))
+	group.SetLimit(ordered.Decoders())
 	for i, dir := range tables {
 		group.Go(func() error {
 			t := &out.Tables[i]
