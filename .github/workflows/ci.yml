@@ -28,6 +28,8 @@ jobs:
           - name: tests
             steps: scripts tests benchmarks
             servers: true
+          - name: elsewhere
+            steps: elsewhere
           - name: race
             steps: race
           - name: nested
