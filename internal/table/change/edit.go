@@ -49,7 +49,8 @@ type fileEdit struct {
 func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	replacements := &replacementBuffer{x: x, ctx: ctx}
 	defer replacements.abort()
-	marks, err := x.work.Find(ctx, x.view, f, replacements.add)
+	finding := context.WithValue(ctx, replacementsKey{}, replacements)
+	marks, err := x.work.Find(finding, x.view, f, replacements.add)
 	if err != nil {
 		return nil, err
 	}

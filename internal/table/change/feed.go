@@ -115,7 +115,7 @@ func (w *feedWriter) copy(ctx context.Context, sources []feedSource) error {
 		return s.file.Size
 	}
 	return eachInBudget(ctx, w.x, sources, size, func(ctx context.Context, s feedSource) error {
-		leave, err := w.x.view.enterLocal(ctx, s.file, s.rows)
+		leave, err := w.x.view.enterLocal(ctx, s.file)
 		if err != nil {
 			return err
 		}

@@ -75,7 +75,7 @@ func (m *merge) readOldRows(
 			o.Columns = append(o.Columns, name)
 		}
 	}
-	leave, err := v.enterLocal(ctx, f.Add, positions)
+	leave, err := v.enterLocal(ctx, f.Add)
 	if err != nil {
 		return err
 	}

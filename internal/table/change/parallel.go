@@ -9,13 +9,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
-	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -134,13 +132,14 @@ func (x *execution) editingBytes(f File) int64 {
 // writeBytes returns the limit on the buffers of the change.
 func (x *execution) writeBytes() int64 { return cmp.Or(x.o.Files.MemoryBytes, budget.DefaultWrite) }
 
-// newGate returns a gate for decoding or encoding whole rows, which takes many times their stored size. That memory
-// counts as buffers of the write, and a change has up to two gates in use. Programs often limit only the table, so the
-// buffers don't outgrow its limit either.
+// gateBytes returns the memory for decoding whole rows, or for encoding them. Each gets half of the write's buffers.
+// Programs often limit only the table, so it stays within that limit, too.
+func (x *execution) gateBytes() int64 { return min(x.writeBytes()/2, x.table.Cache.Work().Spare()) }
+
+// newGate returns a gate for decoding or encoding whole rows, which takes many times their stored size.
 func (x *execution) newGate() *budget.Gate {
-	const gates = 2
 	workers := cmp.Or(max(x.o.Workers, 0), runtime.GOMAXPROCS(0))
-	return budget.NewGate(workers, min(x.writeBytes()/gates, x.table.Cache.Work().Spare()))
+	return budget.NewGate(workers, x.gateBytes())
 }
 
 // enter waits until a file may pass a gate, and returns the source to read it from. A small file is downloaded before,
@@ -164,9 +163,9 @@ func (v *View) enterReading(ctx context.Context, f *action.Add) (_ rows.Source, 
 }
 
 // enterLocal is like enterReading for some rows of a file that isn't worth downloading whole. A remote file needs no
-// turn, because it would spend that on round trips. Neither do a few rows, whose reader reserves their pages.
-func (v *View) enterLocal(ctx context.Context, f *action.Add, among *deletionvector.Vector) (leave func(), err error) {
-	if !logstore.IsLocal(v.Source.Table) || keys.Few(f, among) {
+// turn, because it would spend that on round trips.
+func (v *View) enterLocal(ctx context.Context, f *action.Add) (leave func(), err error) {
+	if !logstore.IsLocal(v.Source.Table) {
 		return func() {}, nil
 	}
 	_, leave, err = v.enterReading(ctx, f)

@@ -23,6 +23,26 @@ type replacementBuffer struct {
 	bytes  int64
 	writer *datafile.Writer // nil while the rows fit into memory
 	count  int64
+	leave  func() // gives up the room that awaitRoom took; may be nil
+}
+
+// replacementsKey finds the replacementBuffer in the context of [Work].Find.
+type replacementsKey struct{}
+
+// awaitRoom waits until the replacements of a file may stay in memory for the rest of its edit. The file's lease
+// doesn't cover them, because its stored size says little about them. Find calls awaitRoom once, at the end of its turn
+// to decode, so that no further rows are decoded meanwhile. The holders of room need no such turn, so the wait ends.
+func awaitRoom(ctx context.Context) (err error) {
+	b, ok := ctx.Value(replacementsKey{}).(*replacementBuffer)
+	if !ok {
+		return nil
+	}
+	bytes := b.bytes
+	if b.writer != nil {
+		bytes = maxBufferedByFile // its pages in flight
+	}
+	b.leave, err = b.x.replacing.Enter(ctx, bytes)
+	return err
 }
 
 // add adds rows, which it only borrows.
@@ -79,11 +99,14 @@ func (b *replacementBuffer) moveTo(e *fileEdit) (err error) {
 	return err
 }
 
-// abort drops what moveTo has not handed over.
+// abort drops what moveTo has not handed over, and makes room for the next file.
 func (b *replacementBuffer) abort() {
 	releaseRows(b.rows)
 	if b.writer != nil {
 		b.writer.Abort()
+	}
+	if b.leave != nil {
+		b.leave()
 	}
 }
 

@@ -56,6 +56,7 @@ type execution struct {
 	placing    bool     // the rows of Insert wait for the search: see place.go
 	settled    settlement
 	rewriting  *budget.Gate // of the files and the buffered replacements that are being encoded
+	replacing  *budget.Gate // of the files that hold replacements: see awaitRoom
 	output
 
 	result    Result
@@ -80,6 +81,7 @@ func newExecution(t Target, o Options) *execution {
 	}
 	x := &execution{Target: t, store: t.table.Source.Table, o: o, clock: clock, began: clock.Now()}
 	x.rewriting = x.newGate()
+	x.replacing = budget.NewGate(maxPagedFiles, x.gateBytes()/2)
 	return x
 }
 

@@ -78,14 +78,17 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 		return marks, err
 	}
 	source := v.Source
+	var leave func()
 	// A file that is marked isn't read again, so a few rows only need their pages.
-	if !keys.Few(f.Add, marks.Rows) || !v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
-		var leave func()
-		if source, leave, err = v.enterReading(ctx, f.Add); err != nil {
-			return marks, err
-		}
-		defer leave()
+	if keys.Few(f.Add, marks.Rows) && v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
+		leave, err = v.enterLocal(ctx, f.Add)
+	} else {
+		source, leave, err = v.enterReading(ctx, f.Add)
 	}
+	if err != nil {
+		return marks, err
+	}
+	defer leave()
 	read := datafile.ReadOptions{
 		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,
 	}
@@ -105,7 +108,7 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 			return marks, errtext.Errorf("updating rows of %s: %w", f.Path, err)
 		}
 	}
-	return marks, nil
+	return marks, awaitRoom(ctx)
 }
 
 // changedColumns are the columns in which an update has changed a value of a file.

@@ -121,7 +121,7 @@ var operations = []operation{
 		return err
 	}},
 	{"update", smallWrite, func(ctx context.Context, table *deltaskip.Table, _ shape) error {
-		_, err := table.UpdateWith(ctx, "ID % 50 = 2", deltaskip.Set(struct{ ID int64 }{-1}), smallChange)
+		_, err := table.UpdateWith(ctx, "ID % 7 = 2", deltaskip.Set(struct{ ID int64 }{-1}), smallChange)
 		return err
 	}},
 	{"compaction", smallCache / 3, func(ctx context.Context, table *deltaskip.Table, _ shape) error {
@@ -163,7 +163,7 @@ func TestLimitsHoldOnManyThreads(t *testing.T) {
 			store := s.create(t)
 			useManyThreads(t)
 			for _, op := range operations {
-				if seed > 0 && op.name != "upsert" && op.name != "update" { // these depend most on the shape
+				if seed > 0 && op.name != "upsert" { // it depends on the shape, as updates do in the next test
 					continue
 				}
 				store.descriptors.takePeak()
@@ -176,6 +176,44 @@ func TestLimitsHoldOnManyThreads(t *testing.T) {
 					t.Errorf("%s: want at most %d MiB, %d descriptors", op.name, most/mib, mostDescriptors)
 				}
 			}
+		})
+	}
+}
+
+func TestLimitsHoldForUpdatesOfManyRows(t *testing.T) {
+	const most = smallCache + smallWrite
+	set := deltaskip.Set(struct{ ID int64 }{-1})
+	for name, c := range map[string]struct {
+		shape
+		where string
+		slow  bool
+	}{
+		"all rows of tiny files":  {shape: shape{noise: 12}, where: "ID >= 0"},
+		"a few rows of each page": {shape: shape{noise: 12, vectors: true, feed: true}, where: "ID % 9 = 0"},
+		"a seventh":               {shape{noise: rowBytes, vectors: true, feed: true}, "ID % 7 = 0", true},
+		"all rows":                {shape{noise: rowBytes, vectors: true, feed: true}, "ID >= 0", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.slow && !allcases.Wanted() {
+				t.Skip("takes long: set " + allcases.Variable)
+			}
+			c.files = 32
+			c.fileRows = 3000
+			useManyThreads(t)
+			// Garbage that arises during a collection counts as live, so on a busy machine one peak may be too high.
+			for range 3 {
+				table := c.create(t).openTable(t, smallCache)
+				heap := peakHeap(func() {
+					_, err := table.UpdateWith(t.Context(), c.where, set, smallChange)
+					must(t, err)
+				})
+				table.Close()
+				t.Logf("%d MiB", heap/mib)
+				if heap <= most {
+					return
+				}
+			}
+			t.Errorf("want at most %d MiB", most/mib)
 		})
 	}
 }
