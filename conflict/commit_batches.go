@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // This file finds out which numbered batches a table has.
@@ -20,15 +21,20 @@ func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*a
 	if t.Txns != nil && !t.hasDoubtedBatch(app) {
 		return t.Txns[app], nil
 	}
+	c.tail.dropOutdated() // it may have the batch of an overwritten commit
 	if state := c.tail.at(t.tableID(), t.ReadVersion); state != nil {
 		if there, known := state.Txn(app); known {
 			return there, nil
 		}
 	}
+	began := time.Now()
 	state, err := c.withBatches(ctx, t.tableID(), t.ReadVersion)
 	if err != nil {
 		return nil, errtext.Errorf("conflict: not committed: looking up which batches version %d has: %w",
 			t.ReadVersion, err)
+	}
+	if t.Txns == nil { // otherwise the program couldn't have avoided the read
+		c.checker.reportScan(ctx, state.Version, reasonState, began)
 	}
 	there, _ := state.Txn(app)
 	return there, nil
@@ -62,7 +68,6 @@ func (c *Committer) withBatches(ctx context.Context, table string, version int64
 	if state := c.tail.at(table, version); state != nil && hasBatches(state) {
 		return state, nil
 	}
-	began := time.Now()
 	s, err := c.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version})
 	if _, gone := errors.AsType[*deltalog.VersionError](err); gone || errors.Is(err, deltalog.ErrCorrupt) {
 		// The log no longer has all of that version, so use the newest one. Its batches are in the table already,
@@ -73,7 +78,6 @@ func (c *Committer) withBatches(ctx context.Context, table string, version int64
 		return nil, err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
-	c.checker.reportScan(ctx, s.Version, reasonState, began)
 	c.jumpTo(s.Head())
 	return s.Head(), nil
 }
@@ -83,23 +87,72 @@ func hasBatches(h *deltalog.Head) bool {
 	return complete
 }
 
-// confirmRefusal returns the error of a transaction, unless that calls a batch committed whose commit may have been
-// overwritten since it was read. The caller would drop the batch for good, so this can't wait for the ledger's next
-// comparison. winners is the basis of the commits that the transaction was checked against.
+// confirmRefusal checks that the log still has a batch that was refused as committed. If its commit may have been
+// overwritten, the error asks for a redo instead. The caller would drop the batch for good, so this can't wait for the
+// ledger's next comparison. Other errors pass unchanged.
+//
+// winners is the basis of the commits that the transaction was checked against.
 func (c *Committer) confirmRefusal(ctx context.Context, txn *Transaction, winners ledger.Basis, refusal error) error {
 	f, ok := errors.AsType[*Conflict](refusal)
 	if !ok || f.Reason != BatchCommitted || !c.ledger.WatchesCommits() {
 		return refusal
 	}
 	version := f.Winner.Version
-	allWatched := !f.Found // any commit up to that version may have had the batch
-	if _, err := viewOps.Relist(c.log, ctx, version, version, allWatched); err != nil {
+	var err error
+	if f.Found && txn.countBatches() == 1 {
+		err = c.rereadBatch(ctx, f, winners)
+	} else { // a conflict names the commit of one batch at most
+		version = max(version, txn.ReadVersion)
+		err = c.compareRecent(ctx, version)
+	}
+	if err != nil {
 		return errtext.Errorf("conflict: confirming that the table has the batch of application %q: %w", f.App, err)
 	}
 	if txn.basis().Contradicted(min(version, txn.ReadVersion)) || winners.Contradicted(version) {
 		return contradictedError(txn)
 	}
 	return refusal
+}
+
+// rereadBatch records a contradiction if the commit that a conflict names no longer has the batch.
+func (c *Committer) rereadBatch(ctx context.Context, f *Conflict, basis ledger.Basis) error {
+	commit, err := c.log.Commit(ctx, f.Winner.Version)
+	if errors.Is(err, logstore.ErrNotFound) { // cleaned up, so a checkpoint has the batch
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if !wroteBatch(commit, f.App, *f.AppVersion) {
+		basis.Contradict(commit.Version)
+	}
+	return nil
+}
+
+// compareRecent records a contradiction if a recent commit was overwritten. The watch knows the committer's own
+// commits, and the ledger knows those that were read.
+func (c *Committer) compareRecent(ctx context.Context, version int64) error {
+	if c.watch != nil {
+		if err := c.watch.compare(ctx); err != nil {
+			return err
+		}
+	}
+	const allWatched = true
+	_, err := viewOps.Relist(c.log, ctx, version, version, allWatched)
+	return err
+}
+
+func wroteBatch(c *deltalog.Commit, app string, number int64) bool {
+	return slices.ContainsFunc(c.Txns, func(t *action.Txn) bool { return t.AppID == app && t.Version == number })
+}
+
+func (t *Transaction) countBatches() (n int) {
+	for _, a := range t.Actions {
+		if _, ok := a.(*action.Txn); ok {
+			n++
+		}
+	}
+	return n
 }
 
 // maxSearched is how many versions are searched for the commit of a batch. Usually it is one of the last: a source that
@@ -123,9 +176,7 @@ func (c *Committer) commitOf(ctx context.Context, batch *action.Txn, version int
 		if err != nil {
 			return nil
 		}
-		if slices.ContainsFunc(commit.Txns, func(t *action.Txn) bool {
-			return t.AppID == batch.AppID && t.Version == batch.Version
-		}) {
+		if wroteBatch(commit, batch.AppID, batch.Version) {
 			return commit
 		}
 	}

@@ -60,7 +60,11 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
 	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files, hazards: hazards.Of(log)}
-	if x.head, err = log.Head(ctx); err != nil {
+	x.head, err = log.Head(ctx)
+	if err == nil && !tailOps.ListsBatches(x.head) { // programs may read the batches from Head before any Begin
+		x.head, err = tailOps.WithBatches(log, ctx, x.head)
+	}
+	if err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
 	x.name = labels.Name(ctx)

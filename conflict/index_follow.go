@@ -50,7 +50,7 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	expected := x.expected()
 	x.mu.Unlock()
 
-	// OpenIndex leaves the batches to the first look, because a committer may never use its index.
+	// The first look confirms the batches. OpenIndex doesn't, because a committer may never use its index.
 	if head, err = tailOps.WithBatches(x.log, ctx, head); err != nil { // the log may no longer have that version
 		x.hazards.Forget()
 		return x.jump(ctx, forgetFiles)

@@ -41,8 +41,8 @@ func (h *Head) Txn(appID string) (txn *action.Txn, known bool) {
 	return txn, !h.doubted && (ok || !h.partial)
 }
 
-// Txns yields the last batch of each application, in any order. The second result is false if the log may have more, or
-// others.
+// Txns yields the last batch of each application, in any order. The second result is false if the list may be
+// incomplete, or may have the batch of an overwritten commit.
 func (h *Head) Txns() (txns iter.Seq2[string, *action.Txn], complete bool) {
 	return h.txns.all(), !h.partial && !h.doubted
 }

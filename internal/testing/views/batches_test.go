@@ -219,3 +219,94 @@ func (c *checkpointCounter) Open(ctx context.Context, name string) (logstore.Fil
 	}
 	return c.Mem.Open(ctx, name)
 }
+
+// The writer has not yet compared its own commits with the log.
+func TestWriterSendsItsOwnLostBatchAgain(t *testing.T) {
+	for name, newSender := range senders {
+		inStores(t, name, func(t *testing.T, store logstore.Store) {
+			send := newSender(t, store)
+			check(send(batch("app", 1)))
+			check(send(batch("other", 1)))
+			synctest.Wait()
+			overwriteWithBatch(t, store, 1)
+			if err := send(batch("app", 1)); err != nil {
+				t.Errorf("sending the lost batch: %v", err)
+			}
+			wantRefused(t, send, "app", 1)
+		})
+	}
+}
+
+// Such a transaction has no view of its own that the log could contradict.
+func TestHandMadeTransactionSendsALostBatchAgain(t *testing.T) {
+	inStores(t, "batch", func(t *testing.T, store logstore.Store) {
+		g := openCommitter(t, store)
+		begin := func(ctx context.Context) (*conflict.Transaction, error) {
+			h := must(logOf(store).Head(ctx))
+			return &conflict.Transaction{ReadVersion: h.Version, Protocol: h.Protocol, Metadata: h.Metadata}, nil
+		}
+		send := engineSender(t.Context(), begin, g.Commit)
+		check(send(batch("app", 1)))
+		check(send(batch("other", 1)))
+		synctest.Wait()
+		overwriteWithBatch(t, store, 1)
+		if err := send(batch("app", 1)); err != nil {
+			t.Errorf("sending the lost batch: %v", err)
+		}
+		wantRefused(t, send, "app", 1)
+	})
+}
+
+func TestOneLostBatchOfTwoIsAConflict(t *testing.T) {
+	inStores(t, "batches", func(t *testing.T, store logstore.Store) {
+		send := senders["group"](t, store)
+		both := append(batch("a", 1), batch("b", 1)...)
+		check(send(both))
+		check(send(batch("a", 2)))
+		synctest.Wait()
+		overwriteWithBatch(t, store, 1)
+		err := send(both)
+		if !errors.Is(err, conflict.ErrConflict) || errors.Is(err, conflict.ErrAlreadyCommitted) {
+			t.Errorf("the table lacks the batch of b, and sending it gives: %v", err)
+		}
+	})
+}
+
+func TestOpenedCommitterHasBatchesThatChecksumFilesLeaveOut(t *testing.T) {
+	inStores(t, "expiring batches", func(t *testing.T, store logstore.Store) {
+		ctx := t.Context()
+		expiring := map[string]string{"delta.setTransactionRetentionDuration": "interval 7 days"}
+		must(open(t, store).SetProperties(ctx, expiring))
+		check(appender(t, store)(batch("app", 1)))
+		synctest.Wait()
+
+		g := openCommitter(t, store)
+		if last, _ := g.Index().Head().Txn("app"); last == nil {
+			t.Error("the index's head lacks the batch")
+		}
+		if must(g.Begin(ctx)).Txns["app"] == nil {
+			t.Error("the transaction lacks the batch")
+		}
+	})
+}
+
+// The event asks the program to change, and this program does nothing wrong.
+func TestConfirmingBatchesReportsNoScan(t *testing.T) {
+	inStores(t, "table", func(t *testing.T, store logstore.Store) {
+		check(appender(t, store)(batch("app", 1)))
+		synctest.Wait()
+		var o conflict.GroupOptions
+		o.Observer = scanRejecter{t}
+		g := must(conflict.OpenCommitter(t.Context(), store, o))
+		defer g.Close()
+		check(engineSender(t.Context(), g.Begin, g.Commit)(batch("app", 2)))
+	})
+}
+
+type scanRejecter struct{ t *testing.T }
+
+func (r scanRejecter) Observe(_ context.Context, e conflict.Event) {
+	if scan, ok := e.(conflict.Scanned); ok {
+		r.t.Error(scan)
+	}
+}
