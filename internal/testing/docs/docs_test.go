@@ -121,10 +121,10 @@ func TestShellSnippetsRun(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			own := strings.NewReplacer("/tmp/", t.TempDir()+"/", "localhost:8099", freeAddress(t))
+			own := strings.NewReplacer("/tmp/", `"$SCRATCH"/`, "localhost:8099", freeAddress(t))
 			cmd := exec.Command(shell, "-euo", "pipefail", "-c", own.Replace(s.code))
 			cmd.Dir = root
-			cmd.Env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "NO_COLOR=1")
+			cmd.Env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "NO_COLOR=1", "SCRATCH="+t.TempDir())
 			out, err := cmd.CombinedOutput()
 			if code := cmd.ProcessState.ExitCode(); code != want {
 				t.Errorf("exit %d, want %d, %v:\n%s", code, want, err, out)

@@ -27,7 +27,7 @@ const (
 func TestUpserter(t *testing.T) {
 	var dir string
 	var processes, own, n int
-	if _, err := fmt.Sscan(os.Getenv(upserterTable), &dir, &processes, &own, &n); err != nil {
+	if _, err := fmt.Sscanf(os.Getenv(upserterTable), "%q %d %d %d", &dir, &processes, &own, &n); err != nil {
 		t.Skip("SKIPPED: it is a process that another test starts")
 	}
 	store, err := logstore.OpenLocal(dir)
@@ -105,7 +105,7 @@ func TestUpsertsOfOtherKeysDontConflict(t *testing.T) {
 	conflicts := map[string]bool{}
 	for p := range processes {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestUpserter$")
-		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %d %d %d", upserterTable, dir, processes, p, upserts))
+		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%q %d %d %d", upserterTable, dir, processes, p, upserts))
 		out, err := cmd.StderrPipe()
 		if err != nil {
 			t.Fatal(err)
