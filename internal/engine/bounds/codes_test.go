@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -46,7 +47,7 @@ func partitionBatch(t *testing.T, r *rand.Rand, layout *colstats.Layout, n, dist
 
 // Invariant 1.
 func TestCodesChangeNoResult(t *testing.T) {
-	for _, name := range []string{"string", "integer", "double", "decimal(12,2)"} {
+	for _, name := range allcases.Sample(2, []string{"string", "integer", "double", "decimal(12,2)"}) {
 		t.Run(name, func(t *testing.T) { checkCodes(t, kind{name: name}.table(t)) })
 	}
 }

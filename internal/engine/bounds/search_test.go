@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -208,7 +209,7 @@ func TestSearchEqualsTheSlowEvaluator(t *testing.T) {
 			for _, trust := range []colstats.Trust{0, colstats.FullTrust} {
 				for _, n := range []int{65, minTreeFiles + 1 + r.IntN(1000)} {
 					f := newFiles(t, r, k, table, n, trust)
-					for range 40 {
+					for range allcases.Share(10, 40) {
 						const reference = true
 						if tests := f.compare(t, table, k.predicate(r), reference); tests > 0 && tests < int64(n) {
 							searched++
