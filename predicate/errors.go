@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // ErrorClass returns Spark's error class for an error about a predicate. The error may wrap a [*SyntaxError],
@@ -28,7 +31,22 @@ func (p *Predicate) WhyUnknown() string {
 	if p.Env.Zone == nil && p.NeedsZone() {
 		return "it depends on the time zone of the session. Set Options.Zone of the table"
 	}
-	return cmp.Or(firstOpaque(p.Root), "this engine can't evaluate the predicate for the row's values")
+	why := "this engine can't evaluate the predicate for the row's values"
+	if parsesZones(p.Root) {
+		why += ". They may name a time zone that can't be loaded: check its spelling, or install a newer tzdata"
+	}
+	return cmp.Or(firstOpaque(p.Root), why)
+}
+
+// parsesZones reports whether an expression may take the name of a time zone from a text.
+func parsesZones(e Expr) bool {
+	usesZone := e.Type().Kind == schema.Timestamp || e.Type().Kind == schema.TimestampNTZ
+	if call, ok := e.(*Call); ok && call.Fn != nil && call.Fn.Zoned {
+		usesZone = true
+	}
+	return slices.ContainsFunc(e.Children(), func(operand Expr) bool {
+		return usesZone && operand.Type().Kind == schema.String || parsesZones(operand)
+	})
 }
 
 func firstOpaque(e Expr) string {

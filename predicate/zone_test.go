@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // evalConstant evaluates a predicate without columns.
@@ -53,6 +55,31 @@ func TestErrorsNameAZoneThatCannotBeLoaded(t *testing.T) {
 	for _, err := range []error{ofName, ofInstant, ofWallClock, ofCall} {
 		if !strings.Contains(fmt.Sprint(err), "Europe/Atlantis can't be loaded") {
 			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestWhyUnknownSuspectsZonesInRows(t *testing.T) {
+	const columns = `{"type":"struct","fields":[{"name":"s","type":"string","nullable":true,"metadata":{}}]}`
+	table, err := schema.Parse(columns, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for sql, want := range map[string]bool{
+		"try_cast(s AS timestamp) IS NULL":                    true,
+		"from_utc_timestamp(timestamp_seconds(0), s) IS NULL": true,
+		"lower(s) = 'a'": false,
+	} {
+		e, err := Parse(sql, ParseOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := Bind(e, table, Env{Zone: time.UTC})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if why := p.WhyUnknown(); strings.Contains(why, "tzdata") != want {
+			t.Errorf("%s: %s", sql, why)
 		}
 	}
 }
