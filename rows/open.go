@@ -94,7 +94,7 @@ func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File
 	for _, root := range s.Roots {
 		folder := strings.TrimSuffix(oneSpelling(filepath.ToSlash(root.URI)), "/") + "/"
 		// The rest of the path has no ".." elements, because the path is canonical. So the file is inside the folder.
-		if name, ok := strings.CutPrefix(path, folder); ok && logstore.CheckName(name) == nil &&
+		if name, ok := cutFolder(path, folder); ok && logstore.CheckName(name) == nil &&
 			strings.IndexByte(name, 0) < 0 {
 			return smallfile.OpenSized(ctx, hedge.Store(root.Store), name, size)
 		}
@@ -102,14 +102,22 @@ func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File
 	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the directory that it is in", outside)
 }
 
+// cutFolder returns the rest of a path that begins with a folder. On a drive of Windows, case doesn't matter.
+func cutFolder(path, folder string) (name string, found bool) {
+	if drive.MatchString(folder) && len(path) >= len(folder) {
+		return path[len(folder):], strings.EqualFold(path[:len(folder)], folder)
+	}
+	return strings.CutPrefix(path, folder)
+}
+
 // drive matches a drive of Windows at the start of a path, or of the path of a file URL.
-var drive = regexp.MustCompile(`^/{0,2}([A-Za-z]:(?:/|$))`)
+var drive = regexp.MustCompile(`^/{0,2}[A-Za-z]:(/|$)`)
 
 // oneSpelling returns the canonical path of a URI, with a single spelling for equivalent schemes and drives.
 func oneSpelling(uri string) string {
 	uri = action.CanonicalPath(uri)
-	if m := drive.FindStringSubmatch(uri); m != nil {
-		return "/" + strings.ToUpper(m[1]) + uri[len(m[0]):]
+	if drive.MatchString(uri) {
+		return "/" + strings.TrimLeft(uri, "/")
 	}
 	for _, scheme := range []string{"s3a://", "s3n://"} {
 		if rest, ok := strings.CutPrefix(uri, scheme); ok {

@@ -189,7 +189,7 @@ func TestFromTheErrorToTheCommit(t *testing.T) {
 		{"ConcurrentAppendException", "save the message to a file"},
 		{
 			writeFile(t, "elsewhere.txt", strings.ReplaceAll(messageOfDelta4, "/data/events",
-				filepath.Join(t.TempDir(), "none"))), "give its path here as TABLE",
+				filepath.ToSlash(t.TempDir())+"/none")), "give its path here as TABLE",
 		},
 	} {
 		if _, stderr, code := deltaskip(t, "check", "--error", tt.file); code != exitError ||

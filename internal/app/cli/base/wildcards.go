@@ -26,7 +26,7 @@ func expandWildcards(args []string) ([]string, error) {
 			names = append(names, arg)
 			continue
 		}
-		matches, err := filepath.Glob(volume + globPattern(path))
+		matches, err := filepath.Glob(volume + globPattern(strings.TrimRight(path, `/\`)))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", arg, err)
 		}

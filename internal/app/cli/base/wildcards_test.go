@@ -18,6 +18,7 @@ func TestWildcardsMatchAsOnWindows(t *testing.T) {
 		"*.csv":               "B.CSV|a.csv",
 		"-|?.json|missing":    "-|c.json|missing",
 		"day [1]/*":           "day [1]/Ä.csv",
+		"day*/":               "day 1|day [1]",
 		"*/ä.csv":             "day [1]/Ä.csv",
 		"day 1/../*.json":     "c.json",
 		"s3://b/t?region=one": "s3://b/t?region=one",
