@@ -26,7 +26,7 @@ jobs:
           - name: lint
             steps: files versions promise upgrades platforms lint workflows notices
           - name: tests
-            steps: scripts tests benchmarks
+            steps: scripts alltests benchmarks
             servers: true
           - name: elsewhere
             steps: elsewhere

@@ -69,7 +69,7 @@ jobs:
         with:
           cache: storms
           servers: true
-      - run: .ci/run tests storms
+      - run: .ci/run alltests storms
 
   repeats:
     runs-on: ubuntu-24.04
