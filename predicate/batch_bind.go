@@ -18,6 +18,9 @@ func (b *binder) batch(e *Batch) (Expr, error) {
 	bound := &Batch{digest: e.digest}
 	exact := true
 	for i, t := range e.terms {
+		if err := b.repeat(operands[i]); err != nil { // the conjuncts below may each have it
+			return nil, err
+		}
 		same, err := b.addTerm(bound, operands[i], t)
 		if err != nil {
 			return nil, err

@@ -46,6 +46,7 @@ type binder struct {
 	// evaluated: NULL + 1/0 is NULL, and an error inside a CASE affects only the rows that take the branch.
 	failed    map[Expr]*EvalError
 	nodes     int            // number of nodes bound so far
+	copies    copies         // of all conjuncts
 	depth     int            // depth of the current node
 	parameter *schema.Column // of the lambda whose body is being bound, or nil
 	// conjuncts has the top-level conjuncts bound so far, before they are cast to boolean.
@@ -75,7 +76,11 @@ func (b *binder) bind(e Expr) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.fold(out), nil
+	folded := b.fold(out)
+	if _, isCall := out.(*Call); isCall && isLiteral(folded) {
+		return folded, b.repeat(folded) // a short call can make a long text, as repeat does
+	}
+	return folded, nil
 }
 
 // enter counts a node. It fails if there are too many.
@@ -174,15 +179,15 @@ func (b *binder) node(e Expr) (Expr, error) {
 }
 
 func (b *binder) or(e *Or) (Expr, error) {
-	nodes, depth := b.nodes, b.depth
+	nodes, copied, depth := b.nodes, b.copies, b.depth
 	args, err := b.junction(e.Args, "OR", b.bind)
 	if err == nil {
 		return b.anyOf(args), nil
 	}
-	if e.wider == nil || b.nodes <= maxNodes {
+	if e.wider == nil || b.nodes <= maxNodes && !b.copies.tooMany() {
 		return nil, err
 	}
-	b.nodes, b.depth = nodes, depth
+	b.nodes, b.copies, b.depth = nodes, copied, depth
 	return b.bind(e.wider)
 }
 

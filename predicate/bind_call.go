@@ -45,6 +45,9 @@ func (b *binder) call(e *Call) (Expr, error) {
 	if known && fn.Rewrite != nil {
 		switch out, err := fn.Rewrite(e.Args); {
 		case err == nil && out != nil:
+			if err := b.repeatShared(out, e.Args); err != nil {
+				return nil, err
+			}
 			return b.bind(out)
 		case err != nil && !errors.As(err, &unsupported):
 			return nil, err
@@ -106,6 +109,9 @@ func (b *binder) between(e *Call) (Expr, error) {
 		return nil, err
 	}
 	if err := uniformCollation(bound); err != nil {
+		return nil, err
+	}
+	if err := b.repeat(bound[0]); err != nil {
 		return nil, err
 	}
 	args := make([]Expr, 2)

@@ -57,6 +57,9 @@ func (b *binder) lambda(l *lambda) (Expr, error) {
 		result = array.Type()
 	case "transform":
 		result = arrayType(body.Type())
+		if !b.copies.addType(result) { // x -> (x, x) doubles it
+			return nil, errTooManyCopies()
+		}
 	}
 	args := []Expr{array}
 	for _, c := range mentioned(body) {

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -182,6 +183,9 @@ func (b *binder) element(x, i Expr, t schema.Type) (Expr, error) {
 	c, key := &Case{Typ: t}, x.Type().Nested.Key
 	i = b.cast(i, key)
 	for at := 0; at < len(parts); at += 2 {
+		if err := b.repeat(i); err != nil {
+			return nil, err
+		}
 		same, err := b.compareTyped(EQ, b.cast(parts[at], key), i)
 		if err != nil {
 			return nil, err
@@ -213,6 +217,10 @@ func (b *binder) compareFields(op CompareOp, l, r []Expr) (Expr, error) {
 	}
 	less := make([]Expr, len(l))
 	for i := range l {
+		// Each alternative repeats the earlier fields, and tests its own for NULL twice.
+		if err := cmp.Or(b.repeat(same[:i]...), b.repeat(l[i], l[i], r[i], r[i])); err != nil {
+			return nil, err
+		}
 		below, err := b.compareTyped(LT, l[i], r[i])
 		if err != nil {
 			return nil, err
@@ -241,6 +249,13 @@ func (b *binder) inRows(x Expr, list []Expr, common schema.Type) (Expr, bool, er
 	for i, e := range list {
 		if rows[i], ok = b.fieldsOf(e, common); !ok {
 			return nil, false, nil
+		}
+	}
+	for range len(rows) + 1 {
+		for _, f := range fields {
+			if err := b.repeat(f); err != nil {
+				return nil, false, err
+			}
 		}
 	}
 	// Also check each field against the values of its column in the list. That check is fast, and excludes most files.

@@ -61,6 +61,7 @@ type parser struct {
 	depth    int
 	maxDepth int
 	operands int // so far; each is at least one node of the tree
+	copies   copies
 	params   *parameters
 	lexical  error // first error of the lexer; no tokens follow it
 }
@@ -330,6 +331,11 @@ func (p *parser) like(x Expr, negated bool) (Expr, error) {
 		patterns, err := nested(p, p.parenthesized)
 		if err != nil {
 			return nil, err
+		}
+		for range patterns[1:] {
+			if err := p.repeat(x); err != nil {
+				return nil, err
+			}
 		}
 		args := make([]Expr, len(patterns))
 		for i, pattern := range patterns {
@@ -648,6 +654,11 @@ func (p *parser) caseWhen() (Expr, error) {
 		condition, err := p.expression()
 		if err != nil {
 			return nil, err
+		}
+		if operand != nil && len(c.Whens) > 0 {
+			if err := p.repeat(operand); err != nil {
+				return nil, err
+			}
 		}
 		if operand != nil {
 			condition = &Compare{Op: EQ, L: operand, R: condition}
