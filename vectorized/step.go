@@ -277,7 +277,7 @@ func (s *step) settled() bool {
 // cut collects the values at which the answer of n may change.
 func (c *compiler) cut(s *step, d domain, n *node) {
 	k := cutter{compiler: c, domain: d, column: s.column}
-	k.visit(n)
+	k.visit(n, map[*node]bool{})
 	if isFloat(d.t) {
 		k.add(d.most)
 	}
@@ -313,9 +313,14 @@ func (k *cutter) addAround(v predicate.Value) {
 	}
 }
 
-func (k *cutter) visit(n *node) {
+// visit adds the cuts of n and its operands. A repeated operand is one node, and has the same cuts each time.
+func (k *cutter) visit(n *node, seen map[*node]bool) {
+	if seen[n] {
+		return
+	}
+	seen[n] = true
 	for _, a := range n.args {
-		k.visit(a)
+		k.visit(a, seen)
 	}
 	switch n.expr.(type) {
 	case *predicate.Column:
