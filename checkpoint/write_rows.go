@@ -122,13 +122,19 @@ func (r *row) strings(list []string) {
 	}
 }
 
-// mapping appends a map, or null if it is nil. Keys are sorted, so that the output is reproducible.
+// mapping appends a map, or null if it is nil.
 func (r *row) mapping(m map[string]*string) {
-	b := r.builder().(*array.MapBuilder)
 	if m == nil {
-		b.AppendNull()
+		r.null()
 		return
 	}
+	r.requiredMapping(m)
+}
+
+// requiredMapping appends a map that the protocol requires. delta-rs rejects a checkpoint with a null there, so nil
+// becomes an empty map. Keys are sorted, so that the output is reproducible.
+func (r *row) requiredMapping(m map[string]*string) {
+	b := r.builder().(*array.MapBuilder)
 	b.Append(true)
 	for _, k := range slices.Sorted(maps.Keys(m)) {
 		b.KeyBuilder().(*array.StringBuilder).Append(k)
@@ -156,7 +162,7 @@ func (r *row) vector(v *action.DeletionVector) {
 // add appends an add, except for stats_parsed. Row i of facts has the facts from its partition values.
 func (c *converter) add(r *row, a *action.Add, facts *colstats.Batch, i int) error {
 	r.string(a.Path)
-	r.mapping(a.PartitionValues)
+	r.requiredMapping(a.PartitionValues)
 	r.long(a.Size)
 	r.long(a.ModificationTime)
 	r.bool(a.DataChange)
@@ -192,15 +198,14 @@ func (r *row) metadata(a *action.Metadata) {
 	optional(r, r.string, a.Description)
 	format := r.group()
 	format.string(a.Format.Provider)
-	format.mapping(pointers(a.Format.Options))
+	format.requiredMapping(pointers(a.Format.Options))
 	r.text(a.SchemaString)
 	r.strings(append([]string{}, a.PartitionColumns...))
 	optional(r, r.long, a.CreatedTime)
-	r.mapping(pointers(a.Configuration))
+	r.requiredMapping(pointers(a.Configuration))
 }
 
-// pointers converts a map without nulls to a map of pointers. The result is never nil, because readers require these
-// maps.
+// pointers converts a map without nulls to a map of pointers.
 func pointers(m map[string]string) map[string]*string {
 	p := make(map[string]*string, len(m))
 	for k, v := range m {
