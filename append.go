@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/nesting"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
@@ -59,6 +60,7 @@ func Create(
 		looking.Wait()
 		if created && err == nil {
 			warnOfOtherFile(o, head, other)
+			warnOfNesting(o, head, s)
 		}
 	}
 	if err != nil {
@@ -72,6 +74,13 @@ func Create(
 	}
 	o.Commit.SkipProbe = true // the store has passed
 	return openAt(line.Offer(ctx), store, o, head)
+}
+
+// warnOfNesting warns if a new table has a column that nests too deeply.
+func warnOfNesting(o Options, created *deltalog.Head, s *arrow.Schema) {
+	if warning := nesting.Warning(s); warning != "" {
+		o.loggerFor(created).Warn("deltaskip: " + warning)
+	}
 }
 
 // warnOfUnapplied warns if an existing table lacks settings of the definition that it was to be created with.

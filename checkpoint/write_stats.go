@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
+	"github.com/deltaskip/deltaskip/internal/base/nesting"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -76,6 +77,9 @@ func newStatsTree(s *State, more []*schema.Column, zone *time.Location) *statsTr
 	maxs := &statsNode{name: "maxValues"}
 	nulls := &statsNode{name: "nullCount"}
 	for _, c := range columns {
+		if len(c.Physical) > nesting.MaxInCheckpoint {
+			continue // the text still has its statistics
+		}
 		leaves := statsColumn{column: c, nulls: nulls.insert(c.Physical, longType)}
 		if t, ok := boundType(c); ok {
 			leaves.least = mins.insert(c.Physical, t)

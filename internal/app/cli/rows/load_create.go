@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/base/nesting"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -175,6 +176,9 @@ func (l *load) createTable(ctx context.Context, columns *arrow.Schema) error {
 	}
 	if l.out.Created {
 		l.Changed = "the table was created, and has no rows"
+		if warning := nesting.Warning(columns); warning != "" {
+			l.Note(warning)
+		}
 	}
 	if l.table, err = l.OpenWriting(ctx, l.name, l.Writing); err != nil {
 		return err
