@@ -15,10 +15,19 @@ import (
 
 const scope = "github.com/deltaskip/deltaskip/conflict"
 
+// secondsBuckets reach from a check in memory to a commit that waits out a pause. The SDK's default buckets are made
+// for milliseconds.
+var secondsBuckets = []float64{
+	.00001, .00005, .0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300,
+}
+
+// membersBuckets tell a lone transaction from a small group, which the default buckets don't.
+var membersBuckets = []float64{1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000}
+
 // An Observer is a [conflict.Observer]. Create it with [New].
 type Observer struct {
 	checks, checkFiles, checkBytes, winners metric.Int64Counter
-	fallbacks, avoided                      metric.Int64Counter
+	fallbacks, avoided, unknown             metric.Int64Counter
 	attempts, members, commits, passed      metric.Int64Counter
 	overwritten, notCompared, sparkSeen     metric.Int64Counter
 	checkTime, writeTime, waits, commitTime metric.Float64Histogram
@@ -44,7 +53,8 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	}
 	histogram := func(to *metric.Float64Histogram, name, description string) {
 		var err error
-		*to, err = meter.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(description))
+		*to, err = meter.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(description),
+			metric.WithExplicitBucketBoundaries(secondsBuckets...))
 		failures = append(failures, err)
 	}
 	counter(&o.checks, "deltaskip.check.count", "{check}", "Checks by outcome; conflicts also by kind and reason.")
@@ -58,6 +68,9 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	counter(&o.attempts, "deltaskip.commit.attempts", "{attempt}", "Writes of commits by result.")
 	counter(&o.members, "deltaskip.commit.members", "{transaction}", "Transactions in the commits that were written.")
 	counter(&o.commits, "deltaskip.commit.count", "{transaction}", "Transactions by outcome.")
+	// The SDK drops the attributes of new series once an instrument has too many. So an alert needs its own instrument.
+	counter(&o.unknown, "deltaskip.commit.unknown", "{transaction}",
+		"Transactions of which it is unknown whether they were committed.")
 	counter(&o.passed, "deltaskip.commit.passed", "{commit}",
 		"Versions taken by other writers while transactions waited.")
 	counter(&o.overwritten, "deltaskip.commit.overwritten", "{transaction}",
@@ -84,16 +97,32 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 		metric.WithDescription("Transactions that wait in the queues of group committers."))
 	failures = append(failures, err)
 	o.versionMembers, err = meter.Int64Histogram("deltaskip.commit.version.members", metric.WithUnit("{transaction}"),
-		metric.WithDescription("Transactions in each version that this process has written."))
-	return o, errors.Join(append(failures, err)...)
+		metric.WithDescription("Transactions in each version that this process has written."),
+		metric.WithExplicitBucketBoundaries(membersBuckets...))
+	if err := errors.Join(append(failures, err)...); err != nil {
+		return o, err
+	}
+	o.startAtZero()
+	return o, nil
 }
 
 // ForTable returns an observer with the same instruments, whose metrics all have the attribute "table". Each name adds
-// its own time series, so with many tables consider one name for a group of them.
+// its own time series. By default, the SDK keeps 2,000 series of an instrument, and sums up all others without their
+// attributes. So with hundreds of tables, raise its cardinality limit, or use one name for a group of them.
 func (o *Observer) ForTable(name string) *Observer {
 	named := *o
 	named.table = name
+	named.startAtZero()
 	return &named
+}
+
+// startAtZero creates the series of rare events. Prometheus sees no increase in a series that begins with 1.
+func (o *Observer) startAtZero() {
+	ctx := context.Background()
+	for _, counter := range []metric.Int64Counter{o.unknown, o.overwritten, o.notCompared, o.sparkSeen, o.storms} {
+		counter.Add(ctx, 0, o.with())
+	}
+	o.commits.Add(ctx, 0, o.with(attribute.String("outcome", outcomeOf(conflict.ErrOutcomeUnknown))))
 }
 
 // with returns the attributes of one measurement.
@@ -169,6 +198,9 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 		o.queueWait.Record(ctx, e.Queued.Seconds(), o.with())
 		o.throttleWait.Record(ctx, e.Throttled.Seconds(), o.with())
 		o.commits.Add(ctx, 1, o.with(attribute.String("outcome", outcomeOf(e.Err))))
+		if errors.Is(e.Err, conflict.ErrOutcomeUnknown) {
+			o.unknown.Add(ctx, 1, o.with())
+		}
 		o.passed.Add(ctx, e.Passed, o.with())
 		o.commitTime.Record(ctx, e.Duration.Seconds(), o.with())
 		span.AddEvent("deltaskip.finished", trace.WithAttributes(

@@ -87,6 +87,9 @@ func testObserver(t *testing.T, table string) {
 		switch d := m.Data.(type) {
 		case metricdata.Sum[int64]:
 			for _, p := range d.DataPoints {
+				if p.Value == 0 { // the other observers have such series, too
+					continue
+				}
 				checkTable(p.Attributes)
 				key := m.Name
 				for _, a := range p.Attributes.ToSlice() {
@@ -121,7 +124,7 @@ func testObserver(t *testing.T, table string) {
 		"deltaskip.commit.duration":        4,
 		"deltaskip.commit.count committed": 1, "deltaskip.commit.count conflict": 1,
 		"deltaskip.commit.queue.length": 2, "deltaskip.commit.queue.wait": 4, "deltaskip.commit.throttle.wait": 4,
-		"deltaskip.commit.count unknown": 1, "deltaskip.commit.count failed": 1,
+		"deltaskip.commit.count unknown": 1, "deltaskip.commit.count failed": 1, "deltaskip.commit.unknown": 1,
 	} {
 		if got[key] != want {
 			t.Errorf("%s: %d, want %d", key, got[key], want)
