@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
@@ -26,6 +27,7 @@ type checksums struct {
 	recount  int64 // the version from which on the files may be counted again
 	written  int64 // files since the last comparison
 	disabled bool  // the last comparison failed, or the files can't be counted
+	refused  refusal.Reminder
 }
 
 // An ownVersion is a version that this table has written.
@@ -55,9 +57,9 @@ func (t *Table) writeChecksum(ctx context.Context, version int64) error {
 		err = t.log.WriteChecksum(ctx, head)
 	}
 	if err != nil {
-		return errtext.Errorf("deltaskip: the checksum file of version %d: %w", version, err)
+		err = errtext.Errorf("deltaskip: the checksum file of version %d: %w", version, err)
 	}
-	return nil
+	return t.sums.refused.Filter(err, t.state.Now())
 }
 
 // checksumHead returns the head of a version with its size, or nil if that version gets no checksum file.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
@@ -44,6 +45,7 @@ type upkeepState struct {
 	// Only the job of checkpoints uses these.
 	schedule upkeep.Schedule
 	took     time.Duration // the last checkpoint; 0 if there was none
+	refused  refusal.Reminder
 
 	// Only the job of clean-ups uses these.
 	cleaned int64 // the day of the last clean-up of the log
@@ -78,7 +80,7 @@ func (t *Table) maintain(ctx context.Context, version int64) error {
 		t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d was still %v: "+
 			"run `deltaskip checkpoint`", ErrUnfinished, version, budget.ErrNoPlace))
 	}
-	return err
+	return u.refused.Filter(err, t.state.Now())
 }
 
 // cleanUp is a job of its own, because a vacuum may take far longer than the index can do without a checkpoint. It runs
@@ -133,8 +135,12 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		t.state.ForgetFiles()
 	}
 	u.took = time.Since(pace.began)
+	if !errors.Is(done.Warning, maintenance.ErrInconsistent) {
+		t.state.Report(u.refused.Filter(done.Warning, t.state.Now()))
+		return true, nil
+	}
 	t.state.Report(done.Warning)
-	if done.Warning != nil && !t.o.NoChecksums { // the next checksum files would copy a wrong sum
+	if !t.o.NoChecksums { // the next checksum files would copy a wrong sum
 		t.state.Report(t.count(ctx))
 	}
 	return true, nil

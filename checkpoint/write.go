@@ -114,6 +114,8 @@ type WriteOptions struct {
 // that, Write holds a few compressed row groups, and the metadata of all row groups that goes at the end of a file. It
 // iterates over the state's adds and removes in another goroutine.
 //
+// If only _last_checkpoint fails, the checkpoint is complete, and Write returns both that content and the error.
+//
 // Files follow the table properties delta.parquet.compression.codec and delta.parquet.format.version. Without a valid
 // codec they use Snappy, like Spark's checkpoints.
 func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) (*LastCheckpoint, error) {
@@ -130,7 +132,7 @@ func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) 
 	}
 	// A late copy may bring back an older hint, as a slow writer may. Readers list the log from there.
 	if err := store.Put(hedge.Harmless(ctx), lastCheckpointName, w.last.Append(nil)); err != nil {
-		return nil, fmt.Errorf("checkpoint: %w", err)
+		return &w.last, fmt.Errorf("checkpoint: %w", err)
 	}
 	return &w.last, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -35,7 +36,8 @@ type witnessSearch struct {
 }
 
 // earlier returns the newest witness up to the checkpoint's version. With tryOwn, it asks for the checksum file of that
-// version before it lists the log.
+// version before it lists the log. An older file may stand in for one that the store refuses, because it doesn't
+// depend on the checkpoint either.
 func (s *witnessSearch) earlier(ctx context.Context, tryOwn bool) (*witness, error) {
 	if len(s.way.checkpoint.names) == 0 {
 		return nil, nil
@@ -43,23 +45,27 @@ func (s *witnessSearch) earlier(ctx context.Context, tryOwn bool) (*witness, err
 	version := s.way.checkpoint.version
 	if tryOwn {
 		w, err := s.log.readWitness(ctx, CommitFile{version, logstore.Entry{Name: checksumName(version)}}, nil)
-		if w != nil || err != nil && !errors.Is(err, logstore.ErrNotFound) {
+		if w != nil || err != nil && !errors.Is(err, logstore.ErrNotFound) && !refusal.Is(err) {
 			return w, err
 		}
 	}
 	if err := s.listAround(ctx); err != nil {
 		return nil, err
 	}
+	var refused error
 	for _, file := range slices.Backward(between(s.around.checksums, 0, version)) {
 		commits := between(s.around.commits, file.Version+1, version)
 		if gaps(commits, file.Version+1, version) != nil {
 			break
 		}
-		if w, err := s.log.readWitness(ctx, file, commits); w != nil || err != nil {
+		w, err := s.log.readWitness(ctx, file, commits)
+		if refusal.Is(err) {
+			refused = err
+		} else if w != nil || err != nil {
 			return w, err
 		}
 	}
-	return nil, nil
+	return nil, refused
 }
 
 func (s *witnessSearch) listAround(ctx context.Context) (err error) {

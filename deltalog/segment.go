@@ -212,14 +212,19 @@ func (ls *listing) newest() (int64, bool) {
 	return version, version >= 0
 }
 
-// oldest returns the oldest version that can be built, or the newest version if none can.
+// oldest returns the version at which the history begins, or the newest version if none can be built. A checkpoint
+// that has outlasted the commits next to it doesn't count, because no later version can be built from it.
 func (ls *listing) oldest() int64 {
 	oldest, _ := ls.newest()
 	if len(ls.commits) > 0 && ls.commits[0].Version == 0 {
 		return 0
 	}
-	if n := len(ls.checkpoints); n > 0 {
-		oldest = ls.checkpoints[n-1].version
+	for _, set := range slices.Backward(ls.checkpoints) {
+		oldest = set.version
+		later := between(ls.commits, oldest, math.MaxInt64-1)
+		if len(later) > 0 && later[0].Version-oldest <= 1 {
+			break
+		}
 	}
 	return oldest
 }
@@ -232,7 +237,8 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 		return nil, fmt.Errorf("deltalog: %w", ErrNoTable)
 	}
 	if version != nil {
-		if *version > target || *version < ls.oldest() {
+		hasCheckpoint := len(checkpointsBetween(ls.checkpoints, *version, *version)) > 0
+		if *version > target || *version < ls.oldest() && !hasCheckpoint {
 			return nil, &VersionError{Version: *version, Oldest: ls.oldest(), Newest: target}
 		}
 		target = *version

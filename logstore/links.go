@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"syscall"
 
 	"github.com/deltaskip/deltaskip/internal/base/localpath"
@@ -64,7 +66,7 @@ func (l *Local) Resolver() func(name string) (string, error) {
 			file = filepath.Join(root, file)
 		}
 		file, err = follow(file)
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || err != nil && l.cannotExist(name) {
 			return "", nil
 		}
 		if err != nil {
@@ -83,4 +85,22 @@ func (l *Local) Resolver() func(name string) (string, error) {
 		}
 		return filepath.ToSlash(filepath.Join(dir, filepath.Base(below))), nil
 	}
+}
+
+// cannotExist reports whether the file system rejects a name, for example for its length.
+// It asks as a reader does. The resolver's own error proves nothing, because the paths that it builds are longer.
+func (l *Local) cannotExist(name string) bool {
+	impossible := []error{syscall.ENAMETOOLONG, syscall.EINVAL, syscall.EILSEQ}
+	if runtime.GOOS == "windows" {
+		const invalidName, nameTooLong = syscall.Errno(123), syscall.Errno(206)
+		impossible = append(impossible, invalidName, nameTooLong, fs.ErrNotExist)
+	}
+	file := localpath.FromSlash(name)
+	_, err := l.root.Stat(file)
+	if filepath.IsAbs(file) {
+		_, err = os.Stat(file)
+	} else if errors.Is(err, l.escapes) {
+		_, err = os.Stat(filepath.Join(l.root.Name(), file))
+	}
+	return slices.ContainsFunc(impossible, func(cause error) bool { return errors.Is(err, cause) })
 }

@@ -78,6 +78,7 @@ type Upload interface {
 type Walker interface {
 	// Walk yields the files of the table's folder and of its subfolders, in any order. It asks skip about each
 	// subfolder, and leaves out those for which it returns true. It doesn't follow symbolic links.
+	// If access to a subfolder is denied, it should yield all other files before that error.
 	Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[Entry, error]
 }
 

@@ -18,32 +18,21 @@ var ErrNotExclusive = errors.New(
 // Probe tests whether PutIfAbsent of s works as documented. It creates a file in folder dir and deletes it again. The
 // file's name starts with a dot, so that readers of the log ignore it, and states its purpose.
 //
-// A store that denies the deletion passes, because writers need no permission to delete, and so does one that
-// doesn't answer it. The file then stays until a cleanup of the log deletes it.
+// The store passes even if the deletion fails, because commits don't depend on deletions. The file then stays until a
+// cleanup of the log deletes it.
 func Probe(ctx context.Context, s Store, dir string) error { return probeThen(ctx, s, dir, func() {}) }
 
 // probeThen is like [Probe]. If the store passes, probeThen calls then while the file is being deleted, which saves a
-// round trip. The deletion may still fail.
+// round trip.
 func probeThen(ctx context.Context, s Store, dir string, then func()) error {
 	name := fmt.Sprintf("%s/.probe-of-put-if-absent-%016x.tmp", dir, rand.Uint64())
 	err := probe(ctx, s, name)
-	deleted := make(chan error, 1)
 	var deleting sync.WaitGroup
-	deleting.Go(func() { cleanup.Run(ctx, func(ctx context.Context) { deleted <- s.Delete(ctx, name) }) })
+	deleting.Go(func() { cleanup.Run(ctx, func(ctx context.Context) { _ = s.Delete(ctx, name) }) })
 	if err == nil {
 		then()
 	}
 	deleting.Wait()
-	var left error
-	select {
-	case left = <-deleted:
-	default: // the deletion goes on in the background
-	}
-	harmless := errors.Is(left, ErrNotFound) || errors.Is(left, ErrDenied) || errors.Is(left, ErrOutcomeUnknown) ||
-		errors.Is(left, context.Canceled) || errors.Is(left, context.DeadlineExceeded)
-	if err == nil && left != nil && !harmless {
-		return errtext.Errorf("logstore: removing the probe: %w", left)
-	}
 	return err
 }
 

@@ -9,16 +9,15 @@ import (
 )
 
 func TestProbeNeedsNoPermissionToDelete(t *testing.T) {
-	broken := errors.New("broken")
-	for failure, want := range map[error]error{logstore.ErrDenied: nil, broken: broken} {
+	for _, failure := range []error{logstore.ErrDenied, errors.New("the container is immutable")} {
 		store := storetest.Faulty(&storetest.Mem{}, func(c storetest.Call) storetest.Fault {
 			if c.Op == storetest.Delete {
 				return storetest.Fail(failure)
 			}
 			return nil
 		})
-		if err := logstore.Probe(t.Context(), store, "_delta_log"); !errors.Is(err, want) {
-			t.Errorf("deleting fails with %q: got %v, want %v", failure, err, want)
+		if err := logstore.Probe(t.Context(), store, "_delta_log"); err != nil {
+			t.Errorf("deleting fails with %q: %v", failure, err)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -78,7 +79,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions, mustChecksum bool) (*Written, error) {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, LowMemory: true})
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
+		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	ctx, end := labels.Begin(ctx, labels.Checkpoint, "", s.Metadata)
@@ -105,7 +106,12 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	form.VerifySidecars = damaged || o.VerifySidecars
 	form.TombstonesSince = tombstonesSince(clock(o.Now), s.Metadata)
 	endWriting := viewOps.Ledger(log).Writing(s.Version)
-	w, err := writeVerified(ctx, log, s, form)
+	w, err := writeVerified(ctx, log, s, form, &done.Findings)
+	if form.V2 && refusal.Is(err) { // every table may have classic checkpoints, which need no folder of sidecars
+		done.warnRefused("the checkpoint is a classic one instead of V2", err)
+		form.V2 = false
+		w, err = writeVerified(ctx, log, s, form, &done.Findings)
+	}
 	endWriting(err == nil)
 	if err != nil && damaged { // the next checkpoint has to look for it
 		logOps.NoteDamage(log)
@@ -118,7 +124,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 		return done, nil
 	}
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
+		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
 	}
 	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
 	done.Corrected = w.Mismatch != nil && w.Mismatch.CheckpointWrong
@@ -137,7 +143,11 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 		return done, nil
 	}
 	// Without the file, the next verification starts from an earlier one.
-	if err := w.writeChecksum(ctx, log, s, mustChecksum, &done.Findings); err != nil && mustChecksum {
+	switch err := w.writeChecksum(ctx, log, s, mustChecksum, &done.Findings); {
+	case err == nil, !mustChecksum:
+	case refusal.Is(err): // after an error, callers leave out the clean-up
+		done.warnRefused("the checkpoint has no checksum file", err)
+	default:
 		return done, errtext.Errorf("maintenance: version %d got a checkpoint, but no checksum file: %w",
 			s.Version, err)
 	}
@@ -168,7 +178,7 @@ var errDisputed = errors.New("the previous checkpoint contradicts a checksum fil
 
 // writeVerified is like writeIfAbsent, but copies no fault of the snapshot's own checkpoint.
 func writeVerified(
-	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, o checkpoint.WriteOptions,
+	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, o checkpoint.WriteOptions, found *Findings,
 ) (w verifiedWrite, err error) {
 	if o.Progress == nil {
 		o.Progress = new(atomic.Int64)
@@ -178,6 +188,10 @@ func writeVerified(
 		o.Progress.Store(before)
 		w.last, err = writeIfAbsent(ctx, log.Guarded(), s, o, check)
 		o.VerifySidecars = true // another attempt means that the log isn't healthy
+		if w.last != nil && refusal.Is(asRefusal(err)) {
+			found.warnRefused("the checkpoint is written, but _last_checkpoint is out of date", err)
+			return nil
+		}
 		return err
 	}
 	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
@@ -266,7 +280,7 @@ func (c *logCleaner) addClassic(ctx context.Context, log *deltalog.Log, version 
 	}
 	// The log is usually kept for longer than tombstones, so none of them has to be read.
 	form := checkpoint.WriteOptions{TombstonesSince: tombstonesSince(c.now, s.Metadata, newest)}
-	w, err := writeVerified(ctx, log, s, form)
+	w, err := writeVerified(ctx, log, s, form, c.found)
 	if err == nil || w.Mismatch != nil {
 		c.found.note(w.Verification)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -93,6 +94,8 @@ type Unused struct {
 // that the search reads has added it, and none has removed it since. If there is such a file, only files that the log
 // has removed are listed.
 //
+// A folder that can't be listed is left out, with a Warning. So is lost+found, without one.
+//
 // It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
 	if _, ok := log.Guarded().(logstore.Walker); !ok {
@@ -100,7 +103,7 @@ func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused
 	}
 	u, err := findUnused(ctx, log, o)
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: finding unused files: %w", err)
+		return nil, errtext.Errorf("maintenance: finding unused files: %w", refusal.WithRemedy(err))
 	}
 	return u, nil
 }
@@ -131,16 +134,27 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 	if err := g.keepVersion(ctx, max(g.caller.keeping(retained), 0)); err != nil {
 		return err
 	}
+	if g.needed.incomplete != nil {
+		return g.needed.incomplete
+	}
 	u.Version = g.head.Version
 	u.partitions = directories{}
+	begun := false // the table's own folder can be listed
 	skip := func(dir string) bool {
+		begun = true
 		skipped := g.folder.skip(dir)
 		if !skipped && g.folder.isPartition(path.Base(dir)) {
 			u.partitions[dir] = true
 		}
 		return skipped
 	}
+	var unlisted error
 	for e, err := range g.store.(logstore.Walker).Walk(ctx, skip) {
+		if refusal.Is(err) && begun {
+			unlisted = err
+			continue
+		}
+		begun = true
 		if err != nil {
 			return fmt.Errorf("listing the table's files: %w", err)
 		}
@@ -154,6 +168,12 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 			u.Files = append(u.Files, e)
 		}
 	}
+	if unlisted != nil {
+		g.found.warnRefused("a directory wasn't searched for unused files", unlisted)
+		if err := u.spareOtherTables(ctx); err != nil {
+			return err
+		}
+	}
 	if slices.ContainsFunc(u.Files, mayBeChangeData) {
 		if err := g.keepChangeData(ctx); err != nil {
 			return err
@@ -165,6 +185,24 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 		uncommitted := g.caller.mayBeWriting(e) && !g.removed.has(e.Name)
 		return uncommitted || g.needed.has(e.Name) || g.folder.isInOtherTable(e.Name)
 	})
+	return nil
+}
+
+// spareOtherTables follows an incomplete walk, which may have seen the files of another table, but not its log.
+func (u *Unused) spareOtherTables(ctx context.Context) error {
+	clear(u.partitions)
+	others := newOtherTables(u.garbage.store)
+	var own []logstore.Entry
+	for _, e := range u.Files {
+		foreign, err := others.mayHave(ctx, e.Name)
+		if err != nil && !refusal.Is(err) {
+			return err
+		}
+		if !foreign {
+			own = append(own, e)
+		}
+	}
+	u.Files = own
 	return nil
 }
 
@@ -188,16 +226,18 @@ func (u *Unused) SpareForeign() {
 
 // Delete deletes the files, except for those that have been committed since they were found, are about to be, or are
 // being read. It returns how many it has deleted, and their size. After an error, find the files again.
+// If the store refuses some files, it deletes the others before it returns an error.
 // In a local table, it also removes the directories that it has emptied, and those of empty partitions.
 func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
 	ctx, end := labels.Begin(ctx, labels.Cleanup, "", u.garbage.head.Metadata)
 	defer end()
-	files, bytes, err = u.garbage.delete(ctx, u.Files)
-	if err != nil {
-		return files, bytes, errtext.Errorf("maintenance: deleting unused files: %w", err)
-	}
-	if len(u.partitions) > 0 { // failed writers, too, leave empty directories
+	var refused refusals
+	files, bytes, err = u.garbage.delete(ctx, u.Files, &refused)
+	if err == nil { // failed writers, too, leave empty directories
 		u.partitions.removeEmpty(ctx, u.garbage.store)
+	}
+	if err := refused.after(err); err != nil {
+		return files, bytes, errtext.Errorf("maintenance: deleting unused files: %w", err)
 	}
 	return files, bytes, nil
 }

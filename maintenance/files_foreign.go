@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -51,6 +52,11 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	}
 	lost := newUnremoved(func(name string) bool { return unexplained[filename.Fold(name)] })
 	for c, err := range g.expiredCommits(ctx, earliest.Add(-tombstoneSlack)) {
+		if refusal.Is(err) { // the commit may show that a checkpoint has lost any of these files
+			g.found.warnRefused("some unused files stay until the log is cleaned of a commit that can't be read", err)
+			u.spare(func(e logstore.Entry) bool { return unexplained[filename.Fold(e.Name)] })
+			return nil
+		}
 		if err == nil {
 			err = lost.follow(c)
 		}

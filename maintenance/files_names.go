@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"net/url"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -23,6 +25,8 @@ type fileNames struct {
 	exact  bool            // names that differ in case are different files
 
 	resolve func(name string) (string, error) // see [logstore.Linker]; nil if links don't matter
+	// incomplete is why a name couldn't be followed, or nil. It may lead to any file, so nothing may be deleted.
+	incomplete error
 }
 
 // newFileNames returns a set that ignores case. A walk may spell a file differently than the log does, and a store
@@ -54,7 +58,16 @@ func (n *fileNames) follow(name string) error {
 	if target != "" {
 		n.put(target)
 	}
-	return err
+	return n.tolerate(err)
+}
+
+// tolerate notes a refusal in n.incomplete, so that the work on the log can go on. It returns other errors.
+func (n *fileNames) tolerate(err error) error {
+	if !refusal.Is(err) {
+		return err
+	}
+	n.incomplete = fmt.Errorf("no data file is deleted, because a file in use may be a link to it: %w", err)
+	return nil
 }
 
 // addFile adds the file of an action's path, and the file that it leads to.
@@ -82,7 +95,7 @@ func (n *fileNames) addLog(ctx context.Context, store logstore.Store) error {
 				err = n.follow(e.Name)
 			}
 			if err != nil {
-				return err
+				return n.tolerate(err)
 			}
 		}
 	}

@@ -6,16 +6,18 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 )
 
-// ErrInconsistent is what [Findings.Warning] matches.
+// ErrInconsistent is what [Findings.Warning] matches if files of the log disagree or are damaged.
 var ErrInconsistent = errors.New("the log is inconsistent")
 
 // Findings are what a call has learned about the log's health. If checkpoints, commits and checksum files disagree and
 // the call can't go on safely, it fails with [deltalog.ErrMismatch] instead.
 type Findings struct {
-	// Warning is nil unless files of the log disagree or are damaged. It says what is wrong, and what the call has done
-	// about it. Show it to a person.
+	// Warning is nil unless files of the log disagree or are damaged, or the call has done without a file that the
+	// store refuses. It says what is wrong, and what the call has done about it. Show it to a person.
 	Warning error
 	// Unverified means that the call has trusted a checkpoint or commits, because no checksum file could be compared.
 	Unverified bool
@@ -40,7 +42,19 @@ func (f *Findings) warn(format string, args ...any) {
 	switch {
 	case f.Warning == nil:
 		f.Warning = fmt.Errorf("maintenance: %w: %s", ErrInconsistent, text)
+	case !errors.Is(f.Warning, ErrInconsistent):
+		f.Warning = fmt.Errorf("%w; %w: %s", f.Warning, ErrInconsistent, text)
 	case !strings.Contains(f.Warning.Error(), text):
 		f.Warning = fmt.Errorf("%w; %s", f.Warning, text)
+	}
+}
+
+// warnRefused adds a refusal and its effect to the warning. Each effect is reported once.
+func (f *Findings) warnRefused(effect string, cause error) {
+	switch {
+	case f.Warning == nil:
+		f.Warning = errtext.Errorf("maintenance: %s: %w", effect, refusal.Explain(cause))
+	case !strings.Contains(f.Warning.Error(), effect):
+		f.Warning = errtext.Errorf("%w; %s: %w", f.Warning, effect, refusal.Explain(cause))
 	}
 }

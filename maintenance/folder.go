@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,6 +78,9 @@ func (f *tableFolder) isHidden(name string) bool {
 		return true
 	}
 	for element := range strings.SplitSeq(name, "/") {
+		if element == "lost+found" { // the root of a volume has it, for what fsck recovers
+			return true
+		}
 		if element[0] != '_' && element[0] != '.' || element == "_change_data" {
 			continue
 		}
@@ -94,4 +98,36 @@ func (f *tableFolder) isPartition(folder string) bool {
 		return true
 	}
 	return slices.ContainsFunc(f.partitions, func(prefix string) bool { return strings.HasPrefix(folder, prefix) })
+}
+
+// otherTables finds the tables in subfolders without a walk.
+type otherTables struct {
+	store logstore.Store
+	known map[string]bool // whether a folder may be another table
+}
+
+func newOtherTables(store logstore.Store) otherTables {
+	return otherTables{store: store, known: map[string]bool{}}
+}
+
+// mayHave reports whether a file may belong to another table. That is also true if there is an error.
+func (o otherTables) mayHave(ctx context.Context, name string) (bool, error) {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if other, err := o.mayHaveLog(ctx, dir); other {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+func (o otherTables) mayHaveLog(ctx context.Context, dir string) (bool, error) {
+	if found, known := o.known[dir]; known {
+		return found, nil
+	}
+	o.known[dir] = false
+	for _, err := range o.store.List(ctx, path.Join(dir, deltalog.Dir), "") {
+		o.known[dir] = true
+		return true, asRefusal(err)
+	}
+	return false, nil
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
@@ -66,6 +66,8 @@ type garbage struct {
 	logger *slog.Logger // may be nil
 	// yields makes the vacuum end if the caller begins to read an older version. Otherwise it spares those files.
 	yields bool
+	// daily means that the same search runs again and again, so it needn't try all files of a refused folder.
+	daily bool
 
 	now     time.Time
 	cutoff  time.Time // now, minus the retention
@@ -271,13 +273,7 @@ func (g *garbage) readUpTo(ctx context.Context, version int64) error {
 
 // readCommits yields the commits after one version, up to another.
 func readCommits(ctx context.Context, log *deltalog.Log, after, last int64) iter.Seq2[*deltalog.Commit, error] {
-	versions := func(context.Context) iter.Seq2[int64, error] {
-		return func(yield func(int64, error) bool) {
-			for v := after + 1; v <= last && yield(v, nil); v++ {
-			}
-		}
-	}
-	return ordered.Map(ctx, commitsAhead, versions, log.Commit, nil)
+	return logtail.Read(ctx, after+1, last, commitsAhead, log.Commit)
 }
 
 // has reports whether a file is garbage, as far as the log has been read.
@@ -318,11 +314,12 @@ func (g *garbage) isOwn(e logstore.Entry) bool {
 
 // delete deletes the files that nothing has come to need since they were found. It returns how many it has deleted, and
 // their size.
-func (g *garbage) delete(ctx context.Context, files []logstore.Entry) (n, bytes int64, err error) {
+func (g *garbage) delete(ctx context.Context, files []logstore.Entry, refused *refusals) (n, bytes int64, err error) {
 	for batch := range slices.Chunk(files, batchFiles) {
-		deleted, err := g.deleteBatch(ctx, slices.Clone(batch))
-		g.report(deleted)
-		n, bytes = n+int64(len(deleted)), bytes+sizeOf(deleted)
+		gone, err := g.deleteBatch(ctx, slices.Clone(batch), refused)
+		g.report(gone)
+		n += int64(len(gone))
+		bytes += sizeOf(gone)
 		if err != nil {
 			return n, bytes, err
 		}
@@ -330,8 +327,10 @@ func (g *garbage) delete(ctx context.Context, files []logstore.Entry) (n, bytes 
 	return n, bytes, nil
 }
 
-// deleteBatch is the vacuum's side of package notice.
-func (g *garbage) deleteBatch(ctx context.Context, files []logstore.Entry) (deleted []logstore.Entry, err error) {
+// deleteBatch is the vacuum's side of package notice. It returns the deleted files.
+func (g *garbage) deleteBatch(
+	ctx context.Context, files []logstore.Entry, refused *refusals,
+) ([]logstore.Entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, notice.Valid)
 	defer cancel()
 	posted, err := notice.Post(ctx, g.store, notice.Delete, namesOf(files))
@@ -340,19 +339,29 @@ func (g *garbage) deleteBatch(ctx context.Context, files []logstore.Entry) (dele
 			"free a megabyte outside the table, and run it again", err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, refused.tolerate(err)
 	}
 	if err := g.catchUp(ctx); err != nil {
 		posted.Withdraw(ctx)
 		return nil, err
 	}
+	if g.needed.incomplete != nil {
+		posted.Withdraw(ctx)
+		return nil, refused.tolerate(g.needed.incomplete)
+	}
 	files = slices.DeleteFunc(files, func(e logstore.Entry) bool {
 		return posted.Contested[e.Name] || g.needed.has(e.Name)
 	})
-	deleted, inDoubt, err := deleteAll(ctx, g.store, files)
-	posted.Narrow(ctx, inDoubt)
-	directoriesOf(deleted).removeEmpty(ctx, g.store)
-	return deleted, err
+	d := newDeletion(g.store, refused, files)
+	if g.daily {
+		err = d.trySparingly(ctx)
+	} else {
+		err = d.tryAll(ctx)
+	}
+	posted.Narrow(ctx, namesOf(d.with(inDoubt)))
+	gone := d.with(deleted)
+	directoriesOf(gone).removeEmpty(ctx, g.store)
+	return gone, err
 }
 
 // isDiskFull reports whether a write failed for lack of space or quota.

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -27,8 +25,6 @@ const (
 	// minAge is the age up to which nothing in the log is deleted. Committers rely on commits of the last minute, and
 	// readers on checkpoints that they have opened.
 	minAge = time.Hour
-	// deletions is how many files are deleted at once. Most stores need tens of milliseconds for each.
-	deletions = 64
 	// deletedTogether is how many file names are held in memory.
 	deletedTogether = 1 << 13
 )
@@ -56,6 +52,9 @@ type CleanedLog struct {
 // checksum file: see [deltalog.Log.CompareCheckpoint]. If that file expires, the checkpoint gets one of its own. If it
 // has a wrong sum that later ones may have copied, the log stays until a checkpoint with a right one has expired. After
 // an error or a crash, the next call goes on.
+//
+// If the store refuses a file, CleanLog deletes the others as far as that is safe, and returns both their count and an
+// error.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
 	head, err := log.Head(ctx)
 	if err != nil {
@@ -76,7 +75,10 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
 	now := clock(o.Now)
-	c := &logCleaner{store: log.Guarded(), o: o, now: now, done: done, found: &done.Findings, upTo: math.MaxInt64}
+	c := &logCleaner{
+		store: log.Guarded(), o: o, now: now, upTo: math.MaxInt64,
+		done: done, found: &done.Findings, refused: &refusals{},
+	}
 	if o.Keep != nil {
 		c.upTo = *o.Keep
 	}
@@ -84,7 +86,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	if latest := now.Add(-minAge); c.cutoff.After(latest) {
 		c.cutoff = latest
 	}
-	if err := c.clean(ctx, log, head); err != nil {
+	if err := c.refused.after(c.clean(ctx, log, head)); err != nil {
 		return done, errtext.Errorf("maintenance: cleaning the log: %w", err)
 	}
 	return done, nil
@@ -103,6 +105,9 @@ type logCleaner struct {
 	cutoff time.Time // the version that was the newest at this time is the oldest one to keep
 	done   *CleanedLog
 	found  *Findings
+
+	refused *refusals
+	left    leftovers
 
 	from int64 // listings begin at this version
 	upTo int64 // this version is kept even if it has expired
@@ -130,20 +135,33 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 		}
 	}
 	if err == nil && c.done.Oldest > 0 {
-		// Protected checkpoints go last. Without them, readers would need a feature that the commits before them use.
-		isProtected := func(f logFile) bool { return f.kind == checkpointFile && f.version < protected }
-		err = c.deleteBefore(ctx, c.done.Oldest, func(f logFile) bool { return !isProtected(f) })
-		if err == nil && protected > 0 {
-			err = c.deleteBefore(ctx, c.done.Oldest, isProtected)
-		}
+		err = c.deleteVersions(ctx, log, protected)
+	}
+	if errors.Is(err, errMisleadingGap) {
+		c.done.Oldest = 0
 	}
 	if err == nil {
 		err = c.deleteTemporary(ctx)
 	}
-	if err == nil {
-		err = c.deleteSidecars(ctx, c.done.Oldest)
+	if err != nil {
+		return err
 	}
-	return err
+	// A checkpoint that stays keeps its sidecars.
+	if len(c.left.checkpoints) > 0 || protected > 0 && len(c.left.commits) > 0 {
+		return c.deleteSidecars(ctx, 0)
+	}
+	return c.deleteSidecars(ctx, c.done.Oldest)
+}
+
+// deleteVersions deletes the files before the oldest version to keep. Protected checkpoints go after all commits.
+// Without them, readers would need a feature that the commits before them use.
+func (c *logCleaner) deleteVersions(ctx context.Context, log *deltalog.Log, protected int64) error {
+	isProtected := func(f logFile) bool { return f.kind == checkpointFile && f.version < protected }
+	err := c.deleteBefore(ctx, log, c.done.Oldest, func(f logFile) bool { return !isProtected(f) })
+	if err != nil || protected == 0 || len(c.left.commits) > 0 {
+		return err
+	}
+	return c.deleteBefore(ctx, log, c.done.Oldest, isProtected)
 }
 
 // isCleanedUp reports whether an error means that a file of the log has expired while it was about to be read.
@@ -275,11 +293,14 @@ func (c *logCleaner) hasChecksumAfter(ctx context.Context, version int64) (bool,
 //
 // The order matters to those who read the log meanwhile, or after a crash. First go the files from which versions are
 // built: the first commit, and the checkpoints. Whatever is left of them has all commits that follow. Once they are
-// gone, no version needs the other files.
-func (c *logCleaner) deleteBefore(ctx context.Context, base int64, chosen func(logFile) bool) error {
+// gone, no version needs the other files. log_gaps.go has the case that one of them stays.
+func (c *logCleaner) deleteBefore(ctx context.Context, log *deltalog.Log, base int64, chosen func(logFile) bool) error {
 	var bases, others []logstore.Entry
 	flush := func() error {
 		err := c.delete(ctx, bases)
+		if err == nil {
+			others, err = c.isolateBases(ctx, log, others)
+		}
 		if err == nil {
 			err = c.delete(ctx, others)
 		}
@@ -323,48 +344,13 @@ func (c *logCleaner) delete(ctx context.Context, files []logstore.Entry) error {
 		return ctx.Err()
 	}
 	// A late copy deletes a file that has expired, as the clean-up of another process may.
-	deleted, _, err := deleteAll(hedge.Harmless(ctx), c.store, files)
-	c.done.Files += int64(len(deleted))
-	c.done.Bytes += sizeOf(deleted)
+	d := newDeletion(c.store, c.refused, files)
+	err := d.trySparingly(hedge.Harmless(ctx))
+	gone := d.with(deleted)
+	c.done.Files += int64(len(gone))
+	c.done.Bytes += sizeOf(gone)
+	c.left.add(d.with(untried, stays, inDoubt))
 	return err
-}
-
-// deleteAll deletes files. It returns the deleted ones, and the names of others whose requests may still take
-// effect. After a failure it sends no more requests, but lets those in flight end, so that their outcomes are known.
-func deleteAll(
-	ctx context.Context, store logstore.Store, files []logstore.Entry,
-) (deleted []logstore.Entry, inDoubt []string, err error) {
-	gone := make([]bool, len(files))
-	unknown := make([]bool, len(files))
-	g, sending := errgroup.WithContext(ctx)
-	g.SetLimit(deletions)
-	for i, e := range files {
-		g.Go(func() error {
-			if sending.Err() != nil {
-				return nil
-			}
-			err := store.Delete(ctx, e.Name)
-			if errors.Is(err, logstore.ErrNotFound) {
-				return nil
-			}
-			gone[i] = err == nil
-			unknown[i] = errors.Is(err, logstore.ErrOutcomeUnknown) || errors.Is(err, context.Canceled) ||
-				errors.Is(err, context.DeadlineExceeded)
-			return err
-		})
-	}
-	if err = g.Wait(); err == nil {
-		err = ctx.Err()
-	}
-	for i, e := range files {
-		switch {
-		case gone[i]:
-			deleted = append(deleted, e)
-		case unknown[i]:
-			inDoubt = append(inDoubt, e.Name)
-		}
-	}
-	return deleted, inDoubt, err
 }
 
 // A listed is the parsed name of a file in a listing, or the error that ends it.

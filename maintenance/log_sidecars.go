@@ -45,7 +45,7 @@ func (c *logCleaner) deleteSidecars(ctx context.Context, oldest int64) error {
 	var files []logstore.Entry
 	for e, err := range c.store.List(ctx, sidecarDir, "") {
 		if err != nil {
-			return err
+			return asRefusal(err)
 		}
 		if e.ModTime.Before(c.now.Add(-day)) {
 			files = append(files, e)

@@ -5,26 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strconv"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-const (
-	// markName is a file with the version up to which removed files have been deleted. Its time is that of the last
-	// round. It only saves work: if it is wrong, files are looked at twice, or are left to the search of the folder.
-	markName = deltalog.Dir + "/_deltaskip/tidied"
-	// strayAge is the least age at which a file is deleted that no commit names. Another engine may need hours before
-	// it commits its files, and a short retention is meant for old versions.
-	strayAge = 7 * day
-)
+// strayAge is the least age at which a file is deleted that no commit names. Another engine may need hours before it
+// commits its files, and a short retention is meant for old versions.
+const strayAge = 7 * day
 
 // TidyOptions control [Tidy]. The zero value works.
 type TidyOptions struct {
@@ -58,6 +53,9 @@ type Tidied struct {
 // If a checkpoint lacks a file that the expired commits have added and not removed, Tidy keeps the file and these
 // commits, and warns in every round.
 //
+// If the store refuses a file or a folder, the round does the rest of its work, and then returns an error. Only the
+// daily search and [FindUnused] come back to a refused data file.
+//
 // Like VACUUM, it knows nothing of shallow clones of the table. After an error or a crash, the next round goes on.
 func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error) {
 	head, err := log.Head(ctx)
@@ -83,7 +81,10 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 			"files", r.cleaned.Files, "bytes", r.cleaned.Bytes)
 	}
 	// A change of the table, or a clean-up by another process, is no failure. It leaves the rest to the next round.
-	if err != nil && !errors.Is(err, errOutdated) && !isCleanedUp(err) {
+	if errors.Is(err, errOutdated) || isCleanedUp(err) {
+		err = nil
+	}
+	if err := r.refused.after(err); err != nil {
 		return done, errtext.Errorf("maintenance: deleting expired files: %w", err)
 	}
 	return done, nil
@@ -104,10 +105,14 @@ type round struct {
 	cleaned               CleanedLog
 	dataFiles, dataBytes  int64 // deleted
 	found                 Findings
+	refused               refusals
 	lostFiles             bool // a checkpoint lacks files, which a search of the folder would take for strays
 
 	oldest int64 // the oldest version whose files are kept; -1 if the log doesn't reach back to fileCutoff
 	tidied int64 // the version of the mark
+
+	markFile *markFile // nil if the store refuses all marks
+	last     time.Time // of the previous round
 }
 
 func newRound(log *deltalog.Log, head *deltalog.Head, o TidyOptions) (*round, error) {
@@ -134,71 +139,50 @@ func newRound(log *deltalog.Log, head *deltalog.Head, o TidyOptions) (*round, er
 }
 
 func (r *round) run(ctx context.Context) error {
-	last, err := r.readMark(ctx)
-	if err != nil {
+	if due, err := r.begin(ctx); !due {
 		return err
 	}
-	if since := r.now.Sub(last); since.Abs() < r.wait {
-		r.wait -= max(since, 0)
-		return nil
-	}
-	if err := r.mark(ctx, r.tidied); err != nil { // so that other writers leave this round alone
+	unfinished := r.deleteExpired(ctx)
+	if err := r.refused.tolerate(unfinished); err != nil {
 		return err
 	}
-	files := r.cleaner(r.fileCutoff)
-	files.from = r.tidied
-	if r.oldest, err = files.newestAtCutoff(ctx, r.head.Metadata); err != nil {
-		return err
-	}
-	r.oldest = r.caller.keeping(r.oldest)
-	if err := r.deleteExpired(ctx, files); err != nil {
-		return err
-	}
-	if cleansLog(r.head.Metadata) {
-		log := r.cleaner(r.logCutoff)
-		log.upTo = r.caller.keeping(r.tidied) // later commits name files that have yet to be deleted
-		if err := log.clean(ctx, r.log, r.head); err != nil {
-			return err
-		}
+	stopped := r.cleanLog(ctx)
+	if stopped != nil && !refusal.Is(stopped) && !errors.Is(stopped, errMisleadingGap) {
+		return stopped
 	}
 	_, walks := r.store.(logstore.Walker)
-	if walks && !r.lostFiles && !last.Truncate(day).Equal(r.now.Truncate(day)) {
-		return r.deleteStrays(ctx)
+	mayHaveLostFiles := r.lostFiles || unfinished != nil
+	if !walks || mayHaveLostFiles || r.last.Truncate(day).Equal(r.now.Truncate(day)) {
+		return stopped
 	}
-	return nil
+	return errors.Join(stopped, r.deleteStrays(ctx))
 }
 
 func (r *round) cleaner(cutoff time.Time) *logCleaner {
 	return &logCleaner{
-		store: r.store, now: r.now, cutoff: cutoff, done: &r.cleaned, found: &r.found, upTo: r.head.Version,
+		store: r.store, now: r.now, cutoff: cutoff, upTo: r.head.Version,
+		done: &r.cleaned, found: &r.found, refused: &r.refused,
 	}
 }
 
-// readMark sets r.tidied, and returns the time of the last round. A mark that makes no sense counts as missing.
-func (r *round) readMark(ctx context.Context) (time.Time, error) {
-	const limit = 32
-	text, entry, err := r.store.Get(ctx, markName, limit)
-	if errors.Is(err, logstore.ErrNotFound) || errors.Is(err, logstore.ErrTooLarge) {
-		return time.Time{}, nil
+func (r *round) cleanLog(ctx context.Context) error {
+	if !cleansLog(r.head.Metadata) {
+		return nil
 	}
-	if err != nil {
-		return time.Time{}, err
-	}
-	version, err := strconv.ParseInt(string(text), 10, 64)
-	if err != nil || version < 0 || version > r.head.Version {
-		return time.Time{}, nil
-	}
-	r.tidied = version
-	return entry.ModTime, nil
-}
-
-func (r *round) mark(ctx context.Context, version int64) error {
-	r.tidied = version
-	return r.store.Put(ctx, markName, strconv.AppendInt(nil, version, 10))
+	c := r.cleaner(r.logCutoff)
+	c.upTo = r.caller.keeping(r.tidied) // later commits name files that have yet to be deleted
+	return c.clean(ctx, r.log, r.head)
 }
 
 // deleteExpired deletes what only the versions before the last expired checkpoint need.
-func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
+func (r *round) deleteExpired(ctx context.Context) error {
+	files := r.cleaner(r.fileCutoff)
+	files.from = r.tidied
+	retained, err := files.newestAtCutoff(ctx, r.head.Metadata)
+	if err != nil {
+		return err
+	}
+	r.oldest = r.caller.keeping(retained)
 	if r.oldest <= r.tidied {
 		return nil
 	}
@@ -214,25 +198,14 @@ func (r *round) deleteExpired(ctx context.Context, files *logCleaner) error {
 		return err
 	}
 	if cleansLog(r.head.Metadata) && r.found.Warning == nil { // an earlier checksum file may explain a wrong one
-		if err := r.thin(ctx, files, s, v.base); err != nil {
+		if err := r.refused.tolerate(r.thin(ctx, files, s, v.base)); err != nil {
 			return err
 		}
 	}
-	if err := r.mark(ctx, v.base); err != nil {
+	if err := r.mark(ctx, v.base); err != nil || r.markFile != ownMark {
 		return err
 	}
-	return r.markForSpark(ctx)
-}
-
-// markForSpark tells Spark's VACUUM LITE up to which version removed files have been deleted. It refuses a table whose
-// log has been cleaned beyond that version.
-func (r *round) markForSpark(ctx context.Context) error {
-	const (
-		name   = deltalog.Dir + "/_last_vacuum_info"
-		format = `{"latestCommitVersionOutsideOfRetentionWindow":%d}` + "\n"
-	)
-	dropHadoopChecksum(ctx, r.store, name)
-	return r.store.Put(ctx, name, fmt.Appendf(nil, format, r.tidied))
+	return r.refused.tolerate(sparksMark.write(ctx, r.store, r.tidied))
 }
 
 // deleteStrays searches the folder for the table's own files that the commits don't lead to: those of writers that
@@ -243,6 +216,7 @@ func (r *round) deleteStrays(ctx context.Context) error {
 		return err
 	}
 	g.logger = r.logger
+	g.daily = true
 	u := &Unused{garbage: g}
 	if err := u.search(ctx, r.oldest); err != nil {
 		return err
@@ -257,7 +231,7 @@ func (r *round) deleteStrays(ctx context.Context) error {
 }
 
 func (r *round) deleteData(ctx context.Context, g *garbage, files []logstore.Entry) error {
-	n, bytes, err := g.delete(ctx, files)
+	n, bytes, err := g.delete(ctx, files, &r.refused)
 	r.dataFiles += n
 	r.dataBytes += bytes
 	return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path"
 	"slices"
 	"time"
 
@@ -13,6 +12,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -28,10 +29,11 @@ const (
 // A vacuum deletes the files that the commits up to a checkpoint have removed, if they are [garbage].
 type vacuum struct {
 	*round
-	span    *span
-	base    int64 // the version of the checkpoint
-	garbage *garbage
-	tables  map[string]bool // whether a folder is another table
+	span     *span
+	base     int64 // the version of the checkpoint
+	garbage  *garbage
+	others   otherTables
+	verified bool // a checksum file confirms the checkpoint
 }
 
 // newVacuum chooses the checkpoint, and finds the files in use. It returns nil if no checkpoint has expired since the
@@ -63,7 +65,9 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 		if err != nil {
 			return nil, err
 		}
-		return &vacuum{round: r, span: s, base: c.version, garbage: g, tables: map[string]bool{}}, nil
+		return &vacuum{
+			round: r, span: s, base: c.version, garbage: g, others: newOtherTables(r.store), verified: i.Verified,
+		}, nil
 	}
 	return nil, nil
 }
@@ -88,7 +92,10 @@ func (v *vacuum) run(ctx context.Context) error {
 	if v.tidied > 0 {
 		after = max(after, v.tidied)
 	}
-	for c, err := range readCommits(ctx, v.log, after, v.base) {
+	for c, err := range logtail.Read(ctx, after+1, v.base, commitsAhead, v.readExpired) {
+		if c == nil && err == nil {
+			continue
+		}
 		if err == nil {
 			err = lost.follow(c)
 		}
@@ -115,13 +122,25 @@ func (v *vacuum) run(ctx context.Context) error {
 	if err := flush(); err != nil {
 		return err
 	}
-	files, err := v.oldFiles(ctx, lost.names())
-	if err != nil || len(files) == 0 {
+	var unseen refusals // such a file may be a lost one, so the mark must stay
+	v.others = newOtherTables(v.store)
+	files, err := v.oldFiles(ctx, lost.names(), &unseen)
+	if err := unseen.after(err); err != nil || len(files) == 0 {
 		return err
 	}
 	v.garbage.keepLost(namesOf(files))
 	v.lostFiles = true
 	return nil
+}
+
+// readExpired reads a commit up to the checkpoint. It returns nil for a refused one, whose removed files are then left
+// to a search of the folder. But without a checksum file, only the commits show whether the checkpoint has lost files.
+func (v *vacuum) readExpired(ctx context.Context, version int64) (*deltalog.Commit, error) {
+	c, err := v.log.Commit(ctx, version)
+	if v.verified && refusal.Is(err) {
+		return nil, v.refused.tolerate(err)
+	}
+	return c, err
 }
 
 // released returns the files in the table's folder that may be of no use after a commit.
@@ -154,7 +173,7 @@ func namedBy(path string, vector *action.DeletionVector) (names []string) {
 
 // delete deletes the candidates that are garbage.
 func (v *vacuum) delete(ctx context.Context, candidates map[string]bool) error {
-	files, err := v.oldFiles(ctx, slices.Sorted(maps.Keys(candidates)))
+	files, err := v.oldFiles(ctx, slices.Sorted(maps.Keys(candidates)), &v.refused)
 	if err != nil {
 		return err
 	}
@@ -162,12 +181,13 @@ func (v *vacuum) delete(ctx context.Context, candidates map[string]bool) error {
 }
 
 // oldFiles returns the entries of those files that are the table's own, and were written before the cutoff. A younger
-// one has been written again under an old name, and its writer may be about to commit it.
-func (v *vacuum) oldFiles(ctx context.Context, names []string) ([]logstore.Entry, error) {
+// one has been written again under an old name, and its writer may be about to commit it. So a file that the store
+// refuses to open is left out.
+func (v *vacuum) oldFiles(ctx context.Context, names []string, refused *refusals) ([]logstore.Entry, error) {
 	var own []string
 	for _, name := range names {
 		ok, err := v.owns(ctx, name)
-		if err != nil {
+		if err := refused.tolerate(err); err != nil {
 			return nil, err
 		}
 		if ok {
@@ -184,7 +204,7 @@ func (v *vacuum) oldFiles(ctx context.Context, names []string) ([]logstore.Entry
 				return nil
 			}
 			if err != nil {
-				return err
+				return refused.tolerate(asRefusal(err))
 			}
 			if e := (logstore.Entry{Name: name, Size: f.Entry().Size, ModTime: f.Entry().ModTime}); v.garbage.has(e) {
 				files[i] = e
@@ -206,23 +226,6 @@ func (v *vacuum) owns(ctx context.Context, name string) (bool, error) {
 			return false, err
 		}
 	}
-	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-		if other, err := v.isTable(ctx, dir); err != nil || other {
-			return false, err
-		}
-	}
-	return true, nil
-}
-
-// isTable reports whether a subfolder has a log of its own.
-func (v *vacuum) isTable(ctx context.Context, dir string) (bool, error) {
-	if found, known := v.tables[dir]; known {
-		return found, nil
-	}
-	v.tables[dir] = false
-	for _, err := range v.store.List(ctx, path.Join(dir, deltalog.Dir), "") {
-		v.tables[dir] = true
-		return true, err
-	}
-	return false, nil
+	foreign, err := v.others.mayHave(ctx, name)
+	return !foreign, err
 }

@@ -137,12 +137,12 @@ func TestTidyKeepsWhatIsRetained(t *testing.T) {
 	})
 }
 
-// failingAt returns the log in a store that refuses the nth request.
+// failingAt returns the log in a store that fails the nth request.
 func (t *testTable) failingAt(n int64) *deltalog.Log {
 	var calls atomic.Int64
 	return deltalog.Open(storetest.Faulty(t.store, func(storetest.Call) storetest.Fault {
 		if calls.Add(1) == n {
-			return storetest.Fail(logstore.ErrDenied)
+			return storetest.Fail(logstore.ErrNotWritten)
 		}
 		return nil
 	}), deltalog.Options{Workers: 1})

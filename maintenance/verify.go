@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -28,6 +28,10 @@ func inspect(
 ) (inspection, error) {
 	var v deltalog.Verification
 	content, err := readCheckpoint(ctx, log.Guarded(), names, needed)
+	if refusal.Is(err) {
+		found.warnRefused("no deletion relies on a checkpoint that can't be read", err)
+		return inspection{}, nil
+	}
 	if err == nil {
 		v, err = log.CompareCheckpoint(ctx, names, content)
 	}
@@ -117,7 +121,7 @@ func (i inspection) record(ctx context.Context, log *deltalog.Log, version int64
 	// outlast the commits that explain it.
 	_, unsupported := errors.AsType[*deltalog.UnsupportedError](err)
 	droppedFeature := unsupported || errors.Is(err, deltalog.ErrCatalogManaged)
-	if i.Mismatch == nil && (droppedFeature || errors.Is(err, fs.ErrPermission) || isDiskFull(err)) {
+	if i.Mismatch == nil && (droppedFeature || refusal.Is(err) || isDiskFull(err)) {
 		return nil
 	}
 	return err

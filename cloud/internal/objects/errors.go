@@ -17,7 +17,7 @@ import (
 // Backends wrap these errors to say whether a request may be repeated.
 var (
 	// ErrLater reports a failure that will probably pass.
-	ErrLater = errors.New("service unavailable")
+	ErrLater error = unavailable{}
 	// ErrBusy reports that the server rejected a write because it was processing another request for the same key.
 	// Even a commit is repeated then.
 	ErrBusy = errors.New("another write of the same name is in progress")
@@ -26,6 +26,12 @@ var (
 	// ErrSpent reports that an upload can't be finished by another request.
 	ErrSpent = errors.New("the upload has ended")
 )
+
+// unavailable has the method by which maintenance tells an outage from a file that is refused for good.
+type unavailable struct{}
+
+func (unavailable) Error() string   { return "service unavailable" }
+func (unavailable) Temporary() bool { return true }
 
 // ReadError converts the error of a request that is safe to repeat. status is the HTTP status of the response, or 0 if
 // there was none.

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,11 +127,16 @@ func sorted(pages iter.Seq2[Page, error]) iter.Seq2[Page, error] {
 func (f *Folder) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[logstore.Entry, error] {
 	return func(yield func(logstore.Entry, error) bool) {
 		filter := folderFilter{skip: skip}
+		var denied error // by a store that has real folders
 		for waiting := []string{f.prefix}; len(waiting) > 0; waiting = waiting[1:] {
 			if filter.omit(waiting[0][len(f.prefix):]) {
 				continue
 			}
 			for page, err := range f.pages(ctx, Query{Prefix: waiting[0], Deep: true}) {
+				if errors.Is(err, logstore.ErrDenied) {
+					denied = cmp.Or(denied, err)
+					break
+				}
 				if err != nil {
 					yield(logstore.Entry{}, fmt.Errorf("cloud: listing all files: %w", err))
 					return
@@ -143,6 +149,9 @@ func (f *Folder) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2
 					}
 				}
 			}
+		}
+		if denied != nil {
+			yield(logstore.Entry{}, fmt.Errorf("cloud: listing all files: %w", denied))
 		}
 	}
 }

@@ -9,12 +9,12 @@ import (
 
 func TestCreateRefusesAFolderWithFiles(t *testing.T) {
 	s := newSandbox(t, people)
-	for _, dir := range []string{"t/empty", "t/.git", "deep/day=1"} {
+	for _, dir := range []string{"t/empty", "t/.git", "t/lost+found", "deep/day=1"} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"t/.git/HEAD", "t/_SUCCESS", "deep/day=1/x"} {
+	for _, name := range []string{"t/.git/HEAD", "t/_SUCCESS", "t/lost+found/#12", "deep/day=1/x"} {
 		if err := os.WriteFile(name, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -187,18 +188,25 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 		a.Changed = "some expired files may have been deleted; no row has changed"
 	}
 	out.Unverified = unused.Unverified
-	out.LogKept = unused.Warning != nil // the expired commits may be all that can mend the table
+	// The expired commits may be all that can mend the table.
+	out.LogKept = errors.Is(unused.Warning, maintenance.ErrInconsistent)
+	var refused error
 	if !out.LogKept {
 		cleaned, err := maintenance.CleanLog(ctx, log, maintenance.LogOptions{DryRun: f.DryRun})
-		if err != nil {
+		if cleaned == nil || err != nil && !refusal.Is(err) {
 			return nil, err
 		}
+		refused = err
 		a.Warn(cleaned.Warning)
 		out.Unverified = out.Unverified || cleaned.Unverified
 		out.Log = *base.NewLogJSON(cleaned)
 	}
 	if !f.DryRun && len(unused.Files) > 0 {
 		out.Data.Files, out.Data.Bytes, err = unused.Delete(ctx)
+	}
+	err = errors.Join(refused, err)
+	if refusal.Is(err) && !f.DryRun {
+		err = fmt.Errorf("deleted %s, but not all: %w", base.Count(out.Log.Files+out.Data.Files, "file"), err)
 	}
 	return out, err
 }

@@ -109,10 +109,10 @@ func (a *App) cleanLog(ctx context.Context, t *Writable) (*LogJSON, error) {
 	if cleaned != nil {
 		a.Warn(cleaned.Warning)
 	}
-	if err != nil || cleaned.Files == 0 {
+	if cleaned == nil || cleaned.Files == 0 {
 		return nil, err
 	}
-	return NewLogJSON(cleaned), nil
+	return NewLogJSON(cleaned), err
 }
 
 func (u *UpkeepJSON) Print(w *bufio.Writer) {

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/base/localpath"
 	"github.com/deltaskip/deltaskip/internal/base/nesting"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -142,13 +143,15 @@ func (l *load) checkFolder(ctx context.Context) error {
 	if !ok || !absent() {
 		return nil
 	}
-	hidden := func(name string) bool { return strings.IndexAny(path.Base(name), "._") == 0 }
+	hidden := func(name string) bool {
+		return strings.IndexAny(path.Base(name), "._") == 0 || name == "lost+found" // at the root of a volume
+	}
 	for e, err := range walker.Walk(ctx, hidden) {
 		switch {
 		case errors.Is(err, logstore.ErrNotFound):
 			return nil
 		case err != nil:
-			return base.Explain(l.name, err)
+			return base.Explain(l.name, refusal.WithRemedy(err))
 		case hidden(e.Name):
 		case !absent(): // another program has just created the table
 			return nil
