@@ -80,6 +80,7 @@ func newCommitterWithin(
 	checker.ignoresWrittenAppIDs = o.IgnoreWrittenAppIDs
 	line := claims.LineFor(ctx, log.Guarded(), o.Clock)
 	if !claims.IsOffered(ctx) { // the version that has announced a pause may be far back in the log
+		line.ReportTo(checker.warnOfRefusal)
 		var looking sync.WaitGroup
 		defer looking.Wait()
 		looking.Go(func() { line.Look(ctx) })

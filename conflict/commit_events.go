@@ -249,6 +249,11 @@ func (c *Checker) alert(ctx context.Context, e Event) {
 	cmp.Or(c.o.Observer, Log(slog.Default())).Observe(ctx, e)
 }
 
+// warnOfRefusal logs a request that the store has refused, and without which commits go on.
+func (c *Checker) warnOfRefusal(err error) {
+	labels.Logger(nil, c.tableName(), nil).Warn("deltaskip: a permission is missing", "err", err)
+}
+
 // Log returns an [Observer] that writes events to a logger. Events that may need action by a person are warnings,
 // events that end a transaction are information, and all others are debug messages. The attribute "table" has the
 // name from the event's context: see [Observer].

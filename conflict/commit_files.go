@@ -311,6 +311,7 @@ func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (ma
 			return nil, err
 		}
 		u.notices = append(u.notices, posted)
+		u.c.line.Refused("this writer can't delete notices, so each one leaves a file", posted.Undeleted)
 		for name := range posted.Contested {
 			fates[name] = fileFate{loss: "is deleting"}
 		}

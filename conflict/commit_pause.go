@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"sync"
 	"time"
@@ -38,6 +39,9 @@ func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) e
 	ctx, claim := g.c.line.Pause(ctx)
 	defer claim.End()
 	if err := claim.Raise(g.cleanups.Adopt(ctx)); err != nil {
+		if errors.Is(err, fs.ErrPermission) {
+			err = fmt.Errorf("%w: %s", err, claims.Remedy)
+		}
 		return errtext.Errorf("conflict: not paused: writing to %s: %w", claims.Dir, err)
 	}
 	if err := g.announcePause(ctx); err != nil {

@@ -29,6 +29,7 @@ import (
 //	commit_shared_collect.go   the loop of a collector, which lists, reads and deletes offers
 //	commit_shared_check.go     an offer against the log
 //	commit_shared_assemble.go  the version that decides the offers
+//	commit_shared_refusal.go   racing instead, if the store refuses requests for offers
 //
 // An offer has one transaction, or all of a process's group. The version that decides it may accept only some of them.
 //
@@ -92,6 +93,8 @@ type sharing struct {
 	collector *collectorRun // nil if none is running
 	closed    bool
 	running   sync.WaitGroup // collectors, which end after their deletions
+
+	suspension suspension
 }
 
 // A collectorRun is what other goroutines know of a running collector. sharing.mu protects it.

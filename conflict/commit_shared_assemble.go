@@ -56,6 +56,9 @@ func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*collect
 	if len(v.accepted) > 1 {
 		v.singles = 0
 	}
+	if k.c.isSuspended() { // so that no writer relies on this collector
+		v.singles = maxSingles
+	}
 	err := v.fold(ctx, k.c, head)
 	if err != nil && len(v.accepted) > 0 { // each writer then checks its own transactions, and gets its own errors
 		for _, p := range v.accepted {

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -50,6 +52,7 @@ type collector struct {
 	pending []*pendingOffer    // in order of arrival
 	settled map[offerName]bool // decided offers that listings may still show
 	singles int                // see maxSingles
+	losses  int                // races since its last version
 	// hurried says that the last round has lost a race, or was woken by an offer of this process. Being fast then
 	// matters more than having the newest offers of others.
 	hurried bool
@@ -59,6 +62,7 @@ type collector struct {
 	held       time.Duration           // for how long it has waited for its turn since then
 	listing    func() []logstore.Entry // waits for the listing that is under way; nil if there is none
 	background sync.WaitGroup          // deletions, and looks for claims
+	undeleted  atomic.Int64            // files that the store has refused to delete
 }
 
 // A pendingOffer is an offer that no known version has decided.
@@ -91,10 +95,11 @@ func (c *Committer) startCollector(singles int) {
 	if c.Head() == nil { // its callers fill in their transactions by hand, and it has never read the table
 		return
 	}
+	suspended := c.isSuspended()
 	s := &c.sharing
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.collector != nil || s.closed && len(s.waiting) == 0 {
+	if s.collector != nil || (s.closed || suspended) && len(s.waiting) == 0 {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -125,7 +130,9 @@ var errRival = errors.New("another process collects offers")
 // collect runs rounds until nothing is left to do. An error is one that trying again doesn't help with.
 func (k *collector) collect(ctx context.Context) (err error) {
 	defer recoverTo(&err)
+	defer k.pacer.endClaim()
 	for failures := 0; ; k.endRound() {
+		k.claimIfStarved(ctx)
 		err := k.round(ctx)
 		switch {
 		case errors.Is(err, errRival), ctx.Err() != nil:
@@ -151,8 +158,11 @@ func (k *collector) isDone() bool {
 	if slices.ContainsFunc(own, func(o *ownOffer) bool { return !k.settled[o.offerName] }) {
 		return false
 	}
+	if closed || k.c.isSuspended() {
+		return true
+	}
 	idle := k.c.o.Clock.Now().Sub(k.active)
-	return closed || !k.leads() && len(k.pending) == 0 || idle < 0 || idle > k.c.writer.Timeout(collectorLinger)
+	return !k.leads() && len(k.pending) == 0 || idle < 0 || idle > k.c.writer.Timeout(collectorLinger)
 }
 
 // leads reports whether other writers are asked to rely on this collector.
@@ -326,6 +336,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 		}
 		if !Holds(commit, u.id) {
 			u.on(foundOther)
+			k.losses++
 			k.singles, k.hurried = 0, true
 			return cmp.Or(failure, k.rivalSince(t.next-1))
 		}
@@ -337,6 +348,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	k.wrote = c.o.Clock.Now()
 	k.active, k.held = k.wrote, 0
 	k.singles = v.singles
+	k.losses = 0
 	c.writer.Collected(k.wrote)
 	for _, p := range slices.Concat(v.accepted, v.refused) {
 		p.decided = true
@@ -359,6 +371,7 @@ func (k *collector) startListing(ctx context.Context) {
 		defer recoverTo(new(error))
 		for e, err := range k.c.log.Guarded().List(ctx, offersDir, after) {
 			if err != nil || len(entries) == maxOffersListed {
+				k.c.suspendIfRefused(err)
 				return
 			}
 			entries = append(entries, e)
@@ -417,6 +430,7 @@ func (k *collector) readOffers(ctx context.Context, entries []logstore.Entry) {
 	k.delete(ctx, stale)
 	eachAtOnce(fresh, func(p *pendingOffer) {
 		data, entry, err := k.c.log.Guarded().Get(ctx, p.path(), maxOfferBytes)
+		k.c.suspendIfRefused(err)
 		if errors.Is(err, logstore.ErrTooLarge) {
 			p.refuse(offerTooLarge(entry.Size))
 		} else if err == nil { // otherwise it has been deleted, or the next round reads it
@@ -517,6 +531,17 @@ func (k *collector) dropDecided(ctx context.Context) {
 // waits has its offer in memory. A file that stays is deleted by a later collector.
 func (k *collector) delete(ctx context.Context, names []string) {
 	if len(names) > 0 {
-		k.background.Go(func() { eachAtOnce(names, func(name string) { _ = k.c.log.Guarded().Delete(ctx, name) }) })
+		k.background.Go(func() { eachAtOnce(names, func(name string) { k.deleteFile(ctx, name) }) })
+	}
+}
+
+// deleteFile deletes a file. One that is refused may be locked, but a second one shows that offers would pile up.
+func (k *collector) deleteFile(ctx context.Context, name string) {
+	if k.undeleted.Load() > 1 {
+		return
+	}
+	err := k.c.log.Guarded().Delete(ctx, name)
+	if errors.Is(err, fs.ErrPermission) && k.undeleted.Add(1) > 1 {
+		k.c.suspendIfRefused(err)
 	}
 }

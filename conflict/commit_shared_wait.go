@@ -115,6 +115,7 @@ func (w *waiter) store(ctx context.Context) error {
 	writing, cancel := context.WithTimeout(ctx, max(w.c.writer.Timeout(pacing.MaxPatience), minOfferTime))
 	defer cancel()
 	if err := w.c.log.Guarded().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
+		w.c.suspendIfRefused(err)
 		w.c.startCollector(maxSingles)
 	}
 	return checking.Wait()

@@ -39,6 +39,9 @@ func (u *unit) sharesVersions() bool {
 
 // mayOffer reports whether the members can be offered at all.
 func (u *unit) mayOffer() bool {
+	if u.c.isSuspended() {
+		return false
+	}
 	return u.refusals < maxRefusals && u.sharesVersions() && !slices.ContainsFunc(u.members, func(m *member) bool {
 		t := m.candidate
 		return !t.shareable() || t.metadata != t.txn.Metadata || t.protocol != t.txn.Protocol

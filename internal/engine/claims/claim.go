@@ -137,6 +137,10 @@ func (c *Claim) Raised() bool { return c.stop != nil }
 // Raise writes the claim, renews it from now on, and looks for the claims of others. Call End even after an error.
 func (c *Claim) Raise(ctx context.Context) error {
 	l := c.line
+	if !c.chooseName() {
+		l.Look(ctx) // for the next attempt
+		return errNoName
+	}
 	l.mu.Lock()
 	c.raised = l.clock.Now()
 	c.tenure.Raised(c.raised)
@@ -171,6 +175,9 @@ func (c *Claim) write(ctx context.Context, renewal int) error {
 	content := fmt.Appendf(nil, `{"format":1,"renewal":%d}`, renewal)
 	sent := time.Now()
 	if err := safely(func() error { return c.line.store.Put(ctx, c.name, content) }); err != nil {
+		if !c.tenure.Endless { // a pause returns its failures
+			c.line.Refused(cannotWrite, err)
+		}
 		return err
 	}
 	c.renewed(sent)
@@ -223,11 +230,14 @@ func (c *Claim) leaveLine() {
 	}
 }
 
-// withdraw deletes the file of the claim.
+// withdraw deletes the file of the claim. If that fails, the lease runs out.
 func (c *Claim) withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
-	_ = safely(func() error { return c.line.store.Delete(ctx, c.name) }) // if this fails, the lease runs out
+	err := safely(func() error { return c.line.store.Delete(ctx, c.name) })
+	if c.line.Refused(cannotWithdraw, err) {
+		c.keepName()
+	}
 }
 
 // enterWindow returns how long a change of the same process waits for the claim, and a channel that ends the wait.

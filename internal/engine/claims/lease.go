@@ -29,15 +29,21 @@ func lapsed(renewed time.Time, lease time.Duration, now time.Time) bool {
 }
 
 // LeaseCompaction takes the lease, and renews it until release is called. release is nil if another process
-// holds the lease.
-func LeaseCompaction(ctx context.Context, store logstore.Store) (release func(), err error) {
+// holds the lease. If the store refuses the lease, the compaction goes on without it. l may be nil.
+func (l *Line) LeaseCompaction(ctx context.Context, store logstore.Store) (release func(), err error) {
 	holder := []byte(uuid.NewString()) // by it, the store recognizes its own retry
 	if err = store.PutIfAbsent(ctx, leaseName, holder); errors.Is(err, logstore.ErrExists) {
 		_, file, unreadable := store.Get(ctx, leaseName, 1<<10)
+		if l.Refused(cannotLease, unreadable) {
+			return func() {}, nil
+		}
 		if unreadable != nil || !lapsed(file.ModTime, leaseTime, time.Now()) {
 			return nil, nil
 		}
 		err = store.Put(ctx, leaseName, holder)
+	}
+	if l.Refused(cannotLease, err) {
+		return func() {}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("creating the compaction lease %s: %w", leaseName, err)
@@ -58,16 +64,16 @@ func LeaseCompaction(ctx context.Context, store logstore.Store) (release func(),
 		end()
 		renewing.Wait()
 		cleanup.Run(ctx, func(ctx context.Context) {
-			_ = store.Delete(ctx, leaseName) // if this fails, the lease runs out
+			l.Refused(cannotRelease, store.Delete(ctx, leaseName)) // if this fails, the lease runs out
 		})
 	}, nil
 }
 
-// AwaitCompactionLease is like [LeaseCompaction], but tries for as long as the lease of a dead process lasts.
-func AwaitCompactionLease(ctx context.Context, store logstore.Store) (release func(), err error) {
+// AwaitCompactionLease is like [Line.LeaseCompaction], but tries for as long as the lease of a dead process lasts.
+func (l *Line) AwaitCompactionLease(ctx context.Context, store logstore.Store) (release func(), err error) {
 	const pause = 200 * time.Millisecond // a busy writer leaves the lease alone for a few versions
 	for began := time.Now(); time.Since(began) < leaseTime; {
-		if release, err = LeaseCompaction(ctx, store); release != nil || err != nil {
+		if release, err = l.LeaseCompaction(ctx, store); release != nil || err != nil {
 			return release, err
 		}
 		if err := retry.Machine.Sleep(ctx, pause); err != nil {

@@ -13,7 +13,7 @@ func TestLeaseLastsAsLongAsItsHolder(t *testing.T) {
 		store := memstore.New()
 		take := func(want bool, when string) (release func()) {
 			t.Helper()
-			release, err := LeaseCompaction(t.Context(), store)
+			release, err := NewLine(store, nil).LeaseCompaction(t.Context(), store)
 			if err != nil || (release != nil) != want {
 				t.Fatalf("%s: got the lease: %t, %v", when, release != nil, err)
 			}

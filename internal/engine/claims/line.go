@@ -40,8 +40,8 @@ const (
 	maxLease = 30 * time.Second
 	// abandoned is the age at which a claim is dropped at first sight. It allows for clocks that disagree.
 	abandoned = 10 * time.Minute
-	// maxClaims limits how many claims are read.
-	maxClaims = 1000
+	// maxClaims is how many claims are read before the old ones are skipped. maxListed limits the others.
+	maxClaims, maxListed = 1000, 10_000
 )
 
 // A Line is what one writer knows of a table's claims. It is safe for concurrent use.
@@ -51,6 +51,9 @@ type Line struct {
 	writer    *pacing.Writer
 	id        string   // is in the names of this writer's claims
 	inherited []string // the pauses that this process runs in, of any table
+
+	report   func(error) // may be nil
+	refusals sync.Map    // the costs that were reported
 
 	mu          sync.Mutex
 	others      []*sighting   // of the last look, in order
@@ -70,6 +73,9 @@ type Line struct {
 	firstLook            time.Time // when the first look began, by the machine's clock
 	announced            string    // the pause that the log has announced since the last look; empty if there is none
 	pauseEnded           time.Time // when this writer learned that the last pause was over, by the machine's clock
+
+	listFailure error                // of the last look
+	leftovers   map[string]time.Time // this writer's claims that it couldn't delete, and when it tried
 }
 
 // A sighting is a claim of another writer. Its lease outlasts the calls that wait: if each call began to count again,
@@ -78,6 +84,7 @@ type sighting struct {
 	logstore.Entry
 	first, renewed time.Time // when this writer first saw the claim, and its present content
 	expired        bool
+	swept          bool // it has expired, and this writer sends no further request to delete it
 }
 
 // NewLine returns the line of one writer of the table in a store. A nil clock means the machine's.
@@ -85,7 +92,7 @@ func NewLine(store logstore.Store, clock retry.Clock) *Line {
 	id := uuid.NewString()
 	return &Line{
 		store: store, clock: cmp.Or(clock, retry.Machine), id: id, writer: pacing.NewWriter(id[:8]),
-		inherited: inheritedPauses(), ended: make(chan struct{}),
+		inherited: inheritedPauses(), ended: make(chan struct{}), leftovers: map[string]time.Time{},
 	}
 }
 

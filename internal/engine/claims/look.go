@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
@@ -19,6 +20,7 @@ import (
 // Committing records that a commit begins, and looks for claims beside it if that is due. inTheWay says that others
 // may be losing to it. The caller calls the result, which waits for the look.
 func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
+	l.Refused(cannotList, l.lastListFailure()) // only now, because a program that only reads needs no claims
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.unsure {
@@ -37,7 +39,13 @@ func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
 	return looking.Wait
 }
 
-// Look lists the claims, or waits for the listing that is under way. It deletes the claims that have expired.
+func (l *Line) lastListFailure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.listFailure
+}
+
+// Look lists the claims, or waits for the listing that is under way. It deletes some claims that have expired.
 func (l *Line) Look(ctx context.Context) {
 	l.mu.Lock()
 	running, suspicions := l.looking, l.suspicions
@@ -66,6 +74,7 @@ func (l *Line) Look(ctx context.Context) {
 		}
 		l.lookedAt = l.clock.Now()
 		l.answered = suspicions
+		l.listFailure = err
 		expired = l.note(entries, err == nil, l.lookedAt.Sub(began))
 		l.noteLeader()
 	}
@@ -101,29 +110,72 @@ func (l *Line) isOfOthers(name string) bool {
 	return leaseOf(name) > 0 && !strings.Contains(name, l.id)
 }
 
+// deletesPerLook is how many expired claims a look deletes. It sends the requests at once.
+const deletesPerLook = 16
+
 // deleteExpired deletes the claims of others. If a claim's writer lives, the next renewal brings the claim back.
-// Commits wait meanwhile, so the deletions get little time: this writer ignores the claims even if they stay.
+// Commits wait meanwhile, so the deletions get little time: this writer ignores the claims even if they stay. If all
+// deletions fail, it also gives up the other claims that have expired so far.
 func (l *Line) deleteExpired(ctx context.Context, names []string) {
 	ctx, cancel := context.WithTimeout(ctx, claimLease)
 	defer cancel()
-	for _, name := range names {
-		_ = safely(func() error { return l.store.Delete(ctx, name) })
+	gone := make([]bool, len(names))
+	var deleting sync.WaitGroup
+	for i, name := range names {
+		deleting.Go(func() {
+			err := safely(func() error { return l.store.Delete(ctx, name) })
+			gone[i] = err == nil || errors.Is(err, logstore.ErrNotFound)
+		})
+	}
+	deleting.Wait()
+	if slices.Contains(gone, true) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.others {
+		s.swept = s.expired
 	}
 }
 
+// list returns the claims of others.
 func (l *Line) list(ctx context.Context) (claims []logstore.Entry, err error) {
+	recent := fmt.Sprintf("%020d", l.clock.Now().Add(-abandoned).UnixMicro())
 	err = safely(func() error {
-		for e, err := range l.store.List(ctx, Dir, "") {
-			if err != nil || len(claims) == maxClaims {
-				return err
-			}
-			if l.isOfOthers(e.Name) {
-				claims = append(claims, e)
-			}
-		}
-		return nil
+		claims, err = l.listAfter(ctx, "", recent, nil)
+		return err
 	})
 	return claims, err
+}
+
+// listAfter appends the claims after a name. Writers that may not delete can leave any number of files, which must
+// neither hide the live claims nor cost a request for each page. So a long listing skips to the recent claims of each
+// kind, whose TIME is after recent. It skips no pause, because a pause may last for hours.
+func (l *Line) listAfter(ctx context.Context, after, recent string, claims []logstore.Entry) ([]logstore.Entry, error) {
+	isLocal := logstore.IsLocal(l.store)
+	listed := 0
+	for e, err := range l.store.List(ctx, Dir, after) {
+		if err != nil || len(claims) == maxListed {
+			return claims, err
+		}
+		listed++
+		isLong := listed >= maxClaims || after != ""
+		if isLong && isAbandoned(e, time.Now()) {
+			kind := kindOf(e.Name)
+			if kind != pausePrefix && max(e.Name, after) < kind+recent {
+				l.forgetNames(e.Name, kind+recent)
+				return l.listAfter(ctx, kind+recent, recent, claims)
+			}
+			continue
+		}
+		if isLocal { // its ETags are random where times are whole seconds. Renewals are further apart than that
+			e.ETag = ""
+		}
+		if l.isOfOthers(e.Name) {
+			claims = append(claims, e)
+		}
+	}
+	return claims, nil
 }
 
 // leaseOf returns the length of a claim's lease, or 0 if the name is not that of a claim.
@@ -132,7 +184,7 @@ func leaseOf(name string) time.Duration {
 	return max(min(length, maxLease), 0)
 }
 
-// note takes in a listing, and returns the claims that have just expired. A lease runs by the clock of the writer that
+// note takes in a listing, and returns the expired claims to delete now. A lease runs by the clock of the writer that
 // waits, so clocks need not agree. If the listing has failed, the known claims stay until their leases end.
 func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (expired []string) {
 	now := l.lookedAt
@@ -151,7 +203,11 @@ func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (
 		for _, e := range entries {
 			s := cmp.Or(known[e.Name], &sighting{first: now})
 			if s.Name == "" || !s.ModTime.Equal(e.ModTime) || s.ETag != e.ETag || s.Size != e.Size {
-				s.Entry, s.renewed, s.expired = e, now, false
+				if s.expired { // its writer uses the file again
+					s = &sighting{first: now}
+				}
+				s.Entry = e
+				s.renewed = now
 			}
 			l.others = append(l.others, s)
 		}
@@ -163,6 +219,9 @@ func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (
 		}
 		if !s.expired && (isAbandoned(s.Entry, time.Now()) || lapsed(s.renewed, lease, now)) {
 			s.expired = true
+		}
+		if s.expired && !s.swept && len(expired) < deletesPerLook {
+			s.swept = true
 			expired = append(expired, s.Name)
 		}
 	}

@@ -39,7 +39,7 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 	var last string
 	for _, s := range l.others {
 		// The commit waits for claims on the log. It has its files by then, and follows the log meanwhile.
-		if l.yields && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix) {
+		if l.yields && !s.expired && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix) {
 			last = s.Name
 		}
 	}

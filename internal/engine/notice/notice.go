@@ -19,6 +19,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"strconv"
@@ -57,6 +59,8 @@ const (
 type Notice struct {
 	// Contested has the files that the other side has posted, too. The case of names is ignored.
 	Contested map[string]bool
+	// Undeleted is why an expired notice is still there, or nil. It affects no result.
+	Undeleted error
 
 	store logstore.Store
 	name  string
@@ -73,6 +77,9 @@ func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) 
 	}
 	if err != nil {
 		n.Withdraw(ctx)
+		if errors.Is(err, fs.ErrPermission) {
+			err = fmt.Errorf("%w: let this user list, read, write and delete the files of that directory", err)
+		}
 		// An unknown outcome of this request must not be taken for that of a commit.
 		return nil, fmt.Errorf("posting a notice in %s: %w", Dir, certain{err})
 	}
@@ -96,7 +103,7 @@ func (e certain) Is(target error) bool {
 	return target != logstore.ErrOutcomeUnknown && errors.Is(e.cause, target)
 }
 
-// readOthers sets n.Contested, and deletes the notices that have expired.
+// readOthers sets n.Contested, and deletes notices that have expired.
 func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error {
 	var all []logstore.Entry
 	for e, err := range n.store.List(ctx, Dir, "") {
@@ -109,11 +116,12 @@ func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error
 	if i := slices.IndexFunc(all, func(e logstore.Entry) bool { return e.Name == n.name }); i >= 0 {
 		now = all[i].ModTime // by the store's clock, like the times of the others
 	}
+	var expired []string
 	posted := map[string]bool{}
 	for _, e := range all {
 		switch kind, _, _ := strings.Cut(path.Base(e.Name), "-"); {
 		case now.Sub(e.ModTime) > lifetime:
-			_ = n.store.Delete(ctx, e.Name) // if this fails, the next process tries again
+			expired = append(expired, e.Name)
 		case Kind(kind) != own && (Kind(kind) == Keep || Kind(kind) == Delete):
 			text, _, err := n.store.Get(ctx, e.Name, max(e.Size, 1))
 			if err != nil && !errors.Is(err, logstore.ErrNotFound) { // otherwise its work has ended
@@ -130,6 +138,19 @@ func (n *Notice) readOthers(ctx context.Context, own Kind, files []string) error
 	for _, file := range files {
 		if posted[filename.Fold(file)] {
 			n.Contested[file] = true
+		}
+	}
+	n.Undeleted = n.deleteExpired(ctx, expired)
+	return nil
+}
+
+// deleteExpired deletes some notices, and leaves the rest to the next process. The caller waits meanwhile, and writers
+// that may not delete can have left any number. The choice is random, so that a locked file shields no others.
+func (n *Notice) deleteExpired(ctx context.Context, names []string) error {
+	const most = 16
+	for _, i := range rand.Perm(len(names))[:min(len(names), most)] {
+		if err := n.store.Delete(ctx, names[i]); err != nil && !errors.Is(err, logstore.ErrNotFound) {
+			return err
 		}
 	}
 	return nil

@@ -2,10 +2,14 @@ package notice
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -35,4 +39,27 @@ func TestTextIsTheSameWithEveryGo(t *testing.T) {
 	if got := textOf([]string{newEmoji, "\xff\n"}); string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+}
+
+func TestUndeletableNoticesCostOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		deletes := 0
+		store := storetest.Faulty(memstore.New(), func(c storetest.Call) storetest.Fault {
+			if c.Op != storetest.Delete {
+				return nil
+			}
+			deletes++
+			return storetest.Fail(logstore.ErrDenied)
+		})
+		for earlier := range 20 {
+			n, err := Post(t.Context(), store, Keep, []string{"a"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if deletes != earlier || (n.Undeleted != nil) != (earlier > 0) {
+				t.Fatalf("%d deletes after %d notices: %v", deletes, earlier, n.Undeleted)
+			}
+			time.Sleep(2 * lifetime)
+		}
+	})
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -67,7 +66,7 @@ type Auto struct {
 
 	backoff, heavyBackoff backoff // the failures of heavy work don't delay the merging of small files
 
-	unreadable unreadableFiles
+	excluded exclusions
 
 	told map[string]bool // the warnings so far
 }
@@ -100,9 +99,9 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	}
 	defer place.Release()
 	began := time.Now()
-	a.unreadable.expire()
+	a.excluded.expire()
 	c := &compactor{
-		table: a.table, automatic: true, current: true, lightOnly: began.Before(a.rested), unreadable: &a.unreadable,
+		table: a.table, automatic: true, current: true, lightOnly: began.Before(a.rested), excluded: &a.excluded,
 		place: place,
 	}
 	planned, err := c.run(ctx, Options{DryRun: true})
@@ -113,11 +112,6 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	a.looked, a.version = true, version
 	if err == nil && len(planned.Groups) > 0 {
 		err = a.compact(ctx, c)
-	}
-	added, leftOut := a.unreadable.takeNews()
-	if err == nil && added { // their groups can now be planned without them
-		err = a.compact(ctx, c)
-		_, _ = a.unreadable.takeNews() // one report is enough
 	}
 	a.warnOnce(c.badOrder)
 	if c.needsCompact {
@@ -134,7 +128,7 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	} else if pause := a.backoff.after(err); pause > 0 {
 		a.nextLook = time.Now().Add(pause)
 	}
-	return errors.Join(err, leftOut)
+	return errors.Join(err, a.excluded.takeReport())
 }
 
 // warnOnce reports a lasting condition the first time. warning may be nil.
@@ -152,7 +146,7 @@ func isHarmless(err error) bool {
 
 // compact compacts if it gets the lease.
 func (a *Auto) compact(ctx context.Context, c *compactor) error {
-	release, err := claims.LeaseCompaction(ctx, a.table.Source.Table)
+	release, err := a.table.Turns.LeaseCompaction(ctx, a.table.Source.Table)
 	if release == nil {
 		return err
 	}
@@ -190,7 +184,7 @@ func (c *compactor) isHeavy(bytes int64) bool { return bytes >= c.o.TargetBytes/
 // a worker and some memory of their own.
 func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end func()) {
 	light := &compactor{table: c.table, automatic: true, current: c.current, lightOnly: true, taken: map[string]bool{}}
-	light.unreadable = c.unreadable
+	light.excluded = c.excluded
 	for _, g := range groups {
 		for _, f := range g.sources {
 			light.taken[f.Path] = true
@@ -212,7 +206,7 @@ func (c *compactor) beginHeavyWork(ctx context.Context, groups []*group) (end fu
 		}
 	})
 	return func() {
-		c.heavyTime = time.Since(began)
+		c.heavyTime += time.Since(began)
 		close(done)
 		merging.Wait()
 		addCommits(&c.result, merged)

@@ -24,7 +24,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -65,9 +64,10 @@ func workersIn(memory int64) int {
 	return int(min(max(memory/workerBytes, 1), maxWorkers))
 }
 
-// Run merges small files. Its result also tells what was committed before an error.
+// Run merges small files. Its result also tells what was committed before an error. If it has to leave out a file or a
+// partition, it merges the rest, and then returns the reason.
 func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
-	c := &compactor{table: t}
+	c := &compactor{table: t, excluded: &exclusions{}}
 	if !o.DryRun {
 		place, err := t.AwaitPlace(ctx)
 		if err != nil {
@@ -80,7 +80,7 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 	if c.badOrder != nil {
 		t.Report(c.badOrder)
 	}
-	return result, err
+	return result, cmp.Or(err, c.excluded.takeReport())
 }
 
 func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
@@ -130,13 +130,13 @@ type compactor struct {
 	order     string       // see orderName
 	trailRoom atomic.Int64 // see trail
 
-	automatic  bool             // files are chosen as by [Auto]
-	current    bool             // the program's own commits keep the table up to date
-	lightOnly  bool             // it leaves files alone that would make a group heavy
-	taken      map[string]bool  // the paths of files that another compactor of the process is merging
-	unreadable *unreadableFiles // nil if such a file fails the call
-	newest     *action.Add      // see noteNewest
-	heavyTime  time.Duration    // that heavy groups took
+	automatic bool            // files are chosen as by [Auto]
+	current   bool            // the program's own commits keep the table up to date
+	lightOnly bool            // it leaves files alone that would make a group heavy
+	taken     map[string]bool // the paths of files that another compactor of the process is merging
+	excluded  *exclusions
+	newest    *action.Add   // see noteNewest
+	heavyTime time.Duration // that heavy groups took
 
 	began     time.Time // when txn began
 	overtaken bool      // see compactAlone
@@ -159,12 +159,12 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 	}
 	ctx, end := labels.Begin(ctx, labels.Compact, c.table.Name, c.txn.Metadata)
 	defer end()
+	c.noteNewest(files)
 	first := map[string]bool{}
 	for _, f := range files {
 		first[f.Path] = true
 	}
-	for round := 1; ; round++ {
-		c.noteNewest(files)
+	for round := 1; ; {
 		groups := c.choose(files)
 		err := c.carryOut(ctx, groups)
 		if !c.tracked && turnsOnRowTracking(err) { // the merged files lack the ids that their rows have got
@@ -174,20 +174,30 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 			return err
 		}
 		again := c.byKey && len(groups) > 0 && !c.automatic && !o.DryRun && c.result.FilesLeft == 0
-		if !again || round == maxRounds {
+		again = again && round < maxRounds
+		failed := failedPartitions(groups)
+		switch {
+		case len(failed) > 0: // each failure excludes more, so these rounds end, too
+			c.unplan(groups, func(g *group) bool { return g.failed })
+		case again:
+			round++
+		default:
 			return nil
 		}
 		if files, err = c.begin(ctx, o); err != nil {
 			return err
 		}
-		files = slices.DeleteFunc(files, func(f *action.Add) bool { return !first[f.Path] && !c.made[f.Path] })
+		files = slices.DeleteFunc(files, func(f *action.Add) bool {
+			isNew := !first[f.Path] && !c.made[f.Path]
+			return isNew || !again && !failed[partitionKey(f)]
+		})
 	}
 }
 
 // compactAlone starts over while automatic compactions wait. In a busy table, they would take its small files again.
 // The first attempt doesn't hold them up, because it may take hours, and a few lost files don't harm a large group.
 func (c *compactor) compactAlone(ctx context.Context, o Options) error {
-	release, err := claims.AwaitCompactionLease(ctx, c.table.Source.Table)
+	release, err := c.table.Turns.AwaitCompactionLease(ctx, c.table.Source.Table)
 	if release == nil {
 		return err
 	}
@@ -208,12 +218,7 @@ func turnsOnRowTracking(err error) bool {
 
 // startOver takes the groups that weren't committed out of the result, and compacts the newest version.
 func (c *compactor) startOver(ctx context.Context, o Options, planned []*group) error {
-	c.result.Groups = c.result.Groups[:len(c.result.Groups)-len(planned)]
-	for _, g := range planned {
-		if g.committed {
-			c.result.Groups = append(c.result.Groups, g.Group)
-		}
-	}
+	c.unplan(planned, func(g *group) bool { return !g.committed })
 	c.progress = Progress{}
 	if err := c.call.Look(ctx); err != nil {
 		return err
@@ -221,11 +226,22 @@ func (c *compactor) startOver(ctx context.Context, o Options, planned []*group) 
 	return c.compact(ctx, o)
 }
 
+// unplan takes some groups of the last plan out of the result.
+func (c *compactor) unplan(planned []*group, dropped func(*group) bool) {
+	c.result.Groups = c.result.Groups[:len(c.result.Groups)-len(planned)]
+	for _, g := range planned {
+		if !dropped(g) {
+			c.result.Groups = append(c.result.Groups, g.Group)
+		}
+	}
+}
+
 // choose chooses the groups to merge.
 func (c *compactor) choose(files []*action.Add) []*group {
 	files = slices.DeleteFunc(files, func(f *action.Add) bool {
-		return c.taken[f.Path] || c.unreadable.has(f) || c.lightOnly && c.isHeavy(f.Size) || c.clusteredByOthers(f)
+		return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.Size) || c.clusteredByOthers(f)
 	})
+	files = c.excluded.filter(files)
 	switch {
 	case c.byKey:
 		return c.planSorted(files)
@@ -373,8 +389,8 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	for _, g := range groups {
 		workers.Go(func() error {
 			err := guard.Call(func() error { return merge(merging, g) })
-			g.unreadable = err != nil && c.findUnreadable(merging, g)
-			if g.unreadable { // the other groups go on
+			g.failed = err != nil && c.exclude(merging, g, err)
+			if g.failed { // the other groups go on
 				return nil
 			}
 			return err
@@ -383,7 +399,7 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	if err := workers.Wait(); err != nil {
 		return err
 	}
-	return c.commit(ctx, slices.DeleteFunc(slices.Clone(groups), func(g *group) bool { return g.unreadable }))
+	return c.commit(ctx, slices.DeleteFunc(slices.Clone(groups), func(g *group) bool { return g.failed }))
 }
 
 // reserve gets the memory for merging some groups, and returns how much sorting may use. It never waits, because a busy

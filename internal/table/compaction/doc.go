@@ -35,4 +35,5 @@
 //  5. The memory for sorting doesn't grow with the number of rows.
 //  6. In a table with deletion vectors, rows that others mark during a sort don't make it start again.
 //  7. Automatic compaction plans no group whose temporary files exceed a fixed size, by its estimate.
+//  8. An unreadable file, a refused partition or a missing temporary folder stops no other merge (exclusions.go).
 package compaction

@@ -17,8 +17,8 @@ import (
 // A group has files that are merged, and the files that come of it.
 type group struct {
 	Group
-	sources    []*action.Add
-	unreadable bool // some source is, so the group is given up
+	sources []*action.Add
+	failed  bool // it is given up, and the cause is excluded
 
 	adds   []*action.Add           // written, and neither committed nor deleted yet
 	record *conflict.CompactedFile // where the rows went; nil if they changed their order

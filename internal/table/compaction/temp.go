@@ -51,10 +51,10 @@ func (f *tempFile) Close() error {
 	return err
 }
 
-func tempError(err error) error {
-	return fmt.Errorf("the rows are too many to sort in memory, and need a temporary directory with free space: "+
-		"set the variable TMPDIR (TMP on Windows) to one, or call Compact with the option TempDir: %w", err)
-}
+var errNoTemp = errors.New("the rows are too many to sort in memory, and need a temporary directory with free space: " +
+	"set the variable TMPDIR (TMP on Windows) to one, or call Compact with the option TempDir")
+
+func tempError(err error) error { return fmt.Errorf("%w: %w", errNoTemp, err) }
 
 // extentBytes is the unit in which a tempStore hands out its file.
 const extentBytes = 256 << 10

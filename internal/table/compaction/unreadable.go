@@ -3,10 +3,7 @@ package compaction
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -18,73 +15,8 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// unreadableFiles are those that automatic compaction leaves alone for a while, such as archived or damaged ones. Each
-// plan would otherwise choose them again, and fail. The zero value has none. It is safe for concurrent use.
-type unreadableFiles struct {
-	mu     sync.Mutex
-	files  map[string]exclusion // by path
-	now    time.Time            // of the last call of expire, so that no file returns during a compaction
-	added  bool                 // since takeNews
-	report error                // about the first of them that wasn't reported recently
-}
-
-// An exclusion is the time for which a file is left alone.
-type exclusion struct {
-	backoff
-	until time.Time
-}
-
-// add leaves a file alone. Damage lasts, but an error of the store may end soon, so its pause begins short.
-func (u *unreadableFiles) add(path string, err error) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.files == nil {
-		u.files = map[string]exclusion{}
-	}
-	e, known := u.files[path]
-	if isDamage(err) {
-		e.pause = maxErrorPause
-	}
-	pause := e.after(err)
-	e.until = time.Now().Add(pause)
-	u.files[path] = e
-	u.added = true
-	if u.report == nil && (!known || pause == maxErrorPause) {
-		u.report = errtext.Errorf("compacting the table: %s is unreadable, and is left out for now: %w", path, err)
-	}
-}
-
 func isDamage(err error) bool {
 	return errors.Is(err, leaf.ErrCorrupt) || errors.Is(err, deletionvector.ErrCorrupt)
-}
-
-// has reports whether a file is left alone. u may be nil.
-func (u *unreadableFiles) has(f *action.Add) bool {
-	if u == nil {
-		return false
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.files[f.Path].until.After(u.now)
-}
-
-// expire gives the files whose time is up another chance, and forgets those that haven't failed again.
-func (u *unreadableFiles) expire() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.now = time.Now()
-	maps.DeleteFunc(u.files, func(_ string, e exclusion) bool { return u.now.Sub(e.until) > maxErrorPause })
-}
-
-// takeNews reports whether files were added since its last call. The error is nil if they were reported recently.
-func (u *unreadableFiles) takeNews() (added bool, report error) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	added = u.added
-	report = u.report
-	u.added = false
-	u.report = nil
-	return added, report
 }
 
 // probedAtOnce is how many files of a failed group are read at once.
@@ -96,7 +28,7 @@ const probedAtOnce = 4
 // Stores have no common error for an archived file, or for throttling. So a file is to blame only if the store still
 // serves some file, and if no failed read succeeds on a retry.
 func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
-	if c.unreadable == nil || !c.isServed(ctx, c.newest) && !c.isServed(ctx, g.sources[0]) {
+	if !c.isServed(ctx, c.newest) && !c.isServed(ctx, g.sources[0]) {
 		return false
 	}
 	var probes []probe
@@ -109,7 +41,8 @@ func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
 		}
 	}
 	for _, p := range probes {
-		c.unreadable.add(p.path, p.failure)
+		const text = "%s is unreadable, and is left out for now: restore it, or let this user read it: %w"
+		c.excluded.add(subject{path: p.path}, 0, errtext.Errorf(text, p.path, p.failure))
 	}
 	return len(probes) > 0
 }

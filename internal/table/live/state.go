@@ -90,6 +90,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.table.AwaitInterval = func(lead time.Duration) { committerOps.AwaitInterval(s.group, lead) }
 	s.table.Validate = s.Validate
 	s.table.Turns = claims.LineFor(ctx, log.Guarded(), o.Commit.Clock)
+	s.table.Turns.ReportTo(s.Report)
 	return s
 }
 

@@ -1,0 +1,134 @@
+package claims
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// undeletable refuses deletes. It counts them, and the entries that it lists.
+type undeletable struct {
+	logstore.Store
+	deletes, listed atomic.Int64
+}
+
+func (s *undeletable) Delete(context.Context, string) error {
+	s.deletes.Add(1)
+	return logstore.ErrDenied
+}
+
+func (s *undeletable) List(ctx context.Context, dir, after string) iter.Seq2[logstore.Entry, error] {
+	return func(yield func(logstore.Entry, error) bool) {
+		for e, err := range s.Store.List(ctx, dir, after) {
+			s.listed.Add(1)
+			if !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
+func raiseForCommit(t *testing.T, l *Line) *Claim {
+	c := l.ForCommit()
+	if err := c.Raise(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestOldClaimsHideNoLiveOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &undeletable{Store: memstore.New()}
+		put := func(prefix string) {
+			name := fmt.Sprintf("%s%020d-other.3000ms", prefix, time.Now().UnixMicro())
+			if err := store.Put(t.Context(), name, []byte("{}")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range 3 * maxClaims {
+			put(logPrefix)
+			put(rowsPrefix)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Hour)
+		put(pausePrefix)
+		put(logPrefix)
+		put(rowsPrefix)
+		const looks = 5
+		l := NewLine(store, nil)
+		for range looks {
+			l.Look(t.Context())
+		}
+		live := l.before(afterAll, false).Ahead
+		if live != 3 || store.deletes.Load() > deletesPerLook || store.listed.Load() > looks*(maxClaims+10) {
+			t.Errorf("%d live claims, %d deletes, %d entries", live, store.deletes.Load(), store.listed.Load())
+		}
+	})
+}
+
+func TestAnUndeletedClaimIsUsedAgainButOvertakesNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &undeletable{Store: memstore.New()}
+		l := NewLine(store, nil)
+		other := NewLine(store, nil)
+		reports := 0
+		l.ReportTo(func(error) { reports++ })
+		for range 10 {
+			c := raiseForCommit(t, l)
+			other.Look(t.Context())
+			if other.ForVersion(true).Ahead != 1 || l.ForVersion(true).Ahead != 0 {
+				t.Error("the claim must hold the other writer, and only that")
+			}
+			c.End()
+			time.Sleep(time.Hour)
+			other.Look(t.Context())
+		}
+		if names := claimsIn(t, store); len(names) != 1 || reports != 1 {
+			t.Errorf("%d reports, and the files %q", reports, names)
+		}
+		defer raiseForCommit(t, other).End()
+		time.Sleep(claimLease)
+		l.Look(t.Context())
+		defer raiseForCommit(t, l).End()
+		if l.ForVersion(true).Ahead != 1 {
+			t.Error("the later claim doesn't wait")
+		}
+	})
+}
+
+func TestTimesInWholeSecondsRenewNoClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = logPrefix + "1-other.3000ms"
+		dir := t.TempDir()
+		store, err := logstore.OpenLocal(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer store.Close()
+		if err := store.Put(t.Context(), name, []byte("{}")); err != nil {
+			t.Fatal(err)
+		}
+		l := NewLine(store, nil)
+		for _, renewed := range []bool{true, true, true, false} {
+			if renewed {
+				if err := os.Chtimes(filepath.Join(dir, name), time.Now(), time.Now()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			l.Look(t.Context())
+			if holds := l.ForVersion(true).Ahead > 0; holds != renewed {
+				t.Errorf("renewed: %t, holds: %t", renewed, holds)
+			}
+			time.Sleep(claimLease)
+		}
+	})
+}

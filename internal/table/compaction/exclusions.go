@@ -1,0 +1,132 @@
+package compaction
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+)
+
+// exclusions has what compaction leaves alone after a failure: archived or damaged files, partitions that can't be
+// written, and sorts that need a temporary folder. Each plan would otherwise choose them again, and fail. The zero
+// value has none. It is safe for concurrent use.
+type exclusions struct {
+	mu       sync.Mutex
+	all      map[subject]exclusion
+	now      time.Time // of the last call of expire, so that nothing returns during a compaction
+	report   error     // about the first exclusion since takeReport that is worth one
+	reported time.Time
+}
+
+// A subject is a file, or a partition if the path is empty.
+type subject struct{ path, partition string }
+
+// An exclusion is the time for which a subject is left alone.
+type exclusion struct {
+	backoff
+	until time.Time
+	room  int64 // the smallest files of a partition are still merged, if they have fewer bytes than this together
+}
+
+// add leaves a subject alone. Damage lasts, but an error of the store may end soon, so its pause begins short.
+func (x *exclusions) add(s subject, room int64, err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.all == nil {
+		x.all = map[subject]exclusion{}
+	}
+	e, known := x.all[s]
+	if isDamage(err) {
+		e.pause = maxErrorPause
+	}
+	if e.until.After(x.now) {
+		e.room = min(e.room, room)
+	} else {
+		e.room = room
+		e.until = time.Now().Add(e.after(err))
+	}
+	x.all[s] = e
+	if x.report == nil && (!known || time.Since(x.reported) >= maxErrorPause) {
+		x.report = errtext.Errorf("compacting the table: %w", err)
+		x.reported = time.Now()
+	}
+}
+
+// filter removes the files that are left alone.
+func (x *exclusions) filter(files []*action.Add) []*action.Add {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if len(x.all) == 0 {
+		return files
+	}
+	slices.SortStableFunc(files, func(a, b *action.Add) int { return cmp.Compare(a.Size, b.Size) })
+	var kept []*action.Add
+	bytes := map[subject]int64{}
+	for _, f := range files {
+		if x.all[subject{path: f.Path}].until.After(x.now) {
+			continue
+		}
+		partition := subject{partition: partitionKey(f)}
+		bytes[partition] += max(f.Size, 0)
+		if e := x.all[partition]; !e.until.After(x.now) || bytes[partition] < e.room {
+			kept = append(kept, f)
+		}
+	}
+	return kept
+}
+
+// expire gives the subjects whose time is up another chance, and forgets those that haven't failed at their last one.
+func (x *exclusions) expire() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	maps.DeleteFunc(x.all, func(_ subject, e exclusion) bool { return x.now.Sub(e.until) > maxErrorPause })
+	x.now = time.Now()
+}
+
+// takeReport returns why something was excluded since its last call. It returns nil if that was reported recently.
+func (x *exclusions) takeReport() error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	report := x.report
+	x.report = nil
+	return report
+}
+
+// exclude excludes what has made a group fail, so that the next plan has less. It returns false if the cause is
+// unknown, and may affect all groups.
+func (c *compactor) exclude(ctx context.Context, g *group, err error) bool {
+	partition := subject{partition: partitionKey(g.sources[0])}
+	switch {
+	case ctx.Err() != nil:
+		return false
+	case errors.Is(err, errNoTemp): // the log doesn't tell how much memory rows take, so halving finds what fits
+		c.excluded.add(partition, g.Bytes/2, err)
+		return true
+	case c.findUnreadable(ctx, g):
+		return true
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
+		const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
+		c.excluded.add(partition, 0, errtext.Errorf(text, g.sources[0].Path, err))
+		return true
+	}
+	return false
+}
+
+// failedPartitions returns the keys of the partitions in which a group has failed.
+func failedPartitions(groups []*group) map[string]bool {
+	failed := map[string]bool{}
+	for _, g := range groups {
+		if g.failed {
+			failed[partitionKey(g.sources[0])] = true
+		}
+	}
+	return failed
+}

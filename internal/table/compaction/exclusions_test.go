@@ -1,0 +1,119 @@
+package compaction_test
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// appendToBoth appends two rows to each of the partitions a and b.
+func appendToBoth(t *testing.T, table *deltaskip.Table, i int) {
+	rows := namedItems(4*i, 4*i+4)
+	rows[2].Part = "b"
+	rows[3].Part = "b"
+	must(deltaskip.AppendRows(t.Context(), table, rows))
+}
+
+func filesByPart(t *testing.T, table *deltaskip.Table) map[string]int {
+	files := map[string]int{}
+	for _, f := range filesOf(t, table) {
+		files[*f.PartitionValues["part"]]++
+	}
+	return files
+}
+
+// Invariant 8.
+func TestARefusalCostsCompactionOnlyWhatWasRefused(t *testing.T) {
+	const filesEach, minutes = 16, 48
+	const reads, writes = "Get Open", "Put PutIfAbsent"
+	for name, c := range map[string]struct {
+		ops, part string // an empty part of the name means one data file
+		left      int    // files in partition b
+	}{
+		"a data file":            {reads, "", 2},
+		"a deletion vector":      {reads, "deletion_vector", 2},
+		"reads of a partition":   {reads, "part=b", filesEach},
+		"writes to a partition":  {writes, "part=b", filesEach},
+		"the lease":              {writes, "_deltaskip", 1},
+		"replacing an old lease": {"Put Delete", "_deltaskip", 1},
+		"reading an old lease":   {reads, "_deltaskip", 1},
+	} {
+		for _, automatic := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				mem := &storetest.Mem{}
+				createKeyed(t, mem, "", "Part", "delta.autoOptimize.autoCompact=true")
+				quiet := must(deltaskip.Open(t.Context(), mem, deltaskip.Options{NoMaintenance: true}))
+				defer quiet.Close()
+				for i := range filesEach {
+					appendToBoth(t, quiet, i)
+				}
+				must(quiet.Delete(t.Context(), "Serial = 3"))
+				must(0, mem.Put(t.Context(), "_delta_log/_deltaskip/compacting", nil))
+				time.Sleep(time.Minute)
+				part := c.part
+				for _, f := range filesOf(t, quiet) {
+					if part == "" && f.DeletionVector != nil {
+						part = f.Path
+					}
+				}
+				store := storetest.Faulty(mem, func(call storetest.Call) storetest.Fault {
+					if strings.Contains(c.ops, string(call.Op)) && strings.Contains(call.Name, part) {
+						return storetest.Fail(logstore.ErrDenied)
+					}
+					return nil
+				})
+				var reports atomic.Int64
+				count := func(err error) {
+					if errors.Is(err, logstore.ErrDenied) && strings.Contains(err.Error(), "let this user") {
+						reports.Add(1)
+					} else if err != nil {
+						t.Errorf("%s: %v", name, err)
+					}
+				}
+				table := must(deltaskip.Open(t.Context(), store, deltaskip.Options{OnError: count}))
+				defer table.Close()
+				if automatic {
+					appendEachMinute(t, table, minutes)
+					if files := filesByPart(t, table); files["a"] > minutes/2 || reports.Load() != 1 {
+						t.Errorf("%s: automatic compaction left %v, with %d reports", name, files, reports.Load())
+					}
+					return
+				}
+				_, err := table.Compact(t.Context(), deltaskip.CompactOptions{})
+				count(err)
+				files := filesByPart(t, table)
+				if files["a"] != 1 || files["b"] != c.left || (err == nil) != (c.left == 1) {
+					t.Errorf("%s: Compact left %v: %v", name, files, err)
+				}
+			})
+		}
+	}
+}
+
+// Invariant 8.
+func TestWhatFitsInMemoryIsSortedWithoutATemporaryFolder(t *testing.T) {
+	const large, tiny = 20_000, 10
+	mem := &storetest.Mem{}
+	table := createKeyed(t, mem, "name", "Part")
+	must(deltaskip.AppendRows(t.Context(), table, namedItems(100, 100+large)))
+	for i := range tiny {
+		appendToBoth(t, table, i)
+	}
+	o := deltaskip.CompactOptions{MemoryBytes: 1 << 20, TempDir: filepath.Join(t.TempDir(), "missing")}
+	result, err := table.Compact(t.Context(), o)
+	if err == nil || !strings.Contains(err.Error(), "TMPDIR") {
+		t.Errorf("got %v", err)
+	}
+	files := filesByPart(t, table)
+	if files["a"] != 2 || files["b"] != 1 || result.Rows != 4*tiny || len(result.Groups) != 2 {
+		t.Errorf("%v are left after %+v", files, result)
+	}
+}
