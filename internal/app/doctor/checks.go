@@ -2,10 +2,12 @@ package doctor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -268,12 +270,16 @@ func (e *exam) deletes(ctx context.Context) (string, error) {
 		all.Go(func() { failures[i] = e.delete(ctx, name) })
 	}
 	all.Wait()
-	for _, err := range failures {
-		if err != nil {
-			left := strings.Join([]string{e.scratch + "*", smallDir + "/" + e.scratch + "*"}, " and ")
-			return "", fmt.Errorf("commits need no deletes, but cleanups do; delete the files %s yourself: %w",
-				left, err)
+	var left []string
+	for i, err := range failures {
+		pattern := path.Join(path.Dir(e.files[i]), e.scratch+"*")
+		if err != nil && !slices.Contains(left, pattern) {
+			left = append(left, pattern)
 		}
+	}
+	if err := cmp.Or(failures...); err != nil {
+		return "", fmt.Errorf("commits need no deletes, but cleanups do, and busy writers are slow without them: "+
+			"allow deletes, and delete the files %s yourself: %w", strings.Join(left, ", "), err)
 	}
 	return "all files of this test are gone", nil
 }

@@ -84,7 +84,7 @@ func (e *exam) check(ctx context.Context, yield func(Finding) bool) bool {
 	}{
 		{"conditional writes", e.conditionalWrites}, {"listing order", e.listingOrder}, {"clock", e.clock},
 		{"round trip", e.roundTrip}, {"large upload", e.largeUpload}, {"aborted upload", e.abortedUpload},
-		{"encryption", e.encryption},
+		{"encryption", e.encryption}, {"coordination", e.coordination},
 	} {
 		found := Finding{c.name, Skipped, "it needs a file that can be written and read"}
 		if first.Status == OK {

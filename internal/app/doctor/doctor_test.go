@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"os"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -48,9 +51,14 @@ func (wrongKey) Encryption(context.Context, string) (string, error) {
 }
 
 func failing(op storetest.Op, f storetest.Fault) func(logstore.Store) logstore.Store {
+	return failingIn(smallDir, op, f)
+}
+
+// failingIn fails the requests for a folder and its files, but not those for its subfolders.
+func failingIn(dir string, op storetest.Op, f storetest.Fault) func(logstore.Store) logstore.Store {
 	return func(s logstore.Store) logstore.Store {
 		return storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
-			if c.Op == op {
+			if c.Op == op && (c.Name == dir || op != storetest.List && path.Dir(c.Name) == dir) {
 				return f
 			}
 			return nil
@@ -69,7 +77,12 @@ func TestFaultsAreFound(t *testing.T) {
 		{failing(storetest.Put, denied), Finding{"write and read", Failed, "access denied"}},
 		{failing(storetest.Put, storetest.Delay(nil)), Finding{"write and read", Failed, "check the endpoint"}},
 		{failing(storetest.List, denied), Finding{"listing order", Failed, "access denied"}},
-		{failing(storetest.Delete, denied), Finding{"deletes", Failed, "delete the files .doctor-"}},
+		{failing(storetest.Delete, denied), Finding{"deletes", Failed, "delete the files _delta_log/.doctor-"}},
+		{failingIn(ownDir, storetest.PutIfAbsent, denied), Finding{"coordination", Failed, "creating"}},
+		{failingIn(ownDir+"/claims", storetest.Put, denied), Finding{"coordination", Failed, "replacing"}},
+		{failingIn(ownDir+"/notices", storetest.Get, denied), Finding{"coordination", Failed, "reading"}},
+		{failingIn(ownDir+"/offers", storetest.List, denied), Finding{"coordination", Failed, "listing"}},
+		{failingIn(ownDir+"/claims", storetest.Delete, denied), Finding{"deletes", Failed, "claims/.doctor-"}},
 		{failing(storetest.Get, slow), Finding{"round trip", Warning, "a read takes 1s"}},
 		{func(s logstore.Store) logstore.Store { return unconditional{s} },
 			Finding{"conditional writes", Failed, "If-None-Match"}},
@@ -101,6 +114,26 @@ func wantEmpty(t *testing.T, folder logstore.Store) {
 	t.Helper()
 	for e, err := range folder.List(t.Context(), smallDir, "") {
 		t.Errorf("%s is left: %v", e.Name, err)
+	}
+}
+
+// The folders would belong to the user who runs doctor.
+func TestNoFolderOfWritersIsMade(t *testing.T) {
+	dir := t.TempDir()
+	store, err := logstore.OpenLocal(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	e := &exam{store: store}
+	if _, err := e.coordination(t.Context()); err != nil || len(e.files) > 0 {
+		t.Errorf("wrote %q: %v", e.files, err)
+	}
+	if err := os.MkdirAll(filepath.Join(dir, ownDir), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.coordination(t.Context()); err != nil || len(e.files) != 1 {
+		t.Errorf("wrote %q: %v", e.files, err)
 	}
 }
 

@@ -25,8 +25,9 @@ func (a *app) doctorCommand() *cobra.Command {
 		Use:   "doctor TABLE",
 		Short: "Test whether the table's store has what writers need, and forecast its cost",
 		Long: `doctor tries what a writer needs from the store: conditional writes, the order of listings, large
-uploads, deletes and encryption. It also compares the clocks, and measures a round trip. A failed
-check names the permission or setting that is missing, and makes the exit code 1.
+uploads, deletes, encryption, and access to _delta_log/_deltaskip. It also compares the clocks, and
+measures a round trip. A failed check names the permission or setting that is missing, and makes the
+exit code 1.
 
 If the directory has a table, doctor reads up to 500 of its newest commits. It prints the files,
 bytes, requests and dollars after a month of that load, and the properties that would lower them.
