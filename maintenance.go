@@ -213,6 +213,9 @@ func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64)
 // too. Without them, the files that others changed are left to the next call. After an error, what was committed before
 // it stays; nothing else is left behind, unless the error matches [ErrOutcomeUnknown].
 //
+// Compact leaves out unreadable files, partitions that it may not write, and sorts that lack temporary space. It merges
+// the rest, and then returns the first such error.
+//
 // If another compaction takes all its files in a table with deletion vectors, Compact starts over once. It first waits
 // up to half a minute for automatic compactions, which then pause.
 //
