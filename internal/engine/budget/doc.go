@@ -13,6 +13,9 @@
 // has a [Handle], and none has a fixed part. An idle cache never asks, so a goroutine evicts it. That goroutine holds
 // no lock when it calls a cache, so no order of locks has to be kept. Checkpoints and compactions queue for a [Place].
 //
+// What is cheapest to get back goes first: see [steps]. An index is built only within its [Handle.Room]. If that is too
+// small, its table works and warns as it would with so small a limit of its own.
+//
 // # Backpressure
 //
 // The memory of [Work] has a pool for each kind of use that may wait. The rest is spare:
@@ -38,5 +41,6 @@
 //     takes. So each of many paused calls keeps little more than its current pages. A call whose consumer has kept
 //     up counts only the holders whose consumers have, too.
 //  4. No call waits for the memory of another table.
-//  5. Each job gets a place, whatever the jobs before it do.
+//  5. Each job gets a place, whatever the jobs before it do. Manual jobs don't keep the others waiting for long.
+//  6. Busy tables download about as much under a shared limit as if it were divided among them, or less.
 package budget

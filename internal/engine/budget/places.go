@@ -28,6 +28,7 @@ var ErrNoPlace = errors.New("waiting for the maintenance of other tables with th
 type Job struct {
 	Silence func() time.Duration // how long the table's store has left a request without a response
 	Urgent  func() bool          // may be nil
+	Manual  bool                 // a caller has asked for it, and no schedule
 }
 
 // places limits how many jobs run at once.
@@ -35,7 +36,7 @@ type places struct {
 	most int // 0 means defaultJobs
 
 	mu        sync.Mutex
-	running   int      // exceeds most when stalled jobs go on
+	running   []*Place // that count; they exceed most when stalled jobs go on
 	waiting   []*Place // the oldest first
 	overtaken bool     // the last job to begin was not the oldest
 }
@@ -48,7 +49,7 @@ type Place struct {
 	released     chan struct{}
 	watching     sync.WaitGroup
 	waitingSince atomic.Pointer[time.Time] // see BeginWait
-	counts       bool                      // protected by places.mu
+	began        time.Time                 // set before granted is closed
 }
 
 // AwaitPlace waits until a job may begin. The caller releases the place, which is nil if s is.
@@ -91,7 +92,7 @@ func (p *Place) BeginWait() (end func()) {
 func (p *Place) watch() {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
-	for began := time.Now(); time.Since(began) < countedFor; {
+	for time.Since(p.began) < countedFor {
 		select {
 		case <-p.released:
 			return
@@ -107,7 +108,9 @@ func (p *Place) stalled() bool {
 	return since != nil && time.Since(*since) >= stallTime || p.job.Silence() >= stallTime
 }
 
-func (p *Place) urgent() bool { return p.job.Urgent != nil && p.job.Urgent() }
+func (p *Place) scheduled() bool { return !p.job.Manual }
+
+func (p *Place) urgent() bool { return p.scheduled() && p.job.Urgent != nil && p.job.Urgent() }
 
 func (q *places) enter(p *Place) {
 	q.mu.Lock()
@@ -128,29 +131,70 @@ func (q *places) leave(p *Place) {
 func (q *places) count(p *Place, counts bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if p.counts {
-		q.running--
-	}
+	q.running = slices.DeleteFunc(q.running, func(other *Place) bool { return other == p })
 	if counts {
-		q.running++
+		q.running = append(q.running, p)
 	}
-	p.counts = counts
 	q.serve()
 }
 
-// serve grants the free places. Urgent jobs go first, but the oldest job gets at least every other place. The caller
-// holds mu.
+func (q *places) queued() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting)
+}
+
+// serve grants the free places. Urgent jobs go first, and manual ones last, but the oldest job that may begin gets at
+// least every other place. The caller holds mu.
 func (q *places) serve() {
-	for len(q.waiting) > 0 && q.running < cmp.Or(q.most, defaultJobs) {
-		next := 0
-		if !q.overtaken {
-			next = max(slices.IndexFunc(q.waiting, (*Place).urgent), 0)
+	for {
+		scheduled, manual := q.vacancies()
+		if !scheduled {
+			return
 		}
-		q.overtaken = next > 0
+		oldest := slices.IndexFunc(q.waiting, func(p *Place) bool { return manual || p.scheduled() })
+		if oldest < 0 {
+			return
+		}
+		next := oldest
+		if !q.overtaken {
+			next = q.mostPressing()
+		}
+		q.overtaken = next > oldest
 		p := q.waiting[next]
 		q.waiting = slices.Delete(q.waiting, next, next+1)
-		q.running++
-		p.counts = true
+		q.running = append(q.running, p)
+		p.began = time.Now()
 		close(p.granted)
 	}
+}
+
+// vacancies reports which kinds of jobs may begin. Manual jobs leave one place to the schedules. They may still have
+// all places, if there is only one, or if stalled jobs go on. After stallTime, one scheduled job then runs beside them.
+// The caller holds mu.
+func (q *places) vacancies() (scheduled, manual bool) {
+	var manualJobs, longManualJobs int
+	for _, p := range q.running {
+		if p.scheduled() {
+			continue
+		}
+		manualJobs++
+		if time.Since(p.began) >= stallTime {
+			longManualJobs++
+		}
+	}
+	most := cmp.Or(q.most, defaultJobs)
+	free := len(q.running) < most
+	scheduled = free || longManualJobs == len(q.running)
+	manual = free && manualJobs < max(most-1, 1)
+	return scheduled, manual
+}
+
+// mostPressing returns the position of the first urgent job, or else of the first scheduled one, or else 0. The caller
+// holds mu.
+func (q *places) mostPressing() int {
+	if i := slices.IndexFunc(q.waiting, (*Place).urgent); i >= 0 {
+		return i
+	}
+	return max(slices.IndexFunc(q.waiting, (*Place).scheduled), 0)
 }

@@ -2,7 +2,7 @@ package budget
 
 import (
 	"cmp"
-	"slices"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,8 +12,6 @@ const (
 	// reserveShare is the part of a shared limit that caches leave free, as its inverse. Their sizes are estimates, and
 	// they go on growing while others are being evicted.
 	reserveShare = 8
-	// batchShare is the part of the limit that an eviction frees in advance, as its inverse. It sorts all caches first.
-	batchShare = 64
 	// tableBytes is about what an open table takes beside its caches. The caches leave up to a quarter of the limit for
 	// that. If they left more, a single index might not fit.
 	tableBytes = 64 << 10
@@ -21,14 +19,15 @@ const (
 	IdleTime = time.Minute
 )
 
-// A Class is a kind of cache. The package comment describes them.
+// A Class is a kind of cache.
 type Class int
 
-// These are the classes.
+// These are the classes, beginning with the cheapest to get back.
 const (
-	Commits Class = iota
-	Files
-	Rows
+	Commits Class = iota // most are never needed again
+	Rows                 // what one request brings back: pages, footers, small files, and whole adds
+	Keys                 // indexes of keys, each of which takes a column of a data file
+	Files                // an index of files, which takes a checkpoint and all later commits
 
 	classes
 )
@@ -39,14 +38,16 @@ type Shared struct {
 	bytes  int64
 	places places
 	work   atomic.Int64 // bytes of the leases of all tables
+	rent   atomic.Int64 // bytes of class Rows that caches in use have given up so far
 
-	mu       sync.Mutex // no other lock is taken under it
-	holders  map[*Handle]struct{}
-	used     [classes]int64
-	tables   int64 // that are open
-	lent     int64 // see SetLent
-	evicting bool  // the goroutine is running
-	overrun  bool  // the limit was exceeded since that goroutine last listed the holders
+	mu        sync.Mutex // no other lock is taken under it
+	holders   [classes]map[*Handle]struct{}
+	used      [classes]int64
+	evictions [classes]int64
+	tables    int64 // that are open
+	lent      int64 // see SetLent
+	evicting  bool  // the goroutine is running
+	overrun   bool  // the limit was exceeded since that goroutine began its round
 }
 
 // NewShared returns a limit. For bytes, 0 means [Default], and a negative number means no memory.
@@ -93,6 +94,44 @@ func (s *Shared) SetLent(bytes int64) {
 // available returns the bytes that aren't lent. The caller holds mu.
 func (s *Shared) available() int64 { return max(s.Bytes(), s.lent) - s.lent }
 
+// room returns the bytes for all caches. The caller holds mu.
+func (s *Shared) room() int64 {
+	room := s.available()
+	room -= min(s.tables*tableBytes, room/4)
+	return room - room/reserveShare
+}
+
+func sum(byClass [classes]int64) (total int64) {
+	for _, n := range byClass {
+		total += n
+	}
+	return total
+}
+
+// Usage converts to conflict.LimitUsage, which documents the fields.
+type Usage struct {
+	Bytes          int64
+	Evictions      int64
+	IndexEvictions int64
+	QueuedJobs     int
+}
+
+// Usage returns the current figures, or zeros if s is nil.
+func (s *Shared) Usage() Usage {
+	if s == nil {
+		return Usage{}
+	}
+	queued := s.places.queued()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return Usage{
+		Bytes:          sum(s.used),
+		Evictions:      sum(s.evictions),
+		IndexEvictions: s.evictions[Keys] + s.evictions[Files],
+		QueuedJobs:     queued,
+	}
+}
+
 // A Handle counts one cache against a shared limit. The limit refers to the cache only while that holds bytes. The
 // methods do nothing on a nil Handle, and may be called under any lock.
 type Handle struct {
@@ -100,6 +139,7 @@ type Handle struct {
 	class  Class
 	evict  func(bytes int64)
 	usedAt atomic.Int64 // Unix nanoseconds
+	rentAt atomic.Int64 // shared.rent at that time
 	bytes  int64        // protected by shared.mu
 }
 
@@ -116,8 +156,11 @@ func (s *Shared) Handle(class Class, evict func(bytes int64)) *Handle {
 func (h *Handle) Touch() {
 	if h != nil {
 		h.usedAt.Store(time.Now().UnixNano())
+		h.rentAt.Store(h.shared.rent.Load())
 	}
 }
+
+func (h *Handle) isIdle(now time.Time) bool { return now.UnixNano()-h.usedAt.Load() >= int64(IdleTime) }
 
 // Set records how many bytes the cache could free. If the caches now have too much, it starts an eviction.
 func (h *Handle) Set(bytes int64) {
@@ -127,14 +170,14 @@ func (h *Handle) Set(bytes int64) {
 	s := h.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.holders == nil {
-		s.holders = map[*Handle]struct{}{}
+	if s.holders[h.class] == nil {
+		s.holders[h.class] = map[*Handle]struct{}{}
 	}
 	switch {
 	case bytes == 0:
-		delete(s.holders, h)
+		delete(s.holders[h.class], h)
 	case h.bytes == 0:
-		s.holders[h] = struct{}{}
+		s.holders[h.class][h] = struct{}{}
 		h.Touch()
 	}
 	growth := bytes - h.bytes
@@ -143,70 +186,51 @@ func (h *Handle) Set(bytes int64) {
 	s.grown(growth)
 }
 
-// grown starts an eviction if some growth has exceeded the limit. The caller holds mu.
-func (s *Shared) grown(growth int64) {
-	if growth <= 0 || s.excess() <= 0 {
-		return
+// Room returns how large an index of class Keys or Files may get without being evicted. That is what the other indexes
+// in use leave, but at least an equal part. Indexes that grew beyond it would take turns at evicting each other.
+// Room visits all indexes, so call it only before a download.
+func (h *Handle) Room() int64 {
+	if h == nil {
+		return math.MaxInt64
 	}
-	s.overrun = true
-	if !s.evicting {
-		s.evicting = true
-		go s.evict()
-	}
-}
-
-// excess returns by how much the caches exceed their part of the limit. The caller holds mu.
-func (s *Shared) excess() int64 {
-	room := s.available()
-	room -= min(s.tables*tableBytes, room/4)
-	room -= room / reserveShare
-	return s.used[Commits] + s.used[Files] + s.used[Rows] - room
-}
-
-// evict shrinks the least recently used caches until all fit.
-func (s *Shared) evict() {
-	for victims := s.nextRound(); len(victims) > 0; victims = s.nextRound() {
-		slices.SortFunc(victims, func(a, b victim) int { return cmp.Compare(a.usedAt, b.usedAt) })
-		for _, v := range victims {
-			if bytes := s.owed(v.handle); bytes > 0 {
-				v.handle.evict(bytes)
-			}
-		}
-	}
-}
-
-// A victim is a cache with the time of its last use, which must not change during a sort.
-type victim struct {
-	handle *Handle
-	usedAt int64
-}
-
-// nextRound lists the caches. If it returns none, the eviction has ended.
-func (s *Shared) nextRound() (victims []victim) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.overrun && s.excess() > 0 {
-		for h := range s.holders {
-			victims = append(victims, victim{handle: h, usedAt: h.usedAt.Load()})
-		}
-	}
-	s.overrun = false
-	s.evicting = len(victims) > 0
-	return victims
-}
-
-// owed returns how many bytes a cache should free, if it is the next in the order of use.
-//
-// Caches of rows are used far more often than the others, but cost less to refill. So commits and files that are in use
-// keep a share each. These shares together always fit.
-func (s *Shared) owed(h *Handle) int64 {
+	s := h.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit := s.available()
-	wanted := s.excess() + limit/batchShare
-	if time.Since(time.Unix(0, h.usedAt.Load())) >= IdleTime {
-		return wanted
+	room := s.room() - 2*(limit/batchShare) // the second batch lets other indexes grow a little
+	room -= limit / leastShare              // for commits
+	if h.class == Keys {
+		_, files := h.othersInUse(Files)
+		room -= files + limit/ampleShare
+	} else {
+		room -= limit / leastShare
 	}
-	kept := [classes]int64{Commits: limit / 8, Files: limit / 2}
-	return min(wanted, s.used[h.class]-kept[h.class])
+	others, taken := h.othersInUse(h.class)
+	return max(room-taken, room/(others+1), 0)
+}
+
+// othersInUse counts the other caches of a class that aren't idle. The caller holds shared.mu.
+func (h *Handle) othersInUse(class Class) (caches, bytes int64) {
+	now := time.Now()
+	for other := range h.shared.holders[class] {
+		if other != h && !other.isIdle(now) {
+			caches++
+			bytes += other.bytes
+		}
+	}
+	return caches, bytes
+}
+
+// EqualPart returns what an index of files would get if the limit were divided evenly. scarce reports whether the
+// indexes of all tables take so much that this matters.
+func (h *Handle) EqualPart() (bytes int64, scarce bool) {
+	if h == nil {
+		return 0, false
+	}
+	s := h.shared
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	half := s.available() / 2
+	indexes := int64(max(len(s.holders[Files]), 1))
+	return half / indexes, s.used[Keys]+s.used[Files] > half
 }

@@ -59,7 +59,8 @@ type Cache struct {
 	Vectors VectorCosts
 
 	memory       *budget.Account
-	handle       *budget.Handle      // has the entries, but not the indexes that are being built; may be nil
+	indexHandle  *budget.Handle      // has the indexes, but not those that are being built; may be nil
+	rowHandle    *budget.Handle      // has the other entries; may be nil
 	requests     *semaphore.Weighted // see maxRequests
 	unidentified atomic.Int64        // numbers the opened files of which the store tells no time and no ETag
 
@@ -69,7 +70,6 @@ type Cache struct {
 	bytes    [classes]int64
 	flights  map[flightKey]*flight
 	replaced replacedFiles
-	squeeze  squeeze
 	variants map[string]bool // see FirstUse
 	searched []*schema.Column
 	recent   [1024]uint64 // hashes of pages that were wanted; see file.Wants
@@ -105,7 +105,8 @@ func New(memory *budget.Account) *Cache {
 		flights:  map[flightKey]*flight{},
 		variants: map[string]bool{},
 	}
-	c.handle = memory.Shared().Handle(budget.Rows, c.evict)
+	c.indexHandle = memory.Shared().Handle(budget.Keys, c.evictIndexes)
+	c.rowHandle = memory.Shared().Handle(budget.Rows, c.evictRows)
 	return c
 }
 
@@ -176,15 +177,13 @@ func (c *Cache) reserve(e *entry, after int) (reserved, full bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	limit := c.memory.Limit()
-	room := limit - limit/contentShare
+	room := min(limit-limit/contentShare, c.indexHandle.Room())
 	old := cmp.Or(c.entries[e.file][e.key], e)
 	switch {
 	case old.value != nil: // another caller has been faster
 		return false, false
 	case e.bytes > room:
 		return false, true
-	case c.squeeze.forbids(c.indexBytes() + e.bytes):
-		return false, false
 	case old.wanted < after:
 		c.insert(&entry{file: e.file, key: e.key, wanted: old.wanted + 1, bytes: entryBytes})
 		return false, false
@@ -248,7 +247,7 @@ func (c *Cache) indexBytes() int64 {
 
 // use returns a value, or nil.
 func (c *Cache) use(file string, k key) any {
-	c.handle.Touch()
+	c.touch(k.class)
 	c.shrink() // another cache may have taken more of the budget
 	e := c.entries[file][k]
 	if e == nil {
@@ -271,7 +270,7 @@ func (c *Cache) insert(e *entry) {
 	c.entries[e.file][e.key] = e
 	e.used = time.Now()
 	e.place = c.used[e.class].PushBack(e)
-	c.handle.Touch()
+	c.touch(e.class)
 	c.count(e, e.bytes)
 	c.shrink()
 }
@@ -288,7 +287,11 @@ func (c *Cache) remove(e *entry) {
 func (c *Cache) count(e *entry, bytes int64) {
 	c.memory.Add(bytes)
 	c.bytes[e.class] += bytes
-	c.handle.Set(c.bytes[pages] + c.bytes[directories] + c.bytes[indexes] + c.bytes[contents])
+	if e.class == indexes {
+		c.indexHandle.Set(c.bytes[indexes])
+	} else {
+		c.rowHandle.Set(c.bytes[pages] + c.bytes[directories] + c.bytes[contents])
+	}
 }
 
 // shrink drops entries until the cache is within its limits.

@@ -1,20 +1,29 @@
 package filecache
 
-import "time"
-
-// evict frees memory for other caches with the same shared limit.
-func (c *Cache) evict(bytes int64) {
+// evictRows frees anything but indexes, for other caches with the same shared limit.
+func (c *Cache) evictRows(bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	target := c.memory.Used() - bytes
+	before := c.bytes[contents]
 	c.shrinkReplaced(0) // that list would keep evicted contents alive
-	for class := range classes {
-		for c.used[class].Len() > 0 && c.memory.Used() > target {
+	freed := before - c.bytes[contents]
+	c.free(bytes-freed, pages, directories, contents)
+}
+
+// evictIndexes frees indexes for other caches with the same shared limit.
+func (c *Cache) evictIndexes(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.free(bytes, indexes)
+}
+
+// free drops the oldest entries of some classes, one class after the other. The caller holds mu.
+func (c *Cache) free(bytes int64, order ...class) {
+	for _, class := range order {
+		for c.used[class].Len() > 0 && bytes > 0 {
 			e := c.oldest(class)
 			c.remove(e)
-			if class == indexes && e.value != nil && time.Since(e.used) < idleTime {
-				c.squeeze = squeeze{until: e.used.Add(idleTime), bytes: c.bytes[indexes]}
-			}
+			bytes -= e.bytes
 		}
 	}
 	if len(c.entries) == 0 {
@@ -22,11 +31,10 @@ func (c *Cache) evict(bytes int64) {
 	}
 }
 
-// A squeeze keeps the indexes from growing again after one that was in use has been evicted. Otherwise busy tables that
-// don't fit together would take turns at building all of theirs.
-type squeeze struct {
-	until time.Time
-	bytes int64 // of the indexes that were left
+// touch tells the shared limit that a class is in use.
+func (c *Cache) touch(of class) {
+	c.rowHandle.Touch()
+	if of == indexes {
+		c.indexHandle.Touch()
+	}
 }
-
-func (s squeeze) forbids(bytes int64) bool { return bytes > s.bytes && time.Now().Before(s.until) }

@@ -25,11 +25,11 @@ func TestBusyTablesDoNotRebuildEachOthersIndexes(t *testing.T) {
 			search(first)
 			search(second)
 		}
-		if builds != 2 {
+		if builds != 1 {
 			t.Errorf("%d indexes were built", builds)
 		}
 		time.Sleep(idleTime)
-		if search(first) == nil || second.memory.Used() != 0 {
+		if search(second) == nil || first.memory.Used() != 0 {
 			t.Error("the idle table has kept the memory")
 		}
 	})

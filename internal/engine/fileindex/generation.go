@@ -62,7 +62,7 @@ func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p
 func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) *generation {
 	g := &generation{
 		log:    x.log,
-		limit:  x.o.Memory.Limit(),
+		limit:  x.room(),
 		base:   checkpointVersion(parts),
 		newest: parts.NewestCheckpoint,
 		recent: newRecent(x.log, parts, x.o.Stats),

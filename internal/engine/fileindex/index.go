@@ -35,8 +35,9 @@ type Index struct {
 	scans *scanQueue
 	meter *backlog.Meter
 
-	handle  *budget.Handle // may be nil
-	evicted sync.WaitGroup // generations that are being released
+	handle    *budget.Handle // has all but the whole adds; may be nil
+	addHandle *budget.Handle // may be nil
+	evicted   sync.WaitGroup // generations that are being released
 
 	life context.Context // ends with Close
 	end  context.CancelFunc
@@ -59,6 +60,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
 	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: backlog.Of(log)}
 	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
 	x.handle = o.Memory.Shared().Handle(budget.Files, x.evict)
+	x.addHandle = o.Memory.Shared().Handle(budget.Rows, x.evictAdds)
 	return x
 }
 
@@ -68,19 +70,6 @@ func (x *Index) Close() {
 	x.Reset()
 	x.Wait()
 	x.evicted.Wait()
-}
-
-// evict drops the generation for other caches with the same shared limit. Selections that use it go on, and the next
-// one builds another.
-func (x *Index) evict(int64) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.current == nil {
-		return
-	}
-	old := x.swap(nil)
-	x.dropped = errTooLarge
-	x.evicted.Go(old.release) // closing the checkpoint may wait for the store
 }
 
 // Apply moves the index on by a commit that is in the log. It makes no request, and ignores commits that the index has.
@@ -168,14 +157,19 @@ func (x *Index) swap(g *generation) (old *generation) {
 
 // account tells the budget and the meter what the index uses. The caller holds mu.
 func (x *Index) account() {
-	var bytes int64
+	var u usage
 	var tail backlog.Tail
 	if x.current != nil {
-		bytes = x.current.usage().total()
+		u = x.current.usage()
 		tail = x.current.tail()
 	}
-	x.o.Memory.Set(bytes)
-	x.handle.Set(bytes)
+	x.o.Memory.Set(u.total())
+	x.addHandle.Set(u.adds())
+	if x.current != nil && u.exceeds(x.current.limit) {
+		x.handle.Set(0) // it is dropped when its selections end, so no other index has to make room for it
+	} else {
+		x.handle.Set(u.total() - u.adds())
+	}
 	x.meter.SetTail(tail)
 }
 

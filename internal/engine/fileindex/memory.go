@@ -18,6 +18,7 @@ func (g *generation) slack() int64 { return g.limit / slackShare }
 type usage struct {
 	needed int64 // what the recent commits did, their newest lines, the columns, and the checkpoint's own
 	cold   int64 // the part of needed that the cold columns of segments take
+	newest int64 // the part of needed that lines take
 	trees  int64
 	lines  int64 // the other lines of the recent commits
 	cache  int64
@@ -25,10 +26,13 @@ type usage struct {
 
 func (u usage) total() int64 { return u.needed + u.trees + u.lines + u.cache }
 
+// adds returns the bytes of all whole adds.
+func (u usage) adds() int64 { return u.newest + u.lines + u.cache }
+
 func (g *generation) usage() usage {
 	v := g.recent.view.Load()
 	newest := min(v.lineBytes, g.slack()) // without them, no segments could be merged
-	u := usage{needed: v.bytes + newest + g.earlyBytes.Load(), lines: v.lineBytes - newest}
+	u := usage{needed: v.bytes + newest + g.earlyBytes.Load(), newest: newest, lines: v.lineBytes - newest}
 	if s := g.stored; s != nil {
 		u.cache = s.cache.bytes()
 		u.needed += checkpointOps.KeptBytes(s.checkpoint)
@@ -207,7 +211,6 @@ func (g *generation) shrink() {
 
 // tooLarge reports whether the generation exceeds its limit after shrink, for example by its checkpoint's footers.
 // Cold columns don't count: a selection may have just decoded them, and calls shrink when it ends.
-func (g *generation) tooLarge() bool {
-	u := g.usage()
-	return u.needed-u.cold > g.limit
-}
+func (g *generation) tooLarge() bool { return g.usage().exceeds(g.limit) }
+
+func (u usage) exceeds(limit int64) bool { return u.needed-u.cold > limit }

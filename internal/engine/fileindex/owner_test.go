@@ -27,7 +27,9 @@ type owner struct {
 	version int64
 }
 
-func newOwner(h *history, limit int64) *owner {
+func newOwner(h *history, limit int64) *owner { return newOwnerWithin(h, budget.New(0, limit).Files) }
+
+func newOwnerWithin(h *history, memory *budget.Account) *owner {
 	o := &owner{h: h, version: h.version}
 	o.store = storetest.Faulty(objectStore{h.store}, func(c storetest.Call) storetest.Fault {
 		if plan := o.faults.Load(); plan != nil {
@@ -35,7 +37,6 @@ func newOwner(h *history, limit int64) *owner {
 		}
 		return nil
 	})
-	memory := budget.New(0, limit).Files
 	o.Index = New(h.t.Context(), deltalog.Open(o.store, deltalog.Options{}), Options{
 		Memory: memory,
 		Stats:  colstats.Options{Allocator: arrowtest.Allocator(h.t)},

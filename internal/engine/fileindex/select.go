@@ -28,9 +28,11 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.paused.Add(-1) >= 0 {
 		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
-	x.handle.Touch()
+	x.touch()
+	x.reclaimRoom()
 	x.selecting.Add(1)
 	defer x.settle()
+	defer x.touch() // the selection may take longer than budget.IdleTime
 	defer x.selecting.Add(-1)
 	old := x.acquire()
 	defer old.release()

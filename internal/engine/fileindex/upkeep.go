@@ -28,7 +28,7 @@ const treeUses = 2
 
 // startUpkeep starts the work that a generation needs, unless such work is under way.
 func (x *Index) startUpkeep(g *generation) {
-	if !g.worn() && g.nextTree(treeUses) == nil {
+	if !x.worn(g) && g.nextTree(treeUses) == nil {
 		return
 	}
 	x.mu.Lock()
@@ -67,7 +67,7 @@ func (x *Index) keepUp(g *generation) {
 		}
 	}()
 	g.buildTrees(x.life, treeUses)
-	if !g.worn() {
+	if !x.worn(g) {
 		return
 	}
 	g.resetWear() // if this attempt fails, the next one follows after as many changes

@@ -70,9 +70,9 @@ func (s *State) outgrown() {
 	head := s.Head()
 	stored, err := s.Stored(head.Protocol, head.Metadata)
 	if err == nil && len(declared.Keys(stored.Schema)) == 0 && !s.rows.warned.Swap(true) {
-		s.warn("the keys of the table don't fit in Options.MaxCacheBytes, so each change and " +
+		s.warn("the keys of the table don't fit in Options.MaxCacheBytes or the SharedLimit, so each change and " +
 			"lookup by key reads whole columns. Set the table property deltaskip.keys to the key columns, and " +
-			"compact the table")
+			"compact the table, or raise the limit")
 	}
 }
 

@@ -50,12 +50,13 @@ type State struct {
 
 	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
 
-	memory  *budget.Table
-	winners *conflict.WinnerCache // nil if the caller has one
-	files   *fileindex.Index
-	rows    rowCache
-	rules   rules
-	looks   gather.Reads[struct{}, struct{}] // at the log
+	memory       *budget.Table
+	winners      *conflict.WinnerCache // nil if the caller has one
+	files        *fileindex.Index
+	warnedOfScan atomic.Bool
+	rows         rowCache
+	rules        rules
+	looks        gather.Reads[struct{}, struct{}] // at the log
 
 	restarts int // of the committer, as moved has last seen them
 
@@ -240,8 +241,15 @@ func (s *State) ObserveConflict(ctx context.Context, from int64, c *conflict.Con
 	s.observe(ctx, conflict.Checked{From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c})
 }
 
+// observeScan reports a scan. Without an observer, it warns once if a shared limit is too small: the cause may be
+// another table, so nothing else would point the operator to it.
 func (s *State) observeScan(ctx context.Context, r fileindex.ScanReport) {
 	s.observe(ctx, conflict.Scanned(r))
+	unobserved := s.o.Commit.Observer == nil && s.o.Commit.SharedLimit != nil
+	lacksMemory := r.Reason == fileindex.ReasonMemory && s.memory.Files.Limit() > 0
+	if unobserved && lacksMemory && !s.warnedOfScan.Swap(true) {
+		s.warn(conflict.Scanned(r).String() + " (--cache-mib in the Kafka sink)")
+	}
 }
 
 // observe passes an event to the program's observer, if there is one.

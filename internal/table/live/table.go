@@ -79,8 +79,13 @@ func NewTable(v Versions, source rows.Source, zone *time.Location, report func(e
 	return t
 }
 
-// AwaitPlace waits until a compaction may begin. Only [Versions] with a log can share a limit with other tables.
+// AwaitPlace waits until an automatic compaction may begin.
 func (t *Table) AwaitPlace(ctx context.Context) (*budget.Place, error) {
+	return t.AwaitPlaceFor(ctx, budget.Job{})
+}
+
+// AwaitPlaceFor waits until a job may begin. Only [Versions] with a log can share a limit with other tables.
+func (t *Table) AwaitPlaceFor(ctx context.Context, job budget.Job) (*budget.Place, error) {
 	v, ok := t.versions.(interface{ Log() *deltalog.Log })
 	if !ok {
 		return nil, nil
@@ -89,7 +94,7 @@ func (t *Table) AwaitPlace(ctx context.Context) (*budget.Place, error) {
 	defer cancel()
 	stop := context.AfterFunc(t.open, cancel)
 	defer stop()
-	place, err := backlog.AwaitPlace(waiting, v.Log(), nil)
+	place, err := backlog.AwaitPlaceFor(waiting, v.Log(), job)
 	if err != nil && ctx.Err() == nil {
 		return nil, conflict.ErrClosed
 	}

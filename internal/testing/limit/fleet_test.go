@@ -125,12 +125,7 @@ func fleetStores(t *testing.T, n int) (stores []logstore.Store) {
 	table.Close()
 
 	for range n {
-		store := memstore.New()
-		for entry, err := range original.Walk(ctx, func(string) bool { return false }) {
-			data, _, err := original.Get(ctx, must(entry, err).Name, entry.Size)
-			must(0, store.Put(ctx, entry.Name, must(data, err)))
-		}
-		stores = append(stores, storetest.Distant(store))
+		stores = append(stores, storetest.Distant(copyOf(t, original)))
 	}
 	return stores
 }
