@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -39,7 +39,7 @@ func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) e
 	ctx, claim := g.c.line.Pause(ctx)
 	defer claim.End()
 	if err := claim.Raise(g.cleanups.Adopt(ctx)); err != nil {
-		if errors.Is(err, fs.ErrPermission) {
+		if refusal.Is(err) {
 			err = fmt.Errorf("%w: %s", err, claims.Remedy)
 		}
 		return errtext.Errorf("conflict: not paused: writing to %s: %w", claims.Dir, err)

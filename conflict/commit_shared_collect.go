@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -541,7 +541,7 @@ func (k *collector) deleteFile(ctx context.Context, name string) {
 		return
 	}
 	err := k.c.log.Guarded().Delete(ctx, name)
-	if errors.Is(err, fs.ErrPermission) && k.undeleted.Add(1) > 1 {
+	if refusal.Is(err) && k.undeleted.Add(1) > 1 {
 		k.c.suspendIfRefused(err)
 	}
 }

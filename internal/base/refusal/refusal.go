@@ -30,12 +30,17 @@ func Is(err error) bool {
 		runtime.GOOS == "windows" && slices.ContainsFunc(windowsCauses, matches)
 }
 
-// Explain marks an error as a refusal, and adds the remedy unless it has it already.
+// Explain marks an error as a refusal, and adds the usual remedy unless it has one already.
 func Explain(err error) error {
+	return Advise(err, "check the permissions and the owner, and lift any lock or hold")
+}
+
+// Advise is like [Explain], for callers that know a better remedy.
+func Advise(err error, remedy string) error {
 	if err == nil || errors.Is(err, errExplained) {
 		return err
 	}
-	return explained{err}
+	return explained{err, remedy}
 }
 
 // WithRemedy explains a refusal, and returns other errors as they are.
@@ -46,11 +51,12 @@ func WithRemedy(err error) error {
 	return err
 }
 
-type explained struct{ error }
-
-func (e explained) Error() string {
-	return e.error.Error() + ": check the permissions and the owner, and lift any lock or hold"
+type explained struct {
+	error
+	remedy string
 }
+
+func (e explained) Error() string        { return e.error.Error() + ": " + e.remedy }
 func (e explained) Unwrap() error        { return e.error }
 func (e explained) Is(target error) bool { return target == errExplained }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -67,7 +67,7 @@ func (l *Line) Look(ctx context.Context) {
 	var expired []string
 	l.mu.Lock()
 	if ctx.Err() == nil { // otherwise the listing was cut short, and proves nothing
-		failed := err != nil && !errors.Is(err, fs.ErrPermission) // a denial would only be repeated
+		failed := err != nil && !refusal.Is(err) // a denial would only be repeated
 		l.unsure = failed && (l.unsure || l.lookedAt.IsZero() || l.answered < suspicions || l.knowsPause())
 		if failed {
 			l.presumePauses()

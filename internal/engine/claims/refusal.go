@@ -2,13 +2,13 @@ package claims
 
 import (
 	"errors"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 )
 
 // Remedy says what to do if the store refuses a request for the files by which writers coordinate.
@@ -29,7 +29,7 @@ func (l *Line) ReportTo(report func(error)) { l.report = report }
 // Refused reports whether an error is a lasting refusal by the store. No call returns such an error, so the program
 // is told of it, once for each cost. l may be nil.
 func (l *Line) Refused(cost string, err error) bool {
-	if !errors.Is(err, fs.ErrPermission) {
+	if !refusal.Is(err) {
 		return false
 	}
 	if l == nil {

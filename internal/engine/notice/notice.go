@@ -19,7 +19,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -32,6 +31,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/unicode15"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -77,8 +77,8 @@ func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) 
 	}
 	if err != nil {
 		n.Withdraw(ctx)
-		if errors.Is(err, fs.ErrPermission) {
-			err = fmt.Errorf("%w: let this user list, read, write and delete the files of that directory", err)
+		if refusal.Is(err) {
+			err = refusal.Advise(err, "let this user list, read, write and delete the files of that directory")
 		}
 		// An unknown outcome of this request must not be taken for that of a commit.
 		return nil, fmt.Errorf("posting a notice in %s: %w", Dir, certain{err})

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -128,7 +129,7 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	} else if pause := a.backoff.after(err); pause > 0 {
 		a.nextLook = time.Now().Add(pause)
 	}
-	return errors.Join(err, a.excluded.takeReport())
+	return errors.Join(refusal.WithRemedy(err), a.excluded.takeReport())
 }
 
 // warnOnce reports a lasting condition the first time. warning may be nil.

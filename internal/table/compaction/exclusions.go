@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"maps"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 )
 
 // exclusions has what compaction leaves alone after a failure: archived or damaged files, partitions that can't be
@@ -112,7 +111,7 @@ func (c *compactor) exclude(ctx context.Context, g *group, err error) bool {
 		return true
 	case c.findUnreadable(ctx, g):
 		return true
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
+	case refusal.Is(err):
 		const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
 		c.excluded.add(partition, 0, errtext.Errorf(text, g.sources[0].Path, err))
 		return true
