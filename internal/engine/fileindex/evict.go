@@ -24,7 +24,8 @@ func (x *Index) evictAdds(bytes int64) {
 		g.stored.cache.shrinkTo(u.cache - bytes)
 	}
 	if bytes > u.cache {
-		g.recent.dropLines(u.adds() - bytes)
+		unsearched := g.unsearchedBytes(g.recent.view.Load())
+		g.recent.dropLines(unsearched + max(u.adds()-bytes, 0))
 	}
 	x.account()
 }

@@ -38,6 +38,29 @@ func TestEvictedAddsLeaveTheGeneration(t *testing.T) {
 	}
 }
 
+// A table may get thousands of appends between two selections.
+func TestEvictedAddsCostNoRequestForEachCommit(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(10)
+	h.checkpoint()
+	o := newOwner(h, 0)
+	o.requests(narrow)
+	const commits = 50
+	for range commits {
+		h.grow(1)
+		o.follow()
+		o.evictAdds(o.o.Memory.Used())
+	}
+	if n := o.requests(narrow); n >= commits {
+		t.Errorf("a selection after %d commits has taken %d requests", commits, n)
+	}
+
+	o.evictAdds(o.o.Memory.Used())
+	if left := o.generation().recent.view.Load().lineBytes; left != 0 {
+		t.Errorf("%d bytes of lines can't be evicted after a selection", left)
+	}
+}
+
 func TestCheckpointIsTakenUpSoonerAmongManyIndexes(t *testing.T) {
 	const limit, indexBytes = 64 << 20, 64 << 10
 	for others, wantsSuccessor := range map[int]bool{400: false, 600: true} {

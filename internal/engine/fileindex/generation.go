@@ -37,6 +37,8 @@ type generation struct {
 	successor  atomic.Pointer[generation] // while it is being built
 	selectedAt atomic.Int64               // the newest version when a selection last ended
 
+	searchedLineBytes atomic.Int64 // view.appliedLineBytes when the generation was built, or a selection last ended
+
 	cancel context.CancelFunc // ends reads of the checkpoint
 	refs   atomic.Int64       // the last one closes the checkpoint
 

@@ -35,7 +35,7 @@ type Index struct {
 	scans *scanQueue
 	meter *backlog.Meter
 
-	handle    *budget.Handle // has all but the whole adds; may be nil
+	handle    *budget.Handle // has all but [usage.adds]; may be nil
 	addHandle *budget.Handle // may be nil
 	evicted   sync.WaitGroup // generations that are being released
 

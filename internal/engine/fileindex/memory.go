@@ -18,21 +18,33 @@ func (g *generation) slack() int64 { return g.limit / slackShare }
 type usage struct {
 	needed int64 // what the recent commits did, their newest lines, the columns, and the checkpoint's own
 	cold   int64 // the part of needed that the cold columns of segments take
-	newest int64 // the part of needed that lines take
 	trees  int64
 	lines  int64 // the other lines of the recent commits
 	cache  int64
+
+	searched int64 // the lines, needed or not, that a selection has seen
 }
 
 func (u usage) total() int64 { return u.needed + u.trees + u.lines + u.cache }
 
-// adds returns the bytes of all whole adds.
-func (u usage) adds() int64 { return u.newest + u.lines + u.cache }
+// adds returns the bytes of the whole adds that are cheap to be without. Lines that no selection has seen are not: the
+// next one decodes them all, which would take a request for each commit.
+func (u usage) adds() int64 { return u.searched + u.cache }
+
+// markSearched notes that selections have seen all lines so far.
+func (g *generation) markSearched() { g.searchedLineBytes.Store(g.recent.view.Load().appliedLineBytes) }
+
+// unsearchedBytes returns the bytes of the newest lines of a view, which no selection has seen.
+func (g *generation) unsearchedBytes(v *view) int64 {
+	applied := max(v.appliedLineBytes-g.searchedLineBytes.Load(), 0)
+	return min(applied, v.lineBytes)
+}
 
 func (g *generation) usage() usage {
 	v := g.recent.view.Load()
 	newest := min(v.lineBytes, g.slack()) // without them, no segments could be merged
-	u := usage{needed: v.bytes + newest + g.earlyBytes.Load(), newest: newest, lines: v.lineBytes - newest}
+	u := usage{needed: v.bytes + newest + g.earlyBytes.Load(), lines: v.lineBytes - newest}
+	u.searched = v.lineBytes - g.unsearchedBytes(v)
 	if s := g.stored; s != nil {
 		u.cache = s.cache.bytes()
 		u.needed += checkpointOps.KeptBytes(s.checkpoint)

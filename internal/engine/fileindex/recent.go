@@ -45,6 +45,8 @@ type view struct {
 	bytes     int64 // without the lines, and without the facts of the segments
 	lineBytes int64
 	removed   int // files that the segments still have
+
+	appliedLineBytes int64 // like lineBytes, but includes the lines that were freed
 }
 
 // held returns the newest version whose files are in memory.
@@ -101,6 +103,7 @@ func (r *recent) apply(c *deltalog.Commit) error {
 		r.record(&v, f.key, f)
 		v.bytes += bytesPerEntry
 		v.lineBytes += f.lineBytes()
+		v.appliedLineBytes += f.lineBytes()
 	}
 	r.remove(&v, c.Removes[removed:])
 	r.addSegment(&v, added)

@@ -68,6 +68,7 @@ func (x *Index) replace(
 		return unlisted, err
 	}
 	g.resetWear()
+	g.markSearched()
 	x.install(g, resets)
 	if old == nil { // the listing may have been that of the owner's head
 		return unlisted, nil

@@ -122,6 +122,7 @@ func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vect
 	began := time.Now()
 	a, err := g.find(ctx, at, p)
 	g.selectedAt.Store(g.recent.version())
+	g.markSearched()
 	g.shrink()
 	if a.scanned || err == nil && g.tooLarge() {
 		x.scans.tell(ctx, at, errTooLarge, began)
