@@ -120,7 +120,7 @@ func (c *Committer) noticeGap(head *deltalog.Head) {
 	head = cmp.Or(head, &deltalog.Head{})
 	c.line.MissedVersions(head.NewestAt)
 	if strings.HasPrefix(head.TxnID, pauseIDPrefix) {
-		c.line.Suspect()
+		c.line.SuspectPause()
 	}
 }
 

@@ -40,6 +40,9 @@ const (
 	maxLease = 30 * time.Second
 	// abandoned is the age at which a claim is dropped at first sight. It allows for clocks that disagree.
 	abandoned = 10 * time.Minute
+	// pauseGrace is how long before a look a mere suspicion counts as a pause. Busy writers often skip versions, and
+	// without it each of their commits would have to confirm its files.
+	pauseGrace = time.Minute
 	// maxClaims is how many claims are read before the old ones are skipped. maxListed limits the others.
 	maxClaims, maxListed = 1000, 10_000
 )
@@ -73,6 +76,8 @@ type Line struct {
 	firstLook            time.Time // when the first look began, by the machine's clock
 	announced            string    // the pause that the log has announced since the last look; empty if there is none
 	pauseEnded           time.Time // when this writer learned that the last pause was over, by the machine's clock
+	pauseSuspicion       int       // the number of the last suspicion that is known to be about a pause
+	unseenPauseEnded     time.Time // like pauseEnded, for a pause that may have ended before any look found it
 
 	listFailure error                // of the last look
 	leftovers   map[string]time.Time // this writer's claims that it couldn't delete, and when it tried
@@ -124,11 +129,20 @@ func (l *Line) Suspect() {
 	l.suspicions++
 }
 
-// PauseAnnounced is like [Line.Suspect] after a commit that announces a pause.
+// SuspectPause is like [Line.Suspect] if a pause is known to have begun.
+func (l *Line) SuspectPause() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspicions++
+	l.pauseSuspicion = l.suspicions
+}
+
+// PauseAnnounced is like [Line.SuspectPause] after a commit that names the pause's claim.
 func (l *Line) PauseAnnounced(info *action.CommitInfo) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.suspicions++
+	l.pauseSuspicion = l.suspicions
 	l.announced = Dir + "/" + path.Base(strings.Trim(string(info.Get(AnnouncementKey)), `"`))
 }
 
@@ -136,7 +150,23 @@ func (l *Line) PauseAnnounced(info *action.CommitInfo) {
 func (l *Line) PausedSince(t time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t)
+	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t) || !l.unseenPauseEnded.Before(t)
+}
+
+// answer records that a look has answered the suspicions up to some number. If it finds no pause, that proves nothing
+// about the past: the pause may have ended just before.
+func (l *Line) answer(suspicions int) {
+	if l.answered == suspicions {
+		return
+	}
+	ended := time.Now()
+	if l.pauseSuspicion <= l.answered {
+		ended = ended.Add(-pauseGrace)
+	}
+	if ended.After(l.unseenPauseEnded) {
+		l.unseenPauseEnded = ended
+	}
+	l.answered = suspicions
 }
 
 // SincePause returns how long ago the last known pause was in effect. A pause doesn't hold its own command, whose

@@ -73,7 +73,7 @@ func (l *Line) Look(ctx context.Context) {
 			l.presumePauses()
 		}
 		l.lookedAt = l.clock.Now()
-		l.answered = suspicions
+		l.answer(suspicions)
 		l.listFailure = err
 		expired = l.note(entries, err == nil, l.lookedAt.Sub(began))
 		l.noteLeader()
