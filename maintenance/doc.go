@@ -31,4 +31,4 @@ package maintenance
 //     commits explain that file's numbers. [deltalog.Snapshot.Compare] has the cases, and [Findings] report them.
 //  8. Before a clean-up deletes the files that have verified a checkpoint, it gives that checkpoint a checksum file.
 //  9. A job goes on past a file or folder that the store refuses, and reports it. It stops only if the file may show
-//     that another one is needed, or if readers would misread the log: see log_gaps.go.
+//     that another one is needed, or if readers would misread the log: see log_gaps.go and log_hint.go.

@@ -226,7 +226,7 @@ func (u *Unused) SpareForeign() {
 
 // Delete deletes the files, except for those that have been committed since they were found, are about to be, or are
 // being read. It returns how many it has deleted, and their size. After an error, find the files again.
-// If the store refuses some files, it deletes the others before it returns an error.
+// If the store refuses some files, it deletes the others before it returns an error. It may add to u.Warning.
 // In a local table, it also removes the directories that it has emptied, and those of empty partitions.
 func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
 	ctx, end := labels.Begin(ctx, labels.Cleanup, "", u.garbage.head.Metadata)

@@ -52,7 +52,9 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	}
 	lost := newUnremoved(func(name string) bool { return unexplained[filename.Fold(name)] })
 	for c, err := range g.expiredCommits(ctx, earliest.Add(-tombstoneSlack)) {
-		if refusal.Is(err) { // the commit may show that a checkpoint has lost any of these files
+		// The commit may show that a checkpoint has lost any of these files. If no checksum file speaks against that,
+		// the search fails, so that the caller doesn't go on to delete the commit.
+		if refusal.Is(err) && !g.found.Unverified {
 			g.found.warnRefused("some unused files stay until the log is cleaned of a commit that can't be read", err)
 			u.spare(func(e logstore.Entry) bool { return unexplained[filename.Fold(e.Name)] })
 			return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -340,6 +341,9 @@ func (g *garbage) deleteBatch(
 	}
 	if err != nil {
 		return nil, refused.tolerate(err)
+	}
+	if refusal.Is(asRefusal(posted.Undeleted)) {
+		g.found.warnRefused("expired notices stay in "+notice.Dir, posted.Undeleted)
 	}
 	if err := g.catchUp(ctx); err != nil {
 		posted.Withdraw(ctx)

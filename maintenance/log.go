@@ -77,7 +77,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	now := clock(o.Now)
 	c := &logCleaner{
 		store: log.Guarded(), o: o, now: now, upTo: math.MaxInt64,
-		done: done, found: &done.Findings, refused: &refusals{},
+		done: done, found: &done.Findings, refused: &refusals{}, hint: &hintReading{},
 	}
 	if o.Keep != nil {
 		c.upTo = *o.Keep
@@ -106,8 +106,10 @@ type logCleaner struct {
 	done   *CleanedLog
 	found  *Findings
 
-	refused *refusals
-	left    leftovers
+	refused   *refusals
+	left      leftovers
+	hint      *hintReading
+	temporary map[string]logstore.Entry // by name
 
 	from int64 // listings begin at this version
 	upTo int64 // this version is kept even if it has expired
@@ -135,9 +137,9 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 		}
 	}
 	if err == nil && c.done.Oldest > 0 {
-		err = c.deleteVersions(ctx, log, protected)
+		err = c.deleteVersions(ctx, protected)
 	}
-	if errors.Is(err, errMisleadingGap) {
+	if errors.Is(err, errMisleadingGap) || errors.Is(err, errStaleHint) {
 		c.done.Oldest = 0
 	}
 	if err == nil {
@@ -155,13 +157,13 @@ func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalo
 
 // deleteVersions deletes the files before the oldest version to keep. Protected checkpoints go after all commits.
 // Without them, readers would need a feature that the commits before them use.
-func (c *logCleaner) deleteVersions(ctx context.Context, log *deltalog.Log, protected int64) error {
+func (c *logCleaner) deleteVersions(ctx context.Context, protected int64) error {
 	isProtected := func(f logFile) bool { return f.kind == checkpointFile && f.version < protected }
-	err := c.deleteBefore(ctx, log, c.done.Oldest, func(f logFile) bool { return !isProtected(f) })
+	err := c.deleteBefore(ctx, c.done.Oldest, func(f logFile) bool { return !isProtected(f) })
 	if err != nil || protected == 0 || len(c.left.commits) > 0 {
 		return err
 	}
-	return c.deleteBefore(ctx, log, c.done.Oldest, isProtected)
+	return c.deleteBefore(ctx, c.done.Oldest, isProtected)
 }
 
 // isCleanedUp reports whether an error means that a file of the log has expired while it was about to be read.
@@ -294,12 +296,18 @@ func (c *logCleaner) hasChecksumAfter(ctx context.Context, version int64) (bool,
 // The order matters to those who read the log meanwhile, or after a crash. First go the files from which versions are
 // built: the first commit, and the checkpoints. Whatever is left of them has all commits that follow. Once they are
 // gone, no version needs the other files. log_gaps.go has the case that one of them stays.
-func (c *logCleaner) deleteBefore(ctx context.Context, log *deltalog.Log, base int64, chosen func(logFile) bool) error {
+func (c *logCleaner) deleteBefore(ctx context.Context, base int64, chosen func(logFile) bool) error {
 	var bases, others []logstore.Entry
 	flush := func() error {
+		if len(bases)+len(others) == 0 {
+			return ctx.Err()
+		}
+		if err := c.dropStaleHint(ctx, 0, base); err != nil {
+			return err
+		}
 		err := c.delete(ctx, bases)
 		if err == nil {
-			others, err = c.isolateBases(ctx, log, others)
+			others, err = c.isolateBases(ctx, others)
 		}
 		if err == nil {
 			err = c.delete(ctx, others)
@@ -370,6 +378,9 @@ func (c *logCleaner) logFiles(ctx context.Context) func(func(logstore.Entry, lis
 			if err != nil {
 				yield(e, listed{err: err})
 				return
+			}
+			if strings.HasPrefix(path.Base(e.Name), ".") {
+				c.noteTemporary(e)
 			}
 			if f, ok := parseLogFile(path.Base(e.Name)); ok && !yield(e, listed{logFile: f}) {
 				return

@@ -7,7 +7,6 @@ import (
 	"path"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -41,18 +40,12 @@ func (l *leftovers) add(files []logstore.Entry) {
 
 // isolateBases prepares the deletion of some files after the first commit and the checkpoints have been tried. It first
 // deletes the commits next to a checkpoint that stays, and returns the other files.
-func (c *logCleaner) isolateBases(
-	ctx context.Context, log *deltalog.Log, files []logstore.Entry,
-) (rest []logstore.Entry, _ error) {
+func (c *logCleaner) isolateBases(ctx context.Context, files []logstore.Entry) (rest []logstore.Entry, _ error) {
 	if c.left.commits[0] {
 		return nil, misleadingGapAfter(deltalog.CommitName(0))
 	}
 	if len(c.left.checkpoints) == 0 {
 		return files, nil
-	}
-	// A reader that doesn't list the log begins at the hint, and takes the first missing commit for the end.
-	if hint := upkeep.ReadLast(ctx, log); c.left.checkpoints[hint.Version] {
-		return nil, misleadingGapAfter(fmt.Sprintf("checkpoint %d, which _last_checkpoint names,", hint.Version))
 	}
 	adjacent := map[string]int64{}
 	for version := range c.left.checkpoints {

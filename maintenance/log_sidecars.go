@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -18,25 +20,27 @@ import (
 // sidecarDir is the folder of sidecars. All checkpoints share it.
 const sidecarDir = deltalog.Dir + "/_sidecars"
 
-// deleteTemporary deletes incomplete files that crashed writers have left. It keeps those of the last day.
-func (c *logCleaner) deleteTemporary(ctx context.Context) error {
-	var files []logstore.Entry
-	// Their names begin with a dot or an underscore, and so come before or after those of all versions.
-	for _, after := range []string{"", deltalog.Dir + "/:"} {
-		for e, err := range c.store.List(ctx, deltalog.Dir, after) {
-			if err != nil {
-				return err
-			}
-			base := path.Base(e.Name)
-			if after == "" && base[0] != '.' {
-				break
-			}
-			if isTemporary(base) && e.ModTime.Before(c.now.Add(-day)) {
-				files = append(files, e)
-			}
-		}
+// noteTemporary notes a listed file if a crashed writer has left it incomplete, over a day ago.
+func (c *logCleaner) noteTemporary(e logstore.Entry) {
+	if !isTemporary(path.Base(e.Name)) || !e.ModTime.Before(c.now.Add(-day)) {
+		return
 	}
-	return c.delete(ctx, files)
+	if c.temporary == nil {
+		c.temporary = map[string]logstore.Entry{}
+	}
+	c.temporary[e.Name] = e
+}
+
+// deleteTemporary deletes such files. Their names begin with a dot or an underscore, and so come before or after those
+// of all versions. The listings of the versions have passed the former.
+func (c *logCleaner) deleteTemporary(ctx context.Context) error {
+	for e, err := range c.store.List(ctx, deltalog.Dir, deltalog.Dir+"/:") {
+		if err != nil {
+			return err
+		}
+		c.noteTemporary(e)
+	}
+	return c.delete(ctx, slices.Collect(maps.Values(c.temporary)))
 }
 
 // deleteSidecars deletes the sidecars that no checkpoint refers to, given the oldest version whose checkpoints are

@@ -58,6 +58,12 @@ func (r *refusals) tolerate(err error) error {
 	return nil
 }
 
+func (r *refusals) total() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.count
+}
+
 // err returns the report, or nil if nothing was refused.
 func (r *refusals) err() error {
 	r.mu.Lock()

@@ -16,11 +16,14 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/internal/testing/symlink"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
+
+const hintFile = deltalog.Dir + "/_last_checkpoint"
 
 var errHeld = errors.New("under a hold")
 
@@ -63,22 +66,24 @@ func TestRefusedDeletionLeavesNoMisleadingGap(t *testing.T) {
 		{held: "00.json", stops: true},
 		{held: "03.checkpoint 03.json", stops: true},
 		{held: "03.checkpoint 04.json 06.checkpoint", stops: true},
-		{held: "03.checkpoint", staleHint: true, stops: true},
+		{held: "03.checkpoint", staleHint: true},
+		{held: "_last_checkpoint", staleHint: true, stops: true},
 	} {
 		t.Run(tt.held, func(t *testing.T) {
 			table := longExpired(t, 3, 6, 9)
 			if tt.staleHint {
 				_ = table.cleanHolding(func(string) bool { return true }) // adds a classic checkpoint, with a hint
-				must(0, table.store.Put(t.Context(), deltalog.Dir+"/_last_checkpoint", []byte(`{"version":3}`)))
+				must(0, table.store.Put(t.Context(), hintFile, []byte(`{"version":3}`)))
 			}
 			err := table.cleanHolding(func(name string) bool {
 				within := func(part string) bool { return strings.Contains(name, "0000000"+part) }
-				return slices.ContainsFunc(strings.Fields(tt.held), within)
+				return slices.ContainsFunc(strings.Fields(tt.held), within) || strings.HasSuffix(name, "/"+tt.held)
 			})
 			if !errors.Is(err, errHeld) {
 				t.Errorf("the error is %v", err)
 			}
 			table.expect(tt.stops, deltalog.CommitName(6), deltalog.CommitName(8))
+			table.expect(tt.stops || !tt.staleHint, hintFile)
 			table.check(9)
 			for want, v := range table.versions {
 				if got, err := table.log.VersionAt(t.Context(), v.at); err == nil && got != int64(want) {
@@ -96,6 +101,98 @@ func TestRefusedDeletionLeavesNoMisleadingGap(t *testing.T) {
 				table.expect(false, deltalog.CommitName(v))
 			}
 		})
+	}
+}
+
+// denying returns the log in a store that denies some kinds of request for the names with a prefix.
+func (t *testTable) denying(prefix string, ops ...storetest.Op) *deltalog.Log {
+	store := storetest.Faulty(t.store, func(c storetest.Call) storetest.Fault {
+		if slices.Contains(ops, c.Op) && strings.HasPrefix(c.Name, prefix) {
+			return storetest.Fail(logstore.ErrDenied)
+		}
+		return nil
+	})
+	type walking struct {
+		logstore.Store
+		logstore.Walker
+	}
+	return deltalog.Open(walking{store, t.store}, deltalog.Options{})
+}
+
+func TestCheckpointOfALockedHintStays(t *testing.T) {
+	for _, ops := range [][]storetest.Op{{storetest.Delete}, {storetest.Delete, storetest.Get}} {
+		table := newTidyTable(t, nil)
+		for range 4 {
+			table.step(time.Minute)
+			table.writeCheckpoint()
+		}
+		must(0, table.store.Put(t.Context(), hintFile, []byte(`{"version":2}`)))
+		for _, retention := range []time.Duration{tidyFiles, tidyLog} {
+			table.step(retention + time.Hour)
+			log := table.denying(hintFile, ops...)
+			_, err := maintenance.Tidy(t.Context(), log, maintenance.TidyOptions{Now: table.now})
+			if !errors.Is(err, logstore.ErrDenied) {
+				t.Errorf("%v after %v: %v", ops, retention, err)
+			}
+			table.expect(true, deltalog.Dir+"/00000000000000000002.checkpoint.parquet", deltalog.CommitName(3))
+		}
+	}
+}
+
+// No search of the folder would delete f0, because its name doesn't prove that it is the table's.
+func TestDenialThatPassesLeavesNoGarbage(t *testing.T) {
+	for prefix, ops := range map[string][]storetest.Op{
+		"f":                    {storetest.Open},
+		"f0":                   {storetest.Delete},
+		notice.Dir:             {storetest.Put},
+		deltalog.CommitName(1): {storetest.Get, storetest.Open},
+	} {
+		t.Run(prefix, func(t *testing.T) {
+			table := newTidyTable(t, nil)
+			table.step(time.Minute, table.remove("f0"))
+			table.tidy(maintenance.TidyOptions{})
+			snapshot := must(table.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+			defer snapshot.Close()
+			head := snapshot.Head()
+			head.Size = new(must(snapshot.Size(t.Context())))
+			must(0, table.log.WriteChecksum(t.Context(), head)) // lets the vacuum go on without the commit
+			table.expire()
+			log := table.denying(prefix, ops...)
+			done, err := maintenance.Tidy(t.Context(), log, maintenance.TidyOptions{Now: table.now})
+			if !errors.Is(err, logstore.ErrDenied) || errors.Is(done.Warning, maintenance.ErrInconsistent) {
+				t.Errorf("%+v, %v", done, err)
+			}
+			table.step(time.Hour)
+			table.tidy(maintenance.TidyOptions{})
+			table.expect(false, "f0")
+		})
+	}
+}
+
+func TestVacuumReportsNoticesThatStay(t *testing.T) {
+	table := newTidyTable(t, nil)
+	table.put(notice.Dir + "/delete-old")
+	table.step(time.Minute, table.remove("f0"))
+	table.expire()
+	table.log = table.denying(notice.Dir, storetest.Delete)
+	if done := table.tidy(maintenance.TidyOptions{}); !errors.Is(done.Warning, logstore.ErrDenied) {
+		t.Errorf("%+v", done)
+	}
+	table.expect(false, "f0")
+}
+
+// Without a checksum file, only the commits can show that a checkpoint has lost a file.
+func TestUnverifiedSearchNeedsTheExpiredCommits(t *testing.T) {
+	table := newTable(t, nil)
+	table.put("unknown.parquet")
+	table.step(time.Minute)
+	table.step(time.Minute)
+	must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{NoChecksum: true}))
+	table.step(100 * day)
+	log := table.denying(deltalog.CommitName(1), storetest.Get, storetest.Open)
+	u, err := maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: table.now})
+	if !errors.Is(err, logstore.ErrDenied) {
+		t.Errorf("%+v, %v", u, err)
 	}
 }
 

@@ -53,8 +53,8 @@ type Tidied struct {
 // If a checkpoint lacks a file that the expired commits have added and not removed, Tidy keeps the file and these
 // commits, and warns in every round.
 //
-// If the store refuses a file or a folder, the round does the rest of its work, and then returns an error. Only the
-// daily search and [FindUnused] come back to a refused data file.
+// If the store refuses a file or a folder, the round does the rest of its work, and then returns an error. A refused
+// data file is tried again for an hour, and at least in the next round. Then it is left to searches of the folder.
 //
 // Like VACUUM, it knows nothing of shallow clones of the table. After an error or a crash, the next round goes on.
 func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error) {
@@ -106,7 +106,9 @@ type round struct {
 	dataFiles, dataBytes  int64 // deleted
 	found                 Findings
 	refused               refusals
+	hint                  hintReading
 	lostFiles             bool // a checkpoint lacks files, which a search of the folder would take for strays
+	skippedCommit         bool // a refused commit may have shown that
 
 	oldest int64 // the oldest version whose files are kept; -1 if the log doesn't reach back to fileCutoff
 	tidied int64 // the version of the mark
@@ -151,7 +153,7 @@ func (r *round) run(ctx context.Context) error {
 		return stopped
 	}
 	_, walks := r.store.(logstore.Walker)
-	mayHaveLostFiles := r.lostFiles || unfinished != nil
+	mayHaveLostFiles := r.lostFiles || r.skippedCommit || unfinished != nil
 	if !walks || mayHaveLostFiles || r.last.Truncate(day).Equal(r.now.Truncate(day)) {
 		return stopped
 	}
@@ -161,7 +163,7 @@ func (r *round) run(ctx context.Context) error {
 func (r *round) cleaner(cutoff time.Time) *logCleaner {
 	return &logCleaner{
 		store: r.store, now: r.now, cutoff: cutoff, upTo: r.head.Version,
-		done: &r.cleaned, found: &r.found, refused: &r.refused,
+		done: &r.cleaned, found: &r.found, refused: &r.refused, hint: &r.hint,
 	}
 }
 
@@ -197,12 +199,14 @@ func (r *round) deleteExpired(ctx context.Context) error {
 	if err := v.run(ctx); err != nil || r.lostFiles {
 		return err
 	}
-	if cleansLog(r.head.Metadata) && r.found.Warning == nil { // an earlier checksum file may explain a wrong one
+	reached := v.progress(v.base)
+	consistent := !errors.Is(r.found.Warning, ErrInconsistent)
+	if cleansLog(r.head.Metadata) && consistent { // an earlier checksum file may explain a wrong one
 		if err := r.refused.tolerate(r.thin(ctx, files, s, v.base)); err != nil {
 			return err
 		}
 	}
-	if err := r.mark(ctx, v.base); err != nil || r.markFile != ownMark {
+	if err := r.mark(ctx, reached); err != nil || r.markFile != ownMark {
 		return err
 	}
 	return r.refused.tolerate(sparksMark.write(ctx, r.store, r.tidied))

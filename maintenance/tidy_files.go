@@ -34,6 +34,8 @@ type vacuum struct {
 	garbage  *garbage
 	others   otherTables
 	verified bool // a checksum file confirms the checkpoint
+
+	refusedBefore int // requests of the round, when the vacuum began
 }
 
 // newVacuum chooses the checkpoint, and finds the files in use. It returns nil if no checkpoint has expired since the
@@ -67,6 +69,7 @@ func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
 		}
 		return &vacuum{
 			round: r, span: s, base: c.version, garbage: g, others: newOtherTables(r.store), verified: i.Verified,
+			refusedBefore: r.refused.total(),
 		}, nil
 	}
 	return nil, nil
@@ -94,6 +97,8 @@ func (v *vacuum) run(ctx context.Context) error {
 	}
 	for c, err := range logtail.Read(ctx, after+1, v.base, commitsAhead, v.readExpired) {
 		if c == nil && err == nil {
+			clear(lost.files) // the refused commit may have removed them
+			v.skippedCommit = true
 			continue
 		}
 		if err == nil {
@@ -115,7 +120,7 @@ func (v *vacuum) run(ctx context.Context) error {
 		}
 		flushed = c.Version
 		// The mark stays before the commit of a lost file, so the next round reads it again and no clean-up deletes it.
-		if err := v.mark(ctx, max(lost.settled(), 0)); err != nil {
+		if err := v.mark(ctx, v.progress(max(lost.settled(), 0))); err != nil {
 			return err
 		}
 	}
@@ -131,6 +136,24 @@ func (v *vacuum) run(ctx context.Context) error {
 	v.garbage.keepLost(namesOf(files))
 	v.lostFiles = true
 	return nil
+}
+
+// progress returns the version for the mark, once the commits up to a version have been followed. A refusal may pass,
+// as that of an expired token does, and only the commits lead to other engines' files. So the mark then stays before
+// the commits that no earlier round has had time for. It can't wait longer, or each round would have more to do.
+func (v *vacuum) progress(version int64) int64 {
+	const patience = time.Hour
+	if v.refused.total() == v.refusedBefore || v.markFile == nil {
+		return version
+	}
+	earlierCutoff := v.fileCutoff.Add(v.last.Sub(v.now)).Add(-patience)
+	tried := v.tidied
+	for _, c := range v.span.checkpoints {
+		if c.entry.ModTime.Before(earlierCutoff) {
+			tried = max(tried, c.version)
+		}
+	}
+	return min(version, tried)
 }
 
 // readExpired reads a commit up to the checkpoint. It returns nil for a refused one, whose removed files are then left

@@ -102,6 +102,11 @@ func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) er
 			staying = append(staying, next.version)
 		}
 	}
+	if len(spare) > 0 {
+		if err := c.dropStaleHint(ctx, s.checkpoints[0].version, base); err != nil {
+			return err
+		}
+	}
 	sums, err := r.spareChecksums(ctx, s.checksums, append(staying, base))
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -49,5 +50,31 @@ func TestFolderNoticesListingsOfTheWholeLog(t *testing.T) {
 		if !slices.Equal(listed, []string{tt.dir + "/c"}) || f.ListsWholeLog() != tt.whole {
 			t.Errorf("%s: listed %v, and ListsWholeLog is %t", tt.name, listed, f.ListsWholeLog())
 		}
+	}
+}
+
+// A tree is a backend with real folders, of which it denies the first.
+type tree struct{ lister }
+
+func (t *tree) List(ctx context.Context, q Query) (Page, error) {
+	switch q.Prefix {
+	case "t/":
+		return Page{Folders: []string{"t/denied/", "t/open/"}}, nil
+	case "t/denied/":
+		return Page{}, logstore.ErrDenied
+	}
+	return t.lister.List(ctx, q)
+}
+
+func TestWalkReportsADeniedFolderLast(t *testing.T) {
+	f := &Folder{backend: &tree{lister{names: []string{"a"}}}, prefix: "t/"}
+	var names []string
+	var last error
+	for e, err := range f.Walk(t.Context(), func(string) bool { return false }) {
+		names = append(names, e.Name)
+		last = err
+	}
+	if !slices.Equal(names, []string{"open/a", ""}) || !errors.Is(last, logstore.ErrDenied) {
+		t.Errorf("%q, %v", names, last)
 	}
 }

@@ -2,6 +2,7 @@ package refusals
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
 
 // checkRows reads the newest version, and the oldest one whose files are retained. Nothing is refused to this reader.
@@ -44,6 +46,18 @@ func (s *story) checkTimeTravel() {
 			s.Errorf("%v leads to version %d, but the next commit is gone", moments[0].at, version)
 		}
 	}
+}
+
+// checkHint checks that the checkpoint in _last_checkpoint exists, because other engines rely on that.
+func (s *story) checkHint() {
+	version := upkeep.ReadLast(s.Context(), deltalog.Open(s.store.files, deltalog.Options{})).Version
+	prefix := fmt.Sprintf("%s/%020d.checkpoint.", deltalog.Dir, version)
+	for e, err := range s.store.files.List(s.Context(), deltalog.Dir, prefix) {
+		if version == 0 || strings.HasPrefix(must(e, err).Name, prefix) {
+			return
+		}
+	}
+	s.Fatalf("_last_checkpoint names version %d, whose checkpoint is gone", version)
 }
 
 // stored returns the names of the files with a prefix, except for the refused ones.
@@ -103,10 +117,10 @@ func (s *story) checkLog() {
 }
 
 // checkRequests compares the last two days with the first two on which all jobs delete. A single day proves nothing,
-// because restarts and compactions add to it.
+// because restarts and compactions add to it. So a week shows only a growth of over a tenth a day: use -days for less.
 func (s *story) checkRequests() {
 	early := slices.Max(s.requests[2:4])
-	late := slices.Min(s.requests[days-2:])
+	late := slices.Min(s.requests[*days-2:])
 	if late > early*4/3 && !s.isUnmaintainable() {
 		s.Errorf("the requests grow from day to day: %v", s.requests)
 	}

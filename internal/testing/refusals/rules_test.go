@@ -47,7 +47,7 @@ var rules = []rule{
 	{request: deleting, what: "a sidecar", names: sidecars},
 	{request: deleting, what: "the sidecars", names: sidecars, all: true},
 	{request: deleting, what: "an own file", names: ownFolder, cost: unreported},
-	{request: deleting, what: "the own folder", names: ownFolder, all: true, cost: unreported},
+	{request: deleting, what: "the own folder", names: ownFolder, all: true},
 	{request: deleting, what: "the log", names: `^_delta_log/`, all: true},
 	{request: deleting, what: "anything", names: `.`, all: true},
 

@@ -22,11 +22,13 @@ import (
 	"github.com/deltaskip/deltaskip/records"
 )
 
-var seeds = flag.Int("seeds", 0, "how many stories to play; 0 means one for every fifth rule")
+var (
+	days  = flag.Int("days", 7, "how long each story is; at least 7")
+	seeds = flag.Int("seeds", 0, "how many stories to play; 0 means one for every fifth rule")
+)
 
 const (
 	day          = 24 * time.Hour
-	days         = 7
 	writesPerDay = 20
 	filesKept    = 12 * time.Hour
 	partitions   = 3
@@ -137,7 +139,7 @@ func (s *story) play() {
 	sleeper := must(s.open()) // wakes at the end, when a refused commit may be all that is left near its version
 	defer sleeper.Close()
 	const lastDays = 2 // in which all earlier garbage has to go
-	for range days - lastDays {
+	for range *days - lastDays {
 		s.playDay()
 	}
 	s.plant(filename.New(s.tableID, "p=2/", 0)) // as a killed writer does
@@ -176,6 +178,7 @@ func (s *story) playDay() {
 		s.report(s.vacuum())
 	}
 	s.checkRows()
+	s.checkHint()
 }
 
 func (s *story) open() (writer, error) {
@@ -226,8 +229,8 @@ func (s *story) vacuum() error {
 	if err != nil {
 		return err
 	}
-	s.report(unused.Warning)
 	_, _, err = unused.Delete(s.Context())
+	s.report(unused.Warning)
 	return err
 }
 

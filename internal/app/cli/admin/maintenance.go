@@ -55,6 +55,9 @@ Spark. Use this command for tables to which only other programs commit.`,
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
+			if refusal.Is(done.Warning) { // a script sees only the exit code
+				return fmt.Errorf("%s: %w", args[0], done.Warning)
+			}
 			a.Warn(done.Warning)
 			if a.WantsJSON() {
 				return base.PrintJSON(a.Stdout, checkpointJSON{
@@ -202,7 +205,9 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 		out.Log = *base.NewLogJSON(cleaned)
 	}
 	if !f.DryRun && len(unused.Files) > 0 {
+		unused.Warning = nil // it has been shown
 		out.Data.Files, out.Data.Bytes, err = unused.Delete(ctx)
+		a.Warn(unused.Warning)
 	}
 	err = errors.Join(refused, err)
 	if refusal.Is(err) && !f.DryRun {

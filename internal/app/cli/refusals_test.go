@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"os"
+	"slices"
+	"testing"
+)
+
+func TestCheckpointFailsWithoutItsHint(t *testing.T) {
+	s := newSandbox(t, people)
+	s.run("append t a.csv --create", exitDone)
+	s.write("t/_delta_log/_last_checkpoint/in-the-way", nil)
+	s.run("checkpoint t", exitError, "the checkpoint is written", "_last_checkpoint")
+}
+
+func TestCleanDeletesTheOtherFilesAndFails(t *testing.T) {
+	s := newSandbox(t, people)
+	s.run("append t a.csv --create", exitDone)
+	s.write("t/held/a.parquet", nil)
+	s.write("t/unused.parquet", nil)
+	makeOld(t, "t")
+	orPanic(0, os.Chmod("t/held", 0o500))
+	defer func() { orPanic(0, os.Chmod("t/held", 0o700)) }()
+	if os.WriteFile("t/held/probe", nil, 0o600) == nil {
+		t.Skip("this user may change any directory")
+	}
+	s.run("clean t --files --yes", exitError, "deleted 1 file, but not all", "a.parquet", "check the permissions")
+	if slices.Contains(s.files(), "t/unused.parquet") {
+		t.Error("the other file is still there")
+	}
+}
