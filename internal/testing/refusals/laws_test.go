@@ -116,10 +116,12 @@ func (s *story) checkLog() {
 	}
 }
 
-// checkRequests compares the last two days with the first two on which all jobs delete. A single day proves nothing,
-// because restarts and compactions add to it. So a week shows only a growth of over a tenth a day: use -days for less.
+// checkRequests compares the end of the story with its middle. A single day proves nothing, because restarts and
+// compactions add to it. So a week shows only steep growth, and -days 60 shows more. Lengths in between can fail if the
+// log isn't cleaned, because the forecast reads more commits each day until it has 500.
 func (s *story) checkRequests() {
-	early := slices.Max(s.requests[2:4])
+	middle := *days / 2
+	early := slices.Max(s.requests[middle-1 : middle+1])
 	late := slices.Min(s.requests[*days-2:])
 	if late > early*4/3 && !s.isUnmaintainable() {
 		s.Errorf("the requests grow from day to day: %v", s.requests)
