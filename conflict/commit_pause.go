@@ -110,7 +110,7 @@ func (c *Committer) noticePause(commit *deltalog.Commit) {
 	case claims.AnnouncesPause(commit.Info):
 		c.line.PauseAnnounced(commit.Info)
 	case commit.Info != nil && commit.Info.Get(claims.AnnouncementKey) != nil:
-		c.line.Suspect()
+		c.line.ClaimAnnounced(commit.Info)
 	}
 }
 

@@ -137,10 +137,7 @@ func (c *Claim) Raised() bool { return c.stop != nil }
 // Raise writes the claim, renews it from now on, and looks for the claims of others. Call End even after an error.
 func (c *Claim) Raise(ctx context.Context) error {
 	l := c.line
-	if !c.chooseName() {
-		l.Look(ctx) // for the next attempt
-		return errNoName
-	}
+	c.chooseName()
 	l.mu.Lock()
 	c.raised = l.clock.Now()
 	c.tenure.Raised(c.raised)

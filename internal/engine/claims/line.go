@@ -79,6 +79,7 @@ type Line struct {
 	pauseSuspicion       int       // the number of the last suspicion that is known to be about a pause
 	unseenPauseEnded     time.Time // like pauseEnded, for a pause that may have ended before any look found it
 
+	urgent      string               // the last announced claim that is no pause; may be empty
 	listFailure error                // of the last look
 	leftovers   map[string]time.Time // this writer's claims that it couldn't delete, and when it tried
 }
@@ -143,7 +144,19 @@ func (l *Line) PauseAnnounced(info *action.CommitInfo) {
 	defer l.mu.Unlock()
 	l.suspicions++
 	l.pauseSuspicion = l.suspicions
-	l.announced = Dir + "/" + path.Base(strings.Trim(string(info.Get(AnnouncementKey)), `"`))
+	l.announced = announcedIn(info)
+}
+
+// ClaimAnnounced is like [Line.Suspect] after a commit that announces another claim, such as that of a restore.
+func (l *Line) ClaimAnnounced(info *action.CommitInfo) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspicions++
+	l.urgent = announcedIn(info)
+}
+
+func announcedIn(info *action.CommitInfo) string {
+	return Dir + "/" + path.Base(strings.Trim(string(info.Get(AnnouncementKey)), `"`))
 }
 
 // PausedSince reports whether a pause may have been in effect after a time.

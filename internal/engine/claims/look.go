@@ -149,8 +149,7 @@ func (l *Line) list(ctx context.Context) (claims []logstore.Entry, err error) {
 }
 
 // listAfter appends the claims after a name. Writers that may not delete can leave any number of files, which must
-// neither hide the live claims nor cost a request for each page. So a long listing skips to the recent claims of each
-// kind, whose TIME is after recent. It skips no pause, because a pause may last for hours.
+// neither hide the live claims nor cost a request for each page. So a long listing skips the old claims.
 func (l *Line) listAfter(ctx context.Context, after, recent string, claims []logstore.Entry) ([]logstore.Entry, error) {
 	isLocal := logstore.IsLocal(l.store)
 	listed := 0
@@ -161,10 +160,9 @@ func (l *Line) listAfter(ctx context.Context, after, recent string, claims []log
 		listed++
 		isLong := listed >= maxClaims || after != ""
 		if isLong && isAbandoned(e, time.Now()) {
-			kind := kindOf(e.Name)
-			if kind != pausePrefix && max(e.Name, after) < kind+recent {
-				l.forgetNames(e.Name, kind+recent)
-				return l.listAfter(ctx, kind+recent, recent, claims)
+			if next := l.skipFrom(e.Name, recent); max(e.Name, after) < next {
+				l.forgetNames(e.Name, next)
+				return l.listAfter(ctx, next, recent, claims)
 			}
 			continue
 		}
@@ -176,6 +174,22 @@ func (l *Line) listAfter(ctx context.Context, after, recent string, claims []log
 		}
 	}
 	return claims, nil
+}
+
+// skipFrom returns the name after which a long listing goes on from an abandoned file: with the claims of its kind
+// whose TIME is after recent. It skips no pause, and no announced restore, because these may last for hours.
+func (l *Line) skipFrom(name, recent string) string {
+	if name < logPrefix {
+		return name
+	}
+	next := kindOf(name) + recent
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if name < l.urgent {
+		justBefore := strings.TrimSuffix(l.urgent, path.Ext(l.urgent))
+		return min(next, justBefore)
+	}
+	return next
 }
 
 // leaseOf returns the length of a claim's lease, or 0 if the name is not that of a claim.

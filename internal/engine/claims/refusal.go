@@ -1,7 +1,6 @@
 package claims
 
 import (
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -59,18 +58,12 @@ func (l *Line) forgetNames(from, to string) {
 	maps.DeleteFunc(l.leftovers, func(name string, _ time.Time) bool { return from <= name && name < to })
 }
 
-// maxLeftovers is how many claims on rows a writer leaves. Writers of one row can keep their line from ever emptying,
-// so each claim would need a later name. The line for the log does empty, because all writers wait for all of it.
-const maxLeftovers = 8
-
-var errNoName = errors.New("the writer has no file for a claim until the claims of others have ended")
-
 // chooseName gives a claim the name of a file that its writer couldn't delete, so that such files don't pile up. The
-// name must come after all known claims of its kind, as a new name would. It reports whether the claim may be raised.
-func (c *Claim) chooseName() bool {
+// name must come after all known claims of its kind, as a new name would.
+func (c *Claim) chooseName() {
 	l := c.line
 	if _, refused := l.refusals.Load(cannotWrite); refused || c.exclusive { // new names may still be allowed
-		return true
+		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,14 +72,13 @@ func (c *Claim) chooseName() bool {
 	last := l.lastInLine(kind)
 	i := slices.IndexFunc(names, func(name string) bool { return name > last })
 	if i < 0 {
-		return kind == logPrefix || len(names) < maxLeftovers
+		return
 	}
 	c.name = names[i]
 	if kind == logPrefix {
 		c.rank = last + "\x00" // it races with the claims that were made since the last look
 	}
 	delete(l.leftovers, c.name)
-	return true
 }
 
 // lastInLine returns the last claim of a kind that other writers may be waiting for, or the kind if there is none.

@@ -75,6 +75,49 @@ func TestOldClaimsHideNoLiveOnes(t *testing.T) {
 	})
 }
 
+func TestALongListingSkipsNoPauseAndNoAnnouncedRestore(t *testing.T) {
+	for _, litter := range []string{Dir + "/.temporary-", pausePrefix, logPrefix} {
+		synctest.Test(t, func(t *testing.T) {
+			store := &undeletable{Store: memstore.New()}
+			for i := range maxClaims + 1 {
+				if err := store.Put(t.Context(), fmt.Sprintf("%s%020d", litter, i), []byte("{}")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			holder := NewLine(store, nil)
+			_, pause := holder.Pause(t.Context())
+			restoring, _ := holder.Exclusive(t.Context())
+			time.Sleep(time.Hour)
+			for _, c := range []*Claim{pause, claimIn(restoring, holder)} {
+				if err := c.Raise(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				defer c.End()
+			}
+			l := NewLine(store, nil)
+			l.ClaimAnnounced(Announcement(restoring))
+			l.Look(t.Context())
+			if known := l.ForVersion(true); known.Ahead != 2 || !known.Paused {
+				t.Errorf("behind %s: %+v", litter, known)
+			}
+		})
+	}
+}
+
+func TestLeftoversKeepNoWriterOutOfLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLine(&undeletable{Store: memstore.New()}, nil)
+		for range 20 {
+			c := l.Begin(t.Context(), nil).(*Claim)
+			if err := c.Raise(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			c.End()
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 func TestAnUndeletedClaimIsUsedAgainButOvertakesNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &undeletable{Store: memstore.New()}
