@@ -67,3 +67,43 @@ func TestRefusedOffersFailNoCallAndDoNotPileUp(t *testing.T) {
 		})
 	}
 }
+
+// One of three busy writers may not use offers. No collector sees its offers, and it collects none of the others.
+func TestWritersWithAndWithoutOffersDoNotStarveEachOther(t *testing.T) {
+	const longestCall = 15 * time.Second
+	type row struct{ ID int64 }
+	synctest.Test(t, func(t *testing.T) {
+		mem := &storetest.Mem{}
+		o := deltaskip.Options{NoChecksums: true, NoMaintenance: true, OnError: func(error) {}}
+		d := deltaskip.Definition{Properties: map[string]string{conflict.SharedVersionsProperty: "true"}}
+		end := time.Now().Add(3 * longestCall)
+		var writing sync.WaitGroup
+		for _, refused := range []bool{true, false, false} {
+			store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
+				return func(_ context.Context, do func() error) error {
+					time.Sleep(50 * time.Millisecond)
+					if refused && strings.Contains(c.Name, "/offers") {
+						return logstore.ErrDenied
+					}
+					return do()
+				}
+			})
+			table, err := deltaskip.CreateFor[row](t.Context(), store, d, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			writing.Go(func() {
+				defer table.Close()
+				for time.Now().Before(end) {
+					began := time.Now()
+					_, err := deltaskip.AppendRows(t.Context(), table, []row{{1}})
+					if took := time.Since(began); err != nil || took > longestCall {
+						t.Errorf("refused: %t: after %s: %v", refused, took, err)
+						return
+					}
+				}
+			})
+		}
+		writing.Wait()
+	})
+}

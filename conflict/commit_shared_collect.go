@@ -62,7 +62,7 @@ type collector struct {
 	held       time.Duration           // for how long it has waited for its turn since then
 	listing    func() []logstore.Entry // waits for the listing that is under way; nil if there is none
 	background sync.WaitGroup          // deletions, and looks for claims
-	undeleted  atomic.Int64            // files that the store has refused to delete
+	undeleted  atomic.Int64            // deletions in a row that the store has refused
 }
 
 // A pendingOffer is an offer that no known version has decided.
@@ -290,8 +290,11 @@ func (k *collector) catchUp(ctx context.Context) error {
 }
 
 // rivalSince returns errRival if the last of the collected versions after a given one is that of another collector,
-// which goes on.
+// which goes on. A suspended committer relies on no rival, because its offers may have no files.
 func (k *collector) rivalSince(version int64) error {
+	if k.c.isSuspended() {
+		return nil
+	}
 	for v := k.c.Head().Version; v > version; v-- {
 		commit := k.c.tail.commit(v)
 		if goesOn, said := collecting(commit); said {
@@ -535,12 +538,15 @@ func (k *collector) delete(ctx context.Context, names []string) {
 	}
 }
 
-// deleteFile deletes a file. One that is refused may be locked, but a second one shows that offers would pile up.
+// deleteFile deletes a file. One that is refused may be locked, but two in a row show that offers would pile up.
 func (k *collector) deleteFile(ctx context.Context, name string) {
 	if k.undeleted.Load() > 1 {
 		return
 	}
 	err := k.c.log.Guarded().Delete(ctx, name)
+	if err == nil {
+		k.undeleted.Store(0)
+	}
 	if refusal.Is(err) && k.undeleted.Add(1) > 1 {
 		k.c.suspendIfRefused(err)
 	}

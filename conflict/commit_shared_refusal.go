@@ -29,15 +29,15 @@ func (c *Committer) suspendIfRefused(err error) {
 	if now.Before(s.until) {
 		return
 	}
-	if now.Sub(s.until) > max(s.length, time.Hour) { // the earlier refusal had ended
+	if now.Sub(s.until) > longestSuspension { // the earlier refusal had ended
 		s.length = 0
 	}
-	s.length = max(2*s.length, firstSuspension)
+	s.length = min(max(2*s.length, firstSuspension), longestSuspension)
 	s.until = now.Add(s.length)
 }
 
 // firstSuspension is short, because credentials that are being renewed cause refusals, too.
-const firstSuspension = 5 * time.Second
+const firstSuspension, longestSuspension = 5 * time.Second, time.Hour
 
 func (c *Committer) isSuspended() bool {
 	c.sharing.mu.Lock()
