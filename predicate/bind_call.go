@@ -41,6 +41,9 @@ func (b *binder) call(e *Call) (Expr, error) {
 		if err := uniformCollation(args); err != nil {
 			return nil, err
 		}
+		if err := b.repeat(e.Args...); err != nil { // they are bound again below
+			return nil, err
+		}
 	}
 	if known && fn.Rewrite != nil {
 		switch out, err := fn.Rewrite(e.Args); {

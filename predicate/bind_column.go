@@ -185,6 +185,9 @@ func (b *binder) opaque(e *Opaque) (Expr, error) {
 		if call, err := b.lambda(e.lambda); call != nil || err != nil {
 			return call, err
 		}
+		if err := b.repeat(e.args...); err != nil { // they are bound again below
+			return nil, err
+		}
 	}
 	args, err := b.bindAll(e.args)
 	if err != nil {

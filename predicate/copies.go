@@ -14,8 +14,10 @@ const (
 	// bytesOfNode is the length of a constant or a name that counts as one more node.
 	bytesOfNode = 64
 	// freeNodes of each copy aren't counted. A copy stands beside some node of the text, so small ones grow only as the
-	// text does. A long list of rows copies its columns for each row.
+	// text does.
 	freeNodes = 8
+	// nodesForRow raises the limit for each row of the longest IN list, which copies its left side for each row.
+	nodesForRow = 128
 )
 
 var tooManyCopies = fmt.Sprintf("the expression has more than %d nodes when its repeated operands are written out: "+
@@ -23,9 +25,14 @@ var tooManyCopies = fmt.Sprintf("the expression has more than %d nodes when its 
 
 // copies counts the nodes that an expression gains when its repeated operands are written out. Counting takes time in
 // proportion to the count, and ends at the limit.
-type copies struct{ nodes int }
+type copies struct {
+	nodes int
+	rows  int // of the longest list. A sum would grow with the copies of a list
+}
 
-func (c *copies) tooMany() bool { return c.nodes > maxNodes }
+func (c *copies) limit() int { return maxNodes + c.rows*nodesForRow }
+
+func (c *copies) tooMany() bool { return c.nodes > c.limit() }
 
 // add counts one more use of some operands. It returns false if there is no room for them.
 func (c *copies) add(operands ...Expr) bool {
@@ -44,11 +51,11 @@ func (c *copies) add(operands ...Expr) bool {
 func (c *copies) addType(t schema.Type) bool { return c.take(partsOfType(t, c.room())) }
 
 // room returns the size of the largest copy that still fits.
-func (c *copies) room() int { return max(maxNodes-c.nodes, 0) + freeNodes }
+func (c *copies) room() int { return max(c.limit()-c.nodes, 0) + freeNodes }
 
 func (c *copies) take(nodes int) bool {
 	fits := nodes <= c.room()
-	c.nodes = min(c.nodes+max(nodes-freeNodes, 0), maxNodes+1)
+	c.nodes = min(c.nodes+max(nodes-freeNodes, 0), c.limit()+1)
 	return fits
 }
 

@@ -20,6 +20,8 @@ var repeatingForms = []string{
 	"int((@, i) IN ((1, 2), (3, 4)))",
 	"coalesce(@, i)",
 	"nullif(@, 1)",
+	"nullif(1, @)",
+	"int(exists(array(@), x -> x > rand()))",
 	"zeroifnull(@)",
 	"decode(@, 1, i, 2, 3, 4)",
 }
@@ -93,5 +95,12 @@ func TestLongFlatFormsCountNoCopies(t *testing.T) {
 		if _, err := b.bind(e); err != nil || b.copies.nodes != 0 {
 			t.Errorf("%.50s: %d copied nodes, error %v", sql, b.copies.nodes, err)
 		}
+	}
+}
+
+func TestALongListOfRowsMayHaveALargeLeftSide(t *testing.T) {
+	left := "(i" + strings.Repeat(" + abs(i)", 40) + ", s)"
+	if _, err := parseAndBind(t, left+" IN ((0, '')"+strings.Repeat(", (1, 'a')", 10_000)+")"); err != nil {
+		t.Error(err)
 	}
 }

@@ -98,7 +98,7 @@ func (b *binder) separately(e Expr) []Conjunct {
 	for i, e := range exprs {
 		c := &list[i]
 		c.Expr = e
-		b.nodes, b.depth = 0, 0 // the limits apply to each conjunct
+		b.nodes, b.depth = 0, 0 // these limits apply to each conjunct, and that of copies to all together
 		var bound Expr
 		if i < len(b.conjuncts) {
 			bound = b.conjuncts[i]

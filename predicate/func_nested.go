@@ -251,6 +251,7 @@ func (b *binder) inRows(x Expr, list []Expr, common schema.Type) (Expr, bool, er
 			return nil, false, nil
 		}
 	}
+	b.copies.rows = max(b.copies.rows, len(rows))
 	for range len(rows) + 1 {
 		for _, f := range fields {
 			if err := b.repeat(f); err != nil {
