@@ -65,6 +65,10 @@ func (m *monitor) messages(outcome string) *metrics.Counter {
 	return m.metrics.GetOrCreateCounter(m.name(messagesMetric, fmt.Sprintf("outcome=%q", outcome)))
 }
 
+// startAtZero creates the series of dead letters, on which users alert. Prometheus sees no increase in a series that
+// begins with 1.
+func (m *monitor) startAtZero() { m.messages("dead") }
+
 func (m *monitor) restarts(reason string) *metrics.Counter {
 	return m.metrics.GetOrCreateCounter(m.name(restartsMetric, fmt.Sprintf("reason=%q", reason)))
 }

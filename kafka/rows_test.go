@@ -177,8 +177,9 @@ func TestCleanUpDeletesUnusedFiles(t *testing.T) {
 	t.Cleanup(func() { store.Close() })
 	r.Table = store
 	r.Properties = map[string]string{"deltaskip.kafka.vacuum": "true"}
-	r.send(`{"id":1}`)
 	s := r.start()
+	s.shows(`messages_total{outcome="dead"} 0`) // before any commit, so that alerts see the first one
+	r.send(`{"id":1}`)
 	s.shows(`messages_total{outcome="written"} 1`)
 	s.stop()
 	id := must(deltalog.Open(store, deltalog.Options{}).Head(t.Context())).Metadata.ID

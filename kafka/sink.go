@@ -60,6 +60,7 @@ func (f *Fleet) newSink(topic string) *Sink {
 	if !f.config.hasOneTopic() {
 		s.monitor.topic = topic
 	}
+	s.monitor.startAtZero()
 	// At random, so that the tables of a process don't all list their files at once.
 	s.nextCleanUp = time.Now().Add(firstCleanUp + rand.N(firstCleanUp))
 	return s
