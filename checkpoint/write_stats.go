@@ -78,7 +78,7 @@ func newStatsTree(s *State, more []*schema.Column, zone *time.Location) *statsTr
 	nulls := &statsNode{name: "nullCount"}
 	for _, c := range columns {
 		if len(c.Physical) > nesting.MaxInCheckpoint {
-			continue // the text still has its statistics
+			continue // only the text can have its statistics
 		}
 		leaves := statsColumn{column: c, nulls: nulls.insert(c.Physical, longType)}
 		if t, ok := boundType(c); ok {

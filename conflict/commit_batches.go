@@ -130,7 +130,7 @@ func (c *Committer) rereadBatch(ctx context.Context, f *Conflict, basis ledger.B
 }
 
 // compareRecent records a contradiction if a recent commit was overwritten. The watch knows the committer's own
-// commits, and the ledger knows those that were read.
+// commits, and the ledger knows which commits were read.
 func (c *Committer) compareRecent(ctx context.Context, version int64) error {
 	if c.watch != nil {
 		if err := c.watch.compare(ctx); err != nil {

@@ -158,7 +158,8 @@ func TestIndexColumnAndUnclearTypes(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": ",id,n\n0,1,NA\n1,2,5\n", "b.csv": "id,n,x\n1,1,NA\n2,2,5\n"})
 	s.run("append whole a.csv --create --null NA", exitDone, "_c0 bigint")
 	s.run("append whole a.csv --null NA", exitDone, "appended 2 rows")
-	s.run("append t a.csv --create --ignore-extra --dry-run", exitDone, "become strings", "--null "+shellword.Quote("NA"))
+	s.run("append t a.csv --create --ignore-extra --dry-run", exitDone, "become strings",
+		"--null "+shellword.Quote("NA"))
 	s.run("append t a.csv --create --ignore-extra --null NA", exitDone, "n bigint")
 	s.run("append t a.csv --null NA", exitError, "column 1 has no name", "--ignore-extra")
 	s.quietly("upsert t b.csv --key id --ignore-extra --dry-run")

@@ -21,7 +21,7 @@ var loadedZones sync.Map
 // name alone. After any other error, the zone may exist, and other programs may know it.
 //
 // The rules are those of the machine's database if it has the zone, so that an update of the system brings a change of
-// law. Otherwise they are those that came with Go.
+// law. Otherwise they come from Go's own copy.
 func LoadZone(name string) (*time.Location, error) {
 	if zone, ok := loadedZones.Load(name); ok {
 		return zone.(*time.Location), nil

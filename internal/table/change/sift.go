@@ -11,7 +11,7 @@ import (
 )
 
 // The memory allows changing only a few large files at once, but searching many. Often most of them have no matching
-// row. So a delete or an update searches its large files first, and then reserves only for those that it changes.
+// row. So a delete or an update searches its large files first, and then reserves only for the changed files.
 
 // siftedRows has the results of [View.Matching] for one read. It reaches Find in a context.
 type siftedRows struct {
