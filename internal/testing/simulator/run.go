@@ -301,7 +301,7 @@ func (r *run) transaction(ctx context.Context, a *actor, number int64, cache *co
 		a.pause()
 	}
 	commit := func() (conflict.Committed, error) {
-		a.epoch = 0
+		a.epoch.Store(0)
 		defer func() { a.cached = true }()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()

@@ -40,7 +40,7 @@ type actor struct {
 	resume func() (struct{}, bool)
 	yield  func(struct{}) bool
 	cancel context.CancelFunc // cancels the transaction that is being committed
-	epoch  int                // number of listings of the log since Commit was called
+	epoch  atomic.Int64       // number of listings of the log since Commit was called
 	cached bool               // this isn't the first call of Commit for this transaction
 	down   int                // number of listings that will still fail
 	seed   uint64
@@ -120,7 +120,7 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		case strings.HasPrefix(c.Name, claims.Dir):
 			return a.stage.turns.request(a, c)
 		case c.Op == storetest.List:
-			a.epoch++
+			a.epoch.Add(1) // beside a listing, a committer compares a commit, and ignores a failure of that
 			a.pause()
 			if a.faulty && a.isDown() {
 				return storetest.Fail(errDown)
@@ -135,7 +135,7 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		// The checker's goroutines read commits and data files in any order. So whether a call fails may only depend on
 		// its name and on the progress of the transaction. After the first listing, and when a transaction is committed
 		// again, a commit may already be in the winners' cache.
-		case inLog && (a.cached || a.epoch > 1):
+		case inLog && (a.cached || a.epoch.Load() > 1):
 		default:
 			return a.fileFault(c)
 		}
@@ -177,7 +177,7 @@ func (a *actor) isDown() bool {
 
 func (a *actor) hash(parts ...string) uint64 {
 	h := fnv.New64a()
-	fmt.Fprint(h, a.seed, a.number, a.epoch, parts)
+	fmt.Fprint(h, a.seed, a.number, a.epoch.Load(), parts)
 	return h.Sum64() >> 7
 }
 
