@@ -540,7 +540,7 @@ func (k *collector) delete(ctx context.Context, names []string) {
 
 // deleteFile deletes a file. One that is refused may be locked, but two in a row show that offers would pile up.
 func (k *collector) deleteFile(ctx context.Context, name string) {
-	if k.undeleted.Load() > 1 {
+	if k.undeleted.Load() > 1 && k.c.isSuspended() { // a collector may outlast a suspension
 		return
 	}
 	err := k.c.log.Guarded().Delete(ctx, name)

@@ -67,7 +67,9 @@ func (l *Line) Look(ctx context.Context) {
 	var expired []string
 	l.mu.Lock()
 	if ctx.Err() == nil { // otherwise the listing was cut short, and proves nothing
-		failed := err != nil && !refusal.Is(err) // a denial would only be repeated
+		// A denial would only be repeated, unless the last look worked: then credentials may just be being renewed.
+		hasWorked := !l.lookedAt.IsZero() && l.listFailure == nil
+		failed := err != nil && (hasWorked || !refusal.Is(err))
 		l.unsure = failed && (l.unsure || l.lookedAt.IsZero() || l.answered < suspicions || l.knowsPause())
 		if failed {
 			l.presumePauses()

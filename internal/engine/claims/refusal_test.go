@@ -175,3 +175,29 @@ func TestTimesInWholeSecondsRenewNoClaim(t *testing.T) {
 		}
 	})
 }
+
+// unlistable denies listings while denied is set.
+type unlistable struct {
+	logstore.Store
+	denied bool
+}
+
+func (s *unlistable) List(ctx context.Context, dir, after string) iter.Seq2[logstore.Entry, error] {
+	if s.denied {
+		return func(yield func(logstore.Entry, error) bool) { yield(logstore.Entry{}, logstore.ErrDenied) }
+	}
+	return s.Store.List(ctx, dir, after)
+}
+
+func TestOneDeniedListingHidesNoAnnouncedPause(t *testing.T) {
+	store := &unlistable{Store: memstore.New()}
+	l := NewLine(store, nil)
+	l.Look(t.Context())
+	l.SuspectPause()
+	l.announced = fmt.Sprintf("%s%020d-other.20000ms", pausePrefix, time.Now().UnixMicro())
+	store.denied = true
+	l.Look(t.Context())
+	if !l.ForVersion(true).Paused {
+		t.Error("the writer may commit")
+	}
+}
