@@ -66,7 +66,7 @@ func (n *fileNames) tolerate(err error) error {
 	if !refusal.Is(err) {
 		return err
 	}
-	n.incomplete = fmt.Errorf("no data file is deleted, because a file in use may be a link to it: %w", err)
+	n.incomplete = fmt.Errorf("no data file is deleted, because a file in use can't be examined for links: %w", err)
 	return nil
 }
 

@@ -33,7 +33,8 @@ func newSpool(pipe io.ReadCloser) (*spool, error) {
 
 func explainCopy(err error) error {
 	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Op != "read" {
-		return fmt.Errorf("copying it to a temporary file: %w; set TMPDIR to a directory with enough space", err)
+		return fmt.Errorf("copying it to a temporary file: %w; set TMPDIR to a writable directory with enough space",
+			err)
 	}
 	return cutOff(err)
 }

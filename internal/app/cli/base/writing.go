@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -149,6 +151,10 @@ func Explain(table string, err error) error {
 	}
 	if err == nil {
 		return nil
+	}
+	// An error that ends with its cause has no remedy yet.
+	if errors.Is(err, fs.ErrPermission) && strings.HasSuffix(err.Error(), fs.ErrPermission.Error()) {
+		err = refusal.Advise(err, "check the owner and the permissions of the file and its directory")
 	}
 	return tableError{table, err}
 }
