@@ -35,7 +35,10 @@ func start(t *testing.T, store logstore.Store, n int64) (*service, *tally) {
 	t.Helper()
 	s, err := openService(t.Context(), store, arrowtest.Allocator(t))
 	check(t, err)
-	t.Cleanup(s.close)
+	t.Cleanup(func() {
+		s.close()
+		time.Sleep(time.Second) // a canceled request still makes its trip to the simulated bucket
+	})
 	sent := &tally{visits: visits{}}
 	check(t, sent.load(t.Context(), s, n))
 	return s, sent
