@@ -59,7 +59,7 @@ type Cache struct {
 	Vectors VectorCosts
 
 	memory       *budget.Account
-	indexHandle  *budget.Handle      // has the indexes, but not those that are being built; may be nil
+	indexHandle  *budget.Handle      // counts the finished indexes; may be nil
 	rowHandle    *budget.Handle      // has the other entries; may be nil
 	requests     *semaphore.Weighted // see maxRequests
 	unidentified atomic.Int64        // numbers the opened files of which the store tells no time and no ETag

@@ -82,7 +82,7 @@ func (x *exclusions) filter(files []*action.Add) []*action.Add {
 	return kept
 }
 
-// expire gives the subjects whose time is up another chance, and forgets those that haven't failed at their last one.
+// expire ends each exclusion whose time is up. It forgets a subject that has not failed since its last retry.
 func (x *exclusions) expire() {
 	x.mu.Lock()
 	defer x.mu.Unlock()

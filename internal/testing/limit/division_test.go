@@ -212,7 +212,7 @@ func (s shape) open(t *testing.T, store logstore.Store, o deltaskip.Options) (ca
 	}
 	g := must(conflict.OpenCommitter(ctx, store, o.Commit))
 	t.Cleanup(g.Close)
-	files := random.Perm(s.files)[:*mixRounds] // those that calls choose from
+	files := random.Perm(s.files)[:*mixRounds] // calls choose among these files
 	next := s.files
 	return func() {
 		i := random.IntN(len(files))

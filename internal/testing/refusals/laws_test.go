@@ -72,7 +72,7 @@ func (s *story) stored(prefix string) (names []string) {
 	return names
 }
 
-// dataFiles returns the stored files that the newest version lacks, and those that it has.
+// dataFiles returns the unused data files in the store, and the files of the newest version.
 func (s *story) dataFiles() (garbage, live []string) {
 	snapshot := must(deltalog.Open(s.store.files, deltalog.Options{}).Snapshot(s.Context(), deltalog.SnapshotOptions{}))
 	defer snapshot.Close()
