@@ -16,9 +16,23 @@ import (
 // have no shape in common.
 func (c *compiler) planGathered(or *node, given *premise) (id int32, ok bool) {
 	args := or.flatten(nil)
+	groups := c.gather(args)
+	if groups == nil {
+		return never, false
+	}
+	ids := make([]int32, len(groups))
+	for i, g := range groups {
+		ids[i] = c.plan(c.nodeOfGroup(g, args), canTrue, given)
+	}
+	return c.any(ids...), true
+}
+
+// gather sorts the arguments of an OR by shape, as if each were a read. It returns nil if they are few, or have no
+// shape in common.
+func (c *compiler) gather(args []*node) []predicate.Group {
 	// A node without an environment was joined by the compiler, and its expression isn't complete.
 	if len(args) < manyAlternatives || slices.ContainsFunc(args, func(a *node) bool { return a.env == nil }) {
-		return never, false
+		return nil
 	}
 	reads := make([]*predicate.Predicate, len(args))
 	for i, a := range args {
@@ -26,17 +40,18 @@ func (c *compiler) planGathered(or *node, given *premise) (id int32, ok bool) {
 	}
 	groups := predicate.Gather(reads).Groups
 	if len(groups) == len(args) {
-		return never, false
+		return nil
 	}
-	ids := make([]int32, len(groups))
-	for i, g := range groups {
-		n := args[g.First]
-		if g.Rows != nil {
-			n = c.node(g.Predicate.Root, n.env)
-		}
-		ids[i] = c.plan(n, canTrue, given)
+	return groups
+}
+
+// nodeOfGroup returns the expression of a group that gather has made of args.
+func (c *compiler) nodeOfGroup(g predicate.Group, args []*node) *node {
+	first := args[g.First]
+	if g.Rows == nil {
+		return first
 	}
-	return c.any(ids...), true
+	return c.node(g.Predicate.Root, first.env)
 }
 
 // mergeAlternatives replaces many steps over one column by one step, which is TRUE where any of them gives its answer.

@@ -140,19 +140,7 @@ func TestLongORs(t *testing.T) {
 			merged++
 		}
 
-		files := make([]testFile, rapid.SampledFrom([]int{1, 65, 130}).Draw(t, "files"))
-		known := make([][]fileFacts, len(columns))
-		for i := range files {
-			var ofFile []fileFacts
-			files[i], ofFile = nearbyFile(rng, columns)
-			for c := range columns {
-				known[c] = append(known[c], ofFile[c])
-			}
-		}
-		facts := map[*schema.Column]*colstats.Facts{}
-		for i, c := range columns {
-			facts[c] = makeFacts(t, c, known[i])
-		}
+		files, facts := drawNearbyFiles(t, rng, rapid.SampledFrom([]int{1, 65, 130}).Draw(t, "files"), columns...)
 		got := evaluate(t, p, facts, len(files), false)
 		reference := evaluate(t, p, facts, len(files), true)
 		if !slices.Equal(got.may, reference.may) || !slices.Equal(got.partition, reference.partition) {
@@ -249,15 +237,7 @@ func TestAGatheredORIsStillOneRead(t *testing.T) {
 		names := rapid.SampledFrom(pairs).Draw(t, "columns")
 		key, ranged := testColumn(names[0]), testColumn(names[1])
 		const files = 200
-		var ofKey, ofRanged []fileFacts
-		for range files {
-			_, ofFile := nearbyFile(rng, []*schema.Column{key, ranged})
-			ofKey = append(ofKey, ofFile[0])
-			ofRanged = append(ofRanged, ofFile[1])
-		}
-		facts := map[*schema.Column]*colstats.Facts{
-			key: makeFacts(t, key, ofKey), ranged: makeFacts(t, ranged, ofRanged),
-		}
+		_, facts := drawNearbyFiles(t, rng, files, key, ranged)
 		keys := rapid.SampledFrom([]int{1, ordinals}).Draw(t, "keys")
 		var sqls []string
 		for range 50 {

@@ -67,7 +67,7 @@ package vectorized
 //	colstats.Batch ── chunks of 4096 ─────┴──► Result{Partition, May}, verdicts ──► First, Scan
 //
 // intern.go makes the nodes, plan*.go plans them, program.go joins the reads, and exec.go runs the result.
-// strategy.go chooses how each leaf is evaluated, and print.go shows that.
+// verdicts.go plans the verdict All. strategy.go chooses how each leaf is evaluated, and print.go shows that.
 //
 // For a boolean expression e and a file, there are three questions: may e be TRUE, FALSE or NULL for some row? (See
 // tri.) A file is kept if and only if the OR of the reads may be TRUE. The verdict is All if that OR can't be FALSE or

@@ -22,12 +22,8 @@ const (
 func (c *compiler) program(o Options, of scope) *Program {
 	p := &Program{options: o, layout: &colstats.Layout{Table: c.table}}
 	var partition, may []int32
-	var whole []*node // each read as a single expression
 	for _, r := range c.reads {
-		halves := []half{r.partition, r.data}
-		if of == partitionHalves {
-			halves[1] = half{plan: always}
-		}
+		halves := r.halves(of)
 		planned := read{
 			first: r.First, members: r.Reads, rows: c.rowsOf(r.Group, of),
 			partition: halves[0].plan, data: halves[1].plan, exact: r.exact,
@@ -40,18 +36,12 @@ func (c *compiler) program(o Options, of scope) *Program {
 		p.reads = append(p.reads, planned)
 		partition = append(partition, planned.partition)
 		may = append(may, c.all(planned.partition, planned.data)) // each read by itself (invariant 5)
-		if o.Verdicts && r.Rows == nil {
-			whole = append(whole, c.whole(halves))
-		} else if o.Verdicts {
-			whole = c.appendMembers(whole, r.Group, of)
-		}
 	}
 	p.partition = c.any(partition...)
 	p.may = c.any(may...)
 	p.partial = always
 	if o.Verdicts {
-		n := c.join(&predicate.Or{}, whole)
-		p.partial = c.any(c.plan(n, canFalse, nil), c.plan(n, canNull, nil))
+		p.partial = c.planPartial(of)
 	}
 	demands := c.demands(p)
 	p.width = len(c.columns)
@@ -73,18 +63,13 @@ func (c *compiler) program(o Options, of scope) *Program {
 	return p
 }
 
-// whole combines the halves of a read to a single expression.
-func (c *compiler) whole(halves []half) *node {
-	var args []*node
-	for _, h := range halves {
-		if h.expr != nil {
-			args = append(args, h.expr)
-		}
+// halves returns what a program evaluates of the partition half and of the data half.
+func (r compiledRead) halves(of scope) []half {
+	halves := []half{r.partition, r.data}
+	if of == partitionHalves {
+		halves[1] = half{plan: always}
 	}
-	if len(args) == 0 {
-		return c.literal(true)
-	}
-	return c.join(&predicate.And{}, args)
+	return halves
 }
 
 // rowsOf returns the node of the batch that tells the reads of a group apart, or nil if they can't differ.
@@ -97,28 +82,6 @@ func (c *compiler) rowsOf(g predicate.Group, of scope) *node {
 		return nil
 	}
 	return c.node(rows, &g.Predicate.Env)
-}
-
-// appendMembers appends each read of a group as an expression of its own. A batch proves the verdict All only if one
-// row covers a file, but the steps of the reads also prove it if several adjacent ones do.
-func (c *compiler) appendMembers(dst []*node, g predicate.Group, of scope) []*node {
-	for _, i := range slices.Compact(slices.Clone(g.Reads)) {
-		p := c.given.Read(int(i)).Whole
-		if p == nil { // too large to be bound by itself. Leaving it out only proves less
-			dst = append(dst, c.literal(false))
-			continue
-		}
-		halves := make([]half, 2)
-		partition, data := p.Split()
-		if partition != nil {
-			halves[0].expr = c.node(partition.Root, &p.Env)
-		}
-		if data != nil && of == wholeReads {
-			halves[1].expr = c.node(data.Root, &p.Env)
-		}
-		dst = append(dst, c.whole(halves))
-	}
-	return dst
 }
 
 // roots returns the places of a program that refer to plan nodes.

@@ -247,6 +247,8 @@ func each[T any](
 //
 // [checkpoint.Scan]: https://pkg.go.dev/github.com/deltaskip/deltaskip/checkpoint#Scan
 func (p *Program) Prune() func(b *colstats.Batch) []uint64 {
+	pruner := *p
+	pruner.options.Verdicts = false // a file that is kept here may still be excluded by its next column
 	return func(b *colstats.Batch) []uint64 {
 		s := scratches.Get().(*Scratch)
 		defer s.put()
@@ -254,7 +256,7 @@ func (p *Program) Prune() func(b *colstats.Batch) []uint64 {
 		for i := range b.Layout().Demands {
 			s.run.hasty = s.run.hasty || b.Encoded(i).Pending
 		}
-		r, err := p.Eval(b, s)
+		r, err := pruner.Eval(b, s)
 		if err != nil {
 			return nil
 		}
