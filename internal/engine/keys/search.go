@@ -287,8 +287,9 @@ func (s *Search) indexVariant(add *action.Add) (variant string, ok bool) {
 	case naming.Unique(add.Path):
 		return s.variant, true
 	}
-	// The name may have been used for other contents.
-	return fmt.Sprintf("%s %d %d", s.variant, add.Size, add.ModificationTime), add.Size != 0
+	// The name may have been used for other contents. Only a size and a time that are both known tell them apart.
+	identified := add.Size != 0 && add.ModificationTime != 0
+	return fmt.Sprintf("%s %d %d", s.variant, add.Size, add.ModificationTime), identified
 }
 
 // keptIndex returns the index of a file, or nil if the cache has none.
