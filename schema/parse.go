@@ -43,9 +43,9 @@ type ParseError struct {
 func (e *ParseError) Error() string {
 	where := ""
 	if e.Field != "" {
-		where = " of field " + strconv.Quote(e.Field)
+		where = "invalid type of field " + strconv.Quote(e.Field) + ": "
 	}
-	text := "schema: invalid type" + where + ": " + e.Message
+	text := "schema: " + where + e.Message
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
@@ -62,14 +62,18 @@ func (e *ParseError) Unwrap() []error {
 // Parse reads the schema of a metaData action from its schemaString, partitionColumns and configuration. The table
 // keeps the latter two, without copying them. An error is a [*ParseError].
 func Parse(schemaString string, partitionColumns []string, configuration map[string]string) (*Table, error) {
+	if strings.TrimSpace(schemaString) == "" {
+		return nil, &ParseError{Message: "the table has no schema, because its metaData action has no schemaString; " +
+			"read a version that has one, or let the table's writer set it"}
+	}
 	dec := json.NewDecoder(strings.NewReader(schemaString))
 	dec.UseNumber()
 	var root any
 	if err := dec.Decode(&root); err != nil {
-		return nil, &ParseError{Message: "not JSON", Err: err}
+		return nil, &ParseError{Message: "the schemaString of the table's metaData action is not JSON", Err: err}
 	}
 	if _, err := dec.Token(); err != io.EOF {
-		return nil, &ParseError{Message: "text after the end of the JSON"}
+		return nil, &ParseError{Message: "the schemaString of the table's metaData action has text after its JSON"}
 	}
 	p := parser{}
 	switch mode := configuration[mappingModeKey]; strings.ToLower(mode) {
@@ -86,7 +90,7 @@ func Parse(schemaString string, partitionColumns []string, configuration map[str
 		return nil, err
 	}
 	if typ.Kind != Struct {
-		return nil, &ParseError{Message: "the root is a " + typ.String() + ", not a struct"}
+		return nil, &ParseError{Message: "the root of the schemaString is a " + typ.String() + ", not a struct"}
 	}
 	t := &Table{
 		Fields:             typ.Nested.Fields,

@@ -105,7 +105,7 @@ type ddlParser struct {
 }
 
 func (d *ddlParser) fail(format string, args ...any) error {
-	return &ParseError{Message: fmt.Sprintf(format, args...) + " in " + strconv.Quote(d.text)}
+	return &ParseError{Message: "invalid type: " + fmt.Sprintf(format, args...) + " in " + strconv.Quote(d.text)}
 }
 
 func (d *ddlParser) skipSpace() {

@@ -33,15 +33,15 @@ func (f Failures) Expected(t testing.TB, path string, err error) bool {
 
 // Unreadable lists the tables whose newest version can't be opened, or has no valid schema.
 var Unreadable = Failures{
-	"golden/delta-golden/canonicalized-paths-normal-a":             "not JSON",
-	"golden/delta-golden/canonicalized-paths-normal-b":             "not JSON",
-	"golden/delta-golden/canonicalized-paths-special-a":            "not JSON",
-	"golden/delta-golden/canonicalized-paths-special-b":            "not JSON",
-	"golden/delta-golden/corrupted-last-checkpoint":                "not JSON",
+	"golden/delta-golden/canonicalized-paths-normal-a":             "has no schema",
+	"golden/delta-golden/canonicalized-paths-normal-b":             "has no schema",
+	"golden/delta-golden/canonicalized-paths-special-a":            "has no schema",
+	"golden/delta-golden/canonicalized-paths-special-b":            "has no schema",
+	"golden/delta-golden/corrupted-last-checkpoint":                "has no schema",
 	"golden/delta-golden/data-reader-absolute-paths-escaped-chars": "inside the table",
-	"golden/delta-golden/deltalog-commit-info":                     "not JSON",
+	"golden/delta-golden/deltalog-commit-info":                     "has no schema",
 	"golden/delta-golden/deltalog-invalid-protocol-version":        "reader version",
-	"golden/delta-golden/update-deleted-directory":                 "not JSON",
+	"golden/delta-golden/update-deleted-directory":                 "has no schema",
 	"golden/delta-golden/versions-not-contiguous":                  "missing commits",
 	"golden/delta-kernel-bench/basic_catalog_managed":              "catalogManaged",
 	"golden/delta-kernel-java/catalog-owned-preview":               "catalogManaged",

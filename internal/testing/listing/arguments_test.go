@@ -3,16 +3,19 @@ package listing
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -112,4 +115,25 @@ func onlyError(ctx context.Context, t *testing.T, s *deltalog.Snapshot, predicat
 	}
 	t.Log(errs[0])
 	return errs[0]
+}
+
+func TestTableWithoutAUsableSchema(t *testing.T) {
+	for member, want := range map[string]string{
+		``:                    "the table has no schema",
+		`"schemaString":" ",`: "the table has no schema",
+		`"schemaString":"{",`: "the schemaString of the table's metaData action is not JSON",
+	} {
+		commit := `{"protocol":{"minReaderVersion":1,"minWriterVersion":2}}` + "\n" +
+			`{"metaData":{"id":"t",` + member + `"format":{"provider":"parquet"},"partitionColumns":[]}}` + "\n"
+		dir := t.TempDir()
+		files := fstest.MapFS{deltalog.Dir + "/00000000000000000000.json": {Data: []byte(commit)}}
+		if err := os.CopyFS(dir, files); err != nil {
+			t.Fatal(err)
+		}
+		_, s := open(t, dir)
+		err := onlyError(t.Context(), t, s, "true")
+		if !errors.Is(err, schema.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
 }
