@@ -209,7 +209,7 @@ func (t *candidate) probe(c *Checker) *probe {
 		m = t.txn.Metadata
 	}
 	if t.compiled == nil || t.bound != m {
-		t.compiled, t.bound = c.newProbe(t.txn, m), m
+		t.compiled, t.bound = c.newProbe(t.txn, m, c.programOptions()), m
 	}
 	return t.compiled
 }

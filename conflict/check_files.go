@@ -255,7 +255,7 @@ func (t *candidate) partitionsRead(c *Checker) *probe {
 		if len(standIn.Reads) == 0 {
 			return nil
 		}
-		t.read.ofPartitions = c.newProbe(standIn, t.txn.Metadata)
+		t.read.ofPartitions = c.newProbe(standIn, t.txn.Metadata, c.programOptions())
 	}
 	return t.read.ofPartitions
 }

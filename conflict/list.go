@@ -13,8 +13,9 @@ import (
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// A ListedFile has what a reader needs to get the rows of a data file. It lacks the statistics and tags that a commit
-// has to keep: to change files, get their adds from [Transaction.SelectFiles].
+// A ListedFile has what a reader needs to get the rows of a data file: pass it to Table.ReadListed of package
+// datafile. It lacks the statistics and tags that a commit has to keep: to change files, get their adds from
+// [Transaction.SelectFiles].
 type ListedFile struct {
 	Path string // percent-encoded, as in the log; [action.FileName] returns the name of the file
 	Size int64  // bytes
@@ -72,8 +73,7 @@ func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *v
 	}
 	txn := &Transaction{Reads: reads, Env: env}
 	// The workers of the scan have found the survivors already. More workers for verdicts would only hold batches.
-	p := &probe{checker: defaultChecker, txn: txn, options: vectorized.Options{Verdicts: true, Workers: 1}}
-	p.stats, p.failure = p.compile(s.Metadata)
+	p := defaultChecker.newProbe(txn, s.Metadata, vectorized.Options{Verdicts: true, Workers: 1})
 	if err := p.mistake(); err != nil {
 		return nil, err
 	}

@@ -75,8 +75,13 @@ type question struct {
 	infallible bool // it is known that no conjunct raises an error, for any partition
 }
 
+// programOptions returns the options for the programs of a check.
+func (c *Checker) programOptions() vectorized.Options {
+	return vectorized.Options{Workers: c.o.Workers}
+}
+
 func (c *Checker) newQuestion(reads []*predicate.Predicate) (*question, error) {
-	program, err := vectorized.Compile(reads, vectorized.Options{Workers: c.o.Workers})
+	program, err := vectorized.Compile(reads, c.programOptions())
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +97,8 @@ var errNoTable = errors.New("conflict: there was no table to read")
 
 // newProbe prepares a transaction's reads for a table's metadata; m is nil if there is no table. newProbe doesn't fail
 // if a read cannot be bound: the probe then asks for less (invariant 2).
-func (c *Checker) newProbe(t *Transaction, m *action.Metadata) *probe {
-	p := &probe{checker: c, txn: t, options: vectorized.Options{Workers: c.o.Workers}}
+func (c *Checker) newProbe(t *Transaction, m *action.Metadata, o vectorized.Options) *probe {
+	p := &probe{checker: c, txn: t, options: o}
 	p.stats, p.failure = p.compile(m)
 	return p
 }

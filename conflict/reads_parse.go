@@ -16,8 +16,7 @@ import (
 func CompileReads(
 	metadata *action.Metadata, env predicate.Env, reads []Read, o vectorized.Options,
 ) (*vectorized.Program, error) {
-	p := &probe{checker: defaultChecker, txn: &Transaction{Reads: reads, Env: env}, options: o}
-	p.stats, p.failure = p.compile(metadata)
+	p := defaultChecker.newProbe(&Transaction{Reads: reads, Env: env}, metadata, o)
 	if err := p.compileError(); err != nil {
 		return nil, err
 	}

@@ -46,7 +46,7 @@ func (t *Transaction) selectFiles(
 ) (files []*action.Add, err error) {
 	alone := *t
 	alone.Reads = []Read{read}
-	p := defaultChecker.newProbe(&alone, m)
+	p := defaultChecker.newProbe(&alone, m, defaultChecker.programOptions())
 	if err := p.mistake(); err != nil {
 		return nil, err
 	}

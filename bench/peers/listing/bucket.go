@@ -62,7 +62,7 @@ func (c *comparison) fromAddress(table, address string, meter *harness.Meter) ([
 		return nil, err
 	}
 	defer peers.Close()
-	// In this process, deltaskip's goroutines would hold up those that forward its responses.
+	// In this process, deltaskip's goroutines would hold up the goroutines that forward its responses.
 	cmd := exec.Command(harness.Self, "-serve", minio.URL(address, remoteTable))
 	cmd.Stderr = os.Stderr
 	ours, err := harness.Start(cmd)

@@ -24,7 +24,7 @@ func (f file) String() string {
 	return string(text)
 }
 
-// files are those that a read may match, in any order.
+// files are the data files that a read may match, in any order.
 type files []file
 
 // Files implements [readrace.Answer].

@@ -68,7 +68,7 @@ func (r row) cells(columns []column) []string {
 }
 
 // markdown returns a table. It needs at least one row, and the same programs in all rows. The mean speedup is the mean
-// of those of the reads, so the peer may change from read to read.
+// of the reads' speedups, so the peer may change from read to read.
 func markdown(rows []row) string {
 	columns := columnsOf(rows[0])
 	header := []string{"read", "files"}
