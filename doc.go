@@ -59,8 +59,8 @@
 //
 // # The engine
 //
-// The other packages can be used on their own. To list the files that may match a predicate, start with package
-// [github.com/deltaskip/deltaskip/vectorized]. To commit files that your program writes, start with package
+// The other packages can be used on their own. To list the files that may match a predicate, call
+// [github.com/deltaskip/deltaskip/conflict.ListFiles]. To commit files that your program writes, start with package
 // [github.com/deltaskip/deltaskip/conflict].
 package deltaskip
 

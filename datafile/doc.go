@@ -3,6 +3,7 @@
 //
 // Call [NewTable] with the table's protocol and metadata. Then [Table.Write] or a [Writer] writes record batches,
 // [Table.Read] reads the live rows of a file, and [Table.AddFile] makes the add action for a file that exists.
+// [Table.ReadListed] reads a file from [conflict.ListFiles].
 //
 // Every value is stored exactly, and every row must meet the table's constraints. Otherwise the error is a [*RowError],
 // which names the row and the column.

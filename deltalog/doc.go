@@ -9,7 +9,7 @@
 //	defer snapshot.Close()
 //	for add, err := range snapshot.Adds(ctx) { … }
 //
-// To find the files that may match a predicate, pass [Snapshot.Batches] to package vectorized. That decodes far less
+// To find the files that may match a predicate, pass the snapshot to conflict.ListFiles. That decodes far less
 // than [Snapshot.Adds]. [Log.Head] returns the newest version without its files, [Log.Commit] one commit, and
 // [Log.History] the commits with their times.
 //
