@@ -129,7 +129,8 @@ func startTasks(ctx context.Context, f *fetcher, groups []*fetchTask) iter.Seq2[
 			rows := g.rows()
 			for rest := g.adds; len(rest) > 0; {
 				t := &fetchTask{rowGroup: g.rowGroup, adds: rest, plan: g.plan, picks: picks}
-				if err := t.start(ctx, f, rows); !yield(t, err) || err != nil {
+				err := t.start(ctx, f, rows)
+				if !yield(t, err) || err != nil {
 					return
 				}
 				rest, rows = rest[len(t.adds):], rows[len(t.adds):]

@@ -101,7 +101,8 @@ func (k *cutter) pass(g *groupPlan, from, to int64, by step) (more bool, err err
 	}
 	known := g.adds >= 0 && to-from == g.rows || g.adds == g.rows
 	if known && k.s.Seen == nil && len(k.left.Layout.Demands) == 0 {
-		return k.yield(&piece{scan: k.left, group: k.leftGroup, from: from, to: to, left: true, adds: adds}, nil), nil
+		p := &piece{kind: countedPiece, scan: k.left, group: k.leftGroup, from: from, to: to, left: true, adds: adds}
+		return k.yield(p, nil), nil
 	}
 	return k.cut(k.left, k.leftGroup, from, to), nil
 }
@@ -129,7 +130,8 @@ func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
 		if whole {
 			end = to
 		}
-		if !k.yield(&piece{scan: s, group: g, from: from, to: end, left: left, pageBytes: g.pageBytes}, nil) {
+		p := &piece{kind: rowsPiece, scan: s, group: g, from: from, to: end, left: left, pageBytes: g.pageBytes}
+		if !k.yield(p, nil) {
 			return false
 		}
 		// A piece ends with a page, so it may be much longer than planned. Each piece decodes the dictionaries again.

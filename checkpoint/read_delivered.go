@@ -32,7 +32,7 @@ type placedAdds struct {
 func (d *delivered) add(p *piece) {
 	switch {
 	case d == nil || len(p.selections) == 0:
-	case p.group == nil:
+	case p.kind == linesPiece:
 		d.extents = append(d.extents, extent{lines: p.lines})
 	default:
 		e := extent{file: p.group.file, group: p.group.group, from: p.from, to: p.to}
@@ -91,7 +91,7 @@ func (c *Checkpoint) eachDelivered(ctx context.Context, d *delivered, visit func
 // piece plans to read the extent for another scan.
 func (e extent) piece(s *Scan) (_ *piece, err error) {
 	if e.file == nil {
-		return &piece{scan: s, lines: e.lines}, nil
+		return &piece{kind: linesPiece, scan: s, lines: e.lines}, nil
 	}
 	defer recovered(e.file.name, &err)
 	f, err := e.file.plan(s)
@@ -105,5 +105,9 @@ func (e extent) piece(s *Scan) (_ *piece, err error) {
 	if err := g.locate(); err != nil {
 		return nil, err
 	}
-	return &piece{scan: s, group: g, from: e.from, to: e.to, given: e.adds, pageBytes: g.pageBytes}, nil
+	kind := rowsPiece
+	if e.adds != nil {
+		kind = givenPiece
+	}
+	return &piece{kind: kind, scan: s, group: g, from: e.from, to: e.to, given: e.adds, pageBytes: g.pageBytes}, nil
 }

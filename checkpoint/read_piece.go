@@ -17,10 +17,16 @@ import (
 
 // readColumns makes the selections of a piece.
 func (c *Checkpoint) readColumns(ctx context.Context, p *piece) error {
-	if !p.readsGroup() {
-		return c.readWithoutColumns(p)
-	}
-	if p.given != nil {
+	switch p.kind {
+	case linesPiece:
+		batches, err := c.text.batches(p.scan, p.lines)
+		p.selectAll(batches)
+		return err
+	case countedPiece:
+		batches, err := countedOnly(p.scan, p.adds)
+		p.selectAll(batches)
+		return err
+	case givenPiece:
 		return p.selectGiven()
 	}
 	located, err := p.group.located(p.file(), p.to)
@@ -46,18 +52,11 @@ func (c *Checkpoint) readColumns(ctx context.Context, p *piece) error {
 	}
 }
 
-// readWithoutColumns makes the batches of lines, or of adds that are only counted. They need no further step.
-func (c *Checkpoint) readWithoutColumns(p *piece) (err error) {
-	var batches []*colstats.Batch
-	if p.group == nil {
-		batches, err = c.text.batches(p.scan, p.lines)
-	} else {
-		batches, err = countedOnly(p.scan, p.adds)
-	}
+// selectAll takes over batches that need no further step.
+func (p *piece) selectAll(batches []*colstats.Batch) {
 	for _, b := range batches {
 		p.selections = append(p.selections, &selection{batch: b})
 	}
-	return err
 }
 
 // selectGiven makes the selections of a piece whose adds are given.

@@ -77,7 +77,7 @@ func (p *piece) fetch(ctx context.Context, f *fetcher, plan planner) (rest *piec
 
 // orderFirst is the planner of the first stage. Later steps that don't depend on the first one share its round trip.
 func (p *piece) orderFirst(ctx context.Context, f *fetcher, later []rowStep) (pageOrder, error) {
-	if p.given != nil {
+	if p.kind == givenPiece {
 		return pageOrder{to: p.to}, nil
 	}
 	chunks := p.group.chunksOf(slices.Concat(p.group.columnReads(), p.group.nullReads()))
@@ -96,7 +96,7 @@ func (p *piece) orderFirst(ctx context.Context, f *fetcher, later []rowStep) (pa
 
 // readFirst takes the steps that orderFirst has planned. Their order stays: no add is named before its text is read.
 func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) error {
-	if err := c.readColumns(ctx, p); err != nil || !p.readsGroup() || p.given != nil {
+	if err := c.readColumns(ctx, p); err != nil || p.kind != rowsPiece {
 		return err
 	}
 	for _, step := range later {

@@ -85,16 +85,27 @@ const (
 	maxBatchText = 256 << 20
 )
 
+// A pieceKind says where the first step finds the adds of a piece.
+type pieceKind int
+
+const (
+	rowsPiece    pieceKind = iota // in the columns of its row group
+	givenPiece                    // in piece.given, without any facts. Only the later steps read the row group
+	countedPiece                  // nowhere: they have no facts, and the footer has their number
+	linesPiece                    // in piece.lines
+)
+
 // A piece is the unit of work of one worker: some rows of a row group, or some lines.
 type piece struct {
-	lines    []textAction
+	kind     pieceKind
 	scan     *Scan
-	group    *groupPlan
-	from, to int64 // rows
-	left     bool  // read for scan.Left
-	adds     int64 // if positive, the piece is this many adds without any facts, and nothing is read
-	// given replaces the first step, if it isn't nil. The piece has only these adds, without any facts.
-	given []placedAdds
+	group    *groupPlan // nil for a linesPiece
+	from, to int64      // rows
+	left     bool       // read for scan.Left
+
+	given []placedAdds // of a givenPiece
+	adds  int64        // of a countedPiece
+	lines []textAction // of a linesPiece
 
 	selections []*selection // what the steps so far have left
 	counts     counts
@@ -106,7 +117,7 @@ type piece struct {
 }
 
 // readsGroup reports whether the adds of the piece are read from a row group.
-func (p *piece) readsGroup() bool { return p.group != nil && p.adds <= 0 }
+func (p *piece) readsGroup() bool { return p.kind == rowsPiece || p.kind == givenPiece }
 
 // release frees what a piece holds. p may be nil.
 func (p *piece) release() {
@@ -229,7 +240,7 @@ func (c *Checkpoint) pieces(s *Scan) iter.Seq2[*piece, error] {
 		if c.text != nil {
 			for lines := c.text.actions; len(lines) > 0; {
 				n := min(len(lines), linesPerPiece)
-				if !yield(&piece{scan: s, lines: lines[:n]}, nil) {
+				if !yield(&piece{kind: linesPiece, scan: s, lines: lines[:n]}, nil) {
 					return
 				}
 				lines = lines[n:]

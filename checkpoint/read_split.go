@@ -91,7 +91,8 @@ func (p *piece) cutAt(row int64) *piece {
 		return nil
 	}
 	rest := &piece{
-		scan: p.scan, group: p.group, from: row, to: p.to, left: p.left, pageBytes: p.pageBytes, kept: p.kept.Clone(),
+		kind: p.kind, scan: p.scan, group: p.group, from: row, to: p.to, left: p.left,
+		pageBytes: p.pageBytes, kept: p.kept.Clone(),
 	}
 	all := p.selections
 	p.to, p.selections = row, nil
