@@ -109,7 +109,7 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 	workers := c.o.Workers
 	limit := newPageLimit(workers)
 	for _, g := range groups {
-		workers = min(workers, limit.readers(pageBytesOf(g.recall(g.plan.chunks))))
+		workers = min(workers, limit.readers(seekerBytes(g.recall(g.plan.chunks), g.hasFewAdds())))
 	}
 	read := func(ctx context.Context, t *fetchTask) (struct{}, error) { return struct{}{}, t.read(ctx) }
 	for _, err := range ordered.Map(ctx, workers, tasks, read, nil) {
@@ -125,10 +125,9 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 func startTasks(ctx context.Context, f *fetcher, groups []*fetchTask) iter.Seq2[*fetchTask, error] {
 	return func(yield func(*fetchTask, error) bool) {
 		for _, g := range groups {
-			picks := int64(len(g.adds)) <= g.file.GroupRows(g.group)/pickedShare
 			rows := g.rows()
 			for rest := g.adds; len(rest) > 0; {
-				t := &fetchTask{rowGroup: g.rowGroup, adds: rest, plan: g.plan, picks: picks}
+				t := &fetchTask{rowGroup: g.rowGroup, adds: rest, plan: g.plan, picks: g.hasFewAdds()}
 				err := t.start(ctx, f, rows)
 				if !yield(t, err) || err != nil {
 					return
@@ -151,6 +150,11 @@ func (t *fetchTask) start(ctx context.Context, f *fetcher, rows []int64) (err er
 		t.pages, err = f.fetch(ctx, order, nil, 0)
 	}
 	return err
+}
+
+// hasFewAdds reports whether the adds of a task for a whole row group should be picked.
+func (t *fetchTask) hasFewAdds() bool {
+	return int64(len(t.adds)) <= t.file.GroupRows(t.group)/pickedShare
 }
 
 // rows returns the row of each add.

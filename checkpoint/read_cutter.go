@@ -7,6 +7,7 @@ type cutter struct {
 	s     *Scan
 	left  *Scan // reads the excluded adds for s.Left; nil until needed
 	size  int64 // rows of the next piece
+	share int64 // see [Checkpoint.workerShare]
 	yield func(*piece, error) bool
 
 	leftFile  *filePlan  // plan of the current file for the scan left; nil until needed
@@ -124,7 +125,7 @@ func (k *cutter) leftScan() *Scan {
 // cut yields the pieces of some rows of a group.
 func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
 	left := s != k.s
-	whole := !g.divisible()
+	whole := !g.divisible(k.share)
 	for from < to {
 		end := min(g.pieceEnd(from, k.size), to)
 		if whole {
@@ -135,7 +136,7 @@ func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
 			return false
 		}
 		// A piece ends with a page, so it may be much longer than planned. Each piece decodes the dictionaries again.
-		k.size = min(max(k.size, end-from)*pieceGrows, lastPiece)
+		k.size = min(max(k.size, end-from)*pieceGrows, lastPiece, k.share)
 		from = end
 	}
 	return true

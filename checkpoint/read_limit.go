@@ -21,6 +21,21 @@ func pageBytesOf(chunks []leaf.Chunk) (bytes int64) {
 	return bytes
 }
 
+// seekerBytes returns the memory for the pages of a seeker. If it picks rows, it is done with one flat leaf before it
+// reads the next.
+func seekerBytes(chunks []leaf.Chunk, picks bool) int64 {
+	var held, largestPicked int64
+	for i := range chunks {
+		c := &chunks[i]
+		if picks && c.Node.Rep == 0 {
+			largestPicked = max(largestPicked, c.PageBytes())
+		} else {
+			held += c.PageBytes()
+		}
+	}
+	return held + largestPicked
+}
+
 // A pageLimit lets fewer workers run if pages are large. Some writers end a page only after thousands of rows.
 type pageLimit struct {
 	bytes  int64

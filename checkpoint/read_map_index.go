@@ -58,9 +58,3 @@ func markRows(column *leaf.Column, entries int64) (marks []int64, err error) {
 	}
 	return marks, nil
 }
-
-// divisible reports whether the group is read in several pieces. Each has to find its first row in the map, which pays
-// only in a large group.
-func (g *groupPlan) divisible() bool {
-	return !g.readsMap() || g.scan.namesAll() || g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*lastPiece
-}

@@ -1,6 +1,11 @@
 package checkpoint
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+
+	"github.com/deltaskip/deltaskip/colstats"
+)
 
 // This file decides how many rows a piece has.
 
@@ -12,6 +17,24 @@ const (
 	// cachedBytes is how much a piece may unpack if its arrays are to stay in the processor's cache.
 	cachedBytes = 3 << 19
 )
+
+// workerShare returns the most rows of a piece that leave work for all workers. Each gets about two pieces, so that
+// they finish at about the same time, but a single worker has no reason to divide anything. Remote files have no such
+// limit, because each piece costs requests.
+func (c *Checkpoint) workerShare() int64 {
+	if isFar(c.files) {
+		return math.MaxInt64
+	}
+	pieces := 2*int64(min(c.o.Workers, math.MaxInt32)) - 1
+	return max(colstats.MaxBatchLen, c.Rows()/pieces)
+}
+
+// divisible reports whether the group is read in several pieces. Each has to find its first row in the map, which pays
+// only if the group is large, or exceeds the share of a worker.
+func (g *groupPlan) divisible(share int64) bool {
+	isLarge := g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*lastPiece
+	return !g.readsMap() || g.scan.namesAll() || isLarge || g.rows > share
+}
 
 // pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
 // with a page, so that no page of the largest leaf is decompressed twice.

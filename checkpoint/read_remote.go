@@ -114,16 +114,12 @@ func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) e
 
 // order is the planner of a later step.
 func (s rowStep) order(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) {
-	rows := p.rows(s)
-	if len(rows) == 0 {
-		return pageOrder{to: p.to}, nil
-	}
-	plan, err := s.plan(ctx, p)
-	if err != nil {
-		return pageOrder{}, err
+	rows, chunks, err := s.unread(ctx, p)
+	if err != nil || len(rows) == 0 {
+		return pageOrder{to: p.to}, err
 	}
 	const picks = false // it depends on where the piece ends, and whole pages serve both ways
-	order, err := f.orderRows(ctx, p.group.id(), plan.chunks, p.group.namedAtOnce(plan, rows), picks)
+	order, err := f.orderRows(ctx, p.group.id(), chunks, p.group.namedAtOnce(chunks, rows), picks)
 	if order.to > rows[len(rows)-1] {
 		order.to = p.to
 	}
@@ -138,16 +134,12 @@ func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
 	defer recovered(p.group.file.name, &err)
 	var wanted []ahead.Range
 	for _, step := range later {
-		rows := p.rows(step)
-		if len(rows) == 0 {
-			continue
-		}
-		plan, err := step.plan(ctx, p)
+		rows, chunks, err := step.unread(ctx, p)
 		if err != nil {
 			return err
 		}
 		const picks = false
-		for _, ranges := range newRanges(p.group.id().recall(plan.chunks), rows, picks) {
+		for _, ranges := range newRanges(chunks, rows, picks) {
 			wanted = append(wanted, ranges...)
 		}
 	}

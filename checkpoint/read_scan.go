@@ -246,7 +246,7 @@ func (c *Checkpoint) pieces(s *Scan) iter.Seq2[*piece, error] {
 				lines = lines[n:]
 			}
 		}
-		k := &cutter{s: s, size: firstPiece, yield: yield}
+		k := &cutter{s: s, size: firstPiece, share: c.workerShare(), yield: yield}
 		for _, p := range c.files {
 			s.Report.Files.Add(1)
 			if more, err := k.cutFile(p); err != nil {

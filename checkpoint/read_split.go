@@ -28,15 +28,28 @@ func (g *groupPlan) mostNamed() int64 {
 	return max(firstPiece, pieceBytes/bytes)
 }
 
-// namedAtOnce returns the first rows that one piece may read by a plan. If possible, they end with a page of paths.
-func (g *groupPlan) namedAtOnce(plan *fetchPlan, rows []int64) []int64 {
+// namedAtOnce returns the first rows that one piece may read of some chunks. If possible, they end with a page of
+// paths.
+func (g *groupPlan) namedAtOnce(chunks []leaf.Chunk, rows []int64) []int64 {
 	most := g.mostNamed()
-	i := slices.IndexFunc(plan.chunks, func(c leaf.Chunk) bool { return c.Node.Leaf == g.path.Leaf })
+	i := slices.IndexFunc(chunks, func(c leaf.Chunk) bool { return c.Node.Leaf == g.path.Leaf })
 	if i < 0 || int64(len(rows)) <= 2*most {
 		return rows
 	}
-	paths := g.id().recall(plan.chunks)[i]
-	return rowsBefore(rows[:2*most], paths.PageEnd(rows[most]))
+	return rowsBefore(rows[:2*most], chunks[i].PageEnd(rows[most]))
+}
+
+// unread returns the rows of a piece that the step has yet to read. If there are any, it also returns their chunks.
+func (s rowStep) unread(ctx context.Context, p *piece) (rows []int64, chunks []leaf.Chunk, err error) {
+	rows = p.rows(s)
+	if len(rows) == 0 {
+		return nil, nil, nil
+	}
+	plan, err := s.plan(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	return rows, p.group.id().recall(plan.chunks), nil
 }
 
 // shorten ends a local piece after the adds that the step may read at once, and returns the rest.
@@ -44,18 +57,15 @@ func (s rowStep) shorten(ctx context.Context, p *piece) (rest *piece, err error)
 	if !p.readsGroup() {
 		return nil, nil
 	}
-	rows := p.rows(s)
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	plan, err := s.plan(ctx, p)
-	if err != nil {
+	rows, chunks, err := s.unread(ctx, p)
+	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	p.pageBytes = pageBytesOf(p.group.id().recall(plan.chunks))
-	if n := len(p.group.namedAtOnce(plan, rows)); n < len(rows) {
-		rest = p.cutAt(rows[n-1] + 1)
+	first := p.group.namedAtOnce(chunks, rows)
+	if len(first) < len(rows) {
+		rest = p.cutAt(first[len(first)-1] + 1)
 	}
+	p.pageBytes = seekerBytes(chunks, p.picks(first))
 	return rest, nil
 }
 
