@@ -31,6 +31,7 @@ type Chunk struct {
 	expected                 []location  // see Expect
 	trust                    rowTrust    // that of the file
 	marks                    *chunkMarks // see Bookmarks.Attach
+	landmarks                *landmarks  // see ShareRowCounts
 }
 
 // A section is a range of the file. It is absent if it has no bytes.

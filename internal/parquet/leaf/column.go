@@ -51,8 +51,9 @@ type state struct {
 
 	dict dictionary
 
-	scratch     []uint32 // buffer for indexes
-	levelBuffer []uint8  // for ReadCodes
+	scratch     []uint32 // buffer for indexes, counts or offsets
+	levelBuffer []uint8  // for ReadCodes and LendRows
+	places      []int32  // for LendRows
 
 	// Codes has what [Column.ReadCodes] has read. Callers may overwrite and shorten it.
 	Codes []uint32
@@ -108,6 +109,7 @@ type Entries struct {
 	Len  int
 	Def  []uint8 // definition levels; empty if all have the maximum
 	Rep  []uint8 // repetition levels; empty if the leaf has no repeated ancestor
+	Rows []int64 // the row of each entry; only LendRows sets them
 	node *Node
 	n    int            // number of values
 	buf  *memory.Buffer // values of fixed width, little-endian; a boolean takes one byte
@@ -139,6 +141,7 @@ func (e *Entries) reset(node *Node, n int, mem memory.Allocator) {
 	e.n = 0
 	e.size = 0
 	e.Def, e.Rep = e.Def[:0], e.Rep[:0]
+	e.Rows = e.Rows[:0]
 	e.views = e.views[:0]
 	if e.lends {
 		return
@@ -167,6 +170,11 @@ func (e *Entries) Bytes(i int) []byte {
 	if e.lends {
 		return e.views[i]
 	}
+	return e.copiedBytes(i)
+}
+
+// copiedBytes is the rest of Bytes, which is inlined.
+func (e *Entries) copiedBytes(i int) []byte {
 	if e.node.Physical != ByteArray {
 		w := e.node.fixedWidth()
 		return e.buf.Bytes()[i*w : (i+1)*w]
@@ -198,10 +206,7 @@ func (c *Column) Read(e *Entries, n int) error {
 		}
 		n = min(n, c.left)
 	}
-	n = int(min(int64(n), c.chunk.Entries-c.done))
-	if w := node.fixedWidth(); w > 16 {
-		n = min(n, max(1, c.lim.RunBytes/w))
-	}
+	n = c.fitRun(int(min(int64(n), c.chunk.Entries-c.done)))
 	e.lends = false
 	e.reset(node, n, c.mem)
 	for e.Len < n && (e.Len == 0 || e.size < c.lim.RunBytes) {
@@ -220,6 +225,14 @@ func (c *Column) Read(e *Entries, n int) error {
 		}
 	}
 	return nil
+}
+
+// fitRun returns how many of n entries may be read at once, if their values have a fixed width.
+func (c *Column) fitRun(n int) int {
+	if w := c.chunk.Node.fixedWidth(); w > 16 {
+		return min(n, max(1, c.lim.RunBytes/w))
+	}
+	return n
 }
 
 // Lend is like Read but doesn't copy byte arrays. They refer to the current page, and e ends with that page or
@@ -251,21 +264,9 @@ func (c *Column) readInPage(e *Entries, k int) error {
 	if err != nil {
 		return err
 	}
-	node := c.chunk.Node
-	values, err := c.readDefinitions(e, k)
+	values, err := c.readLevels(e, k)
 	if err != nil {
 		return err
-	}
-	if node.Rep > 0 {
-		e.Rep = grown(e.Rep, k)
-		reps := e.Rep[e.Len:]
-		if err := c.reps.levels(reps); err != nil {
-			return err
-		}
-		if err := checkLevels("repetition", reps, node.Rep); err != nil {
-			return err
-		}
-		c.begun += int64(bytes.Count(reps, []byte{0}))
 	}
 	if err := c.readValues(e, values); err != nil {
 		return err
@@ -274,6 +275,22 @@ func (c *Column) readInPage(e *Entries, k int) error {
 	c.left -= k
 	c.done += int64(k)
 	return nil
+}
+
+// readLevels appends the levels of the page's next n entries, and returns how many have a value.
+func (c *Column) readLevels(e *Entries, n int) (values int, err error) {
+	node := c.chunk.Node
+	values, err = c.readDefinitions(e, n)
+	if err != nil || node.Rep == 0 {
+		return values, err
+	}
+	e.Rep = grown(e.Rep, n)
+	reps := e.Rep[e.Len:]
+	if err := c.reps.levels(reps); err != nil {
+		return 0, err
+	}
+	c.begun += int64(bytes.Count(reps, []byte{0}))
+	return values, checkLevels("repetition", reps, node.Rep)
 }
 
 // grown returns s with n more elements, whose values are arbitrary.
@@ -286,16 +303,21 @@ func grown[T any](s []T, n int) []T {
 
 func fill(s []uint8, v uint8) { repeat(s, []byte{v}) }
 
+// beginValues precedes the reading or skipping of n values of the current page, which are at least one.
+func (c *Column) beginValues(n int) error {
+	if c.prefixed != nil {
+		c.prefixed.unread -= n
+	}
+	return c.valuesErr
+}
+
 // readValues appends n values of the current page.
 func (c *Column) readValues(e *Entries, n int) error {
 	if n == 0 || c.levels {
 		return nil
 	}
-	if c.valuesErr != nil {
-		return c.valuesErr
-	}
-	if c.prefixed != nil {
-		c.prefixed.unread -= n
+	if err := c.beginValues(n); err != nil {
+		return err
 	}
 	if e.codes != nil {
 		return c.readCodes(e, n)
@@ -434,10 +456,8 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 		if err != nil {
 			return err
 		}
-		for _, x := range indexes {
-			e.views = append(e.views, c.dict.data[c.dict.offsets[x]:c.dict.offsets[x+1]])
-		}
-		return err
+		c.lendIndexed(e, indexes)
+		return nil
 	}
 	for range n {
 		v, rest, err := byteArray(c.values)
@@ -448,6 +468,16 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 		e.views = append(e.views, v)
 	}
 	return nil
+}
+
+// lendIndexed appends views of values of the dictionary.
+func (c *Column) lendIndexed(e *Entries, indexes []uint32) {
+	data, starts := c.dict.data, c.dict.offsets
+	views := slices.Grow(e.views, len(indexes))
+	for _, x := range indexes {
+		views = append(views, data[starts[x]:starts[x+1]])
+	}
+	e.views = views
 }
 
 func (e *Entries) appendBytes(v []byte) error {
@@ -491,10 +521,7 @@ func (c *Column) checkIndex(h *pageHeader, at int64) error {
 		return nil
 	}
 	flat := c.chunk.Node.Rep == 0 // the rows of other pages are left to checkRows
-	row := c.begun
-	if flat {
-		row = c.done
-	}
+	row := c.Begun()
 	p := &pages[pageOf(pages, row)]
 	inPlace := p.at.Offset == at && p.at.Bytes == c.pages.at-at+h.compressed
 	if !inPlace || p.First != row || flat && p.Rows != h.entries {

@@ -5,6 +5,7 @@
 //	                              pages ── codec ── levels + values ──► Column.ReadArray ──► arrow.Array
 //	                                                                    Column.Read ──► nested columns, entry by entry
 //	                                                                    Column.ReadSlots ──► the same, for scans
+//	                                                                    Column.LendRows ──► the same, for some rows
 //
 // Arrow's own reader is unsuited for checkpoints: they have hundreds of leaves, of which only a few are needed, deep
 // inside structs. Also, their bytes may be hostile.

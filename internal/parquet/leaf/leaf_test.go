@@ -49,30 +49,38 @@ func readOurs(f *File, group, leaf, run int, mem memory.Allocator) (entries []en
 		if e.Len == 0 {
 			return entries, nil
 		}
-		v := 0
-		for i := range e.Len {
-			x := entry{def: node.Def}
-			if len(e.Def) > 0 {
-				x.def = e.Def[i]
-			}
-			if len(e.Rep) > 0 {
-				x.rep = e.Rep[i]
-			}
-			if x.def == node.Def {
-				switch node.Physical {
-				case ByteArray, FixedLenByteArray, Int96:
-					x.value = fmt.Sprintf("%x", e.Bytes(v))
-				default:
-					x.value = fmt.Sprint(e.Bits(v))
-				}
-				v++
-			}
-			entries = append(entries, x)
-		}
-		if v != e.Values() {
-			return nil, fmt.Errorf("%d values, but %d entries have one", e.Values(), v)
+		if entries, err = appendEntries(entries, &e); err != nil {
+			return nil, err
 		}
 	}
+}
+
+func appendEntries(entries []entry, e *Entries) ([]entry, error) {
+	node := e.node
+	v := 0
+	for i := range e.Len {
+		x := entry{def: node.Def}
+		if len(e.Def) > 0 {
+			x.def = e.Def[i]
+		}
+		if len(e.Rep) > 0 {
+			x.rep = e.Rep[i]
+		}
+		if x.def == node.Def {
+			switch node.Physical {
+			case ByteArray, FixedLenByteArray, Int96:
+				x.value = fmt.Sprintf("%x", e.Bytes(v))
+			default:
+				x.value = fmt.Sprint(e.Bits(v))
+			}
+			v++
+		}
+		entries = append(entries, x)
+	}
+	if v != e.Values() {
+		return nil, fmt.Errorf("%d values, but %d entries have one", e.Values(), v)
+	}
+	return entries, nil
 }
 
 // readArrows reads a whole chunk with Arrow's reader.
@@ -588,6 +596,7 @@ func readAll(t testing.TB, data []byte) {
 				known(t, err)
 			}
 			readPartially(t, f, g, f.Leaves[l], mem)
+			readSomeRows(t, f, g, f.Leaves[l], mem)
 			if n := f.Leaves[l]; n.FlatLeaf() && n.Physical == ByteArray {
 				readLevels(t, f, g, n)
 			}

@@ -69,25 +69,28 @@ func (h *hybrid) levels(dst []uint8) error {
 // shortRuns decodes runs whose header is one byte, and stops before the ends of both slices. It returns the number of
 // levels, and their size in src.
 func shortRuns(dst []uint8, src []byte, width uint) (n, size int) {
-	const longest = 63 * 8 // levels of such a run, and more than its bytes
+	const longest = 64 // more than the levels of such a run, unless it is bit-packed
 	masks := &levelMasks[width%8]
-	for n+longest < len(dst) && size+longest < len(src) {
+	for n+longest < len(dst) && size+1 < len(src) {
 		header := int(src[size])
 		count := header >> 1
 		if header >= 0x80 || count == 0 {
 			break
 		}
-		size++
 		if header&1 == 0 { // the next run overwrites the excess
-			eight := uint64(src[size]) * eachByte
+			eight := uint64(src[size+1]) * eachByte
 			to := (*[64]uint8)(dst[n : n+64])
 			for i := 0; i < max(count, 24); i += 8 {
 				binary.LittleEndian.PutUint64(to[i&56:], eight)
 			}
 			n += count
-			size++
+			size += 2
 			continue
 		}
+		if n+8*count >= len(dst) || size+count*int(width)+8 >= len(src) {
+			break
+		}
+		size++
 		for range count {
 			packed := binary.LittleEndian.Uint64(src[size : size+8 : size+8])
 			binary.LittleEndian.PutUint64(dst[n:n+8:n+8], masks.unpack(packed))

@@ -98,6 +98,7 @@ func (c *Column) SkipTo(row int64) error {
 		c.done += int64(entries)
 		c.begun += rows
 		c.left = 0
+		c.jumpToward(row)
 	}
 }
 

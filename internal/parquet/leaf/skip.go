@@ -75,11 +75,8 @@ func (c *Column) skipValues(n int) error {
 	if n == 0 || c.levels {
 		return nil
 	}
-	if c.valuesErr != nil {
-		return c.valuesErr
-	}
-	if c.prefixed != nil {
-		c.prefixed.unread -= n
+	if err := c.beginValues(n); err != nil {
+		return err
 	}
 	node := c.chunk.Node
 	switch {
