@@ -11,15 +11,18 @@ package checkpoint
 //	partitions    typed values, or the map, of all adds         read_piece.go, read_partition.go, read_map.go
 //	columns       one demand after another, while few are left  read_piece.go, read_late.go
 //	texts         add.stats of the adds without a struct        read_stats.go
-//	names         paths or whole adds, for Seen and the caller  read_names.go
+//	names         paths, files or adds, for Seen and the caller read_names.go
 //
-// The steps up to the columns read strips of consecutive rows as Arrow arrays. The last two read single rows with a
-// seeker (fetch_seeker.go). Before the last step, a piece with many survivors is split (read_split.go).
+// The steps up to the columns read strips of consecutive rows as Arrow arrays. The last two use a seeker
+// (fetch_seeker.go). It decodes each column in runs of some thousand rows, and keeps only the entries of the survivors.
+// If these are few, it copies them out of the pages instead. The workers then make the values that the caller gets.
+// Before the last step, a piece with many survivors is split (read_split.go).
 //
 // For remote files the steps form a pipeline (read_remote.go). Each has a fetcher, which requests the pages of many
 // pieces at once (fetch_remote.go). Responses are blocks with a reference count (package ahead). The fetcher retains
-// those that later rows need, and a piece those that its later steps need. Without a page index, pages are found by
-// their headers on the way, and remembered (fetch_locate.go). internal/testing/costs checks what all this may cost.
+// the blocks that later rows need, and a piece the blocks that its later steps need. Without a page index, pages are
+// found by their headers on the way, and remembered (fetch_locate.go). internal/testing/costs checks what all this may
+// cost.
 //
 // A scan that needs no paths leaves them to latePaths, which reads one when a caller asks for it. A top level in JSON
 // needs no steps: textFile holds its lines.
@@ -29,7 +32,7 @@ package checkpoint
 //	rowReader     actions of one kind
 //	columnGroup   columns that advance together
 //	emitter       one field as JSON, or as a field of an action (lines_decode.go)
-//	cursor        one leaf, entry by entry
+//	cursor        one leaf, entry by entry: of all rows, or of the wanted ones
 //
 // colstats.ReadAdds reads selected adds with a fetcher and a seeker, too (fetch.go). It reads only their pages, and
 // stats_parsed only for adds without a text. With known pages, a call takes one round trip. The checkpoint keeps
@@ -46,6 +49,7 @@ package checkpoint
 //
 //   - Batches reuse the arrays of finished batches. Otherwise page faults and garbage collection take a third of a
 //     scan.
+//   - Listed files share their maps, and small blocks of memory for paths and row ids (lines_arena.go).
 //   - Partition values keep their dictionary, and null counts that the footer shows to be constant aren't read.
 //   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice.
 //   - Our checkpoints store the bounds of numbers plain and uncompressed. Dictionary indexes and snappy's short copies

@@ -101,7 +101,8 @@ func (g rowGroup) locate(file *leaf.File, chunks []leaf.Chunk, to int64) ([]leaf
 // unknownBytes returns the size of the pages that headers have yet to show.
 func unknownBytes(chunks []leaf.Chunk) (bytes int64) {
 	for _, c := range chunks {
-		if _, rest := c.Unlocated(); hasUnknownPages(c) {
+		if hasUnknownPages(c) {
+			_, rest := c.Unlocated()
 			bytes += rest.Bytes
 		}
 	}

@@ -34,7 +34,7 @@ type fetchMode struct {
 	withoutIndex bool // find the pages by their headers
 }
 
-// A fetchPlan says where some leaves of the adds of a row group are. It is immutable.
+// A fetchPlan says where some leaves of the adds of a row group are. It is safe for concurrent use.
 type fetchPlan struct {
 	leaves leafSet
 	root   *leaf.Node   // the columns to read
@@ -144,6 +144,7 @@ func (k planKey) newPlan(ctx context.Context) (*fetchPlan, error) {
 		if k.leaves == addLeaves && !k.file.isOwn() {
 			k.c.marks.Attach(k.file.File, &plan.chunks[i])
 		}
+		plan.chunks[i].ShareRowCounts()
 		plan.bytes += plan.chunks[i].Memory()
 	}
 	return plan, nil

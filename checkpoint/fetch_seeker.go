@@ -4,19 +4,24 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
 // pickedShare is the share of some rows, as a divisor, beyond which decoding whole pages is faster than picking.
 const pickedShare = 16
 
-// pickedRun replaces cursorRun for picked rows, whose neighbors are rarely wanted.
-const pickedRun = 32
+// These replace cursorRun for a seeker, whose runs include the entries that it drops.
+const (
+	wantedRun = 4 << 10
+	pickedRun = 32 // the neighbors of picked rows are rarely wanted
+)
 
-// A seeker reads the leaves of a plan in some rows of a row group, in ascending order.
+// A seeker reads the leaves of a plan in some rows of a row group, in ascending order. Each column decodes the wanted
+// rows of a run at once, when the first of them is asked for. So rows that the caller leaves out cost no page.
 type seeker struct {
 	*rowReader
-	row  int64   // at which the repeated columns are
+	rows []int64 // the wanted rows that nextRows has yet to return
 	text *cursor // of plan.requiredText, or nil
 	// typed means that the columns have addType. Otherwise the parser of actions decides what their values mean.
 	typed bool
@@ -47,9 +52,13 @@ func newSeeker(plan *fetchPlan) *seeker {
 
 // open opens the chunks of the plan for some rows, which ascend without repeats. picks means that they are few.
 func (s *seeker) open(file *parquetFile, chunks []leaf.Chunk, rows []int64, picks bool, o Options) error {
+	s.rows = rows
+	values := new(arena)
 	for i, c := range s.cursors() {
+		c.wanted = rows
+		c.arena = values
 		if picks {
-			if err := c.pick(file, chunks[i], rows, o); err != nil {
+			if err := c.pick(file, chunks[i], o); err != nil {
 				return err
 			}
 		}
@@ -57,12 +66,20 @@ func (s *seeker) open(file *parquetFile, chunks []leaf.Chunk, rows []int64, pick
 			continue
 		}
 		c.open(file, chunks[i], o)
+		c.run = wantedRun
 		if picks {
 			c.col.Sparse()
 			c.run = pickedRun
 		}
 	}
 	return nil
+}
+
+// nextRows returns the next n of the wanted rows, for a caller that reads them in parts.
+func (s *seeker) nextRows(n int) []int64 {
+	rows := s.rows[:n]
+	s.rows = s.rows[n:]
+	return rows
 }
 
 // pathAt returns the path of the add in a row. It is valid until the next row is read. Only its own column advances.
@@ -96,43 +113,35 @@ func (s *seeker) vectorAt(row int64) ([]byte, error) {
 	return s.vector, err
 }
 
-// enterAdd advances all columns to a row with an add. It reports whether the add can be read without further leaves.
+// enterAdd advances all columns to the row of the last path. It reports whether the add needs no further leaves.
 func (s *seeker) enterAdd(row int64) (complete bool, err error) {
-	if _, err := s.pathAt(row); err != nil {
-		return false, err
-	}
 	if err := s.seek(row); err != nil {
 		return false, err
 	}
-	if needed, err := s.needsStruct(); needed || err != nil {
-		return false, err
-	}
-	s.row++ // the caller consumes the row
-	return true, nil
+	needed, err := s.needsStruct()
+	return !needed && err == nil, err
 }
 
 // seek advances the columns of an add to its row, whatever the rows before it hold.
 func (s *seeker) seek(row int64) error {
-	current := s.row
-	s.row = row
 	if s.stats != nil {
-		if err := seekAll(s.stats.cursors, current-s.stats.behind, row); err != nil {
+		if err := seekAll(s.stats.cursors, row); err != nil {
 			return err
 		}
 		s.stats.behind = 0
 	}
-	if err := seekAll(s.always, current, row); err != nil || s.vectorField == nil {
+	if err := seekAll(s.always, row); err != nil || s.vectorField == nil {
 		return err
 	}
 	if level, err := s.vectorField.first.level(); err != nil || level < s.vectorField.node.Def {
 		return err
 	}
-	return seekAll(s.forVectors, current, row)
+	return seekAll(s.forVectors, row)
 }
 
-func seekAll(cursors []*cursor, current, row int64) error {
+func seekAll(cursors []*cursor, row int64) error {
 	for _, c := range cursors {
-		if err := c.seek(current, row); err != nil {
+		if err := c.seek(row); err != nil {
 			return err
 		}
 	}
@@ -156,13 +165,16 @@ func (s *seeker) needsStruct() (bool, error) {
 
 // lineAt returns the add in a row as JSON, or nil if it needs its struct. It is valid until the next call.
 func (s *seeker) lineAt(row int64) ([]byte, error) {
+	if _, err := s.pathAt(row); err != nil {
+		return nil, err
+	}
 	if complete, err := s.enterAdd(row); !complete {
 		return nil, err
 	}
 	return s.emit()
 }
 
-// addAt is like lineAt, but returns an action.
+// addAt is like lineAt, but follows pathAt, and returns an action.
 func (s *seeker) addAt(row int64) (*action.Add, error) {
 	if complete, err := s.enterAdd(row); !complete {
 		return nil, err
@@ -170,6 +182,26 @@ func (s *seeker) addAt(row int64) (*action.Add, error) {
 	if s.typed {
 		return s.decodeAdd()
 	}
+	return s.parseAdd()
+}
+
+// fileAt is like addAt, for a plan with the readerLeaves. It fills an empty file.
+func (s *seeker) fileAt(row int64, file *storedadds.File) error {
+	if err := s.seek(row); err != nil {
+		return err
+	}
+	if s.typed {
+		return s.decodeFile(file, nil)
+	}
+	add, err := s.parseAdd()
+	if err == nil {
+		*file = storedadds.FileOf(add)
+	}
+	return err
+}
+
+// parseAdd ends the current row, whatever the types of the columns.
+func (s *seeker) parseAdd() (*action.Add, error) {
 	line, err := s.emit()
 	if err != nil {
 		return nil, err

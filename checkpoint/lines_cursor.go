@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -24,7 +25,10 @@ type cursor struct {
 	i, v  int // position in e: entries, values
 	run   int // how many entries are read at once
 
-	picked []int64 // the rows of col; nil if it has all
+	// The cursor of a [seeker] loads only the entries of the wanted rows.
+	wanted []int64 // nil if it loads all
+	picked bool    // col has no other rows
+	arena  *arena  // for the values that are taken
 }
 
 // open starts reading a column chunk.
@@ -35,14 +39,14 @@ func (c *cursor) open(p *parquetFile, chunk leaf.Chunk, o Options) {
 	c.col = p.Column(chunk, o.Allocator)
 }
 
-// pick is like open, for a caller that seeks only the given rows. If the chunk doesn't allow that, c.col stays nil.
-func (c *cursor) pick(p *parquetFile, chunk leaf.Chunk, rows []int64, o Options) (err error) {
+// pick is like open, but copies the wanted rows at once. If the chunk doesn't allow that, c.col stays nil.
+func (c *cursor) pick(p *parquetFile, chunk leaf.Chunk, o Options) (err error) {
 	c.p = p
 	c.chunk = chunk
 	c.run = cursorRun
-	if c.col, err = p.Pick(&c.chunk, rows, o.Allocator); c.col != nil {
-		c.picked = rows
-		c.chunk.Entries = int64(len(rows))
+	if c.col, err = p.Pick(&c.chunk, c.wanted, o.Allocator); c.col != nil {
+		c.picked = true
+		c.chunk.Entries = int64(len(c.wanted))
 	}
 	return c.fail(err)
 }
@@ -62,15 +66,33 @@ func (c *cursor) atEnd() bool { return c.i == c.e.Len && c.col.Done() == c.chunk
 // level returns the definition level of the current entry.
 func (c *cursor) level() (uint8, error) {
 	if c.i == c.e.Len {
-		if c.atEnd() {
-			return 0, c.fail(corrupt("it ends before other columns do"))
+		if err := c.load(); err != nil {
+			return 0, err
 		}
-		if err := c.col.Lend(&c.e, c.run); err != nil {
-			return 0, c.fail(err)
+		if c.e.Len == 0 {
+			return 0, c.fail(errOtherRows)
 		}
-		c.i, c.v = 0, 0
 	}
 	return c.loadedLevel(), nil
+}
+
+var errOtherRows = corrupt("its rows are not those of other columns")
+
+// load replaces the loaded entries, which have all been passed, with the wanted ones of the next run.
+func (c *cursor) load() (err error) {
+	switch first := c.col.Done(); {
+	case c.atEnd():
+		return c.fail(corrupt("it ends before other columns do"))
+	case c.wanted == nil:
+		err = c.col.Lend(&c.e, c.run)
+	case c.picked:
+		err = c.col.Lend(&c.e, c.run)
+		c.e.Rows = append(c.e.Rows, c.wanted[first:c.col.Done()]...)
+	default:
+		err = c.col.LendRows(&c.e, c.run, c.wanted)
+	}
+	c.i, c.v = 0, 0
+	return c.fail(err)
 }
 
 // loadedLevel is like level, once that has been called for the current entry.
@@ -105,13 +127,26 @@ func (c *cursor) nulls(n int64) (int64, error) {
 
 // repeats returns the repetition level of the current entry, or 0 after the last entry.
 func (c *cursor) repeats() (uint8, error) {
-	if c.i == c.e.Len && c.col.RowEnded() { // the next page may never be needed
+	if c.i == c.e.Len {
+		if c.rowEnded() { // the next page may never be needed
+			return 0, nil
+		}
+		if err := c.load(); err != nil {
+			return 0, err
+		}
+	}
+	if len(c.e.Rep) == 0 { // the leaf is flat, or the run begins with a row that isn't wanted
 		return 0, nil
 	}
-	if _, err := c.level(); err != nil || len(c.e.Rep) == 0 {
-		return 0, err
-	}
 	return c.e.Rep[c.i], nil
+}
+
+// rowEnded reports whether the row of the last loaded entry is known to have no further entry.
+func (c *cursor) rowEnded() bool {
+	if c.col.RowEnded() {
+		return true
+	}
+	return c.wanted != nil && (c.e.Len == 0 || c.e.Rows[c.e.Len-1]+1 < c.col.Begun())
 }
 
 // next skips the current entry, which must exist.
@@ -137,46 +172,39 @@ func (c *cursor) skip(n int64) error {
 	return c.fail(c.col.Skip(n))
 }
 
-// seek advances from the first entry of the current row to that of another row.
-func (c *cursor) seek(current, row int64) error {
-	if c.node.Rep == 0 {
-		return c.skip(c.distance(row))
-	}
+// seek advances to the first entry of a wanted row. Each entry knows its row, so columns can't get out of step.
+func (c *cursor) seek(row int64) error {
 	for ; c.i < c.e.Len; c.next() {
-		if c.e.Rep[c.i] > 0 {
-			continue
-		}
-		if current == row {
+		switch at := c.e.Rows[c.i]; {
+		case at == row:
 			return nil
+		case at > row:
+			return c.fail(errOtherRows)
 		}
-		current++
+	}
+	if c.picked {
+		entry, _ := slices.BinarySearch(c.wanted, row)
+		row = int64(entry)
+	}
+	switch {
+	case row < c.col.Begun():
+		return c.fail(errOtherRows)
+	case c.node.Rep == 0:
+		return c.skip(row - c.col.Done())
 	}
 	return c.fail(c.col.SkipTo(row))
 }
 
-// levelAt advances a flat leaf to a row, and returns its definition level.
+// levelAt advances to a wanted row, and returns its definition level.
 func (c *cursor) levelAt(row int64) (uint8, error) {
-	if err := c.skip(c.distance(row)); err != nil {
+	if err := c.seek(row); err != nil {
 		return 0, err
 	}
 	return c.level()
 }
 
-// distance returns how many entries of a flat leaf lie between the current one and that of a row.
-func (c *cursor) distance(row int64) int64 {
-	consumed := c.col.Done() - int64(c.e.Len-c.i)
-	if c.picked == nil {
-		return row - consumed
-	}
-	entry := consumed
-	for entry < int64(len(c.picked)) && c.picked[entry] < row {
-		entry++
-	}
-	return entry - consumed
-}
-
-// hasLoaded reports whether the cursor of a flat leaf gets to a row without reading.
-func (c *cursor) hasLoaded(row int64) bool { return c.distance(row) < int64(c.e.Len-c.i) }
+// hasLoaded reports whether the cursor gets to a wanted row without reading.
+func (c *cursor) hasLoaded(row int64) bool { return c.e.Len > 0 && row <= c.e.Rows[c.e.Len-1] }
 
 // bytes returns the current value of a column of byte arrays. It is valid until the cursor moves.
 func (c *cursor) bytes() []byte { return c.e.Bytes(c.v) }

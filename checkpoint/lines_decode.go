@@ -1,13 +1,15 @@
 package checkpoint
 
 import (
+	"encoding/binary"
+	"math"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -55,46 +57,72 @@ func (e *emitter) holds(physical leaf.Physical, logical leaf.Logical) bool {
 	return e.shape == single && n.Physical == physical && (n.Logical == logical || n.Logical == leaf.Plain)
 }
 
-// decodeAdd ends the current row of a reader whose columns have addType.
-func (r *rowReader) decodeAdd() (*action.Add, error) {
-	add := &action.Add{DataChange: true} // the default of the parser
+// decodeFile ends the current row of a reader whose columns have addType. It stores the readerFields in file, and all
+// others in rest, which may be nil if the reader has no others.
+func (r *rowReader) decodeFile(file *storedadds.File, rest *action.Add) error {
 	hasPath := false
 	err := r.action.root.eachField(func(e *emitter) (err error) {
-		if e.isStats() {
-			text, err := e.statsText()
-			add.Stats = string(text)
-			return err
+		if e.shape == statistics { // it may lack a node
+			return e.decodeRest(rest)
 		}
 		switch c := e.first; e.node.Name {
 		case "path":
-			add.Path = c.takeString()
+			file.Path = c.takeString()
 			hasPath = true
 		case "partitionValues":
-			add.PartitionValues, err = e.decodeMap()
+			file.PartitionValues, err = e.decodeMap()
 		case "size":
-			add.Size = c.takeBits()
-		case "modificationTime":
-			add.ModificationTime = c.takeBits()
-		case "dataChange":
-			add.DataChange = c.takeBits() != 0
-		case "tags":
-			add.Tags, err = e.decodeMap()
+			file.Size = c.takeBits()
 		case "deletionVector":
-			add.DeletionVector, err = e.decodeVector()
+			file.DeletionVector, err = e.decodeVector()
 		case "baseRowId":
-			add.BaseRowID = new(c.takeBits())
+			file.BaseRowID = c.takeOptional()
 		case "defaultRowCommitVersion":
-			add.DefaultRowCommitVersion = new(c.takeBits())
-		case "clusteringProvider":
-			add.ClusteringProvider = new(c.takeString())
+			file.DefaultRowCommitVersion = c.takeOptional()
 		default:
-			add.Fields, err = e.appendUnknown(add.Fields)
+			err = e.decodeRest(rest)
 		}
 		return err
 	})
 	if err == nil && !hasPath {
 		err = r.path.fail(corrupt("a path isn't valid UTF-8"))
 	}
+	return err
+}
+
+// decodeRest consumes a field of an add that isn't among the readerFields.
+func (e *emitter) decodeRest(add *action.Add) (err error) {
+	if e.isStats() {
+		text, err := e.statsText()
+		add.Stats = string(text)
+		return err
+	}
+	switch c := e.first; e.node.Name {
+	case "modificationTime":
+		add.ModificationTime = c.takeBits()
+	case "dataChange":
+		add.DataChange = c.takeBits() != 0
+	case "tags":
+		add.Tags, err = e.decodeMap()
+	case "clusteringProvider":
+		add.ClusteringProvider = new(c.takeString())
+	default:
+		add.Fields, err = e.appendUnknown(add.Fields)
+	}
+	return err
+}
+
+// decodeAdd is like decodeFile, but returns all fields together.
+func (r *rowReader) decodeAdd() (*action.Add, error) {
+	add := &action.Add{DataChange: true} // the default of the parser
+	var file storedadds.File
+	err := r.decodeFile(&file, add)
+	add.Path = file.Path
+	add.Size = file.Size
+	add.PartitionValues = file.PartitionValues
+	add.DeletionVector = file.DeletionVector
+	add.BaseRowID = file.BaseRowID
+	add.DefaultRowCommitVersion = file.DefaultRowCommitVersion
 	return add, err
 }
 
@@ -108,7 +136,7 @@ func (r *rowReader) decodeRemove() (*action.Remove, error) {
 			remove.Path = c.takeString()
 			hasPath = true
 		case "deletionTimestamp":
-			remove.DeletionTimestamp = new(c.takeBits())
+			remove.DeletionTimestamp = c.takeOptional()
 		case "dataChange":
 			remove.DataChange = c.takeBits() != 0
 		case "extendedFileMetadata":
@@ -116,7 +144,7 @@ func (r *rowReader) decodeRemove() (*action.Remove, error) {
 		case "partitionValues":
 			remove.PartitionValues, err = e.decodeMap()
 		case "size":
-			remove.Size = new(c.takeBits())
+			remove.Size = c.takeOptional()
 		case "stats":
 			remove.Stats = c.takeString()
 		case "tags":
@@ -124,9 +152,9 @@ func (r *rowReader) decodeRemove() (*action.Remove, error) {
 		case "deletionVector":
 			remove.DeletionVector, err = e.decodeVector()
 		case "baseRowId":
-			remove.BaseRowID = new(c.takeBits())
+			remove.BaseRowID = c.takeOptional()
 		case "defaultRowCommitVersion":
-			remove.DefaultRowCommitVersion = new(c.takeBits())
+			remove.DefaultRowCommitVersion = c.takeOptional()
 		default:
 			remove.Fields, err = e.appendUnknown(remove.Fields)
 		}
@@ -163,55 +191,81 @@ func (e *emitter) decodeVector() (*action.DeletionVector, error) {
 	return v, err
 }
 
-// These end the keys and values in the text of a map, and stand for NULL there. Valid UTF-8 has neither.
-const (
-	endOfText = "\xff"
-	nullValue = "\xfe"
-)
-
+// decodeMap packs the entries of a map into one text first. If rows share their maps, most need only a lookup then.
 func (e *emitter) decodeMap() (map[string]*string, error) {
 	e.text = e.text[:0]
 	err := e.eachEntry(func(key, value *emitter) error {
-		for _, field := range [...]*emitter{key, value} {
-			switch there, err := field.enter(); {
-			case err != nil:
-				return err
-			case there:
-				e.text = append(e.text, field.first.bytes()...)
-				field.first.next()
-			case field == key:
-				return key.first.fail(errNullKey)
-			default:
-				e.text = append(e.text, nullValue...)
-			}
-			e.text = append(e.text, endOfText...)
+		if err := e.pack(key.first); err != nil {
+			return err
 		}
-		return nil
+		return e.pack(value.first)
 	})
-	if m := e.sharedMaps[string(e.text)]; m != nil || err != nil {
-		return m, err
+	if err != nil {
+		return nil, err
 	}
-	text := string(e.text)
-	m := mapOfText(text)
+	if m := e.sharedMaps[string(e.text)]; m != nil {
+		return m, nil
+	}
+	packed := string(e.text)
+	m, err := unpackMap(packed)
+	if err != nil {
+		return nil, e.first.fail(err)
+	}
 	if e.sharedMaps != nil {
-		e.sharedMaps[text] = m
+		e.sharedMaps[packed] = m
 	}
 	return m, nil
 }
 
-func mapOfText(text string) map[string]*string {
+// A packed key or value begins with its length, or is only packedNull.
+const (
+	packedLengthBytes = 4
+	packedNull        = math.MaxUint32
+)
+
+// pack consumes a key or a value, and appends it to e.text.
+func (e *emitter) pack(c *cursor) error {
+	level, err := c.level()
+	if err != nil {
+		return err
+	}
+	var text []byte
+	length := uint32(packedNull)
+	if level == c.node.Def {
+		text = c.bytes()
+		length = uint32(len(text))
+	}
+	c.next()
+	e.text = append(binary.LittleEndian.AppendUint32(e.text, length), text...)
+	return nil
+}
+
+// unpack splits off a packed key or value. As in JSON, an invalid string counts as null.
+func unpack(packed string) (text, rest string, isNull bool) {
+	length := binary.LittleEndian.Uint32([]byte(packed[:packedLengthBytes]))
+	rest = packed[packedLengthBytes:]
+	if length == packedNull {
+		return "", rest, true
+	}
+	return rest[:length], rest[length:], !utf8.ValidString(rest[:length])
+}
+
+func unpackMap(packed string) (map[string]*string, error) {
 	m := map[string]*string{}
-	for text != "" {
-		var key, value string
-		key, text, _ = strings.Cut(text, endOfText)
-		value, text, _ = strings.Cut(text, endOfText)
-		if value == nullValue {
+	for packed != "" {
+		key, rest, isNull := unpack(packed)
+		if isNull {
+			return nil, errNullKey
+		}
+		value, rest, isNull := unpack(rest)
+		if isNull {
 			m[key] = nil
 		} else {
 			m[key] = &value
 		}
+		packed = rest
 	}
-	return m
+	return m, nil
 }
 
 // appendUnknown consumes a field that the parser doesn't know, and keeps it as JSON.
@@ -254,7 +308,7 @@ func (e *emitter) enter() (bool, error) {
 
 // takeString consumes the current value of a column of byte arrays.
 func (c *cursor) takeString() string {
-	s := string(c.bytes())
+	s := c.arena.newString(c.bytes())
 	c.next()
 	return s
 }
@@ -265,3 +319,6 @@ func (c *cursor) takeBits() int64 {
 	c.next()
 	return n
 }
+
+// takeOptional is like takeBits, for a field that may be missing.
+func (c *cursor) takeOptional() *int64 { return c.arena.newInt64(c.takeBits()) }

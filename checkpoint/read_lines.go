@@ -20,7 +20,8 @@ type rowGroup struct {
 type lateLines struct {
 	rowGroup
 	at      places
-	decoded []*action.Add // nil unless the adds were announced
+	decoded []*action.Add     // nil unless all fields were announced
+	files   []storedadds.File // nil unless the fields for readers were announced
 }
 
 var _ storedadds.Source = (*lateLines)(nil)
@@ -49,3 +50,6 @@ func (l *lateLines) Decoded(add int) *action.Add {
 	}
 	return l.decoded[add]
 }
+
+// Files implements [storedadds.Source].
+func (l *lateLines) Files() []storedadds.File { return l.files }

@@ -23,7 +23,7 @@ func (s *Scan) namesAll() bool {
 	return s.Seen != nil && s.Left != nil || s.Prune == nil && s.names()
 }
 
-// decodesAdds reports whether the last step makes an action of each add.
+// decodesAdds reports whether the last step decodes more of each add than its identity.
 func (s *Scan) decodesAdds() bool { return s.fields != storedadds.NoFields }
 
 // names reports whether the scan reads any paths.
@@ -36,7 +36,7 @@ func (s *Scan) dropsExcluded() bool { return (s.Seen != nil || s.decodesAdds()) 
 // unnamedAdds returns the adds whose paths are read.
 func (p *piece) unnamedAdds(s *selection) []int {
 	switch {
-	case s.paths != nil || s.adds != nil || !p.scan.names():
+	case s.paths != nil || s.adds != nil || s.files != nil || !p.scan.names():
 		return nil
 	case p.scan.namesAll():
 		return firstNumbers(s.batch.Len())
@@ -44,17 +44,71 @@ func (p *piece) unnamedAdds(s *selection) []int {
 	return listBits(s.kept)
 }
 
-// name reads the paths of some adds, and drops those that Seen reports.
-func (p *piece) name(s *selection, adds []int, r *seeker) error {
-	if len(adds) == 0 {
-		return nil
+// name reads what the caller needs of some adds, and drops the adds that Seen reports.
+func (p *piece) name(s *selection, adds []int, r *seeker) (err error) {
+	switch {
+	case len(adds) == 0:
+	case p.scan.fields == storedadds.AllFields:
+		s.adds, err = p.readAdds(s, adds, r)
+	case p.scan.fields == storedadds.ReaderFields:
+		s.files, err = p.readFiles(s, adds, r)
+	default:
+		s.paths, err = p.readPaths(s, adds, r)
 	}
+	return err
+}
+
+// readAdds is name for whole adds. Each is allocated by itself, so that it doesn't keep the statistics of others alive.
+func (p *piece) readAdds(s *selection, adds []int, r *seeker) ([]*action.Add, error) {
+	whole := make([]*action.Add, 0, len(adds))
+	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
+		add, err := r.addAt(row)
+		whole = append(whole, add)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return whole, nil
+}
+
+// readFiles is name for a listing.
+func (p *piece) readFiles(s *selection, adds []int, r *seeker) ([]storedadds.File, error) {
+	files := make([]storedadds.File, 0, len(adds))
+	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
+		files = files[:len(files)+1]
+		return r.fileAt(row, &files[len(files)-1])
+	})
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// readPaths is name for paths alone.
+func (p *piece) readPaths(s *selection, adds []int, r *seeker) (arrow.Array, error) {
 	paths := array.NewBinaryBuilder(p.scan.memory, p.group.pathType())
 	defer paths.Release()
-	live := make([]int, 0, len(adds))
-	var whole []*action.Add
+	err := p.keepLive(s, adds, r, func(_ int64, path []byte) error {
+		if paths.Len() == 0 {
+			paths.Reserve(len(adds))
+			paths.ReserveData(p.group.roomForPaths(len(adds), path))
+		}
+		paths.Append(path)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return paths.NewArray(), nil
+}
+
+// keepLive drops the adds that Seen reports, and visits the others. It overwrites the list of adds. After an
+// error, the selection is unchanged.
+func (p *piece) keepLive(s *selection, adds []int, r *seeker, visit func(row int64, path []byte) error) error {
+	live := adds[:0]
 	pathBytes := 0
-	for i, row := range s.at.rows(nil, adds) {
+	for i, row := range r.nextRows(len(adds)) {
 		path, err := r.pathAt(row)
 		if err != nil {
 			return err
@@ -68,33 +122,20 @@ func (p *piece) name(s *selection, adds []int, r *seeker) error {
 				continue
 			}
 		}
-		if pathBytes += len(path); pathBytes > maxBatchText {
+		pathBytes += len(path)
+		if pathBytes > maxBatchText {
 			return r.path.fail(corrupt("paths of more than %d bytes in one batch", maxBatchText))
 		}
 		live = append(live, adds[i])
-		if p.scan.decodesAdds() {
-			add, err := r.addAt(row)
-			if err != nil {
-				return err
-			}
-			whole = append(whole, add)
-			continue
+		if err := visit(row, path); err != nil {
+			return err
 		}
-		if paths.Len() == 0 {
-			paths.Reserve(len(adds))
-			paths.ReserveData(p.group.roomForPaths(len(adds), path))
-		}
-		paths.Append(path)
 	}
 	// With Seen or whole adds, all adds of the batch were read: settle has dropped any others.
 	if p.scan.Seen != nil {
 		p.countDead(s, live)
 		s.keepOnly(live)
 		s.kept = bitset.Range(0, len(live))
-	}
-	s.adds = whole
-	if !p.scan.decodesAdds() {
-		s.paths = paths.NewArray()
 	}
 	return nil
 }
@@ -157,7 +198,7 @@ func (p *piece) batchOf(s *selection, pathPages *ahead.Partial) *colstats.Batch 
 		files.Path = s.paths
 	}
 	if p.scan.Stats.Lines {
-		files.LateLines = &lateLines{rowGroup: p.group.id(), at: s.at, decoded: s.adds}
+		files.LateLines = &lateLines{rowGroup: p.group.id(), at: s.at, decoded: s.adds, files: s.files}
 	}
 	return batchOps.WithFiles(s.batch, &files)
 }

@@ -294,12 +294,12 @@ func (g *groupPlan) locate() error {
 				_ = g.id().readHeaders(g.file.File, c, math.MaxInt64, g.rows) // the reader of that page gets the error
 			}
 		}
-		g.pageBytes += c.PageBytes()
 		total += c.Bytes
 		if g.largest == nil || c.Bytes > g.largest.Bytes {
 			g.largest = c
 		}
 	}
+	g.pageBytes = pageBytesOf(g.chunksOf(g.reads()))
 	g.rowBytes = total/g.rows + 1
 	return nil
 }
@@ -308,6 +308,9 @@ func (g *groupPlan) locate() error {
 func (g *groupPlan) located(file *parquetFile, to int64) (_ *groupPlan, err error) {
 	defer recovered(file.name, &err)
 	nodes := g.columnReads()
+	if !slices.ContainsFunc(nodes, func(n *leaf.Node) bool { return hasUnknownPages(g.chunk(n)) }) {
+		return g, nil
+	}
 	chunks, err := g.id().locate(file.File, g.chunksOf(nodes), to)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // A selection is what is left of some consecutive rows of a row group. Each step of a scan adds facts to it, or narrows
@@ -23,7 +24,8 @@ type selection struct {
 
 	// The last step sets one of these for the kept adds.
 	paths arrow.Array
-	adds  []*action.Add // only if they were announced; an add is nil if it must be read from a line
+	adds  []*action.Add     // only if they were announced; an add is nil if it must be read from a line
+	files []storedadds.File // only if they were announced
 }
 
 func (s *selection) release() {

@@ -52,9 +52,10 @@ func (p *piece) parseTexts(s *selection, adds []int, r *seeker) error {
 	if s.odd == nil {
 		return nil
 	}
-	texts := &statsTexts{rows: s.at.rows(nil, adds)}
+	texts := &statsTexts{}
 	if len(adds) > 0 {
 		texts.leaf = r.action.cursors[0]
+		texts.rows = r.nextRows(len(adds))
 	}
 	parsed, err := p.scan.textFacts(len(adds), texts)
 	if err != nil {

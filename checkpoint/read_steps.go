@@ -24,7 +24,7 @@ type rowStep struct {
 	wanted func(*piece, *selection) []int
 	// wantsAll reports whether the step reads all adds of a row group, whatever the steps before it find.
 	wantsAll func(*groupPlan) bool
-	// read is called for each selection in turn, even if no add is wanted.
+	// read is called for each selection in turn, even if no add is wanted. It takes the list of adds over.
 	read func(p *piece, s *selection, adds []int, r *seeker) error
 }
 
@@ -143,9 +143,13 @@ func mayBeWrongIndex(err error) bool {
 func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode fetchMode) (err error) {
 	defer recovered(p.group.file.name, &err)
 	wanted := make([][]int, len(p.selections))
-	var rows []int64
+	total := 0
 	for i, s := range p.selections {
 		wanted[i] = step.wanted(p, s)
+		total += len(wanted[i])
+	}
+	rows := make([]int64, 0, total)
+	for i, s := range p.selections {
 		rows = s.at.rows(rows, wanted[i])
 	}
 	var r *seeker

@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -50,8 +51,8 @@ func ListFiles(
 			yield(ListedFile{}, err)
 			return
 		}
-		err = fileindex.List(ctx, s, program, func(m fileindex.Match) error {
-			if !yield(listedFileOf(m), nil) {
+		err = fileindex.List(ctx, s, program, func(file *storedadds.File, verdict vectorized.Verdict) error {
+			if !yield(listedFileOf(file, verdict), nil) {
 				return errListStopped
 			}
 			return nil
@@ -80,18 +81,14 @@ func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *v
 	return p.stats.Program, nil
 }
 
-func listedFileOf(m fileindex.Match) ListedFile {
-	verdict := vectorized.Some
-	if m.All {
-		verdict = vectorized.All
-	}
+func listedFileOf(file *storedadds.File, verdict vectorized.Verdict) ListedFile {
 	return ListedFile{
-		Path:                    m.Add.Path,
-		Size:                    m.Add.Size,
-		PartitionValues:         m.Add.PartitionValues,
-		DeletionVector:          m.Add.DeletionVector,
-		BaseRowID:               m.Add.BaseRowID,
-		DefaultRowCommitVersion: m.Add.DefaultRowCommitVersion,
+		Path:                    file.Path,
+		Size:                    file.Size,
+		PartitionValues:         file.PartitionValues,
+		DeletionVector:          file.DeletionVector,
+		BaseRowID:               file.BaseRowID,
+		DefaultRowCommitVersion: file.DefaultRowCommitVersion,
 		Verdict:                 verdict,
 	}
 }

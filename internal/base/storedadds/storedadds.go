@@ -14,8 +14,32 @@ type Source interface {
 	Bytes() int64
 	// Select returns the places of the adds in some rows of the batch. The rows ascend.
 	Select(rows []int) Selection
-	// Decoded returns the add in a row if the scan has decoded it, and otherwise nil: see [Announce].
+	// Decoded returns the add in a row if the scan has decoded [AllFields], and otherwise nil: see [Announce].
 	Decoded(row int) *action.Add
+	// Files returns a file for each row if the scan has decoded the [ReaderFields], and otherwise nil.
+	Files() []File
+}
+
+// A File has the [ReaderFields] of an add, in a third of its memory. Files may share their partition values.
+type File struct {
+	Path                    string
+	Size                    int64
+	PartitionValues         map[string]*string
+	DeletionVector          *action.DeletionVector
+	BaseRowID               *int64
+	DefaultRowCommitVersion *int64
+}
+
+// FileOf returns the [ReaderFields] of an add.
+func FileOf(add *action.Add) File {
+	return File{
+		Path:                    add.Path,
+		Size:                    add.Size,
+		PartitionValues:         add.PartitionValues,
+		DeletionVector:          add.DeletionVector,
+		BaseRowID:               add.BaseRowID,
+		DefaultRowCommitVersion: add.DefaultRowCommitVersion,
+	}
 }
 
 // A Selection has the places of some adds.

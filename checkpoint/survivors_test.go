@@ -1,0 +1,170 @@
+package checkpoint_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/parquet"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// variedTable returns a checkpoint of lateTable with ids below 1000. Each optional field is missing in some adds.
+func variedTable(t *testing.T, rng *rand.Rand, rows int, size arrow.DataType) logstore.Store {
+	t.Helper()
+	actions := make([]map[string]any, rows)
+	for i := range actions {
+		if rng.IntN(6) == 0 {
+			actions[i] = map[string]any{"remove": map[string]any{"path": "gone"}}
+		} else {
+			actions[i] = map[string]any{"add": variedAdd(rng)}
+		}
+	}
+	lines, err := json.Marshal(actions)
+	if err != nil {
+		t.Fatal(err)
+	}
+	long, text := arrow.PrimitiveTypes.Int64, arrow.BinaryTypes.String
+	add := group(
+		"path", text, "partitionValues", arrow.MapOf(text, text), "size", size,
+		"dataChange", arrow.FixedWidthTypes.Boolean, "stats", text, "tags", arrow.MapOf(text, text),
+		"deletionVector", group("storageType", text, "pathOrInlineDv", text, "cardinality", long),
+		"baseRowId", long, "defaultRowCommitVersion", long, "unknown", arrow.ListOf(long),
+	)
+	return storeWith(t, parquetFile(t, group("add", add, "remove", group("path", text)), string(lines)))
+}
+
+func variedAdd(rng *rand.Rand) map[string]any {
+	const stats = `{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`
+	add := map[string]any{
+		"path":  fmt.Sprintf("%x%s", rng.Uint64(), strings.Repeat("é", rng.IntN(50))),
+		"stats": fmt.Sprintf(stats, rng.IntN(1000)),
+	}
+	often := func(name string, value any) {
+		if rng.IntN(10) > 0 {
+			add[name] = value
+		}
+	}
+	often("partitionValues", variedMap(rng, rng.IntN(3)))
+	often("size", rng.Int32())
+	often("dataChange", rng.IntN(2) == 0)
+	often("baseRowId", rng.Int32())
+	often("defaultRowCommitVersion", rng.IntN(5))
+	often("unknown", rng.Perm(rng.IntN(3)))
+	if rng.IntN(20) == 0 {
+		add["tags"] = variedMap(rng, rng.IntN(80)) // some span several runs and pages
+	}
+	if rng.IntN(10) == 0 {
+		id := fmt.Sprintf("%020x", rng.Uint64())
+		add["deletionVector"] = map[string]any{"storageType": "u", "pathOrInlineDv": id, "cardinality": rng.Int32()}
+	}
+	return add
+}
+
+func variedMap(rng *rand.Rand, keys int) []map[string]any {
+	values := []any{nil, "", "a", "b"}
+	entries := make([]map[string]any, keys)
+	for i := range entries {
+		entries[i] = map[string]any{"key": fmt.Sprint("k", i), "value": values[rng.IntN(len(values))]}
+	}
+	return entries
+}
+
+// listedFiles selects files as a listing does.
+func listedFiles(
+	t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program, seen checkpoint.Seen,
+) (files []storedadds.File) {
+	t.Helper()
+	s := checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Seen: seen, Stats: colstats.Options{Lines: true}}
+	for b, err := range c.Batches(storedadds.Announce(t.Context(), storedadds.ReaderFields), s) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, batchOps.Lines(b).(storedadds.Source).Files()...)
+	}
+	return files
+}
+
+func TestSurvivorsHaveTheFieldsOfTheirLines(t *testing.T) {
+	for seed := range allcases.Share[uint64](4, 24) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 3))
+			size := arrow.PrimitiveTypes.Int64
+			if seed%4 == 3 { // the parser of actions then reads the adds
+				size = arrow.PrimitiveTypes.Int32
+			}
+			encodings := []parquet.Encoding{parquet.Encodings.Plain, parquet.Encodings.DeltaByteArray}
+			store := byArrow(t, variedTable(t, rng, 2000, size), 1000+rng.Int64N(2000),
+				parquet.WithPageIndexEnabled(seed%2 == 0),
+				parquet.WithDictionaryDefault(seed%3 > 0),
+				parquet.WithDictionaryPageSizeLimit(256<<rng.IntN(10)),
+				parquet.WithEncodingFor("add.path", encodings[rng.IntN(len(encodings))]),
+				parquet.WithDataPageSize(64<<rng.IntN(10)),
+				parquet.WithBatchSize(1+rng.Int64N(50)))
+			if rng.IntN(2) == 0 {
+				defer checkpoint.ReadInSmallPieces(4 << 10)()
+			}
+			c := opened(t, store)
+			for _, sql := range []string{"id < 30", "id < 300", "id >= 0"} {
+				checkFields(t, c, sql, nil)
+				checkFields(t, c, sql, everyThird)
+			}
+		})
+	}
+}
+
+func checkFields(t *testing.T, c *checkpoint.Checkpoint, sql string, seen checkpoint.Seen) {
+	t.Helper()
+	p := compile(t, lateTable(t), sql)
+	adds, _ := byLines(t, c, p, seen)
+	if got := survivingAdds(t, c, p, checkpoint.Scan{Seen: seen, Prune: p.Prune()}); !reflect.DeepEqual(got, adds) {
+		t.Errorf("%s: %d whole adds differ from the %d lines", sql, len(got), len(adds))
+	}
+	var files []storedadds.File
+	for _, add := range adds {
+		files = append(files, storedadds.FileOf(add))
+	}
+	if got := listedFiles(t, c, p, seen); !reflect.DeepEqual(got, files) {
+		t.Errorf("%s: %d files differ from the %d lines", sql, len(got), len(files))
+	}
+}
+
+func TestListedFilesShareSmallAllocations(t *testing.T) {
+	const rows = 8000
+	store := variedTable(t, rand.New(rand.NewPCG(1, 2)), rows, arrow.PrimitiveTypes.Int64)
+	c := opened(t, byArrow(t, store, rows))
+	p := compile(t, lateTable(t), "true")
+	var files []storedadds.File
+	allocations := testing.AllocsPerRun(1, func() { files = listedFiles(t, c, p, nil) })
+	if allocations > float64(len(files))/2 {
+		t.Errorf("%.0f allocations for %d files", allocations, len(files))
+	}
+
+	kept := files[len(files)/2]
+	files = nil
+	with := reachableBytes()
+	runtime.KeepAlive(kept)
+	if pinned := with - reachableBytes(); pinned > 64<<10 {
+		t.Errorf("one file keeps %d bytes alive", pinned)
+	}
+}
+
+func reachableBytes() int64 {
+	for range 4 { // pools take several collections to empty
+		runtime.GC()
+	}
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
