@@ -77,8 +77,6 @@ type parquetFile struct {
 	far  *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
 
 	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
-
-	streams *streams // if set, column chunks are read as streams
 }
 
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
@@ -364,7 +362,7 @@ func (c *Checkpoint) lines(
 		if c.text != nil && !c.text.lines(ctx, kinds, seen, yield) {
 			return
 		}
-		err := eachGroup(ctx, files, c.actionGroups(files, kinds),
+		err := c.eachGroup(ctx, files, c.actionGroups(files, kinds),
 			func(ctx context.Context, g *actionGroup) (bool, error) {
 				return c.groupLines(ctx, g, seen, yield)
 			})
@@ -375,7 +373,7 @@ func (c *Checkpoint) lines(
 }
 
 // eachGroup calls visit for row groups of the given files, until visit returns false. It reads distant files ahead.
-func eachGroup(
+func (c *Checkpoint) eachGroup(
 	caller context.Context, files []*parquetFile, groups iter.Seq2[*actionGroup, error],
 	visit func(context.Context, *actionGroup) (more bool, err error),
 ) error {
@@ -383,13 +381,14 @@ func eachGroup(
 	defer stop()
 	if isFar(files) {
 		all := groups
-		w := ahead.NewWindow(ctx, aheadBytes)
+		size := c.scanBytes()
+		w := ahead.NewWindow(ctx, size)
 		defer w.Close()
 		groups = inAdvance(func(ctx context.Context) iter.Seq2[*actionGroup, error] {
 			return func(yield func(*actionGroup, error) bool) {
 				for g, err := range all {
 					if err == nil {
-						g.planned, err = g.file.fetch(ctx, w, g.ranges)
+						err = g.fetch(ctx, w, size)
 					}
 					if !yield(g, err) || err != nil {
 						return
@@ -420,6 +419,7 @@ type actionGroup struct {
 	group   int
 	readers []*rowReader // one for each kind of action
 	ranges  []ahead.Range
+	streams streams
 	planned
 }
 
@@ -461,38 +461,32 @@ func (c *Checkpoint) groupLines(
 func (c *Checkpoint) groupRows(
 	ctx context.Context, g *actionGroup, read func(*rowReader) (more bool, err error),
 ) (more bool, err error) {
-	defer g.held.Release()
-	p, readers := g.file.with(g.planned), g.readers
-	defer func() {
-		for _, r := range readers {
-			r.close()
-		}
-	}()
-	for _, r := range readers {
-		r.open(p, c.o)
-	}
-	for row, polled := int64(0), int64(0); row < p.GroupRows(g.group); row++ {
+	defer g.close()
+	g.open(c.o)
+	rows := g.file.GroupRows(g.group)
+	for row, polled := int64(0), int64(0); row < rows; row++ {
 		if row >= polled {
 			if ctx.Err() != nil {
 				return false, fmt.Errorf("checkpoint: %w", ctx.Err())
 			}
+			g.advanceStreams()
 			polled = row + 1<<12
 		}
 		// Other kinds of actions come in long runs, so skip a whole run at once.
-		none := p.GroupRows(g.group) - row
-		for _, r := range readers {
+		none := rows - row
+		for _, r := range g.readers {
 			if none, err = r.action.lead.nulls(none); err != nil {
 				return false, err
 			}
 		}
 		if none > 0 {
-			for _, r := range readers {
+			for _, r := range g.readers {
 				r.pass(none)
 			}
 			row += none - 1
 			continue
 		}
-		for _, r := range readers {
+		for _, r := range g.readers {
 			if more, err := read(r); err != nil || !more {
 				return false, err
 			}

@@ -53,9 +53,6 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 			const little, streamed = 10 << 10, 1 << 10
 			for _, held := range []int64{1 << 30, little, streamed} {
 				defer checkpoint.ReadInSmallPieces(held)()
-				if held == streamed {
-					defer checkpoint.ReadAsStreams()()
-				}
 				distant := storetest.Faulty(store, func(storetest.Call) storetest.Fault { return nil })
 				for _, store := range []logstore.Store{store, distant} {
 					c, err := checkpoint.Open(t.Context(), store, topLevels(t, store),

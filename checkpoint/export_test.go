@@ -1,10 +1,6 @@
 package checkpoint
 
-import (
-	"math"
-
-	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
-)
+import "github.com/deltaskip/deltaskip/internal/parquet/encoder"
 
 // SmallPages makes Write begin a new page every few rows, or restores the default.
 func SmallPages(small bool) {
@@ -16,21 +12,13 @@ func SmallPages(small bool) {
 	}
 }
 
-// ReadInSmallPieces makes readers treat small files like large ones until restore is called. Readers of all actions
-// stream row groups of more than held bytes.
+// ReadInSmallPieces makes readers treat small files like large ones until restore is called.
 func ReadInSmallPieces(held int64) (restore func()) {
-	whole, piece, most, window := wholeChunk, pieceBytes, heldBytes, aheadBytes
-	wholeChunk, pieceBytes, heldBytes, aheadBytes = 0, 1<<10, held, 2*held
+	whole, piece, most := wholeChunk, pieceBytes, heldBytes
+	wholeChunk, pieceBytes, heldBytes = 0, 1<<10, held
 	return func() {
-		wholeChunk, pieceBytes, heldBytes, aheadBytes = whole, piece, most, window
+		wholeChunk, pieceBytes, heldBytes = whole, piece, most
 	}
-}
-
-// ReadAsStreams makes readers of all actions stream each remote row group, however small, until restore is called.
-func ReadAsStreams() (restore func()) {
-	most := heldBytes
-	heldBytes = math.MinInt64
-	return func() { heldBytes = most }
 }
 
 // SetAheadBytes changes Options.AheadBytes.

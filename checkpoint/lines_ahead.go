@@ -2,68 +2,113 @@ package checkpoint
 
 import (
 	"context"
-	"io"
-
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// A reader of all actions passes whole row groups in one goroutine. So it needs no pages, only each chunk in order.
-
-// streamBytes is the total lead of all streams of one task.
-const streamBytes = 8 << 20
+// A reader of all actions passes whole row groups in one goroutine. So it needs no page index, only each chunk in
+// order. It fetches many row groups at once. If one exceeds the window, its long chunks are read as streams instead.
 
 // planned is what was read ahead of a distant file for one task. The zero planned is for near files.
 type planned struct {
-	held    *ahead.Buffer
-	streams *streams // set instead of held if the ranges are too large to be held
+	held *ahead.Buffer
 }
 
-// streams read the ranges of one task, with a stream for each column chunk.
+// streams are the long chunks of a row group that exceeds the window.
 type streams struct {
 	window *ahead.Window
-	bytes  int64 // of all chunks
+	leads  map[*cursor]int64 // bytes to request ahead of each cursor
 }
 
-// open returns the stream of a chunk. Its share of the total lead is its share of the bytes.
-func (s *streams) open(file io.ReaderAt, c leaf.Chunk) *ahead.Stream {
-	share := min(float64(c.Bytes)/float64(s.bytes), 1)
-	return s.window.Stream(file, ahead.Range{Offset: c.Offset, Bytes: c.Bytes}, int64(share*streamBytes))
+// fetch starts reading a row group of a remote file through a window of the given size. The reader releases g.held.
+func (g *actionGroup) fetch(ctx context.Context, w *ahead.Window, size int64) (err error) {
+	if g.file.far == nil {
+		return nil
+	}
+	ranges := g.ranges
+	if ahead.Total(ranges) > size {
+		ranges = g.planStreams(w, size)
+	}
+	if len(ranges) > 0 {
+		g.held, err = w.Fetch(ctx, g.file.far, ranges)
+	}
+	return err
 }
 
-// fetch starts reading ranges of a distant file. It does nothing for near files. Unlike [ahead.Window.Columns],
-// it shares the window with other tasks: the task releases what is held, and streams begin only when it runs.
-func (p *parquetFile) fetch(ctx context.Context, w *ahead.Window, ranges []ahead.Range) (got planned, err error) {
-	if p.far == nil {
-		return got, nil
+// planStreams divides the size of the window among the columns, by their bytes. It returns the chunks that are too
+// short for a stream, so that neighbors share their requests.
+func (g *actionGroup) planStreams(w *ahead.Window, size int64) (short []ahead.Range) {
+	const heldLeads = 2 // a stream holds up to so many times its lead
+	g.streams = streams{window: w, leads: map[*cursor]int64{}}
+	share := float64(size) / heldLeads / float64(ahead.Total(g.ranges))
+	for _, r := range g.readers {
+		for _, c := range r.neededCursors() {
+			// With a lead of less than a page, each page of each column would take a round trip of its own.
+			page := min(c.chunk.StoredPageBytes(), mostPageBytes)
+			lead := max(int64(share*float64(c.chunk.Bytes)), page)
+			if c.chunk.Bytes <= max(heldLeads*lead, wholeChunk) {
+				short = append(short, c.chunkRange())
+				continue
+			}
+			g.streams.leads[c] = lead
+		}
 	}
-	if bytes := ahead.Total(ranges); bytes > heldBytes {
-		got.streams = &streams{window: w, bytes: bytes}
-		return got, nil
+	return short
+}
+
+// open opens the columns of all readers. All streams start here, so their first requests share a round trip.
+func (g *actionGroup) open(o Options) {
+	held := g.file.with(g.planned)
+	for _, r := range g.readers {
+		for _, c := range r.cursors() {
+			file := held
+			if lead, isLong := g.streams.leads[c]; isLong {
+				file = g.file.streamed(g.streams.window.Stream(g.file.far, c.chunkRange(), lead))
+			}
+			c.open(file, c.chunk, o)
+		}
 	}
-	got.held, err = w.Fetch(ctx, p.far, ranges)
-	return got, err
+}
+
+// close closes the columns, and frees what was read ahead.
+func (g *actionGroup) close() {
+	for _, r := range g.readers {
+		r.close()
+	}
+	g.held.Release()
+}
+
+// advanceStreams moves stats_parsed to the current row. Otherwise it moves only for an add without a text, and its
+// streams would then pass all skipped rows one after another.
+func (g *actionGroup) advanceStreams() {
+	if len(g.streams.leads) == 0 {
+		return
+	}
+	for _, r := range g.readers {
+		if r.needsStruct() {
+			r.stats.err = r.stats.catchUp()
+		}
+	}
+}
+
+func (c *cursor) chunkRange() ahead.Range {
+	return ahead.Range{Offset: c.chunk.Offset, Bytes: c.chunk.Bytes}
 }
 
 // with returns the file, but uses what was read ahead.
 func (p *parquetFile) with(got planned) *parquetFile {
-	if got.held == nil && got.streams == nil {
+	if got.held == nil {
 		return p
 	}
 	with := *p
-	with.streams = got.streams
-	if got.held != nil {
-		with.File = p.File.Through(got.held)
-	}
+	with.File = p.Through(got.held)
 	return &with
 }
 
-// Column is like [leaf.File.Column], but uses what was read ahead.
-func (p *parquetFile) Column(c leaf.Chunk, mem memory.Allocator) *leaf.Column {
-	if p.streams == nil {
-		return p.File.Column(c, mem)
-	}
-	return p.File.Through(p.streams.open(p.far, c)).Column(c, mem)
+// streamed returns the file for the one column that a stream reads.
+func (p *parquetFile) streamed(s *ahead.Stream) *parquetFile {
+	streamed := *p
+	streamed.File = p.Through(s)
+	streamed.Near = true // a column that read ahead by itself would overtake its stream
+	return &streamed
 }

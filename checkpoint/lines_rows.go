@@ -43,10 +43,14 @@ type columnGroup struct {
 	lead    *cursor // one of cursors that is advanced separately, or nil
 	behind  int64   // rows not skipped yet, in which each column has a single entry
 	flat    bool    // all columns are known to have one entry per row
+	err     error   // of advancing early; it matters only once a value is needed
 }
 
 // catchUp advances the columns to the current row.
 func (l *columnGroup) catchUp() error {
+	if l.err != nil {
+		return l.err
+	}
 	if l.flat && l.behind == 0 {
 		return nil
 	}
@@ -72,25 +76,6 @@ func (l *columnGroup) close() {
 			c.close()
 		}
 	}
-}
-
-// open opens the column chunks of the group.
-func (l *columnGroup) open(p *parquetFile, o Options) {
-	if l != nil {
-		for _, c := range l.cursors {
-			c.open(p, c.chunk, o)
-		}
-	}
-}
-
-// ranges appends the ranges of the file that the group reads.
-func (l *columnGroup) ranges(dst []ahead.Range) []ahead.Range {
-	if l != nil {
-		for _, c := range l.cursors {
-			dst = c.chunk.Ranges(dst, 0, 1)
-		}
-	}
-	return dst
 }
 
 // cursor returns the group's cursor for a leaf, or nil.
@@ -199,13 +184,30 @@ func (r *rowReader) cursors() []*cursor {
 	return slices.Concat(r.action.cursors, r.stats.cursors)
 }
 
-func (r *rowReader) open(p *parquetFile, o Options) {
-	r.action.open(p, o)
-	r.stats.open(p, o)
+// needsStruct reports whether the footer allows an add without a text, whose statistics come from stats_parsed. This
+// only decides what is read ahead, so a wrong footer changes no action.
+func (r *rowReader) needsStruct() bool {
+	if r.stats == nil {
+		return false
+	}
+	text := r.action.cursor(r.action.root.node.Child("stats"))
+	return text == nil || text.chunk.Nulls < 0 || text.chunk.Nulls != r.path.chunk.Nulls
 }
 
+// neededCursors returns the cursors that a pass over all rows is expected to use.
+func (r *rowReader) neededCursors() []*cursor {
+	if r.needsStruct() {
+		return r.cursors()
+	}
+	return r.action.cursors
+}
+
+// ranges appends the ranges of the file to read ahead.
 func (r *rowReader) ranges(dst []ahead.Range) []ahead.Range {
-	return r.stats.ranges(r.action.ranges(dst))
+	for _, c := range r.neededCursors() {
+		dst = append(dst, c.chunkRange())
+	}
+	return dst
 }
 
 func (r *rowReader) close() {

@@ -24,7 +24,7 @@ func (c *Checkpoint) countAdds(ctx context.Context) (files, bytes int64, err err
 		files++
 		bytes += max(a.Size, 0)
 	}
-	err = eachGroup(ctx, c.files, c.sizeGroups, func(ctx context.Context, g *actionGroup) (bool, error) {
+	err = c.eachGroup(ctx, c.files, c.sizeGroups, func(ctx context.Context, g *actionGroup) (bool, error) {
 		return c.groupLines(ctx, g, nil, func([]byte, error) bool { return true })
 	})
 	if err != nil {

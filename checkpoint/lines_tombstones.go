@@ -47,7 +47,7 @@ func (c *Checkpoint) removesIn(ctx context.Context, files []*parquetFile, seen S
 				return err == nil && (remove == nil || yield(remove, nil)), err
 			})
 		}
-		if err := eachGroup(ctx, files, c.actionGroups(files, kinds), visit); err != nil {
+		if err := c.eachGroup(ctx, files, c.actionGroups(files, kinds), visit); err != nil {
 			yield(nil, err)
 		}
 	}

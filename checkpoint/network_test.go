@@ -36,6 +36,8 @@ func iterationError[T any](seq iter.Seq2[T, error]) error {
 // TestNetworkFailureIsNotCorruption matters because callers skip a corrupt checkpoint, but retry after a network
 // failure.
 func TestNetworkFailureIsNotCorruption(t *testing.T) {
+	checkpoint.SmallPages(true) // only chunks of several pages are streamed
+	defer checkpoint.SmallPages(false)
 	adds := testAdds(rand.New(rand.NewPCG(1, 2)), 3000)
 	_, table, mem := written(t, arrowtest.Allocator(t), adds, checkpoint.WriteOptions{RowGroupRows: 1000})
 	names, layout := topLevels(t, mem), compile(t, table, "id > 0").Layout()
@@ -62,13 +64,11 @@ func TestNetworkFailureIsNotCorruption(t *testing.T) {
 		check("the footer", err)
 		for how, held := range map[string]int64{"planned": 1 << 30, "streamed": 1 << 10} {
 			defer checkpoint.ReadInSmallPieces(held)()
-			if how == "streamed" {
-				defer checkpoint.ReadAsStreams()()
-			}
 			c, err := open(1 << 30)
 			if err != nil {
 				t.Fatal(err)
 			}
+			c.SetAheadBytes(held)
 			readsLeft.Store(0)
 			check(how+" adds", iterationError(c.Adds(t.Context(), nil)))
 			check(how+" statistics", iterationError(c.Batches(t.Context(), checkpoint.Scan{Layout: layout})))

@@ -20,8 +20,7 @@ var (
 	wholeChunk int64 = 256 << 10 // column chunks of up to this size are read whole
 	// pieceBytes counts the leaves that every batch reads, compressed. A piece is larger if its first rows are.
 	pieceBytes int64 = 7 << 19
-	aheadBytes int64 = 18 << 20 // of distant files, read ahead of a reader of whole actions
-	heldBytes  int64 = 9 << 20  // of one task; a reader of all actions reads larger row groups as streams
+	heldBytes  int64 = 9 << 20 // of one task
 )
 
 // scanBytes returns Options.AheadBytes, or its default.

@@ -215,7 +215,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	}
 	w := &writer{store: store, s: &state, o: o, last: LastCheckpoint{Version: s.Version}}
 	w.removeGroupRows = removeGroupRows
-	w.reuse.loader = newLoader()
+	w.reuse.loader = newLoader(s.Previous)
 	w.columns = newColumns(w.s, o)
 	var err error
 	if w.format, err = w.columns.format(w.s, o); err != nil {

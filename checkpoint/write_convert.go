@@ -72,7 +72,7 @@ func (c *Checkpoint) splitAdds(ctx context.Context, files []*parquetFile, seen S
 				return yield(splitAction{line: line, stats: r.statsText}, err)
 			})
 		}
-		if err := eachGroup(ctx, files, c.actionGroups(files, kinds), visit); err != nil {
+		if err := c.eachGroup(ctx, files, c.actionGroups(files, kinds), visit); err != nil {
 			yield(splitAction{}, err)
 		}
 	}

@@ -14,15 +14,16 @@ import (
 // A loader reads row groups of the previous checkpoint, and limits their memory. A row group with statistics of 16
 // columns has 12 MB. So the buffers are reused: as garbage, they would more than double the heap.
 type loader struct {
-	room  *semaphore.Weighted // limits the row groups in memory to maxLoaded
-	spare chan []byte
+	previous *Checkpoint         // may be nil
+	room     *semaphore.Weighted // limits the row groups in memory to maxLoaded
+	spare    chan []byte
 }
 
 // maxLoaded is the weight of the row groups that are in memory at once.
 const maxLoaded = 4
 
-func newLoader() *loader {
-	return &loader{room: semaphore.NewWeighted(maxLoaded), spare: make(chan []byte, maxLoaded)}
+func newLoader(previous *Checkpoint) *loader {
+	return &loader{previous: previous, room: semaphore.NewWeighted(maxLoaded), spare: make(chan []byte, maxLoaded)}
 }
 
 // weight returns the share of maxLoaded that a row group takes. More row groups are loaded ahead from a distant store,
@@ -51,9 +52,12 @@ func (l *loader) collect(ctx context.Context, all []*reusedGroup, kind rowKind, 
 			readAhead = append(readAhead, g.file)
 		}
 	}
+	if len(groups) == 0 {
+		return true
+	}
 	more := true
 	rest := groups
-	err := eachGroup(ctx, readAhead, wholeGroups(groups), func(ctx context.Context, read *actionGroup) (bool, error) {
+	visit := func(ctx context.Context, read *actionGroup) (bool, error) {
 		defer read.held.Release()
 		g := rest[0]
 		rest = rest[1:]
@@ -64,7 +68,8 @@ func (l *loader) collect(ctx context.Context, all []*reusedGroup, kind rowKind, 
 		}
 		more = err == nil && yield(b, nil)
 		return more, err
-	})
+	}
+	err := l.previous.eachGroup(ctx, readAhead, wholeGroups(groups), visit)
 	if err != nil {
 		yield(nil, err)
 	}

@@ -91,12 +91,12 @@ func (w *writer) planFiles(ctx context.Context, files []*parquetFile, stored map
 	}
 	loadIndexes(ctx, own)
 	groups := map[*parquetFile][]*reusedGroup{}
-	err := eachGroup(ctx, own, w.keyGroups(own), func(ctx context.Context, g *actionGroup) (bool, error) {
+	plan := func(ctx context.Context, g *actionGroup) (bool, error) {
 		reused, err := w.planGroup(ctx, g)
 		groups[g.file] = append(groups[g.file], reused)
 		return true, err
-	})
-	if err != nil {
+	}
+	if err := w.s.Previous.eachGroup(ctx, own, w.keyGroups(own), plan); err != nil {
 		return err
 	}
 	for _, p := range own {
@@ -197,7 +197,6 @@ func (w *writer) planGroup(ctx context.Context, g *actionGroup) (*reusedGroup, e
 	if !reused.isLate() && !w.verifies(g.file) {
 		return reused, w.findObsolete(b, g)
 	}
-	g.held.Release() // it is empty
 	if reused.isLate() {
 		return reused, nil
 	}
@@ -231,10 +230,9 @@ func (w *writer) loadReused(ctx context.Context, b *block) (err error) {
 // It also fills b.keys.
 func (w *writer) findObsolete(b *block, keys *actionGroup) error {
 	reused := b.reused
-	defer keys.held.Release()
+	defer keys.close()
+	keys.open(w.s.Previous.o)
 	r := keys.readers[0]
-	r.open(keys.file.with(keys.planned), w.s.Previous.o)
-	defer r.close()
 	rows := int(keys.file.GroupRows(keys.group))
 	for row := range rows {
 		obsolete, err := w.isObsolete(r)

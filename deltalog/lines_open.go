@@ -49,7 +49,6 @@ func (o *openCommit) readAhead(ctx context.Context) {
 	}
 	o.window = ahead.NewWindow(ctx, 0)
 	stream := o.window.Stream(o.file, ahead.Range{Bytes: o.file.Size()}, leadBytes)
-	stream.Start(0)
 	o.reader = logstore.NewReader(streamedFile{o.file, stream})
 }
 

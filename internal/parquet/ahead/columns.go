@@ -16,9 +16,7 @@ func (w *Window) Columns(file io.ReaderAt, ranges []Range) ([]io.ReaderAt, error
 	}
 	readers := make([]io.ReaderAt, len(ranges))
 	for i, r := range ranges {
-		s := w.Stream(file, r, int64(float64(w.size/2)*float64(r.Bytes)/float64(total)))
-		s.Start(r.Offset)
-		readers[i] = s
+		readers[i] = w.Stream(file, r, int64(float64(w.size/2)*float64(r.Bytes)/float64(total)))
 	}
 	return readers, nil
 }

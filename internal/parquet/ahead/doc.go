@@ -17,8 +17,8 @@
 //
 //  1. A Buffer returns the same bytes as the file. Ranges that weren't planned are read from the file.
 //  2. The memory of a Window never exceeds its size, except for one buffer that is larger. A [Stream] has its lead and
-//     two requests besides. [Blocks] that outlive their buffer come on top. The pool rounds the
-//     memory of each request up by less than a quarter.
+//     two requests besides, or the blocks of a longer read. [Blocks] that outlive their buffer come on top. The pool
+//     rounds the memory of each request up by less than a quarter.
 //  3. Buffers get memory in the order in which they are fetched. So the oldest one never waits for a later one.
 //  4. After Window.Close, no request is under way.
 //  5. A buffer requests no wanted byte that its caller has among its [Blocks].

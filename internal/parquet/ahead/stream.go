@@ -14,22 +14,25 @@ type Stream struct {
 }
 
 // Stream returns a reader of a range, which stays about lead bytes ahead of its caller. Its memory doesn't count toward
-// the window's size. The first read starts the requests, unless [Stream.Start] has.
+// the window's size. It sends its first requests at once.
 func (w *Window) Stream(file io.ReaderAt, r Range, lead int64) *Stream {
 	size := min(max(lead, leastBlock), RequestBytes)
-	return &Stream{window: w, file: file, end: r.end(), size: size, depth: int(max(1, lead/size))}
+	s := &Stream{window: w, file: file, end: r.end(), size: size, depth: int(max(1, lead/size))}
+	s.start(Range{Offset: r.Offset})
+	return s
 }
 
 // leastBlock is the minimum size of a stream's block: below it, a request takes no less time.
 const leastBlock = 64 << 10
 
-// Start sends the requests for a caller that reads at an offset next.
-func (s *Stream) Start(offset int64) {
+// start sends the requests for a caller that reads a range next. One that exceeds the lead takes a single round trip.
+func (s *Stream) start(next Range) {
+	offset := next.Offset
 	s.freeBefore(offset)
 	if n := len(s.blocks); n > 0 {
 		offset = s.blocks[n-1].end()
 	}
-	for ; len(s.blocks) <= s.depth && offset < s.end; offset += s.size {
+	for ; (len(s.blocks) <= s.depth || offset < next.end()) && offset < s.end; offset += s.size {
 		s.blocks = append(s.blocks, s.request(Range{offset, min(s.size, s.end-offset)}))
 	}
 }
@@ -65,7 +68,7 @@ func (s *Stream) ReadAt(p []byte, offset int64) (n int, err error) {
 			more, err := readAt(s.window.ctx, s.file, p[n:], at)
 			return n + more, err
 		}
-		s.Start(at)
+		s.start(Range{at, int64(len(p) - n)})
 		data, err := s.blocks[0].bytesFrom(at)
 		if err != nil {
 			return n, err

@@ -47,6 +47,19 @@ func (c *Chunk) PageBytes() int64 {
 	return stored + c.decompressed(stored)
 }
 
+// StoredPageBytes returns the size in the file of a usual page, or of the dictionary if that is larger.
+func (c *Chunk) StoredPageBytes() int64 {
+	data := c.Bytes - c.dictionary
+	page := min(data, usualPageBytes)
+	switch {
+	case c.unindexed > 0: // pages of indexes are small beside these
+		page = data / c.unindexed
+	case c.indexed > 0:
+		page = data / c.indexed
+	}
+	return max(page, c.dictionary)
+}
+
 // RowBytes returns the usual and the largest size of a decoded row, given the rows of the row group. They differ
 // because the footer doesn't tell how long the values of a dictionary are.
 func (c *Chunk) RowBytes(rows int64) (usual, most int64) {
