@@ -14,6 +14,7 @@ var (
 
 func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{
+		BriefAdds:      (*Snapshot).briefAdds,
 		BriefRemoves:   (*Snapshot).briefRemoves,
 		ValidateHead:   (*Snapshot).validateHead,
 		Verified:       (*Snapshot).verified,

@@ -112,7 +112,7 @@ func (s *Snapshot) eachLostFile(ctx context.Context, right *Snapshot, m *Mismatc
 	hash := func(k action.Key) xxh3.Uint128 { return s.replay.key([]byte(k.Path), []byte(k.DV)) }
 	unmatched := map[xxh3.Uint128]bool{} // the adds of s that right hasn't yielded yet
 	removed := map[xxh3.Uint128]bool{}
-	for a, err := range s.Adds(ctx) {
+	for a, err := range s.briefAdds(ctx) {
 		if err != nil {
 			return err
 		}

@@ -100,7 +100,7 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 		}
 		keys[file(r.Path)] = removed
 	}
-	if err := addAll(s.Adds(ctx)); err != nil {
+	if err := addAll(s.briefAdds(ctx)); err != nil {
 		return err
 	}
 	read := func(ctx context.Context, c CommitFile) (*Commit, error) { return l.Commit(ctx, c.Version) }

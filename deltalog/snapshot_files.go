@@ -123,6 +123,14 @@ func (s *Snapshot) Adds(ctx context.Context) iter.Seq2[*action.Add, error] {
 	return actions(ctx, s, addKind)
 }
 
+// briefAdds is like Adds, for callers that need only the paths, the sizes and the deletion vectors. The other fields
+// may be unset. It reads no statistics of the checkpoint.
+func (s *Snapshot) briefAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
+	kind := addKind
+	kind.stored = (*Snapshot).storedBriefAdds
+	return actions(ctx, s, kind)
+}
+
 // State returns the content for a checkpoint of this snapshot. The snapshot must stay open until the checkpoint is
 // written.
 func (s *Snapshot) State(ctx context.Context) (*checkpoint.State, error) {
@@ -169,6 +177,11 @@ var (
 
 func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
 	return storedActions[*action.Add](s.state.Adds(ctx, s.seen()), s.segment.checkpoint.names[0])
+}
+
+func (s *Snapshot) storedBriefAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
+	lines := replayOps.BriefAdds(s.state.Checkpoint, ctx, s.seen())
+	return storedActions[*action.Add](lines, s.segment.checkpoint.names[0])
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {

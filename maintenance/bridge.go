@@ -11,6 +11,7 @@ import (
 var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
+	replayOps     = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	storeOps      = bridge.Of[bridge.Stores[logstore.Store]]()
 	viewOps       = bridge.Of[bridge.Views[

@@ -161,7 +161,7 @@ func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error 
 
 // keepFiles keeps the files of a version. Those of the newest one are expected in the table's folder.
 func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
-	for a, err := range s.Adds(ctx) {
+	for a, err := range snapshotOps.BriefAdds(s, ctx) {
 		if err == nil {
 			err = g.needed.addAction(a)
 		}

@@ -75,7 +75,7 @@ func readCheckpoint(
 		return nil, err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
-	lines := c.Adds(ctx, nil)
+	lines := replayOps.BriefAdds(c, ctx, nil)
 	if needed == nil {
 		lines = checkpointOps.CheckedLiveActions(c, ctx)
 	}

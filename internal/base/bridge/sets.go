@@ -51,7 +51,7 @@ type Checkpoints[Checkpoint, Entry any] struct {
 	CheckedLiveActions func(*Checkpoint, context.Context) iter.Seq2[[]byte, error]
 }
 
-// Replays has functions of package checkpoint, for snapshots.
+// Replays has functions of package checkpoint, for snapshots and maintenance.
 type Replays[Checkpoint, Scan, Seen any] struct {
 	CountAdds     func(*Checkpoint, context.Context) (files, bytes int64, err error)
 	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
@@ -62,6 +62,7 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 
 // Snapshots has functions of package deltalog, for maintenance.
 type Snapshots[Snapshot, Head, Mismatch any] struct {
+	BriefAdds      func(*Snapshot, context.Context) iter.Seq2[*action.Add, error]
 	BriefRemoves   func(*Snapshot, context.Context) iter.Seq2[*action.Remove, error]
 	ValidateHead   func(*Snapshot, context.Context, *Head) error
 	Verified       func(s *Snapshot, ctx context.Context, read func(*Snapshot, *Mismatch) error) error
