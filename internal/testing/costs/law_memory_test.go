@@ -11,9 +11,10 @@ import (
 
 // These are the figures of docs/files.md.
 const (
-	workerBytes = 20 * mib
-	sharedBytes = 64 * mib // for caching and read-ahead
-	actionBytes = 40       // for each add or remove after the checkpoint
+	defaultWorkers = 8 // at most
+	workerBytes    = 20 * mib
+	sharedBytes    = 64 * mib // for caching and read-ahead
+	actionBytes    = 40       // for each add or remove after the checkpoint
 )
 
 // checkMemory checks law 3. It is stricter than the manual where a scan reads less ahead than by default.

@@ -16,7 +16,8 @@ func (s *selection) readAhead() int64 {
 	default:
 		window = 32 * mib
 	}
-	if s.early && s.pause != longPause && s.format.indexed {
+	// A reader of all actions streams large row groups, and streams send no early requests.
+	if s.early && s.pause != longPause && s.format.indexed && s.route.chunks == nil {
 		return earlyFactor * window
 	}
 	return window

@@ -8,11 +8,12 @@ import (
 )
 
 func init() {
-	leaves := func(*model) []string { return readerLeaves }
 	routes = append(routes,
-		route{name: "ListFiles", run: listFiles, leaves: leaves},
-		route{name: "LocalListFiles", run: listFiles, leaves: leaves, local: true})
+		route{name: "ListFiles", run: listFiles, leaves: listedLeaves},
+		route{name: "LocalListFiles", run: listFiles, leaves: listedLeaves, local: true})
 }
+
+func listedLeaves(*model) []string { return readerLeaves }
 
 func listFiles(s *selection) {
 	for got, err := range conflict.ListFiles(s.ctx, s.snapshot, predicate.Env{}, conflict.Read{SQL: s.query.sql()}) {

@@ -1,9 +1,11 @@
-// Package costs tests what it costs to select files from a checkpoint. It writes random tables, selects from them in
-// simulated time, and compares the answers with a model. Then it checks three laws:
+// Package costs tests what it costs to select files from a checkpoint, and to read all of its actions. It writes random
+// tables with Arrow's writer and with ours, reads them in simulated time, and compares the answers with a model. Then
+// it checks four laws:
 //
 //  1. Bytes are the needed pages and dictionaries, plus the gaps that save a request. No byte comes twice.
 //  2. Round trips are a constant, plus those bytes divided by the read-ahead. They don't grow with the columns.
-//  3. Memory stays within what docs/files.md states, whatever the number of files.
+//  3. Memory stays within what docs/files.md states, whatever the number of files and threads.
+//  4. Requests are one for each run of close pages, plus a few for each MiB. Short chunks share theirs.
 //
 // The needed pages come from the model and from the page headers, never from the reader. To try more tables, run
 //
@@ -16,15 +18,17 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
-	"testing/synctest"
 
 	"go.uber.org/goleak"
 )
 
 const (
-	usualTables = 9
-	shortTables = 2
+	usualTables      = 9
+	shortTables      = 2
+	tablesPerOwn     = 4 // for so many tables of Arrow's writer, our own writes one
+	tablesPerActions = 4 // the usual run reads all actions of only one in so many
 )
 
 var (
@@ -40,16 +44,39 @@ func TestLaws(t *testing.T) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			table := writeTable(t, newModel(seed))
-			t.Logf("%+v", *table.model)
-			t.Logf("%+v", table.format)
-			for _, route := range routes {
-				t.Run(route.name, func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { try(t, table, route) })
-				})
+			table.describe(t)
+			table.tryAll(t, slices.Concat(routes, table.fullListings()))
+			if isThorough() || seed%tablesPerActions == tablesPerActions-1 {
+				table.tryAll(t, actionRoutes)
 			}
 		})
 	}
 }
+
+func TestLawsOfOwnCheckpoints(t *testing.T) {
+	for i := range max(1, tableCount()/tablesPerOwn) {
+		seed := *firstSeed + i
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			table := writeOwnTable(t, seed)
+			table.describe(t)
+			table.tryAll(t, slices.Concat(routes, actionRoutes))
+		})
+	}
+}
+
+func (tb *table) describe(t *testing.T) {
+	t.Logf("%+v", *tb.model)
+	t.Logf("%+v", tb.format)
+}
+
+func (tb *table) tryAll(t *testing.T, routes []route) {
+	for _, route := range routes {
+		simulate(t, route.name, func(t *testing.T) { try(t, tb, route) })
+	}
+}
+
+// isThorough reports whether each table gets all of its routes, however long they take.
+func isThorough() bool { return *tables > 0 }
 
 func tableCount() uint64 {
 	switch {

@@ -14,6 +14,8 @@ const (
 	days      = 100 // values of the partition column
 	dayColumn = -1  // stands for the partition column among the numbers of data columns
 	rankWidth = 1 << 20
+
+	otherFields = 4 // of an add; they cost about as much to write as so many columns
 )
 
 // A model describes the files of a table. All fields of an add follow from the file's number, so the model takes no
@@ -31,6 +33,7 @@ type model struct {
 	sortedValues   bool
 	nulls          bool // every second file has a NULL in each column
 	rowIDs         bool
+	lastLacksText  bool // the last file of the checkpoint has only a struct
 
 	// One in so many files has a deletion vector, or lacks its struct. Zero means none.
 	vectorEvery, onlyTextEvery int
@@ -50,7 +53,6 @@ func newModel(seed uint64) *model {
 	m.laterFiles = oneOf(r, 0, 3, 300)
 	m.vectorEvery = oneOf(r, 0, 0, 3, 5000)
 	m.folders = oneOf(r, 0, 0, 5)
-	const otherFields = 4 // cost about as much to write as so many columns
 	m.files = oneOf(r, 40_000, 500_000, 1_000_000) / (m.columns + otherFields)
 	switch m.shape() {
 	case longShape:
@@ -107,6 +109,8 @@ func (m *model) hasVector(file int) bool { return m.oneIn(m.vectorEvery, file, v
 func (m *model) hasStruct(file int) bool {
 	return m.structs && !m.oneIn(m.onlyTextEvery, file, structField)
 }
+
+func (m *model) lacksText(file int) bool { return m.lastLacksText && file == m.files-1 }
 
 func (m *model) isRemoved(file int) bool {
 	return m.laterFiles > 0 && file < m.files && m.oneIn(m.files/m.laterFiles, file, removalField)
@@ -271,6 +275,9 @@ func (m *model) newQuery(r *rand.Rand, most int) query {
 	}
 	return q
 }
+
+// allValues returns a query that needs statistics, and keeps every file.
+func (m *model) allValues() query { return query{{to: int64(m.files)}} }
 
 func (q query) usesDay() bool        { return len(q) > 0 && q[0].column == dayColumn }
 func (q query) usesStatistics() bool { return len(q) > len(q.onDay()) }

@@ -58,10 +58,13 @@ func anyFile(int) bool { return true }
 
 // plan returns what a selection needs.
 func (p *planner) plan(r route, q query) []pass {
+	if r.chunks != nil {
+		return p.planActions(r)
+	}
 	columns, texts, files := step{}, step{}, step{}
 	fetched := p.fetchedFiles(r, q)
 	for _, g := range p.groups {
-		if !slices.Contains(g.adds(anyFile), true) {
+		if !g.hasAdds() {
 			continue
 		}
 		candidates := g.allRows()

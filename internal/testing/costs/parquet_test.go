@@ -98,6 +98,7 @@ func (b *batchWriter) setLevels(chunk file.ColumnChunkWriter, rows []int) {
 	inRemove := strings.HasPrefix(path, "remove.")
 	inVector := strings.HasPrefix(path, "add.deletionVector.")
 	inStruct := strings.HasPrefix(path, "add.stats_parsed.")
+	isText := path == "add.stats"
 	defined := chunk.Descr().MaxDefinitionLevel()
 	b.definitions = b.definitions[:0]
 	b.present = b.present[:0]
@@ -105,7 +106,7 @@ func (b *batchWriter) setLevels(chunk file.ColumnChunkWriter, rows []int) {
 		switch {
 		case inRemove != (row < 0):
 			b.definitions = append(b.definitions, 0)
-		case inVector && !b.hasVector(row), inStruct && !b.hasStruct(row):
+		case inVector && !b.hasVector(row), inStruct && !b.hasStruct(row), isText && b.lacksText(row):
 			b.definitions = append(b.definitions, 1)
 		default:
 			b.definitions = append(b.definitions, defined)

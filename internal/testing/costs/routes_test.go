@@ -22,6 +22,12 @@ type route struct {
 	counts   bool // it also counts the excluded files
 	indexes  bool // it reads the statistics of all files, and then the survivors in another pass
 	local    bool
+
+	full *settings // if set, it selects all files with these settings
+
+	// A reader of all actions has these instead of leaves.
+	chunks     func(*table, *rowGroup) []*chunk
+	tombstones bool // it yields no adds
 }
 
 var routes = []route{
@@ -102,12 +108,13 @@ func selectByIndex(s *selection) {
 	s.takeAdds(adds)
 }
 
-func (s *selection) takePath(path string) {
-	file := s.next()
+func (s *selection) takePath(path string) (file int) {
+	file = s.next()
 	s.scratch = s.appendPath(s.scratch[:0], file)
 	if path != string(s.scratch) {
 		s.t.Fatalf("got %s, want file %d: %s", path, file, s.scratch)
 	}
+	return file
 }
 
 func (s *selection) takeAdds(adds []*action.Add) {

@@ -40,7 +40,7 @@ func pageIndexes() []bool {
 }
 
 // newPagedTable returns a table whose format has many pages in one row group. It writes nothing.
-func newPagedTable(t *testing.T, m *model, indexed bool) *table {
+func newPagedTable(t testing.TB, m *model, indexed bool) *table {
 	store := must(logstore.CreateLocal(t.TempDir()))
 	t.Cleanup(func() { store.Close() })
 	f := format{parts: 1, groups: 1, sidecars: true, indexed: indexed, pageBytes: 16 << 10}
@@ -48,7 +48,7 @@ func newPagedTable(t *testing.T, m *model, indexed bool) *table {
 	return &table{model: m, format: f, store: store}
 }
 
-func writePagedTable(t *testing.T, m *model, indexed bool) *table {
+func writePagedTable(t testing.TB, m *model, indexed bool) *table {
 	tb := newPagedTable(t, m, indexed)
 	tb.writePadded(t, 0, tb.rows())
 	tb.writeLaterCommits(t)
@@ -59,7 +59,7 @@ func (tb *table) rows() []int { return tb.parts(tb.random("parts"))[0] }
 
 // writePadded writes a checkpoint, and returns its only sidecar. The last MiB of a file arrives when it is opened, so
 // that much padding precedes the footer. Otherwise a small table would need hardly any requests.
-func (tb *table) writePadded(t *testing.T, version int, rows []int) []byte {
+func (tb *table) writePadded(t testing.TB, version int, rows []int) []byte {
 	const (
 		trailerBytes = 8 // the length of the footer, and the magic number
 		lines        = `{"checkpointMetadata":{"version":%d}}` + "\n" +

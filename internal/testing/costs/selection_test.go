@@ -1,6 +1,7 @@
 package costs
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"runtime"
@@ -22,11 +23,15 @@ const (
 type settings struct {
 	line
 	workers    int
+	threads    int   // if set, the scan chooses its own workers; 0 means one for each worker
 	aheadBytes int64 // mostly far below the default, so that small tables count as large
 	pause      time.Duration
 }
 
 func newSettings(r *rand.Rand, route route) settings {
+	if route.full != nil {
+		return *route.full
+	}
 	s := settings{
 		line: line{
 			trip:    oneOf(r, 10*time.Millisecond, 30*time.Millisecond),
@@ -68,17 +73,18 @@ func try(t *testing.T, tb *table, route route) {
 	s := selection{table: tb, settings: newSettings(r, route), t: t, ctx: t.Context(), route: route}
 	t.Logf("%+v", s.settings)
 	// A program holds a batch for each core, so the result would depend on the machine.
-	cores := runtime.GOMAXPROCS(s.workers)
+	cores := runtime.GOMAXPROCS(cmp.Or(s.threads, s.workers))
 	defer runtime.GOMAXPROCS(cores)
 	far := &remote{Store: tb.store, line: s.line, responses: map[string][]span{}}
 	store := tb.store
 	if !route.local {
 		store = far
 	}
-	s.log = deltalog.Open(store, deltalog.Options{
-		Workers:    s.workers,
-		Checkpoint: checkpoint.Options{AheadBytes: s.aheadBytes},
-	})
+	options := deltalog.Options{Checkpoint: checkpoint.Options{AheadBytes: s.aheadBytes}}
+	if s.threads == 0 {
+		options.Workers = s.workers
+	}
+	s.log = deltalog.Open(store, options)
 	s.snapshot = must(s.log.Snapshot(s.ctx, deltalog.SnapshotOptions{}))
 	defer s.snapshot.Close()
 	most := tb.files
@@ -87,9 +93,15 @@ func try(t *testing.T, tb *table, route route) {
 	}
 	plans := &planner{table: tb, located: map[*chunk]int{}}
 	first := s
-	first.query = tb.newQuery(r, most)
+	isRandom := route.full == nil && route.chunks == nil
+	switch {
+	case isRandom:
+		first.query = tb.newQuery(r, most)
+	case route.full != nil:
+		first.query = tb.allValues()
+	}
 	first.run(far, plans)
-	if route.local || route.indexes || tb.format.indexed && r.IntN(3) > 0 {
+	if !isRandom || route.local || route.indexes || tb.format.indexed && r.IntN(3) > 0 {
 		return
 	}
 	second := s
@@ -99,6 +111,9 @@ func try(t *testing.T, tb *table, route route) {
 
 func (s *selection) run(far *remote, plans *planner) {
 	s.want = s.survivors(s.query)
+	if s.route.tombstones {
+		s.want = s.tombstones()
+	}
 	s.t.Logf("%d survivors of %d terms: %.100s", len(s.want), len(s.query), s.query.sql())
 	passes := plans.plan(s.route, s.query)
 	start := time.Now()
@@ -114,6 +129,7 @@ func (s *selection) run(far *remote, plans *planner) {
 	if !s.route.local {
 		responses := far.takeResponses()
 		s.checkBytes(passes, responses)
+		s.checkRequests(passes, responses)
 		s.checkTrips(passes, responses, time.Since(start))
 	}
 }

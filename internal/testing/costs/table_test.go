@@ -40,7 +40,7 @@ func writeTable(t *testing.T, m *model) *table {
 	return tb
 }
 
-func (tb *table) put(t *testing.T, name string, data []byte) {
+func (tb *table) put(t testing.TB, name string, data []byte) {
 	check(tb.store.Put(t.Context(), name, data))
 }
 
@@ -124,7 +124,7 @@ func (tb *table) writeParts(t *testing.T, parts [][]int) {
 	}
 }
 
-func (tb *table) writeLaterCommits(t *testing.T) {
+func (tb *table) writeLaterCommits(t testing.TB) {
 	removes := fmt.Appendln(nil, `{"commitInfo":{}}`)
 	var adds []byte
 	for file := range tb.files + tb.laterFiles {

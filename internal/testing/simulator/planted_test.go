@@ -22,6 +22,7 @@ type bug struct {
 	old, new string
 	mode     string // the mode in which the bug shows; empty for a bug of shared versions
 	test     string // a test beside the file that finds the bug; empty if the simulator does
+	law      string // the law of cost that the bug breaks, if any
 }
 
 var bugs = []bug{
@@ -242,7 +243,19 @@ var bugsOfIndexes = []bug{
 	},
 }
 
-var allBugs = slices.Concat(bugs, bugsOfGroups, bugsOfBundles, bugsOfVacuums, bugsOfIndexes)
+// bugsOfCosts change no answer. The usual run of the laws of cost finds them.
+var bugsOfCosts = []bug{
+	{
+		name: "costs: close ranges share no request", law: "requests",
+		file: "internal/parquet/ahead/buffer.go", old: "gap = 128 << 10", new: "gap = 0",
+	},
+	{
+		name: "costs: requests have 64 KiB", law: "requests",
+		file: "internal/parquet/ahead/buffer.go", old: "RequestBytes = 2 << 20", new: "RequestBytes = 64 << 10",
+	},
+}
+
+var allBugs = slices.Concat(bugs, bugsOfGroups, bugsOfBundles, bugsOfVacuums, bugsOfIndexes, bugsOfCosts)
 
 // finder returns the arguments of go test that find the bug, and a text that the failure prints.
 func (b bug) finder() (args []string, found string) {
@@ -250,6 +263,8 @@ func (b bug) finder() (args []string, found string) {
 		return []string{"./internal/testing/simulator", "-run", test, "-runs", "3000", "-seed", fmt.Sprint(*seedFlag)}
 	}
 	switch {
+	case b.law != "":
+		return []string{"./internal/testing/costs", "-run", "TestLaws", "-failfast"}, "law of " + b.law + " is broken"
 	case b.test != "":
 		return []string{"./" + filepath.Dir(b.file), "-run", b.test}, "--- FAIL: " + b.test
 	case slices.Contains(bugsOfGroups, b):

@@ -1,0 +1,128 @@
+package costs
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+)
+
+// This file has the routes that read all actions, without a query.
+
+var snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+
+var actionRoutes = []route{
+	{name: "Adds", run: readAdds, chunks: (*table).addChunks},
+	{name: "BriefAdds", run: readBriefAdds, chunks: (*table).briefAddChunks},
+	{name: "BriefRemoves", run: readBriefRemoves, chunks: (*table).briefRemoveChunks, tombstones: true},
+}
+
+func readAdds(s *selection) {
+	const comparedEvery = 37 // a whole add takes longer to compare than to read
+	for add, err := range s.snapshot.Adds(s.ctx) {
+		s.succeed(err)
+		file := s.takePath(add.Path)
+		if file%comparedEvery == 0 || s.lacksText(file) {
+			s.compare(add, s.add(file))
+		}
+	}
+}
+
+// readBriefAdds and readBriefRemoves read what a vacuum reads.
+func readBriefAdds(s *selection) {
+	for add, err := range snapshotOps.BriefAdds(s.snapshot, s.ctx) {
+		s.succeed(err)
+		file := s.takePath(add.Path)
+		if add.Size != s.size(file) || (add.DeletionVector != nil) != s.hasVector(file) {
+			s.t.Fatalf("file %d is wrong: %s", file, appendLine(nil, add))
+		}
+	}
+}
+
+func readBriefRemoves(s *selection) {
+	for remove, err := range snapshotOps.BriefRemoves(s.snapshot, s.ctx) {
+		s.succeed(err)
+		if row := s.next(); remove.Path != s.removedPath(row) {
+			s.t.Fatalf("got the tombstone of %s, want %s", remove.Path, s.removedPath(row))
+		}
+	}
+}
+
+// tombstones returns the rows of the checkpoint's tombstones, and then the files that later commits have removed.
+func (tb *table) tombstones() (rows []int) {
+	for _, g := range tb.groups {
+		for _, row := range g.rows {
+			if isTombstone(row) {
+				rows = append(rows, row)
+			}
+		}
+	}
+	for file := range tb.files {
+		if tb.isRemoved(file) {
+			rows = append(rows, file)
+		}
+	}
+	return rows
+}
+
+func (m *model) removedPath(row int) string {
+	if isTombstone(row) {
+		return string(m.appendString(nil, row, pathField))
+	}
+	return string(m.appendPath(nil, row))
+}
+
+func (g *rowGroup) hasAdds() bool { return slices.Contains(g.adds(anyFile), true) }
+
+// addChunks has struct statistics only if an add lacks its text.
+func (tb *table) addChunks(g *rowGroup) []*chunk {
+	if !g.hasAdds() {
+		return nil
+	}
+	leaves := addLeaves(tb.model)
+	if tb.lastLacksText {
+		leaves = append(leaves, "stats_parsed")
+	}
+	return g.under(leaves...)
+}
+
+func (tb *table) briefAddChunks(g *rowGroup) []*chunk {
+	if !g.hasAdds() {
+		return nil
+	}
+	return g.under("path", "size", "deletionVector")
+}
+
+func (tb *table) briefRemoveChunks(g *rowGroup) []*chunk {
+	if !slices.ContainsFunc(g.rows, isTombstone) {
+		return nil
+	}
+	return g.under("remove.path", "remove.deletionTimestamp", "remove.deletionVector")
+}
+
+// planActions returns what a reader of all actions needs.
+func (tb *table) planActions(r route) []pass {
+	all := step{}
+	for _, g := range tb.groups {
+		for _, c := range r.chunks(tb, g) {
+			for _, pg := range c.pages {
+				all[pg] = c
+			}
+		}
+	}
+	return []pass{{all}}
+}
+
+// The struct's columns are first needed at the end of the row group, and their pages exceed their share of the window.
+func TestAddsWithOneMissingText(t *testing.T) {
+	allcases.SkipIfShort(t)
+	m := &model{seed: 4, files: 60_000, laterFiles: 3, columns: 6, texts: true, structs: true, lastLacksText: true}
+	tb := newPagedTable(t, m, false)
+	tb.format.pageBytes = 100 << 10
+	tb.writePadded(t, 0, tb.rows())
+	tb.writeLaterCommits(t)
+	fixed := &settings{line: line{trip: roundTrip}, workers: 1, aheadBytes: 4 * mib}
+	tb.tryAll(t, []route{{name: "Adds", run: readAdds, chunks: (*table).addChunks, full: fixed}})
+}
