@@ -46,7 +46,10 @@ func (s *remote) OpenTail(ctx context.Context, name string, n int64) (logstore.F
 		return nil, nil, err
 	}
 	tail := make([]byte, min(n, local.Size()))
-	must(local.ReadAt(tail, local.Size()-int64(len(tail))))
+	if _, err := local.ReadAt(tail, local.Size()-int64(len(tail))); err != nil { // an early open may be canceled
+		local.Close()
+		return nil, nil, err
+	}
 	f := &remoteFile{File: local, store: s, name: name}
 	if s.early {
 		return earlyFile{f}, tail, nil
