@@ -311,9 +311,7 @@ func (c *Checkpoint) mostAdds() (n int64) {
 	}
 	for _, p := range c.files {
 		for group := range p.RowGroups() {
-			if kinds, err := p.kindsIn(group, []string{"add"}); len(kinds) > 0 || err != nil { // a read reports err
-				n += p.GroupRows(group)
-			}
+			n += rowGroup{c: c, file: p, group: group}.mostAdds()
 		}
 	}
 	return n

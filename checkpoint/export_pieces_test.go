@@ -16,3 +16,6 @@ func (c *Checkpoint) PieceRows(layout *colstats.Layout, workers int) (rows []int
 
 // SetWorkers changes Options.Workers.
 func (c *Checkpoint) SetWorkers(n int) { c.o.Workers = n }
+
+// AddsByFooters returns the number of adds for which an index makes room.
+func (c *Checkpoint) AddsByFooters() int64 { return c.mostAdds() }

@@ -13,3 +13,16 @@ func (g *groupPlan) mayHaveFooterBounds() bool {
 	greatest := g.chunk(g.stats).Max
 	return greatest == nil || bytes.Compare(greatest, []byte(`{"tightBounds"`)) >= 0
 }
+
+// mostAdds returns an upper limit of the number of adds, by the footer.
+func (g rowGroup) mostAdds() int64 {
+	add := g.file.Root.Child("add")
+	if add == nil {
+		return 0
+	}
+	rows := g.file.GroupRows(g.group)
+	if paths := g.values(add.Child("path")); paths >= 0 {
+		return min(paths, rows)
+	}
+	return rows
+}

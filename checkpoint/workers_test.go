@@ -169,3 +169,12 @@ func TestAllWorkersPickAddsFromPagesOfTheUsualSize(t *testing.T) {
 		}
 	})
 }
+
+// An index that makes room for too many adds has to copy its columns in the end, on one core.
+func TestTombstonesDoNotCountAsAdds(t *testing.T) {
+	rows := []string{removeRow, `{"add":{"path":"a"}}`, removeRow}
+	c := checkpointOfRows(t, group("path", arrow.BinaryTypes.String), rows)
+	if n := c.AddsByFooters(); n != 1 {
+		t.Errorf("%d adds, want 1", n)
+	}
+}
