@@ -81,7 +81,8 @@ func TestWorkersShareARowGroupWithAMap(t *testing.T) {
 	}
 }
 
-func TestTheFirstPieceRunsAloneUnlessWholeAddsAreWanted(t *testing.T) {
+// Later pieces are longer, so a caller that stops at the first file would mostly wait for them.
+func TestTheFirstPieceRunsAlone(t *testing.T) {
 	store := withMapOnly(t, 10_000, 1)
 	for _, wholeAdds := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -95,7 +96,7 @@ func TestTheFirstPieceRunsAloneUnlessWholeAddsAreWanted(t *testing.T) {
 					return false
 				}
 				synctest.Wait()
-				if n := others.Load(); (n > 0) != wholeAdds {
+				if n := others.Load(); n > 0 {
 					t.Errorf("whole adds: %t; %d paths were read beside the first one", wholeAdds, n)
 				}
 				return false
