@@ -418,7 +418,7 @@ type actionGroup struct {
 	readers []*rowReader // one for each kind of action
 	ranges  []ahead.Range
 	streams streams
-	planned
+	held    *ahead.Buffer // what was read ahead; nil for a local file
 }
 
 // actionGroups yields the row groups that may hold actions of the given kinds.

@@ -9,11 +9,6 @@ import (
 // A reader of all actions passes whole row groups in one goroutine. So it needs no page index, only each chunk in
 // order. It fetches many row groups at once. If one exceeds the window, its long chunks are read as streams instead.
 
-// planned is what was read ahead of a distant file for one task. The zero planned is for near files.
-type planned struct {
-	held *ahead.Buffer
-}
-
 // streams are the long chunks of a row group that exceeds the window.
 type streams struct {
 	window *ahead.Window
@@ -58,7 +53,7 @@ func (g *actionGroup) planStreams(w *ahead.Window, size int64) (short []ahead.Ra
 
 // open opens the columns of all readers. All streams start here, so their first requests share a round trip.
 func (g *actionGroup) open(o Options) {
-	held := g.file.with(g.planned)
+	held := g.file.with(g.held)
 	for _, r := range g.readers {
 		for _, c := range r.cursors() {
 			file := held
@@ -95,13 +90,13 @@ func (c *cursor) chunkRange() ahead.Range {
 	return ahead.Range{Offset: c.chunk.Offset, Bytes: c.chunk.Bytes}
 }
 
-// with returns the file, but uses what was read ahead.
-func (p *parquetFile) with(got planned) *parquetFile {
-	if got.held == nil {
+// with returns the file, but uses what was read ahead. held may be nil.
+func (p *parquetFile) with(held *ahead.Buffer) *parquetFile {
+	if held == nil {
 		return p
 	}
 	with := *p
-	with.File = p.Through(got.held)
+	with.File = p.Through(held)
 	return &with
 }
 

@@ -127,7 +127,7 @@ func withoutHedges(responses map[string][]span) map[string][]span {
 	return distinct
 }
 
-// wantedBytes returns how many bytes of a page have arrived, without those that may be a gap or an overshoot.
+// wantedBytes returns how many bytes of a page have arrived, without the bytes that may be a gap or an overshoot.
 func wantedBytes(pg *page, responses []span) (n int64) {
 	for _, r := range responses {
 		isEdge := r.from == pg.from || r.to == pg.to || r.to == pg.to+overshoot
