@@ -141,6 +141,9 @@ func (s *seeker) seek(row int64) error {
 
 func seekAll(cursors []*cursor, row int64) error {
 	for _, c := range cursors {
+		if c.isAt(row) {
+			continue
+		}
 		if err := c.seek(row); err != nil {
 			return err
 		}

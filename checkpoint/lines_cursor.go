@@ -65,15 +65,26 @@ func (c *cursor) atEnd() bool { return c.i == c.e.Len && c.col.Done() == c.chunk
 
 // level returns the definition level of the current entry.
 func (c *cursor) level() (uint8, error) {
-	if c.i == c.e.Len {
-		if err := c.load(); err != nil {
-			return 0, err
-		}
-		if c.e.Len == 0 {
-			return 0, c.fail(errOtherRows)
-		}
+	if err := c.needEntry(); err != nil {
+		return 0, err
 	}
 	return c.loadedLevel(), nil
+}
+
+// needEntry loads the current entry if necessary. Unlike level, it is inlined.
+func (c *cursor) needEntry() error {
+	if c.i < c.e.Len {
+		return nil
+	}
+	return c.loadEntry()
+}
+
+// loadEntry is like load, for a run that must have a wanted entry.
+func (c *cursor) loadEntry() error {
+	if err := c.load(); err != nil || c.e.Len > 0 {
+		return err
+	}
+	return c.fail(errOtherRows)
 }
 
 var errOtherRows = corrupt("its rows are not those of other columns")
@@ -95,7 +106,7 @@ func (c *cursor) load() (err error) {
 	return c.fail(err)
 }
 
-// loadedLevel is like level, once that has been called for the current entry.
+// loadedLevel is like level, once the current entry is loaded.
 func (c *cursor) loadedLevel() uint8 {
 	if len(c.e.Def) == 0 {
 		return c.node.Def
@@ -103,7 +114,7 @@ func (c *cursor) loadedLevel() uint8 {
 	return c.e.Def[c.i]
 }
 
-// has is like there, once level has been called for the current entry. c may be nil.
+// has is like there, once the current entry is loaded. c may be nil.
 func (c *cursor) has() bool { return c != nil && c.loadedLevel() == c.node.Def }
 
 // there reports whether the current entry has a value.
@@ -195,8 +206,14 @@ func (c *cursor) seek(row int64) error {
 	return c.fail(c.col.SkipTo(row))
 }
 
+// isAt reports whether the current entry is loaded, and belongs to a row. Most rows need no seek then.
+func (c *cursor) isAt(row int64) bool { return c.i < c.e.Len && c.e.Rows[c.i] == row }
+
 // levelAt advances to a wanted row, and returns its definition level.
 func (c *cursor) levelAt(row int64) (uint8, error) {
+	if c.isAt(row) {
+		return c.loadedLevel(), nil
+	}
 	if err := c.seek(row); err != nil {
 		return 0, err
 	}

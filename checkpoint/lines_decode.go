@@ -225,13 +225,12 @@ const (
 
 // pack consumes a key or a value, and appends it to e.text.
 func (e *emitter) pack(c *cursor) error {
-	level, err := c.level()
-	if err != nil {
+	if err := c.needEntry(); err != nil {
 		return err
 	}
 	var text []byte
 	length := uint32(packedNull)
-	if level == c.node.Def {
+	if c.has() {
 		text = c.bytes()
 		length = uint32(len(text))
 	}
@@ -296,11 +295,10 @@ func (e *emitter) enter() (bool, error) {
 	if e.shape == statistics { // a struct may replace a missing text
 		return true, nil
 	}
-	level, err := e.first.level()
-	if err != nil {
+	if err := e.first.needEntry(); err != nil {
 		return false, err
 	}
-	if level < e.node.Def || e.holds(leaf.ByteArray, leaf.String) && !utf8.Valid(e.first.bytes()) {
+	if e.first.loadedLevel() < e.node.Def || e.holds(leaf.ByteArray, leaf.String) && !utf8.Valid(e.first.bytes()) {
 		return false, e.skipEntry()
 	}
 	return true, nil

@@ -155,7 +155,7 @@ func (e *emitter) value(dst []byte) ([]byte, error) {
 // skipEntry advances all columns by one entry, which is what a null or an empty map takes.
 func (e *emitter) skipEntry() error {
 	for _, c := range e.all {
-		if _, err := c.level(); err != nil {
+		if err := c.needEntry(); err != nil {
 			return err
 		}
 		c.next()

@@ -114,7 +114,7 @@ func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) e
 
 // order is the planner of a later step.
 func (s rowStep) order(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) {
-	rows, chunks, err := s.unread(ctx, p)
+	rows, chunks, err := s.unread(ctx, p, everyAdd)
 	if err != nil || len(rows) == 0 {
 		return pageOrder{to: p.to}, err
 	}
@@ -134,7 +134,7 @@ func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
 	defer recovered(p.group.file.name, &err)
 	var wanted []ahead.Range
 	for _, step := range later {
-		rows, chunks, err := step.unread(ctx, p)
+		rows, chunks, err := step.unread(ctx, p, everyAdd)
 		if err != nil {
 			return err
 		}

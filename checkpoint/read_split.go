@@ -40,8 +40,9 @@ func (g *groupPlan) namedAtOnce(chunks []leaf.Chunk, rows []int64) []int64 {
 }
 
 // unread returns the rows of a piece that the step has yet to read. If there are any, it also returns their chunks.
-func (s rowStep) unread(ctx context.Context, p *piece) (rows []int64, chunks []leaf.Chunk, err error) {
-	rows = p.rows(s)
+// enough is as for [piece.wanted].
+func (s rowStep) unread(ctx context.Context, p *piece, enough int64) (rows []int64, chunks []leaf.Chunk, err error) {
+	_, rows = p.wanted(s, enough)
 	if len(rows) == 0 {
 		return nil, nil, nil
 	}
@@ -52,12 +53,13 @@ func (s rowStep) unread(ctx context.Context, p *piece) (rows []int64, chunks []l
 	return rows, p.group.id().recall(plan.chunks), nil
 }
 
-// shorten ends a local piece after the adds that the step may read at once, and returns the rest.
+// shorten ends a local piece after the adds that the last step may read at once, and returns the rest.
 func (s rowStep) shorten(ctx context.Context, p *piece) (rest *piece, err error) {
 	if !p.readsGroup() {
 		return nil, nil
 	}
-	rows, chunks, err := s.unread(ctx, p)
+	// Listing all rows for each part of a long piece would be quadratic, and no other worker can help here.
+	rows, chunks, err := s.unread(ctx, p, 2*p.group.mostNamed())
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}

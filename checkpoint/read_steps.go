@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -107,13 +108,23 @@ func (c *Checkpoint) inParallel(
 	return mapped(ctx, c.o.Workers, limit.admitted(pieces), work, (*piece).release)
 }
 
-// rows returns the rows of the piece that a step has yet to read.
-func (p *piece) rows(step rowStep) (rows []int64) {
-	for _, s := range p.selections {
-		rows = s.at.rows(rows, step.wanted(p, s))
+// wanted returns the adds of each selection that a step has yet to read, and the rows of all these. Once it has more
+// than enough adds, it leaves out the later selections.
+func (p *piece) wanted(step rowStep, enough int64) (adds [][]int, rows []int64) {
+	total := int64(0)
+	for i := 0; i < len(p.selections) && total <= enough; i++ {
+		adds = append(adds, step.wanted(p, p.selections[i]))
+		total += int64(len(adds[i]))
 	}
-	return rows
+	rows = make([]int64, 0, total)
+	for i := range adds {
+		rows = p.selections[i].at.rows(rows, adds[i])
+	}
+	return adds, rows
 }
+
+// everyAdd makes [piece.wanted] leave nothing out.
+const everyAdd = math.MaxInt64
 
 // readRows takes a piece through one of the later steps.
 func (c *Checkpoint) readRows(ctx context.Context, p *piece, step rowStep) error {
@@ -138,16 +149,7 @@ func mayBeWrongIndex(err error) bool {
 
 func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode fetchMode) (err error) {
 	defer recovered(p.group.file.name, &err)
-	wanted := make([][]int, len(p.selections))
-	total := 0
-	for i, s := range p.selections {
-		wanted[i] = step.wanted(p, s)
-		total += len(wanted[i])
-	}
-	rows := make([]int64, 0, total)
-	for i, s := range p.selections {
-		rows = s.at.rows(rows, wanted[i])
-	}
+	wanted, rows := p.wanted(step, everyAdd)
 	var r *seeker
 	if len(rows) > 0 {
 		plan, err := p.group.id().plan(ctx, mode)
