@@ -16,8 +16,9 @@ func (s *selection) checkRequests(passes []pass, responses map[string][]span) {
 		for _, g := range s.groups {
 			inGroup := p.in(g)
 			ranges += inGroup.ranges(g.file)
-			for _, step := range inGroup {
-				cuts += step.longChunks() * s.cutsOf(g, inGroup)
+			for i, step := range inGroup {
+				readsSingleRows := i > 0
+				cuts += step.divisibleChunks(readsSingleRows) * s.cutsOf(g, inGroup)
 			}
 		}
 	}
@@ -26,10 +27,13 @@ func (s *selection) checkRequests(passes []pass, responses map[string][]span) {
 		indexes      = 2   // requests for the page indexes or the footer of a file
 	)
 	bound := ranges + cuts + neededBytes(passes)/usualRequest + int64(indexes*len(responses))
-	s.within("requests", float64(requests), float64(bound), fmt.Sprintf("for %d ranges and %d cuts", ranges, cuts))
+	details := fmt.Sprintf("for %d ranges and %d cuts", ranges, cuts)
+	if !s.within("requests", float64(requests), float64(bound), details) {
+		s.t.Logf("responses: %.2000s", fmt.Sprint(responses))
+	}
 }
 
-// cutsOf returns how often a pass may cut a row group to limit its memory. Each cut divides the long chunks.
+// cutsOf returns how often a pass may cut a row group to limit its memory.
 func (s *selection) cutsOf(g *rowGroup, p pass) int64 {
 	const (
 		pieceBytes     = 2 * mib
@@ -77,13 +81,14 @@ func (p pass) in(g *rowGroup) (part pass) {
 	return part
 }
 
-// longChunks counts the chunks that are too long to be read whole.
-func (s step) longChunks() int64 {
-	long := map[*chunk]bool{}
-	for _, c := range s {
-		if c.bytes() > wholeChunk {
-			long[c] = true
+// divisibleChunks counts the chunks for which a cut may take another request. Only a step that reads single rows
+// divides short chunks, and only between their pages.
+func (s step) divisibleChunks(readsSingleRows bool) int64 {
+	divisible := map[*chunk]bool{}
+	for pg, c := range s {
+		if c.bytes() > wholeChunk || readsSingleRows && pg.firstRow > 0 {
+			divisible[c] = true
 		}
 	}
-	return int64(len(long))
+	return int64(len(divisible))
 }

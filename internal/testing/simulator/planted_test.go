@@ -253,6 +253,17 @@ var bugsOfCosts = []bug{
 		name: "costs: requests have 64 KiB", law: "requests",
 		file: "internal/parquet/ahead/buffer.go", old: "RequestBytes = 2 << 20", new: "RequestBytes = 64 << 10",
 	},
+	{
+		name: "costs: a listing keeps every file", law: "memory", file: "conflict/list.go",
+		old: "		program, err := compileListing(",
+		new: `var kept []ListedFile
+			deliver := yield
+			yield = func(file ListedFile, err error) bool {
+				kept = append(kept, file)
+				return deliver(file, err)
+			}
+			program, err := compileListing(`,
+	},
 }
 
 var allBugs = slices.Concat(bugs, bugsOfGroups, bugsOfBundles, bugsOfVacuums, bugsOfIndexes, bugsOfCosts)
