@@ -73,8 +73,7 @@ func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *v
 		return nil, errors.New(`conflict: to list files, pass at least one read: Read{SQL: "true"} matches all`)
 	}
 	txn := &Transaction{Reads: reads, Env: env}
-	// The workers of the scan have found the survivors already. More workers for verdicts would only hold batches.
-	p := defaultChecker.newProbe(txn, s.Metadata, vectorized.Options{Verdicts: true, Workers: 1})
+	p := defaultChecker.newProbe(txn, s.Metadata, vectorized.Options{Verdicts: true})
 	if err := p.mistake(); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,8 @@ var errStopped = errors.New("vectorized: stopped")
 
 // Survivors yields the files that may match, in log order. It is [Program.Scan], one file at a time. Leaving the loop
 // stops the scan. Iteration ends at the first error, and then any file that was not yielded may match as well.
+//
+// Leaving waits for the batch that src is reading. To leave at once, cancel the context of src first.
 func (p *Program) Survivors(ctx context.Context, src iter.Seq2[*colstats.Batch, error]) iter.Seq2[Survivor, error] {
 	return func(yield func(Survivor, error) bool) {
 		_, err := p.Scan(ctx, src, func(b *colstats.Batch, _ int64, r Result) error {

@@ -55,62 +55,6 @@ func announced(
 	return s.Batches(storedadds.Announce(ctx, f), p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()})
 }
 
-// A FileVisitor gets a file in which rows may match. It must not keep the pointer, which would keep a batch alive.
-type FileVisitor = func(*storedadds.File, vectorized.Verdict) error
-
-// List is like [Scan], but visits one file at a time, with only the fields that a reader needs.
-func List(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, visit FileVisitor) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	files := announced(ctx, s, p, colstats.Options{}, storedadds.ReaderFields)
-	return eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, r vectorized.Result) error {
-		visited := false
-		defer func() {
-			if !visited {
-				stop() // before eachKept returns: it waits for the next batch
-			}
-		}()
-		err := visitFiles(ctx, b, rows, r, visit)
-		visited = err == nil
-		return err
-	})
-}
-
-// visitFiles visits some rows of a batch.
-func visitFiles(ctx context.Context, b *colstats.Batch, rows []int, r vectorized.Result, visit FileVisitor) error {
-	stored, _ := batchOps.Lines(b).(storedadds.Source)
-	if stored == nil || stored.Files() == nil {
-		return visitLines(ctx, b, rows, r, visit)
-	}
-	files := stored.Files()
-	for _, row := range rows {
-		if err := visit(&files[row], r.Verdict(row)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// visitLines is visitFiles for adds that the stream hasn't decoded, such as the adds of commits.
-func visitLines(ctx context.Context, b *colstats.Batch, rows []int, r vectorized.Result, visit FileVisitor) error {
-	lines, err := colstats.ReadAdds(ctx, []colstats.Selection{b.Adds().Select(rows)})
-	if err != nil {
-		return err
-	}
-	var file storedadds.File
-	for i, row := range rows {
-		s := survivor{line: lines[i]}
-		if err := s.parse(); err != nil {
-			return err
-		}
-		file = storedadds.FileOf(s.add)
-		if err := visit(&file, r.Verdict(row)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // ScanPaths is like [Scan], for callers that need only the paths. These cost a hundredth of whole adds.
 func ScanPaths(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options) ([]string, error) {
 	var paths []string
