@@ -395,7 +395,7 @@ func (c *Checkpoint) eachGroup(
 			}
 		}, nil)(ctx)
 	}
-	for g, err := range groups {
+	for g, err := range stopping(groups, stop) {
 		more := false
 		if caller.Err() != nil {
 			err = fmt.Errorf("checkpoint: %w", caller.Err())
@@ -404,7 +404,6 @@ func (c *Checkpoint) eachGroup(
 			more, err = visit(ctx, g)
 		}
 		if err != nil || !more {
-			stop() // before the loop ends: it waits for what is being read
 			return err
 		}
 	}

@@ -112,9 +112,8 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 		workers = min(workers, limit.readers(seekerBytes(g.recall(g.plan.chunks), g.hasFewAdds())))
 	}
 	read := func(ctx context.Context, t *fetchTask) (struct{}, error) { return struct{}{}, t.read(ctx) }
-	for _, err := range ordered.Map(ctx, workers, tasks, read, nil) {
+	for _, err := range stopping(ordered.Map(ctx, workers, tasks, read, nil), stop) {
 		if err != nil {
-			stop() // before the loop ends: it waits for what is being read
 			return err
 		}
 	}

@@ -78,9 +78,8 @@ func (c *Checkpoint) eachDelivered(ctx context.Context, d *delivered, visit func
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	for p, err := range c.run(ctx, s, pieces) {
+	for p, err := range stopping(c.run(ctx, s, pieces), stop) {
 		if err != nil {
-			stop() // before the loop ends: it waits for what is being read
 			return err
 		}
 		p.release()

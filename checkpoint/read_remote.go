@@ -47,12 +47,11 @@ func (c *Checkpoint) stage(
 				return p.keepPages(ctx, later)
 			}
 			fetched := inAdvance(cutBy(fetch, pieces), (*piece).release)
-			for p, err := range c.inParallel(ctx, ordered.Map, fetched, work) {
+			for p, err := range stopping(c.inParallel(ctx, ordered.Map, fetched, work), stop) {
 				if err == nil && len(p.selections) == 0 {
 					continue
 				}
 				if !yield(p, err) || err != nil {
-					stop() // before the loop ends: it waits for what is being read
 					return
 				}
 			}

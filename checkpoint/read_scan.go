@@ -175,9 +175,8 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		defer stop()
 		loadIndexes(ctx, c.files)
 		pieces := func(context.Context) iter.Seq2[*piece, error] { return c.pieces(&s) }
-		for p, err := range c.run(ctx, &s, pieces) {
+		for p, err := range stopping(c.run(ctx, &s, pieces), stop) {
 			if err != nil {
-				stop()
 				if caller.Err() != nil {
 					err = fmt.Errorf("checkpoint: %w", caller.Err())
 				}
@@ -185,7 +184,6 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 				return
 			}
 			if more, err := s.deliver(p, yield); !more {
-				stop() // before the loop ends: it waits for what is being read
 				if err != nil {
 					yield(nil, err)
 				}
