@@ -242,15 +242,14 @@ func rowsBefore(rows []int64, end int64) []int64 {
 	return rows[:n]
 }
 
-// cutRows returns how many of some rows make up the next task, and the ranges of the file that they need.
-func cutRows(chunks []leaf.Chunk, rows []int64, picks bool) (n int, ranges []ahead.Range) {
-	// Each task decodes dictionaries and some pages again, so a task must be several times as large as these.
-	const growth = 4
+// cutRows returns how many of some rows make up the next task, and the ranges of the file that they need. parts is
+// as for [taskBytes].
+func cutRows(chunks []leaf.Chunk, rows []int64, picks bool, parts int) (n int, ranges []ahead.Range) {
 	var bytes, limit int64
 	for n, needed := range newRanges(chunks, rows, picks) {
 		bytes += ahead.Total(needed)
 		if n == 0 {
-			limit = bytes + max(pieceBytes, min(growth*bytes, heldBytes))
+			limit = taskBytes(chunks, bytes, parts)
 		}
 		if bytes > limit {
 			return n, ranges
@@ -258,6 +257,21 @@ func cutRows(chunks []leaf.Chunk, rows []int64, picks bool) (n int, ranges []ahe
 		ranges = append(ranges, needed...)
 	}
 	return len(rows), ranges
+}
+
+// taskBytes returns how much a task may read if its first row needs the given bytes. It divides the usual size into
+// some parts, as far as the dictionaries allow.
+func taskBytes(chunks []leaf.Chunk, first int64, parts int) int64 {
+	// Each task decodes dictionaries and some pages again, so a task must be several times as large as these.
+	const growth = 4
+	var dictionaries int64
+	for i := range chunks {
+		bytes, _ := chunks[i].DictionaryReach()
+		dictionaries += bytes
+	}
+	usual := max(pieceBytes, min(growth*first, heldBytes))
+	least := min(usual, max(first, growth*dictionaries))
+	return first + max(least, usual/int64(parts))
 }
 
 // newRanges yields the indexes of rows that may need other ranges of the file than the rows before, and these ranges.

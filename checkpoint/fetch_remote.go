@@ -73,7 +73,11 @@ func (f *fetcher) orderRows(
 	if err != nil {
 		return pageOrder{}, err
 	}
-	n, ranges := cutRows(chunks, rowsBefore(rows, to), picks)
+	parts := 1
+	if picks && g.file.far == nil { // few rows would make too few tasks, and a local task costs no request
+		parts = g.c.o.Workers
+	}
+	n, ranges := cutRows(chunks, rowsBefore(rows, to), picks, parts)
 	return pageOrder{chunks: chunks, ranges: ranges, to: rows[n-1] + 1}, nil
 }
 

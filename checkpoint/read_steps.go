@@ -62,10 +62,14 @@ func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces supply) iter.Seq2[
 	if isFar(c.files) {
 		return c.runRemote(s, pieces)(ctx)
 	}
+	var mapped mapper = ordered.FirstAlone
+	if s.Stats.Lines && s.Prune == nil { // the caller loads all adds, as an index does, and won't stop at the first
+		mapped = ordered.Map
+	}
 	cores := make(chan struct{}, c.o.Workers) // for both stages together
 	stage := func(pieces supply, read func(context.Context, *piece) error) supply {
 		return func(ctx context.Context) iter.Seq2[*piece, error] {
-			return c.inParallel(ctx, ordered.FirstAlone, pieces, func(ctx context.Context, p *piece) error {
+			return c.inParallel(ctx, mapped, pieces, func(ctx context.Context, p *piece) error {
 				cores <- struct{}{}
 				defer func() { <-cores }()
 				return read(ctx, p)

@@ -82,22 +82,25 @@ func TestWorkersShareARowGroupWithAMap(t *testing.T) {
 }
 
 // Later pieces are longer, so a caller that stops at the first file would mostly wait for them.
-func TestTheFirstPieceRunsAlone(t *testing.T) {
+func TestTheFirstPieceRunsAloneUnlessAllAddsAreWanted(t *testing.T) {
 	store := withMapOnly(t, 10_000, 1)
-	for _, wholeAdds := range []bool{false, true} {
+	for _, wantsAll := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			c := opened(t, store)
 			c.SetWorkers(4)
 			var others atomic.Int64
-			scan := checkpoint.Scan{Stats: colstats.Options{Lines: wholeAdds}}
+			scan := checkpoint.Scan{Stats: colstats.Options{Lines: true}}
+			if !wantsAll {
+				scan.Prune = func(*colstats.Batch) []uint64 { return nil }
+			}
 			scan.Seen = func(path, _ []byte) bool {
 				if string(path) != "0" {
 					others.Add(1)
 					return false
 				}
 				synctest.Wait()
-				if n := others.Load(); n > 0 {
-					t.Errorf("whole adds: %t; %d paths were read beside the first one", wholeAdds, n)
+				if n := others.Load(); (n > 0) != wantsAll {
+					t.Errorf("all adds: %t; %d paths were read beside the first one", wantsAll, n)
 				}
 				return false
 			}
@@ -146,19 +149,19 @@ func (f crowdedFile) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 // One page of each column exceeds the memory of a worker, but a single page doesn't.
-func TestAllWorkersPickAddsFromPagesOfTheUsualSize(t *testing.T) {
-	const workers, groupRows = 3, 32
+func TestAllWorkersPickAddsFromOneRowGroup(t *testing.T) {
+	const workers, pages, pageRows = 3, 5, 32
 	long := strings.Repeat("a", 40<<10)
-	rows := slices.Repeat([]string{fmt.Sprintf(`{"add":{"path":%q,"stats":%[1]q}}`, long)}, workers*groupRows)
+	rows := slices.Repeat([]string{fmt.Sprintf(`{"add":{"path":%q,"stats":%[1]q}}`, long)}, pages*pageRows)
 	columns := group("add", group("path", arrow.BinaryTypes.String, "stats", arrow.BinaryTypes.String))
 	file := parquetFile(t, columns, "["+strings.Join(rows, ",")+"]")
-	store := &crowdedStore{Store: byArrow(t, storeWith(t, file), groupRows,
-		parquet.WithDictionaryDefault(false), parquet.WithDataPageSize(2<<20))}
+	store := &crowdedStore{Store: byArrow(t, storeWith(t, file), pages*pageRows, parquet.WithDictionaryDefault(false),
+		parquet.WithBatchSize(pageRows), parquet.WithDataPageSize(int64(pageRows*len(long))))}
 	synctest.Test(t, func(t *testing.T) {
 		c := opened(t, store)
 		c.SetWorkers(workers)
 		var firsts []colstats.Selection
-		for adds := range slices.Chunk(selectEach(t, c, nil), groupRows) {
+		for adds := range slices.Chunk(selectEach(t, c, nil), pageRows) {
 			firsts = append(firsts, adds[0])
 		}
 		store.most = 0
