@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -51,12 +52,7 @@ func ListFiles(
 			yield(ListedFile{}, err)
 			return
 		}
-		err = fileindex.List(ctx, s, program, func(file *storedadds.File, verdict vectorized.Verdict) error {
-			if !yield(listedFileOf(file, verdict), nil) {
-				return errListStopped
-			}
-			return nil
-		})
+		err = yieldFiles(ctx, s, program, yield)
 		if err != nil && !errors.Is(err, errListStopped) {
 			yield(ListedFile{}, errtext.Errorf("conflict: listing the files of version %d: %w", s.Version, err))
 		}
@@ -78,6 +74,27 @@ func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *v
 		return nil, err
 	}
 	return p.stats.Program, nil
+}
+
+// yieldFiles runs a listing. A panic of the scan becomes its error, but only while the caller's loop waits for a file:
+// Go forbids recovering from a panic of that loop, and yielding after its end.
+func yieldFiles(
+	ctx context.Context, s *deltalog.Snapshot, program *vectorized.Program, yield func(ListedFile, error) bool,
+) (err error) {
+	waiting := true
+	defer func() {
+		if waiting {
+			err = cmp.Or(recovered(recover()), err)
+		}
+	}()
+	return fileindex.List(ctx, s, program, func(file *storedadds.File, verdict vectorized.Verdict) error {
+		waiting = false
+		if !yield(listedFileOf(file, verdict), nil) {
+			return errListStopped
+		}
+		waiting = true
+		return nil
+	})
 }
 
 func listedFileOf(file *storedadds.File, verdict vectorized.Verdict) ListedFile {
