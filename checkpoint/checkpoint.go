@@ -417,7 +417,7 @@ type actionGroup struct {
 	readers []*rowReader // one for each kind of action
 	ranges  []ahead.Range
 	streams streams
-	held    *ahead.Buffer // what was read ahead; nil for a local file
+	held    *ahead.Buffer // what was read ahead, apart from the streams; may be nil
 }
 
 // actionGroups yields the row groups that may hold actions of the given kinds.

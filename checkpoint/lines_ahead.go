@@ -80,7 +80,7 @@ func (g *actionGroup) advanceStreams() {
 		return
 	}
 	for _, r := range g.readers {
-		if r.needsStruct() {
+		if r.mayNeedStruct() {
 			r.stats.err = r.stats.catchUp()
 		}
 	}

@@ -184,9 +184,9 @@ func (r *rowReader) cursors() []*cursor {
 	return slices.Concat(r.action.cursors, r.stats.cursors)
 }
 
-// needsStruct reports whether the footer allows an add without a text, whose statistics come from stats_parsed. This
+// mayNeedStruct reports whether the footer allows an add without a text, whose statistics come from stats_parsed. This
 // only decides what is read ahead, so a wrong footer changes no action.
-func (r *rowReader) needsStruct() bool {
+func (r *rowReader) mayNeedStruct() bool {
 	if r.stats == nil {
 		return false
 	}
@@ -196,7 +196,7 @@ func (r *rowReader) needsStruct() bool {
 
 // neededCursors returns the cursors that a pass over all rows is expected to use.
 func (r *rowReader) neededCursors() []*cursor {
-	if r.needsStruct() {
+	if r.mayNeedStruct() {
 		return r.cursors()
 	}
 	return r.action.cursors

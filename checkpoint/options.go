@@ -18,7 +18,7 @@ type Options struct {
 	// logstore.EarlyReader, 0 means 8 MiB for each worker, between 16 and 32 MiB. Eight times as much arrives then,
 	// except in the first read of a larger row group without a page index. A piece with large pages or many columns may
 	// exceed the limit, and is then held alone. A reader of all actions holds as much, and up to twice as much if row
-	// groups are larger than the limit.
+	// groups are larger than the limit. A few pages of each column come on top.
 	AheadBytes int64
 
 	// The limits below bound what malformed or malicious files can cost. Exceeding a limit is an error that matches

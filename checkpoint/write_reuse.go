@@ -193,12 +193,12 @@ func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 func (w *writer) planGroup(ctx context.Context, g *actionGroup) (*reusedGroup, error) {
 	reused := &reusedGroup{file: g.file, group: g.group, kind: g.kind()}
 	reused.kept = int(g.file.GroupRows(g.group))
-	b := &block{reused: reused}
-	if !reused.isLate() && !w.verifies(g.file) {
-		return reused, w.findObsolete(b, g)
-	}
 	if reused.isLate() {
 		return reused, nil
+	}
+	b := &block{reused: reused}
+	if !w.verifies(g.file) { // only then has keyGroups read anything ahead
+		return reused, w.findObsolete(b, g)
 	}
 	defer w.reuse.loader.recycle(b)
 	if err := w.reuse.loader.load(ctx, b, nil); err != nil {
