@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -30,12 +31,15 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 		"both in parts": {Parts: 3, RowGroupRows: 500},
 		"sidecars":      {V2: true, SidecarRows: 1000},
 		"small pages":   {RowGroupRows: 1 << 16},
+
+		// Only chunks of several pages are streamed.
+		"small pages of structs in sidecars": {Stats: checkpoint.StatsAsStruct, V2: true, SidecarRows: 1000},
 	} {
 		if testing.Short() && name != "sidecars" && name != "small pages" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			checkpoint.SmallPages(name == "small pages")
+			checkpoint.SmallPages(strings.HasPrefix(name, "small pages"))
 			defer checkpoint.SmallPages(false)
 			c, table, store := written(t, arrowtest.Allocator(t), adds, o)
 			questions := []string{
