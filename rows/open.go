@@ -2,6 +2,7 @@ package rows
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -32,6 +33,8 @@ type Root struct {
 	URI   string
 	Store logstore.Store // opens files in the folder
 }
+
+var errNoTableStore = errors.New("the source has no store for the table: set Source.Table")
 
 // Open opens the data file of an add action and reads its deletion vector. The caller must close the file with the
 // returned function. An error matches [action.ErrOutside] if the location of the file or of its vector is not allowed.
@@ -70,13 +73,16 @@ func (s Source) beginVector(ctx context.Context, d *action.DeletionVector) func(
 	}
 }
 
-// Vector reads a deletion vector, like [deletionvector.Load].
+// Vector reads a deletion vector, like [deletionvector.Load]. numRecords is -1 if it is unknown.
 func (s Source) Vector(
 	ctx context.Context, d *action.DeletionVector, numRecords int64,
 ) (*deletionvector.Vector, error) {
 	open := func(ctx context.Context, path string, absolute bool) (deletionvector.File, error) {
 		if absolute {
 			return s.open(ctx, path, int64(d.SizeInBytes))
+		}
+		if s.Table == nil {
+			return nil, errNoTableStore
 		}
 		return smallfile.Open(ctx, hedge.Store(s.Table), path)
 	}
@@ -87,17 +93,24 @@ func (s Source) Vector(
 // open opens a file by its path in an action. size is a hint; 0 means unknown.
 func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File, error) {
 	name, outside := action.FileName(uri)
-	if outside == nil {
+	switch {
+	case outside == nil && s.Table == nil:
+		return nil, errNoTableStore
+	case outside == nil:
 		return smallfile.OpenSized(ctx, hedge.Store(s.Table), name, size)
 	}
 	path := oneSpelling(uri)
 	for _, root := range s.Roots {
 		folder := strings.TrimSuffix(oneSpelling(filepath.ToSlash(root.URI)), "/") + "/"
 		// The rest of the path has no ".." elements, because the path is canonical. So the file is inside the folder.
-		if name, ok := cutFolder(path, folder); ok && logstore.CheckName(name) == nil &&
-			strings.IndexByte(name, 0) < 0 {
-			return smallfile.OpenSized(ctx, hedge.Store(root.Store), name, size)
+		name, ok := cutFolder(path, folder)
+		if !ok || logstore.CheckName(name) != nil || strings.IndexByte(name, 0) >= 0 {
+			continue
 		}
+		if root.Store == nil {
+			return nil, errors.New("the root of the file has no store: set Root.Store")
+		}
+		return smallfile.OpenSized(ctx, hedge.Store(root.Store), name, size)
 	}
 	return nil, fmt.Errorf("%w; option Roots (--also-read) can allow the directory that it is in", outside)
 }

@@ -77,3 +77,21 @@ func TestFilesElsewhereAreOpenedWhereARootAllowsIt(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingStoresAreNamed(t *testing.T) {
+	source := Source{Roots: []Root{{URI: "/base"}}}
+	vector := &action.DeletionVector{
+		StorageType: "u", PathOrInlineDV: strings.Repeat("0", 20),
+		Offset: new(int32(1)), SizeInBytes: 34, Cardinality: 1,
+	}
+	for add, want := range map[*action.Add]string{
+		{Path: "a"}:       "Source.Table",
+		{Path: "/base/a"}: "Root.Store",
+		{Path: "/base/a", DeletionVector: vector}: "Source.Table",
+	} {
+		_, _, err := source.Open(t.Context(), add)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want an error with %q", add.Path, err, want)
+		}
+	}
+}
