@@ -64,7 +64,8 @@ type Options struct {
 	PartitionZone *time.Location
 
 	// Roots are directories outside the table that its actions may refer to. Files in them are read in mode Exact and
-	// for the four options about rows. Without Roots, a path that leads out of the table is never opened.
+	// for the four options about rows, and by the calls of a deltaskip.Table that read rows. Without Roots, a path that
+	// leads out of the table is never opened.
 	Roots []rows.Root
 	// DataFiles is the store through which the table's data files and deletion vectors are read, and merged vectors are
 	// written; nil means that of the log, to which a [Committer] adds a cache. Checks also read files that

@@ -8,7 +8,7 @@ import (
 
 // This file plans the verdict All. A batch proves it only if one of its rows covers a file, but takes one search for
 // that. Steps over one column merge, so they also prove it if several adjacent ranges cover the file. Alternatives over
-// several columns don't merge, and each would be tested against each survivor. So many of them stay a batch.
+// several columns seldom merge, and each would be tested against each survivor. So many of them stay a batch.
 
 // planPartial plans whether the OR of the reads may be FALSE or NULL.
 func (c *compiler) planPartial(of scope) int32 {
