@@ -25,11 +25,12 @@ const lateShare = 32
 var errTooLate = errors.New("a batch needs all columns at once")
 
 // lateDemands returns the demands that are read late, in that order. There are none in a row group that is too small
-// to pay for asking Prune.
+// to pay for asking Prune, unless partition values may spare odd adds their texts.
 func (p *piece) lateDemands() (late []int) {
 	g := p.group
 	hasCounts := g.numRecords != nil && g.numRecords.ArrowType().ID() == arrow.INT64
-	if p.scan.Prune == nil || g.rows <= firstPiece || !hasCounts {
+	pays := g.rows > firstPiece || p.scan.partitioned() && g.mayHaveOdd()
+	if p.scan.Prune == nil || !pays || !hasCounts {
 		return nil
 	}
 	sizes := make([]int64, len(g.demands))

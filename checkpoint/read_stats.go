@@ -10,6 +10,11 @@ import (
 // This file has the step that parses add.stats. It does so for the odd adds: those without a usable struct. In a
 // checkpoint without structs all adds are odd, and nearly all bytes are in this leaf. So the texts aren't copied.
 
+// mayHaveOdd reports whether the footer allows for odd adds in the group.
+func (g *groupPlan) mayHaveOdd() bool {
+	return g.hasTexts() && (g.footerBounds || !g.complete(g.numRecords))
+}
+
 // markOdd marks the adds of a batch whose statistics must be read from text. It returns nil if there are none.
 func (b *batchReader) markOdd() []uint64 {
 	g := b.g
