@@ -170,6 +170,7 @@ type download struct {
 	held    *ahead.Buffer
 	waiting *semaphore.Weighted
 	weight  int64
+	idle    bool // no task so far has needed pages
 }
 
 // release frees the pages, and makes room for later tasks.
@@ -200,7 +201,7 @@ func (f *fetcher) fetch(ctx context.Context, o pageOrder, own ahead.Blocks, byte
 	if err := f.waiting.Acquire(ctx, weight); err != nil {
 		return d, err
 	}
-	d = download{waiting: f.waiting, weight: weight}
+	d = download{waiting: f.waiting, weight: weight, idle: !f.inUse}
 	if len(ranges) > 0 {
 		if d.held, err = f.window.Fetch(ctx, f.group.file.far, ranges, own, shared); err != nil {
 			return d, err

@@ -40,6 +40,10 @@ func (c *Checkpoint) stage(
 			defer f.close()
 			fetch := func(ctx context.Context, p *piece) (*piece, error) { return p.fetch(ctx, f, plan) }
 			work := func(ctx context.Context, p *piece) error {
+				// A finished piece keeps its weight until it leaves an idle stage. More of them would only take memory.
+				if p.pages.idle && p.hasPaths() {
+					return nil
+				}
 				defer p.pages.release()
 				if err := read(ctx, p); err != nil {
 					return err
@@ -48,15 +52,23 @@ func (c *Checkpoint) stage(
 			}
 			fetched := inAdvance(cutBy(fetch, pieces), (*piece).release)
 			for p, err := range stopping(c.inParallel(ctx, ordered.Map, fetched, work), stop) {
-				if err == nil && len(p.selections) == 0 {
-					continue
+				if err != nil {
+					yield(nil, err)
+					return
 				}
-				if !yield(p, err) || err != nil {
+				p.pages.release()
+				if len(p.selections) > 0 && !yield(p, nil) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// hasPaths reports whether the last step has read the paths of all selections, as it may do in the first stage.
+func (p *piece) hasPaths() bool {
+	lacksPaths := func(s *selection) bool { return s.paths == nil }
+	return len(p.selections) > 0 && !slices.ContainsFunc(p.selections, lacksPaths)
 }
 
 // fetch requests the pages of a piece, or of its beginning. It returns the rest even with an error.
