@@ -56,6 +56,9 @@ type groupPlan struct {
 	witness *leaf.Node
 	// footerBounds means that the text of an add with a deletion vector must be used instead of its struct.
 	footerBounds bool
+	// namesLate means that remote paths are never requested with the columns, because this group or an earlier one may
+	// need single texts. Pieces with paths are so large that only a few could wait for a round trip together.
+	namesLate bool
 
 	mapIndex *mapIndex
 	allPaths *ahead.Partial // see newPathPages; nil for a local file

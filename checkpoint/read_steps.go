@@ -23,7 +23,7 @@ type rowStep struct {
 	leaves leafSet
 	// wanted returns the adds of a selection that the step has yet to read. It returns none once read has succeeded.
 	wanted func(*piece, *selection) []int
-	// wantsAll reports whether the step reads all adds of a row group, whatever the steps before it find.
+	// wantsAll reports whether the step requests all adds of a row group, without waiting for the steps before it.
 	wantsAll func(*groupPlan) bool
 	// read is called for each selection in turn, even if no add is wanted. It takes the list of adds over.
 	read func(p *piece, s *selection, adds []int, r *seeker) error
@@ -42,7 +42,7 @@ func (s *Scan) rowSteps() []rowStep {
 	}
 	files := rowStep{
 		leaves: pathLeaves, wanted: (*piece).unnamedAdds, read: (*piece).name,
-		wantsAll: func(g *groupPlan) bool { return g.scan.namesAll() && !g.scan.decodesAdds() },
+		wantsAll: func(g *groupPlan) bool { return g.scan.namesAll() && !g.scan.decodesAdds() && !g.namesLate },
 	}
 	switch {
 	case !s.names():
