@@ -23,7 +23,8 @@ type route struct {
 	indexes  bool // it reads the statistics of all files, and then the survivors in another pass
 	local    bool
 
-	full *settings // if set, it selects all files with these settings
+	full  *settings // if set, it selects all files with these settings
+	query query     // if set beside full, it selects only these files
 
 	// A reader of all actions has these instead of leaves.
 	chunks     func(*table, *rowGroup) []*chunk

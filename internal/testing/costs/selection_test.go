@@ -97,6 +97,8 @@ func try(t *testing.T, tb *table, route route) {
 	switch {
 	case isRandom:
 		first.query = tb.newQuery(r, most)
+	case route.query != nil:
+		first.query = route.query
 	case route.full != nil:
 		first.query = tb.allValues()
 	}
