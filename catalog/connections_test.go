@@ -22,6 +22,7 @@ func TestTimeoutAbandonsAllConnections(t *testing.T) {
 			pooled.Wait()
 		case "hang":
 			<-r.Context().Done()
+			panic(http.ErrAbortHandler) // a response could still reach the client while it closes the connection
 		}
 		_, isDead := dead.Load(r.RemoteAddr)
 		fmt.Fprint(w, isDead)
