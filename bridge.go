@@ -3,10 +3,11 @@ package deltaskip
 import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
-	logOps      = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
+	logOps      = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
 	snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 )

@@ -107,8 +107,8 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		return false, nil
 	}
 	u.outlook.MentionLarge(t.logger(), last, t.Head().Metadata)
-	if logOps.NoticedDamage(t.log) {
-		logOps.NoteDamage(u.log)
+	if logOps.State(t.log).Damaged.Swap(false) {
+		logOps.State(u.log).Damaged.Store(true)
 	}
 	writing, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})

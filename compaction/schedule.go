@@ -56,12 +56,12 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 		s.auto = compaction.NewAuto(table)
 	}
 	err := guard.Call(func() error { return s.auto.After(ctx, version) })
-	return labels.Of(s.Committer.Log()).Named(err)
+	return logOps.State(s.Committer.Log()).Label.Named(err)
 }
 
 func (s *Schedule) report(err error) {
 	if err != nil {
-		name := labels.Of(s.Committer.Log()).Name()
+		name := logOps.State(s.Committer.Log()).Label.Name()
 		labels.Logger(s.Logger, name, s.Index.Head().Metadata).Warn("deltaskip: compacting the table", "error", err)
 	}
 }

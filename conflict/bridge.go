@@ -4,10 +4,12 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
+	logOps   = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
 	storeOps = bridge.Of[bridge.Stores[logstore.Store]]()
 	tailOps  = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	viewOps  = bridge.Of[bridge.Views[

@@ -78,7 +78,7 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	o.guardStores(log)
 	c := &Checker{
 		snapshots: logSnapshots{log}, log: log, o: o, features: featureSet(o.Features),
-		listed: &listed{}, sortings: &ownSortings{}, table: o.Table, name: labels.Of(log),
+		listed: &listed{}, sortings: &ownSortings{}, table: o.Table, name: &logOps.State(log).Label,
 	}
 	c.name.Note(o.Table, nil)
 	if o.Table == "" {

@@ -94,9 +94,10 @@ func newCommitterWithin(
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
 	com.line = line
 	com.writer = line.Writer()
-	com.backlog = backlog.Of(log)
-	com.hazards = hazards.Of(log)
-	com.ledger = viewOps.Ledger(log)
+	state := logOps.State(log)
+	com.backlog = &state.Backlog
+	com.hazards = &state.Hazards
+	com.ledger = state.Ledger
 	if o.Spark == TrustSpark {
 		com.ledger.TrustCommits()
 	}

@@ -71,7 +71,7 @@ func (c *Committer) Start(newest *deltalog.Head) {
 		c.noticeGap(newest)
 	}
 	c.tail.resumeAt(newest)
-	c.hazards.Begin(newest)
+	c.hazards.Begin(newest.Version, newest.Metadata, newest.Timestamp())
 	c.recordEndAt(newest)
 }
 
@@ -290,7 +290,7 @@ func (c *Committer) commitsBetween(
 
 // advance is [tail.add], and tells the move.
 func (c *Committer) advance(commit *deltalog.Commit, table string) {
-	c.hazards.See(commit) // also one that the tail has skipped, and ignores
+	c.hazards.See(fileindex.ForHazards(commit)) // also one that the tail has skipped, and ignores
 	if known := c.Head(); known == nil || known.Version < commit.Version {
 		c.noticeWriter(InfoOf(commit).TxnID, commit.Info)
 	}
@@ -305,7 +305,7 @@ func (c *Committer) jumpTo(s *deltalog.Head) {
 		c.noticeWriter(s.TxnID, nil)
 	}
 	c.tail.jumpTo(s)
-	c.hazards.Skip(s)
+	c.hazards.Skip(s.Version, s.Metadata, s.Timestamp())
 	c.tellMoves()
 }
 

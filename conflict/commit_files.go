@@ -13,8 +13,10 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -150,11 +152,11 @@ func (c *Committer) findHazards(ctx context.Context, m *member) error {
 		return nil
 	}
 	if !m.beganFirst {
-		if err := c.hazards.Search(ctx, c.log, m.written, m.candidate.next-1); err != nil {
+		if err := c.hazards.Search(ctx, c.readHazards, m.written, m.candidate.next-1); err != nil {
 			return err
 		}
 	}
-	return c.hazards.ConfirmEnds(ctx, c.log, m.written, m.candidate.next-1)
+	return c.hazards.ConfirmEnds(ctx, c.readHazards, m.written, m.candidate.next-1)
 }
 
 // inDanger reports whether a vacuum may have deleted files of a member, or may do so before the commit.
@@ -242,7 +244,7 @@ func (u *unit) confirm(ctx context.Context, members []*member) error {
 	}
 	for _, m := range members {
 		m.written = earlier(m.written, firstStored(m.candidate, fates))
-		if err := u.c.hazards.ConfirmEnds(ctx, u.c.log, m.written, m.candidate.next-1); err != nil {
+		if err := u.c.hazards.ConfirmEnds(ctx, u.c.readHazards, m.written, m.candidate.next-1); err != nil {
 			return err
 		}
 	}
@@ -351,4 +353,16 @@ func (u *unit) withdrawNotices(ctx context.Context) {
 	for _, posted := range u.notices {
 		posted.Withdraw(ctx)
 	}
+}
+
+// readHazards is a [hazards.Reader].
+func (c *Committer) readHazards(ctx context.Context, version int64) (*hazards.Commit, error) {
+	commit, err := c.log.Commit(ctx, version)
+	if errors.Is(err, deltalog.ErrCorrupt) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return fileindex.ForHazards(commit), nil
 }

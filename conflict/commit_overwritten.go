@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -95,7 +96,7 @@ type sparkDetector struct {
 
 // see examines a commit.
 func (s *sparkDetector) see(c *deltalog.Commit) {
-	if c == nil || !hazards.MayOverwrite(c) {
+	if c == nil || !hazards.MayOverwrite(c.Info) {
 		return
 	}
 	info := InfoOf(c)
@@ -160,7 +161,7 @@ func (s *sparkDetector) examine(ctx context.Context, first, last int64) error {
 			continue
 		}
 		s.see(c)
-		s.c.hazards.See(c)
+		s.c.hazards.See(fileindex.ForHazards(c))
 		if s.sighting() != nil {
 			break
 		}
@@ -186,7 +187,9 @@ func (s *sparkDetector) read(ctx context.Context, version int64) (*deltalog.Comm
 
 // sighting returns the first commit by Spark that was noticed, or nil. It includes those that only an index has read.
 func (s *sparkDetector) sighting() *WinnerInfo {
-	s.see(s.c.hazards.BySpark())
+	if c := s.c.hazards.BySpark(); c != nil {
+		s.see(&deltalog.Commit{Version: c.Version, Entry: c.Entry, Info: c.Info})
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.seen

@@ -61,7 +61,7 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	}
 	t.listDrafts()
 	if txn.head != nil {
-		c.hazards.Skip(txn.head)
+		c.hazards.Skip(txn.head.Version, txn.head.Metadata, txn.head.Timestamp())
 	}
 	written := writtenAt(t)
 	basis := c.ledger.Basis()

@@ -162,7 +162,7 @@ func (m *offeredMember) check(ctx context.Context, head *deltalog.Head, commits 
 		if commit.Protocol != nil || commit.Metadata != nil {
 			return errRedefined
 		}
-		if hazards.IsVacuum(commit) || claims.AnnouncesPause(commit.Info) {
+		if hazards.IsVacuum(commit.Info) || claims.AnnouncesPause(commit.Info) {
 			return errVacuumed
 		}
 		w, err := m.checker.keep(ctx, newWinner(commit))

@@ -59,7 +59,8 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if log == nil {
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
-	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files, hazards: hazards.Of(log)}
+	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files}
+	x.hazards = &logOps.State(log).Hazards
 	x.head, err = log.Head(ctx)
 	if err == nil && !tailOps.ListsBatches(x.head) { // programs may read the batches from Head before any Begin
 		x.head, err = tailOps.WithBatches(log, ctx, x.head)
@@ -68,7 +69,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
 	}
 	x.name = labels.Name(ctx)
-	x.hazards.Skip(x.head)
+	x.hazards.Skip(x.head.Version, x.head.Metadata, x.head.Timestamp())
 	x.looks = &gather.Reads[struct{}, seen]{Read: x.look}
 	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log)})
 	return x, nil

@@ -86,7 +86,7 @@ func (e Scanned) String() string {
 func (o IndexOptions) scanReporter(log *deltalog.Log) func(context.Context, fileindex.ScanReport) {
 	var warning sync.Once
 	return func(ctx context.Context, r fileindex.ScanReport) {
-		ctx = labels.WithName(ctx, labels.Of(log).Name())
+		ctx = labels.WithName(ctx, logOps.State(log).Label.Name())
 		switch {
 		case o.Observer != nil:
 			o.Observer.Observe(ctx, Scanned(r))

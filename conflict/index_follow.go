@@ -85,7 +85,7 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 		if err != nil { // the commit may have been cleaned up, or a checkpoint may replace it
 			return x.jump(ctx, keepFiles)
 		}
-		x.hazards.See(c)
+		x.hazards.See(fileindex.ForHazards(c))
 		if ledger.Respells(c.Info) { // any other commit may be this program's own
 			viewOps.Ledger(x.log).SeeWriter(c.Info)
 		}
@@ -160,7 +160,7 @@ func (x *Index) jump(ctx context.Context, keep bool) (seen, error) {
 	if err != nil {
 		return seen{}, err
 	}
-	x.hazards.Skip(head)
+	x.hazards.Skip(head.Version, head.Metadata, head.Timestamp())
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.jumps++

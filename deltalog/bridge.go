@@ -4,6 +4,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -20,10 +21,9 @@ func init() {
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,
 	})
-	bridge.Register(bridge.Logs[Log, logstore.Entry]{
-		CanVerifyBy:   (*Log).canVerifyBy,
-		NoteDamage:    (*Log).noteDamage,
-		NoticedDamage: (*Log).noticedDamage,
+	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State]{
+		CanVerifyBy: (*Log).canVerifyBy,
+		State:       (*Log).sharedState,
 	})
 	bridge.Register(bridge.Tails[Log, Head, CommitFile, Parts]{
 		Following:      (*Log).following,

@@ -71,12 +71,12 @@ func (l *Log) CanVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, e
 // NoticedDamage reports whether a snapshot of this log has met a damaged page since the last call.
 //
 // Deprecated: Use maintenance.Checkpoint, which verifies its sidecars after a snapshot has met damage.
-func (l *Log) NoticedDamage() bool { return l.noticedDamage() }
+func (l *Log) NoticedDamage() bool { return l.state.Damaged.Swap(false) }
 
 // NoteDamage makes the next call of [Log.NoticedDamage] return true.
 //
 // Deprecated: Set VerifySidecars in the options of maintenance.Checkpoint.
-func (l *Log) NoteDamage() { l.noteDamage() }
+func (l *Log) NoteDamage() { l.state.Damaged.Store(true) }
 
 // Following returns the commits after a head. If continued is false, the caller has to read the table again.
 //

@@ -3,12 +3,12 @@ package deltalog
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -41,25 +41,36 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// A Log is the log of one table. It caches no state of the table, and is safe for concurrent use.
+// A Log is the log of one table. It caches no versions and no files, and is safe for concurrent use. Indexes,
+// committers and maintenance that use the same Log share what they learn, such as that a commit was overwritten.
 type Log struct {
 	given      logstore.Store
 	store      logstore.Store // given, with a guard against slow requests
 	o          Options
 	arbitrated bool // the store is a [logstore.Arbiter]
 
-	damage *atomic.Bool // see [Log.noticedDamage]
-	ledger *ledger.Ledger
+	state  *tablestate.State
+	ledger *ledger.Ledger // of state
 }
 
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
 // progress, and sends stragglers again, so keep it for as long as you use the table.
 func Open(store logstore.Store, o Options) *Log {
 	arbitrated := logstore.ArbiterOf(store) != nil
+	state := tablestate.New(store)
 	return &Log{
-		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated, damage: new(atomic.Bool),
-		ledger: ledger.New(logstore.SparkOverwrites(store)),
+		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated, state: state,
+		ledger: state.Ledger,
 	}
+}
+
+// sharedState returns what the users of the log know together. Callers that read nothing may have a nil log, and
+// share nothing.
+func (l *Log) sharedState() *tablestate.State {
+	if l == nil {
+		return tablestate.New(nil)
+	}
+	return l.state
 }
 
 // Store returns the store that contains the log, as it was passed to [Open].

@@ -53,13 +53,6 @@ func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error)
 	}
 }
 
-// noticedDamage reports whether a snapshot of this log has met a damaged page since the last call. The next checkpoint
-// should then verify the sidecars that it reuses. If it isn't written after all, call [Log.noteDamage].
-func (l *Log) noticedDamage() bool { return l.damage.Swap(false) }
-
-// noteDamage makes the next call of [Log.noticedDamage] return true.
-func (l *Log) noteDamage() { l.damage.Store(true) }
-
 // current returns the snapshot from which a read should start.
 func (s *Snapshot) current() *Snapshot {
 	if spare := s.fallback.snapshot.Load(); spare != nil && !s.pinned {
@@ -83,7 +76,7 @@ func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, erro
 	if e, ok := errors.AsType[*checkpoint.Error](failure); ok {
 		damaged = e.File // or missing, which opening the checkpoint doesn't show for a sidecar of tombstones
 		if errors.Is(e, checkpoint.ErrCorrupt) {
-			s.log.noteDamage()
+			s.log.state.Damaged.Store(true)
 		}
 	}
 	spare, err := s.openFallback(ctx, damaged)

@@ -5,12 +5,13 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
-	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
+	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
 	replayOps     = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	storeOps      = bridge.Of[bridge.Stores[logstore.Store]]()

@@ -3,7 +3,8 @@ package maintenance_test
 import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry]]()
+var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()

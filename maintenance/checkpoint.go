@@ -100,7 +100,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	if done.Existed {
 		return done, nil
 	}
-	damaged := logOps.NoticedDamage(log)
+	damaged := logOps.State(log).Damaged.Swap(false)
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
 	form.VerifySidecars = damaged || o.VerifySidecars
@@ -114,7 +114,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	}
 	endWriting(err == nil)
 	if err != nil && damaged { // the next checkpoint has to look for it
-		logOps.NoteDamage(log)
+		logOps.State(log).Damaged.Store(true)
 	}
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true

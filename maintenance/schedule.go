@@ -41,7 +41,8 @@ func (s *Schedule) After(
 ) (written *Written, err error) {
 	o := s.Options
 	o.Version = &version
-	logger := func() *slog.Logger { return labels.Logger(s.Logger, labels.Of(log).Name(), m) } // few calls need it
+	label := &logOps.State(log).Label
+	logger := func() *slog.Logger { return labels.Logger(s.Logger, label.Name(), m) } // few calls need it
 	s.outlook.Begin(clock(o.Now))
 	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(last upkeep.Last) (err error) {
 		s.outlook.MentionLarge(logger(), last, m)
@@ -52,5 +53,5 @@ func (s *Schedule) After(
 	if written != nil && err == nil {
 		s.outlook.LookAhead(ctx, logger(), log, clock(o.Now))
 	}
-	return written, labels.Of(log).Named(err)
+	return written, label.Named(err)
 }

@@ -37,7 +37,7 @@ func inspect(
 	}
 	switch {
 	case errors.Is(err, checkpoint.ErrCorrupt), errors.Is(err, action.ErrCorrupt):
-		logOps.NoteDamage(log) // the newest checkpoint may share the damaged sidecar
+		logOps.State(log).Damaged.Store(true) // the newest checkpoint may share the damaged sidecar
 		found.warn("%s is damaged, so no deletion relies on it: %s. Run `deltaskip doctor` to check the newest "+
 			"checkpoint", names[0], errtext.Cause(err))
 		return inspection{}, nil

@@ -364,7 +364,7 @@ func TestCleanUpReportsDamage(t *testing.T) {
 	if err != nil || !strings.Contains(fmt.Sprint(found.Warning), "is damaged") {
 		t.Errorf("warning %v, error %v", found.Warning, err)
 	}
-	if !logOps.NoticedDamage(table.log) {
+	if !logOps.State(table.log).Damaged.Swap(false) {
 		t.Error("the next checkpoint won't look for the damage")
 	}
 }
@@ -376,8 +376,9 @@ func TestFailedCheckpointRemembersDamage(t *testing.T) {
 		}
 		return nil
 	})
-	logOps.NoteDamage(table.log)
-	if err := irreversibleSteps["checkpoint"].run(t.Context(), table); err == nil || !logOps.NoticedDamage(table.log) {
+	logOps.State(table.log).Damaged.Store(true)
+	err := irreversibleSteps["checkpoint"].run(t.Context(), table)
+	if err == nil || !logOps.State(table.log).Damaged.Swap(false) {
 		t.Errorf("the damage is forgotten after the error %v", err)
 	}
 }

@@ -69,11 +69,10 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 	WithCorrection func(s *Snapshot, ctx context.Context, m *Mismatch, read func(*Snapshot) error) error
 }
 
-// Logs has functions of package deltalog, for maintenance.
-type Logs[Log, Entry any] struct {
-	CanVerifyBy   func(l *Log, ctx context.Context, checksum Entry) (bool, error)
-	NoteDamage    func(*Log)
-	NoticedDamage func(*Log) bool
+// Logs has functions of package deltalog. State is that of package tablestate.
+type Logs[Log, Entry, State any] struct {
+	CanVerifyBy func(l *Log, ctx context.Context, checksum Entry) (bool, error)
+	State       func(*Log) *State
 }
 
 // Tails has functions of package deltalog, by which the index of files follows a log.

@@ -4,24 +4,20 @@ import (
 	"context"
 	"time"
 
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Share puts the checkpoints and compactions of the log under a limit.
 func (m *Meter) Share(limit *budget.Shared) { m.limit.Store(limit) }
 
-// AwaitPlace waits until the limit of a log, if it has one, lets a scheduled job begin. urgent may be nil.
-func AwaitPlace(ctx context.Context, log *deltalog.Log, urgent func() bool) (*budget.Place, error) {
-	return AwaitPlaceFor(ctx, log, budget.Job{Urgent: urgent})
-}
-
-// AwaitPlaceFor is [AwaitPlace] for any kind of job. It sets job.Silence.
-func AwaitPlaceFor(ctx context.Context, log *deltalog.Log, job budget.Job) (*budget.Place, error) {
+// AwaitPlace waits until the limit, if there is one, lets a scheduled job begin. It sets job.Silence from the log's
+// guarded store.
+func (m *Meter) AwaitPlace(ctx context.Context, guarded logstore.Store, job budget.Job) (*budget.Place, error) {
 	job.Silence = func() time.Duration {
-		_, since := hedge.Waiting(log.Guarded())
+		_, since := hedge.Waiting(guarded)
 		return since
 	}
-	return Of(log).limit.Load().AwaitPlace(ctx, job)
+	return m.limit.Load().AwaitPlace(ctx, job)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -14,6 +15,7 @@ var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	factOps       = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
+	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	viewOps       = bridge.Of[bridge.Views[
 		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,

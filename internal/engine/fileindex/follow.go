@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
-	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 )
 
 // This file moves a generation on by commits.
@@ -63,7 +62,7 @@ func (g *generation) applyTold(c *deltalog.Commit) error {
 
 // applyRead adds a commit from the log.
 func (g *generation) applyRead(c *deltalog.Commit) error {
-	hazards.Of(g.log).See(c) // the owner may have skipped it
+	logOps.State(g.log).Hazards.See(ForHazards(c)) // the owner may have skipped it
 	g.applying.Lock()
 	defer g.applying.Unlock()
 	g.untold[c.Version] = idOf(c)

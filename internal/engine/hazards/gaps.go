@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sort"
 	"time"
-
-	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // A gap is some consecutive versions whose commits nobody has read.
@@ -58,9 +56,9 @@ func (r *Record) reach(version int64, timestamp *int64) {
 
 // fill marks the version of a commit as seen, and reports whether it wasn't before. It returns the earliest time at
 // which the commit is known to have existed. The caller holds mu.
-func (r *Record) fill(c *deltalog.Commit) (existed time.Time, isNew bool) {
+func (r *Record) fill(c *Commit) (existed time.Time, isNew bool) {
 	if c.Version >= r.next {
-		r.reach(c.Version-1, new(c.Timestamp()))
+		r.reach(c.Version-1, new(c.Timestamp))
 		r.next = c.Version + 1
 		return time.Now(), true
 	}
@@ -71,7 +69,7 @@ func (r *Record) fill(c *deltalog.Commit) (existed time.Time, isNew bool) {
 	whole := r.gaps[i]
 	before, after := whole, whole
 	before.last = c.Version - 1
-	before.stamp = time.UnixMilli(c.Timestamp())
+	before.stamp = time.UnixMilli(c.Timestamp)
 	after.first = c.Version + 1
 	rest := slices.DeleteFunc([]gap{before, after}, func(g gap) bool { return g.last < g.first })
 	r.gaps = slices.Replace(r.gaps, i, i+1, rest...)

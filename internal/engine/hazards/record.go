@@ -1,17 +1,14 @@
 package hazards
 
 import (
-	"runtime"
 	"strings"
 	"sync"
 	"time"
-	"weak"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A Moment is a point in the table's life. Times alone would miss events that are close together.
@@ -31,7 +28,17 @@ func (m *Moment) advance(o Moment) {
 	}
 }
 
-// A Record has the hazards of one log. Get it from [Of]. It is safe for concurrent use.
+// A Commit has the parts of a commit that can show a hazard.
+type Commit struct {
+	Version        int64
+	Timestamp      int64 // in milliseconds
+	Entry          logstore.Entry
+	Info           *action.CommitInfo // may be nil
+	Metadata       *action.Metadata   // nil unless the commit changes it
+	AnnouncesPause bool
+}
+
+// A Record has the hazards of one log. The zero value is empty. It is safe for concurrent use.
 type Record struct {
 	searching gather.Relay // held while a search reads commits
 
@@ -43,62 +50,50 @@ type Record struct {
 
 	vacuum  Moment // the last VACUUM, or change of the retention
 	pause   Moment
-	marks   []sweepMark      // by version
-	bySpark *deltalog.Commit // the newest one, without its files
-}
-
-// records has the record of each log that is in use. The log is all that an index and a committer share.
-var records sync.Map
-
-// Of returns the record of a log.
-func Of(log *deltalog.Log) *Record {
-	key := weak.Make(log)
-	r, known := records.LoadOrStore(key, &Record{})
-	if !known {
-		runtime.AddCleanup(log, records.Delete, any(key))
-	}
-	return r.(*Record)
+	marks   []sweepMark // by version
+	bySpark *Commit     // the newest one
 }
 
 // Begin is like [Record.Skip] for the version at which a program opens its table.
-func (r *Record) Begin(head *deltalog.Head) {
+func (r *Record) Begin(version int64, m *action.Metadata, timestamp *int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first := r.next == 0
-	r.skip(head)
+	r.skip(version, m, timestamp)
 	if first && len(r.gaps) > 0 {
 		r.gaps[0].opening = true
 	}
 }
 
-// Skip records that the log has reached a version, whose commits the caller may not have read.
-func (r *Record) Skip(head *deltalog.Head) {
+// Skip records that the log has reached a version, whose commits the caller may not have read. The
+// version's timestamp may be nil.
+func (r *Record) Skip(version int64, m *action.Metadata, timestamp *int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.skip(head)
+	r.skip(version, m, timestamp)
 }
 
-func (r *Record) skip(head *deltalog.Head) {
-	if head.Metadata == nil {
+func (r *Record) skip(version int64, m *action.Metadata, timestamp *int64) {
+	if m == nil {
 		return
 	}
-	if r.table != "" && r.table != head.Metadata.ID {
+	if r.table != "" && r.table != m.ID {
 		r.forget()
 	}
 	known := r.table != ""
-	if known && head.Version < r.next {
+	if known && version < r.next {
 		return
 	}
-	if known && retentionOf(head.Metadata) != r.retention {
-		r.vacuum.advance(Moment{time.Now(), head.Version})
+	if known && retentionOf(m) != r.retention {
+		r.vacuum.advance(Moment{time.Now(), version})
 	}
-	r.table = head.Metadata.ID
-	r.retention = retentionOf(head.Metadata)
-	r.reach(head.Version, head.Timestamp())
+	r.table = m.ID
+	r.retention = retentionOf(m)
+	r.reach(version, timestamp)
 }
 
 // See records a commit that is in the log. Commits may come in any order, and more than once.
-func (r *Record) See(c *deltalog.Commit) {
+func (r *Record) See(c *Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	isNewest := c.Version >= r.next
@@ -113,15 +108,15 @@ func (r *Record) See(c *deltalog.Commit) {
 			r.retention = retentionOf(c.Metadata)
 		}
 	}
-	if IsVacuum(c) {
+	if IsVacuum(c.Info) {
 		r.vacuum.advance(moment)
 		r.addMark(sweepMarkOf(c))
 	}
-	if claims.AnnouncesPause(c.Info) {
+	if c.AnnouncesPause {
 		r.pause.advance(moment)
 	}
-	if MayOverwrite(c) && (r.bySpark == nil || r.bySpark.Version < c.Version) {
-		r.bySpark = &deltalog.Commit{Version: c.Version, Entry: c.Entry, Info: c.Info}
+	if MayOverwrite(c.Info) && (r.bySpark == nil || r.bySpark.Version < c.Version) {
+		r.bySpark = c
 	}
 }
 
@@ -148,8 +143,8 @@ func (r *Record) Since(m Moment) (vacuum, pause bool) {
 	return r.vacuum.after(m), r.pause.after(m)
 }
 
-// BySpark returns the newest seen commit for which [MayOverwrite] holds, without its files. It is nil if there is none.
-func (r *Record) BySpark() *deltalog.Commit {
+// BySpark returns the newest seen commit for which [MayOverwrite] holds. It is nil if there is none.
+func (r *Record) BySpark() *Commit {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.bySpark
@@ -157,17 +152,17 @@ func (r *Record) BySpark() *deltalog.Commit {
 
 func retentionOf(m *action.Metadata) string { return m.Configuration[property.FileRetention] }
 
-// IsVacuum reports whether a commit is the start or the end of a VACUUM.
-func IsVacuum(c *deltalog.Commit) bool {
-	return c.Info != nil && strings.HasPrefix(c.Info.Operation(), "VACUUM")
+// IsVacuum reports whether a commit is the start or the end of a VACUUM. info may be nil.
+func IsVacuum(info *action.CommitInfo) bool {
+	return info != nil && strings.HasPrefix(info.Operation(), "VACUUM")
 }
 
-// MayOverwrite reports whether the writer of a commit may overwrite the commits of others.
-func MayOverwrite(c *deltalog.Commit) bool {
-	if c.Info == nil {
+// MayOverwrite reports whether the writer of a commit may overwrite the commits of others. info may be nil.
+func MayOverwrite(info *action.CommitInfo) bool {
+	if info == nil {
 		return false
 	}
-	engine := c.Info.EngineInfo()
+	engine := info.EngineInfo()
 	return strings.HasPrefix(engine, "Apache-Spark/") || IsDatabricks(engine)
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -18,20 +17,24 @@ const (
 	searchedBack = 1000
 )
 
+// A Reader reads the commit of a version. It returns nil for a damaged commit, and an error that matches
+// [logstore.ErrNotFound] for a missing one.
+type Reader func(ctx context.Context, version int64) (*Commit, error)
+
 // ConfirmEnds makes sure that the VACUUMs which have chosen the files of some time have ended, if they seem to have.
 // The end of an earlier VACUUM, whose start is unseen, could be taken for theirs.
-func (r *Record) ConfirmEnds(ctx context.Context, log *deltalog.Log, written time.Time, version int64) error {
+func (r *Record) ConfirmEnds(ctx context.Context, reader Reader, written time.Time, version int64) error {
 	if _, swept := r.Sweeping(written); swept || !r.chosen(written) {
 		return nil
 	}
-	return r.Search(ctx, log, time.Time{}, version)
+	return r.Search(ctx, reader, time.Time{}, version)
 }
 
 // Search reads the unseen commits from some time up to a version, which takes a request for each. It goes back no
 // further than a running VACUUM may have begun, or than searchedBack allows. It skips damaged and missing commits.
 // [Record.Misses] still reports all that it hasn't read.
-func (r *Record) Search(ctx context.Context, log *deltalog.Log, since time.Time, version int64) error {
-	s := search{record: r, log: log, began: time.Now(), since: since, newest: version, next: version}
+func (r *Record) Search(ctx context.Context, reader Reader, since time.Time, version int64) error {
+	s := search{record: r, reader: reader, began: time.Now(), since: since, newest: version, next: version}
 	for !s.done() {
 		if err := s.readSome(ctx); err != nil {
 			return err
@@ -43,7 +46,7 @@ func (r *Record) Search(ctx context.Context, log *deltalog.Log, since time.Time,
 // A search goes through the unseen commits, from the newest one down.
 type search struct {
 	record       *Record
-	log          *deltalog.Log
+	reader       Reader
 	began, since time.Time
 	newest, next int64 // versions
 	cleanedUp    bool  // the log has no earlier commits
@@ -100,16 +103,15 @@ func (s *search) readSome(ctx context.Context) error {
 // A finding is what the log has for a version.
 type finding struct {
 	version int64
-	commit  *deltalog.Commit // nil if it is missing or damaged
+	commit  *Commit // nil if it is missing or damaged
 	missing bool
 }
 
 // read fails only for errors that another attempt may not have.
 func (s *search) read(ctx context.Context, version int64) (finding, error) {
-	commit, err := s.log.Commit(ctx, version)
-	missing := errors.Is(err, logstore.ErrNotFound)
-	if missing || errors.Is(err, deltalog.ErrCorrupt) {
-		return finding{version: version, missing: missing}, nil
+	commit, err := s.reader(ctx, version)
+	if errors.Is(err, logstore.ErrNotFound) {
+		return finding{version: version, missing: true}, nil
 	}
 	return finding{version: version, commit: commit}, err
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // A sweep is a VACUUM of another engine that has logged its start, and not yet its end. It has chosen its files, so
@@ -28,14 +26,14 @@ const (
 )
 
 // sweepTime returns how long the VACUUM that a commit starts may take.
-func sweepTime(c *deltalog.Commit) time.Duration {
+func sweepTime(c *Commit) time.Duration {
 	const mostFiles = uint64((longestSweep - usualSweep) / sweepPerFile)
 	files, _ := strconv.ParseUint(c.Info.OperationMetrics()["numFilesToDelete"], 10, 64) // 0 if it isn't stated
 	return usualSweep + time.Duration(min(files, mostFiles))*sweepPerFile
 }
 
-func sweepMarkOf(c *deltalog.Commit) sweepMark {
-	at := c.Timestamp()
+func sweepMarkOf(c *Commit) sweepMark {
+	at := c.Timestamp
 	if stated := c.Info.Timestamp(); stated != nil { // its clock may be wrong, so it only gives the part of a second
 		at = min(max(*stated, at), latest(at))
 	}

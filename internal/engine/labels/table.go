@@ -7,34 +7,15 @@ import (
 	"go/token"
 	"log/slog"
 	"reflect"
-	"runtime"
-	"sync"
 	"sync/atomic"
-	"weak"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // A Table remembers a table's name, for alerts that arise outside of any call. It is safe for concurrent use. The zero
 // value has no name yet, and nil never gets one.
 type Table struct {
 	given, own atomic.Pointer[string] // from the program, and from the metadata
-}
-
-var tables sync.Map // from weak.Pointer[deltalog.Log] to *Table
-
-// Of returns the Table that all users of a log share. So a schedule knows the name that the committer was given.
-func Of(log *deltalog.Log) *Table {
-	if log == nil {
-		return nil
-	}
-	key := weak.Make(log)
-	t, known := tables.LoadOrStore(key, new(Table))
-	if !known {
-		runtime.AddCleanup(log, tables.Delete, any(key))
-	}
-	return t.(*Table)
 }
 
 // Note records the name that the program has given, and the one in the metadata. Either may be missing.

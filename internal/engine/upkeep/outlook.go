@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -39,7 +38,7 @@ func (o *Outlook) MentionLarge(logger *slog.Logger, last Last, m *action.Metadat
 
 // MentionWaits warns once if writers have to wait for the checkpoint that is beginning.
 func MentionWaits(logger *slog.Logger, log *deltalog.Log) {
-	backlog.Of(log).OnWait(func(reason string) { logger.Warn("deltaskip: " + reason) })
+	logOps.State(log).Backlog.OnWait(func(reason string) { logger.Warn("deltaskip: " + reason) })
 }
 
 // Begin notes that the table is being written. Only the first call counts. The first checkpoint may come minutes later.

@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
 // A Schedule decides when one writer maintains a table. The zero value works, and it is safe for concurrent use.
@@ -40,7 +41,7 @@ func (s *Schedule) Run(
 	if interval, _ := Interval(m); version%interval != 0 { // most versions cost no request
 		return nil
 	}
-	meter := backlog.Of(log)
+	meter := &logOps.State(log).Backlog
 	s.weighTail(ctx, log, version)
 	reached, idle := s.idle(meter)
 	if !idle {
@@ -55,7 +56,8 @@ func (s *Schedule) Run(
 		return nil
 	}
 	// The time in the queue must neither slow writers down, nor lengthen the next pause.
-	place, err := backlog.AwaitPlace(ctx, log, func() bool { return meter.Urgent(reached) })
+	job := budget.Job{Urgent: func() bool { return meter.Urgent(reached) }}
+	place, err := meter.AwaitPlace(ctx, log.Guarded(), job)
 	if err != nil {
 		s.cancel()
 		return err

@@ -4,6 +4,11 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var committerOps = bridge.Of[bridge.Committers[conflict.GroupCommitter, deltalog.Head]]()
+var (
+	committerOps = bridge.Of[bridge.Committers[conflict.GroupCommitter, deltalog.Head]]()
+	logOps       = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+)

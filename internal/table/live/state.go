@@ -72,7 +72,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	shared := (*budget.Shared)(o.Commit.SharedLimit)
 	s := &State{o: o, log: log, memory: shared.Table(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
-	s.reporter.table = labels.Of(log)
+	s.reporter.table = &logOps.State(log).Label
 	s.files = fileindex.New(ctx, log, fileindex.Options{
 		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan,
 	})

@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
@@ -94,7 +93,7 @@ func (t *Table) AwaitPlaceFor(ctx context.Context, job budget.Job) (*budget.Plac
 	defer cancel()
 	stop := context.AfterFunc(t.open, cancel)
 	defer stop()
-	place, err := backlog.AwaitPlaceFor(waiting, v.Log(), job)
+	place, err := logOps.State(v.Log()).Backlog.AwaitPlace(waiting, v.Log().Guarded(), job)
 	if err != nil && ctx.Err() == nil {
 		return nil, conflict.ErrClosed
 	}

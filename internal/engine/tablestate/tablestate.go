@@ -1,0 +1,33 @@
+// Package tablestate has the one value in which a process keeps what it has learned about a table.
+//
+// A program creates its index, its committer and its maintenance separately, and their deltalog.Log is all that they
+// share. So the log holds the [State], and the packages of its fields must not import deltalog.
+package tablestate
+
+import (
+	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
+	"github.com/deltaskip/deltaskip/internal/engine/hazards"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// A State is what the users of one log know together. It holds no files and no versions: indexes and committers keep
+// their own. It is safe for concurrent use.
+type State struct {
+	Ledger  *ledger.Ledger // what the log has shown lately, to notice when it contradicts that
+	Hazards hazards.Record // the VACUUMs, pauses and commits by Spark in the log
+	Backlog backlog.Meter  // how far checkpoints are behind the commits
+	Label   labels.Table   // the table's name, for alerts
+
+	// Damaged is set when a reader meets a damaged page of a checkpoint. The next checkpoint clears it, and verifies
+	// the sidecars that it reuses. If that checkpoint fails, it sets Damaged again.
+	Damaged atomic.Bool
+}
+
+// New returns the state of the table in a store, before anything has been read.
+func New(store logstore.Store) *State {
+	return &State{Ledger: ledger.New(logstore.SparkOverwrites(store))}
+}
