@@ -18,9 +18,15 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Begin returns a transaction that reads the newest version of the table, filled in as by [Transaction.ReadFrom]. It
-// costs no request if the committer has seen the end of the log within the last minute, as after each commit. Otherwise
-// it reads the new commits, or opens the log if the committer knows no version yet.
+// Begin returns a transaction that reads the newest version that the committer knows, filled in as by
+// [Transaction.ReadFrom].
+//
+// That version may be a minute old, and only Commit checks the newer ones. So the transaction must not skip its commit,
+// even if it finds nothing to change. If your program may skip it, call [Committer.Refresh] first, or use
+// [Index.Begin]. Do the same in mode [Off], which follows Delta: an operation without actions ignores new files.
+//
+// Begin costs no request if the committer has seen the end of the log within the last minute, as after each commit.
+// Otherwise it reads the new commits, or opens the log if the committer knows no version yet.
 func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 	newest := c.tail.newestState()
 	// Once is enough, unless other goroutines meanwhile commit on versions that the committer doesn't know.

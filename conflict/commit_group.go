@@ -189,7 +189,8 @@ func (g *GroupCommitter) dequeued(members ...*member) {
 // DataFiles is like [Committer.DataFiles].
 func (g *GroupCommitter) DataFiles() rows.Source { return g.c.DataFiles() }
 
-// Begin is like [Committer.Begin]. To select files, too, begin with an [Index] instead.
+// Begin is like [Committer.Begin]: the version may be a minute old, so the transaction must not skip its commit. To
+// read the newest version and select its files, begin with an [Index] instead.
 func (g *GroupCommitter) Begin(ctx context.Context) (*Transaction, error) { return g.c.Begin(ctx) }
 
 // Refresh is like [Committer.Refresh].

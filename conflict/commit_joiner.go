@@ -36,9 +36,10 @@ type Joiner[Key comparable, Call any] struct {
 	// runs in another goroutine than the calls, and must not commit. Its context has the values of the first call's,
 	// and ends a second after one of the callers has left, or when all have.
 	//
-	// To give a call a result of its own, store it in the call. To refuse a call, skip it, and store the reason as its
-	// result. Build may get a call again, so overwrite the result, and read it only after Commit has succeeded. If
-	// there is nothing to change, return the transaction without actions: it is checked and committed like any other.
+	// To give a call a result of its own, store it in the call. To refuse a call, leave it out of the transaction, and
+	// store the error as its result. Build may get a call again, so overwrite the result, and read it only after Commit
+	// has succeeded. If there is nothing to change, return the transaction without actions: it is checked and committed
+	// like any other. So a lone call that is refused commits an empty version.
 	//
 	// An error is much slower than a refusal: the joiner halves the calls until one fails alone, and gives it the
 	// error. A nil transaction is an error.
