@@ -40,6 +40,8 @@
 //
 // TestJoinedCallsWhoseCallersLeave plays replicas that join the calls of busy keys, while callers leave at any step.
 //
+// TestRates bounds the rates, waits and requests of rival processes. TestCatchingUp counts a loser's round trips.
+//
 // TestRecovery requires that each route serves its load again ten seconds after a trouble; -recoveries adds seeds.
 //
 // TestVacuums plays open tables with vacuums, pauses, restores and slow writers. After each step it reads every version

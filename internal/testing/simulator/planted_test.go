@@ -266,7 +266,27 @@ var bugsOfCosts = []bug{
 	},
 }
 
-var allBugs = slices.Concat(bugs, bugsOfGroups, bugsOfBundles, bugsOfVacuums, bugsOfIndexes, bugsOfCosts)
+// bugsOfRates only slow down rival writers. A short run of TestRates and TestCatchingUp finds them.
+var bugsOfRates = []bug{
+	{
+		name: "rates: no replica waits for its turn", file: "conflict/commit_rotation.go",
+		old: "step.Act == pacing.Write ||", new: "step.Act == pacing.Write || step.For == pacing.ForTurn ||",
+	},
+	{
+		name: "rates: replicas go on offering changes of a hot row", file: "conflict/commit_rotation.go",
+		old: "if c.isClash(commit) {", new: "if false {",
+	},
+	{
+		name: "rates: a writer makes no claim during a check", file: "conflict/commit_wait.go",
+		old: "	v.Lead = lead\n", new: "	return\n",
+	},
+	{
+		name: "rates: a table reads the files of winners one by one", file: "conflict/rowcheck_prefetch.go",
+		old: "cache != nil && !cache.Public", new: "cache != nil && false",
+	},
+}
+
+var allBugs = slices.Concat(bugs, bugsOfGroups, bugsOfBundles, bugsOfVacuums, bugsOfIndexes, bugsOfCosts, bugsOfRates)
 
 // finder returns the arguments of go test that find the bug, and a text that the failure prints.
 func (b bug) finder() (args []string, found string) {
@@ -284,6 +304,8 @@ func (b bug) finder() (args []string, found string) {
 		return simulate("TestCallersOfOneProcess"), "anomaly:"
 	case slices.Contains(bugsOfVacuums, b):
 		return simulate("TestVacuums$"), "anomaly:"
+	case slices.Contains(bugsOfRates, b):
+		return append(simulate("TestRates|TestCatchingUp"), "-short", "-failfast"), "out of bounds"
 	case b.mode == "":
 		return simulate("TestSharedVersions"), "anomaly:"
 	}
