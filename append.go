@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/nesting"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -40,16 +39,15 @@ func Create(
 	if store == nil {
 		return Open(ctx, store, o)
 	}
-	store = hedge.Store(store)
+	log := o.openLog(store)
 	txn, err := definition.Transaction(s, d)
 	var head *deltalog.Head
 	var created bool
-	line := claims.NewLine(store, o.Commit.Clock)
+	line := claims.NewLine(log.Guarded(), o.Commit.Clock)
 	if err == nil {
 		var looking sync.WaitGroup
 		looking.Go(func() { line.Look(ctx) }) // an existing table may be paused
 		creation := conflict.CommitOptions{SkipProbe: o.Commit.SkipProbe, Engine: o.Commit.Engine}
-		log := deltalog.Open(store, o.Log)
 		searching, stop := context.WithCancel(ctx)
 		defer stop()
 		var other string
@@ -73,7 +71,7 @@ func Create(
 		warnOfUnapplied(o, head, d)
 	}
 	o.Commit.SkipProbe = true // the store has passed
-	return openAt(line.Offer(ctx), store, o, head)
+	return openAt(line.Offer(ctx), log, o, head)
 }
 
 // warnOfNesting warns if a new table has a column that nests too deeply.

@@ -8,6 +8,6 @@ import (
 )
 
 var (
-	logOps      = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+	logOps      = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 )

@@ -31,7 +31,7 @@ var ErrUnfinished = errors.New("the table was closed before its maintenance was 
 
 // upkeepState is the state of the jobs that write checkpoints and delete expired files.
 type upkeepState struct {
-	log     *deltalog.Log // decodes with the workers below
+	log     *deltalog.Log // the table's log, but it decodes with the workers below
 	workers int
 	// zone is that of partition values, if the caller has stated it. A checkpoint passes it on to every reader, so the
 	// zone of this program's predicates doesn't stand in for it.
@@ -52,14 +52,14 @@ type upkeepState struct {
 	tidyAt  time.Time
 }
 
-func (u *upkeepState) init(store Store, o deltalog.Options, zone *time.Location) {
+func (u *upkeepState) init(log *deltalog.Log, o deltalog.Options, zone *time.Location) {
 	u.workers = upkeep.Workers(runtime.GOMAXPROCS(0))
 	if o.Workers > 0 {
 		u.workers = min(u.workers, o.Workers)
 	}
 	o.Workers = u.workers
 	o.Checkpoint.Workers = min(o.Checkpoint.Workers, u.workers)
-	u.log = deltalog.Open(store, o)
+	u.log = logOps.WithOptions(log, o)
 	u.zone = zone
 	u.closing, u.beginClosing = context.WithCancel(context.Background())
 }
@@ -107,9 +107,6 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		return false, nil
 	}
 	u.outlook.MentionLarge(t.logger(), last, t.Head().Metadata)
-	if logOps.State(t.log).Damaged.Swap(false) {
-		logOps.State(u.log).Damaged.Store(true)
-	}
 	writing, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	go func() {

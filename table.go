@@ -107,15 +107,20 @@ func Open(ctx context.Context, store Store, o Options) (*Table, error) {
 	if store == nil {
 		return nil, errors.New("deltaskip: no store: open one with logstore.OpenLocal or cloud.Open")
 	}
-	return openAt(ctx, store, o, nil)
+	return openAt(ctx, o.openLog(store), o, nil)
+}
+
+// openLog returns the log for a table. All its parts must use this one, so that each learns what the others notice.
+func (o Options) openLog(store Store) *deltalog.Log {
+	return deltalog.Open(hedge.Store(store), o.withDefaults().Log)
 }
 
 // openAt opens a table whose newest version the caller has just read. If head is nil, openAt reads it.
-func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*Table, error) {
+func openAt(ctx context.Context, log *deltalog.Log, o Options, head *deltalog.Head) (*Table, error) {
 	stated := o.Commit.PartitionZone
 	o = o.withDefaults()
-	store = hedge.Store(store)
-	t := &Table{o: o, log: deltalog.Open(store, o.Log), arbiter: logstore.ArbiterOf(store)}
+	store := log.Guarded()
+	t := &Table{o: o, log: log, arbiter: logstore.ArbiterOf(store)}
 	t.state = live.New(ctx, t.log, live.Options{
 		Commit:        o.Commit,
 		LikeDelta:     o.LikeDelta,
@@ -127,7 +132,7 @@ func openAt(ctx context.Context, store Store, o Options, head *deltalog.Head) (*
 		OnError:       o.OnError,
 		Logger:        o.Logger,
 	})
-	t.upkeep.init(store, o.Log, stated)
+	t.upkeep.init(log, o.Log, stated)
 	t.live = t.state.Table()
 	t.live.Reads = hedge.Reads(store)
 	t.live.Changed = t.warnOfRewrites

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	logOps   = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+	logOps   = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	storeOps = bridge.Of[bridge.Stores[logstore.Store]]()
 	tailOps  = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	viewOps  = bridge.Of[bridge.Views[

@@ -21,9 +21,10 @@ func init() {
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,
 	})
-	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State]{
+	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State, Options]{
 		CanVerifyBy: (*Log).canVerifyBy,
 		State:       (*Log).sharedState,
+		WithOptions: (*Log).withOptions,
 	})
 	bridge.Register(bridge.Tails[Log, Head, CommitFile, Parts]{
 		Following:      (*Log).following,

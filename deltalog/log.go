@@ -64,6 +64,13 @@ func Open(store logstore.Store, o Options) *Log {
 	}
 }
 
+// withOptions returns a log that reads with other options, and shares its store and its state with l.
+func (l *Log) withOptions(o Options) *Log {
+	other := *l
+	other.o = o.withDefaults()
+	return &other
+}
+
 // sharedState returns what the users of the log know together. Callers that read nothing may have a nil log, and
 // share nothing.
 func (l *Log) sharedState() *tablestate.State {

@@ -11,7 +11,7 @@ import (
 
 var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
-	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	replayOps     = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	storeOps      = bridge.Of[bridge.Stores[logstore.Store]]()

@@ -7,4 +7,4 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()

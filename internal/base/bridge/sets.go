@@ -70,9 +70,10 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 }
 
 // Logs has functions of package deltalog. State is that of package tablestate.
-type Logs[Log, Entry, State any] struct {
+type Logs[Log, Entry, State, Options any] struct {
 	CanVerifyBy func(l *Log, ctx context.Context, checksum Entry) (bool, error)
 	State       func(*Log) *State
+	WithOptions func(*Log, Options) *Log
 }
 
 // Tails has functions of package deltalog, by which the index of files follows a log.

@@ -15,7 +15,7 @@ var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	factOps       = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
-	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	viewOps       = bridge.Of[bridge.Views[
 		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,

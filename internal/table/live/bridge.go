@@ -10,5 +10,5 @@ import (
 
 var (
 	committerOps = bridge.Of[bridge.Committers[conflict.GroupCommitter, deltalog.Head]]()
-	logOps       = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State]]()
+	logOps       = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 )
