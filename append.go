@@ -71,7 +71,7 @@ func Create(
 		warnOfUnapplied(o, head, d)
 	}
 	o.Commit.SkipProbe = true // the store has passed
-	return openAt(line.Offer(ctx), log, o, head)
+	return openAt(ctx, log, line, o, head)
 }
 
 // warnOfNesting warns if a new table has a column that nests too deeply.

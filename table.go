@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -107,7 +108,8 @@ func Open(ctx context.Context, store Store, o Options) (*Table, error) {
 	if store == nil {
 		return nil, errors.New("deltaskip: no store: open one with logstore.OpenLocal or cloud.Open")
 	}
-	return openAt(ctx, o.openLog(store), o, nil)
+	log := o.openLog(store)
+	return openAt(ctx, log, claims.NewLine(log.Guarded(), o.Commit.Clock), o, nil)
 }
 
 // openLog returns the log for a table. All its parts must use this one, so that each learns what the others notice.
@@ -115,13 +117,13 @@ func (o Options) openLog(store Store) *deltalog.Log {
 	return deltalog.Open(hedge.Store(store), o.withDefaults().Log)
 }
 
-// openAt opens a table whose newest version the caller has just read. If head is nil, openAt reads it.
-func openAt(ctx context.Context, log *deltalog.Log, o Options, head *deltalog.Head) (*Table, error) {
+// openAt opens a table whose newest version and claims the caller has just read. If head is nil, openAt reads both.
+func openAt(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options, head *deltalog.Head) (*Table, error) {
 	stated := o.Commit.PartitionZone
 	o = o.withDefaults()
 	store := log.Guarded()
 	t := &Table{o: o, log: log, arbiter: logstore.ArbiterOf(store)}
-	t.state = live.New(ctx, t.log, live.Options{
+	t.state = live.New(ctx, log, line, live.Options{
 		Commit:        o.Commit,
 		LikeDelta:     o.LikeDelta,
 		Zone:          o.Zone,

@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -45,14 +46,16 @@ type Committer struct {
 	watch   *watch                 // nil if no other writer overwrites commits in this store
 	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
 	// program, which may wait for anything.
-	telling *semaphore.Weighted
+	telling      *semaphore.Weighted
+	toldRestarts int // how many of the tail's restarts the owner knows; protected by telling
 	// readingBatches is held while the batches of applications are read from the log.
 	readingBatches gather.Relay
 
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
 
-	leaveLimit func() // nil without a SharedLimit
+	winners    *WinnerCache // nil unless the committer has made it for a budget
+	leaveLimit func()       // nil without a SharedLimit
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -78,12 +81,13 @@ func newCommitterWithin(
 	}
 	checker.partial = o.PartialCompaction
 	checker.ignoresWrittenAppIDs = o.IgnoreWrittenAppIDs
-	line := claims.LineFor(ctx, log.Guarded(), o.Clock)
-	if !claims.IsOffered(ctx) { // the version that has announced a pause may be far back in the log
+	line := o.owner.Line
+	if line == nil {
+		line = claims.NewLine(log.Guarded(), o.Clock)
 		line.ReportTo(checker.warnOfRefusal)
 		var looking sync.WaitGroup
 		defer looking.Wait()
-		looking.Go(func() { line.Look(ctx) })
+		looking.Go(func() { line.Look(ctx) }) // a pause may have been announced far back in the log
 	}
 	arbiter := logstore.ArbiterOf(log.Guarded())
 	if !o.SkipProbe && arbiter == nil {
@@ -104,6 +108,7 @@ func newCommitterWithin(
 	com.tail.ledger = com.ledger
 	com.tail.basis = com.ledger.Basis()
 	com.tail.hazards = com.hazards
+	com.sizeWinners(limit)
 	if limit != nil {
 		com.join(limit)
 	}
@@ -154,6 +159,9 @@ func (c *Committer) Close() {
 	}
 	if c.cache != nil {
 		c.cache.Clear()
+	}
+	if c.winners != nil {
+		c.winners.Close()
 	}
 	if c.leaveLimit != nil {
 		c.leaveLimit()
@@ -253,6 +261,8 @@ type CommitOptions struct {
 	Clock  Clock          // nil means the machine's clock
 	Random func() float64 // returns at least 0 and less than 1; called by many goroutines; nil means math/rand/v2
 	NewID  func() string  // makes transaction ids; nil means random UUIDs
+
+	owner opening.Owner
 }
 
 // A Clock provides the time to a committer. Budgets and the leases of other writers' claims run by it, so its time must
@@ -306,8 +316,8 @@ func CreateTable(
 ) (newest *deltalog.Head, created bool, err error) {
 	trusted := o.SkipProbe || logstore.ArbiterOf(log.Guarded()) != nil
 	o.SkipProbe = true
-	line := claims.NewLine(log.Guarded(), o.Clock) // it needs no look: no pause precedes version 0
-	c, err := NewCommitter(line.Offer(ctx), log, o)
+	o.owner.Line = claims.NewLine(log.Guarded(), o.Clock) // it needs no look: no pause precedes version 0
+	c, err := NewCommitter(ctx, log, o)
 	if err != nil {
 		return nil, false, err
 	}

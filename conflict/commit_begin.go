@@ -334,6 +334,10 @@ func (c *Committer) moved(commit *deltalog.Commit) {
 	if c.cache != nil {
 		c.cache.Moved(commit)
 	}
+	if commit == nil && c.o.owner.Restarted != nil && c.tail.restartCount() != c.toldRestarts {
+		c.toldRestarts = c.tail.restartCount()
+		c.o.owner.Restarted()
+	}
 	if c.o.Moved != nil {
 		c.o.Moved(commit)
 	}

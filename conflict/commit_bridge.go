@@ -3,13 +3,14 @@ package conflict
 import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 )
 
 func init() {
-	bridge.Register(bridge.Committers[GroupCommitter, deltalog.Head]{
+	bridge.Register(bridge.Committers[GroupCommitter, deltalog.Head, CommitOptions, opening.Owner]{
 		AwaitInterval:   (*GroupCommitter).awaitTurn,
 		HeadWithBatches: (*GroupCommitter).headWithBatches,
-		Restarts:        (*GroupCommitter).restarts,
+		SetOwner:        func(o *CommitOptions, owner opening.Owner) { o.owner = owner },
 		SetSize:         (*GroupCommitter).setSize,
 	})
 }

@@ -15,7 +15,7 @@ func (g *GroupCommitter) AwaitInterval(lead time.Duration) { g.awaitTurn(lead) }
 // Restarts returns how often the committer has found that the log doesn't continue the versions that it knew.
 //
 // Deprecated: Use [Index], which keeps the files of a table up to date.
-func (g *GroupCommitter) Restarts() int { return g.restarts() }
+func (g *GroupCommitter) Restarts() int { return g.c.tail.restartCount() }
 
 // SetSize records the Size of a version whose files the caller has counted.
 //

@@ -199,11 +199,6 @@ func (g *GroupCommitter) Refresh(ctx context.Context) error { return g.c.Refresh
 // Start is like [Committer.Start].
 func (g *GroupCommitter) Start(newest *deltalog.Head) { g.c.Start(newest) }
 
-// restarts returns how often the committer has found that the log doesn't continue the versions that it knew. It
-// distinguishes two kinds of gaps for CommitOptions.Moved, which may call it: unless the number has grown, the
-// committer has only skipped commits.
-func (g *GroupCommitter) restarts() int { return g.c.tail.restartCount() }
-
 // Head is like [Committer.Head].
 func (g *GroupCommitter) Head() *deltalog.Head { return g.c.Head() }
 

@@ -2,13 +2,20 @@ package conflict
 
 import "github.com/deltaskip/deltaskip/internal/engine/budget"
 
+// sizeWinners replaces the default cache of winners by one that fits the owner's budget, or else the limit.
+func (c *Committer) sizeWinners(limit *budget.Shared) {
+	memory := c.o.owner.Memory
+	if memory == nil && limit != nil {
+		memory = limit.Table(0, 0)
+	}
+	if memory != nil && c.o.Cache == nil {
+		c.winners = NewWinnerCache(max(memory.Commits/2, 1)) // the tail keeps as much again
+		c.checker.o.Cache = c.winners
+	}
+}
+
 // join puts the commits and the maintenance of a new committer under a limit.
 func (c *Committer) join(limit *budget.Shared) {
-	ownsCache := c.o.Cache == nil
-	if ownsCache {
-		commitBytes := limit.Table(0, 0).Commits
-		c.checker.o.Cache = NewWinnerCache(max(commitBytes/2, 1)) // the tail keeps as much again
-	}
 	c.checker.o.Cache.join(limit)
 	c.tail.handle = limit.Handle(budget.Commits, c.tail.evict)
 	listing := c.checker.listed
@@ -16,9 +23,6 @@ func (c *Committer) join(limit *budget.Shared) {
 	c.backlog.Share(limit)
 	leave := limit.Join()
 	c.leaveLimit = func() {
-		if ownsCache {
-			c.checker.o.Cache.Close()
-		}
 		c.tail.leaveLimit()
 		listing.leaveLimit()
 		leave()

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -35,38 +34,27 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*
 	o.ShareVersions = true
 	o.ConfirmFiles = true
 	log := deltalog.Open(store, deltalog.Options{})
-	var g *GroupCommitter
-	connect := func() (err error) {
+	connect := func() (_ *GroupCommitter, err error) {
 		defer recoverTo(&err)
-		g, err = NewGroupCommitter(ctx, log, o)
-		return err
+		return NewGroupCommitter(ctx, log, o)
 	}
-	// The test of the store runs meanwhile to save round trips. On a disk it waits, because it would leave a _delta_log
-	// in a folder that is no table.
-	var connecting errgroup.Group
-	onDisk := logstore.IsLocal(store)
-	if !onDisk {
-		connecting.Go(connect)
+	var index *Index
+	read := func() (_ *deltalog.Head, err error) {
+		indexOptions := IndexOptions{Observer: o.Observer, SharedLimit: o.SharedLimit}
+		index, err = OpenIndex(labels.WithName(ctx, o.Table), log, indexOptions)
+		if err != nil {
+			return nil, err
+		}
+		return index.Head(), nil
 	}
-	indexOptions := IndexOptions{Observer: o.Observer, SharedLimit: o.SharedLimit}
-	index, err := OpenIndex(labels.WithName(ctx, o.Table), log, indexOptions)
+	g, err := opening.Open(log, connect, read)
 	if err != nil {
-		if connecting.Wait() == nil && !onDisk {
-			g.Close()
+		if index != nil {
+			index.Close()
 		}
 		return nil, err
 	}
-	if onDisk {
-		err = connect()
-	} else {
-		err = connecting.Wait()
-	}
-	if err != nil {
-		index.Close()
-		return nil, err
-	}
 	g.index = index
-	g.Start(index.Head())
 	return g, nil
 }
 

@@ -53,7 +53,7 @@ type tail struct {
 	latest   *deltalog.Head
 	latestAt time.Time
 
-	restarts int              // see [GroupCommitter.restarts]
+	restarts int              // see [tail.countRestart]
 	handle   *budget.Handle   // may be nil
 	files    *filecache.Cache // of the checks; may be nil
 	hazards  *hazards.Record  // may be nil

@@ -107,9 +107,9 @@ type Transactions[Transaction, Basis any] struct {
 }
 
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.
-type Committers[GroupCommitter, Head any] struct {
+type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	AwaitInterval   func(g *GroupCommitter, lead time.Duration)
 	HeadWithBatches func(*GroupCommitter, context.Context) (*Head, error)
-	Restarts        func(*GroupCommitter) int
+	SetOwner        func(*CommitOptions, Owner)
 	SetSize         func(g *GroupCommitter, counted *Head)
 }

@@ -2,7 +2,6 @@ package claims
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math"
 	"path"
@@ -104,24 +103,6 @@ func NewLine(store logstore.Store, clock retry.Clock) *Line {
 
 // Writer returns the writer whose line this is.
 func (l *Line) Writer() *pacing.Writer { return l.writer }
-
-type lineKey struct{}
-
-// Offer returns a context in which a new committer takes this line, instead of making its own.
-func (l *Line) Offer(ctx context.Context) context.Context {
-	return context.WithValue(ctx, lineKey{}, l)
-}
-
-// IsOffered reports whether a context offers a line. Its maker looks for the claims while the table is opened.
-func IsOffered(ctx context.Context) bool { return ctx.Value(lineKey{}) != nil }
-
-// LineFor returns the line that a context offers, or a new one for a store.
-func LineFor(ctx context.Context, store logstore.Store, clock retry.Clock) *Line {
-	if l, ok := ctx.Value(lineKey{}).(*Line); ok {
-		return l
-	}
-	return NewLine(store, clock)
-}
 
 // Suspect records that there may be a new claim, so that the writer looks before its next version.
 func (l *Line) Suspect() {

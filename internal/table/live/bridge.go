@@ -4,11 +4,14 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
-	committerOps = bridge.Of[bridge.Committers[conflict.GroupCommitter, deltalog.Head]]()
-	logOps       = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	committerOps = bridge.Of[bridge.Committers[
+		conflict.GroupCommitter, deltalog.Head, conflict.CommitOptions, opening.Owner,
+	]]()
+	logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 )

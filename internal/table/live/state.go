@@ -1,14 +1,12 @@
 package live
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -22,8 +20,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Options are as in package deltaskip, with the defaults filled in.
@@ -51,14 +49,11 @@ type State struct {
 	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
 
 	memory       *budget.Table
-	winners      *conflict.WinnerCache // nil if the caller has one
 	files        *fileindex.Index
 	warnedOfScan atomic.Bool
 	rows         rowCache
 	rules        rules
 	looks        gather.Reads[struct{}, struct{}] // at the log
-
-	restarts int // of the committer, as moved has last seen them
 
 	reporter   reporter
 	background background
@@ -67,7 +62,7 @@ type State struct {
 }
 
 // New returns the state of the table with a log. Add its jobs, and then call Open. ctx only gives its values to jobs.
-func New(ctx context.Context, log *deltalog.Log, o Options) *State {
+func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *State {
 	ctx = labels.WithName(ctx, o.Commit.Table)
 	shared := (*budget.Shared)(o.Commit.SharedLimit)
 	s := &State{o: o, log: log, memory: shared.Table(o.MaxCacheBytes, o.MaxFileBytes)}
@@ -90,7 +85,7 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 	s.Readers = &s.table.readers
 	s.table.AwaitInterval = func(lead time.Duration) { committerOps.AwaitInterval(s.group, lead) }
 	s.table.Validate = s.Validate
-	s.table.Turns = claims.LineFor(ctx, log.Guarded(), o.Commit.Clock)
+	s.table.Turns = line
 	s.table.Turns.ReportTo(s.Report)
 	return s
 }
@@ -98,34 +93,21 @@ func New(ctx context.Context, log *deltalog.Log, o Options) *State {
 // Open tests the store, and reads the newest version, unless the caller has just done so and passes it. Such a caller
 // has looked for claims, too. Close the state also after an error.
 func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
-	o := s.commitOptions()
-	connect := func() (err error) {
-		s.group, err = s.newCommitter(s.table.Turns.Offer(ctx), o)
-		return err
-	}
-	// The test of the store runs meanwhile to save round trips. On a disk it waits, because it would leave a _delta_log
-	// in a folder that is no table.
-	var g errgroup.Group
-	onDisk := logstore.IsLocal(s.log.Guarded())
-	if !onDisk {
-		g.Go(connect)
-	}
-	if head == nil { // the version that has announced a pause may be far back in the log
-		g.Go(func() error {
-			s.table.Turns.Look(ctx)
-			return nil
-		})
-	}
-	if head == nil {
+	connect := func() (*conflict.GroupCommitter, error) { return s.newCommitter(ctx, s.commitOptions()) }
+	read := func() (_ *deltalog.Head, err error) {
+		if head != nil {
+			return head, nil
+		}
+		var polling sync.WaitGroup
+		defer polling.Wait()
+		polling.Go(func() { s.table.Turns.Look(ctx) }) // a pause may have been announced far back in the log
 		head, err = s.log.Head(ctx)
+		return head, err
 	}
-	if onDisk && err == nil {
-		err = connect()
-	}
-	if err := cmp.Or(err, g.Wait()); err != nil {
+	s.group, err = opening.Open(s.log, connect, read)
+	if err != nil {
 		return err
 	}
-	s.group.Start(head)
 	s.warnOfProperties(head.Metadata)
 	return s.openDisk(head.Metadata.ID)
 }
@@ -142,10 +124,8 @@ func (s *State) commitOptions() conflict.GroupOptions {
 	if o.DataFiles == nil {
 		o.DataFiles = s.rows.store
 	}
-	if o.Cache == nil {
-		s.winners = conflict.NewWinnerCache(max(s.memory.Commits/2, 1)) // the committer keeps as much again
-		o.Cache = s.winners
-	}
+	owner := opening.Owner{Line: s.table.Turns, Memory: s.memory, Restarted: s.files.Reset}
+	committerOps.SetOwner(&o.CommitOptions, owner)
 	return o
 }
 
@@ -163,9 +143,6 @@ func (s *State) Close() {
 	s.reporter.close()
 	s.files.Close()
 	s.rows.close()
-	if s.winners != nil {
-		s.winners.Close()
-	}
 }
 
 // Table returns the table of this state.
@@ -274,10 +251,6 @@ func (s *State) Now() time.Time {
 
 // moved moves the caches on by a commit. See [conflict.CommitOptions].Moved.
 func (s *State) moved(c *deltalog.Commit) {
-	if c == nil && committerOps.Restarts(s.group) != s.restarts {
-		s.restarts = committerOps.Restarts(s.group)
-		s.files.Reset()
-	}
 	s.files.Apply(c)
 	s.rows.cache.Moved(c)
 	if s.o.Commit.Moved != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -359,8 +360,9 @@ func (r *run) committer(
 	}
 	log := deltalog.Open(a.store(lazyStore{r.world.store, r.world}), deltalog.Options{Workers: 1})
 	a.claims = claims.NewLine(log.Guarded(), a)
+	committerOps.SetOwner(&o, opening.Owner{Line: a.claims})
 	var err error
-	a.committer, err = conflict.NewCommitter(a.claims.Offer(ctx), log, o)
+	a.committer, err = conflict.NewCommitter(ctx, log, o)
 	return a.committer, err
 }
 
