@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // delivered records which parts of a checkpoint a scan has passed to its caller. If the scan fails, the caller can get
@@ -45,8 +46,12 @@ func (d *delivered) add(p *piece) {
 	}
 }
 
-// track makes a scan record what it delivers. It returns [Checkpoint.eachDelivered] for that record.
-func (c *Checkpoint) track(s *Scan) func(context.Context, func(path, deletionVector []byte)) error {
+// track makes a scan decode some fields of its survivors, if it has lines and no Left, and record what it delivers. It
+// returns [Checkpoint.eachDelivered] for that record.
+func (c *Checkpoint) track(s *Scan, f storedadds.Fields) func(context.Context, func(path, vector []byte)) error {
+	if s.Stats.Lines && s.Left == nil {
+		s.fields = f
+	}
 	d := new(delivered)
 	s.delivered = d
 	return func(ctx context.Context, visit func(path, deletionVector []byte)) error {

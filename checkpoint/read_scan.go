@@ -47,7 +47,7 @@ type Scan struct {
 
 	c         *Checkpoint
 	delivered *delivered        // records what was yielded or given to Left; may be nil
-	fields    storedadds.Fields // see [storedadds.Announce]
+	fields    storedadds.Fields // of the adds that survive
 	memory    memory.Allocator  // recycles the memory of batches
 	inVain    []atomic.Uint32   // counts, for each demand, the batches since Prune last made reading it late pay
 }
@@ -155,9 +155,6 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	}
 	s.c = c
 	s.inVain = make([]atomic.Uint32, len(s.Layout.Demands))
-	if s.Stats.Lines && s.Left == nil {
-		s.fields = storedadds.Announced(ctx)
-	}
 	if prune := s.Prune; prune != nil && !s.decodesAdds() {
 		turn := make(chan struct{}, 1) // no mutex, because the callback may read paths from a distant file
 		s.Prune = func(b *colstats.Batch) []uint64 {

@@ -173,7 +173,8 @@ func survivingAdds(t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program
 	t.Helper()
 	s.Layout, s.Stats.Lines = p.Layout(), true
 	var adds []*action.Add
-	for b, err := range c.Batches(storedadds.Announce(t.Context(), storedadds.AllFields), s) {
+	replayOps.Track(c, &s, storedadds.AllFields)
+	for b, err := range c.Batches(t.Context(), s) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -355,8 +356,8 @@ func TestAPathOutsideTheTableIsNeverReturned(t *testing.T) {
 	p := compile(t, lateTable(t), fmt.Sprint("id = ", strange*7919%rows))
 	for _, s := range []checkpoint.Scan{{Paths: true}, {Seen: everyThird}, {Stats: colstats.Options{Lines: true}}} {
 		s.Layout, s.Prune = p.Layout(), p.Prune()
-		ctx := storedadds.Announce(t.Context(), storedadds.AllFields)
-		if err := iterationError(c.Batches(ctx, s)); !errors.Is(err, action.ErrOutside) {
+		replayOps.Track(c, &s, storedadds.AllFields)
+		if err := iterationError(c.Batches(t.Context(), s)); !errors.Is(err, action.ErrOutside) {
 			t.Errorf("%+v: %v", s, err)
 		}
 	}

@@ -87,7 +87,8 @@ func listedFiles(
 ) (files []storedadds.File) {
 	t.Helper()
 	s := checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Seen: seen, Stats: colstats.Options{Lines: true}}
-	for b, err := range c.Batches(storedadds.Announce(t.Context(), storedadds.ReaderFields), s) {
+	replayOps.Track(c, &s, storedadds.ReaderFields)
+	for b, err := range c.Batches(t.Context(), s) {
 		if err != nil {
 			t.Fatal(err)
 		}

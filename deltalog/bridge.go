@@ -2,6 +2,7 @@ package deltalog
 
 import (
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
@@ -21,6 +22,7 @@ func init() {
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,
 	})
+	bridge.Register(bridge.Scans[Snapshot, colstats.Layout, BatchOptions, colstats.Batch]{Batches: (*Snapshot).batches})
 	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State, Options]{
 		CanVerifyBy: (*Log).canVerifyBy,
 		State:       (*Log).sharedState,

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // BatchOptions control how the adds of a snapshot are read.
@@ -37,6 +38,13 @@ type BatchOptions struct {
 func (s *Snapshot) Batches(
 	ctx context.Context, layout *colstats.Layout, o BatchOptions,
 ) iter.Seq2[*colstats.Batch, error] {
+	return s.batches(ctx, layout, o, storedadds.NoFields)
+}
+
+// batches is [Snapshot.Batches] for a caller that needs some fields of every add that Prune keeps.
+func (s *Snapshot) batches(
+	ctx context.Context, layout *colstats.Layout, o BatchOptions, fields storedadds.Fields,
+) iter.Seq2[*colstats.Batch, error] {
 	return func(yield func(*colstats.Batch, error) bool) {
 		s := s.current()
 		for s.state != nil {
@@ -44,7 +52,7 @@ func (s *Snapshot) Batches(
 				Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
 				Report: o.Report,
 			}
-			eachDelivered := replayOps.Track(s.state.Checkpoint, &scan)
+			eachDelivered := replayOps.Track(s.state.Checkpoint, &scan, fields)
 			_, err := forward(s.state.Batches(ctx, scan), yield)
 			if err == nil {
 				break

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // Stores has functions of package logstore.
@@ -57,7 +58,7 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
 	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	ParsedRemoves func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
-	Track         func(*Checkpoint, *Scan) (eachDelivered func(context.Context, func(path, vector []byte)) error)
+	Track         func(*Checkpoint, *Scan, storedadds.Fields) func(context.Context, func(path, vector []byte)) error
 }
 
 // Snapshots has functions of package deltalog, for maintenance.
@@ -67,6 +68,11 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 	ValidateHead   func(*Snapshot, context.Context, *Head) error
 	Verified       func(s *Snapshot, ctx context.Context, read func(*Snapshot, *Mismatch) error) error
 	WithCorrection func(s *Snapshot, ctx context.Context, m *Mismatch, read func(*Snapshot) error) error
+}
+
+// Scans has functions of package deltalog, by which files are listed and selected without an index.
+type Scans[Snapshot, Layout, BatchOptions, Batch any] struct {
+	Batches func(*Snapshot, context.Context, *Layout, BatchOptions, storedadds.Fields) iter.Seq2[*Batch, error]
 }
 
 // Logs has functions of package deltalog. State is that of package tablestate.

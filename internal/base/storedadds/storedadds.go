@@ -14,7 +14,7 @@ type Source interface {
 	Bytes() int64
 	// Select returns the places of the adds in some rows of the batch. The rows ascend.
 	Select(rows []int) Selection
-	// Decoded returns the add in a row if the scan has decoded [AllFields], and otherwise nil: see [Announce].
+	// Decoded returns the add in a row if the scan has decoded [AllFields], and otherwise nil.
 	Decoded(row int) *action.Add
 	// Files returns a file for each row if the scan has decoded the [ReaderFields], and otherwise nil.
 	Files() []File
@@ -48,7 +48,8 @@ type Selection interface {
 	ReadAll(ctx context.Context, all []Selection) ([][]byte, error)
 }
 
-// Fields say what a scan decodes of the adds that survive.
+// Fields say what a scan decodes of the adds that survive. It does so in its last step, while it has the pages of
+// the earlier steps. With any fields, its Prune must be safe for concurrent use, and return a new bitmap each time.
 type Fields int
 
 // The sets of fields.
@@ -57,18 +58,3 @@ const (
 	ReaderFields        // path, size, partition values, deletion vector and row ids
 	AllFields
 )
-
-type announced struct{}
-
-// Announce returns the context for a scan whose caller needs some fields of every survivor. The scan then decodes them
-// in its last step, while it has the pages of the earlier steps. Its Prune must be safe for concurrent use, and return
-// a new bitmap each time.
-func Announce(ctx context.Context, f Fields) context.Context {
-	return context.WithValue(ctx, announced{}, f)
-}
-
-// Announced returns what was passed to [Announce].
-func Announced(ctx context.Context) Fields {
-	f, _ := ctx.Value(announced{}).(Fields)
-	return f
-}

@@ -16,6 +16,7 @@ var (
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	factOps       = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	scanOps       = bridge.Of[bridge.Scans[deltalog.Snapshot, colstats.Layout, deltalog.BatchOptions, colstats.Batch]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	viewOps       = bridge.Of[bridge.Views[
 		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,

@@ -52,7 +52,7 @@ func announced(
 	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, f storedadds.Fields,
 ) batches {
 	o.Lines = true
-	return s.Batches(storedadds.Announce(ctx, f), p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()})
+	return scanOps.Batches(s, ctx, p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()}, f)
 }
 
 // ScanPaths is like [Scan], for callers that need only the paths. These cost a hundredth of whole adds.
