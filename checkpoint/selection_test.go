@@ -178,7 +178,7 @@ func survivingAdds(t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program
 		if err != nil {
 			t.Fatal(err)
 		}
-		stored, _ := batchOps.Lines(b).(storedadds.Source)
+		stored := storedadds.Adds(b.Adds()).Stored()
 		for row := range colstats.EachSet(p.Prune()(b)) {
 			if stored != nil && stored.Decoded(row) != nil {
 				adds = append(adds, stored.Decoded(row))

@@ -92,7 +92,7 @@ func listedFiles(
 		if err != nil {
 			t.Fatal(err)
 		}
-		files = append(files, batchOps.Lines(b).(storedadds.Source).Files()...)
+		files = append(files, storedadds.Adds(b.Adds()).Stored().Files()...)
 	}
 	return files
 }

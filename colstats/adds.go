@@ -24,19 +24,17 @@ func (b *Batch) Lines(rows []int) ([][]byte, error) {
 
 // An AddSource provides the whole adds of a batch, without keeping its facts in memory. It is safe for concurrent use,
 // and needs no release.
-type AddSource struct {
-	lines LateLines
-	n     int
-}
+type AddSource storedadds.Adds
 
 // Adds returns the source of the batch's whole adds, which requires [Options.Lines]. The source stays valid after the
 // batch is released, until the batch's checkpoint is closed. If the caller made the batch with its own [LateLines], the
 // source is valid only as long as the batch.
-func (b *Batch) Adds() AddSource { return AddSource{lines: b.lines, n: b.n} }
+func (b *Batch) Adds() AddSource { return AddSource(storedadds.NewAdds(b.lines, b.n)) }
 
 // Bytes returns how much memory the source keeps. For a batch of commits, that includes all its lines.
 func (s AddSource) Bytes() int64 {
-	switch lines := s.lines.(type) {
+	source, _ := storedadds.Adds(s).Lines()
+	switch lines := source.(type) {
 	case storedadds.Source:
 		return lines.Bytes()
 	case keptLines:
@@ -58,20 +56,21 @@ func (s AddSource) Select(rows []int) Selection {
 	if len(rows) == 0 {
 		return Selection{}
 	}
-	if s.lines == nil {
+	source, n := storedadds.Adds(s).Lines()
+	if source == nil {
 		return Selection{err: ErrNoLines}
 	}
 	previous := -1
 	for _, row := range rows {
-		if row <= previous || row >= s.n {
-			return Selection{err: fmt.Errorf("colstats: row %d is out of order, or not in a batch of %d", row, s.n)}
+		if row <= previous || row >= n {
+			return Selection{err: fmt.Errorf("colstats: row %d is out of order, or not in a batch of %d", row, n)}
 		}
 		previous = row
 	}
-	if stored, ok := s.lines.(storedadds.Source); ok {
+	if stored, ok := source.(storedadds.Source); ok {
 		return Selection{n: len(rows), stored: stored.Select(rows)}
 	}
-	lines, err := s.lines.Lines(rows)
+	lines, err := source.Lines(rows)
 	return Selection{n: len(lines), lines: lines, err: err}
 }
 

@@ -7,14 +7,9 @@ func init() {
 		Take:      (*Batch).take,
 		Refined:   (*Batch).refined,
 		WithFiles: (*Batch).withFiles,
-		Lines:     func(b *Batch) any { return b.lines },
 	})
-	bridge.Register(bridge.KeptFacts[Batch, Layout, Facts]{
+	bridge.Register(bridge.KeptFacts[Batch, Layout, Facts, Keys]{
 		BatchOf: batchOfKept,
-		Covers:  (*Layout).covers,
-	})
-	bridge.Register(bridge.KeptKeys[Facts, Encoded, Keys]{
-		Make: keptKeys,
-		Lend: (*Encoded).borrowKeys,
+		KeysOf:  keptKeys,
 	})
 }

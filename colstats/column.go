@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -65,7 +66,7 @@ type columnBuilder struct {
 	floatSize int // in bits, if the text of a float always stands for the number that it spells; else 0
 	// The column's type may have been widened from these types, and statistics may still have them.
 	maybeFloat, maybeDate bool
-	sharedNulls           bool // the null count may be another column's: see sharesNullCount
+	sharedNulls           bool // the null count may be another column's: see statsname.SharesNullCount
 	// longEnds is the range of 64-bit integers, if decimal bounds may have been cut to it; else zeros.
 	longEnds   [2]decimal128.Num
 	multiplier multiplier // for the bounds of a decimal
@@ -109,7 +110,7 @@ func (t *text) truncate(row int) {
 
 // newColumn returns the builder for a demand. trust is the most that any row has.
 func newColumn(d Demand, table *schema.Table, trust Trust) columnBuilder {
-	c := columnBuilder{demand: d, exact: d.Column.Partition, sharedNulls: sharesNullCount(table, d.Column)}
+	c := columnBuilder{demand: d, exact: d.Column.Partition, sharedNulls: statsname.SharesNullCount(table, d.Column)}
 	for _, t := range d.Column.StatisticsTypes() {
 		c.maybeFloat = c.maybeFloat || t.Kind == schema.Float
 		c.maybeDate = c.maybeDate || t.Kind == schema.Date

@@ -5,6 +5,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -17,13 +18,19 @@ func (b *Batch) Refined(other *Batch, rows []int) *Batch { return b.refined(othe
 // Covers reports whether the facts for demand i of l also serve demand j of another layout.
 //
 // Deprecated: Use [Batch.Select] within one version of a table, and conflict.Index across versions.
-func (l *Layout) Covers(i int, other *Layout, j int) bool { return l.covers(i, other, j) }
+func (l *Layout) Covers(i int, other *Layout, j int) bool {
+	have, want := l.Demands[i], other.Demands[j]
+	lacks := want.Bounds && !have.Bounds || want.Nulls && !have.Nulls
+	return !lacks && statsname.Same(l.Table, have.Column, other.Table, want.Column)
+}
 
 // BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout. The batch
 // takes over the caller's references to the arrays.
 //
 // Deprecated: Use [NewBatch] or [BatchFromValues]. To keep the facts of a table in memory, use conflict.Index.
-func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch { return batchOfKept(layout, n, facts) }
+func BatchOfFacts(layout *Layout, n int, facts []Facts) *Batch {
+	return batchOfKept(layout, n, facts, nil)
+}
 
 // FactsFromValues is like [BatchFromValues], for one column. The facts borrow values.
 //

@@ -2,8 +2,8 @@ package colstats
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -17,26 +17,10 @@ type dottedColumn struct {
 	nested int // index of the root's field that contains the nested field
 }
 
-// nestedBeside returns the physical name of the column that may contain a nested field whose dotted path is the name of
-// c.
-func nestedBeside(table *schema.Table, c *schema.Column) (name string, ok bool) {
-	if table == nil || c.Partition || len(c.Physical) != 1 || !strings.Contains(c.Physical[0], ".") {
-		return "", false
-	}
-	i := slices.IndexFunc(table.Fields, func(f *schema.Field) bool {
-		nests := f.Type.Kind == schema.Struct || f.Type.Kind == schema.Array || f.Type.Kind == schema.Map
-		return nests && strings.HasPrefix(c.Physical[0], f.PhysicalName+".")
-	})
-	if i < 0 {
-		return "", false
-	}
-	return table.Fields[i].PhysicalName, true
-}
-
 // watchDotted makes the reader look for the objects that show to which column the statistics of dotted names belong.
 func (r *reader) watchDotted(table *schema.Table) {
 	for i := range r.columns {
-		if name, ok := nestedBeside(table, r.columns[i].demand.Column); ok {
+		if name, ok := statsname.NestedBeside(table, r.columns[i].demand.Column); ok {
 			r.root.field(name)
 			r.dotted = append(r.dotted, dottedColumn{column: i, nested: r.root.ids[name]})
 		}

@@ -58,8 +58,6 @@ func keptKeys(f *Facts, n int) *Keys {
 	return k
 }
 
-func (e *Encoded) borrowKeys(k *Keys) { e.keysOnce.Do(func() { e.keys = *k }) }
-
 // pooled returns room for some keys, which release gives back.
 func (k *Keys) pooled(keys int) []int64 {
 	k.memory = bytepool.Get(int64(keys * arrow.Int64SizeBytes))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -142,7 +143,7 @@ func planRecord(layout *Layout, record *arrow.Schema, o Options) *recordPlan {
 		}
 		p.note(d.Column, numRecords)
 		p.demands[i] = p.dataColumn(d, parsed)
-		if nested, dotted := nestedBeside(layout.Table, d.Column); dotted && allTrust&OwnNulls == 0 {
+		if nested, dotted := statsname.NestedBeside(layout.Table, d.Column); dotted && allTrust&OwnNulls == 0 {
 			field := parsed.find("nullCount", d.Column.Physical[0])
 			field.problem = "may belong to a field of " + nested + ": some writers join nested names with dots"
 			p.note(d.Column, field) // NewBatch ignores these leaves: see withoutDotted

@@ -1,11 +1,9 @@
 package colstats
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/base/operation"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // This file decides how far to trust a writer's statistics. A fault in one released writer casts doubt on every file
@@ -14,7 +12,7 @@ import (
 //	statistic            writer and fault                           consequence
 //	null count           delta-rs up to 1.6.1 counts the NULL       no proof about NULL for a top-level column of such a
 //	                     entries of a map or list under the names   name, if the table has or had maps or lists: see
-//	                     key, value, item or element                sharesNullCount
+//	                     key, value, item or element                statsname.SharesNullCount
 //	all of a column      Daft, and delta-rs with PyArrow, write     missing if the statistics have no object "a": see
 //	named "a.b"          those of the field b in a struct a there   dropDotted
 //	null count of a      delta-rs, and Delta on Spark if it reads   no proof about NULL
@@ -98,37 +96,4 @@ func (o Options) trust() (all, own Trust) {
 		own |= NaNCounts | ExactDecimals
 	}
 	return all, own | all
-}
-
-// entryNames are the names under which null counts of entries were written. They are the last elements of the entries'
-// paths in the file.
-var entryNames = []string{"key", "value", "item", "element"}
-
-// sharesNullCount reports whether the null count under a column's name may belong to the entries of a map or list, or
-// may include empty lists and maps.
-//
-// The map or list may also have been dropped, which requires column mapping. With column mapping, new columns have
-// random physical names, so only older columns are in doubt.
-func sharesNullCount(table *schema.Table, c *schema.Column) bool {
-	if c.Type.Kind == schema.Array || c.Type.Kind == schema.Map {
-		return true
-	}
-	if table == nil || len(c.Physical) != 1 || !slices.Contains(entryNames, c.Physical[0]) {
-		return false
-	}
-	if table.MappingMode() != "none" {
-		return true
-	}
-	return slices.ContainsFunc(table.Fields, func(f *schema.Field) bool { return hasEntries(f.Type) })
-}
-
-// hasEntries reports whether a type is a list or a map, or contains one.
-func hasEntries(t schema.Type) bool {
-	switch t.Kind {
-	case schema.Array, schema.Map:
-		return true
-	case schema.Struct:
-		return slices.ContainsFunc(t.Nested.Fields, func(f *schema.Field) bool { return hasEntries(f.Type) })
-	}
-	return false
 }

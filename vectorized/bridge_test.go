@@ -5,4 +5,4 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 )
 
-var factOps = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
+var factOps = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts, colstats.Keys]]()

@@ -15,7 +15,7 @@ func batchOfFacts(p *Program, facts map[*schema.Column]*colstats.Facts, n int) *
 	for _, d := range p.layout.Demands {
 		all = append(all, *facts[d.Column])
 	}
-	return factOps.BatchOf(p.layout, n, all)
+	return factOps.BatchOf(p.layout, n, all, nil)
 }
 
 // checkEncodings repeats n files in random order, and gives some columns codes. Each copy must get the result of its

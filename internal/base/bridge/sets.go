@@ -29,19 +29,12 @@ type Batches[Batch, Raw any] struct {
 	Take      func(b *Batch, rows []int) *Batch
 	Refined   func(b, other *Batch, rows []int) *Batch
 	WithFiles func(b *Batch, files *Raw) *Batch
-	Lines     func(*Batch) any // its LateLines, or nil
 }
 
 // KeptFacts has functions of package colstats, by which the index of files keeps facts longer than their batches.
-type KeptFacts[Batch, Layout, Facts any] struct {
-	BatchOf func(layout *Layout, n int, facts []Facts) *Batch
-	Covers  func(l *Layout, i int, other *Layout, j int) bool
-}
-
-// KeptKeys has functions of package colstats, by which the index of files keeps the keys of its columns.
-type KeptKeys[Facts, Encoded, Keys any] struct {
-	Make func(entries *Facts, n int) *Keys
-	Lend func(to *Encoded, keys *Keys)
+type KeptFacts[Batch, Layout, Facts, Keys any] struct {
+	BatchOf func(layout *Layout, n int, facts []Facts, keys []*Keys) *Batch
+	KeysOf  func(entries *Facts, n int) *Keys
 }
 
 // Checkpoints has functions of package checkpoint, for the index of files and for maintenance.

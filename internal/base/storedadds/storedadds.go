@@ -8,6 +8,29 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 )
 
+// Lines reads whole adds, as a colstats.LateLines does.
+type Lines interface {
+	Lines(rows []int) ([][]byte, error)
+}
+
+// Adds are the whole adds of a batch. A colstats.AddSource converts to this type.
+type Adds struct {
+	lines Lines
+	n     int
+}
+
+// NewAdds returns n adds. lines is nil if they can't be read.
+func NewAdds(lines Lines, n int) Adds { return Adds{lines: lines, n: n} }
+
+// Lines returns what was passed to [NewAdds].
+func (a Adds) Lines() (lines Lines, n int) { return a.lines, a.n }
+
+// Stored returns where a checkpoint has the adds, or nil if they come from elsewhere.
+func (a Adds) Stored() Source {
+	stored, _ := a.lines.(Source)
+	return stored
+}
+
 // A Source knows where the adds of a batch are stored. It is immutable, and valid until its checkpoint is closed.
 type Source interface {
 	// Bytes returns how much memory the source keeps.

@@ -5,7 +5,4 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 )
 
-var (
-	factOps = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
-	keyOps  = bridge.Of[bridge.KeptKeys[colstats.Facts, colstats.Encoded, colstats.Keys]]()
-)
+var factOps = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts, colstats.Keys]]()

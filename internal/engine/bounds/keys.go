@@ -21,7 +21,7 @@ func (v *values) keyBytes(n int) int64 {
 func (c *Column) makeKeys() {
 	for from := 0; from < c.rows(); from += colstats.MaxBatchLen {
 		to := min(from+colstats.MaxBatchLen, c.rows())
-		k := keyOps.Make(new(c.facts(from, to)), to-from)
+		k := factOps.KeysOf(new(c.facts(from, to)), to-from)
 		if k == nil {
 			return
 		}
@@ -29,13 +29,13 @@ func (c *Column) makeKeys() {
 	}
 }
 
-// lendKeys passes the kept keys to the batch that begins with a file.
-func (c *Column) lendKeys(e *colstats.Encoded, first int) {
+// keysFrom returns the kept keys for the batch that begins with a file, or nil if there are none.
+func (c *Column) keysFrom(first int) *colstats.Keys {
 	switch {
 	case c.keys == nil:
+		return nil
 	case c.codes != nil: // each batch has all entries
-		keyOps.Lend(e, c.keys[0])
-	default:
-		keyOps.Lend(e, c.keys[first/colstats.MaxBatchLen])
+		return c.keys[0]
 	}
+	return c.keys[first/colstats.MaxBatchLen]
 }

@@ -144,7 +144,9 @@ func scan(ctx context.Context, p *vectorized.Program, columns []*Column, n int) 
 // batchOf returns a range of the files as a batch. Its release frees the keys that temporary columns need.
 func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats.Batch {
 	facts := make([]colstats.Facts, len(columns))
+	keys := make([]*colstats.Keys, len(columns))
 	for i, c := range columns {
+		keys[i] = c.keysFrom(from)
 		facts[i] = c.facts(from, to)
 		facts[i].Column = layout.Demands[i].Column
 		if facts[i].Lower != nil { // the arrays are never freed (invariant 2)
@@ -152,13 +154,12 @@ func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats
 			facts[i].Upper.Retain()
 		}
 	}
-	b := factOps.BatchOf(layout, to-from, facts)
+	b := factOps.BatchOf(layout, to-from, facts, keys)
 	for i, c := range columns {
 		e := b.Encoded(i)
 		if c.codes != nil {
 			e.Len, e.Codes = c.entries, c.codes[from:to]
 		}
-		c.lendKeys(e, from)
 	}
 	return b
 }

@@ -11,10 +11,8 @@ import (
 )
 
 var (
-	batchOps      = bridge.Of[bridge.Batches[colstats.Batch, colstats.Raw]]()
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
-	factOps       = bridge.Of[bridge.KeptFacts[colstats.Batch, colstats.Layout, colstats.Facts]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	scanOps       = bridge.Of[bridge.Scans[deltalog.Snapshot, colstats.Layout, deltalog.BatchOptions, colstats.Batch]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/engine/bounds"
+	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 )
 
 // runFiles is how many files share a search tree. It bounds the time and the temporary memory for building one. Tests
@@ -118,7 +119,7 @@ func (d *decoded) lookUp(layout *colstats.Layout) *decoded {
 // column returns the column that covers a demand of a layout, or nil.
 func (d *decoded) column(layout *colstats.Layout, demand int) *column {
 	for _, c := range d.columns {
-		if factOps.Covers(c.layout, c.demand, layout, demand) {
+		if covers(c.layout, c.demand, layout, demand) {
 			return c
 		}
 	}
@@ -267,4 +268,12 @@ func (d *decoded) search(ctx context.Context, s *selection) (hits []bounds.Hit, 
 		}
 	}
 	return hits, nil
+}
+
+// covers reports whether the facts for demand i of l also serve demand j of another layout. That layout may belong to
+// another version of the same table.
+func covers(l *colstats.Layout, i int, other *colstats.Layout, j int) bool {
+	have, want := l.Demands[i], other.Demands[j]
+	lacks := want.Bounds && !have.Bounds || want.Nulls && !have.Nulls
+	return !lacks && statsname.Same(l.Table, have.Column, other.Table, want.Column)
 }

@@ -37,7 +37,7 @@ func List(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, visi
 
 // visitFiles visits the survivors of a batch.
 func visitFiles(ctx context.Context, b *colstats.Batch, r vectorized.Result, visit FileVisitor) error {
-	stored, _ := batchOps.Lines(b).(storedadds.Source)
+	stored := storedadds.Adds(b.Adds()).Stored()
 	if stored == nil || stored.Files() == nil {
 		return visitLines(ctx, b, r, visit)
 	}

@@ -109,7 +109,7 @@ func readSurvivors(ctx context.Context, p *vectorized.Program, files batches) ([
 func appendSurvivors(
 	survivors []survivor, b *colstats.Batch, rows []int, r vectorized.Result,
 ) ([]survivor, colstats.Selection) {
-	stored, _ := batchOps.Lines(b).(storedadds.Source)
+	stored := storedadds.Adds(b.Adds()).Stored()
 	survivors = slices.Grow(survivors, len(rows))
 	var unread []int
 	for _, row := range rows {
