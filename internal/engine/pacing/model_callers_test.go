@@ -9,18 +9,14 @@ import (
 
 // A load is a class of callers.
 type load struct {
-	name        string
 	writers     []string // each call goes to a random one that lives
 	callers     int      // each calls again when it has its answer
-	burst       int      // calls before a caller pauses
-	pause       time.Duration
-	rate        int // calls a second that arrive whatever the answers
+	rate        int      // calls a second that arrive whatever the answers
 	from, until time.Duration
 }
 
 // A call is one Table.Transact.
 type call struct {
-	load         *load
 	process      *process
 	read         int           // the version
 	began, ended time.Duration // ended is 0 while it waits
@@ -30,21 +26,17 @@ type call struct {
 
 func (w *world) start(l *load) {
 	for range l.callers {
-		w.schedule(l.from, func() { w.keepCalling(l, 1) })
+		w.schedule(l.from, func() { w.keepCalling(l) })
 	}
 	for range l.rate * int((l.until-l.from)/time.Second) {
 		w.schedule(l.from+below(w.random, l.until-l.from), func() { w.call(l, nothing) })
 	}
 }
 
-func (w *world) keepCalling(l *load, nth int) {
+func (w *world) keepCalling(l *load) {
 	w.call(l, func() {
-		var pause time.Duration
-		if nth%l.burst == 0 {
-			pause = l.pause
-		}
-		if w.clock+pause < l.until {
-			w.schedule(pause, func() { w.keepCalling(l, nth+1) })
+		if w.clock < l.until {
+			w.schedule(0, func() { w.keepCalling(l) })
 		}
 	})
 }
@@ -55,7 +47,7 @@ func (w *world) call(l *load, then func()) {
 		return
 	}
 	p := w.processes[living[below(w.random, len(living))]]
-	c := &call{load: l, process: p, began: w.clock, then: then}
+	c := &call{process: p, began: w.clock, then: then}
 	w.calls = append(w.calls, c)
 	p.arriving = append(p.arriving, c)
 	if len(p.arriving) == 1 {

@@ -15,25 +15,25 @@ type process struct {
 	line
 	writer *pacing.Writer
 	trip   time.Duration
-	sawEnd time.Duration // when it last saw the end of the log
 	dead   bool
 	known  int // the newest version that it has read
 	cached int // the newest version whose files it has read
 
-	offer     *offer // that it waits for
-	collector *collector
+	offer      *offer // that it waits for
+	collects   bool
+	roundEnded signal // of its collector
 }
 
 // view stands for Committer.view. after is the version that the work builds on.
 func (p *process) view(stage pacing.Stage, after int) pacing.View {
 	v := pacing.View{
 		Stage:     stage,
-		Claims:    p.claimsAhead(stage != pacing.Collecting || p.offer != nil),
+		Claims:    p.claimsAhead(),
 		HasClaim:  p.claim != nil,
 		Interval:  pacing.Interval{Length: p.interval, Version: int64(after)},
 		Collector: p.collectorAtWork() != nil,
-		Collects:  p.collector != nil,
-		Leads:     p.collector != nil && p.collector.leads(),
+		Collects:  p.collects,
+		Leads:     p.collects && p.collectorAtWork() == p,
 	}
 	if p.interval > 0 && after > 0 {
 		v.Interval.Began = p.log[after-1].at
@@ -64,9 +64,6 @@ func (p *process) wait(a *pacing.Attempts, step pacing.Step, follow func(then fu
 	p.sleep(step.Sleep, func() {
 		both(look, follow, func() {
 			a.Waited(step, p.clock-began)
-			if step.InLine && p.claim != nil && p.claim.work == a {
-				p.claim.tenure.Waited(p.now())
-			}
 			then()
 		})
 	})
@@ -74,18 +71,14 @@ func (p *process) wait(a *pacing.Attempts, step pacing.Step, follow func(then fu
 
 // awaitTurn stands for GroupCommitter.awaitTurn.
 func (p *process) awaitTurn(a *pacing.Attempts, lead time.Duration, then func()) {
-	var ask func(follow func(func()))
-	ask = func(follow func(func())) {
-		v := p.view(pacing.Gathering, p.known)
-		v.Lead = lead
-		step := p.writer.Next(a, v, p.now())
-		if step.Act == pacing.Write {
-			then()
-			return
-		}
-		p.wait(a, step, follow, func() { ask(p.poll) })
+	v := p.view(pacing.Gathering, p.known)
+	v.Lead = lead
+	step := p.writer.Next(a, v, p.now())
+	if step.Act == pacing.Write {
+		then()
+		return
 	}
-	ask(p.readToEnd)
+	p.wait(a, step, p.readToEnd, func() { p.awaitTurn(a, lead, then) })
 }
 
 // A unit is the transaction of a group.
@@ -95,14 +88,13 @@ type unit struct {
 	group         []*call
 	read, checked int               // versions
 	dueCheck      func(then func()) // nil if there is none
-	refusals      int
 }
 
 // prepare brings calls up to the newest known version, writes their files, and commits them.
 func (p *process) prepare(calls []*call) {
 	u := &unit{process: p, group: calls, read: p.known, checked: p.known}
 	p.readFiles(calls[0].read, func() {
-		p.spend(1, func() { p.awaitTurn(&pacing.Attempts{}, 0, u.begin) })
+		p.spend(func() { p.awaitTurn(&pacing.Attempts{}, 0, u.begin) })
 	})
 }
 
@@ -124,7 +116,7 @@ func (u *unit) step() {
 		return
 	}
 	v := u.view(pacing.Checked, u.checked)
-	v.MayOffer = u.mayOffer()
+	v.MayOffer = u.shared
 	if u.dueCheck != nil {
 		v.Stage = pacing.Unchecked
 	}
@@ -138,7 +130,7 @@ func (u *unit) step() {
 	case pacing.Offer:
 		u.makeOffer()
 	case pacing.Claim:
-		u.raiseClaim(&u.attempts, func() { u.afterWait(step) })
+		u.raiseClaim(func() { u.afterWait(step) })
 	case pacing.Wait:
 		u.wait(&u.attempts, step, u.catchUp, func() { u.afterWait(step) })
 	default:
@@ -176,27 +168,15 @@ func (u *unit) catchUp(then func()) {
 // attempt stands for unit.attempt.
 func (u *unit) attempt() {
 	var v version
-	if u.mayOffer() && u.checked >= 2 {
-		v.collecting = u.writer.ExpectsStorm(&u.attempts, u.log[u.checked-2].at, u.now())
-	}
 	if signature, signs := u.writer.Sign(&u.attempts, len(u.group), u.shared, u.now()); signs {
 		v.signature = signature
 	}
 	u.writeVectors(u.changed(u.read, u.checked), func() {
 		u.put(&u.attempts, u.checked+1, v, func(won bool) {
-			switch {
-			case won:
+			if won {
 				u.won(v)
-			case u.shared: // the winners may show a collector, which makes the check needless
-				u.readOn(2+u.versionsMissed(), func(atEnd bool) {
-					if atEnd {
-						u.lost(u.checkKnown)
-					} else {
-						u.lost(u.catchUp)
-					}
-				})
-			default:
-				u.lost(u.catchUp)
+			} else {
+				u.lost()
 			}
 		})
 	})
@@ -209,17 +189,15 @@ func (u *unit) won(v version) {
 		u.say("wins v%d (calls: %d)", u.checked+1, len(u.group))
 	}
 	expectsOffers := u.writer.Won(&u.attempts, u.now())
-	if v.collecting {
-		u.startCollector(0)
-	} else if expectsOffers && u.shared {
-		u.startCollector(maxSingles)
+	if expectsOffers && u.shared {
+		u.startCollector()
 	}
 	u.end(true)
 }
 
-func (u *unit) lost(check func(then func())) {
+func (u *unit) lost() {
 	u.dueCheck = func(then func()) {
-		check(func() {
+		u.catchUp(func() {
 			u.attempts.SetBack(pacing.LostRace, u.luck())
 			then()
 		})

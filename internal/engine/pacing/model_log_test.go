@@ -13,7 +13,6 @@ type version struct {
 	at        time.Time
 	signature pacing.Signature // zero if it has none
 
-	collecting        bool // its writer goes on collecting
 	accepted, refused []*offer
 }
 
@@ -35,50 +34,24 @@ func (p *process) learn(newest int) {
 	}
 }
 
-// readOn asks for the next names of the log at once.
-func (p *process) readOn(names int, then func(atEnd bool)) {
-	began := p.clock
-	last := p.known + names
-	var found int
-	p.request(func() { found = min(last, len(p.log)) }, func() {
-		if names == 1 {
-			p.writer.Measured(p.clock - began)
-		}
-		if found < last {
-			p.sawEnd = began
-		}
-		p.learn(found)
-		then(found < last)
-	})
-}
-
-func (p *process) poll(then func()) { p.readOn(1, func(bool) { then() }) }
-
-func (p *process) readToEnd(then func()) { p.readGrowing(4, then) }
-
-func (p *process) readGrowing(names int, then func()) {
-	p.readOn(names, func(atEnd bool) {
-		if atEnd {
-			then()
-		} else {
-			p.readGrowing(4*names, then)
-		}
+// readToEnd reads the new versions in one round trip.
+func (p *process) readToEnd(then func()) {
+	var newest int
+	p.request(func() { newest = len(p.log) }, func() {
+		p.learn(newest)
+		then()
 	})
 }
 
 // readFiles reads the files that others have committed after a version, unless they are cached.
 func (p *process) readFiles(after int, then func()) {
-	const versionsPerTrip = 16
-	unread := 0
-	for _, v := range p.log[max(after, p.cached):p.known] {
-		if v.by != p {
-			unread++
-		}
+	unread := p.log[max(after, p.cached):p.known]
+	if !slices.ContainsFunc(unread, func(v version) bool { return v.by != p }) {
+		then()
+		return
 	}
-	if unread > 0 {
-		p.cached = p.known
-	}
-	p.spend((unread+versionsPerTrip-1)/versionsPerTrip, then)
+	p.cached = p.known
+	p.spend(then)
 }
 
 // changed reports whether rows have changed between two versions. On a hot row, that is a conflict.
@@ -91,7 +64,7 @@ func (w *world) changed(after, upTo int) bool {
 // writeVectors takes a round trip if deletion vectors were merged.
 func (p *process) writeVectors(merged bool, then func()) {
 	if merged {
-		p.spend(1, then)
+		p.spend(then)
 	} else {
 		then()
 	}
@@ -111,7 +84,6 @@ func (p *process) put(a *pacing.Attempts, number int, v version, then func(won b
 	}, func() {
 		p.writer.Measured(p.now().Sub(v.at))
 		if won {
-			p.sawEnd = v.at.Sub(epoch)
 			p.learn(number)
 		} else {
 			p.say("loses v%d", number)

@@ -9,7 +9,8 @@ import (
 )
 
 // The model plays the processes of one table in one goroutine. Whatever takes time gets a function, which the event
-// loop calls afterwards. Comments name the code that a function stands for: change both together.
+// loop calls afterwards. It only supplies events to the real rules, so that a trace can show their order. It is much
+// simpler than the committer, and its times say nothing about it: TestRates of package simulator bounds those.
 //
 //	model_test.go          the clock and the store
 //	model_callers_test.go  the load, and the queue that makes groups of it
@@ -18,7 +19,7 @@ import (
 //	model_claims_test.go   claims and pauses
 //	model_offers_test.go   offers and their collectors
 //
-// It has no failing requests, blind appends, compactions, other engines, clock skew or claims on rows.
+// It has no failing requests, blind appends, compactions, other engines, clock skew, leases or claims on rows.
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
@@ -36,7 +37,6 @@ type world struct {
 
 	processes map[string]*process // never ranged over
 	calls     []*call
-	tracing   bool
 	trace     []traceLine
 }
 
@@ -51,8 +51,8 @@ type traceLine struct {
 }
 
 // play runs a scenario until nothing is left to do, or until that is long overdue.
-func play(s *scenario, seed uint64, tracing bool) *world {
-	w := &world{scenario: s, random: rand.NewPCG(seed, 0), processes: map[string]*process{}, tracing: tracing}
+func play(s *scenario, seed uint64) *world {
+	w := &world{scenario: s, random: rand.NewPCG(seed, 0), processes: map[string]*process{}}
 	for _, setUp := range s.setup {
 		setUp(w)
 	}
@@ -98,13 +98,11 @@ func (p *process) request(atStore, then func()) {
 	p.sleep(took, then)
 }
 
-// spend takes round trips that no other process notices.
-func (p *process) spend(trips int, then func()) { p.sleep(time.Duration(trips)*p.roundTrip(), then) }
+// spend takes a round trip that no other process notices.
+func (p *process) spend(then func()) { p.sleep(p.roundTrip(), then) }
 
 func (p *process) say(format string, args ...any) {
-	if p.tracing {
-		p.trace = append(p.trace, traceLine{p.clock, p.writer.Name(), fmt.Sprintf(format, args...)})
-	}
+	p.trace = append(p.trace, traceLine{p.clock, p.writer.Name(), fmt.Sprintf(format, args...)})
 }
 
 // A signal has the work that waits for something.
