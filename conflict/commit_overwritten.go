@@ -456,7 +456,7 @@ func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownComm
 	g.SetLimit(comparedAtOnce)
 	for _, f := range listed {
 		o := byName[f.Entry.Name]
-		if o == nil || o.isIn(f.Entry) || reading.Err() != nil {
+		if o == nil || ledger.SameEntry(o.entry, f.Entry) || reading.Err() != nil {
 			continue
 		}
 		g.Go(func() error {
@@ -467,7 +467,9 @@ func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownComm
 			case err != nil:
 				return err
 			case Holds(commit, o.txn):
-				o.entry = commit.Entry
+				o.entry = f.Entry // the next listing may not show the entry of the download
+				const hadText = true
+				w.c.ledger.Settle(o.version, f.Entry, hadText)
 				return nil
 			}
 			mu.Lock()
@@ -492,12 +494,4 @@ func (w *watch) isOtherTable(ctx context.Context, own []*ownCommit, lost map[*ow
 	}
 	defer before.Close() // only read: nothing is lost when closing fails
 	return before.Metadata.ID != first.table
-}
-
-// isIn reports whether a listed file certainly is the commit.
-func (o *ownCommit) isIn(e logstore.Entry) bool {
-	if o.entry.ETag != "" || e.ETag != "" {
-		return o.entry.ETag == e.ETag && o.entry.Size == e.Size
-	}
-	return !e.ModTime.IsZero() && o.entry.ModTime.Equal(e.ModTime) && o.entry.Size == e.Size
 }

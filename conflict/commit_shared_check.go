@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 )
@@ -227,7 +228,8 @@ func (c *Committer) prepareMembers(p *pendingOffer, head *deltalog.Head, definit
 func (c *Committer) contenderOf(f *offeredTxn, head *deltalog.Head, definition string) (x contender, err error) {
 	defer recoverTo(&err)
 	read := c.tail.at(f.TableID, f.ReadVersion)
-	restored := read != nil && read.TxnID != "" && f.ReadTxnID != "" && read.TxnID != f.ReadTxnID
+	offered := ledger.Fingerprint{}.WithTxnID(f.ReadTxnID)
+	restored := read != nil && ledger.Compare(fingerprintOf(read), offered) == ledger.Different
 	switch {
 	case f.TableID != head.Metadata.ID, restored:
 		return x, errors.New("the offer is for another table, or for one that was restored from a backup since")

@@ -140,11 +140,11 @@ func (t *tail) begin(s *deltalog.Head) bool {
 // differs reports whether the tail has another commit than the one that was read under the same number.
 func (t *tail) differs(s *deltalog.Head) bool {
 	known := t.stateOf(s.Version)
-	if known == nil {
-		return false
-	}
-	return known.TxnID != "" && s.TxnID != "" && known.TxnID != s.TxnID ||
-		known.Entry.Name != "" && s.Entry.Name != "" && known.Entry.Size != s.Entry.Size
+	return known != nil && ledger.Compare(fingerprintOf(known), fingerprintOf(s)) == ledger.Different
+}
+
+func fingerprintOf(h *deltalog.Head) ledger.Fingerprint {
+	return ledger.OfEntry(h.Entry).WithTxnID(h.TxnID)
 }
 
 // stateOf returns the state at a version, or nil if it is not known. The caller holds mu.

@@ -44,6 +44,7 @@ func init() {
 	})
 	bridge.Register(bridge.Commits[Commit]{
 		AddOffset:     (*Commit).addOffset,
+		Hash:          func(c *Commit) uint64 { return c.hash },
 		RemovesBefore: (*Commit).removesBefore,
 	})
 }

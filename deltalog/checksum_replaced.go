@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -22,12 +23,21 @@ type checksumPair struct{ checksum, commit CommitFile }
 // reversedPair returns the newest pair up to a version whose commit was written after its checksum file, or nil.
 func (ls *listing) reversedPair(version int64) *checksumPair {
 	for _, sum := range slices.Backward(between(ls.checksums, 0, version)) {
-		own := between(ls.commits, sum.Version, sum.Version)
-		if len(own) == 1 && own[0].Entry.ModTime.After(sum.Entry.ModTime) {
-			return &checksumPair{checksum: sum, commit: own[0]}
+		if pair := ls.reversedAt(sum.Version); pair != nil {
+			return pair
 		}
 	}
 	return nil
+}
+
+// reversedAt returns the pair of a version if it is reversed, and otherwise nil.
+func (ls *listing) reversedAt(version int64) *checksumPair {
+	sum := between(ls.checksums, version, version)
+	own := between(ls.commits, version, version)
+	if len(sum) == 0 || len(own) == 0 || !own[0].Entry.ModTime.After(sum[0].Entry.ModTime) {
+		return nil
+	}
+	return &checksumPair{checksum: sum[0], commit: own[0]}
 }
 
 // confirmedHead returns the state in the checksum file of a segment's shortcut, unless a commit contradicts it.
@@ -73,7 +83,7 @@ func (l *Log) comparePair(ctx context.Context, p *checksumPair) error {
 
 // compareTxnID compares the transaction id of a checksum file with a commit. The id is optional, and info may be nil.
 func compareTxnID(id string, info *action.CommitInfo) error {
-	if id != "" && (info == nil || info.TxnID() != id) {
+	if ledger.Compare(ledger.Fingerprint{}.WithTxnID(id), ledger.OfInfo(info)) == ledger.Different {
 		return errOtherCommit
 	}
 	return nil

@@ -10,9 +10,12 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -33,6 +36,7 @@ type Commit struct {
 	Unknown  []*action.Unknown
 
 	adds []addText
+	hash uint64 // of the text; see [ledger.Fingerprint]
 }
 
 // An addText is the text of an add in its commit. It is known to be valid JSON.
@@ -68,11 +72,11 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	if err != nil {
 		return nil, nil, errtext.Errorf("deltalog: %w", err)
 	}
-	if l.ledger.WatchesCommits() {
-		l.ledger.SeeCommit(version, entry, data)
-	}
+	hash := xxh3.Hash(data)
+	l.ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(hash))
 	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
 	if err == nil {
+		c.hash = hash
 		l.recordWriter(c)
 	}
 	return c, batch, err
@@ -82,6 +86,9 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 // data. Large commits are parsed on all processors.
 func ParseCommit(version int64, entry logstore.Entry, data []byte) (*Commit, error) {
 	c, _, err := parseCommit(version, entry, data, 0, nil)
+	if err == nil {
+		c.hash = xxh3.Hash(data)
+	}
 	return c, err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -59,8 +60,8 @@ func (l *Log) continues(ctx context.Context, known *Head) (bool, error) {
 	if known.Entry.Name == "" {
 		return l.continuesTable(ctx, known)
 	}
-	same, _, err := l.compareCommit(ctx, known)
-	return same, err
+	verdict, err := l.compareCommit(ctx, known)
+	return verdict == ledger.Same, err
 }
 
 // mayProbe reports whether the commits after a head may be found by their names. A local listing reads the whole

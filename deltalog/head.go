@@ -24,6 +24,7 @@ type Head struct {
 	Size     *Size          // nil if unknown
 	NewestAt time.Time      // when the version was the newest, by this machine's clock; zero if that is unknown
 
+	hash     uint64                       // of the commit's text; 0 if it wasn't read
 	inCommit *int64                       // in-commit timestamp
 	txns     layered[string, *action.Txn] // by application id
 	partial  bool                         // the log may have applications that txns lacks
@@ -79,6 +80,7 @@ func (h *Head) after(c *Commit) *Head {
 	next := *h
 	next.Version, next.Entry = c.Version, c.Entry
 	next.TxnID, next.inCommit = "", nil
+	next.hash = c.hash
 	next.Size = nil
 	next.NewestAt, next.listed = time.Time{}, nil
 	if c.Info != nil {
@@ -128,6 +130,9 @@ func (s *Snapshot) Head() *Head {
 	}
 	if s.segment != nil && s.segment.head != nil {
 		h.Entry = s.segment.head.Entry
+	}
+	if s.replay != nil && len(s.replay.prints) > 0 {
+		h.hash = s.replay.prints[len(s.replay.prints)-1].Text()
 	}
 	if s.Info != nil {
 		h.TxnID, h.inCommit = s.Info.TxnID(), s.Info.InCommitTimestamp()

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -108,6 +109,10 @@ func (l *Log) follow(
 				h.TxnID, h.inCommit = info.TxnID(), info.InCommitTimestamp()
 			}
 		}
+		if h.TxnID == "" && h.hash == 0 && l.ledger.EntriesVary.Load() {
+			read, _ := l.readFingerprint(ctx, *way.head) // after an error, comparisons stay undecided
+			h.hash = read.Text()
+		}
 	}
 	return h, nil
 }
@@ -198,7 +203,8 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 	for i, c := range commits {
 		all[i].commit = Commit{Version: c.Version, Entry: c.Entry}
 	}
-	chunks := l.chunks(selection{commits: commits})
+	prints := make([]ledger.Fingerprint, len(commits))
+	chunks := l.chunks(selection{commits: commits, prints: prints, replaying: true})
 	scan := func(_ context.Context, c *chunk) ([]changingLine, error) { return changesIn(c, commits) }
 	for lines, err := range ordered.Map(ctx, l.o.Workers, chunks, scan, nil) {
 		for _, line := range lines {
@@ -211,6 +217,9 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 		if err != nil {
 			return all, err
 		}
+	}
+	for i, f := range prints {
+		all[i].commit.hash = f.Text()
 	}
 	return all, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -69,7 +70,7 @@ func (l *Log) history(ctx context.Context, yield func(HistoryEntry) bool) error 
 		if err != nil && !gone {
 			return nil, err
 		}
-		if newest != nil && (gone || !sameFile(entry, file.Entry)) {
+		if newest != nil && (gone || !ledger.SameEntry(entry, file.Entry)) {
 			if err := l.CheckNotReplaced(ctx, newest); err != nil {
 				return nil, err
 			}

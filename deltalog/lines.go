@@ -10,10 +10,13 @@ import (
 	"math"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/freelist"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 )
 
 const (
@@ -37,9 +40,9 @@ type selection struct {
 	lines   []lineSet       // for each commit; nil means all lines
 	skip    checkpoint.Seen // reports files whose lines are left out; may be nil
 
-	cache     *commitCache  // may be nil
-	prints    []fingerprint // for each commit; may be nil
-	replaying bool          // this is the first read, which fills cache and prints
+	cache     *commitCache         // may be nil
+	prints    []ledger.Fingerprint // for each commit
+	replaying bool                 // this is the first read, which fills cache and prints
 }
 
 func (s *selection) hasCommit(i int) bool {
@@ -111,7 +114,8 @@ type chunker struct {
 	selection
 	log   *Log
 	yield func(*chunk, error) bool
-	size  int // of a full chunk
+	size  int         // of a full chunk
+	hash  xxh3.Hasher // of the commit that is being replayed
 
 	chunk *chunk
 	start int   // where the current line begins in chunk.text
@@ -131,10 +135,7 @@ func (k *chunker) run(ctx context.Context) error {
 	k.chunk = chunkPool.Get()
 	for o, err := range k.log.opened(ctx, k.selection) {
 		if err == nil {
-			err = k.admit(&o)
-		}
-		if err == nil {
-			err = k.readCommit(o)
+			err = k.read(o)
 		}
 		if err != nil {
 			return err
@@ -143,20 +144,34 @@ func (k *chunker) run(ctx context.Context) error {
 	return k.pass(k.chunk)
 }
 
-// admit prepares a commit for reading. A replay remembers the commit, and later reads make sure that it is the same.
-func (k *chunker) admit(o *openCommit) error {
-	if k.prints == nil || k.cache.text(o.index) != nil {
-		return nil
+// read reads a commit. A replay remembers the commit, and later reads make sure that it is the same.
+func (k *chunker) read(o openCommit) error {
+	if k.cache.text(o.index) != nil {
+		return k.readCommit(o)
 	}
-	if !k.replaying {
-		return k.prints[o.index].check(o)
+	if k.replaying {
+		return k.replay(o)
 	}
-	if !k.log.rereads(k.commits[o.index]) {
-		if err := k.cache.add(o); err != nil {
+	if err := o.checkSame(k.prints[o.index]); err != nil {
+		return err
+	}
+	return k.readCommit(o)
+}
+
+func (k *chunker) replay(o openCommit) error {
+	file := k.commits[o.index]
+	if k.cache != nil && !k.log.rereads(file) {
+		if err := k.cache.add(&o); err != nil {
 			return err
 		}
 	}
-	k.prints[o.index].take(o)
+	k.hash.Reset()
+	o.reader = io.TeeReader(o.reader, &k.hash)
+	if err := k.readCommit(o); err != nil {
+		return err
+	}
+	k.prints[o.index] = ledger.OfEntry(o.entry).WithText(k.hash.Sum64())
+	k.log.ledger.SeeCommit(file.Version, k.prints[o.index])
 	return nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -27,7 +29,7 @@ func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 			l.ledger.SeeEnd(ls.commits[n-1].Version, ls.commits[n-1].Entry, ls.began)
 		}
 	}
-	if err := l.recordCommits(ctx, ls.commits); err != nil {
+	if err := l.recordCommits(ctx, ls); err != nil {
 		return errtext.Errorf("deltalog: comparing a commit with the one that was read: %w", err)
 	}
 	ls.basis = l.ledger.Basis()
@@ -36,42 +38,50 @@ func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 }
 
 // recordCommits tells the ledger of listed commits. It reads those whose entries leave open whether they have changed.
-func (l *Log) recordCommits(ctx context.Context, commits []CommitFile) error {
+func (l *Log) recordCommits(ctx context.Context, ls *listing) error {
 	if !l.ledger.WatchesCommits() {
 		return nil
 	}
 	var unclear []CommitFile
-	onDisk := logstore.IsLocal(l.store)
-	for _, c := range commits {
-		if l.ledger.NeedsText(c.Version, c.Entry) {
+	for _, c := range ls.commits {
+		if doubted, _ := l.ledger.Doubts(c.Version, c.Entry); doubted {
 			unclear = append(unclear, c)
-			continue
+		} else {
+			l.ledger.SeeCommit(c.Version, ledger.OfEntry(c.Entry))
 		}
-		if onDisk { // its ETags are random: they call for a read, but prove no change
-			c.Entry.ETag = ""
-		}
-		l.ledger.SeeCommit(c.Version, c.Entry, nil)
 	}
 	if len(unclear) == 0 {
 		return nil
 	}
-	for _, err := range ordered.Map(ctx, commitsAhead, ordered.Items(unclear), l.recordText, nil) {
-		if err != nil {
+	settle := func(ctx context.Context, c CommitFile) (none struct{}, _ error) { return none, l.settle(ctx, ls, c) }
+	for _, err := range ordered.Map(ctx, commitsAhead, ordered.Items(unclear), settle, nil) {
+		if err != nil && !errors.Is(err, logstore.ErrNotFound) { // it may have been cleaned up meanwhile
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *Log) recordText(ctx context.Context, c CommitFile) (none struct{}, err error) {
-	text, _, err := l.store.Get(ctx, c.Entry.Name, l.o.MaxCommitBytes)
-	if errors.Is(err, logstore.ErrNotFound) { // cleaned up meanwhile
-		return none, nil
+// settle compares a listed commit with what views may have taken from it: its contents, or its checksum file.
+func (l *Log) settle(ctx context.Context, ls *listing, c CommitFile) error {
+	_, hasText := l.ledger.Doubts(c.Version, c.Entry)
+	if hasText {
+		text, entry, err := l.store.Get(ctx, c.Entry.Name, l.o.MaxCommitBytes)
+		if err != nil {
+			return err
+		}
+		l.ledger.SeeCommit(c.Version, ledger.OfEntry(entry).WithText(xxh3.Hash(text)))
 	}
-	if err == nil {
-		l.ledger.SeeCommit(c.Version, c.Entry, text)
+	if pair := ls.reversedAt(c.Version); pair != nil && l.ledger.TrustsChecksumsAfter(c.Version) {
+		switch err := l.comparePair(ctx, pair); {
+		case errors.Is(err, errOtherCommit):
+			l.ledger.Contradict(c.Version)
+		case err != nil && !unreadable(err): // no view stems from a damaged file
+			return err
+		}
 	}
-	return none, err
+	l.ledger.Settle(c.Version, c.Entry, hasText)
+	return nil
 }
 
 // recordWriter tells the ledger of a commit whose checkpoint may yet respell paths. It may be older than the process.

@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -19,10 +20,11 @@ var ErrReplaced = errors.New("the table was deleted or replaced")
 // from. It usually takes one request.
 func (l *Log) CheckNotReplaced(ctx context.Context, known *Head) error {
 	// Version numbers prove nothing, and neither do sizes: a program that fills a table again writes commits of the
-	// same lengths. So it compares the transaction id of the head's commit, or without one the store's entry for the
-	// file. If the commit has been cleaned up, or the table was copied, the id of the table decides.
-	same, decided, err := l.compareCommit(ctx, known)
-	if err == nil && !decided {
+	// same lengths. So it compares the head's commit. If that leaves it open, as after a clean-up, the id of the table
+	// decides.
+	verdict, err := l.compareCommit(ctx, known)
+	same := verdict == ledger.Same
+	if err == nil && verdict == ledger.Unknown {
 		same, err = l.continuesTable(ctx, known)
 	}
 	if err != nil || same {
@@ -36,57 +38,92 @@ func replaced(version int64) error {
 }
 
 // compareCommit compares the commit of a head with the one that the log has now.
-func (l *Log) compareCommit(ctx context.Context, known *Head) (same, decided bool, err error) {
+func (l *Log) compareCommit(ctx context.Context, known *Head) (ledger.Verdict, error) {
 	if known.Entry.Name == "" {
-		return false, false, nil
+		return ledger.Unknown, nil
 	}
 	file := CommitFile{known.Version, known.Entry}
 	file.Entry.Name = CommitName(known.Version)
-	if l.hasSameTag(ctx, file.Entry) {
-		return true, true, nil
-	}
-	if known.TxnID != "" {
-		var info *action.CommitInfo
-		info, _, err = l.infoAndEntry(ctx, file)
-		same, decided = info != nil && info.TxnID() == known.TxnID, true
-		if err == nil && !same { // the head may have come from a checksum file, and the next one must not
+	before := ledger.OfEntry(known.Entry).WithTxnID(known.TxnID).WithText(known.hash)
+	for _, fetch := range l.fetchesFor(known) {
+		now, err := fetch(ctx, file)
+		switch {
+		case errors.Is(err, logstore.ErrNotFound):
+			return ledger.Unknown, nil
+		case errors.Is(err, logstore.ErrTooLarge): // it was smaller
+			return ledger.Different, nil
+		case err != nil:
+			return ledger.Unknown, err
+		}
+		verdict := ledger.Compare(before, now)
+		if verdict == ledger.Different { // the head may have come from a checksum file, and the next one must not
 			l.ledger.Suspect(known.Version)
 		}
-	} else {
-		var entry logstore.Entry
-		entry, err = l.entryOf(ctx, file.Entry.Name)
-		same = sameFile(entry, known.Entry)
-		decided = same || entry.Size != known.Entry.Size
+		if verdict != ledger.Unknown {
+			return verdict, nil
+		}
 	}
-	switch {
-	case errors.Is(err, logstore.ErrNotFound):
-		return false, false, nil
-	case errors.Is(err, logstore.ErrTooLarge): // it was smaller
-		return false, true, nil
-	}
-	return same, decided, err
+	l.ledger.EntriesVary.Store(true)
+	return ledger.Unknown, nil
 }
 
-// largeCommit is the size from which a commit isn't read again just to compare it. Every query pays for that.
+// largeCommit is the size from which a commit is read again only if nothing else decides. Every query pays for that.
 const largeCommit = 32 << 10
 
-// hasSameTag reports whether a large commit in a distant store still has its ETag. Anything else is left to the usual
-// comparison, which also reports errors.
-func (l *Log) hasSameTag(ctx context.Context, known logstore.Entry) bool {
-	if !storeOps.IsRemote(l.store) || known.ETag == "" || known.Size < largeCommit {
-		return false
+// A fingerprintFetch asks the store about a commit.
+type fingerprintFetch func(context.Context, CommitFile) (ledger.Fingerprint, error)
+
+// fetchesFor returns the requests that may decide about the commit of a head, the cheapest first. The head's entry
+// stems from a download or from a listing, and may match only the same kind.
+func (l *Log) fetchesFor(known *Head) []fingerprintFetch {
+	large := known.Entry.Size >= largeCommit
+	switch {
+	case known.hash != 0 && !large:
+		return []fingerprintFetch{l.readFingerprint}
+	case known.TxnID != "" && large && known.Entry.ETag != "" && storeOps.IsRemote(l.store):
+		return []fingerprintFetch{l.openFingerprint, l.infoFingerprint}
+	case known.TxnID != "":
+		return []fingerprintFetch{l.infoFingerprint}
+	case known.hash != 0:
+		return []fingerprintFetch{l.openFingerprint, l.listFingerprint, l.readFingerprint}
 	}
-	opener, ok := l.store.(logstore.TailOpener)
-	if !ok {
-		entry, err := l.entryOf(ctx, known.Name)
-		return err == nil && sameFile(entry, known)
-	}
-	f, _, err := opener.OpenTail(ctx, known.Name, 1)
+	return []fingerprintFetch{l.openFingerprint, l.listFingerprint}
+}
+
+func (l *Log) readFingerprint(ctx context.Context, c CommitFile) (ledger.Fingerprint, error) {
+	opened, err := l.openCommit(ctx, c)
 	if err != nil {
-		return false
+		return ledger.Fingerprint{}, err
+	}
+	defer opened.close()
+	return opened.fingerprint()
+}
+
+func (l *Log) infoFingerprint(ctx context.Context, c CommitFile) (ledger.Fingerprint, error) {
+	info, _, err := l.infoAndEntry(ctx, c)
+	return ledger.OfInfo(info), err
+}
+
+func (l *Log) openFingerprint(ctx context.Context, c CommitFile) (ledger.Fingerprint, error) {
+	opener, ok := l.store.(logstore.TailOpener)
+	if !ok || c.Entry.Size < largeCommit {
+		entry, err := l.entryOf(ctx, c.Entry.Name)
+		return ledger.OfEntry(entry), err
+	}
+	f, _, err := opener.OpenTail(ctx, c.Entry.Name, 1)
+	if err != nil {
+		return ledger.Fingerprint{}, errtext.Errorf("deltalog: %w", err)
 	}
 	defer f.Close() // only read: nothing is lost when closing fails
-	return sameFile(f.Entry(), known)
+	return ledger.OfEntry(f.Entry()), nil
+}
+
+func (l *Log) listFingerprint(ctx context.Context, c CommitFile) (ledger.Fingerprint, error) {
+	ls, err := l.listBetween(ctx, c.Version, c.Version)
+	if err != nil || len(ls.commits) == 0 {
+		return ledger.Fingerprint{}, err
+	}
+	return ledger.OfEntry(ls.commits[0].Entry), nil
 }
 
 func (l *Log) entryOf(ctx context.Context, name string) (logstore.Entry, error) {
@@ -96,15 +133,6 @@ func (l *Log) entryOf(ctx context.Context, name string) (logstore.Entry, error) 
 	}
 	defer f.Close() // only read: nothing is lost when closing fails
 	return f.Entry(), nil
-}
-
-// sameFile reports whether two entries of one name certainly describe the same contents. An ETag counts more than a
-// time, which listings and reads of some stores round differently.
-func sameFile(a, b logstore.Entry) bool {
-	if a.ETag != "" || b.ETag != "" {
-		return a.Size == b.Size && a.ETag == b.ETag
-	}
-	return a.Size == b.Size && a.ModTime.Equal(b.ModTime)
 }
 
 // continuesTable reports whether the newest version belongs to the table of a head, and is not older than it.

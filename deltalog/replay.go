@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -29,7 +30,7 @@ type replay struct {
 	// shared says for each commit whether its lines belong to an earlier replay, and must be copied before a change.
 	shared []bool
 	cache  commitCache
-	prints []fingerprint // for each commit
+	prints []ledger.Fingerprint // for each commit
 	// tallies has an element for each commit if the replay is for maintenance, and is nil otherwise.
 	tallies []commitTally
 	// hashes has the results of [filehash.Of] for all adds and removes, chunk by chunk, if the replay has tallies.
@@ -63,7 +64,7 @@ func (r *replay) next(commits []CommitFile) *replay {
 	next.adds = append(make([]lineSet, 0, n), r.adds...)[:n]
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
-	next.prints = append(make([]fingerprint, 0, n), r.prints...)[:n]
+	next.prints = append(make([]ledger.Fingerprint, 0, n), r.prints...)[:n]
 	if r.tallies != nil {
 		next.tallies = append(make([]commitTally, 0, n), r.tallies...)[:n]
 		next.hashes = slices.Clip(r.hashes)

@@ -51,7 +51,7 @@ func newCheckpointSet(version int64, entries ...logstore.Entry) checkpointSet {
 
 // equal reports whether two listings show the same checkpoint with the same contents.
 func (c checkpointSet) equal(other checkpointSet) bool {
-	return slices.Equal(c.names, other.names) && slices.EqualFunc(c.entries, other.entries, sameFile)
+	return slices.Equal(c.names, other.names) && slices.EqualFunc(c.entries, other.entries, ledger.SameEntry)
 }
 
 // checkpointsBetween returns the checkpoints of versions first to last. The list is sorted like that of a listing.

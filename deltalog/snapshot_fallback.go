@@ -124,6 +124,18 @@ func (s *Snapshot) openFallback(ctx context.Context, damaged string) (*Snapshot,
 
 var errNoOtherWay = errors.New("the log has no other checkpoint or commits that lead to this version")
 
+// isAmong reports whether a checkpoint has been rejected. With other entries it may have been repaired, and gets a
+// second try. It gets no third, because some stores show other ETags in each listing.
+func (c checkpointSet) isAmong(rejected []checkpointSet) bool {
+	tries := 0
+	for _, r := range rejected {
+		if slices.Equal(c.names, r.names) {
+			tries++
+		}
+	}
+	return tries > 1 || slices.ContainsFunc(rejected, c.equal)
+}
+
 // rebuild builds the version of s without its checkpoint, and without checkpoints after the given version. damaged
 // is the name of a file to avoid, or empty.
 func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64, damaged string) (*Snapshot, error) {
@@ -134,7 +146,7 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64, damaged 
 	rejected := append(slices.Clone(s.rejected), s.segment.checkpoint)
 	ways, _ := ls.segments(&s.Version) // an error means that there is no way
 	for _, way := range ways {
-		if way.checkpoint.version > newestCheckpoint || slices.ContainsFunc(rejected, way.checkpoint.equal) {
+		if way.checkpoint.version > newestCheckpoint || way.checkpoint.isAmong(rejected) {
 			continue
 		}
 		if s.log.hasSidecar(ctx, way.checkpoint, damaged) { // hundreds of checkpoints may share it

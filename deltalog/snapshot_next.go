@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 )
 
 // relisted is how many earlier versions Next lists again. Their files fit into one page of a store's listing.
@@ -70,7 +71,8 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 		return nil
 	}
 	own := between(ls.commits, before.version, before.version)
-	if before.head == nil || len(own) == 0 || own[0] != *before.head || before.basis.Outdated() {
+	if before.head == nil || len(own) == 0 || before.basis.Outdated() ||
+		!ledger.SameEntry(own[0].Entry, before.head.Entry) {
 		return nil
 	}
 	commits, err := ls.after(before.version)
@@ -79,6 +81,7 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 	}
 	way := *before
 	way.newestAt, way.shortcut = ls.began, nil
+	way.head = &own[0] // its time may have changed
 	if n := len(commits); n > 0 {
 		way.version, way.head = commits[n-1].Version, &commits[n-1]
 		way.commits = slices.Concat(before.commits, commits)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -117,7 +118,7 @@ func (w *walk) checkListing(ctx context.Context, ls *listing) error {
 		return nil
 	}
 	listed := between(ls.commits, w.known.Version, w.known.Version)
-	if len(listed) == 1 && sameFile(listed[0].Entry, w.known.Entry) {
+	if len(listed) == 1 && ledger.SameEntry(listed[0].Entry, w.known.Entry) {
 		return nil
 	}
 	if err := w.log.CheckNotReplaced(ctx, w.known); err != nil {
@@ -173,7 +174,7 @@ func (w *walk) accept(ctx context.Context, listed CommitFile, c *Commit) (_ *Com
 	if err != nil && !gone {
 		return nil, err
 	}
-	if w.known != nil && (gone || !sameFile(c.Entry, listed.Entry)) {
+	if w.known != nil && (gone || !ledger.SameEntry(c.Entry, listed.Entry)) {
 		if err := w.log.CheckNotReplaced(ctx, w.known); err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
@@ -186,7 +187,7 @@ func writeVerified(
 	before := o.Progress.Load()
 	write := func(s *deltalog.Snapshot, check func() error) (err error) {
 		o.Progress.Store(before)
-		w.last, err = writeIfAbsent(ctx, log.Guarded(), s, o, check)
+		w.last, err = writeIfAbsent(ctx, log, s, o, check)
 		o.VerifySidecars = true // another attempt means that the log isn't healthy
 		if w.last != nil && refusal.Is(asRefusal(err)) {
 			found.warnRefused("the checkpoint is written, but _last_checkpoint is out of date", err)
@@ -254,17 +255,17 @@ func countedHead(ctx context.Context, s *deltalog.Snapshot) (*deltalog.Head, err
 // writeIfAbsent writes a checkpoint of a snapshot, or fails with [logstore.ErrExists]. check is that of
 // [checkpoint.State].
 func writeIfAbsent(
-	ctx context.Context, store logstore.Store, s *deltalog.Snapshot, o checkpoint.WriteOptions, check func() error,
+	ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, o checkpoint.WriteOptions, check func() error,
 ) (*checkpoint.LastCheckpoint, error) {
 	state, err := s.StateSinceCheckpoint(ctx)
 	if err != nil {
 		return nil, err
 	}
-	state.Removes = thenCheck(state.Removes, func() error { return stillThere(ctx, store, s.Head().Entry) })
+	state.Removes = thenCheck(state.Removes, func() error { return stillThere(ctx, log, s.Head()) })
 	state.SeenHashes = func() ([]uint64, error) { return s.SeenHashes(ctx) }
 	state.Check = check
 	o.IfAbsent = true
-	return checkpoint.Write(ctx, store, state, o)
+	return checkpoint.Write(ctx, log.Guarded(), state, o)
 }
 
 // addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
@@ -321,20 +322,24 @@ func thenCheck(removes iter.Seq2[*action.Remove, error], check func() error) ite
 
 // stillThere returns an error if a commit is no longer in the log. Somebody may replace the table, or restore it from a
 // backup, while a checkpoint is being written. Readers would take the old files for those of the new table.
-func stillThere(ctx context.Context, store logstore.Store, commit logstore.Entry) error {
+func stillThere(ctx context.Context, log *deltalog.Log, head *deltalog.Head) error {
+	commit := head.Entry
 	if commit.Name == "" { // it was gone before
 		return nil
 	}
-	for e, err := range store.List(ctx, deltalog.Dir, strings.TrimSuffix(commit.Name, ".json")) {
+	for e, err := range log.Guarded().List(ctx, deltalog.Dir, strings.TrimSuffix(commit.Name, ".json")) {
 		if err != nil {
 			return err
 		}
-		if e == commit {
+		if e.Name == commit.Name && ledger.SameEntry(e, commit) {
 			return nil
 		}
 		if e.Name >= commit.Name {
 			break
 		}
+	}
+	if _, continued, err := tailOps.Following(log, ctx, head); err != nil || continued { // compares the contents
+		return err
 	}
 	return fmt.Errorf("%s was deleted or replaced in the meantime", commit.Name)
 }

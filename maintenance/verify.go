@@ -145,7 +145,7 @@ func recordChecksum(
 	if text == nil || sum != nil && !replaces {
 		return nil
 	}
-	if err := stillThere(ctx, log.Guarded(), head.Entry); err != nil {
+	if err := stillThere(ctx, log, head); err != nil {
 		return err
 	}
 	dropHadoopChecksum(ctx, log.Guarded(), name)

@@ -97,6 +97,7 @@ type Views[Log, Head, CommitFile, Parts, Ledger, Basis, Checkpoint any] struct {
 // Commits has functions of package deltalog, by which the index of files applies a commit.
 type Commits[Commit any] struct {
 	AddOffset     func(c *Commit, add int) int64
+	Hash          func(*Commit) uint64 // of its text
 	RemovesBefore func(c *Commit, add int) int
 }
 

@@ -5,10 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -22,32 +19,12 @@ const (
 	pageVersions = 1000
 )
 
-// A commit is what tells a commit file from another one of its name.
+// A commit is a watched one.
 type commit struct {
-	size           int64
-	tag, text      uint64 // hashes of the ETag and the contents; 0 if unknown
-	modified, seen int64  // Unix nanoseconds, by the store's clock and by the machine's
-}
-
-func commitOf(e logstore.Entry) commit {
-	c := commit{size: e.Size, modified: e.ModTime.UnixNano(), seen: time.Now().UnixNano()}
-	if e.ETag != "" {
-		c.tag = xxh3.HashString(strings.Trim(e.ETag, `"`)) // some servers quote it only in headers
-	}
-	return c
-}
-
-// sameFile reports whether the entries alone prove that two commits are equal.
-func (c commit) sameFile(o commit) bool {
-	return c.size == o.size && c.tag == o.tag && (c.tag != 0 || c.modified == o.modified)
-}
-
-// differs reports whether two commits have different contents, as far as these are known (invariant 3).
-func (c commit) differs(o commit) bool {
-	if c.text != 0 && o.text != 0 {
-		return c.text != o.text
-	}
-	return c.size != o.size || c.text == 0 && c.tag != 0 && o.tag != 0 && c.tag != o.tag
+	Fingerprint
+	seen int64 // when it was first seen, in Unix nanoseconds by the machine's clock
+	// mixed means that the text came with another entry, so the commit may have changed between the two requests.
+	mixed bool
 }
 
 // TrustCommits ends the watch of commits, because no writer overwrites them.
@@ -64,40 +41,52 @@ func (l *Ledger) WatchesCommits() bool {
 	return l.commits != nil
 }
 
-// NeedsText reports whether only its contents can show whether a listed commit has changed.
-func (l *Ledger) NeedsText(version int64, e logstore.Entry) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	known := l.commits[version]
-	return known.text != 0 && known.size == e.Size && !known.sameFile(commitOf(e))
-}
-
-// SeeCommit compares a commit with what the log had before, and watches it if it is recent. text is nil for a commit
-// that was only listed.
-func (l *Ledger) SeeCommit(version int64, e logstore.Entry, text []byte) {
-	c := commitOf(e)
-	if text != nil {
-		c.text = xxh3.Hash(text)
-	}
+// Doubts reports whether its entry leaves open if a watched commit has changed, and whether the ledger has contents to
+// compare with.
+func (l *Ledger) Doubts(version int64, e logstore.Entry) (doubted, hasText bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known, watched := l.commits[version]
+	verdict := Compare(known.Fingerprint, OfEntry(e))
+	return watched && verdict == Unknown || known.mixed && verdict == Same, known.text != 0
+}
+
+// SeeCommit compares a commit with what the log had before, and watches it if it is recent.
+func (l *Ledger) SeeCommit(version int64, f Fingerprint) {
+	c := commit{Fingerprint: f, seen: time.Now().UnixNano()}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	known, watched := l.commits[version]
+	verdict := Compare(known.Fingerprint, f)
 	switch {
 	case l.commits == nil, !watched && l.isOld(c):
 		return
 	case len(l.commits) == 0:
 		l.rechecked = time.Now()
-	case watched && known.differs(c):
+	case verdict == Different:
 		l.contradict(version)
-	case watched:
-		c.text = cmp.Or(c.text, known.text)
-		c.seen = known.seen
+	case watched: // the first entry stays until [Ledger.Settle], so that a doubt isn't lost
+		c = known
+		c.text = cmp.Or(known.text, f.text)
+		c.mixed = known.mixed || verdict == Unknown
 	case len(l.commits) >= maxCommits:
 		for _, old := range l.versions()[:maxCommits/4] {
 			delete(l.commits, old)
 		}
 	}
 	l.commits[version] = c
+}
+
+// Settle ends the doubt about a listed entry, after the contents were compared. Listings with that entry then cost no
+// further read, whatever entries the downloads have. hadText says that the commit was read after the listing.
+func (l *Ledger) Settle(version int64, e logstore.Entry, hadText bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c, watched := l.commits[version]; watched && c.size == e.Size && (hadText || c.text == 0) {
+		c.mixed = false
+		c.Fingerprint = OfEntry(e).WithText(c.text)
+		l.commits[version] = c
+	}
 }
 
 // isOld compares two times of the store, so that the machine's clock needn't agree with it.

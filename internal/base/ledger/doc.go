@@ -14,6 +14,7 @@
 //
 //  1. Each view has the [Basis] of the listing that it began with. Moving on by a commit keeps the basis.
 //  2. A view whose basis is outdated is dropped, never repaired. A transaction that depends on it isn't written.
-//  3. Only different contents contradict. Copying a table changes the times of its files, and that doesn't count.
+//  3. Only different contents contradict. [Compare] is the only comparison of commits. Another ETag or time is a
+//     reason to read a commit, and no proof.
 //  4. A lone writer makes no request for the ledger. Once a minute, one of its listings starts earlier.
 package ledger

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +14,9 @@ const WatchedFor = 5 * time.Minute
 
 // A Ledger belongs to one log. It is safe for concurrent use.
 type Ledger struct {
+	// EntriesVary is set once a head couldn't be compared, because its commit was unread and had another entry.
+	EntriesVary atomic.Bool
+
 	mu             sync.Mutex
 	contradictions []int64 // the first version that each one affects
 	suspectUpTo    int64   // see [Ledger.Suspect]; -1 if there is no such version

@@ -6,11 +6,10 @@ import (
 	"maps"
 	"time"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 )
 
@@ -25,22 +24,9 @@ const (
 	maxHintBytes = 16 << 20
 )
 
-// A commitID tells apart the commits that different histories of a table have under one version.
-type commitID struct {
-	txnID           uint64 // a hash
-	timestamp, size int64
-}
-
-func idOf(c *deltalog.Commit) commitID {
-	id := commitID{size: c.Entry.Size}
-	if c.Info == nil {
-		return id
-	}
-	id.txnID = xxh3.HashStringSeed(c.Info.TxnID(), seed)
-	if t := c.Info.Timestamp(); t != nil {
-		id.timestamp = *t
-	}
-	return id
+// fingerprintOf includes the contents, so that comparing two results always decides.
+func fingerprintOf(c *deltalog.Commit) ledger.Fingerprint {
+	return ledger.OfEntry(c.Entry).WithText(commitOps.Hash(c))
 }
 
 // applyTold adds a commit from the owner. The owner can't notice that the log was restored to its own version. So if
@@ -48,10 +34,10 @@ func idOf(c *deltalog.Commit) commitID {
 func (g *generation) applyTold(c *deltalog.Commit) error {
 	g.applying.Lock()
 	defer g.applying.Unlock()
-	if read, ok := g.untold[c.Version]; ok && read != idOf(c) {
+	if read, ok := g.untold[c.Version]; ok && ledger.Compare(read, fingerprintOf(c)) != ledger.Same {
 		return errStale
 	}
-	maps.DeleteFunc(g.untold, func(version int64, _ commitID) bool { return version <= c.Version })
+	maps.DeleteFunc(g.untold, func(version int64, _ ledger.Fingerprint) bool { return version <= c.Version })
 	// A new generation lacks the commits that arrived while it was built. Until these are read, it keeps a few later
 	// ones, or it would stay behind a busy writer for good.
 	if ahead := c.Version - g.recent.version(); ahead > 1 && ahead <= maxBehind {
@@ -65,7 +51,7 @@ func (g *generation) applyRead(c *deltalog.Commit) error {
 	logOps.State(g.log).Hazards.See(ForHazards(c)) // the owner may have skipped it
 	g.applying.Lock()
 	defer g.applying.Unlock()
-	g.untold[c.Version] = idOf(c)
+	g.untold[c.Version] = fingerprintOf(c)
 	return g.apply(c)
 }
 

@@ -46,9 +46,9 @@ type generation struct {
 	stale      bool         // a bridge has failed, so later callers need not try; protected by catchingUp
 	gaps       atomic.Int64 // Index.gaps when the generation was last known to agree with the log
 
-	applying   sync.Mutex                 // protects the two maps, which are by version
-	early      map[int64]*deltalog.Commit // commits that have arrived before an earlier one
-	untold     map[int64]commitID         // commits that were read from the log before the owner told of them
+	applying   sync.Mutex                   // protects the two maps, which are by version
+	early      map[int64]*deltalog.Commit   // commits that have arrived before an earlier one
+	untold     map[int64]ledger.Fingerprint // commits that were read from the log before the owner told of them
 	earlyBytes atomic.Int64
 
 	// The recent changes and their weight when the generation was built, or last tried to find a successor.
@@ -71,7 +71,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) 
 		basis:  viewOps.BasisOfParts(parts),
 		cancel: cancel,
 		early:  map[int64]*deltalog.Commit{},
-		untold: map[int64]commitID{},
+		untold: map[int64]ledger.Fingerprint{},
 	}
 	g.refs.Store(1)
 	g.overflow = newPasses(g.readOverflow)

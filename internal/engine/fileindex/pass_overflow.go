@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 )
 
@@ -24,7 +25,7 @@ func (g *generation) readOverflow(ctx context.Context, selections []*selection) 
 		last = max(last, s.version)
 	}
 	for _, id := range v.overflow {
-		largest = max(largest, id.size)
+		largest = max(largest, id.Size())
 	}
 	failed := failures{}
 	w := g.newWindow(v.held())
@@ -33,7 +34,7 @@ func (g *generation) readOverflow(ctx context.Context, selections []*selection) 
 			return nil, commitFailure(err)
 		}
 		gather.Progress(ctx)
-		if idOf(c) != v.overflow[c.Version-first] {
+		if ledger.Compare(v.overflow[c.Version-first], fingerprintOf(c)) != ledger.Same {
 			return nil, fmt.Errorf("%w: %s has changed", errStale, c.Entry.Name)
 		}
 		if err := w.apply(c); err != nil {

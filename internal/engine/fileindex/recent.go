@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 )
 
@@ -37,7 +38,7 @@ type view struct {
 	head     deltalog.Head // only what identifies the newest commit, and the metadata
 	oldest   int64         // the oldest version whose files are all there
 	segments []*segment
-	overflow []commitID // the newest commits, whose files didn't fit
+	overflow []ledger.Fingerprint // the newest commits, whose files didn't fit
 
 	weight    int64 // of all commits: see [weightOf]
 	changes   int   // adds and removes
@@ -118,7 +119,7 @@ func (r *recent) skip(c *deltalog.Commit) {
 	v := *r.view.Load()
 	v.moveHead(c)
 	v.net += int64(c.NumAdds() - len(c.Removes))
-	v.overflow = append(v.overflow, idOf(c)) // older views end before the new element
+	v.overflow = append(v.overflow, fingerprintOf(c)) // older views end before the new element
 	r.view.Store(&v)
 }
 
@@ -131,10 +132,12 @@ func (v *view) moveHead(c *deltalog.Commit) {
 		}
 		metadata = c.Metadata
 	}
-	v.head = deltalog.Head{Version: c.Version, Entry: c.Entry, Metadata: metadata}
-	if c.Info != nil {
-		v.head.TxnID = c.Info.TxnID()
-	}
+	// Only a head that stems from the commit can be compared by its contents. The index needs no other state.
+	bare := *c
+	bare.Protocol, bare.Txns, bare.Domains = nil, nil, nil
+	before := deltalog.Head{Version: c.Version - 1, Metadata: metadata}
+	head, _ := before.After(&bare) // fails only for a gap or a protocol
+	v.head = *head
 }
 
 func (r *recent) remove(v *view, removes []*action.Remove) {

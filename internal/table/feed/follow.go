@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -75,7 +76,8 @@ func (f *follower) hasNews(ctx context.Context) bool {
 	}
 	before := f.last
 	f.last, _ = f.entry(ctx, f.next-1)
-	return f.last.Size != before.Size || f.last.ETag != before.ETag || !f.last.ModTime.Equal(before.ModTime)
+	staysMissing := before.Name == "" && f.last.Name == ""
+	return !staysMissing && !ledger.SameEntry(before, f.last)
 }
 
 func (f *follower) entry(ctx context.Context, version int64) (logstore.Entry, error) {

@@ -1,35 +1,15 @@
 package views
 
 import (
-	"context"
 	"os"
 	"path/filepath"
-	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
-
-// quoting is a store whose ETags have quotes only when a file is read.
-type quoting struct{ overwritable }
-
-func (q quoting) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
-	data, e, err := q.Mem.Get(ctx, name, limit)
-	e.ETag = strconv.Quote(e.ETag)
-	return data, e, err
-}
-
-func TestQuotesOfAnETagContradictNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := create(t, overwritable{&storetest.Mem{}})
-		upsert(t, open(t, store), 1)
-		wantRemoval(t, quoting{store.(overwritable)})
-	})
-}
 
 // A directory gives such files a new ETag at each look.
 func TestTimesInWholeSecondsContradictNothing(t *testing.T) {
