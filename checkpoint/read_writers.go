@@ -1,9 +1,6 @@
 package checkpoint
 
 import (
-	"strconv"
-	"strings"
-
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -14,7 +11,7 @@ import (
 // columns is right, so it is read instead. If there is no text, the bounds of such types count as missing.
 func (p *parquetFile) believed(kind string) *leaf.Node {
 	root := p.Root.Child(kind)
-	if kind != "add" || root == nil || !changesTypedValues(p.CreatedBy) {
+	if kind != "add" || root == nil || !p.IsOldDeltaRSCheckpoint() {
 		return root
 	}
 	hasStats, hasValues := root.Child("stats") != nil, root.Child("partitionValues") != nil
@@ -28,17 +25,6 @@ func (p *parquetFile) believed(kind string) *leaf.Node {
 			return n.Leaf >= 0 && (n.Physical == leaf.Float || n.Physical == leaf.Double || n.Logical == leaf.Decimal)
 		}
 	})
-}
-
-// changesTypedValues reports whether a file was written by the parquet library of delta-rs before 1.0.
-func changesTypedValues(createdBy string) bool {
-	version, ok := strings.CutPrefix(createdBy, "parquet-rs version ")
-	if !ok {
-		return false
-	}
-	major, _, _ := strings.Cut(version, ".")
-	n, err := strconv.Atoi(major)
-	return err != nil || n < 55
 }
 
 // without returns n without the nodes below it that drop selects. Leaves are shared with n.

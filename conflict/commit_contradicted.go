@@ -66,16 +66,17 @@ func contradictedError(txn *Transaction) error {
 }
 
 // compareSpellings records a contradiction if a checkpoint has respelled a file that a member changes. The member's
-// remove would leave that file in the table. It scans the paths only for a checkpoint that the selection didn't know.
+// remove would leave that file in the table. It scans the paths only after a checkpoint of an old delta-rs.
 func (u *unit) compareSpellings(ctx context.Context) error {
-	if !slices.ContainsFunc(u.members, func(m *member) bool { return len(m.fragilePaths()) > 0 }) {
+	doubted := slices.DeleteFunc(slices.Clone(u.members), func(m *member) bool { return len(m.fragilePaths()) == 0 })
+	if len(doubted) == 0 {
 		return nil
 	}
-	foreign, err := viewOps.ForeignCheckpoint(u.c.log, ctx)
+	foreign, err := viewOps.Respelling(u.c.log, ctx, oldestCheckpoint(doubted))
 	if err != nil {
 		return errtext.Errorf("conflict: not committed: looking for a new checkpoint: %w", err)
 	}
-	doubted := slices.DeleteFunc(slices.Clone(u.members), func(m *member) bool { return m.heeds(foreign) })
+	doubted = slices.DeleteFunc(doubted, func(m *member) bool { return m.heeds(foreign) })
 	version := foreign.Version
 	var wanted map[dataFile]bool
 	for _, m := range doubted {
@@ -105,12 +106,31 @@ func (u *unit) compareSpellings(ctx context.Context) error {
 
 // heeds reports whether the member's paths are known to be spelled as in a checkpoint.
 func (m *member) heeds(c ledger.Checkpoint) bool {
+	return c == m.compared || !c.Supersedes(m.knownCheckpoint())
+}
+
+// oldestCheckpoint returns a checkpoint from which a search covers all members.
+func oldestCheckpoint(members []*member) ledger.Checkpoint {
+	oldest := members[0].knownCheckpoint()
+	for _, m := range members {
+		switch known := m.knownCheckpoint(); {
+		case known.Version < oldest.Version:
+			oldest = known
+		case known.Version == oldest.Version && known != oldest: // either may have replaced the other
+			oldest = ledger.Checkpoint{Version: known.Version}
+		}
+	}
+	return oldest
+}
+
+// knownCheckpoint returns the newest checkpoint that the member's paths take into account.
+func (m *member) knownCheckpoint() ledger.Checkpoint {
 	txn := m.candidate.txn
 	known := m.basis.Checkpoint // paths that no selection has returned were looked up when the member was prepared
 	if txn.head != nil && txn.hasSelection() {
 		known = txn.basis().Checkpoint
 	}
-	return c == m.compared || c.Version <= txn.ReadVersion && !c.Supersedes(known)
+	return known.UpTo(txn.ReadVersion)
 }
 
 // fragilePaths returns the paths of existing files in the member's actions that a checkpoint may respell.

@@ -35,12 +35,12 @@ func init() {
 		ListsBatches:   func(h *Head) bool { return !h.partial },
 	})
 	bridge.Register(bridge.Views[Log, Head, CommitFile, Parts, ledger.Ledger, ledger.Basis, ledger.Checkpoint]{
-		Ledger:            func(l *Log) *ledger.Ledger { return l.ledger },
-		BasisOfHead:       func(h *Head) ledger.Basis { return h.basis },
-		BasisOfParts:      func(p *Parts) ledger.Basis { return p.basis },
-		ForSelection:      (*Log).forSelection,
-		ForeignCheckpoint: (*Log).foreignCheckpoint,
-		Relist:            (*Log).relist,
+		Ledger:       func(l *Log) *ledger.Ledger { return l.ledger },
+		BasisOfHead:  func(h *Head) ledger.Basis { return h.basis },
+		BasisOfParts: func(p *Parts) ledger.Basis { return p.basis },
+		ForSelection: (*Log).forSelection,
+		Respelling:   (*Log).respelling,
+		Relist:       (*Log).relist,
 	})
 	bridge.Register(bridge.Commits[Commit]{
 		AddOffset:     (*Commit).addOffset,

@@ -20,8 +20,7 @@ import (
 func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 	newest := ledger.NoCheckpoint
 	if len(ls.checkpoints) > 0 {
-		set := ls.checkpoints[0]
-		newest = ledger.CheckpointOf(set.version, set.entries[0])
+		newest = ls.checkpoints[0].id()
 	}
 	if last == math.MaxInt64 {
 		l.ledger.SeeCheckpoint(newest, from, ls.basis)
@@ -88,6 +87,7 @@ func (l *Log) settle(ctx context.Context, ls *listing, c CommitFile) error {
 func (l *Log) recordWriter(c *Commit) {
 	if ledger.Respells(c.Info) && time.Since(c.Entry.ModTime) < ledger.WatchedFor {
 		l.ledger.SeeWriter(c.Info)
+		l.ledger.SeeRespeller(c.Version)
 	}
 }
 
@@ -129,32 +129,14 @@ func (l *Log) relist(ctx context.Context, first, last int64, watched bool) (_ []
 	return between(ls.commits, first, last), nil
 }
 
-// foreignCheckpoint is [ledger.Ledger.Foreign], after a look at the hint if one is due.
-func (l *Log) foreignCheckpoint(ctx context.Context) (ledger.Checkpoint, error) {
-	if !l.ledger.HintDue() {
-		return l.ledger.Foreign(), nil
-	}
-	began := time.Now()
-	known := l.ledger.Basis().Checkpoint.Version
-	h, err := l.readHint(ctx)
-	unclear := err != nil && !errors.Is(err, logstore.ErrNotFound)
-	if unclear || err == nil && h.version > known {
-		if _, err := l.list(ctx, max(h.version, known)); err != nil {
-			return ledger.NoCheckpoint, err
-		}
-	}
-	l.ledger.Hinted(began)
-	return l.ledger.Foreign(), nil
-}
-
 // forSelection returns the head for a transaction whose files are yet to be selected, and so will be spelled as in the
 // checkpoints that are known by now.
 func (l *Log) forSelection(h *Head) *Head {
-	foreign := l.ledger.Foreign()
-	if !foreign.Supersedes(h.basis.Checkpoint) {
+	newest := l.ledger.Basis().Checkpoint
+	if !newest.Supersedes(h.basis.Checkpoint) {
 		return h
 	}
 	renewed := *h
-	renewed.basis.Checkpoint = foreign
+	renewed.basis.Checkpoint = newest
 	return &renewed
 }

@@ -86,12 +86,12 @@ type Tails[Log, Head, CommitFile, Parts any] struct {
 // Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. The last
 // three types are those of package ledger.
 type Views[Log, Head, CommitFile, Parts, Ledger, Basis, Checkpoint any] struct {
-	Ledger            func(*Log) *Ledger
-	BasisOfHead       func(*Head) Basis
-	BasisOfParts      func(*Parts) Basis
-	ForSelection      func(*Log, *Head) *Head
-	ForeignCheckpoint func(*Log, context.Context) (Checkpoint, error)
-	Relist            func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
+	Ledger       func(*Log) *Ledger
+	BasisOfHead  func(*Head) Basis
+	BasisOfParts func(*Parts) Basis
+	ForSelection func(*Log, *Head) *Head
+	Respelling   func(l *Log, ctx context.Context, known Checkpoint) (Checkpoint, error)
+	Relist       func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
 }
 
 // Commits has functions of package deltalog, by which the index of files applies a commit.

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"regexp"
 	"strings"
 	"time"
 
@@ -27,6 +28,21 @@ func CheckpointOf(version int64, first logstore.Entry) Checkpoint {
 
 // Supersedes reports whether new readers take their paths from this checkpoint instead of another one.
 func (c Checkpoint) Supersedes(o Checkpoint) bool { return c.Version >= o.Version && c != o }
+
+// UpTo returns what a view of a version can know of the checkpoint. For a later checkpoint, that is only the version
+// from which on all checkpoints are new to the view.
+func (c Checkpoint) UpTo(version int64) Checkpoint {
+	if c.Version > version {
+		return Checkpoint{Version: version}
+	}
+	return c
+}
+
+// IsListed reports whether c stands for a file, and not just for a version.
+func (c Checkpoint) IsListed() bool { return c.size > 0 }
+
+// MayBeCopyOf reports whether two checkpoints differ at most in their times.
+func (c Checkpoint) MayBeCopyOf(o Checkpoint) bool { return c.Version == o.Version && c.size == o.size }
 
 // MayBeRespelled reports whether decoding a path and encoding it again may change it. All writers escape a percent
 // sign, but they disagree on other characters.
@@ -69,6 +85,9 @@ func (l *Ledger) SeeCheckpoint(c Checkpoint, from int64, before Basis) {
 	if !c.Supersedes(l.newest) && !deleted {
 		return
 	}
+	if !c.Supersedes(l.newest) { // the log may have been replaced
+		l.cleared = noCheckpoints
+	}
 	own := c.Version == l.writing && c.Version > l.newest.Version
 	if !own {
 		l.foreign = c
@@ -76,8 +95,7 @@ func (l *Ledger) SeeCheckpoint(c Checkpoint, from int64, before Basis) {
 	l.newest = c
 }
 
-// Foreign returns the last checkpoint that may have respelled paths. That is any of another process: even one of
-// deltaskip may be the copy of a checkpoint that this process hasn't seen.
+// Foreign returns the last checkpoint of another process.
 func (l *Ledger) Foreign() Checkpoint {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,13 +112,12 @@ func (l *Ledger) SeeWriter(info *action.CommitInfo) {
 	}
 }
 
+// oldClient matches the Python package before 1.0, and the Rust crate before 0.27.
+var oldClient = regexp.MustCompile(`^"delta-rs\.(py-0|0\.(1?[0-9]|2[0-6]))\.`)
+
 // Respells reports whether a commit is by delta-rs before 1.0. info may be nil.
 func Respells(info *action.CommitInfo) bool {
-	if info == nil {
-		return false
-	}
-	client := string(info.Get("clientVersion"))
-	return strings.HasPrefix(client, `"delta-rs.0.`) || strings.HasPrefix(client, `"delta-rs.py-0.`)
+	return info != nil && oldClient.Match(info.Get("clientVersion"))
 }
 
 // HintDue reports whether a caller that depends on a spelling has to look for a new checkpoint. Listings may miss one:

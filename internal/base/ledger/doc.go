@@ -17,4 +17,5 @@
 //  3. Only different contents contradict. [Compare] is the only comparison of commits. Another ETag or time is a
 //     reason to read a commit, and no proof.
 //  4. A lone writer makes no request for the ledger. Once a minute, one of its listings starts earlier.
+//  5. Only a checkpoint that may stem from an old delta-rs outdates paths. Any other costs the read of its footer.
 package ledger

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // WatchedFor is for how long a commit may still be overwritten, or get its checkpoint. Spark needs less than a second
@@ -29,13 +31,20 @@ type Ledger struct {
 	foreign Checkpoint // the last newest one that this process didn't write
 	writing int64      // the version of the last checkpoint that this process began to write
 
+	searching     *semaphore.Weighted // held, without mu, during a [Search]
+	cleared       checkpointRange     // these keep all paths
+	respelledUpTo int64               // see [Ledger.SeeRespeller]; -1 if there is no such version
+
 	// When a commit of another writer was last seen, when one of an old delta-rs, and when the hint was last read.
 	otherAt, respellerAt, hintedAt time.Time
 }
 
 // New returns an empty ledger. It watches commits only if other writers may overwrite them.
 func New(overwritable bool) *Ledger {
-	l := &Ledger{suspectUpTo: -1, newest: NoCheckpoint, foreign: NoCheckpoint, writing: -1}
+	l := &Ledger{
+		suspectUpTo: -1, newest: NoCheckpoint, foreign: NoCheckpoint, writing: -1,
+		searching: semaphore.NewWeighted(1), cleared: noCheckpoints, respelledUpTo: -1,
+	}
 	if overwritable {
 		l.commits = map[int64]commit{}
 	}

@@ -144,11 +144,11 @@ func (g *generation) confirm(ctx context.Context, at Version, found []Match) err
 	if !slices.ContainsFunc(found, func(m Match) bool { return ledger.MayBeRespelled(m.Add.Path) }) {
 		return nil
 	}
-	foreign, err := viewOps.ForeignCheckpoint(g.log, ctx)
+	respelling, err := viewOps.Respelling(g.log, ctx, g.basis.Checkpoint)
 	if err != nil {
 		return commitFailure(err)
 	}
-	if foreign.Version <= at.Number && foreign.Supersedes(g.basis.Checkpoint) { // the committer compares a later one
+	if respelling != ledger.NoCheckpoint && respelling.Version <= at.Number { // the committer compares a later one
 		return errStale
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -15,6 +16,11 @@ import (
 )
 
 var transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
+
+var viewOps = bridge.Of[bridge.Views[
+	deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
+	ledger.Ledger, ledger.Basis, ledger.Checkpoint,
+]]()
 
 // A difference has the rows that some reads choose in only one of two versions, going by their places in files. So a
 // row that has moved to another file is both gone and come.
@@ -59,7 +65,7 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 	}
 	for _, t := range same {
 		switch reason := d.conflictWith(t.tx.reads); {
-		case t.isContradicted(v):
+		case t.isContradicted(ctx, s.state.Log(), v):
 			t.lose(ctx, rowConflict(conflict.ConcurrentWrite, d.to))
 		case reason == nil:
 		case d.onlyMoves(t.tx.reads):
@@ -74,7 +80,7 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 
 // isContradicted reports whether the log may no longer have the run's version as it was read. A difference can't show
 // that, because it takes both versions from the log as it is now.
-func (t *transaction) isContradicted(v *View) bool {
+func (t *transaction) isContradicted(ctx context.Context, log *deltalog.Log, v *View) bool {
 	basis := transactionOps.Basis(t.checked)
 	if basis.Contradicted(t.checked.ReadVersion) {
 		return true
@@ -83,7 +89,11 @@ func (t *transaction) isContradicted(v *View) bool {
 		return false
 	}
 	rows := readsOf([]*transaction{t}).rows
-	return slices.ContainsFunc(rows, func(r *overlay.Row) bool { return ledger.MayBeRespelled(r.Path) })
+	if !slices.ContainsFunc(rows, func(r *overlay.Row) bool { return ledger.MayBeRespelled(r.Path) }) {
+		return false
+	}
+	respelling, err := viewOps.Respelling(log, ctx, basis.Checkpoint.UpTo(t.checked.ReadVersion))
+	return err != nil || respelling != ledger.NoCheckpoint
 }
 
 // A committedBundle is what a bundle has changed.

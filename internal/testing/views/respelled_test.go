@@ -1,9 +1,12 @@
 package views
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -27,6 +30,17 @@ const (
 
 // respell writes a checkpoint as delta-rs does before 1.0.
 func respell(t *testing.T, store logstore.Store, version int64) {
+	checkpointWriter{library: "parquet-rs version 54.2.1", respells: true}.write(t, store, version)
+}
+
+// A checkpointWriter imitates the checkpoints of an engine.
+type checkpointWriter struct {
+	library  string // as in the footers; empty for deltaskip
+	respells bool
+	form     checkpoint.WriteOptions
+}
+
+func (w checkpointWriter) write(t *testing.T, store logstore.Store, version int64) {
 	ctx := t.Context()
 	s := must(logOf(store).Snapshot(ctx, deltalog.SnapshotOptions{Version: &version}))
 	defer s.Close()
@@ -34,13 +48,35 @@ func respell(t *testing.T, store logstore.Store, version int64) {
 	state.Adds = func(yield func(*action.Add, error) bool) {
 		for add, err := range s.Adds(ctx) {
 			check(err)
-			add.Path = strings.ReplaceAll(add.Path, "%20", " ")
+			if w.respells {
+				add.Path = strings.ReplaceAll(add.Path, "%20", " ")
+			}
 			if !yield(add, nil) {
 				return
 			}
 		}
 	}
-	must(checkpoint.Write(ctx, store, state, checkpoint.WriteOptions{}))
+	scratch := &storetest.Mem{}
+	must(checkpoint.Write(ctx, scratch, state, w.form))
+	for e, err := range scratch.Walk(ctx, func(string) bool { return false }) {
+		check(err)
+		data, _, err := scratch.Get(ctx, e.Name, e.Size)
+		check(err)
+		if w.library != "" && strings.HasSuffix(e.Name, ".parquet") {
+			data = withLibrary(data, w.library)
+		}
+		check(store.Put(ctx, e.Name, data))
+	}
+}
+
+// withLibrary replaces the name of the writer in the footer of a Parquet file. One byte before it has its length.
+func withLibrary(file []byte, library string) []byte {
+	at := bytes.LastIndex(file, []byte("deltaskip version"))
+	old := int(file[at-1])
+	file = slices.Concat(file[:at-1], []byte{byte(len(library))}, []byte(library), file[at+old:])
+	trailer := file[len(file)-8:]
+	binary.LittleEndian.PutUint32(trailer, binary.LittleEndian.Uint32(trailer)+uint32(len(library)-old))
+	return file
 }
 
 func tableWithSpace(t *testing.T) logstore.Store {
