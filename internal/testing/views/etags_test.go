@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -265,5 +266,28 @@ func TestLoneWriterReadsItsCommitsAtMostOnce(t *testing.T) {
 	const forOpening = 3
 	if requests["equal tags"] > 2*commits || requests["a tag per route"] > requests["equal tags"]+commits+forOpening {
 		t.Error("too many requests")
+	}
+}
+
+func TestDamagedCheckpointIsGivenUpWithAnyETags(t *testing.T) {
+	for name, q := range quirks {
+		run(t, name, func(t *testing.T) {
+			ctx := t.Context()
+			g := newGateway(t, q)
+			must(maintenance.Checkpoint(ctx, logOf(g), maintenance.CheckpointOptions{}))
+			snapshot := must(logOf(g).Snapshot(ctx, deltalog.SnapshotOptions{}))
+			defer snapshot.Close()
+			tries := 0
+			check(snapshot.WithFallback(ctx, func(s *deltalog.Snapshot) error {
+				if !s.HasCheckpoint() {
+					return nil
+				}
+				tries++
+				if tries > 2 {
+					t.Fatal("the checkpoint gets a third try")
+				}
+				return &checkpoint.Error{Err: checkpoint.ErrCorrupt}
+			}))
+		})
 	}
 }
