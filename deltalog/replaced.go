@@ -78,6 +78,8 @@ type fingerprintFetch func(context.Context, CommitFile) (ledger.Fingerprint, err
 func (l *Log) fetchesFor(known *Head) []fingerprintFetch {
 	large := known.Entry.Size >= largeCommit
 	switch {
+	case known.hash != 0 && !large && known.TxnID == "":
+		return []fingerprintFetch{l.openFingerprint, l.readFingerprint}
 	case known.hash != 0 && !large:
 		return []fingerprintFetch{l.readFingerprint}
 	case known.TxnID != "" && large && known.Entry.ETag != "" && storeOps.IsRemote(l.store):

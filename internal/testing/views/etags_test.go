@@ -185,7 +185,7 @@ func TestETagsReloadNoIndex(t *testing.T) {
 					time.Sleep(noticed)
 					removal(t, index, "ID = 1")
 				}
-				if g.checkpoints.Load() > 0 || g.requests.Load() > 3*polls {
+				if g.checkpoints.Load() > 0 || g.requests.Load() > 4*polls {
 					t.Errorf("%d requests, %d for checkpoints", g.requests.Load(), g.checkpoints.Load())
 				}
 			})
@@ -278,16 +278,17 @@ func TestDamagedCheckpointIsGivenUpWithAnyETags(t *testing.T) {
 			snapshot := must(logOf(g).Snapshot(ctx, deltalog.SnapshotOptions{}))
 			defer snapshot.Close()
 			tries := 0
-			check(snapshot.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-				if !s.HasCheckpoint() {
+			const most = 3 // twice with the checkpoint, and once without
+			err := snapshot.WithFallback(ctx, func(*deltalog.Snapshot) error {
+				tries++
+				if tries > most {
 					return nil
 				}
-				tries++
-				if tries > 2 {
-					t.Fatal("the checkpoint gets a third try")
-				}
 				return &checkpoint.Error{Err: checkpoint.ErrCorrupt}
-			}))
+			})
+			if !errors.Is(err, checkpoint.ErrCorrupt) {
+				t.Errorf("after %d tries: %v", tries, err)
+			}
 		})
 	}
 }
