@@ -12,8 +12,5 @@ var (
 	logOps   = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	storeOps = bridge.Of[bridge.Stores[logstore.Store]]()
 	tailOps  = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
-	viewOps  = bridge.Of[bridge.Views[
-		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
-		ledger.Ledger, ledger.Basis, ledger.Checkpoint,
-	]]()
+	viewOps  = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 )

@@ -479,7 +479,7 @@ func (l *listed) dropOutdated(log *deltalog.Log) {
 	defer l.mu.Unlock()
 	if len(l.commits) == 0 || l.basis.Outdated() {
 		l.set(nil)
-		l.basis = viewOps.Ledger(log).Basis()
+		l.basis = logOps.State(log).Ledger.Basis()
 	}
 }
 

@@ -22,7 +22,7 @@ func (t *Transaction) basis() ledger.Basis {
 	if t.head == nil {
 		return ledger.Basis{}
 	}
-	return viewOps.BasisOfHead(t.head)
+	return ledger.BasisOf(t.head)
 }
 
 // noticeWriter tells the ledger of a new version, unless this committer has written it. info may be nil.

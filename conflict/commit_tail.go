@@ -117,7 +117,7 @@ func (t *tail) resumeAt(s *deltalog.Head) {
 // was read: the table was then restored from a backup or replaced.
 func (t *tail) begin(s *deltalog.Head) bool {
 	t.dropOutdatedLocked()
-	if t.latest != nil && viewOps.BasisOfHead(s).Outdated() { // an old transaction must not bring its view back
+	if t.latest != nil && ledger.BasisOf(s).Outdated() { // an old transaction must not bring its view back
 		return false
 	}
 	same := len(t.versions) == 0 || t.table == s.Metadata.ID
@@ -231,7 +231,7 @@ func (t *tail) dropOutdated() {
 
 func (t *tail) dropOutdatedLocked() {
 	newest := t.stateOf(t.newest()) // it may come from another Log
-	if t.basis.Outdated() || newest != nil && viewOps.BasisOfHead(newest).Outdated() {
+	if t.basis.Outdated() || newest != nil && ledger.BasisOf(newest).Outdated() {
 		t.forgetLocked()
 	}
 }

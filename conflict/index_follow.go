@@ -87,7 +87,7 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 		}
 		x.hazards.See(fileindex.ForHazards(c))
 		if ledger.Respells(c.Info) { // any other commit may be this program's own
-			viewOps.Ledger(x.log).SeeWriter(c.Info)
+			logOps.State(x.log).Ledger.SeeWriter(c.Info)
 		}
 		x.move(jumps, head, c)
 	}

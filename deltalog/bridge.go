@@ -9,10 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var (
-	replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
-	storeOps  = bridge.Of[bridge.Stores[logstore.Store]]()
-)
+var replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 
 func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{
@@ -34,10 +31,7 @@ func init() {
 		WithBatches:    (*Log).withBatches,
 		ListsBatches:   func(h *Head) bool { return !h.partial },
 	})
-	bridge.Register(bridge.Views[Log, Head, CommitFile, Parts, ledger.Ledger, ledger.Basis, ledger.Checkpoint]{
-		Ledger:       func(l *Log) *ledger.Ledger { return l.ledger },
-		BasisOfHead:  func(h *Head) ledger.Basis { return h.basis },
-		BasisOfParts: func(p *Parts) ledger.Basis { return p.basis },
+	bridge.Register(bridge.Views[Log, Head, CommitFile, ledger.Checkpoint]{
 		ForSelection: (*Log).forSelection,
 		Respelling:   (*Log).respelling,
 		Relist:       (*Log).relist,

@@ -73,7 +73,7 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 		return nil, nil, errtext.Errorf("deltalog: %w", err)
 	}
 	hash := xxh3.Hash(data)
-	l.ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(hash))
+	l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(hash))
 	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
 	if err == nil {
 		c.hash = hash

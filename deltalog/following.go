@@ -9,7 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 )
 
 // following returns the commits after a head, for a caller that keeps the head's files. It takes one round trip. In a
@@ -18,7 +18,7 @@ import (
 // If continued is false, the caller has to read the table again: commits were cleaned up, or the log may have been
 // replaced. This is stricter than [Log.CheckNotReplaced]: if the head had a commit, the log must still have that one.
 func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
-	if l.mayProbe(known) && !storeOps.IsRemote(l.given) {
+	if l.mayProbe(known) && !storekind.IsRemote(l.given) {
 		// The head's commit is compared last. A clean-up that has freed a later name has deleted that commit, too.
 		if commits, err = l.commitsAfter(ctx, known); err == nil {
 			continued, err = l.continues(ctx, known)
@@ -38,7 +38,7 @@ func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile,
 	if _, gap := errors.AsType[*GapError](err); gap {
 		return nil, false, nil
 	}
-	if err != nil || !continued || known.basis.Outdated() {
+	if err != nil || !continued || ledger.BasisOf(known).Outdated() {
 		return nil, false, err
 	}
 	return commits, true, nil
@@ -46,7 +46,7 @@ func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile,
 
 // commitsAfter finds the commits after a head: by their names if a listing would cost more, and names can be trusted.
 func (l *Log) commitsAfter(ctx context.Context, known *Head) ([]CommitFile, error) {
-	if l.mayProbe(known) && !l.ledger.RecheckDue() {
+	if l.mayProbe(known) && !l.state.Ledger.RecheckDue() {
 		commits, complete, err := l.probe(ctx, known)
 		if err != nil || complete {
 			return commits, err
@@ -72,26 +72,12 @@ func (l *Log) mayProbe(known *Head) bool {
 	switch {
 	case known.Entry.Name == "" || age < 0 || l.arbitrated:
 		return false
-	case !storeOps.IsRemote(l.given):
+	case !storekind.IsRemote(l.given):
 		return age < freshListing
-	case known.Metadata == nil || !listsWholeLog(l.given):
+	case known.Metadata == nil || !storekind.ListsWholeLog(l.given):
 		return false
 	}
 	return logtail.SparesYoung(known.Metadata.Configuration) && logtail.Recent(known.NewestAt, time.Now())
-}
-
-// listsWholeLog reports whether a store, or one that it wraps, says that its listings can't start at a name.
-func listsWholeLog(s logstore.Store) bool {
-	for {
-		switch store := s.(type) {
-		case interface{ ListsWholeLog() bool }:
-			return store.ListsWholeLog()
-		case logstore.Wrapper:
-			s = store.Unwrap()
-		default:
-			return false
-		}
-	}
 }
 
 // A probe of a remote store asks for several names at once, and for more each time that all of them are taken.
@@ -111,7 +97,7 @@ func (l *Log) probe(ctx context.Context, known *Head) (commits []CommitFile, com
 		Trusted: func() bool { return l.mayProbe(known) },
 	}
 	names := 1
-	remote := storeOps.IsRemote(l.given)
+	remote := storekind.IsRemote(l.given)
 	if remote {
 		names = firstProbes
 	}

@@ -32,8 +32,11 @@ type Head struct {
 
 	arbitrated bool     // as in [Log]
 	listed     *segment // from which the head was read; nil if it was derived from another one
-	basis      ledger.Basis
+	ledgerView
 }
+
+// A ledgerView lets other packages of this module call [ledger.BasisOf] on the type that embeds it.
+type ledgerView = ledger.View
 
 // Txn returns the last batch that an application has committed, or nil if it has committed none. The second result is
 // false if only the log can tell. The first is then nil, or what a checksum file lists.
@@ -126,7 +129,7 @@ func (s *Snapshot) Head() *Head {
 		txns: layered[string, *action.Txn]{old: s.Txns}, arbitrated: s.log != nil && s.log.arbitrated,
 	}
 	if s.segment != nil {
-		h.basis = s.segment.basis
+		h.ledgerView = ledger.ViewAt(s.segment.basis)
 	}
 	if s.segment != nil && s.segment.head != nil {
 		h.Entry = s.segment.head.Entry

@@ -36,7 +36,7 @@ func (l *Log) HeadAt(ctx context.Context, version int64) (*Head, error) {
 func (l *Log) head(ctx context.Context, way *segment) (*Head, error) {
 	// A few commits more take no longer than the checkpoint. Any failure of the shortcut is ignored: the checkpoint
 	// gives a better error, or succeeds.
-	trusted := l.ledger.TrustsChecksumsAfter(way.checkpoint.version)
+	trusted := l.state.Ledger.TrustsChecksumsAfter(way.checkpoint.version)
 	if s := way.shortcut; trusted && s != nil && len(s.commits) <= len(way.commits)+openAhead {
 		h, err := l.follow(ctx, way, s.commits, func(ctx context.Context) (*Head, error) {
 			return l.confirmedHead(ctx, way)
@@ -97,7 +97,7 @@ func (l *Log) follow(
 	}
 	h.NewestAt, h.listed = way.newestAt, way
 	h.arbitrated = l.arbitrated
-	h.basis = way.basis
+	h.ledgerView = ledger.ViewAt(way.basis)
 	if way.head != nil {
 		h.Entry = way.head.Entry
 		if h.inCommit == nil && len(commits) == 0 && h.Metadata.Enabled(inCommitTimestamps) {
@@ -109,7 +109,7 @@ func (l *Log) follow(
 				h.TxnID, h.inCommit = info.TxnID(), info.InCommitTimestamp()
 			}
 		}
-		if h.TxnID == "" && h.hash == 0 && l.ledger.EntriesVary.Load() {
+		if h.TxnID == "" && h.hash == 0 && l.state.Ledger.EntriesVary.Load() {
 			read, _ := l.readFingerprint(ctx, *way.head) // after an error, comparisons stay undecided
 			h.hash = read.Text()
 		}

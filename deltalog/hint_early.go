@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -91,7 +92,7 @@ const earlyCommitActions = 1000
 // Only the listing shows whether the commit is large and the newest, so the request is often wasted. It transfers no
 // contents.
 func (l *Log) openCommitEarly(ctx context.Context, h hint, version *int64) *early[logstore.File] {
-	if !storeOps.IsRemote(l.store) || h.actions < earlyCommitActions || version != nil && *version != h.version {
+	if !storekind.IsRemote(l.store) || h.actions < earlyCommitActions || version != nil && *version != h.version {
 		return nil
 	}
 	name := CommitName(h.version)

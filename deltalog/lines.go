@@ -171,7 +171,7 @@ func (k *chunker) replay(o openCommit) error {
 		return err
 	}
 	k.prints[o.index] = ledger.OfEntry(o.entry).WithText(k.hash.Sum64())
-	k.log.ledger.SeeCommit(file.Version, k.prints[o.index])
+	k.log.state.Ledger.SeeCommit(file.Version, k.prints[o.index])
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -96,7 +97,7 @@ func (l *Log) opened(ctx context.Context, s selection) iter.Seq2[openCommit, err
 		return o, err
 	}
 	workers := max(l.o.Workers, openAhead)
-	if storeOps.IsRemote(l.store) {
+	if storekind.IsRemote(l.store) {
 		workers = max(workers, openFar)
 	}
 	return func(yield func(openCommit, error) bool) {
@@ -115,7 +116,7 @@ func (l *Log) opened(ctx context.Context, s selection) iter.Seq2[openCommit, err
 
 // rereads reports whether reading a commit into reused buffers, even twice, costs less than holding it in memory.
 func (l *Log) rereads(c CommitFile) bool {
-	return c.Entry.Size > smallLocalCommit && !storeOps.IsRemote(l.store)
+	return c.Entry.Size > smallLocalCommit && !storekind.IsRemote(l.store)
 }
 
 // openCommit opens a commit. It reads a small one as a whole, in a single request.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -49,18 +48,16 @@ type Log struct {
 	o          Options
 	arbitrated bool // the store is a [logstore.Arbiter]
 
-	state  *tablestate.State
-	ledger *ledger.Ledger // of state
+	state *tablestate.State
 }
 
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
 // progress, and sends stragglers again, so keep it for as long as you use the table.
 func Open(store logstore.Store, o Options) *Log {
 	arbitrated := logstore.ArbiterOf(store) != nil
-	state := tablestate.New(store)
 	return &Log{
-		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated, state: state,
-		ledger: state.Ledger,
+		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated,
+		state: tablestate.New(store),
 	}
 }
 

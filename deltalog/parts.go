@@ -25,7 +25,7 @@ type Parts struct {
 	NewestCheckpoint int64
 
 	release context.CancelFunc // frees the checkpoint's context
-	basis   ledger.Basis
+	ledgerView
 }
 
 // Close closes the checkpoint, if there is one, and frees its context.
@@ -67,11 +67,12 @@ func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 // isFresh reports whether the listing behind a segment can replace a new one.
 func (l *Log) isFresh(way *segment) bool {
 	return time.Since(way.newestAt) < freshListing && !way.basis.Outdated() &&
-		!l.ledger.Foreign().Supersedes(way.basis.Checkpoint)
+		!l.state.Ledger.Foreign().Supersedes(way.basis.Checkpoint)
 }
 
 func (l *Log) parts(ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint]) (*Parts, error) {
-	p := &Parts{Version: way.version, Commits: way.commits, NewestCheckpoint: way.newestCheckpoint(), basis: way.basis}
+	p := &Parts{Version: way.version, Commits: way.commits, NewestCheckpoint: way.newestCheckpoint()}
+	p.ledgerView = ledger.ViewAt(way.basis)
 	if way.head != nil {
 		p.Entry = way.head.Entry
 	}

@@ -23,30 +23,30 @@ func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 		newest = ls.checkpoints[0].id()
 	}
 	if last == math.MaxInt64 {
-		l.ledger.SeeCheckpoint(newest, from, ls.basis)
+		l.state.Ledger.SeeCheckpoint(newest, from, ls.basis)
 		if n := len(ls.commits); n > 0 {
-			l.ledger.SeeEnd(ls.commits[n-1].Version, ls.commits[n-1].Entry, ls.began)
+			l.state.Ledger.SeeEnd(ls.commits[n-1].Version, ls.commits[n-1].Entry, ls.began)
 		}
 	}
 	if err := l.recordCommits(ctx, ls); err != nil {
 		return errtext.Errorf("deltalog: comparing a commit with the one that was read: %w", err)
 	}
-	ls.basis = l.ledger.Basis()
+	ls.basis = l.state.Ledger.Basis()
 	ls.basis.Checkpoint = newest
 	return nil
 }
 
 // recordCommits tells the ledger of listed commits. It reads those whose entries leave open whether they have changed.
 func (l *Log) recordCommits(ctx context.Context, ls *listing) error {
-	if !l.ledger.WatchesCommits() {
+	if !l.state.Ledger.WatchesCommits() {
 		return nil
 	}
 	var unclear []CommitFile
 	for _, c := range ls.commits {
-		if doubted, _ := l.ledger.Doubts(c.Version, c.Entry); doubted {
+		if doubted, _ := l.state.Ledger.Doubts(c.Version, c.Entry); doubted {
 			unclear = append(unclear, c)
 		} else {
-			l.ledger.SeeCommit(c.Version, ledger.OfEntry(c.Entry))
+			l.state.Ledger.SeeCommit(c.Version, ledger.OfEntry(c.Entry))
 		}
 	}
 	if len(unclear) == 0 {
@@ -63,37 +63,37 @@ func (l *Log) recordCommits(ctx context.Context, ls *listing) error {
 
 // settle compares a listed commit with what views may have taken from it: its contents, or its checksum file.
 func (l *Log) settle(ctx context.Context, ls *listing, c CommitFile) error {
-	_, hasText := l.ledger.Doubts(c.Version, c.Entry)
+	_, hasText := l.state.Ledger.Doubts(c.Version, c.Entry)
 	if hasText {
 		text, entry, err := l.store.Get(ctx, c.Entry.Name, l.o.MaxCommitBytes)
 		if err != nil {
 			return err
 		}
-		l.ledger.SeeCommit(c.Version, ledger.OfEntry(entry).WithText(xxh3.Hash(text)))
+		l.state.Ledger.SeeCommit(c.Version, ledger.OfEntry(entry).WithText(xxh3.Hash(text)))
 	}
-	if pair := ls.reversedAt(c.Version); pair != nil && l.ledger.TrustsChecksumsAfter(c.Version) {
+	if pair := ls.reversedAt(c.Version); pair != nil && l.state.Ledger.TrustsChecksumsAfter(c.Version) {
 		switch err := l.comparePair(ctx, pair); {
 		case errors.Is(err, errOtherCommit):
-			l.ledger.Contradict(c.Version)
+			l.state.Ledger.Contradict(c.Version)
 		case err != nil && !unreadable(err): // no view stems from a damaged file
 			return err
 		}
 	}
-	l.ledger.Settle(c.Version, c.Entry, hasText)
+	l.state.Ledger.Settle(c.Version, c.Entry, hasText)
 	return nil
 }
 
 // recordWriter tells the ledger of a commit whose checkpoint may yet respell paths. It may be older than the process.
 func (l *Log) recordWriter(c *Commit) {
 	if ledger.Respells(c.Info) && time.Since(c.Entry.ModTime) < ledger.WatchedFor {
-		l.ledger.SeeWriter(c.Info)
-		l.ledger.SeeRespeller(c.Version)
+		l.state.Ledger.SeeWriter(c.Info)
+		l.state.Ledger.SeeRespeller(c.Version)
 	}
 }
 
 // listNew is [Log.list] for a caller that follows the log. Once a minute, it also rechecks the watched commits.
 func (l *Log) listNew(ctx context.Context, from int64) (*listing, error) {
-	if l.ledger.RecheckDue() {
+	if l.state.Ledger.RecheckDue() {
 		return l.recheck(ctx, from)
 	}
 	return l.list(ctx, from)
@@ -102,12 +102,12 @@ func (l *Log) listNew(ctx context.Context, from int64) (*listing, error) {
 // recheck has the result of [Log.list], but starts early enough to show all watched commits to the ledger.
 func (l *Log) recheck(ctx context.Context, from int64) (ls *listing, err error) {
 	began := time.Now()
-	for _, r := range l.ledger.Ranges(from) {
+	for _, r := range l.state.Ledger.Ranges(from) {
 		if ls, err = l.listBetween(ctx, r.First, r.Last); err != nil {
 			return nil, err
 		}
 	}
-	l.ledger.Rechecked(began)
+	l.state.Ledger.Rechecked(began)
 	const last = math.MaxInt64 - 1 // see [versionOf]
 	ls.commits = between(ls.commits, from, last)
 	ls.checksums = between(ls.checksums, from, last)
@@ -132,11 +132,13 @@ func (l *Log) relist(ctx context.Context, first, last int64, watched bool) (_ []
 // forSelection returns the head for a transaction whose files are yet to be selected, and so will be spelled as in the
 // checkpoints that are known by now.
 func (l *Log) forSelection(h *Head) *Head {
-	newest := l.ledger.Basis().Checkpoint
-	if !newest.Supersedes(h.basis.Checkpoint) {
+	newest := l.state.Ledger.Basis().Checkpoint
+	basis := ledger.BasisOf(h)
+	if !newest.Supersedes(basis.Checkpoint) {
 		return h
 	}
+	basis.Checkpoint = newest
 	renewed := *h
-	renewed.basis.Checkpoint = newest
+	renewed.ledgerView = ledger.ViewAt(basis)
 	return &renewed
 }

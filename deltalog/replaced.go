@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -57,13 +58,13 @@ func (l *Log) compareCommit(ctx context.Context, known *Head) (ledger.Verdict, e
 		}
 		verdict := ledger.Compare(before, now)
 		if verdict == ledger.Different { // the head may have come from a checksum file, and the next one must not
-			l.ledger.Suspect(known.Version)
+			l.state.Ledger.Suspect(known.Version)
 		}
 		if verdict != ledger.Unknown {
 			return verdict, nil
 		}
 	}
-	l.ledger.EntriesVary.Store(true)
+	l.state.Ledger.EntriesVary.Store(true)
 	return ledger.Unknown, nil
 }
 
@@ -82,7 +83,7 @@ func (l *Log) fetchesFor(known *Head) []fingerprintFetch {
 		return []fingerprintFetch{l.openFingerprint, l.readFingerprint}
 	case known.hash != 0 && !large:
 		return []fingerprintFetch{l.readFingerprint}
-	case known.TxnID != "" && large && known.Entry.ETag != "" && storeOps.IsRemote(l.store):
+	case known.TxnID != "" && large && known.Entry.ETag != "" && storekind.IsRemote(l.store):
 		return []fingerprintFetch{l.openFingerprint, l.infoFingerprint}
 	case known.TxnID != "":
 		return []fingerprintFetch{l.infoFingerprint}

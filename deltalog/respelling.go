@@ -19,17 +19,17 @@ import (
 
 // respelling is [ledger.Ledger.Respelling], after a poll for new checkpoints if one is due.
 func (l *Log) respelling(ctx context.Context, known ledger.Checkpoint) (ledger.Checkpoint, error) {
-	if l.ledger.HintDue() {
+	if l.state.Ledger.HintDue() {
 		if err := l.pollCheckpoints(ctx); err != nil {
 			return ledger.NoCheckpoint, err
 		}
 	}
-	return l.ledger.Respelling(ctx, known, l.keepsPaths)
+	return l.state.Ledger.Respelling(ctx, known, l.keepsPaths)
 }
 
 func (l *Log) pollCheckpoints(ctx context.Context) error {
 	began := time.Now()
-	known := l.ledger.Basis().Checkpoint.Version
+	known := l.state.Ledger.Basis().Checkpoint.Version
 	h, err := l.readHint(ctx)
 	unclear := err != nil && !errors.Is(err, logstore.ErrNotFound)
 	if unclear || err == nil && h.version > known {
@@ -37,7 +37,7 @@ func (l *Log) pollCheckpoints(ctx context.Context) error {
 			return err
 		}
 	}
-	l.ledger.Hinted(began)
+	l.state.Ledger.Hinted(began)
 	return nil
 }
 
@@ -87,6 +87,6 @@ func (l *Log) isByOldDeltaRS(ctx context.Context, c checkpointSet) (bool, error)
 	if err != nil || !footer.IsOldDeltaRSCheckpoint() {
 		return false, err
 	}
-	l.ledger.SeeRespeller(c.version)
+	l.state.Ledger.SeeRespeller(c.version)
 	return true, nil
 }

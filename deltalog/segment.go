@@ -68,7 +68,7 @@ func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
 
 // listBetween lists the files of some versions, including both ends.
 func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, error) {
-	ls := listing{began: time.Now(), basis: l.ledger.Basis()}
+	ls := listing{began: time.Now(), basis: l.state.Ledger.Basis()}
 	type split struct {
 		version int64
 		parts   int

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -41,10 +42,10 @@ func TestOnlyAWrapperThatOpensTailsMakesAFolderRemote(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer folder.Close()
-	if storeOps.IsRemote(unwrappable{folder}) {
+	if storekind.IsRemote(unwrappable{folder}) {
 		t.Error("a wrapped folder is remote")
 	}
-	if !storeOps.IsRemote(unwrappable{storetest.Distant(folder)}) {
+	if !storekind.IsRemote(unwrappable{storetest.Distant(folder)}) {
 		t.Error("a wrapper hides a remote store")
 	}
 }

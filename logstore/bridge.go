@@ -4,7 +4,6 @@ import "github.com/deltaskip/deltaskip/internal/base/bridge"
 
 func init() {
 	bridge.Register(bridge.Stores[Store]{
-		IsRemote:       isRemote,
 		ProbeThen:      probeThen,
 		RemoveEmptyDir: removeEmptyDir,
 	})

@@ -5,7 +5,10 @@ import "context"
 // IsRemote reports whether requests to s should be planned as round trips over a network.
 //
 // Deprecated: Use [IsLocal], which is the opposite unless a wrapper of a folder is a [TailOpener].
-func IsRemote(s Store) bool { return isRemote(s) }
+func IsRemote(s Store) bool {
+	_, opensTails := find[TailOpener](s)
+	return opensTails || !IsLocal(s)
+}
 
 // ProbeThen is like [Probe]. If the store passes, it calls then while the file is being deleted.
 //

@@ -46,13 +46,6 @@ type EarlyReader interface {
 	ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error
 }
 
-// isRemote reports whether requests to s should be planned as round trips over a network. That holds for every store
-// but a [Local] folder and its wrappers. A [Wrapper] that is a [TailOpener] makes a folder remote, too.
-func isRemote(s Store) bool {
-	_, opensTails := find[TailOpener](s)
-	return opensTails || !IsLocal(s)
-}
-
 // Near reports whether reading f costs no round trip, because it is a local file or in memory. A file that wraps
 // another can answer by a method Near() bool.
 func Near(f File) bool {

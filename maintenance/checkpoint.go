@@ -106,7 +106,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
 	form.VerifySidecars = damaged || o.VerifySidecars
 	form.TombstonesSince = tombstonesSince(clock(o.Now), s.Metadata)
-	endWriting := viewOps.Ledger(log).Writing(s.Version)
+	endWriting := logOps.State(log).Ledger.Writing(s.Version)
 	w, err := writeVerified(ctx, log, s, form, &done.Findings)
 	if form.V2 && refusal.Is(err) { // every table may have classic checkpoints, which need no folder of sidecars
 		done.warnRefused("the checkpoint is a classic one instead of V2", err)

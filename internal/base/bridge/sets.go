@@ -11,7 +11,6 @@ import (
 
 // Stores has functions of package logstore.
 type Stores[Store any] struct {
-	IsRemote       func(Store) bool
 	ProbeThen      func(ctx context.Context, s Store, dir string, then func()) error
 	RemoveEmptyDir func(ctx context.Context, s Store, dir string) (removed bool)
 }
@@ -83,12 +82,9 @@ type Tails[Log, Head, CommitFile, Parts any] struct {
 	ListsBatches   func(*Head) bool // of all applications, even if the log has yet to confirm them
 }
 
-// Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. The last
-// three types are those of package ledger.
-type Views[Log, Head, CommitFile, Parts, Ledger, Basis, Checkpoint any] struct {
-	Ledger       func(*Log) *Ledger
-	BasisOfHead  func(*Head) Basis
-	BasisOfParts func(*Parts) Basis
+// Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. Checkpoint
+// is that of package ledger.
+type Views[Log, Head, CommitFile, Checkpoint any] struct {
 	ForSelection func(*Log, *Head) *Head
 	Respelling   func(l *Log, ctx context.Context, known Checkpoint) (Checkpoint, error)
 	Relist       func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)

@@ -97,6 +97,18 @@ func (l *Ledger) Basis() Basis {
 	return Basis{Checkpoint: l.newest, ledger: l, contradictions: len(l.contradictions)}
 }
 
+// A View has the basis of a public type, which embeds it under an unexported name. It has no exported members, so
+// that type's API doesn't grow.
+type View struct{ basis Basis }
+
+// ViewAt returns a view with a basis.
+func ViewAt(b Basis) View { return View{b} }
+
+func (v View) viewBasis() Basis { return v.basis }
+
+// BasisOf returns the basis of a value that embeds a [View]: a deltalog.Head or deltalog.Parts.
+func BasisOf(v interface{ viewBasis() Basis }) Basis { return v.viewBasis() }
+
 // Outdated reports whether the log has since contradicted any version.
 func (b Basis) Outdated() bool { return len(b.since()) > 0 }
 

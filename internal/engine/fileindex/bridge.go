@@ -16,8 +16,5 @@ var (
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	scanOps       = bridge.Of[bridge.Scans[deltalog.Snapshot, colstats.Layout, deltalog.BatchOptions, colstats.Batch]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
-	viewOps       = bridge.Of[bridge.Views[
-		deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
-		ledger.Ledger, ledger.Basis, ledger.Checkpoint,
-	]]()
+	viewOps       = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 )

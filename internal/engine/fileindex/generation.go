@@ -68,7 +68,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) 
 		base:   checkpointVersion(parts),
 		newest: parts.NewestCheckpoint,
 		recent: newRecent(x.log, parts, x.o.Stats),
-		basis:  viewOps.BasisOfParts(parts),
+		basis:  ledger.BasisOf(parts),
 		cancel: cancel,
 		early:  map[int64]*deltalog.Commit{},
 		untold: map[int64]ledger.Fingerprint{},

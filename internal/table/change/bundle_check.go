@@ -17,10 +17,7 @@ import (
 
 var transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 
-var viewOps = bridge.Of[bridge.Views[
-	deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts,
-	ledger.Ledger, ledger.Basis, ledger.Checkpoint,
-]]()
+var viewOps = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 
 // A difference has the rows that some reads choose in only one of two versions, going by their places in files. So a
 // row that has moved to another file is both gone and come.

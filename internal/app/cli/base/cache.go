@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 )
 
@@ -18,7 +19,7 @@ func (a *App) withCache(open OpenStore) OpenStore {
 		if err != nil || a.CacheDir == "" {
 			return store, err
 		}
-		if !storeOps.IsRemote(store) {
+		if !storekind.IsRemote(store) {
 			return store, nil
 		}
 		cache, err := diskcache.New(store, a.CacheDir, diskcache.Options{Table: WithoutParameters(table)})
