@@ -84,16 +84,18 @@ func TestCallsOfBeginShareALook(t *testing.T) {
 			t.append(1)
 			trips, sent := t.together(100, func(int) { t.begin() })
 			want := 1
-			if round == 0 { // the index expects no commit yet
+			requests := 2
+			if round == 0 { // the index expects no commit yet, and hasn't read that of its head
 				want = 2
+				requests = 3
 			}
-			if trips != want || len(sent) != 3 {
+			if trips != want || len(sent) != requests {
 				t.Errorf("round %d: %d round trips, want %d: %v", round, trips, want, sent)
 			}
 		}
 		t.begin()
 		t.begin()
-		if _, sent := t.together(1, func(int) { t.begin() }); len(sent) != 2 {
+		if _, sent := t.together(1, func(int) { t.begin() }); len(sent) != 1 {
 			t.Errorf("in a table that has become quiet: %v", sent)
 		}
 	})

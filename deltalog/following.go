@@ -18,12 +18,15 @@ import (
 // If continued is false, the caller has to read the table again: commits were cleaned up, or the log may have been
 // replaced. This is stricter than [Log.CheckNotReplaced]: if the head had a commit, the log must still have that one.
 func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
-	if l.mayProbe(known) && !storekind.IsRemote(l.given) {
+	switch {
+	case l.mayProbe(known) && !storekind.IsRemote(l.given):
 		// The head's commit is compared last. A clean-up that has freed a later name has deleted that commit, too.
 		if commits, err = l.commitsAfter(ctx, known); err == nil {
 			continued, err = l.continues(ctx, known)
 		}
-	} else {
+	case l.listingMayConfirm(known):
+		commits, continued, err = l.followByListing(ctx, known)
+	default:
 		var both errgroup.Group
 		both.Go(func() (err error) {
 			commits, err = l.commitsAfter(ctx, known)
@@ -42,6 +45,29 @@ func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile,
 		return nil, false, err
 	}
 	return commits, true, nil
+}
+
+// listingMayConfirm reports whether the listing after a head is likely to prove that its commit is unchanged. That
+// commit must have been read: a head from a checksum file may describe another commit than its entry does.
+func (l *Log) listingMayConfirm(known *Head) bool {
+	lists := storekind.IsRemote(l.given) && !l.arbitrated && !l.mayProbe(known)
+	return lists && known.hash != 0 && known.Entry.ETag != "" && !l.state.Ledger.EntriesVary.Load()
+}
+
+// followByListing reads the commit of a head again only if the listing shows another entry for it.
+func (l *Log) followByListing(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
+	listed, commits, err := l.atAndAfter(ctx, known.Version)
+	if err != nil {
+		return nil, false, err
+	}
+	if ledger.SameEntry(listed, known.Entry) {
+		return commits, true, nil
+	}
+	continued, err = l.continues(ctx, known)
+	if continued { // later calls read the commit while they list, which saves this round trip
+		l.state.Ledger.EntriesVary.Store(true)
+	}
+	return commits, continued, err
 }
 
 // commitsAfter finds the commits after a head: by their names if a listing would cost more, and names can be trusted.

@@ -103,13 +103,23 @@ func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 	if version < 0 {
 		return l.Since(ctx, version)
 	}
-	return withoutGaps(func() ([]CommitFile, error) {
+	_, commits, err := l.atAndAfter(ctx, version)
+	return commits, err
+}
+
+// atAndAfter is like [Log.After]. It also returns the entry of the version's own commit, which is zero if that is gone.
+func (l *Log) atAndAfter(ctx context.Context, version int64) (own logstore.Entry, later []CommitFile, err error) {
+	later, err = withoutGaps(func() ([]CommitFile, error) {
 		ls, err := l.listNew(ctx, version)
 		if err != nil {
 			return nil, err
 		}
 		if _, ok := ls.newest(); !ok {
 			return nil, &GapError{Version: version, Missing: []Range{{version, version}}}
+		}
+		own = logstore.Entry{}
+		if at := between(ls.commits, version, version); len(at) > 0 {
+			own = at[0].Entry
 		}
 		commits, err := ls.after(version)
 		if n := ls.strays(version, commits); n > 0 {
@@ -120,6 +130,7 @@ func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 		}
 		return commits, err
 	})
+	return own, later, err
 }
 
 func (l *Log) since(ctx context.Context, version int64) ([]CommitFile, error) {

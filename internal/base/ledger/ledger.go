@@ -16,7 +16,7 @@ const WatchedFor = 5 * time.Minute
 
 // A Ledger belongs to one log. It is safe for concurrent use.
 type Ledger struct {
-	// EntriesVary is set once a head couldn't be compared, because its commit was unread and had another entry.
+	// EntriesVary is set once the commit of a head has had another entry, without any sign of other contents.
 	EntriesVary atomic.Bool
 
 	mu             sync.Mutex

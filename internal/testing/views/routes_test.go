@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -143,7 +144,7 @@ func TestRequestsOfALoneWriter(t *testing.T) {
 	}{
 		{"Table", tableWriter, requests{"PutIfAbsent commit": commits, "List claims": claimPolls}},
 		{"OpenCommitter", committerWriter, requests{
-			"PutIfAbsent commit": commits, "List claims": claimPolls, "List other": commits, "Get commit": 2 * commits,
+			"PutIfAbsent commit": commits, "List claims": claimPolls, "List other": commits, "Get commit": commits,
 		}},
 	} {
 		run(t, route.name, func(t *testing.T) {
@@ -166,4 +167,35 @@ func TestRequestsOfALoneWriter(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The new commit has the size and the time of the old one.
+func TestIndexNoticesAtOnceThatItsLastCommitHasChanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := create(t, &storetest.Mem{})
+		w := committerWriter(t, store)
+		model := map[int][]string{}
+		w.replace(t, model, 1)
+		w.begin("ID = 1")
+		text, _, err := store.Get(t.Context(), deltalog.CommitName(1), 1<<20)
+		check(err)
+		changed := strings.Replace(string(text), "1.parquet", "x.parquet", 1)
+		check(store.Put(t.Context(), deltalog.CommitName(1), []byte(changed)))
+		model[1] = []string{"x.parquet"}
+		w.replace(t, model, 1)
+	})
+}
+
+func TestBeginTakesOneRoundTripIfListingsHaveOtherETags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.Distant(newGateway(t, quirks["weak tags"]))
+		w := committerWriter(t, store)
+		w.replace(t, map[int][]string{}, 1)
+		for range 2 { // the index reads that commit, and then finds that the listing doesn't confirm it
+			w.begin("ID = 1")
+		}
+		if trips, sent := store.Trips(func() { w.begin("ID = 1") }); trips != 1 {
+			t.Errorf("%d round trips: %v", trips, sent)
+		}
+	})
 }
