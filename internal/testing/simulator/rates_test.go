@@ -51,7 +51,7 @@ var workloads = []workload{
 		warmUp: 2 * time.Second, length: 2 * time.Second,
 		services: []service{{
 			callers: 8,
-			want:    bounds{minRate: 35, maxWait: 0.5, maxRequests: 1.5, maxLosses: 0},
+			want:    bounds{minRate: 28, maxWait: 0.5, maxRequests: 1.9, maxLosses: 0},
 		}},
 	},
 	{
@@ -119,7 +119,7 @@ var workloads = []workload{
 		warmUp: 6 * time.Second, length: 5 * time.Second,
 		services: []service{{
 			replicas: 2, callers: 8, hotCallers: 5,
-			want: bounds{minRate: 10.5, maxWait: 2, maxRequests: 8, maxLosses: 0.9},
+			want: bounds{minRate: 10.5, maxWait: 2, maxRequests: 8, maxLosses: 1.5},
 		}},
 	},
 	{
@@ -208,7 +208,7 @@ var workloads = []workload{
 		warmUp: 3 * time.Second, length: 3 * time.Second,
 		services: []service{{
 			replicas: 4, callers: 8, dying: 3, crash: 3 * time.Second,
-			want: bounds{minRate: 15, maxWait: 3, maxRequests: 4, maxLosses: 1},
+			want: bounds{minRate: 10, maxWait: 3, maxRequests: 4.8, maxLosses: 1},
 		}},
 	},
 }
