@@ -166,7 +166,7 @@ func (t *Table) onNewest(ctx context.Context, attempt func(context.Context, *Tra
 				t.announceClaim(ctx)
 			}
 			for {
-				if err := c.Look(ctx); err != nil {
+				if err := c.Poll(ctx); err != nil {
 					return err
 				}
 				txn, err := c.Begin(ctx)
@@ -181,7 +181,7 @@ func (t *Table) onNewest(ctx context.Context, attempt func(context.Context, *Tra
 	})
 }
 
-// announceAfter is after how many lost attempts a claim is announced. Writers that commit seldom also look seldom.
+// announceAfter is after how many lost attempts a claim is announced. Writers that commit seldom also poll seldom.
 const announceAfter = 4
 
 // announceClaim commits a version by which all writers learn of the claim in ctx. A failure only costs time.

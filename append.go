@@ -45,17 +45,17 @@ func Create(
 	var created bool
 	line := claims.NewLine(log.Guarded(), o.Commit.Clock)
 	if err == nil {
-		var looking sync.WaitGroup
-		looking.Go(func() { line.Look(ctx) }) // an existing table may be paused
+		var requests sync.WaitGroup
+		requests.Go(func() { line.Poll(ctx) }) // an existing table may be paused
 		creation := conflict.CommitOptions{SkipProbe: o.Commit.SkipProbe, Engine: o.Commit.Engine}
 		searching, stop := context.WithCancel(ctx)
 		defer stop()
 		var other string
-		looking.Go(func() { other, _ = maintenance.FirstFile(searching, log) }) // only a warning depends on it
+		requests.Go(func() { other, _ = maintenance.FirstFile(searching, log) }) // only a warning depends on it
 		if head, created, err = conflict.CreateTable(ctx, log, txn, creation); !created {
 			stop()
 		}
-		looking.Wait()
+		requests.Wait()
 		if created && err == nil {
 			warnOfOtherFile(o, head, other)
 			warnOfNesting(o, head, s)
@@ -191,7 +191,7 @@ func (a *blindAppend) commit(ctx context.Context) (Committed, error) {
 // against the old one, and their files have its columns.
 func (a *blindAppend) run(ctx context.Context, c *live.Call) error {
 	if a.rows.Once {
-		if err := c.Look(ctx); err != nil { // rows that an old definition refuses can't be read again
+		if err := c.Poll(ctx); err != nil { // rows that an old definition refuses can't be read again
 			return err
 		}
 		c.BeginWriting()
@@ -206,7 +206,7 @@ func (a *blindAppend) run(ctx context.Context, c *live.Call) error {
 	attempt := func() error {
 		attempts++
 		if attempts > 1 {
-			if err := c.Look(ctx); err != nil {
+			if err := c.Poll(ctx); err != nil {
 				return err
 			}
 		}

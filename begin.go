@@ -58,7 +58,7 @@ func (t *Table) Commit(ctx context.Context, txn *Transaction) (committed Committ
 }
 
 // submit calls use with a transaction of the caller. A batch with Txn.After may be refused only because the version
-// that was read lacks the batch before it. So after a refusal, submit looks at the log. If nothing else ties the
+// that was read lacks the batch before it. So after a refusal, submit polls the log. If nothing else ties the
 // transaction to its version, it moves to the newest one. Otherwise the caller begins again, and now gets that version.
 func (t *Table) submit(ctx context.Context, txn *Transaction, use func(*Transaction) error) error {
 	if txn == nil {

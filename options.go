@@ -110,7 +110,7 @@ type Query = params.Query
 //	To           *int64             last version; nil means the newest
 //	ToTime       time.Time          or the newest version at this time
 //	Follow       bool               wait for new versions
-//	Poll         time.Duration      longest time between two looks at the log; 0 means one second
+//	Poll         time.Duration      longest time between two polls of the log; 0 means one second
 //	AfterVersion func(int64) error  called after the last batch of each version
 type ChangeQuery = params.ChangeQuery
 

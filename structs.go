@@ -203,7 +203,7 @@ func withBatch[T any](ctx context.Context, t *Table, rows []T, use func(arrow.Re
 			return asRowError(err)
 		}
 		defer batch.Release()
-		// use has looked at the log if it fails. So the batch was right if the definition is still the same.
+		// use has polled the log if it fails. So the batch was right if the definition is still the same.
 		if err = use(batch); err == nil || t.Head().Metadata == known.Metadata {
 			c.PassOn()
 		}

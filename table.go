@@ -204,7 +204,7 @@ func (t *Table) Close() {
 }
 
 // Head returns the newest version that the table knows: its number, schema (Metadata), protocol and the like.
-// [Table.Refresh] looks for newer ones.
+// [Table.Refresh] polls for newer ones.
 func (t *Table) Head() *deltalog.Head {
 	return t.state.Head()
 }

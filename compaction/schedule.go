@@ -75,7 +75,7 @@ type engine struct {
 
 func (e engine) Begin(ctx context.Context) (*conflict.Transaction, error) { return e.index.Begin(ctx) }
 
-// Refresh has nothing to do, because an index looks at the log for each transaction.
+// Refresh has nothing to do, because an index polls the log for each transaction.
 func (engine) Refresh(context.Context) error { return nil }
 
 func (e engine) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {

@@ -85,9 +85,9 @@ func newCommitterWithin(
 	if line == nil {
 		line = claims.NewLine(log.Guarded(), o.Clock)
 		line.ReportTo(checker.warnOfRefusal)
-		var looking sync.WaitGroup
-		defer looking.Wait()
-		looking.Go(func() { line.Look(ctx) }) // a pause may have been announced far back in the log
+		var polling sync.WaitGroup
+		defer polling.Wait()
+		polling.Go(func() { line.Poll(ctx) }) // a pause may have been announced far back in the log
 	}
 	arbiter := logstore.ArbiterOf(log.Guarded())
 	if !o.SkipProbe && arbiter == nil {
@@ -316,7 +316,7 @@ func CreateTable(
 ) (newest *deltalog.Head, created bool, err error) {
 	trusted := o.SkipProbe || logstore.ArbiterOf(log.Guarded()) != nil
 	o.SkipProbe = true
-	o.owner.Line = claims.NewLine(log.Guarded(), o.Clock) // it needs no look: no pause precedes version 0
+	o.owner.Line = claims.NewLine(log.Guarded(), o.Clock) // it needs no poll: no pause precedes version 0
 	c, err := NewCommitter(ctx, log, o)
 	if err != nil {
 		return nil, false, err

@@ -238,7 +238,7 @@ func (u *unit) confirm(ctx context.Context, members []*member) error {
 		}
 	}
 	now := time.Now()
-	fates, err := u.lookFor(ctx, slices.Concat(files...), min(max(len(members), leastLookups), mostLookups))
+	fates, err := u.fatesOf(ctx, slices.Concat(files...), min(max(len(members), leastLookups), mostLookups))
 	if err != nil {
 		return err
 	}
@@ -303,8 +303,8 @@ func (c *Committer) lossOf(m *member, files []string, fates map[string]fileFate)
 	return nil
 }
 
-// lookFor posts a notice for some files, and returns their fates.
-func (u *unit) lookFor(ctx context.Context, files []string, concurrency int) (map[string]fileFate, error) {
+// fatesOf posts a notice for some files, and returns their fates.
+func (u *unit) fatesOf(ctx context.Context, files []string, concurrency int) (map[string]fileFate, error) {
 	fates := map[string]fileFate{}
 	store := u.c.log.Guarded()
 	if u.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog

@@ -16,8 +16,8 @@ const (
 	// claim by then, so its rival may heed no claims, and want the key of only one call.
 	lossesToSplit = 5
 	// lossesToQueue is the conflict at which such a call queues for its keys again, because it may now be losing to the
-	// calls of its own process. A rival that heeds claims has looked for them twice by then.
-	lossesToQueue = 2*pacing.LookEvery + lossesToSplit
+	// calls of its own process. A rival that heeds claims has polled for them twice by then.
+	lossesToQueue = 2*pacing.PollClaimsEvery + lossesToSplit
 )
 
 // A Joiner is for a program whose calls may change the same rows. It commits them without a storm of redos:

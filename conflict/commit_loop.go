@@ -89,7 +89,7 @@ func (u *unit) commit(ctx context.Context) {
 func (u *unit) decide(ctx context.Context) (finish func()) {
 	ctx, end := labels.Begin(ctx, labels.Commit, u.c.o.Table, u.members[0].candidate.txn.Metadata)
 	limited, release := u.doubt.within(ctx)
-	awaitLook := func() {}
+	awaitPoll := func() {}
 	finish = func() {
 		for _, t := range u.held {
 			t.deliver()
@@ -99,11 +99,11 @@ func (u *unit) decide(ctx context.Context) (finish func()) {
 		defer u.withdrawNotices(ctx)
 		defer release()
 		defer u.failOnPanic()
-		defer awaitLook()
+		defer awaitPoll()
 		u.pacer.endClaim()
 	}
 	defer u.failOnPanic()
-	awaitLook = u.c.line.Committing(limited, !u.blind() || u.interval().Length > 0)
+	awaitPoll = u.c.line.Committing(limited, !u.blind() || u.interval().Length > 0)
 	u.takeSteps(limited)
 	return finish
 }
@@ -311,7 +311,7 @@ func (c *Committer) checkWritable(ctx context.Context, t *candidate) error {
 
 // checkFolder returns an error if a local folder has another table by now. If that table isn't longer, the next version
 // is free, and nothing else would stop the write. In other stores the check would double the time of a commit, so it is
-// made only after a lost race, or after a minute without a look at the log.
+// made only after a lost race, or after a minute without a poll of the log.
 func (u *unit) checkFolder(ctx context.Context) error {
 	if !logstore.IsLocal(u.c.log.Guarded()) || u.state != idle {
 		return nil
@@ -392,8 +392,8 @@ func (u *unit) succeed(m *member, c Committed) {
 	m.committed, m.err = c, nil
 	if index := m.candidate.txn.origin.index; index != nil {
 		index.supply(c.Version)
-		if len(u.members) > 1 { // if this caller began a look by itself, the others would wait for two
-			index.looks.Expect(u.writeTime)
+		if len(u.members) > 1 { // if this caller began a poll by itself, the others would wait for two
+			index.polls.Expect(u.writeTime)
 		}
 	}
 	u.answer(m)

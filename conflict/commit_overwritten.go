@@ -87,8 +87,8 @@ const (
 type sparkDetector struct {
 	c *Committer
 
-	looking  *semaphore.Weighted // held while unread commits are examined
-	examined int64               // the version up to which they have been; 0 before the first look
+	searching *semaphore.Weighted // held while unread commits are examined
+	examined  int64               // the version up to which they have been; 0 before the first search
 
 	mu   sync.Mutex
 	seen *WinnerInfo // the first commit by Spark that was noticed
@@ -119,12 +119,12 @@ func (s *sparkDetector) report(e Event) {
 	s.c.checker.alert(context.Background(), e)
 }
 
-// look examines the unread commits before a version, newest first. After an error, the next call examines the rest.
-func (s *sparkDetector) look(ctx context.Context, version int64) error {
-	if err := s.looking.Acquire(ctx, 1); err != nil {
+// search examines the unread commits before a version, newest first. After an error, the next call examines the rest.
+func (s *sparkDetector) search(ctx context.Context, version int64) error {
+	if err := s.searching.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer s.looking.Release(1)
+	defer s.searching.Release(1)
 	if s.sighting() == nil {
 		if err := s.examine(ctx, s.firstToExamine(version), version-1); err != nil {
 			return err
@@ -134,7 +134,7 @@ func (s *sparkDetector) look(ctx context.Context, version int64) error {
 	return nil
 }
 
-// firstToExamine returns how far a look from a version goes back. The caller holds looking.
+// firstToExamine returns how far a search from a version goes back. The caller holds searching.
 func (s *sparkDetector) firstToExamine(version int64) int64 {
 	refuses := s.c.o.Spark == RefuseSpark
 	switch {
@@ -201,7 +201,7 @@ func (s *sparkDetector) refuse(ctx context.Context, version int64) error {
 		s.sighting() // reports it
 		return nil
 	}
-	if err := s.look(ctx, version); err != nil {
+	if err := s.search(ctx, version); err != nil {
 		if !temporary(err) { // ErrNotWritten would cause a retry
 			return errtext.Errorf("conflict: looking for commits by Spark: %w", err)
 		}
@@ -265,8 +265,8 @@ func (NotCompared) event() {}
 const (
 	// compareEvery is the time between comparisons of the newest commits with the log.
 	compareEvery = time.Minute
-	// lastLook is how long Close waits for the store.
-	lastLook = 5 * time.Second
+	// closeTimeout is how long Close waits for the store.
+	closeTimeout = 5 * time.Second
 	// comparedAtOnce is how many commits are read at once if their entries don't tell whether they were overwritten.
 	comparedAtOnce = 16
 )
@@ -303,7 +303,7 @@ func newWatch(c *Committer) *watch {
 		return nil
 	}
 	w := &watch{
-		sparkDetector: sparkDetector{c: c, looking: semaphore.NewWeighted(1)}, comparing: semaphore.NewWeighted(1),
+		sparkDetector: sparkDetector{c: c, searching: semaphore.NewWeighted(1)}, comparing: semaphore.NewWeighted(1),
 	}
 	w.closing, w.close = context.WithCancel(context.Background())
 	return w
@@ -321,9 +321,9 @@ func (w *watch) add(o *ownCommit) {
 	if w.compared.IsZero() {
 		w.compared = o.at
 		w.running.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), lastLook)
+			ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 			defer cancel()
-			_ = w.look(ctx, o.version) // after an error, the next comparison looks again
+			_ = w.search(ctx, o.version) // after an error, the next comparison searches again
 		})
 	}
 	switch {
@@ -383,7 +383,7 @@ func (w *watch) end() {
 	}
 	w.timer = nil
 	w.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), lastLook)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	err := w.compare(ctx) // the search for commits by Spark may still be running
 	w.running.Wait()
@@ -412,10 +412,10 @@ func (w *watch) compare(ctx context.Context) error {
 		return nil
 	}
 	basis := w.c.ledger.Basis()
-	var looking sync.WaitGroup
-	looking.Go(func() { _ = w.look(ctx, own[len(own)-1].version) }) // it only warns
+	var searching sync.WaitGroup
+	searching.Go(func() { _ = w.search(ctx, own[len(own)-1].version) }) // it only warns
 	lost, err := w.overwritten(ctx, own)
-	looking.Wait()
+	searching.Wait()
 	if err != nil {
 		return errtext.Errorf("conflict: comparing versions %d to %d with the log: %w",
 			own[0].version, own[len(own)-1].version, err)

@@ -77,7 +77,7 @@ func (s *sighted) Observe(_ context.Context, e Event) {
 	}
 }
 
-// Writers commit beside one that looks and then replaces. Each acknowledged commit is either in the log at the end, or
+// Writers commit beside one that checks and then replaces. Each acknowledged commit is either in the log at the end, or
 // was reported as overwritten.
 func TestOverwrittenCommitsAreReported(t *testing.T) {
 	lost := 0

@@ -65,10 +65,10 @@ func (p *pacer) wait(ctx context.Context, step pacing.Step, follow func(context.
 		defer cancel()
 		ctx = limited
 	}
-	var looking sync.WaitGroup
-	defer looking.Wait()
-	if step.Look {
-		looking.Go(func() { p.c.line.Look(ctx) })
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	if step.PollClaims {
+		polling.Go(func() { p.c.line.Poll(ctx) })
 	}
 	if step.Follow && follow != nil {
 		return follow(ctx)

@@ -18,7 +18,7 @@ import (
 )
 
 // A pause is a claim, and a version that announces it. A writer has either read each version before the one that it
-// writes, or has looked for claims after the versions that it skipped.
+// writes, or has polled for claims after the versions that it skipped.
 
 // ErrPauseLapsed means that the work of a pause has run, but that writers may have committed meanwhile.
 var ErrPauseLapsed = errors.New("the pause has lapsed")
@@ -125,7 +125,7 @@ func (c *Committer) noticeGap(head *deltalog.Head) {
 }
 
 // noticeSkippedPause is for a winner, which may be older than the tail. Its pause may be long over, so it is only a
-// reason to look.
+// reason to poll.
 func (c *Committer) noticeSkippedPause(commit *deltalog.Commit) {
 	if claims.AnnouncesPause(commit.Info) && c.tail.commit(commit.Version) == nil {
 		c.line.Suspect()

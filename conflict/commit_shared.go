@@ -158,7 +158,7 @@ func (s *sharing) close() {
 	s.closed = true
 	s.mu.Unlock()
 	if r, _ := s.localCollector(); r != nil {
-		defer time.AfterFunc(lastLook, r.cancel).Stop()
+		defer time.AfterFunc(closeTimeout, r.cancel).Stop()
 	}
 	s.running.Wait()
 }

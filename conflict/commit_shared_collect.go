@@ -30,7 +30,7 @@ const (
 	maxSingles = 16
 	// collectorLinger is for how many round trips a collector goes on without getting an offer.
 	collectorLinger = 24
-	// sweepEvery is after how many versions a writer looks for offers that were left behind.
+	// sweepEvery is after how many versions a writer polls for offers that were left behind.
 	sweepEvery = 100
 	// fullSweepEvery is after how many versions a collector lists the whole folder of offers.
 	fullSweepEvery = 100_000
@@ -61,7 +61,7 @@ type collector struct {
 	wrote      time.Time               // when the last version was written
 	held       time.Duration           // for how long it has waited for its turn since then
 	listing    func() []logstore.Entry // waits for the listing that is under way; nil if there is none
-	background sync.WaitGroup          // deletions, and looks for claims
+	background sync.WaitGroup          // deletions, and polls for claims
 	undeleted  atomic.Int64            // deletions in a row that the store has refused
 }
 
@@ -118,7 +118,7 @@ func (c *Committer) startCollector(singles int) {
 		if err != nil {
 			c.checker.observe(ctx, CollectorFailed{Err: err})
 		}
-		defer time.AfterFunc(lastLook, cancel).Stop()
+		defer time.AfterFunc(closeTimeout, cancel).Stop()
 		k.takeListing()
 		k.background.Wait()
 	})

@@ -52,7 +52,7 @@ func oneByOne(callers int, call func(caller int)) {
 	all.Wait()
 }
 
-func TestTheCallersOfAGroupShareTheirNextLook(t *testing.T) {
+func TestTheCallersOfAGroupShareTheirNextPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := storetest.Distant(newTable(t))
 		index, err := OpenIndex(t.Context(), deltalog.Open(store, deltalog.Options{}), IndexOptions{})

@@ -121,7 +121,7 @@ func (w *waiter) store(ctx context.Context) error {
 	return checking.Wait()
 }
 
-// poll looks for the next versions. It asks for more names at once while it is behind.
+// poll asks the log for the next versions. It asks for more names at once while it is behind.
 func (w *waiter) poll(ctx context.Context) error {
 	found, err := w.c.readOn(ctx, w.names)
 	w.hits++

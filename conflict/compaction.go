@@ -272,7 +272,7 @@ type ownSortings struct {
 type ownSorting struct {
 	id     string // the JSON of sortingIDKey
 	groups []*compactionGroup
-	places map[dataFile]sourcePlace // made once, because hundreds of losers each look for a few of many sources
+	places map[dataFile]sourcePlace // made once, because hundreds of losers each search for a few of many sources
 }
 
 // sortingIDKey is the member of commitInfo by which a checker recognizes a transaction that it remembers. A failed

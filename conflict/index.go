@@ -42,13 +42,13 @@ type Index struct {
 	memory  *budget.Account
 	hazards *hazards.Record // of the log, for its committers
 	files   *fileindex.Index
-	looks   *gather.Reads[struct{}, seen] // at the log
+	polls   *gather.Reads[struct{}, seen] // of the log
 
 	mu       sync.Mutex
 	head     *deltalog.Head
 	jumps    int   // how often head was read from the log instead of moved on by commits
 	supplied int64 // the newest version that Supply has named
-	// How many commits the last look has found, and the look before it.
+	// How many commits the last poll has found, and the poll before it.
 	foundLast, foundBefore int
 }
 
@@ -70,7 +70,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	}
 	x.name = labels.Name(ctx)
 	x.hazards.Skip(x.head.Version, x.head.Metadata, x.head.Timestamp())
-	x.looks = &gather.Reads[struct{}, seen]{Read: x.look}
+	x.polls = &gather.Reads[struct{}, seen]{Read: x.poll}
 	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log)})
 	return x, nil
 }
@@ -103,8 +103,8 @@ func (x *Index) origin() origin {
 // Begin returns a transaction that reads the newest version, filled in as by [Transaction.ReadFrom]. It takes one round
 // trip, and a second one if the log has new commits that the index didn't expect.
 //
-// Calls that wait together share one look at the log. That look begins after the calls, so a transaction sees every
-// commit that was acknowledged before its Begin. A call may first have to wait for the look that is under way.
+// Calls that wait together share one poll of the log. That poll begins after the calls, so a transaction sees every
+// commit that was acknowledged before its Begin. A call may first have to wait for the poll that is under way.
 //
 // The transaction's Protocol, its Metadata and the values of its Txns are the index's own objects, which all its
 // transactions share. Don't change them: to alter the table, put a changed copy into Actions.
@@ -112,7 +112,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	defer recoverTo(&err)
 	ctx, end := labels.Begin(ctx, labels.Select, x.name, x.Head().Metadata)
 	defer end()
-	newest, err := x.looks.Do(ctx, struct{}{})
+	newest, err := x.polls.Do(ctx, struct{}{})
 	if err != nil {
 		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
 	}
@@ -127,7 +127,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 // SelectFiles is like [Transaction.SelectFiles], for the version that the transaction reads. That need not be the
 // newest one, but a version from before the index's checkpoint takes a scan of the log.
 //
-// The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then looks at the log
+// The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then polls the log
 // first. The error matches [deltalog.ErrReplaced] if the table has been recreated, or restored from a backup.
 func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_ []*action.Add, err error) {
 	defer recoverTo(&err)
@@ -139,7 +139,7 @@ func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_
 	defer end()
 	return txn.selectFiles(at.Metadata, read, func(p *vectorized.Program) ([]fileindex.Match, error) {
 		if txn.origin.index != x {
-			if _, err := x.looks.Do(ctx, struct{}{}); err != nil {
+			if _, err := x.polls.Do(ctx, struct{}{}); err != nil {
 				return nil, err
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // maxFollowed limits how many commits are read by their names to get from a known version to another.
 const maxFollowed = 32
 
-// maxExpected limits the requests that a look wastes if a table has become quiet.
+// maxExpected limits the requests that a poll wastes if a table has become quiet.
 const maxExpected = 4
 
 // Supply tells the index of commits that the caller already has: the winners of a race, and its own commit once that is
@@ -35,14 +35,14 @@ func (x *Index) supply(version int64) {
 	x.supplied = max(x.supplied, version)
 }
 
-// seen is the result of a look at the log.
+// seen is the result of a poll of the log.
 type seen struct {
-	head  *deltalog.Head // was the newest during the look
+	head  *deltalog.Head // was the newest during the poll
 	jumps int            // of the index, when it had that head
 }
 
-// look moves the index on. Looks overlap only if one is slow, so that a silent request doesn't stop later callers.
-func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
+// poll moves the index on. Polls overlap only if one is slow, so that a silent request doesn't stop later callers.
+func (x *Index) poll(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	defer recoverTo(&err)
 	x.mu.Lock()
 	head := x.head
@@ -50,7 +50,7 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	expected := x.expected()
 	x.mu.Unlock()
 
-	// The first look confirms the batches. OpenIndex doesn't, because a committer may never use its index.
+	// The first poll confirms the batches. OpenIndex doesn't, because a committer may never use its index.
 	if head, err = tailOps.WithBatches(x.log, ctx, head); err != nil { // the log may no longer have that version
 		x.hazards.Forget()
 		return x.jump(ctx, forgetFiles)
@@ -97,8 +97,8 @@ func (x *Index) look(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	return seen{head: &newest, jumps: jumps}, nil
 }
 
-// expected returns the newest version that a look reads without waiting for its listing. A busy table has about as many
-// new commits as before. Two looks count, because commits may come at half their rate. The caller holds mu.
+// expected returns the newest version that a poll reads without waiting for its listing. A busy table has about as many
+// new commits as before. Two polls count, because commits may come at half their rate. The caller holds mu.
 func (x *Index) expected() int64 {
 	commits := min(max(x.foundLast, x.foundBefore), maxExpected)
 	return max(x.supplied, x.head.Version+int64(commits))

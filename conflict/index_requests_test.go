@@ -77,7 +77,7 @@ func countOps(sent []storetest.Request, op storetest.Op) (n int) {
 	return n
 }
 
-func TestCallsOfBeginShareALook(t *testing.T) {
+func TestCallsOfBeginShareAPoll(t *testing.T) {
 	onDistantTable(t, &storetest.Mem{}, 10, func(t *distantTable) {
 		t.together(100, func(int) { t.begin() })
 		for round := range 3 {
@@ -101,7 +101,7 @@ func TestCallsOfBeginShareALook(t *testing.T) {
 	})
 }
 
-func TestBeginSeesACommitAfterTheRunningLook(t *testing.T) {
+func TestBeginSeesACommitAfterTheRunningPoll(t *testing.T) {
 	onDistantTable(t, &storetest.Mem{}, 10, func(t *distantTable) {
 		t.append(1)
 		hasty, cancel := context.WithCancel(t.Context())
@@ -112,7 +112,7 @@ func TestBeginSeesACommitAfterTheRunningLook(t *testing.T) {
 				t.Errorf("a canceled call: %v", err)
 			}
 		})
-		time.Sleep(storetest.Trip * 3 / 2) // that look has listed the log
+		time.Sleep(storetest.Trip * 3 / 2) // that poll has listed the log
 		t.append(1)
 		time.AfterFunc(storetest.Trip/4, cancel)
 		t.begin()

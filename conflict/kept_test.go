@@ -65,7 +65,7 @@ func TestARepeatedBatchOfAKeptTransactionIsAConflict(t *testing.T) {
 			s.others(t, 1)
 			k.mustAppend(t, add(fmt.Sprint("between", i)))
 		}
-		synctest.Wait() // a group committer may still be looking for claims
+		synctest.Wait() // a group committer may still be polling for claims
 		s.asked = nil
 		k.mustAppend(t, batch("s", 4), add("s4"))
 		synctest.Wait() // requests after the answer count, too

@@ -26,7 +26,7 @@ const (
 	// thousand files at a time. With the default interval, a reader of changes may be away for three days.
 	keptCommits = 3 * 24 * time.Hour / DefaultInterval
 
-	// leastLogRetention outlasts the jobs of other engines. Spark commits without looking at the log first. If the
+	// leastLogRetention outlasts the jobs of other engines. Spark commits without polling the log first. If the
 	// version after the one that it read has been cleaned up, it writes there, reports success, and loses its rows.
 	leastLogRetention  = 24 * time.Hour
 	leastFileRetention = 2 * time.Hour

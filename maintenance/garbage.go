@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	// batchFiles is how many files are deleted after one look at the newest commits.
+	// batchFiles is how many files are deleted after one poll of the newest commits.
 	batchFiles = 2000
 	// commitsAhead is how many commits are read at once.
 	commitsAhead = 16

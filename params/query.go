@@ -45,7 +45,7 @@ type ChangeQuery struct {
 
 	// Follow waits for new versions, until the context ends or To is reached.
 	Follow bool
-	// Poll is the longest time between two looks at the log; 0 means one second. After a commit, it is shorter.
+	// Poll is the longest time between two polls of the log; 0 means one second. After a commit, it is shorter.
 	Poll time.Duration
 
 	// AfterVersion is called after the last batch of each version, and for versions without changes. It runs in the

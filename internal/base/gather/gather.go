@@ -8,7 +8,7 @@
 // One group is committed at a time. So under load, groups become larger instead of more. [Share] lets a caller leave a
 // group that has begun. If a group hangs, the calls behind it can move to a spare queue.
 //
-// Calls that only need the same read, such as a look at the log, share it through [Reads].
+// Calls that only need the same read, such as a poll of the log, share it through [Reads].
 //
 // Invariants:
 //

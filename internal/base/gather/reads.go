@@ -11,7 +11,7 @@ import (
 
 // Reads lets the calls that wait together share one read. Set Read before the first Do. It is safe for concurrent use.
 //
-// A call never uses a read that is under way. Such a read lacks the call's request, and a look at the log may have
+// A call never uses a read that is under way. Such a read lacks the call's request, and a poll of the log may have
 // missed a commit that was acknowledged before the call. So the call joins the next read, which begins when the current
 // one has ended. Unlike the group of a [Queue], a read goes on until its last caller has left.
 type Reads[Request, Result any] struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// hintEvery is the time between looks for a checkpoint, beside writers that aren't known to respell paths.
+// hintEvery is the time between polls for a checkpoint, beside writers that aren't known to respell paths.
 const hintEvery = time.Minute
 
 // A Checkpoint identifies a checkpoint in a listing.
@@ -120,7 +120,7 @@ func Respells(info *action.CommitInfo) bool {
 	return info != nil && oldClient.Match(info.Get("clientVersion"))
 }
 
-// HintDue reports whether a caller that depends on a spelling has to look for a new checkpoint. Listings may miss one:
+// HintDue reports whether a caller that depends on a spelling has to poll for a new checkpoint. Listings may miss one:
 // it is written after its commit, and a writer that has lost a race reads commits by their names.
 func (l *Ledger) HintDue() bool {
 	l.mu.Lock()
@@ -129,7 +129,7 @@ func (l *Ledger) HintDue() bool {
 	return mayFollow(l.respellerAt) || mayFollow(l.otherAt) && time.Since(l.hintedAt) >= hintEvery
 }
 
-// Hinted records such a look, which began at some time.
+// Hinted records such a poll, which began at some time.
 func (l *Ledger) Hinted(began time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 )
 
 // WatchedFor is for how long a commit may still be overwritten, or get its checkpoint. Spark needs less than a second
-// between its look and its write, or some more if the machine stalls.
+// between its check that the version is free and its write, or some more if the machine stalls.
 const WatchedFor = 5 * time.Minute
 
 // A Ledger belongs to one log. It is safe for concurrent use.

@@ -116,7 +116,7 @@ func PausesIn(ctx context.Context) string {
 
 func inheritedPauses() []string { return strings.Fields(os.Getenv(PauseVariable)) }
 
-// AnnouncementKey is the member of commitInfo by which a version tells writers to look for claims.
+// AnnouncementKey is the member of commitInfo by which a version tells writers to poll for claims.
 const AnnouncementKey = "deltaskip.pause"
 
 // Announcement returns the commitInfo of a version that announces the claim of a context.
@@ -134,7 +134,7 @@ func AnnouncesPause(info *action.CommitInfo) bool {
 // Raised reports whether Raise was called, and End wasn't. The claim may have used up its time since.
 func (c *Claim) Raised() bool { return c.stop != nil }
 
-// Raise writes the claim, renews it from now on, and looks for the claims of others. Call End even after an error.
+// Raise writes the claim, renews it from now on, and polls for the claims of others. Call End even after an error.
 func (c *Claim) Raise(ctx context.Context) error {
 	l := c.line
 	c.chooseName()
@@ -146,7 +146,7 @@ func (c *Claim) Raise(ctx context.Context) error {
 	l.mu.Unlock()
 
 	var work sync.WaitGroup
-	work.Go(func() { l.Look(ctx) })
+	work.Go(func() { l.Poll(ctx) })
 	err := c.write(ctx, 0)
 	work.Wait()
 
@@ -278,7 +278,7 @@ func (c *Claim) Lost(ctx context.Context, loss retry.Loss, b *retry.Budget) (atO
 	case c.spent():
 		return false
 	default:
-		c.line.Look(ctx) // a writer that began earlier may have made its claim later
+		c.line.Poll(ctx) // a writer that began earlier may have made its claim later
 	}
 	c.line.await(ctx, c.name, b, c.Waited)
 	return !c.tenure.Hopeless()

@@ -148,30 +148,30 @@ func (h *hand) End() {
 const contestedFor = 4 * time.Second
 
 // watchOthers reports whether other writers have claimed rows lately, and returns the one that has been first in line
-// for long, or "". While there is a claim, the next commit looks again.
+// for long, or "". While there is a claim, the next commit polls again.
 func (l *Line) watchOthers() (contested bool, stuck string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.leader == "" {
 		return l.clock.Now().Sub(l.leaderSeen).Abs() < contestedFor, ""
 	}
-	l.writer.LookAgain()
-	if l.lookedAt.Sub(l.leaderSince) >= contestedFor/2 {
+	l.writer.PollClaimsAgain()
+	if l.polledAt.Sub(l.leaderSince) >= contestedFor/2 {
 		stuck = l.leader
 	}
 	return true, stuck
 }
 
-// noteLeader records the first claim on rows of another writer after a look. The caller holds mu.
+// noteLeader records the first claim on rows of another writer after a poll. The caller holds mu.
 func (l *Line) noteLeader() {
 	var first string
 	for _, s := range l.others {
 		if !s.expired && s.Name > afterLog {
-			first, l.leaderSeen = s.Name, l.lookedAt
+			first, l.leaderSeen = s.Name, l.polledAt
 			break
 		}
 	}
 	if first != l.leader || l.before(first, false).Ahead > 0 {
-		l.leader, l.leaderSince = first, l.lookedAt
+		l.leader, l.leaderSince = first, l.polledAt
 	}
 }

@@ -61,6 +61,6 @@ func (c *Claim) Lapses() (lapses []Lapse) {
 	return lapses
 }
 
-// AnnouncementDue has a value when a pause is back after a lapse. Writers that have gone on don't look for claims until
+// AnnouncementDue has a value when a pause is back after a lapse. Writers that have gone on don't poll for claims until
 // a version tells them to.
 func (c *Claim) AnnouncementDue() <-chan struct{} { return c.renewals.due }

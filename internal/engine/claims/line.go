@@ -39,7 +39,7 @@ const (
 	maxLease = 30 * time.Second
 	// abandoned is the age at which a claim is dropped at first sight. It allows for clocks that disagree.
 	abandoned = 10 * time.Minute
-	// pauseGrace is how long before a look a mere suspicion counts as a pause. Busy writers often skip versions, and
+	// pauseGrace is how long before a poll a mere suspicion counts as a pause. Busy writers often skip versions, and
 	// without it each of their commits would have to confirm its files.
 	pauseGrace = time.Minute
 	// maxClaims is how many claims are read before the old ones are skipped. maxListed limits the others.
@@ -58,28 +58,28 @@ type Line struct {
 	refusals sync.Map    // the costs that were reported
 
 	mu          sync.Mutex
-	others      []*sighting   // of the last look, in order
+	others      []*sighting   // of the last poll, in order
 	own         []*Claim      // that are raised
 	ended       chan struct{} // closed and replaced when one of them ends
 	made        int           // claims so far
-	looking     chan struct{} // closed when the look that is under way ends; nil if there is none
-	lookedAt    time.Time     // when the last look ended
-	yields      bool          // the next change waits for the claims that a busy writer's look has found
+	polling     chan struct{} // closed when the poll that is under way ends; nil if there is none
+	polledAt    time.Time     // when the last poll ended
+	yields      bool          // the next change waits for the claims that a busy writer's poll has found
 	leader      string        // the first of the others' claims on rows; empty if there is none
 	leaderSince time.Time     // since when no claim has been before it
-	leaderSeen  time.Time     // when a look has last found one
-	// A look is overdue while it has answered fewer suspicions than there are.
+	leaderSeen  time.Time     // when a poll has last found one
+	// A poll is overdue while it has answered fewer suspicions than there are.
 	suspicions, answered int
-	unsure               bool      // the last look that had to answer a suspicion has failed, or the first one
+	unsure               bool      // the last poll that had to answer a suspicion has failed, or the first one
 	hasRead              bool      // the writer has begun to read the log
-	firstLook            time.Time // when the first look began, by the machine's clock
-	announced            string    // the pause that the log has announced since the last look; empty if there is none
+	firstPoll            time.Time // when the first poll began, by the machine's clock
+	announced            string    // the pause that the log has announced since the last poll; empty if there is none
 	pauseEnded           time.Time // when this writer learned that the last pause was over, by the machine's clock
 	pauseSuspicion       int       // the number of the last suspicion that is known to be about a pause
-	unseenPauseEnded     time.Time // like pauseEnded, for a pause that may have ended before any look found it
+	unseenPauseEnded     time.Time // like pauseEnded, for a pause that may have ended before any poll found it
 
 	urgent      string               // the last announced claim that is no pause; may be empty
-	listFailure error                // of the last look
+	listFailure error                // of the last poll
 	leftovers   map[string]time.Time // this writer's claims that it couldn't delete, and when it tried
 }
 
@@ -104,7 +104,7 @@ func NewLine(store logstore.Store, clock retry.Clock) *Line {
 // Writer returns the writer whose line this is.
 func (l *Line) Writer() *pacing.Writer { return l.writer }
 
-// Suspect records that there may be a new claim, so that the writer looks before its next version.
+// Suspect records that there may be a new claim, so that the writer polls before its next version.
 func (l *Line) Suspect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -147,7 +147,7 @@ func (l *Line) PausedSince(t time.Time) bool {
 	return l.answered < l.suspicions || l.knowsPause() || !l.pauseEnded.Before(t) || !l.unseenPauseEnded.Before(t)
 }
 
-// answer records that a look has answered the suspicions up to some number. If it finds no pause, that proves nothing
+// answer records that a poll has answered the suspicions up to some number. If it finds no pause, that proves nothing
 // about the past: the pause may have ended just before.
 func (l *Line) answer(suspicions int) {
 	if l.answered == suspicions {
@@ -177,7 +177,7 @@ func (l *Line) SincePause() time.Duration {
 	return time.Since(l.pauseEnded)
 }
 
-// knowsPause reports whether there is a pause, as far as the writer has looked.
+// knowsPause reports whether there is a pause, as far as the writer has polled.
 func (l *Line) knowsPause() bool {
 	isPause := func(s *sighting) bool { return !s.expired && strings.HasPrefix(s.Name, pausePrefix) }
 	isOwnPause := func(c *Claim) bool { return strings.HasPrefix(c.name, pausePrefix) }
@@ -185,11 +185,11 @@ func (l *Line) knowsPause() bool {
 }
 
 // MissedVersions records that the writer has skipped versions, which may have announced a pause. It has read the last
-// of them at some time, where zero means now. A new writer looks while it opens the table, and needn't look twice.
+// of them at some time, where zero means now. A new writer polls while it opens the table, and needn't poll twice.
 func (l *Line) MissedVersions(read time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.hasRead || cmp.Or(read, time.Now()).Sub(l.firstLook) >= pacing.MaxPoll {
+	if l.hasRead || cmp.Or(read, time.Now()).Sub(l.firstPoll) >= pacing.MaxPoll {
 		l.suspicions++
 	}
 	l.hasRead = true
@@ -233,7 +233,7 @@ func (l *Line) inheritedRank() string {
 
 // before returns the claims before a name. inherits says that the pause of the process lets it go first.
 func (l *Line) before(rank string, inherits bool) pacing.Claims {
-	known := pacing.Claims{Suspected: l.answered < l.suspicions, LookedAt: l.lookedAt}
+	known := pacing.Claims{Suspected: l.answered < l.suspicions, PolledAt: l.polledAt}
 	if inherits {
 		rank = min(rank, l.inheritedRank())
 	}

@@ -121,7 +121,7 @@ func TestANewWriterDoesNotWaitForAnAbandonedPause(t *testing.T) {
 		}
 		for _, want := range []bool{true, false} {
 			l := NewLine(store, nil)
-			if l.Look(t.Context()); l.ForVersion(true).Paused != want || len(claimsIn(t, store)) > 0 != want {
+			if l.Poll(t.Context()); l.ForVersion(true).Paused != want || len(claimsIn(t, store)) > 0 != want {
 				t.Errorf("%+v, %v", l.ForVersion(true), claimsIn(t, store))
 			}
 			time.Sleep(abandoned + time.Second)
@@ -149,14 +149,14 @@ func TestClaimsGoByKindAndThenByAge(t *testing.T) {
 		}
 		time.Sleep(2 * claimLease) // they are renewed
 		for i, want := range []int{3, 1, 2, 0} {
-			claims[i].line.Look(ctx)
+			claims[i].line.Poll(ctx)
 			if h := claims[i].line.ForVersion(true); h.Ahead != want || h.Paused != (want > 0) {
 				t.Errorf("claim %d: %+v", i, h)
 			}
 		}
 		child := NewLine(store, nil)
 		child.inherited = []string{claims[3].name}
-		if child.Look(ctx); child.ForVersion(true).Ahead > 0 || !child.ForVersion(false).Paused {
+		if child.Poll(ctx); child.ForVersion(true).Ahead > 0 || !child.ForVersion(false).Paused {
 			t.Error("the command of a pause commits its own transactions, and collects no others")
 		}
 	})
@@ -177,7 +177,7 @@ func TestACommandInheritsAllPausesAroundIt(t *testing.T) {
 		}
 		for i, store := range []logstore.Store{a, b} {
 			command := NewLine(store, nil)
-			if command.Look(t.Context()); command.ForVersion(true).Ahead > 0 {
+			if command.Poll(t.Context()); command.ForVersion(true).Ahead > 0 {
 				t.Errorf("table %d: the command waits for its own pause", i)
 			}
 		}
@@ -195,11 +195,11 @@ func TestTheCommandOfAPauseSpendsItsBudget(t *testing.T) {
 		defer pause.End()
 		t.Setenv(PauseVariable, PausesIn(ctx))
 		command := NewLine(store, nil)
-		command.Look(t.Context())
+		command.Poll(t.Context())
 		budget := &retry.Budget{Limit: time.Second, SincePause: command.SincePause}
 		budget.Lose()
 		time.Sleep(budget.Limit)
-		command.Look(t.Context())
+		command.Poll(t.Context())
 		if !budget.Spent() {
 			t.Errorf("%s are left", budget.Left())
 		}
@@ -228,7 +228,7 @@ func TestAPauseDoesNotSpendTheBudgetOfAChange(t *testing.T) {
 						pause.End()
 					}()
 					admitted := l.Admit(ctx)
-					l.Look(ctx)
+					l.Poll(ctx)
 					l.await(ctx, afterLog, &retry.Budget{}, func() {})
 					return cmp.Or(raised, admitted, errLost)
 				}
@@ -277,7 +277,7 @@ func TestChangesWaitForAClaimOfTheirProcessForOneWindow(t *testing.T) {
 	})
 }
 
-// A claim that is in line keeps looking at the claims, so the other changes of its process never come to look.
+// A claim that is in line keeps looking at the claims, so the other changes of its process never come to poll.
 func TestChangesWaitInLineWithAClaimOfTheirProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, store := t.Context(), memstore.New()
@@ -339,17 +339,17 @@ func TestRenewalsAreASecondApartAndOutlastASilentOne(t *testing.T) {
 	})
 }
 
-func TestSilentDeletionOfAClaimDoesNotHoldALook(t *testing.T) {
+func TestSilentDeletionOfAClaimDoesNotHoldAPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := memstore.New()
 		if err := files.Put(t.Context(), Dir+"/dead.3000ms", nil); err != nil {
 			t.Fatal(err)
 		}
 		l := NewLine(storetest.Faulty(files, storetest.OnCall(storetest.Delete, 1, storetest.Delay(nil))), nil)
-		l.Look(t.Context())
+		l.Poll(t.Context())
 		time.Sleep(claimLease)
 		began := time.Now()
-		l.Look(t.Context())
+		l.Poll(t.Context())
 		if took := time.Since(began); took != claimLease {
 			t.Errorf("the look took %v", took)
 		}

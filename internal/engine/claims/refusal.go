@@ -76,7 +76,7 @@ func (c *Claim) chooseName() {
 	}
 	c.name = names[i]
 	if kind == logPrefix {
-		c.rank = last + "\x00" // it races with the claims that were made since the last look
+		c.rank = last + "\x00" // it races with the claims that were made since the last poll
 	}
 	delete(l.leftovers, c.name)
 }

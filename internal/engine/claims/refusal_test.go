@@ -63,13 +63,13 @@ func TestOldClaimsHideNoLiveOnes(t *testing.T) {
 		put(pausePrefix)
 		put(logPrefix)
 		put(rowsPrefix)
-		const looks = 5
+		const polls = 5
 		l := NewLine(store, nil)
-		for range looks {
-			l.Look(t.Context())
+		for range polls {
+			l.Poll(t.Context())
 		}
 		live := l.before(afterAll, false).Ahead
-		if live != 3 || store.deletes.Load() > deletesPerLook || store.listed.Load() > looks*(maxClaims+10) {
+		if live != 3 || store.deletes.Load() > deletesPerPoll || store.listed.Load() > polls*(maxClaims+10) {
 			t.Errorf("%d live claims, %d deletes, %d entries", live, store.deletes.Load(), store.listed.Load())
 		}
 	})
@@ -96,7 +96,7 @@ func TestALongListingSkipsNoPauseAndNoAnnouncedRestore(t *testing.T) {
 			}
 			l := NewLine(store, nil)
 			l.ClaimAnnounced(Announcement(restoring))
-			l.Look(t.Context())
+			l.Poll(t.Context())
 			if known := l.ForVersion(true); known.Ahead != 2 || !known.Paused {
 				t.Errorf("behind %s: %+v", litter, known)
 			}
@@ -127,20 +127,20 @@ func TestAnUndeletedClaimIsUsedAgainButOvertakesNoOther(t *testing.T) {
 		l.ReportTo(func(error) { reports++ })
 		for range 10 {
 			c := raiseForCommit(t, l)
-			other.Look(t.Context())
+			other.Poll(t.Context())
 			if other.ForVersion(true).Ahead != 1 || l.ForVersion(true).Ahead != 0 {
 				t.Error("the claim must hold the other writer, and only that")
 			}
 			c.End()
 			time.Sleep(time.Hour)
-			other.Look(t.Context())
+			other.Poll(t.Context())
 		}
 		if names := claimsIn(t, store); len(names) != 1 || reports != 1 {
 			t.Errorf("%d reports, and the files %q", reports, names)
 		}
 		defer raiseForCommit(t, other).End()
 		time.Sleep(claimLease)
-		l.Look(t.Context())
+		l.Poll(t.Context())
 		defer raiseForCommit(t, l).End()
 		if l.ForVersion(true).Ahead != 1 {
 			t.Error("the later claim doesn't wait")
@@ -167,7 +167,7 @@ func TestTimesInWholeSecondsRenewNoClaim(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			l.Look(t.Context())
+			l.Poll(t.Context())
 			if holds := l.ForVersion(true).Ahead > 0; holds != renewed {
 				t.Errorf("renewed: %t, holds: %t", renewed, holds)
 			}
@@ -192,11 +192,11 @@ func (s *unlistable) List(ctx context.Context, dir, after string) iter.Seq2[logs
 func TestOneDeniedListingHidesNoAnnouncedPause(t *testing.T) {
 	store := &unlistable{Store: memstore.New()}
 	l := NewLine(store, nil)
-	l.Look(t.Context())
+	l.Poll(t.Context())
 	l.SuspectPause()
 	l.announced = fmt.Sprintf("%s%020d-other.20000ms", pausePrefix, time.Now().UnixMicro())
 	store.denied = true
-	l.Look(t.Context())
+	l.Poll(t.Context())
 	if !l.ForVersion(true).Paused {
 		t.Error("the writer may commit")
 	}

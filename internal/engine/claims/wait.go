@@ -21,7 +21,7 @@ func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited f
 			return
 		}
 		if l.clock.Sleep(ctx, step.Sleep) == nil {
-			l.Look(ctx)
+			l.Poll(ctx)
 		}
 		if step.InLine {
 			waited()
@@ -29,7 +29,7 @@ func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited f
 	}
 }
 
-// Begin implements [retry.Turns] for a change of rows. If the writer has just looked for claims, it waits for those
+// Begin implements [retry.Turns] for a change of rows. If the writer has just polled for claims, it waits for those
 // that it found. Otherwise it goes on, so that a turn has a few commits. It also yields to its own process.
 func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 	if l == nil {
@@ -55,7 +55,7 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 }
 
 // yieldToOwn waits for the first claim on rows of this process. While that claim is in line, so is the whole process:
-// it looks so often that Committing never does. After that, a change waits only for the claim's window, because the
+// it polls so often that Committing never does. After that, a change waits only for the claim's window, because the
 // claim may be losing to another engine, or its work may be waiting for this very change.
 func (l *Line) yieldToOwn(ctx context.Context, b *retry.Budget) {
 	first := l.firstOnRows()

@@ -62,7 +62,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 
 // suspects reports whether a selection should look for another checkpoint, because files seem to be missing. The head
 // may be wrong instead, and for good: it counts a file twice that a commit has added again. So after the first
-// selections, the distance between two looks doubles.
+// selections, the distance between two polls doubles.
 func (x *Index) suspects(g *generation) bool {
 	lacks, known := g.lacksFiles(x.o.Head())
 	if known && !lacks {

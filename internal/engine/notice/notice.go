@@ -1,10 +1,10 @@
 // Package notice keeps a vacuum from deleting a file while another process commits it.
 //
-// A vacuum looks at the log, and then deletes. A writer of old files looks for the files, and then commits. Both can
+// A vacuum polls the log, and then deletes. A writer of old files looks for the files, and then commits. Both can
 // succeed at once, and the table then names a file that is gone. So each side first posts the names of its files, and
 // then reads the notices of the other side:
 //
-//	vacuum   post "delete" ─► read "keep" ───► look at the log ────► delete ─► withdraw
+//	vacuum   post "delete" ─► read "keep" ───► poll the log ───────► delete ─► withdraw
 //	writer   post "keep" ───► read "delete" ─► look for the files ─► commit ─► withdraw
 //
 // The side that posts second finds the other's notice, or the finished work. A vacuum then spares the file, and a

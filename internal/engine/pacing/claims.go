@@ -2,15 +2,15 @@ package pacing
 
 import "time"
 
-// These rules say when a writer claims the log, and when it looks for the claims of others.
+// These rules say when a writer claims the log, and when it polls for the claims of others.
 
 const (
 	// chanceTime, plus the longest backoff, is for how long a writer keeps losing before it makes a claim.
 	chanceTime = 800 * time.Millisecond
 	// SameAge is by how much claims on the log may differ in age, and still race with each other.
 	SameAge = 2 * time.Second
-	// LookEvery is after how many commits a writer looks for claims, if it may be in somebody's way.
-	LookEvery = 8
+	// PollClaimsEvery is after how many commits a writer polls for claims, if it may be in somebody's way.
+	PollClaimsEvery = 8
 	// longRun is the same for an appender that knows of no rival, and leaves no gaps.
 	longRun = 64
 )
@@ -44,54 +44,54 @@ func outrun(a *Attempts, v View) bool {
 	return !v.MayOffer && (a.races > 0 && v.Collector || a.races > 1 && v.Interval.Length > 0)
 }
 
-// Committing records that a commit begins, and reports whether the writer looks for claims beside it. inTheWay says
+// Committing records that a commit begins, and reports whether the writer polls for claims beside it. inTheWay says
 // that others may be losing to this commit. They may be losing to any commit of a writer with rivals or long runs.
-func (w *Writer) Committing(inTheWay bool, now time.Time) (look bool) {
+func (w *Writer) Committing(inTheWay bool, now time.Time) (poll bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.unlooked++
+	w.sincePoll++
 	inTheWay = inTheWay || w.run%longRun == longRun-1 || lately(w.metAt, now)
-	look = w.unlooked >= LookEvery && inTheWay
-	if look {
-		w.unlooked = 0
+	poll = w.sincePoll >= PollClaimsEvery && inTheWay
+	if poll {
+		w.sincePoll = 0
 	}
-	return look
+	return poll
 }
 
-// Looking records that a look for claims begins.
-func (w *Writer) Looking() {
+// PollingClaims records that a poll for claims begins.
+func (w *Writer) PollingClaims() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.unlooked = 0
+	w.sincePoll = 0
 }
 
-// LookAgain makes the next commit look for claims.
-func (w *Writer) LookAgain() {
+// PollClaimsAgain makes the next commit poll for claims.
+func (w *Writer) PollClaimsAgain() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.unlooked = LookEvery
+	w.sincePoll = PollClaimsEvery
 }
 
 // Next returns the wait for some claims, or Write if there are none.
 func (c Claims) Next(trip time.Duration, now time.Time) Step {
 	switch {
 	case c.Suspected:
-		return Step{Act: Wait, For: ForClaims, Look: true}
+		return Step{Act: Wait, For: ForClaims, PollClaims: true}
 	case c.Paused:
-		return Step{Act: Wait, For: ForPause, Sleep: c.nextLook(trip, now), Look: true, InLine: true}
+		return Step{Act: Wait, For: ForPause, Sleep: c.nextPoll(trip, now), PollClaims: true, InLine: true}
 	case c.Ahead > 0:
-		return Step{Act: Wait, For: ForClaims, Sleep: c.nextLook(trip, now), Look: true, InLine: true}
+		return Step{Act: Wait, For: ForClaims, Sleep: c.nextPoll(trip, now), PollClaims: true, InLine: true}
 	}
 	return Step{Act: Write}
 }
 
-// nextLook returns the time until the claims are listed again. Each claim takes a few round trips, so only the next in
-// line looks often, and less so if nothing happens.
-func (c Claims) nextLook(trip time.Duration, now time.Time) time.Duration {
+// nextPoll returns the time until the claims are listed again. Each claim takes a few round trips, so only the next in
+// line polls often, and less so if nothing happens.
+func (c Claims) nextPoll(trip time.Duration, now time.Time) time.Duration {
 	const tripsPerClaim, patience = 2, 8
 	period := time.Duration(c.Ahead-1) * tripsPerClaim * trip
 	if c.Ahead == 1 || c.Paused {
 		period = now.Sub(c.Since) / patience
 	}
-	return remainder(min(max(period, minPoll), MaxPoll), c.LookedAt, now)
+	return remainder(min(max(period, minPoll), MaxPoll), c.PolledAt, now)
 }

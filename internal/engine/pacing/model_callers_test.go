@@ -80,7 +80,7 @@ type queue struct {
 	expectedBy        time.Duration
 }
 
-// admit queues the calls that have arrived together, after one look at the log.
+// admit queues the calls that have arrived together, after one poll of the log.
 func (p *process) admit() {
 	calls := p.arriving
 	p.arriving = nil

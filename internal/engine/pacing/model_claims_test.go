@@ -16,14 +16,14 @@ type claim struct {
 type line struct {
 	claim                *claim // its own
 	others               []*claim
-	looked               signal
-	lookedAt             time.Time
+	polled               signal
+	polledAt             time.Time
 	suspicions, answered int
 }
 
 // claimsAhead returns the known claims that come before the process's own.
 func (p *process) claimsAhead() pacing.Claims {
-	known := pacing.Claims{Suspected: p.answered < p.suspicions, LookedAt: p.lookedAt}
+	known := pacing.Claims{Suspected: p.answered < p.suspicions, PolledAt: p.polledAt}
 	for _, c := range p.others {
 		if c.by == nil || p.claim == nil || p.claim.made.Sub(c.made) > pacing.SameAge {
 			known.Ahead++
@@ -36,17 +36,17 @@ func (p *process) claimsAhead() pacing.Claims {
 
 func (p *process) committing() {
 	if p.writer.Committing(true, p.now()) {
-		p.look(nothing)
+		p.pollClaims(nothing)
 	}
 }
 
-// look lists the claims, or waits for the listing that is under way.
-func (p *process) look(then func()) {
-	p.looked.await(then)
-	if len(p.looked) > 1 {
+// pollClaims lists the claims, or waits for the listing that is under way.
+func (p *process) pollClaims(then func()) {
+	p.polled.await(then)
+	if len(p.polled) > 1 {
 		return
 	}
-	p.writer.Looking()
+	p.writer.PollingClaims()
 	suspicions := p.suspicions
 	var listed []*claim
 	p.request(func() {
@@ -56,10 +56,10 @@ func (p *process) look(then func()) {
 			}
 		}
 	}, func() {
-		p.lookedAt = p.now()
+		p.polledAt = p.now()
 		p.answered = suspicions
 		p.others = listed
-		p.looked.fire()
+		p.polled.fire()
 	})
 }
 
@@ -69,7 +69,7 @@ func (p *process) raiseClaim(then func()) {
 	c := &claim{by: p, made: p.now()}
 	p.claim = c
 	write := func(then func()) { p.request(func() { p.claims = append(p.claims, c) }, then) }
-	both(p.look, write, then)
+	both(p.pollClaims, write, then)
 }
 
 func (p *process) endClaim() {

@@ -54,15 +54,15 @@ var waitNames = map[pacing.Reason]string{
 func (p *process) wait(a *pacing.Attempts, step pacing.Step, follow func(then func()), then func()) {
 	p.say("%s", waitNames[step.For])
 	began := p.clock
-	look := skip
-	if step.Look {
-		look = p.look
+	poll := skip
+	if step.PollClaims {
+		poll = p.pollClaims
 	}
 	if !step.Follow {
 		follow = skip
 	}
 	p.sleep(step.Sleep, func() {
-		both(look, follow, func() {
+		both(poll, follow, func() {
 			a.Waited(step, p.clock-began)
 			then()
 		})

@@ -76,7 +76,7 @@ func (w *Writer) yield(a *Attempts, v View, now time.Time) Step {
 	left := w.intervalLeft(v.Interval, now)
 	switch {
 	case left > v.Lead: // the sleep is short, so that the writer notices if it is no longer wanted
-		return Step{Act: Wait, For: ForInterval, Sleep: min(left-v.Lead, MaxPoll), InLine: a.races < LookEvery}
+		return Step{Act: Wait, For: ForInterval, Sleep: min(left-v.Lead, MaxPoll), InLine: a.races < PollClaimsEvery}
 	case left > 0: // it asks again when its work is done
 		return Step{Act: Write}
 	case a.spent(now) && !v.Claims.Suspected && !v.Claims.Paused: // without time to wait, it makes a last attempt

@@ -36,13 +36,13 @@ func newWriter() *Writer {
 
 func TestStepsOfACheckedTransaction(t *testing.T) {
 	inLine := func(r Reason, d time.Duration) Step {
-		return Step{Act: Wait, For: r, Sleep: d, Look: r != ForInterval, InLine: true}
+		return Step{Act: Wait, For: r, Sleep: d, PollClaims: r != ForInterval, InLine: true}
 	}
 	write, claim := Step{Act: Write}, Step{Act: Claim}
-	look := Step{Act: Wait, For: ForClaims, Look: true}
+	poll := Step{Act: Wait, For: ForClaims, PollClaims: true}
 	fresh, spent := attempts(0, 0), attempts(time.Hour, 0)
-	three := Claims{Ahead: 3, LookedAt: noon}
-	pause := Claims{Ahead: 1, Paused: true, Since: noon.Add(-time.Hour), LookedAt: noon}
+	three := Claims{Ahead: 3, PolledAt: noon}
+	pause := Claims{Ahead: 1, Paused: true, Since: noon.Add(-time.Hour), PolledAt: noon}
 	running := Interval{Length: time.Second, Began: noon}
 	over := Interval{Length: time.Second, Began: noon.Add(-time.Second)}
 	for name, tt := range map[string]struct {
@@ -53,7 +53,7 @@ func TestStepsOfACheckedTransaction(t *testing.T) {
 		"nothing in the way":       {fresh, View{}, write},
 		"the interval comes first": {fresh, View{Interval: running, Claims: three}, inLine(ForInterval, time.Second)},
 		"the interval is over":     {fresh, View{Interval: over}, write},
-		"a suspicion":              {fresh, View{Claims: Claims{Suspected: true}}, look},
+		"a suspicion":              {fresh, View{Claims: Claims{Suspected: true}}, poll},
 		"fourth in line":           {fresh, View{Claims: three}, inLine(ForClaims, 40*ms)},
 		"no time for claims":       {spent, View{Claims: three}, write},
 		"always time for a pause":  {spent, View{Claims: pause}, inLine(ForPause, MaxPoll)},

@@ -12,10 +12,10 @@ const (
 	minPatience, MaxPatience = 14, 24
 	// stormTrips is within how many round trips two transactions must have begun and won for a loser to expect a storm.
 	stormTrips = 8
-	// lookForOffersEvery is after how many commits in a row a writer looks for offers. Otherwise it would win every
+	// pollOffersEvery is after how many commits in a row a writer polls for offers. Otherwise it would win every
 	// race, and never notice the writers that wait.
-	lookForOffersEvery = 3
-	// A writer that has had loneVersions without meeting another looks only as often as for claims. A listing costs as
+	pollOffersEvery = 3
+	// A writer that has had loneVersions without meeting another polls only as often as for claims. A listing costs as
 	// much as a commit.
 	loneVersions = 48
 )
@@ -102,7 +102,7 @@ func (w *Writer) nextOffered(a *Attempts, v View, now time.Time) Step {
 		o.stored = true
 		return Step{Act: Offer}
 	case held.Act == Wait && (!v.Collects || held.excused()): // no collector may write, so silence means nothing
-		held.Follow = !v.Collects && held.Look && held.InLine // a version from before the claim may have the offer
+		held.Follow = !v.Collects && held.PollClaims && held.InLine // a version from before the claim may have the offer
 		return held
 	case v.Collects:
 		return Step{Act: Wait, For: ForRound}
@@ -120,16 +120,16 @@ func (w *Writer) ExpectsStorm(a *Attempts, began, now time.Time) bool {
 	return a.Count > 0 && now.Sub(began) <= stormTrips*max(w.trip, minPoll) && !w.clashing(now)
 }
 
-// expectsOffers reports whether the writer looks for offers after a version of its own. The last winner is the best
+// expectsOffers reports whether the writer polls for offers after a version of its own. The last winner is the best
 // collector, because it knows the newest version first.
 func (w *Writer) expectsOffers(a *Attempts, now time.Time) bool {
 	switch {
 	case w.alone > loneVersions:
-		return w.alone%LookEvery == 0
+		return w.alone%PollClaimsEvery == 0
 	case lately(w.metAt, now): // its gaps may be too short for that rival
-		return a.races > 0 || w.alone%lookForOffersEvery == 0
+		return a.races > 0 || w.alone%pollOffersEvery == 0
 	}
-	return w.run%lookForOffersEvery == 0
+	return w.run%pollOffersEvery == 0
 }
 
 // Accepted records that a collector has accepted an offer of the writer.

@@ -67,7 +67,7 @@ func (w *Writer) Saw(s Signature, now time.Time) {
 	}
 	r.order = slices.DeleteFunc(r.order, func(o signer) bool { return o.name == s.Writer || !lately(o.seen, now) })
 	if s.Writer != w.name { // writers that take turns are in a claim's way together
-		w.unlooked++
+		w.sincePoll++
 	}
 	if s.Again {
 		r.order = append(r.order, signer{s.Writer, now})

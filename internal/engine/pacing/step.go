@@ -7,12 +7,12 @@ type Step struct {
 	Act Act
 
 	// A wait is a sleep, followed by the requests that show whether its reason is gone.
-	For    Reason
-	Sleep  time.Duration
-	Look   bool          // list the claims
-	Follow bool          // read the new versions
-	Limit  time.Duration // of these requests; 0 means none
-	InLine bool          // the time doesn't count against the [Tenure] of the writer's own claim
+	For        Reason
+	Sleep      time.Duration
+	PollClaims bool          // list the claims
+	Follow     bool          // read the new versions
+	Limit      time.Duration // of these requests; 0 means none
+	InLine     bool          // the time doesn't count against the [Tenure] of the writer's own claim
 }
 
 // An Act is the kind of a step.

@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	// A writer that is first in line and still loses has a rival that doesn't look for claims, such as Spark. It must
+	// A writer that is first in line and still loses has a rival that doesn't poll for claims, such as Spark. It must
 	// not hold up the writers that do. So it gives up its claim after MaxFirst, or after attemptsAsFirst attempts if
 	// these take longer. A change of rows gives it up after maxLosses at the latest.
 	MaxFirst        = 30 * time.Second
 	attemptsAsFirst = 3
-	maxLosses       = 3 * LookEvery
+	maxLosses       = 3 * PollClaimsEvery
 
 	// Changes of the same process wait for a claim on rows for a window. It has time for the attempt that they have
 	// spoiled, for a whole one after that, and for the requests in between.

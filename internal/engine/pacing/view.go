@@ -45,5 +45,5 @@ type Claims struct {
 	Ahead     int       // how many it has seen
 	Paused    bool      // one of them is a pause
 	Since     time.Time // when it saw the first of them
-	LookedAt  time.Time // when it last listed the claims
+	PolledAt  time.Time // when it last listed the claims
 }

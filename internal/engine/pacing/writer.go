@@ -18,12 +18,12 @@ const (
 type Writer struct {
 	name string
 
-	mu       sync.Mutex
-	trip     time.Duration // a moving average; 0 until the first request
-	interval Interval      // the last that it has waited for, by its own clock
-	unlooked int           // commits since it last began to look for claims
-	turns    rotation
-	clashes  clashes
+	mu        sync.Mutex
+	trip      time.Duration // a moving average; 0 until the first request
+	interval  Interval      // the last that it has waited for, by its own clock
+	sincePoll int           // commits since it last began to poll for claims
+	turns     rotation
+	clashes   clashes
 
 	wonAt       time.Time // when it last got a version of its own
 	neededClaim bool      // for that version
@@ -84,7 +84,7 @@ func (w *Writer) Lost(a *Attempts, now time.Time) {
 	w.run, w.alone = 0, 0
 }
 
-// Won records that a transaction has a version of its own, and reports whether the writer now looks for offers.
+// Won records that a transaction has a version of its own, and reports whether the writer now polls for offers.
 func (w *Writer) Won(a *Attempts, now time.Time) (collect bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -69,7 +69,7 @@ func transactAll(ctx context.Context, t Target, calls []*call) (answers []answer
 
 func (b *bundle) attempt(ctx context.Context) error {
 	x := b.x
-	x.call.PassOn() // each member has looked at the log during its call
+	x.call.PassOn() // each member has polled the log during its call
 	x.discardAll()
 	x.result = Result{Attempts: x.result.Attempts + 1, Conflicts: x.result.Conflicts}
 	b.members, b.writes, b.reads = nil, &overlay.Overlay{}, nil

@@ -69,7 +69,7 @@
 //
 // The order also agrees with real time. Members are under way together, and C is committed during each of their calls.
 // A run that writes nothing needs no commit: its version was the newest at some moment of the call, because the call
-// looks at the log before the function sees anything. It may fetch its first rows meanwhile (tx_look.go).
+// polls the log before the function sees anything. It may fetch its first rows meanwhile (tx_poll.go).
 //
 // Nobody starves within a process. A rerun can't lose to other members, the oldest losers get the first reruns, and
 // each bundle gives at least one. A slow function reserves its rows instead. If it still loses, its rival is outside

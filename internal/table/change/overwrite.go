@@ -63,7 +63,7 @@ func Overwrite(
 		if err != nil {
 			return Work{}, err
 		}
-		return work, x.look(ctx) // the stream may have taken hours
+		return work, x.poll(ctx) // the stream may have taken hours
 	}
 	x.once = true // rows that an old definition refuses can't be read again
 	return x.run(ctx, x.attempt)

@@ -116,7 +116,7 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	answer := x.table.Do(ctx, func(c *live.Call) error {
 		x.call = c
 		if x.once {
-			if err := c.Look(ctx); err != nil {
+			if err := c.Poll(ctx); err != nil {
 				return err
 			}
 		}
@@ -213,8 +213,8 @@ func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error
 	return err
 }
 
-// beginAndWrite begins the transaction of an attempt, and writes its files. If the change has yet to look for new
-// versions, it looks meanwhile. If it finds some, it does the work again for the files that they changed or added.
+// beginAndWrite begins the transaction of an attempt, and writes its files. If the change has yet to poll for new
+// versions, it polls meanwhile. If it finds some, it does the work again for the files that they changed or added.
 func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 	files, err := x.begin(ctx)
 	if err != nil {
@@ -222,7 +222,7 @@ func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 	}
 	x.keepEditsOf(files)
 	write := func(ctx context.Context) error { return x.writeFiles(ctx, files) }
-	if !x.mustLook(x.view.Txn) {
+	if !x.mustPoll(x.view.Txn) {
 		return files, write(ctx)
 	}
 	var current bool
@@ -236,10 +236,10 @@ func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 	return x.beginAndWrite(ctx)
 }
 
-// mustLook reports whether the change has yet to look for versions that were committed before the call. Under
-// Serializable, the commit finds them. Under WriteSerializable, it may ignore blind appends only after a look.
-func (x *execution) mustLook(txn *conflict.Transaction) bool {
-	return x.sandbox == nil && !x.call.Looked() && conflict.TableIsolation(txn.Metadata).Level != conflict.Serializable
+// mustPoll reports whether the change has yet to poll for versions that were committed before the call. Under
+// Serializable, the commit finds them. Under WriteSerializable, it may ignore blind appends only after a poll.
+func (x *execution) mustPoll(txn *conflict.Transaction) bool {
+	return x.sandbox == nil && !x.call.Polled() && conflict.TableIsolation(txn.Metadata).Level != conflict.Serializable
 }
 
 // begin begins the transaction of an attempt, and returns the files in which rows may match. The reads depend on the
@@ -272,7 +272,7 @@ func (x *execution) beginReading(ctx context.Context, reads ...conflict.Read) (*
 	return x.call.BeginChange(ctx, reads...)
 }
 
-// needsNewest reports whether an attempt must look for new commits, instead of beginning as txn does.
+// needsNewest reports whether an attempt must poll for new commits, instead of beginning as txn does.
 func (x *execution) needsNewest(txn *conflict.Transaction) bool {
 	lost := x.result.Conflicts
 	switch {
@@ -281,24 +281,24 @@ func (x *execution) needsNewest(txn *conflict.Transaction) bool {
 	case len(lost) == 1 && txn.ReadVersion < lost[0].Winner.Version:
 		return true
 	}
-	return x.mustLook(txn) && !x.small
+	return x.mustPoll(txn) && !x.small
 }
 
 // beginNewest returns a transaction on the newest version of the log, which reads nothing.
 func (x *execution) beginNewest(ctx context.Context) (*conflict.Transaction, error) {
-	if err := x.look(ctx); err != nil {
+	if err := x.poll(ctx); err != nil {
 		return nil, err
 	}
 	txn, _, err := x.beginReading(ctx)
 	return txn, err
 }
 
-// look looks for new commits. A sandbox stays at its version.
-func (x *execution) look(ctx context.Context) error {
+// poll asks the log for new commits. A sandbox stays at its version.
+func (x *execution) poll(ctx context.Context) error {
 	if x.sandbox != nil {
 		return nil
 	}
-	return x.call.Look(ctx)
+	return x.call.Poll(ctx)
 }
 
 // planFor plans the work for a definition of the table. What was written for another one is of no use.

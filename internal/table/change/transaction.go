@@ -41,7 +41,7 @@ type transaction struct {
 	runs        int
 	ownCalls    int           // runs in a row in which the function has called the table
 	last        *Tx           // the newest run in memory; it differs from tx after a rerun that the bundle gave up
-	preparing   time.Duration // from the look at the log until the run entered the queue
+	preparing   time.Duration // from the poll of the log until the run entered the queue
 	slowLosses  int           // how often it has lost as a slow function
 	reservation *reservation  // for the current run; may be nil
 	shielded    bool          // the reservation has covered the whole run

@@ -10,14 +10,14 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
-// beginRun returns a Tx on the newest version. The first run of a transaction looks at the log, and so does one that
+// beginRun returns a Tx on the newest version. The first run of a transaction polls the log, and so does one that
 // has waited for its rows.
 func (t *transaction) beginRun(ctx context.Context) (*Tx, error) {
 	first := t.runs == 0
-	if first && ctx.Err() == nil && t.looksLate() {
+	if first && ctx.Err() == nil && t.pollsLate() {
 		if known, err := t.begin(ctx, false); err == nil && known.holdsRows() { // an old version refuses nothing
 			tx := t.newTx(&snapshot{View: known, state: t.state})
-			tx.late = newLateLook(ctx, known)
+			tx.late = newLatePoll(ctx, known)
 			return tx, nil
 		}
 	}
@@ -72,7 +72,7 @@ func (t *transaction) run(tx *Tx) {
 	}
 	began := time.Now()
 	tx.refusal = guard.Call(func() error { return t.f(tx) })
-	if err := tx.look(context.Background(), nil); err != nil { // the function may have ignored it, or never used tx
+	if err := tx.poll(context.Background(), nil); err != nil { // the function may have ignored it, or never used tx
 		tx.refusal = err
 	}
 	tx.took = time.Since(began)

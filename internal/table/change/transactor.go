@@ -27,7 +27,7 @@ type Transactor struct {
 	begun  atomic.Int64         // numbers the transactions
 
 	comparing room         // for the rows in which versions differ
-	lookTook  atomic.Int64 // nanoseconds of the last look at the log
+	pollTook  atomic.Int64 // nanoseconds of the last poll of the log
 }
 
 // NewTransactor returns the transactor of a table, which commits through the table's queue.
@@ -84,17 +84,17 @@ func (s *Transactor) change(
 	return t.carryOut(ctx)
 }
 
-// begin returns the newest version that is known, after a look at the log if that is asked for.
-func (s *Transactor) begin(ctx context.Context, look bool) (*View, error) {
+// begin returns the newest version that is known, after a poll of the log if that is asked for.
+func (s *Transactor) begin(ctx context.Context, poll bool) (*View, error) {
 	var txn *conflict.Transaction
 	err := s.queue.target.table.Do(ctx, func(c *live.Call) (err error) {
-		c.PassOn() // the first attempt looks, so later versions were the newest during the call, too
-		if look {
+		c.PassOn() // the first attempt polls, so later versions were the newest during the call, too
+		if poll {
 			began := time.Now()
-			if err := c.Look(ctx); err != nil {
+			if err := c.Poll(ctx); err != nil {
 				return err
 			}
-			s.lookTook.Store(int64(time.Since(began)))
+			s.pollTook.Store(int64(time.Since(began)))
 		}
 		txn, _, err = c.BeginChange(ctx)
 		return err

@@ -16,7 +16,7 @@ import (
 type Tx struct {
 	t        *transaction
 	snapshot *snapshot        // nil if the run began in a sandbox
-	late     *lateLook        // may still replace the snapshot; nil if the run began after a look at the log
+	late     *latePoll        // may still replace the snapshot; nil if the run began after a poll of the log
 	below    *overlay.Overlay // the writes of earlier members of a bundle; nil unless this is a rerun
 	moving   func()           // is called before the Tx moves to a sandbox; may be nil
 	room     room
@@ -37,7 +37,7 @@ type Tx struct {
 
 // Version returns the version that the transaction reads.
 func (tx *Tx) Version() live.Version {
-	_ = tx.look(context.Background(), nil) // an error ends the transaction
+	_ = tx.poll(context.Background(), nil) // an error ends the transaction
 	if tx.snapshot == nil {
 		return tx.sandbox.Version()
 	}

@@ -94,7 +94,7 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 	if counts {
 		next = nil // it needs no rows
 	}
-	if err := tx.look(ctx, next); err != nil {
+	if err := tx.poll(ctx, next); err != nil {
 		return r, err
 	}
 	err = guard.Call(func() (err error) {

@@ -24,7 +24,7 @@ func (tx *Tx) write(ctx context.Context, edit editor, inFiles func(Target) (Resu
 		return Result{}, errChangeRunning
 	}
 	defer tx.changing.Unlock()
-	if err := tx.look(ctx, nil); err != nil {
+	if err := tx.poll(ctx, nil); err != nil {
 		return Result{}, err
 	}
 	var result Result

@@ -46,7 +46,7 @@ type request struct {
 	kind  requestKind
 	o     UpsertOptions // an append has only Actions and Files
 	batch arrow.RecordBatch
-	small bool // it fits a group of a [Queue], so it looks at the log beside its work instead of before it
+	small bool // it fits a group of a [Queue], so it polls the log beside its work instead of before it
 
 	conflicts []*conflict.Conflict // of the groups that it was in, and that gave way
 }

@@ -30,16 +30,16 @@ const (
 	// Scans still download those rows, which are then a third on top of the live ones. The rewrite copies three rows
 	// for each that it drops. At maxDeleted it would copy nineteen, too many for work that nobody has asked for.
 	heavilyMarked = 0.25
-	// lookEvery is the number of versions between two looks at the table's files.
-	lookEvery = tierFiles / 2
-	// lookShare limits the time for looking: after a look that took a second, the next may begin nine later.
-	lookShare = 9
+	// pollEvery is the number of versions between two polls of the table's files.
+	pollEvery = tierFiles / 2
+	// pollShare limits the time for polling: after a poll that took a second, the next may begin nine later.
+	pollShare = 9
 	// The pause after an error doubles with each further one, from errorPause up to maxErrorPause.
 	errorPause    = time.Minute
 	maxErrorPause = time.Hour
 	// A group is heavy from 1/heavyShare of the target size on.
 	heavyShare = 8
-	// besidePause is the least time between two looks at the small files during heavy work.
+	// besidePause is the least time between two polls of the small files during heavy work.
 	besidePause = 500 * time.Millisecond
 	// autoMemory is the most that sorting gets of the budget. The program has its own work to do.
 	autoMemory = 160 << 20
@@ -60,9 +60,9 @@ func Automatic(m *action.Metadata) bool { return property.Compacts(m.Configurati
 type Auto struct {
 	table *live.Table
 
-	looked   bool
-	version  int64     // of the last look
-	nextLook time.Time // the earliest time for it
+	polled   bool
+	version  int64     // of the last poll
+	nextPoll time.Time // the earliest time for it
 	rested   time.Time // the earliest time for heavy work
 
 	backoff, heavyBackoff backoff // the failures of heavy work don't delay the merging of small files
@@ -90,11 +90,11 @@ func NewAuto(t *live.Table) *Auto { return &Auto{table: t, told: map[string]bool
 
 // After compacts if that is due after the commit of a version, and no other process is at it. Calls must not overlap.
 func (a *Auto) After(ctx context.Context, version int64) error {
-	if a.looked && (version >= a.version && version < a.version+lookEvery || time.Now().Before(a.nextLook)) {
+	if a.polled && (version >= a.version && version < a.version+pollEvery || time.Now().Before(a.nextPoll)) {
 		return nil
 	}
 	a.table.Vectors.Watch()
-	place, err := a.table.AwaitPlace(ctx) // already for the look, which holds all files of the table
+	place, err := a.table.AwaitPlace(ctx) // already for the poll, which holds all files of the table
 	if err != nil {
 		return err
 	}
@@ -106,11 +106,11 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 		place: place,
 	}
 	planned, err := c.run(ctx, Options{DryRun: true})
-	// The first look also loads the table's files, and says nothing about the next.
-	if a.looked {
-		a.nextLook = time.Now().Add(lookShare * time.Since(began))
+	// The first poll also loads the table's files, and says nothing about the next.
+	if a.polled {
+		a.nextPoll = time.Now().Add(pollShare * time.Since(began))
 	}
-	a.looked, a.version = true, version
+	a.polled, a.version = true, version
 	if err == nil && len(planned.Groups) > 0 {
 		err = a.compact(ctx, c)
 	}
@@ -127,7 +127,7 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 	if c.heavyTime > 0 { // a worker keeps up to two processors busy
 		a.rested = time.Now().Add(max(c.heavyTime, a.heavyBackoff.after(err)))
 	} else if pause := a.backoff.after(err); pause > 0 {
-		a.nextLook = time.Now().Add(pause)
+		a.nextPoll = time.Now().Add(pause)
 	}
 	return errors.Join(refusal.WithRemedy(err), a.excluded.takeReport())
 }
@@ -226,7 +226,7 @@ func (c *compactor) repeatUntil(ctx context.Context, done <-chan struct{}, o Opt
 		}
 		began := time.Now()
 		result, err := c.run(ctx, dryRun)
-		pause = max(besidePause, lookShare*time.Since(began))
+		pause = max(besidePause, pollShare*time.Since(began))
 		if err == nil && len(result.Groups) > 0 {
 			result, err = c.runInBudget(ctx, o)
 			addCommits(total, result)

@@ -60,7 +60,7 @@ const (
 	fewMarks = 20_000
 	// fewVersions cost the committer less than selecting the files again would.
 	fewVersions = 16
-	// briefMerge is a time in which a remote log gets about that many, so a look would waste a round trip.
+	// briefMerge is a time in which a remote log gets about that many, so a poll would waste a round trip.
 	briefMerge = time.Second
 	// maxCatchUps ends the pursuit of writers who mark rows faster than that.
 	maxCatchUps = 5
@@ -95,12 +95,12 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 	return at, groups, nil
 }
 
-// isWorthCatchingUp looks at the log. If that fails, the commit goes ahead, because the committer retries its requests.
+// isWorthCatchingUp polls the log. If that fails, the commit goes ahead, because the committer retries its requests.
 func (c *compactor) isWorthCatchingUp(ctx context.Context, at *conflict.Transaction) bool {
 	if len(c.sortedBy) == 0 && time.Since(c.began) < briefMerge {
 		return false
 	}
-	if c.call.Look(ctx) != nil {
+	if c.call.Poll(ctx) != nil {
 		return false
 	}
 	if len(c.sortedBy) > 0 { // even one version may have many marks, which take long to follow

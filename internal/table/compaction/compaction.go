@@ -92,7 +92,7 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 		c.call = call
 		if c.current && o.DryRun { // it only decides whether to try, which isn't worth a request
 			call.PassOn()
-		} else if err := call.Look(ctx); err != nil { // no commit would notice the files that an old version lacks
+		} else if err := call.Poll(ctx); err != nil { // no commit would notice the files that an old version lacks
 			return err
 		}
 		err := c.compact(ctx, o)
@@ -220,7 +220,7 @@ func turnsOnRowTracking(err error) bool {
 func (c *compactor) startOver(ctx context.Context, o Options, planned []*group) error {
 	c.unplan(planned, func(g *group) bool { return !g.committed })
 	c.progress = Progress{}
-	if err := c.call.Look(ctx); err != nil {
+	if err := c.call.Poll(ctx); err != nil {
 		return err
 	}
 	return c.compact(ctx, o)

@@ -22,7 +22,7 @@ type Call struct {
 
 	version  int64            // that the work began on
 	metadata *action.Metadata // of that version; nil if the work hasn't begun
-	looked   bool             // the call has looked at the log, so every version that it begins on now is current
+	polled   bool             // the call has polled the log, so every version that it begins on now is current
 	current  bool
 	passedOn bool
 
@@ -35,7 +35,7 @@ type Call struct {
 // The work begins on the newest version that the table knows. If it commits, the commit is the proof: it was checked
 // against every later version. Any other answer proves nothing by itself, whether it is a result, an empty result or a
 // refusal. For example, another process deposits 100, and tells this one to withdraw 30. The known balance is still 0,
-// so the work refuses. Do then looks at the log, and if there is a newer version, it runs the work again on that one.
+// so the work refuses. Do then polls the log, and if there is a newer version, it runs the work again on that one.
 //
 // So work runs at most twice, and only after it has committed nothing. A call that commits costs no extra request.
 func (t *Table) Do(ctx context.Context, work func(*Call) error) error {
@@ -85,7 +85,7 @@ func WithCause(ctx context.Context, err error) error {
 // second payment of 80 finds only 20. Its caller must get [conflict.ErrAlreadyCommitted] instead, because the payment
 // was made.
 //
-// The newest version that is known is at least the one that the change has refused, so no look at the log is needed.
+// The newest version that is known is at least the one that the change has refused, so no poll of the log is needed.
 func (t *Table) UnlessResent(ctx context.Context, actions []action.Action, refusal error) error {
 	if refusal == nil || t.Validate == nil || errors.Is(refusal, conflict.ErrAlreadyCommitted) {
 		return refusal
@@ -142,7 +142,7 @@ func (c *Call) BeginAt(version int64, m *action.Metadata) {
 	}
 	c.version = version
 	c.metadata = m
-	c.current = c.looked
+	c.current = c.polled
 }
 
 // BeginWriting records that the work may write files from here on. Work calls it if it writes some before it begins on
@@ -153,22 +153,22 @@ func (c *Call) BeginWriting() {
 	}
 }
 
-// Look looks for new commits. Work that can't be run twice calls it before it begins.
-func (c *Call) Look(ctx context.Context) error {
+// Poll asks the log for new commits. Work that can't be run twice calls it before it begins.
+func (c *Call) Poll(ctx context.Context) error {
 	if err := c.table.versions.Refresh(ctx); err != nil {
 		return err
 	}
-	c.looked = true
+	c.polled = true
 	return nil
 }
 
-// Looked reports whether the call has looked at the log.
-func (c *Call) Looked() bool { return c.looked }
+// Polled reports whether the call has polled the log.
+func (c *Call) Polled() bool { return c.polled }
 
-// Confirm looks for new commits, and reports whether the work began on the newest version. It may run beside the work,
+// Confirm polls for new commits, and reports whether the work began on the newest version. It may run beside the work,
 // which saves a round trip, as long as the work doesn't use c meanwhile.
 func (c *Call) Confirm(ctx context.Context) (current bool, err error) {
-	if err := c.Look(ctx); err != nil {
+	if err := c.Poll(ctx); err != nil {
 		return false, err
 	}
 	newest, err := c.table.versions.Begin(ctx)
@@ -180,7 +180,7 @@ func (c *Call) Confirm(ctx context.Context) (current bool, err error) {
 	return c.current, nil
 }
 
-// Doubt declares that the version of the work may be wrong even if the call has looked. The work may then run again.
+// Doubt declares that the version of the work may be wrong even if the call has polled. The work may then run again.
 func (c *Call) Doubt() {
 	c.current = false
 	c.passedOn = false

@@ -9,9 +9,9 @@ import (
 // discard is called, unless it is nil.
 type ReadFunc func(context.Context, Version) (discard func(), err error)
 
-// Read is [Table.Do] for work that never commits, and so always needs a look at the log. It looks while read works on
+// Read is [Table.Do] for work that never commits, and so always needs a poll of the log. It polls while read works on
 // the version that is known, which saves a round trip. If there is a newer version, it calls read again. It returns
-// only after the look, so a caller that passes on nothing before then gives no answer from an old version.
+// only after the poll, so a caller that passes on nothing before then gives no answer from an old version.
 func (s *State) Read(ctx context.Context, read ReadFunc) error {
 	c := &Call{table: s.table}
 	known := s.Known()
@@ -20,15 +20,15 @@ func (s *State) Read(ctx context.Context, read ReadFunc) error {
 	defer cancel()
 	var current bool
 	var failed error
-	var looking sync.WaitGroup
-	looking.Go(func() {
+	var polling sync.WaitGroup
+	polling.Go(func() {
 		current, failed = c.Confirm(ctx)
 		if !current {
 			cancel()
 		}
 	})
 	discard, err := read(early, known)
-	looking.Wait()
+	polling.Wait()
 	if current {
 		return err
 	}

@@ -53,7 +53,7 @@ type State struct {
 	warnedOfScan atomic.Bool
 	rows         rowCache
 	rules        rules
-	looks        gather.Reads[struct{}, struct{}] // at the log
+	polls        gather.Reads[struct{}, struct{}] // of the log
 
 	reporter   reporter
 	background background
@@ -73,7 +73,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	})
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
-	s.looks.Read = s.look
+	s.polls.Read = s.poll
 	s.rows.store = s.rows.cache.Store(log.Guarded())
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
@@ -91,7 +91,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 }
 
 // Open tests the store, and reads the newest version, unless the caller has just done so and passes it. Such a caller
-// has looked for claims, too. Close the state also after an error.
+// has polled for claims, too. Close the state also after an error.
 func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 	connect := func() (*conflict.GroupCommitter, error) { return s.newCommitter(ctx, s.commitOptions()) }
 	read := func() (_ *deltalog.Head, err error) {
@@ -100,7 +100,7 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 		}
 		var polling sync.WaitGroup
 		defer polling.Wait()
-		polling.Go(func() { s.table.Turns.Look(ctx) }) // a pause may have been announced far back in the log
+		polling.Go(func() { s.table.Turns.Poll(ctx) }) // a pause may have been announced far back in the log
 		head, err = s.log.Head(ctx)
 		return head, err
 	}
@@ -164,12 +164,12 @@ func (s *State) Domains() map[string]*action.DomainMetadata { return s.Head().Do
 
 // Refresh implements [Versions].
 func (s *State) Refresh(ctx context.Context) error {
-	_, err := s.looks.Do(ctx, struct{}{})
+	_, err := s.polls.Do(ctx, struct{}{})
 	return err
 }
 
-// look is Refresh for all callers that wait together.
-func (s *State) look(ctx context.Context, _ []struct{}) (struct{}, error) {
+// poll is Refresh for all callers that wait together.
+func (s *State) poll(ctx context.Context, _ []struct{}) (struct{}, error) {
 	return struct{}{}, guard.Call(func() error { return s.group.Refresh(ctx) })
 }
 

@@ -58,7 +58,7 @@ type Versions interface {
 	BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error)
 	// FilesAt returns the files of a transaction's version in which rows may match a read.
 	FilesAt(ctx context.Context, txn *conflict.Transaction, reads ...conflict.Read) ([]params.File, error)
-	// Refresh looks for new commits.
+	// Refresh polls for new commits.
 	Refresh(ctx context.Context) error
 	Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error)
 	// Rules returns what writing new rows needs.

@@ -207,7 +207,7 @@ func (r *run) stop() {
 
 // send passes a batch to the reader, unless ctx ends first. The budget doesn't cover a batch that has been sent, so
 // send waits until the reader has dropped the one before. It doesn't wait for a call of Next: a lookup thus frees its
-// pages while its caller still looks at the log.
+// pages while its caller still polls the log.
 func (r *run) send(ctx context.Context, batch arrow.RecordBatch) error {
 	if err := ctx.Err(); err != nil { // in an ordered scan, rows before these may not have been sent
 		return err

@@ -328,7 +328,7 @@ func TestCleaningUpDoesNotHoldTheCaller(t *testing.T) {
 
 func TestReadOfATransactionHasItsOwnDeadline(t *testing.T) {
 	inService(t, deltaskip.Options{}, func(t *testing.T, s *service) {
-		if err := inserts["transaction"](t.Context(), s, rows(0, 1)); err != nil { // later ones look at the log late
+		if err := inserts["transaction"](t.Context(), s, rows(0, 1)); err != nil { // later ones poll the log late
 			t.Fatal(err)
 		}
 		s.hold(func(c storetest.Call) bool { return c.Op == storetest.List })

@@ -38,15 +38,15 @@ const (
 	pauseSteps = 20                     // for which the holder of a pause lets others run
 	farSteps   = 10                     // that every second writer needs for a commit, so that it keeps losing
 	diesOnceIn = 3
-	// Committers list the claims in other goroutines. A listing takes lookTime of the bubble, so it happens when the
+	// Committers list the claims in other goroutines. A listing takes pollTime of the bubble, so it happens when the
 	// actor has paused, and is over before the next one runs.
-	lookTime = time.Microsecond
+	pollTime = time.Microsecond
 )
 
 // settle lets listings end.
 func (t *turns) settle() {
 	if t != nil {
-		time.Sleep(2 * lookTime)
+		time.Sleep(2 * pollTime)
 	}
 }
 
@@ -63,7 +63,7 @@ func (t *turns) request(a *actor, c storetest.Call) storetest.Fault {
 		return storetest.Fail(errDown)
 	}
 	if c.Op == storetest.List {
-		time.Sleep(lookTime)
+		time.Sleep(pollTime)
 		return nil
 	}
 	t.mu.Lock()

@@ -360,8 +360,8 @@ func TestLookupsThatWaitTogetherShareRequests(t *testing.T) {
 	})
 }
 
-// TestALookupSeesACommitThatItsLookMayHaveMissed commits while another caller's look at the log is on its way back.
-func TestALookupSeesACommitThatItsLookMayHaveMissed(t *testing.T) {
+// TestALookupSeesACommitThatItsPollMayHaveMissed commits while another caller's poll of the log is on its way back.
+func TestALookupSeesACommitThatItsPollMayHaveMissed(t *testing.T) {
 	stored := ledger(t)
 	synctest.Test(t, func(t *testing.T) {
 		var late chan struct{}

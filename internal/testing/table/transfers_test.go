@@ -53,7 +53,7 @@ func deposit(t *testing.T, table *deltaskip.Table, n int, see func(balance int64
 
 func unseen(int64) {}
 
-// The look at the log takes no round trip of its own: there are the key's page, the row's pages, the files, the commit.
+// The poll of the log takes no round trip of its own: there are the key's page, the row's pages, the files, the commit.
 func TestTransactionByAKeyTakesFourRoundTrips(t *testing.T) {
 	near := ledger(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestTransactionByAKeyTakesFourRoundTrips(t *testing.T) {
 	})
 }
 
-func TestTransactionThatLooksLateSeesNoOldVersion(t *testing.T) {
+func TestTransactionThatPollsLateSeesNoOldVersion(t *testing.T) {
 	near := ledger(t)
 	synctest.Test(t, func(t *testing.T) {
 		var broken atomic.Bool

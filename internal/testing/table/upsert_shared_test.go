@@ -362,7 +362,7 @@ func TestWritersOfOneKeyTakeTurns(t *testing.T) {
 				for w := range writers {
 					table := openDistant(t, store, deltaskip.Options{NoMaintenance: true, NoChecksums: true})
 					all.Go(func() {
-						const run = pacing.LookEvery + 4 // with the commits during the look
+						const run = pacing.PollClaimsEvery + 4 // with the commits during the look
 						for before := total.Load(); before < 200; before = total.Load() {
 							if _, err := table.Upsert(t.Context(), user(t, 1, fmt.Sprint(w)), "id"); err != nil {
 								t.Error(err)

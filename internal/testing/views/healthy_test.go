@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A directory gives such files a new ETag at each look.
+// A directory gives such files a new ETag at each poll.
 func TestTimesInWholeSecondsContradictNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

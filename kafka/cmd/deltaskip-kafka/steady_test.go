@@ -30,7 +30,7 @@ var (
 	steadyRate    = flag.Int("rate", 1000, "its changes a second")
 )
 
-// steadyTick is the time between two bursts of the producer, and between two looks at the log.
+// steadyTick is the time between two bursts of the producer, and between two polls of the log.
 const steadyTick = 100 * time.Millisecond
 
 // BenchmarkSteadyLoad changes random rows at a steady rate, and shows whether the sink's memory, descriptors or delay

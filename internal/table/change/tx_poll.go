@@ -14,23 +14,23 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/scan"
 )
 
-// slowLook is the time from which a look at the log is worth overlapping with a read.
-const slowLook = 5 * time.Millisecond
+// slowPoll is the time from which a poll of the log is worth overlapping with a read.
+const slowPoll = 5 * time.Millisecond
 
-// A lateLook is the look at the log of a run that has begun without one. The first use of the Tx makes it, and
+// A latePoll is the poll of the log of a run that has begun without one. The first use of the Tx makes it, and
 // meanwhile fetches its rows from the version that is known. That saves a round trip unless there is a newer version.
-// Nothing returns from the Tx before the look has ended, so the function never sees an old version.
-type lateLook struct {
+// Nothing returns from the Tx before the poll has ended, so the function never sees an old version.
+type latePoll struct {
 	ctx     context.Context // of the transaction
 	known   live.Version    // that the run began on
-	looking *semaphore.Weighted
+	polling *semaphore.Weighted
 
-	done atomic.Bool // not after a look that was cut short by the context of a call: the next call makes it again
+	done atomic.Bool // not after a poll that was cut short by the context of a call: the next call makes it again
 	err  error       // ends the transaction
 }
 
-func newLateLook(ctx context.Context, known *View) *lateLook {
-	return &lateLook{ctx: ctx, known: live.VersionOf(known.Txn), looking: semaphore.NewWeighted(1)}
+func newLatePoll(ctx context.Context, known *View) *latePoll {
+	return &latePoll{ctx: ctx, known: live.VersionOf(known.Txn), polling: semaphore.NewWeighted(1)}
 }
 
 // crowd is the number of transactions under way above which the processors are the bottleneck.
@@ -38,24 +38,24 @@ const crowd = 128
 
 func (s *Transactor) crowded() bool { return s.active.Load() > crowd }
 
-// looksLate reports whether the first run should begin before the look. If a commit lands during the look, the rows
+// pollsLate reports whether the first run should begin before the poll. If a commit lands during the poll, the rows
 // are fetched twice. Most pages are then in the cache, but a crowd can't spare the processors.
-func (t *transaction) looksLate() bool {
-	return t.statement == nil && !t.crowded() && time.Duration(t.lookTook.Load()) >= slowLook
+func (t *transaction) pollsLate() bool {
+	return t.statement == nil && !t.crowded() && time.Duration(t.pollTook.Load()) >= slowPoll
 }
 
 // QueryFor returns a query that depends on the transaction's version. Asking for [Tx.Version] instead would make a late
-// look with nothing to fetch.
+// poll with nothing to fetch.
 func (tx *Tx) QueryFor(ctx context.Context, query func(live.Version) scan.Query) scan.Query {
-	if err := tx.look(ctx, query); err != nil { // the query reports it
+	if err := tx.poll(ctx, query); err != nil { // the query reports it
 		return query(tx.late.known)
 	}
 	return query(tx.Version())
 }
 
-// look makes the late look, unless there is none or it has been made. Every method calls it before it uses the
+// poll makes the late poll, unless there is none or it has been made. Every method calls it before it uses the
 // snapshot. If next isn't nil, the caller goes on with that query.
-func (tx *Tx) look(ctx context.Context, next func(live.Version) scan.Query) error {
+func (tx *Tx) poll(ctx context.Context, next func(live.Version) scan.Query) error {
 	late := tx.late
 	if late == nil {
 		return nil
@@ -63,15 +63,15 @@ func (tx *Tx) look(ctx context.Context, next func(live.Version) scan.Query) erro
 	if late.done.Load() {
 		return late.err
 	}
-	if err := late.looking.Acquire(ctx, 1); err != nil {
+	if err := late.polling.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer late.looking.Release(1)
+	defer late.polling.Release(1)
 	if late.done.Load() {
 		return late.err
 	}
 	defer tx.noteWait(time.Now())
-	err := guard.Call(func() error { return tx.lookAndFetch(ctx, next) })
+	err := guard.Call(func() error { return tx.pollAndFetch(ctx, next) })
 	if err == errCallEnded {
 		return ctx.Err()
 	}
@@ -82,7 +82,7 @@ func (tx *Tx) look(ctx context.Context, next func(live.Version) scan.Query) erro
 
 var errCallEnded = errors.New("the context of the call has ended")
 
-func (tx *Tx) lookAndFetch(ctx context.Context, next func(live.Version) scan.Query) error {
+func (tx *Tx) pollAndFetch(ctx context.Context, next func(live.Version) scan.Query) error {
 	known := tx.snapshot
 	var fetching sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
@@ -93,10 +93,10 @@ func (tx *Tx) lookAndFetch(ctx context.Context, next func(live.Version) scan.Que
 			_ = guard.Call(func() error { return known.fetchFor(ctx, next(live.VersionOf(known.Txn)), &tx.room) })
 		})
 	}
-	looking, stopLooking := context.WithCancel(tx.late.ctx)
-	defer stopLooking()
-	defer context.AfterFunc(ctx, stopLooking)()
-	v, err := tx.t.begin(looking, true)
+	polling, stopPolling := context.WithCancel(tx.late.ctx)
+	defer stopPolling()
+	defer context.AfterFunc(ctx, stopPolling)()
+	v, err := tx.t.begin(polling, true)
 	if err != nil && ctx.Err() != nil {
 		return errCallEnded
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Committing records that a commit begins, and looks for claims beside it if that is due. inTheWay says that others
-// may be losing to it. The caller calls the result, which waits for the look.
+// Committing records that a commit begins, and polls for claims beside it if that is due. inTheWay says that others
+// may be losing to it. The caller calls the result, which waits for the poll.
 func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
 	l.Refused(cannotList, l.lastListFailure()) // only now, because a program that only reads needs no claims
 	l.mu.Lock()
@@ -29,14 +29,14 @@ func (l *Line) Committing(ctx context.Context, inTheWay bool) (wait func()) {
 	if !l.writer.Committing(inTheWay, l.clock.Now()) {
 		return func() {}
 	}
-	var looking sync.WaitGroup
-	looking.Go(func() {
-		l.Look(ctx)
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		l.Poll(ctx)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.yields = true
 	})
-	return looking.Wait
+	return polling.Wait
 }
 
 func (l *Line) lastListFailure() error {
@@ -45,10 +45,10 @@ func (l *Line) lastListFailure() error {
 	return l.listFailure
 }
 
-// Look lists the claims, or waits for the listing that is under way. It deletes some claims that have expired.
-func (l *Line) Look(ctx context.Context) {
+// Poll lists the claims, or waits for the listing that is under way. It deletes some claims that have expired.
+func (l *Line) Poll(ctx context.Context) {
 	l.mu.Lock()
-	running, suspicions := l.looking, l.suspicions
+	running, suspicions := l.polling, l.suspicions
 	if running != nil {
 		l.mu.Unlock()
 		select {
@@ -57,9 +57,9 @@ func (l *Line) Look(ctx context.Context) {
 		}
 		return
 	}
-	l.looking = make(chan struct{})
-	l.writer.Looking()
-	l.firstLook = cmp.Or(l.firstLook, time.Now())
+	l.polling = make(chan struct{})
+	l.writer.PollingClaims()
+	l.firstPoll = cmp.Or(l.firstPoll, time.Now())
 	l.mu.Unlock()
 
 	began := l.clock.Now()
@@ -67,21 +67,21 @@ func (l *Line) Look(ctx context.Context) {
 	var expired []string
 	l.mu.Lock()
 	if ctx.Err() == nil { // otherwise the listing was cut short, and proves nothing
-		// A denial would only be repeated, unless the last look worked: then credentials may just be being renewed.
-		hasWorked := !l.lookedAt.IsZero() && l.listFailure == nil
+		// A denial would only be repeated, unless the last poll worked: then credentials may just be being renewed.
+		hasWorked := !l.polledAt.IsZero() && l.listFailure == nil
 		failed := err != nil && (hasWorked || !refusal.Is(err))
-		l.unsure = failed && (l.unsure || l.lookedAt.IsZero() || l.answered < suspicions || l.knowsPause())
+		l.unsure = failed && (l.unsure || l.polledAt.IsZero() || l.answered < suspicions || l.knowsPause())
 		if failed {
 			l.presumePauses()
 		}
-		l.lookedAt = l.clock.Now()
+		l.polledAt = l.clock.Now()
 		l.answer(suspicions)
 		l.listFailure = err
-		expired = l.note(entries, err == nil, l.lookedAt.Sub(began))
+		expired = l.note(entries, err == nil, l.polledAt.Sub(began))
 		l.noteLeader()
 	}
-	close(l.looking)
-	l.looking = nil
+	close(l.polling)
+	l.polling = nil
 	l.mu.Unlock()
 
 	if len(expired) > 0 {
@@ -95,7 +95,7 @@ func (l *Line) presumePauses() {
 	now := l.clock.Now()
 	for _, s := range l.others {
 		if strings.HasPrefix(s.Name, pausePrefix) {
-			s.renewed = s.renewed.Add(now.Sub(l.lookedAt))
+			s.renewed = s.renewed.Add(now.Sub(l.polledAt))
 		}
 	}
 	if !l.isOfOthers(l.announced) {
@@ -112,8 +112,8 @@ func (l *Line) isOfOthers(name string) bool {
 	return leaseOf(name) > 0 && !strings.Contains(name, l.id)
 }
 
-// deletesPerLook is how many expired claims a look deletes. It sends the requests at once.
-const deletesPerLook = 16
+// deletesPerPoll is how many expired claims a poll deletes. It sends the requests at once.
+const deletesPerPoll = 16
 
 // deleteExpired deletes the claims of others. If a claim's writer lives, the next renewal brings the claim back.
 // Commits wait meanwhile, so the deletions get little time: this writer ignores the claims even if they stay. If all
@@ -203,8 +203,8 @@ func leaseOf(name string) time.Duration {
 // note takes in a listing, and returns the expired claims to delete now. A lease runs by the clock of the writer that
 // waits, so clocks need not agree. If the listing has failed, the known claims stay until their leases end.
 func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (expired []string) {
-	now := l.lookedAt
-	if l.knowsPause() { // if it goes on, a later look moves the time
+	now := l.polledAt
+	if l.knowsPause() { // if it goes on, a later poll moves the time
 		l.pauseEnded = time.Now()
 	}
 	if l.answered == l.suspicions {
@@ -236,7 +236,7 @@ func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (
 		if !s.expired && (isAbandoned(s.Entry, time.Now()) || lapsed(s.renewed, lease, now)) {
 			s.expired = true
 		}
-		if s.expired && !s.swept && len(expired) < deletesPerLook {
+		if s.expired && !s.swept && len(expired) < deletesPerPoll {
 			s.swept = true
 			expired = append(expired, s.Name)
 		}
