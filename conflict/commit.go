@@ -205,8 +205,8 @@ func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, er
 	if err != nil {
 		return Committed{}, call.finish(ctx, err)
 	}
-	u := c.unit(m.candidate.info.TxnID(), m)
-	u.commit(ctx)
+	g := c.newCommitGroup(m.candidate.info.TxnID(), m)
+	g.commit(ctx)
 	return call.finishWith(ctx, m)
 }
 

@@ -153,7 +153,7 @@ func (c *Committer) atReadVersion(ctx context.Context, txn *Transaction) (*Trans
 		return txn, nil
 	}
 	if txn.ReadVersion == txn.head.Version {
-		// A jump ahead forgets the commits that waiting transactions still need. So the unit calls joinTail.
+		// A jump ahead forgets the commits that waiting transactions still need. So the group calls joinTail.
 		if !c.tail.isBehind(txn.head) {
 			c.jumpTo(txn.head)
 		}
@@ -212,8 +212,8 @@ const maxReadOn = 128
 // readOn moves the tail on without checking any transaction. It asks for the next names of the log at once, and returns
 // how many of them exist. If all do, the log may have more.
 //
-// As in [unit.readNext], names are trusted only while the end of the log was seen within the last minute. Otherwise
-// readOn lists the log, as it does if the log may have a gap.
+// As in [commitGroup.readNext], names are trusted only while the end of the log was seen within the last minute.
+// Otherwise readOn lists the log, as it does if the log may have a gap.
 func (c *Committer) readOn(ctx context.Context, names int) (found int, err error) {
 	state, start := c.tail.newestState(), c.now()
 	end := c.tail.lastEnd()

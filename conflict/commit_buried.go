@@ -17,23 +17,24 @@ var errReused = errors.New(
 	"the log was cleaned up around this version, and its files don't show which commit the table has: " +
 		"look for the transaction's rows in the table before writing them again")
 
-// locate finds out whether one of the unit's own commits, which is in the log's folder, is a part of the table. It asks
-// the store only if the log's end was not known when the commit was written, and no catalog has accepted the commit.
-func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error) {
-	if place, ok := u.places[version]; ok { // found for the previous member
+// locate finds out whether one of the group's own commits, which is in the log's folder, is a part of the table. It
+// asks the store only if the log's end was not known when the commit was written, and no catalog has accepted the
+// commit.
+func (g *commitGroup) locate(ctx context.Context, version int64) (deltalog.Place, error) {
+	if place, ok := g.places[version]; ok { // found for the previous member
 		return place, nil
 	}
-	if u.c.arbiter != nil || u.keepsLog() && u.end.before(version, u.c.now()) {
-		put(&u.places, version, deltalog.InForce)
+	if g.c.arbiter != nil || g.keepsLog() && g.end.before(version, g.c.now()) {
+		put(&g.places, version, deltalog.InForce)
 		return deltalog.InForce, nil
 	}
 	for {
-		place, err := u.c.log.Locate(ctx, version)
-		if err == nil && place == deltalog.Buried && !u.lacksFilesOf(ctx, version) {
+		place, err := g.c.log.Locate(ctx, version)
+		if err == nil && place == deltalog.Buried && !g.lacksFilesOf(ctx, version) {
 			place = deltalog.Unclear
 		}
 		if err == nil && place != deltalog.InForce {
-			u.c.tail.forget()
+			g.c.tail.forget()
 		}
 		if err == nil && place == deltalog.Unclear {
 			return place, fmt.Errorf(
@@ -41,11 +42,11 @@ func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error
 				version)
 		}
 		if err == nil {
-			put(&u.places, version, place)
+			put(&g.places, version, place)
 			return place, nil
 		}
 		if temporary(err) {
-			err = u.backOff(ctx, err)
+			err = g.backOff(ctx, err)
 		}
 		if ctx.Err() != nil {
 			return deltalog.Unclear, ctx.Err()
@@ -60,10 +61,10 @@ func (u *unit) locate(ctx context.Context, version int64) (deltalog.Place, error
 
 // lacksFilesOf reports whether the newest version of the table has none of the files that a commit added. The times of
 // files say that a commit lies in the log's past, and are wrong if the store's clock was set meanwhile.
-func (u *unit) lacksFilesOf(ctx context.Context, version int64) bool {
+func (g *commitGroup) lacksFilesOf(ctx context.Context, version int64) bool {
 	// After a clean-up, a late writer may have put its own commit under the name. That file proves nothing about ours.
-	commit, err := u.c.log.Commit(ctx, version)
-	if err != nil || !Holds(commit, u.id) {
+	commit, err := g.c.log.Commit(ctx, version)
+	if err != nil || !Holds(commit, g.id) {
 		return false
 	}
 	added := map[dataFile]bool{}
@@ -74,76 +75,76 @@ func (u *unit) lacksFilesOf(ctx context.Context, version int64) bool {
 		added[dataFileOf(a.Path)] = true
 	}
 	began := time.Now()
-	s, err := u.c.log.Snapshot(ctx, deltalog.SnapshotOptions{})
+	s, err := g.c.log.Snapshot(ctx, deltalog.SnapshotOptions{})
 	if err != nil {
 		return false
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
-	defer u.c.checker.reportScan(ctx, s.Version, reasonCleanedUp, began)
-	live, err := u.c.checker.liveIn(ctx, s, added)
+	defer g.c.checker.reportScan(ctx, s.Version, reasonCleanedUp, began)
+	live, err := g.c.checker.liveIn(ctx, s, added)
 	return err == nil && len(live) == 0
 }
 
-// confirmInForce makes sure that the commit which the unit has just written is a part of the table. After an error, the
-// unit is idle if the commit is not, and stays in state written if that is unknown.
-func (u *unit) confirmInForce(ctx context.Context, version int64) error {
-	place, err := u.locate(ctx, version)
+// confirmInForce makes sure that the commit which the group has just written is a part of the table. After an error,
+// the group is idle if the commit is not, and stays in state written if that is unknown.
+func (g *commitGroup) confirmInForce(ctx context.Context, version int64) error {
+	place, err := g.locate(ctx, version)
 	switch {
 	case err != nil:
 		return err
 	case place == deltalog.Buried:
-		u.on(buried)
-		return u.deleteBuried(ctx, version)
+		g.on(buried)
+		return g.deleteBuried(ctx, version)
 	}
-	u.on(inForce)
+	g.on(inForce)
 	return nil
 }
 
 // answerFound answers a member whose commit was found in the log.
-func (u *unit) answerFound(ctx context.Context, m *member, found *landedError) {
-	// The state is that of the whole unit, so it moves with the last member. An earlier call may have committed one
+func (g *commitGroup) answerFound(ctx context.Context, m *member, found *landedError) {
+	// The state is that of the whole group, so it moves with the last member. An earlier call may have committed one
 	// member of a group, and the others go on.
 	on := func(e writeEvent) {
-		if len(u.members) == 1 {
-			u.on(e)
+		if len(g.members) == 1 {
+			g.on(e)
 		}
 	}
 	on(foundOwn)
 	version, id := found.commit.Version, found.id
-	if found.commit.Info.TxnID() == u.id {
-		id = u.idOf(m)
+	if found.commit.Info.TxnID() == g.id {
+		id = g.idOf(m)
 	}
-	justWritten := u.offer == nil && u.pacer.Count > 0 && version == u.tried
-	place, err := u.locate(ctx, version)
+	justWritten := g.offer == nil && g.pacer.Count > 0 && version == g.tried
+	place, err := g.locate(ctx, version)
 	switch {
 	case err != nil:
 		m.err = &OutcomeUnknownError{Version: version, TxnID: id, Err: err}
 	case place == deltalog.Buried && justWritten:
 		on(buried)
-		m.err = u.deleteBuried(ctx, version)
+		m.err = g.deleteBuried(ctx, version)
 	case place == deltalog.Buried: // the table may have been copied since, which changes the times of its files
 		m.err = &OutcomeUnknownError{Version: version, TxnID: id, Err: errReused}
 	default:
 		on(inForce)
-		if u.c.watch != nil && (justWritten || u.offer != nil) {
-			u.c.watch.add(&ownCommit{
-				version: version, table: u.table, txn: id, operation: m.candidate.info.Operation(),
+		if g.c.watch != nil && (justWritten || g.offer != nil) {
+			g.c.watch.add(&ownCommit{
+				version: version, table: g.table, txn: id, operation: m.candidate.info.Operation(),
 			})
 		}
-		u.succeed(m, Committed{Version: version, TxnID: id, Written: found.commit})
+		g.succeed(m, Committed{Version: version, TxnID: id, Written: found.commit})
 		return
 	}
-	u.answer(m)
+	g.answer(m)
 }
 
-// deleteBuried deletes one of the unit's own commits from the log's past, where it would be taken for a part of the
+// deleteBuried deletes one of the group's own commits from the log's past, where it would be taken for a part of the
 // table's history. It returns the error for the members. Deleting the commit is safe: a checkpoint of the same version
 // or a newer one exists, so no reader of the newest version needs the file. A writer that has built on the commit has
 // written into the log's past, too.
-func (u *unit) deleteBuried(ctx context.Context, version int64) error {
+func (g *commitGroup) deleteBuried(ctx context.Context, version int64) error {
 	// A file that stays does no harm to the table, and the next clean-up deletes it. But if another table has been
 	// created in the folder since, its commit is needed.
-	log, id := u.c.log, u.id
+	log, id := g.c.log, g.id
 	cleanup.Run(ctx, func(ctx context.Context) {
 		if commit, err := log.Commit(ctx, version); err == nil && Holds(commit, id) {
 			_ = log.Guarded().Delete(ctx, deltalog.CommitName(version))
@@ -155,25 +156,25 @@ func (u *unit) deleteBuried(ctx context.Context, version int64) error {
 
 // refuseOutdated answers the members that would have to be checked against commits that are gone. It returns false if
 // err doesn't report missing commits.
-func (u *unit) refuseOutdated(err error) bool {
+func (g *commitGroup) refuseOutdated(err error) bool {
 	var gap *deltalog.GapError
-	if !errors.As(err, &gap) || !gap.CleanedUp && u.mayWrite(nextOf(u.members)) {
+	if !errors.As(err, &gap) || !gap.CleanedUp && g.mayWrite(nextOf(g.members)) {
 		return false // a listing that raced with new commits
 	}
-	if gap.Version < nextOf(u.members) {
+	if gap.Version < nextOf(g.members) {
 		// The log ends before the version that was read: the listing lags behind, or this is another table by now.
 		return false
 	}
 	err = errtext.Errorf("conflict: not committed: %w: %w", ErrCleanedUp, err)
-	if u.state != idle { // the unit's own commit may be among the missing ones
-		u.failAll(err)
+	if g.state != idle { // the group's own commit may be among the missing ones
+		g.failAll(err)
 		return true
 	}
 	last := gap.Missing[len(gap.Missing)-1].Last
-	for _, m := range slices.Clone(u.members) {
+	for _, m := range slices.Clone(g.members) {
 		if m.candidate.next <= last {
 			m.err = unlessTriedBefore(err, m.candidate.txn)
-			u.answer(m)
+			g.answer(m)
 		}
 	}
 	return true

@@ -16,7 +16,7 @@ type commitCall struct {
 	report Finished
 }
 
-// A spending is what units have spent on a member.
+// A spending is what commit groups have spent on a member.
 type spending struct {
 	attempts       int
 	slept, writing time.Duration
@@ -55,7 +55,7 @@ func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, er
 	}
 	k.c.noticeOwnSnapshot(m)
 	k.report.TxnID = m.candidate.info.TxnID()
-	// All callers of a group wait for its unit, so a long search comes first. After an error, the unit searches again.
+	// All callers wait for their commit group, so a long search comes first. After an error, the group searches again.
 	_ = k.c.findHazards(ctx, m)
 	return m, nil
 }
@@ -93,7 +93,7 @@ func (k *commitCall) finish(ctx context.Context, err error) error {
 	return err
 }
 
-// observeSafely reports an event outside of a unit. A panic of the observer must not cost a caller its answer.
+// observeSafely reports an event outside of a commit group. A panic of the observer must not cost a caller its answer.
 func (c *Committer) observeSafely(ctx context.Context, e Event) {
 	defer recoverTo(new(error))
 	c.checker.observe(ctx, e)

@@ -24,26 +24,26 @@ import (
 //	listNext   a listing, and then all commits in it                  two, if the log is far ahead or has a gap
 
 // checkKnown checks the members against the commits that the committer knows. The returned error is about reading them.
-// The end of what is known is not the end of the log, so not finding the unit's own commit here means nothing.
-func (u *unit) checkKnown(ctx context.Context) error {
-	from := nextOf(u.members)
-	if u.pacer.Count == 0 &&
-		!slices.ContainsFunc(u.members, func(m *member) bool { return !m.candidate.maySkipAppends() }) {
-		if commits, newest := u.c.tail.nonAppendsSince(u.table, from); newest != nil && newest.Timestamp() != nil {
-			return u.skipAppends(ctx, commits, newest)
+// The end of what is known is not the end of the log, so not finding the group's own commit here means nothing.
+func (g *commitGroup) checkKnown(ctx context.Context) error {
+	from := nextOf(g.members)
+	if g.pacer.Count == 0 &&
+		!slices.ContainsFunc(g.members, func(m *member) bool { return !m.candidate.maySkipAppends() }) {
+		if commits, newest := g.c.tail.nonAppendsSince(g.table, from); newest != nil && newest.Timestamp() != nil {
+			return g.skipAppends(ctx, commits, newest)
 		}
 	}
-	commits, _ := u.c.tail.since(u.table, from)
+	commits, _ := g.c.tail.since(g.table, from)
 	if len(commits) == 0 {
-		u.prefetching(ctx).read(ctx)
+		g.prefetching(ctx).read(ctx)
 		return nil
 	}
-	return u.follow(ctx, from, u.remembered(ctx, commits))
+	return g.follow(ctx, from, g.remembered(ctx, commits))
 }
 
 // remembered yields known commits, with their files decoded for the questions of the members.
-func (u *unit) remembered(ctx context.Context, commits []*deltalog.Commit) iter.Seq2[*winner, error] {
-	checker, runs := u.c.checker, u.runs()
+func (g *commitGroup) remembered(ctx context.Context, commits []*deltalog.Commit) iter.Seq2[*winner, error] {
+	checker, runs := g.c.checker, g.runs()
 	questions := checker.questions(runs)
 	read := func(ctx context.Context, commit *deltalog.Commit) (*winner, error) {
 		w, err := checker.keep(ctx, newWinner(commit))
@@ -55,26 +55,26 @@ func (u *unit) remembered(ctx context.Context, commits []*deltalog.Commit) iter.
 	return ordered.Map(ctx, checker.o.Workers, ordered.Items(commits), read, (*winner).release)
 }
 
-// catchUp checks the members against the commits that the log has by now. The first of these may be the unit's own.
+// catchUp checks the members against the commits that the log has by now. The first of these may be the group's own.
 // Members that conflict get their answers. The returned error is about reading the log.
-func (u *unit) catchUp(ctx context.Context) (err error) {
-	from, done := nextOf(u.members), false
-	began := u.c.o.Clock.Now()
+func (g *commitGroup) catchUp(ctx context.Context) (err error) {
+	from, done := nextOf(g.members), false
+	began := g.c.o.Clock.Now()
 	defer func() {
-		if err != nil && len(u.members) > 0 && nextOf(u.members) > from {
+		if err != nil && len(g.members) > 0 && nextOf(g.members) > from {
 			// One request failed, not the store. With long waits, a committer that is far behind would never catch up.
-			u.pacer.ResetBackoff()
+			g.pacer.ResetBackoff()
 		}
 	}()
-	err = u.checkKnown(ctx)
+	err = g.checkKnown(ctx)
 	for _, names := range nextNames {
-		if !done && err == nil && len(u.members) > 0 {
-			done, err = u.readNext(ctx, names)
+		if !done && err == nil && len(g.members) > 0 {
+			done, err = g.readNext(ctx, names)
 		}
 	}
-	if !done && err == nil && len(u.members) > 0 {
-		u.claimIfOverdue(ctx, u.c.o.Clock.Now().Sub(began)) // the rest takes at least as long again
-		err = u.listNext(ctx)
+	if !done && err == nil && len(g.members) > 0 {
+		g.claimIfOverdue(ctx, g.c.o.Clock.Now().Sub(began)) // the rest takes at least as long again
+		err = g.listNext(ctx)
 	}
 	return err
 }
@@ -86,16 +86,16 @@ var nextNames = []int{4, 16}
 // readNext checks the members against the commits that follow on those known, which it reads by name. It is done if it
 // has reached the end of the log. A name without a file is the end only if the log is known to have ended before that
 // name less than a minute ago: nothing that was written since can have been cleaned up.
-func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
-	from, start := nextOf(u.members), u.c.now()
-	if !u.keepsLog() || !u.end.before(from, start) {
+func (g *commitGroup) readNext(ctx context.Context, names int) (done bool, err error) {
+	from, start := nextOf(g.members), g.c.now()
+	if !g.keepsLog() || !g.end.before(from, start) {
 		return false, nil
 	}
 	var replaced error
-	before := u.previous()
+	before := g.previous()
 	var comparing sync.WaitGroup
-	comparing.Go(func() { replaced = u.c.checkNotReplaced(ctx, before) })
-	probe := u.probe(from)
+	comparing.Go(func() { replaced = g.c.checkNotReplaced(ctx, before) })
+	probe := g.probe(from)
 	rest, outcome, failure := probe.Ask(ctx, from, names)
 	comparing.Wait()
 	defer func() {
@@ -103,17 +103,17 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 			w.release()
 		}
 	}()
-	// The requests took so long that a clean-up may have deleted the unit's own commit. Only a listing shows that.
+	// The requests took so long that a clean-up may have deleted the group's own commit. Only a listing shows that.
 	if outcome == logtail.Expired || !probe.Trusted() {
 		return false, nil
 	}
 	if replaced != nil {
-		if len(rest) > 0 && !u.holds(rest[0].Commit) {
-			u.on(notFound)
+		if len(rest) > 0 && !g.holds(rest[0].Commit) {
+			g.on(notFound)
 		}
 		return false, replaced
 	}
-	err = u.follow(ctx, from, u.recording(func(yield func(*winner, error) bool) {
+	err = g.follow(ctx, from, g.recording(func(yield func(*winner, error) bool) {
 		for len(rest) > 0 {
 			w := rest[0]
 			rest = rest[1:]
@@ -125,87 +125,87 @@ func (u *unit) readNext(ctx context.Context, names int) (done bool, err error) {
 			yield(nil, failure)
 		}
 	}))
-	if err != nil || len(u.members) == 0 {
+	if err != nil || len(g.members) == 0 {
 		return false, err
 	}
-	u.on(notFound)
-	next := nextOf(u.members)
-	if outcome != logtail.Ended || len(rest) > 0 || !u.end.before(next, u.c.now()) {
+	g.on(notFound)
+	next := nextOf(g.members)
+	if outcome != logtail.Ended || len(rest) > 0 || !g.end.before(next, g.c.now()) {
 		return false, nil
 	}
-	u.recordEnd(next-1, start)
+	g.recordEnd(next-1, start)
 	return true, nil
 }
 
 // probe returns a probe for the winners from a version on. It decodes their files for the questions of the members.
-func (u *unit) probe(from int64) logtail.Probe[*winner] {
-	runs := u.runs()
-	questions := u.c.checker.questions(runs)
+func (g *commitGroup) probe(from int64) logtail.Probe[*winner] {
+	runs := g.runs()
+	questions := g.c.checker.questions(runs)
 	return logtail.Probe[*winner]{
 		Read: func(ctx context.Context, version int64) (*winner, error) {
-			w, err := u.c.checker.readWinner(ctx, version, runs, questions)
+			w, err := g.c.checker.readWinner(ctx, version, runs, questions)
 			if err != nil {
 				return nil, err
 			}
-			return u.c.checker.keep(ctx, w)
+			return g.c.checker.keep(ctx, w)
 		},
-		Trusted: func() bool { return u.end.before(from, u.c.now()) },
+		Trusted: func() bool { return g.end.before(from, g.c.now()) },
 		Drop:    (*winner).release,
 	}
 }
 
-// holds reports whether a commit is one of the unit's own.
-func (u *unit) holds(c *deltalog.Commit) bool {
+// holds reports whether a commit is one of the group's own.
+func (g *commitGroup) holds(c *deltalog.Commit) bool {
 	w := newWinner(c)
-	return slices.ContainsFunc(u.members, func(m *member) bool { _, own := w.holds(m.candidate.ids); return own })
+	return slices.ContainsFunc(g.members, func(m *member) bool { _, own := w.holds(m.candidate.ids); return own })
 }
 
 // listNext checks the members against the commits after those that are known, which it lists.
-func (u *unit) listNext(ctx context.Context) error {
-	from, start := nextOf(u.members), u.c.now()
-	before, replaced := u.previous(), make(chan error, 1)
-	go func() { replaced <- u.c.checkNotReplaced(ctx, before) }()
-	files, err := u.list(ctx, from)
+func (g *commitGroup) listNext(ctx context.Context) error {
+	from, start := nextOf(g.members), g.c.now()
+	before, replaced := g.previous(), make(chan error, 1)
+	go func() { replaced <- g.c.checkNotReplaced(ctx, before) }()
+	files, err := g.list(ctx, from)
 	if err := <-replaced; err != nil {
 		return err
 	}
 	// The listing lags behind the store.
-	behind := err == nil && len(files) == 0 && errors.Is(u.lastAnswer, logstore.ErrExists) && from == u.tried
+	behind := err == nil && len(files) == 0 && errors.Is(g.lastAnswer, logstore.ErrExists) && from == g.tried
 	if behind {
-		files, err = u.c.checker.unlisted(ctx, from)
+		files, err = g.c.checker.unlisted(ctx, from)
 	}
 	if gap := (*deltalog.GapError)(nil); errors.As(err, &gap) && (gap.CleanedUp || gap.Version < from) {
-		u.c.tail.forget() // the log cannot be followed from what is known
+		g.c.tail.forget() // the log cannot be followed from what is known
 	}
 	if err != nil {
 		return err
 	}
-	err = u.follow(ctx, from, u.recording(u.c.checker.winners(ctx, u.runs(), files)))
-	if err == nil && len(u.members) > 0 {
-		u.on(notFound)
+	err = g.follow(ctx, from, g.recording(g.c.checker.winners(ctx, g.runs(), files)))
+	if err == nil && len(g.members) > 0 {
+		g.on(notFound)
 	}
 	if err == nil && !behind {
-		u.recordEnd(from-1+int64(len(files)), start)
+		g.recordEnd(from-1+int64(len(files)), start)
 	}
 	return err
 }
 
 // list lists the commits, starting at version from.
-func (u *unit) list(ctx context.Context, from int64) ([]deltalog.CommitFile, error) {
-	if u.pacer.Count == 0 { // the version that was read may belong to a table that has been replaced
-		return u.c.checker.list(ctx, from-1, u.c.log.After)
+func (g *commitGroup) list(ctx context.Context, from int64) ([]deltalog.CommitFile, error) {
+	if g.pacer.Count == 0 { // the version that was read may belong to a table that has been replaced
+		return g.c.checker.list(ctx, from-1, g.c.log.After)
 	}
-	return u.c.checker.since(ctx, from-1)
+	return g.c.checker.since(ctx, from-1)
 }
 
 // previous returns what is known of the version before the next one, or nil.
-func (u *unit) previous() *deltalog.Head {
-	version := nextOf(u.members) - 1
-	txn := u.members[0].candidate.txn
+func (g *commitGroup) previous() *deltalog.Head {
+	version := nextOf(g.members) - 1
+	txn := g.members[0].candidate.txn
 	if txn.head != nil && txn.head.Version == version {
 		return txn.head
 	}
-	return u.c.tail.at(txn.tableID(), version)
+	return g.c.tail.at(txn.tableID(), version)
 }
 
 // checkNotReplaced returns an error if the log no longer continues a known version: another table has taken the place
@@ -228,12 +228,12 @@ func (c *Committer) checkNotReplaced(ctx context.Context, known *deltalog.Head) 
 }
 
 // recording moves the tail on by each winner that it yields. The winners were just read from the log.
-func (u *unit) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*winner, error] {
+func (g *commitGroup) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*winner, error] {
 	return func(yield func(*winner, error) bool) {
 		for w, err := range winners {
 			if err == nil {
-				u.c.advance(w.Commit, u.table)
-				u.c.noticeSkippedPause(w.Commit)
+				g.c.advance(w.Commit, g.table)
+				g.c.noticeSkippedPause(w.Commit)
 			}
 			if !yield(w, err) {
 				return
@@ -244,52 +244,52 @@ func (u *unit) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*winner, e
 
 // follow checks the members against winners, starting at version from. Members that conflict, or whose commit is among
 // the winners, get their answers. The returned error is about reading the winners.
-func (u *unit) follow(ctx context.Context, from int64, winners iter.Seq2[*winner, error]) error {
-	start := u.c.o.Clock.Now()
+func (g *commitGroup) follow(ctx context.Context, from int64, winners iter.Seq2[*winner, error]) error {
+	start := g.c.o.Clock.Now()
 	var reading time.Duration
-	u.c.checker.labelled(ctx, labels.Check, func(ctx context.Context) {
-		reading = u.c.checker.follow(ctx, u.runs(), u.prefetching(ctx).ahead(ctx, winners))
+	g.c.checker.labelled(ctx, labels.Check, func(ctx context.Context) {
+		reading = g.c.checker.follow(ctx, g.runs(), g.prefetching(ctx).ahead(ctx, winners))
 	})
-	duration := u.c.o.Clock.Now().Sub(start)
+	duration := g.c.o.Clock.Now().Sub(start)
 	var failure error
-	for _, m := range slices.Clone(u.members) {
+	for _, m := range slices.Clone(g.members) {
 		var landed *landedError
 		if errors.As(m.err, &landed) {
-			u.answerFound(ctx, m, landed)
+			g.answerFound(ctx, m, landed)
 			continue
 		}
-		u.c.checker.observe(ctx, m.checked(m.candidate.result(m.err), from, reading, duration))
+		g.c.checker.observe(ctx, m.checked(m.candidate.result(m.err), from, reading, duration))
 		switch {
 		case errors.Is(m.err, ErrConflict), errors.Is(m.err, ErrTransaction):
-			// Neither the conflicting winner nor any commit before it is the unit's own.
-			if m.candidate.next >= u.tried {
-				u.on(foundOther)
+			// Neither the conflicting winner nor any commit before it is the group's own.
+			if m.candidate.next >= g.tried {
+				g.on(foundOther)
 			}
-			u.answer(m)
+			g.answer(m)
 		case m.err != nil:
 			failure, m.err = m.err, nil
 		}
 	}
-	if len(u.members) > 0 && nextOf(u.members) > u.tried {
-		u.on(foundOther)
+	if len(g.members) > 0 && nextOf(g.members) > g.tried {
+		g.on(foundOther)
 	}
 	return failure
 }
 
 // prefetching returns a list of files to read ahead. The first has those for the members' checks against each other.
-func (u *unit) prefetching(ctx context.Context) *prefetching {
-	checker := u.c.checker
-	p := checker.newPrefetching(checker.contenders(u.runs()))
-	if !u.hasReadAhead {
+func (g *commitGroup) prefetching(ctx context.Context) *prefetching {
+	checker := g.c.checker
+	p := checker.newPrefetching(checker.contenders(g.runs()))
+	if !g.hasReadAhead {
 		p.againstEachOther(ctx)
 	}
-	u.hasReadAhead = true
+	g.hasReadAhead = true
 	return p
 }
 
-func (u *unit) runs() []*run {
-	runs := make([]*run, len(u.members))
-	for i, m := range u.members {
+func (g *commitGroup) runs() []*run {
+	runs := make([]*run, len(g.members))
+	for i, m := range g.members {
 		runs[i] = &m.run
 	}
 	return runs
@@ -327,18 +327,18 @@ func (t *candidate) rebaseOnto(s *deltalog.Head) error {
 }
 
 // skipAppends rebases blind appends onto the newest state. commits are those on the way that do more than add files.
-func (u *unit) skipAppends(ctx context.Context, commits []*deltalog.Commit, newest *deltalog.Head) (err error) {
-	for _, m := range u.members {
+func (g *commitGroup) skipAppends(ctx context.Context, commits []*deltalog.Commit, newest *deltalog.Head) (err error) {
+	for _, m := range g.members {
 		m.candidate.skipsAppends = true
 	}
 	if len(commits) > 0 {
-		err = u.follow(ctx, nextOf(u.members), u.remembered(ctx, commits))
+		err = g.follow(ctx, nextOf(g.members), g.remembered(ctx, commits))
 	}
-	for _, m := range slices.Clone(u.members) {
+	for _, m := range slices.Clone(g.members) {
 		m.candidate.skipsAppends = false
 		if err == nil {
 			if m.err = m.candidate.rebaseOnto(newest); m.err != nil {
-				u.answer(m)
+				g.answer(m)
 			}
 		}
 	}

@@ -34,27 +34,27 @@ func (c *Committer) noticeWriter(txnID string, info *action.CommitInfo) {
 
 // refuseContradicted answers the members whose reads or checks no longer hold, and reports whether any are left.
 // While an earlier write may still take effect, it can't refuse any.
-func (u *unit) refuseContradicted(ctx context.Context) (left bool) {
-	if u.state != idle {
+func (g *commitGroup) refuseContradicted(ctx context.Context) (left bool) {
+	if g.state != idle {
 		return true
 	}
-	for err := u.compareSpellings(ctx); err != nil; err = u.compareSpellings(ctx) {
+	for err := g.compareSpellings(ctx); err != nil; err = g.compareSpellings(ctx) {
 		if temporary(err) {
-			err = u.backOff(ctx, err)
+			err = g.backOff(ctx, err)
 		}
 		if err != nil {
-			u.failAll(err)
+			g.failAll(err)
 			return false
 		}
 	}
-	for _, m := range slices.Clone(u.members) {
+	for _, m := range slices.Clone(g.members) {
 		t := m.candidate
 		if t.txn.basis().Contradicted(t.txn.ReadVersion) || m.basis.Contradicted(t.next-1) {
 			m.err = contradictedError(t.txn)
-			u.answer(m)
+			g.answer(m)
 		}
 	}
-	return len(u.members) > 0
+	return len(g.members) > 0
 }
 
 var errContradicted = fmt.Errorf(
@@ -67,12 +67,12 @@ func contradictedError(txn *Transaction) error {
 
 // compareSpellings records a contradiction if a checkpoint has respelled a file that a member changes. The member's
 // remove would leave that file in the table. It scans the paths only after a checkpoint of an old delta-rs.
-func (u *unit) compareSpellings(ctx context.Context) error {
-	doubted := slices.DeleteFunc(slices.Clone(u.members), func(m *member) bool { return len(m.fragilePaths()) == 0 })
+func (g *commitGroup) compareSpellings(ctx context.Context) error {
+	doubted := slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return len(m.fragilePaths()) == 0 })
 	if len(doubted) == 0 {
 		return nil
 	}
-	foreign, err := viewOps.Respelling(u.c.log, ctx, oldestCheckpoint(doubted))
+	foreign, err := viewOps.Respelling(g.c.log, ctx, oldestCheckpoint(doubted))
 	if err != nil {
 		return errtext.Errorf("conflict: not committed: looking for a new checkpoint: %w", err)
 	}
@@ -88,7 +88,7 @@ func (u *unit) compareSpellings(ctx context.Context) error {
 	if len(wanted) == 0 {
 		return nil
 	}
-	live, err := u.c.checker.live(ctx, version, wanted)
+	live, err := g.c.checker.live(ctx, version, wanted)
 	if err != nil {
 		return errtext.Errorf("conflict: not committed: looking up the paths of version %d: %w", version, err)
 	}

@@ -211,54 +211,54 @@ func tellsTimes(txn *Transaction) bool {
 }
 
 // confirmFiles makes sure of the files that are in danger, and fails the members that have lost one. It reports whether
-// the unit may go on to write. Otherwise it has dealt with a failure of the store.
-func (u *unit) confirmFiles(ctx context.Context) bool {
+// the group may go on to write. Otherwise it has dealt with a failure of the store.
+func (g *commitGroup) confirmFiles(ctx context.Context) bool {
 	var endangered []*member
-	for _, m := range u.members {
-		if u.state == idle && u.c.inDanger(m) {
+	for _, m := range g.members {
+		if g.state == idle && g.c.inDanger(m) {
 			endangered = append(endangered, m)
 		}
 	}
 	if len(endangered) > 0 {
-		if err := u.confirm(ctx, endangered); err != nil {
-			u.retryReading(ctx, errtext.Errorf("conflict: not committed: looking for the transaction's files: %w", err))
+		if err := g.confirm(ctx, endangered); err != nil {
+			g.retryReading(ctx, errtext.Errorf("conflict: not committed: looking for the transaction's files: %w", err))
 			return false
 		}
 	}
-	return len(u.members) > 0
+	return len(g.members) > 0
 }
 
 // confirm looks for the files of some members together, under one notice.
-func (u *unit) confirm(ctx context.Context, members []*member) error {
+func (g *commitGroup) confirm(ctx context.Context, members []*member) error {
 	files := make([][]string, len(members))
 	for i, m := range members {
 		files[i] = newFiles(m.candidate)
-		if err := u.c.findHazards(ctx, m); err != nil {
+		if err := g.c.findHazards(ctx, m); err != nil {
 			return err
 		}
 	}
 	now := time.Now()
-	fates, err := u.fatesOf(ctx, slices.Concat(files...), min(max(len(members), leastLookups), mostLookups))
+	fates, err := g.fatesOf(ctx, slices.Concat(files...), min(max(len(members), leastLookups), mostLookups))
 	if err != nil {
 		return err
 	}
 	for _, m := range members {
 		m.written = earlier(m.written, firstStored(m.candidate, fates))
-		if err := u.c.hazards.ConfirmEnds(ctx, u.c.readHazards, m.written, m.candidate.next-1); err != nil {
+		if err := g.c.hazards.ConfirmEnds(ctx, g.c.readHazards, m.written, m.candidate.next-1); err != nil {
 			return err
 		}
 	}
 	for i, m := range members {
-		if err := u.c.lossOf(m, files[i], fates); err != nil {
+		if err := g.c.lossOf(m, files[i], fates); err != nil {
 			m.err = err
-			u.answer(m)
+			g.answer(m)
 			continue
 		}
 		m.existed = hazards.Moment{At: now, Version: m.candidate.next - 1}
 		m.confirmed = true
 	}
-	for path := range u.vectorsStored { // these are in memory, so they are written again
-		u.vectorsStored[path] = false
+	for path := range g.vectorsStored { // these are in memory, so they are written again
+		g.vectorsStored[path] = false
 	}
 	return nil
 }
@@ -304,25 +304,25 @@ func (c *Committer) lossOf(m *member, files []string, fates map[string]fileFate)
 }
 
 // fatesOf posts a notice for some files, and returns their fates.
-func (u *unit) fatesOf(ctx context.Context, files []string, concurrency int) (map[string]fileFate, error) {
+func (g *commitGroup) fatesOf(ctx context.Context, files []string, concurrency int) (map[string]fileFate, error) {
 	fates := map[string]fileFate{}
-	store := u.c.log.Guarded()
-	if u.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog
+	store := g.c.log.Guarded()
+	if g.c.arbiter == nil && len(files) > 0 { // this library vacuums no table in a catalog
 		posted, err := notice.Post(ctx, store, notice.Keep, files)
 		if err != nil {
 			return nil, err
 		}
-		u.notices = append(u.notices, posted)
-		u.c.line.Refused("this writer can't delete notices, so each one leaves a file", posted.Undeleted)
+		g.notices = append(g.notices, posted)
+		g.c.line.Refused("this writer can't delete notices, so each one leaves a file", posted.Undeleted)
 		for name := range posted.Contested {
 			fates[name] = fileFate{loss: "is deleting"}
 		}
 	}
 	var mu sync.Mutex
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(concurrency)
+	requests, ctx := errgroup.WithContext(ctx)
+	requests.SetLimit(concurrency)
 	for _, name := range files {
-		g.Go(func() (err error) {
+		requests.Go(func() (err error) {
 			defer recoverTo(&err)
 			f, err := store.Open(ctx, name)
 			if err == nil {
@@ -342,15 +342,15 @@ func (u *unit) fatesOf(ctx context.Context, files []string, concurrency int) (ma
 			return nil
 		})
 	}
-	return fates, g.Wait()
+	return fates, requests.Wait()
 }
 
-// withdrawNotices withdraws the unit's notices, unless its commit may still take effect.
-func (u *unit) withdrawNotices(ctx context.Context) {
-	if u.state != idle && u.state != committed {
+// withdrawNotices withdraws the group's notices, unless its commit may still take effect.
+func (g *commitGroup) withdrawNotices(ctx context.Context) {
+	if g.state != idle && g.state != committed {
 		return
 	}
-	for _, posted := range u.notices {
+	for _, posted := range g.notices {
 		posted.Withdraw(ctx)
 	}
 }

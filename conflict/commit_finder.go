@@ -12,8 +12,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 )
 
-// A lentFinder is a caller's [RowFinder] for the time of its call of [GroupCommitter.Commit]. A unit may outlive that
-// call, and all other callers wait for the unit.
+// A lentFinder is a caller's [RowFinder] for the time of its call of [GroupCommitter.Commit]. A commit group may
+// outlive that call, and all other callers wait for the group.
 type lentFinder struct {
 	inner   RowFinder
 	timeout time.Duration   // of each call; 0 means none
@@ -26,7 +26,7 @@ const allCalls = math.MaxInt64
 
 var errCallerLeft = errors.New("the caller of Commit has left")
 
-// lendFinder returns the finder that a unit may use. budget is CommitOptions.Budget.
+// lendFinder returns the finder that a commit group may use. budget is CommitOptions.Budget.
 func lendFinder(inner RowFinder, budget time.Duration) *lentFinder {
 	f := &lentFinder{inner: inner, running: semaphore.NewWeighted(allCalls)}
 	if budget > 0 {

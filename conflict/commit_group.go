@@ -60,7 +60,7 @@ type GroupCommitter struct {
 	absence gather.Absence
 	index   *Index // nil unless OpenCommitter has opened one
 
-	life     context.Context // of the units; ends when Shutdown has run out of time
+	life     context.Context // of the commit groups; ends when Shutdown has run out of time
 	abort    context.CancelCauseFunc
 	cleanups *cleanup.Owner
 	crew     *claims.Crew // for joiners and sortings
@@ -149,7 +149,8 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	return call.finishWith(ctx, m)
 }
 
-// await queues a member, and returns nil when it has its answer. After an error, a unit may still have the member.
+// await queues a member, and returns nil when it has its answer. After an error, a commit group may still have the
+// member.
 func (g *GroupCommitter) await(ctx context.Context, m *member) error {
 	g.c.observeSafely(ctx, QueueChanged{By: 1})
 	defer g.dequeued(m)
@@ -264,24 +265,24 @@ func alike(a, b *member) bool {
 	return !a.candidate.blind || bytes.Equal(a.candidate.info.Get(text), b.candidate.info.Get(text))
 }
 
-// commit commits a group. Only the committer limits how long it tries, not a caller's context, because a unit belongs
-// to many callers.
+// commit commits a group. Only the committer limits how long it tries, not a caller's context, because a commit group
+// belongs to many callers.
 //
-// Most postponed members conflict with the version that was just written, so their unit ends without a write.
+// Most postponed members conflict with the version that was just written, so their group ends without a write.
 func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 	g.dequeued(members...)
 	var took time.Duration
 	finish := func() {}
 	for waiting := members; len(waiting) > 0; {
-		finish() // the callers of one unit don't wait for the next
+		finish() // the callers of one commit group don't wait for the next
 		id := waiting[0].candidate.info.TxnID()
 		if len(waiting) > 1 {
 			id = g.c.o.NewID()
 		}
-		u := g.c.unit(id, waiting...)
-		finish = u.decide(g.cleanups.Adopt(g.life))
-		took = max(took, u.writeTime)
-		waiting = u.postponed
+		cg := g.c.newCommitGroup(id, waiting...)
+		finish = cg.decide(g.cleanups.Adopt(g.life))
+		took = max(took, cg.writeTime)
+		waiting = cg.postponed
 	}
 	away := g.absence.Answered(len(members), took, g.c.o.Clock.Now())
 	return gather.Outcome[*member]{Took: took, Away: away, Answer: finish}

@@ -29,8 +29,8 @@ func intervalOf(m *action.Metadata) time.Duration {
 }
 
 // interval returns the interval that the members have read. So the commit that sets one doesn't wait for it.
-func (u *unit) interval() pacing.Interval {
-	return u.c.intervalBefore(nextOf(u.members), u.members[0].candidate.txn.Metadata)
+func (g *commitGroup) interval() pacing.Interval {
+	return g.c.intervalBefore(nextOf(g.members), g.members[0].candidate.txn.Metadata)
 }
 
 // markPaced records in a commit when it is sent, if the table has an interval.

@@ -19,9 +19,9 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A unit is what becomes one commit: a single transaction, or several that are folded into one. One goroutine runs it.
-// Its own fields are what it needs to commit exactly once. Package pacing decides when it waits and gives up.
-type unit struct {
+// A commitGroup is what becomes one commit: a single transaction, or several that are folded into one. One goroutine
+// runs it. Its own fields are what it needs to commit exactly once. Package pacing decides when it waits and gives up.
+type commitGroup struct {
 	c     *Committer
 	pacer *pacer
 
@@ -29,8 +29,8 @@ type unit struct {
 	table   string    // id of the table that the members read
 	members []*member // those that have no answer yet
 	told    int       // how many members it had when callers were last told its id
-	// postponed are former members that can't share this version, and need another unit. No write or offer that has
-	// them can take effect.
+	// postponed are former members that can't share this version, and need another commit group. No write or offer that
+	// has them can take effect.
 	postponed    []*member
 	folded       *candidate // what the last write had
 	hasReadAhead bool       // for the checks of the members against each other
@@ -41,9 +41,9 @@ type unit struct {
 	tried      int64         // the version of the last write
 	writeTime  time.Duration // how long it took
 	lastAnswer error         // of the store, to that write
-	setback    error         // why the unit needs another attempt
+	setback    error         // why the group needs another attempt
 	end        logEnd        // the latest observation that a write relied on, or will rely on
-	// places are the known places of the unit's own commits in the log.
+	// places are the known places of the group's own commits in the log.
 	places map[int64]deltalog.Place
 
 	offer       *ownOffer // the one that is being made or waited for; nil if there is none
@@ -66,8 +66,8 @@ type unit struct {
 	held         []*ticket // of members whose answers have yet to be delivered
 }
 
-func (c *Committer) unit(id string, members ...*member) *unit {
-	return &unit{
+func (c *Committer) newCommitGroup(id string, members ...*member) *commitGroup {
+	return &commitGroup{
 		c:             c,
 		pacer:         c.newPacer(),
 		firstVersion:  nextOf(members),
@@ -79,70 +79,70 @@ func (c *Committer) unit(id string, members ...*member) *unit {
 }
 
 // commit decides the members, and tidies up.
-func (u *unit) commit(ctx context.Context) {
-	finish := u.decide(ctx)
+func (g *commitGroup) commit(ctx context.Context) {
+	finish := g.decide(ctx)
 	finish()
 }
 
 // decide commits the members. The caller must call finish at once. It delivers the last answers, and then tidies up,
 // which may wait for the store.
-func (u *unit) decide(ctx context.Context) (finish func()) {
-	ctx, end := labels.Begin(ctx, labels.Commit, u.c.o.Table, u.members[0].candidate.txn.Metadata)
-	limited, release := u.doubt.within(ctx)
+func (g *commitGroup) decide(ctx context.Context) (finish func()) {
+	ctx, end := labels.Begin(ctx, labels.Commit, g.c.o.Table, g.members[0].candidate.txn.Metadata)
+	limited, release := g.doubt.within(ctx)
 	awaitPoll := func() {}
 	finish = func() {
-		for _, t := range u.held {
+		for _, t := range g.held {
 			t.deliver()
 		}
 		defer end()
-		defer u.deleteUnusedVectors(ctx)
-		defer u.withdrawNotices(ctx)
+		defer g.deleteUnusedVectors(ctx)
+		defer g.withdrawNotices(ctx)
 		defer release()
-		defer u.failOnPanic()
+		defer g.failOnPanic()
 		defer awaitPoll()
-		u.pacer.endClaim()
+		g.pacer.endClaim()
 	}
-	defer u.failOnPanic()
-	awaitPoll = u.c.line.Committing(limited, !u.blind() || u.interval().Length > 0)
-	u.takeSteps(limited)
+	defer g.failOnPanic()
+	awaitPoll = g.c.line.Committing(limited, !g.blind() || g.interval().Length > 0)
+	g.takeSteps(limited)
 	return finish
 }
 
 // failOnPanic must be deferred.
-func (u *unit) failOnPanic() {
+func (g *commitGroup) failOnPanic() {
 	if err := recovered(recover()); err != nil {
-		u.failAll(err)
+		g.failAll(err)
 	}
 }
 
-// takeSteps gives every member an answer, or postpones it. Each step may do either, which removes the member: the unit
+// takeSteps gives every member an answer, or postpones it. Each step may do either, which removes the member: the group
 // is done when none is left.
-func (u *unit) takeSteps(ctx context.Context) {
+func (g *commitGroup) takeSteps(ctx context.Context) {
 	if ctx.Err() != nil {
-		u.failAll(ctx.Err())
+		g.failAll(ctx.Err())
 		return
 	}
 	byNext := func(a, b *member) int { return cmp.Compare(a.candidate.next, b.candidate.next) }
-	u.c.joinTail(slices.MinFunc(u.members, byNext))
-	for len(u.members) > 0 {
-		step := u.pacer.next(u.view())
-		u.offerFailed = false
+	g.c.joinTail(slices.MinFunc(g.members, byNext))
+	for len(g.members) > 0 {
+		step := g.pacer.next(g.view())
+		g.offerFailed = false
 		switch step.Act {
 		case pacing.Check:
-			u.check(ctx)
+			g.check(ctx)
 		case pacing.Offer:
-			u.offerFailed = u.refuseContradicted(ctx) && !u.tryOffer(ctx)
+			g.offerFailed = g.refuseContradicted(ctx) && !g.tryOffer(ctx)
 		case pacing.Write:
-			if u.refuseContradicted(ctx) && u.confirmFiles(ctx) {
-				u.dueCheck = u.attempt(ctx)
+			if g.refuseContradicted(ctx) && g.confirmFiles(ctx) {
+				g.dueCheck = g.attempt(ctx)
 			}
 		default:
-			u.wait(ctx, step)
+			g.wait(ctx, step)
 		}
 	}
 }
 
-// A dueCheck is what a unit has to do before it writes. An offer leaves that to the collector.
+// A dueCheck is what a commit group has to do before it writes. An offer leaves that to the collector.
 type dueCheck uint8
 
 const (
@@ -153,141 +153,141 @@ const (
 )
 
 // check makes the check that is due.
-func (u *unit) check(ctx context.Context) {
-	switch u.dueCheck {
+func (g *commitGroup) check(ctx context.Context) {
+	switch g.dueCheck {
 	case firstCheck:
-		u.beforeFirstAttempt(ctx)
+		g.beforeFirstAttempt(ctx)
 	case readWinners:
-		u.afterWinners(ctx, u.catchUp(ctx))
+		g.afterWinners(ctx, g.catchUp(ctx))
 	case checkWinners:
-		u.afterWinners(ctx, u.checkKnown(ctx))
+		g.afterWinners(ctx, g.checkKnown(ctx))
 	}
-	u.dueCheck = noCheck
+	g.dueCheck = noCheck
 }
 
 // afterWinners follows on a check against the winners. If that has failed, repeating it is wait enough.
-func (u *unit) afterWinners(ctx context.Context, failure error) {
+func (g *commitGroup) afterWinners(ctx context.Context, failure error) {
 	switch {
 	case failure != nil:
-		u.retryReading(ctx, failure)
+		g.retryReading(ctx, failure)
 	case ctx.Err() != nil:
-		u.failAll(ctx.Err())
-	case len(u.members) > 0:
-		if u.pacer.Races() >= stormRaces {
-			u.adviseSharing(ctx)
+		g.failAll(ctx.Err())
+	case len(g.members) > 0:
+		if g.pacer.Races() >= stormRaces {
+			g.adviseSharing(ctx)
 		}
-		u.setBack(u.setback)
+		g.setBack(g.setback)
 	}
 }
 
 // beforeFirstAttempt checks the members against the known commits, and against the log if its end isn't known.
-func (u *unit) beforeFirstAttempt(ctx context.Context) {
-	u.end = logEnd{}
-	u.retryReading(ctx, u.checkKnown(ctx))
-	if len(u.members) == 0 {
+func (g *commitGroup) beforeFirstAttempt(ctx context.Context) {
+	g.end = logEnd{}
+	g.retryReading(ctx, g.checkKnown(ctx))
+	if len(g.members) == 0 {
 		return
 	}
-	next := nextOf(u.members)
-	knowsEnd := u.end.observed() || u.mayWrite(next)
-	taken := slices.ContainsFunc(u.members, func(m *member) bool { return m.candidate.next > next })
+	next := nextOf(g.members)
+	knowsEnd := g.end.observed() || g.mayWrite(next)
+	taken := slices.ContainsFunc(g.members, func(m *member) bool { return m.candidate.next > next })
 	if !knowsEnd || taken {
-		u.retryReading(ctx, u.catchUp(ctx))
+		g.retryReading(ctx, g.catchUp(ctx))
 	}
 }
 
 // attempt writes the next version. It returns the check for the members that are left.
-func (u *unit) attempt(ctx context.Context) dueCheck {
-	t, err := u.fold(ctx)
+func (g *commitGroup) attempt(ctx context.Context) dueCheck {
+	t, err := g.fold(ctx)
 	if err != nil {
-		u.failAll(err)
+		g.failAll(err)
 	}
-	if len(u.members) == 0 {
+	if len(g.members) == 0 {
 		return noCheck
 	}
-	willCollect := u.markCollecting(t)
-	u.signTurn(ctx, t)
-	commit, err := u.write(ctx, t, u.calls())
+	willCollect := g.markCollecting(t)
+	g.signTurn(ctx, t)
+	commit, err := g.write(ctx, t, g.calls())
 	switch {
 	case err == nil:
-		expectsOffers := u.c.writer.Won(&u.pacer.Attempts, u.c.o.Clock.Now()) || t.next%sweepEvery == 0
+		expectsOffers := g.c.writer.Won(&g.pacer.Attempts, g.c.o.Clock.Now()) || t.next%sweepEvery == 0
 		if willCollect {
-			u.c.startCollector(0)
-		} else if expectsOffers && u.sharesVersions() {
-			u.c.startCollector(maxSingles)
+			g.c.startCollector(0)
+		} else if expectsOffers && g.sharesVersions() {
+			g.c.startCollector(maxSingles)
 		}
-		u.holdsAnswers = true
-		for _, m := range slices.Clone(u.members) {
-			u.succeed(m, Committed{Version: t.next, TxnID: u.idOf(m), Written: commit})
+		g.holdsAnswers = true
+		for _, m := range slices.Clone(g.members) {
+			g.succeed(m, Committed{Version: t.next, TxnID: g.idOf(m), Written: commit})
 		}
 	case errors.Is(err, logstore.ErrNotDurable): // reading the log doesn't show whether the commit will stay there
-		u.failAll(err)
+		g.failAll(err)
 	case errors.Is(err, logstore.ErrOutcomeUnknown), errors.Is(err, logstore.ErrExists):
-		u.setback = err
-		if u.readWithoutChecking(ctx) {
+		g.setback = err
+		if g.readWithoutChecking(ctx) {
 			return checkWinners
 		}
 		return readWinners
 	case errors.Is(err, logstore.ErrNotWritten):
-		u.retryReading(ctx, u.waitAndCatchUp(ctx, err))
+		g.retryReading(ctx, g.waitAndCatchUp(ctx, err))
 	default:
-		u.failAll(err)
+		g.failAll(err)
 	}
 	return noCheck
 }
 
 // calls returns how many calls of the program the members stand for.
-func (u *unit) calls() (n int) {
-	for _, m := range u.members {
+func (g *commitGroup) calls() (n int) {
+	for _, m := range g.members {
 		n += m.calls()
 	}
 	return n
 }
 
-// write writes the unit's commit if its version is free. Without an error, the unit is committed. The number of
+// write writes the group's commit if its version is free. Without an error, the group is committed. The number of
 // transactions in the commit is only reported.
-func (u *unit) write(ctx context.Context, t *candidate, transactions int) (*deltalog.Commit, error) {
-	if err := u.c.checkWritable(ctx, t); err != nil {
+func (g *commitGroup) write(ctx context.Context, t *candidate, transactions int) (*deltalog.Commit, error) {
+	if err := g.c.checkWritable(ctx, t); err != nil {
 		return nil, err
 	}
-	if err := u.checkFolder(ctx); err != nil {
+	if err := g.checkFolder(ctx); err != nil {
 		return nil, err
 	}
-	if err := u.writeVectors(ctx, t.packed); err != nil {
+	if err := g.writeVectors(ctx, t.packed); err != nil {
 		return nil, err
 	}
-	u.pacer.Count++
-	u.tried, u.vectorsNamed = t.next, t.packed
-	start := u.c.now()
+	g.pacer.Count++
+	g.tried, g.vectorsNamed = t.next, t.packed
+	start := g.c.now()
 	markPaced(t, start.clock)
 	data := encode(t)
-	u.c.writing.Store(new(u.id))
-	u.on(send)
-	u.doubt.begin(u.c.answerTime(u.pacer, len(data)))
-	entry, err := logstore.CreateEntry(ctx, u.c.log.Guarded(), deltalog.CommitName(t.next), data)
-	u.on(eventOf(err))
-	u.lastAnswer = err
-	took := u.c.o.Clock.Now().Sub(start.clock)
-	u.writeTime = took
-	u.writing += took
-	u.c.checker.observe(ctx, Attempted{
-		TxnID: u.id, Version: t.next, Attempt: u.pacer.Count, Err: err, Members: transactions, Duration: took,
+	g.c.writing.Store(new(g.id))
+	g.on(send)
+	g.doubt.begin(g.c.answerTime(g.pacer, len(data)))
+	entry, err := logstore.CreateEntry(ctx, g.c.log.Guarded(), deltalog.CommitName(t.next), data)
+	g.on(eventOf(err))
+	g.lastAnswer = err
+	took := g.c.o.Clock.Now().Sub(start.clock)
+	g.writeTime = took
+	g.writing += took
+	g.c.checker.observe(ctx, Attempted{
+		TxnID: g.id, Version: t.next, Attempt: g.pacer.Count, Err: err, Members: transactions, Duration: took,
 	})
-	u.c.writer.Measured(took)
-	if u.state == contested {
-		u.c.writer.Lost(&u.pacer.Attempts, u.c.o.Clock.Now())
+	g.c.writer.Measured(took)
+	if g.state == contested {
+		g.c.writer.Lost(&g.pacer.Attempts, g.c.o.Clock.Now())
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := u.confirmInForce(ctx, t.next); err != nil {
+	if err := g.confirmInForce(ctx, t.next); err != nil {
 		return nil, err
 	}
 	t.drafts.commit()
-	commit := u.c.wrote(t, data)
-	u.recordEnd(t.next, start)
-	if u.c.watch != nil {
-		u.c.watch.add(&ownCommit{
-			version: t.next, table: u.table, txn: u.id, operation: t.info.Operation(), entry: entry,
+	commit := g.c.wrote(t, data)
+	g.recordEnd(t.next, start)
+	if g.c.watch != nil {
+		g.c.watch.add(&ownCommit{
+			version: t.next, table: g.table, txn: g.id, operation: t.info.Operation(), entry: entry,
 		})
 	}
 	return commit, nil
@@ -312,11 +312,11 @@ func (c *Committer) checkWritable(ctx context.Context, t *candidate) error {
 // checkFolder returns an error if a local folder has another table by now. If that table isn't longer, the next version
 // is free, and nothing else would stop the write. In other stores the check would double the time of a commit, so it is
 // made only after a lost race, or after a minute without a poll of the log.
-func (u *unit) checkFolder(ctx context.Context) error {
-	if !logstore.IsLocal(u.c.log.Guarded()) || u.state != idle {
+func (g *commitGroup) checkFolder(ctx context.Context) error {
+	if !logstore.IsLocal(g.c.log.Guarded()) || g.state != idle {
 		return nil
 	}
-	return u.c.checkNotReplaced(ctx, u.previous())
+	return g.c.checkNotReplaced(ctx, g.previous())
 }
 
 // wrote moves the tail on by a commit that this committer has just written, and returns the commit. If the commit
@@ -345,90 +345,90 @@ func nextOf(members []*member) int64 {
 	return next
 }
 
-// failAll answers every member with an error. Unless the unit is idle, the error says that the outcome is unknown.
-func (u *unit) failAll(err error) {
+// failAll answers every member with an error. Unless the group is idle, the error says that the outcome is unknown.
+func (g *commitGroup) failAll(err error) {
 	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	err = u.doubt.explain(err)
-	if u.state == idle && interrupted {
+	err = g.doubt.explain(err)
+	if g.state == idle && interrupted {
 		err = notCommitted(err)
 	}
-	for _, m := range slices.Clone(u.members) {
+	for _, m := range slices.Clone(g.members) {
 		m.err = err
-		if u.state != idle {
-			unknown := u.unknownAt(m, u.tried)
+		if g.state != idle {
+			unknown := g.unknownAt(m, g.tried)
 			unknown.Err = err
 			m.err = &unknown
 		}
-		u.answer(m)
+		g.answer(m)
 	}
 }
 
-// unknownAt returns what Resolve needs to know about a member: the unit's offer, or else its write of a version.
-func (u *unit) unknownAt(m *member, version int64) OutcomeUnknownError {
-	if u.offer != nil {
-		return OutcomeUnknownError{Version: u.offer.from, TxnID: u.idOf(m), Offer: u.offer.String()}
+// unknownAt returns what Resolve needs to know about a member: the group's offer, or else its write of a version.
+func (g *commitGroup) unknownAt(m *member, version int64) OutcomeUnknownError {
+	if g.offer != nil {
+		return OutcomeUnknownError{Version: g.offer.from, TxnID: g.idOf(m), Offer: g.offer.String()}
 	}
-	return OutcomeUnknownError{Version: version, TxnID: u.idOf(m)}
+	return OutcomeUnknownError{Version: version, TxnID: g.idOf(m)}
 }
 
 // idOf returns the id by which a member's caller finds its transaction in the log. Appends become one transaction, and
 // released programs compare its id with that of the commit. Other members keep their own ids.
-func (u *unit) idOf(m *member) string {
+func (g *commitGroup) idOf(m *member) string {
 	if m.candidate.blind {
-		return u.id
+		return g.id
 	}
 	return m.candidate.info.TxnID()
 }
 
 func notCommitted(err error) error { return errtext.Errorf("conflict: not committed: %w", err) }
 
-// succeed answers a member that was committed. It completes c with the unit's counts.
-func (u *unit) succeed(m *member, c Committed) {
-	c.Attempts = u.pacer.Count
-	c.Passed = max(c.Version-u.firstVersion, 0)
-	c.Slept = u.slept
+// succeed answers a member that was committed. It completes c with the group's counts.
+func (g *commitGroup) succeed(m *member, c Committed) {
+	c.Attempts = g.pacer.Count
+	c.Passed = max(c.Version-g.firstVersion, 0)
+	c.Slept = g.slept
 	c.Counts = m.candidate.counts
-	c.Shared = u.offer != nil
+	c.Shared = g.offer != nil
 	m.committed, m.err = c, nil
 	if index := m.candidate.txn.origin.index; index != nil {
 		index.supply(c.Version)
-		if len(u.members) > 1 { // if this caller began a poll by itself, the others would wait for two
-			index.polls.Expect(u.writeTime)
+		if len(g.members) > 1 { // if this caller began a poll by itself, the others would wait for two
+			index.polls.Expect(g.writeTime)
 		}
 	}
-	u.answer(m)
+	g.answer(m)
 }
 
-// answer removes a member from the unit once its answer is known, and notifies its caller.
-func (u *unit) answer(m *member) {
-	u.remove(m)
+// answer removes a member from the group once its answer is known, and notifies its caller.
+func (g *commitGroup) answer(m *member) {
+	g.remove(m)
 	switch {
 	case m.ticket == nil:
-	case u.holdsAnswers:
-		u.held = append(u.held, m.ticket)
+	case g.holdsAnswers:
+		g.held = append(g.held, m.ticket)
 	default:
 		m.ticket.deliver()
 	}
 }
 
 // remove removes a member. A loop that does so must range over a copy of the members.
-func (u *unit) remove(m *member) {
-	i := slices.Index(u.members, m)
-	u.members = slices.Delete(u.members, i, i+1)
-	m.spent.attempts += u.pacer.Count
-	m.spent.slept += u.slept
-	m.spent.writing += u.writing
+func (g *commitGroup) remove(m *member) {
+	i := slices.Index(g.members, m)
+	g.members = slices.Delete(g.members, i, i+1)
+	m.spent.attempts += g.pacer.Count
+	m.spent.slept += g.slept
+	m.spent.writing += g.writing
 }
 
 // refuseRuleBreakers answers the members that may not be committed in their current form, or at all. The other members
 // of the group go on.
-func (u *unit) refuseRuleBreakers() {
-	for _, m := range slices.Clone(u.members) {
+func (g *commitGroup) refuseRuleBreakers() {
+	for _, m := range slices.Clone(g.members) {
 		if m.err = m.readVersionGone; m.err == nil {
-			m.err = u.c.checker.checkRules(m.candidate)
+			m.err = g.c.checker.checkRules(m.candidate)
 		}
 		if m.err != nil {
-			u.answer(m)
+			g.answer(m)
 		}
 	}
 }

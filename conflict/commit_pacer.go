@@ -11,7 +11,8 @@ import (
 )
 
 // A pacer asks the committer's [pacing.Writer] for the steps of some work, and carries out its waits and claims.
-// The work is a unit, a collector, or calls that are gathering. Safety doesn't depend on it. One goroutine uses it.
+// The work is a commit group, a collector, or calls that are gathering. Safety doesn't depend on it. One goroutine uses
+// it.
 type pacer struct {
 	pacing.Attempts
 	c     *Committer

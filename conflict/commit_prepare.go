@@ -19,7 +19,7 @@ type member struct {
 	run
 	committed Committed // valid if err is nil
 	spent     spending
-	ticket    *ticket // of a caller that may leave early; nil if the caller runs the unit
+	ticket    *ticket // of a caller that may leave early; nil if the caller runs the group
 	// outdated is set if the read version was already old when the member came. Reading its winners may fail for that
 	// reason, which must not fail other members.
 	outdated bool

@@ -164,14 +164,14 @@ func (s *sharing) close() {
 }
 
 // adviseSharing says once that shared versions would help.
-func (u *unit) adviseSharing(ctx context.Context) {
-	t := u.members[0].candidate
-	if t.metadata == nil || u.c.shares(t.protocol, t.metadata) {
+func (g *commitGroup) adviseSharing(ctx context.Context) {
+	t := g.members[0].candidate
+	if t.metadata == nil || g.c.shares(t.protocol, t.metadata) {
 		return
 	}
-	u.c.sharing.storm.Do(func() {
-		storm := StormSeen{Races: u.pacer.Races(), Obstacle: u.c.sharingObstacle(t.protocol, t.metadata)}
-		u.c.checker.alert(ctx, storm)
+	g.c.sharing.storm.Do(func() {
+		storm := StormSeen{Races: g.pacer.Races(), Obstacle: g.c.sharingObstacle(t.protocol, t.metadata)}
+		g.c.checker.alert(ctx, storm)
 	})
 }
 
@@ -240,14 +240,14 @@ func decides(c *deltalog.Commit, offer offerName) (refusal string, decided bool)
 // markCollecting announces in a commit that its writer will collect offers, if many writers have just begun to race. It
 // reports whether it did. Writers that read the commit stop racing. A collector that began after losing would have to
 // beat all of them first.
-func (u *unit) markCollecting(t *candidate) bool {
-	if !u.mayOffer() {
+func (g *commitGroup) markCollecting(t *candidate) bool {
+	if !g.mayOffer() {
 		return false
 	}
 	t.info.Set(collectingKey, nil) // of an earlier attempt
-	earlier := u.c.tail.commit(t.next - 2)
-	if u.pacer.Count == 0 || earlier == nil || u.c.Head() == nil ||
-		!u.c.writer.ExpectsStorm(&u.pacer.Attempts, InfoOf(earlier).Timestamp, u.c.o.Clock.Now()) {
+	earlier := g.c.tail.commit(t.next - 2)
+	if g.pacer.Count == 0 || earlier == nil || g.c.Head() == nil ||
+		!g.c.writer.ExpectsStorm(&g.pacer.Attempts, InfoOf(earlier).Timestamp, g.c.o.Clock.Now()) {
 		return false
 	}
 	t.info.SetBool(collectingKey, true)

@@ -28,7 +28,7 @@ type collection struct {
 	accepted, refused []*pendingOffer // refused has those of which no transaction is accepted
 	record            SharedVersion
 	bytes             int        // of the accepted offers
-	calls             int        // see [unit.calls]
+	calls             int        // see [commitGroup.calls]
 	folded            *candidate // what is written
 	singles           int        // collector.singles after this version
 }

@@ -85,7 +85,7 @@ type pendingOffer struct {
 // An offeredMember is a transaction of an offer.
 type offeredMember struct {
 	contender
-	calls int   // see [unit.calls]
+	calls int   // see [commitGroup.calls]
 	err   error // why it can't be accepted
 }
 
@@ -307,21 +307,21 @@ func (k *collector) rivalSince(version int64) error {
 	return nil
 }
 
-// write writes a version. A unit does the write, so the rules for clean-ups and for deletion vectors are those of any
-// commit. Its outcome may stay unknown: the next round then builds another version of that number, and at most one of
-// the two gets into the log.
+// write writes a version. A commit group does the write, so the rules for clean-ups and for deletion vectors are those
+// of any commit. Its outcome may stay unknown: the next round then builds another version of that number, and at most
+// one of the two gets into the log.
 func (k *collector) write(ctx context.Context, v *collection) error {
 	c, t := k.c, v.folded
-	u := c.unit(t.info.TxnID(), &member{run: run{candidate: t}})
-	defer k.background.Go(func() { u.deleteUnusedVectors(ctx) })
-	if !u.mayWrite(t.next) {
+	cg := c.newCommitGroup(t.info.TxnID(), &member{run: run{candidate: t}})
+	defer k.background.Go(func() { cg.deleteUnusedVectors(ctx) })
+	if !cg.mayWrite(t.next) {
 		return cmp.Or(k.catchUp(ctx), k.waitForOffers(ctx))
 	}
 	if len(t.packed) > 0 {
 		read := c.checker.prefetchMarks(t)
 		k.background.Go(func() { read(ctx) })
 	}
-	if err := u.writeVectors(ctx, t.packed); err != nil {
+	if err := cg.writeVectors(ctx, t.packed); err != nil {
 		return err
 	}
 	k.takeListing()                  // of a round that has lost
@@ -329,7 +329,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 		k.startListing(ctx)
 	}
 	k.background.Go(c.line.Committing(ctx, true))
-	_, err := u.write(ctx, t, max(v.calls, 1))
+	_, err := cg.write(ctx, t, max(v.calls, 1))
 	if errors.Is(err, logstore.ErrExists) ||
 		errors.Is(err, logstore.ErrOutcomeUnknown) && !errors.Is(err, logstore.ErrNotDurable) {
 		failure := k.catchUp(ctx)
@@ -337,8 +337,8 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 		if commit == nil {
 			return cmp.Or(failure, err)
 		}
-		if !Holds(commit, u.id) {
-			u.on(foundOther)
+		if !Holds(commit, cg.id) {
+			cg.on(foundOther)
 			k.losses++
 			k.singles, k.hurried = 0, true
 			return cmp.Or(failure, k.rivalSince(t.next-1))

@@ -26,23 +26,23 @@ type ownOffer struct {
 	offerName
 	data   []byte
 	txnIDs []string    // of its transactions
-	calls  []int       // for each of them: see [unit.calls]
+	calls  []int       // for each of them: see [commitGroup.calls]
 	raced  bool        // the transaction has lost races, so other writers are at work
 	stored atomic.Bool // the store may have the file
 }
 
 // sharesVersions reports whether the members' table has shared versions.
-func (u *unit) sharesVersions() bool {
-	t := u.members[0].candidate
-	return t.txn.ReadVersion >= 0 && u.c.shares(t.protocol, t.metadata)
+func (g *commitGroup) sharesVersions() bool {
+	t := g.members[0].candidate
+	return t.txn.ReadVersion >= 0 && g.c.shares(t.protocol, t.metadata)
 }
 
 // mayOffer reports whether the members can be offered at all.
-func (u *unit) mayOffer() bool {
-	if u.c.isSuspended() {
+func (g *commitGroup) mayOffer() bool {
+	if g.c.isSuspended() {
 		return false
 	}
-	return u.refusals < maxRefusals && u.sharesVersions() && !slices.ContainsFunc(u.members, func(m *member) bool {
+	return g.refusals < maxRefusals && g.sharesVersions() && !slices.ContainsFunc(g.members, func(m *member) bool {
 		t := m.candidate
 		return !t.shareable() || t.metadata != t.txn.Metadata || t.protocol != t.txn.Protocol
 	})
@@ -50,87 +50,87 @@ func (u *unit) mayOffer() bool {
 
 // tryOffer offers the members if they can be offered, and waits for the decision. It reports whether it did, or
 // has answered the members in another way. If members are left then, they have been checked up to the end of the log.
-func (u *unit) tryOffer(ctx context.Context) bool {
-	if u.blind() { // costs no request, and spares the collector these versions
-		u.retryReading(ctx, u.checkKnown(ctx))
-		if len(u.members) == 0 {
+func (g *commitGroup) tryOffer(ctx context.Context) bool {
+	if g.blind() { // costs no request, and spares the collector these versions
+		g.retryReading(ctx, g.checkKnown(ctx))
+		if len(g.members) == 0 {
 			return true
 		}
 	}
-	o := u.newOffer(ctx)
+	o := g.newOffer(ctx)
 	if o == nil {
-		return len(u.members) == 0
+		return len(g.members) == 0
 	}
-	began := u.c.o.Clock.Now()
-	u.pacer.Offered(began, u.c.o.Random())
-	u.dueCheck = noCheck
-	u.on(makeOffer)
-	d, err := u.c.await(ctx, o, u.table, u.pacer)
-	u.writeTime = u.c.writer.Trip() // callers are gathered after an offer as after a write
-	took := u.c.o.Clock.Now().Sub(began)
-	u.writing += took
-	u.c.checker.observe(ctx, Offered{
-		TxnID: u.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: took,
+	began := g.c.o.Clock.Now()
+	g.pacer.Offered(began, g.c.o.Random())
+	g.dueCheck = noCheck
+	g.on(makeOffer)
+	d, err := g.c.await(ctx, o, g.table, g.pacer)
+	g.writeTime = g.c.writer.Trip() // callers are gathered after an offer as after a write
+	took := g.c.o.Clock.Now().Sub(began)
+	g.writing += took
+	g.c.checker.observe(ctx, Offered{
+		TxnID: g.id, Offer: o.String(), Refusal: d.refusal, Err: err, Duration: took,
 	})
 	if err != nil {
-		u.failAll(err)
+		g.failAll(err)
 		return true
 	}
-	for _, m := range slices.Clone(u.members) {
-		if commit := d.commits[u.idOf(m)]; commit != nil {
-			u.answerFound(ctx, m, &landedError{commit, u.idOf(m)})
+	for _, m := range slices.Clone(g.members) {
+		if commit := d.commits[g.idOf(m)]; commit != nil {
+			g.answerFound(ctx, m, &landedError{commit, g.idOf(m)})
 		}
 	}
 	if len(d.commits) > 0 {
-		u.c.writer.Accepted()
+		g.c.writer.Accepted()
 	}
-	if len(u.members) > 0 {
+	if len(g.members) > 0 {
 		// A refusal only ends the offer. The writer's own check decides whether there is a conflict, and describes it.
-		u.on(returned)
-		u.offer = nil
-		u.refusals++
-		for _, m := range u.members {
+		g.on(returned)
+		g.offer = nil
+		g.refusals++
+		for _, m := range g.members {
 			m.candidate.ignoresSortings = true
 		}
-		u.retryReading(ctx, u.catchUp(ctx))
+		g.retryReading(ctx, g.catchUp(ctx))
 	}
 	return true
 }
 
-// newOffer makes the offer of the members, and sets u.offer. It returns nil if they cannot be offered now.
-func (u *unit) newOffer(ctx context.Context) *ownOffer {
-	from, newest := u.offeredFrom(), u.c.tail.newestState()
+// newOffer makes the offer of the members, and sets g.offer. It returns nil if they cannot be offered now.
+func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
+	from, newest := g.offeredFrom(), g.c.tail.newestState()
 	// The writer must be able to follow the log from there, and the offer needs versions in which to be accepted.
-	if _, known := u.c.tail.since(u.table, from); !known || newest == nil || newest.Version-from > offerWindow/2 {
+	if _, known := g.c.tail.since(g.table, from); !known || newest == nil || newest.Version-from > offerWindow/2 {
 		return nil
 	}
-	if !u.mayOffer() || !u.mayWrite(newest.Version+1) {
+	if !g.mayOffer() || !g.mayWrite(newest.Version+1) {
 		return nil
 	}
 	// A collector looks for no files. Whether they are in danger depends on all versions that a member has read.
-	unsure := func(m *member) bool { return u.c.o.ConfirmFiles && m.candidate.txn.ReadVersion > newest.Version }
-	if slices.ContainsFunc(u.members, unsure) || slices.ContainsFunc(u.members, u.c.inDanger) {
+	unsure := func(m *member) bool { return g.c.o.ConfirmFiles && m.candidate.txn.ReadVersion > newest.Version }
+	if slices.ContainsFunc(g.members, unsure) || slices.ContainsFunc(g.members, g.c.inDanger) {
 		return nil
 	}
-	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: u.pacer.Count > 0}
-	u.offer = o // before callers are told what to resolve if they leave
-	err := u.fillOffer(ctx, o)
-	if err == nil && len(u.members) > 0 && u.c.watch != nil {
-		err = u.c.watch.refuse(ctx, newest.Version+1)
+	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: g.pacer.Count > 0}
+	g.offer = o // before callers are told what to resolve if they leave
+	err := g.fillOffer(ctx, o)
+	if err == nil && len(g.members) > 0 && g.c.watch != nil {
+		err = g.c.watch.refuse(ctx, newest.Version+1)
 	}
 	if err != nil { // too large, for example. Other errors occur again when the members are written
-		u.refusals = maxRefusals
+		g.refusals = maxRefusals
 	}
-	if err != nil || len(u.members) == 0 || ctx.Err() != nil || u.offeredFrom() != from {
-		u.offer = nil
+	if err != nil || len(g.members) == 0 || ctx.Err() != nil || g.offeredFrom() != from {
+		g.offer = nil
 	}
-	return u.offer
+	return g.offer
 }
 
 // offeredFrom returns the first version that a collector has to check any member against.
-func (u *unit) offeredFrom() int64 {
-	from := u.members[0].candidate.offeredFrom()
-	for _, m := range u.members {
+func (g *commitGroup) offeredFrom() int64 {
+	from := g.members[0].candidate.offeredFrom()
+	for _, m := range g.members {
 		from = min(from, m.candidate.offeredFrom())
 	}
 	return from
@@ -139,10 +139,10 @@ func (u *unit) offeredFrom() int64 {
 // fillOffer puts the members into an offer. Appends are folded into one transaction. Other members are offered side by
 // side, so that the conflict of one doesn't fail the others. One that can't be offered is postponed, unless it is the
 // first: that is an error.
-func (u *unit) fillOffer(ctx context.Context, o *ownOffer) error {
+func (g *commitGroup) fillOffer(ctx context.Context, o *ownOffer) error {
 	var body []byte
 	include := func(t *candidate, calls int, inGroup bool) error {
-		f, err := u.c.offerOf(t)
+		f, err := g.c.offerOf(t)
 		if err != nil {
 			return err
 		}
@@ -159,23 +159,23 @@ func (u *unit) fillOffer(ctx context.Context, o *ownOffer) error {
 		return nil
 	}
 	defer func() { o.data = sealOffer(body) }()
-	if u.blind() {
-		t, err := u.fold(ctx)
+	if g.blind() {
+		t, err := g.fold(ctx)
 		if t == nil || err != nil {
 			return err
 		}
-		return include(t, u.calls(), false)
+		return include(t, g.calls(), false)
 	}
-	u.refuseRuleBreakers()
-	u.publishIDToCallers()
-	inGroup := len(u.members) > 1
-	for i, m := range slices.Clone(u.members) {
+	g.refuseRuleBreakers()
+	g.publishIDToCallers()
+	inGroup := len(g.members) > 1
+	for i, m := range slices.Clone(g.members) {
 		err := include(m.candidate, m.calls(), inGroup)
 		if err != nil && i == 0 {
 			return err
 		}
 		if err != nil {
-			u.postpone(m)
+			g.postpone(m)
 		}
 	}
 	return nil
@@ -183,22 +183,22 @@ func (u *unit) fillOffer(ctx context.Context, o *ownOffer) error {
 
 // readWithoutChecking reads the versions after a lost race, but doesn't check the members against them: that may take
 // requests, and is wasted if they are offered next. It reports whether it has reached the end of the log. After a
-// failure it leaves everything to [unit.catchUp].
-func (u *unit) readWithoutChecking(ctx context.Context) (atEnd bool) {
-	if u.state != contested || !u.sharesVersions() {
+// failure it leaves everything to [commitGroup.catchUp].
+func (g *commitGroup) readWithoutChecking(ctx context.Context) (atEnd bool) {
+	if g.state != contested || !g.sharesVersions() {
 		return false
 	}
 	var checking errgroup.Group
-	known, names := u.c.tail.newestState(), 2+u.c.versionsMissed()
-	checking.Go(func() error { return u.c.checkNotReplaced(ctx, known) })
-	found, err := u.c.readOn(ctx, names)
+	known, names := g.c.tail.newestState(), 2+g.c.versionsMissed()
+	checking.Go(func() error { return g.c.checkNotReplaced(ctx, known) })
+	found, err := g.c.readOn(ctx, names)
 	failure := checking.Wait()
-	commits, _ := u.c.tail.since(u.table, u.tried)
-	if err != nil || failure != nil || len(commits) == 0 || u.holds(commits[0]) {
+	commits, _ := g.c.tail.since(g.table, g.tried)
+	if err != nil || failure != nil || len(commits) == 0 || g.holds(commits[0]) {
 		return false
 	}
-	u.on(foundOther)
-	return found < names && u.mayWrite(u.tried+int64(len(commits)))
+	g.on(foundOther)
+	return found < names && g.mayWrite(g.tried+int64(len(commits)))
 }
 
 // A decision is the end of an offer.

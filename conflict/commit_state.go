@@ -10,36 +10,37 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A writeState is what a unit knows about the effect of its writes. Exactly once rests on two rules:
+// A writeState is what a commit group knows about the effect of its writes. Exactly once rests on two rules:
 //
-//   - A unit moves on to another version, or tells a caller "not committed", only in state idle.
+//   - A commit group moves on to another version, or tells a caller "not committed", only in state idle.
 //   - A caller is told "committed" only if the commit is in force: in the log, and not in its cleaned-up past.
 //
-// A unit that gives up in any other state answers with an [OutcomeUnknownError]. The package comment has a picture.
+// A commit group that gives up in any other state answers with an [OutcomeUnknownError]. The package comment has a
+// picture.
 type writeState uint8
 
 const (
 	// idle means that no write has taken effect, and none still can.
 	idle writeState = iota
-	// sending: the only write that can take effect is under way. A unit stays here if the store panics.
+	// sending: the only write that can take effect is under way. A commit group stays here if the store panics.
 	sending
-	// contested: the store answered that the version exists. The commit there may still be the unit's own, because the
+	// contested: the store answered that the version exists. The commit there may still be the group's own, because the
 	// store's library may have repeated a request whose first answer was lost. No request is under way.
 	contested
 	// inDoubt: a write got no answer, and may take effect at any later time. Not finding it in the log proves nothing.
-	// Only a commit of that version ends the doubt, so the unit writes the same version again.
+	// Only a commit of that version ends the doubt, so the group writes the same version again.
 	inDoubt
 	// offered: other processes may commit the transaction as a member of any version in the offer's window. Only the
 	// log takes an offer back: see commit_shared.go.
 	offered
-	// written: the unit's commit exists under the name of a version. That name may have been free only because a
+	// written: the group's commit exists under the name of a version. That name may have been free only because a
 	// clean-up had deleted another commit: see commit_buried.go.
 	written
-	// committed: the unit's commit is a part of the table.
+	// committed: the group's commit is a part of the table.
 	committed
 )
 
-// A writeEvent is something that a unit does or learns.
+// A writeEvent is something that a commit group does or learns.
 type writeEvent uint8
 
 const (
@@ -53,17 +54,17 @@ const (
 	noAnswer
 
 	// What reading the log shows.
-	foundOwn   // the unit's commit
+	foundOwn   // the group's commit
 	foundOther // another commit has the version that was tried, so no write of that version can take effect any more
-	notFound   // the log doesn't have the unit's commit now
+	notFound   // the log doesn't have the group's commit now
 	returned   // a version has refused the offer, or the last version of its window is another commit
-	inForce    // the unit's commit is a part of the table
+	inForce    // the group's commit is a part of the table
 	buried     // it lies in the log's past, where no reader looks
 )
 
 // transitions has the next state for every event that can occur in a state.
 var transitions = [...]map[writeEvent]writeState{
-	// An idle unit finds its own commit if an earlier call committed a transaction with the same id.
+	// An idle group finds its own commit if an earlier call committed a transaction with the same id.
 	idle:      {send: sending, makeOffer: offered, foundOwn: written, foundOther: idle, notFound: idle},
 	sending:   {accepted: written, exists: contested, rejected: idle, noAnswer: inDoubt},
 	contested: {send: inDoubt, foundOwn: written, foundOther: idle, notFound: idle},
@@ -77,19 +78,19 @@ var transitions = [...]map[writeEvent]writeState{
 	committed: {},
 }
 
-// on moves the unit to its next state. Nothing else assigns u.state. An event that the table lacks is a bug. The panic
-// ends the unit, with an unknown outcome unless it is idle.
-func (u *unit) on(e writeEvent) {
-	next, ok := transitions[u.state][e]
+// on moves the group to its next state. Nothing else assigns g.state. An event that the table lacks is a bug. The panic
+// ends the group, with an unknown outcome unless it is idle.
+func (g *commitGroup) on(e writeEvent) {
+	next, ok := transitions[g.state][e]
 	if !ok {
-		panic(fmt.Sprintf("event %d cannot occur in write state %d", e, u.state))
+		panic(fmt.Sprintf("event %d cannot occur in write state %d", e, g.state))
 	}
-	u.state = next
+	g.state = next
 	if next == sending || next == inDoubt {
 		return
 	}
-	u.doubt.end()
-	for _, m := range u.members {
+	g.doubt.end()
+	for _, m := range g.members {
 		if next == idle && m.ticket != nil {
 			m.ticket.endWrite()
 		}
@@ -112,7 +113,7 @@ func eventOf(answer error) writeEvent {
 // The pacer compares the time with the budget between two attempts. That isn't enough while the store is silent: each
 // request to write the version or to look for it may take longer than the whole budget. So the time from the first
 // write of a version until its outcome is known has a limit of its own. The writes that are cut off may still take
-// effect, which is why the unit then answers that the outcome is unknown.
+// effect, which is why the group then answers that the outcome is unknown.
 
 const (
 	// minAnswerTime is the time that a write gets even if the budget is almost spent. Cutting off a write that is
@@ -133,15 +134,15 @@ func (c *Committer) answerTime(p *pacer, bytes int) time.Duration {
 	return max(c.o.Budget-p.elapsed(), minAnswerTime+time.Duration(bytes/slowestUpload)*time.Second)
 }
 
-// A doubtLimit ends the context of a unit that has been in doubt about a write for too long. The zero value has no
-// context, and does nothing.
+// A doubtLimit ends the context of a commit group that has been in doubt about a write for too long. The zero value has
+// no context, and does nothing.
 type doubtLimit struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	timer  *time.Timer // nil unless a write is in doubt
 }
 
-// within returns the context for the unit's requests.
+// within returns the context for the group's requests.
 func (d *doubtLimit) within(ctx context.Context) (_ context.Context, release func()) {
 	d.ctx, d.cancel = context.WithCancelCause(ctx)
 	return d.ctx, func() {

@@ -7,7 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
-// Invariant 6. Whatever the store answers, a write that got no answer keeps the unit from becoming idle. Only the log
+// Invariant 6. Whatever the store answers, a write that got no answer keeps the group from becoming idle. Only the log
 // can end the doubt.
 func TestOnlyTheLogEndsADoubt(t *testing.T) {
 	for e, next := range transitions[inDoubt] {

@@ -70,8 +70,8 @@ func keepsLog(m *action.Metadata) bool {
 }
 
 // keepsLog reports whether knowledge of the log's end can be relied on at all.
-func (u *unit) keepsLog() bool {
-	return !slices.ContainsFunc(u.members, func(m *member) bool {
+func (g *commitGroup) keepsLog() bool {
+	return !slices.ContainsFunc(g.members, func(m *member) bool {
 		return !keepsLog(m.candidate.txn.Metadata) || !keepsLog(m.candidate.metadata)
 	})
 }
@@ -84,21 +84,21 @@ func (s logEnd) refutes(o logEnd) bool {
 
 // mayWrite reports whether a version may be written without reading the log first. The log must have the version before
 // it, or the commit would leave a gap.
-func (u *unit) mayWrite(version int64) bool {
-	if u.c.arbiter != nil { // a catalog accepts nothing but the version after the newest
+func (g *commitGroup) mayWrite(version int64) bool {
+	if g.c.arbiter != nil { // a catalog accepts nothing but the version after the newest
 		return true
 	}
-	if !u.keepsLog() {
+	if !g.keepsLog() {
 		return false
 	}
-	now, last := u.c.now(), u.c.tail.lastEnd()
-	known := []logEnd{u.end, last}
-	for _, m := range u.members {
-		known = append(known, u.c.endSeenBy(m.candidate))
+	now, last := g.c.now(), g.c.tail.lastEnd()
+	known := []logEnd{g.end, last}
+	for _, m := range g.members {
+		known = append(known, g.c.endSeenBy(m.candidate))
 	}
 	for _, s := range known {
-		if s.table == u.table && s.before(version, now) && !last.refutes(s) && u.c.tail.leadsTo(version, s) {
-			u.end = s
+		if s.table == g.table && s.before(version, now) && !last.refutes(s) && g.c.tail.leadsTo(version, s) {
+			g.end = s
 			return true
 		}
 	}
@@ -106,7 +106,7 @@ func (u *unit) mayWrite(version int64) bool {
 }
 
 // recordEnd records the version with which the log ended at some time.
-func (u *unit) recordEnd(version int64, at instant) {
-	u.end = logEnd{u.table, version, at}
-	u.c.tail.recordEnd(u.end)
+func (g *commitGroup) recordEnd(version int64, at instant) {
+	g.end = logEnd{g.table, version, at}
+	g.c.tail.recordEnd(g.end)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A ticket coordinates a caller with the unit that its transaction is in.
+// A ticket coordinates a caller with the group that its transaction is in.
 type ticket struct {
 	ctx   context.Context
 	done  chan struct{} // closed when the member has its answer

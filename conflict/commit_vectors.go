@@ -12,31 +12,31 @@ import (
 )
 
 // writeVectors writes the vectors that a commit is about to name, except for those that an earlier attempt wrote.
-func (u *unit) writeVectors(ctx context.Context, files []deletionvector.PackedFile) error {
+func (g *commitGroup) writeVectors(ctx context.Context, files []deletionvector.PackedFile) error {
 	for _, f := range files {
-		if u.vectorsStored[f.Path] {
+		if g.vectorsStored[f.Path] {
 			continue
 		}
-		u.vectorsStored[f.Path] = false // a write that fails may still leave a file to delete
-		if err := sink.Put(ctx, u.c.checker.source().Table, f.Path, f.Data); err != nil {
+		g.vectorsStored[f.Path] = false // a write that fails may still leave a file to delete
+		if err := sink.Put(ctx, g.c.checker.source().Table, f.Path, f.Data); err != nil {
 			return errtext.Errorf("conflict: writing deletion vectors to %s: %w", f.Path, err)
 		}
-		u.vectorsStored[f.Path] = true
+		g.vectorsStored[f.Path] = true
 	}
 	return nil
 }
 
-// deleteUnusedVectors tries to delete the vectors that this unit wrote and no commit names: those of attempts that are
+// deleteUnusedVectors tries to delete the vectors that this group wrote and no commit names: those of attempts that are
 // known to have had no effect. If a write may still take effect, the files that it names stay.
-func (u *unit) deleteUnusedVectors(ctx context.Context) {
-	unused := slices.DeleteFunc(slices.Collect(maps.Keys(u.vectorsStored)), func(path string) bool {
+func (g *commitGroup) deleteUnusedVectors(ctx context.Context) {
+	unused := slices.DeleteFunc(slices.Collect(maps.Keys(g.vectorsStored)), func(path string) bool {
 		named := func(f deletionvector.PackedFile) bool { return f.Path == path }
-		return u.state != idle && slices.ContainsFunc(u.vectorsNamed, named)
+		return g.state != idle && slices.ContainsFunc(g.vectorsNamed, named)
 	})
 	if len(unused) == 0 {
 		return
 	}
-	store := u.c.checker.source().Table
+	store := g.c.checker.source().Table
 	cleanup.Run(ctx, func(ctx context.Context) {
 		// A file that stays does no harm: nothing refers to it, and VACUUM deletes it.
 		eachAtOnce(unused, func(path string) { _ = store.Delete(ctx, path) })

@@ -10,9 +10,9 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A sharedVersion is a version that is being put together: by a unit from its members, or by a collector from offers.
-// Its result is that of committing the members one after the other. Each member is checked against those before it, as
-// if they were winners, and rebased over them. The rebased actions are then composed.
+// A sharedVersion is a version that is being put together: by a commit group from its members, or by a collector from
+// offers. Its result is that of committing the members one after the other. Each member is checked against those before
+// it, as if they were winners, and rebased over them. The rebased actions are then composed.
 //
 //	commit_version_kind.go      which transactions may share a version at all
 //	commit_version_compose.go   the actions of several members as those of one commit

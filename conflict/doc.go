@@ -142,7 +142,8 @@ package conflict
 //	│                                     (retry)    or accepted       │
 //	└──────────────── buried in the log's cleaned-up past ─────────────┘
 //
-// A unit with several members folds them into one transaction for each attempt (commit_fold.go, commit_version.go).
+// A commit group with several members folds them into one transaction for each attempt (commit_fold.go,
+// commit_version.go).
 //
 // In a table with shared versions, an idle transaction may also be offered to other processes (commit_shared.go):
 //

@@ -282,7 +282,7 @@ func TestAMemberThatBreaksARuleByNowSinksNobody(t *testing.T) {
 			members = append(members, m)
 		}
 		members[1].candidate.protocol = parse(t, listing("", "futureRule"))[0].(*action.Protocol)
-		c.unit("group", members...).commit(t.Context())
+		c.newCommitGroup("group", members...).commit(t.Context())
 		if members[0].err != nil || members[2].err != nil || !errors.Is(members[1].err, ErrTransaction) {
 			t.Errorf("%v, %v, %v; want only the second one refused", members[0].err, members[1].err, members[2].err)
 		}

@@ -81,8 +81,8 @@ func (p *process) awaitTurn(a *pacing.Attempts, lead time.Duration, then func())
 	p.wait(a, step, p.readToEnd, func() { p.awaitTurn(a, lead, then) })
 }
 
-// A unit is the transaction of a group.
-type unit struct {
+// A commitGroup is the transaction of a group.
+type commitGroup struct {
 	*process
 	attempts      pacing.Attempts
 	group         []*call
@@ -92,120 +92,120 @@ type unit struct {
 
 // prepare brings calls up to the newest known version, writes their files, and commits them.
 func (p *process) prepare(calls []*call) {
-	u := &unit{process: p, group: calls, read: p.known, checked: p.known}
+	g := &commitGroup{process: p, group: calls, read: p.known, checked: p.known}
 	p.readFiles(calls[0].read, func() {
-		p.spend(func() { p.awaitTurn(&pacing.Attempts{}, 0, u.begin) })
+		p.spend(func() { p.awaitTurn(&pacing.Attempts{}, 0, g.begin) })
 	})
 }
 
-// begin stands for unit.decide.
-func (u *unit) begin() {
-	u.attempts.Options = pacing.Options{Budget: budget, MaxWait: 2 * time.Second}
-	u.attempts.Began = u.now()
-	u.dueCheck = u.checkKnown
-	u.committing()
-	u.step()
+// begin stands for commitGroup.decide.
+func (g *commitGroup) begin() {
+	g.attempts.Options = pacing.Options{Budget: budget, MaxWait: 2 * time.Second}
+	g.attempts.Began = g.now()
+	g.dueCheck = g.checkKnown
+	g.committing()
+	g.step()
 }
 
-// step stands for unit.takeSteps.
-func (u *unit) step() {
-	if u.hot && u.changed(u.read, u.checked) {
-		u.say("conflicts, and runs again")
-		u.endClaim()
-		u.prepare(u.group)
+// step stands for commitGroup.takeSteps.
+func (g *commitGroup) step() {
+	if g.hot && g.changed(g.read, g.checked) {
+		g.say("conflicts, and runs again")
+		g.endClaim()
+		g.prepare(g.group)
 		return
 	}
-	v := u.view(pacing.Checked, u.checked)
-	v.MayOffer = u.shared
-	if u.dueCheck != nil {
+	v := g.view(pacing.Checked, g.checked)
+	v.MayOffer = g.shared
+	if g.dueCheck != nil {
 		v.Stage = pacing.Unchecked
 	}
-	switch step := u.writer.Next(&u.attempts, v, u.now()); step.Act {
+	switch step := g.writer.Next(&g.attempts, v, g.now()); step.Act {
 	case pacing.Check:
-		check := u.dueCheck
-		u.dueCheck = nil
-		check(u.step)
+		check := g.dueCheck
+		g.dueCheck = nil
+		check(g.step)
 	case pacing.Write:
-		u.attempt()
+		g.attempt()
 	case pacing.Offer:
-		u.makeOffer()
+		g.makeOffer()
 	case pacing.Claim:
-		u.raiseClaim(func() { u.afterWait(step) })
+		g.raiseClaim(func() { g.afterWait(step) })
 	case pacing.Wait:
-		u.wait(&u.attempts, step, u.catchUp, func() { u.afterWait(step) })
+		g.wait(&g.attempts, step, g.catchUp, func() { g.afterWait(step) })
 	default:
-		u.end(false)
+		g.end(false)
 	}
 }
 
-// afterWait stands for the end of unit.wait.
-func (u *unit) afterWait(step pacing.Step) {
+// afterWait stands for the end of commitGroup.wait.
+func (g *commitGroup) afterWait(step pacing.Step) {
 	switch {
-	case step.For == pacing.ForBackoff || u.dueCheck != nil:
-		u.step()
+	case step.For == pacing.ForBackoff || g.dueCheck != nil:
+		g.step()
 	case step.Act == pacing.Claim:
-		u.catchUp(u.step)
+		g.catchUp(g.step)
 	default:
-		u.checkKnown(u.step)
+		g.checkKnown(g.step)
 	}
 }
 
-func (u *unit) checkKnown(then func()) {
-	after := u.checked
-	u.checked = u.known
-	if u.checked > after {
-		u.say("checks up to v%d", u.checked)
+func (g *commitGroup) checkKnown(then func()) {
+	after := g.checked
+	g.checked = g.known
+	if g.checked > after {
+		g.say("checks up to v%d", g.checked)
 	}
-	u.readFiles(after, then)
+	g.readFiles(after, then)
 }
 
-func (u *unit) catchUp(then func()) {
-	u.checkKnown(func() {
-		u.readToEnd(func() { u.checkKnown(then) })
+func (g *commitGroup) catchUp(then func()) {
+	g.checkKnown(func() {
+		g.readToEnd(func() { g.checkKnown(then) })
 	})
 }
 
-// attempt stands for unit.attempt.
-func (u *unit) attempt() {
+// attempt stands for commitGroup.attempt.
+func (g *commitGroup) attempt() {
 	var v version
-	if signature, signs := u.writer.Sign(&u.attempts, len(u.group), u.shared, u.now()); signs {
+	if signature, signs := g.writer.Sign(&g.attempts, len(g.group), g.shared, g.now()); signs {
 		v.signature = signature
 	}
-	u.writeVectors(u.changed(u.read, u.checked), func() {
-		u.put(&u.attempts, u.checked+1, v, func(won bool) {
+	g.writeVectors(g.changed(g.read, g.checked), func() {
+		g.put(&g.attempts, g.checked+1, v, func(won bool) {
 			if won {
-				u.won(v)
+				g.won(v)
 			} else {
-				u.lost()
+				g.lost()
 			}
 		})
 	})
 }
 
-func (u *unit) won(v version) {
+func (g *commitGroup) won(v version) {
 	if v.signature.Again {
-		u.say("wins v%d (calls: %d), and asks for a turn", u.checked+1, len(u.group))
+		g.say("wins v%d (calls: %d), and asks for a turn", g.checked+1, len(g.group))
 	} else {
-		u.say("wins v%d (calls: %d)", u.checked+1, len(u.group))
+		g.say("wins v%d (calls: %d)", g.checked+1, len(g.group))
 	}
-	expectsOffers := u.writer.Won(&u.attempts, u.now())
-	if expectsOffers && u.shared {
-		u.startCollector()
+	expectsOffers := g.writer.Won(&g.attempts, g.now())
+	if expectsOffers && g.shared {
+		g.startCollector()
 	}
-	u.end(true)
+	g.end(true)
 }
 
-func (u *unit) lost() {
-	u.dueCheck = func(then func()) {
-		u.catchUp(func() {
-			u.attempts.SetBack(pacing.LostRace, u.luck())
+func (g *commitGroup) lost() {
+	g.dueCheck = func(then func()) {
+		g.catchUp(func() {
+			g.attempts.SetBack(pacing.LostRace, g.luck())
 			then()
 		})
 	}
-	u.step()
+	g.step()
 }
 
-func (u *unit) end(committed bool) {
-	u.endClaim()
-	u.endGroup(u.group, committed)
+func (g *commitGroup) end(committed bool) {
+	g.endClaim()
+	g.endGroup(g.group, committed)
 }

@@ -70,7 +70,7 @@ func (p *process) writeVectors(merged bool, then func()) {
 	}
 }
 
-// put stands for unit.write. It writes a version if that is absent.
+// put stands for commitGroup.write. It writes a version if that is absent.
 func (p *process) put(a *pacing.Attempts, number int, v version, then func(won bool)) {
 	a.Count++
 	v.by = p

@@ -10,12 +10,12 @@ type offer struct {
 	read int // the version
 }
 
-func (u *unit) makeOffer() {
-	u.say("offers")
-	u.offer = &offer{read: u.read}
-	u.attempts.Offered(u.now(), u.luck())
-	u.dueCheck = nil
-	u.awaitDecision(u.read)
+func (g *commitGroup) makeOffer() {
+	g.say("offers")
+	g.offer = &offer{read: g.read}
+	g.attempts.Offered(g.now(), g.luck())
+	g.dueCheck = nil
+	g.awaitDecision(g.read)
 }
 
 // decision searches the known versions.
@@ -35,47 +35,47 @@ func (p *process) isDecided(o *offer) bool {
 }
 
 // awaitDecision takes the steps of an offer that no version up to searched has decided.
-func (u *unit) awaitDecision(searched int) {
-	o := u.offer
-	if decided, accepted := u.decision(o); decided {
-		u.endOffer(accepted)
+func (g *commitGroup) awaitDecision(searched int) {
+	o := g.offer
+	if decided, accepted := g.decision(o); decided {
+		g.endOffer(accepted)
 		return
 	}
-	if u.known > searched {
-		u.attempts.PassedOver(u.collectorAtWork() != nil, u.now())
+	if g.known > searched {
+		g.attempts.PassedOver(g.collectorAtWork() != nil, g.now())
 	}
-	searched = u.known
-	again := func() { u.awaitDecision(searched) }
-	switch step := u.writer.Next(&u.attempts, u.view(pacing.Offered, u.known), u.now()); {
+	searched = g.known
+	again := func() { g.awaitDecision(searched) }
+	switch step := g.writer.Next(&g.attempts, g.view(pacing.Offered, g.known), g.now()); {
 	case step.Act == pacing.GiveUp:
-		u.offer = nil
-		u.end(false)
+		g.offer = nil
+		g.end(false)
 	case step.Act == pacing.Offer:
-		if u.collectorAtWork() == nil {
-			u.startCollector()
+		if g.collectorAtWork() == nil {
+			g.startCollector()
 		}
-		u.request(func() { u.offers = append(without(u.offers, o), o) }, again)
+		g.request(func() { g.offers = append(without(g.offers, o), o) }, again)
 	case step.Act == pacing.Collect:
-		u.say("takes over as the collector")
-		u.startCollector()
+		g.say("takes over as the collector")
+		g.startCollector()
 		again()
 	case step.For == pacing.ForRound:
-		u.roundEnded.await(again)
+		g.roundEnded.await(again)
 	default:
-		u.wait(&u.attempts, step, u.readToEnd, again)
+		g.wait(&g.attempts, step, g.readToEnd, again)
 	}
 }
 
-func (u *unit) endOffer(accepted bool) {
-	u.offer = nil
+func (g *commitGroup) endOffer(accepted bool) {
+	g.offer = nil
 	if accepted {
-		u.say("is accepted")
-		u.writer.Accepted()
-		u.end(true)
+		g.say("is accepted")
+		g.writer.Accepted()
+		g.end(true)
 		return
 	}
-	u.say("is refused")
-	u.catchUp(u.step)
+	g.say("is refused")
+	g.catchUp(g.step)
 }
 
 // collectorAtWork returns the process that has collected the newest known version, or nil.

@@ -141,21 +141,21 @@ var bugsOfGroups = []bug{
 	},
 	{
 		name: "group: an offer that is accepted in part counts as accepted", file: "conflict/commit_shared_writer.go",
-		old: "commit := d.commits[u.idOf(m)]; commit != nil {",
-		new: "commit := cmp.Or(d.commits[u.idOf(m)], d.commits[o.txnIDs[0]]); commit != nil {",
+		old: "commit := d.commits[g.idOf(m)]; commit != nil {",
+		new: "commit := cmp.Or(d.commits[g.idOf(m)], d.commits[o.txnIDs[0]]); commit != nil {",
 	},
 	{
 		name: "group: a caller that leaves an offer is told the id of its group", file: "conflict/commit_loop.go",
-		old: "TxnID: u.idOf(m), Offer:", new: "TxnID: u.id, Offer:",
+		old: "TxnID: g.idOf(m), Offer:", new: "TxnID: g.id, Offer:",
 	},
 	{
 		name: "group: the transaction of a caller that has left stays in the version", file: "conflict/commit_fold.go",
-		old: "for v != nil && len(v.members) > len(u.members) {", new: "for false {",
+		old: "for v != nil && len(v.members) > len(g.members) {", new: "for false {",
 		test: "TestTheMarksOfACallerWhoLeftAreNotWritten",
 	},
 	{
 		name: "group: a write in doubt is repeated with other vectors", file: "conflict/commit_fold.go",
-		old: "	if u.state != idle {", new: "	if false {", test: "TestAGroupInDoubtWritesTheSameCommitAgain",
+		old: "	if g.state != idle {", new: "	if false {", test: "TestAGroupInDoubtWritesTheSameCommitAgain",
 	},
 	{
 		name: "group: a later batch overtakes one that is left out", file: "conflict/commit_group.go",
