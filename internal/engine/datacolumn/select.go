@@ -147,7 +147,7 @@ func (s *Selector[T]) loadPages(ctx context.Context, f *File, groups []*candidat
 	var missing []*candidate[T]
 	var chunks, others []*leaf.Chunk
 	for _, g := range groups {
-		if g.pages, _ = f.Keeper().Kept(s.part(g.Number)).(*zones[T]); g.pages != nil {
+		if g.pages, _ = f.Cache().Get(s.part(g.Number)).(*zones[T]); g.pages != nil {
 			continue
 		}
 		missing = append(missing, g)
@@ -205,7 +205,7 @@ func (s *Selector[T]) keep(
 	if s.KeepAs == "" {
 		value, _, err = convert()
 	} else {
-		value, err = f.Keeper().Keep(ctx, s.part(group), convert)
+		value, err = f.Cache().GetOrLoad(ctx, s.part(group), convert)
 	}
 	if err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func (s store) openData(ctx context.Context, name string) (logstore.File, error)
 		inner = logstore.NewFile(ctx, e, end)
 	}
 	f := &file{File: inner, ctx: ctx, cache: s.cache, name: keptAs, draft: keptAs != name}
-	f.small = !s.local && inner.Size() <= leaf.SmallKeptFile
+	f.small = !s.local && inner.Size() <= leaf.SmallCachedFile
 	f.end.Store(&end)
 	switch {
 	case naming.Unique(name) && !s.local:

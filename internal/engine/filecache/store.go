@@ -12,7 +12,7 @@ import (
 
 // The largest files whose contents are kept.
 const (
-	maxDataFile   = leaf.SmallKeptFile
+	maxDataFile   = leaf.SmallCachedFile
 	maxVectorFile = 4 << 20
 )
 

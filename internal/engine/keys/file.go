@@ -161,7 +161,7 @@ const maxEarlyKeys = 4
 // large ones, and usually don't.
 func (p *keyFile) expectsRows() bool {
 	whole := p.o.ReadsAllColumns && len(p.file.Leaves) <= maxEarlyLeaves
-	return whole && !p.file.Near() && p.file.Keeps() && p.set.Len() <= maxEarlyKeys && p.add.Size >= largeFileBytes
+	return whole && !p.file.Near() && p.file.HasCache() && p.set.Len() <= maxEarlyKeys && p.add.Size >= largeFileBytes
 }
 
 // readIndex reads the keys of all rows.

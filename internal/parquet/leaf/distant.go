@@ -10,13 +10,13 @@ import (
 // smallFile is the size up to which the stores of module cloud read a whole file together with its footer.
 const smallFile = 512 << 10
 
-// SmallKeptFile is the size up to which a [Keeper] reads a whole file for a call of ReadAt, and keeps it.
-const SmallKeptFile = 1 << 20
+// SmallCachedFile is the size up to which a [Cache] reads a whole file for a call of ReadAt, and keeps it.
+const SmallCachedFile = 1 << 20
 
 // Small reports whether the file is read as a whole, so that planning its reads gains nothing.
 func (f *File) Small() bool {
 	size := f.dataEnd + int64(len(f.footer)) + trailerBytes
-	return size <= smallFile || f.Keeps() && size <= SmallKeptFile
+	return size <= smallFile || f.HasCache() && size <= SmallCachedFile
 }
 
 // ReadAhead starts reading chunks of a distant file, within about the given number of bytes of memory. With 0 bytes, it

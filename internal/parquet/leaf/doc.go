@@ -11,7 +11,7 @@
 // inside structs. Also, their bytes may be hostile.
 //
 // A reader of a few rows lists their pages, and [File.Hold] requests them all at once. If the file's reader is a
-// [Keeper], footers, page indexes and pages are decoded once for all readers of the file. [File.Pick] copies single
+// [Cache], footers, page indexes and pages are decoded once for all readers of the file. [File.Pick] copies single
 // values out of large pages and dictionaries, and its [Bookmarks] spare later calls most of their bytes.
 //
 // Source: the Apache Parquet format 2.11 (parquet.thrift, Encodings.md, Compression.md).

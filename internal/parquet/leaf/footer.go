@@ -59,7 +59,7 @@ type File struct {
 	Near bool
 
 	r        io.ReaderAt
-	keeper   Keeper               // nil unless r was one
+	cache    Cache                // nil unless r was one
 	ready    map[int64]*readyPage // by offset; see Hold
 	located  *sync.Map            // the []location that LocateAll has loaded, by the offset of their index
 	lim      Limits
@@ -86,14 +86,14 @@ type rowGroup struct {
 	rows     int64
 }
 
-// Open reads the footer of a file of the given size. If r is a [Keeper], the file uses it.
+// Open reads the footer of a file of the given size. If r is a [Cache], the file uses it.
 func Open(r io.ReaderAt, size int64, lim Limits) (*File, error) { return OpenLike(nil, r, size, lim) }
 
 // OpenLike is like Open. If the file has the same schema as like, which may be nil, both share their nodes.
 func OpenLike(like *File, r io.ReaderAt, size int64, lim Limits) (*File, error) {
 	f := &File{r: r, lim: lim.withDefaults(), located: new(sync.Map)}
-	if k, ok := r.(Keeper); ok {
-		return openKept(k, f, size)
+	if cache, ok := r.(Cache); ok {
+		return openCached(cache, f, size)
 	}
 	if err := f.open(like, size); err != nil {
 		return nil, err

@@ -55,12 +55,12 @@ func (l *PageList) Join(other PageList) {
 	l.Decompressed += other.Decompressed
 }
 
-// Reuse says whether pages will be read again, and so whether a [Keeper] gets them.
+// Reuse says whether pages will be read again, and so whether a [Cache] gets them.
 type Reuse int
 
 // The kinds of reuse.
 const (
-	Perhaps Reuse = iota // the keeper decides
+	Perhaps Reuse = iota // the cache decides
 	Soon
 	Never
 )
@@ -103,19 +103,19 @@ func (f *File) HoldRanges(ctx context.Context, ranges []ahead.Range) (*Held, err
 
 // Hold reads and decompresses pages, all at once, unless they are kept.
 func (f *File) Hold(ctx context.Context, l PageList, reuse Reuse) (*Held, error) {
-	pieces := make([]piece, len(l.pages))
+	parts := make([]partRead, len(l.pages))
 	for i, p := range l.pages {
 		decode := func(raw []byte) (any, int64, error) {
-			page := f.decompress(raw, p.codec, pieces[i].private)
+			page := f.decompress(raw, p.codec, parts[i].uncached)
 			return page, int64(cap(page.header.body)), nil
 		}
-		pieces[i] = piece{kind: PagePart, at: p.at, decode: decode}
+		parts[i] = partRead{kind: PagePart, at: p.at, decode: decode}
 	}
-	if err := f.load(ctx, pieces, loadOptions{gap: pieceGap, reuse: reuse, atOnce: l.AtOnce}); err != nil {
+	if err := f.load(ctx, parts, loadOptions{gap: partGap, reuse: reuse, atOnce: l.AtOnce}); err != nil {
 		return nil, err
 	}
-	held := &Held{Partial: ahead.NewPartial(f.PageReader()), ready: make(map[int64]*readyPage, len(pieces))}
-	for _, p := range pieces {
+	held := &Held{Partial: ahead.NewPartial(f.PageReader()), ready: make(map[int64]*readyPage, len(parts))}
+	for _, p := range parts {
 		page := p.value.(*readyPage)
 		if page.header.body != nil {
 			held.ready[p.at.Offset] = page
@@ -194,7 +194,7 @@ func (f *File) PagesOfAll(ctx context.Context, chunks, others []*Chunk) ([][]Pag
 
 // loadIndexes locates chunks. It returns the column indexes of the first ones; nil for those that have none.
 func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int) (bounds [][]byte, err error) {
-	var pieces []piece
+	var parts []partRead
 	var owners []int
 	groups := map[int]bool{}
 	for i, c := range chunks {
@@ -209,27 +209,27 @@ func (f *File) loadIndexes(ctx context.Context, chunks []*Chunk, withBounds int)
 			pages := f.parseLocations(c, raw)
 			return pages, int64(cap(pages)) * locationBytes, nil
 		}
-		pieces = append(pieces, piece{kind: locationsPart, at: c.offsetIndex.Range(), decode: locate})
+		parts = append(parts, partRead{kind: locationsPart, at: c.offsetIndex.Range(), decode: locate})
 		owners = append(owners, i)
 		if i < withBounds && c.Node.Rep == 0 && f.hasSection(c.columnIndex) {
 			clone := func(raw []byte) (any, int64, error) { return bytes.Clone(raw), int64(len(raw)), nil }
-			pieces = append(pieces, piece{kind: boundsPart, at: c.columnIndex.Range(), decode: clone})
+			parts = append(parts, partRead{kind: boundsPart, at: c.columnIndex.Range(), decode: clone})
 			owners = append(owners, i)
 		}
 	}
-	gap := int64(pieceGap)
+	gap := int64(partGap)
 	if len(groups) > max(1, len(f.groups)/2) {
 		gap = indexGap
 	}
-	if err := f.load(ctx, pieces, loadOptions{gap: gap, reuse: Soon}); err != nil {
+	if err := f.load(ctx, parts, loadOptions{gap: gap, reuse: Soon}); err != nil {
 		return nil, err
 	}
 	bounds = make([][]byte, len(chunks))
-	for i, p := range pieces {
+	for i, p := range parts {
 		switch c := chunks[owners[i]]; value := p.value.(type) {
 		case []location:
 			c.pages = f.fitting(c, value)
-			f.located.Store(p.at.Offset, p.value) // the keeper may have no room
+			f.located.Store(p.at.Offset, p.value) // the cache may have no room
 		case []byte:
 			bounds[owners[i]] = value
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var _ leaf.Keeper = (*file)(nil)
+var _ leaf.Cache = (*file)(nil)
 
 func (f *file) key(p leaf.Part) key {
 	k := key{class: directories, variant: p.Kind, state: f.state, offset: p.Offset}
@@ -19,20 +19,20 @@ func (f *file) key(p leaf.Part) key {
 	return k
 }
 
-// Kept implements [leaf.Keeper].
-func (f *file) Kept(p leaf.Part) any { return f.cache.get(f.name, f.key(p)) }
+// Get implements [leaf.Cache].
+func (f *file) Get(p leaf.Part) any { return f.cache.get(f.name, f.key(p)) }
 
-// Keep implements [leaf.Keeper].
-func (f *file) Keep(ctx context.Context, p leaf.Part, decode func() (any, int64, error)) (any, error) {
+// GetOrLoad implements [leaf.Cache].
+func (f *file) GetOrLoad(ctx context.Context, p leaf.Part, decode func() (any, int64, error)) (any, error) {
 	if ctx.Done() == nil { // leaf.Open has no context, and the request of another caller may hang
 		ctx = f.ctx
 	}
 	return f.cache.load(ctx, f.name, f.key(p), decode)
 }
 
-// Wants implements [leaf.Keeper]. Once the cache is half full, it only takes a page that was recently wanted before.
+// Admits implements [leaf.Cache]. Once the cache is half full, it only takes a page that was recently wanted before.
 // Most pages of a large table are wanted once, and keeping those would cost memory, and push out the popular ones.
-func (f *file) Wants(p leaf.Part) bool {
+func (f *file) Admits(p leaf.Part) bool {
 	c := f.cache
 	hash := maphash.Comparable(seed, flightKey{f.name, f.key(p)})
 	c.mu.Lock()
@@ -45,7 +45,7 @@ func (f *file) Wants(p leaf.Part) bool {
 
 var seed = maphash.MakeSeed()
 
-// PageReader implements [leaf.Keeper].
+// PageReader implements [leaf.Cache].
 func (f *file) PageReader() io.ReaderAt { return pageReader{f} }
 
 // maxRequests limits the requests for pages of all callers together. Each takes a connection.

@@ -19,12 +19,12 @@ func TestWhichPiecesShareARequest(t *testing.T) {
 		{"every third page of many", 3, true, 20},
 		{"every tenth page of many", 10, true, 1},
 	} {
-		var pieces []*piece
+		var parts []*partRead
 		for i := range int64(20) {
-			pieces = append(pieces, &piece{at: ahead.Range{Offset: 4 + i*tt.every*pageBytes, Bytes: pageBytes}})
+			parts = append(parts, &partRead{at: ahead.Range{Offset: 4 + i*tt.every*pageBytes, Bytes: pageBytes}})
 		}
-		n, whole := neighbors(pieces, pieceGap, tt.many)
-		last := pieces[n-1].at
+		n, whole := neighbors(parts, partGap, tt.many)
+		last := parts[n-1].at
 		if n != tt.want || whole.Offset != 4 || whole.Offset+whole.Bytes != last.Offset+last.Bytes {
 			t.Errorf("%s: %d pieces share the request %v, want %d", tt.name, n, whole, tt.want)
 		}
