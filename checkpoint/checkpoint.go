@@ -72,9 +72,9 @@ type Seen func(path, deletionVector []byte) bool
 // A parquetFile is one Parquet file of a checkpoint.
 type parquetFile struct {
 	*leaf.File
-	name string
-	r    logstore.File
-	far  *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
+	name   string
+	r      logstore.File
+	remote *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
 
 	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
 }
@@ -217,16 +217,16 @@ func (c *Checkpoint) newParquetFile(
 	p := &parquetFile{name: name, r: r}
 	var reader io.ReaderAt = r
 	if !logstore.Near(r) {
-		p.far = ahead.NewPartial(r)
-		p.far.KeptBytes = &c.bytes
-		p.far.Keep(r.Size()-int64(len(end)), end)
-		reader = p.far
+		p.remote = ahead.NewPartial(r)
+		p.remote.KeptBytes = &c.bytes
+		p.remote.Keep(r.Size()-int64(len(end)), end)
+		reader = p.remote
 	}
 	if p.File, err = leaf.OpenLike(like, reader, r.Size(), c.o.limits()); err != nil {
 		r.Close()
 		return nil, &Error{File: name, RowGroup: -1, Err: err}
 	}
-	p.Near = p.far == nil
+	p.Near = p.remote == nil
 	p.sizes = make([]atomic.Pointer[addSizes], p.RowGroups())
 	c.bytes.Add(p.Memory() + hedge.KeptBytes(r))
 	return p, nil

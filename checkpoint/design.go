@@ -11,7 +11,7 @@ package checkpoint
 //	partitions    typed values, or the map, of all adds         read_piece.go, read_partition.go, read_map.go
 //	columns       one demand after another, while few are left  read_piece.go, read_late.go
 //	texts         add.stats of the adds without a struct        read_stats.go
-//	names         paths, files or adds, for Seen and the caller read_names.go
+//	materialize   paths, files or adds, for Seen and the caller read_materialize.go
 //
 // The steps up to the columns read strips of consecutive rows as Arrow arrays. The last two use a seeker
 // (fetch_seeker.go). It decodes each column in runs of some thousand rows, and keeps only the entries of the survivors.

@@ -103,7 +103,7 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 	f := c.newFetcher(ctx)
 	defer f.close()
 	tasks := func(ctx context.Context) iter.Seq2[*fetchTask, error] { return startTasks(ctx, f, groups) }
-	if slices.ContainsFunc(groups, func(g *fetchTask) bool { return g.file.far != nil }) {
+	if slices.ContainsFunc(groups, func(g *fetchTask) bool { return g.file.remote != nil }) {
 		tasks = inAdvance(tasks, nil)
 	}
 	workers := c.o.Workers
@@ -145,7 +145,7 @@ func (t *fetchTask) start(ctx context.Context, f *fetcher, rows []int64) (err er
 		return err
 	}
 	t.adds = t.adds[:len(rowsBefore(rows, order.to))]
-	if t.file.far != nil {
+	if t.file.remote != nil {
 		t.pages, err = f.fetch(ctx, order, nil, 0)
 	}
 	return err

@@ -194,8 +194,8 @@ func (k planKey) chooseStatistics(plan *fetchPlan, add *leaf.Node) {
 	// The level of any leaf shows whether an add without a text has a struct. The footer often can't show that every
 	// add has a text: Spark omits the null count of long strings.
 	if records := parsed.Child("numRecords"); records.FlatLeaf() && (texts < 0 || texts != adds) {
-		witness := without(parsed, func(n *leaf.Node) bool { return n != records })
-		plan.root.Children = append(plan.root.Children, witness)
+		presenceLeaf := without(parsed, func(n *leaf.Node) bool { return n != records })
+		plan.root.Children = append(plan.root.Children, presenceLeaf)
 	}
 }
 
@@ -214,14 +214,14 @@ func (g rowGroup) values(n *leaf.Node) int64 {
 // locateByIndex finds the pages of the chunks that have a valid offset index.
 func (p *parquetFile) locateByIndex(ctx context.Context, chunks []leaf.Chunk) error {
 	file := p.File
-	if p.far != nil {
+	if p.remote != nil {
 		var indexes []ahead.Range
 		for i := range chunks {
 			indexes = append(indexes, p.OffsetIndexRange(&chunks[i]))
 		}
 		w := ahead.NewWindow(ctx, maxIndexBytes)
 		defer w.Close()
-		held, err := w.Fetch(ctx, p.far, indexes)
+		held, err := w.Fetch(ctx, p.remote, indexes)
 		if err != nil {
 			return err
 		}

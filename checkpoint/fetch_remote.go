@@ -74,7 +74,7 @@ func (f *fetcher) orderRows(
 		return pageOrder{}, err
 	}
 	parts := 1
-	if picks && g.file.far == nil { // few rows would make too few tasks, and a local task costs no request
+	if picks && g.file.remote == nil { // few rows would make too few tasks, and a local task costs no request
 		parts = g.c.o.Workers
 	}
 	n, ranges := cutRows(chunks, rowsBefore(rows, to), picks, parts)
@@ -92,7 +92,7 @@ const leastStride = 32 << 10
 func (f *fetcher) findPages(
 	ctx context.Context, g rowGroup, chunks []leaf.Chunk, from, to int64,
 ) (_ []leaf.Chunk, end int64, err error) {
-	if g.file.far == nil {
+	if g.file.remote == nil {
 		chunks, err = g.locate(g.file.File, chunks, to)
 		return chunks, to, err
 	}
@@ -136,7 +136,7 @@ func (f *fetcher) findPages(
 // readHeaders downloads an order, and finds the pages of each chunk up to an offset. It keeps those from a row on.
 func (f *fetcher) readHeaders(ctx context.Context, o pageOrder, until []int64, from int64) error {
 	file := f.group.file
-	held, err := f.window.Fetch(ctx, file.far, o.ranges, f.blocks)
+	held, err := f.window.Fetch(ctx, file.remote, o.ranges, f.blocks)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (f *fetcher) fetch(ctx context.Context, o pageOrder, own ahead.Blocks, byte
 	}
 	d = download{waiting: f.waiting, weight: weight, idle: !f.inUse}
 	if len(ranges) > 0 {
-		if d.held, err = f.window.Fetch(ctx, f.group.file.far, ranges, own, shared); err != nil {
+		if d.held, err = f.window.Fetch(ctx, f.group.file.remote, ranges, own, shared); err != nil {
 			return d, err
 		}
 		f.keep(d.held, o.chunks, o.to-1)

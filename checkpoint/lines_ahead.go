@@ -17,7 +17,7 @@ type streams struct {
 
 // fetch starts reading a row group of a remote file through a window of the given size. The reader releases g.held.
 func (g *actionGroup) fetch(ctx context.Context, w *ahead.Window, size int64) (err error) {
-	if g.file.far == nil {
+	if g.file.remote == nil {
 		return nil
 	}
 	ranges := g.ranges
@@ -25,7 +25,7 @@ func (g *actionGroup) fetch(ctx context.Context, w *ahead.Window, size int64) (e
 		ranges = g.planStreams(w, size)
 	}
 	if len(ranges) > 0 {
-		g.held, err = w.Fetch(ctx, g.file.far, ranges)
+		g.held, err = w.Fetch(ctx, g.file.remote, ranges)
 	}
 	return err
 }
@@ -58,7 +58,7 @@ func (g *actionGroup) open(o Options) {
 		for _, c := range r.cursors() {
 			file := held
 			if lead, isLong := g.streams.leads[c]; isLong {
-				file = g.file.streamed(g.streams.window.Stream(g.file.far, c.chunkRange(), lead))
+				file = g.file.streamed(g.streams.window.Stream(g.file.remote, c.chunkRange(), lead))
 			}
 			c.open(file, c.chunk, o)
 		}

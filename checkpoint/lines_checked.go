@@ -53,8 +53,8 @@ func (c *Checkpoint) checkedLines(ctx context.Context, kinds []string) iter.Seq2
 func (p *parquetFile) checkColumns(ctx context.Context, o Options) (err error) {
 	defer recovered(p.name, &err)
 	buffered := *p
-	if p.far != nil {
-		buffered.File = p.Through(&blockReader{ctx: ctx, file: p.far, size: p.r.Size()})
+	if p.remote != nil {
+		buffered.File = p.Through(&blockReader{ctx: ctx, file: p.remote, size: p.r.Size()})
 	}
 	stats := p.Root.Find("add", "stats")
 	for group := range p.RowGroups() {

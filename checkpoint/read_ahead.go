@@ -69,11 +69,11 @@ func loadIndexes(ctx context.Context, files []*parquetFile) {
 	var g errgroup.Group
 	g.SetLimit(ahead.Requests)
 	for _, p := range files {
-		if p.far == nil {
+		if p.remote == nil {
 			continue
 		}
 		if r := p.IndexRange(); r.Bytes <= maxIndexBytes {
-			g.Go(func() error { return p.far.Load(ctx, r) })
+			g.Go(func() error { return p.remote.Load(ctx, r) })
 		}
 	}
 	_ = g.Wait()
@@ -82,7 +82,7 @@ func loadIndexes(ctx context.Context, files []*parquetFile) {
 // isFar reports whether some files are distant.
 func isFar(files []*parquetFile) bool {
 	for _, p := range files {
-		if p.far != nil {
+		if p.remote != nil {
 			return true
 		}
 	}

@@ -10,7 +10,7 @@ type cutter struct {
 	share int64 // see [Checkpoint.workerShare]
 	yield func(*piece, error) bool
 
-	namesLate bool // see groupPlan.namesLate
+	defersPaths bool // see groupPlan.defersPaths
 
 	leftFile  *filePlan  // plan of the current file for the scan left; nil until needed
 	leftGroup *groupPlan // row group of leftFile that was planned last
@@ -55,8 +55,8 @@ func (k *cutter) cutFile(p *parquetFile) (more bool, err error) {
 
 // cutGroup yields the pieces of a row group that isn't pruned as a whole.
 func (k *cutter) cutGroup(g *groupPlan) (more bool, err error) {
-	k.namesLate = k.namesLate || g.mayHaveOdd() && !g.readsTexts()
-	g.namesLate = k.namesLate
+	k.defersPaths = k.defersPaths || g.mayHaveOdd() && !g.readsTexts()
+	g.defersPaths = k.defersPaths
 	if err := g.locate(); err != nil {
 		return false, err
 	}
@@ -100,7 +100,7 @@ func (k *cutter) pass(g *groupPlan, from, to int64, by step) (more bool, err err
 		if k.leftGroup, err = k.leftFile.group(g.group); err != nil {
 			return false, g.file.fail(g.group, nil, err)
 		}
-		k.leftGroup.namesLate = k.namesLate
+		k.leftGroup.defersPaths = k.defersPaths
 		if err = k.leftGroup.locate(); err != nil {
 			return false, err
 		}

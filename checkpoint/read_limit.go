@@ -55,8 +55,8 @@ func (l pageLimit) readers(pageBytes int64) int {
 	return int(max(2, l.bytes/max(pageBytes, workerBytes)))
 }
 
-// admitted returns a supply that waits for the weight of each piece. The piece's reader releases it.
-func (l pageLimit) admitted(pieces supply) supply {
+// admitted returns a stream that waits for the weight of each piece. The piece's reader releases it.
+func (l pageLimit) admitted(pieces pieceStream) pieceStream {
 	return func(ctx context.Context) iter.Seq2[*piece, error] {
 		return func(yield func(*piece, error) bool) {
 			for p, err := range pieces(ctx) {

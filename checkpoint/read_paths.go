@@ -48,10 +48,10 @@ type pathRun struct {
 // pages are unknown, all pieces of the row group share its whole chunk.
 func (p *piece) newPathPages() *ahead.Partial {
 	paths := p.group.chunk(p.group.path)
-	if unknown, _ := paths.Unlocated(); p.group.file.far == nil || unknown < p.to && !paths.HasOffsetIndex() {
+	if unknown, _ := paths.Unlocated(); p.group.file.remote == nil || unknown < p.to && !paths.HasOffsetIndex() {
 		return p.group.allPaths
 	}
-	return ahead.NewPartial(p.group.file.far)
+	return ahead.NewPartial(p.group.file.remote)
 }
 
 // latePaths returns the reader of a selection's paths.
@@ -143,7 +143,7 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 				return nil, err
 			}
 		}
-		if p.far != nil {
+		if p.remote != nil {
 			l.col = p.File.Through(l.pages).Column(l.chunk, l.o.Allocator)
 		} else {
 			l.col = p.Column(l.chunk, l.o.Allocator)

@@ -202,7 +202,7 @@ func (b *batchReader) lastStep() step {
 
 // choose finds the rows with adds, and takes their values from the strips of some leaves.
 func (b *batchReader) choose(nodes []*leaf.Node) (err error) {
-	if b.keep, err = b.present(b.g.witnessAmong(nodes)); err != nil {
+	if b.keep, err = b.present(b.g.presenceLeafAmong(nodes)); err != nil {
 		return err
 	}
 	b.kept = bitset.Count(b.keep)

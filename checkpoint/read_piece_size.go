@@ -33,7 +33,7 @@ func (c *Checkpoint) workerShare() int64 {
 // only if the group is large, or exceeds the share of a worker.
 func (g *groupPlan) divisible(share int64) bool {
 	isLarge := g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*lastPiece
-	return !g.readsMap() || g.scan.namesAll() || isLarge || g.rows > share
+	return !g.readsMap() || g.scan.readsAllPaths() || isLarge || g.rows > share
 }
 
 // pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
@@ -47,11 +47,11 @@ func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 		rowBytes, _ := g.largest.RowBytes(g.rows)
 		pageBytes := cmp.Or(g.largest.PageBytes(), mostPageBytes)
 		rows = min(max(g.pieceRows(), pageBytes/rowBytes), lastPiece)
-		if g.scan.namesAll() {
-			rows = min(rows, g.mostNamed())
+		if g.scan.readsAllPaths() {
+			rows = min(rows, g.maxMaterialized())
 		}
 		return from + rows
-	case g.file.far != nil || g.readsMap() || g.readsTexts():
+	case g.file.remote != nil || g.readsMap() || g.readsTexts():
 		return g.largest.PageEnd(end)
 	}
 	return g.localEnd(from, end)
@@ -91,13 +91,13 @@ func (g *groupPlan) pieceRows() int64 {
 	)
 	rows := max(firstPiece, pieceBytes/g.rowBytes)
 	switch {
-	case g.file.far != nil && g.scan.namesAll():
-		return min(rows, g.mostNamed())
-	case g.file.far != nil:
+	case g.file.remote != nil && g.scan.readsAllPaths():
+		return min(rows, g.maxMaterialized())
+	case g.file.remote != nil:
 		return rows
 	case g.readsMap():
 		return stretch * rows
-	case g.scan.names() && g.readsTexts():
+	case g.scan.readsPaths() && g.readsTexts():
 		return min(max(rows, g.rows/leastPieces), stretch*rows)
 	}
 	return rows

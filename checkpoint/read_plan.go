@@ -27,7 +27,7 @@ type filePlan struct {
 	key, value        *leaf.Node   // of the map partitionValues
 	allParsed         []*leaf.Node // the typed values of all partition columns; nil if the map isn't needed
 
-	witnesses []*leaf.Node // leaves that every add has: see groupPlan.witness
+	presenceLeaves []*leaf.Node // leaves that every add has: see groupPlan.presenceLeaf
 
 	nodes []*leaf.Node       // all of the above
 	slots map[*leaf.Node]int // positions in nodes
@@ -51,14 +51,14 @@ type groupPlan struct {
 
 	// adds is how many rows hold an add, or -1 if that is unknown.
 	adds int64
-	// witness is a leaf that has a value exactly in the rows that hold an add. It is add.path, unless a cheaper leaf
-	// has as many values. It is nil if all rows hold adds.
-	witness *leaf.Node
+	// presenceLeaf is a leaf that has a value exactly in the rows that hold an add. It is add.path, unless a cheaper
+	// leaf has as many values. It is nil if all rows hold adds.
+	presenceLeaf *leaf.Node
 	// footerBounds means that the text of an add with a deletion vector must be used instead of its struct.
 	footerBounds bool
-	// namesLate means that remote paths are never requested with the columns, because this group or an earlier one may
-	// need single texts. Pieces with paths are so large that only a few could wait for a round trip together.
-	namesLate bool
+	// defersPaths means that remote paths are never requested with the columns, because this group or an earlier one
+	// may need single texts. Pieces with paths are so large that only a few could wait for a round trip together.
+	defersPaths bool
 
 	mapIndex *mapIndex
 	allPaths *ahead.Partial // see newPathPages; nil for a local file
@@ -127,7 +127,7 @@ func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
 	}
 	for _, n := range []*leaf.Node{f.numRecords, flat("dataChange"), flat("size"), flat("modificationTime")} {
 		if n != nil {
-			f.witnesses = append(f.witnesses, n)
+			f.presenceLeaves = append(f.presenceLeaves, n)
 		}
 	}
 	f.listNodes()
@@ -142,7 +142,7 @@ func isTextField(n *leaf.Node) bool {
 func (f *filePlan) listNodes() {
 	all := append([]*leaf.Node{
 		f.path, f.storageType, f.numRecords, f.stats, f.key, f.value,
-	}, f.witnesses...)
+	}, f.presenceLeaves...)
 	all = append(all, f.allParsed...)
 	for _, d := range f.demands {
 		all = append(all, d.min, d.max, d.nulls, d.parsed)
@@ -181,40 +181,40 @@ func (f *filePlan) group(group int) (*groupPlan, error) {
 	g := &groupPlan{
 		filePlan: f, group: group, rows: f.file.GroupRows(group), chunks: chunks, adds: -1, mapIndex: new(mapIndex),
 	}
-	if f.file.far != nil {
-		g.allPaths = ahead.NewPartial(f.file.far)
+	if f.file.remote != nil {
+		g.allPaths = ahead.NewPartial(f.file.remote)
 	}
 	g.footerBounds = g.mayHaveFooterBounds()
 	if nulls := g.nulls(f.path); nulls >= 0 {
 		g.adds = g.rows - nulls
 	}
-	g.chooseWitness()
+	g.choosePresenceLeaf()
 	return g, nil
 }
 
-func (g *groupPlan) chooseWitness() {
-	cheaper := slices.IndexFunc(g.witnesses, func(n *leaf.Node) bool {
+func (g *groupPlan) choosePresenceLeaf() {
+	cheaper := slices.IndexFunc(g.presenceLeaves, func(n *leaf.Node) bool {
 		return g.complete(n) && (n != g.numRecords || !g.uniform(n)) // numRecords is only cheap if it is read anyway
 	})
 	if cheaper < 0 {
-		cheaper = slices.IndexFunc(g.witnesses, g.complete)
+		cheaper = slices.IndexFunc(g.presenceLeaves, g.complete)
 	}
 	switch {
 	case g.adds == g.rows:
-		g.witness = nil
+		g.presenceLeaf = nil
 	case cheaper >= 0:
-		g.witness = g.witnesses[cheaper]
+		g.presenceLeaf = g.presenceLeaves[cheaper]
 	default:
-		g.witness = g.path
+		g.presenceLeaf = g.path
 	}
 }
 
-// witnessAmong returns a witness. It is one of some leaves that are read anyway, if possible.
-func (g *groupPlan) witnessAmong(nodes []*leaf.Node) *leaf.Node {
-	if i := slices.IndexFunc(nodes, g.complete); i >= 0 && g.witness != nil && g.witness != g.path {
+// presenceLeafAmong returns a presence leaf. It is one of some leaves that are read anyway, if possible.
+func (g *groupPlan) presenceLeafAmong(nodes []*leaf.Node) *leaf.Node {
+	if i := slices.IndexFunc(nodes, g.complete); i >= 0 && g.presenceLeaf != nil && g.presenceLeaf != g.path {
 		return nodes[i]
 	}
-	return g.witness
+	return g.presenceLeaf
 }
 
 // flatReads lists the leaves that every batch reads as arrays, without those of the late demands.
@@ -260,8 +260,8 @@ func (g *groupPlan) demandReads(d *demandPlan) (nodes []*leaf.Node) {
 // columnReads lists the leaves that the first step reads for every batch.
 func (g *groupPlan) columnReads() []*leaf.Node {
 	nodes := g.flatReads(nil)
-	if g.witness != nil && !slices.Contains(nodes, g.witness) {
-		nodes = append(nodes, g.witness)
+	if g.presenceLeaf != nil && !slices.Contains(nodes, g.presenceLeaf) {
+		nodes = append(nodes, g.presenceLeaf)
 	}
 	if g.readsMap() {
 		nodes = append(nodes, g.key, g.value)
@@ -275,7 +275,7 @@ func (g *groupPlan) reads() []*leaf.Node {
 	if g.readsTexts() {
 		nodes = append(nodes, g.stats)
 	}
-	if g.scan.namesAll() && !slices.Contains(nodes, g.path) {
+	if g.scan.readsAllPaths() && !slices.Contains(nodes, g.path) {
 		nodes = append(nodes, g.path)
 	}
 	return nodes
@@ -293,7 +293,7 @@ func (g *groupPlan) locate() error {
 			if err := g.file.Locate(c); err != nil {
 				return g.file.fail(g.group, n, err)
 			}
-			if g.file.far == nil && hasUnknownPages(*c) {
+			if g.file.remote == nil && hasUnknownPages(*c) {
 				_ = g.id().readHeaders(g.file.File, c, math.MaxInt64, g.rows) // the reader of that page gets the error
 			}
 		}

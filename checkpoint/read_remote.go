@@ -13,7 +13,7 @@ import (
 // the steps form a pipeline, in which each one requests the pages of many pieces at once.
 
 // runRemote is [Checkpoint.run] for remote files.
-func (c *Checkpoint) runRemote(s *Scan, pieces supply) supply {
+func (c *Checkpoint) runRemote(s *Scan, pieces pieceStream) pieceStream {
 	later := s.rowSteps()
 	pieces = c.stage(pieces, later,
 		func(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) { return p.orderFirst(ctx, f, later) },
@@ -28,10 +28,10 @@ func (c *Checkpoint) runRemote(s *Scan, pieces supply) supply {
 // A planner orders the pages that a step reads for a piece. If they are too large, the order ends before the piece.
 type planner func(context.Context, *fetcher, *piece) (pageOrder, error)
 
-// stage returns a supply of the pieces that have passed a step, unless no add is left of them.
+// stage returns a stream of the pieces that have passed a step, unless no add is left of them.
 func (c *Checkpoint) stage(
-	pieces supply, later []rowStep, plan planner, read func(context.Context, *piece) error,
-) supply {
+	pieces pieceStream, later []rowStep, plan planner, read func(context.Context, *piece) error,
+) pieceStream {
 	return func(ctx context.Context) iter.Seq2[*piece, error] {
 		return func(yield func(*piece, error) bool) {
 			ctx, stop := context.WithCancel(ctx)
@@ -74,7 +74,7 @@ func (p *piece) hasPaths() bool {
 // fetch requests the pages of a piece, or of its beginning. It returns the rest even with an error.
 func (p *piece) fetch(ctx context.Context, f *fetcher, plan planner) (rest *piece, err error) {
 	var order pageOrder
-	if p.readsGroup() && p.group.file.far != nil {
+	if p.readsGroup() && p.group.file.remote != nil {
 		defer recovered(p.group.file.name, &err)
 		if order, err = plan(ctx, f, p); err != nil {
 			return nil, err
@@ -105,7 +105,8 @@ func (p *piece) orderFirst(ctx context.Context, f *fetcher, later []rowStep) (pa
 	return f.orderRange(ctx, p.group.id(), chunks, p.from, p.to)
 }
 
-// readFirst takes the steps that orderFirst has planned. Their order stays: no add is named before its text is read.
+// readFirst takes the steps that orderFirst has planned. Their order stays: no add is materialized before its text is
+// read.
 func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) error {
 	if err := c.readColumns(ctx, p); err != nil || p.kind != rowsPiece {
 		return err
@@ -130,7 +131,7 @@ func (s rowStep) order(ctx context.Context, f *fetcher, p *piece) (pageOrder, er
 		return pageOrder{to: p.to}, err
 	}
 	const picks = false // it depends on where the piece ends, and whole pages serve both ways
-	order, err := f.orderRows(ctx, p.group.id(), chunks, p.group.namedAtOnce(chunks, rows), picks)
+	order, err := f.orderRows(ctx, p.group.id(), chunks, p.group.materializedAtOnce(chunks, rows), picks)
 	if order.to > rows[len(rows)-1] {
 		order.to = p.to
 	}

@@ -102,7 +102,7 @@ func (p *piece) narrow(s *selection, after step) {
 // settle ends a step that has read statistics. A scan that reads paths finds the survivors now. Any other leaves that
 // to the caller of Batches, which evaluates the adds anyway.
 func (p *piece) settle(s *selection, after step) {
-	if p.scan.Prune == nil || !p.scan.names() {
+	if p.scan.Prune == nil || !p.scan.readsPaths() {
 		return
 	}
 	p.narrow(s, after)

@@ -15,9 +15,9 @@ import (
 // readerAddBytes is about the memory of an add with the readerFields, apart from its path.
 const readerAddBytes = 200
 
-// mostNamed returns how many adds of a piece the last step should name. It names at most twice as many. Their pages
-// say little about that: paths often compress to almost nothing.
-func (g *groupPlan) mostNamed() int64 {
+// maxMaterialized returns how many adds of a piece the last step should materialize. It takes at most twice as many.
+// Their pages say little about that: paths often compress to almost nothing.
+func (g *groupPlan) maxMaterialized() int64 {
 	bytes := g.pathBytes()
 	switch g.scan.fields {
 	case storedadds.AllFields: // the caller keeps them all
@@ -28,10 +28,10 @@ func (g *groupPlan) mostNamed() int64 {
 	return max(firstPiece, pieceBytes/bytes)
 }
 
-// namedAtOnce returns the first rows that one piece may read of some chunks. If possible, they end with a page of
-// paths.
-func (g *groupPlan) namedAtOnce(chunks []leaf.Chunk, rows []int64) []int64 {
-	most := g.mostNamed()
+// materializedAtOnce returns the first rows that one piece may read of some chunks. If possible, they end with a page
+// of paths.
+func (g *groupPlan) materializedAtOnce(chunks []leaf.Chunk, rows []int64) []int64 {
+	most := g.maxMaterialized()
 	i := slices.IndexFunc(chunks, func(c leaf.Chunk) bool { return c.Node.Leaf == g.path.Leaf })
 	if i < 0 || int64(len(rows)) <= 2*most {
 		return rows
@@ -59,11 +59,11 @@ func (s rowStep) shorten(ctx context.Context, p *piece) (rest *piece, err error)
 		return nil, nil
 	}
 	// Listing all rows for each part of a long piece would be quadratic, and no other worker can help here.
-	rows, chunks, err := s.unread(ctx, p, 2*p.group.mostNamed())
+	rows, chunks, err := s.unread(ctx, p, 2*p.group.maxMaterialized())
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	first := p.group.namedAtOnce(chunks, rows)
+	first := p.group.materializedAtOnce(chunks, rows)
 	if len(first) < len(rows) {
 		rest = p.cutAt(first[len(first)-1] + 1)
 	}
@@ -71,8 +71,8 @@ func (s rowStep) shorten(ctx context.Context, p *piece) (rest *piece, err error)
 	return rest, nil
 }
 
-// cutBy returns a supply of the parts of pieces. cut shortens a piece and returns the rest, even with an error.
-func cutBy(cut func(context.Context, *piece) (rest *piece, err error), pieces supply) supply {
+// cutBy returns a stream of the parts of pieces. cut shortens a piece and returns the rest, even with an error.
+func cutBy(cut func(context.Context, *piece) (rest *piece, err error), pieces pieceStream) pieceStream {
 	return func(ctx context.Context) iter.Seq2[*piece, error] {
 		return func(yield func(*piece, error) bool) {
 			for p, err := range pieces(ctx) {

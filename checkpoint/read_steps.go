@@ -15,8 +15,8 @@ import (
 // This file takes pieces through the steps of a scan. The first step reads columns for all adds of a piece. The later
 // ones read single rows, for the adds that are left.
 
-// A supply yields pieces in checkpoint order. The receiver takes each piece over.
-type supply = func(context.Context) iter.Seq2[*piece, error]
+// A pieceStream yields pieces in checkpoint order. The receiver takes each piece over.
+type pieceStream = func(context.Context) iter.Seq2[*piece, error]
 
 // A rowStep reads some leaves in some rows.
 type rowStep struct {
@@ -41,11 +41,11 @@ func (s *Scan) rowSteps() []rowStep {
 		wantsAll: func(g *groupPlan) bool { return g.readsTexts() && !g.scan.prunesPartitions() },
 	}
 	files := rowStep{
-		leaves: pathLeaves, wanted: (*piece).unnamedAdds, read: (*piece).name,
-		wantsAll: func(g *groupPlan) bool { return g.scan.namesAll() && !g.scan.decodesAdds() && !g.namesLate },
+		leaves: pathLeaves, wanted: (*piece).addsToMaterialize, read: (*piece).materialize,
+		wantsAll: func(g *groupPlan) bool { return g.scan.readsAllPaths() && !g.scan.decodesAdds() && !g.defersPaths },
 	}
 	switch {
-	case !s.names():
+	case !s.readsPaths():
 		return []rowStep{texts}
 	case s.fields == storedadds.AllFields:
 		files.leaves = addLeaves
@@ -58,7 +58,7 @@ func (s *Scan) rowSteps() []rowStep {
 }
 
 // run reads pieces in parallel, and yields them in order. The caller releases them.
-func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces supply) iter.Seq2[*piece, error] {
+func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces pieceStream) iter.Seq2[*piece, error] {
 	if isFar(c.files) {
 		return c.runRemote(s, pieces)(ctx)
 	}
@@ -67,7 +67,7 @@ func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces supply) iter.Seq2[
 		mapped = ordered.Map
 	}
 	cores := make(chan struct{}, c.o.Workers) // for both stages together
-	stage := func(pieces supply, read func(context.Context, *piece) error) supply {
+	stage := func(pieces pieceStream, read func(context.Context, *piece) error) pieceStream {
 		return func(ctx context.Context) iter.Seq2[*piece, error] {
 			return c.inParallel(ctx, mapped, pieces, func(ctx context.Context, p *piece) error {
 				cores <- struct{}{}
@@ -93,12 +93,12 @@ func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces supply) iter.Seq2[
 
 // A mapper is [ordered.Map] or [ordered.FirstAlone].
 type mapper = func(
-	context.Context, int, supply, func(context.Context, *piece) (*piece, error), func(*piece),
+	context.Context, int, pieceStream, func(context.Context, *piece) (*piece, error), func(*piece),
 ) iter.Seq2[*piece, error]
 
 // inParallel calls read for each piece, with as many workers as the size of the pages allows.
 func (c *Checkpoint) inParallel(
-	ctx context.Context, mapped mapper, pieces supply, read func(context.Context, *piece) error,
+	ctx context.Context, mapped mapper, pieces pieceStream, read func(context.Context, *piece) error,
 ) iter.Seq2[*piece, error] {
 	limit := newPageLimit(c.o.Workers)
 	work := func(ctx context.Context, p *piece) (*piece, error) {
@@ -162,7 +162,7 @@ func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode f
 		}
 		chunks := plan.chunks
 		// If the pages were requested by their index, each further header would cost a round trip.
-		if !mode.withoutIndex || p.group.file.far == nil || !hasPageIndex(chunks) {
+		if !mode.withoutIndex || p.group.file.remote == nil || !hasPageIndex(chunks) {
 			if chunks, err = p.group.id().locate(p.file().File, chunks, rows[len(rows)-1]+1); err != nil {
 				return err
 			}

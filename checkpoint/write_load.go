@@ -30,7 +30,7 @@ func newLoader(previous *Checkpoint) *loader {
 // but encoding one again needs as much memory as loading it.
 func (g *reusedGroup) weight() int64 {
 	weight := int64(1)
-	if g.file.far == nil {
+	if g.file.remote == nil {
 		weight *= 2
 	}
 	if !g.isLate() && g.drop != nil { // the weight must not change while it is held
@@ -108,8 +108,8 @@ func (l *loader) load(ctx context.Context, b *block, held *ahead.Buffer) error {
 	}
 	b.buffer = l.buffer(to-from, g.weight())
 	var file io.ReaderAt = g.file.r
-	if g.file.far != nil {
-		file = g.file.far
+	if g.file.remote != nil {
+		file = g.file.remote
 	}
 	if held != nil {
 		file = held

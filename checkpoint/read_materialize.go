@@ -14,38 +14,38 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
-// This file has the last step. It reads the paths of the adds that are left, or these adds as a whole. It leaves out
-// the ones that a later commit has replaced.
+// This file has the last step, late materialization. It reads the paths of the adds that are left, or these adds as a
+// whole. It leaves out the ones that a later commit has replaced.
 
-// namesAll reports whether the scan reads the paths of all adds that it doesn't prune by footers and pages. A caller
-// that counts adds needs that, too, because any of them may be dead.
-func (s *Scan) namesAll() bool {
-	return s.Seen != nil && s.Left != nil || s.Prune == nil && s.names()
+// readsAllPaths reports whether the scan reads the paths of all adds that it doesn't prune by footers and pages. A
+// caller that counts adds needs that, too, because any of them may be dead.
+func (s *Scan) readsAllPaths() bool {
+	return s.Seen != nil && s.Left != nil || s.Prune == nil && s.readsPaths()
 }
 
 // decodesAdds reports whether the last step decodes more of each add than its identity.
 func (s *Scan) decodesAdds() bool { return s.fields != storedadds.NoFields }
 
-// names reports whether the scan reads any paths.
-func (s *Scan) names() bool { return s.Seen != nil || s.Paths || s.decodesAdds() }
+// readsPaths reports whether the scan reads any paths.
+func (s *Scan) readsPaths() bool { return s.Seen != nil || s.Paths || s.decodesAdds() }
 
 // dropsExcluded reports whether the adds that Prune excludes must leave their batches. Without its path, such an add
 // can't be told from a dead one.
-func (s *Scan) dropsExcluded() bool { return (s.Seen != nil || s.decodesAdds()) && !s.namesAll() }
+func (s *Scan) dropsExcluded() bool { return (s.Seen != nil || s.decodesAdds()) && !s.readsAllPaths() }
 
-// unnamedAdds returns the adds whose paths are read.
-func (p *piece) unnamedAdds(s *selection) []int {
+// addsToMaterialize returns the adds whose paths are read.
+func (p *piece) addsToMaterialize(s *selection) []int {
 	switch {
-	case s.paths != nil || s.adds != nil || s.files != nil || !p.scan.names():
+	case s.paths != nil || s.adds != nil || s.files != nil || !p.scan.readsPaths():
 		return nil
-	case p.scan.namesAll():
+	case p.scan.readsAllPaths():
 		return firstNumbers(s.batch.Len())
 	}
 	return listBits(s.kept)
 }
 
-// name reads what the caller needs of some adds, and drops the adds that Seen reports.
-func (p *piece) name(s *selection, adds []int, r *seeker) (err error) {
+// materialize reads what the caller needs of some adds, and drops the adds that Seen reports.
+func (p *piece) materialize(s *selection, adds []int, r *seeker) (err error) {
 	switch {
 	case len(adds) == 0:
 	case p.scan.fields == storedadds.AllFields:
@@ -58,7 +58,8 @@ func (p *piece) name(s *selection, adds []int, r *seeker) (err error) {
 	return err
 }
 
-// readAdds is name for whole adds. Each is allocated by itself, so that it doesn't keep the statistics of others alive.
+// readAdds is materialize for whole adds. Each is allocated by itself, so that it doesn't keep the statistics of others
+// alive.
 func (p *piece) readAdds(s *selection, adds []int, r *seeker) ([]*action.Add, error) {
 	whole := make([]*action.Add, 0, len(adds))
 	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
@@ -72,7 +73,7 @@ func (p *piece) readAdds(s *selection, adds []int, r *seeker) ([]*action.Add, er
 	return whole, nil
 }
 
-// readFiles is name for a listing.
+// readFiles is materialize for a listing.
 func (p *piece) readFiles(s *selection, adds []int, r *seeker) ([]storedadds.File, error) {
 	files := make([]storedadds.File, 0, len(adds))
 	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
@@ -85,7 +86,7 @@ func (p *piece) readFiles(s *selection, adds []int, r *seeker) ([]storedadds.Fil
 	return files, nil
 }
 
-// readPaths is name for paths alone.
+// readPaths is materialize for paths alone.
 func (p *piece) readPaths(s *selection, adds []int, r *seeker) (arrow.Array, error) {
 	paths := array.NewBinaryBuilder(p.scan.memory, p.group.pathType())
 	defer paths.Release()
