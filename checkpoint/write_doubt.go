@@ -56,12 +56,12 @@ func (c *statsColumn) dropDoubts(sources []source, numRecords *statsNode) {
 	for row := range sources {
 		from := &sources[row]
 		inverted := c.least != nil && c.dropBounds(row, from)
-		count := c.nulls.spans[row].in(from.text)
+		count := c.nulls.ranges[row].in(from.text)
 		if !c.nulls.valid[row] || string(count) == "0" {
 			continue
 		}
 		// Readers of the text don't believe that all rows are NULL if there are bounds. A reader of the struct would.
-		allNull := bytes.Equal(count, numRecords.spans[row].in(from.text))
+		allNull := bytes.Equal(count, numRecords.ranges[row].in(from.text))
 		if inverted || allNull && c.mayHaveLostBounds(row, from) {
 			c.nulls.valid[row] = false
 		}
@@ -91,7 +91,7 @@ func (c *statsColumn) mayHaveLostBounds(row int, from *source) bool {
 	if c.least.valid[row] || c.greatest.valid[row] {
 		return false
 	}
-	return from.duplicates || isValue(c.least.spans[row].in(from.text)) || isValue(c.greatest.spans[row].in(from.text))
+	return from.duplicates || isValue(c.least.ranges[row].in(from.text)) || isValue(c.greatest.ranges[row].in(from.text))
 }
 
 // mayBeLocal reports whether the values of a partition column may be local times in an unknown zone. Such a column is

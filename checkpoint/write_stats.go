@@ -36,8 +36,8 @@ type statsNode struct {
 	keys     *jsonindex.Keys // the positions of the children, by name
 
 	// Scratch for one tile.
-	spans   []span // where the node's value is in the text of each row
-	lastRow int    // the last row that has the node's key
+	ranges  []valueRange // where the node's value is in the text of each row
+	lastRow int          // the last row that has the node's key
 	valid   []bool
 	values  leafValues // nil for a struct
 }

@@ -14,10 +14,10 @@ import (
 // This file converts the statistics of a block to stats_parsed. One pass over each text validates it and finds its
 // values. Then the values are parsed column by column.
 
-// A span says where a value is in a text. The zero span means that the value is absent.
-type span struct{ from, to int }
+// A valueRange says where a value is in a text. The zero range means that the value is absent.
+type valueRange struct{ from, to int }
 
-func (s span) in(text []byte) []byte { return text[s.from:s.to] }
+func (s valueRange) in(text []byte) []byte { return text[s.from:s.to] }
 
 // readOnly returns the bytes of a string without copying them.
 func readOnly(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
@@ -51,8 +51,8 @@ func (t *statsTree) appendTile(b array.Builder, adds []action.Action) {
 
 // reset makes all values at and below n absent, in the given number of rows.
 func (n *statsNode) reset(rows int) {
-	n.spans = slices.Grow(n.spans[:0], rows)[:rows]
-	clear(n.spans)
+	n.ranges = slices.Grow(n.ranges[:0], rows)[:rows]
+	clear(n.ranges)
 	n.lastRow = -1
 	for _, c := range n.children {
 		c.reset(rows)
@@ -61,13 +61,13 @@ func (n *statsNode) reset(rows int) {
 
 // forget makes all values at and below n absent in a row.
 func (n *statsNode) forget(row int) {
-	n.spans[row] = span{}
+	n.ranges[row] = valueRange{}
 	for _, c := range n.children {
 		c.forget(row)
 	}
 }
 
-// A valueFinder sets the spans of one row.
+// A valueFinder sets the ranges of one row.
 type valueFinder struct {
 	data       []byte
 	row        int
@@ -95,12 +95,12 @@ func (f *valueFinder) findObject(n *statsNode, at, depth int) (end int) {
 		}
 		end := jsonscan.SkipValue(f.data, at, jsonscan.Plain, depth-1)
 		if c.typ != nil {
-			c.spans[f.row] = span{at, end}
+			c.ranges[f.row] = valueRange{at, end}
 		}
 		return end
 	}
 	end = jsonindex.Members(f.data, at, n.keys, depth, member)
-	n.spans[f.row] = span{at, end}
+	n.ranges[f.row] = valueRange{at, end}
 	if twice { // duplicate key: ambiguous, so treat the object as missing
 		n.forget(f.row)
 		f.duplicates = true
@@ -112,11 +112,11 @@ func (f *valueFinder) findObject(n *statsNode, at, depth int) (end int) {
 func (n *statsNode) parse(sources []source) {
 	n.valid = slices.Grow(n.valid[:0], len(sources))[:len(sources)]
 	if n.typ != nil {
-		n.values.parse(n.valid, n.spans, sources)
+		n.values.parse(n.valid, n.ranges, sources)
 		return
 	}
-	for row, s := range n.spans {
-		n.valid[row] = s != span{}
+	for row, s := range n.ranges {
+		n.valid[row] = s != valueRange{}
 	}
 	for _, c := range n.children {
 		c.parse(sources)

@@ -21,7 +21,7 @@ import (
 // leafValues are the values of one leaf of stats_parsed in the rows of a tile.
 type leafValues interface {
 	// parse reads the values, and marks those as valid that the leaf's type can hold exactly.
-	parse(valid []bool, spans []span, sources []source)
+	parse(valid []bool, ranges []valueRange, sources []source)
 	// above reports whether the minimum of a row is greater than its maximum. Both are valid.
 	above(maxima leafValues, row int) bool
 	appendTo(b array.Builder, valid []bool)
@@ -69,10 +69,10 @@ func orderedValues[T cmp.Ordered](exact func(raw []byte) (T, bool)) leafValues {
 	return &typedValues[T]{exact: exact, greater: func(a, b T) bool { return a > b }}
 }
 
-func (v *typedValues[T]) parse(valid []bool, spans []span, sources []source) {
-	v.values = slices.Grow(v.values[:0], len(spans))[:len(spans)]
+func (v *typedValues[T]) parse(valid []bool, ranges []valueRange, sources []source) {
+	v.values = slices.Grow(v.values[:0], len(ranges))[:len(ranges)]
 	clear(valid)
-	for row, s := range spans {
+	for row, s := range ranges {
 		if raw := s.in(sources[row].text); isValue(raw) {
 			v.values[row], valid[row] = v.exact(raw)
 		}

@@ -41,7 +41,7 @@ type Checker struct {
 	strict   bool // a qualified name must be a column of the table, unless Transaction.Env allows others
 	// ignoresWrittenAppIDs is CommitOptions.IgnoreWrittenAppIDs.
 	ignoresWrittenAppIDs bool
-	listed               *listed
+	listed               *listedCommits
 	sortings             *ownSortings
 	table                any           // identifies the table in the cache
 	name                 *labels.Table // for events; may be nil
@@ -78,7 +78,7 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	o.guardStores(log)
 	c := &Checker{
 		snapshots: logSnapshots{log}, log: log, o: o, features: featureSet(o.Features),
-		listed: &listed{}, sortings: &ownSortings{}, table: o.Table, name: &logOps.State(log).Label,
+		listed: &listedCommits{}, sortings: &ownSortings{}, table: o.Table, name: &logOps.State(log).Label,
 	}
 	c.name.Note(o.Table, nil)
 	if o.Table == "" {
@@ -103,7 +103,7 @@ func (c *Checker) Check(ctx context.Context, txn *Transaction, last int64) (Resu
 func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64) []Result {
 	start := time.Now()
 	results := make([]Result, len(txns))
-	runs := make([]*run, 0, len(txns))
+	checks := make([]*checkState, 0, len(txns))
 	from := int64(math.MaxInt64)
 	for i, txn := range txns {
 		if err := checkRange(txn, last); err != nil {
@@ -120,13 +120,13 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 			results[i] = Result{Err: err}
 			continue
 		}
-		runs = append(runs, &run{candidate: t, result: &results[i]})
+		checks = append(checks, &checkState{candidate: t, result: &results[i]})
 		from = min(from, t.next)
 	}
-	if len(runs) == 0 {
+	if len(checks) == 0 {
 		return results
 	}
-	ctx, end := labels.Begin(ctx, labels.Check, c.o.Table, runs[0].candidate.txn.Metadata)
+	ctx, end := labels.Begin(ctx, labels.Check, c.o.Table, checks[0].candidate.txn.Metadata)
 	defer end()
 	var files []deltalog.CommitFile
 	var err error
@@ -137,12 +137,12 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 	}
 	var reading time.Duration
 	c.labelled(ctx, labels.Check, func(ctx context.Context) {
-		cached, release := c.caching(runs)
+		cached, release := c.caching(checks)
 		defer release()
-		p := cached.newPrefetching(cached.contenders(runs))
-		reading = cached.follow(ctx, runs, p.ahead(ctx, c.winners(ctx, runs, files)))
+		p := cached.newPrefetching(cached.contenders(checks))
+		reading = cached.follow(ctx, checks, p.ahead(ctx, c.winners(ctx, checks, files)))
 	})
-	for _, r := range runs {
+	for _, r := range checks {
 		if r.err == nil {
 			r.err = err // error of the listing
 		}
@@ -194,15 +194,15 @@ func (c *Checker) labelled(ctx context.Context, phase string, fn func(context.Co
 	fn(ctx)
 }
 
-// A run is the progress of one candidate through the winners.
-type run struct {
+// A checkState is the progress of one candidate through the winners.
+type checkState struct {
 	candidate *candidate
 	result    *Result // where to store the caller's result
-	err       error   // what ended the run: a [*Conflict] or any other error
+	err       error   // what ended the check: a [*Conflict] or any other error
 }
 
 // checked returns the event about a check against the winners that starts at version from.
-func (r *run) checked(result Result, from int64, reading, duration time.Duration) Checked {
+func (r *checkState) checked(result Result, from int64, reading, duration time.Duration) Checked {
 	return Checked{
 		TxnID: r.candidate.info.TxnID(), From: from, To: r.candidate.next - 1,
 		Outcome: result.Outcome, Conflict: result.Conflict, Err: result.Err, Counts: result.Counts,
@@ -212,16 +212,16 @@ func (r *run) checked(result Result, from int64, reading, duration time.Duration
 
 // follow checks candidates against winners in version order. Each candidate starts at the version that it wants to
 // commit as. follow returns the time spent waiting for winners.
-func (c *Checker) follow(ctx context.Context, runs []*run, winners iter.Seq2[*winner, error]) (reading time.Duration) {
+func (c *Checker) follow(ctx context.Context, checks []*checkState, winners iter.Seq2[*winner, error]) (reading time.Duration) {
 	waiting := time.Now()
 	for w, err := range winners {
 		reading += time.Since(waiting)
 		if err == nil {
-			c.step(ctx, runs, w)
+			c.step(ctx, checks, w)
 			w.release()
 		}
-		alive := runs[:0:0]
-		for _, r := range runs {
+		alive := checks[:0:0]
+		for _, r := range checks {
 			if r.err == nil {
 				r.err = err
 			}
@@ -229,8 +229,8 @@ func (c *Checker) follow(ctx context.Context, runs []*run, winners iter.Seq2[*wi
 				alive = append(alive, r)
 			}
 		}
-		runs = alive
-		if len(runs) == 0 {
+		checks = alive
+		if len(checks) == 0 {
 			break
 		}
 		waiting = time.Now()
@@ -238,16 +238,16 @@ func (c *Checker) follow(ctx context.Context, runs []*run, winners iter.Seq2[*wi
 	return reading
 }
 
-// winners yields commits, with their files decoded for the questions of the runs. Commits in the cache come at once;
+// winners yields commits, with their files decoded for the questions of the checks. Commits in the cache come at once;
 // the others are read ahead. The caller must release each winner.
-func (c *Checker) winners(ctx context.Context, runs []*run, files []deltalog.CommitFile) iter.Seq2[*winner, error] {
+func (c *Checker) winners(ctx context.Context, checks []*checkState, files []deltalog.CommitFile) iter.Seq2[*winner, error] {
 	var questions []*question
 	if len(files) > 0 {
-		questions = c.questions(runs)
+		questions = c.questions(checks)
 	}
 	decoded := func(w *winner) bool {
 		for i, q := range questions {
-			if q != nil && runs[i].candidate.countsAdds(w) && !w.hasDecoded(q) {
+			if q != nil && checks[i].candidate.countsAdds(w) && !w.hasDecoded(q) {
 				return false
 			}
 		}
@@ -255,13 +255,13 @@ func (c *Checker) winners(ctx context.Context, runs []*run, files []deltalog.Com
 	}
 	read := func(ctx context.Context, f deltalog.CommitFile) (*winner, error) {
 		w, err := c.o.Cache.winner(ctx, c.table, f, func() (*winner, error) {
-			return c.readWinner(ctx, f.Version, runs, questions)
+			return c.readWinner(ctx, f.Version, checks, questions)
 		})
 		if errors.Is(err, logstore.ErrNotFound) {
 			c.listed.forget() // cleaned up meanwhile: the next listing will report the missing versions
 		}
 		if err == nil {
-			c.decode(ctx, w, runs, questions)
+			c.decode(ctx, w, checks, questions)
 		}
 		return w, err
 	}
@@ -297,19 +297,19 @@ func (c *Checker) winners(ctx context.Context, runs []*run, files []deltalog.Com
 	}
 }
 
-// questions returns what each run asks first about added files, as of now: adopting metadata may change it.
-func (c *Checker) questions(runs []*run) []*question {
-	questions := make([]*question, len(runs))
-	for i, r := range runs {
+// questions returns what each check asks first about added files, as of now: adopting metadata may change it.
+func (c *Checker) questions(checks []*checkState) []*question {
+	questions := make([]*question, len(checks))
+	for i, r := range checks {
 		questions[i] = c.asks(r.candidate)
 	}
 	return questions
 }
 
-// decode decodes a winner's files for the questions of the runs.
-func (c *Checker) decode(ctx context.Context, w *winner, runs []*run, questions []*question) {
+// decode decodes a winner's files for the questions of the checks.
+func (c *Checker) decode(ctx context.Context, w *winner, checks []*checkState, questions []*question) {
 	for i, q := range questions {
-		if q != nil && runs[i].candidate.countsAdds(w) {
+		if q != nil && checks[i].candidate.countsAdds(w) {
 			w.prefetch(ctx, q, c.colstats())
 		}
 	}
@@ -325,15 +325,15 @@ func (c *Checker) keep(ctx context.Context, w *winner) (*winner, error) {
 	return kept, err
 }
 
-// readWinner reads a commit. In the same pass it decodes the files for the first run that has a question about them.
+// readWinner reads a commit. In the same pass it decodes the files for the first check that has a question about them.
 // Other questions need another pass.
-func (c *Checker) readWinner(ctx context.Context, version int64, runs []*run, questions []*question) (*winner, error) {
+func (c *Checker) readWinner(ctx context.Context, version int64, checks []*checkState, questions []*question) (*winner, error) {
 	var asked *question
 	var trust colstats.Trust
 	demand := func(begun *deltalog.Commit) (*colstats.Layout, colstats.Options) {
 		start := newWinner(begun) // the actions before the first add
 		for i, q := range questions {
-			if q != nil && runs[i].candidate.exempt(start) == "" {
+			if q != nil && checks[i].candidate.exempt(start) == "" {
 				asked, trust = q, start.trust()
 				o := c.colstats()
 				o.OwnTrust = trust
@@ -392,22 +392,22 @@ func (c *Checker) affordable(
 // heldBytes estimates the memory that a commit takes: its text, and the same amount again for the decoded data.
 func heldBytes(e logstore.Entry) int64 { return 2 * max(e.Size, 0) }
 
-// step checks every run against one winner, several runs in parallel.
-func (c *Checker) step(ctx context.Context, runs []*run, w *winner) {
-	if len(runs) == 1 {
-		runs[0].err = c.against(ctx, runs[0].candidate, w)
+// step checks every candidate against one winner, several in parallel.
+func (c *Checker) step(ctx context.Context, checks []*checkState, w *winner) {
+	if len(checks) == 1 {
+		checks[0].err = c.against(ctx, checks[0].candidate, w)
 		return
 	}
 	var group sync.WaitGroup
-	next := make(chan *run)
-	for range min(len(runs), c.o.Workers) {
+	next := make(chan *checkState)
+	for range min(len(checks), c.o.Workers) {
 		group.Go(func() {
 			for r := range next {
 				r.err = c.against(ctx, r.candidate, w)
 			}
 		})
 	}
-	for _, r := range runs {
+	for _, r := range checks {
 		next <- r
 	}
 	close(next)
@@ -449,8 +449,8 @@ func (l logSnapshots) snapshotAt(ctx context.Context, version int64) (*deltalog.
 // maxListed limits how many listed commits a checker remembers: about 10 MB.
 const maxListed = 1 << 16
 
-// listed holds the commits that a checker has seen in the log, with consecutive versions.
-type listed struct {
+// listedCommits holds the commits that a checker has seen in the log, with consecutive versions.
+type listedCommits struct {
 	mu      sync.Mutex
 	commits []deltalog.CommitFile // only appended to, never modified: callers hold parts of it
 	basis   ledger.Basis          // of commits
@@ -458,7 +458,7 @@ type listed struct {
 }
 
 // set replaces the commits. The caller holds mu.
-func (l *listed) set(commits []deltalog.CommitFile) {
+func (l *listedCommits) set(commits []deltalog.CommitFile) {
 	const commitBytes = 200 // with its name and its ETag
 	l.commits = commits
 	l.handle.Touch()
@@ -466,7 +466,7 @@ func (l *listed) set(commits []deltalog.CommitFile) {
 }
 
 // leaveLimit stops counting the commits.
-func (l *listed) leaveLimit() {
+func (l *listedCommits) leaveLimit() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.handle.Set(0)
@@ -474,7 +474,7 @@ func (l *listed) leaveLimit() {
 }
 
 // dropOutdated forgets the commits if the log has contradicted them.
-func (l *listed) dropOutdated(log *deltalog.Log) {
+func (l *listedCommits) dropOutdated(log *deltalog.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.commits) == 0 || l.basis.Outdated() {
@@ -531,7 +531,7 @@ func (c *Checker) unlisted(ctx context.Context, version int64) ([]deltalog.Commi
 }
 
 // newest returns the newest known version, if all versions after the given one are known.
-func (l *listed) newest(after int64) (int64, bool) {
+func (l *listedCommits) newest(after int64) (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := len(l.commits)
@@ -543,7 +543,7 @@ func (l *listed) newest(after int64) (int64, bool) {
 
 // extend adds the commits in now, the first of which must be known, and returns all commits after a version. It fails
 // if the known commit has changed.
-func (l *listed) extend(after int64, now []deltalog.CommitFile) ([]deltalog.CommitFile, bool) {
+func (l *listedCommits) extend(after int64, now []deltalog.CommitFile) ([]deltalog.CommitFile, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(now) == 0 || len(l.commits) == 0 {
@@ -564,7 +564,7 @@ func (l *listed) extend(after int64, now []deltalog.CommitFile) ([]deltalog.Comm
 }
 
 // remember keeps a listing, unless a longer one is known: transactions that are far behind gain most from a long one.
-func (l *listed) remember(files []deltalog.CommitFile) {
+func (l *listedCommits) remember(files []deltalog.CommitFile) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(files) > len(l.commits) {
@@ -572,7 +572,7 @@ func (l *listed) remember(files []deltalog.CommitFile) {
 	}
 }
 
-func (l *listed) forget() {
+func (l *listedCommits) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.set(nil)

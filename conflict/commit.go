@@ -43,7 +43,7 @@ type Committer struct {
 	ledger  *ledger.Ledger
 	writing atomic.Pointer[string] // the transaction id of the last commit that was sent
 	arbiter logstore.Arbiter       // nil if the store itself decides who gets a version
-	watch   *watch                 // nil if no other writer overwrites commits in this store
+	watch   *overwriteWatch        // nil if no other writer overwrites commits in this store
 	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
 	// program, which may wait for anything.
 	telling      *semaphore.Weighted

@@ -16,8 +16,8 @@ type commitCall struct {
 	report Finished
 }
 
-// A spending is what commit groups have spent on a member.
-type spending struct {
+// memberCosts is what commit groups have spent on a member.
+type memberCosts struct {
 	attempts       int
 	slept, writing time.Duration
 }

@@ -43,12 +43,12 @@ func (g *commitGroup) checkKnown(ctx context.Context) error {
 
 // remembered yields known commits, with their files decoded for the questions of the members.
 func (g *commitGroup) remembered(ctx context.Context, commits []*deltalog.Commit) iter.Seq2[*winner, error] {
-	checker, runs := g.c.checker, g.runs()
-	questions := checker.questions(runs)
+	checker, checks := g.c.checker, g.runs()
+	questions := checker.questions(checks)
 	read := func(ctx context.Context, commit *deltalog.Commit) (*winner, error) {
 		w, err := checker.keep(ctx, newWinner(commit))
 		if err == nil {
-			checker.decode(ctx, w, runs, questions)
+			checker.decode(ctx, w, checks, questions)
 		}
 		return w, err
 	}
@@ -139,11 +139,11 @@ func (g *commitGroup) readNext(ctx context.Context, names int) (done bool, err e
 
 // probe returns a probe for the winners from a version on. It decodes their files for the questions of the members.
 func (g *commitGroup) probe(from int64) logtail.Probe[*winner] {
-	runs := g.runs()
-	questions := g.c.checker.questions(runs)
+	checks := g.runs()
+	questions := g.c.checker.questions(checks)
 	return logtail.Probe[*winner]{
 		Read: func(ctx context.Context, version int64) (*winner, error) {
-			w, err := g.c.checker.readWinner(ctx, version, runs, questions)
+			w, err := g.c.checker.readWinner(ctx, version, checks, questions)
 			if err != nil {
 				return nil, err
 			}
@@ -287,12 +287,12 @@ func (g *commitGroup) prefetching(ctx context.Context) *prefetching {
 	return p
 }
 
-func (g *commitGroup) runs() []*run {
-	runs := make([]*run, len(g.members))
+func (g *commitGroup) runs() []*checkState {
+	checks := make([]*checkState, len(g.members))
 	for i, m := range g.members {
-		runs[i] = &m.run
+		checks[i] = &m.checkState
 	}
-	return runs
+	return checks
 }
 
 // maySkipAppends reports whether a transaction may skip commits that only add files. A blind append can, because it

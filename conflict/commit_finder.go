@@ -45,7 +45,7 @@ func (f *lentFinder) find(ctx context.Context, add *action.Add, wanted func(row 
 	defer cancel()
 	defer context.AfterFunc(f.lent, cancel)()
 
-	var x reading
+	var x rowSearchResult
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

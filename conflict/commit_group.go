@@ -60,10 +60,10 @@ type GroupCommitter struct {
 	absence gather.Absence
 	index   *Index // nil unless OpenCommitter has opened one
 
-	life     context.Context // of the commit groups; ends when Shutdown has run out of time
-	abort    context.CancelCauseFunc
-	cleanups *cleanup.Owner
-	crew     *claims.Crew // for joiners and sortings
+	life         context.Context // of the commit groups; ends when Shutdown has run out of time
+	abort        context.CancelCauseFunc
+	cleanups     *cleanup.Owner
+	claimBatcher *claims.Batcher // for joiners and sortings
 }
 
 // NewGroupCommitter is like [NewCommitter] for a group committer. The caller must close it. With the zero options, it
@@ -88,7 +88,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 	g := &GroupCommitter{c: c, o: o}
 	g.life, g.abort = context.WithCancelCause(context.Background())
 	g.cleanups = cleanup.NewOwner(g.life)
-	g.crew = claims.NewCrew(g.life, c.line, g.cleanups)
+	g.claimBatcher = claims.NewBatcher(g.life, c.line, g.cleanups)
 	g.queue = gather.Queue[*member]{Begin: g.newGroup, Commit: g.commit, Clock: c.o.Clock}
 	return g, nil
 }
@@ -132,7 +132,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	if len(txn.Sortings) > 0 && !g.c.line.RunsUnderClaim(ctx) {
 		// Other processes can't follow their rows through a sorting, so it would spoil what they have claimed.
 		const popular = true
-		defer g.crew.Turns(popular).Begin(ctx, &retry.Budget{}).End()
+		defer g.claimBatcher.Turns(popular).Begin(ctx, &retry.Budget{}).End()
 	}
 	m, err := call.prepare(ctx, txn)
 	if err != nil {
@@ -223,7 +223,7 @@ func (g *GroupCommitter) newGroup() gather.Group[*member] {
 type admission struct {
 	g      *GroupCommitter
 	first  *member
-	roster roster
+	roster memberConstraints
 	bytes  int
 	ended  bool
 }

@@ -132,7 +132,7 @@ func (j *Joiner[Key, Call]) runner(g *joinedGroup[Key, Call]) func() {
 		policy := j.policy()
 		policy.Turns = c.line
 		if g.hasKeys {
-			policy.Turns = j.Committer.crew.Turns(j.keys.isPopular(g, c.o.Clock.Now()))
+			policy.Turns = j.Committer.claimBatcher.Turns(j.keys.isPopular(g, c.o.Clock.Now()))
 		}
 		repeatable := func(err error) bool { return callsForRedo(err) && !g.givesWay() }
 		err := policy.Do(j.Committer.cleanups.Adopt(g.ctx), func() error { return j.attempt(g) }, repeatable)

@@ -271,9 +271,10 @@ const (
 	comparedAtOnce = 16
 )
 
-// A watch compares the newest commits of a committer with the log, in a store where other writers may overwrite them. A
-// single listing shows which ones were not: they have the ETag, or the size and time, that the store gave them.
-type watch struct {
+// An overwriteWatch compares the newest commits of a committer with the log, in a store where other writers may
+// overwrite them. A single listing shows which ones were not: they have the ETag, or the size and time, that the store
+// gave them.
+type overwriteWatch struct {
 	sparkDetector
 	patient bool // the committer will be closed, so work in the background may wait for the next comparison
 	closing context.Context
@@ -298,11 +299,11 @@ type ownCommit struct {
 }
 
 // newWatch returns nil if no other writer overwrites commits in the store.
-func newWatch(c *Committer) *watch {
+func newWatch(c *Committer) *overwriteWatch {
 	if c.o.Spark == TrustSpark || !logstore.SparkOverwrites(c.log.Guarded()) {
 		return nil
 	}
-	w := &watch{
+	w := &overwriteWatch{
 		sparkDetector: sparkDetector{c: c, searching: semaphore.NewWeighted(1)}, comparing: semaphore.NewWeighted(1),
 	}
 	w.closing, w.close = context.WithCancel(context.Background())
@@ -310,7 +311,7 @@ func newWatch(c *Committer) *watch {
 }
 
 // add watches a commit. The first one also starts the search for earlier commits by Spark.
-func (w *watch) add(o *ownCommit) {
+func (w *overwriteWatch) add(o *ownCommit) {
 	o.at = w.c.o.Clock.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -339,7 +340,7 @@ func (w *watch) add(o *ownCommit) {
 
 // schedule plans the next comparison. By the machine's clock, no goroutine waits for it, so that a committer that is
 // never closed leaves nothing behind. The caller holds mu.
-func (w *watch) schedule() {
+func (w *overwriteWatch) schedule() {
 	w.busy = true
 	w.running.Add(1)
 	if w.c.o.Clock == retry.Machine {
@@ -361,7 +362,7 @@ func (w *watch) schedule() {
 }
 
 // tick compares in the background, until no commit is left to watch.
-func (w *watch) tick() {
+func (w *overwriteWatch) tick() {
 	defer w.running.Done()
 	ctx, cancel := context.WithTimeout(w.closing, compareEvery)
 	defer cancel()
@@ -375,7 +376,7 @@ func (w *watch) tick() {
 }
 
 // end compares for the last time.
-func (w *watch) end() {
+func (w *overwriteWatch) end() {
 	w.close()
 	w.mu.Lock()
 	if w.timer != nil && w.timer.Stop() {
@@ -397,7 +398,7 @@ func (w *watch) end() {
 }
 
 // compare reports the watched commits that were overwritten, and forgets these and old ones.
-func (w *watch) compare(ctx context.Context) error {
+func (w *overwriteWatch) compare(ctx context.Context) error {
 	if err := w.comparing.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -440,7 +441,7 @@ func (w *watch) compare(ctx context.Context) error {
 }
 
 // overwritten returns the commits that have taken the place of some of the given ones, which are in order.
-func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownCommit]*deltalog.Commit, error) {
+func (w *overwriteWatch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownCommit]*deltalog.Commit, error) {
 	byName := map[string]*ownCommit{}
 	for _, o := range own {
 		byName[deltalog.CommitName(o.version)] = o
@@ -483,7 +484,7 @@ func (w *watch) overwritten(ctx context.Context, own []*ownCommit) (map[*ownComm
 
 // isOtherTable reports whether commits differ because another table has taken the place of this one. Then the version
 // before the first of them belongs to the other table, too.
-func (w *watch) isOtherTable(ctx context.Context, own []*ownCommit, lost map[*ownCommit]*deltalog.Commit) bool {
+func (w *overwriteWatch) isOtherTable(ctx context.Context, own []*ownCommit, lost map[*ownCommit]*deltalog.Commit) bool {
 	first := own[slices.IndexFunc(own, func(o *ownCommit) bool { return lost[o] != nil })]
 	if first.version == 0 {
 		return false

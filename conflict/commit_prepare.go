@@ -16,9 +16,9 @@ import (
 
 // A member is a transaction to be committed, alone or with others.
 type member struct {
-	run
+	checkState
 	committed Committed // valid if err is nil
-	spent     spending
+	spent     memberCosts
 	ticket    *ticket // of a caller that may leave early; nil if the caller runs the group
 	// outdated is set if the read version was already old when the member came. Reading its winners may fail for that
 	// reason, which must not fail other members.
@@ -67,7 +67,7 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	basis := c.ledger.Basis()
 	c.tail.dropOutdated() // so that the tail is no older than the basis
 	return &member{
-		run: run{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp,
+		checkState: checkState{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp,
 		written: written.At, existed: written, beganFirst: beganFirst(t), basis: basis,
 	}, nil
 }

@@ -24,8 +24,8 @@ func (c *Committer) versionsMissed() int {
 	return int(min(max(unseen/(2*c.writer.Trip()), 0), maxReadOn/2))
 }
 
-// A waiter follows the log until an offer is decided.
-type waiter struct {
+// An offerWaiter follows the log until an offer is decided.
+type offerWaiter struct {
 	c       *Committer
 	offer   *ownOffer
 	pacer   *pacer
@@ -39,10 +39,10 @@ type waiter struct {
 }
 
 // noteCollector is called before each search, so that no round of this process's collector is missed.
-func (w *waiter) noteCollector() { w.run, w.local = w.c.sharing.localCollector() }
+func (w *offerWaiter) noteCollector() { w.run, w.local = w.c.sharing.localCollector() }
 
 // wait returns when another search is worthwhile. moved says that the last one had new versions, and err is its error.
-func (w *waiter) wait(ctx context.Context, moved bool, err error) error {
+func (w *offerWaiter) wait(ctx context.Context, moved bool, err error) error {
 	c := w.c
 	if moved {
 		w.pacer.PassedOver(c.collectorAtWork(), c.o.Clock.Now())
@@ -63,7 +63,7 @@ func (w *waiter) wait(ctx context.Context, moved bool, err error) error {
 }
 
 // tolerate returns an error unless it may be temporary. The next step then backs off.
-func (w *waiter) tolerate(err error) error {
+func (w *offerWaiter) tolerate(err error) error {
 	if err == nil || !temporary(err) || w.run != nil && w.c.sharing.failure(w.run) != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (w *waiter) tolerate(err error) error {
 }
 
 // takeInTime is like take, but a silent store doesn't make it outlast the budget.
-func (w *waiter) takeInTime(ctx context.Context, step pacing.Step) error {
+func (w *offerWaiter) takeInTime(ctx context.Context, step pacing.Step) error {
 	limit := w.c.answerTime(w.pacer, len(w.offer.data))
 	if limit == 0 {
 		return w.take(ctx, step)
@@ -88,7 +88,7 @@ func (w *waiter) takeInTime(ctx context.Context, step pacing.Step) error {
 }
 
 // take is [pacer.take] for an offer.
-func (w *waiter) take(ctx context.Context, step pacing.Step) error {
+func (w *offerWaiter) take(ctx context.Context, step pacing.Step) error {
 	switch {
 	case step.Act == pacing.Offer:
 		return w.store(ctx)
@@ -104,7 +104,7 @@ func (w *waiter) take(ctx context.Context, step pacing.Step) error {
 }
 
 // store writes the file of the offer. If that fails or takes long, the process collects the offer from memory.
-func (w *waiter) store(ctx context.Context) error {
+func (w *offerWaiter) store(ctx context.Context) error {
 	w.offer.stored.Store(true)
 	if !w.c.collectorAtWork() {
 		w.c.startCollector(maxSingles)
@@ -122,7 +122,7 @@ func (w *waiter) store(ctx context.Context) error {
 }
 
 // poll asks the log for the next versions. It asks for more names at once while it is behind.
-func (w *waiter) poll(ctx context.Context) error {
+func (w *offerWaiter) poll(ctx context.Context) error {
 	found, err := w.c.readOn(ctx, w.names)
 	w.hits++
 	switch {

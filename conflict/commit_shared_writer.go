@@ -271,7 +271,7 @@ func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, 
 func (c *Committer) await(ctx context.Context, o *ownOffer, table string, p *pacer) (decision, error) {
 	defer c.sharing.wait(o)()
 	s := c.newOfferSearch(o.offerName, table, o.txnIDs...)
-	w := &waiter{c: c, offer: o, pacer: p, names: 1 + c.versionsMissed()}
+	w := &offerWaiter{c: c, offer: o, pacer: p, names: 1 + c.versionsMissed()}
 	for {
 		w.noteCollector()
 		from := s.next

@@ -20,24 +20,24 @@ import (
 //
 // The zero sharedVersion has no members. Call release when done.
 type sharedVersion struct {
-	roster
-	members  []*candidate // rebased
-	composed composition  // of all members
-	spans    []span       // cover the members, in order
-	drafts   drafts       // of all members
+	memberConstraints
+	members  []*candidate  // rebased
+	composed composition   // of all members
+	ranges   []memberRange // cover the members, in order
+	drafts   drafts        // of all members
 	// unwritten has the merged deletion vectors that the members name, by unique id. They exist only in memory.
 	unwritten map[string]*deletionvector.Vector
 }
 
-// A span is a range of members that a later member is checked against as one winner, just as it would be checked
+// A memberRange is a range of members that a later member is checked against as one winner, just as it would be checked
 // against a shared version in the log. A winner is immutable, so one for all members would have to be made again for
-// each new member. Instead, two spans of one length are joined, like the digits of a binary counter:
+// each new member. Instead, two ranges of one length are joined, like the digits of a binary counter:
 //
 //	13 members   ████████ ████ █
 //	14 members   ████████ ████ ██
 //
 // So a version of a thousand members costs each of them five searches on average, and at most nine.
-type span struct {
+type memberRange struct {
 	from, to int
 	winner   *winner // nil until a check needs it
 }
@@ -65,7 +65,7 @@ func (v *sharedVersion) add(ctx context.Context, c *Checker, t *candidate) (join
 	v.members = append(v.members, rebased)
 	v.composed.add(rebased)
 	v.drafts.include(t.drafts)
-	v.extendSpans()
+	v.extendRanges()
 	for _, a := range rebased.actions {
 		if add, ok := a.(*action.Add); ok {
 			if merged := v.composed.vectors[dataFileOf(add.Path)]; merged != nil {
@@ -87,8 +87,8 @@ func (v *sharedVersion) rebase(ctx context.Context, c *Checker, t *candidate) (*
 	t = t.clone()
 	t.unwritten = v.unwritten
 	t.earlierDrafts = v.drafts
-	for i := range v.spans {
-		w, err := v.winnerOf(&v.spans[i], version)
+	for i := range v.ranges {
+		w, err := v.winnerOf(&v.ranges[i], version)
 		if err != nil {
 			return nil, err
 		}
@@ -100,8 +100,8 @@ func (v *sharedVersion) rebase(ctx context.Context, c *Checker, t *candidate) (*
 	return t, nil
 }
 
-// winnerOf returns the members of a span as one commit.
-func (v *sharedVersion) winnerOf(s *span, version int64) (_ *winner, err error) {
+// winnerOf returns the members of a range as one commit.
+func (v *sharedVersion) winnerOf(s *memberRange, version int64) (_ *winner, err error) {
 	if s.winner != nil {
 		return s.winner, nil
 	}
@@ -129,21 +129,21 @@ func unwrittenWinner(version int64, actions []action.Action) (*winner, error) {
 	return newWinner(commit), nil
 }
 
-// extendSpans lets the spans cover the last member, too.
-func (v *sharedVersion) extendSpans() {
-	last := span{from: len(v.members) - 1, to: len(v.members)}
-	for _, before := range slices.Backward(v.spans) {
+// extendRanges lets the ranges cover the last member, too.
+func (v *sharedVersion) extendRanges() {
+	last := memberRange{from: len(v.members) - 1, to: len(v.members)}
+	for _, before := range slices.Backward(v.ranges) {
 		if before.to-before.from != last.to-last.from {
 			break
 		}
 		before.release()
 		last.from = before.from
-		v.spans = v.spans[:len(v.spans)-1]
+		v.ranges = v.ranges[:len(v.ranges)-1]
 	}
-	v.spans = append(v.spans, last)
+	v.ranges = append(v.ranges, last)
 }
 
-func (s span) release() {
+func (s memberRange) release() {
 	if s.winner != nil {
 		s.winner.release()
 	}
@@ -151,10 +151,10 @@ func (s span) release() {
 
 // release frees what the checks of members have decoded.
 func (v *sharedVersion) release() {
-	for _, s := range v.spans {
+	for _, s := range v.ranges {
 		s.release()
 	}
-	v.spans = nil
+	v.ranges = nil
 }
 
 // fold returns the one transaction that is written. txn describes the version before, and has the commitInfo. The

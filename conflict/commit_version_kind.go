@@ -32,8 +32,8 @@ func (t *candidate) shareable() bool {
 	})
 }
 
-// A roster records what the members of a version require of further ones. The zero roster has no members.
-type roster struct {
+// memberConstraints records what the members of a version require of further ones. The zero value has no members.
+type memberConstraints struct {
 	size    int
 	kind    memberKind        // of all members
 	summary operation.Summary // of the version
@@ -42,7 +42,7 @@ type roster struct {
 }
 
 // fits reports whether a shareable transaction may be the next member. If not, it waits for a later version.
-func (r *roster) fits(t *candidate) bool {
+func (r *memberConstraints) fits(t *candidate) bool {
 	switch {
 	case r.size == 0:
 		return true
@@ -62,7 +62,7 @@ func (r *roster) fits(t *candidate) bool {
 }
 
 // summaryWith returns the summary that the version has with one more member.
-func (r *roster) summaryWith(t *candidate) operation.Summary {
+func (r *memberConstraints) summaryWith(t *candidate) operation.Summary {
 	if r.size == 0 {
 		return t.summary()
 	}
@@ -78,7 +78,7 @@ func (t *candidate) summary() operation.Summary {
 }
 
 // enter records a member.
-func (r *roster) enter(t *candidate) {
+func (r *memberConstraints) enter(t *candidate) {
 	if r.size == 0 {
 		r.kind = t.kind()
 	}
@@ -92,7 +92,7 @@ func (r *roster) enter(t *candidate) {
 
 // reserveBatches keeps out later batches of a transaction's applications. A transaction that has to wait needs that,
 // too: if a later batch overtook it, it would count as committed, and its rows would be lost.
-func (r *roster) reserveBatches(t *candidate) {
+func (r *memberConstraints) reserveBatches(t *candidate) {
 	for _, a := range t.actions {
 		if txn, ok := a.(*action.Txn); ok {
 			put(&r.appIDs, txn.AppID, true)

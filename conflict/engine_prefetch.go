@@ -80,8 +80,8 @@ func (p *progress) againstAllAhead(ctx context.Context, winners []*Winner) error
 			}
 		}
 	}
-	runs := []*run{{candidate: p.candidate}}
-	files := cached.newPrefetching(cached.contenders(runs))
-	cached.follow(ctx, runs, files.ahead(context.WithValue(ctx, aheadKey{}, true), retained))
-	return runs[0].err
+	checks := []*checkState{{candidate: p.candidate}}
+	files := cached.newPrefetching(cached.contenders(checks))
+	cached.follow(ctx, checks, files.ahead(context.WithValue(ctx, aheadKey{}, true), retained))
+	return checks[0].err
 }

@@ -105,7 +105,7 @@ func (p *progress) follow(ctx context.Context, start time.Time, own callerCommit
 		p.offered.Store(result.Version)
 	}
 	if c.o.Observer != nil {
-		r := run{candidate: t}
+		r := checkState{candidate: t}
 		c.observe(ctx, r.checked(result, from, 0, time.Since(start)))
 	}
 	return result, result.Err

@@ -98,7 +98,7 @@ func (c *Checker) Explain(ctx context.Context, txn *Transaction, last int64) (*E
 		p := t.probe(&by)
 		e.Unusable, e.Separating = p.unusable(), p.separating()
 	}
-	for w, err := range by.winners(ctx, []*run{{candidate: t}}, files) {
+	for w, err := range by.winners(ctx, []*checkState{{candidate: t}}, files) {
 		if err != nil {
 			return nil, err
 		}

@@ -42,7 +42,7 @@ type Index struct {
 	memory  *budget.Account
 	hazards *hazards.Record // of the log, for its committers
 	files   *fileindex.Index
-	polls   *gather.Reads[struct{}, seen] // of the log
+	polls   *gather.Reads[struct{}, pollResult] // of the log
 
 	mu       sync.Mutex
 	head     *deltalog.Head
@@ -70,7 +70,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	}
 	x.name = labels.Name(ctx)
 	x.hazards.Skip(x.head.Version, x.head.Metadata, x.head.Timestamp())
-	x.polls = &gather.Reads[struct{}, seen]{Read: x.poll}
+	x.polls = &gather.Reads[struct{}, pollResult]{Read: x.poll}
 	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log)})
 	return x, nil
 }

@@ -35,14 +35,14 @@ func (x *Index) supply(version int64) {
 	x.supplied = max(x.supplied, version)
 }
 
-// seen is the result of a poll of the log.
-type seen struct {
+// pollResult is the result of a poll of the log.
+type pollResult struct {
 	head  *deltalog.Head // was the newest during the poll
 	jumps int            // of the index, when it had that head
 }
 
 // poll moves the index on. Polls overlap only if one is slow, so that a silent request doesn't stop later callers.
-func (x *Index) poll(ctx context.Context, _ []struct{}) (_ seen, err error) {
+func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error) {
 	defer recoverTo(&err)
 	x.mu.Lock()
 	head := x.head
@@ -62,7 +62,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	files, continued, err := tailOps.Following(x.log, ctx, head)
 	confirming.Wait()
 	if err != nil {
-		return seen{}, err
+		return pollResult{}, err
 	}
 	x.noteFound(len(files))
 	if !continued {
@@ -94,7 +94,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ seen, err error) {
 	newest := *head
 	newest.NewestAt = began
 	x.move(jumps, &newest, nil)
-	return seen{head: &newest, jumps: jumps}, nil
+	return pollResult{head: &newest, jumps: jumps}, nil
 }
 
 // expected returns the newest version that a poll reads without waiting for its listing. A busy table has about as many
@@ -155,10 +155,10 @@ const (
 )
 
 // jump reads the newest version without the commits before it.
-func (x *Index) jump(ctx context.Context, keep bool) (seen, error) {
+func (x *Index) jump(ctx context.Context, keep bool) (pollResult, error) {
 	head, err := x.readHead(ctx)
 	if err != nil {
-		return seen{}, err
+		return pollResult{}, err
 	}
 	x.hazards.Skip(head.Version, head.Metadata, head.Timestamp())
 	x.mu.Lock()
@@ -170,7 +170,7 @@ func (x *Index) jump(ctx context.Context, keep bool) (seen, error) {
 	if !keep {
 		x.files.Reset()
 	}
-	return seen{head: head, jumps: x.jumps}, nil
+	return pollResult{head: head, jumps: x.jumps}, nil
 }
 
 // readHead reads the newest version with the batches of all applications, because [Check] can't look them up.

@@ -22,9 +22,9 @@ var (
 		"no read predicate may match a row of the file, so the transaction read it for another reason")
 )
 
-// A reading is the result of searching a file for a row that a read of the loser matches or may match. It has the first
-// such row, if there is one.
-type reading struct {
+// A rowSearchResult is the result of searching a file for a row that a read of the loser matches or may match. It has
+// the first such row, if there is one.
+type rowSearchResult struct {
 	add       *action.Add
 	hit       rows.Hit // valid if found
 	found     bool
@@ -36,7 +36,7 @@ type reading struct {
 // nil, it searches all rows.
 func (r *rowCheck) read(
 	ctx context.Context, p *probe, add *action.Add, deleted, among *deletionvector.Vector,
-) (x reading) {
+) (x rowSearchResult) {
 	x.add = add
 	defer recoverTo(&x.err)
 	ctx = r.t.reading(ctx, dataRef(add))
@@ -67,7 +67,9 @@ func (r *rowCheck) read(
 func (r *rowCheck) addedRows(ctx context.Context, p *probe, kept []survivor) error {
 	t := r.t
 	shared := *r // with other goroutines; r itself can then stay on the stack of checks that read no rows
-	read := func(ctx context.Context, s survivor) (reading, error) { return shared.addedRow(ctx, p, s), ctx.Err() }
+	read := func(ctx context.Context, s survivor) (rowSearchResult, error) {
+		return shared.addedRow(ctx, p, s), ctx.Err()
+	}
 	i := 0
 	workers := cmp.Or(r.c.o.Workers, ordered.Decoders())
 	for x, err := range ordered.Map(ctx, workers, ordered.Items(kept), read, nil) {
@@ -101,14 +103,14 @@ func (r *rowCheck) addedRows(ctx context.Context, p *probe, kept []survivor) err
 
 // addedRow looks for a live row that the loser should have read. If the winner removed the file and added it again, and
 // the loser had read the file before, only restored rows count.
-func (r *rowCheck) addedRow(ctx context.Context, p *probe, s survivor) reading {
+func (r *rowCheck) addedRow(ctx context.Context, p *probe, s survivor) rowSearchResult {
 	add, err := r.w.Add(int(s.index))
 	if err != nil {
-		return reading{err: err}
+		return rowSearchResult{err: err}
 	}
 	deleted, err := r.vector(ctx, add.DeletionVector)
 	if err != nil {
-		return reading{err: err}
+		return rowSearchResult{err: err}
 	}
 	path := dataFileOf(add.Path)
 	f := r.files[path] // settle has looked at the removed files that the loser read
@@ -118,11 +120,11 @@ func (r *rowCheck) addedRow(ctx context.Context, p *probe, s survivor) reading {
 	}
 	before, err := r.vector(ctx, f.remove.DeletionVector)
 	if err != nil {
-		return reading{err: err}
+		return rowSearchResult{err: err}
 	}
 	back := before.AndNot(deleted)
 	if back.Cardinality() == 0 {
-		return reading{}
+		return rowSearchResult{}
 	}
 	return r.read(ctx, p, add, deleted, back)
 }
@@ -134,13 +136,13 @@ func (r *rowCheck) removedRow(ctx context.Context, removed *action.Remove) (*Con
 }
 
 // disappeared looks for a row that the winner deleted from a file and that the loser read.
-func (r *rowCheck) disappeared(ctx context.Context, removed *action.Remove) (x reading) {
+func (r *rowCheck) disappeared(ctx context.Context, removed *action.Remove) (x rowSearchResult) {
 	f := r.file(dataFileOf(removed.Path))
 	if f.unclear != nil {
-		return reading{err: f.unclear}
+		return rowSearchResult{err: f.unclear}
 	}
 	if r.t.txn.MarksRowsRead { // it marks no row of this file, so it depends on none
-		return reading{}
+		return rowSearchResult{}
 	}
 	file := &action.Add{Path: removed.Path, PartitionValues: removed.PartitionValues}
 	if file.PartitionValues == nil {
@@ -148,16 +150,16 @@ func (r *rowCheck) disappeared(ctx context.Context, removed *action.Remove) (x r
 	}
 	before, err := r.vector(ctx, removed.DeletionVector)
 	if err != nil {
-		return reading{err: err}
+		return rowSearchResult{err: err}
 	}
 	var newlyDeleted *deletionvector.Vector // all rows
 	if f.add != nil {
 		after, err := r.vector(ctx, f.add.DeletionVector)
 		if err != nil {
-			return reading{err: err}
+			return rowSearchResult{err: err}
 		}
 		if newlyDeleted = after.AndNot(before); newlyDeleted.Cardinality() == 0 {
-			return reading{}
+			return rowSearchResult{}
 		}
 	}
 	if x = r.readRow(ctx, file, before, newlyDeleted); x.err == nil && !x.found && r.t.txn.FindRow == nil {
@@ -187,9 +189,9 @@ func (r *rowCheck) readForAReason(ctx context.Context, file *action.Add) error {
 
 // readRow is like read, but for rows that the winner deleted. It needs predicates that describe everything that the
 // loser read.
-func (r *rowCheck) readRow(ctx context.Context, file *action.Add, before, newlyDeleted *deletionvector.Vector) reading {
+func (r *rowCheck) readRow(ctx context.Context, file *action.Add, before, newlyDeleted *deletionvector.Vector) rowSearchResult {
 	if err := r.checkReadsComplete(); err != nil {
-		return reading{err: err}
+		return rowSearchResult{err: err}
 	}
 	x := r.read(ctx, r.t.probe(r.c), file, before, newlyDeleted)
 	r.t.counts.FilesRead++
@@ -198,7 +200,7 @@ func (r *rowCheck) readRow(ctx context.Context, file *action.Add, before, newlyD
 }
 
 // takenRow returns the conflict over a row that the winner deleted and the loser read, or nil if there is none.
-func (r *rowCheck) takenRow(ctx context.Context, removed *action.Remove, x reading) (*Conflict, error) {
+func (r *rowCheck) takenRow(ctx context.Context, removed *action.Remove, x rowSearchResult) (*Conflict, error) {
 	if ctx.Err() != nil || x.err == nil && !x.found {
 		return nil, ctx.Err()
 	}

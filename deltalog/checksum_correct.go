@@ -90,7 +90,7 @@ func (l *Log) checkExists(ctx context.Context, a *action.Add) error {
 	return nil
 }
 
-// checkOnlyLacksFiles is the check of [Snapshot.eachLostFile], for two ways to one version.
+// checkOnlyLacksFiles is the check of [Snapshot.eachLostFile], for two segments of one version.
 func (l *Log) checkOnlyLacksFiles(ctx context.Context, suspect, reference *segment, m *Mismatch) error {
 	wrong, err := l.replayed(ctx, suspect)
 	if err != nil {

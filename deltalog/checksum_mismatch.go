@@ -30,9 +30,9 @@ type Mismatch struct {
 func (m *Mismatch) String() string { return fmt.Sprintf("version %d has %s", m.version, m.difference) }
 
 // newMismatch describes a test that has failed. set is the checkpoint from which its got comes, if there is one.
-func newMismatch(set checkpointSet, t test) *Mismatch {
+func newMismatch(set checkpointSet, t checksumTest) *Mismatch {
 	const andCommits = " and the commits after it"
-	m := &Mismatch{Checksum: t.witness.name, version: t.version}
+	m := &Mismatch{Checksum: t.checksum.name, version: t.version}
 	ours, theirs := "the commits", m.Checksum
 	if len(set.names) > 0 {
 		m.Checkpoint = set.names[0]
@@ -41,7 +41,7 @@ func newMismatch(set checkpointSet, t test) *Mismatch {
 			ours += andCommits
 		}
 	}
-	if t.witness.version < t.version {
+	if t.checksum.version < t.version {
 		theirs += andCommits
 	}
 	got, want := t.got.difference(t.want)
@@ -70,8 +70,8 @@ func (m *Mismatch) undecided(detail error) error {
 // decideOpen replays the log without the checkpoint, in place of the sum that an open test lacks. supported says
 // whether a later checksum file agrees with the checkpoint. That isn't enough, because its writer may have counted the
 // adds of the checkpoint.
-func (c *comparison) decideOpen(ctx context.Context, t test, supported bool) (Verification, error) {
-	r, err := c.findReference(ctx, []test{t})
+func (c *comparison) decideOpen(ctx context.Context, t checksumTest, supported bool) (Verification, error) {
+	r, err := c.findReference(ctx, []checksumTest{t})
 	switch {
 	case err != nil:
 		return Verification{}, err
@@ -83,13 +83,13 @@ func (c *comparison) decideOpen(ctx context.Context, t test, supported bool) (Ve
 		return Verification{Verified: true, UsedOlderFiles: true}, nil
 	}
 	t.want = r.summary
-	return Verification{}, newMismatch(c.way.checkpoint, t).undecided(nil) // the commits are the only witness
+	return Verification{}, newMismatch(c.seg.checkpoint, t).undecided(nil) // the commits are the only evidence
 }
 
 // decide replays the log without the checkpoint, for one or two tests that haven't passed. The last one has failed.
 // supported says whether another checksum file agrees with the checkpoint.
-func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (Verification, error) {
-	set := c.way.checkpoint
+func (c *comparison) decide(ctx context.Context, tests []checksumTest, supported bool) (Verification, error) {
+	set := c.seg.checkpoint
 	last := tests[len(tests)-1]
 	r, err := c.findReference(ctx, tests)
 	if err != nil {
@@ -109,34 +109,34 @@ func (c *comparison) decide(ctx context.Context, tests []test, supported bool) (
 		}
 		return v, nil
 	}
-	oneWitness := last.witness.version < set.version
+	sameSource := last.checksum.version < set.version
 	unanimous := !supported && r.setAside == nil
 	lacksFiles := last.got.size.Files < r.summary.size.Files && last.got.sameDefinition(r.summary)
-	if oneWitness || !unanimous || !lacksFiles {
+	if sameSource || !unanimous || !lacksFiles {
 		return Verification{}, m.undecided(nil)
 	}
-	if r.outlastsTombstones() && tests[0].witness.version != set.version {
+	if r.outlastsTombstones() && tests[0].checksum.version != set.version {
 		// A commit may have lost a remove, and a later checksum file may have been derived from that commit.
 		return Verification{}, m.undecided(errors.New("the checkpoint may have dropped the tombstones of these files"))
 	}
-	suspect := &segment{checkpoint: set, commits: last.witness.commits}
-	if err := c.log.checkOnlyLacksFiles(ctx, suspect, r.way, m); err != nil {
+	suspect := &segment{checkpoint: set, commits: last.checksum.commits}
+	if err := c.log.checkOnlyLacksFiles(ctx, suspect, r.seg, m); err != nil {
 		if failedRequest(err) == nil { // a fallback would restore the files without any check or report
 			err = m.undecided(err)
 		}
 		return Verification{}, err
 	}
 	m.CheckpointWrong = true
-	m.reference = r.way.checkpoint.version
+	m.reference = r.seg.checkpoint.version
 	v.Mismatch = m
 	return v, nil
 }
 
 // A reference is a replay that avoids the checkpoint, compared with the checksum files of some tests.
 type reference struct {
-	way      *segment // to the version of the last test
-	summary  summary  // of that version
-	setAside *test    // the last one whose checksum file equals the sum over the commits, but not their replay
+	seg      *segment      // to the version of the last test
+	summary  summary       // of that version
+	setAside *checksumTest // the last one whose checksum file equals the sum over the commits, but not their replay
 	// unexplained is about a checksum file that equals neither. If it is set, the fields above are incomplete.
 	unexplained *Mismatch
 	stray       error // names the remove that makes a sum no explanation; may be nil
@@ -152,7 +152,7 @@ func (r *reference) outlastsTombstones() bool {
 	}
 	kept, err := property.FilesKept(r.summary.metadata.Configuration)
 	for _, set := range r.avoided {
-		for _, c := range between(r.way.commits, 0, set.version) {
+		for _, c := range between(r.seg.commits, 0, set.version) {
 			if err != nil || set.time.Sub(c.Entry.ModTime) > kept {
 				return true
 			}
@@ -164,32 +164,32 @@ func (r *reference) outlastsTombstones() bool {
 // findReference returns a reference, or nil if no replay is possible. It tries the nearest start, which is the
 // cheapest. That checkpoint may have the same fault, because each one copies the one before it. So if a checksum file
 // stays unexplained, it tries the oldest start.
-func (c *comparison) findReference(ctx context.Context, tests []test) (*reference, error) {
+func (c *comparison) findReference(ctx context.Context, tests []checksumTest) (*reference, error) {
 	version := tests[len(tests)-1].version
 	ls, err := c.log.listBetween(ctx, 0, version)
 	if err != nil {
 		return nil, err
 	}
-	first := tests[0].witness
+	first := tests[0].checksum
 	if len(between(ls.checksums, first.version, first.version)) == 0 { // see [comparison.run]
 		return nil, fmt.Errorf("deltalog: %s: %w", first.name, logstore.ErrNotFound)
 	}
-	suspect := c.way.checkpoint
-	ways, _ := ls.segments(&version) // an error means that there is no way
-	ways = slices.DeleteFunc(ways, func(way *segment) bool {
-		start := way.checkpoint
+	suspect := c.seg.checkpoint
+	segments, _ := ls.segments(&version) // an error means that there is no segment
+	segments = slices.DeleteFunc(segments, func(seg *segment) bool {
+		start := seg.checkpoint
 		return start.version > min(first.version, suspect.version) || slices.Equal(start.names, suspect.names)
 	})
-	if len(ways) > 2 {
-		ways = []*segment{ways[0], ways[len(ways)-1]}
+	if len(segments) > 2 {
+		segments = []*segment{segments[0], segments[len(segments)-1]}
 	}
 	var found *reference
-	for _, way := range ways {
-		r, err := c.log.newReference(ctx, way, tests)
+	for _, seg := range segments {
+		r, err := c.log.newReference(ctx, seg, tests)
 		switch {
 		case failedRequest(err) != nil:
 			return nil, err
-		case err != nil: // a file on this way is invalid
+		case err != nil: // a file in this segment is invalid
 		case r.unexplained == nil:
 			r.avoided = checkpointsBetween(ls.checkpoints, suspect.version, suspect.version)
 			return r, nil
@@ -200,33 +200,33 @@ func (c *comparison) findReference(ctx context.Context, tests []test) (*referenc
 	return found, nil
 }
 
-// newReference replays a way up to the checksum file of each test, and then to its end.
-func (l *Log) newReference(ctx context.Context, way *segment, tests []test) (_ *reference, err error) {
-	r := &reference{way: way}
+// newReference replays a segment up to the checksum file of each test, and then to its end.
+func (l *Log) newReference(ctx context.Context, seg *segment, tests []checksumTest) (_ *reference, err error) {
+	r := &reference{seg: seg}
 	var replayed int64 // the version of r.summary
 	for _, t := range tests {
-		replayed = t.witness.version
-		if r.summary, err = l.replaySummary(ctx, way.upTo(replayed)); err != nil {
+		replayed = t.checksum.version
+		if r.summary, err = l.replaySummary(ctx, seg.upTo(replayed)); err != nil {
 			return nil, err
 		}
-		if r.summary.agrees(t.witness.summary) {
+		if r.summary.agrees(t.checksum.summary) {
 			continue
 		}
-		explained, err := l.sumExplains(ctx, way, t.witness, r.summary)
+		explained, err := l.sumExplains(ctx, seg, t.checksum, r.summary)
 		if errors.Is(err, errMissedFile) {
 			r.stray = err
 		} else if err != nil {
 			return nil, err
 		}
 		if !explained {
-			failed := test{witness: t.witness, version: replayed, got: r.summary, want: t.witness.summary}
-			r.unexplained = newMismatch(way.checkpoint, failed)
+			failed := checksumTest{checksum: t.checksum, version: replayed, got: r.summary, want: t.checksum.summary}
+			r.unexplained = newMismatch(seg.checkpoint, failed)
 			return r, nil
 		}
 		r.setAside = &t
 	}
-	if replayed < way.version {
-		if r.summary, err = l.replaySummary(ctx, way); err != nil {
+	if replayed < seg.version {
+		if r.summary, err = l.replaySummary(ctx, seg); err != nil {
 			return nil, err
 		}
 	}

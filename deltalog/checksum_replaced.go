@@ -44,8 +44,8 @@ func (ls *listing) reversedAt(version int64) *checksumPair {
 //
 // In a remote store, it reads a commit only if the times are suspicious, so that a healthy table pays no request. There
 // [Log.CheckNotReplaced] finds a commit that was overwritten before its checksum file was written.
-func (l *Log) confirmedHead(ctx context.Context, way *segment) (*Head, error) {
-	s := way.shortcut
+func (l *Log) confirmedHead(ctx context.Context, seg *segment) (*Head, error) {
+	s := seg.shortcut
 	ownReversed := s.reversed != nil && s.reversed.commit.Version == s.checksum.Version
 	readsOwn := s.own != nil && (ownReversed || logstore.IsLocal(l.store))
 	var reading errgroup.Group
@@ -56,7 +56,7 @@ func (l *Log) confirmedHead(ctx context.Context, way *segment) (*Head, error) {
 			return err
 		})
 	}
-	if s.reversed != nil && !ownReversed && s.reversed.commit.Version >= way.checkpoint.version {
+	if s.reversed != nil && !ownReversed && s.reversed.commit.Version >= seg.checkpoint.version {
 		reading.Go(func() error { return l.comparePair(ctx, s.reversed) })
 	}
 	h, err := l.headInChecksum(ctx, s.checksum)

@@ -21,37 +21,39 @@ func (s *segment) upTo(version int64) *segment {
 	return &segment{checkpoint: s.checkpoint, commits: between(s.commits, 0, version)}
 }
 
-// sumExplains reports whether repeated adds or removes on a way explain why a witness differs from the replay of its
-// version. A lower sum may also mean that a remove has missed its file. The checksum file is then right, and the error
-// is errMissedFile.
-func (l *Log) sumExplains(ctx context.Context, way *segment, w *witness, replayed summary) (bool, error) {
-	start, found, err := l.startOfSum(ctx, way, w)
-	if found && w.summary.size.Files < replayed.size.Files {
-		err = l.checkRemoves(ctx, way.upTo(start), between(way.commits, start+1, w.version))
+// sumExplains reports whether repeated adds or removes in a segment explain why a checksum file differs from the replay
+// of its version. A lower sum may also mean that a remove has missed its file. The checksum file is then right, and the
+// error is errMissedFile.
+func (l *Log) sumExplains(ctx context.Context, seg *segment, crc *checksumFile, replayed summary) (bool, error) {
+	start, found, err := l.startOfSum(ctx, seg, crc)
+	if found && crc.summary.size.Files < replayed.size.Files {
+		err = l.checkRemoves(ctx, seg.upTo(start), between(seg.commits, start+1, crc.version))
 	}
 	return found && err == nil, err
 }
 
-// startOfSum looks for a version whose replay, plus the later commits, gives the numbers of a witness. It tries the
-// way's checkpoint, and then the version at which a writer has last counted the files.
-func (l *Log) startOfSum(ctx context.Context, way *segment, w *witness) (start int64, found bool, _ error) {
-	tallies, err := l.tallies(ctx, between(way.commits, 0, w.version))
+// startOfSum looks for a version whose replay, plus the later commits, gives the numbers of a checksum file. It tries
+// the segment's checkpoint, and then the version at which a writer has last counted the files.
+func (l *Log) startOfSum(ctx context.Context, seg *segment, crc *checksumFile) (start int64, found bool, _ error) {
+	summaryChanges, err := l.summaryChanges(ctx, between(seg.commits, 0, crc.version))
 	if err != nil {
 		return 0, false, err
 	}
-	first := way.checkpoint.version
+	first := seg.checkpoint.version
 	startsAt := func(version int64) (bool, error) {
-		s, err := l.replaySummary(ctx, way.upTo(version))
-		return err == nil && s.plus(tallies[version-first:]).agrees(w.summary), err
+		s, err := l.replaySummary(ctx, seg.upTo(version))
+		return err == nil && s.plus(summaryChanges[version-first:]).agrees(crc.summary), err
 	}
 	if found, err := startsAt(first); found || err != nil {
 		return first, found, err
 	}
 	// Each checksum file is derived from an earlier one, unless its writer has counted.
-	counted := w
-	files := slices.Clone(between(way.checksums, first+1, w.version-1))
+	counted := crc
+	files := slices.Clone(between(seg.checksums, first+1, crc.version-1))
 	slices.Reverse(files)
-	read := func(ctx context.Context, file CommitFile) (*witness, error) { return l.readWitness(ctx, file, nil) }
+	read := func(ctx context.Context, file CommitFile) (*checksumFile, error) {
+		return l.readChecksumFile(ctx, file, nil)
+	}
 	for earlier, err := range readEach(ctx, files, read) {
 		if err != nil {
 			return 0, false, err
@@ -59,12 +61,12 @@ func (l *Log) startOfSum(ctx context.Context, way *segment, w *witness) (start i
 		if earlier == nil {
 			continue
 		}
-		if !earlier.summary.plus(tallies[earlier.version-first : counted.version-first]).agrees(counted.summary) {
+		if !earlier.summary.plus(summaryChanges[earlier.version-first : counted.version-first]).agrees(counted.summary) {
 			break
 		}
 		counted = earlier
 	}
-	if counted == w {
+	if counted == crc {
 		return 0, false, nil
 	}
 	found, err = startsAt(counted.version)
@@ -73,8 +75,8 @@ func (l *Log) startOfSum(ctx context.Context, way *segment, w *witness) (start i
 
 var errMissedFile = errors.New("the table has no file with that spelling and deletion vector")
 
-// checkRemoves returns errMissedFile unless each remove in the commits after a way names a live file, or a path that
-// was removed before and is no longer live.
+// checkRemoves returns errMissedFile unless each remove in the commits after a segment names a live file, or a path
+// that was removed before and is no longer live.
 func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []CommitFile) error {
 	s, err := l.replayed(ctx, before)
 	if err != nil {

@@ -100,16 +100,16 @@ func sameJSON(a, b string) bool {
 	return err == nil && reflect.DeepEqual(first, second)
 }
 
-// A commitTally has what a commit changes in a summary.
-type commitTally struct {
-	tally
+// A summaryChange has what a commit changes in a summary.
+type summaryChange struct {
+	fileCounts
 	operation string
 	protocol  *action.Protocol // nil if it stays
 	metadata  *action.Metadata // nil if it stays
 }
 
 // note adds a line of the commit.
-func (c *commitTally) note(line changingLine) {
+func (c *summaryChange) note(line changingLine) {
 	switch a := line.action.(type) {
 	case nil:
 		c.count(line.kind, line.size, line.dataChange)
@@ -121,7 +121,7 @@ func (c *commitTally) note(line changingLine) {
 }
 
 // after returns the summary of the next version. Its size is nil if only a replay can tell.
-func (s summary) after(c commitTally) summary {
+func (s summary) after(c summaryChange) summary {
 	if c.protocol != nil {
 		s.protocol = c.protocol
 	}
@@ -131,12 +131,12 @@ func (s summary) after(c commitTally) summary {
 	if s.size == nil {
 		return s
 	}
-	if next := s.size.after(c.tally, c.operation); next != nil && s.size.Bytes != unknownBytes {
+	if next := s.size.after(c.fileCounts, c.operation); next != nil && s.size.Bytes != unknownBytes {
 		s.size = next
 		return s
 	}
 	// The size of a removed file is optional.
-	counts := tally{adds: Size{Files: c.adds.Files}, removes: Size{Files: c.removes.Files}, rewrites: c.rewrites}
+	counts := fileCounts{adds: Size{Files: c.adds.Files}, removes: Size{Files: c.removes.Files}, rewrites: c.rewrites}
 	s.size = (&Size{Files: s.size.Files}).after(counts, c.operation)
 	if s.size != nil {
 		s.size.Bytes = unknownBytes
@@ -145,11 +145,11 @@ func (s summary) after(c commitTally) summary {
 }
 
 // addUp returns the summary after some commits, by adding up their adds and removes as the writers of checksum files
-// do. known has the tallies from the first commit on, as far as the caller has them. After an invalid commit, nothing
+// do. known has the changes from the first commit on, as far as the caller has them. After an invalid commit, nothing
 // is known.
-func (l *Log) addUp(ctx context.Context, s summary, commits []CommitFile, known []commitTally) (summary, error) {
+func (l *Log) addUp(ctx context.Context, s summary, commits []CommitFile, known []summaryChange) (summary, error) {
 	known = known[:min(len(known), len(commits))]
-	rest, err := l.tallies(ctx, commits[len(known):])
+	rest, err := l.summaryChanges(ctx, commits[len(known):])
 	if err != nil {
 		return summary{}, failedRequest(err)
 	}
@@ -157,28 +157,28 @@ func (l *Log) addUp(ctx context.Context, s summary, commits []CommitFile, known 
 }
 
 // plus is [summary.after] for consecutive commits.
-func (s summary) plus(commits []commitTally) summary {
+func (s summary) plus(commits []summaryChange) summary {
 	for _, c := range commits {
 		s = s.after(c)
 	}
 	return s
 }
 
-func (l *Log) tallies(ctx context.Context, commits []CommitFile) ([]commitTally, error) {
+func (l *Log) summaryChanges(ctx context.Context, commits []CommitFile) ([]summaryChange, error) {
 	changes, err := l.changes(ctx, commits)
 	if err != nil {
 		return nil, err
 	}
-	tallies := make([]commitTally, len(changes))
+	summaryChanges := make([]summaryChange, len(changes))
 	for i, c := range changes {
-		tallies[i] = commitTally{c.tally, operationOf(c.commit.Info), c.commit.Protocol, c.commit.Metadata}
+		summaryChanges[i] = summaryChange{c.fileCounts, operationOf(c.commit.Info), c.commit.Protocol, c.commit.Metadata}
 	}
-	return tallies, nil
+	return summaryChanges, nil
 }
 
 // replaySummary returns the summary at the end of a segment, by replaying it and counting its files.
-func (l *Log) replaySummary(ctx context.Context, way *segment) (summary, error) {
-	s, err := l.replayed(ctx, way)
+func (l *Log) replaySummary(ctx context.Context, seg *segment) (summary, error) {
+	s, err := l.replayed(ctx, seg)
 	if err != nil {
 		return summary{}, err
 	}
@@ -194,12 +194,12 @@ func (s *Snapshot) summary(ctx context.Context) (summary, error) {
 
 // replayed returns a snapshot that serves only to compare the end of a segment. It has no fallback, and its protocol
 // may have a feature that the table has dropped since.
-func (l *Log) replayed(ctx context.Context, way *segment) (*Snapshot, error) {
+func (l *Log) replayed(ctx context.Context, seg *segment) (*Snapshot, error) {
 	s := l.newSnapshot()
-	s.segment = &segment{checkpoint: way.checkpoint, commits: way.commits}
+	s.segment = &segment{checkpoint: seg.checkpoint, commits: seg.commits}
 	s.pinned = true
 	var t tail
-	err := s.open(ctx, way.checkpoint, nil)
+	err := s.open(ctx, seg.checkpoint, nil)
 	if err == nil {
 		t = l.tail(ctx, s.segment, l.newReplay(false), nil)
 		err = t.err

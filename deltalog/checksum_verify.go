@@ -30,8 +30,8 @@ import (
 //
 // The last row includes a checksum file that differs from both the checkpoint and the replay. It may be the only sign
 // that a commit has lost a line. It also includes an earlier checksum file alone against the checkpoint: the sum from
-// that file and the replay read the same commits, so they are one witness. And it includes a later file alone, if the
-// replay reads commits whose tombstones the checkpoint may have dropped: one of them may have lost a remove.
+// that file and the replay read the same commits, so they are not independent. And it includes a later file alone, if
+// the replay reads commits whose tombstones the checkpoint may have dropped: one of them may have lost a remove.
 //
 // A checksum file is too far away if it is over 100 versions before the checkpoint. Only the newest file after the
 // checkpoint is compared. If its writer has counted the files of a damaged log, the ones before it aren't noticed.
@@ -82,7 +82,7 @@ func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
 
 func (s *Snapshot) comparison(ctx context.Context) *comparison {
 	stored := sync.OnceValues(func() (summary, error) { return s.checkpointSummary(ctx) })
-	return &comparison{log: s.log, way: s.segment, stored: stored, known: s.replay.tallies, snapshot: s}
+	return &comparison{log: s.log, seg: s.segment, stored: stored, known: s.replay.summaryChanges, snapshot: s}
 }
 
 // checkpointSummary counts the files of the snapshot's checkpoint.
@@ -111,37 +111,37 @@ func (l *Log) CompareCheckpoint(ctx context.Context, names []string, found *Head
 	if found == nil || found.Size == nil {
 		return Verification{}, errors.New("deltalog: comparing a checkpoint needs the size of its adds")
 	}
-	way := &segment{version: name.Version, checkpoint: checkpointSet{version: name.Version, names: names}}
+	seg := &segment{version: name.Version, checkpoint: checkpointSet{version: name.Version, names: names}}
 	stored := summary{size: found.Size, protocol: found.Protocol, metadata: found.Metadata}
-	c := &comparison{log: l, way: way, stored: func() (summary, error) { return stored, nil }}
+	c := &comparison{log: l, seg: seg, stored: func() (summary, error) { return stored, nil }}
 	return c.run(ctx)
 }
 
 // A comparison compares a checkpoint, and the commits after it, with checksum files.
 type comparison struct {
 	log    *Log
-	way    *segment
+	seg    *segment
 	stored func() (summary, error) // of the checkpoint; called only if there is something to compare with
-	known  []commitTally           // of the commits after the checkpoint, as far as the caller has read them
+	known  []summaryChange         // of the commits after the checkpoint, as far as the caller has read them
 
-	snapshot *Snapshot // of the way; nil if the way has no commits
+	snapshot *Snapshot // of the segment; nil if the segment has no commits
 }
 
-// A test is the result of comparing one checksum file.
-type test struct {
-	witness   *witness
+// A checksumTest is the result of comparing one checksum file.
+type checksumTest struct {
+	checksum  *checksumFile
 	version   int64   // of the checksum file or the checkpoint, whichever is later
 	got, want summary // of that version: by the checkpoint, and by the checksum file
 }
 
-func (t test) passed() bool { return t.got.agrees(t.want) }
+func (t checksumTest) passed() bool { return t.got.agrees(t.want) }
 
 // failed is not the opposite of passed. The test of an earlier checksum file stays open if the commits after that file
 // can't be added up.
-func (t test) failed() bool { return t.got.contradicts(t.want) }
+func (t checksumTest) failed() bool { return t.got.contradicts(t.want) }
 
 func (c *comparison) run(ctx context.Context) (Verification, error) {
-	v, err := c.attempt(ctx, !c.way.checkpoint.lacksChecksum)
+	v, err := c.attempt(ctx, !c.seg.checkpoint.lacksChecksum)
 	if !errors.Is(err, logstore.ErrNotFound) && !errors.Is(err, ErrMismatch) {
 		return v, err
 	}
@@ -155,20 +155,20 @@ func (c *comparison) run(ctx context.Context) (Verification, error) {
 
 // forgetDeletedChecksums lists the checksum files after the checkpoint again.
 func (c *comparison) forgetDeletedChecksums(ctx context.Context) error {
-	if len(c.way.checksums) == 0 {
+	if len(c.seg.checksums) == 0 {
 		return nil
 	}
-	first := c.way.checkpoint.version + 1
-	ls, err := c.log.listBetween(ctx, first, c.way.version)
+	first := c.seg.checkpoint.version + 1
+	ls, err := c.log.listBetween(ctx, first, c.seg.version)
 	if err != nil {
 		return err
 	}
-	if len(between(ls.commits, first, first)) == 0 { // the way has expired, and must not pass as one without evidence
+	if len(between(ls.commits, first, first)) == 0 { // the segment has expired, and must not pass as one without evidence
 		return nil
 	}
-	way := *c.way
-	way.checksums = between(ls.checksums, first, way.version)
-	c.way = &way
+	seg := *c.seg
+	seg.checksums = between(ls.checksums, first, seg.version)
+	c.seg = &seg
 	return nil
 }
 
@@ -178,12 +178,12 @@ func (c *comparison) attempt(ctx context.Context, tryOwn bool) (Verification, er
 	if err != nil || len(tests) == 0 {
 		return Verification{}, err
 	}
-	doubtful := slices.DeleteFunc(slices.Clone(tests), test.passed)
+	doubtful := slices.DeleteFunc(slices.Clone(tests), checksumTest.passed)
 	supported := len(doubtful) < len(tests)
 	switch {
 	case len(doubtful) == 0:
-		return Verification{Verified: true, UsedOlderFiles: tests[0].witness.version < c.way.checkpoint.version}, nil
-	case slices.ContainsFunc(doubtful, test.failed):
+		return Verification{Verified: true, UsedOlderFiles: tests[0].checksum.version < c.seg.checkpoint.version}, nil
+	case slices.ContainsFunc(doubtful, checksumTest.failed):
 		return c.decide(ctx, doubtful, supported)
 	}
 	return c.decideOpen(ctx, doubtful[0], supported)
@@ -191,60 +191,60 @@ func (c *comparison) attempt(ctx context.Context, tryOwn bool) (Verification, er
 
 // tests compares up to two checksum files: first one up to the checkpoint's version, and then a later one. The later
 // one alone isn't enough, because its writer may have counted the adds of the checkpoint.
-func (c *comparison) tests(ctx context.Context, tryOwn bool) (tests []test, _ error) {
-	search := &witnessSearch{log: c.log, way: c.way}
+func (c *comparison) tests(ctx context.Context, tryOwn bool) (tests []checksumTest, _ error) {
+	search := &checksumSearch{log: c.log, seg: c.seg}
 	settled := false // a checksum file from beyond the segment would add nothing
-	w, err := search.earlier(ctx, tryOwn)
+	crc, err := search.earlier(ctx, tryOwn)
 	if err != nil {
 		return nil, err
 	}
-	if w != nil {
-		t, err := c.testEarlier(ctx, w)
+	if crc != nil {
+		t, err := c.testEarlier(ctx, crc)
 		if err != nil {
 			return nil, err
 		}
 		tests = append(tests, t)
-		settled = t.passed() || w.version == c.way.checkpoint.version
+		settled = t.passed() || crc.version == c.seg.checkpoint.version
 	}
-	w, err = search.newest(ctx)
-	if w == nil && err == nil && !settled {
-		w, err = search.beyond(ctx)
+	crc, err = search.newest(ctx)
+	if crc == nil && err == nil && !settled {
+		crc, err = search.beyond(ctx)
 	}
-	if w == nil {
+	if crc == nil {
 		return tests, err
 	}
-	t, err := c.testLater(ctx, w)
+	t, err := c.testLater(ctx, crc)
 	return append(tests, t), err
 }
 
 // testEarlier adds the commits up to the checkpoint to a checksum file.
-func (c *comparison) testEarlier(ctx context.Context, w *witness) (t test, err error) {
-	t = test{witness: w, version: c.way.checkpoint.version}
+func (c *comparison) testEarlier(ctx context.Context, crc *checksumFile) (t checksumTest, err error) {
+	t = checksumTest{checksum: crc, version: c.seg.checkpoint.version}
 	if t.got, err = c.stored(); err != nil {
 		return t, err
 	}
-	t.want, err = c.log.addUp(ctx, w.summary, w.commits, nil)
+	t.want, err = c.log.addUp(ctx, crc.summary, crc.commits, nil)
 	return t, err
 }
 
 // testLater adds the commits up to a checksum file to the checkpoint.
-func (c *comparison) testLater(ctx context.Context, w *witness) (t test, err error) {
-	t = test{witness: w, version: w.version, want: w.summary}
-	if t.got, err = c.summed(ctx, w.commits); err != nil || t.passed() {
+func (c *comparison) testLater(ctx context.Context, crc *checksumFile) (t checksumTest, err error) {
+	t = checksumTest{checksum: crc, version: crc.version, want: crc.summary}
+	if t.got, err = c.summed(ctx, crc.commits); err != nil || t.passed() {
 		return t, err
 	}
 	// A sum is wrong or unknown after unusual commits, so only a replay counts against the checksum file.
-	way := &segment{checkpoint: c.way.checkpoint, commits: w.commits, checksums: c.way.checksums}
-	if w.version == c.way.version {
+	seg := &segment{checkpoint: c.seg.checkpoint, commits: crc.commits, checksums: c.seg.checksums}
+	if crc.version == c.seg.version {
 		t.got, err = c.snapshot.summary(ctx)
 	} else {
-		t.got, err = c.log.replaySummary(ctx, way)
+		t.got, err = c.log.replaySummary(ctx, seg)
 	}
 	if err != nil || t.passed() {
 		return t, err
 	}
 	// The writer's sum may have begun after such a commit.
-	explained, err := c.log.sumExplains(ctx, way, w, t.got)
+	explained, err := c.log.sumExplains(ctx, seg, crc, t.got)
 	if explained {
 		t.got = t.want
 	}

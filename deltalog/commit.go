@@ -96,7 +96,9 @@ func parseCommit(
 	version int64, entry logstore.Entry, data []byte, maxActionBytes int, demand Demand,
 ) (c *Commit, batch *colstats.Batch, err error) {
 	c = &Commit{Version: version, Entry: entry}
-	parse := func(_ context.Context, data []byte) (piece, error) { return parsePiece(data, maxActionBytes, nil), nil }
+	parse := func(_ context.Context, data []byte) (parsedLines, error) {
+		return parsePiece(data, maxActionBytes, nil), nil
+	}
 	parsed := ordered.Map(context.Background(), runtime.GOMAXPROCS(0), pieces(data), parse, nil)
 	if len(data) <= pieceBytes { // most commits: too small to start goroutines for
 		builder := func(before []action.Action) *colstats.Builder {
@@ -112,7 +114,7 @@ func parseCommit(
 		if demand == nil {
 			builder = nil
 		}
-		parsed = func(yield func(piece, error) bool) { yield(parsePiece(data, maxActionBytes, builder), nil) }
+		parsed = func(yield func(parsedLines, error) bool) { yield(parsePiece(data, maxActionBytes, builder), nil) }
 	}
 	lines := 0
 	var offset int64
@@ -166,8 +168,8 @@ func pieces(data []byte) func(context.Context) iter.Seq2[[]byte, error] {
 	}
 }
 
-// A piece is the content of some lines of a commit. Its line numbers and offsets start at its first line.
-type piece struct {
+// parsedLines is the content of some lines of a commit. Its line numbers and offsets start at its first line.
+type parsedLines struct {
 	bytes   int64
 	lines   int
 	adds    []addText
@@ -181,7 +183,7 @@ var scanners = sync.Pool{New: func() any { return new(colstats.Line) }}
 
 // parsePiece parses some lines. It calls builder before the first add, with the actions so far; builder may return nil.
 // If a builder is given, all lines must fit in one batch.
-func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Action) *colstats.Builder) (p piece) {
+func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Action) *colstats.Builder) (p parsedLines) {
 	scanned := scanners.Get().(*colstats.Line)
 	defer func() {
 		_ = scanned.Scan(nil) // drops references to data

@@ -73,7 +73,7 @@ func (h *Head) After(c *Commit) (*Head, error) {
 	}
 	next := h.after(c)
 	if h.Size != nil {
-		next.Size = h.Size.after(c.tally(), operationOf(c.Info))
+		next.Size = h.Size.after(c.fileCounts(), operationOf(c.Info))
 	}
 	return next, nil
 }

@@ -33,32 +33,32 @@ func (l *Log) HeadAt(ctx context.Context, version int64) (*Head, error) {
 	return nearest(ctx, l, &version, h, l.head)
 }
 
-func (l *Log) head(ctx context.Context, way *segment) (*Head, error) {
+func (l *Log) head(ctx context.Context, seg *segment) (*Head, error) {
 	// A few commits more take no longer than the checkpoint. Any failure of the shortcut is ignored: the checkpoint
 	// gives a better error, or succeeds.
-	trusted := l.state.Ledger.TrustsChecksumsAfter(way.checkpoint.version)
-	if s := way.shortcut; trusted && s != nil && len(s.commits) <= len(way.commits)+openAhead {
-		h, err := l.follow(ctx, way, s.commits, func(ctx context.Context) (*Head, error) {
-			return l.confirmedHead(ctx, way)
+	trusted := l.state.Ledger.TrustsChecksumsAfter(seg.checkpoint.version)
+	if s := seg.shortcut; trusted && s != nil && len(s.commits) <= len(seg.commits)+openAhead {
+		h, err := l.follow(ctx, seg, s.commits, func(ctx context.Context) (*Head, error) {
+			return l.confirmedHead(ctx, seg)
 		})
 		if err == nil {
 			return h, nil
 		}
 	}
-	return l.replayedHead(ctx, way)
+	return l.replayedHead(ctx, seg)
 }
 
 // replayedHead reads a head from the checkpoint and all commits after it.
-func (l *Log) replayedHead(ctx context.Context, way *segment) (*Head, error) {
-	return l.follow(ctx, way, way.commits, func(ctx context.Context) (*Head, error) {
-		return l.checkpointed(ctx, way.checkpoint)
+func (l *Log) replayedHead(ctx context.Context, seg *segment) (*Head, error) {
+	return l.follow(ctx, seg, seg.commits, func(ctx context.Context) (*Head, error) {
+		return l.checkpointed(ctx, seg.checkpoint)
 	})
 }
 
 // follow returns the head of a segment, given a function that reads the state before the given commits. Both are read
 // at the same time.
 func (l *Log) follow(
-	ctx context.Context, way *segment, commits []CommitFile, base func(context.Context) (*Head, error),
+	ctx context.Context, seg *segment, commits []CommitFile, base func(context.Context) (*Head, error),
 ) (*Head, error) {
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -79,7 +79,7 @@ func (l *Log) follow(
 		c, size := &changes[i], h.Size
 		h = h.after(&c.commit)
 		if size != nil {
-			h.Size = size.after(c.tally, operationOf(c.commit.Info))
+			h.Size = size.after(c.fileCounts, operationOf(c.commit.Info))
 		}
 	}
 	if h.Protocol != nil {
@@ -91,17 +91,17 @@ func (l *Log) follow(
 	case err != nil:
 		return nil, err
 	case h.Protocol == nil:
-		return nil, fmt.Errorf("deltalog: version %d: %w", way.version, ErrNoProtocol)
+		return nil, fmt.Errorf("deltalog: version %d: %w", seg.version, ErrNoProtocol)
 	case h.Metadata == nil:
-		return nil, fmt.Errorf("deltalog: version %d: %w", way.version, ErrNoMetadata)
+		return nil, fmt.Errorf("deltalog: version %d: %w", seg.version, ErrNoMetadata)
 	}
-	h.NewestAt, h.listed = way.newestAt, way
+	h.NewestAt, h.listed = seg.newestAt, seg
 	h.arbitrated = l.arbitrated
-	h.ledgerView = ledger.ViewAt(way.basis)
-	if way.head != nil {
-		h.Entry = way.head.Entry
+	h.ledgerView = ledger.ViewAt(seg.basis)
+	if seg.head != nil {
+		h.Entry = seg.head.Entry
 		if h.inCommit == nil && len(commits) == 0 && h.Metadata.Enabled(inCommitTimestamps) {
-			info, err := l.info(ctx, *way.head)
+			info, err := l.info(ctx, *seg.head)
 			if err != nil && !errors.Is(err, ErrCorrupt) {
 				return nil, err
 			}
@@ -110,7 +110,7 @@ func (l *Log) follow(
 			}
 		}
 		if h.TxnID == "" && h.hash == 0 && l.state.Ledger.EntriesVary.Load() {
-			read, _ := l.readFingerprint(ctx, *way.head) // after an error, comparisons stay undecided
+			read, _ := l.readFingerprint(ctx, *seg.head) // after an error, comparisons stay undecided
 			h.hash = read.Text()
 		}
 	}
@@ -193,8 +193,8 @@ func mayHaveDomains(p *action.Protocol) bool {
 
 // A change is what one commit changes in a head.
 type change struct {
-	commit Commit // without file actions
-	tally  tally
+	commit     Commit // without file actions
+	fileCounts fileCounts
 }
 
 // changes reads what commits change. With an error, it returns the changes up to the invalid line.
@@ -211,7 +211,7 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 			if line.action != nil {
 				all[line.commit].commit.put(line.action)
 			} else {
-				all[line.commit].tally.count(line.kind, line.size, line.dataChange)
+				all[line.commit].fileCounts.count(line.kind, line.size, line.dataChange)
 			}
 		}
 		if err != nil {

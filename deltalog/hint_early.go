@@ -11,9 +11,9 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// An early is a file, or the files of a checkpoint, opened while the log is being listed because a hint names them.
+// An earlyOpen is a file, or the files of a checkpoint, opened while the log is being listed because a hint names them.
 // That saves a round trip if the listing confirms the hint. A nil early has opened nothing.
-type early[T io.Closer] struct {
+type earlyOpen[T io.Closer] struct {
 	names  []string
 	cancel context.CancelFunc // ends all reads of the files
 	opened chan struct{}      // closed when value and err are set
@@ -23,8 +23,8 @@ type early[T io.Closer] struct {
 }
 
 // openEarly starts to open files. The caller must call discard in the end.
-func openEarly[T io.Closer](ctx context.Context, names []string, open func(context.Context) (T, error)) *early[T] {
-	e := &early[T]{names: names, opened: make(chan struct{})}
+func openEarly[T io.Closer](ctx context.Context, names []string, open func(context.Context) (T, error)) *earlyOpen[T] {
+	e := &earlyOpen[T]{names: names, opened: make(chan struct{})}
 	ctx, e.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(e.opened)
@@ -34,12 +34,12 @@ func openEarly[T io.Closer](ctx context.Context, names []string, open func(conte
 }
 
 // has reports whether these files were opened early, and have not been taken.
-func (e *early[T]) has(names ...string) bool {
+func (e *earlyOpen[T]) has(names ...string) bool {
 	return e != nil && !e.taken && slices.Equal(names, e.names)
 }
 
 // take waits for the files and hands them over. On success, the caller must call release after closing them.
-func (e *early[T]) take() (value T, release context.CancelFunc, err error) {
+func (e *earlyOpen[T]) take() (value T, release context.CancelFunc, err error) {
 	<-e.opened
 	e.taken = true
 	if e.err != nil {
@@ -49,7 +49,7 @@ func (e *early[T]) take() (value T, release context.CancelFunc, err error) {
 }
 
 // discard cancels the requests and closes the files, unless they were taken.
-func (e *early[T]) discard() {
+func (e *earlyOpen[T]) discard() {
 	if e == nil || e.taken {
 		return
 	}
@@ -60,7 +60,7 @@ func (e *early[T]) discard() {
 }
 
 // openCheckpointEarly starts to open a hint's checkpoint.
-func (l *Log) openCheckpointEarly(ctx context.Context, h hint) *early[*checkpoint.Checkpoint] {
+func (l *Log) openCheckpointEarly(ctx context.Context, h hint) *earlyOpen[*checkpoint.Checkpoint] {
 	if h.names == nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (l *Log) openCheckpointEarly(ctx context.Context, h hint) *early[*checkpoin
 // openCheckpoint opens a checkpoint, or takes over the one that has been opened early. On success, the caller must call
 // release after closing the checkpoint.
 func (l *Log) openCheckpoint(
-	ctx context.Context, names []string, hinted *early[*checkpoint.Checkpoint],
+	ctx context.Context, names []string, hinted *earlyOpen[*checkpoint.Checkpoint],
 ) (_ *checkpoint.Checkpoint, release context.CancelFunc, _ error) {
 	if hinted.has(names...) {
 		return hinted.take()
@@ -91,7 +91,7 @@ const earlyCommitActions = 1000
 // A snapshot of that version needs the commitInfo. A large commit takes one round trip to open and another to read.
 // Only the listing shows whether the commit is large and the newest, so the request is often wasted. It transfers no
 // contents.
-func (l *Log) openCommitEarly(ctx context.Context, h hint, version *int64) *early[logstore.File] {
+func (l *Log) openCommitEarly(ctx context.Context, h hint, version *int64) *earlyOpen[logstore.File] {
 	if !storekind.IsRemote(l.store) || h.actions < earlyCommitActions || version != nil && *version != h.version {
 		return nil
 	}
@@ -102,7 +102,7 @@ func (l *Log) openCommitEarly(ctx context.Context, h hint, version *int64) *earl
 }
 
 // headInfo is like info, but uses the commit that was opened early if that saves a round trip.
-func (l *Log) headInfo(ctx context.Context, c CommitFile, hinted *early[logstore.File]) (*action.CommitInfo, error) {
+func (l *Log) headInfo(ctx context.Context, c CommitFile, hinted *earlyOpen[logstore.File]) (*action.CommitInfo, error) {
 	if !hinted.has(c.Entry.Name) || c.Entry.Size <= smallCommit {
 		return l.info(ctx, c)
 	}

@@ -53,12 +53,12 @@ func (s *selection) hasLine(p place) bool { return s.lines == nil || s.lines[p.c
 
 // A chunk is a run of lines in log order, the unit of parallel work. Its reader releases it.
 type chunk struct {
-	text  []byte // as it was read, also with lines that weren't selected
-	spans []span
+	text   []byte // as it was read, also with lines that weren't selected
+	ranges []lineRange
 }
 
-// A span is a line in the text of a chunk.
-type span struct {
+// A lineRange is a line in the text of a chunk.
+type lineRange struct {
 	place
 	start, end int
 }
@@ -70,14 +70,14 @@ func (c *chunk) release() {
 		c.text = nil
 	}
 	c.text = c.text[:0]
-	c.spans = c.spans[:0]
+	c.ranges = c.ranges[:0]
 	chunkPool.Put(c)
 }
 
 // lines yields the lines of the chunk, without surrounding white space. None is empty.
 func (c *chunk) lines() iter.Seq2[place, []byte] {
 	return func(yield func(place, []byte) bool) {
-		for _, s := range c.spans {
+		for _, s := range c.ranges {
 			if !yield(s.place, bytes.TrimSpace(c.text[s.start:s.end])) {
 				return
 			}
@@ -88,7 +88,7 @@ func (c *chunk) lines() iter.Seq2[place, []byte] {
 // drop removes the lines of some files. An invalid line stays, so that the chunk's reader reports it.
 func (c *chunk) drop(skip checkpoint.Seen) {
 	var line colstats.Line
-	c.spans = slices.DeleteFunc(c.spans, func(s span) bool {
+	c.ranges = slices.DeleteFunc(c.ranges, func(s lineRange) bool {
 		err := line.Scan(bytes.TrimSpace(c.text[s.start:s.end]))
 		return err == nil && skip(line.Path, line.DeletionVector)
 	})
@@ -221,7 +221,7 @@ func (k *chunker) findLines(from int, atEnd bool) error {
 			return errors.New("too many lines")
 		}
 		if k.hasLine(k.at) && len(bytes.TrimSpace(line)) > 0 {
-			c.spans = append(c.spans, span{place: k.at, start: k.start, end: end})
+			c.ranges = append(c.ranges, lineRange{place: k.at, start: k.start, end: end})
 		}
 		k.at.line++
 		k.start = end
@@ -247,7 +247,7 @@ func (k *chunker) pass(c *chunk) error {
 	if k.skip != nil {
 		c.drop(k.skip)
 	}
-	if len(c.spans) == 0 {
+	if len(c.ranges) == 0 {
 		c.release()
 	} else if !k.yield(c, nil) {
 		return errStopped

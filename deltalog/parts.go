@@ -45,8 +45,8 @@ func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 	h := l.hint(ctx)
 	hinted := l.openCheckpointEarly(ctx, h)
 	defer hinted.discard()
-	return nearest(ctx, l, nil, h, func(ctx context.Context, way *segment) (*Parts, error) {
-		return l.parts(ctx, way, hinted)
+	return nearest(ctx, l, nil, h, func(ctx context.Context, seg *segment) (*Parts, error) {
+		return l.parts(ctx, seg, hinted)
 	})
 }
 
@@ -65,25 +65,25 @@ func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 }
 
 // isFresh reports whether the listing behind a segment can replace a new one.
-func (l *Log) isFresh(way *segment) bool {
-	return time.Since(way.newestAt) < freshListing && !way.basis.Outdated() &&
-		!l.state.Ledger.Foreign().Supersedes(way.basis.Checkpoint)
+func (l *Log) isFresh(seg *segment) bool {
+	return time.Since(seg.newestAt) < freshListing && !seg.basis.Outdated() &&
+		!l.state.Ledger.Foreign().Supersedes(seg.basis.Checkpoint)
 }
 
-func (l *Log) parts(ctx context.Context, way *segment, hinted *early[*checkpoint.Checkpoint]) (*Parts, error) {
-	p := &Parts{Version: way.version, Commits: way.commits, NewestCheckpoint: way.newestCheckpoint()}
-	p.ledgerView = ledger.ViewAt(way.basis)
-	if way.head != nil {
-		p.Entry = way.head.Entry
+func (l *Log) parts(ctx context.Context, seg *segment, hinted *earlyOpen[*checkpoint.Checkpoint]) (*Parts, error) {
+	p := &Parts{Version: seg.version, Commits: seg.commits, NewestCheckpoint: seg.newestCheckpoint()}
+	p.ledgerView = ledger.ViewAt(seg.basis)
+	if seg.head != nil {
+		p.Entry = seg.head.Entry
 	}
-	if len(way.checkpoint.names) == 0 {
+	if len(seg.checkpoint.names) == 0 {
 		return p, nil
 	}
 	var err error
-	if p.Checkpoint, p.release, err = l.openCheckpoint(ctx, way.checkpoint.names, hinted); err != nil {
+	if p.Checkpoint, p.release, err = l.openCheckpoint(ctx, seg.checkpoint.names, hinted); err != nil {
 		return nil, errtext.Errorf("deltalog: %w", err)
 	}
-	if p.Metadata, err = metadataOf(ctx, p.Checkpoint, way.checkpoint.names[0]); err != nil {
+	if p.Metadata, err = metadataOf(ctx, p.Checkpoint, seg.checkpoint.names[0]); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	return p, nil

@@ -31,9 +31,10 @@ type replay struct {
 	shared []bool
 	cache  commitCache
 	prints []ledger.Fingerprint // for each commit
-	// tallies has an element for each commit if the replay is for maintenance, and is nil otherwise.
-	tallies []commitTally
-	// hashes has the results of [filehash.Of] for all adds and removes, chunk by chunk, if the replay has tallies.
+	// summaryChanges has an element for each commit if the replay is for maintenance, and is nil otherwise.
+	summaryChanges []summaryChange
+	// hashes has the results of [filehash.Of] for all adds and removes, chunk by chunk, if the replay has
+	// summaryChanges.
 	hashes [][]uint64
 
 	filtering sync.Once
@@ -45,7 +46,7 @@ func (l *Log) newReplay(lowMemory bool) *replay {
 	r := &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
 	r.last = new(keyIndex)
 	if lowMemory {
-		r.tallies = []commitTally{}
+		r.summaryChanges = []summaryChange{}
 	}
 	if !lowMemory {
 		r.cache.room = cacheBytes
@@ -65,8 +66,8 @@ func (r *replay) next(commits []CommitFile) *replay {
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
 	next.prints = append(make([]ledger.Fingerprint, 0, n), r.prints...)[:n]
-	if r.tallies != nil {
-		next.tallies = append(make([]commitTally, 0, n), r.tallies...)[:n]
+	if r.summaryChanges != nil {
+		next.summaryChanges = append(make([]summaryChange, 0, n), r.summaryChanges...)[:n]
 		next.hashes = slices.Clip(r.hashes)
 	}
 	next.cache = r.cache.next(commits)
@@ -102,12 +103,12 @@ func (s lineSet) has(line int32) bool {
 	return int(line)/64 < len(s) && s[line/64]>>(line%64)&1 != 0
 }
 
-// found is the content of one chunk.
-type found struct {
+// chunkContent is the content of one chunk.
+type chunkContent struct {
 	keys    []keyAt
 	actions []action.Action // actions that aren't about files
 	infos   []infoAt
-	changes []changingLine // only if the replay has tallies
+	changes []changingLine // only if the replay has summaryChanges
 	hashes  []uint64       // likewise
 }
 
@@ -133,7 +134,7 @@ func (l *Log) replay(
 	source := l.chunks(selection{
 		commits: commits, first: len(before.adds), cache: &r.cache, prints: r.prints, replaying: true,
 	})
-	scan := func(_ context.Context, c *chunk) (found, error) { return r.scan(c, commits) }
+	scan := func(_ context.Context, c *chunk) (chunkContent, error) { return r.scan(c, commits) }
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it
 			other(a)
@@ -149,12 +150,12 @@ func (l *Log) replay(
 		}
 		for _, i := range f.infos {
 			r.trust[i.commit] = i.trust
-			if r.tallies != nil {
-				r.tallies[i.commit].operation = i.operation
+			if r.summaryChanges != nil {
+				r.summaryChanges[i.commit].operation = i.operation
 			}
 		}
 		for _, line := range f.changes {
-			r.tallies[line.commit].note(line)
+			r.summaryChanges[line.commit].note(line)
 		}
 	}
 	return r, nil
@@ -200,9 +201,9 @@ func (r *replay) key(path, deletionVector []byte) xxh3.Uint128 {
 }
 
 // scan parses the lines of a chunk.
-func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
+func (r *replay) scan(c *chunk, commits []CommitFile) (chunkContent, error) {
 	defer c.release()
-	f := found{keys: make([]keyAt, 0, len(c.spans))}
+	f := chunkContent{keys: make([]keyAt, 0, len(c.ranges))}
 	var line colstats.Line
 	for at, text := range c.lines() {
 		file := commits[at.commit].Entry.Name
@@ -215,7 +216,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 				return f, corrupt(file, int(at.line), err)
 			}
 			f.keys = append(f.keys, keyAt{r.key(line.Path, line.DeletionVector), at, line.Kind == colstats.AddLine})
-			if r.tallies != nil {
+			if r.summaryChanges != nil {
 				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
 				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
@@ -238,7 +239,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (found, error) {
 				return f, corrupt(file, int(at.line), err)
 			}
 			f.actions = append(f.actions, a)
-			if r.tallies != nil {
+			if r.summaryChanges != nil {
 				f.changes = append(f.changes, changingLine{commit: at.commit, action: a})
 			}
 		}

@@ -244,8 +244,8 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 		target = *version
 	}
 	short := ls.shortcut(target)
-	var ways []*segment
-	var missing []Range // of the first way that failed
+	var segments []*segment
+	var missing []Range // of the first segment that failed
 	for _, set := range append(slices.Clone(ls.checkpoints), checkpointSet{version: -1}) {
 		if set.version > target {
 			continue
@@ -258,24 +258,24 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 			continue
 		}
 		set.lacksChecksum = len(between(ls.checksums, set.version, set.version)) == 0
-		way := &segment{version: target, checkpoint: set, commits: commits, shortcut: short, basis: ls.basis}
-		way.checksums = between(ls.checksums, set.version+1, target)
-		way.offered = checkpointsBetween(ls.checkpoints, set.version, target)
+		seg := &segment{version: target, checkpoint: set, commits: commits, shortcut: short, basis: ls.basis}
+		seg.checksums = between(ls.checksums, set.version+1, target)
+		seg.offered = checkpointsBetween(ls.checkpoints, set.version, target)
 		if newest, _ := ls.newest(); newest == target {
-			way.newestAt = ls.began
+			seg.newestAt = ls.began
 		}
 		if head := between(ls.commits, target, target); len(head) == 1 {
-			way.head = &head[0]
+			seg.head = &head[0]
 		}
 		if sum := between(ls.checksums, target, target); len(sum) == 1 {
-			way.checksum = &sum[0]
+			seg.checksum = &sum[0]
 		}
-		ways = append(ways, way)
+		segments = append(segments, seg)
 	}
-	if ways == nil {
+	if segments == nil {
 		return nil, ls.explainGap(target, missing)
 	}
-	return ways, nil
+	return segments, nil
 }
 
 // explainGap returns the error for a version that can't be built. A clean-up spares a checkpoint that was written late,

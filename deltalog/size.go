@@ -24,8 +24,8 @@ var (
 	manual = "Manual Update"
 )
 
-// A tally counts the file actions of one commit.
-type tally struct {
+// fileCounts counts the file actions of one commit.
+type fileCounts struct {
 	adds, removes Size
 	// These are true if the size of some added or removed file is missing.
 	unsizedAdds, unsizedRemoves bool
@@ -33,7 +33,7 @@ type tally struct {
 }
 
 // count counts an add or remove. size is that of [sizeIn].
-func (t *tally) count(kind colstats.LineKind, size int64, dataChange bool) {
+func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) {
 	sum, unsized := &t.removes, &t.unsizedRemoves
 	if kind == colstats.AddLine {
 		sum, unsized = &t.adds, &t.unsizedAdds
@@ -67,9 +67,9 @@ func sizeIn(line []byte) int64 {
 	return size
 }
 
-// tally counts the commit's file actions.
-func (c *Commit) tally() tally {
-	var t tally
+// fileCounts counts the commit's file actions.
+func (c *Commit) fileCounts() fileCounts {
+	var t fileCounts
 	for _, a := range c.adds {
 		t.count(colstats.AddLine, sizeIn(a.text), a.dataChange)
 	}
@@ -83,9 +83,9 @@ func (c *Commit) tally() tally {
 	return t
 }
 
-// after returns the size after a commit with the given tally and operation. It returns nil if only the files themselves
-// can tell.
-func (s *Size) after(t tally, operation string) *Size {
+// after returns the size after a commit with the given counts and operation. It returns nil if only the files
+// themselves can tell.
+func (s *Size) after(t fileCounts, operation string) *Size {
 	switch {
 	case operation == manual:
 		return nil

@@ -80,12 +80,12 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	defer hinted.discard()
 	head := l.openCommitEarly(ctx, h, version)
 	defer head.discard()
-	s, err := nearest(ctx, l, version, h, func(ctx context.Context, way *segment) (*Snapshot, error) {
-		s, err := l.build(ctx, way, l.newReplay(o.LowMemory), hinted, head)
+	s, err := nearest(ctx, l, version, h, func(ctx context.Context, seg *segment) (*Snapshot, error) {
+		s, err := l.build(ctx, seg, l.newReplay(o.LowMemory), hinted, head)
 		if err != nil {
 			return nil, err
 		}
-		if err := s.checkReplaces(ctx, way.newestCheckpoint()); err != nil {
+		if err := s.checkReplaces(ctx, seg.newestCheckpoint()); err != nil {
 			s.Close() // err explains more than an error from Close
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
@@ -115,21 +115,21 @@ func nearest[T any](
 	return state, err
 }
 
-// nearestListed lists the log, and tries the ways to a version until one works.
+// nearestListed lists the log, and tries the segments of a version until one works.
 func nearestListed[T any](
 	ctx context.Context, l *Log, version *int64, h hint, build func(context.Context, *segment) (T, error),
 ) (state T, err error) {
 	if h.version > 0 {
 		// Ignore errors here: the complete listing below gives a better error, or succeeds.
 		if ls, err := l.list(ctx, h.version); err == nil && len(ls.checkpoints) > 0 {
-			if ways, err := ls.segments(version); err == nil && len(ways[0].checkpoint.names) > 0 {
-				if state, err = build(ctx, ways[0]); err == nil || !avoidable(err) {
+			if segments, err := ls.segments(version); err == nil && len(segments[0].checkpoint.names) > 0 {
+				if state, err = build(ctx, segments[0]); err == nil || !avoidable(err) {
 					return state, err
 				}
 			}
 		}
 	}
-	ways, err := withoutGaps(func() ([]*segment, error) {
+	segments, err := withoutGaps(func() ([]*segment, error) {
 		ls, err := l.list(ctx, 0)
 		if err != nil {
 			return nil, err
@@ -140,8 +140,8 @@ func nearestListed[T any](
 		return state, err
 	}
 	var first error
-	for _, way := range ways {
-		state, err := build(ctx, way)
+	for _, seg := range segments {
+		state, err := build(ctx, seg)
 		if first != nil && errors.Is(err, errStrayRemove) {
 			return state, errtext.Errorf("%w; restore it from a backup: %w", first, err)
 		}
@@ -167,21 +167,21 @@ func avoidable(err error) bool {
 
 // build reads the part of a snapshot that is kept in memory. It reads the checkpoint and the commits at the same time.
 func (l *Log) build(
-	ctx context.Context, way *segment, empty *replay,
-	hinted *early[*checkpoint.Checkpoint], head *early[logstore.File],
+	ctx context.Context, seg *segment, empty *replay,
+	hinted *earlyOpen[*checkpoint.Checkpoint], head *earlyOpen[logstore.File],
 ) (*Snapshot, error) {
 	s := l.newSnapshot()
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	commits := make(chan tail, 1)
-	go func() { commits <- l.tail(reading, way, empty, head) }()
-	err := s.open(ctx, way.checkpoint, hinted)
+	go func() { commits <- l.tail(reading, seg, empty, head) }()
+	err := s.open(ctx, seg.checkpoint, hinted)
 	if err != nil {
 		cancel()
 	}
 	t := <-commits
 	if err == nil {
-		err = s.advance(way, t)
+		err = s.advance(seg, t)
 	}
 	if err != nil {
 		s.Close() // err explains more than an error from Close
@@ -191,7 +191,7 @@ func (l *Log) build(
 }
 
 // open opens a checkpoint, and reads its actions that aren't about files.
-func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *early[*checkpoint.Checkpoint]) error {
+func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpen[*checkpoint.Checkpoint]) error {
 	if len(set.names) == 0 {
 		return nil
 	}
@@ -223,13 +223,13 @@ type tail struct {
 }
 
 // tail reads the commits of a segment. before is the earlier replay, or an empty one. head may be nil.
-func (l *Log) tail(ctx context.Context, way *segment, before *replay, head *early[logstore.File]) (t tail) {
-	t.replay, t.err = l.replay(ctx, way.commits, before, func(a action.Action) { t.actions = append(t.actions, a) })
-	if t.err != nil || way.head == nil || len(way.commits) > 0 {
+func (l *Log) tail(ctx context.Context, seg *segment, before *replay, head *earlyOpen[logstore.File]) (t tail) {
+	t.replay, t.err = l.replay(ctx, seg.commits, before, func(a action.Action) { t.actions = append(t.actions, a) })
+	if t.err != nil || seg.head == nil || len(seg.commits) > 0 {
 		return t
 	}
 	// The checkpoint includes everything in the commit except its commitInfo.
-	info, err := l.headInfo(ctx, *way.head, head)
+	info, err := l.headInfo(ctx, *seg.head, head)
 	if err != nil && !errors.Is(err, ErrCorrupt) {
 		t.err = err
 	}
@@ -240,9 +240,9 @@ func (l *Log) tail(ctx context.Context, way *segment, before *replay, head *earl
 }
 
 // advance moves the snapshot to the version of a segment, given what it lacks.
-func (s *Snapshot) advance(way *segment, t tail) error {
-	s.Version = way.version
-	s.segment = way
+func (s *Snapshot) advance(seg *segment, t tail) error {
+	s.Version = seg.version
+	s.segment = seg
 	s.replay = t.replay
 	s.Info = nil
 	before := s.Metadata

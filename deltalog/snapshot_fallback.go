@@ -144,16 +144,16 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64, damaged 
 		return nil, err
 	}
 	rejected := append(slices.Clone(s.rejected), s.segment.checkpoint)
-	ways, _ := ls.segments(&s.Version) // an error means that there is no way
-	for _, way := range ways {
-		if way.checkpoint.version > newestCheckpoint || way.checkpoint.isAmong(rejected) {
+	segments, _ := ls.segments(&s.Version) // an error means that there is no segment
+	for _, seg := range segments {
+		if seg.checkpoint.version > newestCheckpoint || seg.checkpoint.isAmong(rejected) {
 			continue
 		}
-		if s.log.hasSidecar(ctx, way.checkpoint, damaged) { // hundreds of checkpoints may share it
+		if s.log.hasSidecar(ctx, seg.checkpoint, damaged) { // hundreds of checkpoints may share it
 			continue
 		}
-		way.newestAt = s.segment.newestAt
-		other, err := s.buildSubstitute(ctx, way)
+		seg.newestAt = s.segment.newestAt
+		other, err := s.buildSubstitute(ctx, seg)
 		if avoidable(err) {
 			continue
 		}
@@ -187,8 +187,8 @@ func (l *Log) hasSidecar(ctx context.Context, set checkpointSet, name string) bo
 }
 
 // buildSubstitute builds the version of s in another way. It fails if the result may have other files than the table.
-func (s *Snapshot) buildSubstitute(ctx context.Context, way *segment) (*Snapshot, error) {
-	other, err := s.log.build(ctx, way, s.log.newReplay(s.lowMemory), nil, nil)
+func (s *Snapshot) buildSubstitute(ctx context.Context, seg *segment) (*Snapshot, error) {
+	other, err := s.log.build(ctx, seg, s.log.newReplay(s.lowMemory), nil, nil)
 	if err != nil {
 		return nil, err
 	}

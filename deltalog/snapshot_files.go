@@ -262,7 +262,7 @@ func committedActions[A action.Action](ctx context.Context, s *Snapshot, lines [
 		var none A
 		read := func(_ context.Context, c *chunk) ([]A, error) {
 			defer c.release()
-			list := make([]A, 0, len(c.spans))
+			list := make([]A, 0, len(c.ranges))
 			for at, text := range c.lines() {
 				a, err := parse[A](text)
 				if err != nil {

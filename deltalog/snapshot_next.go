@@ -27,8 +27,8 @@ func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
 		return s.log.Snapshot(ctx, SnapshotOptions{LowMemory: true})
 	}
 	// Errors are ignored: a new snapshot gives a better error, or succeeds.
-	if way := s.log.continued(ctx, s.segment); way != nil {
-		if next := s.next(ctx, way); next != nil {
+	if seg := s.log.continued(ctx, s.segment); seg != nil {
+		if next := s.next(ctx, seg); next != nil {
 			return next, nil
 		}
 	}
@@ -36,7 +36,7 @@ func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
 }
 
 // next returns the snapshot of a segment that continues that of s, or nil if that fails.
-func (s *Snapshot) next(ctx context.Context, way *segment) *Snapshot {
+func (s *Snapshot) next(ctx context.Context, seg *segment) *Snapshot {
 	end, ok := s.state.use()
 	if !ok {
 		return nil
@@ -45,12 +45,12 @@ func (s *Snapshot) next(ctx context.Context, way *segment) *Snapshot {
 	next.close = end
 	next.fallback = newFallback()
 	next.pinned = false
-	if way.version == s.Version {
-		next.segment = way
+	if seg.version == s.Version {
+		next.segment = seg
 		return &next
 	}
 	next.Txns, next.Domains = maps.Clone(s.Txns), maps.Clone(s.Domains)
-	if err := next.advance(way, s.log.tail(ctx, way, s.replay, nil)); err != nil {
+	if err := next.advance(seg, s.log.tail(ctx, seg, s.replay, nil)); err != nil {
 		next.Close()
 		return nil
 	}
@@ -79,21 +79,21 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 	if err != nil {
 		return nil
 	}
-	way := *before
-	way.newestAt, way.shortcut = ls.began, nil
-	way.head = &own[0] // its time may have changed
+	seg := *before
+	seg.newestAt, seg.shortcut = ls.began, nil
+	seg.head = &own[0] // its time may have changed
 	if n := len(commits); n > 0 {
-		way.version, way.head = commits[n-1].Version, &commits[n-1]
-		way.commits = slices.Concat(before.commits, commits)
+		seg.version, seg.head = commits[n-1].Version, &commits[n-1]
+		seg.commits = slices.Concat(before.commits, commits)
 	}
-	if sums := between(ls.checksums, way.checkpoint.version+1, way.version); len(sums) > 0 {
-		way.checksums = sums
+	if sums := between(ls.checksums, seg.checkpoint.version+1, seg.version); len(sums) > 0 {
+		seg.checksums = sums
 	}
-	way.checksum = nil
-	if sum := between(ls.checksums, way.version, way.version); len(sum) == 1 {
-		way.checksum = &sum[0]
+	seg.checksum = nil
+	if sum := between(ls.checksums, seg.version, seg.version); len(sum) == 1 {
+		seg.checksum = &sum[0]
 	}
-	return &way
+	return &seg
 }
 
 // hasCheckpoints reports whether a listing has just the checkpoints that the segment knows of versions first to last.
@@ -103,8 +103,8 @@ func (s *segment) hasCheckpoints(ls *listing, first, last int64) bool {
 
 // sameCheckpointsBefore reports whether the checkpoints before a version are still those of a segment. Listing a long
 // tail would take many round trips. So it lists only the segment's own checkpoint, and asks the hint for later ones.
-func (l *Log) sameCheckpointsBefore(ctx context.Context, way *segment, version int64) bool {
-	own := way.checkpoint.version
+func (l *Log) sameCheckpointsBefore(ctx context.Context, seg *segment, version int64) bool {
+	own := seg.checkpoint.version
 	if version <= own {
 		return true
 	}
@@ -113,10 +113,10 @@ func (l *Log) sameCheckpointsBefore(ctx context.Context, way *segment, version i
 	same := true
 	if own >= 0 {
 		ls, err := l.listBetween(ctx, own, own)
-		same = err == nil && way.hasCheckpoints(ls, own, own)
+		same = err == nil && seg.hasCheckpoints(ls, own, own)
 	}
 	newest := <-hinted
-	return same && (newest <= max(own, 0) || len(checkpointsBetween(way.offered, newest, newest)) > 0)
+	return same && (newest <= max(own, 0) || len(checkpointsBetween(seg.offered, newest, newest)) > 0)
 }
 
 // An openCheckpoint is a checkpoint that several snapshots use. The last one closes it.

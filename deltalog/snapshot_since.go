@@ -26,7 +26,7 @@ func (s *Snapshot) StateSinceCheckpoint(ctx context.Context) (*checkpoint.State,
 // [checkpoint.State.SeenHashes]. A snapshot without LowMemory reads these commits again.
 func (s *Snapshot) SeenHashes(ctx context.Context) (_ []uint64, err error) {
 	r := s.replay
-	if r.tallies == nil {
+	if r.summaryChanges == nil {
 		const lowMemory = true
 		r, err = s.log.replay(ctx, s.segment.commits, s.log.newReplay(lowMemory), func(action.Action) {})
 		if err != nil {

@@ -29,7 +29,7 @@ const (
 // A vacuum deletes the files that the commits up to a checkpoint have removed, if they are [garbage].
 type vacuum struct {
 	*round
-	span     *span
+	span     *logRange
 	base     int64 // the version of the checkpoint
 	garbage  *garbage
 	others   otherTables
@@ -40,7 +40,7 @@ type vacuum struct {
 
 // newVacuum chooses the checkpoint, and finds the files in use. It returns nil if no checkpoint has expired since the
 // last round.
-func newVacuum(ctx context.Context, r *round, s *span) (v *vacuum, err error) {
+func newVacuum(ctx context.Context, r *round, s *logRange) (v *vacuum, err error) {
 	var g *garbage
 	var choice baseChoice
 	first := s.firstOfRun(r.oldest)

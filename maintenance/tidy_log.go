@@ -9,8 +9,8 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A span is the part of the log that a round works on: from its mark to the oldest version whose files are kept.
-type span struct {
+// A logRange is the part of the log that a round works on: from its mark to the oldest version whose files are kept.
+type logRange struct {
 	commits     []deltalog.CommitFile
 	checksums   []deltalog.CommitFile
 	checkpoints []spanCheckpoint // complete ones
@@ -23,12 +23,12 @@ type spanCheckpoint struct {
 	// at is the time of its version's commit, or its own if the commit is gone. The checkpoint may be much younger than
 	// the commit: a clean-up adds a classic one to an old V2 one.
 	at      time.Time
-	commits int // how many of the span's commits come before its version
+	commits int // how many of the range's commits come before its version
 }
 
 // listSpan lists the log from where a cleaner begins up to a version.
-func listSpan(ctx context.Context, c *logCleaner, last int64) (*span, error) {
-	var s span
+func listSpan(ctx context.Context, c *logCleaner, last int64) (*logRange, error) {
+	var s logRange
 	var sets checkpointSets
 	for e, f := range c.logFiles(ctx) {
 		switch {
@@ -55,8 +55,8 @@ func listSpan(ctx context.Context, c *logCleaner, last int64) (*span, error) {
 	return &s, nil
 }
 
-// firstOfRun returns the first version from which the span has all commits up to a version.
-func (s *span) firstOfRun(last int64) int64 {
+// firstOfRun returns the first version from which the range has all commits up to a version.
+func (s *logRange) firstOfRun(last int64) int64 {
 	first := last + 1
 	for _, c := range slices.Backward(s.commits) {
 		if c.Version == first-1 {
@@ -74,7 +74,7 @@ func (from spanCheckpoint) leadsTo(to spanCheckpoint) bool {
 // thin deletes most checksum files and checkpoints before the version base. That version has a checkpoint which was
 // written before the cutoff, so no reader within the retention has begun with an earlier one. The versions can still be
 // built, from an earlier checkpoint that stays.
-func (r *round) thin(ctx context.Context, c *logCleaner, s *span, base int64) error {
+func (r *round) thin(ctx context.Context, c *logCleaner, s *logRange, base int64) error {
 	protected, err := protectedBefore(r.head)
 	if err != nil {
 		return err

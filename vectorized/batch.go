@@ -45,13 +45,13 @@ func hasNoKernel(operand *node) bool {
 
 // eachBoxOf is eachBox for a file. An operand that fails may have any value. That is no error yet, because the reads
 // may never evaluate the operand for this file.
-func (r *run) eachBoxOf(batch *node, file int, f func([]boxes.Range)) {
+func (r *execution) eachBoxOf(batch *node, file int, f func([]boxes.Range)) {
 	r.load(batch, file)
 	failed := r.ev.failed
-	spans := r.ev.operands(make([]span, 0, 4), batch)
+	sets := r.ev.operands(make([]valueSet, 0, 4), batch)
 	r.ev.failed = failed
-	r.word.ranges = slices.Grow(r.word.ranges[:0], len(spans))
-	eachBox(batch, spans, r.word.ranges, 0, f)
+	r.word.ranges = slices.Grow(r.word.ranges[:0], len(sets))
+	eachBox(batch, sets, r.word.ranges, 0, f)
 }
 
 // admitsNaN reports whether each comparison of a float operand has a value that NaN passes.
@@ -68,25 +68,25 @@ func admitsNaN(batch, operand *node) bool {
 
 // batch evaluates a batch for one file. It is the scalar equivalent of search.
 func (ev *evaluator) batch(n *node, e *predicate.Batch) tri {
-	spans := ev.operands(make([]span, 0, 4), n)
+	sets := ev.operands(make([]valueSet, 0, 4), n)
 	var r tri
 	ranges := make([]boxes.Range, 0, 8) // the values that pass for every row of the file
-	for i := range spans {
-		s := &spans[i]
+	for i := range sets {
+		s := &sets[i]
 		r |= triIf(s.null && !e.NullSafe(i), canNull)
 		if s.hasLo && s.hasHi && !s.null && !s.empty && !s.nan {
 			ranges = append(ranges, e.Range(i, s.hi, s.lo))
 		}
 	}
-	covered := len(ranges) == len(spans) && e.Index().Any(ranges)
+	covered := len(ranges) == len(sets) && e.Index().Any(ranges)
 	found := false
-	eachBox(n, spans, ranges[:0], 0, func(ranges []boxes.Range) { found = found || e.Index().Any(ranges) })
+	eachBox(n, sets, ranges[:0], 0, func(ranges []boxes.Range) { found = found || e.Index().Any(ranges) })
 	return r | triIf(found, canTrue) | triIf(!found || !covered, canFalse)
 }
 
-func (ev *evaluator) operands(dst []span, n *node) []span {
+func (ev *evaluator) operands(dst []valueSet, n *node) []valueSet {
 	for _, a := range n.args {
-		dst = append(dst, ev.span(a))
+		dst = append(dst, ev.valueSet(a))
 	}
 	return dst
 }
@@ -97,44 +97,44 @@ const maxNaNs = 4
 
 // eachBox calls f with ranges that together have all values which pass the comparisons of a batch for some row of a
 // file. ranges has those for the first operands, of which nans were split.
-func eachBox(n *node, spans []span, ranges []boxes.Range, nans int, f func([]boxes.Range)) {
+func eachBox(n *node, sets []valueSet, ranges []boxes.Range, nans int, f func([]boxes.Range)) {
 	i := len(ranges)
-	if i == len(spans) {
+	if i == len(sets) {
 		f(ranges)
 		return
 	}
-	s := spans[i]
+	s := sets[i]
 	if s.empty {
 		return
 	}
 	if s.nan && admitsNaN(n, n.args[i]) {
-		nan := pointSpan(predicate.Value{Type: n.args[i].typ(), F: math.NaN()})
+		nan := pointSet(predicate.Value{Type: n.args[i].typ(), F: math.NaN()})
 		if nans < maxNaNs {
 			s.nan = false
-			eachBox(n, withSpan(n, spans, i, s), ranges, nans+1, f)
-			eachBox(n, withSpan(n, spans, i, nan), ranges, nans+1, f)
+			eachBox(n, withSet(n, sets, i, s), ranges, nans+1, f)
+			eachBox(n, withSet(n, sets, i, nan), ranges, nans+1, f)
 			return
 		}
 		s.hi, s.hasHi = nan.hi, true
 	}
 	if r := rangeOf(n.expr.(*predicate.Batch), i, &s); !r.Empty() {
-		eachBox(n, spans, append(ranges, r), nans, f)
+		eachBox(n, sets, append(ranges, r), nans, f)
 	}
 }
 
-// withSpan returns a copy of spans with s for operand i, wherever the batch has that operand.
-func withSpan(n *node, spans []span, i int, s span) []span {
-	spans = slices.Clone(spans)
+// withSet returns a copy of sets with s for operand i, wherever the batch has that operand.
+func withSet(n *node, sets []valueSet, i int, s valueSet) []valueSet {
+	sets = slices.Clone(sets)
 	for j, a := range n.args {
 		if a == n.args[i] {
-			spans[j] = s
+			sets[j] = s
 		}
 	}
-	return spans
+	return sets
 }
 
-// rangeOf returns the values that pass comparison i for some value between the bounds of a span.
-func rangeOf(e *predicate.Batch, i int, s *span) boxes.Range {
+// rangeOf returns the values that pass comparison i for some value between the bounds of a value set.
+func rangeOf(e *predicate.Batch, i int, s *valueSet) boxes.Range {
 	if s.hasLo && s.hasHi {
 		return e.Range(i, s.lo, s.hi)
 	}
@@ -148,7 +148,7 @@ func (r *read) isSingle() bool {
 
 // eachMember calls f with each read of a group that may match a file, at least once and in no particular order. The
 // group as a whole must have kept the file.
-func (r *run) eachMember(group *read, file int, f func(read int)) {
+func (r *execution) eachMember(group *read, file int, f func(read int)) {
 	if group.isSingle() {
 		f(group.first)
 		return
@@ -167,7 +167,7 @@ func (r *run) eachMember(group *read, file int, f func(read int)) {
 
 // distribute passes the files of the current chunk from the bitmap of a group's first read to those of the reads that
 // may match them.
-func (r *run) distribute(dst [][]uint64, group *read) {
+func (r *execution) distribute(dst [][]uint64, group *read) {
 	if group.isSingle() {
 		return
 	}

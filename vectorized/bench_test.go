@@ -102,7 +102,7 @@ func BenchmarkEval(b *testing.B) {
 					}
 					batches = append(batches, factOps.BatchOf(p.layout, colstats.MaxBatchLen, facts, nil))
 				}
-				var r run
+				var r execution
 				may := make([]uint64, chunkWords)
 				partition := make([]uint64, chunkWords)
 				b.SetBytes(int64(bytes))

@@ -13,7 +13,7 @@ import (
 var allBits = slices.Repeat([]uint64{^uint64(0)}, chunkWords)
 
 // testEntries sets g.entries to the entries of a column that may give the answer of a test.
-func (r *run) testEntries(q *test, c *column, g *register) {
+func (r *execution) testEntries(q *test, c *column, g *register) {
 	g.entries.Reset(c.Len)
 	for lo := 0; lo < c.Len; lo += chunkFiles {
 		hi := min(lo+chunkFiles, c.Len)

@@ -39,19 +39,19 @@ func (c *column) marked(bitmap []uint64, first int, files uint64) (marked uint64
 	return marked
 }
 
-// span returns what is proven about the values in one file. Its strings are never in memory that is reused, because
+// valueSet returns what is proven about the values in one file. Its strings are never in memory that is reused, because
 // errors and caches may keep them.
-func (c *column) span(file int) span {
+func (c *column) valueSet(file int) valueSet {
 	if c.Codes == nil {
-		return spanOf(c.Facts(), file)
+		return valueSetOf(c.Facts(), file)
 	}
-	return spanOf(&c.Entries, int(c.Codes[file]))
+	return valueSetOf(&c.Entries, int(c.Codes[file]))
 }
 
-// spanOf returns what the facts prove about the values of a column in one file.
-func spanOf(f *colstats.Facts, file int) span {
+// valueSetOf returns what the facts prove about the values of a column in one file.
+func valueSetOf(f *colstats.Facts, file int) valueSet {
 	t := f.Column.Type
-	s := span{
+	s := valueSet{
 		null:  !colstats.IsSet(f.NoNull, file),
 		empty: colstats.IsSet(f.AllNull, file),
 		nan:   colstats.IsSet(f.MayNaN, file),

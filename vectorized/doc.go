@@ -78,7 +78,7 @@ package vectorized
 // whether [lower, upper] intersects a union of intervals. All types here are totally ordered, so the kernels only need
 // one comparison: is a bound less than a constant?
 //
-// The scalar evaluator computes with ranges of values instead (see span). It evaluates exact values with
+// The scalar evaluator computes with ranges of values instead (see valueSet). It evaluates exact values with
 // [predicate.Eval], and monotonic functions at the ends of a range. It computes the steps at compile time, and
 // evaluates all other expressions file by file. It can also evaluate a whole plan, as the reference for tests of the
 // kernels.

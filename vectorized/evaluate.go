@@ -11,8 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// A node is an expression prepared for evaluation over spans. Nodes are immutable. Equal expressions share a node, so
-// nodes can be compared by pointer.
+// A node is an expression prepared for evaluation over value sets. Nodes are immutable. Equal expressions share a node,
+// so nodes can be compared by pointer.
 type node struct {
 	id      int // distinguishes the nodes of a compiler
 	expr    predicate.Expr
@@ -23,9 +23,9 @@ type node struct {
 	size    int   // number of nodes in the expression; a list of constants counts as one
 	opaque  bool  // some part can't be evaluated
 
-	column int    // of a Column: index of its demand
-	point  *span  // of a Literal, or of an Opaque whose range is known
-	whens  []when // of a Case; args has conditions and results alternately
+	column int       // of a Column: index of its demand
+	point  *valueSet // of a Literal, or of an Opaque whose range is known
+	whens  []when    // of a Case; args has conditions and results alternately
 
 	// formula is the expression with each argument replaced by a column of its own, except for literals. holes are
 	// these columns. It evaluates this node alone, for given values of its arguments.
@@ -66,7 +66,7 @@ func (n *node) typ() schema.Type { return n.expr.Type() }
 // An evaluator evaluates nodes, given what is known about the columns in one file. It is the scalar equivalent of the
 // kernels.
 type evaluator struct {
-	columns []span // by demand
+	columns []valueSet // by demand
 	row     holeRow
 	failed  bool // evaluating exact values caused an ANSI error
 }
@@ -111,7 +111,7 @@ func (ev *evaluator) tri(n *node) tri {
 	case *predicate.Not:
 		return ev.tri(n.args[0]).not()
 	case *predicate.IsNull:
-		s := ev.span(n.args[0])
+		s := ev.valueSet(n.args[0])
 		return triIf(s.null, canTrue) | triIf(!s.empty, canFalse)
 	case *predicate.Compare:
 		return ev.compare(n, e.Op)
@@ -120,12 +120,12 @@ func (ev *evaluator) tri(n *node) tri {
 	case *predicate.Batch:
 		return ev.batch(n, e)
 	}
-	s := ev.span(n)
+	s := ev.valueSet(n)
 	return s.tri()
 }
 
-// span evaluates a node of any type.
-func (ev *evaluator) span(n *node) span {
+// valueSet evaluates a node of any type.
+func (ev *evaluator) valueSet(n *node) valueSet {
 	switch n.expr.(type) {
 	case *predicate.Column:
 		return ev.columns[n.column]
@@ -133,7 +133,7 @@ func (ev *evaluator) span(n *node) span {
 		return *n.point
 	case *predicate.And, *predicate.Or, *predicate.Not, *predicate.IsNull, *predicate.Compare, *predicate.In,
 		*predicate.Batch:
-		return ev.tri(n).span()
+		return ev.tri(n).valueSet()
 	case *predicate.Case:
 		return ev.choose(n)
 	case *predicate.Opaque:
@@ -142,17 +142,17 @@ func (ev *evaluator) span(n *node) span {
 		}
 		for _, c := range n.columns { // if one of these columns is NULL, the expression is NULL
 			if ev.columns[c].empty {
-				return span{null: ev.columns[c].null, empty: true}
+				return valueSet{null: ev.columns[c].null, empty: true}
 			}
 		}
 		return anything(n.typ())
 	}
-	args := make([]span, 0, 4)
+	args := make([]valueSet, 0, 4)
 	for _, a := range n.args {
-		args = append(args, ev.span(a))
+		args = append(args, ev.valueSet(a))
 	}
-	if n.nullIn && slices.ContainsFunc(args, func(a span) bool { return a.empty }) {
-		return span{empty: true, null: slices.ContainsFunc(args, func(a span) bool { return a.null })}
+	if n.nullIn && slices.ContainsFunc(args, func(a valueSet) bool { return a.empty }) {
+		return valueSet{empty: true, null: slices.ContainsFunc(args, func(a valueSet) bool { return a.null })}
 	}
 	if s, ok := ev.try(n, args); ok {
 		if n.inexact {
@@ -161,7 +161,7 @@ func (ev *evaluator) span(n *node) span {
 		return s
 	}
 	if n.like != nil {
-		return n.like.match(&args[0]).span()
+		return n.like.match(&args[0]).valueSet()
 	}
 	switch e := n.expr.(type) {
 	case *predicate.Call:
@@ -178,10 +178,10 @@ func (ev *evaluator) span(n *node) span {
 }
 
 // unknown returns what is known about the result of a node if no rule applies.
-func (n *node) unknown(args []span) span {
+func (n *node) unknown(args []valueSet) valueSet {
 	s := anything(n.typ())
 	if n.total {
-		s.null = slices.ContainsFunc(args, func(a span) bool { return a.null })
+		s.null = slices.ContainsFunc(args, func(a valueSet) bool { return a.null })
 	}
 	if cast, ok := n.expr.(*predicate.Cast); ok && cast.To.Kind == schema.String && n.total {
 		switch from := cast.X.Type(); {
@@ -197,9 +197,9 @@ func (n *node) unknown(args []span) span {
 }
 
 // try evaluates each combination of argument values. It returns false if there are too many.
-func (ev *evaluator) try(n *node, args []span) (span, bool) {
+func (ev *evaluator) try(n *node, args []valueSet) (valueSet, bool) {
 	if n.formula == nil {
-		return span{}, false
+		return valueSet{}, false
 	}
 	var values [maxHoles][4]predicate.Value
 	var counts, at [maxHoles]int
@@ -207,12 +207,12 @@ func (ev *evaluator) try(n *node, args []span) (span, bool) {
 	for i, h := range n.holes {
 		count, few := args[h.arg].members(&values[i], h.col.Type)
 		if !few || tries*count > maxTries {
-			return span{}, false
+			return valueSet{}, false
 		}
 		counts[i] = count
 		tries *= count
 	}
-	result := span{empty: true}
+	result := valueSet{empty: true}
 	for range tries {
 		for i := range n.holes {
 			ev.row.values[i] = values[i][at[i]]
@@ -235,14 +235,14 @@ func (ev *evaluator) try(n *node, args []span) (span, bool) {
 }
 
 // apply evaluates n for the arguments in ev.row.values. It returns false if Spark fails, or if the result is unknown.
-func (ev *evaluator) apply(n *node, env *predicate.Env) (span, bool) {
+func (ev *evaluator) apply(n *node, env *predicate.Env) (valueSet, bool) {
 	ev.row.holes = n.holes
 	lo, hi, err := n.evalFormula(env, &ev.row)
 	if err != nil {
 		ev.fail(err)
-		return span{}, false
+		return valueSet{}, false
 	}
-	return rangeSpan(lo, hi), true
+	return rangeSet(lo, hi), true
 }
 
 // fail records an error if it is an ANSI error.
@@ -259,9 +259,9 @@ func (n *node) evalFormula(env *predicate.Env, row predicate.Row) (lo, hi predic
 	return predicate.Between(n.formula, env, row)
 }
 
-// rangeSpan returns the span of a single value that is between lo and hi.
-func rangeSpan(lo, hi predicate.Value) span {
-	s := pointSpan(lo)
+// rangeSet returns the value set of a single value that is between lo and hi.
+func rangeSet(lo, hi predicate.Value) valueSet {
+	s := pointSet(lo)
 	if !lo.Null && lo.Compare(hi) != 0 {
 		s.hi, s.exact = hi, false
 	}
@@ -271,10 +271,10 @@ func rangeSpan(lo, hi predicate.Value) span {
 // monotonic evaluates a monotonic function at the bounds of its varying argument. If it succeeds at both bounds, it
 // succeeds for all values between them, because the values that a monotonic function rejects are at the ends of its
 // domain.
-func (ev *evaluator) monotonic(n *node, arg *span) span {
+func (ev *evaluator) monotonic(n *node, arg *valueSet) valueSet {
 	// NaN is the greatest value, also after a non-increasing function.
 	if !arg.hasLo || !arg.hasHi || n.direction == predicate.NonIncreasing && math.IsNaN(arg.hi.F) {
-		return n.unknown([]span{*arg})
+		return n.unknown([]valueSet{*arg})
 	}
 	env := n.env
 	if !steady(n, arg) { // use an unknown zone: bounds that hold for every zone hold for this one
@@ -285,7 +285,7 @@ func (ev *evaluator) monotonic(n *node, arg *span) span {
 	if n.direction == predicate.NonIncreasing {
 		ends[0], ends[1] = ends[1], ends[0]
 	}
-	result := span{null: arg.null && n.nullIn}
+	result := valueSet{null: arg.null && n.nullIn}
 	for i, end := range ends[:2] {
 		ev.row.values[0] = end
 		v, ok := ev.apply(n, env)
@@ -327,7 +327,7 @@ func (ev *evaluator) monotonic(n *node, arg *span) span {
 // corners returns bounds for arithmetic on ranges. The result of +, -, *, / and DIV is monotonic in each argument if
 // the other one is fixed, as long as the range of the divisor does not include zero. So the extremes are at the
 // corners.
-func (ev *evaluator) corners(n *node, e *predicate.Arith, args []span) span {
+func (ev *evaluator) corners(n *node, e *predicate.Arith, args []valueSet) valueSet {
 	a, b := &args[0], &args[1]
 	divides := e.Op == predicate.Div || e.Op == predicate.IntDiv
 	switch {
@@ -339,7 +339,7 @@ func (ev *evaluator) corners(n *node, e *predicate.Arith, args []span) span {
 		divides && sign(b.lo)*sign(b.hi) <= 0:
 		return anything(n.typ())
 	}
-	result := span{empty: true}
+	result := valueSet{empty: true}
 	for _, x := range a.ends() {
 		for _, y := range b.ends() {
 			v, err := predicate.ArithValue(e.Op, x, y, e.Typ) // the operands are numbers, so there is no need for apply
@@ -349,7 +349,7 @@ func (ev *evaluator) corners(n *node, e *predicate.Arith, args []span) span {
 			if err != nil || v.Null {
 				return anything(n.typ())
 			}
-			p := pointSpan(v)
+			p := pointSet(v)
 			result.union(&p)
 		}
 	}
@@ -358,8 +358,8 @@ func (ev *evaluator) corners(n *node, e *predicate.Arith, args []span) span {
 	return result
 }
 
-// ends returns the bounds of a span, or the only value of a point.
-func (s *span) ends() []predicate.Value {
+// ends returns the bounds of a value set, or the only value of a point.
+func (s *valueSet) ends() []predicate.Value {
 	if s.exact {
 		return []predicate.Value{s.lo}
 	}
@@ -367,7 +367,7 @@ func (s *span) ends() []predicate.Value {
 }
 
 // abs is increasing above zero and decreasing below zero.
-func (ev *evaluator) abs(n *node, arg *span) span {
+func (ev *evaluator) abs(n *node, arg *valueSet) valueSet {
 	if !arg.hasLo || !arg.hasHi || !isNumeric(arg.lo.Type) {
 		return anything(n.typ())
 	}
@@ -385,19 +385,19 @@ func (ev *evaluator) abs(n *node, arg *span) span {
 	if zero := (predicate.Value{Type: arg.lo.Type}); arg.lo.Compare(zero) < 0 && arg.hi.Compare(zero) > 0 {
 		lo = predicate.Value{Type: lo.Type}
 	}
-	return span{null: arg.null, nan: arg.nan, lo: lo, hi: hi, hasLo: true, hasHi: true}
+	return valueSet{null: arg.null, nan: arg.nan, lo: lo, hi: hi, hasLo: true, hasHi: true}
 }
 
 // choose evaluates a Case. It returns the union of the branches that some row may take.
-func (ev *evaluator) choose(n *node) span {
-	result := span{empty: true}
+func (ev *evaluator) choose(n *node) valueSet {
+	result := valueSet{empty: true}
 	for _, w := range n.whens {
 		c := tri(canTrue)
 		if w.cond != nil { // a branch without a condition is the ELSE
 			c = ev.tri(w.cond)
 		}
 		if c&canTrue != 0 {
-			s := ev.span(w.then)
+			s := ev.valueSet(w.then)
 			if w.notNull {
 				s.null = false
 			}
@@ -411,16 +411,16 @@ func (ev *evaluator) choose(n *node) span {
 }
 
 func (ev *evaluator) compare(n *node, op predicate.CompareOp) tri {
-	a := ev.span(n.args[0])
+	a := ev.valueSet(n.args[0])
 	if n.args[0] == n.args[1] && !n.opaque { // an expression is compared with itself
 		return selfCompare(op, &a)
 	}
-	b := ev.span(n.args[1])
+	b := ev.valueSet(n.args[1])
 	t := n.args[0].typ()
 	if !domainOf(t).unordered {
 		return compare(op, t, &a, &b)
 	}
-	if s, ok := ev.try(n, []span{a, b}); ok {
+	if s, ok := ev.try(n, []valueSet{a, b}); ok {
 		return s.tri()
 	}
 	if op == predicate.NullSafe {
@@ -429,7 +429,7 @@ func (ev *evaluator) compare(n *node, op predicate.CompareOp) tri {
 	return triIf(!a.empty && !b.empty, canTrue|canFalse) | triIf(a.null || b.null, canNull)
 }
 
-func selfCompare(op predicate.CompareOp, a *span) tri {
+func selfCompare(op predicate.CompareOp, a *valueSet) tri {
 	switch op {
 	case predicate.NullSafe:
 		return triIf(a.null || !a.empty, canTrue)
@@ -441,10 +441,10 @@ func selfCompare(op predicate.CompareOp, a *span) tri {
 
 // in evaluates IN: the OR of the comparisons with the constants of the list and with its other members.
 func (ev *evaluator) in(n *node) tri {
-	x := ev.span(n.args[0])
+	x := ev.valueSet(n.args[0])
 	t := n.args[0].typ()
 	ordered := !domainOf(t).unordered
-	equal := func(member *span) tri {
+	equal := func(member *valueSet) tri {
 		if ordered {
 			return compare(predicate.EQ, t, &x, member)
 		}
@@ -455,12 +455,12 @@ func (ev *evaluator) in(n *node) tri {
 	case len(n.list) > 0 && ordered:
 		r = n.inConstants(&x)
 	case len(n.list) > 0:
-		r = equal(&span{null: n.listNull})
+		r = equal(&valueSet{null: n.listNull})
 	case n.listNull:
-		r = equal(&span{null: true, empty: true})
+		r = equal(&valueSet{null: true, empty: true})
 	}
 	for i, a := range n.args[1:] {
-		member := ev.span(a)
+		member := ev.valueSet(a)
 		eq := equal(&member)
 		if i == 0 && len(n.list) == 0 && !n.listNull {
 			r = eq
@@ -472,7 +472,7 @@ func (ev *evaluator) in(n *node) tri {
 }
 
 // inConstants compares a range with the sorted constants of a list.
-func (n *node) inConstants(x *span) tri {
+func (n *node) inConstants(x *valueSet) tri {
 	r := triIf(x.null, canNull)
 	if x.empty {
 		return r
@@ -492,13 +492,13 @@ func (n *node) inConstants(x *span) tri {
 }
 
 // withinList reports whether a value of x may be in the sorted list, and whether a value may not be in it.
-func withinList(list []predicate.Value, x *span) (hit, miss bool) {
+func withinList(list []predicate.Value, x *valueSet) (hit, miss bool) {
 	i := 0
 	if x.hasLo {
 		i, _ = slices.BinarySearchFunc(list, x.lo, predicate.Value.Compare)
 	}
 	if i < len(list) {
-		v := pointSpan(list[i])
+		v := pointSet(list[i])
 		hit = mayReach(x, &v)
 	}
 	return hit, !hit || !x.isPoint()
@@ -526,13 +526,13 @@ func sign(v predicate.Value) int {
 	return 0
 }
 
-func infinite(s *span) bool {
+func infinite(s *valueSet) bool {
 	return math.IsInf(s.lo.F, 0) || math.IsInf(s.hi.F, 0) || math.IsNaN(s.hi.F)
 }
 
-// steady reports whether a monotonic node keeps the order of the values in a span. Functions of local time may not, if
-// the UTC offset changes within the span, or if it is known only for some of the times.
-func steady(n *node, arg *span) bool {
+// steady reports whether a monotonic node keeps the order of the values in a value set. Functions of local time may
+// not, if the UTC offset changes within the value set, or if it is known only for some of the times.
+func steady(n *node, arg *valueSet) bool {
 	if n.env == nil || n.env.Zone == nil || constantOffset(n.env.Zone) {
 		return true
 	}
@@ -548,9 +548,9 @@ func steady(n *node, arg *span) bool {
 
 const secondsPerDay = 24 * 60 * 60
 
-// offsetChanges reports whether local time may go back within a span of instants. For a span of wall clock times, it
+// offsetChanges reports whether local time may go back within a set of instants. For a set of wall clock times, it
 // reports whether local time may jump in either direction.
-func offsetChanges(zone *time.Location, s *span) bool {
+func offsetChanges(zone *time.Location, s *valueSet) bool {
 	const most = 1000 // maximum number of transitions to check
 	from, to := s.lo.I/1e6-secondsPerDay, s.hi.I/1e6+secondsPerDay
 	for range most {

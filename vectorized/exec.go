@@ -28,11 +28,11 @@ const (
 // is ready to use. Reuse it for many batches.
 type Scratch struct {
 	may, partition, all []uint64
-	run                 run
+	run                 execution
 }
 
-// A run evaluates a program on a batch, chunk by chunk.
-type run struct {
+// An execution evaluates a program on a batch, chunk by chunk.
+type execution struct {
 	p         *Program
 	columns   []column // by number of the column in the compiler
 	n         int      // number of files in the batch
@@ -59,13 +59,13 @@ type run struct {
 type register struct {
 	bits  [chunkWords]uint64
 	known [chunkWords]uint64 // of a shared node: files whose bits are valid
-	chunk uint64             // the run.chunk for which known is valid, so that unused nodes cost nothing
+	chunk uint64             // the execution.chunk for which known is valid, so that unused nodes cost nothing
 	todo  [chunkWords]uint64 // files to evaluate now
 	// left has the files that no argument of an AND has excluded yet, or no argument of an OR has accepted yet.
 	left [chunkWords]uint64
 
 	// The other fields belong to a whole batch: see prepare.
-	epoch    uint64      // the run.batches for which they are valid
+	epoch    uint64      // the execution.batches for which they are valid
 	strategy strategy    // see choose
 	sieve    *sieve      // of a test with a sieve
 	entries  codeset.Set // of a test on a column with codes: its results
@@ -73,8 +73,8 @@ type register struct {
 	searches []search    // one for a batch of values, and one for each index of an OR
 }
 
-// start prepares a run for a batch.
-func (r *run) start(p *Program, b *colstats.Batch) error {
+// start prepares an execution for a batch.
+func (r *execution) start(p *Program, b *colstats.Batch) error {
 	if r.p != p {
 		clear(r.cache)
 	}
@@ -83,7 +83,7 @@ func (r *run) start(p *Program, b *colstats.Batch) error {
 	r.lo = 0
 	r.hi = 0
 	if len(r.columns) < p.width {
-		r.columns, r.ev.columns = make([]column, p.width), make([]span, p.width)
+		r.columns, r.ev.columns = make([]column, p.width), make([]valueSet, p.width)
 	}
 	clear(r.columns)
 	for i, d := range p.layout.Demands {
@@ -101,7 +101,7 @@ func (r *run) start(p *Program, b *colstats.Batch) error {
 }
 
 // register returns the register of a plan node, prepared for the batch.
-func (r *run) register(id int32) *register {
+func (r *execution) register(id int32) *register {
 	if r.registers[id] == nil {
 		r.registers[id] = new(register)
 	}
@@ -114,7 +114,7 @@ func (r *run) register(id int32) *register {
 }
 
 // prepare chooses the strategy of a node, and computes what that needs for all chunks of the batch.
-func (r *run) prepare(n *planNode, g *register) {
+func (r *execution) prepare(n *planNode, g *register) {
 	g.strategy = r.choose(n)
 	switch n.kind {
 	case planStep:
@@ -136,7 +136,7 @@ func (r *run) prepare(n *planNode, g *register) {
 	}
 }
 
-func (r *run) prepareTest(q *test, c *column, g *register) {
+func (r *execution) prepareTest(q *test, c *column, g *register) {
 	if g.strategy.has(bySieve) && boundedOf(&c.Entries) != nil {
 		if g.sieve == nil {
 			g.sieve = new(sieve)
@@ -187,7 +187,7 @@ func sameType(a, b arrow.DataType) bool {
 
 // next moves to the next chunk, which has at most the given number of files. It returns a bitmap of these files, or
 // false at the end of the batch.
-func (r *run) next(files int) (chunk []uint64, ok bool) {
+func (r *execution) next(files int) (chunk []uint64, ok bool) {
 	if r.hi >= r.n {
 		return nil, false
 	}
@@ -202,7 +202,7 @@ func (r *run) next(files int) (chunk []uint64, ok bool) {
 
 // eval evaluates plan node id for the files in need. The other bits of the result are not valid. The result belongs to
 // the node.
-func (r *run) eval(id int32, need []uint64) []uint64 {
+func (r *execution) eval(id int32, need []uint64) []uint64 {
 	n := r.p.nodes[id]
 	g := r.register(id)
 	bits, todo := g.bits[:len(need)], g.todo[:len(need)]
@@ -244,7 +244,7 @@ func (r *run) eval(id int32, need []uint64) []uint64 {
 
 // connect evaluates the arguments in order. It evaluates each only for the files that are still undecided, and stops
 // when there are none.
-func (r *run) connect(n *planNode, bits, todo, left []uint64) {
+func (r *execution) connect(n *planNode, bits, todo, left []uint64) {
 	copy(left, todo)
 	for _, id := range n.args {
 		answer := r.eval(id, left)
@@ -275,7 +275,7 @@ func (r *run) connect(n *planNode, bits, todo, left []uint64) {
 
 // leaf evaluates a leaf for the files in todo. It processes whole words. In these words, the bits in keep stay valid,
 // too.
-func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
+func (r *execution) leaf(n *planNode, g *register, todo, keep []uint64) {
 	if g.strategy.has(bySparse) && r.isSparse(todo) {
 		r.sparse(n, g.bits[:len(todo)], todo)
 		return
@@ -317,7 +317,7 @@ func (r *run) leaf(n *planNode, g *register, todo, keep []uint64) {
 }
 
 // sparse evaluates a step for the files in todo, one by one.
-func (r *run) sparse(n *planNode, dst, todo []uint64) {
+func (r *execution) sparse(n *planNode, dst, todo []uint64) {
 	for w, files := range todo {
 		for i := range bitset.EachBit(files) {
 			effort.Tests.Add(1)
@@ -327,7 +327,7 @@ func (r *run) sparse(n *planNode, dst, todo []uint64) {
 }
 
 // reference evaluates plan node id for one file without kernels.
-func (r *run) reference(id int32, file int) bool {
+func (r *execution) reference(id int32, file int) bool {
 	n := r.p.nodes[id]
 	switch n.kind {
 	case planNever:
@@ -349,14 +349,14 @@ func (r *run) reference(id int32, file int) bool {
 		}
 		return false
 	case planStep:
-		known := r.columns[n.column].span(file)
+		known := r.columns[n.column].valueSet(file)
 		return n.ask.of(&known)
 	}
 	return r.ask(n, file)
 }
 
 // answer evaluates a plan node for a whole chunk, with kernels or with the reference. Only bits in need are set.
-func (r *run) answer(dst []uint64, id int32, need []uint64) {
+func (r *execution) answer(dst []uint64, id int32, need []uint64) {
 	if r.p.options.Reference {
 		for w, word := range need {
 			dst[w] = 0
@@ -373,7 +373,7 @@ func (r *run) answer(dst []uint64, id int32, need []uint64) {
 }
 
 // survivors finds the files that may match, given the result of partitions.
-func (r *run) survivors(dst, partition []uint64) {
+func (r *execution) survivors(dst, partition []uint64) {
 	if r.p.may == r.p.partition {
 		copy(dst, partition)
 		return
@@ -384,7 +384,7 @@ func (r *run) survivors(dst, partition []uint64) {
 // partitions finds the files for which the partition predicate of some read may be TRUE. Spark evaluates these
 // predicates on the partition values of every file. So, as in Spark, an ANSI error in one of them is an error of the
 // whole evaluation.
-func (r *run) partitions(dst, files []uint64) error {
+func (r *execution) partitions(dst, files []uint64) error {
 	if r.p.partition == always {
 		copy(dst, files)
 		return nil
@@ -413,13 +413,13 @@ func (r *run) partitions(dst, files []uint64) error {
 
 // exact loads the partition values of a file for partitionRow. It returns false unless all values that p needs are
 // known.
-func (r *run) exact(p *predicate.Predicate, file int) bool {
+func (r *execution) exact(p *predicate.Predicate, file int) bool {
 	for _, c := range p.Columns() {
 		i := r.numberOf(c)
 		if i < 0 {
 			return false
 		}
-		r.ev.columns[i] = r.columns[i].span(file)
+		r.ev.columns[i] = r.columns[i].valueSet(file)
 		if s := &r.ev.columns[i]; !s.empty && (s.null || !s.exact) { // an empty string may be NULL
 			return false
 		}
@@ -428,15 +428,15 @@ func (r *run) exact(p *predicate.Predicate, file int) bool {
 }
 
 // numberOf returns the position of a column in r.columns, or -1.
-func (r *run) numberOf(c *schema.Column) int {
+func (r *execution) numberOf(c *schema.Column) int {
 	return slices.IndexFunc(r.columns, func(of column) bool { return of.Encoded != nil && of.Entries.Column == c })
 }
 
-// A partitionRow is a run used as a row that has the partition values of one file.
-type partitionRow run
+// A partitionRow is an execution used as a row that has the partition values of one file.
+type partitionRow execution
 
 func (r *partitionRow) Value(c *schema.Column) predicate.Value {
-	if i := (*run)(r).numberOf(c); i >= 0 && r.ev.columns[i].exact {
+	if i := (*execution)(r).numberOf(c); i >= 0 && r.ev.columns[i].exact {
 		return r.ev.columns[i].lo
 	}
 	return predicate.NullOf(c.Type)

@@ -190,7 +190,7 @@ func (n *node) comparedOperand() *node {
 
 // lookUp evaluates an OR with an index for the files in todo. It sets their bits in dst, and removes them from todo. A
 // file that meets many boxes in vain stays in todo, because the kernels are faster for it.
-func (r *run) lookUp(n *planNode, searches []search, dst, todo []uint64) {
+func (r *execution) lookUp(n *planNode, searches []search, dst, todo []uint64) {
 	most := 1 + len(n.args)/kernelsPerCandidate
 	for w, files := range todo {
 		first := r.lo + w*64
@@ -217,7 +217,7 @@ func (r *run) lookUp(n *planNode, searches []search, dst, todo []uint64) {
 }
 
 // withNulls returns those of some files that may have the NULLs which boxes ask for. It saves the others a slow search.
-func (r *run) withNulls(batch *node, first int, files uint64) uint64 {
+func (r *execution) withNulls(batch *node, first int, files uint64) uint64 {
 	for _, operand := range batch.args {
 		if _, ok := operand.expr.(*predicate.IsNull); ok {
 			c := &r.columns[operand.columns[0]]
@@ -228,7 +228,7 @@ func (r *run) withNulls(batch *node, first int, files uint64) uint64 {
 }
 
 // holds is like reference, but faster for steps that only depend on the bounds of the file.
-func (r *run) holds(id int32, file int) bool {
+func (r *execution) holds(id int32, file int) bool {
 	n := r.p.nodes[id]
 	if n.kind == planAnd {
 		return !slices.ContainsFunc(n.args, func(a int32) bool { return !r.holds(a, file) })
@@ -246,7 +246,7 @@ func (q *test) byBoundsAlone() bool {
 }
 
 // passes evaluates a test that goes by bounds alone for one file.
-func (r *run) passes(q *test, c *column, file int) bool {
+func (r *execution) passes(q *test, c *column, file int) bool {
 	entry := c.entry(file)
 	switch {
 	case colstats.IsSet(c.Entries.AllNull, entry):

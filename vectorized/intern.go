@@ -31,11 +31,11 @@ func (c *compiler) node(e predicate.Expr, env *predicate.Env) *node {
 		n.ranged = n.columns
 		detail = strconv.Itoa(n.column)
 	case *predicate.Literal:
-		n.point = new(pointSpan(e.Value))
+		n.point = new(pointSet(e.Value))
 		detail = valueKey(e.Value)
 	case *predicate.Opaque: // not shared unless its range is known, because it may be rand()
 		if lo, hi, ok := e.Range(); ok {
-			n.point = new(rangeSpan(lo, hi))
+			n.point = new(rangeSet(lo, hi))
 			detail = valueKey(lo) + valueKey(hi) + e.SQL
 			break
 		}
@@ -125,7 +125,7 @@ func (c *compiler) number(col *schema.Column) int {
 		i = len(c.columns)
 		c.index[col] = i
 		c.columns = append(c.columns, col)
-		c.ev.columns = append(c.ev.columns, span{})
+		c.ev.columns = append(c.ev.columns, valueSet{})
 	}
 	return i
 }

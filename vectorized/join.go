@@ -82,7 +82,7 @@ func (f *joinFilter) reset(t *searchTerm, rows []int32) {
 
 // join tests some of the 64 files from first on. It returns the files that meet a row, and the files that need a
 // search.
-func (r *run) join(s *search, first int, files uint64) (yes, open uint64) {
+func (r *execution) join(s *search, first int, files uint64) (yes, open uint64) {
 	j := &s.join
 	if j.codes == nil {
 		return 0, files

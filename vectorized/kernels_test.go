@@ -177,7 +177,7 @@ func TestEvaluationAllocatesNothing(t *testing.T) {
 	} {
 		t.Run(sql, func(t *testing.T) {
 			p := mustCompile(t, Options{}, sql)
-			var r run
+			var r execution
 			var facts []colstats.Facts
 			for _, d := range p.layout.Demands {
 				v := predicate.Value{Type: d.Column.Type}

@@ -10,15 +10,15 @@ import (
 // A likePattern describes the range of strings that match a LIKE pattern or the argument of startswith.
 type likePattern struct {
 	prefix string
-	starts span // the strings that start with prefix
-	open   bool // all strings that start with prefix match
-	whole  bool // only prefix itself matches
+	starts valueSet // the strings that start with prefix
+	open   bool     // all strings that start with prefix match
+	whole  bool     // only prefix itself matches
 }
 
 // prefixPattern returns the pattern for startswith.
 func prefixPattern(prefix string) *likePattern {
 	p := &likePattern{prefix: prefix, open: true}
-	p.starts = span{lo: predicate.StringOf(prefix), hasLo: true}
+	p.starts = valueSet{lo: predicate.StringOf(prefix), hasLo: true}
 	if end, ok := afterPrefix(prefix); ok {
 		p.starts.hi = predicate.StringOf(end)
 		p.starts.hasHi = true
@@ -65,13 +65,13 @@ func parseLike(pattern string, escape rune) *likePattern {
 }
 
 // match evaluates "x LIKE p" for all values in x.
-func (p *likePattern) match(x *span) tri {
+func (p *likePattern) match(x *valueSet) tri {
 	r := triIf(x.null, canNull)
 	switch {
 	case x.empty:
 		return r
 	case p.whole:
-		literal := pointSpan(p.starts.lo)
+		literal := pointSet(p.starts.lo)
 		return r | compareRanges(predicate.EQ, x, &literal)
 	case p.prefix == "" && p.open:
 		return r | canTrue
@@ -86,7 +86,7 @@ func (p *likePattern) match(x *span) tri {
 }
 
 // covers reports whether all values in x start with the prefix.
-func (p *likePattern) covers(x *span) bool {
+func (p *likePattern) covers(x *valueSet) bool {
 	if !x.hasLo || x.lo.Compare(p.starts.lo) < 0 {
 		return false
 	}

@@ -65,7 +65,7 @@ func (p *pairTest) setBits(dst, spare []uint64, a, b *operand, lo, hi int) {
 
 // pair evaluates a comparison of two columns. It uses the bounds if both columns have them, and the scalar evaluator if
 // there may be a NaN outside the bounds. It processes whole words, but the result is only valid for the files in need.
-func (r *run) pair(n *planNode, dst, need []uint64, lo, hi int) {
+func (r *execution) pair(n *planNode, dst, need []uint64, lo, hi int) {
 	a, b := r.columns[n.expr.args[0].column].Facts(), r.columns[n.expr.args[1].column].Facts()
 	aBounded, bBounded := boundedOf(a), boundedOf(b)
 	bounded := aBounded != nil && bBounded != nil

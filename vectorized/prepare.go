@@ -46,7 +46,7 @@ func (n *node) prepare() {
 func forStatistics(e predicate.Expr) predicate.Expr {
 	switch e := e.(type) {
 	case *predicate.Call:
-		if o := e.AsOpaque(); o != nil { // spans can't hold arrays, maps or structs
+		if o := e.AsOpaque(); o != nil { // value sets can't hold arrays, maps or structs
 			return o
 		}
 	case *predicate.Or:
@@ -168,7 +168,7 @@ func (n *node) prepareCase(e *predicate.Case) {
 		n.whens = append(n.whens, when{then: n.args[2*len(e.Whens)]})
 	} else {
 		null := &predicate.Literal{Value: predicate.NullOf(e.Typ)}
-		n.whens = append(n.whens, when{then: &node{expr: null, point: new(pointSpan(null.Value)), size: 1}})
+		n.whens = append(n.whens, when{then: &node{expr: null, point: new(pointSet(null.Value)), size: 1}})
 	}
 }
 

@@ -38,9 +38,9 @@ func (p *Program) String() string {
 }
 
 // typicalRun returns a run that only serves to choose strategies, as for a full batch from a checkpoint.
-func typicalRun(p *Program) *run {
+func typicalRun(p *Program) *execution {
 	const partitionValues = 16
-	r := &run{p: p, n: colstats.MaxBatchLen, columns: make([]column, p.width)}
+	r := &execution{p: p, n: colstats.MaxBatchLen, columns: make([]column, p.width)}
 	for i, d := range p.layout.Demands {
 		e := &colstats.Encoded{Entries: colstats.Facts{Column: d.Column}, Len: r.n}
 		if d.Column.Partition {
@@ -53,7 +53,7 @@ func typicalRun(p *Program) *run {
 
 // A planPrinter collects the lines of a plan.
 type planPrinter struct {
-	run   *run
+	run   *execution
 	lines []string
 }
 

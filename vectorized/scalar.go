@@ -18,7 +18,7 @@ type answer uint8
 const lasting answer = 2
 
 // scalar evaluates a node for the files in todo. lo is the file of the first bit.
-func (r *run) scalar(n *planNode, s strategy, dst, todo []uint64, lo int) {
+func (r *execution) scalar(n *planNode, s strategy, dst, todo []uint64, lo int) {
 	for w, files := range todo {
 		var yes uint64
 		for i := range bitset.EachBit(files) {
@@ -30,7 +30,7 @@ func (r *run) scalar(n *planNode, s strategy, dst, todo []uint64, lo int) {
 
 // scalarByCodes is like scalar, but recalls each combination of entries once. It only does so when a file needs the
 // combination, because a failure for other files is no error.
-func (r *run) scalarByCodes(n *planNode, g *register, dst, todo []uint64, lo int) {
+func (r *execution) scalarByCodes(n *planNode, g *register, dst, todo []uint64, lo int) {
 	answers := g.answers
 	for w, files := range todo {
 		first := lo + 64*w
@@ -55,7 +55,7 @@ func (r *run) scalarByCodes(n *planNode, g *register, dst, todo []uint64, lo int
 }
 
 // recall is like ask, but uses the cache if the strategy has it.
-func (r *run) recall(n *planNode, s strategy, file int) answer {
+func (r *execution) recall(n *planNode, s strategy, file int) answer {
 	r.load(n.expr, file)
 	cached := s.has(byCache) && r.makeKey(n)
 	if cached {
@@ -78,7 +78,7 @@ func (r *run) recall(n *planNode, s strategy, file int) answer {
 }
 
 // makeKey sets r.key to the key of a node and the loaded values. It returns false if a value isn't known exactly.
-func (r *run) makeKey(n *planNode) bool {
+func (r *execution) makeKey(n *planNode) bool {
 	r.key = binary.AppendUvarint(append(r.key[:0], byte(n.bit)), uint64(n.expr.id))
 	for _, c := range n.expr.columns {
 		s := &r.ev.columns[c]
@@ -94,7 +94,7 @@ func (r *run) makeKey(n *planNode) bool {
 }
 
 // remember caches the answer for r.key.
-func (r *run) remember(a answer) {
+func (r *execution) remember(a answer) {
 	if r.cache == nil {
 		r.cache = map[string]answer{}
 	} else if len(r.cache) >= maxCached {
@@ -104,14 +104,14 @@ func (r *run) remember(a answer) {
 }
 
 // ask evaluates the expression of a node for one file.
-func (r *run) ask(n *planNode, file int) bool {
+func (r *execution) ask(n *planNode, file int) bool {
 	r.load(n.expr, file)
 	return r.ev.tri(n.expr)&n.bit != 0
 }
 
 // load passes what is known about the columns of an expression in one file to the scalar evaluator.
-func (r *run) load(n *node, file int) {
+func (r *execution) load(n *node, file int) {
 	for _, c := range n.columns {
-		r.ev.columns[c] = r.columns[c].span(file)
+		r.ev.columns[c] = r.columns[c].valueSet(file)
 	}
 }

@@ -45,7 +45,7 @@ type wordSearch struct {
 
 // reset prepares the search of a planBatch for the files of a run. For canFalse, it finds the values that pass for all
 // rows of a file.
-func (s *search) reset(r *run, n *planNode, chosen strategy) {
+func (s *search) reset(r *execution, n *planNode, chosen strategy) {
 	s.batch = n.expr
 	s.index = s.batch.expr.(*predicate.Batch).Index()
 	s.join.codes = nil
@@ -68,11 +68,11 @@ func (s *search) reset(r *run, n *planNode, chosen strategy) {
 }
 
 // passesByNaN reports whether some file may have a NaN in an operand, and NaN passes each comparison of that operand.
-func (r *run) passesByNaN(batch, operand *node) bool {
+func (r *execution) passesByNaN(batch, operand *node) bool {
 	return isFloat(operand.typ()) && r.columns[operand.column].Entries.MayNaN != nil && admitsNaN(batch, operand)
 }
 
-func (t *searchTerm) reset(r *run, term *boxes.Term, c *column, bit tri) {
+func (t *searchTerm) reset(r *execution, term *boxes.Term, c *column, bit tri) {
 	t.Term = term
 	t.column = c
 	t.lower, t.upper = nil, nil
@@ -147,7 +147,7 @@ func (t *searchTerm) wideRange(entry int) boxes.Range {
 }
 
 // search evaluates a planBatch for those of the files lo … hi-1 that are in todo.
-func (r *run) search(n *planNode, s *search, dst, todo []uint64, lo, hi int) {
+func (r *execution) search(n *planNode, s *search, dst, todo []uint64, lo, hi int) {
 	if n.bit == canFalse {
 		for w, files := range todo {
 			dst[w] = (dst[w] | files) &^ r.covered(s, lo+64*w, files)
@@ -175,7 +175,7 @@ func (r *run) search(n *planNode, s *search, dst, todo []uint64, lo, hi int) {
 }
 
 // matching returns those of some of the 64 files from first on for which a row of the batch may be TRUE.
-func (r *run) matching(n *planNode, s *search, first int, files uint64) uint64 {
+func (r *execution) matching(n *planNode, s *search, first int, files uint64) uint64 {
 	yes, open := r.join(s, first, files)
 	if open == 0 {
 		return yes
@@ -189,12 +189,12 @@ func (r *run) matching(n *planNode, s *search, first int, files uint64) uint64 {
 }
 
 // rangesOf returns the ranges that narrow has found for file i of its word.
-func (r *run) rangesOf(s *search, i int) []boxes.Range {
+func (r *execution) rangesOf(s *search, i int) []boxes.Range {
 	return r.word.ranges[i*len(s.terms):][:len(s.terms)]
 }
 
 // withinRanges returns those of some narrowed files whose ranges have a row.
-func (r *run) withinRanges(s *search, files uint64) (yes uint64) {
+func (r *execution) withinRanges(s *search, files uint64) (yes uint64) {
 	for i := range bitset.EachBit(files) {
 		yes |= b2u(s.index.Any(r.rangesOf(s, i))) << i
 	}
@@ -202,7 +202,7 @@ func (r *run) withinRanges(s *search, files uint64) (yes uint64) {
 }
 
 // covered returns those of some files in which one row of a batch is TRUE for all values.
-func (r *run) covered(s *search, first int, files uint64) uint64 {
+func (r *execution) covered(s *search, first int, files uint64) uint64 {
 	for i := range s.terms {
 		c := s.terms[i].column
 		f := &c.Entries
@@ -215,7 +215,7 @@ func (r *run) covered(s *search, first int, files uint64) uint64 {
 
 // narrowAll calls narrow for each term. It returns the files that have values in all, and apart from them the files
 // whose values aren't one range because of NaN.
-func (r *run) narrowAll(s *search, first int, files uint64) (left, nan uint64) {
+func (r *execution) narrowAll(s *search, first int, files uint64) (left, nan uint64) {
 	left = files
 	for i := range s.terms {
 		if t := &s.terms[i]; t.nan {
@@ -228,7 +228,7 @@ func (r *run) narrowAll(s *search, first int, files uint64) (left, nan uint64) {
 
 // narrow finds the values that pass a term, for some of the 64 files from first on: see rangesOf. It returns the files
 // that have such values.
-func (r *run) narrow(s *search, term, first int, files uint64) (left uint64) {
+func (r *execution) narrow(s *search, term, first int, files uint64) (left uint64) {
 	stride := len(s.terms)
 	r.word.ranges = grow(r.word.ranges, 64*stride)
 	dst := r.word.ranges[term:]
@@ -255,7 +255,7 @@ func (r *run) narrow(s *search, term, first int, files uint64) (left uint64) {
 }
 
 // keysOf returns the keys of a term's bounds in the 64 files from first on. They are only valid for the given files.
-func (r *run) keysOf(t *searchTerm, first int, files uint64) (lowers, uppers []int64) {
+func (r *execution) keysOf(t *searchTerm, first int, files uint64) (lowers, uppers []int64) {
 	lowers, uppers = r.word.lowers[:], r.word.uppers[:]
 	if t.column.Codes == nil {
 		end := min(first+64, r.n)
@@ -310,7 +310,7 @@ func (t *searchTerm) each(
 
 // findRows calls accept with the rows of a batch that may be TRUE for file first+i, until it returns true. It does so
 // for each bit i of files.
-func (r *run) findRows(s *search, first int, files uint64, accept func(i int, row int32) bool) {
+func (r *execution) findRows(s *search, first int, files uint64, accept func(i int, row int32) bool) {
 	narrowed, others := uint64(0), files
 	if len(s.terms) > 0 {
 		yes, open := r.join(s, first, files)

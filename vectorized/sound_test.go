@@ -83,7 +83,7 @@ func evaluate(t *rapid.T, p *Program, facts map[*schema.Column]*colstats.Facts, 
 }
 
 func evaluateBatch(t *rapid.T, q *Program, b *colstats.Batch) evaluated {
-	var r run
+	var r execution
 	if err := r.start(q, b); err != nil {
 		t.Fatal(err)
 	}

@@ -46,7 +46,7 @@ func (c *compiler) makeStep(n *node) *step {
 		}
 	}
 	known := &c.ev.columns[s.column]
-	*known = span{null: true, empty: true}
+	*known = valueSet{null: true, empty: true}
 	s.null = c.ev.tri(n)
 	r := step{column: s.column, null: s.null, cuts: make([]predicate.Value, 0, len(s.cuts))}
 	for i := range len(s.cuts) + 1 {
@@ -241,11 +241,11 @@ func (c *compiler) intern(s *step) *step {
 func sameOrder(a, b predicate.Value) bool { return a.Compare(b) == 0 }
 
 // segment returns the values of segment i.
-func (s *step) segment(d domain, i int) span {
+func (s *step) segment(d domain, i int) valueSet {
 	if d.unordered {
-		return span{nan: isFloat(d.t)}
+		return valueSet{nan: isFloat(d.t)}
 	}
-	r := span{lo: d.least, hasLo: true}
+	r := valueSet{lo: d.least, hasLo: true}
 	if i > 0 {
 		r.lo = s.cuts[i-1]
 	}
@@ -360,7 +360,7 @@ func (k *cutter) invertAll(n, constant *node) {
 	case constant.constant():
 		k.invert(n, constant.point.lo)
 	case len(constant.columns) == 0 && !constant.opaque:
-		if s := k.ev.span(constant); !s.empty && s.hasLo && s.hasHi {
+		if s := k.ev.valueSet(constant); !s.empty && s.hasLo && s.hasHi {
 			k.invert(n, s.lo)
 			k.invert(n, s.hi)
 		}
@@ -421,10 +421,10 @@ func (n *node) trend() int {
 func (k *cutter) search(n *node, v predicate.Value, trend int) {
 	d := k.domain
 	value := func(o ordinal) (predicate.Value, bool) { // the value of n for a value of the column
-		x := pointSpan(d.value(o))
+		x := pointSet(d.value(o))
 		x.exact = !(isFloat(d.t) && x.lo.F == 0)
 		k.ev.columns[k.column] = x
-		s := k.ev.span(n)
+		s := k.ev.valueSet(n)
 		return s.lo, !s.null && !s.empty && !s.nan && s.isPoint()
 	}
 	middle, atMiddle, ok := k.pivot(n, v, value)
@@ -549,7 +549,7 @@ func (q ask) anywhere() bool {
 }
 
 // of evaluates the question for one file. It is the scalar equivalent of the kernels.
-func (q ask) of(known *span) bool {
+func (q ask) of(known *valueSet) bool {
 	s := q.step
 	if known.null && s.null&q.bit != 0 {
 		return true

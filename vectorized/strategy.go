@@ -81,7 +81,7 @@ const (
 
 // choose returns the strategy for a plan node in the current batch. It is empty for a plain AND or OR, and for a leaf
 // that keeps all files because the run is hasty.
-func (r *run) choose(n *planNode) (s strategy) {
+func (r *execution) choose(n *planNode) (s strategy) {
 	switch n.kind {
 	case planStep:
 		c, edges := &r.columns[n.column], n.test.edges.len()
@@ -137,7 +137,7 @@ func (r *run) choose(n *planNode) (s strategy) {
 }
 
 // takes reports whether to use a way that is possible, given whether it pays. Tests overrule that.
-func (r *run) takes(way strategy, pays bool) bool {
+func (r *execution) takes(way strategy, pays bool) bool {
 	if r.forced != 0 {
 		return r.forced.has(way)
 	}
@@ -145,7 +145,7 @@ func (r *run) takes(way strategy, pays bool) bool {
 }
 
 // isSparse reports whether so few files are marked that reading their bounds is faster than reading whole words.
-func (r *run) isSparse(files []uint64) bool {
+func (r *execution) isSparse(files []uint64) bool {
 	room := len(files) / sparseWords
 	for w := 0; w < len(files) && room >= 0; w++ {
 		room -= bits.OnesCount64(files[w])
@@ -154,11 +154,11 @@ func (r *run) isSparse(files []uint64) bool {
 }
 
 // paysFor reports whether the batch has enough files to pay for preparing so many values of a search.
-func (r *run) paysFor(values int) bool { return values <= r.n }
+func (r *execution) paysFor(values int) bool { return values <= r.n }
 
 // paysForJoin reports whether the rows of a search are few enough in all, and for an average value of some partition
 // column.
-func (r *run) paysForJoin(batch *node) bool {
+func (r *execution) paysForJoin(batch *node) bool {
 	index := batch.expr.(*predicate.Batch).Index()
 	rows := len(index.Sorted(0))
 	for i, operand := range batch.args {
@@ -171,14 +171,14 @@ func (r *run) paysForJoin(batch *node) bool {
 }
 
 // sharesRanges reports whether a search finds the values that pass for each entry of an operand, and not for each file.
-func (r *run) sharesRanges(batch, operand *node) bool {
+func (r *execution) sharesRanges(batch, operand *node) bool {
 	c := &r.columns[operand.column]
 	return c.Codes != nil && (c.Entries.Column.Partition || c.Len == 1) && !r.passesByNaN(batch, operand)
 }
 
 // combinations returns the number of combinations of entries in the columns of an expression. It returns 0 if a column
 // has no codes, or if there are more combinations than files.
-func (r *run) combinations(n *node) int {
+func (r *execution) combinations(n *node) int {
 	product := 1
 	for _, i := range n.columns {
 		c := &r.columns[i]

@@ -42,7 +42,7 @@ func randomBatch(rng *rand.Rand, p *Program, n int, codes bool) *colstats.Batch 
 }
 
 // ran returns the strategies of the nodes that a run has evaluated for its last batch.
-func (r *run) ran() (all []strategy) {
+func (r *execution) ran() (all []strategy) {
 	for _, g := range r.registers {
 		if g != nil && g.epoch == r.batches && g.strategy != 0 {
 			all = append(all, g.strategy)
@@ -64,7 +64,7 @@ func compareWithReference(t *testing.T, p *Program, b *colstats.Batch, forced st
 	if kept := bitset.Count(want.May); b.Len() > 64 && (kept == 0 || kept == b.Len()) {
 		t.Fatalf("%d of %d files may match: nothing is tested", kept, b.Len())
 	}
-	s := Scratch{run: run{forced: forced}}
+	s := Scratch{run: execution{forced: forced}}
 	compare := func() {
 		got, err := p.Eval(b, &s)
 		if err != nil || !slices.Equal(got.May, want.May) || !slices.Equal(got.Partition, want.Partition) {

@@ -127,7 +127,7 @@ func (p *Program) first(b *colstats.Batch, zones uint64) (f firstOf, err error) 
 
 // firstRead returns the first read that may match a file, and the part of the program that has it. It returns -1 if
 // there is none.
-func (r *run) firstRead(file int) (first int, in *read) {
+func (r *execution) firstRead(file int) (first int, in *read) {
 	first = -1
 	for i := range r.p.reads {
 		read := &r.p.reads[i]

@@ -71,8 +71,8 @@ func checkTimes(t *testing.T, sql, column string, first time.Time, env *predicat
 	n := c.node(f, env)
 	for _, length := range []int{1, 2, 3, 47, 49, 80} {
 		for from := range len(times) - length {
-			c.ev.columns[0] = span{lo: times[from], hi: times[from+length], hasLo: true, hasHi: true}
-			s := c.ev.span(n)
+			c.ev.columns[0] = valueSet{lo: times[from], hi: times[from+length], hasLo: true, hasHi: true}
+			s := c.ev.valueSet(n)
 			for i := from; i <= from+length; i++ {
 				if s.hasLo && values[i].Compare(s.lo) < 0 || s.hasHi && values[i].Compare(s.hi) > 0 {
 					t.Errorf("%s in %s, from %s to %s: in [%s, %s], but %s at %s",

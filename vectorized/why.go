@@ -40,7 +40,7 @@ func (p *Program) Why(b *colstats.Batch, file int) (reason Reason, ok bool, err 
 	}
 	reason.Read, reason.Ranges = read, slices.Grow(reason.Ranges, len(in.columns))
 	for _, i := range in.columns {
-		s := r.columns[i].span(file)
+		s := r.columns[i].valueSet(file)
 		reason.Ranges = append(reason.Ranges, Range{
 			Column: r.columns[i].Entries.Column,
 			Lower:  s.lo, Upper: s.hi, Bounded: s.hasLo,

@@ -162,9 +162,9 @@ func checkHulls(t *rapid.T, p *Program, batches []*colstats.Batch, zones *colsta
 	for z, b := range batches {
 		for d := range p.Layout().Demands {
 			of, in := zones.Maps()[0].Facts(d), b.Facts(d)
-			hull := spanOf(of, z)
+			hull := valueSetOf(of, z)
 			for i := range b.Len() {
-				s := spanOf(in, i)
+				s := valueSetOf(in, i)
 				switch {
 				case s.null && !hull.null, !s.empty && hull.empty, s.nan && !hull.nan && !s.empty:
 					t.Errorf("file %d of zone %d: %+v is not within %+v", i, z, s, hull)

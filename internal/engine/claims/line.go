@@ -58,7 +58,7 @@ type Line struct {
 	refusals sync.Map    // the costs that were reported
 
 	mu          sync.Mutex
-	others      []*sighting   // of the last poll, in order
+	others      []*otherClaim // of the last poll, in order
 	own         []*Claim      // that are raised
 	ended       chan struct{} // closed and replaced when one of them ends
 	made        int           // claims so far
@@ -83,9 +83,9 @@ type Line struct {
 	leftovers   map[string]time.Time // this writer's claims that it couldn't delete, and when it tried
 }
 
-// A sighting is a claim of another writer. Its lease outlasts the calls that wait: if each call began to count again,
-// calls whose deadlines are shorter than the lease of a dead writer would all fail.
-type sighting struct {
+// An otherClaim is a claim of another writer. Its lease outlasts the calls that wait: if each call began to count
+// again, calls whose deadlines are shorter than the lease of a dead writer would all fail.
+type otherClaim struct {
 	logstore.Entry
 	first, renewed time.Time // when this writer first saw the claim, and its present content
 	expired        bool
@@ -179,7 +179,7 @@ func (l *Line) SincePause() time.Duration {
 
 // knowsPause reports whether there is a pause, as far as the writer has polled.
 func (l *Line) knowsPause() bool {
-	isPause := func(s *sighting) bool { return !s.expired && strings.HasPrefix(s.Name, pausePrefix) }
+	isPause := func(s *otherClaim) bool { return !s.expired && strings.HasPrefix(s.Name, pausePrefix) }
 	isOwnPause := func(c *Claim) bool { return strings.HasPrefix(c.name, pausePrefix) }
 	return l.announced != "" || slices.ContainsFunc(l.others, isPause) || slices.ContainsFunc(l.own, isOwnPause)
 }

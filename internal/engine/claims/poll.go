@@ -101,10 +101,10 @@ func (l *Line) presumePauses() {
 	if !l.isOfOthers(l.announced) {
 		return
 	}
-	l.others = slices.DeleteFunc(l.others, func(s *sighting) bool { return s.Name == l.announced })
+	l.others = slices.DeleteFunc(l.others, func(s *otherClaim) bool { return s.Name == l.announced })
 	entry := logstore.Entry{Name: l.announced, ModTime: time.Now()}
-	l.others = append(l.others, &sighting{Entry: entry, first: now, renewed: now})
-	slices.SortFunc(l.others, func(a, b *sighting) int { return cmp.Compare(a.Name, b.Name) })
+	l.others = append(l.others, &otherClaim{Entry: entry, first: now, renewed: now})
+	slices.SortFunc(l.others, func(a, b *otherClaim) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // isOfOthers reports whether a name is that of another writer's claim.
@@ -211,16 +211,16 @@ func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (
 		l.announced = ""
 	}
 	if listed {
-		known := map[string]*sighting{}
+		known := map[string]*otherClaim{}
 		for _, s := range l.others {
 			known[s.Name] = s
 		}
 		l.others = nil
 		for _, e := range entries {
-			s := cmp.Or(known[e.Name], &sighting{first: now})
+			s := cmp.Or(known[e.Name], &otherClaim{first: now})
 			if s.Name == "" || !s.ModTime.Equal(e.ModTime) || s.ETag != e.ETag || s.Size != e.Size {
 				if s.expired { // its writer uses the file again
-					s = &sighting{first: now}
+					s = &otherClaim{first: now}
 				}
 				s.Entry = e
 				s.renewed = now

@@ -55,18 +55,18 @@ func (x *Index) reclaimRoom() {
 		return
 	}
 	room := x.room()
-	if room == x.o.Memory.Limit() || room-g.limit > g.limit/wornShare {
+	if room == x.o.Memory.Limit() || room-g.limit > g.limit/rebuildShare {
 		x.abandon(g, errTooLarge, 0)
 	}
 }
 
-// worn is like [generation.worn], but also considers other tables. Each generation may count on the same free memory,
-// so the commits of many would displace what is harder to get back.
-func (x *Index) worn(g *generation) bool {
-	if g.worn() {
+// needsRebuild is like [generation.needsRebuild], but also considers other tables. Each generation may count on the
+// same free memory, so the commits of many would displace what is harder to get back.
+func (x *Index) needsRebuild(g *generation) bool {
+	if g.needsRebuild() {
 		return true
 	}
 	part, scarce := x.handle.EqualPart()
 	growth := g.recent.view.Load().weight - g.knownWeight.Load()
-	return scarce && growth > max(part, g.usage().needed)/wornShare
+	return scarce && growth > max(part, g.usage().needed)/rebuildShare
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 )
 
-// runFiles is how many files share a search tree. It bounds the time and the temporary memory for building one. Tests
+// chunkFiles is how many files share a search tree. It bounds the time and the temporary memory for building one. Tests
 // lower it.
-var runFiles = 1 << 20
+var chunkFiles = 1 << 20
 
 // facts has the columns that programs have used, for a list of files that never changes.
 type facts struct {
@@ -35,13 +35,13 @@ type decoded struct {
 type column struct {
 	layout *colstats.Layout
 	demand int
-	runs   []*run // all but the last have runFiles files
+	chunks []*chunk // all but the last have chunkFiles files
 	uses   atomic.Int64
 	usedBy atomic.Int64 // the number of the last selection that used it
 }
 
-// A run is a part of a column. It is only replaced by the same facts, with or without a tree.
-type run = atomic.Pointer[bounds.Column]
+// A chunk is a part of a column. It is only replaced by the same facts, with or without a tree.
+type chunk = atomic.Pointer[bounds.Column]
 
 func newFacts(mostFiles int, decode func(context.Context, *colstats.Layout) batches) *facts {
 	return &facts{batches: decode, mostFiles: mostFiles}
@@ -168,7 +168,7 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 		builders[i].column = &column{layout: layout, demand: i}
 		builders[i].mostFiles = f.mostFiles
 		builders[i].room = room
-		builders[i].reserved = int(min(int64(runFiles), max(room, 0)/int64(bytesPerBounds*len(builders))))
+		builders[i].reserved = int(min(int64(chunkFiles), max(room, 0)/int64(bytesPerBounds*len(builders))))
 	}
 	for b, err := range f.batches(ctx, layout) {
 		if err != nil {
@@ -188,7 +188,7 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 		}
 	}
 	for i := range builders {
-		builders[i].endRun()
+		builders[i].endChunk()
 		d.columns = append(d.columns, builders[i].column)
 	}
 	return d, nil
@@ -197,15 +197,15 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 // bytesPerBounds is the size of the two bounds of a file in a column of longs.
 const bytesPerBounds = 16
 
-// A columnBuilder cuts the facts of batches into runs.
+// A columnBuilder cuts the facts of batches into chunks.
 type columnBuilder struct {
 	column    *column
 	mostFiles int
-	reserved  int // the most files of a run to make room for in advance; more might exceed the limit
+	reserved  int // the most files of a chunk to make room for in advance; more might exceed the limit
 	files     int
-	open      *bounds.Builder // of the last run, unless that has ended
+	open      *bounds.Builder // of the last chunk, unless that has ended
 	room      int64           // bytes for all columns
-	ended     int64           // bytes of the other runs
+	ended     int64           // bytes of the other chunks
 }
 
 // append adds the facts about n files. It returns false if their bounds are too long.
@@ -216,26 +216,26 @@ func (b *columnBuilder) append(n int, copyRange func(open *bounds.Builder, from,
 			b.open = bounds.NewBuilder(demand, min(b.reserved, max(b.mostFiles-b.files, 0)))
 			b.open.MaxBytes = b.room - b.ended
 		}
-		to := min(n, from+runFiles-b.files%runFiles)
+		to := min(n, from+chunkFiles-b.files%chunkFiles)
 		if !copyRange(b.open, from, to) {
 			return false
 		}
 		b.files += to - from
 		from = to
-		if b.files%runFiles == 0 {
-			b.endRun()
+		if b.files%chunkFiles == 0 {
+			b.endChunk()
 		}
 	}
 	return true
 }
 
-func (b *columnBuilder) endRun() {
+func (b *columnBuilder) endChunk() {
 	if b.open == nil {
 		return
 	}
-	r := new(run)
+	r := new(chunk)
 	r.Store(b.open.Column())
-	b.column.runs = append(b.column.runs, r)
+	b.column.chunks = append(b.column.chunks, r)
 	b.ended += r.Load().Bytes()
 	b.open = nil
 }
@@ -254,11 +254,11 @@ func (d *decoded) search(ctx context.Context, s *selection) (hits []bounds.Hit, 
 		c.usedBy.Store(s.number)
 	}
 	columns := make([]*bounds.Column, len(d.columns))
-	for first := 0; first < d.files; first += runFiles {
+	for first := 0; first < d.files; first += chunkFiles {
 		for i, c := range d.columns {
-			columns[i] = c.runs[first/runFiles].Load()
+			columns[i] = c.chunks[first/chunkFiles].Load()
 		}
-		found, err := bounds.Search(ctx, s.program, columns, min(runFiles, d.files-first))
+		found, err := bounds.Search(ctx, s.program, columns, min(chunkFiles, d.files-first))
 		if err != nil {
 			return nil, err
 		}

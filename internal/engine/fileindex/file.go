@@ -69,7 +69,7 @@ func addedBy(c *deltalog.Commit) ([]*file, error) {
 // linesOf returns the lines of some files, which must be in log order. A dropped line is read again from its commit.
 func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, error) {
 	lines := make([][]byte, len(files))
-	var stretches []stretch
+	var stretches []lineRange
 	for i, f := range files {
 		if line := f.line.Load(); line != nil {
 			lines[i] = *line
@@ -84,7 +84,9 @@ func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, e
 	if len(stretches) == 0 {
 		return lines, nil
 	}
-	read := func(ctx context.Context, s stretch) (struct{}, error) { return struct{}{}, s.read(ctx, log.Guarded()) }
+	read := func(ctx context.Context, s lineRange) (struct{}, error) {
+		return struct{}{}, s.read(ctx, log.Guarded())
+	}
 	for _, err := range ordered.Map(ctx, maxBehind, ordered.Items(stretches), read, nil) {
 		if err != nil {
 			return nil, commitFailure(err)
@@ -99,15 +101,15 @@ type droppedLine struct {
 	into *[]byte
 }
 
-// A stretch is some lines of a commit that one request reads. It isn't empty.
-type stretch []droppedLine
+// A lineRange is some lines of a commit that one request reads. It isn't empty.
+type lineRange []droppedLine
 
 // reaches reports whether the request can also read the line of a later file.
-func (s stretch) reaches(f *file) bool {
+func (s lineRange) reaches(f *file) bool {
 	return f.added == s[0].added && f.end-s[0].offset <= ahead.RequestBytes
 }
 
-func (s stretch) read(ctx context.Context, store logstore.Store) error {
+func (s lineRange) read(ctx context.Context, store logstore.Store) error {
 	first, last := s[0], s[len(s)-1]
 	name := deltalog.CommitName(first.added)
 	commit, err := logstore.Reopen(ctx, store, logstore.Entry{Name: name, Size: first.commitBytes})

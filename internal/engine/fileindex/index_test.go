@@ -18,8 +18,8 @@ import (
 
 // Invariants 1 to 5.
 func TestIndexEqualsANewSnapshot(t *testing.T) {
-	lower(t, &minWorn, 30)
-	lower(t, &runFiles, 7)
+	lower(t, &minChangesToRebuild, 30)
+	lower(t, &chunkFiles, 7)
 	lower(t, &windowBytes, 2<<10)
 	limits := []int64{0, 0, 200 << 10, 50 << 10, 10 << 10, 1}
 	seeds := len(limits)
@@ -135,7 +135,7 @@ func TestOnlyNewColumnsAreDecoded(t *testing.T) {
 }
 
 func TestNoCallerWaitsForARebuild(t *testing.T) {
-	lower(t, &minWorn, 30)
+	lower(t, &minChangesToRebuild, 30)
 	h := largeHistory(t)
 	o := newOwner(h, 0)
 	o.requests(narrow)
@@ -273,7 +273,7 @@ func TestRestoreToTheOwnersVersion(t *testing.T) {
 
 // The rebuild has listed the log before Trino's checkpoint, so its generation proves nothing about the removed file.
 func TestTrinoOptimizesDuringARebuild(t *testing.T) {
-	lower(t, &minWorn, 30)
+	lower(t, &minChangesToRebuild, 30)
 	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t, 1)
 		o := newOwner(h, 0)

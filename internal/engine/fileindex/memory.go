@@ -63,7 +63,7 @@ func (g *generation) usage() usage {
 // addColumns counts some columns. Those with fewer than leastUses are cold.
 func (u *usage) addColumns(columns []*column, leastUses int64) {
 	for _, column := range columns {
-		for _, r := range column.runs {
+		for _, r := range column.chunks {
 			c := r.Load()
 			u.needed += c.Bytes()
 			if column.uses.Load() < leastUses {
@@ -79,7 +79,7 @@ func (u *usage) addColumns(columns []*column, leastUses int64) {
 // idleBytes returns what the idle columns take, without their trees.
 func (g *generation) idleBytes() (bytes int64) {
 	selections := g.selections.Load()
-	for column, r := range g.runs() {
+	for column, r := range g.chunks() {
 		if column.isIdle(selections) {
 			bytes += r.Load().Bytes()
 		}
@@ -98,23 +98,23 @@ func (g *generation) dropIdleColumns() {
 	}
 }
 
-// runs yields the runs of all columns, beginning with the checkpoint's.
-func (g *generation) runs() iter.Seq2[*column, *run] {
-	return func(yield func(*column, *run) bool) {
-		if g.stored != nil && !g.stored.facts.eachRun(yield) {
+// chunks yields the chunks of all columns, beginning with the checkpoint's.
+func (g *generation) chunks() iter.Seq2[*column, *chunk] {
+	return func(yield func(*column, *chunk) bool) {
+		if g.stored != nil && !g.stored.facts.eachChunk(yield) {
 			return
 		}
 		for _, s := range g.recent.view.Load().segments {
-			if !s.facts.eachRun(yield) {
+			if !s.facts.eachChunk(yield) {
 				return
 			}
 		}
 	}
 }
 
-func (f *facts) eachRun(yield func(*column, *run) bool) bool {
+func (f *facts) eachChunk(yield func(*column, *chunk) bool) bool {
 	for _, c := range f.columns() {
-		for _, r := range c.runs {
+		for _, r := range c.chunks {
 			if !yield(c, r) {
 				return false
 			}
@@ -210,7 +210,7 @@ func (g *generation) shrink() {
 	if u.lines > g.roomForAdds() {
 		g.shrinkLines()
 	}
-	for _, r := range g.runs() {
+	for _, r := range g.chunks() {
 		if c := r.Load(); c.HasTree() && g.spare() < 0 {
 			r.Store(c.WithoutTree())
 		}

@@ -45,7 +45,7 @@ func (s *segment) mergesWith(next *segment) bool {
 // A part is the files of a segment that a merge keeps.
 type part struct {
 	facts *facts
-	rows  [][]int32 // by run
+	rows  [][]int32 // by chunk
 }
 
 // merge joins consecutive segments, and forgets the files that were removed up to a version.
@@ -54,7 +54,7 @@ func (r *recent) merge(v *view, expired int64, segments ...*segment) *segment {
 	var parts []part
 	dropped := 0
 	for _, s := range segments {
-		p := part{facts: s.facts, rows: make([][]int32, len(s.files)/runFiles+1)}
+		p := part{facts: s.facts, rows: make([][]int32, len(s.files)/chunkFiles+1)}
 		for i, f := range s.files {
 			if f.removed.Load() <= expired {
 				r.forget(v, f)
@@ -64,7 +64,7 @@ func (r *recent) merge(v *view, expired int64, segments ...*segment) *segment {
 				dropped++
 			}
 			files = append(files, f)
-			p.rows[i/runFiles] = append(p.rows[i/runFiles], int32(i%runFiles))
+			p.rows[i/chunkFiles] = append(p.rows[i/chunkFiles], int32(i%chunkFiles))
 		}
 		parts = append(parts, p)
 	}
@@ -83,7 +83,7 @@ func (r *recent) merge(v *view, expired int64, segments ...*segment) *segment {
 // joinColumn returns a column like c for the files of all parts. It returns nil if a part lacks the column, or if the
 // bounds are too long. The next selection then decodes the column.
 func joinColumn(c *column, parts []part, files int) *column {
-	b := columnBuilder{column: &column{layout: c.layout, demand: c.demand}, mostFiles: files, reserved: runFiles}
+	b := columnBuilder{column: &column{layout: c.layout, demand: c.demand}, mostFiles: files, reserved: chunkFiles}
 	b.column.uses.Store(c.uses.Load())
 	b.column.usedBy.Store(c.usedBy.Load())
 	for _, p := range parts {
@@ -91,7 +91,7 @@ func joinColumn(c *column, parts []part, files int) *column {
 		if source == nil {
 			return nil
 		}
-		for i, r := range source.runs {
+		for i, r := range source.chunks {
 			rows := p.rows[i]
 			copyRange := func(open *bounds.Builder, from, to int) bool {
 				return open.AppendFiles(r.Load(), rows[from:to])
@@ -101,6 +101,6 @@ func joinColumn(c *column, parts []part, files int) *column {
 			}
 		}
 	}
-	b.endRun()
+	b.endChunk()
 	return b.column
 }

@@ -67,7 +67,7 @@ func (x *Index) replace(
 	if err != nil {
 		return unlisted, err
 	}
-	g.resetWear()
+	g.resetChanges()
 	g.markSearched()
 	x.install(g, resets)
 	if old == nil { // the listing may have been that of the owner's head

@@ -16,19 +16,19 @@ import (
 
 // This file has the work in the background. It only affects speed, so its failures aren't reported.
 
-// A generation is worn after minWorn changes, and after changes of this share of its files, as a divisor. So the cost
-// of rebuilding for each change doesn't depend on the size of the table.
-const wornShare = 8
+// A generation is rebuilt after minChangesToRebuild changes, and after changes of this share of its files, as a
+// divisor. So the cost of rebuilding for each change doesn't depend on the size of the table.
+const rebuildShare = 8
 
-// minWorn is a variable, so that tests can lower it.
-var minWorn int64 = 10_000
+// minChangesToRebuild is a variable, so that tests can lower it.
+var minChangesToRebuild int64 = 10_000
 
 // treeUses is how often a column is used before it gets trees. A program that scans a table once needs none.
 const treeUses = 2
 
 // startUpkeep starts the work that a generation needs, unless such work is under way.
 func (x *Index) startUpkeep(g *generation) {
-	if !x.worn(g) && g.nextTree(treeUses) == nil {
+	if !x.needsRebuild(g) && g.nextTree(treeUses) == nil {
 		return
 	}
 	x.mu.Lock()
@@ -67,13 +67,13 @@ func (x *Index) keepUp(g *generation) {
 		}
 	}()
 	g.buildTrees(x.life, treeUses)
-	if !x.worn(g) {
+	if !x.needsRebuild(g) {
 		return
 	}
-	g.resetWear() // if this attempt fails, the next one follows after as many changes
+	g.resetChanges() // if this attempt fails, the next one follows after as many changes
 	defer g.backOff(time.Now())
 	switch {
-	case g.isCrowded():
+	case g.overflowsForIdleColumns():
 		_, _ = x.replace(x.life, g, ifNotOlder, g.layoutsInUse()...)
 	case g.hasNewerCheckpoint(x.life):
 		_, _ = x.replace(x.life, g, ifReached, g.layoutsInUse()...)
@@ -83,9 +83,11 @@ func (x *Index) keepUp(g *generation) {
 // overflows reports whether some commits didn't fit.
 func (g *generation) overflows() bool { return len(g.recent.view.Load().overflow) > 0 }
 
-// isCrowded reports whether commits have overflowed for columns that have become idle since. A successor without these
-// has room for more commits, even if its checkpoint is the same.
-func (g *generation) isCrowded() bool { return g.overflows() && g.idleBytes() > g.limit/wornShare }
+// overflowsForIdleColumns reports whether commits have overflowed for columns that have become idle since. A successor
+// without these has room for more commits, even if its checkpoint is the same.
+func (g *generation) overflowsForIdleColumns() bool {
+	return g.overflows() && g.idleBytes() > g.limit/rebuildShare
+}
 
 // hasNewerCheckpoint reports whether the log has a file of a later checkpoint. A listing costs far less than opening
 // the same large checkpoint again.
@@ -102,13 +104,13 @@ func (g *generation) hasNewerCheckpoint(ctx context.Context) bool {
 	return false
 }
 
-// worn reports whether a newer checkpoint would pay off: many files have changed, the changes have taken a share of
-// their room, or selections have to read an overflow.
-func (g *generation) worn() bool {
+// needsRebuild reports whether a newer checkpoint would pay off: many files have changed, the changes have taken a
+// share of their room, or selections have to read an overflow.
+func (g *generation) needsRebuild() bool {
 	v := g.recent.view.Load()
 	changes := int64(v.changes) - g.knownChanges.Load()
 	growth := v.weight - g.knownWeight.Load()
-	return changes > max(minWorn, g.storedFiles()/wornShare) || growth > max(g.tail().Room/wornShare, g.slack()) ||
+	return changes > max(minChangesToRebuild, g.storedFiles()/rebuildShare) || growth > max(g.tail().Room/rebuildShare, g.slack()) ||
 		len(v.overflow) > 0 && !g.backingOff()
 }
 
@@ -126,16 +128,16 @@ func (g *generation) backingOff() bool {
 	return ends != nil && time.Now().Before(*ends)
 }
 
-func (g *generation) resetWear() {
+func (g *generation) resetChanges() {
 	v := g.recent.view.Load()
 	g.knownChanges.Store(int64(v.changes))
 	g.knownWeight.Store(v.weight)
 }
 
-// nextTree returns a run that needs a tree and has room for it, among the columns with at least the given uses.
-func (g *generation) nextTree(uses int64) *run {
+// nextTree returns a chunk that needs a tree and has room for it, among the columns with at least the given uses.
+func (g *generation) nextTree(uses int64) *chunk {
 	room := g.spare() - g.slack()
-	for column, r := range g.runs() {
+	for column, r := range g.chunks() {
 		if c := r.Load(); c.NeedsTree() && column.uses.Load() >= uses && c.TreeBytes() <= room {
 			return r
 		}
@@ -183,7 +185,7 @@ func (g *generation) succeed(
 func (g *generation) layoutsInUse() []*colstats.Layout {
 	layouts := map[*schema.Table]*colstats.Layout{}
 	var listed decoded
-	for c := range g.runs() {
+	for c := range g.chunks() {
 		unused := c.uses.Load() == 0 || g.overflows() && c.isIdle(g.selections.Load())
 		if unused || listed.column(c.layout, c.demand) != nil {
 			continue

@@ -34,20 +34,20 @@ type sorter struct {
 	memory int64 // bytes
 
 	buffer buffer
-	pieces []piece // where the rows of the buffer are from
+	pieces []stageRows // where the rows of the buffer are from
 	keys   keyList
 	radix  radixSorter
 	places []place
 
-	runs      []*run
+	runs      []*sortedRun
 	temp      *tempStore // nil until a run is spilled
 	bytesRead int64      // of the sources
 	reported  int64      // bytes of the sources that count as done
 	pending   []*action.Add
 }
 
-// A piece counts consecutive rows of the buffer that come from one stage.
-type piece struct {
+// stageRows counts consecutive rows of the buffer that come from one stage.
+type stageRows struct {
 	from *stage
 	rows int
 }
@@ -261,7 +261,7 @@ func (s *sorter) keyColumns(b batch) []keyColumn {
 // add puts some rows into the buffer.
 func (s *sorter) add(b stageBatch, from, to int) {
 	s.buffer.add(b.batch, from, to)
-	s.pieces = append(s.pieces, piece{b.from, to - from})
+	s.pieces = append(s.pieces, stageRows{b.from, to - from})
 }
 
 // sortBuffer empties the buffer, passes its rows on, and records where they went.

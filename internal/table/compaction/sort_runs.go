@@ -16,15 +16,15 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// A run has rows in the order of the key.
-type run struct {
+// A sortedRun has rows in the order of the key.
+type sortedRun struct {
 	rows    int64
 	batches iter.Seq2[stageBatch, error]
 	held    []batch       // the rows, if they are in memory
 	spilled []*action.Add // their files, if they are on the local disk
 }
 
-func (r *run) release() {
+func (r *sortedRun) release() {
 	for _, b := range r.held {
 		b.release()
 	}
@@ -39,8 +39,8 @@ const (
 )
 
 // runOfSources returns the run of sorted files that follow each other.
-func (s *sorter) runOfSources(files []*file) *run {
-	r := &run{}
+func (s *sorter) runOfSources(files []*file) *sortedRun {
+	r := &sortedRun{}
 	for _, f := range files {
 		r.rows += f.rows
 	}
@@ -63,7 +63,7 @@ func (s *sorter) runOfSources(files []*file) *run {
 
 // holdBuffer turns the buffer into a run in memory.
 func (s *sorter) holdBuffer() error {
-	r := &run{}
+	r := &sortedRun{}
 	at := s.moves.trail.newStage()
 	r.batches = func(yield func(stageBatch, error) bool) {
 		for _, b := range r.held {
@@ -125,7 +125,7 @@ func (s *sorter) spill(fill func(pass func(*sortedRows) error) error) error {
 	if err != nil {
 		return cmp.Or(s.ctx.Err(), tempError(err))
 	}
-	s.runs = append(s.runs, &run{rows: at.rows, batches: s.readSpilled(files, at), spilled: files})
+	s.runs = append(s.runs, &sortedRun{rows: at.rows, batches: s.readSpilled(files, at), spilled: files})
 	return s.moves.trail.flush()
 }
 
@@ -185,7 +185,7 @@ func (s *sorter) advance(c *cursor) error {
 }
 
 // mergeRuns passes on the rows of some runs in the order of the key.
-func (s *sorter) mergeRuns(runs []*run, pass func(*sortedRows) error) error {
+func (s *sorter) mergeRuns(runs []*sortedRun, pass func(*sortedRows) error) error {
 	var cursors []*cursor
 	for _, r := range runs {
 		next, stop := iter.Pull2(r.batches)

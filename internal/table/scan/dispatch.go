@@ -9,7 +9,7 @@ import (
 // A dispatcher starts the row groups of a scan in order, so an earlier one never waits for the memory of a later one.
 // Only the goroutine of the scan uses it.
 type dispatcher struct {
-	run *run
+	run *execution
 
 	ctx    context.Context // of the row groups; it also ends when the scan has reached its limit
 	cancel context.CancelFunc
@@ -21,7 +21,7 @@ type dispatcher struct {
 	previous chan struct{} // closed when the last one that was started has ended
 }
 
-func newDispatcher(r *run) *dispatcher {
+func newDispatcher(r *execution) *dispatcher {
 	width := r.tasks(remoteTasks)
 	if r.keys != nil {
 		width = r.tasks(lookupTasks)

@@ -52,7 +52,7 @@ func (f *openFile) release() {
 }
 
 // openAll opens files in order, and concurrently as far as the budget allows. The caller releases them.
-func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
+func (r *execution) openAll(files []File) iter.Seq2[*openFile, error] {
 	var descriptors *budget.Descriptors
 	if logstore.IsLocal(r.version.Source.Table) {
 		descriptors = budget.NewDescriptors()
@@ -71,7 +71,7 @@ func (r *run) openAll(files []File) iter.Seq2[*openFile, error] {
 }
 
 // reserve waits for the descriptor and the memory of a file.
-func (r *run) reserve(ctx context.Context, file File, descriptors *budget.Descriptors) (*openFile, error) {
+func (r *execution) reserve(ctx context.Context, file File, descriptors *budget.Descriptors) (*openFile, error) {
 	freeDescriptor, err := descriptors.Take(ctx)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (r *run) reserve(ctx context.Context, file File, descriptors *budget.Descri
 
 // openBytes estimates the memory of an open file by its end. A search for keys reserves for itself, and closes most
 // files at once.
-func (r *run) openBytes(f File) int64 {
+func (r *execution) openBytes(f File) int64 {
 	if r.keys != nil {
 		return 0
 	}
@@ -94,7 +94,7 @@ func (r *run) openBytes(f File) int64 {
 }
 
 // open opens a file. It is read after the call, so it gets the run's context.
-func (r *run) open(_ context.Context, f *openFile) (*openFile, error) {
+func (r *execution) open(_ context.Context, f *openFile) (*openFile, error) {
 	f.refs.Store(1)
 	if err := leaf.Guard(func() error { return r.selectRows(f) }); err != nil {
 		f.release()
@@ -104,7 +104,7 @@ func (r *run) open(_ context.Context, f *openFile) (*openFile, error) {
 }
 
 // selectRows finds the candidates of a file: by the keys, and then by what statistics say about the predicate.
-func (r *run) selectRows(f *openFile) error {
+func (r *execution) selectRows(f *openFile) error {
 	if err := r.ctx.Err(); err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (r *run) selectRows(f *openFile) error {
 }
 
 // selectAmong finds the candidates among some rows; nil means all.
-func (r *run) selectAmong(f *openFile, add *action.Add, among *deletionvector.Vector) error {
+func (r *execution) selectAmong(f *openFile, add *action.Add, among *deletionvector.Vector) error {
 	file, closeFile, err := r.version.Source.Open(r.ctx, add)
 	if err != nil {
 		return err
@@ -168,7 +168,7 @@ func (r *run) selectAmong(f *openFile, add *action.Add, among *deletionvector.Ve
 
 // prepare finds the columns of the result. It also gets their page indexes, so that no row group takes a round trip
 // for its plan.
-func (r *run) prepare(f *openFile) (err error) {
+func (r *execution) prepare(f *openFile) (err error) {
 	o := datafile.ReadOptions{
 		Allocator: r.Allocator, Columns: r.Columns, Zone: r.version.Zone, Positions: r.version.TellsPlaces,
 	}

@@ -44,7 +44,7 @@ func (p *plan) newCall(columns []*schema.Column, values []arrow.Array, o keys.Se
 
 // lookUpTogether sends the rows that a group of lookups has found. If the group fails, it finds the files of the plan,
 // which are then read as usual.
-func (r *run) lookUpTogether() error {
+func (r *execution) lookUpTogether() error {
 	ctx := r.ctx
 	found, ok := r.version.lookups.Do(ctx, r.call)
 	if !ok {

@@ -53,7 +53,7 @@ func (s Stats) String() string {
 // A Reader returns the rows of a query as Arrow's [array.RecordReader] does. It reads ahead until it has reached the
 // end, or is released. One goroutine at a time may call Next.
 type Reader struct {
-	run   *run
+	run   *execution
 	refs  atomic.Int64
 	batch arrow.RecordBatch
 	rows  int64 // returned so far

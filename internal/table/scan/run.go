@@ -28,8 +28,8 @@ const (
 	reusedBytes = 8 << 20
 )
 
-// A run carries out a plan.
-type run struct {
+// An execution carries out a plan.
+type execution struct {
 	*plan
 	caller context.Context // as passed to Open; if it ends, the scan reports its error
 	ctx    context.Context // also ends with the first error, and when the Reader is released
@@ -49,8 +49,8 @@ type run struct {
 }
 
 // start starts the goroutines of a scan. The caller stops them.
-func start(ctx context.Context, p *plan) *run {
-	r := &run{
+func start(ctx context.Context, p *plan) *execution {
+	r := &execution{
 		plan: p, caller: ctx, batches: make(chan arrow.RecordBatch, 1), lent: make(chan struct{}, 1),
 		turns: semaphore.NewWeighted(int64(p.Workers)), decoders: semaphore.NewWeighted(int64(p.Workers)),
 		memory: p.version.Cache.Work().Series(),
@@ -69,7 +69,7 @@ func start(ctx context.Context, p *plan) *run {
 }
 
 // carryOut sends all rows to the reader. If a group of lookups has sent them, the plan has no files.
-func (r *run) carryOut() {
+func (r *execution) carryOut() {
 	if r.mayShare {
 		defer r.version.lookups.Count()()
 	}
@@ -85,7 +85,7 @@ func (r *run) carryOut() {
 }
 
 // readFiles reads the files of the plan. A scan with a limit begins with one file, which may be enough.
-func (r *run) readFiles() {
+func (r *execution) readFiles() {
 	reused := r.reuseMemory()
 	defer reused.end()
 	d := newDispatcher(r)
@@ -113,7 +113,7 @@ func (r *run) readFiles() {
 }
 
 // tasks returns how many files or row groups may be in flight, given the number for a remote store.
-func (r *run) tasks(remote int) int {
+func (r *execution) tasks(remote int) int {
 	if logstore.IsLocal(r.version.Source.Table) {
 		return 2 * r.Workers
 	}
@@ -121,13 +121,13 @@ func (r *run) tasks(remote int) int {
 }
 
 // missing returns how many more rows a scan with a limit needs.
-func (r *run) missing() int64 { return max(r.Limit-r.sent.Load(), 0) }
+func (r *execution) missing() int64 { return max(r.Limit-r.sent.Load(), 0) }
 
 // over reports whether no more rows are needed.
-func (r *run) over() bool { return r.ctx.Err() != nil || r.Limit > 0 && r.missing() == 0 }
+func (r *execution) over() bool { return r.ctx.Err() != nil || r.Limit > 0 && r.missing() == 0 }
 
 // countSkippedFiles counts all files of the version as skipped, except for the given number.
-func (r *run) countSkippedFiles(except int64) {
+func (r *execution) countSkippedFiles(except int64) {
 	if count := r.version.FileCount; count != nil && count() > 0 {
 		skipped := max(0, count()-except)
 		r.count(func(s *Stats) { s.Files.Skipped = skipped })
@@ -176,7 +176,7 @@ func (m *reusedMemory) end() {
 }
 
 // next returns the next batch, which the caller gives back. It returns nil at the end.
-func (r *run) next() (arrow.RecordBatch, error) {
+func (r *execution) next() (arrow.RecordBatch, error) {
 	batch := <-r.batches
 	if r.ctx.Err() == nil {
 		return batch, nil
@@ -191,14 +191,14 @@ func (r *run) next() (arrow.RecordBatch, error) {
 }
 
 // giveBack releases the reader's batch, and makes room for the next.
-func (r *run) giveBack(batch arrow.RecordBatch) {
+func (r *execution) giveBack(batch arrow.RecordBatch) {
 	batch.Release()
 	r.memory.Resume()
 	<-r.lent
 }
 
 // stop returns when all goroutines have ended.
-func (r *run) stop() {
+func (r *execution) stop() {
 	r.cancel(nil)
 	for batch := range r.batches {
 		batch.Release()
@@ -208,7 +208,7 @@ func (r *run) stop() {
 // send passes a batch to the reader, unless ctx ends first. The budget doesn't cover a batch that has been sent, so
 // send waits until the reader has dropped the one before. It doesn't wait for a call of Next: a lookup thus frees its
 // pages while its caller still polls the log.
-func (r *run) send(ctx context.Context, batch arrow.RecordBatch) error {
+func (r *execution) send(ctx context.Context, batch arrow.RecordBatch) error {
 	if err := ctx.Err(); err != nil { // in an ordered scan, rows before these may not have been sent
 		return err
 	}
@@ -225,7 +225,7 @@ func (r *run) send(ctx context.Context, batch arrow.RecordBatch) error {
 }
 
 // count changes the statistics, and returns them.
-func (r *run) count(change func(*Stats)) Stats {
+func (r *execution) count(change func(*Stats)) Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change(&r.stats)

@@ -26,7 +26,7 @@ const (
 
 // A task is the work on one row group.
 type task struct {
-	run      *run
+	run      *execution
 	ctx      context.Context
 	file     *openFile
 	number   int             // in the order of the scan

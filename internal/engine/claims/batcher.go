@@ -10,45 +10,45 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
-// A Crew has the turns of changes that don't conflict with each other, because their process keeps their keys apart.
-// Those that wait together share one claim, a shift. With a claim each, many popular keys would need as many turns.
+// A Batcher has the turns of changes that don't conflict with each other, because their process keeps their keys apart.
+// Those that wait together share one claim. With a claim each, many popular keys would need as many turns.
 //
 // The process also knows which of its keys are popular. Only the changes of these queue up behind the claims of others.
 // The rest go on, unless a claim makes no progress. It is safe for concurrent use.
-type Crew struct {
+type Batcher struct {
 	line  *Line
 	life  context.Context
 	owner *cleanup.Owner
 
 	mu   sync.Mutex
-	next *shift // that is waiting for its turn; nil if there is none
+	next *sharedClaim // that is waiting for its turn; nil if there is none
 }
 
-// A shift is a claim for several changes.
-type shift struct {
+// A sharedClaim is a claim for several changes.
+type sharedClaim struct {
 	claim   *Claim
-	members int           // Crew.mu protects it
+	members int           // Batcher.mu protects it
 	begun   chan struct{} // closed when it is first in line, or can't be
 	end     context.CancelFunc
 }
 
-// NewCrew returns a crew whose claims end with life. The owner waits for them.
-func NewCrew(life context.Context, l *Line, owner *cleanup.Owner) *Crew {
-	return &Crew{line: l, life: life, owner: owner}
+// NewBatcher returns a batcher whose claims end with life. The owner waits for them.
+func NewBatcher(life context.Context, l *Line, owner *cleanup.Owner) *Batcher {
+	return &Batcher{line: l, life: life, owner: owner}
 }
 
 // Turns returns the turns of one change. popular says that the process has lately changed one of its keys.
-func (c *Crew) Turns(popular bool) retry.Turns { return &hand{crew: c, popular: popular} }
+func (b *Batcher) Turns(popular bool) retry.Turns { return &batchedTurn{batcher: b, popular: popular} }
 
-// join waits for the next shift, and returns it. The caller must leave it.
-func (c *Crew) join(ctx context.Context) *shift {
-	c.mu.Lock()
-	s := c.next
+// join waits for the next shared claim, and returns it. The caller must leave it.
+func (b *Batcher) join(ctx context.Context) *sharedClaim {
+	b.mu.Lock()
+	s := b.next
 	if s == nil {
-		s = c.newShift()
+		s = b.newSharedClaim()
 	}
 	s.members++
-	c.mu.Unlock()
+	b.mu.Unlock()
 	select {
 	case <-s.begun:
 	case <-ctx.Done():
@@ -56,89 +56,89 @@ func (c *Crew) join(ctx context.Context) *shift {
 	return s
 }
 
-// newShift starts the next shift. The caller holds mu.
-func (c *Crew) newShift() *shift {
-	ctx, end := context.WithCancel(c.life)
-	c.line.mu.Lock()
-	s := &shift{claim: c.line.newClaim(rowsPrefix, claimLease), begun: make(chan struct{}), end: end}
-	c.line.mu.Unlock()
-	if c.owner.Go(func() { c.hold(ctx, s) }) {
-		c.next = s
+// newSharedClaim starts the next shared claim. The caller holds mu.
+func (b *Batcher) newSharedClaim() *sharedClaim {
+	ctx, end := context.WithCancel(b.life)
+	b.line.mu.Lock()
+	s := &sharedClaim{claim: b.line.newClaim(rowsPrefix, claimLease), begun: make(chan struct{}), end: end}
+	b.line.mu.Unlock()
+	if b.owner.Go(func() { b.hold(ctx, s) }) {
+		b.next = s
 	} else {
 		close(s.begun)
 	}
 	return s
 }
 
-// hold keeps the claim of a shift until its last member has left.
-func (c *Crew) hold(ctx context.Context, s *shift) {
+// hold keeps a shared claim until its last member has left.
+func (b *Batcher) hold(ctx context.Context, s *sharedClaim) {
 	defer s.claim.End()
 	if s.claim.Raise(ctx) == nil { // otherwise the members race on
-		c.line.await(ctx, s.claim.name, &retry.Budget{}, s.claim.Waited)
+		b.line.await(ctx, s.claim.name, &retry.Budget{}, s.claim.Waited)
 	}
-	c.mu.Lock()
-	if c.next == s {
-		c.next = nil
+	b.mu.Lock()
+	if b.next == s {
+		b.next = nil
 	}
-	c.mu.Unlock()
+	b.mu.Unlock()
 	close(s.begun)
 	<-ctx.Done()
 }
 
-func (c *Crew) leave(s *shift) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (b *Batcher) leave(s *sharedClaim) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	s.members--
 	if s.members > 0 {
 		return
 	}
 	s.end()
-	if c.next == s {
-		c.next = nil
+	if b.next == s {
+		b.next = nil
 	}
 }
 
-// A hand is one change of a crew. One goroutine uses it.
-type hand struct {
-	crew    *Crew
+// A batchedTurn is one change of a batcher. One goroutine uses it.
+type batchedTurn struct {
+	batcher *Batcher
 	popular bool
-	shift   *shift // nil unless it is a member of one
+	shared  *sharedClaim // nil unless it is a member of one
 	tenure  pacing.Tenure
 }
 
 // Begin implements [retry.Turns].
-func (h *hand) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
-	l := h.crew.line
+func (t *batchedTurn) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
+	l := t.batcher.line
 	switch contested, stuck := l.watchOthers(); {
-	case contested && h.popular:
-		h.shift = h.crew.join(ctx)
+	case contested && t.popular:
+		t.shared = t.batcher.join(ctx)
 	case stuck != "":
 		l.await(ctx, stuck+"\x00", b, func() {})
 	}
-	return h
+	return t
 }
 
 // Lost implements [retry.Turn].
-func (h *hand) Lost(ctx context.Context, loss retry.Loss, _ *retry.Budget) (atOnce bool) {
-	h.tenure.Lost(loss)
-	if h.tenure.Hopeless() {
-		h.End()
+func (t *batchedTurn) Lost(ctx context.Context, loss retry.Loss, _ *retry.Budget) (atOnce bool) {
+	t.tenure.Lost(loss)
+	if t.tenure.Hopeless() {
+		t.End()
 		return false
 	}
-	if h.shift == nil {
-		h.shift = h.crew.join(ctx)
+	if t.shared == nil {
+		t.shared = t.batcher.join(ctx)
 	}
 	return true
 }
 
-// Overdue implements [retry.Turn]. Contested keys join a shift before they lose.
-func (h *hand) Overdue() bool { return false }
+// Overdue implements [retry.Turn]. Contested keys join a shared claim before they lose.
+func (t *batchedTurn) Overdue() bool { return false }
 
 // End implements [retry.Turn].
-func (h *hand) End() {
-	if h.shift != nil {
-		h.crew.leave(h.shift)
-		h.shift = nil
+func (t *batchedTurn) End() {
+	if t.shared != nil {
+		t.batcher.leave(t.shared)
+		t.shared = nil
 	}
 }
 

@@ -41,13 +41,13 @@ func (a tri) or(b tri) tri { return a.not().and(b.not()).not() }
 // single reports whether every row has the same result.
 func (a tri) single() bool { return a == canTrue || a == canFalse || a == canNull }
 
-// A span describes the possible values of an expression for the rows of a file. Each value is NULL (if null), NaN (if
-// nan), or in the range lo … hi (unless empty). The values may be fewer, but never more. The zero span allows all
-// values except NULL and NaN.
+// A valueSet describes the possible values of an expression for the rows of a file. Each value is NULL (if null), NaN
+// (if nan), or in the range lo … hi (unless empty). The values may be fewer, but never more. The zero valueSet allows
+// all values except NULL and NaN.
 //
 // The range lo … hi includes NaN only if it includes nothing else. The reason is that NaN is the greatest number in
 // comparisons, but not necessarily in the results of monotonic functions.
-type span struct {
+type valueSet struct {
 	null  bool // values may be NULL
 	empty bool // all values are NULL, and the other fields have no meaning
 	nan   bool // values may be NaN, in addition to lo … hi
@@ -59,24 +59,25 @@ type span struct {
 	hi    predicate.Value
 }
 
-// anything returns the span of an expression about which nothing is known. Evaluating the expression may even fail.
-func anything(t schema.Type) span { return span{null: true, nan: isFloat(t)} }
+// anything returns the value set of an expression about which nothing is known. Evaluating the expression may even
+// fail.
+func anything(t schema.Type) valueSet { return valueSet{null: true, nan: isFloat(t)} }
 
-// pointSpan returns the span of a constant.
-func pointSpan(v predicate.Value) span {
+// pointSet returns the value set of a constant.
+func pointSet(v predicate.Value) valueSet {
 	if v.Null {
-		return span{null: true, empty: true}
+		return valueSet{null: true, empty: true}
 	}
-	return span{lo: v, hi: v, hasLo: true, hasHi: true, exact: true}
+	return valueSet{lo: v, hi: v, hasLo: true, hasHi: true, exact: true}
 }
 
 // isPoint reports whether all values other than NULL and NaN are equal.
-func (s *span) isPoint() bool {
+func (s *valueSet) isPoint() bool {
 	return s.hasLo && s.hasHi && !s.open && (s.exact || s.lo.Compare(s.hi) == 0)
 }
 
 // union extends s to include all values of u.
-func (s *span) union(u *span) {
+func (s *valueSet) union(u *valueSet) {
 	s.null = s.null || u.null
 	switch {
 	case u.empty:
@@ -116,8 +117,8 @@ func (s *span) union(u *span) {
 	}
 }
 
-// blur extends a span of doubles by the maximum error of a function that is [predicate.Function.Inexact].
-func (s *span) blur() {
+// blur extends a set of doubles by the maximum error of a function that is [predicate.Function.Inexact].
+func (s *valueSet) blur() {
 	if s.empty {
 		return
 	}
@@ -132,7 +133,7 @@ func (s *span) blur() {
 	}
 }
 
-func (s *span) onlyNaN() bool { return s.hasLo && math.IsNaN(s.lo.F) }
+func (s *valueSet) onlyNaN() bool { return s.hasLo && math.IsNaN(s.lo.F) }
 
 // sameValue reports whether two values of the same type are identical, including the sign of a zero.
 func sameValue(a, b predicate.Value) bool {
@@ -141,7 +142,7 @@ func sameValue(a, b predicate.Value) bool {
 
 // members returns the values of s. It returns false if there are too many to evaluate each. Possible values are NULL, a
 // single point, both signs of a zero, and NaN.
-func (s *span) members(dst *[4]predicate.Value, t schema.Type) (n int, few bool) {
+func (s *valueSet) members(dst *[4]predicate.Value, t schema.Type) (n int, few bool) {
 	add := func(v predicate.Value) {
 		dst[n] = v
 		n++
@@ -182,23 +183,23 @@ func (s *span) members(dst *[4]predicate.Value, t schema.Type) (n int, few bool)
 	return n, true
 }
 
-// truth reports whether a boolean span includes FALSE, and whether it includes TRUE.
-func (s *span) truth() (hasFalse, hasTrue bool) {
+// truth reports whether a boolean value set includes FALSE, and whether it includes TRUE.
+func (s *valueSet) truth() (hasFalse, hasTrue bool) {
 	if s.empty {
 		return false, false
 	}
 	return !s.hasLo || s.lo.I == 0, !s.hasHi || s.hi.I != 0
 }
 
-// tri converts a boolean span to a tri.
-func (s *span) tri() tri {
+// tri converts a boolean value set to a tri.
+func (s *valueSet) tri() tri {
 	f, t := s.truth()
 	return triIf(t, canTrue) | triIf(f, canFalse) | triIf(s.null, canNull)
 }
 
-// span converts a tri to a boolean span.
-func (a tri) span() span {
-	s := span{
+// valueSet converts a tri to a boolean value set.
+func (a tri) valueSet() valueSet {
+	s := valueSet{
 		null:  a&canNull != 0,
 		empty: a&(canTrue|canFalse) == 0,
 		lo:    predicate.BoolOf(a&canFalse == 0), hasLo: true,
@@ -208,13 +209,13 @@ func (a tri) span() span {
 	return s
 }
 
-// compare evaluates a op b for all values in the spans. Both spans must have type t, which must be ordered.
-func compare(op predicate.CompareOp, t schema.Type, a, b *span) tri {
+// compare evaluates a op b for all values in the value sets. Both value sets must have type t, which must be ordered.
+func compare(op predicate.CompareOp, t schema.Type, a, b *valueSet) tri {
 	var r tri
 	if !a.empty && !b.empty {
 		r = compareRanges(op, a, b)
 		if a.nan || b.nan {
-			nan := pointSpan(predicate.Value{Type: t, F: math.NaN()})
+			nan := pointSet(predicate.Value{Type: t, F: math.NaN()})
 			if a.nan {
 				r |= compareRanges(op, &nan, b)
 			}
@@ -232,8 +233,8 @@ func compare(op predicate.CompareOp, t schema.Type, a, b *span) tri {
 	return r | triIf(a.null || b.null, canNull)
 }
 
-// compareRanges evaluates a op b for the values in the ranges lo … hi of both spans.
-func compareRanges(op predicate.CompareOp, a, b *span) tri {
+// compareRanges evaluates a op b for the values in the ranges lo … hi of both value sets.
+func compareRanges(op predicate.CompareOp, a, b *valueSet) tri {
 	switch op {
 	case predicate.LT:
 		return triIf(mayBeLess(a, b), canTrue) | triIf(mayReach(a, b), canFalse)
@@ -253,12 +254,12 @@ func compareRanges(op predicate.CompareOp, a, b *span) tri {
 }
 
 // mayBeLess reports whether some value of a may be less than some value of b.
-func mayBeLess(a, b *span) bool {
+func mayBeLess(a, b *valueSet) bool {
 	return !a.hasLo || !b.hasHi || a.lo.Compare(b.hi) < 0
 }
 
 // mayReach reports whether some value of a may be greater than or equal to some value of b.
-func mayReach(a, b *span) bool {
+func mayReach(a, b *valueSet) bool {
 	if !a.hasHi || !b.hasLo {
 		return true
 	}

@@ -18,35 +18,35 @@ const (
 	tailVersions = 1000
 )
 
-// A witness is a checksum file with which a checkpoint is compared.
-type witness struct {
+// A checksumFile is a checksum file with which a checkpoint is compared.
+type checksumFile struct {
 	name    string
 	version int64
 	summary summary
 	commits []CommitFile // between the file's version and the checkpoint's, in either order
 }
 
-// A witnessSearch finds the witnesses for a segment. Its methods return nil if there is none.
+// A checksumSearch finds the checksum files for a segment. Its methods return nil if there is none.
 //
-// Without a witness, callers trust the checkpoint. So a file that is deleted during the search is an error.
-type witnessSearch struct {
+// Without a checksum file, callers trust the checkpoint. So a file that is deleted during the search is an error.
+type checksumSearch struct {
 	log    *Log
-	way    *segment
+	seg    *segment
 	around *listing // the versions near the checkpoint; nil until they are needed
 }
 
-// earlier returns the newest witness up to the checkpoint's version. With tryOwn, it asks for the checksum file of that
-// version before it lists the log. An older file may stand in for one that the store refuses, because it doesn't
-// depend on the checkpoint either.
-func (s *witnessSearch) earlier(ctx context.Context, tryOwn bool) (*witness, error) {
-	if len(s.way.checkpoint.names) == 0 {
+// earlier returns the newest checksum file up to the checkpoint's version. With tryOwn, it asks for the checksum file
+// of that version before it lists the log. An older file may stand in for one that the store refuses, because it
+// doesn't depend on the checkpoint either.
+func (s *checksumSearch) earlier(ctx context.Context, tryOwn bool) (*checksumFile, error) {
+	if len(s.seg.checkpoint.names) == 0 {
 		return nil, nil
 	}
-	version := s.way.checkpoint.version
+	version := s.seg.checkpoint.version
 	if tryOwn {
-		w, err := s.log.readWitness(ctx, CommitFile{version, logstore.Entry{Name: checksumName(version)}}, nil)
-		if w != nil || err != nil && !errors.Is(err, logstore.ErrNotFound) && !refusal.Is(err) {
-			return w, err
+		crc, err := s.log.readChecksumFile(ctx, CommitFile{version, logstore.Entry{Name: checksumName(version)}}, nil)
+		if crc != nil || err != nil && !errors.Is(err, logstore.ErrNotFound) && !refusal.Is(err) {
+			return crc, err
 		}
 	}
 	if err := s.listAround(ctx); err != nil {
@@ -58,49 +58,49 @@ func (s *witnessSearch) earlier(ctx context.Context, tryOwn bool) (*witness, err
 		if gaps(commits, file.Version+1, version) != nil {
 			break
 		}
-		w, err := s.log.readWitness(ctx, file, commits)
+		crc, err := s.log.readChecksumFile(ctx, file, commits)
 		if refusal.Is(err) {
 			refused = err
-		} else if w != nil || err != nil {
-			return w, err
+		} else if crc != nil || err != nil {
+			return crc, err
 		}
 	}
 	return nil, refused
 }
 
-func (s *witnessSearch) listAround(ctx context.Context) (err error) {
-	set := s.way.checkpoint
+func (s *checksumSearch) listAround(ctx context.Context) (err error) {
+	set := s.seg.checkpoint
 	last := set.version + min(tailVersions, math.MaxInt64-set.version)
 	if s.around, err = s.log.listBetween(ctx, set.version-nearVersions, last); err != nil {
 		return err
 	}
-	// An open checkpoint may stay readable after a clean-up has deleted it together with its witness.
+	// An open checkpoint may stay readable after a clean-up has deleted it together with its checksum file.
 	if len(checkpointsBetween(s.around.checkpoints, set.version, set.version)) == 0 {
 		return &checkpoint.Error{File: set.names[0], RowGroup: -1, Err: logstore.ErrNotFound}
 	}
 	return nil
 }
 
-// newest returns the newest witness among the segment's commits. It also shows a loss in an earlier commit, but
+// newest returns the newest checksum file among the segment's commits. It also shows a loss in an earlier commit, but
 // only if each checksum file since was derived from the previous one. After a gap, a writer counts the files again.
-func (s *witnessSearch) newest(ctx context.Context) (*witness, error) {
-	for _, file := range slices.Backward(s.way.checksums) {
-		if w, err := s.log.readWitness(ctx, file, between(s.way.commits, 0, file.Version)); w != nil || err != nil {
-			return w, err
+func (s *checksumSearch) newest(ctx context.Context) (*checksumFile, error) {
+	for _, file := range slices.Backward(s.seg.checksums) {
+		if crc, err := s.log.readChecksumFile(ctx, file, between(s.seg.commits, 0, file.Version)); crc != nil || err != nil {
+			return crc, err
 		}
 	}
 	return nil, nil
 }
 
-// beyond returns the first witness after the segment's version, among the files that earlier has listed.
-func (s *witnessSearch) beyond(ctx context.Context) (*witness, error) {
+// beyond returns the first checksum file after the segment's version, among the files that earlier has listed.
+func (s *checksumSearch) beyond(ctx context.Context) (*checksumFile, error) {
 	ls := s.around
 	if ls == nil {
 		return nil, nil
 	}
-	first := s.way.checkpoint.version + 1
+	first := s.seg.checkpoint.version + 1
 	for _, file := range ls.checksums {
-		if file.Version <= s.way.version {
+		if file.Version <= s.seg.version {
 			continue
 		}
 		commits := between(ls.commits, first, file.Version)
@@ -108,8 +108,8 @@ func (s *witnessSearch) beyond(ctx context.Context) (*witness, error) {
 		if gaps(commits, first, file.Version) != nil || superseded && len(commits) > nearVersions {
 			break
 		}
-		if w, err := s.log.readWitness(ctx, file, commits); w != nil || err != nil {
-			return w, err
+		if crc, err := s.log.readChecksumFile(ctx, file, commits); crc != nil || err != nil {
+			return crc, err
 		}
 	}
 	return nil, nil
@@ -117,12 +117,12 @@ func (s *witnessSearch) beyond(ctx context.Context) (*witness, error) {
 
 // canVerifyBy reads a checksum file, and reports whether [Snapshot.Compare] can use it.
 func (l *Log) canVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
-	w, err := l.readWitness(ctx, CommitFile{Entry: checksum}, nil)
-	return w != nil, err
+	crc, err := l.readChecksumFile(ctx, CommitFile{Entry: checksum}, nil)
+	return crc != nil, err
 }
 
-// readWitness reads a checksum file. It returns nil if the file is invalid, or has no number of files.
-func (l *Log) readWitness(ctx context.Context, file CommitFile, commits []CommitFile) (*witness, error) {
+// readChecksumFile reads a checksum file. It returns nil if the file is invalid, or has no number of files.
+func (l *Log) readChecksumFile(ctx context.Context, file CommitFile, commits []CommitFile) (*checksumFile, error) {
 	sum, err := l.checksum(ctx, file)
 	if err != nil || sum.NumFiles == nil {
 		return nil, failedRequest(err)
@@ -131,7 +131,7 @@ func (l *Log) readWitness(ctx context.Context, file CommitFile, commits []Commit
 	if sum.TableSizeBytes != nil {
 		size.Bytes = *sum.TableSizeBytes
 	}
-	return &witness{
+	return &checksumFile{
 		name: file.Entry.Name, version: file.Version, commits: commits,
 		summary: summary{size: size, protocol: sum.Protocol, metadata: sum.Metadata},
 	}, nil
