@@ -21,7 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// The end of a distant file is read with the footer: it has the page indexes and, if there is one row group, columns of
+// The end of a remote file is read with the footer: it has the page indexes and, if there is one row group, columns of
 // the actions that aren't about files.
 const (
 	tailsBytes   = 4 << 20 // for all files of a checkpoint
@@ -370,19 +370,19 @@ func (c *Checkpoint) lines(
 	})
 }
 
-// eachGroup calls visit for row groups of the given files, until visit returns false. It reads distant files ahead.
+// eachGroup calls visit for row groups of the given files, until visit returns false. It reads remote files ahead.
 func (c *Checkpoint) eachGroup(
 	caller context.Context, files []*parquetFile, groups iter.Seq2[*actionGroup, error],
 	visit func(context.Context, *actionGroup) (more bool, err error),
 ) error {
 	ctx, stop := context.WithCancel(caller)
 	defer stop()
-	if isFar(files) {
+	if anyRemote(files) {
 		all := groups
-		size := c.scanBytes()
+		size := c.aheadBytes()
 		w := ahead.NewWindow(ctx, size)
 		defer w.Close()
-		groups = inAdvance(func(ctx context.Context) iter.Seq2[*actionGroup, error] {
+		groups = prefetched(func(ctx context.Context) iter.Seq2[*actionGroup, error] {
 			return func(yield func(*actionGroup, error) bool) {
 				for g, err := range all {
 					if err == nil {
@@ -429,7 +429,7 @@ func (c *Checkpoint) actionGroups(files []*parquetFile, kinds []string) iter.Seq
 				in, err := p.kindsIn(group, kinds)
 				for _, kind := range in {
 					var r *rowReader
-					if r, err = newRowReader(p, group, p.believed(kind)); err != nil {
+					if r, err = newRowReader(p, group, p.trustedColumns(kind)); err != nil {
 						break
 					}
 					g.readers = append(g.readers, r)

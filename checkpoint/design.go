@@ -3,7 +3,9 @@ package checkpoint
 // Reading batches (read_*.go)
 //
 // A scan divides the row groups into pieces, and takes each piece through these steps. The adds that are left of up to
-// 64 Ki rows are a selection. After the last step, each selection becomes a batch.
+// 64 Ki rows are a selection. After the last step, each selection becomes a batch. A leaf is a Parquet leaf column, and
+// a demand is a table column that the predicate needs. An add has its statistics as a "text" (JSON in add.stats), as a
+// "struct" (add.stats_parsed), or both. "The map" is add.partitionValues.
 //
 //	step          reads                                         where
 //	footers       nothing: Prune judges the hull of a group     read_cutter.go, read_prune.go
@@ -13,10 +15,10 @@ package checkpoint
 //	texts         add.stats of the adds without a struct        read_stats.go
 //	materialize   paths, files or adds, for Seen and the caller read_materialize.go
 //
-// The steps up to the columns read strips of consecutive rows as Arrow arrays. The last two use a seeker
+// The steps up to the columns read consecutive rows as Arrow arrays (read_strip.go). The last two use a seeker
 // (fetch_seeker.go). It decodes each column in runs of some thousand rows, and keeps only the entries of the survivors.
-// If these are few, it copies them out of the pages instead. The workers then make the values that the caller gets.
-// Before the last step, a piece with many survivors is split (read_split.go).
+// If these are few, it "picks" them instead: it copies single values out of the pages. The workers then make the values
+// that the caller gets. Before the last step, a piece with many survivors is split (read_split.go).
 //
 // For remote files the steps form a pipeline (read_remote.go). Each has a fetcher, which requests the pages of many
 // pieces at once (fetch_remote.go). Responses are blocks with a reference count (package ahead). The fetcher retains

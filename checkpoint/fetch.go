@@ -104,7 +104,7 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 	defer f.close()
 	tasks := func(ctx context.Context) iter.Seq2[*fetchTask, error] { return startTasks(ctx, f, groups) }
 	if slices.ContainsFunc(groups, func(g *fetchTask) bool { return g.file.remote != nil }) {
-		tasks = inAdvance(tasks, nil)
+		tasks = prefetched(tasks, nil)
 	}
 	workers := c.o.Workers
 	limit := newPageLimit(workers)
@@ -137,16 +137,17 @@ func startTasks(ctx context.Context, f *fetcher, groups []*fetchTask) iter.Seq2[
 	}
 }
 
-// start drops the adds for which the task has no room, and requests the pages of the others. rows are those of all.
+// start drops the adds for which the task has no room, and requests the pages of the others. rows has the row of each
+// add in t.adds.
 func (t *fetchTask) start(ctx context.Context, f *fetcher, rows []int64) (err error) {
 	defer recovered(t.file.name, &err)
-	order, err := f.orderRows(ctx, t.rowGroup, t.plan.chunks, rows, t.picks)
+	set, err := f.planRows(ctx, t.rowGroup, t.plan.chunks, rows, t.picks)
 	if err != nil {
 		return err
 	}
-	t.adds = t.adds[:len(rowsBefore(rows, order.to))]
+	t.adds = t.adds[:len(rowsBefore(rows, set.to))]
 	if t.file.remote != nil {
-		t.pages, err = f.fetch(ctx, order, nil, 0)
+		t.pages, err = f.fetch(ctx, set, nil, 0)
 	}
 	return err
 }

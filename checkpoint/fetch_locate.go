@@ -67,7 +67,7 @@ func (g rowGroup) remember(c leaf.Chunk) {
 	g.c.bytes.Add(c.Memory())
 }
 
-// lacksPages reports whether a reader of the rows before to needs more of a chunk's headers.
+// lacksPages reports whether reading the rows [0, to) requires more of a chunk's page headers.
 func lacksPages(c leaf.Chunk, to int64) bool {
 	row, _ := c.Unlocated()
 	return row < to && hasUnknownPages(c)

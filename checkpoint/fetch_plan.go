@@ -153,7 +153,7 @@ func (k planKey) newPlan(ctx context.Context) (*fetchPlan, error) {
 // chooseColumns returns a plan without chunks. It leaves out the fields that no add of the row group has. Maps stay,
 // because only their levels show whether they are null or empty.
 func (k planKey) chooseColumns() *fetchPlan {
-	add := k.file.believed("add")
+	add := k.file.trustedColumns("add")
 	path, text := add.Child("path"), add.Child("stats")
 	isUnwanted := func(n *leaf.Node) bool {
 		switch {
@@ -236,7 +236,7 @@ func (p *parquetFile) locateByIndex(ctx context.Context, chunks []leaf.Chunk) er
 	return nil
 }
 
-// rowsBefore returns those of some ascending rows that precede another one.
+// rowsBefore returns the rows that are less than end. rows must be sorted.
 func rowsBefore(rows []int64, end int64) []int64 {
 	n, _ := slices.BinarySearch(rows, end)
 	return rows[:n]

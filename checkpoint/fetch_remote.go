@@ -29,7 +29,7 @@ type fetcher struct {
 
 // newFetcher returns a fetcher that the caller closes.
 func (c *Checkpoint) newFetcher(ctx context.Context) *fetcher {
-	limit := c.scanBytes()
+	limit := c.aheadBytes()
 	return &fetcher{window: ahead.NewWindow(ctx, limit), limit: limit, waiting: semaphore.NewWeighted(limit)}
 }
 
@@ -38,18 +38,18 @@ func (f *fetcher) close() {
 	f.blocks.Release()
 }
 
-// A pageOrder says which pages a task needs. The zero value needs none.
-type pageOrder struct {
+// A pageSet says which pages a task needs. The zero value needs none.
+type pageSet struct {
 	chunks []leaf.Chunk
 	ranges []ahead.Range
 	to     int64 // the row after the task's last one
 }
 
-// orderRange orders the pages of consecutive rows, or of the first of them.
-func (f *fetcher) orderRange(ctx context.Context, g rowGroup, chunks []leaf.Chunk, from, to int64) (pageOrder, error) {
+// planRange returns the pages of the rows [from, to), or of a prefix if they are too large for one task.
+func (f *fetcher) planRange(ctx context.Context, g rowGroup, chunks []leaf.Chunk, from, to int64) (pageSet, error) {
 	chunks, to, err := f.findPages(ctx, g, chunks, from, to)
 	if err != nil {
-		return pageOrder{}, err
+		return pageSet{}, err
 	}
 	rangesUpTo := func(to int64) (ranges []ahead.Range) {
 		for i := range chunks {
@@ -59,35 +59,36 @@ func (f *fetcher) orderRange(ctx context.Context, g rowGroup, chunks []leaf.Chun
 	}
 	// The caller goes by the average row, which is far too small if the adds precede many tombstones.
 	limit := 2*(ahead.Total(rangesUpTo(from+1))+pieceBytes) + unknownBytes(chunks)
-	for to-from > firstPiece && ahead.Total(rangesUpTo(to)) > limit {
+	for to-from > firstPieceRows && ahead.Total(rangesUpTo(to)) > limit {
 		to = from + (to-from)/2
 	}
-	return pageOrder{chunks: chunks, ranges: rangesUpTo(to), to: to}, nil
+	return pageSet{chunks: chunks, ranges: rangesUpTo(to), to: to}, nil
 }
 
-// orderRows orders the pages of single rows, or of the first of them. picks is as for [seeker.open].
-func (f *fetcher) orderRows(
+// planRows returns the pages of the given rows, or of a prefix if they are too large for one task. picks is as for
+// [seeker.open].
+func (f *fetcher) planRows(
 	ctx context.Context, g rowGroup, chunks []leaf.Chunk, rows []int64, picks bool,
-) (pageOrder, error) {
+) (pageSet, error) {
 	chunks, to, err := f.findPages(ctx, g, chunks, rows[0], rows[len(rows)-1]+1)
 	if err != nil {
-		return pageOrder{}, err
+		return pageSet{}, err
 	}
 	parts := 1
 	if picks && g.file.remote == nil { // few rows would make too few tasks, and a local task costs no request
 		parts = g.c.o.Workers
 	}
 	n, ranges := cutRows(chunks, rowsBefore(rows, to), picks, parts)
-	return pageOrder{chunks: chunks, ranges: ranges, to: rows[n-1] + 1}, nil
+	return pageSet{chunks: chunks, ranges: ranges, to: rows[n-1] + 1}, nil
 }
 
 // leastStride is the least part of a chunk whose headers are read at once. A smaller request takes no less time.
 const leastStride = 32 << 10
 
-// findPages prepares an order for the rows from from to to. It returns the chunks with their known pages, and the end
-// of the rows that may be ordered now.
+// findPages locates the pages of the rows [from, to). It returns the chunks with their known pages, and the end
+// of the rows that may be requested now.
 //
-// If the unknown pages fit the window, they are ordered as a whole. Otherwise findPages downloads all chunks side by
+// If the unknown pages fit the window, they are requested as a whole. Otherwise findPages downloads all chunks side by
 // side, and reads their headers. It stays a stride ahead of the first row, and its requests go further.
 func (f *fetcher) findPages(
 	ctx context.Context, g rowGroup, chunks []leaf.Chunk, from, to int64,
@@ -126,30 +127,31 @@ func (f *fetcher) findPages(
 		if len(ranges) == 0 {
 			return chunks, end, nil
 		}
-		if err := f.readHeaders(ctx, pageOrder{chunks: chunks, ranges: ranges, to: to}, until, from); err != nil {
+		if err := f.readHeaders(ctx, pageSet{chunks: chunks, ranges: ranges, to: to}, until, from); err != nil {
 			return nil, 0, err
 		}
 	}
 	return chunks, to, nil
 }
 
-// readHeaders downloads an order, and finds the pages of each chunk up to an offset. It keeps those from a row on.
-func (f *fetcher) readHeaders(ctx context.Context, o pageOrder, until []int64, from int64) error {
+// readHeaders downloads the ranges of set, and locates the pages of chunk i up to the offset until[i]. It retains the
+// pages of row from and of later rows.
+func (f *fetcher) readHeaders(ctx context.Context, set pageSet, until []int64, from int64) error {
 	file := f.group.file
-	held, err := f.window.Fetch(ctx, file.remote, o.ranges, f.blocks)
+	held, err := f.window.Fetch(ctx, file.remote, set.ranges, f.blocks)
 	if err != nil {
 		return err
 	}
 	defer held.Release()
-	for i := range o.chunks {
+	for i := range set.chunks {
 		if until[i] == 0 {
 			continue
 		}
-		if err := f.group.readHeaders(file.Through(held), &o.chunks[i], until[i], o.to); err != nil {
+		if err := f.group.readHeaders(file.Through(held), &set.chunks[i], until[i], set.to); err != nil {
 			return err
 		}
 	}
-	f.keep(held, o.chunks, from)
+	f.keep(held, set.chunks, from)
 	return nil
 }
 
@@ -185,11 +187,11 @@ func (d *download) release() {
 // idleTasks is how many tasks may wait until one needs pages. More would only take memory.
 const idleTasks = 4
 
-// fetch requests the last order, unless it is empty. The task already has the blocks in own, and some other bytes of
-// memory. The caller releases the result, even after an error.
-func (f *fetcher) fetch(ctx context.Context, o pageOrder, own ahead.Blocks, bytes int64) (d download, err error) {
+// fetch requests the pages in set, which must be empty or the last one planned. The task already holds the blocks in
+// own, and bytes is its other memory. The caller releases the result, even after an error.
+func (f *fetcher) fetch(ctx context.Context, set pageSet, own ahead.Blocks, bytes int64) (d download, err error) {
 	// A huge map without a page index, or what a wrong index calls a page, is left to its reader: invariant 4.
-	ranges := slices.DeleteFunc(o.ranges, func(r ahead.Range) bool { return r.Bytes-2*mostPageBytes > f.limit })
+	ranges := slices.DeleteFunc(set.ranges, func(r ahead.Range) bool { return r.Bytes-2*mostPageBytes > f.limit })
 	shared := ahead.Retain(ranges, f.blocks)
 	defer shared.Release()
 	weight := bytes + slices.Concat(own, shared).BytesWithout(f.counted)
@@ -206,7 +208,7 @@ func (f *fetcher) fetch(ctx context.Context, o pageOrder, own ahead.Blocks, byte
 		if d.held, err = f.window.Fetch(ctx, f.group.file.remote, ranges, own, shared); err != nil {
 			return d, err
 		}
-		f.keep(d.held, o.chunks, o.to-1)
+		f.keep(d.held, set.chunks, set.to-1)
 	}
 	f.counted = slices.Concat(own, d.held.Blocks())
 	return d, nil

@@ -10,7 +10,7 @@ import (
 func TestAWrongPageSizeDoesNotMakeATaskHoldAWholeChunk(t *testing.T) {
 	f := new(Checkpoint).newFetcher(t.Context())
 	defer f.close()
-	got, err := f.fetch(t.Context(), pageOrder{ranges: []ahead.Range{{Bytes: 1 << 30}}}, nil, 0)
+	got, err := f.fetch(t.Context(), pageSet{ranges: []ahead.Range{{Bytes: 1 << 30}}}, nil, 0)
 	defer got.release()
 	if err != nil || got.held != nil {
 		t.Errorf("got %+v and %v, want no request", got, err)

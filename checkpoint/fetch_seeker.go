@@ -8,7 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// pickedShare is the share of some rows, as a divisor, beyond which decoding whole pages is faster than picking.
+// pickedShare limits picking: if more than 1/pickedShare of the rows are wanted, decoding whole pages is faster.
 const pickedShare = 16
 
 // These replace cursorRun for a seeker, whose runs include the entries that it drops.
@@ -26,7 +26,8 @@ type seeker struct {
 	// typed means that the columns have addType. Otherwise the parser of actions decides what their values mean.
 	typed bool
 
-	// Most adds have no deletion vector, which its first leaf shows. So its other leaves only advance for the others.
+	// Most adds have no deletion vector, which its first leaf shows. So the vector's other leaves advance only for adds
+	// that have one.
 	vectorField        *emitter // nil if all leaves advance for each add
 	always, forVectors []*cursor
 }

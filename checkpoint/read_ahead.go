@@ -23,8 +23,8 @@ var (
 	heldBytes  int64 = 9 << 20 // of one task
 )
 
-// scanBytes returns Options.AheadBytes, or its default.
-func (c *Checkpoint) scanBytes() int64 {
+// aheadBytes returns Options.AheadBytes, or its default.
+func (c *Checkpoint) aheadBytes() int64 {
 	if c.o.AheadBytes > 0 {
 		return c.o.AheadBytes
 	}
@@ -36,8 +36,8 @@ func (c *Checkpoint) scanBytes() int64 {
 	return int64(min(max(c.o.Workers, 2), 4)) * (8 << 20)
 }
 
-// inAdvance runs source up to [ahead.Requests] items ahead of its consumer. drop is as in [ordered.Map].
-func inAdvance[T any](
+// prefetched runs source up to [ahead.Requests] items ahead of its consumer. drop is as in [ordered.Map].
+func prefetched[T any](
 	source func(context.Context) iter.Seq2[T, error], drop func(T),
 ) func(context.Context) iter.Seq2[T, error] {
 	return func(ctx context.Context) iter.Seq2[T, error] {
@@ -46,7 +46,7 @@ func inAdvance[T any](
 	}
 }
 
-// withFooter returns the end of a distant file, extended to the whole footer. So the footers of many files arrive
+// withFooter returns the end of a remote file, extended to the whole footer. So the footers of many files arrive
 // together, although few are parsed at once. Failures don't matter here: whatever is missing is read when it is needed.
 func withFooter(ctx context.Context, f logstore.File, end []byte) []byte {
 	n := leaf.FooterBytes(end)
@@ -63,7 +63,7 @@ func withFooter(ctx context.Context, f logstore.File, end []byte) []byte {
 // maxIndexBytes limits the page indexes that are read at once and kept. Those of a larger file are read one by one.
 const maxIndexBytes = 8 << 20
 
-// loadIndexes reads the page indexes of distant files in one round trip. They tell which pages a scan needs. Failures
+// loadIndexes reads the page indexes of remote files in one round trip. They tell which pages a scan needs. Failures
 // don't matter here: whatever is missing is read when it is needed.
 func loadIndexes(ctx context.Context, files []*parquetFile) {
 	var g errgroup.Group
@@ -79,8 +79,8 @@ func loadIndexes(ctx context.Context, files []*parquetFile) {
 	_ = g.Wait()
 }
 
-// isFar reports whether some files are distant.
-func isFar(files []*parquetFile) bool {
+// anyRemote reports whether any of the files is remote.
+func anyRemote(files []*parquetFile) bool {
 	for _, p := range files {
 		if p.remote != nil {
 			return true

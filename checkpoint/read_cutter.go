@@ -43,7 +43,7 @@ func (k *cutter) cutFile(p *parquetFile) (more bool, err error) {
 				more, err = k.cutGroup(g)
 			} else {
 				k.s.Report.Pruned.Add(1)
-				more, err = k.pass(g, 0, g.rows, byFooters)
+				more, err = k.skip(g, 0, g.rows, byFooters)
 			}
 			if err != nil || !more {
 				return false, err
@@ -55,7 +55,7 @@ func (k *cutter) cutFile(p *parquetFile) (more bool, err error) {
 
 // cutGroup yields the pieces of a row group that isn't pruned as a whole.
 func (k *cutter) cutGroup(g *groupPlan) (more bool, err error) {
-	k.defersPaths = k.defersPaths || g.mayHaveOdd() && !g.readsTexts()
+	k.defersPaths = k.defersPaths || g.mayNeedTexts() && !g.readsTexts()
 	g.defersPaths = k.defersPaths
 	if err := g.locate(); err != nil {
 		return false, err
@@ -74,7 +74,7 @@ func (k *cutter) cutGroup(g *groupPlan) (more bool, err error) {
 			more = k.cut(k.s, g, from, to)
 		} else {
 			k.s.Report.RowsPruned.Add(to - from)
-			more, err = k.pass(g, from, to, byPages)
+			more, err = k.skip(g, from, to, byPages)
 		}
 		if err != nil || !more {
 			return false, err
@@ -83,8 +83,8 @@ func (k *cutter) cutGroup(g *groupPlan) (more bool, err error) {
 	return true, nil
 }
 
-// pass leaves out some rows of a row group. If Scan.Left is set, it yields pieces for them.
-func (k *cutter) pass(g *groupPlan, from, to int64, by step) (more bool, err error) {
+// skip leaves out some rows of a row group. If Scan.Left is set, it yields pieces for them.
+func (k *cutter) skip(g *groupPlan, from, to int64, by step) (more bool, err error) {
 	adds := min(g.mostAdds(), to-from)
 	k.s.Report.AddsLeft.Add(adds)
 	k.s.Report.excluded[by].Add(g.estimatedAdds(to - from))
@@ -141,7 +141,7 @@ func (k *cutter) cut(s *Scan, g *groupPlan, from, to int64) bool {
 			return false
 		}
 		// A piece ends with a page, so it may be much longer than planned. Each piece decodes the dictionaries again.
-		k.size = min(max(k.size, end-from)*pieceGrows, lastPiece, k.share)
+		k.size = min(max(k.size, end-from)*pieceGrows, maxPieceRows, k.share)
 		from = end
 	}
 	return true

@@ -15,21 +15,21 @@ import (
 )
 
 // A batch starts with its partition values, or with its smallest column. If Scan.Prune then
-// excludes nearly all adds, the next column is read only for the others, and so on (late materialization). Nothing is
-// known about that column in an excluded add, which the earlier columns exclude all the same.
+// excludes nearly all adds, the next column is read only for the others, and so on (late materialization). An excluded
+// add has no facts about that column, but the earlier columns still exclude it.
 
-// lateShare is the share of a batch's adds, as a divisor, up to which reading single rows is faster than reading all.
+// lateShare is a threshold: for up to 1/lateShare of a batch's adds, reading single rows is faster than reading all.
 const lateShare = 32
 
-// errTooLate means that the values of a late column are too large for the length of the batch.
-var errTooLate = errors.New("a batch needs all columns at once")
+// errLateTooLarge means that the values of a late column are too large for the length of the batch.
+var errLateTooLarge = errors.New("a batch needs all columns at once")
 
 // lateDemands returns the demands that are read late, in that order. There are none in a row group that is too small
-// to pay for asking Prune, unless partition values may spare odd adds their texts.
+// to pay for asking Prune, unless partition values may exclude adds before their texts are parsed.
 func (p *piece) lateDemands() (late []int) {
 	g := p.group
 	hasCounts := g.numRecords != nil && g.numRecords.ArrowType().ID() == arrow.INT64
-	pays := g.rows > firstPiece || p.scan.partitioned() && g.mayHaveOdd()
+	pays := g.rows > firstPieceRows || p.scan.partitioned() && g.mayNeedTexts()
 	if p.scan.Prune == nil || !pays || !hasCounts {
 		return nil
 	}
@@ -75,18 +75,19 @@ func (b *batchReader) addLate(s *selection) error {
 	return nil
 }
 
-// fewLeft returns the adds for which a demand has to be read, or nil for all. While asking Prune doesn't pay, it asks
-// less and less often. It always asks about the partitions of odd adds, which nothing else spares their texts.
+// fewLeft returns the adds for which a demand has to be read, or nil for all. While Prune excludes too few adds, the
+// calls of Prune back off exponentially. If some adds need their texts, it always prunes by partition values, because
+// nothing else can avoid parsing those texts.
 func (b *batchReader) fewLeft(s *selection, demand int, after step) []int {
-	inVain := &b.scan.inVain[demand]
-	isPowerOfTwo := bits.OnesCount32(inVain.Add(1)) == 1
-	if isPowerOfTwo || after == byPartitions && s.odd != nil {
+	lateMisses := &b.scan.lateMisses[demand]
+	isPowerOfTwo := bits.OnesCount32(lateMisses.Add(1)) == 1
+	if isPowerOfTwo || after == byPartitions && s.needsText != nil {
 		b.piece.narrow(s, after)
 	}
 	if bitset.Count(s.kept) > s.batch.Len()/lateShare {
 		return nil
 	}
-	inVain.Store(0)
+	lateMisses.Store(0)
 	return listBits(s.kept)
 }
 
@@ -130,7 +131,7 @@ func (b *batchReader) readAdds(n *leaf.Node, at places, adds []int) (arrow.Array
 	}
 	if a.Len() < len(rows) {
 		a.Release()
-		return nil, errTooLate
+		return nil, errLateTooLarge
 	}
 	return a, nil
 }
@@ -142,7 +143,7 @@ func (b *batchReader) readKept(s *strip) (arrow.Array, error) {
 		return nil, err
 	}
 	if rows < b.rows {
-		return nil, errTooLate
+		return nil, errLateTooLarge
 	}
 	return s.take(b.row, b.rows, b.keep)
 }

@@ -58,7 +58,7 @@ func (p *piece) materialize(s *selection, adds []int, r *seeker) (err error) {
 	return err
 }
 
-// readAdds is materialize for whole adds. Each is allocated by itself, so that it doesn't keep the statistics of others
+// readAdds materializes whole adds. Each is allocated by itself, so that it doesn't keep the statistics of others
 // alive.
 func (p *piece) readAdds(s *selection, adds []int, r *seeker) ([]*action.Add, error) {
 	whole := make([]*action.Add, 0, len(adds))
@@ -73,7 +73,7 @@ func (p *piece) readAdds(s *selection, adds []int, r *seeker) ([]*action.Add, er
 	return whole, nil
 }
 
-// readFiles is materialize for a listing.
+// readFiles materializes the fields that a listing returns.
 func (p *piece) readFiles(s *selection, adds []int, r *seeker) ([]storedadds.File, error) {
 	files := make([]storedadds.File, 0, len(adds))
 	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
@@ -86,7 +86,7 @@ func (p *piece) readFiles(s *selection, adds []int, r *seeker) ([]storedadds.Fil
 	return files, nil
 }
 
-// readPaths is materialize for paths alone.
+// readPaths materializes only the paths.
 func (p *piece) readPaths(s *selection, adds []int, r *seeker) (arrow.Array, error) {
 	paths := array.NewBinaryBuilder(p.scan.memory, p.group.pathType())
 	defer paths.Release()

@@ -33,7 +33,7 @@ type latePaths struct {
 
 	col   *leaf.Column
 	chunk leaf.Chunk     // of col
-	pages *ahead.Partial // what col reads from a distant file; nil for a near one
+	pages *ahead.Partial // what col reads from a remote file; nil for a local one
 	runs  []pathRun      // read so far
 	last  int            // index of the run that was used last
 	end   int64          // no run has this row, or a later one

@@ -41,7 +41,7 @@ func (c *Checkpoint) readColumns(ctx context.Context, p *piece) error {
 		case errors.Is(err, leaf.ErrIndex) && indexed:
 			p.group = p.group.withoutIndex()
 			indexed = false
-		case errors.Is(err, errTooLate) && late != nil:
+		case errors.Is(err, errLateTooLarge) && late != nil:
 			late = nil
 		default:
 			p.endStep()
@@ -169,7 +169,7 @@ func (r *pieceReader) next(n int) error {
 	if err != nil {
 		return b.g.file.fail(b.g.group, nil, err)
 	}
-	s := &selection{batch: batch, at: places{from: b.row}, kept: bitset.Range(0, b.kept), odd: b.markOdd()}
+	s := &selection{batch: batch, at: places{from: b.row}, kept: bitset.Range(0, b.kept), needsText: b.markNeedsText()}
 	if b.kept < b.rows {
 		s.at.marked = b.keep
 	}

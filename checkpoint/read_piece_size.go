@@ -12,7 +12,7 @@ import (
 const (
 	// largeDictionary is the size from which on a dictionary costs more than the rows that use it.
 	largeDictionary = 256 << 10
-	// dictionaryShare is the share of a piece, as a divisor, below which its dictionaries don't justify more memory.
+	// dictionaryShare limits memory: a piece is extended to at most this many times the size of its large dictionaries.
 	dictionaryShare = 16
 	// cachedBytes is how much a piece may unpack if its arrays are to stay in the processor's cache.
 	cachedBytes = 3 << 19
@@ -22,7 +22,7 @@ const (
 // they finish at about the same time, but a single worker has no reason to divide anything. Remote files have no such
 // limit, because each piece costs requests.
 func (c *Checkpoint) workerShare() int64 {
-	if isFar(c.files) {
+	if anyRemote(c.files) {
 		return math.MaxInt64
 	}
 	pieces := 2*int64(min(c.o.Workers, math.MaxInt32)) - 1
@@ -32,7 +32,7 @@ func (c *Checkpoint) workerShare() int64 {
 // divisible reports whether the group is read in several pieces. Each has to find its first row in the map, which pays
 // only if the group is large, or exceeds the share of a worker.
 func (g *groupPlan) divisible(share int64) bool {
-	isLarge := g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*lastPiece
+	isLarge := g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*maxPieceRows
 	return !g.readsMap() || g.scan.readsAllPaths() || isLarge || g.rows > share
 }
 
@@ -46,7 +46,7 @@ func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 	case hasUnknownPages(*g.largest): // it may end inside a page, so it must not be much shorter than one
 		rowBytes, _ := g.largest.RowBytes(g.rows)
 		pageBytes := cmp.Or(g.largest.PageBytes(), mostPageBytes)
-		rows = min(max(g.pieceRows(), pageBytes/rowBytes), lastPiece)
+		rows = min(max(g.pieceRows(), pageBytes/rowBytes), maxPieceRows)
 		if g.scan.readsAllPaths() {
 			rows = min(rows, g.maxMaterialized())
 		}
@@ -66,13 +66,13 @@ func (g *groupPlan) localEnd(from, end int64) int64 {
 		c := g.chunk(n)
 		unpacked += c.UnpackedBytes()
 		if size, reach := c.DictionaryReach(); size > largeDictionary {
-			indexed = max(indexed, min(reach, from+lastPiece))
+			indexed = max(indexed, min(reach, from+maxPieceRows))
 			dictionaries += size
 		}
 	}
 	rowBytes := max(1, unpacked/g.rows)
 	indexed = min(indexed, from+dictionaryShare*dictionaries/rowBytes)
-	cached := from + max(firstPiece, cachedBytes/rowBytes)
+	cached := from + max(firstPieceRows, cachedBytes/rowBytes)
 	early := g.largest.PageEnd(max(indexed, min(end, cached)))
 	for _, n := range nodes {
 		if c := g.chunk(n); c.PageEnd(early) != early {
@@ -89,7 +89,7 @@ func (g *groupPlan) pieceRows() int64 {
 		stretch     = 8
 		leastPieces = 16 // of a row group, so that all workers finish at about the same time
 	)
-	rows := max(firstPiece, pieceBytes/g.rowBytes)
+	rows := max(firstPieceRows, pieceBytes/g.rowBytes)
 	switch {
 	case g.file.remote != nil && g.scan.readsAllPaths():
 		return min(rows, g.maxMaterialized())

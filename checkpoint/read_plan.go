@@ -70,7 +70,7 @@ type groupPlan struct {
 
 // plan looks up the leaves that the scan needs. It returns nil for a file without adds.
 func (p *parquetFile) plan(s *Scan) (*filePlan, error) {
-	add := p.believed("add")
+	add := p.trustedColumns("add")
 	if add == nil {
 		return nil, nil
 	}
@@ -209,7 +209,7 @@ func (g *groupPlan) choosePresenceLeaf() {
 	}
 }
 
-// presenceLeafAmong returns a presence leaf. It is one of some leaves that are read anyway, if possible.
+// presenceLeafAmong returns a presence leaf. It prefers one of nodes, because these are read anyway.
 func (g *groupPlan) presenceLeafAmong(nodes []*leaf.Node) *leaf.Node {
 	if i := slices.IndexFunc(nodes, g.complete); i >= 0 && g.presenceLeaf != nil && g.presenceLeaf != g.path {
 		return nodes[i]

@@ -16,19 +16,20 @@ import (
 func (c *Checkpoint) runRemote(s *Scan, pieces pieceStream) pieceStream {
 	later := s.rowSteps()
 	pieces = c.stage(pieces, later,
-		func(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) { return p.orderFirst(ctx, f, later) },
+		func(ctx context.Context, f *fetcher, p *piece) (pageSet, error) { return p.planFirst(ctx, f, later) },
 		func(ctx context.Context, p *piece) error { return c.readFirst(ctx, p, later) })
 	for i, step := range later {
-		pieces = c.stage(pieces, later[i+1:], step.order,
+		pieces = c.stage(pieces, later[i+1:], step.planPages,
 			func(ctx context.Context, p *piece) error { return c.readRows(ctx, p, step) })
 	}
 	return pieces
 }
 
-// A planner orders the pages that a step reads for a piece. If they are too large, the order ends before the piece.
-type planner func(context.Context, *fetcher, *piece) (pageOrder, error)
+// A planner returns the pages that a step reads for a piece. If they are too large, it covers only a prefix of the
+// piece's rows.
+type planner func(context.Context, *fetcher, *piece) (pageSet, error)
 
-// stage returns a stream of the pieces that have passed a step, unless no add is left of them.
+// stage returns a stream of the pieces that have passed a step. It drops pieces that have no adds left.
 func (c *Checkpoint) stage(
 	pieces pieceStream, later []rowStep, plan planner, read func(context.Context, *piece) error,
 ) pieceStream {
@@ -50,7 +51,7 @@ func (c *Checkpoint) stage(
 				}
 				return p.keepPages(ctx, later)
 			}
-			fetched := inAdvance(cutBy(fetch, pieces), (*piece).release)
+			fetched := prefetched(cutBy(fetch, pieces), (*piece).release)
 			for p, err := range stopping(c.inParallel(ctx, ordered.Map, fetched, work), stop) {
 				if err != nil {
 					yield(nil, err)
@@ -73,23 +74,23 @@ func (p *piece) hasPaths() bool {
 
 // fetch requests the pages of a piece, or of its beginning. It returns the rest even with an error.
 func (p *piece) fetch(ctx context.Context, f *fetcher, plan planner) (rest *piece, err error) {
-	var order pageOrder
+	var set pageSet
 	if p.readsGroup() && p.group.file.remote != nil {
 		defer recovered(p.group.file.name, &err)
-		if order, err = plan(ctx, f, p); err != nil {
+		if set, err = plan(ctx, f, p); err != nil {
 			return nil, err
 		}
-		rest = p.cutAt(order.to)
-		p.pageBytes = pageBytesOf(order.chunks)
+		rest = p.cutAt(set.to)
+		p.pageBytes = pageBytesOf(set.chunks)
 	}
-	p.pages, err = f.fetch(ctx, order, p.kept, p.bytes())
+	p.pages, err = f.fetch(ctx, set, p.kept, p.bytes())
 	return rest, err
 }
 
-// orderFirst is the planner of the first stage. Later steps that don't depend on the first one share its round trip.
-func (p *piece) orderFirst(ctx context.Context, f *fetcher, later []rowStep) (pageOrder, error) {
+// planFirst is the planner of the first stage. Later steps that don't depend on the first one share its round trip.
+func (p *piece) planFirst(ctx context.Context, f *fetcher, later []rowStep) (pageSet, error) {
 	if p.kind == givenPiece {
-		return pageOrder{to: p.to}, nil
+		return pageSet{to: p.to}, nil
 	}
 	chunks := p.group.chunksOf(slices.Concat(p.group.columnReads(), p.group.nullReads()))
 	for _, step := range later {
@@ -98,14 +99,14 @@ func (p *piece) orderFirst(ctx context.Context, f *fetcher, later []rowStep) (pa
 		}
 		plan, err := step.plan(ctx, p)
 		if err != nil {
-			return pageOrder{}, err
+			return pageSet{}, err
 		}
 		chunks = append(chunks, plan.chunks...)
 	}
-	return f.orderRange(ctx, p.group.id(), chunks, p.from, p.to)
+	return f.planRange(ctx, p.group.id(), chunks, p.from, p.to)
 }
 
-// readFirst takes the steps that orderFirst has planned. Their order stays: no add is materialized before its text is
+// readFirst takes the steps that planFirst has planned. Their order stays: no add is materialized before its text is
 // read.
 func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) error {
 	if err := c.readColumns(ctx, p); err != nil || p.kind != rowsPiece {
@@ -117,25 +118,25 @@ func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) e
 				return err
 			}
 		}
-		if slices.ContainsFunc(p.selections, func(s *selection) bool { return s.odd != nil }) {
+		if slices.ContainsFunc(p.selections, func(s *selection) bool { return s.needsText != nil }) {
 			break
 		}
 	}
 	return nil
 }
 
-// order is the planner of a later step.
-func (s rowStep) order(ctx context.Context, f *fetcher, p *piece) (pageOrder, error) {
+// planPages is the planner of a later step.
+func (s rowStep) planPages(ctx context.Context, f *fetcher, p *piece) (pageSet, error) {
 	rows, chunks, err := s.unread(ctx, p, everyAdd)
 	if err != nil || len(rows) == 0 {
-		return pageOrder{to: p.to}, err
+		return pageSet{to: p.to}, err
 	}
 	const picks = false // it depends on where the piece ends, and whole pages serve both ways
-	order, err := f.orderRows(ctx, p.group.id(), chunks, p.group.materializedAtOnce(chunks, rows), picks)
-	if order.to > rows[len(rows)-1] {
-		order.to = p.to
+	set, err := f.planRows(ctx, p.group.id(), chunks, p.group.materializedAtOnce(chunks, rows), picks)
+	if set.to > rows[len(rows)-1] {
+		set.to = p.to
 	}
-	return order, err
+	return set, err
 }
 
 // keepPages retains the downloaded pages that a later step needs for the adds that are left.

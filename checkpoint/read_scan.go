@@ -45,11 +45,11 @@ type Scan struct {
 	// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
 	Delivered *Delivered
 
-	c         *Checkpoint
-	delivered *delivered        // records what was yielded or given to Left; may be nil
-	fields    storedadds.Fields // of the adds that survive
-	memory    memory.Allocator  // recycles the memory of batches
-	inVain    []atomic.Uint32   // counts, for each demand, the batches since Prune last made reading it late pay
+	c          *Checkpoint
+	delivered  *delivered        // records what was yielded or given to Left; may be nil
+	fields     storedadds.Fields // of the adds that survive
+	memory     memory.Allocator  // recycles the memory of batches
+	lateMisses []atomic.Uint32   // by demand: consecutive batches with too many adds left to read single rows
 }
 
 // partitioned reports whether the scan demands a partition column.
@@ -74,9 +74,9 @@ type Left struct {
 const (
 	// The first pieces are small, so that the first answer comes soon. Later ones grow, so that data which they share
 	// is read once.
-	firstPiece = 1 << 10
-	pieceGrows = 4
-	lastPiece  = 4 * colstats.MaxBatchLen
+	firstPieceRows = 1 << 10
+	pieceGrows     = 4
+	maxPieceRows   = 4 * colstats.MaxBatchLen
 
 	linesPerPiece = 4 << 10 // for a top level in JSON
 
@@ -154,9 +154,9 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		s.delivered = &s.Delivered.record
 	}
 	s.c = c
-	s.inVain = make([]atomic.Uint32, len(s.Layout.Demands))
+	s.lateMisses = make([]atomic.Uint32, len(s.Layout.Demands))
 	if prune := s.Prune; prune != nil && !s.decodesAdds() {
-		turn := make(chan struct{}, 1) // no mutex, because the callback may read paths from a distant file
+		turn := make(chan struct{}, 1) // no mutex, because the callback may read paths from a remote file
 		s.Prune = func(b *colstats.Batch) []uint64 {
 			turn <- struct{}{}
 			defer func() { <-turn }()
@@ -241,7 +241,7 @@ func (c *Checkpoint) pieces(s *Scan) iter.Seq2[*piece, error] {
 				lines = lines[n:]
 			}
 		}
-		k := &cutter{s: s, size: firstPiece, share: c.workerShare(), yield: yield}
+		k := &cutter{s: s, size: firstPieceRows, share: c.workerShare(), yield: yield}
 		for _, p := range c.files {
 			s.Report.Files.Add(1)
 			if more, err := k.cutFile(p); err != nil {

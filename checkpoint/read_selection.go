@@ -19,8 +19,8 @@ type selection struct {
 	at    places          // of the batch's adds
 
 	// These are bitmaps over the batch's adds.
-	kept []uint64 // no step has excluded them
-	odd  []uint64 // their statistics have yet to be read from text; nil if there are none
+	kept      []uint64 // no step has excluded them
+	needsText []uint64 // their statistics have yet to be read from text; nil if there are none
 
 	// The last step sets one of these for the kept adds.
 	paths arrow.Array
@@ -46,8 +46,8 @@ func (s *selection) refine(facts *colstats.Batch, adds []int) {
 // take returns a selection of some adds. It doesn't have the results of the last step.
 func (s *selection) take(adds []int) *selection {
 	t := &selection{batch: batchOps.Take(s.batch, adds), at: s.at.only(adds), kept: takeBits(s.kept, adds)}
-	if odd := takeBits(s.odd, adds); bitset.Any(odd) {
-		t.odd = odd
+	if needsText := takeBits(s.needsText, adds); bitset.Any(needsText) {
+		t.needsText = needsText
 	}
 	return t
 }
@@ -90,9 +90,9 @@ func (p *piece) narrow(s *selection, after step) {
 			kept[w] &= bitset.Word(may, w)
 		}
 	}
-	if after == byColumns { // the struct of an odd add may claim more than its text, so it excludes nothing
-		for w, odd := range s.odd {
-			kept[w] |= odd & s.kept[w]
+	if after == byColumns { // keep the adds that need their texts: their structs may claim too much
+		for w, needsText := range s.needsText {
+			kept[w] |= needsText & s.kept[w]
 		}
 	}
 	p.counts.excluded[after] += int64(bitset.Count(s.kept) - bitset.Count(kept))

@@ -15,8 +15,8 @@ import (
 // readerAddBytes is about the memory of an add with the readerFields, apart from its path.
 const readerAddBytes = 200
 
-// maxMaterialized returns how many adds of a piece the last step should materialize. It takes at most twice as many.
-// Their pages say little about that: paths often compress to almost nothing.
+// maxMaterialized returns how many adds of a piece the last step should materialize. The step may take up to twice as
+// many. The size of the pages is a poor guide: paths often compress to almost nothing.
 func (g *groupPlan) maxMaterialized() int64 {
 	bytes := g.pathBytes()
 	switch g.scan.fields {
@@ -25,11 +25,11 @@ func (g *groupPlan) maxMaterialized() int64 {
 	case storedadds.ReaderFields:
 		bytes += readerAddBytes
 	}
-	return max(firstPiece, pieceBytes/bytes)
+	return max(firstPieceRows, pieceBytes/bytes)
 }
 
-// materializedAtOnce returns the first rows that one piece may read of some chunks. If possible, they end with a page
-// of paths.
+// materializedAtOnce returns the prefix of rows that one piece may materialize. If possible, the prefix ends at a page
+// boundary of add.path.
 func (g *groupPlan) materializedAtOnce(chunks []leaf.Chunk, rows []int64) []int64 {
 	most := g.maxMaterialized()
 	i := slices.IndexFunc(chunks, func(c leaf.Chunk) bool { return c.Node.Leaf == g.path.Leaf })

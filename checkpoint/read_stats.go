@@ -7,16 +7,16 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 )
 
-// This file has the step that parses add.stats. It does so for the odd adds: those without a usable struct. In a
-// checkpoint without structs all adds are odd, and nearly all bytes are in this leaf. So the texts aren't copied.
+// This file has the step that parses add.stats. It does so for the adds without a usable struct (stats_parsed). In a
+// checkpoint without structs that means all adds, and nearly all bytes are in this leaf. So the texts aren't copied.
 
-// mayHaveOdd reports whether the footer allows for odd adds in the group.
-func (g *groupPlan) mayHaveOdd() bool {
+// mayNeedTexts reports whether, by the footer, some add of the group may have a text but no usable struct.
+func (g *groupPlan) mayNeedTexts() bool {
 	return g.hasTexts() && (g.footerBounds || !g.complete(g.numRecords))
 }
 
-// markOdd marks the adds of a batch whose statistics must be read from text. It returns nil if there are none.
-func (b *batchReader) markOdd() []uint64 {
+// markNeedsText marks the adds of a batch whose statistics must be read from text. It returns nil if there are none.
+func (b *batchReader) markNeedsText() []uint64 {
 	g := b.g
 	records := b.arrays[g.numRecords]
 	switch {
@@ -33,28 +33,28 @@ func (b *batchReader) markOdd() []uint64 {
 			structs[w] &^= vectors
 		}
 	}
-	odd := bitset.Range(0, b.kept)
-	for w := range odd {
-		odd[w] &^= structs[w]
+	needsText := bitset.Range(0, b.kept)
+	for w := range needsText {
+		needsText[w] &^= structs[w]
 	}
-	if !bitset.Any(odd) {
+	if !bitset.Any(needsText) {
 		return nil
 	}
-	return odd
+	return needsText
 }
 
-// oddAdds returns the adds whose texts are read.
-func (*piece) oddAdds(s *selection) []int {
-	wanted := slices.Clone(s.odd)
+// addsToParse returns the adds whose texts are read.
+func (*piece) addsToParse(s *selection) []int {
+	wanted := slices.Clone(s.needsText)
 	for w := range wanted {
 		wanted[w] &= s.kept[w]
 	}
 	return listBits(wanted)
 }
 
-// parseTexts gives the odd adds the facts of their texts.
+// parseTexts parses add.stats for the given adds, and puts the facts into the selection.
 func (p *piece) parseTexts(s *selection, adds []int, r *seeker) error {
-	if s.odd == nil {
+	if s.needsText == nil {
 		return nil
 	}
 	texts := &statsTexts{}
@@ -71,13 +71,13 @@ func (p *piece) parseTexts(s *selection, adds []int, r *seeker) error {
 	} else if err := p.replaceStructs(s, parsed, adds, texts.missing); err != nil {
 		return err
 	}
-	s.odd = nil
+	s.needsText = nil
 	p.settle(s, byTexts)
 	return nil
 }
 
-// replaceStructs replaces what the structs of the odd adds claim. parsed has the facts of some of these adds, and is
-// released. missing lists the rows of parsed that had no text.
+// replaceStructs replaces the facts from the structs of the adds in s.needsText. parsed has the facts of some of these
+// adds, and is released. missing lists the rows of parsed that had no text.
 func (p *piece) replaceStructs(s *selection, parsed *colstats.Batch, adds, missing []int) error {
 	defer parsed.Release()
 	var withText, replaced []int
@@ -93,7 +93,7 @@ func (p *piece) replaceStructs(s *selection, parsed *colstats.Batch, adds, missi
 		s.refine(batchOps.Take(parsed, withText), replaced)
 	}
 	// An excluded add may still be yielded. Its text wasn't read, so nothing is known about it.
-	unread := slices.DeleteFunc(listBits(s.odd), func(add int) bool { return colstats.IsSet(s.kept, add) })
+	unread := slices.DeleteFunc(listBits(s.needsText), func(add int) bool { return colstats.IsSet(s.kept, add) })
 	if len(unread) == 0 {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (s rowStep) plan(ctx context.Context, p *piece) (*fetchPlan, error) {
 // rowSteps returns the steps after the first one.
 func (s *Scan) rowSteps() []rowStep {
 	texts := rowStep{
-		leaves: textLeaves, wanted: (*piece).oddAdds, read: (*piece).parseTexts,
+		leaves: textLeaves, wanted: (*piece).addsToParse, read: (*piece).parseTexts,
 		wantsAll: func(g *groupPlan) bool { return g.readsTexts() && !g.scan.prunesPartitions() },
 	}
 	files := rowStep{
@@ -59,7 +59,7 @@ func (s *Scan) rowSteps() []rowStep {
 
 // run reads pieces in parallel, and yields them in order. The caller releases them.
 func (c *Checkpoint) run(ctx context.Context, s *Scan, pieces pieceStream) iter.Seq2[*piece, error] {
-	if isFar(c.files) {
+	if anyRemote(c.files) {
 		return c.runRemote(s, pieces)(ctx)
 	}
 	var mapped mapper = ordered.FirstAlone

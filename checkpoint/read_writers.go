@@ -4,12 +4,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// believed returns the columns of a kind of action, without typed columns that may differ from the log.
+// trustedColumns returns the columns of a kind of action, without typed columns that may differ from the log.
 //
 // delta-rs before 1.0 changes values when it fills stats_parsed and partitionValues_parsed. Timestamps of partitions
 // lose their microseconds, doubles are off by a unit in the last place, and decimals by a factor. The text beside these
 // columns is right, so it is read instead. If there is no text, the bounds of such types count as missing.
-func (p *parquetFile) believed(kind string) *leaf.Node {
+func (p *parquetFile) trustedColumns(kind string) *leaf.Node {
 	root := p.Root.Child(kind)
 	if kind != "add" || root == nil || !p.IsOldDeltaRSCheckpoint() {
 		return root

@@ -25,10 +25,10 @@ type candidate struct {
 	read                 readState // what the checks look up
 
 	// Rebasing changes these fields.
-	next    int64 // the version to commit as
-	since   int64 // commit time of the version before next, in milliseconds since 1970-01-01T00:00:00Z; 0 if unknown
-	info    *action.CommitInfo
-	actions []action.Action // shared with the transaction: replace the slice and its actions, don't modify them
+	next          int64 // the version to commit as
+	prevTimestamp int64 // commit time of the version before next, in milliseconds since 1970-01-01T00:00:00Z; 0 if unknown
+	info          *action.CommitInfo
+	actions       []action.Action // shared with the transaction: replace the slice and its actions, don't modify them
 	// protocol is the protocol that will be in force: as read, as adopted from a winner, or the transaction's own.
 	protocol *action.Protocol
 	metadata *action.Metadata // likewise
@@ -120,7 +120,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		return nil, err
 	}
 	if txn.ReadTimestamp != nil {
-		t.since = *txn.ReadTimestamp
+		t.prevTimestamp = *txn.ReadTimestamp
 	}
 	if txn.RowIDHighWaterMark != nil {
 		t.mark = *txn.RowIDHighWaterMark

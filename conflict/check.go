@@ -147,7 +147,7 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 			return err
 		}
 	}
-	t.next, t.since = w.Version+1, w.Timestamp()
+	t.next, t.prevTimestamp = w.Version+1, w.Timestamp()
 	if skipped.FilesSkipped > 0 && c.o.Observer != nil {
 		skipped.TxnID = t.info.TxnID()
 		c.observe(ctx, skipped)

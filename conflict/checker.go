@@ -140,7 +140,7 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 		cached, release := c.caching(checks)
 		defer release()
 		p := cached.newPrefetching(cached.contenders(checks))
-		reading = cached.follow(ctx, checks, p.ahead(ctx, c.winners(ctx, checks, files)))
+		reading = cached.checkAgainst(ctx, checks, p.ahead(ctx, c.winners(ctx, checks, files)))
 	})
 	for _, r := range checks {
 		if r.err == nil {
@@ -160,7 +160,7 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 	return results
 }
 
-// checkRange refuses a question that has no winners to be about.
+// checkRange rejects a nil transaction, and a last version before its read version.
 func checkRange(txn *Transaction, last int64) error {
 	switch {
 	case txn == nil:
@@ -210,9 +210,9 @@ func (r *checkState) checked(result Result, from int64, reading, duration time.D
 	}
 }
 
-// follow checks candidates against winners in version order. Each candidate starts at the version that it wants to
-// commit as. follow returns the time spent waiting for winners.
-func (c *Checker) follow(ctx context.Context, checks []*checkState, winners iter.Seq2[*winner, error]) (reading time.Duration) {
+// checkAgainst checks candidates against winners in version order. Each candidate starts at the version that it wants
+// to commit as. It returns the time spent waiting for winners.
+func (c *Checker) checkAgainst(ctx context.Context, checks []*checkState, winners iter.Seq2[*winner, error]) (reading time.Duration) {
 	waiting := time.Now()
 	for w, err := range winners {
 		reading += time.Since(waiting)
@@ -297,7 +297,8 @@ func (c *Checker) winners(ctx context.Context, checks []*checkState, files []del
 	}
 }
 
-// questions returns what each check asks first about added files, as of now: adopting metadata may change it.
+// questions returns the compiled program that each check runs first on added files. Adopting a winner's metadata may
+// change that program.
 func (c *Checker) questions(checks []*checkState) []*question {
 	questions := make([]*question, len(checks))
 	for i, r := range checks {

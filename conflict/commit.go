@@ -44,9 +44,9 @@ type Committer struct {
 	writing atomic.Pointer[string] // the transaction id of the last commit that was sent
 	arbiter logstore.Arbiter       // nil if the store itself decides who gets a version
 	watch   *overwriteWatch        // nil if no other writer overwrites commits in this store
-	// telling is held while moved is called, so that commits arrive in order. It is no mutex because moved calls the
-	// program, which may wait for anything.
-	telling      *semaphore.Weighted
+	// notifying is held while moved is called, so that commits arrive in order. It is not a mutex, because moved calls
+	// the program, which may wait for anything.
+	notifying    *semaphore.Weighted
 	toldRestarts int // how many of the tail's restarts the owner knows; protected by telling
 	// readingBatches is held while the batches of applications are read from the log.
 	readingBatches gather.Relay
@@ -95,7 +95,7 @@ func newCommitterWithin(
 			return nil, errtext.Errorf("conflict: this store cannot be committed to: %w", err)
 		}
 	}
-	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, telling: semaphore.NewWeighted(1)}
+	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, notifying: semaphore.NewWeighted(1)}
 	com.line = line
 	com.writer = line.Writer()
 	state := logOps.State(log)
@@ -219,7 +219,7 @@ type CommitOptions struct {
 	// append, Budget also covers other failures of the store. 0 means one minute. Waits for a pause and for
 	// [IntervalProperty] don't count. If the store leaves a commit without an answer until the budget is spent, but for
 	// at least five seconds, the outcome is unknown.
-	// If Budget is negative, Retries limits the attempts, whatever they fail by.
+	// If Budget is negative, Retries limits the attempts, whatever the cause of failure.
 	Budget time.Duration
 	// Retries is how many times in a row a transaction that reads is retried after the store failed; 0 means 3,
 	// negative means never.

@@ -51,7 +51,7 @@ func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 // isNewest reports whether the log ended with a known version within the last minute.
 func (c *Committer) isNewest(s *deltalog.Head) bool {
 	end := c.tail.lastEnd()
-	return end.table == s.Metadata.ID && end.before(s.Version+1, c.now()) && c.tail.leadsTo(s.Version+1, end)
+	return end.table == s.Metadata.ID && end.recentlyBefore(s.Version+1, c.now()) && c.tail.leadsTo(s.Version+1, end)
 }
 
 // Refresh moves the committer's view of the table on to the newest version of the log.
@@ -74,7 +74,7 @@ func (c *Committer) Refresh(ctx context.Context) error {
 func (c *Committer) Start(newest *deltalog.Head) {
 	c.checker.name.Note("", newest.Metadata)
 	if known := c.Head(); known == nil || known.Version < newest.Version {
-		c.noticeGap(newest)
+		c.noteGap(newest)
 	}
 	c.tail.resumeAt(newest)
 	c.hazards.Begin(newest.Version, newest.Metadata, newest.Timestamp())
@@ -209,11 +209,11 @@ func (c *Committer) stateAt(ctx context.Context, table string, version int64) (*
 // maxReadOn limits how many names of the log are asked for at once.
 const maxReadOn = 128
 
-// readOn moves the tail on without checking any transaction. It asks for the next names of the log at once, and returns
-// how many of them exist. If all do, the log may have more.
+// readOn moves the tail on without checking any transaction. It requests the next commit files by name, in parallel,
+// and returns how many of them exist. If all do, the log may have more.
 //
-// As in [commitGroup.readNext], names are trusted only while the end of the log was seen within the last minute.
-// Otherwise readOn lists the log, as it does if the log may have a gap.
+// As in [commitGroup.readNext], a missing file marks the end of the log only if that end was seen within the last
+// minute. Otherwise readOn lists the log, as it does if the log may have a gap.
 func (c *Committer) readOn(ctx context.Context, names int) (found int, err error) {
 	state, start := c.tail.newestState(), c.now()
 	end := c.tail.lastEnd()
@@ -222,7 +222,7 @@ func (c *Committer) readOn(ctx context.Context, names int) (found int, err error
 	}
 	probe := logtail.Probe[*deltalog.Commit]{
 		Read:    commitReader(c.log),
-		Trusted: func() bool { return end.before(state.Version+1, c.now()) },
+		Trusted: func() bool { return end.recentlyBefore(state.Version+1, c.now()) },
 	}
 	commits, outcome, err := probe.Ask(ctx, state.Version+1, names)
 	if names == 1 {
@@ -292,33 +292,33 @@ func (c *Committer) commitsBetween(
 	}
 }
 
-// The tail only records its moves. The committer tells them to the program afterwards, without the tail's lock.
+// The tail only records its moves. The committer notifies the program afterwards, without the tail's lock.
 
-// advance is [tail.add], and tells the move.
+// advance is [tail.add], and then calls moved with the commit.
 func (c *Committer) advance(commit *deltalog.Commit, table string) {
 	c.hazards.See(fileindex.ForHazards(commit)) // also one that the tail has skipped, and ignores
 	if known := c.Head(); known == nil || known.Version < commit.Version {
-		c.noticeWriter(InfoOf(commit).TxnID, commit.Info)
+		c.noteWriter(InfoOf(commit).TxnID, commit.Info)
 	}
 	c.tail.add(commit, table)
-	c.tellMoves()
+	c.notifyMoved()
 }
 
-// jumpTo is [tail.jumpTo], and tells the gap.
+// jumpTo is [tail.jumpTo], and then calls moved with nil for the gap.
 func (c *Committer) jumpTo(s *deltalog.Head) {
 	if known := c.Head(); known != nil && known.Version < s.Version {
 		c.line.Suspect() // a skipped version may have announced a pause
-		c.noticeWriter(s.TxnID, nil)
+		c.noteWriter(s.TxnID, nil)
 	}
 	c.tail.jumpTo(s)
 	c.hazards.Skip(s.Version, s.Metadata, s.Timestamp())
-	c.tellMoves()
+	c.notifyMoved()
 }
 
-// tellMoves returns when moved has been called with all commits so far, by this goroutine or by another one.
-func (c *Committer) tellMoves() {
-	_ = c.telling.Acquire(context.Background(), 1) // fails only if the context ends
-	defer c.telling.Release(1)
+// notifyMoved returns when moved has been called with all commits so far, by this goroutine or by another one.
+func (c *Committer) notifyMoved() {
+	_ = c.notifying.Acquire(context.Background(), 1) // fails only if the context ends
+	defer c.notifying.Release(1)
 	for _, commit := range c.tail.takeMoves() {
 		c.moved(commit)
 	}
@@ -326,8 +326,8 @@ func (c *Committer) tellMoves() {
 
 // moved is called as CommitOptions.Moved describes.
 func (c *Committer) moved(commit *deltalog.Commit) {
-	c.noticePause(commit)
-	c.noticeTurn(commit)
+	c.notePause(commit)
+	c.noteTurn(commit)
 	if c.watch != nil {
 		c.watch.see(commit)
 	}

@@ -24,7 +24,7 @@ func (g *commitGroup) locate(ctx context.Context, version int64) (deltalog.Place
 	if place, ok := g.places[version]; ok { // found for the previous member
 		return place, nil
 	}
-	if g.c.arbiter != nil || g.keepsLog() && g.end.before(version, g.c.now()) {
+	if g.c.arbiter != nil || g.keepsLog() && g.end.recentlyBefore(version, g.c.now()) {
 		put(&g.places, version, deltalog.InForce)
 		return deltalog.InForce, nil
 	}
@@ -59,8 +59,9 @@ func (g *commitGroup) locate(ctx context.Context, version int64) (deltalog.Place
 	}
 }
 
-// lacksFilesOf reports whether the newest version of the table has none of the files that a commit added. The times of
-// files say that a commit lies in the log's past, and are wrong if the store's clock was set meanwhile.
+// lacksFilesOf reports whether the newest version of the table has none of the files that a commit added. It confirms
+// that a commit is buried. Locate infers that from modification times, which mislead if the store's clock was set
+// meanwhile.
 func (g *commitGroup) lacksFilesOf(ctx context.Context, version int64) bool {
 	// After a clean-up, a late writer may have put its own commit under the name. That file proves nothing about ours.
 	commit, err := g.c.log.Commit(ctx, version)
@@ -154,9 +155,9 @@ func (g *commitGroup) deleteBuried(ctx context.Context, version int64) error {
 		version, ErrCleanedUp)
 }
 
-// refuseOutdated answers the members that would have to be checked against commits that are gone. It returns false if
+// refuseCleanedUp answers the members that would have to be checked against commits that are gone. It returns false if
 // err doesn't report missing commits.
-func (g *commitGroup) refuseOutdated(err error) bool {
+func (g *commitGroup) refuseCleanedUp(err error) bool {
 	var gap *deltalog.GapError
 	if !errors.As(err, &gap) || !gap.CleanedUp && g.mayWrite(nextOf(g.members)) {
 		return false // a listing that raced with new commits
@@ -180,7 +181,8 @@ func (g *commitGroup) refuseOutdated(err error) bool {
 	return true
 }
 
-// unlessTriedBefore completes the refusal of a transaction that wasn't looked for in all commits.
+// unlessTriedBefore adds a warning to a refusal: not all commits were searched, so an earlier call may have committed
+// the transaction.
 func unlessTriedBefore(refusal error, txn *Transaction) error {
 	info := txn.CommitInfo
 	if info == nil || info.TxnID() == "" {

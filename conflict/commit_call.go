@@ -53,7 +53,7 @@ func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, er
 	if err != nil {
 		return nil, err
 	}
-	k.c.noticeOwnSnapshot(m)
+	k.c.noteOwnSnapshot(m)
 	k.report.TxnID = m.candidate.info.TxnID()
 	// All callers wait for their commit group, so a long search comes first. After an error, the group searches again.
 	_ = k.c.findHazards(ctx, m)

@@ -38,12 +38,12 @@ func (g *commitGroup) checkKnown(ctx context.Context) error {
 		g.prefetching(ctx).read(ctx)
 		return nil
 	}
-	return g.follow(ctx, from, g.remembered(ctx, commits))
+	return g.checkAgainst(ctx, from, g.decodeKnown(ctx, commits))
 }
 
-// remembered yields known commits, with their files decoded for the questions of the members.
-func (g *commitGroup) remembered(ctx context.Context, commits []*deltalog.Commit) iter.Seq2[*winner, error] {
-	checker, checks := g.c.checker, g.runs()
+// decodeKnown yields known commits as winners, with the statistics decoded that the members' reads need.
+func (g *commitGroup) decodeKnown(ctx context.Context, commits []*deltalog.Commit) iter.Seq2[*winner, error] {
+	checker, checks := g.c.checker, g.checkStates()
 	questions := checker.questions(checks)
 	read := func(ctx context.Context, commit *deltalog.Commit) (*winner, error) {
 		w, err := checker.keep(ctx, newWinner(commit))
@@ -88,7 +88,7 @@ var nextNames = []int{4, 16}
 // name less than a minute ago: nothing that was written since can have been cleaned up.
 func (g *commitGroup) readNext(ctx context.Context, names int) (done bool, err error) {
 	from, start := nextOf(g.members), g.c.now()
-	if !g.keepsLog() || !g.end.before(from, start) {
+	if !g.keepsLog() || !g.end.recentlyBefore(from, start) {
 		return false, nil
 	}
 	var replaced error
@@ -113,7 +113,7 @@ func (g *commitGroup) readNext(ctx context.Context, names int) (done bool, err e
 		}
 		return false, replaced
 	}
-	err = g.follow(ctx, from, g.recording(func(yield func(*winner, error) bool) {
+	err = g.checkAgainst(ctx, from, g.recording(func(yield func(*winner, error) bool) {
 		for len(rest) > 0 {
 			w := rest[0]
 			rest = rest[1:]
@@ -130,16 +130,16 @@ func (g *commitGroup) readNext(ctx context.Context, names int) (done bool, err e
 	}
 	g.on(notFound)
 	next := nextOf(g.members)
-	if outcome != logtail.Ended || len(rest) > 0 || !g.end.before(next, g.c.now()) {
+	if outcome != logtail.Ended || len(rest) > 0 || !g.end.recentlyBefore(next, g.c.now()) {
 		return false, nil
 	}
 	g.recordEnd(next-1, start)
 	return true, nil
 }
 
-// probe returns a probe for the winners from a version on. It decodes their files for the questions of the members.
+// probe returns a probe for the winners from a version on. It decodes the statistics that the members' reads need.
 func (g *commitGroup) probe(from int64) logtail.Probe[*winner] {
-	checks := g.runs()
+	checks := g.checkStates()
 	questions := g.c.checker.questions(checks)
 	return logtail.Probe[*winner]{
 		Read: func(ctx context.Context, version int64) (*winner, error) {
@@ -149,7 +149,7 @@ func (g *commitGroup) probe(from int64) logtail.Probe[*winner] {
 			}
 			return g.c.checker.keep(ctx, w)
 		},
-		Trusted: func() bool { return g.end.before(from, g.c.now()) },
+		Trusted: func() bool { return g.end.recentlyBefore(from, g.c.now()) },
 		Drop:    (*winner).release,
 	}
 }
@@ -180,7 +180,7 @@ func (g *commitGroup) listNext(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = g.follow(ctx, from, g.recording(g.c.checker.winners(ctx, g.runs(), files)))
+	err = g.checkAgainst(ctx, from, g.recording(g.c.checker.winners(ctx, g.checkStates(), files)))
 	if err == nil && len(g.members) > 0 {
 		g.on(notFound)
 	}
@@ -233,7 +233,7 @@ func (g *commitGroup) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*wi
 		for w, err := range winners {
 			if err == nil {
 				g.c.advance(w.Commit, g.table)
-				g.c.noticeSkippedPause(w.Commit)
+				g.c.noteSkippedPause(w.Commit)
 			}
 			if !yield(w, err) {
 				return
@@ -242,13 +242,13 @@ func (g *commitGroup) recording(winners iter.Seq2[*winner, error]) iter.Seq2[*wi
 	}
 }
 
-// follow checks the members against winners, starting at version from. Members that conflict, or whose commit is among
-// the winners, get their answers. The returned error is about reading the winners.
-func (g *commitGroup) follow(ctx context.Context, from int64, winners iter.Seq2[*winner, error]) error {
+// checkAgainst checks the members against winners, starting at version from. Members that conflict, or whose commit is
+// among the winners, get their answers. The returned error is about reading the winners.
+func (g *commitGroup) checkAgainst(ctx context.Context, from int64, winners iter.Seq2[*winner, error]) error {
 	start := g.c.o.Clock.Now()
 	var reading time.Duration
 	g.c.checker.labelled(ctx, labels.Check, func(ctx context.Context) {
-		reading = g.c.checker.follow(ctx, g.runs(), g.prefetching(ctx).ahead(ctx, winners))
+		reading = g.c.checker.checkAgainst(ctx, g.checkStates(), g.prefetching(ctx).ahead(ctx, winners))
 	})
 	duration := g.c.o.Clock.Now().Sub(start)
 	var failure error
@@ -276,10 +276,11 @@ func (g *commitGroup) follow(ctx context.Context, from int64, winners iter.Seq2[
 	return failure
 }
 
-// prefetching returns a list of files to read ahead. The first has those for the members' checks against each other.
+// prefetching returns a list of files to read ahead. The group's first list includes the files for the members' checks
+// against each other.
 func (g *commitGroup) prefetching(ctx context.Context) *prefetching {
 	checker := g.c.checker
-	p := checker.newPrefetching(checker.contenders(g.runs()))
+	p := checker.newPrefetching(checker.contenders(g.checkStates()))
 	if !g.hasReadAhead {
 		p.againstEachOther(ctx)
 	}
@@ -287,7 +288,7 @@ func (g *commitGroup) prefetching(ctx context.Context) *prefetching {
 	return p
 }
 
-func (g *commitGroup) runs() []*checkState {
+func (g *commitGroup) checkStates() []*checkState {
 	checks := make([]*checkState, len(g.members))
 	for i, m := range g.members {
 		checks[i] = &m.checkState
@@ -312,7 +313,7 @@ func (t *candidate) rebaseOnto(s *deltalog.Head) error {
 	}
 	t.counts.Winners += s.Version + 1 - t.next
 	t.next = s.Version + 1
-	t.since = *s.Timestamp()
+	t.prevTimestamp = *s.Timestamp()
 	if d := s.Domains[rowTrackingDomain]; d != nil {
 		mark, err := readMark(d)
 		if err != nil {
@@ -323,7 +324,7 @@ func (t *candidate) rebaseOnto(s *deltalog.Head) error {
 	if err := t.number(); err != nil { // a winner may have enabled row tracking
 		return err
 	}
-	return t.followTimestamp(s.Version, t.since)
+	return t.followTimestamp(s.Version, t.prevTimestamp)
 }
 
 // skipAppends rebases blind appends onto the newest state. commits are those on the way that do more than add files.
@@ -332,7 +333,7 @@ func (g *commitGroup) skipAppends(ctx context.Context, commits []*deltalog.Commi
 		m.candidate.skipsAppends = true
 	}
 	if len(commits) > 0 {
-		err = g.follow(ctx, nextOf(g.members), g.remembered(ctx, commits))
+		err = g.checkAgainst(ctx, nextOf(g.members), g.decodeKnown(ctx, commits))
 	}
 	for _, m := range slices.Clone(g.members) {
 		m.candidate.skipsAppends = false

@@ -25,8 +25,8 @@ func (t *Transaction) basis() ledger.Basis {
 	return ledger.BasisOf(t.head)
 }
 
-// noticeWriter tells the ledger of a new version, unless this committer has written it. info may be nil.
-func (c *Committer) noticeWriter(txnID string, info *action.CommitInfo) {
+// noteWriter tells the ledger of a new version, unless this committer has written it. info may be nil.
+func (c *Committer) noteWriter(txnID string, info *action.CommitInfo) {
 	if own := c.writing.Load(); own == nil || *own != txnID {
 		c.ledger.SeeWriter(info)
 	}

@@ -165,14 +165,14 @@ func (c *Committer) inDanger(m *member) bool {
 		return false
 	}
 	txn := m.candidate.txn
-	c.tellMoves() // the member may have been checked against commits that another goroutine has only just read
+	c.notifyMoved() // the member may have been checked against commits that another goroutine has only just read
 	// The wall clock goes on while the machine is suspended.
 	age := max(time.Now().Round(0).Sub(m.existed.At), c.o.Clock.Now().Sub(m.existed.At))
 	_, swept := c.hazards.Sweeping(m.written)
 	vacuum, pause := c.hazards.Since(m.existed)
 	vacuum = vacuum || !m.confirmed && (txn.restores() || c.mayMissHazards(m))
 	pause = pause || c.line.PausedSince(m.existed.At)
-	return age >= safeAge(m) || swept || vacuum || pause && tellsTimes(txn)
+	return age >= safeAge(m) || swept || vacuum || pause && hasFileTimes(txn)
 }
 
 // mayMissHazards reports whether an unread commit may be newer than a member's files. A search leaves such commits if
@@ -195,23 +195,23 @@ func (c *Committer) mayMissHazards(m *member) bool {
 func safeAge(m *member) time.Duration {
 	kept, _ := property.FilesKept(m.candidate.metadata.Configuration) // 0 if it is invalid
 	safe := max(kept/2, leastSafeAge)
-	if safe > notice.Valid && (m.confirmed || tellsTimes(m.candidate.txn)) {
+	if safe > notice.Valid && (m.confirmed || hasFileTimes(m.candidate.txn)) {
 		return notice.Valid
 	}
 	return safe
 }
 
-// tellsTimes reports whether a transaction says of any new file that it was written, and when. One that doesn't may be
-// about files that the caller keeps elsewhere, so a pause alone is no reason to refuse it.
-func tellsTimes(txn *Transaction) bool {
+// hasFileTimes reports whether a transaction has a write time for any new file. A transaction without one may name
+// files that the caller keeps elsewhere, so a pause alone is no reason to refuse it.
+func hasFileTimes(txn *Transaction) bool {
 	return !txn.WrittenSince.IsZero() || slices.ContainsFunc(txn.Actions, func(a action.Action) bool {
 		add, isAdd := a.(*action.Add)
 		return isAdd && isDated(add)
 	})
 }
 
-// confirmFiles makes sure of the files that are in danger, and fails the members that have lost one. It reports whether
-// the group may go on to write. Otherwise it has dealt with a failure of the store.
+// confirmFiles checks that the files in danger still exist, and fails the members that have lost one. It reports
+// whether the group may go on to write. Otherwise it has dealt with a failure of the store.
 func (g *commitGroup) confirmFiles(ctx context.Context) bool {
 	var endangered []*member
 	for _, m := range g.members {

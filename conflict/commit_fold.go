@@ -49,13 +49,13 @@ func (g *commitGroup) isAlone() bool {
 // assemble checks each member against those before it, and postpones those that can't share the version. It returns nil
 // if there is nothing to put together.
 //
-// A conflict with an earlier member is no answer yet, because that member may never be committed. The next group finds
+// A conflict with an earlier member is not final, because that member may never be committed. The next group finds
 // the conflict in the log, and describes it by a version that exists.
-func (g *commitGroup) assemble(ctx context.Context) *sharedVersion {
+func (g *commitGroup) assemble(ctx context.Context) *versionBuilder {
 	if len(g.members) == 0 || g.isAlone() {
 		return nil
 	}
-	v := &sharedVersion{}
+	v := &versionBuilder{}
 	defer v.release()
 	next := nextOf(g.members)
 	g.c.checker.labelled(ctx, labels.Check, func(ctx context.Context) {
@@ -90,7 +90,7 @@ func (g *commitGroup) postpone(m *member) {
 }
 
 // foldVersion returns the transaction that commits all members.
-func (g *commitGroup) foldVersion(v *sharedVersion) (*candidate, error) {
+func (g *commitGroup) foldVersion(v *versionBuilder) (*candidate, error) {
 	first := v.members[0] // all members have been rebased to one version, so they agree about the table
 	highest := slices.MaxFunc(v.members, func(a, b *candidate) int { return cmp.Compare(a.mark, b.mark) })
 	info := v.describe()

@@ -83,7 +83,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 		return nil, err
 	}
 	if c.watch != nil {
-		c.watch.patient = true
+		c.watch.periodic = true
 	}
 	g := &GroupCommitter{c: c, o: o}
 	g.life, g.abort = context.WithCancelCause(context.Background())
@@ -221,11 +221,11 @@ func (g *GroupCommitter) newGroup() gather.Group[*member] {
 
 // An admission decides which of the waiting transactions form a group.
 type admission struct {
-	g      *GroupCommitter
-	first  *member
-	roster memberConstraints
-	bytes  int
-	ended  bool
+	g           *GroupCommitter
+	first       *member
+	constraints memberConstraints
+	bytes       int
+	ended       bool
 }
 
 // admit implements [gather.Group].Admit. Transactions are served in order of arrival, with one exception. Where changes
@@ -244,23 +244,23 @@ func (a *admission) admit(m *member) (joins, complete bool) {
 	case alone || a.bytes+m.ticket.bytes > a.g.o.MaxBytes:
 		a.ended = true
 		return false, true
-	case !alike(a.first, m) || !a.roster.fits(t):
-		a.roster.reserveBatches(t)
+	case !alike(a.first, m) || !a.constraints.fits(t):
+		a.constraints.reserveBatches(t)
 		a.ended = !sharesChanges
 		return false, a.ended
 	}
-	a.roster.enter(t)
+	a.constraints.enter(t)
 	a.bytes += m.ticket.bytes
-	a.ended = alone || a.roster.size == a.g.o.MaxMembers
+	a.ended = alone || a.constraints.size == a.g.o.MaxMembers
 	return true, a.ended
 }
 
 // alike reports whether two transactions can go through the commit loop together.
 func alike(a, b *member) bool {
-	if a.candidate.txn.tableID() != b.candidate.txn.tableID() || a.outdated != b.outdated {
+	if a.candidate.txn.tableID() != b.candidate.txn.tableID() || a.readIsOld != b.readIsOld {
 		return false
 	}
-	// A group of appends has room for one text. Other groups record that of each member.
+	// A group of appends records only one userMetadata. Other groups record one for each member.
 	const text = "userMetadata"
 	return !a.candidate.blind || bytes.Equal(a.candidate.info.Get(text), b.candidate.info.Get(text))
 }

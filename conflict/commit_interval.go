@@ -15,7 +15,7 @@ import (
 // clocks of the writers agree.
 const IntervalProperty = property.CommitInterval
 
-// pacedKey is the member of commitInfo that says when a version was sent, in milliseconds since 1970. The interval
+// pacedKey is the field of commitInfo that says when a version was sent, in milliseconds since 1970. The interval
 // counts from such versions only, so that another engine can't hold up our writers.
 const pacedKey = "deltaskip.pacedAt"
 

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// lossesToSplit is the conflict at which a group is first halved, or its only call frees its keys. It has made a
-	// claim by then, so its rival may heed no claims, and want the key of only one call.
+	// lossesToSplit is the number of conflicts after which a group is first halved, or its only call frees its keys. It
+	// has made a claim by then, so its rival may heed no claims, and want the key of only one call.
 	lossesToSplit = 5
-	// lossesToQueue is the conflict at which such a call queues for its keys again, because it may now be losing to the
-	// calls of its own process. A rival that heeds claims has polled for them twice by then.
+	// lossesToQueue is the number of conflicts after which such a call queues for its keys again, because it may now be
+	// losing to the calls of its own process. A rival that heeds claims has polled for them twice by then.
 	lossesToQueue = 2*pacing.PollClaimsEvery + lossesToSplit
 )
 
@@ -87,8 +87,8 @@ func (j *Joiner[Key, Call]) Commit(ctx context.Context, keys []Key, call Call) (
 	return committed, err
 }
 
-// A gaveWayError has the conflict of a call that keeps losing. The call comes again alone, in turn without
-// and with its keys.
+// A gaveWayError has the conflict of a call that keeps losing. The call is retried alone, alternately without and with
+// its keys.
 type gaveWayError struct{ error }
 
 func (e gaveWayError) Unwrap() error { return e.error }
@@ -180,16 +180,16 @@ func (j *Joiner[Key, Call]) attempt(g *joinedGroup[Key, Call]) error {
 			if g.losses < lossesToSplit || len(calls) == 1 {
 				return err
 			}
-			j.keys.suspect(g)
+			j.keys.bisect(g)
 			continue
 		case j.Committer.life.Err() != nil:
 			err = ErrClosed
-		case errors.Is(err, errSpoiled):
+		case errors.Is(err, errAbandoned):
 			j.keys.retreat(g)
 			continue
 		case blamesCall && len(calls) > 1:
 			j.keys.unseal(g)
-			j.keys.suspect(g)
+			j.keys.bisect(g)
 			continue
 		case blamesCall:
 			g.failedAlone = true
@@ -203,8 +203,8 @@ func (j *Joiner[Key, Call]) finish(g *joinedGroup[Key, Call], committed Committe
 	j.start(j.keys.finish(g, committed, err))
 }
 
-// errSpoiled means that a transaction was given up because a caller has left. No caller gets this error.
-var errSpoiled = errors.New("conflict: a joined call has left")
+// errAbandoned means that a transaction was given up because a caller has left. No caller gets this error.
+var errAbandoned = errors.New("conflict: a joined call has left")
 
 // commit builds and commits the transaction of some calls. blamesCall says that one of them may have caused the error.
 func (j *Joiner[Key, Call]) commit(
@@ -221,14 +221,14 @@ func (j *Joiner[Key, Call]) commit(
 	defer stop()
 	txn, err := j.build(ctx, values)
 	if ctx.Err() != nil {
-		return Committed{}, false, errSpoiled
+		return Committed{}, false, errAbandoned
 	}
 	if err != nil {
 		return Committed{}, true, err
 	}
 	committed, err := j.Committer.Commit(ctx, txn)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrOutcomeUnknown) {
-		return Committed{}, false, errSpoiled
+		return Committed{}, false, errAbandoned
 	}
 	return committed, errors.Is(err, ErrTransaction) || errors.Is(err, ErrConflict), err
 }

@@ -292,8 +292,8 @@ func (t *keyTable[Key, Call]) retreat(g *joinedGroup[Key, Call]) {
 	t.shrink(g, len(g.calls)-half)
 }
 
-// suspect begins or narrows a binary search for the call that makes a group fail.
-func (t *keyTable[Key, Call]) suspect(g *joinedGroup[Key, Call]) {
+// bisect begins or narrows a binary search for the call that makes a group fail.
+func (t *keyTable[Key, Call]) bisect(g *joinedGroup[Key, Call]) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g.suspects = len(g.calls)

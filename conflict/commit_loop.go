@@ -62,7 +62,7 @@ type commitGroup struct {
 
 	notices []*notice.Notice // by which vacuums spare the members' files
 
-	holdsAnswers bool      // nothing but tidying is left, so the queue may count the callers before they go on
+	holdsAnswers bool      // delays the answers until finish, so that the queue counts the callers first
 	held         []*ticket // of members whose answers have yet to be delivered
 }
 
@@ -165,7 +165,8 @@ func (g *commitGroup) check(ctx context.Context) {
 	g.dueCheck = noCheck
 }
 
-// afterWinners follows on a check against the winners. If that has failed, repeating it is wait enough.
+// afterWinners handles the result of a check against the winners. A failed check is retried with its own backoff, so
+// the next attempt needs none.
 func (g *commitGroup) afterWinners(ctx context.Context, failure error) {
 	switch {
 	case failure != nil:
@@ -443,7 +444,7 @@ var probed struct {
 }
 
 // probeOnce tests whether a store refuses to create a name twice, unless the store has passed that test before.
-// If the store passes, it calls then while the file of the probe is being deleted.
+// If the store passes, probeOnce calls the function then while the file of the probe is being deleted.
 func probeOnce(ctx context.Context, store logstore.Store, then func()) error {
 	bare := hedge.Bare(store) // each log has a guard of its own
 	comparable := reflect.ValueOf(bare).Comparable()

@@ -276,10 +276,10 @@ const (
 // gave them.
 type overwriteWatch struct {
 	sparkDetector
-	patient bool // the committer will be closed, so work in the background may wait for the next comparison
-	closing context.Context
-	close   context.CancelFunc
-	running sync.WaitGroup
+	periodic bool // the committer will be closed, so work in the background may wait for the next comparison
+	closing  context.Context
+	close    context.CancelFunc
+	running  sync.WaitGroup
 
 	comparing *semaphore.Weighted // held during a comparison
 
@@ -329,7 +329,7 @@ func (w *overwriteWatch) add(o *ownCommit) {
 	}
 	switch {
 	case w.busy:
-	case w.patient:
+	case w.periodic:
 		w.schedule()
 	case o.at.Sub(w.compared) >= compareEvery:
 		w.busy = true
@@ -370,7 +370,7 @@ func (w *overwriteWatch) tick() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.busy = false
-	if w.patient && len(w.own) > 0 && w.closing.Err() == nil {
+	if w.periodic && len(w.own) > 0 && w.closing.Err() == nil {
 		w.schedule()
 	}
 }

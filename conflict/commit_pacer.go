@@ -36,8 +36,8 @@ func (p *pacer) next(v pacing.View) pacing.Step {
 
 func (p *pacer) setBack(s pacing.Setback) { p.SetBack(s, p.c.o.Random()) }
 
-// take carries out a step. follow reads the new versions, and is nil if the work has no use for them.
-func (p *pacer) take(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {
+// runStep carries out a step. follow reads the new versions, and is nil if the work has no use for them.
+func (p *pacer) runStep(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {
 	switch step.Act {
 	case pacing.Claim:
 		p.claim = p.c.line.ForCommit()

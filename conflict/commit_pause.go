@@ -102,11 +102,11 @@ func (g *GroupCommitter) announcePause(ctx context.Context) error {
 	}
 }
 
-// noticePause is called with each commit that the committer writes or reads, and with nil after a gap.
-func (c *Committer) noticePause(commit *deltalog.Commit) {
+// notePause is called with each commit that the committer writes or reads, and with nil after a gap.
+func (c *Committer) notePause(commit *deltalog.Commit) {
 	switch {
 	case commit == nil:
-		c.noticeGap(c.Head())
+		c.noteGap(c.Head())
 	case claims.AnnouncesPause(commit.Info):
 		c.line.PauseAnnounced(commit.Info)
 	case commit.Info != nil && commit.Info.Get(claims.AnnouncementKey) != nil:
@@ -114,9 +114,9 @@ func (c *Committer) noticePause(commit *deltalog.Commit) {
 	}
 }
 
-// noticeGap records that the committer goes on from a version without having read those before it. The head is nil if
+// noteGap records that the committer goes on from a version without having read those before it. The head is nil if
 // it is unknown.
-func (c *Committer) noticeGap(head *deltalog.Head) {
+func (c *Committer) noteGap(head *deltalog.Head) {
 	head = cmp.Or(head, &deltalog.Head{})
 	c.line.MissedVersions(head.NewestAt)
 	if strings.HasPrefix(head.TxnID, pauseIDPrefix) {
@@ -124,16 +124,17 @@ func (c *Committer) noticeGap(head *deltalog.Head) {
 	}
 }
 
-// noticeSkippedPause is for a winner, which may be older than the tail. Its pause may be long over, so it is only a
-// reason to poll.
-func (c *Committer) noticeSkippedPause(commit *deltalog.Commit) {
+// noteSkippedPause handles a pause announced by a winner that the tail lacks. That pause may be long over, so it is
+// only a reason to poll.
+func (c *Committer) noteSkippedPause(commit *deltalog.Commit) {
 	if claims.AnnouncesPause(commit.Info) && c.tail.commit(commit.Version) == nil {
 		c.line.Suspect()
 	}
 }
 
-// noticeOwnSnapshot is for a member that its caller has filled in. The tail never moves to its read version.
-func (c *Committer) noticeOwnSnapshot(m *member) {
+// noteOwnSnapshot forces a poll for claims if a caller has filled in a transaction from a version that the committer
+// hasn't reached. The tail never moves to that version, so a pause could go unnoticed.
+func (c *Committer) noteOwnSnapshot(m *member) {
 	txn := m.candidate.txn
 	if txn.head != nil || txn.ReadVersion < 0 || c.tail.commit(txn.ReadVersion) != nil {
 		return

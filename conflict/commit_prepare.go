@@ -20,15 +20,16 @@ type member struct {
 	committed Committed // valid if err is nil
 	spent     memberCosts
 	ticket    *ticket // of a caller that may leave early; nil if the caller runs the group
-	// outdated is set if the read version was already old when the member came. Reading its winners may fail for that
+	// readIsOld is set if the read version was already old when the member came. Reading its winners may fail for that
 	// reason, which must not fail other members.
-	outdated bool
+	readIsOld bool
 	// readVersionGone is the error for a transaction that was tried before, if the log has the commits after its read
-	// version but no longer that version. It is only looked for in these commits.
+	// version but no longer that version. The committer searches these commits for the transaction, but never writes
+	// it.
 	readVersionGone error
 	// written is a time at which none of the transaction's files had been written.
 	written time.Time
-	// existed is a moment after which a vacuum would have had to run to delete one of the transaction's files.
+	// existed is the last moment at which the transaction's files were safe: only a later vacuum can have deleted one.
 	// confirmed says that the committer has looked for the files then.
 	existed   hazards.Moment
 	confirmed bool
@@ -67,7 +68,7 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	basis := c.ledger.Basis()
 	c.tail.dropOutdated() // so that the tail is no older than the basis
 	return &member{
-		checkState: checkState{candidate: t}, outdated: c.outdated(t), readVersionGone: cleanedUp,
+		checkState: checkState{candidate: t}, readIsOld: c.readIsOld(t), readVersionGone: cleanedUp,
 		written: written.At, existed: written, beganFirst: beganFirst(t), basis: basis,
 	}, nil
 }
@@ -194,9 +195,9 @@ func (c *Committer) timestampAt(ctx context.Context, txn *Transaction) (*int64, 
 // longAgo is the age of a version from which the commits after it have probably been cleaned up.
 const longAgo = time.Hour
 
-// outdated reports whether a transaction read a version that is older than longAgo.
-func (c *Committer) outdated(t *candidate) bool {
-	return t.since < c.o.Clock.Now().Add(-longAgo).UnixMilli()
+// readIsOld reports whether a transaction read a version that is older than longAgo.
+func (c *Committer) readIsOld(t *candidate) bool {
+	return t.prevTimestamp < c.o.Clock.Now().Add(-longAgo).UnixMilli()
 }
 
 // checkCatalog rejects what must not be written without the table's catalog, and what the catalog has reserved for

@@ -66,7 +66,7 @@ func (c *Committer) sharingObstacle(p *action.Protocol, m *action.Metadata) stri
 	return ""
 }
 
-// shares reports whether a table has shared versions. One with few versions has them unless it says otherwise.
+// shares reports whether a table has shared versions. A table with [IntervalProperty] has them by default.
 func (c *Committer) shares(p *action.Protocol, m *action.Metadata) bool {
 	wanted := m.Enabled(SharedVersionsProperty) || intervalOf(m) > 0 && m.Configuration[SharedVersionsProperty] == ""
 	return wanted && c.sharingObstacle(p, m) == ""
@@ -106,8 +106,8 @@ type collectorRun struct {
 	wake    func()        // ends its wait for offers; nil before the first wait
 }
 
-// wait registers an offer of this process with its collectors, until stop is called.
-func (s *sharing) wait(o *ownOffer) (stop func()) {
+// register registers an offer of this process with its collectors, until stop is called.
+func (s *sharing) register(o *ownOffer) (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = append(s.waiting, o)
@@ -152,7 +152,7 @@ func (s *sharing) failure(r *collectorRun) error {
 	return r.err
 }
 
-// close lets the collector finish its round, but not for long. Other processes take over after their patience.
+// close lets the collector finish its round, but not for long. Other processes take over after a timeout.
 func (s *sharing) close() {
 	s.mu.Lock()
 	s.closed = true
@@ -175,12 +175,12 @@ func (g *commitGroup) adviseSharing(ctx context.Context) {
 	})
 }
 
-// Members of commitInfo that a collector writes, besides membersKey. The first version that names an offer
-// decides it. Other members are kept if all transactions agree, and the counts in operationMetrics are added up.
+// Fields of commitInfo that a collector writes, besides membersKey. The first version that names an offer
+// decides it. Other fields are kept if all transactions agree, and the counts in operationMetrics are added up.
 const (
 	offersKey = "deltaskip.offers" // a [SharedVersion]
-	// collectingKey is true if the collector goes on, so that writers should offer instead of racing. It is a member of
-	// its own because writers look at it before every commit.
+	// collectingKey is true if the collector goes on, so that writers should offer instead of racing. It is a separate
+	// field because writers look at it before every commit.
 	collectingKey = "deltaskip.collecting"
 )
 

@@ -24,7 +24,7 @@ const refuseOperation = "REFUSE OFFERS"
 
 // A collection is a version that decides offers.
 type collection struct {
-	version           sharedVersion
+	version           versionBuilder
 	accepted, refused []*pendingOffer // refused has those of which no transaction is accepted
 	record            SharedVersion
 	bytes             int        // of the accepted offers

@@ -60,7 +60,7 @@ func (k *collector) checkOffers(ctx context.Context, head *deltalog.Head) {
 	oldest := next
 	for _, p := range k.pending {
 		p.searched, p.checkedAt = max(p.searched, p.from), nil
-		expired := now.After(p.expires) || now.Round(0).After(p.expires) // see recent for why both clocks count
+		expired := now.After(p.expires) || now.Round(0).After(p.expires) // both clocks count: see logtail.Recent
 		// An offer that was searched further than the log goes belongs to a table that has been restored from a backup.
 		p.decided = p.last() < next || expired || p.searched > max(next, p.from)
 		if !p.decided {

@@ -25,8 +25,8 @@ const (
 	maxOffersListed = 10_000
 	maxOffersHeld   = 2000
 	maxBytesHeld    = 64 << 20
-	// maxSingles is after how many versions in a row with a single offer, and with no other one waiting, sharing no
-	// longer pays, and writers race again.
+	// maxSingles limits the consecutive versions that have a single offer while no other offer waits. At the limit,
+	// sharing no longer pays, and writers race again.
 	maxSingles = 16
 	// collectorLinger is for how many round trips a collector goes on without getting an offer.
 	collectorLinger = 24
@@ -79,7 +79,7 @@ type pendingOffer struct {
 
 	offered []*offeredTxn    // nil until it is decoded
 	members []*offeredMember // those that may still be accepted, rebased up to searched; nil before the first check
-	failure error            // why the first of the others can't
+	failure error            // why the first dropped member can't be accepted
 }
 
 // An offeredMember is a transaction of an offer.
@@ -188,7 +188,7 @@ func (k *collector) round(ctx context.Context) error {
 	k.hurried = false
 	// The offers are read, so the collector is as fast as any writer when the interval ends.
 	for step := k.next(0); step.For == pacing.ForInterval; step = k.next(0) {
-		if err := k.pacer.take(ctx, step, nil); err != nil {
+		if err := k.pacer.runStep(ctx, step, nil); err != nil {
 			return err
 		}
 	}
@@ -231,7 +231,7 @@ func (k *collector) next(lead time.Duration) pacing.Step {
 // sitOut spends a round waiting.
 func (k *collector) sitOut(ctx context.Context, step pacing.Step) error {
 	began := k.c.o.Clock.Now()
-	err := k.pacer.take(ctx, step, nil)
+	err := k.pacer.runStep(ctx, step, nil)
 	took := k.c.o.Clock.Now().Sub(began)
 	k.active = k.active.Add(took)
 	k.held += took

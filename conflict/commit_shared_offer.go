@@ -28,7 +28,7 @@ const offersDir = deltalog.Dir + "/_deltaskip/offers"
 
 // The format and its limits. The file of an offer never changes. It has an [offerSeal] on its first line, and then one
 // [offeredTxn] or more. A collector refuses an offer that is damaged or too large, or has another format or an unknown
-// member.
+// field.
 const (
 	offerFormat = 1
 	// offerWindow is in how many versions an offer may be accepted. It is a part of the format: after them, the writer
@@ -308,7 +308,7 @@ func offerTooLarge(size int64) error {
 	return fmt.Errorf("the offer has %d bytes, and the limit is %d", size, maxOfferBytes)
 }
 
-// decodeOffer parses the file of an offer. It refuses members that it doesn't know, because they may restrict when the
+// decodeOffer parses the file of an offer. It rejects unknown fields, because they may restrict when the
 // transaction can commit.
 func decodeOffer(data []byte) (all []*offeredTxn, err error) {
 	defer recoverTo(&err)

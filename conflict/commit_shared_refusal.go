@@ -55,6 +55,6 @@ func (k *collector) claimIfStarved(ctx context.Context) {
 		k.pacer.endClaim()
 		k.pacer.claim = nil
 	case k.pacer.claim == nil:
-		_ = k.pacer.take(ctx, pacing.Step{Act: pacing.Claim}, nil) // this step can't fail
+		_ = k.pacer.runStep(ctx, pacing.Step{Act: pacing.Claim}, nil) // this step can't fail
 	}
 }

@@ -59,7 +59,7 @@ func (w *offerWaiter) wait(ctx context.Context, moved bool, err error) error {
 		return fmt.Errorf("timed out: no version accepted or rejected the offer within %s: %v",
 			w.pacer.elapsed().Round(time.Millisecond), reason)
 	}
-	return w.tolerate(w.takeInTime(ctx, step))
+	return w.tolerate(w.runStepInBudget(ctx, step))
 }
 
 // tolerate returns an error unless it may be temporary. The next step then backs off.
@@ -72,28 +72,28 @@ func (w *offerWaiter) tolerate(err error) error {
 	return nil
 }
 
-// takeInTime is like take, but a silent store doesn't make it outlast the budget.
-func (w *offerWaiter) takeInTime(ctx context.Context, step pacing.Step) error {
+// runStepInBudget is runStep with a timeout, so that an unresponsive store can't make it exceed the budget.
+func (w *offerWaiter) runStepInBudget(ctx context.Context, step pacing.Step) error {
 	limit := w.c.answerTime(w.pacer, len(w.offer.data))
 	if limit == 0 {
-		return w.take(ctx, step)
+		return w.runStep(ctx, step)
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err := w.take(limited, step)
+	err := w.runStep(limited, step)
 	if limited.Err() != nil && ctx.Err() == nil {
 		return errTimedOut
 	}
 	return err
 }
 
-// take is [pacer.take] for an offer.
-func (w *offerWaiter) take(ctx context.Context, step pacing.Step) error {
+// runStep is [pacer.runStep] for an offer.
+func (w *offerWaiter) runStep(ctx context.Context, step pacing.Step) error {
 	switch {
 	case step.Act == pacing.Offer:
 		return w.store(ctx)
 	case step.For != pacing.ForRound:
-		return w.pacer.take(ctx, step, w.poll)
+		return w.pacer.runStep(ctx, step, w.poll)
 	}
 	select {
 	case <-w.local.round:

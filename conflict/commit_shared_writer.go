@@ -15,8 +15,8 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
-// This file has what exactly once depends on: which transactions may be offered, and what the log says about an offer.
-// Package pacing decides when to offer, and how to wait.
+// This file keeps offers exactly-once. It decides which transactions may be offered, and what the log says about an
+// offer. Package pacing decides when to offer, and how to wait.
 
 // maxRefusals is after how many refused offers a transaction that its writer finds clear gets a version of its own.
 const maxRefusals = 2
@@ -65,7 +65,7 @@ func (g *commitGroup) tryOffer(ctx context.Context) bool {
 	g.pacer.Offered(began, g.c.o.Random())
 	g.dueCheck = noCheck
 	g.on(makeOffer)
-	d, err := g.c.await(ctx, o, g.table, g.pacer)
+	d, err := g.c.offerAndWait(ctx, o, g.table, g.pacer)
 	g.writeTime = g.c.writer.Trip() // callers are gathered after an offer as after a write
 	took := g.c.o.Clock.Now().Sub(began)
 	g.writing += took
@@ -107,7 +107,8 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	if !g.mayOffer() || !g.mayWrite(newest.Version+1) {
 		return nil
 	}
-	// A collector looks for no files. Whether they are in danger depends on all versions that a member has read.
+	// A collector doesn't check that files exist. Whether they are in danger depends on all versions that a member has
+	// read.
 	unsure := func(m *member) bool { return g.c.o.ConfirmFiles && m.candidate.txn.ReadVersion > newest.Version }
 	if slices.ContainsFunc(g.members, unsure) || slices.ContainsFunc(g.members, g.c.inDanger) {
 		return nil
@@ -266,10 +267,10 @@ func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, 
 	return nil, nil
 }
 
-// await makes an offer and waits for its decision, until the budget of the pacer's transaction is used up. After an
-// error the offer may still be accepted.
-func (c *Committer) await(ctx context.Context, o *ownOffer, table string, p *pacer) (decision, error) {
-	defer c.sharing.wait(o)()
+// offerAndWait makes an offer and waits for its decision, until the budget of the pacer's transaction is used up. After
+// an error the offer may still be accepted.
+func (c *Committer) offerAndWait(ctx context.Context, o *ownOffer, table string, p *pacer) (decision, error) {
+	defer c.sharing.register(o)()
 	s := c.newOfferSearch(o.offerName, table, o.txnIDs...)
 	w := &offerWaiter{c: c, offer: o, pacer: p, names: 1 + c.versionsMissed()}
 	for {
@@ -277,7 +278,7 @@ func (c *Committer) await(ctx context.Context, o *ownOffer, table string, p *pac
 		from := s.next
 		d, failure := s.advance(ctx)
 		if d != nil {
-			c.tellMoves() // Commit returns only after Moved has been called
+			c.notifyMoved() // Commit returns only after Moved has been called
 			return *d, nil
 		}
 		if err := w.wait(ctx, s.next > from, failure); err != nil {

@@ -15,8 +15,7 @@ import (
 //   - A commit group moves on to another version, or tells a caller "not committed", only in state idle.
 //   - A caller is told "committed" only if the commit is in force: in the log, and not in its cleaned-up past.
 //
-// A commit group that gives up in any other state answers with an [OutcomeUnknownError]. The package comment has a
-// picture.
+// A commit group that gives up in any other state answers with an [OutcomeUnknownError]. doc.go has a diagram.
 type writeState uint8
 
 const (

@@ -60,7 +60,7 @@ type tail struct {
 	ledger   *ledger.Ledger   // may be nil
 	basis    ledger.Basis     // of the versions
 
-	moves []*deltalog.Commit // that the committer has yet to tell; nil entries are gaps
+	moves []*deltalog.Commit // for the next notifyMoved; nil entries are gaps
 }
 
 // A tailVersion is a version that a committer wrote or read.

@@ -30,9 +30,9 @@ type logEnd struct {
 // observed reports whether this is an observation, and not the zero value.
 func (s logEnd) observed() bool { return !s.at.machine.IsZero() }
 
-// before reports whether the log ended before a version so recently that the version's name cannot have become free
-// again.
-func (s logEnd) before(version int64, now instant) bool {
+// recentlyBefore reports whether the log ended before a version so recently that the version's name cannot have become
+// free again.
+func (s logEnd) recentlyBefore(version int64, now instant) bool {
 	return s.version < version && logtail.Recent(s.at.clock, now.clock) &&
 		(s.at.machine.IsZero() || logtail.Recent(s.at.machine, now.machine))
 }
@@ -97,7 +97,7 @@ func (g *commitGroup) mayWrite(version int64) bool {
 		known = append(known, g.c.endSeenBy(m.candidate))
 	}
 	for _, s := range known {
-		if s.table == g.table && s.before(version, now) && !last.refutes(s) && g.c.tail.leadsTo(version, s) {
+		if s.table == g.table && s.recentlyBefore(version, now) && !last.refutes(s) && g.c.tail.leadsTo(version, s) {
 			g.end = s
 			return true
 		}

@@ -10,16 +10,16 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A sharedVersion is a version that is being put together: by a commit group from its members, or by a collector from
-// offers. Its result is that of committing the members one after the other. Each member is checked against those before
-// it, as if they were winners, and rebased over them. The rebased actions are then composed.
+// A versionBuilder builds a shared version, from a commit group's members or from a collector's offers. The result is
+// that of committing the members one after the other. Each member is checked against those before it, as if they were
+// winners, and rebased over them. The rebased actions are then composed.
 //
 //	commit_version_kind.go      which transactions may share a version at all
 //	commit_version_compose.go   the actions of several members as those of one commit
 //	commit_version_info.go      its commitInfo
 //
-// The zero sharedVersion has no members. Call release when done.
-type sharedVersion struct {
+// The zero versionBuilder has no members. Call release when done.
+type versionBuilder struct {
 	memberConstraints
 	members  []*candidate  // rebased
 	composed composition   // of all members
@@ -46,7 +46,7 @@ type memberRange struct {
 // against all versions before this one. It stays as it is, in case another writer takes the version.
 //
 // If joined is false and there is no error, the transaction may still be a member of a later version.
-func (v *sharedVersion) add(ctx context.Context, c *Checker, t *candidate) (joined bool, err error) {
+func (v *versionBuilder) add(ctx context.Context, c *Checker, t *candidate) (joined bool, err error) {
 	defer recoverTo(&err)
 	if !v.fits(t) {
 		return false, nil
@@ -77,7 +77,7 @@ func (v *sharedVersion) add(ctx context.Context, c *Checker, t *candidate) (join
 }
 
 // rebase returns a transaction as it would be committed after the members so far.
-func (v *sharedVersion) rebase(ctx context.Context, c *Checker, t *candidate) (*candidate, error) {
+func (v *versionBuilder) rebase(ctx context.Context, c *Checker, t *candidate) (*candidate, error) {
 	if t.blind { // it read nothing that they could change
 		return t, nil
 	}
@@ -101,7 +101,7 @@ func (v *sharedVersion) rebase(ctx context.Context, c *Checker, t *candidate) (*
 }
 
 // winnerOf returns the members of a range as one commit.
-func (v *sharedVersion) winnerOf(s *memberRange, version int64) (_ *winner, err error) {
+func (v *versionBuilder) winnerOf(s *memberRange, version int64) (_ *winner, err error) {
 	if s.winner != nil {
 		return s.winner, nil
 	}
@@ -130,7 +130,7 @@ func unwrittenWinner(version int64, actions []action.Action) (*winner, error) {
 }
 
 // extendRanges lets the ranges cover the last member, too.
-func (v *sharedVersion) extendRanges() {
+func (v *versionBuilder) extendRanges() {
 	last := memberRange{from: len(v.members) - 1, to: len(v.members)}
 	for _, before := range slices.Backward(v.ranges) {
 		if before.to-before.from != last.to-last.from {
@@ -150,7 +150,7 @@ func (s memberRange) release() {
 }
 
 // release frees what the checks of members have decoded.
-func (v *sharedVersion) release() {
+func (v *versionBuilder) release() {
 	for _, s := range v.ranges {
 		s.release()
 	}
@@ -159,7 +159,7 @@ func (v *sharedVersion) release() {
 
 // fold returns the one transaction that is written. txn describes the version before, and has the commitInfo. The
 // members' new files get their row ids as those of any transaction that read that version.
-func (v *sharedVersion) fold(c *Checker, txn *Transaction) (*candidate, error) {
+func (v *versionBuilder) fold(c *Checker, txn *Transaction) (*candidate, error) {
 	txn.Actions = v.composed.list()
 	for _, member := range v.members { // a group of appends may be offered, and checked again
 		txn.ReadAppIDs = append(txn.ReadAppIDs, member.appIDs...)

@@ -9,7 +9,7 @@ import (
 )
 
 // describe returns the commitInfo of a version that has members, without a txnId.
-func (v *sharedVersion) describe() *action.CommitInfo {
+func (v *versionBuilder) describe() *action.CommitInfo {
 	info := &action.CommitInfo{}
 	describeGroup(info, v.ids(), v.members)
 	if len(v.members) > 1 {
@@ -27,7 +27,7 @@ func (v *sharedVersion) describe() *action.CommitInfo {
 }
 
 // ids returns the transaction ids of the members.
-func (v *sharedVersion) ids() (ids []string) {
+func (v *versionBuilder) ids() (ids []string) {
 	for _, t := range v.members {
 		ids = append(ids, t.ids...)
 	}

@@ -347,7 +347,7 @@ func TestAGroupInDoubtWritesTheSameCommitAgain(t *testing.T) {
 func TestAMemberIsCheckedAgainstFewWinners(t *testing.T) {
 	store := newTable(t)
 	c := newCommitter(t, store, sharingChanges().CommitOptions)
-	var v sharedVersion
+	var v versionBuilder
 	defer v.release()
 	for id := range 1000 {
 		m, err := c.prepare(t.Context(), replacing(t, store, fmt.Sprint("m", id), id))

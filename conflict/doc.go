@@ -111,8 +111,8 @@ package conflict
 // The package has two sides. The committer is in commit*.go, and all other files are the check. The check compiles
 // without the committer, and a test in internal/testing/imports keeps it so.
 //
-// Start reading in check.go. [Engine.Check] admits the transaction, and then calls against for each winner, which is
-// one row of the picture. The committers take the same two steps.
+// Start reading in check.go. [Engine.Check] admits the transaction, and then calls [Checker.against] for each winner,
+// which is one row of the picture. The committers take the same two steps.
 //
 //	admit.go, rules*.go   reject the caller's mistakes, before the first winner
 //	candidate.go          the loser, as rebased so far
@@ -142,8 +142,9 @@ package conflict
 //	│                                     (retry)    or accepted       │
 //	└──────────────── buried in the log's cleaned-up past ─────────────┘
 //
-// A commit group with several members folds them into one transaction for each attempt (commit_fold.go,
-// commit_version.go).
+// A commit is in force if it is part of the table. It is buried if its name was free only because a clean-up had
+// deleted that version. The loop runs on a commit group: the transactions, or members, that become one commit. A group
+// with several members folds them into one transaction for each attempt (commit_fold.go, commit_version.go).
 //
 // In a table with shared versions, an idle transaction may also be offered to other processes (commit_shared.go):
 //

@@ -82,6 +82,6 @@ func (p *progress) againstAllAhead(ctx context.Context, winners []*Winner) error
 	}
 	checks := []*checkState{{candidate: p.candidate}}
 	files := cached.newPrefetching(cached.contenders(checks))
-	cached.follow(ctx, checks, files.ahead(context.WithValue(ctx, aheadKey{}, true), retained))
+	cached.checkAgainst(ctx, checks, files.ahead(context.WithValue(ctx, aheadKey{}, true), retained))
 	return checks[0].err
 }

@@ -37,12 +37,12 @@ type ListedFile struct {
 var errListStopped = errors.New("conflict: stopped")
 
 // ListFiles yields the files of a snapshot in which one of the reads may match a row, in log order. For all files, pass
-// the read "true". env is as Transaction.Env, and its zero value works.
+// the read "true". env has the same meaning as Transaction.Env, and its zero value works.
 //
 // ListFiles reads only the statistics that the reads use, and its memory doesn't grow with the number of files. Leaving
 // the loop stops the scan. Iteration ends at the first error, and then any file that was not yielded may match as well.
 // At a damaged page, the listing goes on from an older checkpoint or from the commits, if the log still has them.
-// The order may change then, and each file that was yielded takes a few bytes.
+// The order may change then, and the listing needs a few bytes of memory for each file that it yielded before.
 func ListFiles(
 	ctx context.Context, s *deltalog.Snapshot, env predicate.Env, reads ...Read,
 ) iter.Seq2[ListedFile, error] {

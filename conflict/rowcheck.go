@@ -250,7 +250,7 @@ func (r *rowCheck) rebase() {
 	if !r.enabled() {
 		return
 	}
-	r.noticeUnseen()
+	r.noteUnseen()
 	if r.moved {
 		r.readMoved()
 	}
@@ -344,8 +344,8 @@ func (u *unseenFiles) has(file dataFile) bool {
 	return false
 }
 
-// noticeUnseen adds the winner's effect to the loser's unseen files.
-func (r *rowCheck) noticeUnseen() {
+// noteUnseen adds the winner's effect to the loser's unseen files.
+func (r *rowCheck) noteUnseen() {
 	t, w := r.t, r.w
 	counted := t.countsAdds(w)
 	if t.unseen == nil && len(w.Removes) == 0 && counted {

@@ -87,14 +87,14 @@ func (s *Snapshot) comparison(ctx context.Context) *comparison {
 
 // checkpointSummary counts the files of the snapshot's checkpoint.
 func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
-	if s.state == nil {
+	if s.checkpoint == nil {
 		return summary{size: &Size{}}, nil // every table starts empty
 	}
-	files, bytes, err := replayOps.CountAdds(s.state.Checkpoint, ctx)
+	files, bytes, err := replayOps.CountAdds(s.checkpoint.Checkpoint, ctx)
 	if err != nil {
 		return summary{}, errtext.Errorf("deltalog: %w", err)
 	}
-	return summary{size: &Size{files, bytes}, protocol: s.state.protocol, metadata: s.state.metadata}, nil
+	return summary{size: &Size{files, bytes}, protocol: s.checkpoint.protocol, metadata: s.checkpoint.metadata}, nil
 }
 
 // CompareCheckpoint is like [Snapshot.Compare], for a checkpoint that the caller has read. It usually takes one

@@ -40,7 +40,7 @@ package deltalog
 //     requested once. Larger local files are read again into reused buffers, which costs less than allocating memory.
 //   - Only its path shows whether a later commit replaced a file of the checkpoint, and paths take several times as
 //     long as bounds. So a scan that counts no files reads the bounds first, and then only the paths near files that
-//     may match. A bit filter of the later actions clears most of these.
+//     may match. A Bloom filter of the later actions avoids the lookup for most of these paths.
 //
 // Invariants:
 //  1. Log order is the checkpoint's adds in the order of its files, then the commits by version, line by line. Batches,

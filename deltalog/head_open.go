@@ -21,7 +21,7 @@ import (
 // file has what it needs, it leaves out the checkpoint. Such a file may lack the batches of applications, and doesn't
 // prove them in a store where Spark overwrites commits: see [Head.Txn].
 func (l *Log) Head(ctx context.Context) (*Head, error) {
-	return nearest(ctx, l, nil, l.hint(ctx), l.head)
+	return buildVersion(ctx, l, nil, l.hint(ctx), l.head)
 }
 
 // HeadAt is like [Log.Head], for any version. The error is a [VersionError] if the log doesn't have the version.
@@ -30,7 +30,7 @@ func (l *Log) HeadAt(ctx context.Context, version int64) (*Head, error) {
 	if h.version > version {
 		h = hint{}
 	}
-	return nearest(ctx, l, &version, h, l.head)
+	return buildVersion(ctx, l, &version, h, l.head)
 }
 
 func (l *Log) head(ctx context.Context, seg *segment) (*Head, error) {
@@ -175,7 +175,7 @@ func (l *Log) withBatches(ctx context.Context, h *Head) (*Head, error) {
 	}
 	replayed, err := l.replayedHead(ctx, h.listed)
 	if err != nil { // the listing may be old, or its checkpoint damaged
-		replayed, err = nearest(ctx, l, &h.Version, hint{}, l.replayedHead)
+		replayed, err = buildVersion(ctx, l, &h.Version, hint{}, l.replayedHead)
 	}
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 )
 
 // An earlyOpen is a file, or the files of a checkpoint, opened while the log is being listed because a hint names them.
-// That saves a round trip if the listing confirms the hint. A nil early has opened nothing.
+// That saves a round trip if the listing confirms the hint. A nil earlyOpen has opened nothing.
 type earlyOpen[T io.Closer] struct {
 	names  []string
 	cancel context.CancelFunc // ends all reads of the files

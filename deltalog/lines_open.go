@@ -23,9 +23,9 @@ const (
 	smallLocalCommit = 16 << 10
 	// openAhead is the minimum number of commits that are requested at once.
 	openAhead = 16
-	// openFar is like openAhead, for remote stores. These take as long for one commit as for many, and a log without
-	// checkpoints may have thousands.
-	openFar = 256
+	// openAheadRemote is like openAhead, for remote stores. These take as long for one commit as for many, and a log
+	// without checkpoints may have thousands.
+	openAheadRemote = 256
 	// aheadBytes bounds the commits that are held in memory ahead of their turn.
 	aheadBytes = 24 << 20
 	// leadBytes is how far a large commit in a remote store is read ahead.
@@ -98,7 +98,7 @@ func (l *Log) opened(ctx context.Context, s selection) iter.Seq2[openCommit, err
 	}
 	workers := max(l.o.Workers, openAhead)
 	if storekind.IsRemote(l.store) {
-		workers = max(workers, openFar)
+		workers = max(workers, openAheadRemote)
 	}
 	return func(yield func(openCommit, error) bool) {
 		for o, err := range ordered.Map(ctx, workers, indexes, open, openCommit.close) {

@@ -45,7 +45,7 @@ func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 	h := l.hint(ctx)
 	hinted := l.openCheckpointEarly(ctx, h)
 	defer hinted.discard()
-	return nearest(ctx, l, nil, h, func(ctx context.Context, seg *segment) (*Parts, error) {
+	return buildVersion(ctx, l, nil, h, func(ctx context.Context, seg *segment) (*Parts, error) {
 		return l.parts(ctx, seg, hinted)
 	})
 }
@@ -57,7 +57,7 @@ const freshListing = 2 * time.Second
 // which saves the two round trips of a listing. h may be nil.
 func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 	if h != nil && h.listed != nil && l.isFresh(h.listed) {
-		if p, err := l.parts(ctx, h.listed, nil); !avoidable(err) {
+		if p, err := l.parts(ctx, h.listed, nil); !isBadCheckpoint(err) {
 			return p, err
 		}
 	}

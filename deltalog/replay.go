@@ -31,7 +31,8 @@ type replay struct {
 	shared []bool
 	cache  commitCache
 	prints []ledger.Fingerprint // for each commit
-	// summaryChanges has an element for each commit if the replay is for maintenance, and is nil otherwise.
+	// summaryChanges has an element for each commit if the snapshot has LowMemory, as in maintenance, and is nil
+	// otherwise.
 	summaryChanges []summaryChange
 	// hashes has the results of [filehash.Of] for all adds and removes, chunk by chunk, if the replay has
 	// summaryChanges.
@@ -103,7 +104,7 @@ func (s lineSet) has(line int32) bool {
 	return int(line)/64 < len(s) && s[line/64]>>(line%64)&1 != 0
 }
 
-// chunkContent is the content of one chunk.
+// chunkContent is what [replay.scan] has parsed from one chunk.
 type chunkContent struct {
 	keys    []keyAt
 	actions []action.Action // actions that aren't about files

@@ -117,7 +117,7 @@ func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, erro
 	return &ls, nil
 }
 
-// listings is how often the log is listed if it changes meanwhile.
+// listings is the maximum number of attempts to list a log that keeps changing.
 const listings = 3
 
 // withoutGaps repeats a listing if commits are missing. A listing may miss a commit that is written
@@ -154,19 +154,19 @@ type segment struct {
 	shortcut   *shortcut     // nil if there is none
 	basis      ledger.Basis
 
-	// offered has all checkpoints that the log had from the version of checkpoint on, including unusable ones.
-	offered []checkpointSet
+	// candidates has all checkpoints that the log had from the version of checkpoint on, including unusable ones.
+	candidates []checkpointSet
 }
 
 // newestCheckpoint returns the version of the newest checkpoint that the log had, even if it is unusable, or -1.
 func (s *segment) newestCheckpoint() int64 {
-	if len(s.offered) == 0 {
+	if len(s.candidates) == 0 {
 		return s.checkpoint.version
 	}
-	return s.offered[0].version
+	return s.candidates[0].version
 }
 
-// A shortcut leads to a version without a checkpoint, for callers that don't need the files.
+// A shortcut builds a version from a checksum file instead of a checkpoint, for callers that don't need the files.
 type shortcut struct {
 	checksum CommitFile
 	commits  []CommitFile  // commits after the checksum's version
@@ -260,7 +260,7 @@ func (ls *listing) segments(version *int64) ([]*segment, error) {
 		set.lacksChecksum = len(between(ls.checksums, set.version, set.version)) == 0
 		seg := &segment{version: target, checkpoint: set, commits: commits, shortcut: short, basis: ls.basis}
 		seg.checksums = between(ls.checksums, set.version+1, target)
-		seg.offered = checkpointsBetween(ls.checkpoints, set.version, target)
+		seg.candidates = checkpointsBetween(ls.checkpoints, set.version, target)
 		if newest, _ := ls.newest(); newest == target {
 			seg.newestAt = ls.began
 		}

@@ -121,8 +121,8 @@ func (s *Size) count(line []byte) {
 
 func (s *Snapshot) size(ctx context.Context) (Size, error) {
 	var size Size
-	if s.state != nil {
-		for line, err := range replayOps.BriefAdds(s.state.Checkpoint, ctx, s.replay.seen()) {
+	if s.checkpoint != nil {
+		for line, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.replay.seen()) {
 			if err != nil {
 				return Size{}, errtext.Errorf("deltalog: %w", err)
 			}

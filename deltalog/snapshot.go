@@ -36,18 +36,18 @@ type Snapshot struct {
 	Domains  map[string]*action.DomainMetadata // by domain, without removed ones
 	Info     *action.CommitInfo                // of the commit that made the version; nil if that has none or is gone
 
-	log     *Log
-	segment *segment
-	replay  *replay
-	state   *openCheckpoint // nil if there is no checkpoint
-	table   func() (*schema.Table, error)
-	close   func() error
+	log        *Log
+	segment    *segment
+	replay     *replay
+	checkpoint *openCheckpoint // nil if there is no checkpoint
+	table      func() (*schema.Table, error)
+	close      func() error
 
 	lowMemory bool // see SnapshotOptions
 
 	// See snapshot_fallback.go.
 	fallback *fallback
-	rejected []checkpointSet // that this snapshot stands in for
+	rejected []checkpointSet // unusable checkpoints that this snapshot avoids
 	pinned   bool            // reads fail instead of using the fallback
 	skip     checkpoint.Seen // the files that an interrupted read has delivered; nil if there are none
 }
@@ -80,12 +80,12 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	defer hinted.discard()
 	head := l.openCommitEarly(ctx, h, version)
 	defer head.discard()
-	s, err := nearest(ctx, l, version, h, func(ctx context.Context, seg *segment) (*Snapshot, error) {
+	s, err := buildVersion(ctx, l, version, h, func(ctx context.Context, seg *segment) (*Snapshot, error) {
 		s, err := l.build(ctx, seg, l.newReplay(o.LowMemory), hinted, head)
 		if err != nil {
 			return nil, err
 		}
-		if err := s.checkReplaces(ctx, seg.newestCheckpoint()); err != nil {
+		if err := s.checkStrayRemoves(ctx, seg.newestCheckpoint()); err != nil {
 			s.Close() // err explains more than an error from Close
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
@@ -93,21 +93,21 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	})
 	if err == nil && o.LowMemory {
 		s.lowMemory = true
-		if s.state == nil { // no file of a checkpoint has to be looked up
+		if s.checkpoint == nil { // no file of a checkpoint has to be looked up
 			s.replay.last = new(keyIndex)
 		}
 	}
 	return s, err
 }
 
-// nearest builds the state of a version, or of the newest version if it is nil. The hint must not be newer than the
-// version. If a clean-up deletes a file after the listing, the next listing shows another way, or that the version has
-// expired.
-func nearest[T any](
+// buildVersion builds the state of a version, or of the newest version if it is nil. The hint must not be newer than
+// the version. If a clean-up deletes a file after the listing, the next listing shows another segment, or that the
+// version has expired.
+func buildVersion[T any](
 	ctx context.Context, l *Log, version *int64, h hint, build func(context.Context, *segment) (T, error),
 ) (state T, err error) {
 	for range listings {
-		if state, err = nearestListed(ctx, l, version, h, build); !errors.Is(err, logstore.ErrNotFound) {
+		if state, err = listAndBuild(ctx, l, version, h, build); !errors.Is(err, logstore.ErrNotFound) {
 			break
 		}
 		h = hint{}
@@ -115,15 +115,15 @@ func nearest[T any](
 	return state, err
 }
 
-// nearestListed lists the log, and tries the segments of a version until one works.
-func nearestListed[T any](
+// listAndBuild lists the log, and tries the segments of a version until one works.
+func listAndBuild[T any](
 	ctx context.Context, l *Log, version *int64, h hint, build func(context.Context, *segment) (T, error),
 ) (state T, err error) {
 	if h.version > 0 {
 		// Ignore errors here: the complete listing below gives a better error, or succeeds.
 		if ls, err := l.list(ctx, h.version); err == nil && len(ls.checkpoints) > 0 {
 			if segments, err := ls.segments(version); err == nil && len(segments[0].checkpoint.names) > 0 {
-				if state, err = build(ctx, segments[0]); err == nil || !avoidable(err) {
+				if state, err = build(ctx, segments[0]); err == nil || !isBadCheckpoint(err) {
 					return state, err
 				}
 			}
@@ -145,7 +145,7 @@ func nearestListed[T any](
 		if first != nil && errors.Is(err, errStrayRemove) {
 			return state, errtext.Errorf("%w; restore it from a backup: %w", first, err)
 		}
-		if err == nil || !avoidable(err) {
+		if err == nil || !isBadCheckpoint(err) {
 			return state, err
 		}
 		if first == nil {
@@ -155,8 +155,9 @@ func nearestListed[T any](
 	return state, first
 }
 
-// avoidable reports whether an error is about a checkpoint. Another way to build the same version may then succeed.
-func avoidable(err error) bool {
+// isBadCheckpoint reports whether an error means that a checkpoint is damaged or missing. Another segment of the same
+// version may then succeed.
+func isBadCheckpoint(err error) bool {
 	if invalid, ok := errors.AsType[*CorruptError](err); ok {
 		_, inCheckpoint := checkpoint.ParseName(path.Base(invalid.File))
 		return inCheckpoint
@@ -199,9 +200,9 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 	if err != nil {
 		return errtext.Errorf("deltalog: %w", err)
 	}
-	s.state = &openCheckpoint{Checkpoint: opened, opened: ctx, release: release, users: 1}
-	s.close = sync.OnceValue(s.state.end)
-	for text, err := range s.state.Actions(ctx) {
+	s.checkpoint = &openCheckpoint{Checkpoint: opened, opened: ctx, release: release, users: 1}
+	s.close = sync.OnceValue(s.checkpoint.end)
+	for text, err := range s.checkpoint.Actions(ctx) {
 		if err != nil {
 			return errtext.Errorf("deltalog: %w", err)
 		}
@@ -211,7 +212,7 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 		}
 		s.apply(a)
 	}
-	s.state.protocol, s.state.metadata = s.Protocol, s.Metadata
+	s.checkpoint.protocol, s.checkpoint.metadata = s.Protocol, s.Metadata
 	return nil
 }
 
@@ -239,7 +240,7 @@ func (l *Log) tail(ctx context.Context, seg *segment, before *replay, head *earl
 	return t
 }
 
-// advance moves the snapshot to the version of a segment, given what it lacks.
+// advance moves the snapshot to the version of a segment, by applying the commits in t.
 func (s *Snapshot) advance(seg *segment, t tail) error {
 	s.Version = seg.version
 	s.segment = seg

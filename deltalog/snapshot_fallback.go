@@ -63,13 +63,13 @@ func (s *Snapshot) current() *Snapshot {
 
 // fallBack returns the snapshot to use after a read has failed. If there is none, the error wraps the failure.
 func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, error) {
-	if s.state == nil || s.pinned {
+	if s.checkpoint == nil || s.pinned {
 		return nil, failure
 	}
 	if _, ok := errors.AsType[*checkpoint.Error](failure); ok {
-		s.state.failed.Store(true)
+		s.checkpoint.failed.Store(true)
 	}
-	if !avoidable(failure) {
+	if !isBadCheckpoint(failure) {
 		return nil, failure
 	}
 	damaged := ""
@@ -99,7 +99,7 @@ func (s *Snapshot) openFallback(ctx context.Context, damaged string) (*Snapshot,
 		return spare, nil
 	}
 	// The fallback outlives this call, so ctx only bounds the opening.
-	lasting, cancel := context.WithCancel(s.state.opened)
+	lasting, cancel := context.WithCancel(s.checkpoint.opened)
 	stop := context.AfterFunc(ctx, cancel)
 	spare, err := s.rebuild(lasting, s.Version, damaged)
 	if !stop() {
@@ -112,11 +112,11 @@ func (s *Snapshot) openFallback(ctx context.Context, damaged string) (*Snapshot,
 		cancel()
 		return nil, err
 	}
-	if spare.state == nil {
+	if spare.checkpoint == nil {
 		cancel()
 	} else {
-		spare.state.opened = s.state.opened // a further fallback may outlive this one
-		spare.state.release = cancel
+		spare.checkpoint.opened = s.checkpoint.opened // a further fallback may outlive this one
+		spare.checkpoint.release = cancel
 	}
 	s.fallback.snapshot.Store(spare)
 	return spare, nil
@@ -154,7 +154,7 @@ func (s *Snapshot) rebuild(ctx context.Context, newestCheckpoint int64, damaged 
 		}
 		seg.newestAt = s.segment.newestAt
 		other, err := s.buildSubstitute(ctx, seg)
-		if avoidable(err) {
+		if isBadCheckpoint(err) {
 			continue
 		}
 		if err != nil {
@@ -186,7 +186,8 @@ func (l *Log) hasSidecar(ctx context.Context, set checkpointSet, name string) bo
 	return false
 }
 
-// buildSubstitute builds the version of s in another way. It fails if the result may have other files than the table.
+// buildSubstitute builds the version of s from another segment. It fails if the result's files may differ from the
+// table's.
 func (s *Snapshot) buildSubstitute(ctx context.Context, seg *segment) (*Snapshot, error) {
 	other, err := s.log.build(ctx, seg, s.log.newReplay(s.lowMemory), nil, nil)
 	if err != nil {
@@ -194,7 +195,7 @@ func (s *Snapshot) buildSubstitute(ctx context.Context, seg *segment) (*Snapshot
 	}
 	err = s.log.CheckNotReplaced(ctx, s.Head())
 	if err == nil {
-		err = other.checkReplaces(ctx, s.segment.newestCheckpoint())
+		err = other.checkStrayRemoves(ctx, s.segment.newestCheckpoint())
 	}
 	if err != nil {
 		other.Close()

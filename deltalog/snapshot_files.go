@@ -47,13 +47,13 @@ func (s *Snapshot) batches(
 ) iter.Seq2[*colstats.Batch, error] {
 	return func(yield func(*colstats.Batch, error) bool) {
 		s := s.current()
-		for s.state != nil {
+		for s.checkpoint != nil {
 			scan := checkpoint.Scan{
 				Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
 				Report: o.Report,
 			}
-			eachDelivered := replayOps.Track(s.state.Checkpoint, &scan, fields)
-			_, err := forward(s.state.Batches(ctx, scan), yield)
+			eachDelivered := replayOps.Track(s.checkpoint.Checkpoint, &scan, fields)
+			_, err := forward(s.checkpoint.Batches(ctx, scan), yield)
 			if err == nil {
 				break
 			}
@@ -184,20 +184,20 @@ var (
 )
 
 func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	return storedActions[*action.Add](s.state.Adds(ctx, s.seen()), s.segment.checkpoint.names[0])
+	return storedActions[*action.Add](s.checkpoint.Adds(ctx, s.seen()), s.segment.checkpoint.names[0])
 }
 
 func (s *Snapshot) storedBriefAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	lines := replayOps.BriefAdds(s.state.Checkpoint, ctx, s.seen())
+	lines := replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.seen())
 	return storedActions[*action.Add](lines, s.segment.checkpoint.names[0])
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return withOwnErrors(replayOps.ParsedRemoves(s.state.Checkpoint, ctx, s.seen()))
+	return withOwnErrors(replayOps.ParsedRemoves(s.checkpoint.Checkpoint, ctx, s.seen()))
 }
 
 func (s *Snapshot) storedBriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return withOwnErrors(replayOps.BriefRemoves(s.state.Checkpoint, ctx, s.seen()))
+	return withOwnErrors(replayOps.BriefRemoves(s.checkpoint.Checkpoint, ctx, s.seen()))
 }
 
 // withOwnErrors makes the errors of a checkpoint name this package.
@@ -215,7 +215,7 @@ func withOwnErrors(removes iter.Seq2[*action.Remove, error]) iter.Seq2[*action.R
 func actions[A action.Action](ctx context.Context, s *Snapshot, kind fileKind[A]) iter.Seq2[A, error] {
 	return func(yield func(A, error) bool) {
 		s := s.current()
-		for s.state != nil {
+		for s.checkpoint != nil {
 			stored := kind.stored(s, ctx)
 			delivered, err := forward(stored, yield)
 			if err == nil {

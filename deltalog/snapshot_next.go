@@ -23,7 +23,7 @@ func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
 	if spare := s.fallback.snapshot.Load(); spare != nil {
 		return spare.Next(ctx)
 	}
-	if s.lowMemory && s.state == nil { // without its index, the replay can't continue
+	if s.lowMemory && s.checkpoint == nil { // without its index, the replay can't continue
 		return s.log.Snapshot(ctx, SnapshotOptions{LowMemory: true})
 	}
 	// Errors are ignored: a new snapshot gives a better error, or succeeds.
@@ -37,7 +37,7 @@ func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
 
 // next returns the snapshot of a segment that continues that of s, or nil if that fails.
 func (s *Snapshot) next(ctx context.Context, seg *segment) *Snapshot {
-	end, ok := s.state.use()
+	end, ok := s.checkpoint.use()
 	if !ok {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (l *Log) continued(ctx context.Context, before *segment) *segment {
 
 // hasCheckpoints reports whether a listing has just the checkpoints that the segment knows of versions first to last.
 func (s *segment) hasCheckpoints(ls *listing, first, last int64) bool {
-	return slices.EqualFunc(ls.checkpoints, checkpointsBetween(s.offered, first, last), checkpointSet.equal)
+	return slices.EqualFunc(ls.checkpoints, checkpointsBetween(s.candidates, first, last), checkpointSet.equal)
 }
 
 // sameCheckpointsBefore reports whether the checkpoints before a version are still those of a segment. Listing a long
@@ -116,7 +116,7 @@ func (l *Log) sameCheckpointsBefore(ctx context.Context, seg *segment, version i
 		same = err == nil && seg.hasCheckpoints(ls, own, own)
 	}
 	newest := <-hinted
-	return same && (newest <= max(own, 0) || len(checkpointsBetween(seg.offered, newest, newest)) > 0)
+	return same && (newest <= max(own, 0) || len(checkpointsBetween(seg.candidates, newest, newest)) > 0)
 }
 
 // An openCheckpoint is a checkpoint that several snapshots use. The last one closes it.

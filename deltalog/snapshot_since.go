@@ -13,10 +13,10 @@ import (
 // SeenHashes is nil, because callers may extend Seen: see [Snapshot.SeenHashes].
 func (s *Snapshot) StateSinceCheckpoint(ctx context.Context) (*checkpoint.State, error) {
 	state, err := s.State(ctx)
-	if err != nil || s.state == nil {
+	if err != nil || s.checkpoint == nil {
 		return state, err
 	}
-	state.Previous, state.Seen = s.state.Checkpoint, s.replay.seen()
+	state.Previous, state.Seen = s.checkpoint.Checkpoint, s.replay.seen()
 	state.Adds = committedActions[*action.Add](ctx, s, s.replay.adds)
 	state.Removes = committedActions[*action.Remove](ctx, s, s.replay.removes)
 	return state, nil

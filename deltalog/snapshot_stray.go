@@ -11,10 +11,10 @@ import (
 
 var errStrayRemove = errors.New("only the checkpoint shows whether the table still has that file")
 
-// checkReplaces returns an error if the snapshot's commits can't replace the checkpoint of a version. That is so if one
-// of them removes the path of a live file without naming its deletion vector: see [Log.continued]. A replay would
+// checkStrayRemoves returns an error if the snapshot's commits can't replace the checkpoint of a version. That is so if
+// one of them removes the path of a live file without naming its deletion vector: see [Log.continued]. A replay would
 // bring that file back, and double its rows.
-func (s *Snapshot) checkReplaces(ctx context.Context, version int64) error {
+func (s *Snapshot) checkStrayRemoves(ctx context.Context, version int64) error {
 	removes := s.replay.removes[:len(between(s.segment.commits, 0, version))]
 	if !slices.ContainsFunc(removes, lineSet.any) {
 		return nil
@@ -31,8 +31,8 @@ func (s *Snapshot) checkReplaces(ctx context.Context, version int64) error {
 		return fmt.Errorf("version %d removes %s without naming its deletion vector, so %w",
 			s.segment.commits[at.commit].Version, add.Path, errStrayRemove)
 	}
-	if s.state != nil {
-		for text, err := range replayOps.BriefAdds(s.state.Checkpoint, ctx, s.replay.seen()) {
+	if s.checkpoint != nil {
+		for text, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.replay.seen()) {
 			if err == nil {
 				err = check(text, -1)
 			}

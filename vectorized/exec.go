@@ -45,8 +45,9 @@ type execution struct {
 	ev        evaluator
 	cache     map[string]answer // by scalar node and partition values
 	key       []byte            // of the cache
-	// hasty means that only scalar nodes over shared entries are evaluated. The others keep all files.
-	hasty bool
+	// cheapOnly means that a scalar node is evaluated only if files share its results (byCodes). Other scalar nodes
+	// keep all files. See [Program.Prune].
+	cheapOnly bool
 	// forced is only set by tests. They choose among the ways that are possible, whatever the thresholds say.
 	forced strategy
 
@@ -231,7 +232,7 @@ func (r *execution) eval(id int32, need []uint64) []uint64 {
 		if g.strategy.has(byBoxes) {
 			r.lookUp(n, g.searches, bits, todo)
 		}
-		r.connect(n, bits, todo, g.left[:len(need)])
+		r.evalAndOr(n, bits, todo, g.left[:len(need)])
 	default:
 		keep := todo
 		if n.shared { // keep the results of earlier calls
@@ -242,9 +243,9 @@ func (r *execution) eval(id int32, need []uint64) []uint64 {
 	return bits
 }
 
-// connect evaluates the arguments in order. It evaluates each only for the files that are still undecided, and stops
-// when there are none.
-func (r *execution) connect(n *planNode, bits, todo, left []uint64) {
+// evalAndOr evaluates the arguments of an AND or OR in order. It evaluates each only for the files that are still
+// undecided, and stops when there are none.
+func (r *execution) evalAndOr(n *planNode, bits, todo, left []uint64) {
 	copy(left, todo)
 	for _, id := range n.args {
 		answer := r.eval(id, left)

@@ -80,7 +80,7 @@ const (
 )
 
 // choose returns the strategy for a plan node in the current batch. It is empty for a plain AND or OR, and for a leaf
-// that keeps all files because the run is hasty.
+// that keeps all files because execution.cheapOnly is set.
 func (r *execution) choose(n *planNode) (s strategy) {
 	switch n.kind {
 	case planStep:
@@ -119,7 +119,7 @@ func (r *execution) choose(n *planNode) (s strategy) {
 		switch {
 		case r.takes(byCodes, true) && r.combinations(n.expr) > 0:
 			s = byScalar | byCodes
-		case r.hasty:
+		case r.cheapOnly:
 			return 0
 		default:
 			s = byScalar

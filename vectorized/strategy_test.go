@@ -208,7 +208,7 @@ func TestSparseFilesAreTestedAlone(t *testing.T) {
 func TestPruneIsHastyWhileAColumnIsPending(t *testing.T) {
 	const files = 200
 	rng := rand.New(rand.NewPCG(1, 2))
-	for sql, hasty := range map[string]bool{"i + i2 > 0": true, "p % 3 = 1": false} {
+	for sql, cheapOnly := range map[string]bool{"i + i2 > 0": true, "p % 3 = 1": false} {
 		p := mustCompile(t, Options{}, sql)
 		const codes = true
 		b := randomBatch(rng, p, files, codes)
@@ -216,7 +216,7 @@ func TestPruneIsHastyWhileAColumnIsPending(t *testing.T) {
 		if bitset.Count(want) == files {
 			t.Fatalf("%s excludes no file", sql)
 		}
-		if hasty {
+		if cheapOnly {
 			want = bitset.Range(0, files)
 		}
 		b.Encoded(0).Pending = true

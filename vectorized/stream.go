@@ -191,7 +191,7 @@ var scratches = sync.Pool{New: func() any { return new(Scratch) }}
 
 // put returns s to the pool and drops its references to the batch.
 func (s *Scratch) put() {
-	s.run.hasty = false
+	s.run.cheapOnly = false
 	clear(s.run.paired[:])
 	clear(s.run.columns)
 	scratches.Put(s)
@@ -254,7 +254,7 @@ func (p *Program) Prune() func(b *colstats.Batch) []uint64 {
 		defer s.put()
 		// Reading another column costs far less than the scalar evaluator, and may make that needless.
 		for i := range b.Layout().Demands {
-			s.run.hasty = s.run.hasty || b.Encoded(i).Pending
+			s.run.cheapOnly = s.run.cheapOnly || b.Encoded(i).Pending
 		}
 		r, err := pruner.Eval(b, s)
 		if err != nil {

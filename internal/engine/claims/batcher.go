@@ -10,8 +10,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
-// A Batcher has the turns of changes that don't conflict with each other, because their process keeps their keys apart.
-// Those that wait together share one claim. With a claim each, many popular keys would need as many turns.
+// A Batcher batches the claims of changes that don't conflict with each other, because their process keeps their keys
+// apart. Those that wait together share one claim. With a claim each, many popular keys would need as many turns.
 //
 // The process also knows which of its keys are popular. Only the changes of these queue up behind the claims of others.
 // The rest go on, unless a claim makes no progress. It is safe for concurrent use.

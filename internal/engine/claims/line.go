@@ -46,7 +46,7 @@ const (
 	maxClaims, maxListed = 1000, 10_000
 )
 
-// A Line is what one writer knows of a table's claims. It is safe for concurrent use.
+// A Line is the queue of a table's claims, as one writer knows it. It is safe for concurrent use.
 type Line struct {
 	store     logstore.Store
 	clock     retry.Clock
@@ -68,9 +68,10 @@ type Line struct {
 	leader      string        // the first of the others' claims on rows; empty if there is none
 	leaderSince time.Time     // since when no claim has been before it
 	leaderSeen  time.Time     // when a poll has last found one
-	// A poll is overdue while it has answered fewer suspicions than there are.
+	// A suspicion is a sign that there may be a new claim. A poll answers the suspicions from before it began, and
+	// another poll is due while answered is less than suspicions.
 	suspicions, answered int
-	unsure               bool      // the last poll that had to answer a suspicion has failed, or the first one
+	unsure               bool      // a required poll has failed, so the next commit polls again
 	hasRead              bool      // the writer has begun to read the log
 	firstPoll            time.Time // when the first poll began, by the machine's clock
 	announced            string    // the pause that the log has announced since the last poll; empty if there is none
@@ -195,8 +196,8 @@ func (l *Line) MissedVersions(read time.Time) {
 	l.hasRead = true
 }
 
-// ForVersion returns the claims before a version. If it has a transaction of this process, the process goes by the
-// first of its claims: transactions that were queued before the claim's own must get out of its way.
+// ForVersion returns the claims before a version. If the version has a transaction of this process, it takes the rank
+// of the process's first claim. Transactions that were queued ahead of the claiming one would otherwise block it.
 func (l *Line) ForVersion(ownTransaction bool) pacing.Claims {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -89,8 +89,9 @@ func (l *Line) Poll(ctx context.Context) {
 	}
 }
 
-// presumePauses is for a listing that has failed. The holder of a pause can't know that this writer doesn't see its
-// renewals. So the lease stands still, until the claim counts as abandoned, and an announced pause is taken to exist.
+// presumePauses keeps pauses in effect after a listing has failed. The holder of a pause can't know that this writer
+// doesn't see its renewals. So the lease stands still, until the claim counts as abandoned, and an announced pause is
+// taken to exist.
 func (l *Line) presumePauses() {
 	now := l.clock.Now()
 	for _, s := range l.others {

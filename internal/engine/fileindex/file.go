@@ -69,25 +69,25 @@ func addedBy(c *deltalog.Commit) ([]*file, error) {
 // linesOf returns the lines of some files, which must be in log order. A dropped line is read again from its commit.
 func linesOf(ctx context.Context, log *deltalog.Log, files []*file) ([][]byte, error) {
 	lines := make([][]byte, len(files))
-	var stretches []lineRange
+	var ranges []lineRange
 	for i, f := range files {
 		if line := f.line.Load(); line != nil {
 			lines[i] = *line
 			continue
 		}
-		if len(stretches) == 0 || !stretches[len(stretches)-1].reaches(f) {
-			stretches = append(stretches, nil)
+		if len(ranges) == 0 || !ranges[len(ranges)-1].reaches(f) {
+			ranges = append(ranges, nil)
 		}
-		last := &stretches[len(stretches)-1]
+		last := &ranges[len(ranges)-1]
 		*last = append(*last, droppedLine{file: f, into: &lines[i]})
 	}
-	if len(stretches) == 0 {
+	if len(ranges) == 0 {
 		return lines, nil
 	}
 	read := func(ctx context.Context, s lineRange) (struct{}, error) {
 		return struct{}{}, s.read(ctx, log.Guarded())
 	}
-	for _, err := range ordered.Map(ctx, maxBehind, ordered.Items(stretches), read, nil) {
+	for _, err := range ordered.Map(ctx, maxBehind, ordered.Items(ranges), read, nil) {
 		if err != nil {
 			return nil, commitFailure(err)
 		}

@@ -44,7 +44,7 @@ type Index struct {
 
 	selecting atomic.Int64 // how many selections are under way
 	gaps      atomic.Int64 // how often the owner has skipped commits
-	paused    atomic.Int64 // for how many more selections no generation is built
+	bypass    atomic.Int64 // for how many more selections no generation is built
 	lacking   atomic.Int64 // for how many selections in a row files have seemed to be missing
 	building  gather.Relay // held while a generation is built, which takes requests
 
@@ -180,7 +180,7 @@ func (x *Index) abandon(g *generation, cause error, selections int64) {
 		x.mu.Unlock()
 		return
 	}
-	x.paused.Store(selections)
+	x.bypass.Store(selections)
 	x.swap(nil)
 	x.dropped = cause
 	x.mu.Unlock()

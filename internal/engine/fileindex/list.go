@@ -17,7 +17,7 @@ type FileVisitor = func(*storedadds.File, vectorized.Verdict) error
 // List is like [Scan], but visits one file at a time, with only the fields that a reader needs.
 //
 // The workers of the scan have found the survivors, so their verdicts need no further goroutine. Without one, an error
-// of visit ends the scan at once, even if the store is silent.
+// of visit ends the scan at once, even if the store doesn't respond.
 func List(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, visit FileVisitor) error {
 	var scratch vectorized.Scratch
 	for b, err := range announced(ctx, s, p, colstats.Options{}, storedadds.ReaderFields) {

@@ -27,7 +27,7 @@ type usage struct {
 
 func (u usage) total() int64 { return u.needed + u.trees + u.lines + u.cache }
 
-// adds returns the bytes of the whole adds that are cheap to be without. Lines that no selection has seen are not: the
+// adds returns the bytes of the whole adds that are cheap to evict. Lines that no selection has seen are not: the
 // next one decodes them all, which would take a request for each commit.
 func (u usage) adds() int64 { return u.searched + u.cache }
 

@@ -48,7 +48,7 @@ func (x *Index) replace(
 	replaced := x.current != old
 	resets := x.resets
 	x.mu.Unlock()
-	if replaced || x.paused.Load() > 0 || x.life.Err() != nil {
+	if replaced || x.bypass.Load() > 0 || x.life.Err() != nil {
 		return unlisted, nil
 	}
 	g, commits, err := x.open(ctx, old)
@@ -62,7 +62,7 @@ func (x *Index) replace(
 	if when == always {
 		err = g.readUpTo(ctx, g.base+int64(len(commits)), ReadAhead(commits), layouts)
 	} else {
-		err = g.succeed(ctx, old, commits, layouts)
+		err = g.warmUp(ctx, old, commits, layouts)
 	}
 	if err != nil {
 		return unlisted, err

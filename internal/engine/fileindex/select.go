@@ -25,7 +25,7 @@ type Version struct {
 // of that version. The caller may change the adds. The error matches [deltalog.ErrReplaced] if the log has another
 // table.
 func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
-	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.paused.Add(-1) >= 0 {
+	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.bypass.Add(-1) >= 0 {
 		return x.scanLog(ctx, at, p, x.whyAbsent())
 	}
 	x.touch()
@@ -62,7 +62,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 
 // suspects reports whether a selection should look for another checkpoint, because files seem to be missing. The head
 // may be wrong instead, and for good: it counts a file twice that a commit has added again. So after the first
-// selections, the distance between two polls doubles.
+// selections, the number of selections between two searches doubles.
 func (x *Index) suspects(g *generation) bool {
 	lacks, known := g.lacksFiles(x.o.Head())
 	if known && !lacks {

@@ -152,9 +152,9 @@ func (g *generation) buildTrees(ctx context.Context, uses int64) {
 	}
 }
 
-// succeed prepares a generation to take over from one that can still answer, so that no caller notices the change. It
+// warmUp prepares a generation to take over from one that can still answer, so that no caller notices the change. It
 // decodes some columns, and reads the listed commits and those that arrive meanwhile.
-func (g *generation) succeed(
+func (g *generation) warmUp(
 	ctx context.Context, old *generation, commits []deltalog.CommitFile, layouts []*colstats.Layout,
 ) error {
 	old.successor.Store(g)

@@ -31,8 +31,8 @@ func latest(timestamp int64) int64 {
 	return timestamp
 }
 
-// reach makes a gap of the unknown versions up to one with a timestamp, which may be nil. The caller holds mu.
-func (r *Record) reach(version int64, timestamp *int64) {
+// addGap makes a gap of the unknown versions up to one with a timestamp, which may be nil. The caller holds mu.
+func (r *Record) addGap(version int64, timestamp *int64) {
 	if version < r.next {
 		return
 	}
@@ -58,7 +58,7 @@ func (r *Record) reach(version int64, timestamp *int64) {
 // which the commit is known to have existed. The caller holds mu.
 func (r *Record) fill(c *Commit) (existed time.Time, isNew bool) {
 	if c.Version >= r.next {
-		r.reach(c.Version-1, new(c.Timestamp))
+		r.addGap(c.Version-1, new(c.Timestamp))
 		r.next = c.Version + 1
 		return time.Now(), true
 	}
@@ -85,7 +85,7 @@ func (r *Record) gapUpTo(version int64) int {
 func (r *Record) lastGap(version int64) (gap, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.reach(version, nil) // invariant 2
+	r.addGap(version, nil) // invariant 2
 	i := r.gapUpTo(version)
 	if i < 0 {
 		return gap{}, false

@@ -89,7 +89,7 @@ func (r *Record) skip(version int64, m *action.Metadata, timestamp *int64) {
 	}
 	r.table = m.ID
 	r.retention = retentionOf(m)
-	r.reach(version, timestamp)
+	r.addGap(version, timestamp)
 }
 
 // See records a commit that is in the log. Commits may come in any order, and more than once.

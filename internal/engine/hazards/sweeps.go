@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A sweep is a VACUUM of another engine that has logged its start, and not yet its end. It has chosen its files, so
-// that a file still exists proves nothing. A sweepMark is one of these two commits.
+// A sweep is a VACUUM of another engine that has logged its start, and not yet its end. It has chosen its files, so a
+// file that still exists may yet be deleted. A sweepMark is one of these two commits.
 type sweepMark struct {
 	version int64
 	starts  bool
@@ -59,7 +59,7 @@ func (m sweepMark) expired() bool { return !time.Now().Before(m.until) }
 // then log an end that must not be taken for another's.
 func (m sweepMark) stale() bool { return time.Since(m.logged) >= longestSweep }
 
-// chooses reports whether the mark starts a sweep of the files of some time.
+// chooses reports whether the mark starts a sweep that may delete files written at the given time.
 func (m sweepMark) chooses(written time.Time) bool {
 	return m.starts && !m.expired() && written.UnixMilli() <= m.cutoff.UnixMilli()
 }
@@ -71,8 +71,8 @@ func (r *Record) addMark(m sweepMark) {
 	slices.SortFunc(r.marks, func(a, b sweepMark) int { return cmp.Compare(a.version, b.version) })
 }
 
-// Sweeping returns the version in which a VACUUM began that may be deleting the files of some time, or false. An end
-// doesn't name its start, so overlapping VACUUMs all count as running until the last of them has ended.
+// Sweeping returns the version in which a VACUUM began that may be deleting files written at the given time, or false.
+// An end doesn't name its start, so overlapping VACUUMs all count as running until the last of them has ended.
 func (r *Record) Sweeping(written time.Time) (version int64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -39,7 +39,7 @@ type Attempts struct {
 	Began time.Time // waits that are excused move it on
 
 	setback  Setback // that the transaction has yet to back off from; 0 if there is none
-	luck     float64 // the share of the longest backoff that it waits
+	jitter   float64 // the share of the longest backoff that it waits
 	races    int     // number of lost races
 	failures int     // consecutive failures of the store; without a budget, lost races count too
 	backoffs int     // waits in a row because the store failed; each may be twice as long as the last
@@ -54,7 +54,7 @@ type Attempts struct {
 // SetBack records why the transaction needs another attempt. random is at least 0 and less than 1.
 func (a *Attempts) SetBack(s Setback, random float64) {
 	a.setback = s
-	a.luck = random
+	a.jitter = random
 	a.failures++
 	a.backoffs++
 	if s == LostRace {
@@ -122,7 +122,7 @@ func (a *Attempts) backoff(trip time.Duration, now time.Time) time.Duration {
 	if a.setback == LostRace {
 		ceiling = min(max(raceWaits*trip, cmp.Or(a.MinWait, minPoll)), a.MaxWait)
 	}
-	wait := time.Duration(a.luck * float64(ceiling))
+	wait := time.Duration(a.jitter * float64(ceiling))
 	if a.goesByBudget() {
 		wait = min(wait, a.Budget-now.Sub(a.Began))
 	}

@@ -11,15 +11,15 @@ const (
 	SameAge = 2 * time.Second
 	// PollClaimsEvery is after how many commits a writer polls for claims, if it may be in somebody's way.
 	PollClaimsEvery = 8
-	// longRun is the same for an appender that knows of no rival, and leaves no gaps.
-	longRun = 64
+	// longStreak is the same for an appender that knows of no rival, and leaves no gaps.
+	longStreak = 64
 )
 
 // Overdue reports whether chance is unlikely to give the writer a version soon.
 func (w *Writer) Overdue(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return lately(w.metAt, now) && w.losesTooLong(w.losingSince, now)
+	return lately(w.contendedAt, now) && w.losesTooLong(w.losingSince, now)
 }
 
 // overdue reports the same for a transaction that has lost. The writer's losses count, too, because a transaction that
@@ -45,12 +45,12 @@ func outrun(a *Attempts, v View) bool {
 }
 
 // Committing records that a commit begins, and reports whether the writer polls for claims beside it. inTheWay says
-// that others may be losing to this commit. They may be losing to any commit of a writer with rivals or long runs.
+// that others may be losing to this commit. They may be losing to any commit of a writer with rivals or a long streak.
 func (w *Writer) Committing(inTheWay bool, now time.Time) (poll bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sincePoll++
-	inTheWay = inTheWay || w.run%longRun == longRun-1 || lately(w.metAt, now)
+	inTheWay = inTheWay || w.streak%longStreak == longStreak-1 || lately(w.contendedAt, now)
 	poll = w.sincePoll >= PollClaimsEvery && inTheWay
 	if poll {
 		w.sincePoll = 0

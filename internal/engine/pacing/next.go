@@ -25,7 +25,7 @@ func (w *Writer) Next(a *Attempts, v View, now time.Time) Step {
 
 // nextGathering delays a group until its version is due, so that later calls can still join the group.
 func (w *Writer) nextGathering(a *Attempts, v View, now time.Time) Step {
-	alone := !v.Collector && !lately(w.metAt, now)
+	alone := !v.Collector && !lately(w.contendedAt, now)
 	if s := w.yield(a, v, now); s.For == ForInterval && alone {
 		return s
 	}

@@ -44,8 +44,9 @@ func (a *Attempts) PassedOver(collector bool, now time.Time) {
 	}
 }
 
-// clashes tell whether processes keep changing the same rows. Only one of them can then be in a version, and offers
-// make the others find that out late. So they take turns for a while. All of them learn it from the log.
+// clashes records the versions that refused at least half of their offers. Repeated clashes show that processes keep
+// changing the same rows. Only one process can then be in a version, and offers make the others find that out late. So
+// they take turns for a while. All of them learn it from the log.
 type clashes struct {
 	last     time.Time
 	repeated time.Time // when one last followed closely on another
@@ -126,10 +127,10 @@ func (w *Writer) expectsOffers(a *Attempts, now time.Time) bool {
 	switch {
 	case w.alone > loneVersions:
 		return w.alone%PollClaimsEvery == 0
-	case lately(w.metAt, now): // its gaps may be too short for that rival
+	case lately(w.contendedAt, now): // its gaps may be too short for that rival
 		return a.races > 0 || w.alone%pollOffersEvery == 0
 	}
-	return w.run%pollOffersEvery == 0
+	return w.streak%pollOffersEvery == 0
 }
 
 // Accepted records that a collector has accepted an offer of the writer.
@@ -144,6 +145,6 @@ func (w *Writer) Collected(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.alone = 0
-	w.metAt = now
+	w.contendedAt = now
 	w.losingSince = time.Time{}
 }

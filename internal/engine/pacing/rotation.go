@@ -102,7 +102,7 @@ func (w *Writer) Sign(a *Attempts, calls int, shared bool, now time.Time) (s Sig
 	defer w.mu.Unlock()
 	r := &w.turns
 	a.calls = calls
-	contended := lately(w.metAt, now) || w.othersTakeTurns()
+	contended := lately(w.contendedAt, now) || w.othersTakeTurns()
 	if shared {
 		contended = w.clashing(now)
 	}

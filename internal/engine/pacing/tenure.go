@@ -14,8 +14,8 @@ const (
 	attemptsAsFirst = 3
 	maxLosses       = 3 * PollClaimsEvery
 
-	// Changes of the same process wait for a claim on rows for a window. It has time for the attempt that they have
-	// spoiled, for a whole one after that, and for the requests in between.
+	// Changes of the same process wait for a claim on rows only for a limited time, the window. It covers the attempt
+	// that they have made fail, one more attempt, and the requests in between.
 	AttemptsPerWindow = 3
 	minWindow         = 250 * time.Millisecond
 )

@@ -27,10 +27,10 @@ type Writer struct {
 
 	wonAt       time.Time // when it last got a version of its own
 	neededClaim bool      // for that version
-	run         int       // versions since it has lost a race, or left a gap of busyTrips
+	streak      int       // versions since it has lost a race, or left a gap of busyTrips
 	alone       int       // versions since it has lost a race, or collected offers
 
-	metAt       time.Time // when it last lost a race, or collected offers
+	contendedAt time.Time // when it last lost a race, or collected offers
 	losingSince time.Time // when it first lost after its last success; zero if it hasn't
 }
 
@@ -75,13 +75,13 @@ func lately(t, now time.Time) bool { return now.Sub(t).Abs() < memory }
 func (w *Writer) Lost(a *Attempts, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	isRedo := a.Began.Sub(w.metAt) < w.timeout(2*turnTrips)
+	isRedo := a.Began.Sub(w.contendedAt) < w.timeout(2*turnTrips)
 	if w.losingSince.IsZero() || !isRedo {
 		w.losingSince = now
 	}
 	a.losingSince = cmp.Or(a.losingSince, now)
-	w.metAt = now
-	w.run, w.alone = 0, 0
+	w.contendedAt = now
+	w.streak, w.alone = 0, 0
 }
 
 // Won records that a transaction has a version of its own, and reports whether the writer now polls for offers.
@@ -89,9 +89,9 @@ func (w *Writer) Won(a *Attempts, now time.Time) (collect bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if a.Began.Sub(w.wonAt) >= busyTrips*w.trip {
-		w.run = 0
+		w.streak = 0
 	}
-	w.run++
+	w.streak++
 	w.alone++
 	w.losingSince = time.Time{}
 	w.wonAt = now

@@ -49,7 +49,7 @@ func holds(file io.ReaderAt, r Range) bool {
 // Fetch starts reading ranges of a file. If too much is planned already, it waits until earlier buffers are released,
 // or ctx is done. The requests outlast ctx. The caller releases the result.
 //
-// It requests no byte that known has. These blocks must be of this window, or have arrived.
+// It doesn't request bytes that the blocks in known cover. These blocks must belong to this window, or have arrived.
 func (w *Window) Fetch(ctx context.Context, file io.ReaderAt, ranges []Range, known ...Blocks) (*Buffer, error) {
 	b := &Buffer{window: w, file: file, admitted: make(chan struct{})}
 	isHeld := func(r Range) bool { return holds(file, r) }

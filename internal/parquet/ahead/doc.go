@@ -1,4 +1,4 @@
-// Package ahead reads ranges of distant files before they are needed.
+// Package ahead prefetches ranges of remote files.
 //
 //	plan: the ranges that a task reads ── Window.Fetch ──► Buffer ── ReadAt, View ──► decoder
 //	                                          │

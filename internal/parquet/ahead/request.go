@@ -34,9 +34,9 @@ type (
 	}
 )
 
-// patience is how long a response waits for memory while its window makes no progress. Servers close idle connections,
-// and an older request may need the connection.
-const patience = 2 * time.Second
+// stallTimeout is how long a response waits for memory while its window makes no progress. Servers close idle
+// connections, and an older request may need the connection.
+const stallTimeout = 2 * time.Second
 
 var errNoMemory = errors.New("no memory for a response")
 
@@ -48,12 +48,12 @@ func (b *Buffer) read(ctx context.Context, r Range) (*[]byte, error) {
 		data, err := readEarly(ctx, early, r, func() error {
 			for {
 				before := w.progress.Load()
-				err := b.awaitMemory(ctx, time.After(patience))
+				err := b.awaitMemory(ctx, time.After(stallTimeout))
 				if !errors.Is(err, errNoMemory) {
 					return err
 				}
 				waitedLong = true
-				w.slow.Store(true)               // such a caller or line gains nothing from early requests
+				w.slow.Store(true)               // early requests don't help a slow caller or network
 				if w.progress.Load() == before { // giving up sooner would waste what the connection has buffered
 					return err
 				}

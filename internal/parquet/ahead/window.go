@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// reach is how many times its size a window has requested at most.
+// reach limits the bytes that a window has in flight or in memory, as a multiple of its size.
 const reach = 8
 
 // A Window limits how much is read ahead. It is safe for concurrent use.

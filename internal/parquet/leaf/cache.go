@@ -72,7 +72,7 @@ func (f *File) Cache() Cache {
 	return f.cache
 }
 
-// PageReader is that of the file's [Cache].
+// PageReader returns the page reader of the file's [Cache].
 func (f *File) PageReader() io.ReaderAt { return f.Cache().PageReader() }
 
 // HasCache reports whether the file was opened with a [Cache].
@@ -117,8 +117,8 @@ type partRead struct {
 }
 
 const (
-	// partGap is how many unneeded bytes may lie between two parts that share a request. It is small, because parts
-	// are: a larger gap would mostly add unneeded bytes.
+	// partGap is how many unneeded bytes may lie between two parts that share a request. Parts are small, so a larger
+	// gap would mostly add unneeded bytes.
 	partGap = 4 << 10
 	// indexGap replaces partGap for the page indexes of most row groups of a file.
 	indexGap = 128 << 10

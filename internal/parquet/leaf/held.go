@@ -84,7 +84,7 @@ func (h *Held) Release() {
 	*h = Held{}
 }
 
-// HoldRanges reads ranges of the file, all at once. It is for many pages, which stay compressed, and aren't kept.
+// HoldRanges reads ranges of the file, all at once. It is for many pages, which stay compressed, and aren't cached.
 func (f *File) HoldRanges(ctx context.Context, ranges []ahead.Range) (*Held, error) {
 	held := &Held{Partial: ahead.NewPartial(f.r)}
 	requests, ctx := errgroup.WithContext(ctx)
@@ -101,7 +101,7 @@ func (f *File) HoldRanges(ctx context.Context, ranges []ahead.Range) (*Held, err
 	return held, nil
 }
 
-// Hold reads and decompresses pages, all at once, unless they are kept.
+// Hold reads and decompresses pages, all at once, unless they are cached.
 func (f *File) Hold(ctx context.Context, l PageList, reuse Reuse) (*Held, error) {
 	parts := make([]partRead, len(l.pages))
 	for i, p := range l.pages {
@@ -131,12 +131,12 @@ func (f *File) Hold(ctx context.Context, l PageList, reuse Reuse) (*Held, error)
 type readyPage struct {
 	header      pageHeader // with the body
 	headerBytes int64
-	buffer      *[]byte // has the body of a page that isn't kept; nil for others
+	buffer      *[]byte // has the body of a page that isn't cached; nil for others
 }
 
 // decompress returns the page with which raw begins. After an error it has no body. The index may be wrong about where
 // a page is, so the error is left to a column, which reads the page again and can tell whose fault it is.
-func (f *File) decompress(raw []byte, codec Codec, private bool) *readyPage {
+func (f *File) decompress(raw []byte, codec Codec, uncached bool) *readyPage {
 	p := pages{held: heldBytes(raw), end: int64(len(raw)), codec: codec, maxBytes: f.lim.MaxPageBytes}
 	h, err := p.header(0)
 	if err != nil || h.kind == IndexPage || h.compressed == 0 {
@@ -145,7 +145,7 @@ func (f *File) decompress(raw []byte, codec Codec, private bool) *readyPage {
 	page := &readyPage{header: h, headerBytes: p.at}
 	switch {
 	case h.uncompressed > int64(p.maxBytes):
-	case private:
+	case uncached:
 		page.buffer = bytepool.Get(h.uncompressed + zstdSlack)
 		p.body = (*page.buffer)[:0]
 	default:

@@ -58,8 +58,8 @@ func (l *landmarks) before(row int64) landmark {
 	return l.all[n-1]
 }
 
-// jumpToward follows the end of a data page, so the column has passed its dictionary. It leaves a landmark there, and
-// moves to the last one before a row.
+// jumpToward must be called at the end of a data page, so that the column has passed its dictionary. It leaves a
+// landmark there, and moves to the last one before a row.
 func (c *Column) jumpToward(row int64) {
 	c.chunk.landmarks.add(landmark{offset: c.pages.at, entries: c.done, rows: c.begun})
 	if mark := c.chunk.landmarks.before(row); mark.entries > c.done {

@@ -211,7 +211,7 @@ var bugsOfBundles = []bug{
 var bugsOfVacuums = []bug{
 	{
 		name: "vacuum: a pause endangers no file", file: "conflict/commit_files.go",
-		old: " || pause && tellsTimes(txn)", new: " || pause && false",
+		old: " || pause && hasFileTimes(txn)", new: " || pause && false",
 	},
 	{
 		name: "vacuum: another engine's VACUUM chooses no file", file: "internal/engine/hazards/sweeps.go",

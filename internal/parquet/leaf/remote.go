@@ -19,7 +19,7 @@ func (f *File) Small() bool {
 	return size <= smallFile || f.HasCache() && size <= SmallCachedFile
 }
 
-// ReadAhead starts reading chunks of a distant file, within about the given number of bytes of memory. With 0 bytes, it
+// ReadAhead starts reading chunks of a remote file, within about the given number of bytes of memory. With 0 bytes, it
 // reads nothing ahead. It returns, for each chunk, the file through which to read it. The caller calls stop after the
 // last read, also after an error.
 func (f *File) ReadAhead(ctx context.Context, chunks []Chunk, bytes int64) (through []*File, stop func(), err error) {
