@@ -91,7 +91,8 @@ func (c *statsColumn) mayHaveLostBounds(row int, from *source) bool {
 	if c.least.valid[row] || c.greatest.valid[row] {
 		return false
 	}
-	return from.duplicates || isValue(c.least.ranges[row].in(from.text)) || isValue(c.greatest.ranges[row].in(from.text))
+	return from.duplicates || isValue(c.least.ranges[row].in(from.text)) ||
+		isValue(c.greatest.ranges[row].in(from.text))
 }
 
 // mayBeLocal reports whether the values of a partition column may be local times in an unknown zone. Such a column is

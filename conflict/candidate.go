@@ -26,7 +26,7 @@ type candidate struct {
 
 	// Rebasing changes these fields.
 	next          int64 // the version to commit as
-	prevTimestamp int64 // commit time of the version before next, in milliseconds since 1970-01-01T00:00:00Z; 0 if unknown
+	prevTimestamp int64 // commit time of the version before next, in Unix milliseconds; 0 if unknown
 	info          *action.CommitInfo
 	actions       []action.Action // shared with the transaction: replace the slice and its actions, don't modify them
 	// protocol is the protocol that will be in force: as read, as adopted from a winner, or the transaction's own.

@@ -212,7 +212,9 @@ func (r *checkState) checked(result Result, from int64, reading, duration time.D
 
 // checkAgainst checks candidates against winners in version order. Each candidate starts at the version that it wants
 // to commit as. It returns the time spent waiting for winners.
-func (c *Checker) checkAgainst(ctx context.Context, checks []*checkState, winners iter.Seq2[*winner, error]) (reading time.Duration) {
+func (c *Checker) checkAgainst(
+	ctx context.Context, checks []*checkState, winners iter.Seq2[*winner, error],
+) (reading time.Duration) {
 	waiting := time.Now()
 	for w, err := range winners {
 		reading += time.Since(waiting)
@@ -240,7 +242,9 @@ func (c *Checker) checkAgainst(ctx context.Context, checks []*checkState, winner
 
 // winners yields commits, with their files decoded for the questions of the checks. Commits in the cache come at once;
 // the others are read ahead. The caller must release each winner.
-func (c *Checker) winners(ctx context.Context, checks []*checkState, files []deltalog.CommitFile) iter.Seq2[*winner, error] {
+func (c *Checker) winners(
+	ctx context.Context, checks []*checkState, files []deltalog.CommitFile,
+) iter.Seq2[*winner, error] {
 	var questions []*question
 	if len(files) > 0 {
 		questions = c.questions(checks)
@@ -328,7 +332,9 @@ func (c *Checker) keep(ctx context.Context, w *winner) (*winner, error) {
 
 // readWinner reads a commit. In the same pass it decodes the files for the first check that has a question about them.
 // Other questions need another pass.
-func (c *Checker) readWinner(ctx context.Context, version int64, checks []*checkState, questions []*question) (*winner, error) {
+func (c *Checker) readWinner(
+	ctx context.Context, version int64, checks []*checkState, questions []*question,
+) (*winner, error) {
 	var asked *question
 	var trust colstats.Trust
 	demand := func(begun *deltalog.Commit) (*colstats.Layout, colstats.Options) {

@@ -484,7 +484,9 @@ func (w *overwriteWatch) overwritten(ctx context.Context, own []*ownCommit) (map
 
 // isOtherTable reports whether commits differ because another table has taken the place of this one. Then the version
 // before the first of them belongs to the other table, too.
-func (w *overwriteWatch) isOtherTable(ctx context.Context, own []*ownCommit, lost map[*ownCommit]*deltalog.Commit) bool {
+func (w *overwriteWatch) isOtherTable(
+	ctx context.Context, own []*ownCommit, lost map[*ownCommit]*deltalog.Commit,
+) bool {
 	first := own[slices.IndexFunc(own, func(o *ownCommit) bool { return lost[o] != nil })]
 	if first.version == 0 {
 		return false

@@ -189,7 +189,9 @@ func (r *rowCheck) readForAReason(ctx context.Context, file *action.Add) error {
 
 // readRow is like read, but for rows that the winner deleted. It needs predicates that describe everything that the
 // loser read.
-func (r *rowCheck) readRow(ctx context.Context, file *action.Add, before, newlyDeleted *deletionvector.Vector) rowSearchResult {
+func (r *rowCheck) readRow(
+	ctx context.Context, file *action.Add, before, newlyDeleted *deletionvector.Vector,
+) rowSearchResult {
 	if err := r.checkReadsComplete(); err != nil {
 		return rowSearchResult{err: err}
 	}

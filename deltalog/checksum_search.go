@@ -85,7 +85,8 @@ func (s *checksumSearch) listAround(ctx context.Context) (err error) {
 // only if each checksum file since was derived from the previous one. After a gap, a writer counts the files again.
 func (s *checksumSearch) newest(ctx context.Context) (*checksumFile, error) {
 	for _, file := range slices.Backward(s.seg.checksums) {
-		if crc, err := s.log.readChecksumFile(ctx, file, between(s.seg.commits, 0, file.Version)); crc != nil || err != nil {
+		crc, err := s.log.readChecksumFile(ctx, file, between(s.seg.commits, 0, file.Version))
+		if crc != nil || err != nil {
 			return crc, err
 		}
 	}

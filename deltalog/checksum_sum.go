@@ -61,7 +61,8 @@ func (l *Log) startOfSum(ctx context.Context, seg *segment, crc *checksumFile) (
 		if earlier == nil {
 			continue
 		}
-		if !earlier.summary.plus(summaryChanges[earlier.version-first : counted.version-first]).agrees(counted.summary) {
+		since := summaryChanges[earlier.version-first : counted.version-first]
+		if !earlier.summary.plus(since).agrees(counted.summary) {
 			break
 		}
 		counted = earlier

@@ -171,7 +171,9 @@ func (l *Log) summaryChanges(ctx context.Context, commits []CommitFile) ([]summa
 	}
 	summaryChanges := make([]summaryChange, len(changes))
 	for i, c := range changes {
-		summaryChanges[i] = summaryChange{c.fileCounts, operationOf(c.commit.Info), c.commit.Protocol, c.commit.Metadata}
+		summaryChanges[i] = summaryChange{
+			c.fileCounts, operationOf(c.commit.Info), c.commit.Protocol, c.commit.Metadata,
+		}
 	}
 	return summaryChanges, nil
 }

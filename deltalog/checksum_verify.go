@@ -163,7 +163,7 @@ func (c *comparison) forgetDeletedChecksums(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(between(ls.commits, first, first)) == 0 { // the segment has expired, and must not pass as one without evidence
+	if len(between(ls.commits, first, first)) == 0 { // an expired segment must not pass as one without evidence
 		return nil
 	}
 	seg := *c.seg

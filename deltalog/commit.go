@@ -183,7 +183,9 @@ var scanners = sync.Pool{New: func() any { return new(colstats.Line) }}
 
 // parsePiece parses some lines. It calls builder before the first add, with the actions so far; builder may return nil.
 // If a builder is given, all lines must fit in one batch.
-func parsePiece(data []byte, maxActionBytes int, builder func(before []action.Action) *colstats.Builder) (p parsedLines) {
+func parsePiece(
+	data []byte, maxActionBytes int, builder func(before []action.Action) *colstats.Builder,
+) (p parsedLines) {
 	scanned := scanners.Get().(*colstats.Line)
 	defer func() {
 		_ = scanned.Scan(nil) // drops references to data

@@ -102,7 +102,9 @@ func (l *Log) openCommitEarly(ctx context.Context, h hint, version *int64) *earl
 }
 
 // headInfo is like info, but uses the commit that was opened early if that saves a round trip.
-func (l *Log) headInfo(ctx context.Context, c CommitFile, hinted *earlyOpen[logstore.File]) (*action.CommitInfo, error) {
+func (l *Log) headInfo(
+	ctx context.Context, c CommitFile, hinted *earlyOpen[logstore.File],
+) (*action.CommitInfo, error) {
 	if !hinted.has(c.Entry.Name) || c.Entry.Size <= smallCommit {
 		return l.info(ctx, c)
 	}

@@ -110,7 +110,8 @@ func (g *generation) needsRebuild() bool {
 	v := g.recent.view.Load()
 	changes := int64(v.changes) - g.knownChanges.Load()
 	growth := v.weight - g.knownWeight.Load()
-	return changes > max(minChangesToRebuild, g.storedFiles()/rebuildShare) || growth > max(g.tail().Room/rebuildShare, g.slack()) ||
+	return changes > max(minChangesToRebuild, g.storedFiles()/rebuildShare) ||
+		growth > max(g.tail().Room/rebuildShare, g.slack()) ||
 		len(v.overflow) > 0 && !g.backingOff()
 }
 

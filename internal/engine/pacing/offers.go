@@ -103,7 +103,8 @@ func (w *Writer) nextOffered(a *Attempts, v View, now time.Time) Step {
 		o.stored = true
 		return Step{Act: Offer}
 	case held.Act == Wait && (!v.Collects || held.excused()): // no collector may write, so silence means nothing
-		held.Follow = !v.Collects && held.PollClaims && held.InLine // a version from before the claim may have the offer
+		// A version from before the claim may have the offer.
+		held.Follow = !v.Collects && held.PollClaims && held.InLine
 		return held
 	case v.Collects:
 		return Step{Act: Wait, For: ForRound}
