@@ -77,7 +77,7 @@ func (e Engine) Check(ctx context.Context, txn *Transaction, winners ...*Winner)
 // checkWinners implements [Engine.Check].
 func (c *Checker) checkWinners(ctx context.Context, txn *Transaction, winners []*Winner) (Result, error) {
 	if txn == nil {
-		return notClear(invalid("the transaction is nil"))
+		return notClear(nilTransaction())
 	}
 	p := &progress{checker: c}
 	p.copyTransaction(txn)

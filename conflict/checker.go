@@ -164,7 +164,7 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 func checkRange(txn *Transaction, last int64) error {
 	switch {
 	case txn == nil:
-		return invalid("the transaction is nil")
+		return nilTransaction()
 	case last < txn.ReadVersion:
 		return fmt.Errorf("conflict: the last winner to check is version %d, but the transaction read version %d: "+
 			"pass a later version, or conflict.Newest", last, txn.ReadVersion)

@@ -200,6 +200,9 @@ type Committed struct {
 // caller commits a transaction with a known id again, unchanged and with the same read version, Commit returns the
 // version that it was already committed as.
 func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, error) {
+	if txn == nil {
+		return Committed{}, nilTransaction()
+	}
 	call := c.beginCall(txn)
 	m, err := call.prepare(ctx, txn)
 	if err != nil {

@@ -32,11 +32,7 @@ func (c *Committer) beginCall(txn *Transaction) *commitCall {
 
 // prepare waits for backpressure, and while this process has paused the table. Then it prepares the transaction.
 func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, error) {
-	var metadata *action.Metadata
-	if txn != nil {
-		metadata = txn.Metadata
-	}
-	ctx, end := labels.Begin(ctx, labels.Commit, k.c.o.Table, metadata)
+	ctx, end := labels.Begin(ctx, labels.Commit, k.c.o.Table, txn.Metadata)
 	defer end()
 	throttled, err := k.c.backlog.Wait(ctx, weightOf(txn))
 	k.report.Throttled = throttled

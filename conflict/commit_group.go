@@ -122,6 +122,9 @@ func (g *GroupCommitter) Shutdown(ctx context.Context) {
 //
 // The committer works on a copy. When Commit returns, the caller may reuse the transaction, its slices and its actions.
 func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committed, error) {
+	if txn == nil {
+		return Committed{}, nilTransaction()
+	}
 	call := g.c.beginCall(txn)
 	txn = txn.detached()
 	if txn.FindRow != nil {
@@ -291,6 +294,9 @@ func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 // Validate returns the error with which [GroupCommitter.Commit] would reject a transaction before its first attempt,
 // such as a table feature that this writer doesn't support. It writes nothing, and doesn't look for conflicts.
 func (g *GroupCommitter) Validate(ctx context.Context, txn *Transaction) error {
+	if txn == nil {
+		return nilTransaction()
+	}
 	_, err := g.c.prepare(ctx, txn)
 	return err
 }

@@ -641,3 +641,18 @@ func TestNothingIsCommittedIntoTheLogsPast(t *testing.T) {
 		}
 	}
 }
+
+func TestCommittersRejectANilTransaction(t *testing.T) {
+	g, err := OpenCommitter(t.Context(), newTable(t), GroupOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	_, alone := g.c.Commit(t.Context(), nil)
+	_, grouped := g.Commit(t.Context(), nil)
+	for i, err := range []error{alone, grouped, g.Validate(t.Context(), nil)} {
+		if !errors.Is(err, ErrTransaction) {
+			t.Errorf("call %d: %v", i, err)
+		}
+	}
+}

@@ -585,3 +585,5 @@ func recoverTo(err *error) {
 		*err = v
 	}
 }
+
+func nilTransaction() error { return invalid("the transaction is nil") }
