@@ -19,9 +19,7 @@ func (b *Batch) Refined(other *Batch, rows []int) *Batch { return b.refined(othe
 //
 // Deprecated: Use [Batch.Select] within one version of a table, and conflict.Index across versions.
 func (l *Layout) Covers(i int, other *Layout, j int) bool {
-	have, want := l.Demands[i], other.Demands[j]
-	lacks := want.Bounds && !have.Bounds || want.Nulls && !have.Nulls
-	return !lacks && statsname.Same(l.Table, have.Column, other.Table, want.Column)
+	return statsname.Covers(l.Table, statsname.Demand(l.Demands[i]), other.Table, statsname.Demand(other.Demands[j]))
 }
 
 // BatchOfFacts returns a batch of n files, without paths. facts has an element for each demand of the layout. The batch

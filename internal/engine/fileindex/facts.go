@@ -118,8 +118,10 @@ func (d *decoded) lookUp(layout *colstats.Layout) *decoded {
 
 // column returns the column that covers a demand of a layout, or nil.
 func (d *decoded) column(layout *colstats.Layout, demand int) *column {
+	want := statsname.Demand(layout.Demands[demand])
 	for _, c := range d.columns {
-		if covers(c.layout, c.demand, layout, demand) {
+		have := statsname.Demand(c.layout.Demands[c.demand])
+		if statsname.Covers(c.layout.Table, have, layout.Table, want) {
 			return c
 		}
 	}
@@ -268,12 +270,4 @@ func (d *decoded) search(ctx context.Context, s *selection) (hits []bounds.Hit, 
 		}
 	}
 	return hits, nil
-}
-
-// covers reports whether the facts for demand i of l also serve demand j of another layout. That layout may belong to
-// another version of the same table.
-func covers(l *colstats.Layout, i int, other *colstats.Layout, j int) bool {
-	have, want := l.Demands[i], other.Demands[j]
-	lacks := want.Bounds && !have.Bounds || want.Nulls && !have.Nulls
-	return !lacks && statsname.Same(l.Table, have.Column, other.Table, want.Column)
 }

@@ -59,8 +59,20 @@ func hasEntries(t schema.Type) bool {
 	return false
 }
 
-// Same reports whether statistics prove the same about two columns. They may belong to two versions of a table.
-func Same(tableOfA *schema.Table, a *schema.Column, tableOfB *schema.Table, b *schema.Column) bool {
+// A Demand is a colstats.Demand.
+type Demand struct {
+	Column        *schema.Column
+	Bounds, Nulls bool
+}
+
+// Covers reports whether the facts for one demand also serve another, which may belong to another version of the table.
+func Covers(haveIn *schema.Table, have Demand, wantIn *schema.Table, want Demand) bool {
+	lacks := want.Bounds && !have.Bounds || want.Nulls && !have.Nulls
+	return !lacks && same(haveIn, have.Column, wantIn, want.Column)
+}
+
+// same reports whether statistics prove the same about two columns. They may belong to two versions of a table.
+func same(tableOfA *schema.Table, a *schema.Column, tableOfB *schema.Table, b *schema.Column) bool {
 	if a == b {
 		return true
 	}
