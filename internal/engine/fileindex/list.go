@@ -20,7 +20,7 @@ type FileVisitor = func(*storedadds.File, vectorized.Verdict) error
 // of visit ends the scan at once, even if the store doesn't respond.
 func List(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, visit FileVisitor) error {
 	var scratch vectorized.Scratch
-	for b, err := range announced(ctx, s, p, colstats.Options{}, storedadds.ReaderFields) {
+	for b, err := range prunedBatches(ctx, s, p, colstats.Options{}, storedadds.ReaderFields) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}

@@ -38,7 +38,7 @@ type batches = iter.Seq2[*colstats.Batch, error]
 func Scan(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options) ([]Match, error) {
 	var survivors []survivor
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) { // damage may show only when adds are read
-		survivors, err = readSurvivors(ctx, p, announced(ctx, s, p, o, storedadds.AllFields))
+		survivors, err = readSurvivors(ctx, p, prunedBatches(ctx, s, p, o, storedadds.AllFields))
 		return err
 	})
 	if err != nil {
@@ -47,8 +47,8 @@ func Scan(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o co
 	return parse(survivors)
 }
 
-// announced returns the batches of a scan that decodes some fields of the adds that a program keeps.
-func announced(
+// prunedBatches returns the batches of a scan that decodes some fields of the adds that a program keeps.
+func prunedBatches(
 	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, f storedadds.Fields,
 ) batches {
 	o.Lines = true
