@@ -49,8 +49,7 @@ type fileEdit struct {
 func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	replacements := &replacementBuffer{x: x, ctx: ctx}
 	defer replacements.abort()
-	finding := context.WithValue(ctx, replacementsKey{}, replacements)
-	marks, err := x.work.Find(finding, x.view, f, replacements.add)
+	marks, err := x.find(ctx, f, replacements)
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +68,14 @@ func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 		return nil, errtext.Errorf("%s: %w", f.Path, err)
 	}
 	return e, x.addEdit(ctx, e)
+}
+
+// find returns the rows to delete from a file, and collects those that take their place.
+func (x *execution) find(ctx context.Context, f File, replacements *replacementBuffer) (Marks, error) {
+	if x.work.update != nil {
+		return x.work.update.find(ctx, x.view, f, replacements)
+	}
+	return x.work.Find(ctx, x.view, f, replacements.add)
 }
 
 // decide decides the outcome for a file.

@@ -123,7 +123,7 @@ func (x *execution) editingBytes(f File) int64 {
 		return f.Size
 	case x.work.findRow != nil:
 		return 0
-	case x.work.decodesRows && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
+	case x.work.update != nil && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
 		return f.Size
 	}
 	return littleBytes

@@ -26,17 +26,10 @@ type replacementBuffer struct {
 	leave  func() // gives up the room that awaitRoom took; may be nil
 }
 
-// replacementsKey finds the replacementBuffer in the context of [Work].Find.
-type replacementsKey struct{}
-
 // awaitRoom waits until the replacements of a file may stay in memory for the rest of its edit. The file's lease
-// doesn't cover them, because its stored size says little about them. Find calls awaitRoom once, at the end of its turn
+// doesn't cover them, because its stored size says little about them. An update calls it once, at the end of its turn
 // to decode, so that no further rows are decoded meanwhile. The holders of room need no such turn, so the wait ends.
-func awaitRoom(ctx context.Context) (err error) {
-	b, ok := ctx.Value(replacementsKey{}).(*replacementBuffer)
-	if !ok {
-		return nil
-	}
+func (b *replacementBuffer) awaitRoom(ctx context.Context) (err error) {
 	bytes := b.bytes
 	if b.writer != nil {
 		bytes = maxBufferedByFile // its pages in flight
@@ -74,7 +67,7 @@ func (b *replacementBuffer) add(rows *datafile.Rows) error {
 func (b *replacementBuffer) keep(rows *datafile.Rows) (*datafile.Rows, error) {
 	mem := b.x.o.Files.Allocator
 	batch := rows.RecordBatch
-	if b.x.work.givesRows {
+	if b.x.work.update != nil { // it never changes the buffers that it has passed
 		batch.Retain()
 	} else {
 		var err error

@@ -29,7 +29,8 @@ func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
 	x := newExecution(t, o)
 	x.once = w.Insert != nil // it may read a stream
 	x.plan = func(v *View) (Work, error) {
-		if w.Find != nil && v.appendOnly() {
+		changesRows := w.Find != nil || w.update != nil
+		if changesRows && v.appendOnly() {
 			return w, ErrAppendOnly
 		}
 		return w, nil

@@ -40,9 +40,8 @@ func Updating(
 	return Work{
 		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where},
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
-		Find:    u.find,
 
-		keepsRowIDs: true, givesRows: true, decodesRows: true, callsMatching: true, confirm: confirm,
+		update: u, keepsRowIDs: true, callsMatching: true, confirm: confirm,
 	}
 }
 
@@ -71,8 +70,8 @@ type update struct {
 	setting *semaphore.Weighted // keeps calls of set apart
 }
 
-// find implements [Work].Find.
-func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafile.Rows) error) (Marks, error) {
+// find is like [Work].Find, but also waits until its replacements have room.
+func (u *update) find(ctx context.Context, v *View, f File, replacements *replacementBuffer) (Marks, error) {
 	marks, err := v.Matching(ctx, f, u.where)
 	if err != nil || !marks.All && marks.Rows.Cardinality() == 0 {
 		return marks, err
@@ -101,14 +100,14 @@ func (u *update) find(ctx context.Context, v *View, f File, replace func(*datafi
 		if err == nil {
 			marks.changed.note(old.RecordBatch, updated)
 			// The rows keep their ids. They get a new commit version, that of the commit.
-			err = replace(&datafile.Rows{RecordBatch: updated, IDs: old.IDs})
+			err = replacements.add(&datafile.Rows{RecordBatch: updated, IDs: old.IDs})
 			updated.Release()
 		}
 		if err != nil {
 			return marks, errtext.Errorf("updating rows of %s: %w", f.Path, err)
 		}
 	}
-	return marks, awaitRoom(ctx)
+	return marks, replacements.awaitRoom(ctx)
 }
 
 // changedColumns are the columns in which an update has changed a value of a file.

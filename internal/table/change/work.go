@@ -38,10 +38,10 @@ type Work struct {
 	members       int  // the calls that it carries out; 0 means one
 	keepsRowIDs   bool // rows that take the place of others have their ids
 	callsMatching bool // Find begins with [View.Matching] for the first read, and ends if no row matches
-	decodesRows   bool // Find decodes all columns of the rows that match
-	givesRows     bool // Find never changes the buffers that it passes to replace, so they need no copy
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
 	fixedReads    bool // the reads compare columns with constants, so their meaning never changes
+	// update takes the place of Find, unless it is nil.
+	update *update
 	// loaded are new rows that were written before the work began. Their files belong to the operation.
 	loaded insertedFiles
 	// allMetrics returns the operationMetrics, given those of a DELETE; nil means that Metrics adds to these.
