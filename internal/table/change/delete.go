@@ -64,12 +64,12 @@ func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks
 	if f.AllMatch {
 		return Marks{All: true}, nil
 	}
-	if marks, found := takeSifted(ctx, f.Key(), where); found {
-		return marks, nil
-	}
 	c, err := v.compile(where)
 	if err != nil {
 		return Marks{}, err
+	}
+	if marks, ok := c.sifted.LoadAndDelete(f.Key()); ok {
+		return marks.(Marks), nil
 	}
 	var marks Marks
 	var found []int64

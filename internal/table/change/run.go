@@ -407,8 +407,7 @@ func (x *execution) search(ctx context.Context, files []File, progress *progress
 		}
 		return nil
 	}
-	ctx, err := x.sift(ctx, left, edit)
-	if err != nil {
+	if err := x.sift(ctx, left, edit); err != nil {
 		return err
 	}
 	return eachInBudget(ctx, x, slices.DeleteFunc(left, edited), x.editingBytes, edit)

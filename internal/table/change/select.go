@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -19,6 +20,7 @@ type compiledRead struct {
 	bound   *predicate.Predicate // nil if the read was given as keys
 	keys    *keys.Search         // nil unless the read lists keys
 	matcher *rows.Matcher        // nil if the keys decide
+	sifted  sync.Map             // from action.Key to the Marks that were found early: see sift.go
 }
 
 // compile compiles a read once for all files.
