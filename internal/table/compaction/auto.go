@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -94,7 +95,7 @@ func (a *Auto) After(ctx context.Context, version int64) error {
 		return nil
 	}
 	a.table.Vectors.Watch()
-	place, err := a.table.AwaitPlace(ctx) // already for the poll, which holds all files of the table
+	place, err := a.table.AwaitPlace(ctx, budget.Job{}) // already for the poll, which holds all files of the table
 	if err != nil {
 		return err
 	}

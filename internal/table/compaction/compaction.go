@@ -69,7 +69,7 @@ func workersIn(memory int64) int {
 func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 	c := &compactor{table: t, excluded: &exclusions{}}
 	if !o.DryRun {
-		place, err := t.AwaitPlaceFor(ctx, budget.Job{Manual: true})
+		place, err := t.AwaitPlace(ctx, budget.Job{Manual: true})
 		if err != nil {
 			return Result{Version: -1}, errtext.Errorf("compacting the table: %w", err)
 		}

@@ -78,13 +78,8 @@ func NewTable(v Versions, source rows.Source, zone *time.Location, report func(e
 	return t
 }
 
-// AwaitPlace waits until an automatic compaction may begin.
-func (t *Table) AwaitPlace(ctx context.Context) (*budget.Place, error) {
-	return t.AwaitPlaceFor(ctx, budget.Job{})
-}
-
-// AwaitPlaceFor waits until a job may begin. Only [Versions] with a log can share a limit with other tables.
-func (t *Table) AwaitPlaceFor(ctx context.Context, job budget.Job) (*budget.Place, error) {
+// AwaitPlace waits until a job may begin. Only [Versions] with a log can share a limit with other tables.
+func (t *Table) AwaitPlace(ctx context.Context, job budget.Job) (*budget.Place, error) {
 	v, ok := t.versions.(interface{ Log() *deltalog.Log })
 	if !ok {
 		return nil, nil
