@@ -13,7 +13,9 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// This file has the first step of a scan. It finds the rows with adds, and reads their partition values and structs.
+// This file has the first step of a scan. It finds the rows with adds, and reads their partition values and the
+// statistics that are stored as structs. A demand is a column whose facts the scan needs. A late demand is read only
+// after the earlier ones have had the chance to exclude adds: see read_late.go.
 
 // readColumns makes the selections of a piece.
 func (c *Checkpoint) readColumns(ctx context.Context, p *piece) error {

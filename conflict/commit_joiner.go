@@ -41,6 +41,8 @@ type Joiner[Key comparable, Call any] struct {
 	// has succeeded. If there is nothing to change, return the transaction without actions: it is checked and committed
 	// like any other. So a lone call that is refused commits an empty version.
 	//
+	// A refusal depends on rows that the transaction doesn't mark. Declare them as read, and leave MarksRowsRead false.
+	//
 	// An error is much slower than a refusal: the joiner halves the calls until one fails alone, and gives it the
 	// error. A nil transaction is an error.
 	//

@@ -8,7 +8,9 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
-// This file adds the members of a shared version to what rowcheck_prefetch.go reads ahead.
+// This file reads files into the cache before the checks of a shared version need them. A contender is a transaction
+// for that version. To want a file is to list it for [prefetching.read]. rowcheck_prefetch.go lists the files for
+// checks against winners, and this file those for checks between contenders.
 
 // prefetch reads what the checks of some contenders need, against some commits and against each other.
 func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits []*deltalog.Commit) {
@@ -27,7 +29,8 @@ func (c *Checker) prefetch(ctx context.Context, contenders []contender, commits 
 }
 
 // prefetchMarks returns a function that reads a version's deletion vectors, except the merged ones. If vectors had to
-// be merged, transactions mark the same files. So the next checks are likely to need the other vectors.
+// be merged for that version, concurrent transactions are deleting rows of the same files. So the next checks are
+// likely to need the other vectors.
 func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
 	p := &prefetching{c: c, drafts: version.drafts}
 	for file, a := range version.read.adds.all {

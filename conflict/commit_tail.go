@@ -155,7 +155,7 @@ func (t *tail) stateOf(version int64) *deltalog.Head {
 	return nil
 }
 
-// complete fills in a state that was unknown, or whose batches were.
+// complete stores s if the tail has no state for that version, or if only s knows the table's txn actions.
 func (t *tail) complete(s *deltalog.Head) {
 	if s.Version < t.first+int64(t.older) {
 		return

@@ -47,7 +47,8 @@ type compactionGroup struct {
 	offsets []int64 // where the rows of each source begin in the file
 	rows    int64   // number of rows that went into the file
 
-	// sorting is set if the rows changed their order. The group then has several files, and of the rest only Sources.
+	// sorting is set if the rows changed their order. The group's files are then sorting.Files. Of the other fields,
+	// only Sources is set.
 	sorting *Sorting
 }
 

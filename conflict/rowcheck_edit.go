@@ -9,7 +9,10 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
-// An edit replaces the loser's remove and add of a file. The zero edit takes both out of the transaction.
+// An edit replaces the loser's remove and add of a file. A transaction marks rows by such a pair: it removes the file
+// with its old deletion vector, and adds it with the new one. After a winner has marked rows of that file, the remove
+// must name the winner's vector, and the add must have the rows that either side deleted. The zero edit takes both out
+// of the transaction.
 type edit struct {
 	// theirs is the file as the winner left it, which the loser removes from now on; nil if the loser doesn't remove
 	// it.
@@ -106,8 +109,9 @@ func (r *rowCheck) edit() {
 	t.packed, t.stale = nil, true // the vector files must be created again
 }
 
-// An actionIndex finds the actions of a file in a slice that only one candidate has, so that a winner costs what it
-// changes, however many actions the loser has. Packing replaces the slice before anyone else sees it.
+// An actionIndex finds the actions of a file in a slice that only one candidate has, so that the time to rebase over a
+// winner depends on what that winner changes, however many actions the loser has. Packing the deletion vectors into
+// files replaces the slice before anyone else sees it.
 type actionIndex struct {
 	actions []action.Action
 	numbers map[dataFile][]int // the positions that the actions would have if none had been dropped

@@ -13,7 +13,10 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// If a snapshot differs from its checksum files, its version is replayed from an older checkpoint or the first commit:
+// A version's files can be counted in two ways. A sum takes an earlier count, plus the adds and minus the removes of
+// the commits since. It is wrong if a commit repeats an add or a remove. A replay matches the actions file by file. A
+// remove has missed its file if the table has none with that path and deletion vector. If a snapshot differs from its
+// checksum files, its version is replayed from an older checkpoint or the first commit:
 //
 //	the checksum files          the replay                                result
 //	--------------------------  ----------------------------------------  -----------------------------------
@@ -217,7 +220,7 @@ func (c *comparison) tests(ctx context.Context, tryOwn bool) (tests []checksumTe
 	return append(tests, t), err
 }
 
-// testEarlier adds the commits up to the checkpoint to a checksum file.
+// testEarlier compares the checkpoint with a sum: a checksum file that is no newer, plus the commits between the two.
 func (c *comparison) testEarlier(ctx context.Context, crc *checksumFile) (t checksumTest, err error) {
 	t = checksumTest{checksum: crc, version: c.seg.checkpoint.version}
 	if t.got, err = c.stored(); err != nil {
@@ -227,13 +230,14 @@ func (c *comparison) testEarlier(ctx context.Context, crc *checksumFile) (t chec
 	return t, err
 }
 
-// testLater adds the commits up to a checksum file to the checkpoint.
+// testLater compares a later checksum file with a sum: the checkpoint, plus the commits between the two.
 func (c *comparison) testLater(ctx context.Context, crc *checksumFile) (t checksumTest, err error) {
 	t = checksumTest{checksum: crc, version: crc.version, want: crc.summary}
 	if t.got, err = c.summed(ctx, crc.commits); err != nil || t.passed() {
 		return t, err
 	}
-	// A sum is wrong or unknown after unusual commits, so only a replay counts against the checksum file.
+	// A sum is wrong or unknown after unusual commits, such as one that adds a file again, so only a replay counts
+	// against the checksum file.
 	seg := &segment{checkpoint: c.seg.checkpoint, commits: crc.commits, checksums: c.seg.checksums}
 	if crc.version == c.seg.version {
 		t.got, err = c.snapshot.summary(ctx)
@@ -243,7 +247,7 @@ func (c *comparison) testLater(ctx context.Context, crc *checksumFile) (t checks
 	if err != nil || t.passed() {
 		return t, err
 	}
-	// The writer's sum may have begun after such a commit.
+	// The checksum file is a sum, too. It may differ from ours because its writer began to add up at a later version.
 	explained, err := c.log.sumExplains(ctx, seg, crc, t.got)
 	if explained {
 		t.got = t.want
@@ -254,7 +258,7 @@ func (c *comparison) testLater(ctx context.Context, crc *checksumFile) (t checks
 	return t, err
 }
 
-// summed adds the first commits after the checkpoint to it.
+// summed returns the checkpoint's summary plus some commits, which must follow the checkpoint directly.
 func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary, error) {
 	stored, err := c.stored()
 	if err != nil {

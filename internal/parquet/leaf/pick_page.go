@@ -231,7 +231,7 @@ func (p *picker) copyFrom(w valueWalk, values []pickedValue) []pickedValue {
 	return nil
 }
 
-// mark adds a bookmark for each cut that lies after the known ones. The other arguments begin at from.
+// mark adds a bookmark for each [snappy.Cut] that lies after the known ones. The other arguments begin at from.
 func (p *pickedPage) mark(from bookmark, raw, decoded []byte, cuts []snappy.Cut) {
 	end := len(p.marks) - 1
 	last := p.marks[end-1]
