@@ -159,7 +159,7 @@ var bugsOfGroups = []bug{
 	},
 	{
 		name: "group: a later batch overtakes one that is left out", file: "conflict/commit_group.go",
-		old: "		a.memberConstraints.reserveBatches(t)\n", new: "", test: "TestNoBatchOvertakesAnEarlierOne",
+		old: "		a.constraints.reserveBatches(t)\n", new: "", test: "TestNoBatchOvertakesAnEarlierOne",
 	},
 	{
 		name: "group: the name of a file identifies it before its commit", file: "conflict/candidate_drafts.go",
