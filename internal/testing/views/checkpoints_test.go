@@ -1,10 +1,12 @@
 package views
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -103,6 +105,87 @@ func TestHarmlessCheckpointCostsOneFooter(t *testing.T) {
 			}
 			wantIDs(t, open(t, store), 7, 8, 9)
 		})
+	}
+}
+
+// A meter counts the bytes that are read from a log.
+type meter struct {
+	logstore.Store
+	bytes atomic.Int64
+}
+
+func (m *meter) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
+	data, e, err := m.Store.Get(ctx, name, limit)
+	if strings.HasPrefix(name, deltalog.Dir) {
+		m.bytes.Add(int64(len(data)))
+	}
+	return data, e, err
+}
+
+func (m *meter) Open(ctx context.Context, name string) (logstore.File, error) {
+	f, err := m.Store.Open(ctx, name)
+	if err != nil || !strings.HasPrefix(name, deltalog.Dir) {
+		return f, err
+	}
+	return meteredFile{f, m}, nil
+}
+
+type meteredFile struct {
+	logstore.File
+	meter *meter
+}
+
+func (f meteredFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.File.ReadAt(p, offset)
+	f.meter.bytes.Add(int64(n))
+	return n, err
+}
+
+// Two replicas delete rows, while Spark commits and writes checkpoints.
+func TestEscapedPathsCostOnlyTheBytesOfFooters(t *testing.T) {
+	const (
+		files       = 10_000
+		checkpoints = 8
+		footerBytes = 32 << 10
+		stats       = `{"numRecords":1,"minValues":{"id":1},"maxValues":{"id":1},"nullCount":{"id":0}}`
+		add         = `{"add":{"path":"%s/%x%x.parquet","partitionValues":{},"size":1,"modificationTime":1,` +
+			`"dataChange":true,"stats":%q}}` + "\n"
+	)
+	bytesFor := func(folder string) (read int64) {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := t.Context()
+			random := rand.New(rand.NewPCG(1, 0))
+			store := create(t, &storetest.Mem{})
+			var text []byte
+			for range files {
+				text = fmt.Appendf(text, add, folder, random.Uint64(), random.Uint64(), stats)
+			}
+			check(store.Put(ctx, deltalog.CommitName(1), text))
+			writeCommit(t, store, 2, unknown, folder, row{2})
+			spark := harmlessWriters["Spark"]
+			spark.write(t, store, 2)
+			m := &meter{Store: store}
+			replicas := []*deltaskip.Table{open(t, m), open(t, m)}
+			for range checkpoints {
+				first := must(logOf(store).Head(ctx)).Version + 1
+				writeCommit(t, store, first, unknown, folder, row{first})
+				writeCommit(t, store, first+1, unknown, folder, row{first + 1})
+				spark.write(t, store, first+1)
+				time.Sleep(noticed)
+				for i, table := range replicas {
+					must(table.Delete(ctx, fmt.Sprint("ID = ", first+int64(i))))
+					synctest.Wait()
+				}
+			}
+			read = m.bytes.Load()
+		})
+		return read
+	}
+	plain := bytesFor("p=New___York")
+	escaped := bytesFor(withSpace)
+	t.Logf("%d bytes with plain paths, %d with escaped ones", plain, escaped)
+	if escaped > plain+2*checkpoints*footerBytes {
+		t.Error("escaped paths cost more than a footer for each replica and checkpoint")
 	}
 }
 
