@@ -46,6 +46,7 @@ func (ls *listing) reversedAt(version int64) *checksumPair {
 // [Log.CheckNotReplaced] finds a commit that was overwritten before its checksum file was written.
 func (l *Log) confirmedHead(ctx context.Context, seg *segment) (*Head, error) {
 	s := seg.shortcut
+	l.state.Ledger.Skip(ledger.Range{First: seg.checkpoint.version + 1, Last: s.checksum.Version})
 	ownReversed := s.reversed != nil && s.reversed.commit.Version == s.checksum.Version
 	readsOwn := s.own != nil && (ownReversed || logstore.IsLocal(l.store))
 	var reading errgroup.Group

@@ -23,9 +23,12 @@ const (
 type commit struct {
 	Fingerprint
 	seen int64 // when it was first seen, in Unix nanoseconds by the machine's clock
-	// mixed means that the text came with another entry, so the commit may have changed between the two requests.
-	mixed bool
+	// skipped means that a head has read a checksum file instead, and that the contents of that time are unknown.
+	skipped bool
 }
+
+// doubtedTag matches no entry, so the next listing compares the contents.
+const doubtedTag = 1
 
 // TrustCommits ends the watch of commits, because no writer overwrites them.
 func (l *Ledger) TrustCommits() {
@@ -47,8 +50,7 @@ func (l *Ledger) Doubts(version int64, e logstore.Entry) (doubted, hasText bool)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known, watched := l.commits[version]
-	verdict := Compare(known.Fingerprint, OfEntry(e))
-	return watched && verdict == Unknown || known.mixed && verdict == Same, known.text != 0
+	return watched && Compare(known.Fingerprint, OfEntry(e)) == Unknown, known.text != 0
 }
 
 // SeeCommit compares a commit with what the log had before, and watches it if it is recent.
@@ -68,7 +70,11 @@ func (l *Ledger) SeeCommit(version int64, f Fingerprint) {
 	case watched: // the first entry stays until [Ledger.Settle], so that a doubt isn't lost
 		c = known
 		c.text = cmp.Or(known.text, f.text)
-		c.mixed = known.mixed || verdict == Unknown
+		if verdict == Unknown { // the commit may have changed between the two requests
+			c.tag = doubtedTag
+		} else if c.text != known.text { // these are the contents of the first entry
+			c.skipped = false
+		}
 	case len(l.commits) >= maxCommits:
 		for _, old := range l.versions()[:maxCommits/4] {
 			delete(l.commits, old)
@@ -77,16 +83,36 @@ func (l *Ledger) SeeCommit(version int64, f Fingerprint) {
 	l.commits[version] = c
 }
 
+// Skip records that a head reads a checksum file instead of the commits of some versions.
+func (l *Ledger) Skip(r Range) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for version, c := range l.commits {
+		if r.First <= version && version <= r.Last && c.text == 0 {
+			c.skipped = true
+			l.commits[version] = c
+		}
+	}
+}
+
 // Settle ends the doubt about a listed entry, after the contents were compared. Listings with that entry then cost no
 // further read, whatever entries the downloads have. hadText says that the commit was read after the listing.
 func (l *Ledger) Settle(version int64, e logstore.Entry, hadText bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c, watched := l.commits[version]; watched && c.size == e.Size && (hadText || c.text == 0) {
-		c.mixed = false
-		c.Fingerprint = OfEntry(e).WithText(c.text)
-		l.commits[version] = c
+	c, watched := l.commits[version]
+	if !watched || c.size != e.Size || !hadText && c.text != 0 {
+		return
 	}
+	listed := OfEntry(e)
+	if c.skipped && c.modified != listed.modified {
+		// It was written again, and nothing can show whether as a copy. So views are read again, but no version counts
+		// as contradicted, which would fail transactions.
+		l.outdate(math.MaxInt64)
+	}
+	c.skipped = c.skipped && !hadText
+	c.Fingerprint = listed.WithText(c.text)
+	l.commits[version] = c
 }
 
 // isOld compares two times of the store, so that the machine's clock needn't agree with it.

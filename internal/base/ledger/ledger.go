@@ -59,12 +59,17 @@ func (l *Ledger) Contradict(version int64) {
 }
 
 func (l *Ledger) contradict(version int64) {
-	l.contradictions = append(l.contradictions, version)
+	l.outdate(version)
 	l.suspectUpTo = max(l.suspectUpTo, version)
+	maps.DeleteFunc(l.commits, func(watched int64, _ commit) bool { return watched >= version })
+}
+
+// outdate makes all views start again, without the checksum files of the watched commits.
+func (l *Ledger) outdate(firstContradicted int64) {
+	l.contradictions = append(l.contradictions, firstContradicted)
 	for watched := range l.commits {
 		l.suspectUpTo = max(l.suspectUpTo, watched)
 	}
-	maps.DeleteFunc(l.commits, func(watched int64, _ commit) bool { return watched >= version })
 }
 
 // Suspect records that the checksum files up to a version may describe a commit that is gone.
@@ -109,7 +114,7 @@ func (v View) viewBasis() Basis { return v.basis }
 // BasisOf returns the basis of a value that embeds a [View]: a deltalog.Head or deltalog.Parts.
 func BasisOf(v interface{ viewBasis() Basis }) Basis { return v.viewBasis() }
 
-// Outdated reports whether the log has since contradicted any version.
+// Outdated reports whether the log has since contradicted any version, or may have.
 func (b Basis) Outdated() bool { return len(b.since()) > 0 }
 
 // Contradicted reports whether the log has since contradicted a version, or an earlier one.

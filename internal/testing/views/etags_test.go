@@ -109,8 +109,11 @@ func (g *gateway) CreateEntry(ctx context.Context, name string, data []byte) (lo
 
 // rewrite writes a commit again a moment later, with a text in place of another.
 func (g *gateway) rewrite(t *testing.T, version int64, from, to string) {
+	g.rewriteFile(t, deltalog.CommitName(version), from, to)
+}
+
+func (g *gateway) rewriteFile(t *testing.T, name, from, to string) {
 	time.Sleep(time.Second)
-	name := deltalog.CommitName(version)
 	text, _, err := g.Mem.Get(t.Context(), name, 1<<30)
 	check(err)
 	check(g.Put(t.Context(), name, bytes.ReplaceAll(text, []byte(from), []byte(to))))
@@ -148,12 +151,14 @@ func TestETagsFailNoCall(t *testing.T) {
 		})
 		return requests, checkpoints
 	}
+	// Each of four new replicas may load its head and its index again, if a commit is rewritten before it is read.
+	const forReloads = 4 * 2
 	usual, usualCheckpoints := work(t, noQuirk)
 	for name, q := range quirks {
 		t.Run(name, func(t *testing.T) {
 			requests, checkpoints := work(t, q)
 			t.Logf("%d requests, %d for checkpoints", requests, checkpoints)
-			if requests > 2*usual || checkpoints > usualCheckpoints {
+			if requests > 2*usual || checkpoints > usualCheckpoints+forReloads {
 				t.Errorf("with equal tags, they are %d and %d", usual, usualCheckpoints)
 			}
 		})
@@ -244,6 +249,40 @@ func TestOverwriteOfTheSameSizeIsNoticed(t *testing.T) {
 					t.Error("the table has a property that no commit has")
 				}
 			})
+		}
+	}
+}
+
+// The other writer replaces the checksum file, too. So nothing is left to compare the commit with.
+func TestHeadFromAChecksumFileOutlivesNoOverwrite(t *testing.T) {
+	for name, q := range quirks {
+		for _, read := range []bool{false, true} {
+			for _, property := range []string{"first", "other"} {
+				run(t, fmt.Sprint(name, ", read=", read, ", ", property), func(t *testing.T) {
+					ctx := t.Context()
+					g := newGateway(t, q)
+					writer := open(t, g)
+					must(writer.SetProperties(ctx, map[string]string{"first": "true"}))
+					time.Sleep(time.Second)
+					upsert(t, writer, 2)
+					writer.Close()
+					committer := openCommitter(t, g)
+					txn := must(committer.Begin(ctx))
+					txn.Describe("WRITE", "test")
+					g.rewrite(t, 1, "first", property)
+					g.rewriteFile(t, deltalog.Dir+"/00000000000000000001.crc", "first", property)
+					if read {
+						must(committer.Log().Commit(ctx, 1))
+					}
+					time.Sleep(noticed)
+					if !must(committer.Begin(ctx)).Metadata.Enabled(property) {
+						t.Error("the table lacks the property of its commit")
+					}
+					if property == "first" { // a copy fails no transaction
+						must(committer.Commit(ctx, txn))
+					}
+				})
+			}
 		}
 	}
 }
