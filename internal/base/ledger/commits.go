@@ -25,10 +25,9 @@ type commit struct {
 	seen int64 // when it was first seen, in Unix nanoseconds by the machine's clock
 	// skipped means that a head has read a checksum file instead, and that the contents of that time are unknown.
 	skipped bool
+	// mixed means that the text came with another entry, so the commit may have changed between the two requests.
+	mixed bool
 }
-
-// doubtedTag matches no entry, so the next listing compares the contents.
-const doubtedTag = 1
 
 // TrustCommits ends the watch of commits, because no writer overwrites them.
 func (l *Ledger) TrustCommits() {
@@ -50,7 +49,8 @@ func (l *Ledger) Doubts(version int64, e logstore.Entry) (doubted, hasText bool)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known, watched := l.commits[version]
-	return watched && Compare(known.Fingerprint, OfEntry(e)) == Unknown, known.text != 0
+	verdict := Compare(known.Fingerprint, OfEntry(e))
+	return watched && verdict == Unknown || known.mixed && verdict == Same, known.text != 0
 }
 
 // SeeCommit compares a commit with what the log had before, and watches it if it is recent.
@@ -70,8 +70,8 @@ func (l *Ledger) SeeCommit(version int64, f Fingerprint) {
 	case watched: // the first entry stays until [Ledger.Settle], so that a doubt isn't lost
 		c = known
 		c.text = cmp.Or(known.text, f.text)
-		if verdict == Unknown { // the commit may have changed between the two requests
-			c.tag = doubtedTag
+		if verdict == Unknown {
+			c.mixed = true
 		} else if c.text != known.text { // these are the contents of the first entry
 			c.skipped = false
 		}
@@ -105,12 +105,13 @@ func (l *Ledger) Settle(version int64, e logstore.Entry, hadText bool) {
 		return
 	}
 	listed := OfEntry(e)
-	if c.skipped && c.modified != listed.modified {
-		// It was written again, and nothing can show whether as a copy. So views are read again, but no version counts
-		// as contradicted, which would fail transactions.
+	if c.skipped && Compare(c.Fingerprint, listed) != Same {
+		// Two listings differ, and there are no earlier contents to compare. So views are read again, but no version
+		// counts as contradicted, which would fail transactions.
 		l.outdate(math.MaxInt64)
 	}
-	c.skipped = c.skipped && !hadText
+	c.skipped = l.commits[version].skipped && !hadText
+	c.mixed = false
 	c.Fingerprint = listed.WithText(c.text)
 	l.commits[version] = c
 }

@@ -67,8 +67,10 @@ func (l *Ledger) contradict(version int64) {
 // outdate makes all views start again, without the checksum files of the watched commits.
 func (l *Ledger) outdate(firstContradicted int64) {
 	l.contradictions = append(l.contradictions, firstContradicted)
-	for watched := range l.commits {
+	for watched, c := range l.commits {
 		l.suspectUpTo = max(l.suspectUpTo, watched)
+		c.skipped = false
+		l.commits[watched] = c
 	}
 }
 

@@ -45,6 +45,7 @@ var quirks = map[string]quirk{
 	"no read tags":    retag("read", func(string) string { return "" }),
 	"a tag per route": func(request string, e *logstore.Entry) { e.ETag += request },
 	"fresh tags":      func(_ string, e *logstore.Entry) { e.ETag = strconv.FormatInt(tagsIssued.Add(1), 10) },
+	"coarse times":    func(_ string, e *logstore.Entry) { e.ModTime = e.ModTime.Truncate(time.Minute) },
 	"rounded times": func(request string, e *logstore.Entry) {
 		e.ETag = ""
 		if request != "list" {
@@ -158,7 +159,13 @@ func TestETagsFailNoCall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			requests, checkpoints := work(t, q)
 			t.Logf("%d requests, %d for checkpoints", requests, checkpoints)
-			if requests > 2*usual || checkpoints > usualCheckpoints+forReloads {
+			maxRequests := 2 * usual
+			maxCheckpoints := usualCheckpoints + forReloads
+			if name == "fresh tags" { // every unread commit seems rewritten, so all replicas reload
+				maxRequests = 3 * usual
+				maxCheckpoints = 3 * usualCheckpoints
+			}
+			if requests > maxRequests || checkpoints > maxCheckpoints {
 				t.Errorf("with equal tags, they are %d and %d", usual, usualCheckpoints)
 			}
 		})
