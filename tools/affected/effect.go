@@ -9,13 +9,20 @@ import (
 // An effect is what some changed files do to a checkout. Its sets have the directories of packages.
 type effect struct {
 	*checkout
+	changed  map[string]bool // its own sources, test data or embedded files have changed
 	code     map[string]bool // the package or one of its dependencies has changed
 	tests    map[string]bool // its tests or their data have changed
 	uncached map[string]bool // its tests use a changed file that Go's cache doesn't track
 }
 
 func newEffect(c *checkout) *effect {
-	return &effect{checkout: c, code: map[string]bool{}, tests: map[string]bool{}, uncached: map[string]bool{}}
+	return &effect{
+		checkout: c,
+		changed:  map[string]bool{},
+		code:     map[string]bool{},
+		tests:    map[string]bool{},
+		uncached: map[string]bool{},
+	}
 }
 
 // settings are the files that apply to all packages below them.
@@ -27,12 +34,15 @@ func (e *effect) addFile(name string) {
 	owner, below, isTestdata := strings.Cut("./"+name, "/testdata/")
 	switch {
 	case isTestdata:
+		e.changed[path.Clean(owner)] = true
 		e.tests[path.Clean(owner)] = true
 		entry, _, _ := strings.Cut(below, "/")
 		e.addData(name, "testdata/"+entry)
 	case strings.HasSuffix(name, "_test.go"):
+		e.changed[dir] = true
 		e.tests[dir] = true
 	case slices.Contains([]string{".go", ".s", ".h"}, path.Ext(name)):
+		e.changed[dir] = true
 		e.addCode(dir)
 		e.addReaders(name, name)
 		e.addBuilders(dir)
@@ -64,7 +74,11 @@ func (e *effect) addCode(dir string) {
 // addData adds the packages that may embed a file, and those whose strings have the given part of its path.
 func (e *effect) addData(name, part string) {
 	for _, p := range e.packages {
-		if p.embeds && within(name, p.dir) || p.code.mention(part) {
+		switch {
+		case p.embeds && within(name, p.dir):
+			e.changed[p.dir] = true
+			e.addCode(p.dir)
+		case p.code.mention(part):
 			e.addCode(p.dir)
 		}
 	}
@@ -100,6 +114,6 @@ func (e *effect) addBuilders(dir string) {
 
 // reaches reports whether the tests of a package may notice the change.
 func (e *effect) reaches(p *pkg) bool {
-	changed := func(dir string) bool { return e.code[dir] }
-	return changed(p.dir) || e.tests[p.dir] || slices.ContainsFunc(p.tests.imports, changed)
+	rebuilt := func(dir string) bool { return e.code[dir] }
+	return rebuilt(p.dir) || e.tests[p.dir] || slices.ContainsFunc(p.tests.imports, rebuilt)
 }

@@ -3,9 +3,11 @@
 //
 //	git diff -z --name-only --no-renames | affected github.com/deltaskip/deltaskip
 //
-// Each line has the directory of a module, an import path, and "cached" or "uncached". Go doesn't track the files that
-// a test reads outside its module, or through another process. After a change of such a file, a cached result proves
-// nothing.
+// Each line has the directory of a module, an import path, and two words:
+//
+//   - "cached" or "uncached". Go doesn't track the files that a test reads outside its module, or through another
+//     process. After a change of such a file, a cached result proves nothing.
+//   - "changed" if one of the package's own files has changed, and otherwise "dependent".
 //
 // A test that builds a program counts for the program's own files, but not for its imports. Otherwise, most changes
 // would run all tests of the cloud stores without the cache.
@@ -46,11 +48,15 @@ func run(root string, in io.Reader, out io.Writer) error {
 		}
 	}
 	for _, p := range c.packages {
+		role := "dependent"
+		if e.changed[p.dir] {
+			role = "changed"
+		}
 		switch {
 		case e.uncached[p.dir]:
-			fmt.Fprintln(out, p.module, path.Join(root, p.dir), "uncached")
+			fmt.Fprintln(out, p.module, path.Join(root, p.dir), "uncached", role)
 		case e.reaches(p):
-			fmt.Fprintln(out, p.module, path.Join(root, p.dir), "cached")
+			fmt.Fprintln(out, p.module, path.Join(root, p.dir), "cached", role)
 		}
 	}
 	return nil

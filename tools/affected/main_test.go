@@ -30,29 +30,29 @@ func TestAffected(t *testing.T) {
 	if err := os.CopyFS(".", files); err != nil {
 		t.Fatal(err)
 	}
-	const importersOfBase = ". m, . m/base, nested m/nested/in"
+	const importersOfBase = ". m, . m/base changed, nested m/nested/in"
 	const allNested = "nested m/nested, nested m/nested/cmd/x, nested m/nested/in"
 	for changed, want := range map[string]string{
 		"":                            "",
 		"base/base.go":                importersOfBase,
 		"base/kernel_amd64.s":         importersOfBase,
 		"base/web/page.html":          importersOfBase,
-		"base/a_test.go\x00user/b.go": ". m/base, . m/user",
-		"helper/helper.go":            ". m/helper, . m/tested",
+		"base/a_test.go\x00user/b.go": ". m/base changed, . m/user changed",
+		"helper/helper.go":            ". m/helper changed, . m/tested",
 		"deleted/deleted.go":          ". m/user",
-		"tested/testdata/a/b":         ". m/tested",
+		"tested/testdata/a/b":         ". m/tested changed",
 		"base/testdata/x.go":          importersOfBase + ", . m/tested",
-		"testdata/tables/t/0.json":    ". m, . m/helper, . m/tested",
+		"testdata/tables/t/0.json":    ". m changed, . m/helper, . m/tested",
 		"docs/page.md":                "nested m/nested/in uncached",
 		"nested/go.sum":               allNested,
 		"go.mod":                      ". m, . m/base, . m/helper, " + allNested + ", . m/tested, . m/user",
-		"nested/cmd/x/x.go":           "nested m/nested uncached, nested m/nested/cmd/x",
+		"nested/cmd/x/x.go":           "nested m/nested uncached, nested m/nested/cmd/x changed",
 		"demo/main.go":                "nested m/nested uncached",
-		"nested/testdata/read.py":     "nested m/nested uncached",
+		"nested/testdata/read.py":     "nested m/nested uncached changed",
 	} {
 		var out strings.Builder
 		err := run("m", strings.NewReader(changed), &out)
-		got := strings.NewReplacer(" cached", "", "\n", ", ").Replace(strings.TrimSpace(out.String()))
+		got := strings.NewReplacer(" cached", "", " dependent", "", "\n", ", ").Replace(strings.TrimSpace(out.String()))
 		if err != nil || got != want {
 			t.Errorf("%q: got %q, %v, want %q", changed, got, err, want)
 		}
