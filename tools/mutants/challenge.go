@@ -69,7 +69,7 @@ func (s *study) challenge(ctx context.Context, t *test) error {
 		group, spared := t.Spared[id]
 		return spared && group <= s.group || !s.isWanted(s.Mutants[id])
 	})
-	if err := s.try(ctx, t, slices.Collect(slices.Chunk(ids, s.group))); err != nil {
+	if err := s.try(ctx, t, s.groupsOf(ids)); err != nil {
 		return err
 	}
 	left := len(s.living(ids))
@@ -78,6 +78,20 @@ func (s *study) challenge(ctx context.Context, t *test) error {
 	}
 	log.Printf("%s (%.2f s) leaves %d of %d", t, t.Baseline.Seconds, left, len(ids))
 	return s.trace(ctx, t) // the test must still pass without mutants
+}
+
+// groupsOf keeps the mutants of one line apart, because those often cancel each other.
+func (s *study) groupsOf(ids []int) (groups [][]int) {
+	for _, id := range ids {
+		sharesLine := func(other int) bool { return bySite(s.Mutants[id], s.Mutants[other]) == 0 }
+		fits := func(group []int) bool { return len(group) < s.group && !slices.ContainsFunc(group, sharesLine) }
+		if i := slices.IndexFunc(groups, fits); i >= 0 {
+			groups[i] = append(groups[i], id)
+		} else {
+			groups = append(groups, []int{id})
+		}
+	}
+	return groups
 }
 
 // try runs a test with each group of mutants. A mutant is killed only by a run in which no other has changed a value.
