@@ -1,6 +1,7 @@
 package bitset
 
 import (
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -68,6 +69,30 @@ func TestRanges(t *testing.T) {
 				want = append(want, i)
 			}
 			checkPositions(t, Range(first, end), want)
+		}
+	}
+}
+
+func TestFill(t *testing.T) {
+	for set, want := range map[bool]int{true: 128, false: 0} {
+		b := Range(3, 70)
+		Fill(b, set)
+		if Count(b) != want {
+			t.Errorf("filled with %t: %x", set, b)
+		}
+	}
+}
+
+func TestLoopsMayEndEarly(t *testing.T) {
+	const word = 0b110
+	for i, positions := range []iter.Seq[int]{Each([]uint64{word}), EachIn(0, word), EachBit(word)} {
+		var got []int
+		positions(func(position int) bool {
+			got = append(got, position)
+			return false
+		})
+		if !slices.Equal(got, []int{1}) {
+			t.Errorf("iterator %d yields %v, want only 1", i, got)
 		}
 	}
 }

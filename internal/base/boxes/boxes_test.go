@@ -40,9 +40,10 @@ func TestSearchCountsSmallerNumbers(t *testing.T) {
 }
 
 func TestTextsAreSortedAndKeepTheirRows(t *testing.T) {
-	parts := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "\x00", "\xff", "a long prefix"}), 0, 4)
-	text := rapid.Map(parts, func(parts []string) string { return strings.Join(parts, "") })
+	part := rapid.SampledFrom([]string{"a", "b", "\x00", "\xff", "a long prefix"})
 	rapid.Check(t, func(t *rapid.T) {
+		parts := rapid.SliceOfN(part, rapid.IntRange(0, 2).Draw(t, "fewest parts"), 4)
+		text := rapid.Map(parts, func(parts []string) string { return strings.Join(parts, "") })
 		n := rapid.SampledFrom([]int{0, 1, fewTexts, 400}).Draw(t, "rows")
 		texts := rapid.SliceOfN(rapid.Ptr(text, true), n, n).Draw(t, "texts")
 		var rows, set Builder
@@ -72,31 +73,20 @@ func TestTextsAreSortedAndKeepTheirRows(t *testing.T) {
 // TestIndexFindsWhatTryingEveryPointFinds uses few values, so that each point of a file's box can be tried.
 func TestIndexFindsWhatTryingEveryPointFinds(t *testing.T) {
 	const axes, most = 2, 12
-	kinds := []Term{
-		{Lower: true, Upper: true}, {Lower: true}, {Upper: true},
-		{Lower: true, Strict: true}, {Upper: true, Strict: true},
-	}
 	rapid.Check(t, func(t *rapid.T) {
-		terms := rapid.SliceOfN(rapid.SampledFrom(kinds), 1, 4).Draw(t, "terms")
+		terms := rapid.SliceOfN(rapid.SampledFrom(termKinds), 1, 4).Draw(t, "terms")
 		rows := rapid.IntRange(1, 40).Draw(t, "rows")
-		values := make([][]int64, len(terms)) // -1 is NULL
+		values := make([][]int, len(terms))
 		for i := range terms {
-			values[i] = rapid.SliceOfN(rapid.Int64Range(-1, most), rows, rows).Draw(t, "values")
+			values[i] = rapid.SliceOfN(rapid.IntRange(Null, most), rows, rows).Draw(t, "values")
 			values[i][0] = max(values[i][0], 0)
-			var b Builder
-			for _, v := range values[i] {
-				if v < 0 {
-					b.AddNull()
-				} else {
-					b.AddNumber(v)
-				}
-			}
-			terms[i].Values, terms[i].Axis = b.Column(), rapid.IntRange(0, axes-1).Draw(t, "axis")
+			terms[i].Values = builderOf(false, values[i]...).Column()
+			terms[i].Axis = rapid.IntRange(0, axes-1).Draw(t, "axis")
 		}
-		holds := func(row, axis int, x int64) bool {
+		passes := func(row, axis int, x int64) bool {
 			for i, term := range terms {
 				v := values[i][row]
-				if term.Axis == axis && (v < 0 || term.Lower && x < v || term.Upper && x > v || term.Strict && x == v) {
+				if term.Axis == axis && (v == Null || !holds(term, int(x), v)) {
 					return false
 				}
 			}
@@ -114,7 +104,7 @@ func TestIndexFindsWhatTryingEveryPointFinds(t *testing.T) {
 				var met [axes]bool
 				for axis := range axes {
 					for x := lo[axis]; x <= hi[axis]; x++ {
-						met[axis] = met[axis] || holds(row, axis, x)
+						met[axis] = met[axis] || passes(row, axis, x)
 					}
 				}
 				if met[0] && met[1] {
@@ -128,12 +118,26 @@ func TestIndexFindsWhatTryingEveryPointFinds(t *testing.T) {
 			if byTree := rowsByTree(index, ranges); !slices.Equal(byTree, want) {
 				t.Fatalf("%v … %v: the tree has the rows %v, want %v", lo, hi, byTree, want)
 			}
+			checkPositions(t, index, ranges)
 			index.Each(ranges, func(row int32) { got = append(got, row) })
 			if slices.Sort(got); !slices.Equal(got, want) || index.Any(ranges) != (len(want) > 0) {
 				t.Fatalf("%v … %v: rows %v, any %t, want %v", lo, hi, got, index.Any(ranges), want)
 			}
 		}
 	})
+}
+
+// checkPositions checks that the positions of a range in the order of its term hold the rows with those codes.
+func checkPositions(t *rapid.T, x *Index, ranges []Range) {
+	for term, codes := range ranges {
+		positions := x.Positions(term, codes)
+		for position, row := range x.Sorted(term) {
+			code := x.Terms[term].Values.Code(row)
+			if positions.has(int32(position)) != (codes.First <= code && code < codes.End) {
+				t.Fatalf("the codes %v have the positions %v, and %d is at %d", codes, positions, code, position)
+			}
+		}
+	}
 }
 
 func TestKeysKeepTheOrder(t *testing.T) {
@@ -143,8 +147,11 @@ func TestKeysKeepTheOrder(t *testing.T) {
 			t.Errorf("%v has the key %d", f, FloatKey(f))
 		}
 	}
-	if key := FloatKey(math.Copysign(0, -1)); key != FloatKey(0) {
-		t.Errorf("-0 has the key %d", key)
+	if key := FloatKey(math.Copysign(0, -1)); key != FloatKey(0) || math.Signbit(FloatOf(key)) {
+		t.Errorf("-0 has the key %d, which stands for %v", key, FloatOf(key))
+	}
+	if key := FloatKey(math.Float64frombits(math.MaxUint64)); key != FloatKey(math.NaN()) {
+		t.Errorf("another NaN has the key %d", key)
 	}
 	before := ""
 	for _, high := range []int64{math.MinInt64, -1, 0, 1} {

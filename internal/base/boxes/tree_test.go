@@ -75,6 +75,28 @@ func TestNoRowIsLostWhenTheTreeGivesUp(t *testing.T) {
 	}
 }
 
+func TestTheTreeReportsWhatItFinds(t *testing.T) {
+	x, corners := gridIndex(3, 10)
+	x.scanned.Store(math.MaxInt32)
+	for _, corner := range corners {
+		var ranges []Range
+		for _, term := range x.Terms {
+			ranges = append(ranges, term.Numbers(corner[term.Axis], corner[term.Axis]))
+		}
+		if !x.Any(ranges) {
+			t.Fatalf("no box has the corner %v", corner)
+		}
+	}
+}
+
+func TestEqualRowsShareALeaf(t *testing.T) {
+	const rows = 3 * leafRows
+	x := NewIndex([]Term{{Values: builderOf(false, make([]int, rows)...).Column(), Lower: true}})
+	if got := rowsByTree(x, []Range{{0, 1}}); len(got) != rows {
+		t.Errorf("found %d of %d rows", len(got), rows)
+	}
+}
+
 // rowsByTree returns the rows within some ranges in ascending order, as the tree of an index finds them.
 func rowsByTree(x *Index, ranges []Range) (rows []int32) {
 	if x.Empty() || slices.ContainsFunc(ranges, Range.Empty) {
