@@ -3,6 +3,7 @@ package logstore_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -11,9 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -72,30 +70,25 @@ func (d *database) Delete(_ context.Context, key string) error {
 	return nil
 }
 
-// Any service that refuses to create a key twice can hold a table's log.
+// Any service that refuses to create a key twice can hold a table's log. Pass the store to deltalog.Open.
 func ExampleFromKV() {
 	ctx := context.Background()
-	log := deltalog.Open(logstore.FromKV(&database{rows: map[string]row{}}), deltalog.Options{})
-	committer, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{})
+	store := logstore.FromKV(&database{rows: map[string]row{}})
+	const commit = "_delta_log/00000000000000000000.json"
+	if err := store.PutIfAbsent(ctx, commit, []byte("the winner")); err != nil {
+		fmt.Println(err)
+		return
+	}
+	err := store.PutIfAbsent(ctx, commit, []byte("the loser"))
+	fmt.Println("taken:", errors.Is(err, logstore.ErrExists))
+
+	data, _, err := store.Get(ctx, commit, 1<<20)
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	create := &conflict.Transaction{ReadVersion: -1, Actions: []action.Action{
-		&action.Protocol{MinReaderVersion: 1, MinWriterVersion: 2},
-		&action.Metadata{
-			ID: "t", Format: action.Format{Provider: "parquet"}, SchemaString: `{"type":"struct","fields":[]}`,
-		},
-	}}
-	created, err := committer.Commit(ctx, create)
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	fmt.Println("version", created.Version)
-	_, err = committer.Commit(ctx, create)
-	fmt.Println("again:", err != nil)
+	fmt.Println("by", string(data))
 	// Output:
-	// version 0
-	// again: true
+	// taken: true
+	// by the winner
 }
