@@ -196,7 +196,7 @@ var workloads = []workload{
 		}},
 	},
 	{
-		name:   "turns go on without a dead replica",
+		name: "turns go on without a dead replica", always: true,
 		warmUp: 11 * time.Second, length: 4 * time.Second,
 		services: []service{{
 			replicas: 3, callers: 12, dying: 1, crash: 6 * time.Second,
@@ -215,11 +215,11 @@ var workloads = []workload{
 
 // TestRates bounds what rival processes achieve on real tables, in simulated time. With -v, it prints the figures.
 //
-// A seed doesn't fix the order of goroutines, so a single run may be unlucky. The test then adds seeds, until their
-// mean is within all bounds. Bad luck averages out, and a slower committer doesn't. So a bound must be tight enough to
-// reject a lucky run of the slower committer: keep it about three standard deviations of one run from the mean.
+// A seed doesn't fix the order of goroutines, so a single run may be lucky or unlucky. The test plays three seeds, and
+// adds more until their mean is within all bounds. Luck averages out, and a slower committer doesn't. Keep a bound
+// about three standard deviations of one run from the mean.
 func TestRates(t *testing.T) {
-	const maxSeeds = 12
+	const minSeeds, maxSeeds = 3, 12
 	for _, w := range workloads {
 		t.Run(w.name, func(t *testing.T) {
 			if !w.always {
@@ -228,7 +228,7 @@ func TestRates(t *testing.T) {
 			var runs [][]measurement
 			for seed := range uint64(maxSeeds) {
 				synctest.Test(t, func(t *testing.T) { runs = append(runs, w.play(t, *seedFlag+seed)) })
-				if w.withinBounds(t, runs) {
+				if len(runs) >= minSeeds && w.withinBounds(t, runs) {
 					return
 				}
 			}
