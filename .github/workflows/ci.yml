@@ -70,16 +70,20 @@ jobs:
       - run: CI='' go test -timeout 30m . ./internal/testing/table ./logstore/...
         shell: bash
 
-  newest-go:
-    name: tests with the newest Go
+  other-go:
+    name: tests with Go ${{ matrix.go }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        go: ["1.26", stable] # the oldest that the README promises, and the newest
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup
         with:
-          cache: newest-go
-          go: stable
+          cache: go-${{ matrix.go }}
+          go: ${{ matrix.go }}
       - run: CI='' go test -timeout 30m ./...
       - run: .ci/run build
 

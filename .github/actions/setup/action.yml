@@ -39,6 +39,6 @@ runs:
     - if: inputs.servers == 'true'
       uses: actions/setup-node@v5
       with:
-        node-version: "20"
+        node-version: "22"
     - if: inputs.servers == 'true'
       uses: mamba-org/setup-micromamba@v3
