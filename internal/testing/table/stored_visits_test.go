@@ -1,6 +1,7 @@
 package table
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path"
@@ -14,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// A visitRow is a row of testdata/stored/e7d19af8/visits.
+// A visitRow is a row of testdata/stored/e7d19af8/visits, and of 8ac1ba84/gap.
 type visitRow struct {
 	ID   int64
 	City string
@@ -35,14 +36,19 @@ func checkVisits(t *testing.T, store logstore.Store, want ...visitRow) {
 	}
 }
 
-func TestStoredFoldersWithEscapedSpaces(t *testing.T) {
-	ctx := t.Context()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(root+"/testdata/stored/e7d19af8/visits")); err != nil {
+func copyVisits(t *testing.T, name string) (_ logstore.Store, dir string) {
+	dir = t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(root+"/testdata/stored/"+name)); err != nil {
 		t.Fatal(err)
 	}
 	store := must(logstore.OpenLocal(dir))
 	t.Cleanup(func() { store.Close() })
+	return store, dir
+}
+
+func TestStoredFoldersWithEscapedSpaces(t *testing.T) {
+	ctx := t.Context()
+	store, dir := copyVisits(t, "e7d19af8/visits")
 	summer := time.Date(2026, 7, 1, 12, 30, 0, 0, time.UTC)
 	winter := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	stored := []visitRow{{1, "Le Mans", summer}, {3, "Le Mans", summer}, {4, "a%20b", winter}}
@@ -67,5 +73,30 @@ func TestStoredFoldersWithEscapedSpaces(t *testing.T) {
 	want := []string{"city=Le%20Mans/at=2026-07-01%2012%3A30%3A00", "city=a%2520b/at=2026-01-01%2000%3A00%3A00"}
 	if !slices.Equal(folders, want) {
 		t.Errorf("the vacuum has left files in %q, want %q", folders, want)
+	}
+}
+
+func TestStoredLogWithAGap(t *testing.T) {
+	ctx := t.Context()
+	store, dir := copyVisits(t, "8ac1ba84/gap")
+	at := time.Date(2026, 7, 1, 12, 30, 0, 0, time.UTC)
+	stored := []visitRow{{2, "Lima", at}, {4, "Graz", at}, {5, "Cork", at}}
+	checkVisits(t, store, stored...)
+
+	table := openQuiet(t, store, deltaskip.Options{})
+	const oldest = 4
+	for version := range int64(oldest + 1) {
+		n, err := table.Count(ctx, deltaskip.Query{Version: &version})
+		if (err == nil) != (version == oldest) || err == nil && n != 2 {
+			t.Errorf("version %d has %d rows: %v", version, n, err)
+		}
+	}
+
+	must(table.Delete(ctx, "id = 2"))
+	expired := maintenance.LogOptions{Now: time.Now().AddDate(200, 0, 0)}
+	must(maintenance.CleanLog(ctx, deltalog.Open(store, deltalog.Options{}), expired))
+	checkVisits(t, store, stored[1:]...)
+	if _, err := fs.Stat(os.DirFS(dir), deltalog.CommitName(1)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the commit before the gap is still there: %v", err)
 	}
 }
