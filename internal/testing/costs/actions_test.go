@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/parquet/compress"
+
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
@@ -124,5 +126,14 @@ func TestAddsWithOneMissingText(t *testing.T) {
 	tb.writePadded(t, 0, tb.rows())
 	tb.writeLaterCommits(t)
 	fixed := &settings{line: line{trip: roundTrip}, workers: 1, aheadBytes: 4 * mib}
+	tb.tryAll(t, []route{{name: "Adds", run: readAdds, chunks: (*table).addChunks, full: fixed}})
+}
+
+// The row group is many times as large as the window and the pages, so holding it breaks the law of memory.
+func TestAddsOfALargeRowGroupAreStreamed(t *testing.T) {
+	tb := newPagedTable(t, &model{seed: 4, files: 12_000, columns: 16, texts: true}, true)
+	tb.format.codec = compress.Codecs.Uncompressed
+	tb.writePadded(t, 0, tb.rows())
+	fixed := &settings{line: line{trip: roundTrip}, workers: 1, aheadBytes: mib, pause: shortPause}
 	tb.tryAll(t, []route{{name: "Adds", run: readAdds, chunks: (*table).addChunks, full: fixed}})
 }

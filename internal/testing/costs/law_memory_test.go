@@ -19,6 +19,10 @@ const (
 
 // checkMemory checks law 3. It is stricter than the manual where a scan reads less ahead than by default.
 func (s *selection) checkMemory(passes []pass, held int64) {
+	if s.route.chunks != nil {
+		s.checkMemoryOfActions(passes[0].pages(), held)
+		return
+	}
 	const cacheBytes = 16 * mib // the part of sharedBytes that keeps the arrays of finished batches
 	shared := int64(sharedBytes)
 	switch {
@@ -33,6 +37,15 @@ func (s *selection) checkMemory(passes []pass, held int64) {
 		pages += step.pageMemory()
 	}
 	bound := int64(s.workers)*workerBytes + shared + int64(2*s.laterFiles)*actionBytes + pages
+	s.within("memory", float64(held)/mib, float64(bound)/mib, fmt.Sprintf("MiB, with %d for pages", pages/mib))
+}
+
+// checkMemoryOfActions checks law 3 for a reader of all actions. It has no workers and makes no batches, so their
+// allowance would hide a whole row group.
+func (s *selection) checkMemoryOfActions(all step, held int64) {
+	const slackBytes = 2 * mib
+	pages := 2 * all.pageMemory()
+	bound := 2*s.window() + pages + slackBytes
 	s.within("memory", float64(held)/mib, float64(bound)/mib, fmt.Sprintf("MiB, with %d for pages", pages/mib))
 }
 

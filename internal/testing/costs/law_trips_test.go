@@ -5,22 +5,25 @@ import (
 	"time"
 )
 
+// window returns checkpoint.Options.AheadBytes, or its default.
+func (s *selection) window() int64 {
+	switch {
+	case s.aheadBytes > 0:
+		return s.aheadBytes
+	case s.early:
+		return min(max(int64(s.workers)*8*mib, 16*mib), 32*mib)
+	}
+	return 32 * mib
+}
+
 // readAhead returns how many bytes arrive in one round trip, as checkpoint.Options.AheadBytes states.
 func (s *selection) readAhead() int64 {
 	const earlyFactor = 8
-	window := s.aheadBytes
-	switch {
-	case window > 0:
-	case s.early:
-		window = min(max(int64(s.workers)*8*mib, 16*mib), 32*mib)
-	default:
-		window = 32 * mib
-	}
 	// A reader of all actions streams large row groups, and streams send no early requests.
 	if s.early && s.pause != longPause && s.format.indexed && s.route.chunks == nil {
-		return earlyFactor * window
+		return earlyFactor * s.window()
 	}
-	return window
+	return s.window()
 }
 
 // checkTrips checks law 2. Decoding takes no simulated time, so all time that neither the consumer nor the bandwidth

@@ -33,6 +33,7 @@ type model struct {
 	sortedValues   bool
 	nulls          bool // every second file has a NULL in each column
 	rowIDs         bool
+	tags           bool // each file has a tag, which no reader of rows needs
 	lastLacksText  bool // the last file of the checkpoint has only a struct
 
 	// One in so many files has a deletion vector, or lacks its struct. Zero means none.
@@ -54,17 +55,20 @@ func newModel(seed uint64) *model {
 	m.vectorEvery = oneOf(r, 0, 0, 3, 5000)
 	m.folders = oneOf(r, 0, 0, 5)
 	m.files = oneOf(r, 40_000, 500_000, 1_000_000) / (m.columns + otherFields)
+	m.tags = m.random("tags").IntN(2) == 0
 	switch m.shape() {
 	case longShape:
 		m.columns = 1
 		m.files = 250_000
 		m.folders = 60
 		m.laterFiles = 3
+		m.tags = false
 	case wideShape:
 		m.columns = 32
 		m.files = 40_000
 		m.structs = true
 		m.texts = false
+		m.tags = true
 	}
 	if m.texts && m.structs {
 		m.onlyTextEvery = oneOf(r, 0, 0, 7000)
@@ -94,6 +98,7 @@ const (
 	vectorField
 	structField
 	removalField
+	tagField
 )
 
 // noise returns a random number that is fixed for a field of a file. It is not negative.
@@ -199,6 +204,8 @@ func (m *model) appendStats(dst []byte, file int) []byte {
 	return append(dst, '}')
 }
 
+func (m *model) appendTag(dst []byte, file int) []byte { return m.appendString(dst, file, tagField) }
+
 func (m *model) appendVectorID(dst []byte, file int) []byte {
 	return fmt.Appendf(dst, "%020d", m.noise(file, vectorField))
 }
@@ -211,7 +218,7 @@ func vectorOffset(file int) int64     { return int64(1 + file%1000) }
 func vectorBytes(file int) int64      { return int64(34 + file%11) }
 func deletedRows(file int) int64      { return int64(1 + file%7) }
 
-// briefAdd returns the add of a file without its statistics.
+// briefAdd returns the add of a file without its statistics and tags.
 func (m *model) briefAdd(file int) *action.Add {
 	day := strconv.FormatInt(m.rank(file, dayColumn), 10)
 	add := &action.Add{
@@ -239,6 +246,9 @@ func (m *model) briefAdd(file int) *action.Add {
 func (m *model) add(file int) *action.Add {
 	add := m.briefAdd(file)
 	add.Stats = string(m.appendStats(nil, file))
+	if m.tags {
+		add.Tags = map[string]*string{"origin": new(string(m.appendTag(nil, file)))}
+	}
 	return add
 }
 

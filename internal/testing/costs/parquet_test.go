@@ -88,7 +88,7 @@ func (f format) encode(m *model, rows []int) []byte {
 type batchWriter struct {
 	*model
 	definitions []int16
-	repetitions []int16 // all zero, because the map has one entry
+	repetitions []int16 // all zero, because each map has one entry
 	present     []int   // the rows that have a value
 	textBytes   int     // of the last batch of texts
 }

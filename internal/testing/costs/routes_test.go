@@ -51,7 +51,7 @@ func addLeaves(m *model) []string {
 	if m.texts {
 		stats = "stats"
 	}
-	return slices.Concat(readerLeaves, []string{"modificationTime", "dataChange", stats})
+	return slices.Concat(readerLeaves, []string{"modificationTime", "dataChange", "tags", stats})
 }
 
 func (s *selection) compile() *vectorized.Program {

@@ -74,6 +74,9 @@ func (g generators) checkpoint(m *model) *schema.GroupNode {
 	if m.rowIDs {
 		add = append(add, g.long("baseRowId", baseRowID), g.long("defaultRowCommitVersion", commitVersion))
 	}
+	if m.tags {
+		add = append(add, mapOf("tags", g.constant("key", "origin"), g.text("value", m.appendTag)))
+	}
 	if m.texts {
 		add = append(add, g.text("stats", m.appendStats))
 	}
