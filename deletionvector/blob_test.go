@@ -104,6 +104,21 @@ func TestDecodeGolden(t *testing.T) {
 	}
 }
 
+func TestDecodeAtTheLimitsOfContainers(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		rows, step int64
+	}{
+		{"the longest array", maxArray, 2},
+		{"the sparsest bit set", maxArray + 1, 2},
+		{"the most containers", maxContainers, containerSpan},
+	} {
+		if got := rowsOf(t, tt.rows, tt.step, 0).Cardinality(); got != tt.rows {
+			t.Errorf("%s: %d rows, want %d", tt.name, got, tt.rows)
+		}
+	}
+}
+
 // TestDecodeBroken violates each rule that readers rely on. Invariant 3.
 func TestDecodeBroken(t *testing.T) {
 	const head = "d1d33964 0100000000000000 00000000 "

@@ -2,7 +2,10 @@ package deletionvector
 
 import (
 	"errors"
+	"fmt"
+	"math/bits"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -48,6 +51,52 @@ func TestMerge(t *testing.T) {
 				t.Errorf("error %v (-want +got):\n%s", err, d)
 			}
 		})
+	}
+}
+
+// vectorOfBits returns the vector whose rows are the set bits of a number.
+func vectorOfBits(set uint) *Vector {
+	var rows []int64
+	for ; set != 0; set &= set - 1 {
+		rows = append(rows, int64(bits.TrailingZeros(set)))
+	}
+	return Of(rows...)
+}
+
+func TestAllVectorsOfThreeRows(t *testing.T) {
+	const sets uint = 1 << 3
+	for a := range sets {
+		for b := range sets {
+			if got := vectorOfBits(a).Equal(vectorOfBits(b)); got != (a == b) {
+				t.Fatalf("%03b equals %03b: %t", a, b, got)
+			}
+			for base := range sets {
+				checkMerge(t, a, b, base)
+			}
+		}
+	}
+}
+
+func checkMerge(t *testing.T, a, b, base uint) {
+	clash := rowsIn(vectorOfBits(a & b &^ base))
+	overlap := OverlapOf(vectorOfBits(a), vectorOfBits(b), vectorOfBits(base))
+	if !slices.Equal(overlap.Rows, clash) || overlap.Count != int64(len(clash)) {
+		t.Fatalf("%03b and %03b on %03b overlap in %v", a, b, base, overlap)
+	}
+	merged, _, err := Merge(vectorOfBits(a), vectorOfBits(b), vectorOfBits(base))
+	var right bool
+	switch {
+	case base&^a != 0:
+		right = strings.Contains(fmt.Sprint(err), "the winner's vector lacks")
+	case base&^b != 0:
+		right = strings.Contains(fmt.Sprint(err), "the loser's vector lacks")
+	case len(clash) > 0:
+		right = err == nil && merged == nil
+	default:
+		right = err == nil && merged.Equal(vectorOfBits(a|b))
+	}
+	if !right {
+		t.Fatalf("%03b and %03b on %03b merge to %v, %v", a, b, base, merged, err)
 	}
 }
 

@@ -212,6 +212,9 @@ func TestNilVectorIsEmpty(t *testing.T) {
 		none.AndNot(some).Cardinality() != 0 {
 		t.Error("a nil vector changes others")
 	}
+	if !new(Vector).Equal(none) {
+		t.Error("the zero vector is not the empty set")
+	}
 	if !slices.Equal(none.AppendBlob(nil), Of().AppendBlob(nil)) {
 		t.Error("a nil vector is encoded as if it were not empty")
 	}
