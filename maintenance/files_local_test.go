@@ -38,11 +38,12 @@ func TestFilesBehindLinksStay(t *testing.T) {
 		`"schemaString":"{\"type\":\"struct\",\"fields\":[]}"}}` + "\n"
 	absolute := &url.URL{Scheme: "file", Path: filepath.ToSlash(filepath.Join(outside, "back"))}
 	paths := []string{"relative/a%20b", "relative/chained", "absolute/c", "file", absolute.String(), "lost"}
+	paths = append(paths, absolute.EscapedPath()+"-without-scheme")
 	for _, path := range paths {
 		commit += fmt.Sprintf(`{"add":{"path":%q,"partitionValues":{},"size":1,"dataChange":true}}`+"\n", path)
 	}
 	write("log/00000000000000000000.json", commit)
-	for _, name := range []string{"a b", "c", "d", "e", "f", "unused"} {
+	for _, name := range []string{"a b", "c", "d", "e", "f", "g", "unused"} {
 		write("archive/"+name, "x")
 	}
 	for link, target := range map[string]string{
@@ -52,6 +53,7 @@ func TestFilesBehindLinksStay(t *testing.T) {
 		symlink.Create(t, target, filepath.Join(dir, link))
 	}
 	must(os.Symlink(filepath.Join(dir, "archive", "f"), filepath.Join(outside, "back")))
+	must(os.Symlink(filepath.Join(dir, "archive", "g"), filepath.Join(outside, "back-without-scheme")))
 	store, err := logstore.OpenLocal(dir)
 	must(err)
 	defer store.Close()

@@ -194,3 +194,33 @@ func TestStrayFileIsNotALostOne(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedPathOfAnIdleTableLosesNoFile(t *testing.T) {
+	table := newTable(t, nil)
+	own := filename.New("t", "", 0)
+	table.put("f0")
+	table.step(0, table.written(own))
+	table.lossyCheckpoint(t, own, "x"+own)
+	table.at(table.now.Add(10 * day))
+	table.doSteps("vacuum")
+	table.expect(true, own)
+}
+
+// The commit may show that the file is a lost one. Without a checksum file, it may also have restored a removed file.
+func TestUnreadCommitSparesStrayFiles(t *testing.T) {
+	for script, verified := range map[string]bool{"commit commit copy": false, "commit commit sum copy": true} {
+		table := scriptedTable(t, script)
+		stray := filename.New("t", "", 0)
+		table.put(stray)
+		table.expireAll()
+		for version := 2; version < len(table.versions); version++ {
+			table.put(fmt.Sprint("f", version))
+		}
+		table.log = table.denying(deltalog.CommitName(3), storetest.Get, storetest.Open)
+		if err := irreversibleSteps["tidy"].run(t.Context(), table); !errors.Is(err, logstore.ErrDenied) {
+			t.Errorf("%s: %v", script, err)
+		}
+		table.expect(true, stray)
+		table.expect(!verified, "f1")
+	}
+}

@@ -140,7 +140,7 @@ func TestUnusedFilesAreThoseOfTheTable(t *testing.T) {
 		"p=a%2520b/f",
 		// Not the table's.
 		"_hidden/x", ".x", "metadata/v1.json", "p=1/_x", "other/data", "other/_delta_log/00000000000000000000.json",
-		"other/deep/data",
+		"other/deep/data", "_p/x",
 	}
 	gone := []string{"_change_data/cdc", "_p=1/f", "deletion_vector_1.bin", "f", "p=1/f", "p=a+b/f"}
 	for _, name := range slices.Concat(kept, gone) {

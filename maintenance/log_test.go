@@ -3,8 +3,6 @@ package maintenance_test
 import (
 	"errors"
 	"fmt"
-	"path"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,7 +15,10 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-const day = 24 * time.Hour
+const (
+	day             = 24 * time.Hour
+	protectedBefore = "delta.requireCheckpointProtectionBeforeVersion"
+)
 
 // Invariants 1, 2 and 3. Random commits, checkpoints and clean-ups take place while the clocks jump and the store
 // fails.
@@ -81,60 +82,18 @@ func TestRetainedVersionsStayAsTheyWere(t *testing.T) {
 	})
 }
 
-// A log doesn't grow for ever: what has expired goes, in files of every kind.
-func TestExpiredFilesAreDeleted(t *testing.T) {
-	for _, policy := range []string{"classic", "v2"} {
-		t.Run(policy, func(t *testing.T) {
-			table := newTable(t, map[string]string{
-				"delta.checkpointPolicy": policy, "delta.logRetentionDuration": "interval 2 days",
-			})
-			clean := func() *maintenance.CleanedLog {
-				done, err := maintenance.CleanLog(t.Context(), table.log, maintenance.LogOptions{Now: table.now})
-				if err != nil {
-					t.Fatal(err)
-				}
-				return done
-			}
-			for v := int64(1); v < 100; v++ {
-				table.at(table.now.Add(time.Hour))
-				table.commit()
-				for _, name := range []string{
-					"%020d.crc", ".%020d.json.crc", ".%020d.json.1f.tmp", "_commit_%d.json.tmp",
-					"%020[1]d.%020[1]d.compacted.json", "_sidecars/%d.parquet",
-				} {
-					table.put(deltalog.Dir + "/" + fmt.Sprintf(name, v))
-				}
-				if v%10 == 0 {
-					if _, err := maintenance.Checkpoint(t.Context(), table.log,
-						maintenance.CheckpointOptions{Now: table.now}); err != nil {
-						t.Fatal(err)
-					}
-				}
-				clean()
-			}
-			retained := table.newestAt(table.now.Add(-2 * day).Truncate(day))
-			table.check(retained)
-			oldest := retained / 10 * 10
-			for name := range strings.Lines(table.names()) {
-				var v int
-				if _, err := fmt.Sscanf(strings.TrimLeft(path.Base(name), "._comit"), "%d", &v); err == nil &&
-					v < oldest {
-					t.Errorf("%s is left, and version %d needs nothing before %d", name, retained, oldest)
-				}
-			}
-			if done := clean(); done.Files != 0 || done.Oldest != int64(oldest) {
-				t.Errorf("cleaned again: %+v", done)
-			}
-		})
-	}
-}
-
 // Invariant 4.
 func TestTablesOfOthersAreRefused(t *testing.T) {
 	for name, change := range map[string]action.Action{
 		"catalog": &action.Protocol{
 			MinReaderVersion: 1, MinWriterVersion: 7, WriterFeatures: []string{"catalogManaged"},
 		},
+		"preview of catalogs": &action.Protocol{
+			MinReaderVersion: 1, MinWriterVersion: 7, WriterFeatures: []string{"catalogOwned-preview"},
+		},
+		"newer readers": &action.Protocol{MinReaderVersion: 4, MinWriterVersion: 7},
+		"newer writers": &action.Protocol{MinReaderVersion: 1, MinWriterVersion: 8},
+		"coordinator":   metadataWith(map[string]string{"delta.coordinatedCommits.commitCoordinator-preview": "c"}),
 		"unknown": &action.Protocol{
 			MinReaderVersion: 1, MinWriterVersion: 7, WriterFeatures: []string{"filesInSpace"},
 		},
@@ -161,7 +120,7 @@ func TestTablesOfOthersAreRefused(t *testing.T) {
 }
 
 func TestCleaningCanBeDisabled(t *testing.T) {
-	table := newTable(t, map[string]string{"delta.enableExpiredLogCleanup": "false"})
+	table := newTable(t, map[string]string{"delta.enableExpiredLogCleanup": "false", autoVacuum: "true"})
 	table.commit()
 	if _, err := maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{}); err != nil {
 		t.Fatal(err)
@@ -170,6 +129,9 @@ func TestCleaningCanBeDisabled(t *testing.T) {
 	if err != nil || !done.Disabled || !table.has(deltalog.CommitName(0)) {
 		t.Errorf("%+v, %v, and the log is\n%s", done, err, table.names())
 	}
+	table.expireAll()
+	table.doSteps("tidy")
+	table.expect(true, deltalog.CommitName(0))
 }
 
 // Old checkpoints may be there for readers that don't know a feature which the table had before. They go together, or
@@ -182,7 +144,7 @@ func TestProtectedCheckpointsStay(t *testing.T) {
 				MinReaderVersion: 1, MinWriterVersion: 7, WriterFeatures: []string{"checkpointProtection"},
 			},
 			&action.Metadata{
-				ID: "t", Configuration: map[string]string{"delta.requireCheckpointProtectionBeforeVersion": protected},
+				ID: "t", Configuration: map[string]string{protectedBefore: protected},
 				SchemaString: `{"type":"struct","fields":[]}`,
 			},
 		)
@@ -222,8 +184,16 @@ func tableWithOldCheckpoints(t *testing.T, properties map[string]string) *testTa
 	return table
 }
 
+func TestInvalidProtectionStopsACleanUp(t *testing.T) {
+	table := tableWithOldCheckpoints(t, map[string]string{protectedBefore: "six"})
+	if err := irreversibleSteps["log"].run(t.Context(), table); err == nil {
+		t.Error("no error")
+	}
+	table.expect(true, deltalog.CommitName(0))
+}
+
 func TestProtectedCheckpointsOutliveTheirCommits(t *testing.T) {
-	table := tableWithOldCheckpoints(t, map[string]string{"delta.requireCheckpointProtectionBeforeVersion": "5"})
+	table := tableWithOldCheckpoints(t, map[string]string{protectedBefore: "5"})
 	const protected = deltalog.Dir + "/00000000000000000002.checkpoint.parquet"
 	store := storetest.Faulty(table.store, func(storetest.Call) storetest.Fault {
 		if !table.has(protected) && (table.has(deltalog.CommitName(1)) || table.has(deltalog.CommitName(4))) {

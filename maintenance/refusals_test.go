@@ -231,7 +231,7 @@ func TestIncompleteWalkSparesOtherTables(t *testing.T) {
 	}
 	log := deltalog.Open(cutWalk{table.store}, deltalog.Options{})
 	u := must(maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: start.Add(100 * day)}))
-	if len(u.Files) != 1 || !errors.Is(u.Warning, logstore.ErrDenied) {
+	if len(u.Files) != 1 || u.Files[0].Name != "p=1/unused" || !errors.Is(u.Warning, logstore.ErrDenied) {
 		t.Errorf("%v, %v", u.Files, u.Warning)
 	}
 }

@@ -75,6 +75,8 @@ func (t *testTable) play(test *testing.T, script string) {
 			n := int64(len(t.versions[version].files))
 			head.Size = &deltalog.Size{Files: n, Bytes: n}
 			err = t.log.WriteChecksum(ctx, head)
+		case "emptySum":
+			err = t.store.Put(ctx, checksumName(version), []byte("{}"))
 		case "brokenSum":
 			t.put(checksumName(version))
 		case "copy", "lose", "loseV2", "swap", "flip", "textOnly", "schema", "respell", "protocol", "unmark":

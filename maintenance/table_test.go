@@ -63,22 +63,31 @@ type testVersion struct {
 
 var start = time.Date(2025, 3, 10, 15, 30, 0, 0, time.UTC)
 
+// emptyTable returns a table that has no commit yet.
+func emptyTable(t tester) *testTable {
+	store := &clockStore{now: start}
+	return &testTable{t: t, now: start, store: store, log: deltalog.Open(store, deltalog.Options{Workers: 2})}
+}
+
 func newTable(t tester, properties map[string]string) *testTable {
 	t.Helper()
-	store := &clockStore{now: start}
-	table := &testTable{t: t, now: start, store: store, log: deltalog.Open(store, deltalog.Options{Workers: 2})}
+	table := emptyTable(t)
 	features := []string{"v2Checkpoint"}
 	table.commit(
 		&action.Protocol{
 			MinReaderVersion: 3, MinWriterVersion: 7, ReaderFeatures: features,
 			WriterFeatures: append(features, "inCommitTimestamp"),
 		},
-		&action.Metadata{
-			ID: "t", Format: action.Format{Provider: "parquet"}, Configuration: properties,
-			SchemaString: `{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,"metadata":{}}]}`,
-		},
+		metadataWith(properties),
 	)
 	return table
+}
+
+func metadataWith(properties map[string]string) *action.Metadata {
+	return &action.Metadata{
+		ID: "t", Format: action.Format{Provider: "parquet"}, Configuration: properties,
+		SchemaString: `{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,"metadata":{}}]}`,
+	}
 }
 
 // commit writes the next version, with the file named after it.

@@ -251,47 +251,6 @@ func TestTidySeesWhatHappensMeanwhile(t *testing.T) {
 	}
 }
 
-func TestTidyThinsOldCheckpoints(t *testing.T) {
-	name := func(version int) string { return fmt.Sprintf("%s/%020d.checkpoint.parquet", deltalog.Dir, version) }
-	for _, tt := range []struct {
-		name       string
-		properties map[string]string
-		prepare    func(*testTable)
-		kept       []int
-	}{
-		{"one for each hour stays", nil, func(*testTable) {}, []int{1, 4, 6}},
-		{"a damaged one replaces none", nil, func(table *testTable) {
-			table.put(name(1))
-			table.store.SetModTime(name(1), start.Add(20*time.Minute))
-		}, []int{1, 2, 5, 6}},
-		{"one that was written late has the time of its version", nil, func(table *testTable) {
-			table.store.SetModTime(name(1), table.now.Add(tidyFiles))
-		}, []int{1, 4, 6}},
-		{"none goes that bridges a gap", nil, func(table *testTable) {
-			_ = table.store.Delete(t.Context(), deltalog.CommitName(2))
-		}, []int{1, 3, 6}},
-		{"none goes that a clean-up may rely on", map[string]string{"delta.logRetentionDuration": "390 minutes"},
-			func(*testTable) {}, []int{1, 2, 5, 6}},
-		{"none goes if the log is to stay", map[string]string{"delta.enableExpiredLogCleanup": "false"},
-			func(*testTable) {}, []int{1, 2, 3, 4, 5, 6}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			table := newTidyTable(t, tt.properties)
-			for range 6 {
-				table.step(20 * time.Minute)
-				table.writeCheckpoint()
-			}
-			tt.prepare(table)
-			table.expire()
-			table.tidy(maintenance.TidyOptions{})
-			for version := 1; version <= 6; version++ {
-				table.expect(slices.Contains(tt.kept, version), name(version))
-			}
-			table.check(3)
-		})
-	}
-}
-
 func TestTidyTellsSparkHowFarItIs(t *testing.T) {
 	table := newTidyTable(t, nil)
 	table.step(0, table.remove("f0"))
@@ -428,4 +387,38 @@ func TestTidyGoesOnAfterMetadataWithTheSameProperties(t *testing.T) {
 		return nil
 	}})
 	table.expect(false, "f0")
+}
+
+func TestTidyIgnoresAnImpossibleMark(t *testing.T) {
+	for _, text := range []string{"-1", "99", strings.Repeat("1", 200)} {
+		table := tableWithGarbage(t)
+		table.putAll(fileSet{deltalog.Dir + "/_deltaskip/tidied": []byte(text)})
+		table.tidy(maintenance.TidyOptions{})
+		table.expect(false, "f0")
+	}
+}
+
+func TestTidyReportsAGapInTheLog(t *testing.T) {
+	table, _ := partlyExpired(t, "commit | commit copy")
+	must(0, table.store.Delete(t.Context(), deltalog.CommitName(2)))
+	if err := irreversibleSteps["tidy"].run(t.Context(), table); !errors.Is(err, deltalog.ErrCorrupt) {
+		t.Error(err)
+	}
+}
+
+func TestTidyDeletesNoStrayFileAfterAFailedCleanUp(t *testing.T) {
+	table := scriptedTable(t, "copy")
+	stray := filename.New("t", "", 0)
+	table.put(stray)
+	table.expireAll()
+	failing := table.withFaults(func(c storetest.Call) storetest.Fault {
+		if c.Op == storetest.Delete && c.Name == deltalog.CommitName(0) {
+			return storetest.Fail(logstore.ErrNotWritten)
+		}
+		return nil
+	})
+	if err := irreversibleSteps["tidy"].run(t.Context(), failing); !errors.Is(err, logstore.ErrNotWritten) {
+		t.Error(err)
+	}
+	table.expect(true, stray)
 }

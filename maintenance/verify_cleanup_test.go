@@ -58,6 +58,7 @@ func TestCleanUpLeavesAChecksumFile(t *testing.T) {
 		"sum restate copy | commit",
 		"sum commit copy brokenSum | commit",
 		"sum commit brokenSum commit copy | commit",
+		"sum commit copy emptySum | commit",
 		"sum remove copy | commit",
 		"addAgain highSum copy | commit",
 	} {
@@ -171,6 +172,15 @@ func TestCleanUpThatCannotWriteAChecksumFile(t *testing.T) {
 			t.Errorf("%v: %v\n%s", failure, err, table.names())
 		}
 	}
+}
+
+func TestWrongChecksumFileThatStaysKeepsItsCommits(t *testing.T) {
+	table, last := partlyExpired(t, "addAgain highSum copy | commit")
+	table.log = table.denying(checksumName(last), storetest.Put)
+	if err := irreversibleSteps["log"].run(t.Context(), table); !errors.Is(err, logstore.ErrDenied) {
+		t.Error(err)
+	}
+	table.expect(true, deltalog.CommitName(0))
 }
 
 // Invariants 7 and 8.

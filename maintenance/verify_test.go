@@ -274,6 +274,15 @@ func TestCheckpointReplacesAnExplainedChecksumFile(t *testing.T) {
 	}
 }
 
+func TestCheckpointKeepsARightChecksumFileAfterAWrongOne(t *testing.T) {
+	table := scriptedTable(t, "addAgain highSum copy commit sum")
+	right := string(filesIn(&table.store.Mem)[checksumName(4)])
+	table.doSteps("checkpoint")
+	if got := string(filesIn(&table.store.Mem)[checksumName(4)]); got != right {
+		t.Errorf("%s has become %s", right, got)
+	}
+}
+
 func TestRecountExcusesNoRemoveThatMissesItsFile(t *testing.T) {
 	if _, got := compared(t, "restate sum removeEscaped lowSum"); got != undecided {
 		t.Error(got)
