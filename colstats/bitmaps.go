@@ -4,6 +4,8 @@ import (
 	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/bitutil"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 )
@@ -47,10 +49,23 @@ func validity(a arrow.Array) valid {
 	if a == nil {
 		return valid{bitmap: []byte{}}
 	}
+	if hasNullEntries(a) {
+		bitmap := make([]byte, (a.Len()+7)/8)
+		for row := range a.Len() {
+			bitutil.SetBitTo(bitmap, row, hasValue(a, row))
+		}
+		return valid{bitmap: bitmap}
+	}
 	if a.NullN() == 0 {
 		return valid{}
 	}
 	return valid{a.NullBitmapBytes(), a.Data().Offset()}
+}
+
+// hasNullEntries reports whether an array has a dictionary with nulls, which its own validity bitmap doesn't show.
+func hasNullEntries(a arrow.Array) bool {
+	d, ok := a.(*array.Dictionary)
+	return ok && d.Dictionary().NullN() > 0
 }
 
 // word returns the bits of 64 rows. Bits past the end of the array are meaningless.

@@ -350,6 +350,24 @@ func TestRawPartitionValues(t *testing.T) {
 	}
 }
 
+func TestNullInADictionaryIsMissing(t *testing.T) {
+	mem := arrowtest.Allocator(t)
+	typ := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int8, ValueType: arrow.BinaryTypes.String}
+	indexes := arrayOf(t, mem, typ.IndexType, "[0, 1]")
+	texts := array.NewDictionaryArray(typ, indexes, arrayOf(t, mem, typ.ValueType, `["7", null]`))
+	defer texts.Release()
+
+	got := describeRaw(t, newLayout(t, "c string"), rawOfBounds(texts, texts), Options{Allocator: mem})
+	if want := []string{"[7, 7], no NULL", "no NULL"}; !slices.Equal(got, want) {
+		t.Errorf("as bounds: %q, want %q", got, want)
+	}
+	partitions := &Raw{Len: 2, Demands: []RawDemand{{ValueText: texts}}}
+	got = describeRaw(t, newLayout(t, "c long", "c"), partitions, Options{Allocator: mem})
+	if want := []string{"[7, 7], no NULL", "nothing"}; !slices.Equal(got, want) {
+		t.Errorf("as partition values: %q, want %q", got, want)
+	}
+}
+
 func TestHull(t *testing.T) {
 	mem := arrowtest.Allocator(t)
 	str := arrow.BinaryTypes.String

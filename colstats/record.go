@@ -157,19 +157,11 @@ func (r *recordReader) leaf(f *recordField) arrow.Array {
 		changed = changed || valid&^present[w] != 0
 		present[w] &= valid
 	}
-	if d, ok := a.(*array.Dictionary); ok && d.Dictionary().NullN() > 0 {
-		for row := range EachSet(present) {
-			if !hasValue(d, row) {
-				present[row/64] &^= 1 << (row % 64)
-				changed = true
-			}
-		}
-	}
 	if f.unfit {
 		// Such a bound has no value, but still shows that the file's rows are not all NULL.
 		return r.keep(masked(r.mem, r.keep(newArray(arrow.StructOf(), r.n)), present))
 	}
-	if changed {
+	if changed || hasNullEntries(a) {
 		return r.keep(masked(r.mem, a, present))
 	}
 	return a
