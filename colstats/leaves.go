@@ -90,6 +90,9 @@ func (c *columnBuilder) evidenceOf(leaves [2]arrow.Array, n int, hull bool, mem 
 		}
 		if c.exact && c.class == texts {
 			e.markEmpty(side(s))
+			if c.demand.Column.Field.Char > 0 {
+				e.markEmptyBeforePadding(a, v.usable)
+			}
 		}
 	}
 	return e
@@ -103,6 +106,13 @@ func (e *evidence) markEmpty(s side) {
 			x := &e.words[row/64]
 			x.maybeNull |= x.has[s] & (1 << (row % 64))
 		}
+	}
+}
+
+// markEmptyBeforePadding is markEmpty for a char column, whose bounds no longer show which values were empty.
+func (e *evidence) markEmptyBeforePadding(leaf arrow.Array, usable []uint64) {
+	for row := range EachSet(usable) {
+		e.words[row/64].maybeNull |= bit(textAt(leaf, row) == "") << (row % 64)
 	}
 }
 

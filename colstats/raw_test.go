@@ -669,6 +669,17 @@ func TestFactsFromValues(t *testing.T) {
 	})
 }
 
+func TestEmptyParsedValueOfACharMayBeNull(t *testing.T) {
+	layout := layoutOf(t,
+		`{"type":"struct","fields":[{"name":"p","type":"string","nullable":true,`+
+			`"metadata":{"__CHAR_VARCHAR_TYPE_STRING":"char(1)"}}]}`, "p")
+	values := arrayOf(t, memory.DefaultAllocator, arrow.BinaryTypes.String, `["", " ", null]`)
+	got := describeRaw(t, layout, &Raw{Len: 3, Demands: []RawDemand{{Value: values}}}, Options{})
+	if want := []string{"[ ,  ]", "[ ,  ], no NULL", "nothing"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
 // A char column of absurd length costs no more than the limit of a bound.
 func TestLongChar(t *testing.T) {
 	layout := layoutOf(t,
