@@ -112,6 +112,16 @@ func TestEachFileOfAFullBatchMayHaveItsOwnPartition(t *testing.T) {
 	}
 }
 
+func TestDictionaryMayHaveMoreValuesThanABatchHasFiles(t *testing.T) {
+	typ := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int32, ValueType: arrow.PrimitiveTypes.Int64}
+	entries := fixedArray(memory.DefaultAllocator, typ.ValueType, append(make([]int64, MaxBatchLen), 7))
+	values := array.NewDictionaryArray(typ, leafOf(typ.IndexType, wholeNumbers(MaxBatchLen)), entries)
+	raw := &Raw{Len: 1, Demands: []RawDemand{{Value: values}}}
+	if got := describeRaw(t, newLayout(t, "p long", "p"), raw, Options{}); got[0] != "[7, 7], no NULL" {
+		t.Error(got)
+	}
+}
+
 // The allowances for writers' faults must not depend on the width of the leaves.
 func TestNarrowDecimalsProveWhatWideOnesDo(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -130,12 +140,18 @@ func TestNarrowDecimalsProveWhatWideOnesDo(t *testing.T) {
 				narrow[s] = masked(mem, fixedArray(mem, narrowType, []int64{v}), present)
 				wide[s] = masked(mem, widened(mem, wideType, []int64{v}), present)
 			}
-			b := batchOfRaw(t, layout, rawOfBounds(narrow[minimum], narrow[maximum]))
+			hull := rng.IntN(4) == 0
+			batch := func(bounds [2]arrow.Array) *Batch {
+				raw := rawOfBounds(bounds[minimum], bounds[maximum])
+				raw.Hull = hull
+				return batchOfRaw(t, layout, raw)
+			}
+			b := batch(narrow)
 			stayedNarrow = stayedNarrow || isNarrow(b.Encoded(0).Entries.Lower)
 			if got := b.Facts(0).Lower.DataType(); !arrow.TypeEqual(got, wideType) {
 				t.Errorf("got bounds of type %s, want %s", got, wideType)
 			}
-			want := describeBatch(batchOfRaw(t, layout, rawOfBounds(wide[minimum], wide[maximum])), 0)
+			want := describeBatch(batch(wide), 0)
 			if got := describeBatch(b, 0); !slices.Equal(got, want) {
 				t.Fatalf("%s, %v: got %s, want %s", typ, wide, got, want)
 			}

@@ -47,6 +47,40 @@ func TestKeysSortLikeTexts(t *testing.T) {
 	})
 }
 
+func TestKeysNoticeEachDifferenceFromThePrefix(t *testing.T) {
+	defer func(was bool) { assembly = was }(assembly)
+	for _, assembly = range []bool{assembly, false} {
+		for length := range maxPrefix + 1 {
+			k := Keys{prefix: strings.Repeat("m", length)}
+			var texts []string
+			for i := range length {
+				texts = append(texts, k.prefix[:i], k.prefix+"rest", k.prefix[:i]+"z"+k.prefix[i:])
+			}
+			keys := make([]int64, len(texts))
+			k.ofTexts(keys, textArray(memory.DefaultAllocator, arrow.BinaryTypes.String, texts))
+			for i, text := range texts {
+				if keys[i] != k.OfText(text) {
+					t.Fatalf("a prefix of %d bytes: %q has the key %x, want %x", length, text, keys[i], k.OfText(text))
+				}
+			}
+		}
+	}
+}
+
+func TestKeptKeysNeedNoHeads(t *testing.T) {
+	texts := leafOf(arrow.BinaryTypes.String, []datum{"a"})
+	heads := Heads(texts)
+	for _, f := range []Facts{{}, {LowerHeads: heads}, {UpperHeads: heads}} {
+		f.Lower, f.Upper = texts, texts
+		if k := keptKeys(&f, 1); !slices.Equal(k.Lower, heads) || !slices.Equal(k.Upper, heads) {
+			t.Errorf("%+v has the keys %+v", f, k)
+		}
+	}
+	if k := keptKeys(&Facts{}, 1); k != nil {
+		t.Errorf("a column without bounds has the keys %+v", k)
+	}
+}
+
 func TestKeysSortLikeDecimals(t *testing.T) {
 	demand := newLayout(t, "x decimal(38,0)").Demands[0]
 	typ, _ := ArrowType(demand.Column.Type)

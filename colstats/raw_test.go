@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -254,6 +255,10 @@ func TestMixedStatistics(t *testing.T) {
 	want := []string{"[a, b], no NULL", "[x, y], no NULL", "nothing", "nothing", "[u, v], no NULL"}
 	if diff := cmp.Diff(want, describeRaw(t, newLayout(t, "c string"), raw, Options{Allocator: mem})); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
+	}
+	raw.StatsText = nil
+	if got := describeRaw(t, newLayout(t, "c string"), raw, Options{Allocator: mem})[1]; got != "nothing" {
+		t.Errorf("a row without a struct or a text proves %s", got)
 	}
 }
 
@@ -713,10 +718,18 @@ func TestLongBounds(t *testing.T) {
 		f := batch.Facts(i)
 		lower, upper := textAt(f.Lower, 0), textAt(f.Upper, 0)
 		if !IsSet(f.Bounded, 0) || len(lower) > maxTextBytes || len(upper) > maxTextBytes+1 || lower > long ||
-			upper < long || !strings.HasSuffix(upper, MaxString) {
+			upper < long || !strings.HasSuffix(upper, MaxString) || !utf8.ValidString(lower) {
 			t.Errorf("bounds of %d and %d bytes", len(lower), len(upper))
 		}
 	}
+}
+
+func TestLongBytesWithoutACharacter(t *testing.T) {
+	long := []datum{strings.Repeat("\x80", maxTextBytes+1)}
+	raw := &Raw{Len: 1, Demands: []RawDemand{{Value: leafOf(arrow.BinaryTypes.Binary, long)}}}
+	b := batchOfRaw(t, newLayout(t, "c binary", "c"), raw)
+	defer b.Release()
+	judge(t, b, []edgeFile{{rows: long}})
 }
 
 // The text was "0.1", and readers take it for that double once the column is widened.

@@ -449,6 +449,7 @@ func TestPartitionValues(t *testing.T) {
 		{"minus zero", "double", text("-0.0"), nil, "[-0, -0], no NULL"},
 		{"NaN", "double", text("NaN"), nil, "[NaN, NaN], no NULL, NaN?"},
 		{"infinity", "double", text("-Infinity"), nil, "[-Inf, -Inf], no NULL"},
+		{"infinity of delta-rs", "double", text("inf"), nil, "[+Inf, +Inf], no NULL"},
 		{"floats", "float", text("1.6777216E7"), nil, "[1.6777216e+07, 1.6777216e+07], no NULL"},
 		{"hexadecimal floats are unknown", "double", text("0x1p4"), nil, "nothing"},
 		{"dates", "date", text("1969-12-31"), nil, "[1969-12-31, 1969-12-31], no NULL"},

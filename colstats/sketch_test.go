@@ -6,56 +6,78 @@ import (
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 )
 
-func TestNewSketchSortsTheFilesWithBounds(t *testing.T) {
-	mem := memory.DefaultAllocator
-	wide := func(high int64) decimal128.Num { return decimal128.New(high, 0) }
-	decimal := &arrow.Decimal128Type{Precision: 38}
-	for _, values := range []arrow.Array{
-		fixedArray(mem, arrow.PrimitiveTypes.Int8, []int8{7, -3, 0, 9, 1}),
-		fixedArray(mem, arrow.PrimitiveTypes.Int64, []int64{7, math.MinInt64, 0, math.MaxInt64, 1}),
-		fixedArray(mem, arrow.PrimitiveTypes.Float64, []float64{7, -3, 0, math.NaN(), -1}),
-		fixedArray(mem, decimal, []decimal128.Num{wide(7), wide(-3), wide(0), wide(9), wide(1)}),
-		textArray(mem, arrow.BinaryTypes.String, []string{"key-7", "key-", "", "key-9", "key-1"}),
+func TestSketchSortsTheFilesWithBounds(t *testing.T) {
+	forEachWriter(t, trustedWriterOfRanges, func(t *testing.T, c edgeCase) int {
+		files := c.files()
+		slices.Reverse(files)
+		f := c.batch(t, c.leaves(files...), Options{Trust: c.trust}).Facts(0)
+		checkSketch(t, f, len(files))
+		return len(slices.Collect(EachSet(f.Bounded)))
+	})
+}
+
+func TestSketchOfAnyNumberOfFiles(t *testing.T) {
+	for typ, values := range map[arrow.DataType][]datum{
+		arrow.BinaryTypes.String:             {"a-long-tie-2", "a-long-tie-1", "a-long-tie-0", "a-long-uie", "a"},
+		&arrow.Decimal128Type{Precision: 38}: {powerOfTen(31), powerOfTen(30)},
+		arrow.PrimitiveTypes.Float64:         {math.Copysign(math.NaN(), -1), 1.0, 0.0},
 	} {
-		s := NewSketch(&Facts{Lower: values, Upper: values, Bounded: []uint64{0b11011}}, values.Len())
-		if want := []uint16{1, 4, 0, 3}; !slices.Equal(s.Lower, want) || !slices.Equal(s.Upper, want) {
-			t.Errorf("%v: files %v and %v, want %v", values, s.Lower, s.Upper, want)
-		}
-		if want := []uint64{1, 1, 0, 1, 1}; !slices.Equal(lowestCodes(s.Codes[:len(want)]), want) {
-			t.Errorf("%v: codes %x, want %v in the lowest bits", values, s.Codes[:len(want)], want)
+		for _, n := range []int{0, FenceFiles - 1, FenceFiles} {
+			bounds := leafOf(typ, slices.Repeat(values, FenceFiles)[:FenceFiles])
+			bounded := append(bitset.Range(0, n), 0)
+			checkSketch(t, &Facts{Lower: bounds, Upper: bounds, Bounded: bounded}, FenceFiles)
 		}
 	}
 }
 
-func lowestCodes(words []uint64) (codes []uint64) {
-	for _, word := range words {
-		codes = append(codes, word&SketchMost)
+func TestNoSketchWithoutRanges(t *testing.T) {
+	booleans := leafOf(arrow.FixedWidthTypes.Boolean, wholeNumbers(1))
+	longs := leafOf(arrow.PrimitiveTypes.Int64, wholeNumbers(1))
+	for _, f := range []*Facts{
+		{Bounded: []uint64{0}},
+		{Lower: longs, Upper: longs},
+		{Lower: booleans, Upper: booleans, Bounded: []uint64{1}},
+	} {
+		if NewSketch(f, 1) != nil {
+			t.Errorf("%+v has a sketch", f)
+		}
 	}
-	return codes
 }
 
-func TestNewZonesMakesAZoneMap(t *testing.T) {
-	mem := arrowtest.Allocator(t)
-	values := fixedArray(mem, arrow.PrimitiveTypes.Int64, []int64{7, -3, 9})
-	defer values.Release()
-	b, err := BatchFromValues(newLayout(t, "x long"), values.Len(), []arrow.Array{values})
-	if err != nil {
-		t.Fatal(err)
+func checkSketch(t *testing.T, f *Facts, n int) {
+	s := NewSketch(f, n)
+	if !ascends(s.Lower, f.Lower) || !ascends(s.Upper, f.Upper) {
+		t.Fatalf("the files are in the orders %v and %v", s.Lower, s.Upper)
 	}
-	defer b.Release()
-	z, err := NewZones([]*Batch{b}, mem)
-	if err != nil {
-		t.Fatal(err)
+	if len(s.Reach) != len(s.Lower)/FenceFiles {
+		t.Fatalf("%d files have the reach %v", len(s.Lower), s.Reach)
 	}
-	defer z.Release()
-	hull := z.Maps()[0].Facts(0)
-	if lower, upper := hull.Lower.ValueStr(0), hull.Upper.ValueStr(0); lower != "-3" || upper != "9" {
-		t.Errorf("the zone is [%s, %s], want [-3, 9]", lower, upper)
+	for file := range (n + 63) / 64 * 64 {
+		want := [2]int{0, SketchMost}
+		switch {
+		case file >= n || IsSet(f.AllNull, file):
+			want = [2]int{SketchMost, 0}
+		case IsSet(f.Bounded, file):
+			want[minimum] = (slices.Index(s.Lower, uint16(file)) + SketchGroup) / SketchGroup
+			want[maximum] = (slices.Index(s.Upper, uint16(file)) + SketchGroup) / SketchGroup
+		}
+		if got := [2]int{codeOf(s, file, minimum), codeOf(s, file, maximum)}; got != want {
+			t.Fatalf("file %d has the codes %v, want %v", file, got, want)
+		}
 	}
+}
+
+func ascends(files []uint16, bounds arrow.Array) bool {
+	return slices.IsSortedFunc(files, func(a, b uint16) int {
+		return compareData(datumAt(bounds, int(a)), datumAt(bounds, int(b)))
+	})
+}
+
+func codeOf(s *Sketch, file int, of side) int {
+	word := s.Codes[file/64*SketchWords+int(of)*SketchWords/2+file%16]
+	return int(word >> (file % 64 / 16 * 16) & SketchMost)
 }

@@ -2,6 +2,7 @@ package colstats
 
 import (
 	"fmt"
+	"math/big"
 	"strings"
 	"testing"
 
@@ -22,6 +23,7 @@ func TestTrustOf(t *testing.T) {
 		{"Apache-Spark/4.1.0 Delta-Lake/4.4.0", "CONVERT", 0},
 		{"Apache-Spark/4.1.0 Delta-Lake/4.4.0", "CLONE", 0},
 		{"Apache-Spark/4.1.0 Delta-Lake/4.4.0", "RESTORE", 0},
+		{"Apache-Spark/3.5.0 XTable/0.2", "WRITE", 0},
 		{"Databricks-Runtime/15.4.x-scala2.12", "WRITE", 0},
 		{"delta-rs:py-1.6.6", "WRITE", BooleanBounds},
 		{"delta-rs:py-1.6.6", "RESTORE", 0},
@@ -142,6 +144,27 @@ func TestSaturatedDecimals(t *testing.T) {
 				t.Errorf("of a writer that is exact: %s", got)
 			}
 		})
+	}
+}
+
+// These errors are greater than those that the edge values happen to get.
+func TestAllowancesForRoundedDecimals(t *testing.T) {
+	power := func(exponent uint) *big.Int { return new(big.Int).Lsh(big.NewInt(1), exponent) }
+	for _, tt := range []struct {
+		name, typ    string
+		row, written *big.Int
+	}{
+		{"the power of ten was rounded, too", "decimal(38,23)", power(47), big.NewInt(1<<47 + 2)},
+		{"a multiple with an error above 64 bits", "decimal(35,2)", power(107), new(big.Int).Add(power(115), power(7))},
+	} {
+		layout := edgeLayout(t, tt.typ)
+		leaf, _ := ArrowType(layout.Demands[0].Column.Type)
+		bound := leafOf(leaf, []datum{tt.written})
+		b := batchOfRaw(t, layout, rawOfBounds(bound, bound))
+		defer b.Release()
+		if !holdsFor(b.Facts(0), 0, tt.row) {
+			t.Errorf("%s: proves %s", tt.name, describe(b.Facts(0), 0))
+		}
 	}
 }
 
