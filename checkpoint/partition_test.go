@@ -1,18 +1,26 @@
 package checkpoint_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet"
+	"github.com/apache/arrow-go/v18/parquet/compress"
+	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/vectorized"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // randomPartitions returns an add of lateTable, and its row in a checkpoint. The keys are in random order and may be
@@ -53,16 +61,7 @@ func TestPartitionValuesEqualThoseOfTheAdds(t *testing.T) {
 		}
 	}
 	layout := compile(t, lateTable(t), "p = '1' AND q = 1").Layout()
-	describeAll := func(batches func(func(*colstats.Batch, error) bool)) (lines []string) {
-		for b, err := range batches {
-			if err != nil {
-				t.Fatal(err)
-			}
-			lines = append(lines, describe(t, b)...)
-		}
-		return lines
-	}
-	all := describeAll(colstats.Batches(layout, slices.Values(files), colstats.Options{}))
+	all := describeAll(t, colstats.Batches(layout, slices.Values(files), colstats.Options{}))
 	unseen := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return strings.Contains(line, "7.parq") })
 
 	text := arrow.BinaryTypes.String
@@ -74,51 +73,157 @@ func TestPartitionValuesEqualThoseOfTheAdds(t *testing.T) {
 	} {
 		c := checkpointOfRows(t, add, rows, props...)
 		scan := checkpoint.Scan{Layout: layout}
-		if !slices.Equal(describeAll(c.Batches(t.Context(), scan)), all) {
+		if !slices.Equal(describeAll(t, c.Batches(t.Context(), scan)), all) {
 			t.Errorf("%s: the facts differ", name)
 		}
 		scan.Seen = endsInSeven
-		if !slices.Equal(describeAll(c.Batches(t.Context(), scan)), unseen) {
+		if !slices.Equal(describeAll(t, c.Batches(t.Context(), scan)), unseen) {
 			t.Errorf("%s: the facts differ with Seen", name)
 		}
 	}
 }
 
-func TestATypedNullIsNULLOnlyIfItsTextIs(t *testing.T) {
-	text := arrow.BinaryTypes.String
-	add := group("path", text, "partitionValues", arrow.MapOf(text, text),
-		"partitionValues_parsed", group("p", text, "q", arrow.PrimitiveTypes.Int32))
-	row := func(textOfP, textOfQ, p, q string) string {
-		return fmt.Sprintf(`{"add":{"path":"f","partitionValues":[{"key":"p","value":%s},{"key":"q","value":%s}],`+
-			`"partitionValues_parsed":{"p":%s,"q":%s}}}`, textOfP, textOfQ, p, q)
-	}
-	usual := []string{row(`"a"`, `"1"`, `"a"`, "1"), removeRow, row("null", "null", "null", "null")}
-	for name, tt := range map[string]struct {
-		last    string
-		matches int
-	}{
-		"all texts are parsed":           {row(`"a"`, `"7"`, `"a"`, "7"), 1},
-		"a key is missing":               {strings.Replace(row(`"a"`, "null", `"a"`, "null"), `"q"`, `"z"`, 1), 1},
-		"only NULLs":                     {row(`"a"`, "null", `"a"`, "null"), 0},
-		"a text isn't parsed":            {row(`"a"`, `"7"`, `"a"`, "null"), 1},
-		"beside another column's NULL":   {row("null", `"7"`, "null", "null"), 1},
-		"beside the NULL of a third key": {row(`"a"`, `"7"},{"key":"z","value":null`, `"a"`, "null"), 1},
-	} {
-		c := checkpointOfRows(t, add, append(slices.Repeat(usual, 200), tt.last))
-		program := compile(t, lateTable(t), "q = 7")
-		matches := 0
-		for b, err := range c.Batches(t.Context(), checkpoint.Scan{Layout: program.Layout()}) {
-			if err != nil {
-				t.Fatal(err)
-			}
-			result, err := program.Eval(b, new(vectorized.Scratch))
-			if err != nil {
-				t.Fatal(err)
-			}
-			matches += len(slices.Collect(colstats.EachSet(result.May)))
+func describeAll(t *testing.T, batches iter.Seq2[*colstats.Batch, error]) (lines []string) {
+	t.Helper()
+	for b, err := range batches {
+		if err != nil {
+			t.Fatal(err)
 		}
-		if matches != tt.matches {
-			t.Errorf("%s: %d files may match, want %d", name, matches, tt.matches)
+		lines = append(lines, describe(t, b)...)
+	}
+	return lines
+}
+
+// A partitionKind has the partition values of an add, and the keys whose texts the writer didn't parse.
+type partitionKind struct {
+	texts    map[string]*string // nil for a tombstone
+	unparsed string
+}
+
+func (k partitionKind) row(columns []string) string {
+	if k.texts == nil {
+		return tombstone
+	}
+	var entries, typed []string
+	for _, key := range slices.Sorted(maps.Keys(k.texts)) {
+		value := "null"
+		if k.texts[key] != nil {
+			value = fmt.Sprintf("%q", *k.texts[key])
+		}
+		entries = append(entries, fmt.Sprintf(`{"key":%q,"value":%s}`, key, value))
+		if slices.Contains(columns, key) && key != k.unparsed {
+			typed = append(typed, fmt.Sprintf("%q:%s", key, value))
+		}
+	}
+	return fmt.Sprintf(`"partitionValues":[%s],"partitionValues_parsed":{%s}`,
+		strings.Join(entries, ","), strings.Join(typed, ","))
+}
+
+// The reader compares the null counts of a row group, in which the oddities of two adds may cancel each other.
+func TestATypedNullIsNULLOnlyIfItsTextIs(t *testing.T) {
+	type texts = map[string]*string
+	day, oldCalendar := new("2024-01-07"), new("1500-01-07")
+	pairs := pairsOf([]partitionKind{
+		{},
+		{texts: texts{}},
+		{texts: texts{"q": day}},
+		{texts: texts{"q": day}, unparsed: "q"},
+		{texts: texts{"z": nil}},
+		{texts: texts{"q": day, "p": day}},
+		{texts: texts{"q": day, "p": day}, unparsed: "q"},
+		{texts: texts{"q": oldCalendar, "p": day}},
+		{texts: texts{"q": nil, "p": nil}},
+		{texts: texts{"q": day, "p": nil}, unparsed: "q"},
+		{texts: texts{"q": day, "p": day, "z": nil}, unparsed: "q"},
+		{texts: texts{"p": day, "z": nil}},
+	})
+	checkTypedPartitions(t, pairs, []string{"q"})
+	checkTypedPartitions(t, pairs, []string{"p", "q"})
+	checkTypedPartitions(t, pairs, []string{"p", "q"}, parquet.WithStatsFor("add.partitionValues_parsed.p", false))
+	checkTypedPartitions(t, pairs, []string{"p", "q"}, parquet.WithDictionaryDefault(false))
+}
+
+// checkTypedPartitions compares the facts of q in row groups of two rows with those of the texts alone.
+func checkTypedPartitions(t *testing.T, kinds []partitionKind, columns []string, o ...parquet.WriterProperty) {
+	t.Helper()
+	const fields = `[{"name":"id","type":"long"},{"name":"p","type":"date"},{"name":"q","type":"date"}]`
+	table, err := schema.Parse(`{"type":"struct","fields":`+fields+`}`, columns, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows []string
+	var files []colstats.File
+	for i, kind := range kinds {
+		rows = append(rows, kind.row(columns))
+		if kind.texts != nil {
+			files = append(files, colstats.File{Path: fmt.Sprint(i), PartitionValues: kind.texts})
+		}
+	}
+	var typed []any
+	for _, column := range columns {
+		typed = append(typed, column, arrow.FixedWidthTypes.Date32)
+	}
+	text := arrow.BinaryTypes.String
+	add := group("path", text, "partitionValues", arrow.MapOf(text, text), "partitionValues_parsed", group(typed...))
+	o = append(o, parquet.WithCompression(compress.Codecs.Snappy)) // without a codec, Arrow drops small dictionaries
+	c := opened(t, newRemoteStore(inTheOldCalendar(t, storeOfKinds(t, add, rows), 2, o...)))
+
+	layout := compile(t, table, "q = '2024-01-07'").Layout()
+	got := describeAll(t, c.Batches(t.Context(), checkpoint.Scan{Layout: layout}))
+	for i, want := range describeAll(t, colstats.Batches(layout, slices.Values(files), colstats.Options{})) {
+		if got[i] != want {
+			t.Errorf("typed columns %v: got %s, want %s", columns, got[i], want)
+		}
+	}
+}
+
+// inTheOldCalendar is like byArrow, and adds the mark of Spark that makes dates before 1582 ambiguous.
+func inTheOldCalendar(t *testing.T, store logstore.Store, groupRows int64, o ...parquet.WriterProperty) logstore.Store {
+	rows, err := pqarrow.ReadTable(t.Context(), bytes.NewReader(bytesOf(t, store)), nil,
+		pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Release()
+	var file bytes.Buffer
+	w, err := pqarrow.NewFileWriter(rows.Schema(), &file, parquet.NewWriterProperties(o...), pqarrow.DefaultWriterProps())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(
+		w.AppendKeyValueMetadata("org.apache.spark.legacyDateTime", ""),
+		w.WriteTable(rows, groupRows),
+		w.Close())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return storeWith(t, file.Bytes())
+}
+
+// Two adds have three entries, so one byte has the repetition levels of the keys, and one those of the values.
+func TestMapsWithDamagedLevelsAreRefused(t *testing.T) {
+	const (
+		header       = "\x02\x00\x00\x00\x03" // two bytes follow, with one group of packed bits
+		firstHasTwo  = 0b010
+		secondHasTwo = 0b100
+	)
+	text := arrow.BinaryTypes.String
+	data := bytesOf(t, storeOfKinds(t, group("path", text, "partitionValues", arrow.MapOf(text, text)), []string{
+		`"partitionValues":[{"key":"p","value":"a"},{"key":"q","value":"1"}]`,
+		`"partitionValues":[{"key":"p","value":"b"}]`,
+	}))
+	levels := append([]byte(header), firstHasTwo)
+	ofKeys := &data[bytes.Index(data, levels)+len(header)]
+	ofValues := &data[bytes.LastIndex(data, levels)+len(header)]
+	scan := checkpoint.Scan{Layout: compile(t, lateTable(t), "p = 'a'").Layout()}
+	for pair := range slices.Chunk(pairsOf([]byte{1, 2, 3, 4, 5, 6, 7}), 2) {
+		*ofKeys, *ofValues = pair[0], pair[1]
+		want := checkpoint.ErrCorrupt
+		if *ofKeys == *ofValues && (*ofKeys == firstHasTwo || *ofKeys == secondHasTwo) {
+			want = nil
+		}
+		if err := iterationError(opened(t, storeWith(t, data)).Batches(t.Context(), scan)); !errors.Is(err, want) {
+			t.Errorf("the levels %03b: got %v, want %v", pair, err, want)
 		}
 	}
 }
