@@ -228,10 +228,13 @@ func TestEngineRefusesIncompleteWinners(t *testing.T) {
 		winner, want string
 	}{
 		{trackedTable, add("w", stats(5), idsFrom(20, 1)), "beyond the mark"},
+		{trackedTable, add("w", idsFrom(20, 1)), "beyond the mark"},
 		{trackedTable, add("w", stats(5)), "has no row ids"},
 		{trackedTable, add("f", stats(10), idsFrom(10, 0)), "clear"},
 		{trackedTable, add("empty", stats(0), idsFrom(20, 1)), "clear"},
 		{stampedTable, add("w"), "no in-commit timestamp"},
+		{stampedTable, infoLine("timestamp=5"), "no in-commit timestamp"},
+		{[]string{timestamps, table()}, add("w"), "clear"},                             // only the feature is supported
 		{[]string{stampedTable[0], basicProtocol, stampedTable[2]}, add("w"), "clear"}, // only the property is set
 	} {
 		txn := newTwoWriters(t, tt.table...).begin(add("n", stats(1)))
@@ -256,7 +259,7 @@ func TestEngineRemovesFilesWithAColonAsDeltaRsSpellsThem(t *testing.T) {
 		"time=03:06:40/f": "clear", "my%20file:1.parquet": "clear", "s3://[::1]/t/f": "clear",
 		"my file:1": "invalid file URI",
 	} {
-		txn := race{loser: []string{remove(path)}}.transaction(t)
+		txn := race{loser: []string{add("n"), remove(path)}}.transaction(t)
 		if got := outcomeOf(Check(t.Context(), txn)); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}

@@ -24,6 +24,11 @@ const (
 		`"invariants","appendOnly"]}}`
 )
 
+// noDataChange is a member for [add] and [remove].
+const noDataChange = `"dataChange":false`
+
+const changeDataLine = `{"cdc":{"path":"c","partitionValues":{},"size":1,"dataChange":false}}`
+
 // table returns the metaData line of a table with a column id. properties have the form "key=value".
 func table(properties ...string) string {
 	return metadataLine(`{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,"metadata":{}}]}`,
@@ -205,6 +210,17 @@ func TestAGapBetweenVersionsIsAnError(t *testing.T) {
 		race{loser: []string{add("a")}}.transaction(t), Newest)
 	if err == nil || result.Outcome != Undetermined {
 		t.Errorf("%v, %v", result.Outcome, err)
+	}
+}
+
+// A committer takes its winners from memory, where no listing shows a gap.
+func TestNoWinnerIsSkipped(t *testing.T) {
+	loser, err := defaultChecker.newCandidate(race{loser: []string{add("a")}}.transaction(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if defaultChecker.against(t.Context(), loser, mustParseWinner(t, 3, add("b")).parsed) == nil {
+		t.Error("the transaction is cleared without version 2")
 	}
 }
 

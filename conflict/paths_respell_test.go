@@ -29,71 +29,61 @@ func (r *rowTable) begin(adds ...action.Action) {
 	r.commit(infoOf("WRITE"), adds...)
 }
 
-// TestAnotherSpellingLiftsNothing has a case for each way to lift a conflict. If the winner spells a path as the table
-// does, the conflict is lifted. If it doesn't, its remove left the file in the table.
-func TestAnotherSpellingLiftsNothing(t *testing.T) {
-	rowLevel := Options{Mode: Stats, RowLevel: true}
-	removedRows := Options{Mode: Exact, RemovedRows: true}
-	rearranged := Options{Mode: Exact, Rearranged: true}
-	for _, tt := range []struct {
-		name string
-		race func(r *rowTable, f *action.Add, spelling string) Result // f is in the table as plain
-	}{
-		{"both mark rows", func(r *rowTable, f *action.Add, spelling string) Result {
-			r.commit(infoOf("DELETE"), marking(as(spelling, f), r.without(as(spelling, f), 1))...)
-			return r.check(rowLevel, r.txn("DELETE", []string{"id = 5"}, marking(f, r.without(f, 5))...))
-		}},
-		{"the winner marks rows of what it removed by another path",
-			func(r *rowTable, f *action.Add, spelling string) Result {
-				r.commit(infoOf("DELETE"), marking(f, r.without(as(spelling, f), 1))...)
-				return r.check(rowLevel, r.txn("DELETE", []string{"id = 5"}, marking(f, r.without(f, 5))...))
-			}},
-		{"the loser spells the path in two ways", func(r *rowTable, f *action.Add, spelling string) Result {
-			r.commit(infoOf("DELETE"), marking(f, r.without(f, 1))...)
-			txn := r.txn("DELETE", []string{"id = 5"}, marking(f, r.without(f, 5))...)
-			txn.ReadFiles = []ReadFile{{Path: spelling}}
-			return r.check(rowLevel, txn)
-		}},
-		{"rows that disappeared were not read", func(r *rowTable, f *action.Add, spelling string) Result {
-			r.commit(infoOf("DELETE"), marking(as(spelling, f), r.without(as(spelling, f), 8))...)
-			txn := r.txn("WRITE", []string{"id = 5"}, newFile("new"))
-			txn.ReadFiles = []ReadFile{{Path: f.Path}}
-			return r.check(removedRows, txn)
-		}},
-		{"the winner compacted a file that was read", func(r *rowTable, f *action.Add, spelling string) Result {
-			r.commit(infoOf("OPTIMIZE"), still(gone(as(spelling, f)), r.file("h", 5))...)
-			txn := r.txn("WRITE", []string{"id = 5"}, newFile("new"))
-			txn.ReadFiles = []ReadFile{{Path: f.Path}}
-			return r.check(rearranged, txn)
-		}},
-		{"the winner compacted a file that the loser does not name",
-			func(r *rowTable, f *action.Add, spelling string) Result {
-				r.commit(infoOf("OPTIMIZE"), still(gone(as(spelling, f)), r.file("h", 5))...)
-				return r.check(rearranged, r.txn("WRITE", []string{"id = 5"}, newFile("new")))
-			}},
-		{"marks move to the winner's compacted file", func(r *rowTable, f *action.Add, spelling string) Result {
-			h := r.file("h", 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
-			r.commit(compactionOf(h, as(spelling, f)), still(gone(as(spelling, f)), h)...)
-			return r.check(compacting, r.txn("DELETE", []string{"id > 100"}, marking(f, r.without(f, 5))...))
-		}},
-		{"the loser's compacted file takes over marks", func(r *rowTable, f *action.Add, spelling string) Result {
-			h := r.file("h", 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
-			r.commit(infoOf("DELETE"), marking(as(spelling, f), r.without(as(spelling, f), 5))...)
-			return r.check(compacting, r.compactionTxn(compactionOf(h, f), gone(f), h))
-		}},
-	} {
-		for _, spelling := range []string{plain, escaped} {
-			t.Run(tt.name+"/"+spelling, func(t *testing.T) {
-				r := newRowTable(t)
-				f := ten(r, plain)
-				r.begin(f)
-				result := tt.race(r, f, spelling)
-				if spelling == plain {
-					wantClear(t, result)
-				} else if result.Outcome != Conflicting {
-					t.Errorf("%s, want a conflict: %s", result.Outcome, text(result.Actions))
+// Each place that names the file takes each spelling. The log lacks the read version, so no path is corrected.
+func TestConflictsAreLiftedOnlyIfAllSpellAPathAlike(t *testing.T) {
+	r := newRowTable(t)
+	f, h := ten(r, plain), ten(r, "h")
+	theirs, mine := r.without(f, 1), r.without(f, 5)
+	reading := func(path string, actions ...action.Action) *Transaction {
+		txn := r.txn("DELETE", []string{"id = 5"}, actions...)
+		txn.ReadFiles = []ReadFile{{Path: path}}
+		txn.Isolation = &Isolation{Level: SnapshotIsolation} // so that added files cause no conflict
+		return txn
+	}
+	type spell func(*action.Add) *action.Add
+	winners := map[string]func(spell) []action.Action{
+		"marks": func(s spell) []action.Action { return marking(s(f), s(theirs)) },
+		"compacts": func(s spell) []action.Action {
+			return append(still(gone(s(f)), h), compactionOf(h, f))
+		},
+	}
+	losers := map[string]func(spell) *Transaction{
+		"reads":           func(s spell) *Transaction { return reading(s(f).Path, newFile("new")) },
+		"marks":           func(s spell) *Transaction { return reading("other", marking(s(f), s(mine))...) },
+		"reads and marks": func(s spell) *Transaction { return reading(s(f).Path, marking(s(f), s(mine))...) },
+	}
+	o := allRowOptions
+	o.DataFiles = r.store
+	const mostPlaces = 5
+	for winnerDoes, winner := range winners {
+		for loserDoes, loser := range losers {
+			for choices := range 1 << mostPlaces {
+				var used []string
+				next := func(a *action.Add) *action.Add {
+					path := []string{plain, escaped}[choices>>len(used)&1]
+					used = append(used, path)
+					return as(path, a)
 				}
-			})
+				c := checker(t, logOf(t, 2, []string{text(winner(next))}), o)
+				result, err := c.Check(t.Context(), loser(next), Newest)
+				alike := !slices.Contains(used, plain) || !slices.Contains(used, escaped)
+				if err != nil || (result.Outcome == Clear) != alike {
+					t.Fatalf("the winner %s, the loser %s, as %q: %s",
+						winnerDoes, loserDoes, used, outcomeOf(result, err))
+				}
+			}
+		}
+	}
+}
+
+// Under another spelling, the table would have the file twice.
+func TestAFileIsAddedAgainAsTheLogSpellsIt(t *testing.T) {
+	log := logOf(t, 0, []string{basicProtocol, table()}, []string{add(plain)})
+	for _, operation := range []string{"COMPUTE STATS", "OPTIMIZE", backfillOperation, unbackfillOperation} {
+		txn := race{loser: []string{infoLine(operation), add(escaped, noDataChange)}}.transaction(t)
+		result, err := checker(t, log, Options{}).Check(t.Context(), txn, Newest)
+		if err != nil || first[*action.Add](result.Actions).Path != plain {
+			t.Errorf("%s: %s, %v", operation, result.Commit(), err)
 		}
 	}
 }
@@ -203,8 +193,8 @@ func TestRemovesByTheFoldersNameAreRefused(t *testing.T) {
 func TestSpellings(t *testing.T) {
 	for path, one := range map[string]bool{
 		"part-00000-c000.snappy.parquet": true, "p=1/year=2026/f_1": true, "s3://bucket/t/f": true,
-		"abfss://c/t/f": true,
-		plain:           false, escaped: false, "a b": false, "t=12:00/f": false, "a+b": false,
+		"abfss://c/t/f": true, "azAZ09": true,
+		plain: false, escaped: false, "a b": false, "t=12:00/f": false, "a+b": false,
 		"100%": false, "a~b": false,
 		"/t/f": false, "file:///t/f": false,
 	} {
@@ -212,7 +202,7 @@ func TestSpellings(t *testing.T) {
 			t.Errorf("%s: one spelling is %t", path, !one)
 		}
 	}
-	for _, other := range []string{"s3://b/t/ä", "S3a://B/t//%C3%A4"} {
+	for _, other := range []string{"s3://b/t/ä", "s3n://b/t/ä", "S3a://B/t//%C3%A4"} {
 		if dataFileOf(other) != dataFileOf("s3a://b/t/%c3%a4") {
 			t.Errorf("%s is another data file", other)
 		}

@@ -132,3 +132,54 @@ func TestSelectedFilesAreStillRespelled(t *testing.T) {
 		t.Errorf("committed %+v, error: %v", got.Written, err)
 	}
 }
+
+func TestAMarkedFileIsRespelledAlthoughItsRemoveWasSelected(t *testing.T) {
+	r := newRowTable(t)
+	f := ten(r, plain)
+	r.begin(f)
+	txn, _ := selectFrom(r, "DELETE", "id = 1")
+	txn.Actions = marking(f, as(escaped, r.without(f, 1)))
+	if got := first[*action.Add](r.check(Options{}, txn).Actions).Path; got != plain {
+		t.Errorf("it adds %s", got)
+	}
+}
+
+func TestASelectionConfirmsNothingForALaterVersion(t *testing.T) {
+	r := newRowTable(t)
+	f := ten(r, plain)
+	r.begin(f)
+	txn, _ := selectFrom(r, "DELETE", "id = 1")
+	txn.Actions = []action.Action{gone(f)}
+	r.commit(infoOf("RESTORE"), gone(f), as(escaped, f))
+	txn.ReadVersion++
+	if got := first[*action.Remove](r.check(Options{}, txn).Actions).Path; got != escaped {
+		t.Errorf("it removes %s", got)
+	}
+}
+
+// A compaction that misspells a source doubles its rows. Only a selection proves that the loser read none of them.
+func TestWhoMayIgnoreAMisspelledCompaction(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*Transaction)
+		want   Outcome
+	}{
+		{"a selection", func(*Transaction) {}, Clear},
+		{"no selection", func(txn *Transaction) { txn.selected = nil }, Conflicting},
+		{"a selection of an earlier version", func(txn *Transaction) { txn.ReadVersion++ }, Conflicting},
+		{"the whole table was read, too", func(txn *Transaction) { txn.ReadWholeTable = true }, Conflicting},
+		{"no predicates", func(txn *Transaction) { txn.Reads = nil }, Conflicting},
+	} {
+		r := newRowTable(t)
+		other := r.file(plain, 2)
+		r.begin(r.file("own", 1), other)
+		txn, _ := selectFrom(r, "WRITE", "id = 1")
+		txn.Actions = []action.Action{newFile("new")}
+		tt.change(txn)
+		r.commit(infoOf("WRITE"))
+		r.commit(infoOf("OPTIMIZE"), still(gone(as(escaped, other)), newFile("compacted"))...)
+		if got := r.check(Options{Mode: Stats, Rearranged: true}, txn).Outcome; got != tt.want {
+			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
+		}
+	}
+}

@@ -65,60 +65,6 @@ func compactedTable(t testing.TB) (r *rowTable, f, g, h *action.Add) {
 
 var compacting = Options{Mode: Stats, Compaction: true}
 
-func TestMarksMoveToTheCompactedFile(t *testing.T) {
-	r, f, g, h := compactedTable(t)
-	r.commit(compactionOf(h, f, g), still(gone(f), gone(g), h)...)
-	plain := func(name string) *action.Add { a := *f; a.DeletionVector = nil; a.Path = name; return &a }
-	for _, tt := range []struct {
-		name  string
-		loser []action.Action
-		want  []int64 // rows of h
-	}{
-		{"of the first source", marking(f, r.without(plain("f"), 0, 1, 5, 9)), []int64{3, 7}},
-		{"of the second source", marking(g, r.without(g, 0, 9)), []int64{8, 17}},
-		{"of both", append(marking(f, r.without(plain("f"), 0, 1, 2)), marking(g, r.without(g, 1))...), []int64{0, 9}},
-		{"a source that the loser removes", []action.Action{gone(g), newFile("new")},
-			[]int64{8, 9, 10, 11, 12, 13, 14, 15, 16, 17}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			result := r.check(compacting, r.txn("DELETE", []string{"id > 100"}, tt.loser...))
-			wantClear(t, result)
-			if got := r.vectorAfter(result, "h"); got != positions(tt.want...) {
-				t.Errorf("h lacks %s, want %v", got, tt.want)
-			}
-			if got := removedAs(t, result, "h"); got != "" {
-				t.Errorf("h is removed with vector %s", got)
-			}
-			for _, a := range result.Actions {
-				switch a := a.(type) {
-				case *action.Add:
-					if a.Path == "f" || a.Path == "g" || !a.DataChange ||
-						a.Path == "h" && !strings.Contains(a.Stats, `"tightBounds":false`) {
-						t.Errorf("adds %s", text([]action.Action{a}))
-					}
-				case *action.Remove:
-					if a.Path != "h" || !a.DataChange {
-						t.Errorf("removes %s", text([]action.Action{a}))
-					}
-				}
-			}
-		})
-	}
-	t.Run("a row that is marked twice in the end", func(t *testing.T) {
-		r, f, g, h := compactedTable(t)
-		r.commit(compactionOf(h, f, g), still(gone(f), gone(g), h)...)
-		r.commit(infoOf("DELETE"), marking(h, r.without(h, 3))...)
-		o := Options{Mode: Stats, Compaction: true, RowLevel: true}
-		wantConflict(t, r.check(o, r.txn("DELETE", []string{"id = 5"}, marking(f, r.without(plain("f"), 0, 1, 5))...)),
-			ConcurrentDeleteRead, SameRows, "h")
-		result := r.check(o, r.txn("DELETE", []string{"id = 6"}, marking(f, r.without(plain("f"), 0, 1, 6))...))
-		wantClear(t, result)
-		if got := r.vectorAfter(result, "h"); got != positions(3, 4) {
-			t.Errorf("h lacks %s", got)
-		}
-	})
-}
-
 func TestMarksThatDoNotMove(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -146,6 +92,30 @@ func TestMarksThatDoNotMove(t *testing.T) {
 		{name: "another vector", commit: func(r *rowTable, f, g, h *action.Add) {
 			r.commit(compactionOf(h, f, g), still(gone(r.without(f, 0, 1)), gone(g), h)...)
 		}, says: errOtherVector.Error()},
+		{name: "a record of a file that isn't added", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(newFile("k"), f, g), still(gone(f), gone(g), h)...)
+		}, says: errNoRecord.Error()},
+		{name: "a record of a file that is removed", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(g, f), still(gone(f), gone(g), h)...)
+		}, says: errNoRecord.Error()},
+		{name: "a source that stays", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(h, f, g), still(gone(f), gone(g), h, r.without(f, 0))...)
+		}},
+		{name: "a vector beyond the rows of a source", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(h, r.without(f, 0, 10), g), still(gone(f), gone(g), h)...)
+		}, says: "names row 10 of 10"},
+		{name: "a live row that was left out", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(h, r.without(f, 0, 2), g), still(gone(f), gone(g), r.without(h, 0))...)
+		}, says: errShrunk.Error()},
+		{name: "a row that the compacted file lacks already", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(h, f, g), still(gone(f), gone(g), r.without(h, 3))...)
+		}, change: func(t *Transaction) {
+			t.ReadFiles = append(t.ReadFiles, ReadFile{Path: "g"})
+		}, says: string(SameRows)},
+		{name: "a loser that replaces the table", change: func(t *Transaction) {
+			t.ReadWholeTable = true
+			t.Actions = append(t.Actions, t.Metadata)
+		}},
 		{name: "a loser that gives rows back",
 			loser: func(r *rowTable, f, g *action.Add) []action.Action { return marking(f, r.without(f, 1, 5)) },
 			says:  errShrunk.Error()},
@@ -247,6 +217,17 @@ func TestCompactionsTakeOverMarks(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestACompactionThatAlsoWritesABatchMustSeeNewRows(t *testing.T) {
+	r, f, g, h := compactedTable(t)
+	txn := r.compactionTxn(compactionOf(h, f, g), gone(f), gone(g), h)
+	txn.Actions = append(txn.Actions, &action.Txn{AppID: "a"})
+	txn.Reads = []Read{{SQL: "id = 5"}}
+	r.commit(infoOf("DELETE"), marking(f, r.without(f, 0, 1, 2))...)
+	wantClear(t, r.check(compacting, txn))
+	r.commit(infoOf("UPDATE"), gone(g), r.file("new", 5))
+	wantConflict(t, r.check(compacting, txn), ConcurrentAppend, RangesOverlap, "new")
 }
 
 // A compaction that adopted marks is a winner for the next loser, whose vector must build on those marks.

@@ -114,11 +114,28 @@ func TestRowLevelWithoutPredicates(t *testing.T) {
 		f := ten(r, "f")
 		r.commit(infoOf("DELETE"), marking(f, r.without(f, 1))...)
 		txn := r.txn("DELETE", []string{"id = 5"}, marking(f, r.without(f, 5))...)
+		txn.MarksRowsRead = true
 		change(txn)
 		if result := r.check(Options{Mode: Stats, RowLevel: true}, txn); result.Outcome != Conflicting {
 			t.Errorf("%s: %s", name, result.Outcome)
 		}
 	}
+}
+
+func TestMarksOnAnotherVectorAreNotMerged(t *testing.T) {
+	r := newRowTable(t)
+	f := ten(r, "f")
+	r.commit(infoOf("DELETE"), marking(f, r.without(f, 1))...)
+	txn := r.txn("DELETE", []string{"id = 50"}, marking(r.without(f, 2), r.without(f, 2, 5))...)
+	wantConflict(t, r.check(Options{Mode: Stats, RowLevel: true}, txn), ConcurrentDeleteRead, FileRemoved, "f")
+}
+
+func TestMarksOnAFileThatIsAddedTwiceAreNotMerged(t *testing.T) {
+	r := newRowTable(t)
+	f := ten(r, "f")
+	r.commit(infoOf("DELETE"), gone(f), r.without(f, 1), r.without(f, 2))
+	txn := r.txn("DELETE", []string{"id = 50"}, marking(f, r.without(f, 5))...)
+	wantConflict(t, r.check(Options{Mode: Stats, RowLevel: true}, txn), ConcurrentDeleteRead, FileRemoved, "f")
 }
 
 func TestRowLevelRewritesTheFilesEntry(t *testing.T) {

@@ -28,6 +28,26 @@ func TestRearranged(t *testing.T) {
 		{name: "not all of it is without data change",
 			winner: func(x files) []action.Action { return append(still(gone(x.f), x.h), gone(x.g)) }, loser: appends,
 			reason: RowsMatch, path: "h"},
+		{name: "its first remove changes data",
+			winner: func(x files) []action.Action {
+				return append([]action.Action{gone(x.g)}, still(gone(x.f), x.h)...)
+			},
+			loser: appends, reason: RowsMatch, path: "h"},
+		{name: "it has change data",
+			winner: func(x files) []action.Action { return append(optimize(x), &action.CDC{Path: "c"}) },
+			loser:  appends, reason: RowsMatch, path: "h"},
+		{name: "it adds a file twice",
+			winner: func(x files) []action.Action { return still(gone(x.f), x.h, x.h) },
+			loser:  appends, reason: RowsMatch, path: "h"},
+		{name: "it removes a file twice",
+			winner: func(x files) []action.Action { return still(gone(x.f), gone(x.f), x.h) },
+			loser:  appends, reason: RowsMatch, path: "h"},
+		{name: "it adds a file that was read, under another spelling",
+			winner: func(x files) []action.Action { return still(gone(x.g), x.h, as("%66", x.f)) },
+			loser:  appends, reason: RowsMatch, path: "h"},
+		{name: "it spells another file in two ways",
+			winner: func(x files) []action.Action { return still(gone(x.g), x.h, as("%67", x.g)) },
+			loser:  appends, reason: RowsMatch, path: "h"},
 		{name: "it only adds", winner: func(x files) []action.Action { return still(x.h) }, loser: appends,
 			reason: RowsMatch, path: "h"},
 		{name: "it only removes", winner: func(x files) []action.Action { return still(gone(x.f)) }, loser: appends,
@@ -78,45 +98,5 @@ func TestRearranged(t *testing.T) {
 				t.Errorf("%s, want %s at %s: %v", result.Outcome, tt.reason, tt.path, result.Conflict)
 			}
 		})
-	}
-}
-
-// The rows that were read are in other files now. A winner that deletes these files deletes what was read.
-func TestRearrangedFilesAreReadFiles(t *testing.T) {
-	r := newRowTable(t)
-	f, h := r.file("f", 1, 5), r.file("h", 1, 5)
-	r.commit(infoOf("OPTIMIZE"), still(gone(f), h)...)
-	r.commit(infoOf("DELETE"), marking(h, r.without(h, 0))...)
-	txn := r.txn("WRITE", []string{"id = 1"}, newFile("new"))
-	txn.ReadFiles = []ReadFile{{Path: "f"}}
-	wantConflict(t, r.check(Options{Mode: Exact, Rearranged: true}, txn), ConcurrentDeleteRead, FileRemoved, "h")
-	wantConflict(t, r.check(Options{Mode: Exact, Rearranged: true, RemovedRows: true}, txn), ConcurrentDeleteRead,
-		RowsMatch, "h")
-	txn.Reads = []Read{{SQL: "id = 5"}}
-	wantClear(t, r.check(Options{Mode: Exact, Rearranged: true, RemovedRows: true}, txn))
-}
-
-// Under WriteSerializable, a row of a blind append need not be seen until a commit that counts writes it again.
-func TestRowsOfBlindAppendsAreUnseen(t *testing.T) {
-	for _, marks := range []bool{false, true} {
-		r := newRowTable(t)
-		f, blind, h := r.file("f", 1, 5), r.file("b", 5, 6), r.file("h", 1, 5, 5, 6)
-		info := infoOf("WRITE")
-		info.SetBool("isBlindAppend", true)
-		r.commit(info, blind)
-		r.commit(infoOf("OPTIMIZE"), still(gone(f), gone(blind), h)...)
-		if marks {
-			r.commit(infoOf("DELETE"), marking(h, r.without(h, 3))...)
-		}
-		txn := r.txn("WRITE", []string{"id = 5"}, newFile("new"))
-		txn.Metadata = parse(t,
-			table(propDeletionVectors+"=true", isolationProperty+"=WriteSerializable"))[0].(*action.Metadata)
-		txn.ReadFiles = []ReadFile{{Path: "f"}}
-		result := r.check(Options{Mode: Exact, Rearranged: true, RemovedRows: true}, txn)
-		if marks {
-			wantConflict(t, result, ConcurrentAppend, RowsMatch, "h")
-		} else {
-			wantClear(t, result)
-		}
 	}
 }

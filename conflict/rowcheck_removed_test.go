@@ -35,6 +35,9 @@ func TestRemovedRows(t *testing.T) {
 		{name: "rows gone before did not disappear",
 			winner: func(r *rowTable, f *action.Add) []action.Action { return []action.Action{gone(r.without(f, 9))} },
 			reads:  []string{"id > 8"}},
+		{name: "a file that is removed with two vectors", winner: func(r *rowTable, f *action.Add) []action.Action {
+			return []action.Action{gone(r.without(f, 5)), gone(f)}
+		}, reads: []string{"id = 5"}, kind: ConcurrentDeleteRead, reason: FileRemoved, says: errAmbiguous.Error()},
 		{name: "a row that came back", winner: func(r *rowTable, f *action.Add) []action.Action {
 			return []action.Action{gone(r.without(f, 5)), r.without(f, 8)}
 		}, reads: []string{"id = 5"}, kind: ConcurrentAppend, reason: RowsMatch, says: "row 5"},

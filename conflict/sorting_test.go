@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 func TestSortingMustFitItsTransaction(t *testing.T) {
@@ -60,6 +61,41 @@ func TestSortingMustFitItsTransaction(t *testing.T) {
 		// Releases without sortings must see no record, because it would claim that the rows kept their order.
 		if record, err := CompactionOf(candidate.info); record != nil || err != nil || !hasSortings(candidate.info) {
 			t.Errorf("the commit has the record %v: %v", record, err)
+		}
+	}
+}
+
+func TestMarksFollowASortingOnlyIfItLocatesThem(t *testing.T) {
+	type vectors = []*deletionvector.Vector
+	of := deletionvector.Of
+	for _, tt := range []struct {
+		name    string
+		located vectors
+		want    string
+	}{
+		{"the row", vectors{of(1)}, "clear"},
+		{"no row", vectors{of()}, string(FileRemoved)},
+		{"two rows", vectors{of(1, 2)}, string(FileRemoved)},
+		{"a row of a file that it lacks", vectors{of(), of(1)}, string(FileRemoved)},
+		{"a row that is deleted already", vectors{of(0)}, string(SameRows)},
+	} {
+		r := newRowTable(t)
+		f, sorted := r.file("f", 1, 2), r.file("sorted", 3, 2, 1)
+		r.begin(f)
+		sorting := r.compactionTxn(infoOf("CLUSTER"), gone(f), sorted)
+		sorting.Sortings = []Sorting{{
+			Sources: compacted(sorted, f).Sources, Files: []string{sorted.Path}, Deleted: vectors{of(0)},
+			Locate: func(string, *deletionvector.Vector) (vectors, error) { return tt.located, nil },
+		}}
+		c := checker(t, deltalog.Open(r.store, deltalog.Options{}), compacting)
+		result, err := c.Check(t.Context(), sorting, Newest)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.apply(result)
+		txn := r.txn("DELETE", []string{"id > 100"}, marking(f, r.without(f, 1))...)
+		if got := outcomeOf(c.Check(t.Context(), txn, Newest)); got != tt.want {
+			t.Errorf("it locates %s: %s, want %s", tt.name, got, tt.want)
 		}
 	}
 }

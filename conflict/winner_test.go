@@ -16,6 +16,8 @@ func TestHolds(t *testing.T) {
 		{"another's", `{"commitInfo":{"txnId":"b"}}`, "a", false},
 		{"a member of a group", `{"commitInfo":{"txnId":"g","deltaskip.members":["b","a"]}}`, "a", true},
 		{"members that are no list", `{"commitInfo":{"txnId":"g","deltaskip.members":"a"}}`, "a", false},
+		{"members that aren't all ids", `{"commitInfo":{"txnId":"g","deltaskip.members":["a",1]}}`, "a", false},
+		{"an id that a joiner has made unique", `{"commitInfo":{"txnId":"a#build-1"}}`, "a", true},
 		{"no id is nobody's", `{"commitInfo":{}}`, "", false},
 		{"no commitInfo", `{"txn":{"appId":"a","version":1}}`, "a", false},
 	} {
@@ -23,6 +25,9 @@ func TestHolds(t *testing.T) {
 			c, err := deltalog.ParseCommit(3, logstore.Entry{}, []byte(tt.commit))
 			if err != nil {
 				t.Fatal(err)
+			}
+			if c.Info == nil && Members(c) != nil {
+				t.Errorf("the members are %q", Members(c))
 			}
 			if Holds(c, tt.id) != tt.holds {
 				t.Errorf("holds %q: %t", tt.id, !tt.holds)

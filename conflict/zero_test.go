@@ -134,6 +134,7 @@ func TestIsolationWithoutChange(t *testing.T) {
 			SnapshotIsolation, SnapshotIsolation},
 		{"a name of the caller's own", []string{`{"commitInfo":{"operation":"UPSERT"}}`, add("a", unchanged)},
 			SnapshotIsolation, Serializable},
+		{"a WRITE that forgot the flag", []string{infoLine("WRITE"), add("a", unchanged)}, Serializable, Serializable},
 		{"new statistics", []string{`{"commitInfo":{"operation":"COMPUTE STATS"}}`, add("a", unchanged)},
 			SnapshotIsolation, SnapshotIsolation},
 	}
@@ -141,6 +142,10 @@ func TestIsolationWithoutChange(t *testing.T) {
 		txn := race{loser: tt.loser, reads: where("id < 100")}.transaction(t)
 		if off, stats := isolationOf(txn, Off).Level, isolationOf(txn, Stats).Level; off != tt.off || stats != tt.stats {
 			t.Errorf("%s: %s and %s, want %s and %s", tt.name, off, stats, tt.off, tt.stats)
+		}
+		txn.ByRows = true
+		if got := isolationOf(txn, Off).Level; got != tt.stats {
+			t.Errorf("%s: %s by rows, want %s", tt.name, got, tt.stats)
 		}
 	}
 }

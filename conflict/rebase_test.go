@@ -1,0 +1,67 @@
+package conflict
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/action"
+)
+
+func TestTimestampAfterAWinnerThatEnablesThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now().UnixMilli()
+		enabling := []string{infoLine("inCommitTimestamp=3"), timestamps, table(propInCommitTimestamps + "=true")}
+		stamped := func(timestamp, inCommit int64) string {
+			return fmt.Sprintf(`"timestamp":%d,"inCommitTimestamp":%d}`, timestamp, inCommit)
+		}
+		for heading, want := range map[string]string{
+			"WRITE":                     stamped(now, now),
+			"timestamp=1":               stamped(1, 4),
+			"timestamp=999999999":       stamped(1e9-1, 1e9-1),
+			"timestamp=1000000000":      stamped(1e9, now), // seconds
+			"timestamp=10000000000":     stamped(1e10, 1e10),
+			"timestamp=100000000000000": stamped(1e14, now), // microseconds
+		} {
+			txn := race{loser: []string{infoLine(heading), add("n")}}.transaction(t)
+			result, err := Check(t.Context(), txn, mustParseWinner(t, 2, enabling...))
+			if !strings.Contains(string(result.Commit()), want) {
+				t.Errorf("%s: %s, %v; want %s", heading, result.Commit(), err, want)
+			}
+		}
+	})
+}
+
+func TestATableThatIsCreatedWithTimestampsRecordsNoEnablement(t *testing.T) {
+	metadata := table(propInCommitTimestamps + "=true")
+	result, err := Check(t.Context(), &Transaction{ReadVersion: -1, Actions: parse(t, timestamps, metadata)})
+	if !strings.Contains(string(result.Commit()), metadata) {
+		t.Errorf("%s, %v", result.Commit(), err)
+	}
+}
+
+func TestOnlyTheVersionsOfTypeChangesMove(t *testing.T) {
+	const schema = `{"tableVersion":2,"delta.typeChanges":[{"other":2,"tableVersion":%d},{"tableVersion":1}]}`
+	if got, _ := moveTypeChanges(fmt.Sprintf(schema, 2), 2, 3); got != fmt.Sprintf(schema, 3) {
+		t.Errorf("the schema is %s", got)
+	}
+	for _, other := range []string{"", "{", fmt.Sprintf(schema, 1)} {
+		if got, changed := moveTypeChanges(other, 2, 3); changed || got != other {
+			t.Errorf("%q has become %q", other, got)
+		}
+	}
+}
+
+func TestAReplacementRemovesOnlyTheWinnersClustering(t *testing.T) {
+	r := race{
+		loser:   []string{infoLine("REPLACE TABLE"), table()},
+		winners: [][]string{{domain("other", "{}"), domain(clusteringDomain, "{}")}},
+	}
+	result, err := checkRace(t, r, Off)
+	domains := actionsOfType[*action.DomainMetadata](result.Actions)
+	if len(domains) != 1 || domains[0].Domain != clusteringDomain || !domains[0].Removed {
+		t.Errorf("%s, %v", result.Commit(), err)
+	}
+}

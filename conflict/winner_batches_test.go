@@ -1,0 +1,72 @@
+package conflict
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A fileQuery asks whether a read may match the only add, or the only remove, of a winner.
+type fileQuery struct {
+	keyType, sql string
+	side         fileSide
+	options      Options
+}
+
+func (f fileQuery) ask(t *testing.T, w *winner) (kept bool) {
+	c := &Checker{o: f.options}
+	c.o.Mode = Stats
+	txn := keyedBy(t, f.keyType)
+	txn.Reads = []Read{{SQL: f.sql}}
+	q := c.newProbe(txn, txn.Metadata, vectorized.Options{}).stats
+	hit, _, err := w.decodedFor(q, c.colstats(), f.side).first(t.Context(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return hit != nil
+}
+
+// A Winner that has too many decoded forms replaces them by a wide one.
+func TestAWideFormChangesNoAnswer(t *testing.T) {
+	const noon = "k = TIMESTAMP '2024-01-01 12:00:00Z'"
+	file := fileLine(t, "adds", "w", []string{"k=2024-01-01 12:00:00", "id=1..9"})
+	newWinner := func() *winner { return mustParseWinner(t, 2, file, remove("f", ids(20, 29))).parsed }
+	queries := []fileQuery{
+		{keyType: "timestamp", sql: "id = 25"},
+		{keyType: "timestamp", sql: "id IS NULL"},
+		{keyType: "timestamp", sql: "id = 25", side: removedSide},
+		{keyType: "timestamp", sql: "id = 25", options: Options{MaxStatsBytes: 1}},
+		{keyType: "timestamp", sql: noon},
+		{keyType: "timestamp", sql: noon, options: Options{PartitionZone: time.FixedZone("east", 7200)}},
+		{keyType: "string", sql: "k = 'a'"},
+	}
+	for _, later := range queries {
+		want := later.ask(t, newWinner())
+		for _, earlier := range queries {
+			w := newWinner()
+			for i := range maxLayouts {
+				put(&w.decoded, decodedKey{layoutKey: layoutKey{others: fmt.Sprint(i)}}, &decodedFiles{})
+			}
+			earlier.ask(t, w)
+			if got := later.ask(t, w); got != want || w.widest == nil {
+				t.Errorf("%+v after %+v: kept is %t; the wide form is %p", later, earlier, got, w.widest)
+			}
+		}
+	}
+}
+
+func TestDemandsOnOneColumnAddUp(t *testing.T) {
+	demands := []colstats.Demand{{}, {Bounds: true}, {Nulls: true}, {Bounds: true, Nulls: true}}
+	for _, a := range demands {
+		for _, b := range demands {
+			want := []colstats.Demand{{Bounds: a.Bounds || b.Bounds, Nulls: a.Nulls || b.Nulls}}
+			if got := withDemands([]colstats.Demand{a}, []colstats.Demand{b}); !slices.Equal(got, want) {
+				t.Errorf("%+v and %+v give %+v", a, b, got)
+			}
+		}
+	}
+}
