@@ -271,9 +271,11 @@ func (r *rowCheck) rebase() {
 
 // readMoved updates the files that the loser has read. If the loser read any of the files that the winner compacted, it
 // counts as having read the files that contain their rows now.
+//
+// A file that the loser removes counts as read. If the read files were inferred, it isn't among them, and a sorting may
+// have moved some of its rows to a file that the loser doesn't change.
 func (r *rowCheck) readMoved() {
-	read := r.t.read.files
-	if !slices.ContainsFunc(r.knownRemoved(), func(f *changedFile) bool { return read[f.path] != nil }) {
+	if len(r.knownRemoved()) == 0 {
 		return
 	}
 	for path, place := range r.w.addedFiles().byFile {
@@ -281,7 +283,7 @@ func (r *rowCheck) readMoved() {
 		if a, err := r.w.Add(place); err == nil {
 			file.Path, file.PartitionValues = a.Path, a.PartitionValues
 		}
-		read[path] = file
+		put(&r.t.read.files, path, file)
 	}
 }
 

@@ -146,6 +146,12 @@ func TestWorldWithTwoWinners(t *testing.T) {
 	})
 }
 
+func TestWorldWithTwoWinnersAndNoReadFiles(t *testing.T) {
+	playWorlds(t, smallWorld{winners: commonStatements, depth: 2, losers: commonStatements}, []smallRules{
+		{name: "by rows", options: allRowOptions, loser: omitReadFiles, cleared: 536},
+	})
+}
+
 func TestWorldWithThreeWinners(t *testing.T) {
 	w := smallWorld{winners: coreStatements, depth: 3, losers: commonStatements, levels: []Level{WriteSerializable}}
 	playWorlds(t, w, []smallRules{
