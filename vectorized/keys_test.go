@@ -13,7 +13,8 @@ import (
 )
 
 const keysSchema = `{"type":"struct","fields":[{"name":"a","type":"long"},{"name":"b","type":"integer"},` +
-	`{"name":"s","type":"string"},{"name":"list","type":{"type":"array","elementType":"long"}}]}`
+	`{"name":"s","type":"string"},{"name":"list","type":{"type":"array","elementType":"long"}},` +
+	`{"name":"point","type":{"type":"struct","fields":[{"name":"x","type":"long"}]}}]}`
 
 func compileSQL(t testing.TB, sql string) *vectorized.Program {
 	t.Helper()
@@ -103,6 +104,22 @@ func TestContentsProveNothing(t *testing.T) {
 	} {
 		if got := fmt.Sprint(verdictsOf(t, sql, stats)); got != "[Some Some]" {
 			t.Errorf("%s: %s", sql, got)
+		}
+	}
+}
+
+// Invariant 1. A CASE has the values of its branches, also if these are structs.
+func TestChoicesAmongStructsKeepFiles(t *testing.T) {
+	stats := []string{`{"numRecords":9,"minValues":{"a":0},"maxValues":{"a":9},"nullCount":{"a":0}}`}
+	for _, sql := range []string{
+		"if(a > 5, point, NULL) IS NULL",
+		"if(a > 5, point, NULL) IS NOT NULL",
+		"coalesce(point, named_struct('x', 0L)) = named_struct('x', 1L)",
+		"nullif(point, named_struct('x', 0L)) IS NOT NULL",
+		"coalesce(point, named_struct('x', 0L)).x = 1",
+	} {
+		if got := verdictsOf(t, sql, stats)[0]; got != vectorized.Some {
+			t.Errorf("%s: %v", sql, got)
 		}
 	}
 }

@@ -10,9 +10,6 @@ import (
 // prepare sets the fields of a node that the rules of the evaluator need. The arguments of the node must already be
 // set.
 func (n *node) prepare() {
-	if n.expr.Type().Kind == schema.Struct { // structs are not evaluated
-		return
-	}
 	switch e := n.expr.(type) {
 	case *predicate.Compare:
 		if domainOf(n.args[0].typ()).unordered { // other types are compared by their ranges
